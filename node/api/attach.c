@@ -16,6 +16,7 @@ struct attached {
     char id[CONTAINER_ID_LEN_MAX + 1];
     bool out, err;             /* what is wanted of it */
     bool stream;               /* also what is yet to come */
+    bool awaits_start;         /* attached to a container that does not run yet */
     struct runtime_logs *logs; /* of the past, until they have been sent */
 };
 
@@ -28,6 +29,7 @@ static void on_output(void *owner, enum stream_source source, struct slice bytes
 {
     struct attached *a = owner;
 
+    a->awaits_start = false;
     if (source == STREAM_STDERR ? a->err : a->out)
         upgraded_on_output(&a->upgraded, source, bytes);
 }
@@ -36,6 +38,8 @@ static void on_end(void *owner, int err, const char *message, int exit_code)
 {
     struct attached *a = owner;
 
+    if (a->awaits_start) /* the answer to the start says why it failed */
+        err = 0;
     upgraded_on_end(&a->upgraded, err, message, exit_code);
 }
 
@@ -46,12 +50,12 @@ static void attach(struct attached *a, const struct container_info *info)
                                                 .on_output = on_output,
                                                 .on_end = on_end };
     struct runtime *rt = a->upgraded.api->cfg.runtime;
-    struct runtime_stream *stream =
-        info != NULL && (info->state == CONTAINER_RUNNING || info->state == CONTAINER_PAUSED)
-            ? runtime_attach(rt, a->id, &callbacks)
-            : runtime_attach_start(rt, a->id, &callbacks);
 
-    upgraded_begun(&a->upgraded, &upgraded_local_ops, stream);
+    a->awaits_start =
+        info == NULL || (info->state != CONTAINER_RUNNING && info->state != CONTAINER_PAUSED);
+    upgraded_begun(&a->upgraded, &upgraded_local_ops,
+                   a->awaits_start ? runtime_attach_start(rt, a->id, &callbacks)
+                                   : runtime_attach(rt, a->id, &callbacks));
 }
 
 /* --- The past ------------------------------------------------------------------------------- */

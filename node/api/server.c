@@ -274,7 +274,10 @@ static void on_log(void *cls, const char *format, va_list args)
     (void)vsnprintf(line, sizeof(line), format, args);
 #pragma GCC diagnostic pop
     line[strcspn(line, "\n")] = '\0';
-    log_warn_limited("http", "api", "%s", line);
+    if (strncmp(line, "Failed to send", strlen("Failed to send")) == 0)
+        log_debug("api", "%s", line); /* the client has gone: `docker run` does so every time */
+    else
+        log_warn_limited("http", "api", "%s", line);
 }
 
 static int start_daemon(struct api *api)

@@ -266,6 +266,11 @@ int transfer_judge(const struct transfer *t, CURLcode code, long status, struct 
     if (code == CURLE_UNSUPPORTED_PROTOCOL)
         return fault_set(f, ERR_FORBIDDEN, "registry %s: redirects from https to plain http",
                          registry_host(r));
+    if (code == CURLE_COULDNT_RESOLVE_HOST && t->writer == NULL) /* of the first request: a typo */
+        return fault_set(f, ERR_UNAVAILABLE,
+                         "registry %s: its name cannot be resolved; check the name, and the name "
+                         "servers of this host",
+                         registry_host(r));
     if (code != CURLE_HTTP_RETURNED_ERROR) {
         fault_set(f, ERR_UNAVAILABLE, "registry %s: %s", registry_host(r),
                   curl_easy_strerror(code));

@@ -1,0 +1,228 @@
+#!/usr/bin/env bash
+# What people type at a Docker engine every day, each with the answer they know: single containers,
+# filters, inspect, prune, networks and services. All rows run; those that fail are listed at the end.
+# shellcheck disable=SC2016,SC2317 # the shells inside expand; functions are called by name
+set -eu
+cd "$(dirname "$0")"
+. ./lib_cluster.sh
+
+need jq docker script
+export DOCKER_CONFIG=$WORK/docker-config DOCKER_HOST=unix://$WORK/1/run/shoal.sock
+cluster_up 1
+make_image
+expect_exit 0 docker import "$WORK/image.tar" web:1
+FAILED=()
+
+row() { # TEXT FUNCTION: runs it, and goes on after a failure
+    local code
+    set +e # not in a condition: there a failed command would not end the function
+    (set -e; "$2") >"$WORK/row" 2>&1
+    code=$?
+    set -e
+    if [ "$code" = 0 ]; then
+        say "ok      $1"
+    else
+        say "FAILED  $1: $(grep -m 1 '^FAILED' "$WORK/row" || tail -n 1 "$WORK/row")"
+        FAILED+=("$1")
+    fi
+}
+shown() { docker inspect -f "{{json $2}}" "$1"; } # OBJECT MEMBER
+status_of() { api 1 "$@" 2>&1 >/dev/null; }
+
+# --- docker run
+
+missing_program() { expect_exit 127 docker run --rm web:1 nosuch; }
+not_a_program() { expect_exit 126 docker run --rm web:1 /etc/passwd; }
+one_error() {
+    expect_exit 127 docker run --rm web:1 nosuch
+    [ "$(grep -c 'executable file not found' <<<"$ERR")" = 1 ] || unexpected "did not print the cause once"
+    ! grep -qE '[0-9a-f]{64}' <<<"$ERR" || unexpected "printed the container's id"
+}
+empty_entrypoint() {
+    expect_exit 0 docker run --rm --entrypoint "" web:1 echo x
+    expect_output x
+}
+option_of_macs() { expect_exit 0 docker run --rm -v "$WORK:/b:cached" web:1 busybox test -e /b/image.tar; }
+options_work() { # .. or are refused; never without effect
+    expect_exit 0 docker create --name holder -v /data web:1 busybox true
+    expect_exit 0 docker run --rm -v /data web:1 busybox grep -q ' /data ' /proc/self/mountinfo
+    run_command docker run --rm --volumes-from holder web:1 busybox grep -q ' /data ' /proc/self/mountinfo
+    [ "$CODE" = 0 ] || expect_match 'VolumesFrom'
+    run_command docker run --rm --cpuset-cpus 0 web:1 busybox grep -q 'Cpus_allowed_list:.0$' /proc/self/status
+    [ "$CODE" = 0 ] || expect_match 'CpusetCpus'
+    run_command docker run --rm --pid host web:1 sh -c '[ $$ != 1 ]'
+    [ "$CODE" = 0 ] || expect_match 'PidMode'
+    run_command docker run --rm --platform linux/s390x web:1 busybox true
+    [ "$CODE" != 0 ] || unexpected "succeeded"
+    expect_exit 0 docker rm -v holder
+}
+size_of_tmpfs() {
+    expect_exit 0 docker run --rm --mount type=tmpfs,target=/t,tmpfs-size=1m web:1 busybox df -k /t
+    expect_match ' 1024 '
+}
+missing_image() { # the name of a registry that does not resolve is a typo: one try
+    expect_exit 125 docker run --rm registry.invalid/typo:1 sh
+    expect_match 'registry.invalid: its name cannot be resolved'
+    ! grep -q 'tries' <<<"$ERR" || unexpected "tried again"
+}
+
+# --- What inspect, info and logs tell
+
+inspect_tells() {
+    expect_exit 0 docker create --name told --rm --init --health-cmd true --tmpfs /t --cpu-shares 512 -m 64m \
+        --memory-swap 128m --log-driver none --stop-timeout 3 web:1 busybox true
+    [ "$(shown told '.Config.Healthcheck.Test')" = '["CMD-SHELL","true"]' ]
+    [ "$(shown told '.HostConfig.AutoRemove')$(shown told '.HostConfig.Init')" = truetrue ]
+    [ "$(shown told '.HostConfig.CpuShares')" = 512 ]
+    [ "$(shown told '.HostConfig.MemorySwap')" = 134217728 ]
+    [ "$(shown told '.HostConfig.LogConfig.Type')" = '"none"' ]
+    [ "$(shown told '.Config.StopTimeout')" = 3 ]
+    shown told '.HostConfig.Tmpfs' | grep -q '"/t"'
+    expect_exit 0 docker rm told
+}
+inspect_finds_all_kinds() {
+    expect_error 'No such object' docker inspect typo
+    echo word >"$WORK/word"
+    expect_exit 0 docker swarm init --advertise-addr "$(address 1)"
+    expect_exit 0 docker secret create word "$WORK/word"
+    expect_exit 0 docker inspect word
+    expect_json '.[0].Spec.Name == "word"'
+}
+info_without_cluster() {
+    [ "$(docker info -f '{{.NCPU}}')" -ge 1 ]
+    [ "$(docker info -f '{{.MemTotal}}')" -gt 1000000 ]
+    [ "$(docker info -f '{{.Debug}}')" = false ]
+}
+logs_of_none() {
+    expect_exit 0 docker run --name mute --log-driver none web:1 busybox true
+    expect_exit 1 docker logs mute
+    expect_exit 0 docker rm mute
+}
+events_of_old_clients() {
+    since=$(date +%s)
+    expect_exit 0 docker run --rm web:1 busybox true
+    run_command curl -s -m 5 --unix-socket "$WORK/1/run/shoal.sock" \
+        "http://shoal/v1.41/events?since=$since&until=$(($(date +%s) + 1))&filters=%7B%22type%22%3A%5B%22container%22%5D%7D"
+    [ "$(jq -rs 'any(.status == "create" and .from == "web:1" and (.id | length) > 12)' <<<"$OUT")" = true ] || unexpected "has other events"
+}
+
+# --- Filters, prune, rm
+
+name_filters() {
+    expect_exit 0 docker create --name web web:1 busybox true
+    expect_exit 0 docker create --name webber web:1 busybox true
+    [ "$(docker ps -a -f name=^web$ --format '{{.Names}}')" = web ]
+    [ "$(docker ps -a -f name=^/web$ --format '{{.Names}}')" = web ]
+    [ "$(docker ps -aq -f name=^web | wc -l)" = 2 ]
+    [ "$(docker ps -aq -f since=web | wc -l)" = 1 ]
+    [ "$(docker ps -aq -f network=none | wc -l)" -ge 0 ]
+    expect_exit 0 docker ps -aq -f volume=x -f publish=80 -f expose=80 -f exited=0 -f before=webber -f is-task=false
+    expect_exit 0 docker rm web webber
+}
+prune_filters() {
+    expect_exit 0 docker image prune -af --filter until=24h
+    expect_exit 0 docker image inspect web:1
+    expect_exit 0 docker container prune -f --filter until=24h --filter 'label!=keep'
+    expect_exit 0 docker system prune -f --filter until=24h
+}
+prune_counts_bytes() {
+    expect_exit 0 docker run --name writer web:1 sh -c 'head -c 300000 /dev/urandom >/x'
+    expect_exit 0 docker container prune -f
+    expect_match 'reclaimed space: [0-9.]+kB'
+}
+old_volume_prune() { # clients before API 1.42 mean all unused volumes
+    expect_exit 0 docker volume create named
+    run_command api 1 POST /volumes/prune
+    expect_json '.VolumesDeleted == ["named"]'
+}
+anonymous_volumes() {
+    expect_exit 0 docker run --name anon -v /data web:1 busybox true
+    [ "$(docker volume ls -q | wc -l)" = 1 ]
+    expect_exit 0 docker rm -v anon
+    [ "$(docker volume ls -q | wc -l)" = 0 ]
+}
+absent_volume() { expect_exit 0 docker volume rm -f absent; }
+kill_and_remove() {
+    for _ in 1 2 3 4 5; do
+        expect_exit 0 docker run -d --name victim web:1 sleep 1d
+        [ "$(status_of POST /containers/victim/kill)" = 204 ]
+        [ "$(status_of DELETE /containers/victim)" = 204 ]
+    done
+}
+
+# --- exec
+
+exec_framing() { # the stream has frames unless the start says that there is a terminal
+    local id
+    expect_exit 0 docker run -d --name shell web:1 sleep 1d
+    id=$(api 1 POST /containers/shell/exec '{"Tty":true,"AttachStdout":true,"Cmd":["echo","hello"]}' 2>/dev/null | jq -r .Id)
+    run_command api 1 POST "/exec/$id/start" '{"Detach":false,"Tty":false}'
+    [ "$(api 1 GET "/exec/$id/json" 2>/dev/null | jq .ExitCode)" = 0 ]
+    expect_match 'hello'
+    id=$(api 1 POST /containers/shell/exec '{"Tty":true,"AttachStdout":true,"Cmd":["echo","hello"]}' 2>/dev/null | jq -r .Id)
+    api 1 POST "/exec/$id/start" '{"Detach":false,"Tty":false}' 2>/dev/null | head -c 1 | od -An -tu1 | grep -qw 1
+    expect_exit 0 docker rm -f shell
+}
+
+# --- A cluster
+
+networks() {
+    expect_error 'overlay' docker network create --driver macvlan x
+    expect_exit 0 docker service create --name onhost --network host web:1 sleep 1d
+    expect_exit 0 docker service rm onhost
+}
+cause_first() { # the client cuts an error after 30 characters
+    expect_exit 0 docker service create -d --name bad --restart-condition none web:1 nosuch
+    failed() { docker service ps bad --format '{{.Error}}' | grep -q .; }
+    within 20 failed || fail "no error"
+    docker service ps bad --format '{{.Error}}' | head -n 1 | grep -qE '^"?(exec|starting container failed|nosuch|executable)' ||
+        fail "it begins with $(docker service ps bad --format '{{.Error}}')"
+    expect_exit 0 docker service rm bad
+}
+pool_of_addresses() {
+    [ "$(docker info -f '{{json .Swarm.Cluster.DefaultAddrPool}}')" = '["10.0.0.0/8"]' ]
+}
+privileges() { # the user asked for more protection: it works or is refused
+    local spec='{"Name":"safe","TaskTemplate":{"ContainerSpec":{"Image":"web:1","Privileges":{"SELinuxContext":{"Type":"t"}}}}}'
+    [ "$(status_of POST /services/create "$spec")" != 201 ]
+}
+login_asks_the_registry() { expect_error "Couldn't connect" docker login -u a -p b localhost:9; }
+dropped_members() { # taken without effect before
+    expect_error 'ip-range|IPRange' docker network create -d overlay --subnet 10.77.0.0/16 --ip-range 10.77.5.0/24 n
+    expect_error 'AuxiliaryAddresses|aux' docker network create -d overlay --subnet 10.77.0.0/16 --aux-address a=10.77.0.9 n
+}
+long_names() { # one character less than Docker allows; nodes of the first version could not read more
+    expect_error 'use 1 to 63' docker config create "$(printf 'n%.0s' $(seq 64))" "$WORK/word"
+}
+
+row "docker run: a program that is missing ends with 127" missing_program
+row "docker run: a file that is no program ends with 126" not_a_program
+row "docker run: one error, once, without the container's id" one_error
+row 'docker run --entrypoint ""' empty_entrypoint
+row "docker run -v a:/b:cached" option_of_macs
+row "docker run: options work or are refused" options_work
+row "docker run --mount type=tmpfs,tmpfs-size=" size_of_tmpfs
+row "docker run of an image that nobody has" missing_image
+row "docker inspect tells what was asked for" inspect_tells
+row "docker info outside a cluster" info_without_cluster
+row "docker logs of a container without logs exits 1" logs_of_none
+row "docker events: members that clients before 25 read" events_of_old_clients
+row "docker ps: filters" name_filters
+row "docker prune: filters" prune_filters
+row "docker container prune counts bytes" prune_counts_bytes
+row "volume prune of clients before API 1.42" old_volume_prune
+row "docker rm -v removes anonymous volumes" anonymous_volumes
+row "docker volume rm -f of an absent volume" absent_volume
+row "a killed container can be removed at once" kill_and_remove
+row "exec: the start decides about frames" exec_framing
+row "docker inspect finds secrets and names what is missing" inspect_finds_all_kinds
+row "docker service create --network host" networks
+row "docker service ps: an error begins with its cause" cause_first
+row "docker info: the default address pool" pool_of_addresses
+row "a service's SELinux context is not dropped" privileges
+row "docker login asks the registry" login_asks_the_registry
+row "docker network create: what has no effect is refused" dropped_members
+row "a name that is too long is refused with the limit" long_names
+
+[ ${#FAILED[@]} = 0 ] || fail "${#FAILED[@]} of them"
+say "as everybody knows it"

@@ -361,13 +361,13 @@ static int open_api(struct daemon *d)
                               .state_dir = d->options.state_dir,
                               .version = VERSION,
                               .runtime = d->runtime };
-    char why[256] = "";
+    struct fault why = { "" };
     int rc;
 
     backend_init(&cfg.backend, d->member);
-    rc = api_open(&cfg, &d->api, why, sizeof(why));
+    rc = api_open(&cfg, &d->api, &why);
     if (rc < 0)
-        (void)fprintf(stderr, "shoal: %s\n", why[0] != '\0' ? why : err_text(rc));
+        (void)fprintf(stderr, "shoal: %s\n", why.text[0] != '\0' ? why.text : err_text(rc));
     return rc;
 }
 

@@ -38,6 +38,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
+#include "base/fault.h"
 #include "base/id.h"
 #include "overlaynet/address/ip.h"
 
@@ -109,11 +110,11 @@ struct overlay_config {
 };
 
 /* Opens the data port, starts the data path and removes nothing. Copies `cfg`. The caller owns
- * *out: overlay_close(). On failure `why` (of `why_len`, may be NULL) has a sentence.
+ * *out: overlay_close(). On failure `why` has a sentence.
  *   -EPERM (capabilities), -EADDRINUSE, ERR_INVALID (a rule at its field is broken), ERR_CORRUPT
  *   (the epoch file), ERR_CONFLICT (egress4 conflicts with a route of this host), -ENOMEM, .. */
-NODISCARD int overlay_open(const struct overlay_config *cfg, struct overlay **out, char *why,
-                           size_t why_len);
+NODISCARD int overlay_open(const struct overlay_config *cfg, struct overlay **out,
+                           struct fault *why);
 
 /* Stops the data path, forgets all keys, leaves kernel state. Pending operations end with
  * ERR_CLOSED before `done`. Accepts NULL (then `done` is not called). */

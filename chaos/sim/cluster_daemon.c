@@ -305,15 +305,16 @@ static void start_manager(struct daemon *d, bool bootstrap)
         .on_removed = on_removed,
         .on_failed = on_failed,
     };
-    char why[256] = "";
+    struct fault why = { "" };
     int rc;
 
     cfg.data_key[0] = (uint8_t)(c->index + 1);
     d->manager_closed = false;
     d->store_hash = 0;
-    rc = manager_open(&cfg, &d->manager, why, sizeof(why));
+    rc = manager_open(&cfg, &d->manager, &why);
     if (rc < 0)
-        world_fail(d->world, "%u: the manager does not open: %s (%s)", c->index, why, err_text(rc));
+        world_fail(d->world, "%u: the manager does not open: %s (%s)", c->index, why.text,
+                   err_text(rc));
 }
 
 static void on_certificate(void *ctx, uint64_t arg)

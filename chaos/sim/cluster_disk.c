@@ -181,7 +181,7 @@ static struct slice row_key(unsigned kind, const struct id *id, char out[ROW_KEY
 
 /* The path does not matter: the loop that runs says whose disk it is. */
 int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
-                    struct store_disk **out, char *why, size_t why_len)
+                    struct store_disk **out, struct fault *why)
 {
     struct store_disk *d = calloc(1, sizeof(*d));
     struct sim_loop *l = loop_enter(NULL);
@@ -189,7 +189,6 @@ int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
     (void)path;
     (void)key;
     (void)why;
-    (void)why_len;
     loop_leave(l);
     CHECK(d != NULL && l != NULL);
     d->loop = l;
@@ -203,10 +202,9 @@ void store_disk_close(struct store_disk *d)
     free(d);
 }
 
-int store_disk_load(struct store_disk *d, struct store *s, char *why, size_t why_len)
+int store_disk_load(struct store_disk *d, struct store *s, struct fault *why)
 {
     (void)why;
-    (void)why_len;
     for (const struct omap_node *n = omap_first(&d->computer->stored); n != NULL;
          n = omap_next(n)) {
         const struct buf *bytes = omap_value(n);

@@ -174,7 +174,7 @@ struct api_config {
 /* Listens with mode 0660. The group is docker if it exists. As with dockerd, access to the socket
  * means root access to the host. `why` is for people.
  *   ERR_EXISTS (someone answers there), -ENOMEM, errno of bind */
-NODISCARD int api_open(const struct api_config *cfg, struct api **out, char *why, size_t why_len);
+NODISCARD int api_open(const struct api_config *cfg, struct api **out, struct fault *why);
 
 /* Ends every stream, refuses new requests, frees `api` once no call to the backend is pending. */
 void api_close(struct api *api, void (*on_closed)(void *ctx), void *ctx);

@@ -224,26 +224,22 @@ static void set_owner(const char *path)
                  err_text(err_errno()));
 }
 
-static int listen_at(const char *path, char *why, size_t why_len)
+static int listen_at(const char *path, struct fault *why)
 {
     struct sockaddr_un addr = { .sun_family = AF_UNIX };
     struct stat st;
     mode_t mask;
     int fd, rc;
 
-    if (strlen(path) >= sizeof(addr.sun_path)) {
-        (void)snprintf(why, why_len, "socket %s: the path is longer than %zu bytes", path,
-                       sizeof(addr.sun_path) - 1);
-        return ERR_TOO_LARGE;
-    }
+    if (strlen(path) >= sizeof(addr.sun_path))
+        return fault_set(why, ERR_TOO_LARGE, "socket %s: the path is longer than %zu bytes", path,
+                         sizeof(addr.sun_path) - 1);
     memcpy(addr.sun_path, path, strlen(path) + 1);
-    if (is_served(&addr)) {
-        (void)snprintf(why, why_len,
-                       "socket %s: another program is listening; stop it, or choose another path "
-                       "with --socket",
-                       path);
-        return ERR_EXISTS;
-    }
+    if (is_served(&addr))
+        return fault_set(why, ERR_EXISTS,
+                         "socket %s: another program is listening; stop it, or choose another path "
+                         "with --socket",
+                         path);
     if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode))
         (void)unlink(path); /* a failure shows at bind */
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -257,7 +253,7 @@ static int listen_at(const char *path, char *why, size_t why_len)
     if (rc == 0 && listen(fd, LISTEN_BACKLOG) < 0)
         rc = err_errno();
     if (rc < 0) {
-        (void)snprintf(why, why_len, "socket %s: %s", path, err_text(rc));
+        fault_system(why, rc, "socket %s", path);
         (void)close(fd); /* nothing was written */
         return rc;
     }
@@ -354,13 +350,13 @@ static int start_handles(struct api *api)
     return rc;
 }
 
-int api_open(const struct api_config *cfg, struct api **out, char *why, size_t why_len)
+int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
 {
     struct api *api = calloc(1, sizeof(*api));
     uint64_t seed;
     int rc;
 
-    (void)snprintf(why, why_len, "the API cannot start: out of memory");
+    fault_system(why, -ENOMEM, "the API cannot start");
     if (api == NULL)
         return -ENOMEM;
     api->cfg = *cfg;
@@ -369,7 +365,7 @@ int api_open(const struct api_config *cfg, struct api **out, char *why, size_t w
     list_init(&api->upgraded);
     randombytes_buf(&seed, sizeof(seed));
     prng_init(&api->ids, seed);
-    rc = listen_at(cfg->socket, why, why_len);
+    rc = listen_at(cfg->socket, why);
     if (rc < 0) {
         free(api);
         return rc;
@@ -383,7 +379,7 @@ int api_open(const struct api_config *cfg, struct api **out, char *why, size_t w
     }
     rc = start_handles(api);
     if (rc < 0) {
-        (void)snprintf(why, why_len, "the API cannot start: %s", err_text(rc));
+        fault_system(why, rc, "the API cannot start");
         api_close(api, NULL, NULL);
         return rc;
     }

@@ -70,14 +70,13 @@ static enum naming naming_of(const struct task *t, const char *name)
     return name[len] == '.' ? naming_by_id(t, name + len + 1) : NAMED_NOT;
 }
 
-const struct task *target_find_task(const struct store *s, const char *name, char *why,
-                                    size_t why_len)
+const struct task *target_find_task(const struct store *s, const char *name, struct fault *why)
 {
     const struct task *placed = NULL, *prefixed = NULL;
     size_t prefixed_count = 0;
     struct store_iter it;
 
-    (void)snprintf(why, why_len, "No such container: %s", name);
+    fault_set(why, ERR_NOT_FOUND, "No such container: %s", name);
     if (name[0] == '\0')
         return NULL;
     STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
@@ -100,8 +99,8 @@ const struct task *target_find_task(const struct store *s, const char *name, cha
     if (placed != NULL)
         return placed;
     if (prefixed_count > 1)
-        (void)snprintf(why, why_len, "ID prefix %s matches %zu tasks; use a longer one", name,
-                       prefixed_count);
+        fault_set(why, ERR_NOT_FOUND, "ID prefix %s matches %zu tasks; use a longer one", name,
+                  prefixed_count);
     return prefixed_count == 1 ? prefixed : NULL;
 }
 
@@ -110,7 +109,7 @@ const struct task *target_find_task(const struct store *s, const char *name, cha
 bool target_find(struct request *r, struct target *out)
 {
     struct runtime *rt = r->api->cfg.runtime;
-    char why[512];
+    struct fault why = { "" };
 
     *out = (struct target){ 0 };
     if (rt != NULL)
@@ -119,13 +118,13 @@ bool target_find(struct request *r, struct target *out)
         return true;
     if (request_refresh(r))
         return false;
-    (void)snprintf(why, sizeof(why), "No such container: %s", r->args[0]);
+    fault_set(&why, ERR_NOT_FOUND, "No such container: %s", r->args[0]);
     if (request_store(r) != NULL)
-        out->task = target_find_task(request_store(r), r->args[0], why, sizeof(why));
+        out->task = target_find_task(request_store(r), r->args[0], &why);
     if (out->task != NULL && rt != NULL) /* one of this node, named as a task */
         out->local = runtime_container_inspect(rt, out->task->id.text);
     if (out->local == NULL && out->task == NULL)
-        reply_status(r, MHD_HTTP_NOT_FOUND, "%s", why);
+        reply_status(r, MHD_HTTP_NOT_FOUND, "%s", why.text);
     return out->local != NULL || out->task != NULL;
 }
 

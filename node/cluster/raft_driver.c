@@ -260,11 +260,6 @@ static void on_disk_done(void *ctx, unsigned queue, int status)
 
 /* --- Opening. */
 
-static void explain(char *why, size_t why_len, const char *what, int rc)
-{
-    (void)snprintf(why, why_len, "%s: %s", what, err_text(rc));
-}
-
 static void fill_wal_config(struct raft_driver *d)
 {
     struct wal_config *w = &d->wal_cfg;
@@ -298,7 +293,7 @@ static int settle_log(struct raft_driver *d, const struct wal_recovery *found)
 
 /* The machine's own copy may be older than the log's base: a snapshot was installed since. */
 static int restore_installed(struct raft_driver *d, const struct wal_recovery *found,
-                             struct wal_snapshot_found *installed, char *why, size_t why_len)
+                             struct wal_snapshot_found *installed, struct fault *why)
 {
     struct disk_reader reader = raft_disk_reader(d->disk);
     int rc = wal_snapshot_read(&d->wal_cfg, &reader, installed);
@@ -308,20 +303,16 @@ static int restore_installed(struct raft_driver *d, const struct wal_recovery *f
         log_warn("raft", "cannot read the installed snapshot: %s", err_text(rc));
     if (rc == 0 && index > d->cfg.applied) {
         rc = d->cfg.machine.restore(d->cfg.machine.ctx, index, installed->bytes);
-        if (rc < 0) {
-            explain(why, why_len, "cannot restore the installed snapshot", rc);
-            return rc;
-        }
+        if (rc < 0)
+            return fault_system(why, rc, "cannot restore the installed snapshot");
         d->cfg.applied = index;
     }
-    if (d->cfg.applied < found->base.last.index) {
-        (void)snprintf(why, why_len,
-                       "entries %llu to %llu are missing from the log; remove this node from the "
-                       "cluster and join it again",
-                       (unsigned long long)d->cfg.applied + 1,
-                       (unsigned long long)found->base.last.index);
-        return ERR_CORRUPT;
-    }
+    if (d->cfg.applied < found->base.last.index)
+        return fault_set(why, ERR_CORRUPT,
+                         "entries %llu to %llu are missing from the log; remove this node from the "
+                         "cluster and join it again",
+                         (unsigned long long)d->cfg.applied + 1,
+                         (unsigned long long)found->base.last.index);
     return 0;
 }
 
@@ -335,7 +326,7 @@ static raft_term term_at(const struct wal_recovery *found, const struct raft_sta
     return found->base.last.term;
 }
 
-static int start_core(struct raft_driver *d, struct wal_recovery *found, char *why, size_t why_len)
+static int start_core(struct raft_driver *d, struct wal_recovery *found, struct fault *why)
 {
     static const struct hash_seed no_seed;
     struct raft_config cfg = {
@@ -348,7 +339,7 @@ static int start_core(struct raft_driver *d, struct wal_recovery *found, char *w
     };
     struct raft_event event = { .type = RAFT_START };
     struct wal_snapshot_found installed = { 0 };
-    int rc = restore_installed(d, found, &installed, why, why_len);
+    int rc = restore_installed(d, found, &installed, why);
 
     if (rc < 0)
         goto out;
@@ -374,22 +365,20 @@ static int start_core(struct raft_driver *d, struct wal_recovery *found, char *w
     d->conf_changed = true; /* report it in any case */
     d->role_changed = true;
 out:
-    if (rc < 0 && why[0] == '\0')
-        explain(why, why_len, "the raft log does not match the state on disk", rc);
+    if (rc < 0 && why->text[0] == '\0')
+        fault_system(why, rc, "the raft log does not match the state on disk");
     free(installed.memory);
     return rc;
 }
 
-static int open_log(struct raft_driver *d, char *why, size_t why_len)
+static int open_log(struct raft_driver *d, struct fault *why)
 {
     struct disk_reader reader = raft_disk_reader(d->disk);
     struct wal_recovery found = { 0 };
     int rc = wal_open(&d->wal_cfg, &reader, &d->wal, &found);
 
-    if (rc < 0) {
-        explain(why, why_len, "cannot read the raft log", rc);
-        return rc;
-    }
+    if (rc < 0)
+        return fault_system(why, rc, "cannot read the raft log");
     if (found.torn_bytes > 0)
         log_info("raft", "dropped %llu bytes of an interrupted write at the end of the log",
                  (unsigned long long)found.torn_bytes);
@@ -398,18 +387,17 @@ static int open_log(struct raft_driver *d, char *why, size_t why_len)
                   found.detail,
                   found.acknowledged.term == 0 ? "" : "; the leader will send the lost entries");
     if (found.is_new && (d->cfg.applied > 0 || d->cfg.needs_log)) {
-        (void)snprintf(why, why_len,
+        rc = fault_set(why, ERR_CORRUPT,
                        "the raft log is missing, but this manager was a member of the cluster; "
                        "restore it from a backup, or remove this node and join it again");
-        rc = ERR_CORRUPT;
     }
     if (rc == 0) {
         rc = settle_log(d, &found);
         if (rc < 0)
-            explain(why, why_len, "cannot write the raft log", rc);
+            fault_system(why, rc, "cannot write the raft log");
     }
     if (rc == 0)
-        rc = start_core(d, &found, why, why_len);
+        rc = start_core(d, &found, why);
     wal_recovery_deinit(&found);
     return rc;
 }
@@ -446,14 +434,14 @@ static int allocate(struct raft_driver *d)
     return d->scratch == NULL || d->proposals == NULL || d->conf_reported == NULL ? -ENOMEM : 0;
 }
 
-int raft_driver_open(const struct raft_driver_config *cfg, struct raft_driver **out, char *why,
-                     size_t why_len)
+int raft_driver_open(const struct raft_driver_config *cfg, struct raft_driver **out,
+                     struct fault *why)
 {
     struct raft_disk_events events = { .on_done = on_disk_done };
     struct raft_driver *d = calloc(1, sizeof(*d));
     int rc;
 
-    why[0] = '\0';
+    why->text[0] = '\0';
     if (d == NULL)
         return -ENOMEM;
     d->cfg = *cfg;
@@ -465,10 +453,10 @@ int raft_driver_open(const struct raft_driver_config *cfg, struct raft_driver **
         fill_wal_config(d);
         rc = raft_disk_open(cfg->loop, cfg->dir, &events, &d->disk);
         if (rc < 0)
-            explain(why, why_len, cfg->dir, rc);
+            fault_system(why, rc, "%s", cfg->dir);
     }
     if (rc == 0)
-        rc = open_log(d, why, why_len);
+        rc = open_log(d, why);
     if (rc == 0)
         rc = open_handles(d);
     if (rc < 0) {

@@ -122,20 +122,20 @@ static void free_manager(struct manager *m)
     free(m);
 }
 
-static int open_store(struct manager *m, const char *path, char *why, size_t why_len)
+static int open_store(struct manager *m, const char *path, struct fault *why)
 {
-    int rc = store_disk_open(path, m->cfg.data_key, &m->disk, why, why_len);
+    int rc = store_disk_open(path, m->cfg.data_key, &m->disk, why);
 
-    return rc < 0 ? rc : store_disk_load(m->disk, m->store, why, why_len);
+    return rc < 0 ? rc : store_disk_load(m->disk, m->store, why);
 }
 
 /* The log still has what was in it, or else the other managers. */
-static int replace_store(struct manager *m, const char *path, char *why, size_t why_len)
+static int replace_store(struct manager *m, const char *path, struct fault *why)
 {
     int rc;
 
-    log_error("manager", "%s; kept as %s.damaged, and made again from the log", why, path);
-    why[0] = '\0';
+    log_error("manager", "%s; kept as %s.damaged, and made again from the log", why->text, path);
+    why->text[0] = '\0';
     store_disk_close(m->disk);
     store_free(m->store);
     m->disk = NULL;
@@ -144,14 +144,12 @@ static int replace_store(struct manager *m, const char *path, char *why, size_t 
     rc = state_dir_set_aside(path);
     if (rc == 0)
         rc = store_new(&m->store);
-    if (rc < 0) {
-        (void)snprintf(why, why_len, "cannot replace %s: %s", path, err_text(rc));
-        return rc;
-    }
-    return open_store(m, path, why, why_len);
+    if (rc < 0)
+        return fault_system(why, rc, "cannot replace %s", path);
+    return open_store(m, path, why);
 }
 
-static int open_parts(struct manager *m, char *why, size_t why_len)
+static int open_parts(struct manager *m, struct fault *why)
 {
     struct control_config control = { .node_id = m->cfg.node_id,
                                       .unreachable_grace_ns = UNREACHABLE_GRACE_NS,
@@ -176,16 +174,14 @@ static int open_parts(struct manager *m, char *why, size_t why_len)
     sodium_memzero(control.key_seed, sizeof(control.key_seed));
     if (rc == 0)
         rc = dispatcher_new(&m->dispatcher);
-    if (rc < 0) {
-        (void)snprintf(why, why_len, "%s", err_text(rc));
-        return rc;
-    }
+    if (rc < 0)
+        return fault_set(why, rc, "%s", err_text(rc));
     (void)snprintf(path, sizeof(path), "%s/store", m->cfg.state_dir);
-    rc = open_store(m, path, why, why_len);
-    return rc == ERR_CORRUPT ? replace_store(m, path, why, why_len) : rc;
+    rc = open_store(m, path, why);
+    return rc == ERR_CORRUPT ? replace_store(m, path, why) : rc;
 }
 
-static int open_raft(struct manager *m, char *why, size_t why_len)
+static int open_raft(struct manager *m, struct fault *why)
 {
     struct raft_driver_config cfg = {
         .loop = m->cfg.loop,
@@ -215,12 +211,12 @@ static int open_raft(struct manager *m, char *why, size_t why_len)
             return rc;
         cfg.bootstrap = &conf;
     }
-    rc = raft_driver_open(&cfg, &m->raft, why, why_len);
+    rc = raft_driver_open(&cfg, &m->raft, why);
     sodium_memzero(cfg.key, sizeof(cfg.key));
     return rc;
 }
 
-int manager_open(const struct manager_config *cfg, struct manager **out, char *why, size_t why_len)
+int manager_open(const struct manager_config *cfg, struct manager **out, struct fault *why)
 {
     struct manager *m = calloc(1, sizeof(*m));
     int rc;
@@ -236,11 +232,11 @@ int manager_open(const struct manager_config *cfg, struct manager **out, char *w
     m->retry.data = m;
     list_init(&m->leaderless);
     m->open_handles = 3;
-    rc = open_parts(m, why, why_len);
+    rc = open_parts(m, why);
     if (rc == 0)
         rc = forward_open(cfg->links, request_on_forwarded, m, &m->forward);
     if (rc == 0)
-        rc = open_raft(m, why, why_len);
+        rc = open_raft(m, why);
     if (rc < 0) {
         m->raft_stopped = true;
         manager_close(m, NULL, NULL);

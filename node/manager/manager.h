@@ -47,8 +47,8 @@ struct manager_config {
     void (*on_failed)(void *ctx, int err, const char *why); /* the disk: stop the program */
 };
 
-NODISCARD int manager_open(const struct manager_config *cfg, struct manager **out, char *why,
-                           size_t why_len);
+NODISCARD int manager_open(const struct manager_config *cfg, struct manager **out,
+                           struct fault *why);
 void manager_close(struct manager *m, void (*on_closed)(void *ctx), void *ctx);
 
 /* Always at the last applied entry. Borrow from it only until control returns to the loop. */

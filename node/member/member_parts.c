@@ -36,7 +36,8 @@ static void on_overlay_event(void *ctx, const struct overlay_event *event)
 
 static int open_overlay(struct member *m)
 {
-    char state[DAEMON_PATH_MAX + 64], why[256] = "";
+    char state[DAEMON_PATH_MAX + 64];
+    struct fault why = { "" };
     struct overlay_config cfg = {
         .loop = m->cfg.loop,
         .state_dir = member_dir(m, "overlay", state),
@@ -57,14 +58,14 @@ static int open_overlay(struct member *m)
     memcpy(cfg.static_secret, m->identity.keys.static_secret, sizeof(cfg.static_secret));
     memcpy(cfg.static_public, m->identity.keys.static_key, sizeof(cfg.static_public));
     if (rc == 0)
-        rc = overlay_open(&cfg, &m->overlay, why, sizeof(why));
+        rc = overlay_open(&cfg, &m->overlay, &why);
     sodium_memzero(cfg.static_secret, sizeof(cfg.static_secret));
     services.overlay = m->overlay;
     if (rc == 0)
-        rc = overlay_services_open(&services, &m->services, why, sizeof(why));
+        rc = overlay_services_open(&services, &m->services, &why);
     if (rc < 0)
-        (void)snprintf(m->error, sizeof(m->error), "cannot start the overlay network: %s",
-                       why[0] != '\0' ? why : err_text(rc));
+        (void)snprintf(m->error, sizeof(m->error), "cannot start the overlay network: %.440s",
+                       why.text[0] != '\0' ? why.text : err_text(rc));
     return rc;
 }
 
@@ -157,15 +158,15 @@ int member_start_manager(struct member *m, bool bootstrap)
         .on_removed = role_on_removed,
         .on_failed = on_manager_failed,
     };
-    char why[MEMBER_WHY_MAX - 64] = "";
+    struct fault why = { "" };
     int rc;
 
     memcpy(cfg.data_key, m->data_key, sizeof(cfg.data_key));
-    rc = manager_open(&cfg, &m->manager, why, sizeof(why));
+    rc = manager_open(&cfg, &m->manager, &why);
     sodium_memzero(cfg.data_key, sizeof(cfg.data_key));
     if (rc < 0)
-        (void)snprintf(m->error, sizeof(m->error), "cannot start the manager: %s",
-                       why[0] != '\0' ? why : err_text(rc));
+        (void)snprintf(m->error, sizeof(m->error), "cannot start the manager: %.440s",
+                       why.text[0] != '\0' ? why.text : err_text(rc));
     return rc;
 }
 

@@ -143,7 +143,7 @@ static int check_length(MDB_env *env, const char *path)
 }
 
 int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
-                    struct store_disk **out, char *why, size_t why_len)
+                    struct store_disk **out, struct fault *why)
 {
     struct store_disk *d = calloc(1, sizeof(*d));
     MDB_envinfo info;
@@ -164,7 +164,7 @@ int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
     if (rc == 0)
         rc = open_database(d);
     if (rc < 0) {
-        (void)snprintf(why, why_len, "%s: %s", path, err_text(rc));
+        fault_system(why, rc, "%s", path);
         store_disk_close(d);
         return rc;
     }
@@ -187,7 +187,7 @@ void store_disk_close(struct store_disk *d)
 /* --- Loading */
 
 static int load_row(const struct store_disk *d, struct store *s, MDB_val key, MDB_val value,
-                    struct buf *scratch, uint64_t *applied, char *why, size_t why_len)
+                    struct buf *scratch, uint64_t *applied, struct fault *why)
 {
     const uint8_t *bytes = key.mv_data;
     int rc;
@@ -204,12 +204,12 @@ static int load_row(const struct store_disk *d, struct store *s, MDB_val key, MD
     if (rc == 0)
         rc = store_load_object(s, bytes[0], buf_slice(scratch));
     if (rc < 0)
-        (void)snprintf(why, why_len, "cannot read the stored %s %.25s: %s",
-                       object_kind_text(bytes[0]), (const char *)bytes + 1, err_text(rc));
+        fault_system(why, rc, "cannot read the stored %s %.25s", object_kind_text(bytes[0]),
+                     (const char *)bytes + 1);
     return rc == -ENOMEM || rc == 0 ? rc : ERR_CORRUPT;
 }
 
-int store_disk_load(struct store_disk *d, struct store *s, char *why, size_t why_len)
+int store_disk_load(struct store_disk *d, struct store *s, struct fault *why)
 {
     MDB_txn *txn = NULL;
     MDB_cursor *cursor = NULL;
@@ -225,7 +225,7 @@ int store_disk_load(struct store_disk *d, struct store *s, char *why, size_t why
     while (rc == 0) {
         rc = err_from_lmdb(mdb_cursor_get(cursor, &key, &value, MDB_NEXT));
         if (rc == 0)
-            rc = load_row(d, s, key, value, &scratch, &applied, why, why_len);
+            rc = load_row(d, s, key, value, &scratch, &applied, why);
     }
     if (rc == ERR_NOT_FOUND) { /* the end */
         store_set_applied(s, applied);

@@ -255,7 +255,7 @@ static int open_handles(struct overlay *o, struct fault *why)
     return rc < 0 ? fault_set(why, rc, "cannot start threads: %s", err_text(rc)) : 0;
 }
 
-static int open_overlay(const struct overlay_config *cfg, struct overlay **out, struct fault *why)
+int overlay_open(const struct overlay_config *cfg, struct overlay **out, struct fault *why)
 {
     struct overlay *o;
     int rc = check_config(cfg, why);
@@ -286,16 +286,6 @@ static int open_overlay(const struct overlay_config *cfg, struct overlay **out, 
     }
     *out = o;
     return 0;
-}
-
-int overlay_open(const struct overlay_config *cfg, struct overlay **out, char *why, size_t why_len)
-{
-    struct fault fault = { "" };
-    int rc = open_overlay(cfg, out, &fault);
-
-    if (why != NULL && why_len > 0)
-        (void)snprintf(why, why_len, "%s", fault.text);
-    return rc;
 }
 
 /* --- Without threads, to fork ----------------------------------------------------------------- */

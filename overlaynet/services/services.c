@@ -334,7 +334,7 @@ static void mark(struct overlay_services *s, const struct id *network_id)
 /* --- Life ------------------------------------------------------------------------------------ */
 
 int overlay_services_open(const struct overlay_services_config *cfg, struct overlay_services **out,
-                          char *why, size_t why_len)
+                          struct fault *why)
 {
     struct overlay_services *s = calloc(1, sizeof(*s));
     int rc;
@@ -346,22 +346,20 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
     randombytes_buf(&s->seed, sizeof(s->seed));
     rc = worker_new(cfg->loop, &s->worker);
     if (rc < 0) {
-        if (why != NULL)
-            (void)snprintf(why, why_len, "cannot start the thread for names and ports: %s",
-                           err_text(rc));
+        fault_system(why, rc, "cannot start the thread for names and ports");
         free(s);
         return rc;
     }
     rc = resolver_new(cfg->loop, &s->table, &s->resolver);
-    if (rc < 0 && why != NULL)
-        (void)snprintf(why, why_len, "cannot start the resolver: %s", err_text(rc));
+    if (rc < 0)
+        fault_system(why, rc, "cannot start the resolver");
     services_table_init(&s->table, &s->seed);
     map_init(&s->targets, &s->seed, OVERLAY_SANDBOXES_MAX);
     (void)uv_timer_init(cfg->loop, &s->flush);
     if (rc == 0 && !cfg->no_ingress) {
         rc = host_watch_new(cfg->loop, on_host_changed, s, &s->watch);
-        if (rc < 0 && why != NULL)
-            (void)snprintf(why, why_len, "cannot watch the host's rules: %s", err_text(rc));
+        if (rc < 0)
+            fault_system(why, rc, "cannot watch the host's rules");
     }
     if (rc < 0) {
         overlay_services_close(s, NULL, NULL);

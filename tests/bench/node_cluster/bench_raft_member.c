@@ -436,7 +436,7 @@ static void on_sigterm(uv_signal_t *handle, int number)
 static void start_driver(struct member *m, const char *dir)
 {
     struct raft_conf conf;
-    char why[256];
+    struct fault why = { "" };
     struct raft_driver_config cfg = {
         .loop = &m->loop,
         .dir = dir,
@@ -451,8 +451,8 @@ static void start_driver(struct member *m, const char *dir)
     CHECK(raft_conf_init(&conf, m->id, (struct slice){ 0 }) == 0);
     if (m->id == 1)
         cfg.bootstrap = &conf;
-    if (raft_driver_open(&cfg, &m->driver, why, sizeof(why)) < 0) {
-        (void)fprintf(stderr, "member %" PRIu64 ": %s\n", m->id, why);
+    if (raft_driver_open(&cfg, &m->driver, &why) < 0) {
+        (void)fprintf(stderr, "member %" PRIu64 ": %s\n", m->id, why.text);
         exit(1);
     }
 }

@@ -389,7 +389,7 @@ static void on_event(void *ctx, const struct overlay_event *e)
 int main(int argc, char **argv)
 {
     struct overlay_config cfg = { .on_event = on_event, .no_egress = true };
-    char why[256] = "";
+    struct fault why = { "" };
     int rc;
 
     if (argc < 5) {
@@ -422,9 +422,9 @@ int main(int argc, char **argv)
                 cfg.egress4 = prefix_of(argv[i] + 7);
         }
     }
-    rc = overlay_open(&cfg, &overlay, why, sizeof(why));
+    rc = overlay_open(&cfg, &overlay, &why);
     if (rc < 0) {
-        answer("open", rc, why);
+        answer("open", rc, why.text);
         return 1;
     }
     answer("open", 0, "");

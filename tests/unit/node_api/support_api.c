@@ -303,9 +303,9 @@ void world_open_api(struct world *w)
                      .logs_close = fake_logs_close,
                      .resolve_image = fake_resolve_image },
     };
-    char why[256];
+    struct fault why = { "" };
 
-    assert_int_equal(api_open(&cfg, &w->api, why, sizeof(why)), 0);
+    assert_int_equal(api_open(&cfg, &w->api, &why), 0);
 }
 
 void world_prepare(struct world *w)

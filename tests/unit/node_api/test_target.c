@@ -58,14 +58,14 @@ TEST(test_a_task_has_several_names)
         { "a place and a point", "web.1.", NULL },
         { "nothing", "", NULL },
     };
-    char why[256];
+    struct fault why = { "" };
     struct world w;
 
     world_open_member(&w);
     for (size_t i = 0; i < ARRAY_LEN(tasks); i++)
         add(&w, &tasks[i]);
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        const struct task *t = target_find_task(w.store, rows[i].name, why, sizeof(why));
+        const struct task *t = target_find_task(w.store, rows[i].name, &why);
 
         print_message("  %s\n", rows[i].why);
         if (rows[i].id == NULL)
@@ -73,8 +73,8 @@ TEST(test_a_task_has_several_names)
         else
             assert_string_equal(t == NULL ? "none" : t->id.text, rows[i].id);
     }
-    assert_null(target_find_task(w.store, "4", why, sizeof(why)));
-    assert_string_equal(why, "ID prefix 4 matches 2 tasks; use a longer one");
+    assert_null(target_find_task(w.store, "4", &why));
+    assert_string_equal(why.text, "ID prefix 4 matches 2 tasks; use a longer one");
     world_close(&w);
 }
 

@@ -168,7 +168,7 @@ static void remove_tree(const char *path)
     (void)rmdir(path);
 }
 
-static int open_member(struct world *w, raft_node_id id, bool bootstrap, char *why)
+static int open_member(struct world *w, raft_node_id id, bool bootstrap, struct fault *why)
 {
     struct member *m = &w->members[id - 1];
     struct raft_conf conf;
@@ -193,16 +193,16 @@ static int open_member(struct world *w, raft_node_id id, bool bootstrap, char *w
     }
     m->sum = m->count = m->applied = 0; /* the machine is volatile: the log brings it back */
     m->stopped = m->failed = false;
-    return raft_driver_open(&cfg, &m->driver, why, 256);
+    return raft_driver_open(&cfg, &m->driver, why);
 }
 
 static void start_member(struct world *w, raft_node_id id, bool bootstrap)
 {
-    char why[256];
-    int rc = open_member(w, id, bootstrap, why);
+    struct fault why;
+    int rc = open_member(w, id, bootstrap, &why);
 
     if (rc < 0)
-        fail_msg("member %d: %s", (int)id, why);
+        fail_msg("member %d: %s", (int)id, why.text);
 }
 
 static void world_init(struct world *w)
@@ -538,27 +538,27 @@ TEST(test_a_failed_write_is_the_end)
 TEST(test_a_second_driver_on_one_directory_is_refused)
 {
     struct world w;
-    char why[256];
+    struct fault why;
 
     world_init(&w);
     start_member(&w, 1, true);
     memcpy(w.members[1].dir, w.members[0].dir, sizeof(w.members[1].dir));
-    assert_int_equal(open_member(&w, 2, false, why), -EWOULDBLOCK);
-    assert_true(strstr(why, w.members[0].dir) != NULL);
+    assert_int_equal(open_member(&w, 2, false, &why), -EWOULDBLOCK);
+    assert_true(strstr(why.text, w.members[0].dir) != NULL);
     world_deinit(&w);
 }
 
 TEST(test_another_nodes_log_is_refused)
 {
     struct world w;
-    char why[256];
+    struct fault why;
 
     world_init(&w);
     start_member(&w, 1, true);
     put(&w, "x");
     stop_member(&w, 1);
     memcpy(w.members[1].dir, w.members[0].dir, sizeof(w.members[1].dir));
-    assert_int_equal(open_member(&w, 2, false, why), ERR_WRONG_CLUSTER);
+    assert_int_equal(open_member(&w, 2, false, &why), ERR_WRONG_CLUSTER);
     world_deinit(&w);
 }
 

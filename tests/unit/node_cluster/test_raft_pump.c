@@ -74,7 +74,7 @@ static void rig_init(struct rig *r, enum place place)
         .on_failed = on_failed,
     };
     struct raft_conf conf;
-    char why[256];
+    struct fault why = { "" };
 
     memset(r, 0, sizeof(*r));
     (void)snprintf(r->dir, sizeof(r->dir), "/tmp/raft-pump.XXXXXX");
@@ -88,8 +88,8 @@ static void rig_init(struct rig *r, enum place place)
     cfg.bootstrap = place == NEW ? NULL : &conf;
     cfg.election_timeout_ns = 50 * NS_PER_MS;
     cfg.heartbeat_ns = 10 * NS_PER_MS;
-    if (raft_driver_open(&cfg, &r->driver, why, sizeof(why)) < 0)
-        fail_msg("%s", why);
+    if (raft_driver_open(&cfg, &r->driver, &why) < 0)
+        fail_msg("%s", why.text);
 }
 
 static void on_stopped(void *ctx)

@@ -82,10 +82,10 @@ static void open_manager(struct seat *s, bool bootstrap)
                                   .send_dispatch = send_dispatch,
                                   .on_removed = on_removed,
                                   .on_failed = on_failed };
-    char why[256] = "";
+    struct fault why = { "" };
 
-    if (manager_open(&cfg, &s->manager, why, sizeof(why)) < 0)
-        fail_msg("%s", why);
+    if (manager_open(&cfg, &s->manager, &why) < 0)
+        fail_msg("%s", why.text);
 }
 
 void seat_open(struct seat *s)

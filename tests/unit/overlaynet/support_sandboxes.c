@@ -73,7 +73,7 @@ static void open_host(void)
                                        .mtu = 1400,
                                        .encrypted = true,
                                        .ingress = true };
-    char why[256] = "";
+    struct fault why = { "" };
 
     memset(cfg.static_secret, 7, sizeof(cfg.static_secret));
     assert_int_equal(crypto_scalarmult_base(cfg.static_public, cfg.static_secret), 0);
@@ -83,11 +83,11 @@ static void open_host(void)
     ingress.gateway4 = sandboxes_ip("10.78.0.1");
     ingress.subnet6 = (struct ip_prefix){ .addr = sandboxes_ip("fd78::"), .bits = 64 };
     ingress.gateway6 = sandboxes_ip("fd78::1");
-    if (overlay_open(&cfg, &sandboxes.overlay, why, sizeof(why)) < 0)
-        fail_msg("%s", why);
+    if (overlay_open(&cfg, &sandboxes.overlay, &why) < 0)
+        fail_msg("%s", why.text);
     config.overlay = sandboxes.overlay;
-    if (overlay_services_open(&config, &sandboxes.services, why, sizeof(why)) < 0)
-        fail_msg("%s", why);
+    if (overlay_services_open(&config, &sandboxes.services, &why) < 0)
+        fail_msg("%s", why.text);
     assert_int_equal(overlay_network_set(sandboxes.overlay, &network), 0);
     assert_int_equal(overlay_network_set(sandboxes.overlay, &ingress), 0);
 }

@@ -139,24 +139,6 @@ static void *logs_open(void *ctx, const struct task *task, const struct logs_opt
     return links == NULL ? NULL : task_logs_open(links, task, options, callbacks);
 }
 
-static void logs_hold(void *ctx, void *logs)
-{
-    (void)ctx;
-    task_logs_hold(logs);
-}
-
-static void logs_resume(void *ctx, void *logs)
-{
-    (void)ctx;
-    task_logs_resume(logs);
-}
-
-static void logs_close(void *ctx, void *logs)
-{
-    (void)ctx;
-    task_logs_close(logs);
-}
-
 static int exec_open(void *ctx, const struct api_exec *exec,
                      const struct stream_callbacks *callbacks, void **out)
 {
@@ -197,9 +179,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .leave = leave,
                                  .unlock = unlock,
                                  .logs_open = logs_open,
-                                 .logs_hold = logs_hold,
-                                 .logs_resume = logs_resume,
-                                 .logs_close = logs_close,
+                                 .logs_ops = &task_logs_ops,
                                  .exec_open = exec_open,
                                  .exec_ops = &task_exec_ops,
                                  .fetch_image = fetch_image,

@@ -30,7 +30,7 @@ void __wrap_wal_config_defaults(struct wal_config *cfg)
     cfg->entry_bytes_max = 1024 * 1024;
 }
 
-struct lane {
+struct disk_queue {
     struct raft_disk *disk;
     uv_work_t req;
     bool busy;
@@ -43,7 +43,7 @@ struct raft_disk {
     struct computer *computer;
     struct sim_loop *loop;
     struct raft_disk_events events;
-    struct lane lanes[RAFT_DISK_QUEUES];
+    struct disk_queue queues[RAFT_DISK_QUEUES];
     void (*on_closed)(void *ctx);
     void *closed_ctx;
     uv_work_t close;
@@ -60,7 +60,7 @@ int raft_disk_open(uv_loop_t *loop, const char *dir, const struct raft_disk_even
     d->loop = CONTAINER_OF(loop, struct sim_loop, uv);
     d->events = *events;
     for (unsigned i = 0; i < RAFT_DISK_QUEUES; i++)
-        d->lanes[i].disk = d;
+        d->queues[i].disk = d;
     *out = d;
     return 0;
 }
@@ -75,53 +75,53 @@ int raft_disk_run(struct raft_disk *d, const struct disk_job *job)
     return disk_mem_run_job(d->computer->raft_disk, job);
 }
 
-static void start_op(struct lane *l);
+static void start_op(struct disk_queue *q);
 
 static void run_op(uv_work_t *req)
 {
-    struct lane *l = CONTAINER_OF(req, struct lane, req);
-    const struct disk_op *op = &l->job.ops[l->next++];
+    struct disk_queue *q = CONTAINER_OF(req, struct disk_queue, req);
+    const struct disk_op *op = &q->job.ops[q->next++];
 
-    l->status = l->disk->loop->dead ? 0 : disk_mem_run(l->disk->computer->raft_disk, op);
+    q->status = q->disk->loop->dead ? 0 : disk_mem_run(q->disk->computer->raft_disk, op);
 }
 
 static void after_op(uv_work_t *req, int status)
 {
-    struct lane *l = CONTAINER_OF(req, struct lane, req);
-    struct raft_disk *d = l->disk;
+    struct disk_queue *q = CONTAINER_OF(req, struct disk_queue, req);
+    struct raft_disk *d = q->disk;
 
     (void)status;
-    if (l->status == 0 && l->next < l->job.op_count) {
-        start_op(l);
+    if (q->status == 0 && q->next < q->job.op_count) {
+        start_op(q);
         return;
     }
-    l->busy = false;
-    d->events.on_done(d->events.ctx, (unsigned)(l - d->lanes), l->status);
+    q->busy = false;
+    d->events.on_done(d->events.ctx, (unsigned)(q - d->queues), q->status);
 }
 
-static void start_op(struct lane *l)
+static void start_op(struct disk_queue *q)
 {
-    struct world *w = l->disk->computer->world;
+    struct world *w = q->disk->computer->world;
     mono_ns mean = w->options.disk_us * NS_PER_US;
 
-    loop_work(l->disk->loop, 10 * NS_PER_US + prng_below(&l->disk->loop->prng, 2 * mean + 1),
-              &l->req, run_op, after_op);
+    loop_work(q->disk->loop, 10 * NS_PER_US + prng_below(&q->disk->loop->prng, 2 * mean + 1),
+              &q->req, run_op, after_op);
 }
 
-void raft_disk_submit(struct raft_disk *d, unsigned lane, const struct disk_job *job)
+void raft_disk_submit(struct raft_disk *d, unsigned queue, const struct disk_job *job)
 {
-    struct lane *l = &d->lanes[lane];
+    struct disk_queue *q = &d->queues[queue];
 
-    CHECK(!l->busy && job->op_count > 0);
-    l->busy = true;
-    l->job = *job;
-    l->next = 0;
-    start_op(l);
+    CHECK(!q->busy && job->op_count > 0);
+    q->busy = true;
+    q->job = *job;
+    q->next = 0;
+    start_op(q);
 }
 
-bool raft_disk_is_busy(const struct raft_disk *d, unsigned lane)
+bool raft_disk_is_busy(const struct raft_disk *d, unsigned queue)
 {
-    return d->lanes[lane].busy;
+    return d->queues[queue].busy;
 }
 
 static void nothing(uv_work_t *req)
@@ -144,7 +144,7 @@ static void after_close(uv_work_t *req, int status)
 void raft_disk_close(struct raft_disk *d, void (*on_closed)(void *ctx), void *ctx)
 {
     for (unsigned i = 0; i < RAFT_DISK_QUEUES; i++)
-        CHECK(!d->lanes[i].busy);
+        CHECK(!d->queues[i].busy);
     d->on_closed = on_closed;
     d->closed_ctx = ctx;
     loop_work(d->loop, 10 * NS_PER_US, &d->close, nothing, after_close);
@@ -184,15 +184,15 @@ int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
                     struct store_disk **out, struct fault *why)
 {
     struct store_disk *d = calloc(1, sizeof(*d));
-    struct sim_loop *l = loop_enter(NULL);
+    struct sim_loop *q = loop_enter(NULL);
 
     (void)path;
     (void)key;
     (void)why;
-    loop_leave(l);
-    CHECK(d != NULL && l != NULL);
-    d->loop = l;
-    d->computer = computer_of_loop(&l->uv);
+    loop_leave(q);
+    CHECK(d != NULL && q != NULL);
+    d->loop = q;
+    d->computer = computer_of_loop(&q->uv);
     *out = d;
     return 0;
 }
@@ -373,13 +373,13 @@ int assignment_encrypt(const struct agent_driver *h, uint8_t **out, size_t *out_
 
 int assignment_write(const char *state_dir, const uint8_t *bytes, size_t len)
 {
-    struct sim_loop *l = loop_enter(NULL);
+    struct sim_loop *q = loop_enter(NULL);
     struct computer *c;
 
     (void)state_dir;
-    loop_leave(l);
-    c = computer_of_loop(&l->uv);
-    if (l->dead)
+    loop_leave(q);
+    c = computer_of_loop(&q->uv);
+    if (q->dead)
         return 0;
     buf_clear(&c->assignment);
     return buf_append(&c->assignment, bytes, len);

@@ -6,6 +6,7 @@
 
 #include "base/attr.h"
 #include "base/check.h"
+#include "base/unconst.h"
 
 /* 2026-01-01: certificates and the like want a plausible date. */
 #define WALL_EPOCH INT64_C(1767225600000000000)
@@ -72,12 +73,7 @@ static mono_ns now_of(const struct sim_loop *l)
 
 static struct sim_loop *loop_of(const uv_loop_t *uv)
 {
-    union {
-        const uv_loop_t *shared;
-        uv_loop_t *own;
-    } loop = { .shared = uv };
-
-    return CONTAINER_OF(loop.own, struct sim_loop, uv);
+    return CONTAINER_OF(unconst(uv), struct sim_loop, uv);
 }
 
 static struct sim_handle *state_of(const uv_handle_t *h)

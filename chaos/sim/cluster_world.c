@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/unconst.h"
 #include "chaos/sim/cluster_sim.h"
 
 #define BIRTH_S    60 /* from the first daemon to a cluster of all computers */
@@ -187,14 +188,9 @@ void world_fail(struct world *w, const char *format, ...)
 
 struct computer *computer_by_id(const struct world *w, const struct id *id)
 {
-    union {
-        const struct computer *shared;
-        struct computer *own; /* who asks holds the world */
-    } at = { .shared = w->computers };
-
     for (unsigned i = 0; i < w->computer_count; i++)
-        if (id_equal(&at.own[i].id, id))
-            return &at.own[i]; /* cppcheck-suppress returnDanglingLifetime ; of the world */
+        if (id_equal(&w->computers[i].id, id))
+            return unconst(&w->computers[i]);
     return NULL;
 }
 

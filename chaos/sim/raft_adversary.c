@@ -9,17 +9,17 @@
 #include "base/check.h"
 #include "chaos/sim/raft_sim.h"
 
-static struct host *pick_host(struct world *w, struct prng *p)
+static struct sim_host *pick_host(struct world *w, struct prng *p)
 {
     return &w->hosts[prng_below(p, w->host_count)];
 }
 
-static struct host *find_leader(struct world *w)
+static struct sim_host *find_leader(struct world *w)
 {
-    struct host *best = NULL;
+    struct sim_host *best = NULL;
 
     for (unsigned i = 0; i < w->host_count; i++) {
-        struct host *h = &w->hosts[i];
+        struct sim_host *h = &w->hosts[i];
 
         if (h->process.up && !h->process.paused && h->seen.role == RAFT_LEADER &&
             (best == NULL || h->seen.term > best->seen.term))
@@ -29,14 +29,14 @@ static struct host *find_leader(struct world *w)
 }
 
 /* The end of a fault is identified by host index and generation. */
-static uint64_t pack(const struct host *h)
+static uint64_t pack(const struct sim_host *h)
 {
     return (uint64_t)h->process.generation << 8 | h->index;
 }
 
-static struct host *unpack(struct world *w, uint64_t arg, bool any_life)
+static struct sim_host *unpack(struct world *w, uint64_t arg, bool any_life)
 {
-    struct host *h = &w->hosts[arg & 0xff];
+    struct sim_host *h = &w->hosts[arg & 0xff];
 
     return any_life || h->process.generation == (uint32_t)(arg >> 8) ? h : NULL;
 }
@@ -113,13 +113,13 @@ static void swizzle(struct world *w, struct prng *p)
 static void on_restart(void *ctx, uint64_t arg)
 {
     struct world *w = ctx;
-    struct host *h = unpack(w, arg, true);
+    struct sim_host *h = unpack(w, arg, true);
 
     if (!w->over && h->created)
         host_start(h);
 }
 
-static void crash_one(struct world *w, struct prng *p, struct host *h)
+static void crash_one(struct world *w, struct prng *p, struct sim_host *h)
 {
     static const enum disk_mem_crash_mode modes[] = { DISK_MEM_KEEP, DISK_MEM_LOSE, DISK_MEM_TEAR };
 
@@ -141,7 +141,7 @@ static void crash_some(struct world *w, struct prng *p)
 
 static void on_resume(void *ctx, uint64_t arg)
 {
-    struct host *h = unpack(ctx, arg, false);
+    struct sim_host *h = unpack(ctx, arg, false);
 
     if (h != NULL)
         host_resume(h);
@@ -149,7 +149,7 @@ static void on_resume(void *ctx, uint64_t arg)
 
 static void pause_one(struct world *w, struct prng *p)
 {
-    struct host *h = prng_chance(p, 0.5) ? find_leader(w) : pick_host(w, p);
+    struct sim_host *h = prng_chance(p, 0.5) ? find_leader(w) : pick_host(w, p);
 
     if (h == NULL || !h->process.up || h->process.paused)
         return;
@@ -160,7 +160,7 @@ static void pause_one(struct world *w, struct prng *p)
 
 static void skew_clock(struct world *w, struct prng *p)
 {
-    struct host *h = pick_host(w, p);
+    struct sim_host *h = pick_host(w, p);
 
     if (prng_chance(p, 0.5))
         sim_process_set_rate(&h->process, 0.8 + (double)prng_below(p, 45) / 100);
@@ -173,7 +173,7 @@ static void skew_clock(struct world *w, struct prng *p)
 static void on_disk_normal(void *ctx, uint64_t arg)
 {
     struct world *w = ctx;
-    struct host *h = unpack(w, arg, true);
+    struct sim_host *h = unpack(w, arg, true);
 
     if (!h->created)
         return;
@@ -187,7 +187,7 @@ static void on_disk_normal(void *ctx, uint64_t arg)
 
 static void slow_disk(struct world *w, struct prng *p)
 {
-    struct host *h = pick_host(w, p);
+    struct sim_host *h = pick_host(w, p);
 
     if (!h->created)
         return;
@@ -197,7 +197,7 @@ static void slow_disk(struct world *w, struct prng *p)
 
 static void fill_disk(struct world *w, struct prng *p)
 {
-    struct host *h = pick_host(w, p);
+    struct sim_host *h = pick_host(w, p);
 
     if (!h->created)
         return;
@@ -207,7 +207,7 @@ static void fill_disk(struct world *w, struct prng *p)
 
 static void fail_sync(struct world *w, struct prng *p)
 {
-    struct host *h = pick_host(w, p);
+    struct sim_host *h = pick_host(w, p);
 
     if (!h->process.up)
         return;
@@ -235,7 +235,7 @@ static int draw_file(void *arg, const char *file, uint64_t len)
 /* Flips bits while the node is down; it detects them when it starts. */
 static void rot_disk(struct world *w, struct prng *p)
 {
-    struct host *h = pick_host(w, p);
+    struct sim_host *h = pick_host(w, p);
     struct victim_file v = { .prng = p };
     struct disk_reader reader;
 
@@ -262,7 +262,7 @@ static void rot_disk(struct world *w, struct prng *p)
 static void on_restore(void *ctx, uint64_t arg)
 {
     struct world *w = ctx;
-    struct host *h = unpack(w, arg, true);
+    struct sim_host *h = unpack(w, arg, true);
 
     if (w->healing || w->damaged != 0 || h->retired || h->old_disk == NULL)
         return;
@@ -275,7 +275,7 @@ static void on_restore(void *ctx, uint64_t arg)
 /* Copies a disk now and restores it later, like a backup or a snapshot of a virtual machine. */
 static void restore_disk(struct world *w, struct prng *p)
 {
-    struct host *h = pick_host(w, p);
+    struct sim_host *h = pick_host(w, p);
 
     if (!h->created || h->retired || h->damaged || w->options.voters < 2)
         return;
@@ -298,7 +298,7 @@ static raft_node_id fresh_id(struct world *w, struct prng *p)
 
 static bool is_tombstoned(struct world *w, raft_node_id id)
 {
-    const struct host *leader = find_leader(w);
+    const struct sim_host *leader = find_leader(w);
 
     /* Ask the leader's configuration only when it is committed. */
     return leader != NULL && !raft_conf_current(leader->raft)->joint &&
@@ -306,10 +306,10 @@ static bool is_tombstoned(struct world *w, raft_node_id id)
            raft_conf_is_removed(raft_conf_current(leader->raft), id);
 }
 
-static struct host *spare_host(struct world *w, struct prng *p)
+static struct sim_host *spare_host(struct world *w, struct prng *p)
 {
     for (unsigned i = 0; i < w->host_count; i++) {
-        struct host *h = &w->hosts[i];
+        struct sim_host *h = &w->hosts[i];
 
         if (!h->created)
             return h;
@@ -331,7 +331,7 @@ static uint32_t count_voters(const struct raft_conf *c)
 }
 
 /* One or two random operations. Removes members only while enough voters remain. */
-static void change_members(struct world *w, struct prng *p, struct host *leader)
+static void change_members(struct world *w, struct prng *p, struct sim_host *leader)
 {
     const struct raft_conf *c = raft_conf_current(leader->raft);
     struct raft_conf_op ops[2];
@@ -341,7 +341,7 @@ static void change_members(struct world *w, struct prng *p, struct host *leader)
 
     for (size_t i = 0; i < count; i++) {
         const struct raft_member *m = &c->members[prng_below(p, c->member_count)];
-        struct host *spare = prng_chance(p, 0.45) ? spare_host(w, p) : NULL;
+        struct sim_host *spare = prng_chance(p, 0.45) ? spare_host(w, p) : NULL;
         bool shrink = voters > 2 && w->damaged == 0;
 
         ops[i] = (struct raft_conf_op){ .type = RAFT_SET_CONTEXT, .id = m->id };
@@ -367,7 +367,7 @@ static void change_members(struct world *w, struct prng *p, struct host *leader)
 
 static void change_some(struct world *w, struct prng *p)
 {
-    struct host *leader = find_leader(w);
+    struct sim_host *leader = find_leader(w);
 
     if (leader != NULL)
         change_members(w, p, leader);
@@ -376,7 +376,7 @@ static void change_some(struct world *w, struct prng *p)
 /* Cuts the leader's outgoing packets and requests a membership change from it at the same time. */
 static void make_island(struct world *w, struct prng *p)
 {
-    struct host *leader = find_leader(w);
+    struct sim_host *leader = find_leader(w);
     unsigned group[NODES_MAX] = { 0 };
 
     if (leader == NULL)
@@ -391,7 +391,7 @@ static void make_island(struct world *w, struct prng *p)
 static void on_stopped(void *ctx, uint64_t arg)
 {
     struct world *w = ctx;
-    struct host *h = unpack(w, arg, false);
+    struct sim_host *h = unpack(w, arg, false);
 
     if (h == NULL || !h->process.up)
         return;
@@ -401,7 +401,7 @@ static void on_stopped(void *ctx, uint64_t arg)
 
 static void move_leadership(struct world *w, struct prng *p)
 {
-    struct host *leader = find_leader(w), *other = pick_host(w, p);
+    struct sim_host *leader = find_leader(w), *other = pick_host(w, p);
     struct raft_event event = { .type = RAFT_TRANSFER };
 
     if (leader == NULL)
@@ -493,7 +493,7 @@ static void leave_some_dead(struct world *w)
     if (w->options.stubborn == 0 || w->damaged != 0)
         return;
     for (unsigned i = 0; i < w->host_count; i++) {
-        const struct host *h = &w->hosts[i];
+        const struct sim_host *h = &w->hosts[i];
 
         if (!h->process.up)
             return;
@@ -522,7 +522,7 @@ void adversary_end(struct world *w)
     w->net.repeat = 0;
     w->net.delay_mean = 200 * NS_PER_US;
     for (unsigned i = 0; i < w->host_count; i++) {
-        struct host *h = &w->hosts[i];
+        struct sim_host *h = &w->hosts[i];
 
         if (!h->created || h->retired)
             continue;

@@ -62,7 +62,7 @@ static void grow_seen(struct world *w)
 }
 
 /* Index and term identify the same entry and predecessor on all nodes; by induction, whole logs. */
-static void check_entry(struct host *h, const struct raft_entry *e, raft_term prev_term)
+static void check_entry(struct sim_host *h, const struct raft_entry *e, raft_term prev_term)
 {
     struct world *w = h->world;
     struct seen_entry *seen, fresh = { e->id.index, e->id.term, prev_term, content_of(e) };
@@ -79,7 +79,7 @@ static void check_entry(struct host *h, const struct raft_entry *e, raft_term pr
     }
 }
 
-static void check_writes(struct host *h, const struct raft_output *out)
+static void check_writes(struct sim_host *h, const struct raft_output *out)
 {
     for (size_t i = 0; i < out->write_count; i++) {
         const struct raft_write_op *op = &out->writes[i];
@@ -103,7 +103,7 @@ static void check_writes(struct host *h, const struct raft_output *out)
 
 /* Entries committed in an earlier term are in the logs of all later leaders. A node that was paused
  * and wins an old term late may lack entries of the terms after it. */
-static raft_index missing_entry(struct host *h)
+static raft_index missing_entry(struct sim_host *h)
 {
     struct world *w = h->world;
     raft_index i = w->canon_last;
@@ -116,7 +116,7 @@ static raft_index missing_entry(struct host *h)
     return log_term(&h->raft->log, i, &term) && term == w->canon[i].term ? 0 : i;
 }
 
-static void check_leader(struct host *h)
+static void check_leader(struct sim_host *h)
 {
     struct world *w = h->world;
     raft_term term = h->raft->term;
@@ -144,7 +144,7 @@ static void check_leader(struct host *h)
 
 /* A vote counts once the node has sent it. It must stay the only one in its term, also after
  * crashes. */
-void check_vote(struct host *h, raft_term term, raft_node_id candidate)
+void check_vote(struct sim_host *h, raft_term term, raft_node_id candidate)
 {
     struct world *w = h->world;
 
@@ -190,7 +190,7 @@ static uint64_t hash_conf(const struct raft_conf *c)
 
 /* A log that starts after an entry starts with the configuration of that entry, or with none: a
  * node that joined by replaying the log does not know the first one, which was never an entry. */
-static void check_base(struct host *h)
+static void check_base(struct sim_host *h)
 {
     raft_index base = h->raft->log.base.last.index;
     struct world *w = h->world;
@@ -204,7 +204,7 @@ static void check_base(struct host *h)
 }
 
 /* An entry that one node considers committed is the same on all nodes from then on. */
-static void check_commit(struct host *h)
+static void check_commit(struct sim_host *h)
 {
     struct world *w = h->world;
     const struct raft_log *log = &h->raft->log;
@@ -230,13 +230,13 @@ static void check_commit(struct host *h)
 }
 
 /* The disk has everything that the node acknowledged, unless it was damaged or restored. */
-static bool is_repaired(const struct host *h, const struct raft_status *now)
+static bool is_repaired(const struct sim_host *h, const struct raft_status *now)
 {
     return (h->is_copy || h->recovery.acknowledged.term != 0) && !now->repairing &&
            !now->recalling && !is_behind_recall(h->raft) && h->raft->log.stable == now->last.index;
 }
 
-void check_output(struct host *h, const struct raft_output *out)
+void check_output(struct sim_host *h, const struct raft_output *out)
 {
     struct raft_status now;
 
@@ -258,7 +258,7 @@ void check_output(struct host *h, const struct raft_output *out)
 }
 
 /* Checks the whole recovered log like a new one. */
-void check_start(struct host *h)
+void check_start(struct sim_host *h)
 {
     const struct raft_log *log = &h->raft->log;
 
@@ -290,7 +290,7 @@ static void note_run(struct world *w, const struct raft_entry *e)
 }
 
 /* The first node that applies an entry advances the canonical machine; the others must match it. */
-void check_applied(struct host *h, const struct raft_entry *e)
+void check_applied(struct sim_host *h, const struct raft_entry *e)
 {
     struct world *w = h->world;
     struct canon_entry *c = canon_at(w, e->id.index);
@@ -313,7 +313,7 @@ void check_applied(struct host *h, const struct raft_entry *e)
                    e->id.index);
 }
 
-void check_installed(struct host *h)
+void check_installed(struct sim_host *h)
 {
     struct world *w = h->world;
     raft_index at = h->machine.applied.index;

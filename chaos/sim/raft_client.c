@@ -97,10 +97,10 @@ void client_begin(struct client *c)
     try_again(c, 0);
 }
 
-static struct host *choose_host(struct client *c)
+static struct sim_host *choose_host(struct client *c)
 {
     struct world *w = c->world;
-    struct host *h;
+    struct sim_host *h;
 
     if (prng_chance(&w->workload, 0.6)) /* the last known leader */
         c->target = (unsigned)prng_below(&w->workload, w->host_count);
@@ -113,7 +113,7 @@ static struct host *choose_host(struct client *c)
     return h;
 }
 
-static void propose(struct client *c, struct host *h)
+static void propose(struct client *c, struct sim_host *h)
 {
     uint8_t buf[MACHINE_COMMAND_LEN + 65536];
     struct raft_proposal p = { .type = RAFT_ENTRY_SESSION, .ticket = ticket_of(c) };
@@ -132,7 +132,7 @@ static void propose(struct client *c, struct host *h)
     (void)host_step(h, &event); /* if refused, the retry uses another member */
 }
 
-static void ask(struct client *c, struct host *h)
+static void ask(struct client *c, struct sim_host *h)
 {
     struct raft_event event = { .type = RAFT_READ };
 
@@ -144,7 +144,7 @@ static void on_try(void *ctx, uint64_t arg)
 {
     struct client *c = ctx;
     struct world *w = c->world;
-    struct host *h;
+    struct sim_host *h;
 
     if (w->over || c->request != arg || c->state == CLIENT_IDLE)
         return;
@@ -196,7 +196,7 @@ void client_applied(struct world *w, uint64_t ticket, struct raft_entry_id id, i
     finish(c);
 }
 
-void client_read_done(struct world *w, struct host *h, const struct raft_read_result *r)
+void client_read_done(struct world *w, struct sim_host *h, const struct raft_read_result *r)
 {
     struct client *c = find_client(w, r->ticket);
     struct recorded_op *o;

@@ -18,7 +18,7 @@ enum { OWN_ENTRIES_ROOM = 24 << 10 }; /* for entries that a leader appends itsel
 
 static void on_disk_done(void *ctx, unsigned queue, int status);
 
-void host_init(struct host *h, struct world *w, unsigned index)
+void host_init(struct sim_host *h, struct world *w, unsigned index)
 {
     h->world = w;
     h->index = index;
@@ -30,7 +30,7 @@ void host_init(struct host *h, struct world *w, unsigned index)
     sim_process_init(&h->process, &w->clock);
 }
 
-struct host *host_by_id(struct world *w, raft_node_id id)
+struct sim_host *host_by_id(struct world *w, raft_node_id id)
 {
     for (unsigned i = 0; i < w->host_count; i++)
         if (w->hosts[i].created && w->hosts[i].id == id)
@@ -56,7 +56,7 @@ void sim_slice_drop(struct slice *s)
 
 /* --- start and stop */
 
-static void drop_memory(struct host *h)
+static void drop_memory(struct sim_host *h)
 {
     mail_drop(h);
     for (size_t i = 0; i < h->applying_count; i++)
@@ -81,7 +81,7 @@ static void drop_memory(struct host *h)
     sim_snapshot_clear(&h->held);
 }
 
-void host_crash(struct host *h, enum disk_mem_crash_mode mode)
+void host_crash(struct sim_host *h, enum disk_mem_crash_mode mode)
 {
     if (!h->process.up)
         return;
@@ -98,26 +98,26 @@ void host_crash(struct host *h, enum disk_mem_crash_mode mode)
 
 static void on_supervised(void *ctx, uint64_t arg)
 {
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
 
     if (!h->world->over && h->created && h->process.generation == (uint32_t)arg)
         host_start(h);
 }
 
 /* Its disk failed, so it stopped, and is started again. The contents of the disk are unknown. */
-static void fail_stop(struct host *h)
+static void fail_stop(struct sim_host *h)
 {
     host_crash(h, DISK_MEM_LOSE);
     sim_clock_after(&h->world->clock, 200 * NS_PER_MS, on_supervised, h, h->process.generation);
 }
 
-void host_retire(struct host *h)
+void host_retire(struct sim_host *h)
 {
     host_crash(h, DISK_MEM_LOSE);
     h->retired = true;
 }
 
-static void drop_copy(struct host *h)
+static void drop_copy(struct sim_host *h)
 {
     disk_mem_free(h->old_disk);
     h->old_disk = NULL;
@@ -148,7 +148,7 @@ static int copy_file(void *arg, const char *file, uint64_t len)
 }
 
 /* A snapshot of the whole virtual machine: everything at one moment. */
-void host_copy_disk(struct host *h)
+void host_copy_disk(struct sim_host *h)
 {
     struct copying c = { .from = h->disk.mem, .to = disk_mem_new(256 * MIB) };
     struct disk_reader reader = disk_mem_reader(h->disk.mem);
@@ -164,7 +164,7 @@ void host_copy_disk(struct host *h)
     h->old_checkpoint.installed.conf = sim_slice_copy(h->checkpoint.installed.conf);
 }
 
-void host_restore_disk(struct host *h)
+void host_restore_disk(struct sim_host *h)
 {
     host_crash(h, DISK_MEM_LOSE);
     disk_mem_free(h->disk.mem);
@@ -182,7 +182,7 @@ void host_restore_disk(struct host *h)
     h->is_copy = true;
 }
 
-void host_deinit(struct host *h)
+void host_deinit(struct sim_host *h)
 {
     drop_copy(h);
     buf_deinit(&h->old_checkpoint.machine);
@@ -201,7 +201,7 @@ void host_deinit(struct host *h)
     sim_process_deinit(&h->process);
 }
 
-void host_create(struct host *h, raft_node_id id)
+void host_create(struct sim_host *h, raft_node_id id)
 {
     if (h->created)
         sim_disk_deinit(&h->disk);
@@ -220,7 +220,7 @@ void host_create(struct host *h, raft_node_id id)
     host_start(h);
 }
 
-static void open_wal(struct host *h)
+static void open_wal(struct sim_host *h)
 {
     struct disk_reader reader = disk_mem_reader(h->disk.mem);
     struct wal_config cfg;
@@ -247,7 +247,7 @@ static void open_wal(struct host *h)
 
 /* Before a host starts its core, it waits until the recovered log is on disk and has a segment with
  * room. False: the disk failed. */
-static bool settle_log(struct host *h)
+static bool settle_log(struct sim_host *h)
 {
     struct disk_job job;
 
@@ -265,7 +265,7 @@ static bool settle_log(struct host *h)
     return true;
 }
 
-static void load_machine(struct host *h)
+static void load_machine(struct sim_host *h)
 {
     machine_init(&h->machine);
     h->has_machine = true;
@@ -273,7 +273,7 @@ static void load_machine(struct host *h)
         machine_decode(&h->machine, buf_slice(&h->checkpoint.machine));
 }
 
-static struct raft_config make_config(const struct host *h)
+static struct raft_config make_config(const struct sim_host *h)
 {
     const struct raft_options *o = &h->world->options;
 
@@ -293,13 +293,13 @@ static struct raft_config make_config(const struct host *h)
 
 /* The first configuration is not in the log. A node without a log, because it is new or because its
  * disk lost it, gets the configuration at its start. */
-static bool lacks_first_conf(const struct host *h)
+static bool lacks_first_conf(const struct sim_host *h)
 {
     return raft_conf_find(h->world->first_conf, h->id) != NULL && h->recovery.base.conf.len == 0 &&
            h->recovery.base.last.index == 0 && h->recovery.entry_count == 0;
 }
 
-void host_start(struct host *h)
+void host_start(struct sim_host *h)
 {
     struct raft_event event = { .type = RAFT_START };
     struct raft_config cfg;
@@ -357,7 +357,7 @@ void host_start(struct host *h)
 
 static void fire_timer(void *ctx, uint64_t arg)
 {
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
 
     (void)arg;
     h->timer_at = MONO_NEVER;
@@ -366,14 +366,14 @@ static void fire_timer(void *ctx, uint64_t arg)
 
 static void on_timer(void *ctx, uint64_t arg)
 {
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
 
     if (h->timer_at <= h->world->clock.now)
         sim_process_run(&h->process, (uint32_t)arg, fire_timer, h, 0);
 }
 
 /* Wake-ups are cheap and early ones harmless, so they are never cancelled. */
-static void set_timer(struct host *h, mono_ns deadline)
+static void set_timer(struct sim_host *h, mono_ns deadline)
 {
     mono_ns real = sim_process_real(&h->process, deadline);
 
@@ -385,7 +385,7 @@ static void set_timer(struct host *h, mono_ns deadline)
 }
 
 /* Saves the applied state at random times. */
-void host_checkpoint(struct host *h)
+void host_checkpoint(struct sim_host *h)
 {
     machine_encode(&h->machine, 0, &h->checkpoint.machine);
     h->checkpoint.applied = h->machine.applied.index;
@@ -393,7 +393,7 @@ void host_checkpoint(struct host *h)
 
 static void run_apply(void *ctx, uint64_t arg)
 {
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
     struct raft_event event = { .type = RAFT_APPLIED };
     struct raft_entry *entries = h->applying;
     size_t count = h->applying_count;
@@ -421,12 +421,12 @@ static void run_apply(void *ctx, uint64_t arg)
 
 static void on_apply(void *ctx, uint64_t arg)
 {
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
 
     sim_process_run(&h->process, (uint32_t)arg, run_apply, h, 0);
 }
 
-static void queue_committed(struct host *h, const struct raft_output *out)
+static void queue_committed(struct sim_host *h, const struct raft_output *out)
 {
     if (out->committed_count == 0)
         return;
@@ -450,7 +450,7 @@ static void queue_committed(struct host *h, const struct raft_output *out)
 
 /* --- the pump */
 
-void host_pump(struct host *h)
+void host_pump(struct sim_host *h)
 {
     struct disk_job job;
 
@@ -461,7 +461,7 @@ void host_pump(struct host *h)
 
 static void on_disk_done(void *ctx, unsigned queue, int status)
 {
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
     struct raft_event event = { .type = RAFT_PERSISTED };
 
     wal_job_done(h->wal, (enum wal_queue)queue, status);
@@ -479,12 +479,12 @@ static void on_disk_done(void *ctx, unsigned queue, int status)
         host_pump(h);
 }
 
-bool host_has_room(const struct host *h, size_t entries, size_t bytes)
+bool host_has_room(const struct sim_host *h, size_t entries, size_t bytes)
 {
     return wal_room(h->wal) >= OWN_ENTRIES_ROOM + bytes + entries * WAL_ENTRY_OVERHEAD;
 }
 
-int host_step(struct host *h, const struct raft_event *event)
+int host_step(struct sim_host *h, const struct raft_event *event)
 {
     struct raft_event fed = *event;
     struct raft_output out;

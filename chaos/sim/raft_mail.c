@@ -32,7 +32,7 @@ static raft_term vote_in(const struct raft_message *m)
 /* A vote is cast when it is sent; one that was lost with the disk before does not count. The last
  * two bytes contain how often the disks of sender and receiver were restored: a restore closes
  * connections. */
-static void post(struct host *h, unsigned to, raft_term vote_term, struct slice bytes)
+static void post(struct sim_host *h, unsigned to, raft_term vote_term, struct slice bytes)
 {
     uint8_t *packet = malloc(bytes.len + 2);
 
@@ -46,7 +46,7 @@ static void post(struct host *h, unsigned to, raft_term vote_term, struct slice 
     free(packet);
 }
 
-static void park(struct host *h, unsigned to, const struct raft_message *m, struct slice bytes)
+static void park(struct sim_host *h, unsigned to, const struct raft_message *m, struct slice bytes)
 {
     struct parked *p = malloc(sizeof(*p) + bytes.len);
 
@@ -61,13 +61,13 @@ static void park(struct host *h, unsigned to, const struct raft_message *m, stru
     h->parked_last = p;
 }
 
-void mail_send(struct host *h, const struct raft_output *out)
+void mail_send(struct sim_host *h, const struct raft_output *out)
 {
     struct world *w = h->world;
 
     for (size_t i = 0; i < out->message_count; i++) {
         const struct raft_message *m = &out->messages[i];
-        const struct host *to = host_by_id(w, m->to);
+        const struct sim_host *to = host_by_id(w, m->to);
         struct slice bytes;
 
         if (to == NULL)
@@ -81,7 +81,7 @@ void mail_send(struct host *h, const struct raft_output *out)
     }
 }
 
-void mail_send_parked(struct host *h)
+void mail_send_parked(struct sim_host *h)
 {
     struct parked **at = &h->parked_first;
 
@@ -102,7 +102,7 @@ void mail_send_parked(struct host *h)
 
 /* --- receiving */
 
-static void receive(struct host *h, struct slice bytes)
+static void receive(struct sim_host *h, struct slice bytes)
 {
     struct world *w = h->world;
     struct raft_event event = { .type = RAFT_MESSAGE };
@@ -127,7 +127,7 @@ static void receive(struct host *h, struct slice bytes)
                    raft_message_name(event.message.type));
 }
 
-static void park_arrival(struct host *h, unsigned from, struct slice bytes)
+static void park_arrival(struct sim_host *h, unsigned from, struct slice bytes)
 {
     struct parked *p = malloc(sizeof(*p) + bytes.len);
     struct parked **end = &h->inbox;
@@ -145,7 +145,7 @@ static void park_arrival(struct host *h, unsigned from, struct slice bytes)
 void host_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes)
 {
     struct world *w = ctx;
-    struct host *h = &w->hosts[to];
+    struct sim_host *h = &w->hosts[to];
 
     if (!h->process.up || bytes.ptr[bytes.len - 2] != w->hosts[from].copies ||
         bytes.ptr[bytes.len - 1] != h->copies)
@@ -156,7 +156,7 @@ void host_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes)
         receive(h, slice_of(bytes.ptr, bytes.len - 2));
 }
 
-void host_resume(struct host *h)
+void host_resume(struct sim_host *h)
 {
     struct parked *p;
 
@@ -168,7 +168,7 @@ void host_resume(struct host *h)
     }
 }
 
-void mail_drop(struct host *h)
+void mail_drop(struct sim_host *h)
 {
     struct parked *p;
 

@@ -38,7 +38,7 @@ struct checkpoint {
     struct raft_base installed; /* conf is owned */
 };
 
-struct host {
+struct sim_host {
     struct world *world;
     unsigned index;
     raft_node_id id;
@@ -130,7 +130,7 @@ struct world {
     struct sim_net net;
     struct sim_trace trace;
     struct prng adversary, workload, lives;
-    struct host hosts[NODES_MAX];
+    struct sim_host hosts[NODES_MAX];
     unsigned host_count;
     struct client clients[CLIENTS_MAX];
     struct recorded_op *ops;
@@ -170,31 +170,31 @@ struct world {
 };
 
 /* --- raft_host.c */
-void host_init(struct host *h, struct world *w, unsigned index);
-void host_deinit(struct host *h);
-void host_create(struct host *h, raft_node_id id);
-void host_start(struct host *h);
-void host_crash(struct host *h, enum disk_mem_crash_mode mode);
-void host_retire(struct host *h); /* crash without a restart; its disk is deleted */
-void host_copy_disk(struct host *h);
-void host_restore_disk(struct host *h); /* crash; the disk is the copy made before */
-int host_step(struct host *h, const struct raft_event *event);
-void host_checkpoint(struct host *h); /* saves the applied state */
-void host_pump(struct host *h);
-bool host_has_room(const struct host *h, size_t entries, size_t bytes);
-struct host *host_by_id(struct world *w, raft_node_id id);
+void host_init(struct sim_host *h, struct world *w, unsigned index);
+void host_deinit(struct sim_host *h);
+void host_create(struct sim_host *h, raft_node_id id);
+void host_start(struct sim_host *h);
+void host_crash(struct sim_host *h, enum disk_mem_crash_mode mode);
+void host_retire(struct sim_host *h); /* crash without a restart; its disk is deleted */
+void host_copy_disk(struct sim_host *h);
+void host_restore_disk(struct sim_host *h); /* crash; the disk is the copy made before */
+int host_step(struct sim_host *h, const struct raft_event *event);
+void host_checkpoint(struct sim_host *h); /* saves the applied state */
+void host_pump(struct sim_host *h);
+bool host_has_room(const struct sim_host *h, size_t entries, size_t bytes);
+struct sim_host *host_by_id(struct world *w, raft_node_id id);
 struct slice sim_slice_copy(struct slice s);
 void sim_slice_drop(struct slice *s);
 
 /* --- raft_mail.c */
-void mail_send(struct host *h, const struct raft_output *out);
-void mail_send_parked(struct host *h); /* after a flush */
-void mail_drop(struct host *h);        /* the process has stopped */
+void mail_send(struct sim_host *h, const struct raft_output *out);
+void mail_send_parked(struct sim_host *h); /* after a flush */
+void mail_drop(struct sim_host *h);        /* the process has stopped */
 void host_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes);
-void host_resume(struct host *h);
+void host_resume(struct sim_host *h);
 
 /* --- raft_snapshot.c */
-void snapshot_work(struct host *h, const struct raft_output *out);
+void snapshot_work(struct sim_host *h, const struct raft_output *out);
 void sim_snapshot_clear(struct sim_snapshot *s);
 
 /* --- raft_client.c */
@@ -202,15 +202,15 @@ void client_init(struct client *c, struct world *w, unsigned index);
 void client_begin(struct client *c);
 bool client_is_done(const struct client *c);
 void client_applied(struct world *w, uint64_t ticket, struct raft_entry_id id, int32_t result);
-void client_read_done(struct world *w, struct host *h, const struct raft_read_result *r);
+void client_read_done(struct world *w, struct sim_host *h, const struct raft_read_result *r);
 
 /* --- raft_check.c */
 void world_fail(struct world *w, const char *format, ...) PRINTF_LIKE(2, 3);
-void check_output(struct host *h, const struct raft_output *out);
-void check_vote(struct host *h, raft_term term, raft_node_id candidate);
-void check_start(struct host *h);
-void check_applied(struct host *h, const struct raft_entry *e);
-void check_installed(struct host *h);
+void check_output(struct sim_host *h, const struct raft_output *out);
+void check_vote(struct sim_host *h, raft_term term, raft_node_id candidate);
+void check_start(struct sim_host *h);
+void check_applied(struct sim_host *h, const struct raft_entry *e);
+void check_installed(struct sim_host *h);
 void check_history(struct world *w);
 uint64_t content_of(const struct raft_entry *e);
 

@@ -18,7 +18,7 @@ void sim_snapshot_clear(struct sim_snapshot *s)
 
 static void run_create(void *ctx, uint64_t arg)
 {
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
     struct raft_event event = { .type = RAFT_SNAPSHOT_READY };
     struct raft_snapshot *s = &event.snapshot_ready;
     size_t at = 0;
@@ -47,14 +47,14 @@ static void run_create(void *ctx, uint64_t arg)
 }
 
 struct errand { /* a snapshot operation in progress */
-    struct host *host;
+    struct sim_host *host;
     uint32_t generation;
     struct raft_snapshot_work work;
     struct slice data;
     struct slice conf;
 };
 
-static void run_read(struct host *h, const struct errand *e)
+static void run_read(struct sim_host *h, const struct errand *e)
 {
     struct raft_event event = { .type = RAFT_SNAPSHOT_CHUNK };
 
@@ -67,7 +67,7 @@ static void run_read(struct host *h, const struct errand *e)
     (void)host_step(h, &event); /* the core requested it: cannot fail */
 }
 
-static void run_stage(struct host *h, const struct errand *e)
+static void run_stage(struct sim_host *h, const struct errand *e)
 {
     struct raft_event event = { .type = RAFT_SNAPSHOT_STAGED };
     struct sim_snapshot *s = &h->staged;
@@ -88,7 +88,7 @@ static void run_stage(struct host *h, const struct errand *e)
     (void)host_step(h, &event);
 }
 
-static void run_install(struct host *h, const struct errand *e)
+static void run_install(struct sim_host *h, const struct errand *e)
 {
     struct raft_event event = { .type = RAFT_SNAPSHOT_INSTALLED };
 
@@ -121,7 +121,7 @@ static void run_install(struct host *h, const struct errand *e)
 static void run_errand(void *ctx, uint64_t arg)
 {
     struct errand *e = (struct errand *)(uintptr_t)arg;
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
 
     if (e->work.type == RAFT_WORK_READ)
         run_read(h, e);
@@ -150,12 +150,12 @@ static void on_errand(void *ctx, uint64_t arg)
 
 static void on_create(void *ctx, uint64_t arg)
 {
-    struct host *h = ctx;
+    struct sim_host *h = ctx;
 
     sim_process_run(&h->process, (uint32_t)arg, run_create, h, 0);
 }
 
-void snapshot_work(struct host *h, const struct raft_output *out)
+void snapshot_work(struct sim_host *h, const struct raft_output *out)
 {
     struct sim_clock *clock = &h->world->clock;
 

@@ -189,11 +189,11 @@ static void change_leader(struct world *w)
 /* Why the cluster has not settled yet; NULL when it has. */
 static const char *unsettled(struct world *w)
 {
-    const struct host *leader = NULL;
+    const struct sim_host *leader = NULL;
     const struct raft_conf *c;
 
     for (unsigned i = 0; i < w->host_count; i++) {
-        const struct host *h = &w->hosts[i];
+        const struct sim_host *h = &w->hosts[i];
 
         if (h->process.up && h->seen.role == RAFT_LEADER &&
             (leader == NULL || h->seen.term > leader->seen.term))
@@ -207,7 +207,7 @@ static const char *unsettled(struct world *w)
     if (leader->seen.commit_index != leader->seen.last.index)
         return "the leader's log is not committed";
     for (uint32_t i = 0; i < c->member_count; i++) {
-        const struct host *h = host_by_id(w, c->members[i].id);
+        const struct sim_host *h = host_by_id(w, c->members[i].id);
 
         if (h == NULL || !h->process.up)
             continue;
@@ -231,7 +231,7 @@ static void print_hosts(struct world *w)
     static const char *const roles[] = { "follower", "pre-candidate", "candidate", "leader" };
 
     for (unsigned i = 0; i < w->host_count; i++) {
-        const struct host *h = &w->hosts[i];
+        const struct sim_host *h = &w->hosts[i];
         const struct raft_status *s = &h->seen;
 
         sim_trace_line(&w->trace, w->clock.now,

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/unconst.h"
 #include "node/agent/agent_driver_impl.h"
 
 static void wake(struct agent_driver *d)
@@ -232,12 +233,7 @@ static bool parse_task_id(const char *text, struct id *out)
 
 static struct container_status status_of(const struct container_info *info)
 {
-    union {
-        const char *shared;
-        char *member; /* a borrowed string in a struct that is only copied from */
-    } id = { .shared = info->spec->id };
-
-    return (struct container_status){ .container_id = id.member,
+    return (struct container_status){ .container_id = unconst(info->spec->id),
                                       .pid = info->pid,
                                       .exit_code = info->exit_code };
 }

@@ -18,8 +18,9 @@
 
 #include <uv.h>
 
-#include "node/control/admit.h"
-#include "node/store/store.h"
+#include "node/object/network.h"
+#include "node/object/node.h"
+#include "node/object/task.h"
 #include "runtime/runtime.h"
 
 #define API_VERSION     "1.47" /* offered, and ... */
@@ -31,7 +32,12 @@
 #define API_EVENTS_KEPT     1024 /* for GET /events?since= */
 #define API_REMOTES_MAX     64
 
+struct admit;
 struct api;
+struct cluster_spec;
+struct store;
+struct store_changes;
+struct transaction;
 
 /* `err` is 0 or a code of base/err.h, `why` then a sentence for people, borrowed for the call. Each
  * is called exactly once, perhaps before the function that took it returns. */
@@ -143,9 +149,7 @@ struct api_backend {
      * comes. Otherwise valid until on_end. close: on_end follows, perhaps at once. */
     void *(*logs_open)(void *ctx, const struct task *task, const struct logs_options *options,
                        const struct api_log_callbacks *callbacks);
-    void (*logs_hold)(void *ctx, void *logs);
-    void (*logs_resume)(void *ctx, void *logs);
-    void (*logs_close)(void *ctx, void *logs);
+    const struct api_process_ops *logs_ops; /* hold, resume and close */
 
     /* --- a command in a task of another node (manager). On success `*out` is valid until on_end,
      * which does not come before this returns; on error no call comes. NULL: there is no way. */

@@ -24,6 +24,8 @@
 #include "node/api/filters.h"
 #include "node/api/members.h"
 #include "node/api/route.h"
+#include "node/control/admit.h"
+#include "node/store/store.h"
 
 #define REQUEST_RETRIES_MAX 5           /* of a change that lost a race */
 #define STREAM_BUFFER_MAX   (1 * MIB)   /* an event stream that lags this far behind is cut */

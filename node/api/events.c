@@ -223,11 +223,9 @@ static bool describe(json_t *attributes, const struct store_change *c)
     const struct object *old = c->after != NULL ? c->before : NULL;
 
     if (c->kind == OBJECT_NODE)
-        return describe_node(attributes, (const struct node *)(const void *)old,
-                             (const struct node *)(const void *)new);
+        return describe_node(attributes, object_node(old), object_node(new));
     if (c->kind == OBJECT_SERVICE)
-        return describe_service(attributes, (const struct service *)(const void *)old,
-                                (const struct service *)(const void *)new);
+        return describe_service(attributes, object_service(old), object_service(new));
     add_text(attributes, "name", object_name(c->kind, new));
     return true;
 }
@@ -241,7 +239,7 @@ void api_on_changed(struct api *api, const struct store_changes *changes)
         json_t *attributes;
 
         if (c->kind == OBJECT_TASK && c->after != NULL)
-            logs_on_task(api, (const struct task *)(const void *)c->after);
+            logs_on_task(api, object_task(c->after));
         if (c->kind == OBJECT_TASK || c->kind == OBJECT_CLUSTER || c->kind == OBJECT_REMOVAL)
             continue;
         attributes = json_object();

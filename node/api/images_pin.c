@@ -7,6 +7,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/agent/login.h"
 #include "node/api/auth.h"
 #include "node/control/update.h"
@@ -73,8 +74,7 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
 /* `p` stays the owner of the texts. */
 static int write_platforms(const struct pin *p, struct task_spec *task)
 {
-    const struct placement with = { .platforms = { .items =
-                                                       (struct platform *)(uintptr_t)p->platforms,
+    const struct placement with = { .platforms = { .items = unconst(p->platforms),
                                                    .count = p->platform_count } };
     struct placement copy = { 0 };
     int rc = fields_copy(&placement_type, &with, &copy);

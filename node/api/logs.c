@@ -178,7 +178,7 @@ static void open_task(struct request *r, const struct task *t)
         drop_source(s);
 }
 
-static void each_source(struct request *r, void (*of_program)(void *ctx, void *handle),
+static void each_source(struct request *r, void (*of_program)(void *handle),
                         void (*of_runtime)(struct runtime_logs *logs))
 {
     struct log_request *l = r->state;
@@ -192,18 +192,18 @@ static void each_source(struct request *r, void (*of_program)(void *ctx, void *h
         if (id_is_none(&s->task))
             of_runtime(s->handle);
         else
-            of_program(r->api->cfg.backend.ctx, s->handle);
+            of_program(s->handle);
     }
 }
 
 static void hold(struct request *r)
 {
-    each_source(r, r->api->cfg.backend.logs_hold, runtime_logs_hold);
+    each_source(r, r->api->cfg.backend.logs_ops->hold, runtime_logs_hold);
 }
 
 static void resume(struct request *r)
 {
-    each_source(r, r->api->cfg.backend.logs_resume, runtime_logs_resume);
+    each_source(r, r->api->cfg.backend.logs_ops->resume, runtime_logs_resume);
 }
 
 static void let_go(struct request *r)
@@ -212,7 +212,7 @@ static void let_go(struct request *r)
 
     l->closing = true;
     request_hold(r); /* the last source may end at once */
-    each_source(r, r->api->cfg.backend.logs_close, runtime_logs_close);
+    each_source(r, r->api->cfg.backend.logs_ops->close, runtime_logs_close);
     request_release(r);
 }
 
@@ -284,7 +284,7 @@ static bool is_tty(const struct task_spec *spec)
 void handle_service_logs(struct request *r)
 {
     const struct object *o = request_object(r, OBJECT_SERVICE);
-    const struct service *s = (const struct service *)(const void *)o;
+    const struct service *s = object_service(o);
     struct log_request *l;
     struct store_iter it;
 
@@ -306,7 +306,7 @@ void handle_service_logs(struct request *r)
 void handle_task_logs(struct request *r)
 {
     const struct object *o = request_object(r, OBJECT_TASK);
-    const struct task *t = (const struct task *)(const void *)o;
+    const struct task *t = object_task(o);
     struct log_request *l = t != NULL ? begin(r, is_tty(&t->spec)) : NULL;
 
     if (l == NULL)

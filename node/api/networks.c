@@ -142,7 +142,7 @@ void handle_network_list(struct request *r)
     list = json_array();
     for (const struct object *o = store == NULL ? NULL : store_first(store, OBJECT_NETWORK, &it);
          o != NULL; o = store_next(&it)) {
-        const struct network *n = (const struct network *)(const void *)o;
+        const struct network *n = object_network(o);
 
         if (is_wanted(&f, store, n))
             list_json_add(&list, network_json(n));
@@ -193,7 +193,7 @@ static const struct network *find_network(struct request *r)
         reply_status(r, MHD_HTTP_NOT_FOUND, "network %s not found", r->args[0]);
         return NULL;
     }
-    return (const struct network *)(const void *)request_object(r, OBJECT_NETWORK);
+    return object_network(request_object(r, OBJECT_NETWORK));
 }
 
 void handle_network_inspect(struct request *r)

@@ -87,7 +87,7 @@ static const struct node *find_node(struct request *r)
         if (n != NULL)
             return n;
     }
-    return (const struct node *)(const void *)request_object(r, OBJECT_NODE);
+    return object_node(request_object(r, OBJECT_NODE));
 }
 
 void handle_node_inspect(struct request *r)

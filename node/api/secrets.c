@@ -10,8 +10,7 @@
 
 static const struct str_map *labels_of(unsigned kind, const struct object *o)
 {
-    return kind == OBJECT_SECRET ? &((const struct secret *)(const void *)o)->spec.labels
-                                 : &((const struct config *)(const void *)o)->spec.labels;
+    return kind == OBJECT_SECRET ? &object_secret(o)->spec.labels : &object_config(o)->spec.labels;
 }
 
 static void list(struct request *r, unsigned kind)

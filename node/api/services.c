@@ -92,7 +92,7 @@ void handle_service_create(struct request *r)
 
 static const struct service *find_service(struct request *r)
 {
-    return (const struct service *)(const void *)request_object(r, OBJECT_SERVICE);
+    return object_service(request_object(r, OBJECT_SERVICE));
 }
 
 void handle_service_inspect(struct request *r)

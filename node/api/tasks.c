@@ -163,6 +163,5 @@ void handle_task_inspect(struct request *r)
     const struct object *t = request_object(r, OBJECT_TASK);
 
     if (t != NULL)
-        reply_json(r, MHD_HTTP_OK,
-                   task_json(request_store(r), (const struct task *)(const void *)t));
+        reply_json(r, MHD_HTTP_OK, task_json(request_store(r), object_task(t)));
 }

@@ -6,6 +6,7 @@
  * what is bulk today. */
 #include "base/check.h"
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/cluster/link_conn_priv.h"
 
 static void on_written(uv_write_t *req, int status)
@@ -24,7 +25,7 @@ static void on_written(uv_write_t *req, int status)
 
 int conn_write(struct conn *c, struct slice bytes)
 {
-    uv_buf_t b = uv_buf_init((char *)(uintptr_t)bytes.ptr, (unsigned)bytes.len);
+    uv_buf_t b = uv_buf_init(unconst(bytes.ptr), (unsigned)bytes.len);
     int taken, rc;
 
     if (c->is_writing)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/unconst.h"
 #include "node/object/log_tag.h"
 
 #define TAG_LEN_MAX     4096
@@ -120,7 +121,7 @@ void log_origin_deinit(struct log_origin *o)
                                   o->command, o->tag,  o->hostname };
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-        free((void *)(uintptr_t)texts[i]);
+        free(unconst(texts[i]));
     str_map_clear(&o->extra);
     *o = (struct log_origin){ 0 };
 }

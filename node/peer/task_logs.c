@@ -152,13 +152,17 @@ struct task_logs *task_logs_open(struct links *links, const struct task *task,
     return l;
 }
 
-void task_logs_hold(struct task_logs *l)
+static void hold_logs(void *logs)
 {
+    struct task_logs *l = logs;
+
     l->held = true;
 }
 
-void task_logs_resume(struct task_logs *l)
+static void resume_logs(void *logs)
 {
+    struct task_logs *l = logs;
+
     l->held = false;
     take_records(l);
     if (l->stream != NULL && l->owed > 0)
@@ -166,14 +170,20 @@ void task_logs_resume(struct task_logs *l)
     l->owed = 0;
 }
 
-void task_logs_close(struct task_logs *l)
+static void close_logs(void *logs)
 {
+    struct task_logs *l = logs;
+
     l->closed = true;
     if (l->stream != NULL)
         link_stream_reset(l->stream, ERR_CLOSED);
     l->stream = NULL;
     end(l, ERR_CLOSED);
 }
+
+const struct api_process_ops task_logs_ops = { .hold = hold_logs,
+                                               .resume = resume_logs,
+                                               .close = close_logs };
 
 /* --- Serving */
 

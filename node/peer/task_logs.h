@@ -28,8 +28,6 @@ void task_logs_serve(struct links *links, struct runtime *runtime);
 struct task_logs *task_logs_open(struct links *links, const struct task *task,
                                  const struct logs_options *options,
                                  const struct api_log_callbacks *callbacks);
-void task_logs_hold(struct task_logs *l);
-void task_logs_resume(struct task_logs *l);
-void task_logs_close(struct task_logs *l);
+extern const struct api_process_ops task_logs_ops;
 
 #endif /* NODE_PEER_TASK_LOGS_H */

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/omap.h"
+#include "base/unconst.h"
 
 #define SNAPSHOT_FORMAT 1
 
@@ -103,12 +104,8 @@ int store_new(struct store **out)
 static void release_changes(struct store *s)
 {
     for (size_t i = 0; i < s->change_count; i++) {
-        union {
-            const struct object *shared;
-            struct object *owned; /* `before` is in no table any more */
-        } before = { .shared = s->changes[i].before };
-
-        object_free(s->changes[i].kind, before.owned);
+        /* `before` is in no table any more */
+        object_free(s->changes[i].kind, unconst(s->changes[i].before));
     }
     free(s->changes);
     s->changes = NULL;
@@ -242,19 +239,16 @@ static int undo_changes(struct store *s)
 
     while (s->change_count > 0) {
         struct store_change *c = &s->changes[--s->change_count];
-        union {
-            const struct object *shared;
-            struct object *owned;
-        } before = { .shared = c->before }, after = { .shared = c->after };
+        struct object *before = unconst(c->before), *after = unconst(c->after);
 
-        if (after.owned != NULL) {
-            unindex(s, c->kind, after.owned);
-            object_free(c->kind, after.owned);
+        if (after != NULL) {
+            unindex(s, c->kind, after);
+            object_free(c->kind, after);
         }
-        if (before.owned != NULL && rc == 0)
-            rc = index_object(s, c->kind, before.owned);
+        if (before != NULL && rc == 0)
+            rc = index_object(s, c->kind, before);
         if (rc < 0)
-            object_free(c->kind, before.owned); /* in no table any more */
+            object_free(c->kind, before); /* in no table any more */
     }
     return rc;
 }

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/unconst.h"
 
 #define KEY_LEN        (1 + ID_LEN)
 #define NONCE_LEN      crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
@@ -348,11 +349,7 @@ uint64_t store_batch_applied(const struct store_batch *b)
 static int put_row(const struct store_disk *d, MDB_txn *txn, const struct batch_row *row,
                    struct buf *scratch)
 {
-    union {
-        const uint8_t *shared;
-        void *member; /* LMDB only reads it */
-    } key = { .shared = row->key };
-    MDB_val k = { .mv_size = KEY_LEN, .mv_data = key.member }, v;
+    MDB_val k = { .mv_size = KEY_LEN, .mv_data = unconst(row->key) }, v;
     int rc;
 
     if (row->object.ptr == NULL) {

@@ -49,9 +49,8 @@ static void start(enum log_format format, enum log_level level)
     log_setup(&config);
 }
 
-static int stop(void **state)
+static int stop(UNUSED void **state)
 {
-    (void)state;
     log_setup(NULL);
     return 0;
 }

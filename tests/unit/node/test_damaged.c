@@ -13,16 +13,14 @@
 
 static struct hosts hosts;
 
-static int open_three(void **state)
+static int open_three(UNUSED void **state)
 {
-    (void)state;
     hosts_open(&hosts, 3);
     return 0;
 }
 
-static int close_hosts(void **state)
+static int close_hosts(UNUSED void **state)
 {
-    (void)state;
     hosts_close(&hosts);
     return 0;
 }

@@ -174,9 +174,8 @@ static void serve_one_image(struct host_node *n, const char *architecture)
 
 /* --- Tests */
 
-static int open_cluster(void **state)
+static int open_cluster(UNUSED void **state)
 {
-    (void)state;
     hosts_open(&hosts, 3);
     assert_int_equal(host_init(&hosts.nodes[0]), 0);
     assert_int_equal(host_join(&hosts.nodes[1], &hosts.nodes[0], ROLE_WORKER), 0);
@@ -186,9 +185,8 @@ static int open_cluster(void **state)
     return 0;
 }
 
-static int close_cluster(void **state)
+static int close_cluster(UNUSED void **state)
 {
-    (void)state;
     hosts_close(&hosts);
     return 0;
 }

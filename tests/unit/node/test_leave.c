@@ -5,9 +5,8 @@
 
 static struct hosts hosts;
 
-static int close_hosts(void **state)
+static int close_hosts(UNUSED void **state)
 {
-    (void)state;
     hosts_close(&hosts);
     return 0;
 }

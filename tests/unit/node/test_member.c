@@ -11,23 +11,20 @@
 
 static struct hosts hosts;
 
-static int close_hosts(void **state)
+static int close_hosts(UNUSED void **state)
 {
-    (void)state;
     hosts_close(&hosts);
     return 0;
 }
 
-static int open_one(void **state)
+static int open_one(UNUSED void **state)
 {
-    (void)state;
     hosts_open(&hosts, 1);
     return 0;
 }
 
-static int open_two(void **state)
+static int open_two(UNUSED void **state)
 {
-    (void)state;
     hosts_open(&hosts, 2);
     return 0;
 }

@@ -12,9 +12,8 @@
 /* Managers 0 and 1, worker 2. */
 static struct hosts hosts;
 
-static int open_cluster(void **state)
+static int open_cluster(UNUSED void **state)
 {
-    (void)state;
     hosts_open(&hosts, 3);
     assert_int_equal(host_init(&hosts.nodes[0]), 0);
     assert_int_equal(host_join(&hosts.nodes[1], &hosts.nodes[0], ROLE_MANAGER), 0);
@@ -23,9 +22,8 @@ static int open_cluster(void **state)
     return 0;
 }
 
-static int close_cluster(void **state)
+static int close_cluster(UNUSED void **state)
 {
-    (void)state;
     for (size_t i = 0; i < hosts.count; i++)
         hosts.nodes[i].member->is_closing = false;
     hosts_close(&hosts);

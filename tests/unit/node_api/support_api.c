@@ -247,23 +247,24 @@ static void *fake_logs_open(void *ctx, const struct task *task, const struct log
                              callbacks->owner);
 }
 
-static void fake_logs_hold(void *ctx, void *logs)
+static void fake_logs_hold(void *logs)
 {
-    (void)ctx;
     runtime_logs_hold(logs);
 }
 
-static void fake_logs_resume(void *ctx, void *logs)
+static void fake_logs_resume(void *logs)
 {
-    (void)ctx;
     runtime_logs_resume(logs);
 }
 
-static void fake_logs_close(void *ctx, void *logs)
+static void fake_logs_close(void *logs)
 {
-    (void)ctx;
     runtime_logs_close(logs);
 }
+
+static const struct api_process_ops fake_logs_ops = { .hold = fake_logs_hold,
+                                                      .resume = fake_logs_resume,
+                                                      .close = fake_logs_close };
 
 /* There is no registry, and no other node. */
 static void fake_resolve_image(void *ctx, const char *reference, const struct registry_auth *auth,
@@ -298,9 +299,7 @@ void world_open_api(struct world *w)
                      .leave = fake_leave,
                      .unlock = fake_unlock,
                      .logs_open = fake_logs_open,
-                     .logs_hold = fake_logs_hold,
-                     .logs_resume = fake_logs_resume,
-                     .logs_close = fake_logs_close,
+                     .logs_ops = &fake_logs_ops,
                      .resolve_image = fake_resolve_image },
     };
     struct fault why = { "" };

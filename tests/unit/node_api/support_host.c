@@ -125,7 +125,7 @@ void world_close_host(struct world *w)
 }
 
 /* Processes are found by their control groups, which are this test's alone: /shoal-api-PID. */
-int world_sweep_host(void **state)
+int world_sweep_host(UNUSED void **state)
 {
     static const char script[] =
         "name=shoal-api-%d; dir=/tmp/$name; [ -d $dir ] || exit 0; "
@@ -136,15 +136,13 @@ int world_sweep_host(void **state)
         "for g in $groups; do rmdir $g; done; rm -rf --one-file-system $dir $dir.sock";
     char command[sizeof(script) + 16];
 
-    (void)state;
     (void)snprintf(command, sizeof(command), script, (int)getpid());
     return system(command) < 0 ? -1 : 0;
 }
 
 struct id world_start_task(struct world *w, const char *service, const char *command)
 {
-    const struct service *s =
-        (const struct service *)(const void *)store_find_name(w->store, OBJECT_SERVICE, service);
+    const struct service *s = object_service(store_find_name(w->store, OBJECT_SERVICE, service));
     struct waited created = { 0 }, started = { 0 };
     struct container_spec spec = { 0 };
     struct transaction t = { 0 };
@@ -174,8 +172,7 @@ struct id world_start_task(struct world *w, const char *service, const char *com
     task.desired_state = task.status.state = TASK_RUNNING;
     assert_int_equal(fields_copy(&task_spec_type, &s->spec.task, &task.spec), 0);
     assert_int_equal(str_set(&task.service_name, service), 0);
-    assert_int_equal(
-        transaction_create(&t, OBJECT_TASK, (const struct object *)(const void *)&task), 0);
+    assert_int_equal(transaction_create(&t, OBJECT_TASK, task_object(&task)), 0);
     assert_int_equal(world_apply(w, &t), 0);
     fields_deinit(&task_type, &task);
     return id;

@@ -289,8 +289,7 @@ TEST(test_services)
                    (int)service->version.index);
     json_decref(ask_json(&w, "POST", path, "{}", 200));
     service = store_find_name(w.store, OBJECT_SERVICE, "web");
-    assert_string_equal(((const struct service *)(const void *)service)->spec.task.container->image,
-                        "busybox:latest");
+    assert_string_equal(object_service(service)->spec.task.container->image, "busybox:latest");
     json = ask_json(&w, "GET", "/services/web/why", NULL, 200);
     assert_true(json_is_false(json_object_get(json, "AsDesired")));
     assert_string_equal(text_at(json_array_get(json_object_get(json, "Reasons"), 0), "Code"),

@@ -5,9 +5,8 @@
 
 #include "tests/unit/node_api/support_api.h"
 
-static int skip_where_it_cannot_run(void **state)
+static int skip_where_it_cannot_run(UNUSED void **state)
 {
-    (void)state;
     (void)signal(SIGPIPE, SIG_IGN); /* as the program does */
     return 0;
 }

@@ -22,8 +22,7 @@ static void add(struct world *w, const struct row *row)
     assert_int_equal(id_parse(slice_of_str(row->id), &task.id), 0);
     assert_int_equal(id_parse(slice_of_str("nodenodenodenodenodenode1"), &task.node_id), 0);
     assert_int_equal(str_set(&task.service_name, row->service), 0);
-    assert_int_equal(
-        transaction_create(&t, OBJECT_TASK, (const struct object *)(const void *)&task), 0);
+    assert_int_equal(transaction_create(&t, OBJECT_TASK, task_object(&task)), 0);
     assert_int_equal(world_apply(w, &t), 0);
     fields_deinit(&task_type, &task);
 }

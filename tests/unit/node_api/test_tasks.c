@@ -21,15 +21,14 @@ static void add_task(struct world *w, const struct service *s, uint8_t number, u
         task.job_iteration->index = s->job_status->iteration.index;
     }
     assert_int_equal(fields_copy(&task_spec_type, &s->spec.task, &task.spec), 0);
-    assert_int_equal(
-        transaction_create(&t, OBJECT_TASK, (const struct object *)(const void *)&task), 0);
+    assert_int_equal(transaction_create(&t, OBJECT_TASK, task_object(&task)), 0);
     assert_int_equal(world_apply(w, &t), 0);
     fields_deinit(&task_type, &task);
 }
 
 static const struct service *find(struct world *w, const char *name)
 {
-    return (const struct service *)(const void *)store_find_name(w->store, OBJECT_SERVICE, name);
+    return object_service(store_find_name(w->store, OBJECT_SERVICE, name));
 }
 
 static size_t count(struct world *w, const char *filters)

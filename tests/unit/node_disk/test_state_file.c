@@ -15,19 +15,17 @@
 
 static char dir[64];
 
-static int make_dir(void **state)
+static int make_dir(UNUSED void **state)
 {
-    (void)state;
     (void)snprintf(dir, sizeof(dir), "/tmp/shoal-state-file.XXXXXX");
     return mkdtemp(dir) == NULL ? -1 : 0;
 }
 
-static int remove_dir(void **state)
+static int remove_dir(UNUSED void **state)
 {
     static const char *const names[] = { "f", "f.new", "target" };
     char path[128];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         (void)snprintf(path, sizeof(path), "%s/%s", dir, names[i]);
         (void)unlink(path); /* it need not be there */

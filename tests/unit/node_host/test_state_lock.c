@@ -13,18 +13,16 @@
 
 static char dir[64];
 
-static int make_dir(void **state)
+static int make_dir(UNUSED void **state)
 {
-    (void)state;
     (void)snprintf(dir, sizeof(dir), "/tmp/shoal-lock-XXXXXX");
     return mkdtemp(dir) == NULL ? -1 : 0;
 }
 
-static int remove_dir(void **state)
+static int remove_dir(UNUSED void **state)
 {
     char path[96];
 
-    (void)state;
     (void)snprintf(path, sizeof(path), "%s/lock", dir);
     (void)unlink(path);
     return rmdir(dir);

@@ -179,11 +179,10 @@ TEST(test_a_certificate_of_an_older_root_does_not_replace_a_newer_one)
     assert_false(renewal_accepts(&of_new, &of_old, &target));
 }
 
-static int make_ca(void **state)
+static int make_ca(UNUSED void **state)
 {
     const uint8_t seed[CLUSTER_KEY_LEN] = { 1 };
 
-    (void)state;
     ca_init(&ca, seed);
     return 0;
 }

@@ -5,23 +5,20 @@
 
 static struct seats seats;
 
-static int open_one(void **state)
+static int open_one(UNUSED void **state)
 {
-    (void)state;
     seats_open(&seats, 1);
     return 0;
 }
 
-static int open_three(void **state)
+static int open_three(UNUSED void **state)
 {
-    (void)state;
     seats_open(&seats, 3);
     return 0;
 }
 
-static int close_seats(void **state)
+static int close_seats(UNUSED void **state)
 {
-    (void)state;
     seats_close(&seats);
     return 0;
 }

@@ -120,14 +120,13 @@ static void start_lane(const struct underlay *u)
     assert_int_equal(lane_run(bench->lane), 0);
 }
 
-int bench_set_up(void **state)
+int bench_set_up(UNUSED void **state)
 {
     struct ip_endpoint any = { .addr = { .len = 4, .bytes = { 127, 0, 0, 1 } } };
     struct fabric *f;
     struct underlay u;
     socklen_t len = sizeof(bench->lane_addr);
 
-    (void)state;
     assert_int_equal(aead_start(), 0);
     bench = aligned_alloc(64, (sizeof(*bench) + 63) / 64 * 64);
     memset(bench, 0, sizeof(*bench));
@@ -152,11 +151,10 @@ int bench_set_up(void **state)
     return 0;
 }
 
-int bench_tear_down(void **state)
+int bench_tear_down(UNUSED void **state)
 {
     struct fabric_network *nets[] = { bench->network, bench->other_network };
 
-    (void)state;
     lane_free(bench->lane);
     for (size_t i = 0; i < ARRAY_LEN(nets); i++) {
         (void)close(nets[i]->ports[0].tap_fd);

@@ -107,9 +107,8 @@ static void use_resolver_of_the_test(void)
     assert_int_equal(mount(path, "/etc/resolv.conf", NULL, MS_BIND, NULL), 0);
 }
 
-int sandboxes_set_up(void **state)
+int sandboxes_set_up(UNUSED void **state)
 {
-    (void)state;
     if (geteuid() != 0 || unshare(CLONE_NEWNET | CLONE_NEWNS) < 0 ||
         mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
         print_message("skipped: network namespaces cannot be made here: %s\n", strerror(errno));
@@ -138,11 +137,10 @@ static void count_down(void *ctx)
     --*(int *)ctx;
 }
 
-int sandboxes_tear_down(void **state)
+int sandboxes_tear_down(UNUSED void **state)
 {
     int open = 1;
 
-    (void)state;
     if (!sandboxes.is_ready)
         return 0;
     overlay_services_close(sandboxes.services, count_down, &open);

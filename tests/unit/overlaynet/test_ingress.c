@@ -12,17 +12,15 @@
 static struct services_table table;
 static struct buf text;
 
-static int set_up(void **state)
+static int set_up(UNUSED void **state)
 {
-    (void)state;
     services_make(&table);
     buf_init(&text, 8 << 20);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(UNUSED void **state)
 {
-    (void)state;
     services_table_deinit(&table);
     buf_deinit(&text);
     return 0;

@@ -258,9 +258,8 @@ TEST(test_replay_agrees_with_a_slow_twin)
     }
 }
 
-static int start(void **state)
+static int start(UNUSED void **state)
 {
-    (void)state;
     return aead_start();
 }
 

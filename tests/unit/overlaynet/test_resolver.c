@@ -11,17 +11,15 @@
 static struct services_table table;
 static struct prng prng;
 
-static int set_up(void **state)
+static int set_up(UNUSED void **state)
 {
-    (void)state;
     services_make(&table);
     prng_init(&prng, 1);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(UNUSED void **state)
 {
-    (void)state;
     services_table_deinit(&table);
     return 0;
 }

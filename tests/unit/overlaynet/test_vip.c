@@ -11,16 +11,14 @@
 static struct services_table table;
 static struct vip_plan plan;
 
-static int set_up(void **state)
+static int set_up(UNUSED void **state)
 {
-    (void)state;
     services_make(&table);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(UNUSED void **state)
 {
-    (void)state;
     services_table_deinit(&table);
     vip_plan_deinit(&plan);
     return 0;

@@ -197,9 +197,8 @@ static void assert_connected(const struct node *a, const struct node *b)
     assert_memory_not_equal(ka->send, ka->receive, 32);
 }
 
-static int setup(void **state)
+static int setup(UNUSED void **state)
 {
-    (void)state;
     prng_init(&prng, 7);
     now = 1000 * NS_PER_S;
     return sodium_init() < 0;

@@ -2,9 +2,8 @@
 
 struct fixture fx;
 
-int group_set_up(void **state)
+int group_set_up(UNUSED void **state)
 {
-    (void)state;
     if (fixture_missing() == NULL) {
         fixture_init(&fx);
         fixture_import_busybox(&fx);
@@ -12,9 +11,8 @@ int group_set_up(void **state)
     return 0;
 }
 
-int group_tear_down(void **state)
+int group_tear_down(UNUSED void **state)
 {
-    (void)state;
     if (fixture_missing() == NULL)
         fixture_deinit(&fx);
     return 0;

@@ -8,9 +8,8 @@
 
 static struct fixture fx;
 
-static int set_up(void **state)
+static int set_up(UNUSED void **state)
 {
-    (void)state;
     (void)signal(SIGPIPE, SIG_IGN); /* as the program does */
     if (fixture_missing() == NULL) {
         fixture_init(&fx);
@@ -19,9 +18,8 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(UNUSED void **state)
 {
-    (void)state;
     if (fixture_missing() == NULL)
         fixture_deinit(&fx);
     return 0;

@@ -25,9 +25,8 @@ static pid_t registry_pid;
         }                                                      \
     } while (0)
 
-static int set_up(void **state)
+static int set_up(UNUSED void **state)
 {
-    (void)state;
     if (fixture_missing() == NULL) {
         fixture_init(&fx);
         fixture_import_busybox(&fx);
@@ -35,9 +34,8 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(UNUSED void **state)
 {
-    (void)state;
     if (registry_pid > 0) {
         kill(registry_pid, SIGTERM);
         waitpid(registry_pid, NULL, 0);

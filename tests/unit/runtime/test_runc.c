@@ -25,9 +25,8 @@ static const char *missing(void)
         }                                              \
     } while (0)
 
-static int set_up(void **state)
+static int set_up(UNUSED void **state)
 {
-    (void)state;
     if (missing() == NULL) {
         fixture_init_with(&fx, "runc");
         fixture_import_busybox(&fx);
@@ -35,9 +34,8 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(UNUSED void **state)
 {
-    (void)state;
     if (missing() == NULL)
         fixture_deinit(&fx);
     return 0;

@@ -26,18 +26,16 @@ static void install(const char *from)
     assert_int_equal(system(command), 0);
 }
 
-static int set_up(void **state)
+static int set_up(UNUSED void **state)
 {
-    (void)state;
     (void)snprintf(program.path, sizeof(program.path), "/tmp/shoal-program-%d", (int)getpid());
     install("/bin/false");
     program.fd = -1;
     return program_copy(&program);
 }
 
-static int tear_down(void **state)
+static int tear_down(UNUSED void **state)
 {
-    (void)state;
     program_drop_copy(&program);
     return unlink(program.path);
 }

@@ -108,20 +108,18 @@ TEST(test_certificates_are_those_of_the_host)
     registry_certificates_deinit(&c);
 }
 
-static int set_up(void **state)
+static int set_up(UNUSED void **state)
 {
-    (void)state;
     if (mkdtemp(dir) == NULL)
         return -1;
     (void)snprintf(path, sizeof(path), "%s/registries.json", dir);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(UNUSED void **state)
 {
     char command[64];
 
-    (void)state;
     (void)snprintf(command, sizeof(command), "rm -r %s", dir);
     return system(command);
 }

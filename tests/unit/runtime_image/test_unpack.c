@@ -26,7 +26,7 @@ struct entry {
     const char *xattr;
 };
 
-struct box {
+struct fixture {
     char dir[64], tar[96], root[96], outside[96];
     struct unpack unpack;
     struct fault fault;
@@ -80,7 +80,7 @@ static void write_tar(const char *path, const struct entry *entries, size_t coun
     archive_write_free(a);
 }
 
-static int unpack_entries(struct box *b, const struct entry *entries, size_t count)
+static int unpack_entries(struct fixture *b, const struct entry *entries, size_t count)
 {
     static int number;
     int fd, rc;
@@ -101,7 +101,7 @@ static int unpack_entries(struct box *b, const struct entry *entries, size_t cou
     return rc;
 }
 
-static void box_deinit(struct box *b)
+static void box_deinit(struct fixture *b)
 {
     struct stat st;
 
@@ -113,7 +113,7 @@ static void box_deinit(struct box *b)
     (void)nftw(b->dir, remove_path, 64, FTW_DEPTH | FTW_PHYS);
 }
 
-static struct stat stat_in(const struct box *b, const char *path)
+static struct stat stat_in(const struct fixture *b, const char *path)
 {
     struct stat st;
 
@@ -132,7 +132,7 @@ TEST(test_metadata_is_kept)
         { .name = "etc/link", .type = AE_IFLNK, .target = "../../../../etc/passwd" },
         { .name = "pipe", .type = AE_IFIFO, .mode = 0640 },
     };
-    struct box b;
+    struct fixture b;
     char path[160], value[8];
 
     if (!need_root())
@@ -165,7 +165,7 @@ TEST(test_whiteouts_become_overlayfs)
         { .name = ".wh.kept", .type = AE_IFREG },
         { .name = ".wh..wh.plnk", .type = AE_IFREG },
     };
-    struct box b;
+    struct fixture b;
     char path[160], value[8];
 
     if (!need_root())
@@ -245,7 +245,7 @@ TEST(test_nothing_leaves_the_directory)
     if (!need_root())
         skip();
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct box b;
+        struct fixture b;
         int rc = unpack_entries(&b, cases[i].entries, cases[i].count);
 
         print_message("  %s\n", cases[i].why);
@@ -259,7 +259,7 @@ TEST(test_implicit_directories_take_the_lower_ones_attributes)
 {
     const struct entry below[] = { { .name = "tmp/", .type = AE_IFDIR, .mode = 01777 } };
     const struct entry above[] = { { .name = "tmp/x", .type = AE_IFREG, .mode = 0644 } };
-    struct box lower, upper;
+    struct fixture lower, upper;
 
     if (!need_root())
         skip();
@@ -280,7 +280,7 @@ TEST(test_directories_on_the_way_count_as_entries)
     char name[2 * LEVELS + 2];
     const struct entry entries[] = { { name, AE_IFREG, NULL, 0644, "x", NULL },
                                      { "d/d/e/f", AE_IFREG, NULL, 0644, "x", NULL } };
-    struct box b;
+    struct fixture b;
 
     if (!need_root())
         skip();
@@ -296,7 +296,7 @@ TEST(test_directories_on_the_way_count_as_entries)
 
 TEST(test_a_bomb_is_refused)
 {
-    struct box b;
+    struct fixture b;
     char command[512];
     int fd, rc;
 
@@ -322,7 +322,7 @@ TEST(test_a_bomb_is_refused)
 /* A database or a disk image that is mostly empty. */
 TEST(test_zeros_are_no_bomb_and_need_no_room)
 {
-    struct box b;
+    struct fixture b;
     char command[512];
     struct stat st;
     int fd;
@@ -353,7 +353,7 @@ TEST(test_a_deep_path_is_made_at_once)
     static char name[2 * 1900 + 2];
     const struct entry entries[] = { { "d/d/x", AE_IFREG, NULL, 0644, "x", NULL },
                                      { name, AE_IFREG, NULL, 0644, "deep", NULL } };
-    struct box b;
+    struct fixture b;
 
     if (!need_root())
         skip();

@@ -178,7 +178,7 @@ static void put_escaped(struct line *l, struct slice s, bool quoted)
 static void put_quoted(struct line *l, struct slice s)
 {
     put_str(l, "\"");
-    put_escaped(l, s, true);
+    put_escaped(l, s, /*quoted=*/true);
     put_str(l, "\"");
 }
 
@@ -273,11 +273,11 @@ static void put_head(struct line *l, const struct log_site *site, struct slice m
     time_format(config.wall_clock(config.arg), time);
     if (config.format != LOG_FORMAT_JSON) {
         put_text_head(l, site, time);
-        put_escaped(l, message, false);
+        put_escaped(l, message, /*quoted=*/false);
         return;
     }
     put_json_head(l, site, time);
-    put_escaped(l, message, true);
+    put_escaped(l, message, /*quoted=*/true);
     l->limit = LOG_LINE_MAX; /* the closing quote is part of the tail */
     put(l, "\"", 1);
     l->limit = LOG_LINE_MAX - LINE_TAIL + 1;

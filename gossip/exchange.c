@@ -123,9 +123,9 @@ void exchange_open(struct gossip *g, const struct member *m, const struct id *id
     struct exchange *x;
     struct id peer = m == NULL ? *id : member_id(m);
 
-    if (m != NULL && is_open_to(g, m->ref, false))
+    if (m != NULL && is_open_to(g, m->ref, /*pull=*/false))
         return;
-    x = take_place(g, true);
+    x = take_place(g, /*opener=*/true);
     if (x == NULL)
         return;
     x->peer = m == NULL ? 0 : m->ref;
@@ -140,9 +140,9 @@ void exchange_open_pull(struct gossip *g, const struct member *m, const node_ref
     struct exchange *x;
 
     CHECK(count <= GOSSIP_STREAM_WANTS_MAX);
-    if (is_open_to(g, m->ref, true))
+    if (is_open_to(g, m->ref, /*pull=*/true))
         return;
-    x = take_place(g, true);
+    x = take_place(g, /*opener=*/true);
     if (x == NULL)
         return;
     x->wants = malloc(count * sizeof(*x->wants));
@@ -164,7 +164,7 @@ int exchange_on_inbound(struct gossip *g, uint64_t stream)
 
     if (stream % 2 != 0 || stream == 0 || find(g, stream) != NULL)
         return ERR_INVALID;
-    x = take_place(g, false);
+    x = take_place(g, /*opener=*/false);
     if (x == NULL) {
         if (!output_stream(&g->out, &(struct gossip_stream_op){ .kind = GOSSIP_STREAM_CLOSE,
                                                                 .stream = stream }))

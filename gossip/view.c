@@ -76,7 +76,7 @@ static bool update_meta(struct gossip *g, struct member *m, const struct record 
     bool had = m->meta != NULL;
 
     if (r->meta_len == 0) {
-        set_meta(g, m, NULL, false);
+        set_meta(g, m, NULL, /*missing=*/false);
         return had;
     }
     if (had && record_has_meta(r, blob_slice(m->meta)))
@@ -223,7 +223,7 @@ static bool take_missing_meta(struct gossip *g, struct member *m, struct slice m
         g->oom = true;
         return false;
     }
-    set_meta(g, m, blob, false);
+    set_meta(g, m, blob, /*missing=*/false);
     view_notice(g, m, GOSSIP_NOTICE_META);
     return true;
 }
@@ -446,7 +446,7 @@ void view_forget(struct gossip *g, struct member *m)
         g->record_count--;
         changed(g);
     }
-    set_meta(g, m, NULL, false);
+    set_meta(g, m, NULL, /*missing=*/false);
     queue_remove(g, &m->queued);
     member_remove(&g->members, g->pool, m);
 }

@@ -93,7 +93,7 @@ static void on_part_closed(void *ctx)
     close_handle(&d->hangup);
     close_handle(&d->power);
     close_handle(&d->limit);
-    uv_stop(&d->loop); /* also with handles of the traffic, or a look-up that nobody waits for */
+    uv_stop(&d->loop); /* also with handles of the traffic, or an abandoned DNS lookup */
 }
 
 static void on_logs_closed(void *ctx)

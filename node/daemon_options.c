@@ -227,7 +227,7 @@ int daemon_options_parse(int argc, char **argv, struct daemon_options *out)
     int rc;
 
     args_deinit(&a);
-    rc = args_parse(&a, options, argc - 1, argv + 1, false, &err);
+    rc = args_parse(&a, options, argc - 1, argv + 1, /*stop_at_first=*/false, &err);
     if (rc == 0 && a.help) {
         help_command(&daemon_command, stdout);
         return 1;

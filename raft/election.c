@@ -172,7 +172,7 @@ static void become_candidate(struct raft *r)
     r->ballot_count = 0; /* pre-votes do not count as votes */
     note_ballot(r, r->cfg.id, BALLOT_GRANTED);
     reset_election_timer(r);
-    ask_for_votes(r, r->term, false);
+    ask_for_votes(r, r->term, /*pre=*/false);
     count_votes(r);
 }
 
@@ -184,7 +184,7 @@ static void become_pre_candidate(struct raft *r)
     r->transfer_election = false;
     note_ballot(r, r->cfg.id, BALLOT_GRANTED);
     reset_election_timer(r);
-    ask_for_votes(r, r->term + 1, true);
+    ask_for_votes(r, r->term + 1, /*pre=*/true);
     count_votes(r);
 }
 
@@ -404,13 +404,13 @@ static void run_leader_timers(struct raft *r)
         advance_transfer(r, find_peer(r, r->transfer_to));
 }
 
-/* A learner does not campaign, so nobody would tell it that it was removed while it was away. A
+/* A learner does not campaign, so no voter would reply that it was removed while it was away. A
  * pre-vote changes nothing at the voters, but they refuse one from a removed member. The answers
  * are ignored. */
 static void ask_for_refusal(struct raft *r)
 {
     reset_election_timer(r);
-    ask_for_votes(r, r->term + 1, true);
+    ask_for_votes(r, r->term + 1, /*pre=*/true);
 }
 
 void run_election_timers(struct raft *r)

@@ -111,7 +111,7 @@ void broadcast_heartbeat(struct raft *r)
 
         if (p->id == r->cfg.id)
             continue;
-        send_heartbeat(r, p, false);
+        send_heartbeat(r, p, /*quiet=*/false);
         if (p->flow == RAFT_SNAPSHOT)
             offer_snapshot(r, p);
         p->stalled = p->flow == RAFT_PROBE ? p->paused : p->match + 1 < p->next;
@@ -129,7 +129,7 @@ void replicate(struct raft *r)
             continue;
         send_appends(r, p);
         if (p->flow == RAFT_REPLICATE && p->commit_sent < MIN(r->commit_index, p->match))
-            send_heartbeat(r, p, true);
+            send_heartbeat(r, p, /*quiet=*/true);
     }
 }
 

@@ -1,6 +1,6 @@
 /* runtime/log_lines.h - Whole lines of the pieces in which programs print them.
  *
- * Whoever sends lines on, one message each, needs them whole. A line that is longer than LOG_LINE_LEN_MAX
+ * Log drivers send one message per line, so they need whole lines. A line that is longer than LOG_LINE_LEN_MAX
  * comes in pieces, as with Docker. One that its program has not finished waits. */
 #ifndef RUNTIME_LOG_LINES_H
 #define RUNTIME_LOG_LINES_H

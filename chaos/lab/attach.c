@@ -85,7 +85,7 @@ static int list_nodes(struct lab *lab, struct fault *why)
 
     r.timeout_ms = CALL_MS;
     if (api_call(&r, &info, text, sizeof(text)) != 200)
-        rc = fault_set(why, ERR_UNAVAILABLE, "no node answers at %s: %s", r.socket, text);
+        rc = fault_set(why, ERR_UNAVAILABLE, "cannot connect to %s: %s", r.socket, text);
     r.url = "/nodes";
     if (rc == 0 && api_call(&r, &nodes, text, sizeof(text)) != 200)
         rc = fault_set(why, ERR_UNSUPPORTED, "run this on a manager: %s", text);

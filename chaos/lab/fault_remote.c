@@ -39,7 +39,7 @@ static int call(struct guard *g, const char *method, const char *url, const json
     return fault_set(&g->why, ERR_UNAVAILABLE, "%s %s: %s", method, url, why);
 }
 
-/* Reads an object, lets `change` edit its spec, and stores it; again when somebody was faster. */
+/* Reads an object, lets `change` edit its spec, and stores it; retries after a concurrent change. */
 static int edit(struct guard *g, const char *kind, const char *name,
                 void (*change)(struct guard *g, json_t *spec))
 {

@@ -1,6 +1,6 @@
 /* chaos/lab/keeper.c - Keeps machines, daemons and guards as they should be, in one loop.
  *
- * What should be is written in shared memory by whoever changes it (struct machine), so nothing is
+ * What should be is written in shared memory by the process that changes it (struct machine), so nothing is
  * lost between a fault's end and the start of a daemon, whichever process dies. */
 #include "chaos/lab/keeper.h"
 

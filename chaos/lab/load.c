@@ -181,7 +181,7 @@ static int read_register(struct lab *lab, struct record_op *op, json_t **out)
     return status;
 }
 
-/* Stores `value` if nobody has changed the register since it was read. */
+/* Stores `value` if the register is unchanged since it was read. */
 static int change_register(struct lab *lab, struct record_op *op, const json_t *read)
 {
     char url[128], value[32], why[200] = "";

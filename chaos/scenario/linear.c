@@ -2,7 +2,7 @@
  *
  * Calls and returns are one list in order of time. The search takes any call before the first
  * return that is left as the next operation, if the register allows it, removes both its events and
- * goes on; at a dead end it puts the last one back. A set of (operations taken, register) that
+ * continues; at a dead end it puts the last one back. A set of (operations taken, register) that
  * failed before is not tried again, which is what makes it fast enough. */
 #include "chaos/scenario/linear.h"
 

@@ -16,10 +16,10 @@ enum linear_kind { LINEAR_READ, LINEAR_WRITE, LINEAR_CAS };
 
 struct linear_op {
     enum linear_kind kind;
-    uint64_t value;    /* read: what came back; write, cas: what is to be stored */
-    uint64_t expected; /* cas */
-    bool matched;      /* cas: it was stored */
-    bool unknown;      /* nobody knows whether it took effect: it may at any time, or never */
+    uint64_t value;           /* read: what came back; write, cas: what is to be stored */
+    uint64_t expected;        /* cas */
+    bool matched;             /* cas: it was stored */
+    bool unknown;             /* outcome unknown: it may take effect at any time, or never */
     mono_ns called, returned; /* closed interval; returned is ignored when unknown */
 };
 

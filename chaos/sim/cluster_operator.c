@@ -2,7 +2,7 @@
  * remembers what was acknowledged.
  *
  * Before each change it reads linearizably, on any manager: what it sees must be what was
- * acknowledged last, or a later change whose outcome nobody told it. */
+ * acknowledged last, or a later change whose outcome is unknown. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

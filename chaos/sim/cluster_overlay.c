@@ -111,7 +111,7 @@ void overlay_endpoint_remove(struct overlay *o, const struct id *network_id,
     (void)endpoint_id;
 }
 
-/* What an earlier life made and nobody has asked for since goes. */
+/* Removes what the previous daemon created and this one has not requested. */
 void overlay_settle(struct overlay *o)
 {
     struct omap *all = &o->daemon->computer->sandboxes;

@@ -203,7 +203,7 @@ static int set_peer(struct agent_driver *d, const struct peer *p)
     for (size_t i = 0; i < p->data_addrs.count && out.addr_count < OVERLAY_PEER_ADDRS_MAX; i++)
         if (parse_host_port(p->data_addrs.items[i], &out.addrs[out.addr_count]) == 0)
             out.addr_count++;
-    d->cfg.on_peer(d->cfg.ctx, p, false);
+    d->cfg.on_peer(d->cfg.ctx, p, /*gone=*/false);
     agent_driver_reachable(d, &p->id, p->reachable);
     return overlay_peer_set(d->cfg.overlay, &out);
 }
@@ -279,7 +279,7 @@ static int remove_row(struct agent_driver *d, const struct assigned *row)
         overlay_service_remove(d->cfg.services, &row->service->network_id,
                                &row->service->service_id);
     if (row->peer != NULL) {
-        d->cfg.on_peer(d->cfg.ctx, row->peer, true);
+        d->cfg.on_peer(d->cfg.ctx, row->peer, /*gone=*/true);
         overlay_peer_remove(d->cfg.overlay, &row->peer->id);
     }
     return 0;

@@ -187,12 +187,12 @@ static int choose(const struct call *c, bool deciding, struct value *out)
 
 static int call_and(const struct call *c, struct value *out)
 {
-    return choose(c, false, out);
+    return choose(c, /*deciding=*/false, out);
 }
 
 static int call_or(const struct call *c, struct value *out)
 {
-    return choose(c, true, out);
+    return choose(c, /*deciding=*/true, out);
 }
 
 static int call_print(const struct call *c, struct value *out)

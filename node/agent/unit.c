@@ -23,7 +23,7 @@ static void set_text(char **member, const char *text)
     *member = NULL;
 }
 
-/* Reports a later state. Texts that cannot be copied for want of memory are left out: the
+/* Reports a later state. Texts are left out if memory runs out: the
  * state matters more. */
 static void set_state(struct unit *u, enum task_state state, const char *message, const char *err,
                       wall_ns wall)
@@ -266,7 +266,7 @@ static void operation_succeeded(struct unit *u, const struct agent_result *r, wa
         break;
     case AGENT_CONTAINER_STOP:
         if (u->running)
-            set_exit(u, 0, false, wall);
+            set_exit(u, 0, /*oom_killed=*/false, wall);
         break;
     case AGENT_CONTAINER_REMOVE:
         u->has_container = false;

@@ -198,6 +198,6 @@ bool networks_match(const struct filters *f, const struct api_backend *b,
 {
     const struct task *task = find_task(b, info);
 
-    return has_network(f, b, info, task) && has_port(f, "publish", task, true) &&
-           has_port(f, "expose", task, false);
+    return has_network(f, b, info, task) && has_port(f, "publish", task, /*is_published=*/true) &&
+           has_port(f, "expose", task, /*is_published=*/false);
 }

@@ -18,7 +18,7 @@
 /* Kept by the request: a change that lost a race is decided again, with the same digest. */
 struct pin {
     bool is_known;
-    char digest[DIGEST_TEXT_MAX]; /* "": nobody has the image */
+    char digest[DIGEST_TEXT_MAX]; /* "": the image was not found */
     struct platform platforms[PLATFORMS_MAX];
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */

@@ -75,7 +75,7 @@ static void send_text(struct source *s, enum stream_source stream, wall_ns time,
 /* Docker's client expects the details of the task at the start of each frame and prints its name there. */
 static void on_line(void *owner, enum stream_source stream, wall_ns time, struct slice text)
 {
-    send_text(owner, stream, time, text, true);
+    send_text(owner, stream, time, text, /*line_start=*/true);
 }
 
 static void on_record(void *owner, enum stream_source stream, wall_ns time, struct slice text,
@@ -125,7 +125,7 @@ static void on_end(void *owner, int err, const char *why)
 
         memset(s->mid_line, 0, sizeof(s->mid_line));
         on_record(s, STREAM_STDERR, clock_wall(), slice_of(text, MIN((size_t)n, sizeof(text) - 1)),
-                  false);
+                  /*partial=*/false);
     }
     free_source(s);
     l->count--;

@@ -198,7 +198,7 @@ static int walk_object(const struct check *c, const struct place *at, json_t *ob
     bool is_map;
     int rc = 0;
 
-    enter(at, "*", true, &below);
+    enter(at, "*", /*is_map=*/true, &below);
     is_map = has_rows_below(c->table, below.path);
     json_object_foreach(object, key, value)
     {

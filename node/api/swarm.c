@@ -38,17 +38,17 @@ static void on_membership(struct request *r, int err, const char *why, bool with
 
 static void on_init(void *owner, int err, const char *why)
 {
-    on_membership(owner, err, why, true);
+    on_membership(owner, err, why, /*with_id=*/true);
 }
 
 static void on_done(void *owner, int err, const char *why)
 {
-    on_membership(owner, err, why, false);
+    on_membership(owner, err, why, /*with_id=*/false);
 }
 
 static void on_unlocked(void *owner, int err, const char *why)
 {
-    on_membership(owner, err == ERR_UNAUTHENTICATED ? ERR_INVALID : err, why, false);
+    on_membership(owner, err == ERR_UNAUTHENTICATED ? ERR_INVALID : err, why, /*with_id=*/false);
 }
 
 /* Refuses to start another membership. */

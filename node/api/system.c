@@ -63,7 +63,7 @@ void handle_plugin_list(struct request *r)
     reply_json(r, MHD_HTTP_OK, json_array());
 }
 
-/* `docker inspect NAME` asks for a plugin too, and goes on to secrets and configs after a 404. */
+/* `docker inspect NAME` asks for a plugin too, and continues with secrets and configs after a 404. */
 void handle_plugin_inspect(struct request *r)
 {
     reply_status(r, MHD_HTTP_NOT_FOUND, "plugin \"%s\" not found", r->args[0]);

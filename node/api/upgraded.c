@@ -147,7 +147,7 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 {
     (void)events;
     if (status < 0)
-        close_conn(poll->data, true);
+        close_conn(poll->data, /*close_process=*/true);
     else
         pump(poll->data);
 }
@@ -251,7 +251,7 @@ static void wait_for_more(struct upgraded_conn *c, bool full)
     if (events == 0)
         (void)uv_poll_stop(&c->poll); /* cannot fail */
     else if (uv_poll_start(&c->poll, events, on_poll) < 0)
-        close_conn(c, true);
+        close_conn(c, /*close_process=*/true);
 }
 
 static void pump(struct upgraded_conn *c)
@@ -267,7 +267,7 @@ static void pump(struct upgraded_conn *c)
     if (c->closing)
         return;
     if (!give_output(c) || (s->ended && c->out.len == 0)) {
-        close_conn(c, true);
+        close_conn(c, /*close_process=*/true);
         return;
     }
     if (c->held && c->out.len < OUT_LOW && s->process != NULL) {
@@ -296,7 +296,7 @@ void upgraded_on_output(void *owner, enum stream_source source, struct slice byt
     if (buf_reserve(&c->out, frame_len + bytes.len) < 0 ||
         buf_append(&c->out, frame, frame_len) < 0 || buf_append_slice(&c->out, bytes) < 0) {
         if (!c->starting)
-            close_conn(c, true); /* nothing may be missing in the middle */
+            close_conn(c, /*close_process=*/true); /* nothing may be missing in the middle */
         return;
     }
     if (!c->held && c->out.len > OUT_HIGH && s->process != NULL) {
@@ -503,7 +503,7 @@ void upgraded_sweep(struct api *api)
 
         /* Only both directions closed is gone: one alone is the end of the process's input. */
         if (p.fd >= 0 && poll(&p, 1, 0) == 1 && (p.revents & (POLLHUP | POLLERR)) != 0)
-            close_conn(s->conn, true);
+            close_conn(s->conn, /*close_process=*/true);
     }
 }
 
@@ -514,7 +514,7 @@ void upgraded_close(struct api *api)
         struct upgraded *s = CONTAINER_OF(it, struct upgraded, link);
 
         if (s->conn != NULL)
-            close_conn(s->conn, true);
+            close_conn(s->conn, /*close_process=*/true);
         else if (s->process != NULL)
             s->ops->close(s->process);
     }

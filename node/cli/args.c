@@ -34,7 +34,7 @@ void options_expand(const struct option_def *defs, struct options *out)
 {
     *out = (struct options){ .count = 0 };
     if (defs != NULL)
-        expand(defs, false, out);
+        expand(defs, /*as_changes=*/false, out);
 }
 
 void option_name(const struct option *o, char out[OPTION_NAME_MAX])

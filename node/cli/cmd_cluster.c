@@ -157,7 +157,7 @@ static int run_init(struct invocation *in)
     }
     json_decref(swarm);
     json_decref(id);
-    return args_flag(&in->args, "autolock") ? print_unlock_key(in, false) : EXIT_OK;
+    return args_flag(&in->args, "autolock") ? print_unlock_key(in, /*quiet=*/false) : EXIT_OK;
 }
 
 static int run_join(struct invocation *in)
@@ -409,8 +409,9 @@ static int run_update(struct invocation *in)
         (void)snprintf(query, sizeof(query), "&gossipKeyPeriod=%.64s", period);
         status = post_settings(in, query);
     }
-    return status == EXIT_OK && args_flag(&in->args, "autolock") ? print_unlock_key(in, false)
-                                                                 : status;
+    return status == EXIT_OK && args_flag(&in->args, "autolock")
+               ? print_unlock_key(in, /*quiet=*/false)
+               : status;
 }
 
 /* --- Autolock */

@@ -221,7 +221,7 @@ static int run_attach(struct invocation *in)
             "attaches\n",
             in->args.positional[0]);
     else if (container != NULL)
-        result = attach_to(in, container, !args_flag(&in->args, "no-stdin"), false);
+        result = attach_to(in, container, !args_flag(&in->args, "no-stdin"), /*start=*/false);
     json_decref(container);
     return result;
 }

@@ -94,7 +94,7 @@ void listing_print(const struct listing *t, enum listing_format format)
         return;
     case LISTING_QUIET:
         for (size_t i = 0; i < t->cells.count; i += t->column_count)
-            print_cell(t->cells.items[i], 0, true);
+            print_cell(t->cells.items[i], 0, /*last=*/true);
         return;
     }
 }

@@ -364,7 +364,7 @@ int gossip_driver_open(const struct gossip_driver_config *cfg, struct gossip_dri
     if (rc == 0)
         rc = uv_prepare_start(&d->prepare, on_prepare);
     if (rc < 0) {
-        close_handles(d); /* frees it from the loop; nobody is told */
+        close_handles(d); /* frees it from the loop, without a callback */
         return rc;
     }
     note_plain(d, &(struct gossip_event){ .kind = GOSSIP_START });

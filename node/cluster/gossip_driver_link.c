@@ -23,7 +23,7 @@ struct pipe {
 
 struct gossip_link {
     struct links *links;
-    struct gossip_driver *driver; /* NULL: nobody listens */
+    struct gossip_driver *driver; /* NULL: no receiver */
     struct list pipes;
 };
 

@@ -68,8 +68,8 @@ static int echo_frame(struct links *l, struct link_mux *from, struct link_mux *t
 
 static void attach_echo(struct links *l)
 {
-    link_mux_attach(&l->self->mux, true);
-    link_mux_attach(&l->echo, false);
+    link_mux_attach(&l->self->mux, /*is_dialler=*/true);
+    link_mux_attach(&l->echo, /*is_dialler=*/false);
 }
 
 static void pump_self(struct links *l)

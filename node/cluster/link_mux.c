@@ -116,7 +116,7 @@ int link_mux_open(struct link_mux *m, enum link_channel channel, struct slice he
         return ERR_TOO_LARGE;
     if (m->opened_here == STREAMS_MAX)
         return ERR_FULL;
-    s = link_stream_new(m, channel, true);
+    s = link_stream_new(m, channel, /*is_opened_here=*/true);
     if (s == NULL)
         return -ENOMEM;
     rc = link_queue_push(&s->queue, header);
@@ -258,7 +258,7 @@ static int receive_open(struct link_mux *m, const struct frame *f)
         return ERR_MALFORMED;
     if (m->opened_there == STREAMS_MAX)
         return ERR_FULL;
-    s = link_stream_new(m, (enum link_channel)f->channel, false);
+    s = link_stream_new(m, (enum link_channel)f->channel, /*is_opened_here=*/false);
     if (s == NULL)
         return -ENOMEM;
     s->is_open_sent = true; /* the peer opened it */

@@ -221,7 +221,7 @@ void raft_request_expire(struct raft_driver *d, mono_ns now);
 /* Leadership is lost: what was proposed stays open until the log or the clock says what became of
  * it; changes of members are answered. */
 void raft_request_orphan(struct raft_driver *d);
-/* Whose outcome this entry is, which is about to be applied; NULL: nobody's here. Answers the
+/* Whose outcome this entry is, which is about to be applied; NULL: no local request. Answers the
  * orphans of which it shows that they are lost. */
 struct request *raft_request_applied(struct raft_driver *d, const struct to_apply *a);
 /* The orphans' outcome can be seen no more. */

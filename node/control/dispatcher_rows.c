@@ -99,7 +99,7 @@ static void offer_references(const struct derivation *d, const struct task *t)
 
 /* --- Of networks: itself, every endpoint, every service on it */
 
-/* While a daemon is stopped for a moment, gossip does not reach it, but its containers' traffic goes on. */
+/* While a daemon is stopped for a moment, gossip does not reach it, but its containers' traffic continues. */
 static bool is_up(const struct derivation *d, const struct id *node)
 {
     const struct node *n = store_node(d->store, node);

@@ -108,7 +108,7 @@ static void keep_first(struct cluster *c)
         fields_deinit(&gossip_secret_type, &c->gossip_keys.items[--c->gossip_keys.count]);
 }
 
-/* A new key, which nobody uses yet. One that is being given out already is dropped for it. */
+/* A new key, not in use yet. It replaces a key that is still being distributed. */
 static void distribute(struct gossip_keys *k, struct plan *p, struct cluster *c)
 {
     uint64_t epoch = newest_epoch(c) + 1;

@@ -34,7 +34,7 @@ bool task_is_ready(const struct task *t)
     return t->status.state == TASK_RUNNING && t->status.healthy;
 }
 
-/* Nobody is meant to reach the tasks of a service that was removed. */
+/* Tasks of a removed service need not stay reachable. */
 static bool has_clients(struct plan *p, const struct task *t)
 {
     return task_is_ready(t) && t->attachments.count > 0 &&

@@ -48,7 +48,7 @@ static void take(struct plan *p, struct candidate *c, size_t *load)
     if (!id_is_none(&c->slot->older))
         task_shut(p, &c->slot->older, TASK_REMOVE);
     c->slot->live = c->slot->older = (struct id){ "" };
-    c->slot->live_is_dead = false; /* nobody is there to be tried again */
+    c->slot->live_is_dead = false; /* no task is left to restart */
     c->slot = NULL;
     load[c->node]--;
 }

@@ -61,7 +61,7 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct slot 
            update_is_dirty(s, t, plan_get_node(p, &t->node_id));
 }
 
-/* A start-first update that is rolled back still has the old task: it goes on, its replacement stops. */
+/* A start-first update that is rolled back still has the old task: it continues, its replacement stops. */
 static void keep_old_tasks(struct plan *p, const struct service *s, struct slots *slots)
 {
     for (size_t i = 0; i < slots->count; i++) {

@@ -2,7 +2,7 @@
  *
  * Programs made for Docker use /var/run/docker.sock, and containers that manage others get the
  * socket as a bind mount. Both must reach the API also after a restart of the daemon, which makes a
- * new socket: a mount of the old file stays at that file, and nobody listens there any more. */
+ * new socket: a mount of the old file stays at that file, which has no listener any more. */
 #ifndef NODE_HOST_API_SOCKET_H
 #define NODE_HOST_API_SOCKET_H
 

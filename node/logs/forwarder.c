@@ -31,7 +31,7 @@ struct forward {
     struct log_sender *sender; /* NULL: everything is sent */
     bool is_sender_closing;
     struct runtime_logs *logs; /* NULL: everything is read */
-    bool read_again;           /* it has started anew meanwhile */
+    bool read_again;           /* it has restarted meanwhile */
     wall_ns read_until, sent_until;
     uint64_t dropped_told;
     bool is_removed;
@@ -187,7 +187,7 @@ static void on_sender_closed(void *owner)
     w->is_sender_closing = false;
     f->open--;
     if (w->logs != NULL && !f->closing)
-        open_sender(w); /* it has started anew meanwhile */
+        open_sender(w); /* it has restarted meanwhile */
     else
         free_if_over(w);
     free_if_closed(f);

@@ -107,9 +107,9 @@ int log_origin_init(struct log_origin *o, const struct container_info *info,
              ? -ENOMEM
              : 0;
     if (rc == 0)
-        rc = add_chosen(o, spec, to->labels, true);
+        rc = add_chosen(o, spec, to->labels, /*are_labels=*/true);
     if (rc == 0)
-        rc = add_chosen(o, spec, to->env, false);
+        rc = add_chosen(o, spec, to->env, /*are_labels=*/false);
     if (rc < 0)
         log_origin_deinit(o);
     return rc;

@@ -92,7 +92,7 @@ static void on_pause_over(uv_timer_t *timer)
 {
     struct log_sender *s = timer->data;
 
-    if (s->state == UP) { /* datagrams: nobody has refused one for a while */
+    if (s->state == UP) { /* datagrams: none was refused for a while */
         s->failures = 0;
         report(s, 0);
     } else {
@@ -106,7 +106,7 @@ static void fail(struct log_sender *s, int err)
 
     close_socket(s);
     s->state = DOWN;
-    s->sent = 0; /* a stream begins anew, with a whole packet */
+    s->sent = 0; /* a new stream begins with a whole packet */
     s->failures++;
     if (err == -ECONNREFUSED && s->cfg.to->transport == LOG_UDP)
         s->cfg.queue->dropped++; /* the answer to a packet that is gone */

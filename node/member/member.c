@@ -89,7 +89,7 @@ static int give_up_log(struct member *m)
 
 static int start_old_manager(struct member *m)
 {
-    int rc = member_start_manager(m, false);
+    int rc = member_start_manager(m, /*bootstrap=*/false);
 
     return rc == ERR_CORRUPT && m->file.managers.count >= 2 ? give_up_log(m) : rc;
 }

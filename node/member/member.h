@@ -61,9 +61,9 @@ NODISCARD int member_new(const struct member_config *cfg, struct member **out);
 void member_start(struct member *m);
 void member_close(struct member *m, void (*on_closed)(void *ctx), void *ctx);
 
-/* Tells the cluster that only the daemon stops, so that nobody replaces its containers for a moment.
+/* Tells the cluster that only the daemon stops, so that its tasks are not replaced for a moment.
  * Calls `done` once when the cluster knows; it may never do so.
- * False: there is nobody to tell, and `done` is not called. */
+ * False: there is no cluster to notify, and `done` is not called. */
 bool member_announce_stop(struct member *m, void (*done)(void *ctx), void *ctx);
 
 /* Before member_close(): the traffic of this node, which then stays open, for traffic_leave().

@@ -193,7 +193,7 @@ void member_init(struct member *m, const struct api_init *init, member_done done
     if (rc == 0)
         rc = make_first_node(m, init->availability, m->new_node);
     if (rc == 0)
-        rc = member_start_manager(m, true);
+        rc = member_start_manager(m, /*bootstrap=*/true);
     if (rc < 0)
         member_abandon(m, rc);
 }

@@ -25,7 +25,7 @@ int member_list_set(struct member_list *l, const struct id *node, enum node_role
 
 void member_list_remove(struct member_list *l, const struct id *node)
 {
-    member_list_set_stopped(l, node, false);
+    member_list_set_stopped(l, node, /*stopped=*/false);
     if (omap_remove(&l->roles, id_slice(node)) == NULL)
         return;
     l->removed[l->removed_count++ % MEMBER_LIST_REMOVED_MAX] = *node;

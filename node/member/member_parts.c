@@ -174,7 +174,7 @@ static void close_next(struct member *m);
 
 static void reopen_manager(struct member *m)
 {
-    if (member_start_manager(m, false) == 0)
+    if (member_start_manager(m, /*bootstrap=*/false) == 0)
         return;
     member_finish(m, ERR_UNAVAILABLE, m->error);
     m->cfg.on_failed(m->cfg.ctx, m->error); /* the next start tries again */
@@ -195,7 +195,7 @@ static void on_manager_stopped(void *ctx)
     }
     member_remove_dir(m, "raft");
     member_remove_dir(m, "store");
-    lock_release(m); /* workers have no autolock: nobody tells them when the key changes */
+    lock_release(m); /* workers have no autolock: they are not sent new keys */
     if (m->is_closing)
         close_next(m);
     else

@@ -236,7 +236,7 @@ void role_follow(struct member *m)
             member_remove_dir(m, "store");
         }
         m->file.raft_id = m->record.raft_id;
-        if (member_save(m) < 0 || member_start_manager(m, false) < 0)
+        if (member_save(m) < 0 || member_start_manager(m, /*bootstrap=*/false) < 0)
             log_error("member", "cannot become a manager: %s", m->error);
     }
     cert_check_renewal(m);

@@ -367,7 +367,7 @@ void traffic_on_peer(void *ctx, const struct peer *peer, bool gone)
 {
     struct member *m = ctx;
 
-    /* A node that leaves gives itself an empty assignment to stop its tasks: nobody was removed. */
+    /* A node that leaves gives itself an empty assignment to stop its tasks: no peer was removed. */
     if (id_equal(&peer->id, &m->identity.cert.node) || m->state == MEMBER_LEAVING)
         return;
     images_peer(m->images, &peer->id, gone);

@@ -8,7 +8,7 @@
 #include "node/member/member.h"
 #include "overlaynet/services.h"
 
-/* Whoever reads the daemon's output should see its end. */
+/* A reader of the daemon's output must get EOF. */
 static void close_output(void)
 {
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);

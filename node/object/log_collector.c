@@ -202,7 +202,7 @@ static int read_fractions(const char *text, struct log_collector *out, struct fa
                      text);
 }
 
-/* Connecting never holds up a container here, and goes on until it succeeds. */
+/* Connecting never blocks a container here, and is retried until it succeeds. */
 static int read_retries(const char *text, struct log_collector *out, struct fault *err)
 {
     (void)text;

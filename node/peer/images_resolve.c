@@ -3,7 +3,7 @@
  *     the registry answers             its answer counts
  *     it fails                         the latest answer of the nodes counts, once all have answered
  *     it is silent for PATIENCE_NS     the same, if a node has the image
- *     it is silent for GIVE_UP_NS      nobody has it
+ *     it is silent for GIVE_UP_NS      not found
  *
  * A registry that was silent is hardly waited for again for a minute: clusters without access to the
  * internet use images whose names mean a public registry. */

@@ -168,7 +168,7 @@ static int decode_change(const struct change *c, uint64_t index, wall_ns at,
     return 0;
 }
 
-/* Conditions that every change must meet, whoever proposed it. */
+/* Conditions that every change must meet, from any proposer. */
 static int check_change(const struct change *c, uint64_t index, const struct object *before,
                         struct fault *culprit)
 {

@@ -323,7 +323,7 @@ int store_batch_replace(struct store_batch *b, const struct store *s)
         struct store_iter it;
 
         for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it)) {
-            int rc = add_row(b, kind, o, false);
+            int rc = add_row(b, kind, o, /*removed=*/false);
 
             if (rc < 0)
                 return rc;

@@ -20,7 +20,7 @@ struct egress_subnet_input {
     struct ip_prefix configured;    /* by the administrator; none = automatic */
     struct ip_prefix current;       /* in use on this host; none = none */
     bool has_sandboxes;             /* with addresses of `current`: it is kept */
-    struct ip_prefix last;          /* that of before a reboot; preferred */
+    struct ip_prefix last;          /* used before the last reboot; preferred */
     const struct ip_prefix *routes; /* of the host, without those of `current` */
     size_t route_count;
 };

@@ -90,14 +90,14 @@ void overlay_vxlan_sync_done(struct overlay *o, struct op *op)
         return;
     n->is_syncing = false;
     if (n->is_dirty)
-        overlay_sync_vxlan(n, false);
+        overlay_sync_vxlan(n, /*refresh=*/false);
 }
 
 static void vxlan_up(struct net *n)
 {
     n->state = NET_UP;
     overlay_emit(n->overlay, OVERLAY_NETWORK_READY, &n->spec.id, 0, 0, "");
-    overlay_sync_vxlan(n, true);
+    overlay_sync_vxlan(n, /*refresh=*/true);
 }
 
 static void close_taps(const struct op *op)

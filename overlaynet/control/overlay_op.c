@@ -133,7 +133,7 @@ void overlay_reconcile(struct overlay *o)
 
         if (n->state == NET_UP) {
             overlay_net_submit(o, n, OP_NETWORK_CHECK);
-            overlay_sync_vxlan(n, true);
+            overlay_sync_vxlan(n, /*refresh=*/true);
         } else if (n->state == NET_FAILED && n->interface_count > 0) {
             overlay_net_submit(o, n, OP_NETWORK_UP);
         }

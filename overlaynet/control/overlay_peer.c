@@ -222,7 +222,7 @@ static void activate(struct overlay *o, struct peer *p, uint16_t block)
 static void retire_block(struct overlay *o, struct peer *p, uint16_t block)
 {
     publish_rx(o, block, NULL);
-    set_block_used(o, block, false);
+    set_block_used(o, block, /*used=*/false);
     if (p->next_tx != NULL && p->next_tx_block == block) {
         free_tx(p->next_tx);
         p->next_tx = NULL;
@@ -372,7 +372,7 @@ void overlay_run_timers(struct overlay *o)
         draw_chance(o, &chance);
         session_on_timer(&p->fabric.session, &o->local, now, &chance, &out);
         if (out.block_used) {
-            set_block_used(o, chance.block, true);
+            set_block_used(o, chance.block, /*used=*/true);
             mark_pending(o, p, (uint16_t)chance.block);
         }
         if (pmtu_on_timer(&p->pmtu, now)) {
@@ -463,7 +463,7 @@ static void on_handshake(struct overlay *o, struct lane *l, struct peer *p,
     if (rc < 0)
         return;
     if (out.block_used)
-        set_block_used(o, chance.block, true);
+        set_block_used(o, chance.block, /*used=*/true);
     atomic_store_explicit(&p->fabric.stamp_seen, p->fabric.session.stamp_seen,
                           memory_order_relaxed);
     run_commands(o, p, &out);

@@ -114,7 +114,7 @@ static void sync_all_vxlan(struct overlay *o)
     struct map_iter it = { 0 };
 
     while (map_next(&o->nets, &it))
-        overlay_sync_vxlan(it.value, false);
+        overlay_sync_vxlan(it.value, /*refresh=*/false);
 }
 
 int overlay_peer_set(struct overlay *o, const struct overlay_peer *peer)
@@ -282,7 +282,7 @@ static void remove_endpoint(struct net *n, struct fabric_endpoint *e)
     if (e->identity.has_ip6)
         take_out(&n->fabric->by_ip, fabric_ip_key(&o->fabric, &a6), e);
     reclaim_later(&o->fabric.reclaim, e, free);
-    overlay_sync_vxlan(n, false);
+    overlay_sync_vxlan(n, /*refresh=*/false);
     o->endpoint_count--;
     if (p != NULL)
         remove_member(n, p);
@@ -416,7 +416,7 @@ int overlay_endpoint_set(struct overlay *o, const struct overlay_endpoint *endpo
         remove_endpoint(n, e);
     if (old != NULL)
         remove_endpoint(n, old);
-    overlay_sync_vxlan(n, false);
+    overlay_sync_vxlan(n, /*refresh=*/false);
     return rc;
 }
 

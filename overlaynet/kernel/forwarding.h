@@ -4,7 +4,7 @@
  * They stay when the program stops, as the containers do. Forwarding is turned on in a way that shows
  * whether anybody else wants it, now or later: IPv4 for each interface, and not by net.ipv4.ip_forward;
  * IPv6, which has one switch only, without net.ipv6.conf.default.forwarding, which that switch sets
- * too. Docker, libvirt and administrators use these switches. While nobody did, rules drop what is not
+ * too. Docker, libvirt and administrators use these switches. While they are off, rules drop what is not
  * of containers (rules/egress.h). */
 #ifndef OVERLAYNET_KERNEL_FORWARDING_H
 #define OVERLAYNET_KERNEL_FORWARDING_H
@@ -14,7 +14,7 @@
 #include "base/attr.h"
 
 struct forwarding {
-    bool for_others4, for_others6; /* somebody else turned it on */
+    bool for_others4, for_others6; /* another program turned it on */
 };
 
 struct forwarding forwarding_read(void);

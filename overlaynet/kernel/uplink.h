@@ -23,7 +23,7 @@ struct uplink_config {
     const char *netns_dir;    /* namespaces of sandboxes, by their ids */
     struct ip_prefix egress4; /* none = automatic: address/egress_subnet.h */
     struct ip_prefix egress6;
-    struct ip_prefix last4; /* the subnet of before a reboot; none = unknown */
+    struct ip_prefix last4; /* the subnet before the last reboot; none = unknown */
 };
 
 /* Makes the bridge and its rules. Borrows `nl`, which belongs to the host's namespace, until

@@ -61,7 +61,7 @@ static void on_async(uv_async_t *async)
 {
     struct worker *w = CONTAINER_OF(async, struct worker, async);
 
-    finish(w, &w->finished, false);
+    finish(w, &w->finished, /*is_cancelled=*/false);
 }
 
 static void free_worker(uv_handle_t *handle)
@@ -128,8 +128,8 @@ static void on_closed(uv_handle_t *handle)
 {
     struct worker *w = CONTAINER_OF((uv_async_t *)handle, struct worker, async);
 
-    finish(w, &w->finished, false);
-    finish(w, &w->waiting, true);
+    finish(w, &w->finished, /*is_cancelled=*/false);
+    finish(w, &w->waiting, /*is_cancelled=*/true);
     (void)pthread_cond_destroy(&w->cond);
     (void)pthread_mutex_destroy(&w->mutex);
     w->closed(w->ctx);

@@ -112,7 +112,7 @@ int underlay_open(const struct ip_endpoint *at, unsigned lane_count, struct unde
         if (i == 0) {
             u.send_fds[i] = u.udp_fds[i];
         } else {
-            rc = u.send_fds[i] = open_socket(u.family, &own, false);
+            rc = u.send_fds[i] = open_socket(u.family, &own, /*share=*/false);
         }
     }
     if (rc >= 0 && lane_count > 1)

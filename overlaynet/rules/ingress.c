@@ -61,7 +61,7 @@ static size_t count_backends(const struct ports *p, const struct service_group *
 static int write_port(struct ports *p, const struct service_group *g,
                       const struct overlay_published *port)
 {
-    bool only_here = count_backends(p, g, true) > 0;
+    bool only_here = count_backends(p, g, /*only_here=*/true) > 0;
     size_t n = count_backends(p, g, only_here), i = 0;
     char text[IP_TEXT_MAX];
     int rc = 0;
@@ -389,7 +389,7 @@ int ingress_write_sandbox(const struct services_table *table,
  * belongs to no connection. So who asked, and where, is kept for a while; before an answer meets
  * the connections it gets the address that was asked, and the way back. A table of its own, that
  * stays when the others are replaced: what was asked before is answered after. nft 1.0.6 confuses
- * the registers of maps with longer keys than 16 bytes that a rule fills, so IPv6 has the askers in
+ * the registers of maps with longer keys than 16 bytes that a rule fills, so IPv6 has the clients in
  * a set and what they asked by their address alone; the way back is the connection's. */
 int ingress_write_datagrams(const struct services_table *table,
                             const struct ingress_interface *interfaces, size_t count,

@@ -44,7 +44,7 @@ uint32_t ingress_mark(const struct ip_addr *gateway4);
 NODISCARD int ingress_write_host(const struct services_table *table, const struct id *node_id,
                                  const struct id *networks, size_t count, struct buf *out);
 
-/* An IPv6 backend of a published port. The host's interface has no link-local address (nobody would let
+/* An IPv6 backend of a published port. The host's interface has no link-local address (no rule would let
  * it pass), so the kernel has none to ask for neighbours from on behalf of a client: it is told
  * them. */
 struct ingress_neighbour {

@@ -7,7 +7,7 @@
  * at once. Why so: docs/decisions/virtual-ips.md.
  *
  * What is in the map is a plan; it goes to the kernel as a whole table, or as new contents of the
- * maps of a table that is there already. */
+ * maps of an existing table. */
 #ifndef OVERLAYNET_RULES_VIP_H
 #define OVERLAYNET_RULES_VIP_H
 

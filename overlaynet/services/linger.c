@@ -1,7 +1,7 @@
 /* overlaynet/services/linger.c - The traffic of a node whose daemon has stopped.
  *
  * The child has the parent's memory: tables, sessions and their keys, sockets, TAPs. It runs the same
- * code on the same loop; nobody gives it another desired state. */
+ * code on the same loop; its desired state no longer changes. */
 #include <unistd.h>
 
 #include "overlaynet/control/overlay_impl.h"

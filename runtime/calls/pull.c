@@ -18,7 +18,7 @@
 #include "runtime/image/registry_set.h"
 
 #define DOWNLOAD_THREADS 3
-#define INQUIRY_ATTEMPTS 2 /* somebody waits for the answer, and nodes may have one */
+#define INQUIRY_ATTEMPTS 2 /* a client waits for the answer, and nodes may have one */
 
 struct pull {
     struct job job;

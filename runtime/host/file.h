@@ -30,7 +30,7 @@ enum file_durability { FILE_CACHED, FILE_SYNCED }; /* synced: the file and its d
 /* Replaces the file as a whole or not at all: a crash leaves the old one or the new one. */
 NODISCARD int file_replace(const char *path, struct slice bytes, mode_t mode,
                            enum file_durability durability);
-/* Writes in place; for what nobody reads before it is whole. */
+/* Writes in place; for files that are not read before they are complete. */
 NODISCARD int file_write(const char *path, struct slice bytes, mode_t mode);
 NODISCARD int file_write_all(int fd, struct slice bytes);
 

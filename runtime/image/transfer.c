@@ -198,7 +198,7 @@ void transfer_set_up(struct transfer *t, const char *url)
     t->last_count = t->last_time = 0;
     t->is_stalled = false;
 
-    /* None of these can fail but for want of memory, and then the transfer fails. */
+    /* None of these can fail unless memory runs out, and then the transfer fails. */
     (void)curl_easy_setopt(c, CURLOPT_URL, url);
     (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);

@@ -37,7 +37,7 @@ struct transfer {
     long retry_after_s;
 };
 
-/* Sets all options that every request has; whoever needs more sets them afterwards. */
+/* Sets all options that every request has; callers may set more afterwards. */
 void transfer_set_up(struct transfer *t, const char *url);
 /* CURLE_HTTP_RETURNED_ERROR for a status of 400 or more. */
 CURLcode transfer_perform(struct transfer *t);

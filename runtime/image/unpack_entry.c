@@ -80,7 +80,7 @@ static int make_dir(struct unpacker *p, struct archive_entry *entry, int dir, co
     bool stays, hid;
     int fd, rc;
 
-    rc = clear_way(dir, base, true, &stays, &hid);
+    rc = clear_way(dir, base, /*for_dir=*/true, &stays, &hid);
     if (rc < 0)
         return rc;
     if (!stays && mkdirat(dir, base, 0700) < 0)
@@ -237,7 +237,7 @@ int unpack_make_entry(struct unpacker *p, struct archive_entry *entry, const cha
         if (path_normalize(link, PATH_REFUSE_PARENTS, target) && strcmp(target, path) == 0)
             return 0;
     }
-    rc = clear_way(dir, base, false, &stays, &hid);
+    rc = clear_way(dir, base, /*for_dir=*/false, &stays, &hid);
     if (rc < 0)
         return rc;
     if (link != NULL)

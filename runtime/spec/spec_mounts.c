@@ -144,16 +144,18 @@ json_t *spec_mounts(struct spec_builder *b)
     json_t *mounts = spec_checked(b, json_array());
 
     add_system_mounts(b, mounts);
-    add_file(b, mounts, "/etc/resolv.conf", in->resolv_path, false);
-    add_file(b, mounts, "/etc/hostname", in->hostname_path, false);
-    add_file(b, mounts, "/etc/hosts", in->hosts_path, false);
+    add_file(b, mounts, "/etc/resolv.conf", in->resolv_path, /*read_only=*/false);
+    add_file(b, mounts, "/etc/hostname", in->hostname_path, /*read_only=*/false);
+    add_file(b, mounts, "/etc/hosts", in->hosts_path, /*read_only=*/false);
     if (in->init_path != NULL)
-        add_file(b, mounts, SPEC_INIT_TARGET, in->init_path, true);
+        add_file(b, mounts, SPEC_INIT_TARGET, in->init_path, /*read_only=*/true);
     add_user_mounts(b, mounts);
     for (size_t i = 0; i < in->spec->configs.count; i++)
-        add_file(b, mounts, in->spec->configs.items[i].target, in->config_paths[i], true);
+        add_file(b, mounts, in->spec->configs.items[i].target, in->config_paths[i],
+                 /*read_only=*/true);
     for (size_t i = 0; i < in->spec->secrets.count; i++)
-        add_file(b, mounts, in->spec->secrets.items[i].target, in->secret_paths[i], true);
+        add_file(b, mounts, in->spec->secrets.items[i].target, in->secret_paths[i],
+                 /*read_only=*/true);
     return mounts;
 }
 

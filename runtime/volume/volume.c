@@ -24,7 +24,7 @@ struct volume {
     char name[CONTAINER_NAME_LEN_MAX + 1];
     struct volume_meta meta;
     struct path mountpoint;
-    bool damaged;  /* its meta cannot be read: nobody may write to the wrong place */
+    bool damaged;  /* its meta cannot be read: it is not mounted */
     uint32_t refs; /* containers */
     uint32_t uses; /* of them running */
 };

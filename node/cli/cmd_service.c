@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "node/cli/command.h"
 #include "node/cli/logs.h"
+#include "node/cli/printable.h"
 #include "node/cli/service_listing.h"
 #include "node/cli/service_progress.h"
 #include "node/cli/service_spec.h"
@@ -56,6 +57,19 @@ static json_t *new_spec(const struct args *a)
                      "ContainerSpec", container);
 }
 
+static void print_warnings(const json_t *answer)
+{
+    const json_t *warnings = at(answer, "Warnings");
+
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *text = json_string_value(json_array_get(warnings, i));
+
+        (void)fputs("shoal: warning: ", stderr);
+        printable_put(text != NULL ? text : "", stderr);
+        (void)fputc('\n', stderr);
+    }
+}
+
 static int run_create(struct invocation *in)
 {
     struct spec_names names = { find_named, in };
@@ -65,6 +79,7 @@ static int run_create(struct invocation *in)
     if (result == EXIT_OK)
         result = exit_of(call(in, "POST", spec, &answer, "/services/create"));
     if (result == EXIT_OK) {
+        print_warnings(answer);
         (void)puts(text_at(answer, "ID"));
         if (!args_flag(&in->args, "detach"))
             result = service_progress_wait(in, text_at(answer, "ID"));
@@ -76,10 +91,13 @@ static int run_create(struct invocation *in)
 
 static int put_service(struct invocation *in, json_t *service, const char *query)
 {
+    json_t *answer = NULL;
     int status =
-        call(in, "POST", at(service, "Spec"), NULL, "/services/%s/update?version=%lld%s",
+        call(in, "POST", at(service, "Spec"), &answer, "/services/%s/update?version=%lld%s",
              text_at(service, "ID"), (long long)number_at(service, "Version.Index"), query);
 
+    print_warnings(answer);
+    json_decref(answer);
     if (exit_of(status) != EXIT_OK)
         return EXIT_ERROR;
     (void)puts(text_at(service, "Spec.Name"));

@@ -2,11 +2,16 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <time.h>
+#include <unistd.h>
+#include <uv.h>
 
-#include "node/cli/printable.h"
+#include "node/cli/progress_display.h"
 
 #define WAIT_POLL_NS 200000000L
+#define QUIET_NS     NS_PER_S /* a shorter wait needs no explanation */
+#define REASONS_MAX  8        /* lines; `service why` has all */
 
 static bool is(const json_t *object, const char *path, const char *text)
 {
@@ -33,8 +38,7 @@ struct service_progress service_progress_of(const json_t *service, const json_t 
 {
     const json_t *replicas = at(service, "Spec.Mode.Replicated.Replicas");
     const json_t *completions = at(service, "Spec.Mode.ReplicatedJob.TotalCompletions");
-    struct service_progress out = { .reached = is_job(service) ? "completed" : "running",
-                                    .problem = "" };
+    struct service_progress out = { .reached = is_job(service) ? "completed" : "running" };
     const char *aim = is_job(service) ? "complete" : "running";
 
     for (size_t i = 0; i < json_array_size(tasks); i++) {
@@ -44,8 +48,6 @@ struct service_progress service_progress_of(const json_t *service, const json_t 
             continue;
         out.wanted++;
         out.done += is(t, "Status.State", aim);
-        if (*text_at(t, "Status.Err") != '\0')
-            out.problem = text_at(t, "Status.Err");
     }
     if (replicas != NULL)
         out.wanted = (size_t)json_integer_value(replicas);
@@ -61,38 +63,88 @@ struct service_progress service_progress_of(const json_t *service, const json_t 
     return out;
 }
 
+static bool is_same_reason(const json_t *a, const json_t *b)
+{
+    return is(a, "Code", text_at(b, "Code")) && is(a, "Err", text_at(b, "Err"));
+}
+
+json_t *service_progress_reasons(const json_t *why)
+{
+    const json_t *slots = at(why, "Places");
+    json_t *lines = json_object();
+
+    for (size_t i = 0; i < json_array_size(slots) && json_object_size(lines) < REASONS_MAX; i++) {
+        const json_t *first = json_array_get(slots, i);
+        size_t count = 0;
+        char key[512];
+
+        (void)snprintf(key, sizeof(key), "%s %s", text_at(first, "Code"), text_at(first, "Err"));
+        if (json_object_get(lines, key) != NULL)
+            continue;
+        for (size_t k = i; k < json_array_size(slots); k++)
+            count += is_same_reason(first, json_array_get(slots, k));
+        (void)json_object_set_new_nocheck(lines, key,
+                                          json_sprintf("%zu %s: %s", count,
+                                                       count == 1 ? "task" : "tasks",
+                                                       text_at(first, "Message")));
+    }
+    return lines;
+}
+
+/* 0: the output is not a terminal. */
+static size_t terminal_columns(void)
+{
+    struct winsize size;
+
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) < 0)
+        return 0;
+    return size.ws_col > 0 ? size.ws_col : 80;
+}
+
+/* False: the error was printed. */
+static bool fetch_progress(struct invocation *in, const char *id, struct service_progress *out)
+{
+    json_t *service = get_json(in, "/services/%s", id), *tasks;
+    bool fetched;
+
+    if (service == NULL)
+        return false;
+    tasks =
+        get_json(in, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%%7D", id);
+    fetched = tasks != NULL;
+    *out = service_progress_of(service, tasks);
+    json_decref(service);
+    json_decref(tasks);
+    return fetched;
+}
+
 int service_progress_wait(struct invocation *in, const char *id)
 {
     const struct timespec pause = { .tv_nsec = WAIT_POLL_NS };
-    size_t shown = SIZE_MAX;
-    char last_problem[512] = "";
+    struct progress_display display = { .out = stdout };
+    struct service_progress p;
+    mono_ns start = uv_hrtime();
+    int result = EXIT_ERROR;
 
-    for (;;) {
-        json_t *service = get_json(in, "/services/%s", id);
-        json_t *tasks = get_json(
-            in, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%%7D", id);
-        struct service_progress now;
+    while (fetch_progress(in, id, &p)) {
+        mono_ns now = uv_hrtime();
+        json_t *why =
+            p.is_over || now < start + QUIET_NS ? NULL : get_json(in, "/services/%s/why", id);
+        json_t *reasons = service_progress_reasons(why);
+        char headline[96];
 
-        if (service == NULL || tasks == NULL) {
-            json_decref(service);
-            json_decref(tasks);
-            return EXIT_ERROR;
+        (void)snprintf(headline, sizeof(headline), "%zu of %zu tasks %s", p.done, p.wanted,
+                       p.reached);
+        display.columns = terminal_columns();
+        progress_display_show(&display, headline, reasons, now);
+        json_decref(reasons);
+        json_decref(why);
+        if (p.is_over) {
+            result = EXIT_OK;
+            break;
         }
-        now = service_progress_of(service, tasks);
-        if (now.done != shown)
-            (void)printf("%zu of %zu tasks %s\n", now.done, now.wanted, now.reached);
-        if (*now.problem != '\0' && strcmp(now.problem, last_problem) != 0) {
-            (void)fputs("  ", stdout);
-            printable_put(now.problem, stdout);
-            (void)putchar('\n');
-        }
-        (void)fflush(stdout);
-        (void)snprintf(last_problem, sizeof(last_problem), "%s", now.problem);
-        shown = now.done;
-        json_decref(service);
-        json_decref(tasks);
-        if (now.is_over)
-            return EXIT_OK;
         (void)nanosleep(&pause, NULL); /* a signal ends the program */
     }
+    progress_display_deinit(&display);
+    return result;
 }

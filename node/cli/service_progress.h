@@ -4,14 +4,17 @@
 
 #include "node/cli/command.h"
 
-/* Progress of the current spec. Pure; borrows from both. */
+/* Progress of the current spec. Pure. */
 struct service_progress {
     size_t done, wanted;
     const char *reached; /* "running", of jobs "completed" */
-    const char *problem; /* of some task; "" */
     bool is_over;        /* the service has converged, or the job has completed */
 };
 struct service_progress service_progress_of(const json_t *service, const json_t *tasks);
+
+/* From the answer to /services/ID/why, one line for all tasks with the same reason, as progress_display.h
+ * takes them. Pure; returns owned. */
+json_t *service_progress_reasons(const json_t *why);
 
 /* Waits until then and prints the progress. Returns the exit status. */
 int service_progress_wait(struct invocation *in, const char *id);

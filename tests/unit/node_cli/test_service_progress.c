@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/cli/progress_display.h"
 #include "node/cli/service_listing.h"
 #include "node/cli/service_progress.h"
 #include "tests/support/unit.h"
@@ -86,7 +87,6 @@ TEST(test_a_service_is_waited_for_until_all_run)
     p = progress_of(two, "", TASKS("running/running", "running/pending", "shutdown/failed"));
     assert_int_equal(p.done, 1);
     assert_int_equal(p.wanted, 2);
-    assert_string_equal(p.problem, "no suitable node");
     assert_false(p.is_over);
     p = progress_of(two, "", TASKS("running/running", "running/running"));
     assert_true(p.is_over);
@@ -117,12 +117,57 @@ TEST(test_a_job_is_waited_for_until_it_has_completed)
     assert_true(progress_of(everywhere, "", TASKS("4/complete/complete")).is_over);
 }
 
+/* Five tasks download an image, and one has no node. */
+static void show(struct progress_display *d, const char *download, mono_ns now)
+{
+    json_t *slots = json_pack("[{s:s,s:s}]", "Code", "no_suitable_node", "Message", "no\033 node");
+    json_t *why = json_pack("{s:o}", "Places", slots), *reasons;
+
+    for (int i = 0; i < 5; i++)
+        json_array_append_new(
+            slots, json_pack("{s:s,s:s}", "Code", "waits_for_node", "Message", download));
+    reasons = service_progress_reasons(why);
+    progress_display_show(d, "0 of 6", reasons, now);
+    json_decref(reasons);
+    json_decref(why);
+}
+
+#define FIRST_LINES "0 of 6\n  1 task: no\\x1b node\n"
+
+TEST(test_a_pipe_gets_each_reason_once_and_new_figures_seldom)
+{
+    char text[512] = "";
+    struct progress_display d = { .out = fmemopen(text, sizeof(text), "w") };
+
+    show(&d, "1 MB", 0);
+    show(&d, "2 MB", PROGRESS_REPEAT_NS - 1);
+    show(&d, "3 MB", PROGRESS_REPEAT_NS);
+    assert_string_equal(text, FIRST_LINES "  5 tasks: 1 MB\n  5 tasks: 3 MB\n");
+    progress_display_deinit(&d);
+    fclose(d.out);
+}
+
+TEST(test_a_terminal_is_updated_in_place_also_where_lines_wrap)
+{
+    char text[512] = "";
+    struct progress_display d = { .out = fmemopen(text, sizeof(text), "w"), .columns = 15 };
+
+    show(&d, "1 MB", 0);
+    show(&d, "2 MB", 1);
+    assert_string_equal(text, FIRST_LINES "  5 tasks: 1 MB\n\033[4A\033[J" FIRST_LINES
+                                          "  5 tasks: 2 MB\n");
+    progress_display_deinit(&d);
+    fclose(d.out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_table_has_dockers_words),
         cmocka_unit_test(test_a_service_is_waited_for_until_all_run),
         cmocka_unit_test(test_a_job_is_waited_for_until_it_has_completed),
+        cmocka_unit_test(test_a_pipe_gets_each_reason_once_and_new_figures_seldom),
+        cmocka_unit_test(test_a_terminal_is_updated_in_place_also_where_lines_wrap),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

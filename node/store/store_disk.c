@@ -3,6 +3,7 @@
 #include "node/store/store_disk.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <lmdb.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -143,6 +144,15 @@ static int check_length(MDB_env *env, const char *path)
     return rc;
 }
 
+/* LMDB leaves its data file open across exec, so conmon would keep it writable for a container's life. */
+static int close_on_exec(MDB_env *env)
+{
+    mdb_filehandle_t fd;
+    int rc = err_from_lmdb(mdb_env_get_fd(env, &fd));
+
+    return rc == 0 && fcntl(fd, F_SETFD, FD_CLOEXEC) < 0 ? -errno : rc;
+}
+
 int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
                     struct store_disk **out, struct fault *why)
 {
@@ -160,6 +170,8 @@ int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
         rc = err_from_lmdb(mdb_env_set_mapsize(d->env, MAP_SIZE_FIRST));
     if (rc == 0)
         rc = err_from_lmdb(mdb_env_open(d->env, path, MDB_NOTLS, 0600));
+    if (rc == 0)
+        rc = close_on_exec(d->env);
     if (rc == 0)
         rc = check_length(d->env, path);
     if (rc == 0)

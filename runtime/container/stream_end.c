@@ -126,7 +126,26 @@ void stream_finish(struct runtime_stream *s)
     }
 }
 
+int runtime_stream_pid(const struct runtime_stream *s)
+{
+    uint64_t pid = 0;
+
+    if (s->kind != KIND_EXEC || s->state != STREAM_OPEN || s->exited)
+        return 0;
+    return file_read_number(s->pid_path.text, &pid) < 0 ? 0 : (int)pid;
+}
+
 /* --- Closing before the command has exited */
+
+/* The OCI runtime starts a command in a new session. Without its process group, the children of a
+ * health check that hangs would pile up. */
+static void kill_with_children(pid_t pid)
+{
+    pid_t session = getsid(pid), group = getpgid(pid);
+    bool has_own_group = session > 1 && session != getsid(0) && group > 1;
+
+    (void)kill(has_own_group ? -group : pid, SIGKILL); /* it may just have ended */
+}
 
 /* The OCI runtime's `exec` cannot hand on a SIGKILL, so the command is ended by its own pid,
  * which is written when it is about to run. While `exec` lives that pid is not reused. */
@@ -138,7 +157,7 @@ static void run_kill(struct work *w)
     for (int i = 0; i < 100 && file_read_number(s->pid_path.text, &pid) < 0; i++)
         (void)nanosleep(&(struct timespec){ .tv_nsec = 10000000 }, NULL);
     if (pid > 0 && process_wait_fd(s->pidfd, 0) == -ETIMEDOUT)
-        (void)kill((pid_t)pid, SIGKILL); /* it may just have ended */
+        kill_with_children((pid_t)pid);
     else if (pid == 0)
         IGNORE(process_signal(s->pidfd, SIGKILL)); /* never got so far */
 }

@@ -284,19 +284,37 @@ static void on_removed(void *owner, int err, const char *message)
     (void)message;
 }
 
-void events_container(struct api *api, const char *action, const struct container_info *info,
-                      const char *name, const char *value)
+/* Takes `attributes`. */
+static void publish_container(struct api *api, const char *action,
+                              const struct container_info *info, json_t *attributes)
 {
     const struct str_map *labels = &info->spec->labels;
-    json_t *attributes = json_object();
 
     for (size_t i = 0; i < labels->count; i++)
         add_text(attributes, labels->items[i].key, labels->items[i].value);
     add_text(attributes, "name", info->spec->name);
     add_text(attributes, "image", image_familiar_name(info->spec->image));
+    publish(api, "container", action, info->spec->id, "local", attributes);
+}
+
+void events_container(struct api *api, const char *action, const struct container_info *info,
+                      const char *name, const char *value)
+{
+    json_t *attributes = json_object();
+
     if (name != NULL)
         add_text(attributes, name, value);
-    publish(api, "container", action, info->spec->id, "local", attributes);
+    publish_container(api, action, info, attributes);
+}
+
+void events_exec(struct api *api, const char *action, const char *container, json_t *attributes)
+{
+    const struct container_info *info = runtime_container_inspect(api->cfg.runtime, container);
+
+    if (info != NULL)
+        publish_container(api, action, info, attributes);
+    else
+        json_decref(attributes);
 }
 
 void events_volume(struct api *api, const char *action, const char *volume)

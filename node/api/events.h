@@ -19,6 +19,8 @@ void events_deinit(struct events *e);
 void events_container(struct api *api, const char *action, const struct container_info *info,
                       const char *name, const char *value);
 void events_volume(struct api *api, const char *action, const char *volume);
+/* Of a command, if its container is on this host. Takes `attributes`. */
+void events_exec(struct api *api, const char *action, const char *container, json_t *attributes);
 
 /* Of an image in this host's store; `name` is its new name or its id. */
 void events_image(struct api *api, const char *action, const char *id, const char *name);

@@ -51,13 +51,42 @@ static void free_exec(struct api *api, struct exec *e)
 
 /* --- The command ---------------------------------------------------------------------------- */
 
+/* Publishes "KIND: command". Commands in tasks of other nodes have no events here. */
+static void announce(const struct exec *e, const char *kind)
+{
+    char action[256];
+    size_t len = (size_t)snprintf(action, sizeof(action), "%s:", kind);
+
+    for (size_t i = 0;
+         i < e->spec.argv.count && len + 1 + strlen(e->spec.argv.items[i]) < sizeof(action); i++)
+        len += (size_t)snprintf(action + len, sizeof(action) - len, " %s", e->spec.argv.items[i]);
+    events_exec(e->upgraded.api, action, e->container, json_pack("{s:s}", "execID", e->id));
+}
+
+static void on_end(void *owner, int err, const char *message, int exit_code)
+{
+    const struct exec *e = CONTAINER_OF(owner, struct exec, upgraded);
+
+    events_exec(e->upgraded.api, "exec_die", e->container,
+                json_pack("{s:s,s:o}", "execID", e->id, "exitCode", json_sprintf("%d", exit_code)));
+    upgraded_on_end(owner, err, message, exit_code);
+}
+
+/* 0: it does not run on this host. */
+static int pid_of(const struct exec *e)
+{
+    return id_is_none(&e->task) && e->upgraded.process != NULL
+               ? runtime_stream_pid(e->upgraded.process)
+               : 0;
+}
+
 static int open_process(struct exec *e, const struct exec_spec *spec, void **out)
 {
     const struct api *api = e->upgraded.api;
     const struct api_backend *b = &api->cfg.backend;
     const struct stream_callbacks callbacks = { .owner = &e->upgraded,
                                                 .on_output = upgraded_on_output,
-                                                .on_end = upgraded_on_end };
+                                                .on_end = on_end };
 
     if (id_is_none(&e->task)) {
         *out = runtime_exec(api->cfg.runtime, e->container, spec, &callbacks);
@@ -124,6 +153,7 @@ static void run(struct upgraded *upgraded)
     const char **env = calloc(e->spec.env.count + 1, sizeof(*env));
 
     upgraded_begin(upgraded, upgraded->api);
+    announce(e, "exec_start");
     if (argv != NULL && env != NULL)
         run_argv(e, argv, env);
     else
@@ -219,6 +249,7 @@ static void create(struct request *r, const struct target *at, struct exec_creat
             reply_error(r, -ENOMEM, NULL);
         } else {
             e->upgraded.keys = keys;
+            announce(e, "exec_create");
             reply_json(r, MHD_HTTP_CREATED, json_pack("{s:s}", "Id", e->id));
         }
     }
@@ -284,7 +315,7 @@ void handle_exec_inspect(struct request *r)
                          e->spec.user != NULL ? e->spec.user : "", "OpenStdin",
                          e->spec.attach_stdin, "OpenStderr", e->spec.attach_stderr, "OpenStdout",
                          e->spec.attach_stdout, "CanRemove", 0, "ContainerID", e->container,
-                         "DetachKeys", "", "Pid", 0));
+                         "DetachKeys", "", "Pid", pid_of(e)));
 }
 
 void handle_exec_resize(struct request *r)

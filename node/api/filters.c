@@ -159,7 +159,7 @@ static bool is_safe_pattern(const char *text)
     return strlen(text) <= FILTERS_PATTERN_LEN_MAX;
 }
 
-static bool is_match(const char *wanted, const char *value)
+bool pattern_matches(const char *wanted, const char *value)
 {
     regex_t pattern;
     bool found;
@@ -188,7 +188,7 @@ bool filters_part(const struct filters *f, const char *key, const char *value)
 
 bool filters_pattern(const struct filters *f, const char *key, const char *value)
 {
-    return any(f, key, value, is_match);
+    return any(f, key, value, pattern_matches);
 }
 
 bool filters_flag(const struct filters *f, const char *key)

@@ -39,4 +39,7 @@ bool filters_flag(const struct filters *f, const char *key);
 bool filters_labels(const struct filters *f, const char *key, const struct str_map *labels);
 bool filters_json_labels(const struct filters *f, const char *key, const struct json_t *labels);
 
+/* `wanted` is a regular expression; one that is invalid or too costly counts as plain text. */
+bool pattern_matches(const char *wanted, const char *value);
+
 #endif /* NODE_API_FILTERS_H */

@@ -5,7 +5,6 @@
  * sources are held. The stream ends with the last source, except when a
  * service is followed: then it waits for the next tasks. */
 #include "node/api/logs.h"
-#include "node/clock/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +13,8 @@
 #include "base/err.h"
 #include "base/time_text.h"
 #include "node/api/api_impl.h"
+#include "node/api/log_details.h"
+#include "node/clock/clock.h"
 #include "runtime/log_lines.h"
 
 #define SOURCES_MAX   256 /* tasks of one service whose logs are shown at once */
@@ -24,7 +25,7 @@ struct source {
     struct request *r;
     struct id task; /* none: a container of this host */
     void *handle;   /* of the program or of the runtime; NULL once it has ended */
-    char details[256];
+    char details[LOG_DETAILS_MAX];
     bool mid_line[STREAM_STDERR + 1]; /* the last record of the stream was only a piece */
     struct log_lines lines;           /* of a task */
 };
@@ -59,12 +60,13 @@ static void send_text(struct source *s, enum stream_source stream, wall_ns time,
     uint8_t frame[8] = { (uint8_t)stream };
     char head[sizeof(frame) + TIMESTAMP_MAX + sizeof(s->details)];
     char stamp[TIMESTAMP_MAX] = "";
+    const char *details = l->details && line_start ? s->details : "";
     size_t head_len, frame_len = l->framed ? sizeof(frame) : 0, len;
 
     if (l->timestamps && line_start)
         format_time(time, stamp);
-    head_len = (size_t)snprintf(head + frame_len, sizeof(head) - frame_len, "%s%s", stamp,
-                                l->details && line_start ? s->details : "");
+    head_len = (size_t)snprintf(head + frame_len, sizeof(head) - frame_len, "%s%s%s", stamp,
+                                details, details[0] != '\0' ? " " : "");
     len = head_len + text.len;
     for (size_t i = 0; i < 4; i++)
         frame[4 + i] = (uint8_t)(len >> (8 * (3 - i)));
@@ -158,6 +160,32 @@ static void drop_source(struct source *s)
     request_release(r);
 }
 
+static void describe_task(const struct task *t, char out[LOG_DETAILS_MAX])
+{
+    (void)snprintf(out, LOG_DETAILS_MAX,
+                   "com.docker.swarm.node.id=%s,com.docker.swarm.service.id=%s,"
+                   "com.docker.swarm.task.id=%s",
+                   t->node_id.text, t->service_id.text, t->id.text);
+    if (t->spec.log_driver != NULL && t->spec.container != NULL)
+        log_details_append(out, &(struct log_subject){ .options = &t->spec.log_driver->options,
+                                                       .labels = &t->spec.container->labels,
+                                                       .env = &t->spec.container->env });
+}
+
+static void describe_container(const struct container_info *info, char out[LOG_DETAILS_MAX])
+{
+    const struct container_spec *spec = info->spec;
+    const struct log_tag_values tag = { .id = spec->id,
+                                        .name = spec->name != NULL ? spec->name : spec->id,
+                                        .image_id = info->image_id,
+                                        .image_name = spec->image };
+
+    log_details_append(out, &(struct log_subject){ .options = &spec->log_options,
+                                                   .labels = &spec->labels,
+                                                   .env = &spec->env,
+                                                   .tag = &tag });
+}
+
 static void open_task(struct request *r, const struct task *t)
 {
     const struct api_backend *b = &r->api->cfg.backend;
@@ -167,10 +195,7 @@ static void open_task(struct request *r, const struct task *t)
     if (s == NULL)
         return;
     s->task = t->id;
-    (void)snprintf(s->details, sizeof(s->details),
-                   "com.docker.swarm.node.id=%s,com.docker.swarm.service.id=%s,"
-                   "com.docker.swarm.task.id=%s ",
-                   t->node_id.text, t->service_id.text, t->id.text);
+    describe_task(t, s->details);
     s->handle = b->logs_open(
         b->ctx, t, &l->options,
         &(struct api_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
@@ -357,8 +382,10 @@ void handle_container_logs(struct request *r)
     if (l == NULL)
         return;
     s = add_source(r);
-    if (s != NULL)
+    if (s != NULL) {
+        describe_container(info, s->details);
         s->handle = runtime_logs_open(rt, info->spec->id, &l->options, on_record, on_end, s);
+    }
     if (s != NULL && s->handle == NULL)
         drop_source(s);
     if (l->count == 0)

@@ -60,6 +60,8 @@ static void on_removed(void *owner, int err, const char *message)
     struct pruning *p = r->state;
 
     (void)message; /* in use again */
+    if (err == 0 && p->remove == runtime_volume_remove)
+        events_volume(r->api, "destroy", json_string_value(json_array_get(p->keys, p->next)));
     if (err == 0)
         p->freed += json_integer_value(
             json_object_get(p->written, json_string_value(json_array_get(p->keys, p->next))));

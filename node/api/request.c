@@ -37,6 +37,19 @@ static bool is_text(struct request *r)
     return ok;
 }
 
+/* In Docker's words, from which clients take the version to try next. */
+static void refuse_version(struct request *r)
+{
+    char version[16];
+
+    (void)snprintf(version, sizeof(version), "%.*s", (int)strcspn(r->path + 2, "/"), r->path + 2);
+    (void)snprintf(r->message, sizeof(r->message), "client version %s is too %s", version,
+                   strverscmp(version, API_VERSION) > 0
+                       ? "new. Maximum supported API version is " API_VERSION
+                       : "old. Minimum supported API version is " API_VERSION_MIN);
+    r->refusal = MHD_HTTP_BAD_REQUEST;
+}
+
 static void find_route(struct request *r, const char *method)
 {
     const char *path = r->path;
@@ -46,12 +59,7 @@ static void find_route(struct request *r, const char *method)
     size_t len;
 
     if (rc == ERR_UNSUPPORTED) {
-        (void)snprintf(
-            r->message, sizeof(r->message),
-            "client version %.32s is not served: this daemon speaks API versions " API_VERSION_MIN
-            " to " API_VERSION,
-            r->path + 1);
-        r->refusal = MHD_HTTP_BAD_REQUEST;
+        refuse_version(r);
         return;
     }
     if (rc < 0 || path[0] != '/') {

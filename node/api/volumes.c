@@ -71,7 +71,11 @@ void handle_volume_list(struct request *r)
 
 static void on_created(void *owner, int err, const char *message, const struct volume_info *v)
 {
-    reply_result_json(owner, err, message, MHD_HTTP_CREATED, err < 0 ? NULL : volume_json(v));
+    struct request *r = owner;
+
+    if (err == 0)
+        events_volume(r->api, "create", v->name);
+    reply_result_json(r, err, message, MHD_HTTP_CREATED, err < 0 ? NULL : volume_json(v));
 }
 
 static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
@@ -110,7 +114,11 @@ void handle_volume_inspect(struct request *r)
 /* As with rm -f, a volume that does not exist is no error then. */
 static void on_removed(void *owner, int err, const char *message)
 {
-    if (err == ERR_NOT_FOUND && request_flag(owner, "force"))
+    struct request *r = owner;
+
+    if (err == 0)
+        events_volume(r->api, "destroy", r->args[0]);
+    if (err == ERR_NOT_FOUND && request_flag(r, "force"))
         err = 0;
     reply_result_empty(owner, err, message, MHD_HTTP_NO_CONTENT);
 }

@@ -19,7 +19,7 @@ static uint32_t parse_count(const char *text)
 }
 
 /* Of json-file: what it adds to a line, or how it stores it. */
-static bool is_harmless(const char *name)
+static bool is_file_option(const char *name)
 {
     static const char *const names[] = { "compress", "env",          "env-regex",
                                          "labels",   "labels-regex", "max-buffer-size",
@@ -50,7 +50,7 @@ static int read_option(const char *name, const char *value, struct log_options *
                        value, FILES_MAX);
         return ERR_INVALID;
     }
-    if (is_harmless(name))
+    if (is_file_option(name))
         return 0;
     (void)snprintf(err->text, sizeof(err->text),
                    "unknown log option '%.32s': must be max-size or max-file", name);
@@ -111,8 +111,9 @@ int log_options_keep(const struct log_options *o, const char *driver, const stru
 {
     int rc = o->is_sent ? str_set(out_driver, driver) : 0;
 
-    for (size_t i = 0; o->is_sent && i < options->count && rc == 0; i++)
-        if (strncmp(options->items[i].key, "cache-", 6) != 0)
+    for (size_t i = 0; i < options->count && rc == 0; i++)
+        if (o->is_sent ? strncmp(options->items[i].key, "cache-", 6) != 0
+                       : is_file_option(options->items[i].key))
             rc = str_map_set(out_options, options->items[i].key, options->items[i].value);
     return rc;
 }

@@ -19,7 +19,7 @@ struct log_options {
 NODISCARD int log_options_read(const char *driver, const struct str_map *options,
                                struct log_options *out, struct fault *err);
 
-/* What a container keeps of them when its logs are sent to a collector; else nothing.  -ENOMEM */
+/* What a container keeps: the driver of a collector, and the options other than file limits.  -ENOMEM */
 NODISCARD int log_options_keep(const struct log_options *o, const char *driver,
                                const struct str_map *options, char **out_driver,
                                struct str_map *out_options);

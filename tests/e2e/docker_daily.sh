@@ -106,6 +106,36 @@ events_of_old_clients() {
     [ "$(jq -rs 'any(.status == "create" and .from == "web:1" and (.id | length) > 12)' <<<"$OUT")" = true ] || unexpected "has other events"
 }
 
+details_of_logs() {
+    expect_exit 0 docker run --name detailed -l 'team=a b' -l other=x -e STAGE=prod -e KEY=hidden \
+        --log-opt labels=team --log-opt 'env-regex=^ST' --log-opt 'tag={{.Name}}' web:1 echo line
+    expect_exit 0 docker logs --details detailed
+    expect_output 'STAGE=prod,team=a+b,tag=detailed line'
+    expect_exit 0 docker rm detailed
+}
+actions() { docker events --since 10m --until "$(date +%s.%N)" --format '{{.Action}}' "$@" | paste -sd ,; } # FILTER..
+events_of_volumes() {
+    expect_exit 0 docker volume create watched
+    expect_exit 0 docker volume rm watched
+    expect_exit 0 actions -f volume=watched
+    expect_output create,destroy
+}
+events_of_commands() {
+    expect_exit 0 docker run -d --name watched web:1 sleep 1d
+    expect_exit 0 docker exec watched echo hello
+    expect_exit 0 docker restart -t 0 watched
+    expect_exit 0 docker rm -f watched
+    expect_exit 0 actions -f container=watched -f image=web
+    expect_match 'start,exec_create: echo hello,exec_start: echo hello,exec_die,.*restart,.*destroy'
+    expect_exit 0 actions -f container=watched -f event=exec_start
+    expect_output 'exec_start: echo hello'
+}
+other_versions() {
+    expect_error 'client version 1.99 is too new. Maximum supported API version is 1.47' env DOCKER_API_VERSION=1.99 docker ps
+    run_command curl -s --unix-socket "$WORK/1/run/shoal.sock" http://shoal/v1.9/info
+    expect_match 'client version 1.9 is too old. Minimum supported API version is 1.24'
+}
+
 # --- Filters, prune, rm
 
 name_filters() {
@@ -115,7 +145,7 @@ name_filters() {
     [ "$(docker ps -a -f name=^/web$ --format '{{.Names}}')" = web ]
     [ "$(docker ps -aq -f name=^web | wc -l)" = 2 ]
     [ "$(docker ps -aq -f since=web | wc -l)" = 1 ]
-    [ "$(docker ps -aq -f network=none | wc -l)" -ge 0 ]
+    [ "$(docker ps -aq -f network=host | wc -l)" = 0 ]
     expect_exit 0 docker ps -aq -f volume=x -f publish=80 -f expose=80 -f exited=0 -f before=webber -f is-task=false
     expect_exit 0 docker rm web webber
 }
@@ -164,6 +194,24 @@ exec_framing() { # the stream has frames unless the start says that there is a t
     expect_exit 0 docker rm -f shell
 }
 
+exec_pid() {
+    local id
+    expect_exit 0 docker run -d --name parent web:1 sleep 1d
+    id=$(api 1 POST /containers/parent/exec '{"Cmd":["sleep","4321"]}' 2>/dev/null | jq -r .Id)
+    run_command api 1 POST "/exec/$id/start" '{"Detach":true}'
+    is_the_command() { grep -qa 4321 "/proc/$(api 1 GET "/exec/$id/json" | jq .Pid)/cmdline"; }
+    within 20 is_the_command || fail "its Pid is not that of the command"
+    expect_exit 0 docker rm -f parent
+}
+hanging_health_check() {
+    expect_exit 0 docker run -d --init --name hangs --health-cmd 'sleep 777; true' --health-interval 100ms \
+        --health-timeout 500ms --health-retries 4 web:1 sleep 1d
+    unhealthy() { [ "$(shown hangs .State.Health.Status)" = '"unhealthy"' ]; }
+    within 30 unhealthy || fail "it is not unhealthy"
+    [ "$(docker top hangs | grep -c 'sleep 777$')" -le 1 ] || fail "children of earlier checks are left"
+    expect_exit 0 docker rm -f hangs
+}
+
 # --- A cluster
 
 networks() {
@@ -178,6 +226,27 @@ cause_first() { # the client cuts an error after 30 characters
     docker service ps bad --format '{{.Error}}' | head -n 1 | grep -qE '^"?(exec|starting container failed|nosuch|executable)' ||
         fail "it begins with $(docker service ps bad --format '{{.Error}}')"
     expect_exit 0 docker service rm bad
+}
+progress_names_the_cause() {
+    "$SHOAL" --socket "$WORK/1/run/shoal.sock" service create --name typo --replicas 5 registry.invalid/typo:1 \
+        >"$WORK/progress" 2>&1 &
+    within 60 grep -q '^  [2-5] tasks: .*registry.invalid' "$WORK/progress" || fail "it printed $(cat "$WORK/progress")"
+    grep -q 'warning: .*registry.invalid' "$WORK/progress" || fail "no warning in $(cat "$WORK/progress")"
+    kill $!
+    expect_exit 0 docker service rm typo
+}
+store_is_not_inherited() {
+    local conmon
+    expect_exit 0 docker run -d --name heir web:1 sleep 1d
+    conmon=$(ps -o ppid= -p "$(shown heir .State.Pid)" | tr -d ' ')
+    [ -z "$(find "/proc/$conmon/fd" -lname '*.mdb')" ] || fail "conmon has the store open"
+    expect_exit 0 docker rm -f heir
+}
+many_names() {
+    local i names=()
+    for i in $(seq 70); do names+=("v$i") && shoal 1 volume create "v$i"; done
+    expect_exit 0 shoal 1 volume rm "${names[@]}"
+    [ -z "$(docker volume ls -qf 'name=^v[0-9]')" ]
 }
 pool_of_addresses() {
     [ "$(docker info -f '{{json .Swarm.Cluster.DefaultAddrPool}}')" = '["10.0.0.0/8"]' ]
@@ -207,6 +276,10 @@ row "docker inspect tells what was asked for" inspect_tells
 row "docker info outside a cluster" info_without_cluster
 row "docker logs of a container without logs exits 1" logs_of_none
 row "docker events: members that clients before 25 read" events_of_old_clients
+row "docker logs --details" details_of_logs
+row "docker events of volumes" events_of_volumes
+row "docker events of commands, and filters by prefix and image" events_of_commands
+row "clients that are too new or too old" other_versions
 row "docker ps: filters" name_filters
 row "docker prune: filters" prune_filters
 row "docker container prune counts bytes" prune_counts_bytes
@@ -215,9 +288,14 @@ row "docker rm -v removes anonymous volumes" anonymous_volumes
 row "docker volume rm -f of an absent volume" absent_volume
 row "a killed container can be removed at once" kill_and_remove
 row "exec: the start decides about frames" exec_framing
+row "exec: inspect has the pid" exec_pid
+row "a health check that times out leaves no children" hanging_health_check
 row "docker inspect finds secrets and names what is missing" inspect_finds_all_kinds
 row "docker service create --network host" networks
 row "docker service ps: an error begins with its cause" cause_first
+row "shoal service create names what it waits for" progress_names_the_cause
+row "containers do not inherit the store's file" store_is_not_inherited
+row "shoal takes more than 64 names" many_names
 row "docker info: the default address pool" pool_of_addresses
 row "a service's SELinux context is not dropped" privileges
 row "docker login asks the registry" login_asks_the_registry

@@ -26,6 +26,8 @@ struct agent_conn {
     struct omap sent; /* key -> struct sent_row *, owned */
     uint64_t version; /* of what it was sent; 0: nothing, or unknown */
     uint64_t pass;
+    struct omap networks;      /* ids of those that it was on at its last pass */
+    struct omap changed_tasks; /* ids of its own, since then */
     bool connected;
     bool has_greeted; /* HELLO came since its last pass */
 
@@ -37,8 +39,9 @@ struct dispatcher {
     struct omap conns;       /* node id -> struct agent_conn *, owned */
     struct omap unreachable; /* node ids that gossip reports as unreachable */
     uint64_t derived;        /* entry that the assignments were derived from last */
-    bool dirty;              /* every assignment may differ from what was sent */
-    bool has_greeted;        /* those of some nodes, which sent HELLO */
+    struct omap changed_nodes, changed_attached; /* since then; see struct derivation_changes */
+    bool dirty;  /* any row of any node may differ from what was sent */
+    bool is_due; /* some may: by the sets of changes, or after a HELLO */
 };
 
 int dispatcher_new(struct dispatcher **out)
@@ -49,16 +52,23 @@ int dispatcher_new(struct dispatcher **out)
         return -ENOMEM;
     omap_init(&d->conns);
     omap_init(&d->unreachable);
+    omap_init(&d->changed_nodes);
+    omap_init(&d->changed_attached);
     *out = d;
     return 0;
+}
+
+static void empty(struct omap *m)
+{
+    omap_deinit(m);
+    omap_init(m);
 }
 
 static void clear_sent(struct agent_conn *s)
 {
     for (const struct omap_node *n = omap_first(&s->sent); n != NULL; n = omap_next(n))
         free(omap_value(n));
-    omap_deinit(&s->sent);
-    omap_init(&s->sent);
+    empty(&s->sent);
     s->version = 0;
 }
 
@@ -68,12 +78,14 @@ void dispatcher_clear(struct dispatcher *d)
         struct agent_conn *s = omap_value(n);
 
         clear_sent(s);
+        omap_deinit(&s->networks);
+        omap_deinit(&s->changed_tasks);
         free(s);
     }
-    omap_deinit(&d->conns);
-    omap_init(&d->conns);
-    omap_deinit(&d->unreachable);
-    omap_init(&d->unreachable);
+    empty(&d->conns);
+    empty(&d->unreachable);
+    empty(&d->changed_nodes);
+    empty(&d->changed_attached);
     d->derived = 0;
 }
 
@@ -99,12 +111,14 @@ int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct h
         }
         s->node = *node;
         omap_init(&s->sent);
+        omap_init(&s->networks);
+        omap_init(&s->changed_tasks);
     }
     if (h->version == 0 || h->version != s->version)
         clear_sent(s);
     s->confirms = h->confirms;
     s->connected = true;
-    s->has_greeted = d->has_greeted = true;
+    s->has_greeted = d->is_due = true;
     return 0;
 }
 
@@ -167,9 +181,58 @@ uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s)
     return least;
 }
 
+/* --- What has changed */
+
+static void note(struct dispatcher *d, struct omap *set, const struct id *id)
+{
+    d->is_due = true;
+    if (omap_set(set, id_slice(id), d) < 0)
+        d->dirty = true; /* only more work */
+}
+
+static void note_task(struct dispatcher *d, const struct task *t)
+{
+    struct agent_conn *conn;
+
+    if (t == NULL || id_is_none(&t->node_id))
+        return;
+    conn = omap_get(&d->conns, id_slice(&t->node_id));
+    if (conn != NULL)
+        note(d, &conn->changed_tasks, &t->id);
+    if (t->attachments.count > 0)
+        note(d, &d->changed_attached, &t->id);
+}
+
+/* Tasks and nodes change all the time, and cost only their own rows. */
+static void note_change(struct dispatcher *d, const struct store_change *c)
+{
+    switch (c->kind) {
+    case OBJECT_TASK:
+        note_task(d, object_task(c->before));
+        note_task(d, object_task(c->after));
+        break;
+    case OBJECT_NODE:
+        note(d, &d->changed_nodes, c->after != NULL ? &c->after->id : &c->before->id);
+        break;
+    case OBJECT_SECRET:
+    case OBJECT_CONFIG:
+        if (c->before != NULL) /* only new tasks can refer to a new one */
+            d->dirty = true;
+        break;
+    case OBJECT_REMOVAL:
+        break;
+    default:
+        d->dirty = true;
+    }
+}
+
 void dispatcher_changed(struct dispatcher *d, const struct store_changes *changes)
 {
-    d->dirty = d->dirty || changes->count > 0;
+    d->is_due = d->is_due || changes->count > 0;
+    if (d->conns.count == 0)
+        return; /* as on followers, which take no turns that would empty the sets */
+    for (size_t i = 0; i < changes->count && !d->dirty; i++)
+        note_change(d, &changes->items[i]);
 }
 
 void dispatcher_reset(struct dispatcher *d)
@@ -188,7 +251,7 @@ void dispatcher_reachable(struct dispatcher *d, const struct id *node, enum cont
         (void)omap_remove(&d->unreachable, id_slice(node));
     else if (omap_set(&d->unreachable, id_slice(node), d) < 0)
         return; /* the store will have it soon */
-    d->dirty = true;
+    note(d, &d->changed_nodes, node);
 }
 
 /* --- A node's pass */
@@ -234,13 +297,14 @@ static struct assign *open_frame(struct pass *p)
 static void offer(void *ctx, const struct assigned *row)
 {
     struct pass *p = ctx;
-    uint64_t hash = fields_hash(&assigned_type, row);
     struct sent_row *sent = omap_get(&p->conn->sent, slice_of_str(row->key));
     struct assign *frame;
     struct assigned *copy;
+    uint64_t hash;
 
-    if (p->err < 0)
+    if (p->err < 0 || (sent != NULL && sent->seen == p->conn->pass))
         return;
+    hash = fields_hash(&assigned_type, row);
     if (sent == NULL) {
         sent = calloc(1, sizeof(*sent));
         if (sent == NULL || omap_set(&p->conn->sent, slice_of_str(row->key), sent) < 0) {
@@ -265,12 +329,18 @@ static void offer(void *ctx, const struct assigned *row)
                 (row->config != NULL ? row->config->spec.data.len : 0);
 }
 
-/* Rows that this pass did not offer are gone. */
-static void withdraw(struct pass *p)
+static bool has_prefix(struct slice key, const char *prefix)
 {
-    const struct omap_node *n = omap_first(&p->conn->sent);
+    return key.len >= strlen(prefix) && memcmp(key.ptr, prefix, strlen(prefix)) == 0;
+}
 
-    while (n != NULL && p->err == 0) {
+/* Rows that this pass did not offer are gone. */
+static void withdraw(void *ctx, const char *prefix)
+{
+    struct pass *p = ctx;
+    const struct omap_node *n = omap_lower_bound(&p->conn->sent, slice_of_str(prefix));
+
+    while (n != NULL && p->err == 0 && has_prefix(omap_key(n), prefix)) {
         struct sent_row *sent = omap_value(n);
         struct slice key = omap_key(n);
         struct assign *frame;
@@ -294,19 +364,53 @@ static void withdraw(struct pass *p)
     }
 }
 
+/* 1: the node has joined or left a network, 0: not.  -ENOMEM */
+static int update_networks(const struct store *s, struct agent_conn *conn)
+{
+    struct omap before = conn->networks;
+    int rc;
+
+    omap_init(&conn->networks);
+    rc = dispatcher_networks(s, &conn->node, &conn->networks);
+    if (rc == 0)
+        rc = before.count != conn->networks.count;
+    for (const struct omap_node *n = omap_first(&before); n != NULL && rc == 0; n = omap_next(n))
+        rc = omap_get(&conn->networks, omap_key(n)) == NULL;
+    omap_deinit(&before);
+    return rc;
+}
+
+static void derive(const struct dispatcher *d, struct pass *p)
+{
+    struct agent_conn *conn = p->conn;
+    const struct derivation rows = { .store = p->store,
+                                     .unreachable = &d->unreachable,
+                                     .node = &conn->node,
+                                     .networks = &conn->networks,
+                                     .ctx = p,
+                                     .on_row = offer,
+                                     .on_complete = withdraw };
+    const struct derivation_changes changes = { .nodes = &d->changed_nodes,
+                                                .attached = &d->changed_attached,
+                                                .own_tasks = &conn->changed_tasks };
+    bool all = d->dirty || conn->has_greeted;
+    int moved = all || conn->changed_tasks.count > 0 ? update_networks(p->store, conn) : 0;
+
+    conn->pass++;
+    if (moved < 0)
+        p->err = moved;
+    else if (all || moved > 0)
+        dispatcher_rows(&rows);
+    else
+        dispatcher_changed_rows(&rows, &changes);
+}
+
 static int turn_conn(const struct dispatcher *d, const struct store *s, struct agent_conn *conn,
                      struct dispatcher_output *out)
 {
     struct pass p = { .store = s, .conn = conn, .out = out, .base = conn->version };
-    int rc;
 
-    conn->pass++;
-    rc = dispatcher_rows(s, &d->unreachable, &conn->node, offer, &p);
-    if (rc == 0)
-        rc = p.err;
-    if (rc < 0)
-        return rc;
-    withdraw(&p);
+    derive(d, &p);
     if (p.err < 0 || p.frame == NULL)
         return p.err;
     conn->version = store_applied(s);
@@ -322,16 +426,19 @@ int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatch
     int rc = 0;
 
     *out = (struct dispatcher_output){ 0 };
-    if (!d->dirty && !d->has_greeted)
+    if (!d->dirty && !d->is_due)
         return 0;
     for (const struct omap_node *n = omap_first(&d->conns); n != NULL && rc == 0;
          n = omap_next(n)) {
         struct agent_conn *conn = omap_value(n);
 
-        if (conn->connected && (d->dirty || conn->has_greeted))
+        if (conn->connected)
             rc = turn_conn(d, s, conn, out);
         conn->has_greeted = false;
+        empty(&conn->changed_tasks);
     }
+    empty(&d->changed_nodes);
+    empty(&d->changed_attached);
     if (rc < 0) { /* nothing is sent now: next time everything is */
         for (const struct omap_node *n = omap_first(&d->conns); n != NULL; n = omap_next(n))
             clear_sent(omap_value(n));
@@ -339,7 +446,7 @@ int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatch
         dispatcher_output_deinit(out);
         return rc;
     }
-    d->dirty = d->has_greeted = false;
+    d->dirty = d->is_due = false;
     d->derived = store_applied(s);
     return 0;
 }

@@ -2,7 +2,8 @@
  *
  * It derives the rows of each connected node from the store (dispatcher_rows.h), remembers what it
  * sent and sends only differences. A node that reconnects to the same leader at the version that it
- * was last sent gets the difference; any other gets everything (base 0).
+ * was last sent gets the difference; any other gets everything (base 0). After changes of tasks and
+ * nodes only their rows are derived again; after other changes, which are rare, all rows.
  *
  * Pure, like control.h. Runs on the leader only. */
 #ifndef NODE_CONTROL_DISPATCHER_H

@@ -3,15 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-
-struct derivation {
-    const struct store *store;
-    const struct omap *unreachable;
-    const struct id *node;
-    dispatcher_on_row *on_row;
-    void *ctx;
-};
+#include "base/check.h"
 
 static void offer(const struct derivation *d, const struct assigned *row)
 {
@@ -143,25 +135,17 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
     offer(d, &(struct assigned){ .key = key, .endpoint = &e });
 }
 
-static void offer_endpoints(const struct derivation *d, const struct omap *networks)
+static void offer_endpoints(const struct derivation *d, const struct task *t)
 {
-    struct store_iter it;
-
-    STORE_EACH(&it, d->store, OBJECT_TASK, struct task, t)
-    {
-        if (task_state_is_terminal(t->status.state) || t->status.state < TASK_ASSIGNED)
-            continue;
-        for (size_t i = 0; i < t->attachments.count; i++)
-            if (omap_get(networks, id_slice(&t->attachments.items[i].network_id)) != NULL)
-                offer_endpoint(d, t, &t->attachments.items[i]);
-    }
+    if (task_state_is_terminal(t->status.state) || t->status.state < TASK_ASSIGNED)
+        return;
+    for (size_t i = 0; i < t->attachments.count; i++)
+        if (omap_get(d->networks, id_slice(&t->attachments.items[i].network_id)) != NULL)
+            offer_endpoint(d, t, &t->attachments.items[i]);
 }
 
-static void offer_gateways(const struct derivation *d, const struct omap *networks)
+static void offer_gateways(const struct derivation *d, const struct node *n)
 {
-    struct store_iter it;
-
-    STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
     for (size_t i = 0; i < n->gateways.count; i++) {
         const struct attachment_ref *g = &n->gateways.items[i];
         struct endpoint e = { .id = n->id,
@@ -173,7 +157,7 @@ static void offer_gateways(const struct derivation *d, const struct omap *networ
                               .gateway = true };
         char key[DISPATCHER_KEY_MAX];
 
-        if (omap_get(networks, id_slice(&g->network_id)) == NULL)
+        if (omap_get(d->networks, id_slice(&g->network_id)) == NULL)
             continue;
         (void)snprintf(key, sizeof(key), "port/%s/%s", n->id.text, g->network_id.text);
         offer(d, &(struct assigned){ .key = key, .endpoint = &e });
@@ -241,21 +225,23 @@ static void offer_service(const struct derivation *d, const struct service *s,
     offer(d, &(struct assigned){ .key = key, .service = &r });
 }
 
-static void offer_networks(const struct derivation *d, const struct omap *networks)
+static void offer_networks(const struct derivation *d)
 {
     struct store_iter it, services;
 
     STORE_EACH(&it, d->store, OBJECT_NETWORK, struct network, n)
     {
-        if (omap_get(networks, id_slice(&n->id)) == NULL || n->vni == 0)
+        if (omap_get(d->networks, id_slice(&n->id)) == NULL || n->vni == 0)
             continue;
         offer_network(d, n);
         STORE_EACH(&services, d->store, OBJECT_SERVICE, struct service, s)
         if (is_on(s, n))
             offer_service(d, s, n);
     }
-    offer_endpoints(d, networks);
-    offer_gateways(d, networks);
+    STORE_EACH(&it, d->store, OBJECT_TASK, struct task, t)
+    offer_endpoints(d, t);
+    STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
+    offer_gateways(d, n);
 }
 
 /* --- Of the cluster */
@@ -286,29 +272,24 @@ static void offer_cluster(const struct derivation *d)
     offer(d, &(struct assigned){ .key = key, .cluster = &r });
 }
 
-static void offer_peers(const struct derivation *d)
+static void offer_peer(const struct derivation *d, const struct node *n)
 {
-    struct store_iter it;
+    struct peer r = { .id = n->id,
+                      .hostname = n->description.hostname,
+                      .link_addrs = n->description.link_addrs,
+                      .gossip_addr = n->description.gossip_addr,
+                      .data_addrs = n->description.data_addrs,
+                      .role = n->spec.role,
+                      .reachable = is_up(d, &n->id),
+                      .stopped = n->description.stopped };
+    char key[DISPATCHER_KEY_MAX];
 
-    STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
-    {
-        struct peer r = { .id = n->id,
-                          .hostname = n->description.hostname,
-                          .link_addrs = n->description.link_addrs,
-                          .gossip_addr = n->description.gossip_addr,
-                          .data_addrs = n->description.data_addrs,
-                          .role = n->spec.role,
-                          .reachable = is_up(d, &n->id),
-                          .stopped = n->description.stopped };
-        char key[DISPATCHER_KEY_MAX];
-
-        if (id_equal(&n->id, d->node))
-            continue;
-        memcpy(r.identity_key, n->identity_key, sizeof(r.identity_key));
-        memcpy(r.static_key, n->static_key, sizeof(r.static_key));
-        (void)snprintf(key, sizeof(key), "peer/%s", n->id.text);
-        offer(d, &(struct assigned){ .key = key, .peer = &r });
-    }
+    if (id_equal(&n->id, d->node))
+        return;
+    memcpy(r.identity_key, n->identity_key, sizeof(r.identity_key));
+    memcpy(r.static_key, n->static_key, sizeof(r.static_key));
+    (void)snprintf(key, sizeof(key), "peer/%s", n->id.text);
+    offer(d, &(struct assigned){ .key = key, .peer = &r });
 }
 
 /* --- All of a node */
@@ -319,44 +300,105 @@ static bool concerns_node(const struct task *t)
     return t->status.state >= TASK_ASSIGNED;
 }
 
-static int gather_networks(const struct derivation *d, struct omap *networks)
+int dispatcher_networks(const struct store *s, const struct id *node, struct omap *networks)
 {
     struct store_iter it;
     int rc = 0;
 
-    STORE_EACH(&it, d->store, OBJECT_NETWORK, struct network, n)
+    STORE_EACH(&it, s, OBJECT_NETWORK, struct network, n)
     if (n->spec.ingress && rc == 0) /* every node takes part in ingress */
         rc = omap_set(networks, id_slice(&n->id), networks);
-    STORE_EACH_OF_NODE(&it, d->store, d->node, t)
+    STORE_EACH_OF_NODE(&it, s, node, t)
     for (size_t i = 0; i < t->attachments.count && rc == 0; i++)
         if (concerns_node(t) && !task_state_is_terminal(t->status.state))
             rc = omap_set(networks, id_slice(&t->attachments.items[i].network_id), networks);
     return rc;
 }
 
-int dispatcher_rows(const struct store *s, const struct omap *unreachable, const struct id *node,
-                    dispatcher_on_row *on_row, void *ctx)
+/* What all tasks of the node refer to, and those of them that are in `which`; NULL: all. */
+static void offer_tasks(const struct derivation *d, const struct omap *which)
 {
-    const struct derivation d = {
-        .store = s, .unreachable = unreachable, .node = node, .on_row = on_row, .ctx = ctx
-    };
-    struct omap networks;
     struct store_iter it;
-    int rc;
 
-    omap_init(&networks);
-    rc = gather_networks(&d, &networks);
-    if (rc == 0) {
-        offer_cluster(&d);
-        offer_peers(&d);
-        offer_networks(&d, &networks);
-        STORE_EACH_OF_NODE(&it, s, node, t)
-        if (concerns_node(t)) {
-            offer_references(&d, t);
-            offer_image_login(&d, t);
-            offer_task(&d, t);
-        }
+    STORE_EACH_OF_NODE(&it, d->store, d->node, t)
+    if (concerns_node(t)) {
+        offer_references(d, t);
+        offer_image_login(d, t);
+        if (which == NULL || omap_get(which, id_slice(&t->id)) != NULL)
+            offer_task(d, t);
     }
-    omap_deinit(&networks);
-    return rc;
+}
+
+void dispatcher_rows(const struct derivation *d)
+{
+    struct store_iter it;
+
+    offer_cluster(d);
+    STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
+    offer_peer(d, n);
+    offer_networks(d);
+    offer_tasks(d, NULL);
+    d->on_complete(d->ctx, "");
+}
+
+/* --- What some changes concern */
+
+static struct id id_at(const struct omap_node *entry)
+{
+    struct id id;
+    int rc = id_parse(omap_key(entry), &id);
+
+    CHECK(rc == 0); /* keys are ids */
+    return id;
+}
+
+static void complete_each(const struct derivation *d, const char *kind, const struct omap *ids)
+{
+    char prefix[DISPATCHER_KEY_MAX];
+
+    for (const struct omap_node *e = omap_first(ids); e != NULL; e = omap_next(e)) {
+        struct id id = id_at(e);
+
+        (void)snprintf(prefix, sizeof(prefix), "%s/%s", kind, id.text);
+        d->on_complete(d->ctx, prefix);
+    }
+}
+
+static void offer_changed_node(const struct derivation *d, struct id id)
+{
+    const struct node *n = store_node(d->store, &id);
+    struct store_iter it;
+
+    if (n != NULL) {
+        offer_peer(d, n);
+        offer_gateways(d, n);
+    }
+    STORE_EACH_OF_NODE(&it, d->store, &id, t)
+    offer_endpoints(d, t); /* ready only while their node is up */
+}
+
+void dispatcher_changed_rows(const struct derivation *d, const struct derivation_changes *changes)
+{
+    if (omap_get(changes->nodes, id_slice(d->node)) != NULL) {
+        offer_cluster(d);
+        d->on_complete(d->ctx, "cluster/");
+    }
+    for (const struct omap_node *e = omap_first(changes->nodes); e != NULL; e = omap_next(e))
+        offer_changed_node(d, id_at(e));
+    for (const struct omap_node *e = omap_first(changes->attached); e != NULL; e = omap_next(e)) {
+        struct id id = id_at(e);
+        const struct task *t = store_task(d->store, &id);
+
+        if (t != NULL)
+            offer_endpoints(d, t);
+    }
+    if (changes->own_tasks->count > 0) {
+        offer_tasks(d, changes->own_tasks);
+        d->on_complete(d->ctx, "config/");
+        d->on_complete(d->ctx, "secret/");
+    }
+    complete_each(d, "peer", changes->nodes);
+    complete_each(d, "port", changes->nodes);
+    complete_each(d, "port", changes->attached);
+    complete_each(d, "task", changes->own_tasks);
 }

@@ -12,12 +12,35 @@
 
 #define DISPATCHER_KEY_MAX 96 /* of a row's key, with its end */
 
-/* Borrows `row`, whose key is set, for the call. */
-typedef void dispatcher_on_row(void *ctx, const struct assigned *row);
+/* Sets of ids are omaps whose values are not used. All is borrowed. */
+struct derivation {
+    const struct store *store;
+    const struct omap *unreachable; /* by gossip: their endpoints are ready only for themselves */
+    const struct id *node;
+    const struct omap *networks; /* from dispatcher_networks() */
+    void *ctx;
+    /* Borrows `row`, whose key is set, for the call. A row may come more than once. */
+    void (*on_row)(void *ctx, const struct assigned *row);
+    /* All rows whose key begins with `prefix` have come: any other such row is gone. */
+    void (*on_complete)(void *ctx, const char *prefix);
+};
 
-/* Calls on_row for every row of `node`. `unreachable` has the ids of nodes that gossip reports as
- * unreachable; their endpoints are ready only for themselves.  -ENOMEM (on_row was not called) */
-NODISCARD int dispatcher_rows(const struct store *s, const struct omap *unreachable,
-                              const struct id *node, dispatcher_on_row *on_row, void *ctx);
+/* Ids of objects that were created, changed or removed. */
+struct derivation_changes {
+    const struct omap *nodes;     /* also those that became reachable or unreachable */
+    const struct omap *attached;  /* tasks of any node that are or were on a network */
+    const struct omap *own_tasks; /* of this node */
+};
+
+/* Adds the ids of the networks that `node` is on.  -ENOMEM */
+NODISCARD int dispatcher_networks(const struct store *s, const struct id *node,
+                                  struct omap *networks);
+
+/* Derives every row. */
+void dispatcher_rows(const struct derivation *d);
+
+/* Derives the rows that these changes concern. Nothing else may have changed, including the node's
+ * networks. */
+void dispatcher_changed_rows(const struct derivation *d, const struct derivation_changes *changes);
 
 #endif /* NODE_CONTROL_DISPATCHER_ROWS_H */

@@ -29,6 +29,8 @@ static void apply(struct world *w, struct transaction *t)
     if (rc < 0)
         fail_msg("refused: %s", why.text);
     control_changed(w->control, &changes);
+    if (w->dispatcher != NULL)
+        dispatcher_changed(w->dispatcher, &changes);
     fields_deinit(&transaction_type, t);
 }
 

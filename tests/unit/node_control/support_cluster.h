@@ -10,13 +10,16 @@
 #define MS     INT64_C(1000000)
 #define SECOND INT64_C(1000000000)
 
+#define WORLD_NODES_MAX 2400
+
 struct world {
     struct store *store;
     struct control *control;
+    struct dispatcher *dispatcher; /* the caller's; gets all changes. NULL: none */
     struct prng ids;
     struct control_time now;
     uint64_t index;
-    struct id nodes[16];
+    struct id nodes[WORLD_NODES_MAX];
     size_t node_count;
     size_t plans; /* that changed something */
 };

@@ -369,6 +369,88 @@ TEST(test_nodes_that_never_confirm_are_not_waited_for)
     world_deinit(&w);
 }
 
+/* --- Changes of tasks and nodes cost only their rows */
+
+static void report_at_random(struct world *w, struct prng *rng)
+{
+    struct store_iter it;
+
+    STORE_EACH(&it, w->store, OBJECT_TASK, struct task, t)
+    if (t->status.state >= TASK_ASSIGNED && prng_chance(rng, 0.3))
+        world_report(w, t,
+                     prng_chance(rng, 0.3) ? TASK_FAILED : MIN(t->desired_state, TASK_SHUTDOWN), 0);
+}
+
+static void change_node_at_random(struct world *w, struct prng *rng)
+{
+    const struct node *n = store_node(w->store, &w->nodes[prng_range(rng, 1, w->node_count - 1)]);
+    enum control_hearing heard = prng_chance(rng, 0.6) ? CONTROL_ALIVE : CONTROL_UNREACHABLE;
+    struct node_spec spec = { .role = prng_chance(rng, 0.3) ? ROLE_MANAGER : ROLE_WORKER };
+
+    if (n == NULL)
+        return;
+    if (prng_chance(rng, 0.6)) {
+        dispatcher_reachable(w->dispatcher, &n->id, heard);
+        if (prng_chance(rng, 0.5))
+            control_heard(w->control, &n->id, heard, w->now);
+    } else if (prng_chance(rng, 0.9)) {
+        spec.availability = prng_chance(rng, 0.3) ? AVAILABILITY_DRAIN : AVAILABILITY_ACTIVE;
+        (void)world_apply(w, admit_node_update(world_admit(w), &n->id, n->version.index, &spec));
+    } else {
+        (void)world_apply(w, admit_node_remove(world_admit(w), &n->id, ADMIT_FORCE));
+    }
+}
+
+/* Five nodes, and services with a published port, with a network and with a secret. */
+static void open_mixed(struct bench *b)
+{
+    char name[] = "back";
+    struct port port = { .target_port = 80, .published_port = 8080 };
+    struct network_target target = { .target = name };
+    struct id id;
+
+    *b = (struct bench){ .dispatcher = NULL };
+    world_init(&b->w, 5);
+    assert_int_equal(dispatcher_new(&b->dispatcher), 0);
+    b->w.dispatcher = b->dispatcher;
+    assert_int_equal(
+        world_apply(&b->w, admit_network_create(world_admit(&b->w),
+                                                &(struct network_spec){ .name = name }, &id)),
+        0);
+    (void)world_create(&b->w, "web", 3, (struct task_spec){ 0 },
+                       &(struct endpoint_spec){ .ports = { .items = &port, .count = 1 } });
+    (void)world_create(&b->w, "db", 2,
+                       (struct task_spec){ .networks = { .items = &target, .count = 1 } }, NULL);
+    (void)create_with_secret(b, &id);
+    for (size_t i = 0; i < b->w.node_count; i++)
+        hello(b, i, 0);
+}
+
+TEST(test_deriving_all_rows_finds_nothing_that_the_changes_missed)
+{
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct bench b;
+        struct prng rng;
+
+        prng_init(&rng, seed);
+        open_mixed(&b);
+        for (int step = 0; step < 100; step++) {
+            (prng_chance(&rng, 0.5) ? report_at_random : change_node_at_random)(&b.w, &rng);
+            world_advance(&b.w, 3 * SECOND);
+            (void)world_settle(&b.w);
+            if (prng_chance(&rng, 0.3))
+                continue; /* several changes in one turn */
+            dispatcher_output_deinit(&b.out);
+            assert_int_equal(dispatcher_turn(b.dispatcher, b.w.store, &b.out), 0);
+            turn(&b);
+            if (b.out.count > 0)
+                fail_msg("seed %d, step %d: %s was missed", (int)seed, step,
+                         b.out.items[0].frame.assign->rows.items[0].key);
+        }
+        close_bench(&b);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -382,6 +464,7 @@ int main(void)
         cmocka_unit_test(test_after_memory_ran_out_everything_is_told_again),
         cmocka_unit_test(test_the_slowest_node_says_how_far_routing_is),
         cmocka_unit_test(test_nodes_that_never_confirm_are_not_waited_for),
+        cmocka_unit_test(test_deriving_all_rows_finds_nothing_that_the_changes_missed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -40,6 +40,7 @@ struct dispatcher {
     struct omap unreachable; /* node ids that gossip reports as unreachable */
     uint64_t derived;        /* entry that the assignments were derived from last */
     struct omap changed_nodes, changed_attached; /* since then; see struct derivation_changes */
+    struct endpoint_index endpoints;             /* during a turn, from when it is first needed */
     bool dirty;  /* any row of any node may differ from what was sent */
     bool is_due; /* some may: by the sets of changes, or after a HELLO */
 };
@@ -380,7 +381,7 @@ static int update_networks(const struct store *s, struct agent_conn *conn)
     return rc;
 }
 
-static void derive(const struct dispatcher *d, struct pass *p)
+static void derive(struct dispatcher *d, struct pass *p)
 {
     struct agent_conn *conn = p->conn;
     const struct derivation rows = { .store = p->store,
@@ -399,13 +400,15 @@ static void derive(const struct dispatcher *d, struct pass *p)
     conn->pass++;
     if (moved < 0)
         p->err = moved;
-    else if (all || moved > 0)
-        dispatcher_rows(&rows);
-    else
+    else if (!all && moved == 0)
         dispatcher_changed_rows(&rows, &changes);
+    else if (d->endpoints.items == NULL && endpoint_index_build(p->store, &d->endpoints) < 0)
+        p->err = -ENOMEM;
+    else
+        dispatcher_rows(&rows, &d->endpoints);
 }
 
-static int turn_conn(const struct dispatcher *d, const struct store *s, struct agent_conn *conn,
+static int turn_conn(struct dispatcher *d, const struct store *s, struct agent_conn *conn,
                      struct dispatcher_output *out)
 {
     struct pass p = { .store = s, .conn = conn, .out = out, .base = conn->version };
@@ -421,6 +424,19 @@ static int turn_conn(const struct dispatcher *d, const struct store *s, struct a
     return 0;
 }
 
+/* Endpoints are ready only while their node is up. */
+static void note_tasks_of_changed_nodes(struct dispatcher *d, const struct store *s)
+{
+    for (const struct omap_node *n = omap_first(&d->changed_nodes); n != NULL; n = omap_next(n)) {
+        struct id node = id_at(n);
+        struct store_iter it;
+
+        STORE_EACH_OF_NODE(&it, s, &node, t)
+        if (t->attachments.count > 0)
+            note(d, &d->changed_attached, &t->id);
+    }
+}
+
 int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
 {
     int rc = 0;
@@ -428,6 +444,7 @@ int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatch
     *out = (struct dispatcher_output){ 0 };
     if (!d->dirty && !d->is_due)
         return 0;
+    note_tasks_of_changed_nodes(d, s);
     for (const struct omap_node *n = omap_first(&d->conns); n != NULL && rc == 0;
          n = omap_next(n)) {
         struct agent_conn *conn = omap_value(n);
@@ -439,6 +456,8 @@ int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatch
     }
     empty(&d->changed_nodes);
     empty(&d->changed_attached);
+    free(d->endpoints.items);
+    d->endpoints = (struct endpoint_index){ 0 };
     if (rc < 0) { /* nothing is sent now: next time everything is */
         for (const struct omap_node *n = omap_first(&d->conns); n != NULL; n = omap_next(n))
             clear_sent(omap_value(n));

@@ -1,6 +1,8 @@
 #include "node/control/dispatcher_rows.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -8,6 +10,15 @@
 static void offer(const struct derivation *d, const struct assigned *row)
 {
     d->on_row(d->ctx, row);
+}
+
+struct id id_at(const struct omap_node *entry)
+{
+    struct id id;
+    int rc = id_parse(omap_key(entry), &id);
+
+    CHECK(rc == 0); /* keys are ids */
+    return id;
 }
 
 /* --- Of tasks: itself, what it refers to, the networks it is on */
@@ -135,13 +146,65 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
     offer(d, &(struct assigned){ .key = key, .endpoint = &e });
 }
 
+static size_t endpoint_count(const struct task *t)
+{
+    return task_state_is_terminal(t->status.state) || t->status.state < TASK_ASSIGNED
+               ? 0
+               : t->attachments.count;
+}
+
 static void offer_endpoints(const struct derivation *d, const struct task *t)
 {
-    if (task_state_is_terminal(t->status.state) || t->status.state < TASK_ASSIGNED)
-        return;
-    for (size_t i = 0; i < t->attachments.count; i++)
+    for (size_t i = 0; i < endpoint_count(t); i++)
         if (omap_get(d->networks, id_slice(&t->attachments.items[i].network_id)) != NULL)
             offer_endpoint(d, t, &t->attachments.items[i]);
+}
+
+struct indexed_endpoint {
+    const struct task *task;
+    const struct attachment *at;
+};
+
+static int compare_endpoints(const void *a, const void *b)
+{
+    const struct indexed_endpoint *x = a, *y = b;
+    int order = id_cmp(&x->at->network_id, &y->at->network_id);
+
+    return order != 0 ? order : id_cmp(&x->task->id, &y->task->id);
+}
+
+int endpoint_index_build(const struct store *s, struct endpoint_index *out)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
+    count += endpoint_count(t);
+    *out = (struct endpoint_index){ .items = calloc(count + 1, sizeof(*out->items)) };
+    if (out->items == NULL)
+        return -ENOMEM;
+    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
+    for (size_t i = 0; i < endpoint_count(t); i++)
+        out->items[out->count++] = (struct indexed_endpoint){ t, &t->attachments.items[i] };
+    qsort(out->items, out->count, sizeof(*out->items), compare_endpoints);
+    return 0;
+}
+
+static void offer_endpoints_on(const struct derivation *d, const struct endpoint_index *all,
+                               struct id network)
+{
+    size_t i = 0, end = all->count;
+
+    while (i < end) {
+        size_t middle = i + (end - i) / 2;
+
+        if (id_cmp(&all->items[middle].at->network_id, &network) < 0)
+            i = middle + 1;
+        else
+            end = middle;
+    }
+    for (; i < all->count && id_equal(&all->items[i].at->network_id, &network); i++)
+        offer_endpoint(d, all->items[i].task, all->items[i].at);
 }
 
 static void offer_gateways(const struct derivation *d, const struct node *n)
@@ -225,7 +288,7 @@ static void offer_service(const struct derivation *d, const struct service *s,
     offer(d, &(struct assigned){ .key = key, .service = &r });
 }
 
-static void offer_networks(const struct derivation *d)
+static void offer_networks(const struct derivation *d, const struct endpoint_index *endpoints)
 {
     struct store_iter it, services;
 
@@ -238,8 +301,8 @@ static void offer_networks(const struct derivation *d)
         if (is_on(s, n))
             offer_service(d, s, n);
     }
-    STORE_EACH(&it, d->store, OBJECT_TASK, struct task, t)
-    offer_endpoints(d, t);
+    for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e))
+        offer_endpoints_on(d, endpoints, id_at(e));
     STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
     offer_gateways(d, n);
 }
@@ -329,28 +392,19 @@ static void offer_tasks(const struct derivation *d, const struct omap *which)
     }
 }
 
-void dispatcher_rows(const struct derivation *d)
+void dispatcher_rows(const struct derivation *d, const struct endpoint_index *endpoints)
 {
     struct store_iter it;
 
     offer_cluster(d);
     STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
     offer_peer(d, n);
-    offer_networks(d);
+    offer_networks(d, endpoints);
     offer_tasks(d, NULL);
     d->on_complete(d->ctx, "");
 }
 
 /* --- What some changes concern */
-
-static struct id id_at(const struct omap_node *entry)
-{
-    struct id id;
-    int rc = id_parse(omap_key(entry), &id);
-
-    CHECK(rc == 0); /* keys are ids */
-    return id;
-}
 
 static void complete_each(const struct derivation *d, const char *kind, const struct omap *ids)
 {
@@ -367,14 +421,11 @@ static void complete_each(const struct derivation *d, const char *kind, const st
 static void offer_changed_node(const struct derivation *d, struct id id)
 {
     const struct node *n = store_node(d->store, &id);
-    struct store_iter it;
 
     if (n != NULL) {
         offer_peer(d, n);
         offer_gateways(d, n);
     }
-    STORE_EACH_OF_NODE(&it, d->store, &id, t)
-    offer_endpoints(d, t); /* ready only while their node is up */
 }
 
 void dispatcher_changed_rows(const struct derivation *d, const struct derivation_changes *changes)

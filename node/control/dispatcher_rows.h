@@ -12,7 +12,10 @@
 
 #define DISPATCHER_KEY_MAX 96 /* of a row's key, with its end */
 
-/* Sets of ids are omaps whose values are not used. All is borrowed. */
+/* Sets of ids are omaps whose values are not used. This is the id of an entry. */
+struct id id_at(const struct omap_node *entry);
+
+/* All is borrowed. */
 struct derivation {
     const struct store *store;
     const struct omap *unreachable; /* by gossip: their endpoints are ready only for themselves */
@@ -27,8 +30,9 @@ struct derivation {
 
 /* Ids of objects that were created, changed or removed. */
 struct derivation_changes {
-    const struct omap *nodes;     /* also those that became reachable or unreachable */
-    const struct omap *attached;  /* tasks of any node that are or were on a network */
+    const struct omap *nodes; /* also those that became reachable or unreachable */
+    const struct omap
+        *attached; /* tasks that are or were on a network; includes those of `nodes` */
     const struct omap *own_tasks; /* of this node */
 };
 
@@ -36,8 +40,16 @@ struct derivation_changes {
 NODISCARD int dispatcher_networks(const struct store *s, const struct id *node,
                                   struct omap *networks);
 
+/* The endpoints of all tasks, by network, so that a node's rows do not cost a pass over all tasks. It
+ * borrows from the store until that changes. The caller frees `items`.  -ENOMEM */
+struct endpoint_index {
+    struct indexed_endpoint *items; /* never NULL once it is built */
+    size_t count;
+};
+NODISCARD int endpoint_index_build(const struct store *s, struct endpoint_index *out);
+
 /* Derives every row. */
-void dispatcher_rows(const struct derivation *d);
+void dispatcher_rows(const struct derivation *d, const struct endpoint_index *endpoints);
 
 /* Derives the rows that these changes concern. Nothing else may have changed, including the node's
  * networks. */

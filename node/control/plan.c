@@ -52,6 +52,13 @@ const struct object *plan_get(const struct plan *p, unsigned kind, const struct 
     return id_is_none(id) ? NULL : store_get(p->store, kind, id);
 }
 
+const struct object *plan_current(const struct plan *p, unsigned kind, const struct object *stored)
+{
+    const struct plan_entry *e = find(p, kind, &stored->id);
+
+    return e != NULL ? e->object : stored;
+}
+
 /* Takes `object`. NULL and p->err: no memory. */
 static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id, enum change_op op,
                               struct object *object)
@@ -185,7 +192,7 @@ struct objects_view plan_all(struct plan *p, unsigned kind)
         return list;
     for (const struct object *o = store_first(p->store, kind, &it); o != NULL;
          o = store_next(&it)) {
-        const struct object *seen = plan_get(p, kind, &o->id);
+        const struct object *seen = plan_current(p, kind, o);
 
         if (seen != NULL)
             list.items[list.count++] = seen;
@@ -208,7 +215,7 @@ tasks_of(struct plan *p, const struct id *owner, belongs filter,
     if (list.items == NULL)
         return (struct tasks_view){ 0 };
     for (const struct task *t = first(p->store, owner, &it); t != NULL; t = store_next_task(&it)) {
-        const struct object *seen = plan_get(p, OBJECT_TASK, &t->id);
+        const struct object *seen = plan_current(p, OBJECT_TASK, task_object(t));
 
         if (seen != NULL && filter(seen, owner))
             list.items[list.count++] = seen;

@@ -36,6 +36,8 @@ void plan_deinit(struct plan *p);
 
 /* The object as of this turn: changed, created or stored. NULL: none, or removed. */
 const struct object *plan_get(const struct plan *p, unsigned kind, const struct id *id);
+/* The same for an object of the store, without looking it up again. */
+const struct object *plan_current(const struct plan *p, unsigned kind, const struct object *stored);
 
 /* A copy to change; the same one for the rest of the turn. NULL: no such object, or -ENOMEM. */
 struct object *plan_edit(struct plan *p, unsigned kind, const struct id *id);

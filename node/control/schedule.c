@@ -19,6 +19,11 @@ struct candidate {
     size_t service_tasks;  /* of the service being placed */
     size_t service_failed; /* recently */
     size_t replaced;       /* of service_tasks, those that the task being placed replaces */
+    enum filter
+        misfit; /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
+    /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
+     * node's values up to that preference. Those nodes share the counter. */
+    size_t **spread;
 };
 
 /* A task in service_tasks. */
@@ -28,11 +33,14 @@ struct seat {
 };
 
 struct schedule {
-    struct candidate *candidates;
+    struct candidate *candidates; /* in id order */
     size_t candidate_count;
     struct id service;  /* whose counts are in service_tasks */
     struct seat *seats; /* of that service, by slot */
     size_t seat_count;
+    bool has_placement; /* misfit and spread are set, for ... */
+    uint64_t placement; /* ... the placement with this hash */
+    size_t preferences;
 };
 
 /* --- Counting */
@@ -47,26 +55,42 @@ static bool holds_resources(const struct task *t)
     return !task_state_is_terminal(t->status.state) && t->status.state >= TASK_ASSIGNED;
 }
 
-static void count_task(struct candidate *c, const struct task *t, int sign)
+static void count_task(struct candidate *c, const struct task *t)
 {
     const struct resources *r = reservations(t);
 
-    c->tasks = sign > 0 ? c->tasks + 1 : c->tasks - 1;
+    c->tasks++;
     if (r != NULL) {
-        c->cpus_left -= sign * r->nano_cpus;
-        c->memory_left -= sign * r->memory_bytes;
+        c->cpus_left -= r->nano_cpus;
+        c->memory_left -= r->memory_bytes;
     }
 }
 
+static int compare_with_candidate(const void *id, const void *candidate)
+{
+    return id_cmp(id, &((const struct candidate *)candidate)->node->id);
+}
+
+static struct candidate *find_candidate(struct schedule *s, const struct id *node)
+{
+    return bsearch(node, s->candidates, s->candidate_count, sizeof(*s->candidates),
+                   compare_with_candidate);
+}
+
+/* No task has been placed in this plan yet, so the store's index has all tasks of the node. */
 static void count_candidate(struct plan *p, struct candidate *c)
 {
-    struct tasks_view tasks = plan_tasks_of_node(p, &c->node->id);
+    struct store_iter it;
 
     c->cpus_left = c->node->description.resources.nano_cpus;
     c->memory_left = c->node->description.resources.memory_bytes;
-    for (size_t i = 0; i < tasks.count; i++)
-        if (holds_resources(tasks.items[i]))
-            count_task(c, tasks.items[i], 1);
+    STORE_EACH_OF_NODE(&it, p->store, &c->node->id, stored)
+    {
+        const struct task *t = object_task(plan_current(p, OBJECT_TASK, task_object(stored)));
+
+        if (t != NULL && holds_resources(t))
+            count_task(c, t);
+    }
 }
 
 struct schedule *schedule_new(struct plan *p)
@@ -86,14 +110,6 @@ struct schedule *schedule_new(struct plan *p)
     }
     s->candidate_count = nodes.count;
     return s;
-}
-
-static struct candidate *find_candidate(struct schedule *s, const struct id *node)
-{
-    for (size_t i = 0; i < s->candidate_count; i++)
-        if (id_equal(&s->candidates[i].node->id, node))
-            return &s->candidates[i];
-    return NULL;
 }
 
 /* What the task says against its node, up to RECENT_FAILURES_MAX: a program can fail by itself, but a
@@ -120,6 +136,7 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
     if (id_equal(&s->service, service))
         return;
     s->service = *service;
+    s->has_placement = false;
     for (size_t i = 0; i < s->candidate_count; i++)
         s->candidates[i].service_tasks = s->candidates[i].service_failed = 0;
     tasks = plan_tasks_of_service(p, service);
@@ -144,14 +161,21 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
     qsort(s->seats, s->seat_count, sizeof(*s->seats), compare_seats);
 }
 
+static void set_replaced(const struct schedule *s, struct candidate *c, size_t count)
+{
+    for (size_t d = 0; d < s->preferences; d++)
+        *c->spread[d] = *c->spread[d] + c->replaced - count;
+    c->replaced = count;
+}
+
+enum marking { MARK, UNMARK };
+
 /* Marks the tasks that `t` replaces, so that a start-first update keeps the spread. Tasks of global
  * services do not move. */
-static void mark_replaced(struct schedule *s, const struct task *t)
+static void mark_replaced(struct schedule *s, const struct task *t, enum marking how)
 {
     size_t first = 0, end = s->seat_count;
 
-    for (size_t i = 0; i < s->candidate_count; i++)
-        s->candidates[i].replaced = 0;
     if (t->slot == 0)
         return;
     while (first < end) {
@@ -162,8 +186,11 @@ static void mark_replaced(struct schedule *s, const struct task *t)
         else
             end = middle;
     }
-    for (; first < s->seat_count && s->seats[first].slot == t->slot; first++)
-        s->seats[first].candidate->replaced++;
+    for (; first < s->seat_count && s->seats[first].slot == t->slot; first++) {
+        struct candidate *c = s->seats[first].candidate;
+
+        set_replaced(s, c, how == MARK ? c->replaced + 1 : 0);
+    }
 }
 
 /* --- Filters */
@@ -263,10 +290,8 @@ static enum filter refusal(struct plan *p, const struct task *t, const struct ca
         return FILTER_READY;
     if (!has_resources(t, c))
         return FILTER_RESOURCES;
-    if (placement != NULL && !constraints_hold(&placement->constraints, c->node))
-        return FILTER_CONSTRAINT;
-    if (!node_has_platform(c->node, placement))
-        return FILTER_PLATFORM;
+    if (c->misfit != FILTER_COUNT)
+        return c->misfit;
     if (schedule_port_holder(p, t, c->node, &port) != NULL)
         return FILTER_HOST_PORT;
     if (placement != NULL && placement->max_replicas != 0 &&
@@ -281,6 +306,100 @@ static bool may_go_to(const struct task *t, const struct candidate *c)
     return id_is_none(&t->node_id) || id_equal(&t->node_id, &c->node->id);
 }
 
+/* --- What is the same for all tasks with one placement */
+
+static const char *spread_value(const struct placement_preference *preference, const struct node *n)
+{
+    const char *key = preference->spread == NULL ? "" : preference->spread->descriptor;
+    const char *value = NULL;
+
+    if (strncmp(key, "node.labels.", 12) == 0)
+        value = str_map_get(&n->spec.labels, key + 12);
+    else if (strncmp(key, "engine.labels.", 14) == 0)
+        value = str_map_get(&n->description.engine.labels, key + 14);
+    return value == NULL ? "" : value;
+}
+
+struct spread_entry {
+    size_t parent; /* number of its group by the preferences before */
+    const char *value;
+    struct candidate *candidate;
+};
+
+static int compare_spread(const void *a, const void *b)
+{
+    const struct spread_entry *x = a, *y = b;
+
+    return x->parent != y->parent ? (x->parent > y->parent) - (x->parent < y->parent)
+                                  : strcmp(x->value, y->value);
+}
+
+/* Divides the groups of the preferences before `depth`. `loads` has a zero for each node. */
+static void divide_groups(struct spread_entry *entries, size_t count, size_t depth, size_t *loads)
+{
+    size_t group = 0;
+
+    qsort(entries, count, sizeof(*entries), compare_spread);
+    for (size_t i = 0; i < count; i++) {
+        bool is_last = i + 1 == count || compare_spread(&entries[i], &entries[i + 1]) != 0;
+
+        entries[i].candidate->spread[depth] = &loads[group];
+        loads[group] += entries[i].candidate->service_tasks;
+        entries[i].parent = group;
+        group += is_last;
+    }
+}
+
+static void group_nodes(struct schedule *s, struct plan *p, const struct placement *placement)
+{
+    size_t count = s->candidate_count, depths = placement->preferences.count;
+    struct spread_entry *entries = calloc(count + 1, sizeof(*entries));
+    size_t **counters = arena_alloc(&p->arena, count * depths + 1, sizeof(*counters));
+    size_t *loads = arena_alloc(&p->arena, count * depths + 1, sizeof(*loads));
+
+    if (entries == NULL || counters == NULL || loads == NULL) {
+        free(entries);
+        p->err = -ENOMEM;
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        entries[i].candidate = &s->candidates[i];
+        s->candidates[i].spread = counters + i * depths;
+    }
+    for (size_t d = 0; d < depths; d++) {
+        for (size_t i = 0; i < count; i++)
+            entries[i].value =
+                spread_value(&placement->preferences.items[d], entries[i].candidate->node);
+        divide_groups(entries, count, d, loads + d * count);
+    }
+    s->preferences = depths;
+    free(entries);
+}
+
+static enum filter misfit(const struct placement *placement, const struct node *n)
+{
+    if (placement != NULL && !constraints_hold(&placement->constraints, n))
+        return FILTER_CONSTRAINT;
+    return node_has_platform(n, placement) ? FILTER_COUNT : FILTER_PLATFORM;
+}
+
+static void prepare(struct schedule *s, struct plan *p, const struct task *t)
+{
+    const struct placement *placement = t->spec.placement;
+    uint64_t hash = placement == NULL ? 0 : fields_hash(&placement_type, placement);
+
+    count_service(s, p, &t->service_id);
+    if (s->has_placement && s->placement == hash)
+        return;
+    s->has_placement = true;
+    s->placement = hash;
+    s->preferences = 0;
+    for (size_t i = 0; i < s->candidate_count; i++)
+        s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
+    if (placement != NULL && placement->preferences.count > 0)
+        group_nodes(s, p, placement);
+}
+
 struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const struct task *t)
 {
     struct verdicts v = { .items =
@@ -290,7 +409,7 @@ struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const stru
         p->err = -ENOMEM;
         return v;
     }
-    count_service(s, p, &t->service_id);
+    prepare(s, p, t);
     for (size_t i = 0; i < s->candidate_count; i++) {
         const struct candidate *c = &s->candidates[i];
 
@@ -305,63 +424,22 @@ struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const stru
 
 /* --- Scores */
 
-static const char *spread_value(const struct placement_preference *preference, const struct node *n)
-{
-    const char *key = preference->spread == NULL ? "" : preference->spread->descriptor;
-    const char *value = NULL;
-
-    if (strncmp(key, "node.labels.", 12) == 0)
-        value = str_map_get(&n->spec.labels, key + 12);
-    else if (strncmp(key, "engine.labels.", 14) == 0)
-        value = str_map_get(&n->description.engine.labels, key + 14);
-    return value == NULL ? "" : value;
-}
-
-/* Tasks of the service on all nodes that share the preference's value with this one, up to and
- * with preference number `depth`. */
-static size_t spread_load(const struct schedule *s, const struct task *t, const struct candidate *c,
-                          size_t depth)
-{
-    size_t load = 0;
-
-    for (size_t i = 0; i < s->candidate_count; i++) {
-        bool same = true;
-
-        for (size_t d = 0; d <= depth && same; d++) {
-            const struct placement_preference *pref = &t->spec.placement->preferences.items[d];
-
-            same =
-                strcmp(spread_value(pref, s->candidates[i].node), spread_value(pref, c->node)) == 0;
-        }
-        if (same)
-            load += s->candidates[i].service_tasks - s->candidates[i].replaced;
-    }
-    return load;
-}
-
 static size_t service_load(const struct candidate *c)
 {
     return c->service_tasks - c->replaced + (c->service_failed >= RECENT_FAILURES_MAX ? FULL : 0);
 }
 
-static bool is_better(const struct schedule *s, const struct task *t, const struct candidate *a,
+static bool is_better(const struct schedule *s, const struct candidate *a,
                       const struct candidate *b)
 {
-    size_t preferences = t->spec.placement == NULL ? 0 : t->spec.placement->preferences.count;
-
-    for (size_t d = 0; d < preferences; d++) {
-        size_t load_a = spread_load(s, t, a, d), load_b = spread_load(s, t, b, d);
-
-        if (load_a != load_b)
-            return load_a < load_b;
-    }
+    for (size_t d = 0; d < s->preferences; d++)
+        if (*a->spread[d] != *b->spread[d])
+            return *a->spread[d] < *b->spread[d];
     if (service_load(a) != service_load(b))
         return service_load(a) < service_load(b);
     if (a->tasks != b->tasks)
         return a->tasks < b->tasks;
-    if (a->memory_left != b->memory_left)
-        return a->memory_left > b->memory_left;
-    return id_cmp(&a->node->id, &b->node->id) < 0;
+    return a->memory_left > b->memory_left; /* else the lower id, which came first */
 }
 
 /* --- Placing */
@@ -416,7 +494,8 @@ static void explain(struct plan *p, const struct id *task_id, size_t *refused)
         p->err = -ENOMEM;
 }
 
-static void place(struct plan *p, const struct id *task_id, struct candidate *c)
+static void place(const struct schedule *s, struct plan *p, const struct id *task_id,
+                  struct candidate *c)
 {
     struct task *t = plan_edit_task(p, task_id);
 
@@ -430,7 +509,9 @@ static void place(struct plan *p, const struct id *task_id, struct candidate *c)
         str_set(&t->status.err, NULL) < 0)
         p->err = -ENOMEM;
     c->service_tasks++;
-    count_task(c, t, 1);
+    for (size_t d = 0; d < s->preferences; d++)
+        ++*c->spread[d];
+    count_task(c, t);
 }
 
 void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
@@ -441,22 +522,23 @@ void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
 
     if (t == NULL || t->status.state != TASK_PENDING)
         return;
-    count_service(s, p, &t->service_id);
-    mark_replaced(s, t);
+    prepare(s, p, t);
+    mark_replaced(s, t, MARK);
     for (size_t i = 0; i < s->candidate_count; i++) {
         struct candidate *c = &s->candidates[i];
         enum filter f;
 
-        if (!may_go_to(t, c))
-            continue;
+        if (!may_go_to(t, c) || (best != NULL && !is_better(s, c, best)))
+            continue; /* refusals are reported only if no node suits */
         f = refusal(p, t, c);
         if (f != FILTER_COUNT)
             refused[f]++;
-        else if (best == NULL || is_better(s, t, c, best))
+        else
             best = c;
     }
+    mark_replaced(s, t, UNMARK);
     if (best == NULL)
         explain(p, task_id, refused);
     else
-        place(p, task_id, best);
+        place(s, p, task_id, best);
 }

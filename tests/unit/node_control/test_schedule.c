@@ -277,6 +277,47 @@ TEST(test_a_port_that_is_added_leaves_the_others_theirs)
     world_deinit(&w);
 }
 
+/* Zone a has one node; zone b has rack 1 with one node and rack 2 with three. */
+TEST(test_preferences_spread_level_by_level)
+{
+    static const struct {
+        const char *zone, *rack;
+        size_t tasks;
+    } nodes[] = {
+        { "a", "1", 12 }, { "b", "1", 6 }, { "b", "2", 2 }, { "b", "2", 2 }, { "b", "2", 2 }
+    };
+    char zone[] = "node.labels.zone", rack[] = "node.labels.rack";
+    struct placement_preference preferences[] = {
+        { .spread = &(struct spread){ .descriptor = zone } },
+        { .spread = &(struct spread){ .descriptor = rack } }
+    };
+    struct placement placement = { .preferences = { .items = preferences, .count = 2 } };
+    struct world w;
+
+    world_init(&w, ARRAY_LEN(nodes));
+    for (size_t i = 0; i < ARRAY_LEN(nodes); i++) {
+        const struct node *n = store_node(w.store, &w.nodes[i]);
+        struct node_spec spec = { .role = n->spec.role };
+
+        assert_int_equal(str_map_set(&spec.labels, "zone", nodes[i].zone), 0);
+        assert_int_equal(str_map_set(&spec.labels, "rack", nodes[i].rack), 0);
+        assert_int_equal(
+            world_apply(&w, admit_node_update(world_admit(&w), &n->id, n->version.index, &spec)),
+            0);
+        fields_deinit(&node_spec_type, &spec);
+    }
+    (void)world_create(&w, "web", 24, (struct task_spec){ .placement = &placement }, NULL);
+    for (size_t i = 0; i < ARRAY_LEN(nodes); i++) {
+        struct store_iter it;
+        size_t count = 0;
+
+        STORE_EACH_OF_NODE(&it, w.store, &w.nodes[i], t)
+        count++;
+        assert_int_equal(count, nodes[i].tasks);
+    }
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -286,6 +327,7 @@ int main(void)
         cmocka_unit_test(test_too_many_for_a_node),
         cmocka_unit_test(test_reservations_are_held_while_a_task_runs),
         cmocka_unit_test(test_an_update_keeps_the_spread),
+        cmocka_unit_test(test_preferences_spread_level_by_level),
         cmocka_unit_test(test_a_task_that_its_node_rejects_runs_elsewhere),
         cmocka_unit_test(test_open_ports_are_all_different),
         cmocka_unit_test(test_a_port_that_is_added_leaves_the_others_theirs),

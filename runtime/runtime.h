@@ -177,9 +177,10 @@ void runtime_container_wait(struct runtime *rt, const char *id, runtime_done don
  * one, or a name. NULL: no such container. */
 const struct container_info *runtime_container_inspect(struct runtime *rt, const char *key);
 
-/* A program in the running container accepts TCP connections on that port. Reads two small files of the
- * kernel: call it for containers that have just started. */
-bool runtime_container_listens(struct runtime *rt, const char *id, uint16_t port);
+/* The running container accepts TCP connections on all these ports. Takes milliseconds, because the kernel
+ * walks its whole table of connections: call it for containers that have just started, and seldom. */
+bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
+                               size_t count);
 
 /* Calls `each` for all containers in order of creation, before it returns. */
 void runtime_container_list(struct runtime *rt,

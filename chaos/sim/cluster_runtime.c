@@ -115,11 +115,13 @@ bool container_listens(const struct computer *c, const struct sim_container *k)
            c->world->clock.now >= k->started + (mono_ns)(k->spec.id[0] % 8) * 50 * NS_PER_MS;
 }
 
-bool runtime_container_listens(struct runtime *rt, const char *id, uint16_t port)
+bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
+                               size_t count)
 {
     const struct sim_container *k = container_find(rt->computer, id);
 
-    (void)port;
+    (void)ports;
+    (void)count;
     return k != NULL && container_listens(rt->computer, k);
 }
 

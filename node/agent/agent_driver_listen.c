@@ -11,7 +11,7 @@
 struct listen_wait {
     struct list link;
     struct id task_id;
-    mono_ns until;
+    mono_ns since, check_at;
 };
 
 static bool publishes_tcp(const struct task *task)
@@ -32,8 +32,7 @@ bool listen_await(struct agent_driver *d, const struct task *task,
     w = malloc(sizeof(*w));
     if (w == NULL)
         return false; /* running at once: only early connections suffer */
-    *w = (struct listen_wait){ .task_id = task->id,
-                               .until = mono_after(uv_hrtime(), LISTEN_WAIT_NS) };
+    *w = (struct listen_wait){ .task_id = task->id, .since = uv_hrtime() };
     list_push_back(&d->listen_waits, &w->link);
     return true;
 }
@@ -41,31 +40,44 @@ bool listen_await(struct agent_driver *d, const struct task *task,
 static bool listens(struct agent_driver *d, const struct id *task_id)
 {
     const struct task *task = agent_driver_task(d, task_id->text);
+    uint16_t ports[OVERLAY_PORTS_MAX] = { 0 };
+    size_t count = 0;
 
-    for (size_t i = 0; task != NULL && i < task->ports.count; i++) {
-        const struct port *p = &task->ports.items[i];
+    if (task == NULL)
+        return true;
+    for (size_t i = 0; i < task->ports.count && count < ARRAY_LEN(ports); i++)
+        if (task->ports.items[i].protocol == PORT_TCP)
+            ports[count++] = (uint16_t)task->ports.items[i].target_port;
+    return runtime_container_listens(d->cfg.runtime, task_id->text, ports, count);
+}
 
-        if (p->protocol == PORT_TCP &&
-            !runtime_container_listens(d->cfg.runtime, task_id->text, (uint16_t)p->target_port))
-            return false;
-    }
-    return true;
+/* Checks are costly, so they become rarer the longer a program takes. */
+static bool is_over(struct agent_driver *d, struct listen_wait *w, mono_ns now)
+{
+    if (now < w->check_at)
+        return false;
+    w->check_at = MIN(now + MAX(LISTEN_POLL_NS, (now - w->since) / 4), w->since + LISTEN_WAIT_NS);
+    return now >= w->since + LISTEN_WAIT_NS || listens(d, &w->task_id);
 }
 
 mono_ns listen_turn(struct agent_driver *d, mono_ns now)
 {
+    mono_ns next = MONO_NEVER;
+
     LIST_EACH_SAFE(link, &d->listen_waits)
     {
         struct listen_wait *w = CONTAINER_OF(link, struct listen_wait, link);
         struct agent_event e = { .kind = AGENT_HEALTHY, .task_id = w->task_id };
 
-        if (now < w->until && !listens(d, &w->task_id))
+        if (!is_over(d, w, now)) {
+            next = MIN(next, w->check_at);
             continue;
+        }
         agent_event(d->agent, &e, now, clock_wall()); /* no matter if it has exited */
         list_remove(&w->link);
         free(w);
     }
-    return list_is_empty(&d->listen_waits) ? MONO_NEVER : mono_after(now, LISTEN_POLL_NS);
+    return next;
 }
 
 void listen_clear(struct agent_driver *d)

@@ -136,12 +136,13 @@ const struct container_info *runtime_container_inspect(struct runtime *rt, const
     return fake_exists && strcmp(key, fake_spec.id) == 0 ? &fake_info : NULL;
 }
 
-bool runtime_container_listens(struct runtime *rt, const char *id, uint16_t port)
+bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
+                               size_t count)
 {
     (void)rt;
     assert_string_equal(id, fake_spec.id);
     fake_listen_checks++;
-    return port == fake_listens;
+    return count == 1 && ports[0] == fake_listens;
 }
 
 /* --- The overlay */

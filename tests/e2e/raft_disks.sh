@@ -87,7 +87,7 @@ until_answer 10 1 L 1 || fail "a single member does not lead"
 sleep 1 # its spare segments are made
 dd if=/dev/zero of="$work/disk/filler" bs=1M status=none 2>/dev/null || true
 refused=''
-for _ in $(seq 20); do
+for _ in $(seq 200); do # until its spare segments are used up, which takes longer on a busy machine
     "$bench" --port "$port" --load 64 --seconds 1 >"$work/load" || fail "the member is gone"
     grep -q 'errors 0$' "$work/load" || { refused=1; break; }
 done

@@ -62,7 +62,7 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka MHD=libmicrohttpd
     JANSSON=jansson CURL=libcurl ARCHIVE=libarchive MNL=libmnl BPF=libbpf
-    CARES=libcares SECCOMP=libseccomp CRYPTO=libcrypto)
+    CARES=libcares SECCOMP=libseccomp CRYPTO=libcrypto SSL=libssl)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
   list(GET pair 1 module)
@@ -176,6 +176,8 @@ endif()
 shoal_library(node_object DIR node/object PURE USES base)
 shoal_library(node_clock DIR node/clock USES base LIBS PkgConfig::UV)
 shoal_library(node_disk DIR node/disk USES base)
+shoal_library(node_remote DIR node/remote USES base
+  LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c)
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
 shoal_library(node_control DIR node/control PURE
   USES base overlaynet_address node_object node_store node_identity)
@@ -193,8 +195,10 @@ shoal_library(node_agent DIR node/agent
     translate.c translate_files.c)
 shoal_library(node_api DIR node/api
   USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
+       node_remote
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
+       node_remote
   LIBS PkgConfig::CURL)
 shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)

@@ -358,6 +358,9 @@ static int open_api(struct daemon *d)
 {
     struct api_config cfg = { .loop = &d->loop,
                               .socket = d->options.socket,
+                              .tls_listen = d->options.tls_listen,
+                              .tls_dir = d->options.tls_dir,
+                              .metrics_listen = d->options.metrics_listen,
                               .state_dir = d->options.state_dir,
                               .version = VERSION,
                               .runtime = d->runtime };

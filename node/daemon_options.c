@@ -34,6 +34,18 @@ static const struct option_def options[] = {
       .help =
           "link to the API's socket for Docker's clients, unless dockerd is there; \"none\" for no "
           "link (default /var/run/docker.sock; none with another run directory)" },
+    { .name = "tls-listen",
+      .kind = OPTION_TEXT,
+      .placeholder = "ADDR:PORT",
+      .help = "TCP address of the API for clients with a TLS certificate (default: none)" },
+    { .name = "tls-dir",
+      .kind = OPTION_TEXT,
+      .placeholder = "DIR",
+      .help = "directory with ca.pem, cert.pem and key.pem for TLS (default /etc/shoal/tls)" },
+    { .name = "metrics-listen",
+      .kind = OPTION_TEXT,
+      .placeholder = "ADDR:PORT",
+      .help = "TCP address for /metrics and /health, without authentication (default: none)" },
     { .name = "hostname",
       .kind = OPTION_TEXT,
       .placeholder = "NAME",
@@ -172,6 +184,8 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = check_path("run-dir", out->run_dir, DAEMON_PATH_MAX);
     if (rc == 0)
         rc = check_path("registries", out->registries, DAEMON_PATH_MAX);
+    if (rc == 0 && args_given(a, "tls-dir") && out->tls_listen == NULL)
+        rc = refuse("tls-dir", out->tls_dir, "used with --tls-listen");
     if (rc == 0 && out->cgroup_parent != NULL)
         rc = check_path("cgroup-parent", out->cgroup_parent, DAEMON_CGROUP_MAX);
     if (rc == 0)
@@ -203,6 +217,9 @@ static int fill(const struct args *a, struct daemon_options *out)
     *out = (struct daemon_options){
         .state_dir = args_text(a, "state-dir", "/var/lib/shoal"),
         .run_dir = args_text(a, "run-dir", RUN_DIR),
+        .tls_listen = args_text(a, "tls-listen", NULL),
+        .tls_dir = args_text(a, "tls-dir", "/etc/shoal/tls"),
+        .metrics_listen = args_text(a, "metrics-listen", NULL),
         .hostname = args_text(a, "hostname", NULL),
         .listen = args_text(a, "listen", NULL),
         .gossip = args_text(a, "gossip", "0.0.0.0:7946"),

@@ -169,6 +169,9 @@ struct api_backend {
 struct api_config {
     uv_loop_t *loop;
     const char *socket;         /* path; a stale one is replaced, a live one is an error */
+    const char *tls_listen;     /* "0.0.0.0:2376": for clients with a certificate. NULL: none */
+    const char *tls_dir;        /* its certificates: node/remote/tls.h */
+    const char *metrics_listen; /* /metrics and /health without authentication. NULL: none */
     const char *state_dir;      /* shown as DockerRootDir */
     const char *version;        /* of the program */
     struct runtime *runtime;    /* borrowed until api_close's on_closed; ready. NULL: none */

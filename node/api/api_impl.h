@@ -23,6 +23,7 @@
 #include "node/api/events.h"
 #include "node/api/filters.h"
 #include "node/api/members.h"
+#include "node/api/remote_clients.h"
 #include "node/api/route.h"
 #include "node/control/admit.h"
 #include "node/store/store.h"
@@ -38,6 +39,7 @@ struct api {
     struct api_config cfg;
     struct MHD_Daemon *daemon;
     int listen_fd;
+    struct remote_clients remote;
     uv_poll_t poll;         /* libmicrohttpd's epoll descriptor */
     uv_timer_t timer;       /* its deadline */
     uv_timer_t sweep_timer; /* looks for clients that went while their stream is silent */
@@ -73,6 +75,7 @@ struct stream {
     void (*on_gone)(struct request *r); /* the client has disconnected: release the source */
 };
 
+struct audit;
 struct upgraded;
 
 struct request {
@@ -84,6 +87,8 @@ struct request {
     char *path;
     char *args[ROUTE_ARGS_MAX]; /* what the pattern's wildcards stand for */
     unsigned minor;             /* of the version asked for: 1.<minor> */
+    bool is_anonymous;          /* it came to the metrics address */
+    struct audit *audit;        /* NULL: none, or it is logged */
 
     const struct members *members; /* NULL: not a route of Docker's */
     bool is_checked;               /* against them, without its body */

@@ -8,6 +8,7 @@
 #include "base/time_text.h"
 #include "base/utf8.h"
 #include "node/api/api_impl.h"
+#include "node/api/audit.h"
 #include "node/api/platform.h"
 #include "node/api/upgraded.h"
 #include "node/clock/clock.h"
@@ -85,6 +86,19 @@ static void find_route(struct request *r, const char *method)
         refuse(r, MHD_HTTP_NOT_FOUND, "page not found");
 }
 
+static void check_client(struct request *r)
+{
+    const struct remote_client *remote = remote_client_of(r->conn);
+
+    r->is_anonymous = remote != NULL && remote->is_anonymous;
+    if (r->is_anonymous && !route_is_public(r->route)) {
+        r->route = NULL;
+        refuse(r, MHD_HTTP_NOT_FOUND, "this address serves only GET /metrics and GET /health");
+    } else if (r->route != NULL && audit_begin(r) < 0) {
+        refuse(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
+    }
+}
+
 struct request *request_new(struct api *api, struct MHD_Connection *conn, const char *method,
                             const char *url)
 {
@@ -109,6 +123,7 @@ struct request *request_new(struct api *api, struct MHD_Connection *conn, const 
         refuse(r, MHD_HTTP_BAD_REQUEST, "path and query must be UTF-8");
     else
         find_route(r, method);
+    check_client(r);
     return r;
 }
 
@@ -139,6 +154,7 @@ void request_release(struct request *r)
     if (--r->refs > 0)
         return;
     list_remove(&r->link);
+    audit_end(r);
     if (r->upgraded != NULL)
         upgraded_lost(r->upgraded);
     if (r->response != NULL)

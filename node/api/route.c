@@ -20,6 +20,8 @@ static const struct route routes[] = {
     { "GET", "events", ROUTE_LOCAL, handle_events },
     { "GET", "health", ROUTE_CLUSTER, handle_health },
     { "GET", "metrics", ROUTE_LOCAL, handle_metrics },
+    { "GET", "log-level", ROUTE_LOCAL, handle_log_level },
+    { "POST", "log-level", ROUTE_LOCAL, handle_log_level_set },
     { "POST", "auth", ROUTE_LOCAL, handle_auth },
     { "GET", "plugins", ROUTE_LOCAL, handle_plugin_list },
     { "GET", "plugins/**/json", ROUTE_LOCAL, handle_plugin_inspect },

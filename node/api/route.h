@@ -52,6 +52,9 @@ void handle_plugin_inspect(struct request *r);
 void handle_events(struct request *r);
 void handle_health(struct request *r);
 void handle_metrics(struct request *r);
+/* log_level.c */
+void handle_log_level(struct request *r);
+void handle_log_level_set(struct request *r);
 /* swarm.c */
 void handle_swarm_init(struct request *r);
 void handle_swarm_join(struct request *r);

@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "base/utf8.h"
 #include "node/api/api_impl.h"
+#include "node/api/audit.h"
 #include "node/api/exec.h"
 #include "node/api/upgraded.h"
 
@@ -89,12 +90,17 @@ static enum MHD_Result send_answer(struct request *r)
     enum MHD_Result rc;
 
     r->queued = true;
+    audit_end(r);
+    if (r->route != NULL)
+        log_debug("api", "%s /%s: %u", r->route->method, r->route->pattern, r->status);
     rc = MHD_queue_response(r->conn, r->status, r->response);
     return rc;
 }
 
 static enum MHD_Result on_body(struct request *r, const char *bytes, size_t *len)
 {
+    if (r->is_anonymous)
+        return MHD_NO; /* its requests have no body */
     if (r->upload.fd >= 0) {
         upload_bytes(r, bytes, len);
         return MHD_YES;
@@ -270,6 +276,9 @@ static void on_log(void *cls, const char *format, va_list args)
     (void)vsnprintf(line, sizeof(line), format, args);
 #pragma GCC diagnostic pop
     line[strcspn(line, "\n")] = '\0';
+    /* It takes the socket pairs of TLS clients for TCP, and complains at every answer. */
+    if (strstr(line, "Setting TCP_") == line || strstr(line, "Failed to push the data") == line)
+        return;
     if (strncmp(line, "Failed to send", strlen("Failed to send")) == 0)
         log_debug("api", "%s", line); /* the client has gone: `docker run` does so every time */
     else
@@ -286,7 +295,7 @@ static int start_daemon(struct api *api)
         MHD_OPTION_LISTEN_SOCKET, api->listen_fd, MHD_OPTION_NOTIFY_COMPLETED, on_completed, api,
         MHD_OPTION_CONNECTION_LIMIT, (unsigned)API_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)API_IDLE_TIMEOUT_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
-        MHD_OPTION_END);
+        MHD_OPTION_NOTIFY_CONNECTION, remote_clients_notify, api, MHD_OPTION_END);
     return api->daemon == NULL ? -ENOMEM : 0;
 }
 
@@ -363,6 +372,7 @@ int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
     list_init(&api->requests);
     list_init(&api->execs);
     list_init(&api->upgraded);
+    list_init(&api->remote.all);
     randombytes_buf(&seed, sizeof(seed));
     prng_init(&api->ids, seed);
     rc = listen_at(cfg->socket, why);
@@ -378,8 +388,8 @@ int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
         return rc;
     }
     rc = start_handles(api);
+    rc = rc < 0 ? fault_system(why, rc, "the API cannot start") : remote_clients_listen(api, why);
     if (rc < 0) {
-        fault_system(why, rc, "the API cannot start");
         api_close(api, NULL, NULL);
         return rc;
     }
@@ -422,6 +432,7 @@ void api_close(struct api *api, void (*on_closed)(void *ctx), void *ctx)
     } else {
         api->pending++;
     }
+    remote_clients_close(api);
     if (api->timer.data != NULL)
         close_handle((uv_handle_t *)&api->timer);
     if (api->sweep_timer.data != NULL)

@@ -132,10 +132,15 @@ int cli_main(int argc, char **argv)
 
     argc--;
     argv++;
-    if (argc >= 2 && (strcmp(argv[0], "--socket") == 0 || strcmp(argv[0], "-H") == 0)) {
+    if (argc >= 2 && (strcmp(argv[0], "--socket") == 0 || strcmp(argv[0], "--host") == 0 ||
+                      strcmp(argv[0], "-H") == 0)) {
         socket = argv[1];
         argc -= 2;
         argv += 2;
+    } else if (argc >= 1 && strncmp(argv[0], "--host=", 7) == 0) {
+        socket = argv[0] + 7;
+        argc--;
+        argv++;
     }
     if (argc == 0) {
         help_overview(&groups, stderr);

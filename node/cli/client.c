@@ -11,24 +11,28 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/units.h"
+#include "node/cli/client_remote.h"
 #include "node/cli/printable.h"
+#include "node/remote/api_url.h"
 
 #define ANSWER_LEN_MAX (256 * MIB)
 #define HOST           "http://shoal"
 
 struct client {
     CURL *curl;
-    char socket[128];
+    enum api_scheme scheme;
+    char socket[API_URL_MAX];
+    struct client_remote remote;
 };
 
 int client_open(const char *socket, struct client **out)
 {
+    struct api_url url;
+    struct fault why;
     struct client *c;
 
-    if (strncmp(socket, "unix://", 7) == 0)
-        socket += 7;
-    if (socket[0] != '/' || strlen(socket) >= sizeof(c->socket)) {
-        (void)fprintf(stderr, "shoal: %s: must be the path of the node's unix socket\n", socket);
+    if (api_url_parse(socket, &url, &why) < 0) {
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
         return ERR_UNSUPPORTED;
     }
     c = calloc(1, sizeof(*c));
@@ -37,7 +41,9 @@ int client_open(const char *socket, struct client **out)
         free(c);
         return -ENOMEM;
     }
-    (void)snprintf(c->socket, sizeof(c->socket), "%s", socket);
+    (void)snprintf(c->socket, sizeof(c->socket), "%s",
+                   url.scheme == API_UNIX ? url.socket : socket);
+    c->scheme = url.scheme;
     *out = c;
     return 0;
 }
@@ -80,7 +86,10 @@ static void prepare(struct client *c, const char *method, const char *path)
 
     (void)snprintf(url, sizeof(url), HOST "%s", path);
     curl_easy_reset(c->curl); /* options of curl_easy_setopt below cannot fail but for memory */
-    (void)curl_easy_setopt(c->curl, CURLOPT_UNIX_SOCKET_PATH, c->socket);
+    if (c->scheme == API_UNIX)
+        (void)curl_easy_setopt(c->curl, CURLOPT_UNIX_SOCKET_PATH, c->socket);
+    else
+        client_remote_prepare(&c->remote, c->curl, c->socket);
     (void)curl_easy_setopt(c->curl, CURLOPT_URL, url);
     (void)curl_easy_setopt(c->curl, CURLOPT_CUSTOMREQUEST, method);
     (void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
@@ -88,11 +97,18 @@ static void prepare(struct client *c, const char *method, const char *path)
 
 static int report(const struct client *c, CURLcode code)
 {
-    if (code == CURLE_COULDNT_CONNECT)
+    if (c->remote.error.text[0] != '\0')
+        (void)fprintf(stderr, "shoal: %s\n", c->remote.error.text);
+    else if (code == CURLE_COULDNT_CONNECT)
         (void)fprintf(
             stderr,
             "shoal: cannot connect to %s: is `shoal daemon` running, and do you have permission to "
             "use the socket?\n",
+            c->socket);
+    else if (c->scheme == API_SSH) /* ssh has printed the cause */
+        (void)fprintf(
+            stderr,
+            "shoal: no answer from %s: check that ssh can log in and run `shoal version` there\n",
             c->socket);
     else /* also when the daemon is killed during the request */
         (void)fprintf(stderr, "shoal: lost connection to %s: %s; see the daemon's log\n", c->socket,

@@ -1,4 +1,4 @@
-/* node/cli/client.h - Requests to the node's API over its unix socket. */
+/* node/cli/client.h - Requests to a node's API: over its unix socket, SSH or TLS. */
 #ifndef NODE_CLI_CLIENT_H
 #define NODE_CLI_CLIENT_H
 
@@ -11,7 +11,7 @@
 
 struct client;
 
-/* ERR_UNSUPPORTED: an address that is no unix socket.  -ENOMEM */
+/* `socket` is a URL of node/remote/api_url.h.  ERR_UNSUPPORTED: it is not.  -ENOMEM */
 NODISCARD int client_open(const char *socket, struct client **out);
 void client_close(struct client *c);
 const char *client_socket(const struct client *c); /* where it calls; borrowed */

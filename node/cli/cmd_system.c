@@ -1,8 +1,10 @@
 /* What runs here, and what this node is. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/cli/command.h"
+#include "node/cli/dial_stdio.h"
 #include "node/cli/doctor.h"
 #include "node/cli/logs.h"
 
@@ -73,9 +75,47 @@ static bool print_line(void *ctx, const uint8_t *bytes, size_t len)
     return true;
 }
 
+static const struct option_def events_options[] = {
+    { .name = "since",
+      .placeholder = "TIME",
+      .help = "start with past events after this time or newer than this, such as 10m" },
+    { .name = "until", .placeholder = "TIME", .help = "stop at this time; 0s is now" },
+    OPTIONS_END,
+};
+
 static int run_events(struct invocation *in)
 {
-    return exit_of(client_stream(in->client, "/events", print_line, NULL));
+    char *since = client_escape(in->client, args_text(&in->args, "since", ""));
+    char *until = client_escape(in->client, args_text(&in->args, "until", ""));
+    char path[PATH_MAX_LEN];
+    int result = EXIT_ERROR;
+
+    if (since != NULL && until != NULL) {
+        (void)snprintf(path, sizeof(path), "/events?since=%s&until=%s", since, until);
+        result = exit_of(client_stream(in->client, path, print_line, NULL));
+    }
+    free(since);
+    free(until);
+    return result;
+}
+
+static int run_log_level(struct invocation *in)
+{
+    json_t *answer = NULL;
+
+    if (in->args.count == 0) {
+        answer = get_json(in, "/log-level");
+    } else {
+        char *level = client_escape(in->client, in->args.positional[0]);
+
+        (void)call(in, "POST", NULL, &answer, "/log-level?level=%s", level == NULL ? "" : level);
+        free(level);
+    }
+    if (answer == NULL)
+        return EXIT_ERROR;
+    (void)puts(text_at(answer, "Level"));
+    json_decref(answer);
+    return EXIT_OK;
 }
 
 static const struct option_def doctor_options[] = {
@@ -100,7 +140,16 @@ const struct command system_commands[] = {
       .run = run_logs },
     { .name = "events",
       .help = "stream events of the cluster and of this node's containers",
+      .options = events_options,
       .run = run_events },
+    { .name = "log-level",
+      .usage = "[debug|info|warn|error]",
+      .help = "show this daemon's log level, or change it until the daemon restarts",
+      .max_args = 1,
+      .run = run_log_level },
+    { .name = "system dial-stdio",
+      .help = "connect standard input and output to the API, for clients that use SSH",
+      .run = dial_stdio_run },
     { .name = "doctor",
       .help = "list problems of the cluster and of this node, with remedies",
       .options = doctor_options,

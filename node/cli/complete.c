@@ -45,6 +45,7 @@ static void put_first_words(const struct command_groups *groups, const char *sta
 {
     static const char *const others[][2] = { { "daemon", "run a node" },
                                              { "help", "show the commands" },
+                                             { "--host", "a node on another machine" },
                                              { "--socket", "the daemon's socket" } };
 
     for (size_t i = 0; i < ARRAY_LEN(others); i++)
@@ -146,7 +147,8 @@ void complete_words(const struct command_groups *groups, size_t count, char *con
     const char *last;
     size_t used = 0;
 
-    if (count > 2 && (strcmp(words[0], "--socket") == 0 || strcmp(words[0], "-H") == 0)) {
+    if (count > 2 && (strcmp(words[0], "--socket") == 0 || strcmp(words[0], "--host") == 0 ||
+                      strcmp(words[0], "-H") == 0)) {
         count -= 2;
         words += 2;
     }

@@ -9,8 +9,9 @@ static void print_line(const struct command *c, FILE *out)
 
 void help_overview(const struct command_groups *groups, FILE *out)
 {
-    (void)fputs("usage: shoal [--socket PATH] COMMAND\n\n  daemon                run a node\n",
-                out);
+    (void)fputs(
+        "usage: shoal [--socket PATH | --host URL] COMMAND\n\n  daemon                run a node\n",
+        out);
     for (size_t g = 0; g < groups->count; g++) {
         (void)fputc('\n', out);
         for (const struct command *c = groups->items[g]; c->name != NULL; c++)
@@ -139,13 +140,17 @@ void help_manual(const struct command_groups *groups, FILE *out)
         "shoal\\-daemon(8). "
         "Commands about services, networks,\nsecrets and configs need a manager; containers and "
         "images are those of this machine.\n"
-        ".TP\n\\fB\\-\\-socket\\fR \\fIPATH\\fR\nthe daemon's socket\n.SH COMMANDS\n",
+        ".TP\n\\fB\\-\\-socket\\fR \\fIPATH\\fR\nthe daemon's socket\n"
+        ".TP\n\\fB\\-H\\fR, \\fB\\-\\-host\\fR \\fIURL\\fR\na node on another machine: "
+        "ssh://[USER@]HOST[:PORT], or tcp://HOST[:PORT] for TLS\n.SH COMMANDS\n",
         out);
     for (size_t g = 0; g < groups->count; g++)
         for (const struct command *c = groups->items[g]; c->name != NULL; c++)
             put_command(c, out);
-    (void)fputs(".SH ENVIRONMENT\n.TP\n.B SHOAL_HOST\nthe daemon's socket, a path or unix://PATH\n"
+    (void)fputs(".SH ENVIRONMENT\n.TP\n.B SHOAL_HOST\nthe daemon's socket, or a node's URL\n"
                 ".TP\n.B DOCKER_HOST\nthe same, where SHOAL_HOST is not set\n"
+                ".TP\n.B SHOAL_CERT_PATH\ndirectory with ca.pem, cert.pem and key.pem for TLS "
+                "(default: DOCKER_CERT_PATH, else ~/.docker)\n"
                 ".SH EXIT STATUS\n0: success. 1: failure; the reason is on standard error. "
                 "2: wrong command line.\n"
                 ".SH SEE ALSO\nshoal\\-daemon(8)\n",

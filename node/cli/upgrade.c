@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include "base/slice.h"
 #include "base/units.h"
 #include "node/cli/logs.h"
+#include "node/remote/dial.h"
 
 #define HEAD_LEN_MAX 16384
 
@@ -43,17 +43,14 @@ static void pass_signals(void (*handler)(int))
         (void)sigaction(passed[i], &(struct sigaction){ .sa_handler = handler }, NULL);
 }
 
-int upgrade_connect(const char *path)
+int upgrade_connect(const char *socket)
 {
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct fault why;
+    int fd = dial(socket, &why);
 
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
-    if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-        return fd;
-    (void)fprintf(stderr, "shoal: cannot connect to %s: %s\n", path, strerror(errno));
     if (fd >= 0)
-        close(fd);
+        return fd;
+    (void)fprintf(stderr, "shoal: %s\n", why.text);
     return ERR_UNAVAILABLE;
 }
 

@@ -30,6 +30,8 @@ struct daemon_options {
     bool shut_down;            /* stop all containers instead of running a node */
     enum log_level log_level;
     enum log_format log_format;
+    const char *tls_listen, *metrics_listen; /* TCP addresses of the API; NULL = none */
+    const char *tls_dir;
 };
 
 #endif /* NODE_HOST_DAEMON_OPTIONS_H */

@@ -251,7 +251,7 @@ static void on_peer_up(void *ctx, const struct link_peer *peer)
 {
     struct member *m = ctx;
 
-    log_info("link", "link to %s (%s) is up", peer->node.text, peer->address);
+    log_debug("link", "link to %s (%s) is up", peer->node.text, peer->address);
     if (m->gossip != NULL) {
         gossip_driver_trust(m->gossip, &peer->node, peer->identity_key);
         gossip_driver_link_alive(m->gossip, &peer->node);
@@ -264,7 +264,9 @@ static void on_peer_down(void *ctx, const struct link_peer *peer, int reason)
 {
     struct member *m = ctx;
 
-    log_info("link", "link to %s is down: %s", peer->node.text, err_text(reason));
+    /* Idle links close after a minute, and open again when they are needed. */
+    LOG_AT(reason == ERR_CLOSED ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "link", NULL,
+           "link to %s is down: %s", peer->node.text, err_text(reason));
     if (m->gossip != NULL)
         gossip_driver_link_lost(m->gossip, &peer->node);
     if (m->manager != NULL && !m->closing_manager)

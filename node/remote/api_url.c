@@ -1,0 +1,105 @@
+#include "node/remote/api_url.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "base/err.h"
+
+#define DIGITS "0123456789"
+#define NAME   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "._-"
+
+/* False: it is empty, too long, looks like an option, or has other characters. */
+static bool copy_part(const char *begin, const char *end, const char *allowed, char *out,
+                      size_t cap)
+{
+    size_t len = (size_t)(end - begin);
+
+    if (len == 0 || len >= cap || begin[0] == '-')
+        return false;
+    memcpy(out, begin, len);
+    out[len] = '\0';
+    return strspn(out, allowed) == len;
+}
+
+static bool copy_port(const char *begin, const char *end, struct host_port *out)
+{
+    return copy_part(begin, end, DIGITS, out->port, sizeof(out->port)) &&
+           (end - begin < 5 || strcmp(out->port, "65535") <= 0);
+}
+
+int host_port_parse(struct slice text, struct host_port *out)
+{
+    const char *begin = (const char *)text.ptr, *end, *rest;
+    bool ok;
+
+    *out = (struct host_port){ 0 };
+    if (text.len == 0)
+        return ERR_INVALID;
+    end = begin + text.len;
+    if (begin[0] == '[') {
+        rest = memchr(begin, ']', text.len);
+        if (rest == NULL)
+            return ERR_INVALID;
+        ok = copy_part(begin + 1, rest++, DIGITS "abcdefABCDEF:.", out->host, sizeof(out->host));
+    } else {
+        rest = memchr(begin, ':', text.len);
+        rest = rest == NULL ? end : rest;
+        ok = copy_part(begin, rest, NAME, out->host, sizeof(out->host));
+    }
+    if (ok && rest < end)
+        ok = rest[0] == ':' && copy_port(rest + 1, end, out);
+    return ok ? 0 : ERR_INVALID;
+}
+
+static bool parse_ssh(const char *text, struct api_url *out)
+{
+    const char *path = text + strcspn(text, "/");
+    const char *at = memchr(text, '@', (size_t)(path - text));
+    const char *host = at == NULL ? text : at + 1;
+
+    out->scheme = API_SSH;
+    if (at != NULL && !copy_part(text, at, NAME, out->user, sizeof(out->user)))
+        return false;
+    if (strlen(path) > 1 &&
+        !copy_part(path, path + strlen(path), NAME "/", out->socket, sizeof(out->socket)))
+        return false;
+    return host_port_parse(slice_of(host, (size_t)(path - host)), &out->at) == 0;
+}
+
+static bool parse_tcp(const char *text, struct api_url *out)
+{
+    out->scheme = API_TLS;
+    if (host_port_parse(slice_of_str(text), &out->at) < 0)
+        return false;
+    if (out->at.port[0] == '\0')
+        memcpy(out->at.port, API_TLS_PORT, sizeof(API_TLS_PORT));
+    return true;
+}
+
+static bool parse_unix(const char *path, struct api_url *out)
+{
+    out->scheme = API_UNIX;
+    if (path[0] != '/' || strlen(path) >= sizeof(out->socket))
+        return false;
+    memcpy(out->socket, path, strlen(path) + 1);
+    return true;
+}
+
+int api_url_parse(const char *text, struct api_url *out, struct fault *why)
+{
+    bool ok;
+
+    *out = (struct api_url){ 0 };
+    if (strncmp(text, "ssh://", 6) == 0)
+        ok = parse_ssh(text + 6, out);
+    else if (strncmp(text, "tcp://", 6) == 0)
+        ok = parse_tcp(text + 6, out);
+    else
+        ok = parse_unix(strncmp(text, "unix://", 7) == 0 ? text + 7 : text, out);
+    if (ok)
+        return 0;
+    return fault_set(why, ERR_INVALID,
+                     "%.256s: must be the path of the node's unix socket, ssh://[USER@]HOST[:PORT] "
+                     "or tcp://HOST[:PORT]",
+                     text);
+}

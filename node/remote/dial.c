@@ -1,0 +1,179 @@
+#include "node/remote/dial.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/remote/relay.h"
+#include "node/remote/tcp.h"
+#include "node/remote/tls.h"
+
+static int dial_unix(const struct api_url *url, struct fault *why)
+{
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), rc;
+
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", url->socket);
+    if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
+        return fd;
+    rc = err_errno();
+    if (fd >= 0)
+        (void)close(fd); /* nothing was written */
+    return fault_set(why, rc,
+                     "is `shoal daemon` running, and do you have permission to use the socket?");
+}
+
+/* Calls `run` in a child whose standard input and output are the other end of the returned socket. */
+static int start_child(void (*run)(void *arg), void *arg, struct fault *why)
+{
+    int pair[2], rc;
+    pid_t pid;
+
+    while (waitpid(-1, NULL, WNOHANG) > 0) { /* children of earlier connections */
+    }
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+        return fault_system(why, err_errno(), "cannot create a socket");
+    pid = fork();
+    if (pid == 0) {
+        /* Ctrl-C is for the command, which may pass it on and wait for the container's output. */
+        (void)signal(SIGINT, SIG_IGN);
+        (void)signal(SIGQUIT, SIG_IGN);
+        (void)signal(SIGTERM, SIG_DFL);
+        if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && dup2(pair[1], STDIN_FILENO) >= 0 &&
+            dup2(pair[1], STDOUT_FILENO) >= 0)
+            run(arg);
+        _exit(0);
+    }
+    rc = pid < 0 ? fault_system(why, err_errno(), "cannot start a process") : pair[0];
+    (void)close(pair[1]); /* nothing was written to either */
+    if (rc < 0)
+        (void)close(pair[0]);
+    return rc;
+}
+
+/* --- SSH */
+
+static void run_ssh(void *arg)
+{
+    const struct api_url *url = arg;
+    const char *argv[16] = { "ssh", "-T", "-o", "ConnectTimeout=30" };
+    char command[sizeof(url->socket) + 64];
+    size_t count = 4;
+
+    if (url->user[0] != '\0') {
+        argv[count++] = "-l";
+        argv[count++] = url->user;
+    }
+    if (url->at.port[0] != '\0') {
+        argv[count++] = "-p";
+        argv[count++] = url->at.port;
+    }
+    (void)snprintf(command, sizeof(command), "shoal%s%s system dial-stdio",
+                   url->socket[0] == '\0' ? "" : " --socket ", url->socket);
+    argv[count++] = "--";
+    argv[count++] = url->at.host;
+    argv[count] = command;
+    (void)execvp(argv[0], unconst(argv)); /* returns only on failure */
+    (void)fprintf(stderr, "shoal: cannot run ssh: %s\n", strerror(errno));
+}
+
+/* --- TLS */
+
+static void run_relay(void *ssl)
+{
+    struct relay r = { .ssl = ssl, .plain = STDIN_FILENO };
+    int fd = SSL_get_fd(ssl), rc;
+
+    /* Copies of the parent's other sockets would keep them open. */
+    for (int other = STDERR_FILENO + 1; other < fd; other++)
+        (void)close(other);
+    closefrom(fd + 1);
+    (void)fcntl(fd, F_SETFL, O_NONBLOCK); /* cannot fail for a socket */
+    while ((rc = relay_step(&r)) == 0) {
+        struct pollfd p[] = {
+            { .fd = r.tls_events == 0 ? -1 : fd, .events = (short)r.tls_events },
+            { .fd = r.plain_events == 0 ? -1 : r.plain, .events = (short)r.plain_events },
+        };
+
+        (void)poll(p, ARRAY_LEN(p), -1); /* a step too many does no harm */
+    }
+    if (rc != ERR_CLOSED && !r.has_sent_all)
+        (void)fprintf(stderr, "shoal: TLS: %s\n", tls_failure(ssl));
+}
+
+static int load_certificates(SSL_CTX **out, struct fault *why)
+{
+    const char *dir = getenv("SHOAL_CERT_PATH"), *home = getenv("HOME");
+    char in_home[PATH_MAX];
+    struct fault cause;
+    int rc;
+
+    if (dir == NULL || dir[0] == '\0')
+        dir = getenv("DOCKER_CERT_PATH");
+    (void)snprintf(in_home, sizeof(in_home), "%s/.docker", home == NULL ? "" : home);
+    rc = tls_context(dir == NULL || dir[0] == '\0' ? in_home : dir, out, &cause);
+    if (rc < 0)
+        return fault_set(why, rc,
+                         "%s; set SHOAL_CERT_PATH to a directory with ca.pem, cert.pem and key.pem",
+                         cause.text);
+    return 0;
+}
+
+static int start_tls(SSL_CTX *ctx, int fd, const char *host, struct fault *why)
+{
+    void (*on_pipe)(int) = signal(SIGPIPE, SIG_IGN); /* OpenSSL uses write(2); also for the child */
+    SSL *ssl = SSL_new(ctx);
+    int rc;
+
+    tcp_set_interactive(fd);
+    if (ssl == NULL || SSL_set_fd(ssl, fd) != 1 || SSL_set1_host(ssl, host) != 1 ||
+        SSL_connect(ssl) != 1)
+        rc = fault_set(why, ERR_UNAUTHENTICATED, "TLS: %s", tls_failure(ssl));
+    else
+        rc = start_child(run_relay, ssl, why);
+    SSL_free(ssl);
+    (void)signal(SIGPIPE, on_pipe);
+    return rc;
+}
+
+static int dial_tls(const struct api_url *url, struct fault *why)
+{
+    SSL_CTX *ctx = NULL;
+    int fd, rc = load_certificates(&ctx, why);
+
+    if (rc < 0)
+        return rc;
+    rc = fd = tcp_connect(&url->at, why);
+    if (fd >= 0) {
+        rc = start_tls(ctx, fd, url->at.host, why);
+        (void)close(fd); /* the child has its copy */
+    }
+    SSL_CTX_free(ctx);
+    return rc;
+}
+
+int dial(const char *url, struct fault *why)
+{
+    struct api_url parts;
+    int rc = api_url_parse(url, &parts, why);
+
+    if (rc < 0)
+        return rc;
+    if (parts.scheme == API_SSH)
+        rc = start_child(run_ssh, &parts, why);
+    else
+        rc = parts.scheme == API_TLS ? dial_tls(&parts, why) : dial_unix(&parts, why);
+    return rc < 0 ? fault_prefix(why, rc, "cannot connect to %s", url) : rc;
+}

@@ -1,0 +1,16 @@
+/* node/remote/dial.h - A connection to a node's API, wherever it is. For commands: it blocks.
+ *
+ * The caller always gets a unix socket. For a remote node a child process is at its other end: ssh,
+ * or a copy of this process that speaks TLS. The child prints its errors, and exits when the socket
+ * is closed or the program exits. The program has one thread and waits for no other children. */
+#ifndef NODE_REMOTE_DIAL_H
+#define NODE_REMOTE_DIAL_H
+
+#include "base/attr.h"
+#include "base/fault.h"
+
+/* Returns the socket. `url`: see api_url.h. Certificates are in $SHOAL_CERT_PATH, else
+ * $DOCKER_CERT_PATH, else ~/.docker.  ERR_INVALID, ERR_UNAUTHENTICATED, errors of connect(2) */
+NODISCARD int dial(const char *url, struct fault *why);
+
+#endif /* NODE_REMOTE_DIAL_H */

@@ -1,0 +1,35 @@
+/* node/remote/listener.h - Accepts TCP connections on the loop, with or without TLS.
+ *
+ * The owner gets a plain socket for each. With TLS that is one end of a socket pair, and comes only
+ * after the client's certificate has been verified. The program ignores SIGPIPE. */
+#ifndef NODE_REMOTE_LISTENER_H
+#define NODE_REMOTE_LISTENER_H
+
+#include <uv.h>
+
+#include "base/attr.h"
+#include "base/fault.h"
+
+#define LISTENER_HANDSHAKES_MAX 64 /* another one replaces the oldest */
+#define LISTENER_SESSIONS_MAX   256
+#define LISTENER_WAIT_MS        10000 /* for a handshake, and for the client to close after us */
+
+struct tcp_listener;
+
+struct listener_config {
+    uv_loop_t *loop;
+    const char *address; /* "0.0.0.0:2376"; borrowed for the call */
+    const char *tls_dir; /* see tls.h; NULL: no TLS. Borrowed for the call */
+    void *ctx;
+    /* Takes `fd`, borrows the texts. `subject` is the certificate's; NULL without TLS. */
+    void (*on_connection)(void *ctx, int fd, const char *address, const char *subject);
+};
+
+/*   ERR_INVALID, -ENOMEM, errors of bind(2) */
+NODISCARD int listener_open(const struct listener_config *cfg, struct tcp_listener **out,
+                            struct fault *why);
+
+/* Closes its TLS connections too. No callback follows; the loop frees it. Accepts NULL. */
+void listener_close(struct tcp_listener *l);
+
+#endif /* NODE_REMOTE_LISTENER_H */

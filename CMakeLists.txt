@@ -178,6 +178,10 @@ shoal_library(node_clock DIR node/clock USES base LIBS PkgConfig::UV)
 shoal_library(node_disk DIR node/disk USES base)
 shoal_library(node_remote DIR node/remote USES base
   LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c)
+shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
+set_source_files_properties(node/ui/server.c PROPERTIES
+  COMPILE_DEFINITIONS PAGE_FILE="${CMAKE_SOURCE_DIR}/node/ui/page.html"
+  OBJECT_DEPENDS ${CMAKE_SOURCE_DIR}/node/ui/page.html)
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
 shoal_library(node_control DIR node/control PURE
   USES base overlaynet_address node_object node_store node_identity)
@@ -198,13 +202,13 @@ shoal_library(node_api DIR node/api
        node_remote
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
-       node_remote
+       node_remote node_ui
   LIBS PkgConfig::CURL)
 shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
 shoal_library(node_host DIR node/host USES base node_object node_disk)
 shoal_library(node_peer DIR node/peer
-  USES base runtime node_object node_cluster node_agent node_api LIBS PkgConfig::UV
+  USES base node_clock runtime node_object node_control node_cluster node_agent node_api LIBS PkgConfig::UV
   PURE_FILES image_search.c)
 shoal_library(node_member DIR node/member
   USES base node_clock gossip overlaynet runtime node_object node_disk node_store node_control node_identity

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "node/agent/agent_driver.h"
 #include "node/manager/manager.h"
+#include "node/member/member_report.h"
 #include "node/peer/task_exec.h"
 #include "node/peer/task_logs.h"
 
@@ -174,6 +175,8 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .read = read_barrier,
                                  .admit = admit,
                                  .propose = propose,
+                                 .report = member_report,
+                                 .survey = member_survey,
                                  .init = init,
                                  .join = join,
                                  .leave = leave,

@@ -313,6 +313,7 @@ struct overlay_status {
     bool tap_uso;
     uint64_t drift_total;     /* differences repaired since the start */
     struct ip_prefix egress4; /* in use; none without external connectivity */
+    const char *host_error;   /* of OVERLAY_HOST_FAILED while it lasts, else ""; borrowed */
 };
 
 void overlay_status(const struct overlay *o, struct overlay_status *out);

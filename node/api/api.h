@@ -35,8 +35,10 @@
 struct admit;
 struct api;
 struct cluster_spec;
+struct node_report;
 struct store;
 struct store_changes;
+struct survey;
 struct transaction;
 
 /* `err` is 0 or a code of base/err.h, `why` then a sentence for people, borrowed for the call. Each
@@ -137,6 +139,10 @@ struct api_backend {
     void (*admit)(void *ctx, struct admit *a, struct transaction *out, struct fault *err);
     /* Takes the contents of `t` and leaves it empty. On success it is applied here too. */
     void (*propose)(void *ctx, struct transaction *t, api_proposed done, void *owner);
+
+    /* --- health: node/peer/reports.h has the rules of both. NULL: there are no reports. */
+    int (*report)(void *ctx, struct node_report *out);
+    int (*survey)(void *ctx, struct survey *survey, void (*done)(void *owner), void *owner);
 
     /* --- membership */
     void (*init)(void *ctx, const struct api_init *init, api_done done, void *owner);

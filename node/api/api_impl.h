@@ -157,6 +157,8 @@ bool request_warn(struct request *r, const char *text); /* false: answered */
 
 void request_status(const struct request *r, struct api_status *out);
 struct runtime *request_runtime(struct request *r); /* NULL: answered */
+/* True: answered, because this node is not an active manager. */
+bool request_refuse_without_manager(struct request *r);
 /* For paths that need no manager, before they look into the store: true: the handler is called
  * again once it may be read, or the request has been answered. False: it may be read now, if there
  * is one. */

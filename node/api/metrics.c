@@ -131,6 +131,19 @@ static void print_node(struct metrics *m, const struct request *r)
     gauge(m, "shoal_containers_running", "Running containers of the node.", containers.running);
 }
 
+static void print_report(struct metrics *m, const struct node_report *r)
+{
+    gauge(m, "shoal_disk_size_bytes", "Size of the disk of the state directory.", r->disk);
+    gauge(m, "shoal_disk_free_bytes", "Free space on the disk of the state directory.",
+          r->disk_free);
+    if (r->cert_end > 0)
+        gauge(m, "shoal_certificate_expiry_timestamp_seconds",
+              "When the node's certificate expires.", (uint64_t)r->cert_end / NS_PER_S);
+    if (r->applied > 0)
+        gauge(m, "shoal_raft_applied_index",
+              "Last entry of the cluster's log that this manager has applied.", r->applied);
+}
+
 /* --- The cluster, as this manager knows it */
 
 static void print_services(struct metrics *m, const struct store *s)
@@ -151,6 +164,8 @@ static void print_services(struct metrics *m, const struct store *s)
         describe(m, columns[i].name, "gauge", columns[i].help);
         STORE_EACH(&it, s, OBJECT_SERVICE, struct service, service)
         {
+            if (service->pending_delete)
+                continue; /* a new one may have its name */
             health_count_tasks(s, service, &count);
             PRINT(m, "%s{service=", columns[i].name);
             quote(m, service->spec.name);
@@ -166,7 +181,7 @@ static void print_findings(struct metrics *m, const struct cluster_health *healt
 
     for (size_t i = 0; i < health->findings.count; i++)
         count[health->findings.items[i].severity]++;
-    describe(m, "shoal_findings", "gauge", "Findings of `shoal doctor`.");
+    describe(m, "shoal_findings", "gauge", "Findings of GET /health on this node.");
     for (unsigned i = 0; i <= SEVERITY_ERROR; i++)
         PRINT(m, "shoal_findings{severity=\"%s\"} %" PRIu64 "\n",
               enum_text(&finding_severity_names, (int)i), count[i]);
@@ -185,19 +200,24 @@ static void print_cluster(struct metrics *m, const struct store *s,
           health->services_converged);
     gauge(m, "shoal_tasks", "Tasks that the managers store, also stopped ones.",
           store_count(s, OBJECT_TASK));
-    print_findings(m, health);
     print_services(m, s);
 }
 
 void handle_metrics(struct request *r)
 {
     const struct store *store = request_store(r);
-    struct cluster_health health;
-    struct metrics m = { .rc = health_collect(r->api, store, &health) };
+    struct cluster_health health = { 0 };
+    struct survey self = { 0 };
+    struct metrics m = { .rc = health_probe_self(r, &self) };
 
     buf_init(&m.text, METRICS_LEN_MAX);
+    if (m.rc == 0)
+        m.rc = health_collect(r, &self, &health);
+    if (m.rc == 0)
+        print_report(&m, &self.probes.items[0].report);
     print_process(&m);
     print_node(&m, r);
+    print_findings(&m, &health);
     if (store != NULL)
         print_cluster(&m, store, &health);
     if (m.rc == 0)
@@ -208,5 +228,6 @@ void handle_metrics(struct request *r)
     else
         reply_error(r, m.rc, NULL);
     buf_deinit(&m.text);
+    fields_deinit(&survey_type, &self);
     fields_deinit(&cluster_health_type, &health);
 }

@@ -51,6 +51,8 @@ void handle_plugin_inspect(struct request *r);
 /* events.c, health.c, metrics.c */
 void handle_events(struct request *r);
 void handle_health(struct request *r);
+void handle_cluster_health(struct request *r);
+void handle_overview(struct request *r);
 void handle_metrics(struct request *r);
 /* log_level.c */
 void handle_log_level(struct request *r);

@@ -155,6 +155,17 @@ static int exchange(struct client *c, const char *body, struct buf *answer, long
     return rc;
 }
 
+int client_get(struct client *c, const char *path, long timeout_s, struct buf *out)
+{
+    long status = 0;
+    int rc;
+
+    prepare(c, "GET", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, timeout_s);
+    rc = exchange(c, NULL, out, &status);
+    return rc < 0 ? rc : (int)status;
+}
+
 int client_try(struct client *c, const char *method, const char *path, const json_t *body,
                json_t **out, char *why, size_t why_len)
 {

@@ -9,6 +9,7 @@
 
 #include "base/attr.h"
 
+struct buf;
 struct client;
 
 /* `socket` is a URL of node/remote/api_url.h.  ERR_UNSUPPORTED: it is not.  -ENOMEM */
@@ -24,6 +25,9 @@ NODISCARD int client_call(struct client *c, const char *method, const char *path
 /* As client_call, without printing an error; `why` gets the API's message. */
 NODISCARD int client_try(struct client *c, const char *method, const char *path, const json_t *body,
                          json_t **out, char *why, size_t why_len);
+
+/* Appends the answer to a GET as it is, whatever its status. */
+NODISCARD int client_get(struct client *c, const char *path, long timeout_s, struct buf *out);
 
 /* Sends a file as the body, and prints "stream" and "error" lines of the answer as they come. */
 NODISCARD int client_upload(struct client *c, const char *path, int fd, const char *type);

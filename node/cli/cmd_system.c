@@ -7,6 +7,7 @@
 #include "node/cli/dial_stdio.h"
 #include "node/cli/doctor.h"
 #include "node/cli/logs.h"
+#include "node/cli/ui.h"
 
 const struct option_def ps_options[] = {
     { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "include stopped containers" },
@@ -123,6 +124,9 @@ static const struct option_def doctor_options[] = {
       .kind = OPTION_TEXT,
       .placeholder = "FORMAT",
       .help = "output format: table or json" },
+    { .name = "nodes",
+      .kind = OPTION_FLAG,
+      .help = "also list load, free space and certificate expiry of each node" },
     OPTIONS_END,
 };
 
@@ -154,6 +158,10 @@ const struct command system_commands[] = {
       .help = "list problems of the cluster and of this node, with remedies",
       .options = doctor_options,
       .run = doctor_run },
+    { .name = "ui",
+      .help = "serve a read-only web page of the cluster",
+      .options = ui_options,
+      .run = ui_run },
     { .name = "info", .help = "show details of this node", .run = run_info },
     { .name = "version", .help = "show the versions of the node and its API", .run = run_version },
     COMMANDS_END,

@@ -249,6 +249,7 @@ static void on_recv(uv_udp_t *udp, ssize_t len, const uv_buf_t *buf, const struc
     if (len <= 0 || from == NULL || (flags & UV_UDP_PARTIAL) != 0 || d->closing)
         return; /* nothing, an error that the next datagram clears, or one too large to be ours */
     d->stats.datagrams_in++;
+    d->stats.silent_since = uv_hrtime();
     if (d->inbox_count >= INBOX_MAX || len > GOSSIP_PACKET_LEN_MAX ||
         gossip_addr_from_sockaddr(from, &e.addr) < 0) {
         d->stats.dropped_in++;
@@ -350,6 +351,7 @@ int gossip_driver_open(const struct gossip_driver_config *cfg, struct gossip_dri
     d->ctx = cfg->ctx;
     d->on_notice = cfg->on_notice;
     d->deadline = MONO_NEVER;
+    d->stats.silent_since = uv_hrtime();
     list_init(&d->inbox);
     rc = init_handles(d, cfg->loop);
     if (rc < 0) {

@@ -84,6 +84,7 @@ uint16_t gossip_driver_port(const struct gossip_driver *d);
 
 struct gossip_driver_stats {
     uint64_t datagrams_in, datagrams_out;
+    mono_ns silent_since; /* the last datagram that arrived, or the start */
     uint64_t dropped_in;  /* too large, too many at once, or no memory */
     uint64_t dropped_out; /* the system had no room */
     uint64_t failed_out;  /* the system knows no way there, or nothing listens */

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/fields.h"
+#include "base/utf8.h"
 #include "node/control/explain.h"
 #include "node/control/service.h"
 
@@ -82,6 +83,20 @@ static int append(struct cluster_health *out, struct finding *f)
     return 0;
 }
 
+/* Removes the last finding that is less severe. False: there is none. */
+static bool displace(struct cluster_health *out, enum finding_severity severity)
+{
+    struct finding *items = out->findings.items;
+
+    for (size_t i = out->findings.count; i-- > 0;)
+        if (items[i].severity < severity) {
+            fields_deinit(&finding_type, &items[i]);
+            items[i] = items[--out->findings.count];
+            return true;
+        }
+    return false;
+}
+
 int finding_add(struct cluster_health *out, enum finding_code code, enum finding_severity severity,
                 const struct id *subject, const char *message, const char *remedy)
 {
@@ -91,7 +106,8 @@ int finding_add(struct cluster_health *out, enum finding_code code, enum finding
     out->is_healthy = out->is_healthy && severity != SEVERITY_ERROR;
     if (out->findings.count == HEALTH_FINDINGS_MAX) {
         out->findings_left_out++;
-        return 0;
+        if (!displace(out, severity))
+            return 0;
     }
     if (subject != NULL)
         f.subject = *subject;
@@ -103,6 +119,18 @@ int finding_add(struct cluster_health *out, enum finding_code code, enum finding
     if (rc < 0)
         fields_deinit(&finding_type, &f);
     return rc;
+}
+
+const struct finding *finding_find(const struct cluster_health *health, enum finding_code code,
+                                   const struct id *subject)
+{
+    for (size_t i = 0; i < health->findings.count; i++) {
+        const struct finding *f = &health->findings.items[i];
+
+        if (f->code == code && (subject == NULL || id_equal(&f->subject, subject)))
+            return f;
+    }
+    return NULL;
 }
 
 static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
@@ -118,6 +146,8 @@ static void report(struct checkup *c, enum finding_code code, enum finding_sever
     va_start(args, format);
     (void)vsnprintf(message, sizeof(message), format, args);
     va_end(args);
+    while (!utf8_is_valid(slice_of_str(message))) /* it was cut inside a character */
+        message[strlen(message) - 1] = '\0';
     if (c->rc == 0)
         c->rc = finding_add(c->out, code, severity, subject, message, remedy);
 }
@@ -157,7 +187,14 @@ static void check_managers(struct checkup *c)
     uint64_t count = c->out->managers, reachable = c->out->managers_reachable;
     uint64_t majority = count / 2 + 1;
 
-    if (count > 1 && reachable <= majority && reachable < count)
+    if (count > 0 && reachable < majority) {
+        report(c, FINDING_NO_SPARE_MANAGER, SEVERITY_ERROR, NULL,
+               "bring the unreachable managers back",
+               "%" PRIu64 " of %" PRIu64 " managers are reachable; changes need %" PRIu64,
+               reachable, count, majority);
+        return;
+    }
+    if (count > 1 && reachable == majority && reachable < count)
         report(c, FINDING_NO_SPARE_MANAGER, SEVERITY_ERROR, NULL,
                "bring the unreachable managers back, or replace them",
                "%" PRIu64 " of %" PRIu64 " managers are reachable: if one more fails, the cluster "
@@ -225,7 +262,8 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     check_managers(&c);
     check_versions(&c);
     STORE_EACH(&it, s, OBJECT_SERVICE, struct service, service)
-    check_service(&c, service);
+    if (!service->pending_delete)
+        check_service(&c, service);
     if (c.rc < 0)
         fields_deinit(&cluster_health_type, &health);
     else

@@ -9,7 +9,7 @@
 #include "node/object/service.h"
 #include "node/store/store.h"
 
-#define HEALTH_FINDINGS_MAX 128 /* of one report; further ones are only counted */
+#define HEALTH_FINDINGS_MAX 128 /* of one report; the least severe others are only counted */
 
 #define FINDING_CODE_LIST(E)                                                                   \
     E(FINDING_OTHER, 0, "other")                                                               \
@@ -19,7 +19,19 @@
     E(FINDING_EVEN_MANAGERS, 4, "even_managers")                                               \
     E(FINDING_SERVICE_NOT_CONVERGED, 5, "service_not_converged")                               \
     E(FINDING_VERSIONS_DIFFER, 6, "versions_differ")                                           \
-    E(FINDING_DISK_FULL, 7, "disk_full") /* of this node */
+    E(FINDING_DISK_FULL, 7, "disk_full")                                                       \
+    E(FINDING_NOT_ACTIVE, 20, "not_active")                                                    \
+    E(FINDING_NO_LEADER, 21, "no_leader")                                                      \
+    E(FINDING_NO_MANAGER, 22, "no_manager")                                                    \
+    E(FINDING_NO_REPORT, 23, "no_report")                                                      \
+    E(FINDING_CLOCK_DIFFERS, 24, "clock_differs")                                              \
+    E(FINDING_CERTIFICATE_EXPIRES, 25, "certificate_expires")                                  \
+    E(FINDING_DUPLICATE_IDENTITY, 26, "duplicate_identity")                                    \
+    E(FINDING_FOREIGN_ADDRESS, 27, "foreign_address")                                          \
+    E(FINDING_FIREWALL, 28, "firewall")                                                        \
+    E(FINDING_GOSSIP_BLOCKED, 29, "gossip_blocked")                                            \
+    E(FINDING_TRAFFIC_BLOCKED, 30, "traffic_blocked")                                          \
+    E(FINDING_LOG_LAGS, 31, "log_lags")
 FIELDS_ENUM(finding_code, FINDING_CODE_LIST);
 
 #define FINDING_SEVERITY_LIST(E)                           \
@@ -62,6 +74,10 @@ NODISCARD int health_check(const struct store *s, const struct health_view *view
 NODISCARD int finding_add(struct cluster_health *out, enum finding_code code,
                           enum finding_severity severity, const struct id *subject,
                           const char *message, const char *remedy);
+
+/* The first one with this code and, unless it is NULL, this subject; borrowed. NULL: none. */
+const struct finding *finding_find(const struct cluster_health *health, enum finding_code code,
+                                   const struct id *subject);
 
 struct service_counts {
     uint64_t running, desired, completed;

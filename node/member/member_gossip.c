@@ -95,6 +95,8 @@ static void on_notice(void *ctx, const struct gossip_notice *notice)
             log_warn("gossip", "cannot save the boot epoch");
         break;
     case GOSSIP_NOTICE_CONFLICT:
+        gossip_addr_format(&notice->addr, m->duplicate);
+        m->duplicate_at = uv_hrtime();
         log_error("gossip", "another process runs with this node's identity: one of the two must "
                             "leave the cluster and join it again");
         break;

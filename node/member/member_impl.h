@@ -89,6 +89,8 @@ struct member {
     uv_timer_t renew_timer;  /* of the certificate */
     uv_timer_t settle_timer; /* once, when the start is complete */
     struct renewal renewal;
+    char duplicate[GOSSIP_ADDR_TEXT_LEN]; /* where this node's identity was also seen ... */
+    mono_ns duplicate_at;                 /* ... and when */
 
     bool serving; /* runtime ready, agent started */
     bool closing_manager;

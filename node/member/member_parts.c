@@ -17,6 +17,7 @@
 #include "node/host/description.h"
 #include "node/host/memory.h"
 #include "node/member/member_impl.h"
+#include "node/member/member_report.h"
 #include "node/peer/images.h"
 #include "node/peer/task_exec.h"
 #include "node/peer/task_logs.h"
@@ -268,7 +269,7 @@ int member_activate(struct member *m)
                      &m->images);
     if (rc < 0)
         return rc;
-    task_logs_serve(m->links, m->cfg.runtime);
+    task_logs_serve(m->links, m->cfg.runtime, &(struct report_source){ m, member_report });
     task_exec_serve(&m->execs, m->cfg.loop, m->links, m->cfg.runtime);
     add_known_managers(m);
     (void)uv_timer_start(&m->settle_timer, on_settle_timer, SETTLE_MS, 0); /* an open handle */

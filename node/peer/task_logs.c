@@ -188,6 +188,7 @@ const struct api_process_ops task_logs_ops = { .hold = hold_logs,
 /* --- Serving */
 
 struct server {
+    struct report_source reports;
     struct runtime *runtime;
 };
 
@@ -302,6 +303,8 @@ static int on_stream(void *ctx, const struct link_peer *from, enum link_channel 
 
     (void)from; /* the link admits managers only */
     (void)channel;
+    if (header.len == 0)
+        return reports_serve(&server->reports, stream);
     if (fields_decode(&log_request_type, header, &request, NULL) < 0)
         return ERR_MALFORMED;
     s = calloc(1, sizeof(*s));
@@ -321,11 +324,13 @@ static int on_stream(void *ctx, const struct link_peer *from, enum link_channel 
     return 0;
 }
 
-void task_logs_serve(struct links *links, struct runtime *runtime)
+void task_logs_serve(struct links *links, struct runtime *runtime,
+                     const struct report_source *reports)
 {
     static struct server server; /* one node per process */
 
     server.runtime = runtime;
+    server.reports = *reports;
     links_handle(links, LINK_LOGS,
                  &(struct link_handler){ .ctx = &server, .on_stream = on_stream });
 }

@@ -8,6 +8,7 @@
 
 #include "node/api/api.h"
 #include "node/cluster/link.h"
+#include "node/peer/reports.h"
 
 #define LOG_REQUEST_FIELDS(X, S)               \
     X(S, 1, ID, ANY, task_id, NULL, REQUIRED)  \
@@ -21,8 +22,10 @@ FIELDS_STRUCT(log_request, LOG_REQUEST_FIELDS);
 
 struct task_logs;
 
-/* Serves this node's tasks to managers. Both are borrowed until the links are closed. */
-void task_logs_serve(struct links *links, struct runtime *runtime);
+/* Serves this node's tasks and its report to managers. Copies `reports`; the others are borrowed
+ * until the links are closed. */
+void task_logs_serve(struct links *links, struct runtime *runtime,
+                     const struct report_source *reports);
 
 /* As api_backend.logs_*. */
 struct task_logs *task_logs_open(struct links *links, const struct task *task,

@@ -78,6 +78,7 @@ void overlay_status(const struct overlay *o, struct overlay_status *out)
         .networks = o->nets.count,
         .peers = o->peers.count,
         .peers_up = o->peers_up,
+        .host_error = o->host_fault.text,
         .endpoints = o->endpoint_count,
         .sandboxes = o->sandboxes.count,
         .memory_bytes = bytes,

@@ -55,6 +55,10 @@ for i in $order; do
     daemon_start "$i"
     for other in 1 2 3; do expect_ready "$other" "$i"; done
     say "-- host $i is upgraded"
+    if [ $step = 2 ]; then
+        names_old_nodes() { [ "$(shoal "$i" doctor | grep -c 'runs an older version')" = 2 ]; }
+        within 30 names_old_nodes || fail "doctor does not name the released nodes: $(shoal "$i" doctor)"
+    fi
     works_together $step
 done
 

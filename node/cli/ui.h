@@ -1,0 +1,10 @@
+/* node/cli/ui.h - `shoal ui`: the cluster's web page, until the command is stopped. */
+#ifndef NODE_CLI_UI_H
+#define NODE_CLI_UI_H
+
+#include "node/cli/command.h"
+
+extern const struct option_def ui_options[];
+int ui_run(struct invocation *in);
+
+#endif /* NODE_CLI_UI_H */

@@ -1,0 +1,128 @@
+/* Only facts are collected here; node/control/node_report.c decides what they mean. */
+#include "node/member/member_report.h"
+
+#include <ifaddrs.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "node/clock/clock.h"
+#include "node/cluster/link_address.h"
+#include "node/member/member_impl.h"
+#include "node/peer/reports.h"
+
+#define INODES_FREE_MIN   256
+#define GOSSIP_SILENCE_NS (10 * NS_PER_S)
+#define DUPLICATE_KEPT_NS (150 * NS_PER_S) /* gossip repeats its notice at least once a minute */
+
+/* With the caches that the kernel can drop, which libuv's figure leaves out. */
+static uint64_t read_available_memory(void)
+{
+    static const char key[] = "MemAvailable:";
+    FILE *f = fopen("/proc/meminfo", "re");
+    uint64_t bytes = 0;
+    char line[128];
+
+    if (f == NULL)
+        return 0;
+    while (bytes == 0 && fgets(line, sizeof(line), f) != NULL)
+        if (strncmp(line, key, strlen(key)) == 0)
+            bytes = strtoull(line + strlen(key), NULL, 10) * KIB;
+    (void)fclose(f); /* was only read */
+    return bytes;
+}
+
+static void read_machine(const char *state_dir, struct node_report *out)
+{
+    long cpus = sysconf(_SC_NPROCESSORS_ONLN);
+    struct statvfs fs;
+    double load;
+
+    out->time = clock_wall();
+    out->memory = uv_get_total_memory();
+    out->memory_free = read_available_memory();
+    if (cpus > 0 && getloadavg(&load, 1) == 1)
+        out->load = (uint64_t)(100 * load / (double)cpus);
+    if (statvfs(state_dir, &fs) == 0) {
+        out->disk = (uint64_t)fs.f_blocks * fs.f_frsize;
+        out->disk_free = (uint64_t)fs.f_bavail * fs.f_frsize;
+        out->lacks_inodes = fs.f_files > 0 && fs.f_favail < INODES_FREE_MIN;
+    }
+}
+
+static bool is_foreign(const char *address)
+{
+    char text[LINK_ADDRESS_LEN] = "";
+    struct ifaddrs *all;
+
+    if (getifaddrs(&all) < 0)
+        return false;
+    for (const struct ifaddrs *i = all; i != NULL && strcmp(text, address) != 0; i = i->ifa_next)
+        if (i->ifa_addr != NULL &&
+            (i->ifa_addr->sa_family == AF_INET || i->ifa_addr->sa_family == AF_INET6))
+            address_format_host(i->ifa_addr, text);
+    freeifaddrs(all);
+    return strcmp(text, address) != 0;
+}
+
+static bool is_gossip_silent(const struct member *m)
+{
+    if (m->gossip == NULL)
+        return m->has_record; /* it could not start */
+    return uv_hrtime() - gossip_driver_stats_get(m->gossip).silent_since > GOSSIP_SILENCE_NS;
+}
+
+static int read_overlay(const struct member *m, struct node_report *out)
+{
+    const struct omap_node *n = omap_first(&m->members.roles);
+    struct overlay_status status;
+    int rc;
+
+    overlay_status(m->overlay, &status);
+    out->data_port = m->data_port;
+    rc = str_set(&out->firewall_error, status.host_error);
+    for (; rc == 0 && n != NULL && out->peers_down.count < REPORT_PEERS_MAX; n = omap_next(n)) {
+        struct overlay_peer_status peer;
+        struct id id;
+
+        if (id_parse(omap_key(n), &id) == 0 && overlay_peer_status(m->overlay, &id, &peer) == 0 &&
+            !peer.up)
+            rc = str_list_append(&out->peers_down, id.text);
+    }
+    return rc;
+}
+
+int member_report(void *member, struct node_report *out)
+{
+    const struct member *m = member;
+    const struct manager *manager = member_manager(m);
+    int rc;
+
+    read_machine(m->cfg.options->state_dir, out);
+    if (m->state != MEMBER_ACTIVE || m->is_closing || m->overlay == NULL)
+        return 0;
+    out->cert_start = m->identity.cert.not_before;
+    out->cert_end = m->identity.cert.not_after;
+    out->applied = manager == NULL ? 0 : store_applied(manager_store(manager));
+    out->lacks_manager = manager == NULL && m->is_searching;
+    rc = read_overlay(m, out);
+    if (rc == 0 && uv_hrtime() - m->duplicate_at < DUPLICATE_KEPT_NS)
+        rc = str_set(&out->duplicate, m->duplicate);
+    if (rc == 0 && is_foreign(m->file.advertise))
+        rc = str_set(&out->foreign_addr, m->file.advertise);
+    if (rc == 0 && is_gossip_silent(m))
+        rc = str_set(&out->silent_addr, m->description.gossip_addr);
+    return rc;
+}
+
+int member_survey(void *member, struct survey *survey, void (*done)(void *owner), void *owner)
+{
+    const struct member *m = member;
+    struct links *links = member_links(m);
+
+    return links == NULL ? ERR_UNAVAILABLE
+                         : reports_collect(m->cfg.loop, links, survey, done, owner);
+}

@@ -1,0 +1,12 @@
+/* node/member/member_report.h - Health reports, as api_backend.report and .survey. */
+#ifndef NODE_MEMBER_MEMBER_REPORT_H
+#define NODE_MEMBER_MEMBER_REPORT_H
+
+#include "node/control/node_report.h"
+
+/* `member` is a struct member, in any state. */
+NODISCARD int member_report(void *member, struct node_report *out);
+NODISCARD int member_survey(void *member, struct survey *survey, void (*done)(void *owner),
+                            void *owner);
+
+#endif /* NODE_MEMBER_MEMBER_REPORT_H */

@@ -1,0 +1,57 @@
+#include "node/ui/access.h"
+
+#include <microhttpd.h>
+#include <sodium.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/id.h"
+#include "node/remote/api_url.h"
+
+static bool is_own_host(const char *header)
+{
+    struct host_port at;
+
+    if (header == NULL || host_port_parse(slice_of_str(header), &at) < 0)
+        return false;
+    return header[0] == '[' || at.host[strspn(at.host, "0123456789.")] == '\0' ||
+           strcmp(at.host, "localhost") == 0;
+}
+
+static bool has_token(const char *path, const char *token)
+{
+    return strlen(path) >= UI_TOKEN_LEN + 2 && path[0] == '/' && path[UI_TOKEN_LEN + 1] == '/' &&
+           sodium_memcmp(path + 1, token, UI_TOKEN_LEN) == 0;
+}
+
+static struct ui_decision refuse(unsigned status, const char *why)
+{
+    return (struct ui_decision){ .status = status, .refusal = why };
+}
+
+struct ui_decision ui_decide(const struct ui_request *r, const char *token)
+{
+    struct ui_decision d = { 0 };
+    struct id service;
+    const char *name;
+
+    if (!is_own_host(r->host))
+        return refuse(MHD_HTTP_FORBIDDEN,
+                      "The host in the URL must be localhost or an IP address.");
+    if (!has_token(r->path, token))
+        return refuse(MHD_HTTP_FORBIDDEN,
+                      "Open the whole URL that shoal ui printed. It changes at each start.");
+    if (strcmp(r->method, "GET") != 0)
+        return refuse(MHD_HTTP_METHOD_NOT_ALLOWED, "This page is read-only.");
+    name = r->path + UI_TOKEN_LEN + 2;
+    if (strcmp(name, "overview") == 0)
+        (void)snprintf(d.api_path, sizeof(d.api_path), "/overview");
+    else if (strncmp(name, "logs/", 5) == 0 && id_parse(slice_of_str(name + 5), &service) == 0)
+        (void)snprintf(d.api_path, sizeof(d.api_path),
+                       "/services/%s/logs?stdout=1&stderr=1&timestamps=1&details=1&tail=100",
+                       service.text);
+    else if (name[0] != '\0')
+        return refuse(MHD_HTTP_NOT_FOUND, "Page not found.");
+    return d;
+}

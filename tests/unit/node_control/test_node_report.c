@@ -1,0 +1,140 @@
+/* Findings from the reports of nodes, on both sides of each limit. */
+#include "node/control/node_report.h"
+#include "tests/support/unit.h"
+
+#define AT(s) ((wall_ns)(1800000000 + (s)) * (wall_ns)NS_PER_S)
+#define NONE  FINDING_OTHER
+
+static struct node_probe answered(struct node_report report)
+{
+    report.time = report.time == 0 ? AT(0) : report.time;
+    return (struct node_probe){ .node = { "a" },
+                                .result = PROBE_ANSWERED,
+                                .report = report,
+                                .asked_at = AT(0),
+                                .answered_at = AT(3),
+                                .applied = 1000 };
+}
+
+/* The code of the only finding. */
+static enum finding_code finding_of(struct node_probe *probes, size_t count)
+{
+    struct cluster_health health = { 0 };
+    enum finding_code code = NONE;
+
+    assert_int_equal(survey_check(&(struct survey){ { probes, count } }, &health), 0);
+    assert_in_range(health.findings.count, 0, 1);
+    if (health.findings.count == 1) {
+        code = health.findings.items[0].code;
+        assert_non_null(health.findings.items[0].remedy);
+    }
+    fields_deinit(&cluster_health_type, &health);
+    return code;
+}
+
+TEST(test_each_fault_has_one_finding)
+{
+    static char text[] = "text";
+    static const struct {
+        struct node_report report;
+        enum finding_code code;
+    } rows[] = {
+        { { .time = AT(5) }, NONE }, /* the answer took 3 s */
+        { { .time = AT(6) }, FINDING_CLOCK_DIFFERS },
+        { { .time = AT(-2) }, NONE },
+        { { .time = AT(-3) }, FINDING_CLOCK_DIFFERS },
+        { { .time = INT64_MIN }, FINDING_CLOCK_DIFFERS },
+        { { .disk = GIB, .disk_free = 256 * MIB }, NONE },
+        { { .disk = GIB, .disk_free = 255 * MIB }, FINDING_DISK_FULL },
+        { { .lacks_inodes = true }, FINDING_DISK_FULL },
+        { { .cert_start = AT(-700), .cert_end = AT(100) }, NONE },
+        { { .cert_start = AT(-701), .cert_end = AT(99) }, FINDING_CERTIFICATE_EXPIRES },
+        { { .cert_start = INT64_MAX, .cert_end = INT64_MIN }, FINDING_CERTIFICATE_EXPIRES },
+        { { .applied = 2000 }, NONE },
+        { { .applied = 900 }, NONE },
+        { { .applied = 899 }, FINDING_LOG_LAGS },
+        { { .lacks_manager = true }, FINDING_NO_MANAGER },
+        { { .duplicate = text }, FINDING_DUPLICATE_IDENTITY },
+        { { .foreign_addr = text }, FINDING_FOREIGN_ADDRESS },
+        { { .firewall_error = text }, FINDING_FIREWALL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct node_probe probe = answered(rows[i].report);
+
+        if (finding_of(&probe, 1) != rows[i].code)
+            fail_msg("row %zu", i);
+    }
+}
+
+TEST(test_a_port_counts_as_blocked_only_if_the_other_node_runs)
+{
+    char b[] = "b", *down[] = { b };
+    struct node_probe probes[] = { answered((struct node_report){ .peers_down = { down, 1 } }),
+                                   answered((struct node_report){ 0 }) };
+
+    assert_int_equal(finding_of(probes, 2), NONE);
+    probes[1].node = (struct id){ "b" };
+    assert_int_equal(finding_of(probes, 2), FINDING_TRAFFIC_BLOCKED);
+    probes[0] = answered((struct node_report){ .silent_addr = b });
+    assert_int_equal(finding_of(probes, 2), FINDING_GOSSIP_BLOCKED);
+    probes[1].result = PROBE_NO_ANSWER;
+    assert_int_equal(finding_of(probes, 2), FINDING_NO_REPORT);
+}
+
+TEST(test_consequences_of_a_lost_majority_are_not_repeated)
+{
+    struct node_probe probes[] = { answered((struct node_report){ .lacks_manager = true }),
+                                   { .node = { "b" } } };
+    struct cluster_health h = { .nodes_ready = 2 };
+
+    assert_int_equal(finding_add(&h, FINDING_NO_LEADER, SEVERITY_ERROR, NULL, "m", "r"), 0);
+    assert_int_equal(
+        finding_add(&h, FINDING_MANAGER_UNREACHABLE, SEVERITY_WARNING, &probes[1].node, "m", "r"),
+        0);
+    assert_int_equal(survey_check(&(struct survey){ { probes, 2 } }, &h), 0);
+    assert_int_equal(h.findings.count, 2);
+    assert_int_equal(h.nodes_ready, 1);
+    fields_deinit(&cluster_health_type, &h);
+}
+
+TEST(test_many_warnings_do_not_hide_an_error)
+{
+    struct cluster_health h = { 0 };
+
+    for (size_t i = 0; i <= HEALTH_FINDINGS_MAX; i++)
+        assert_int_equal(finding_add(&h, FINDING_OTHER, SEVERITY_WARNING, NULL, "m", "r"), 0);
+    assert_int_equal(finding_add(&h, FINDING_DISK_FULL, SEVERITY_ERROR, NULL, "m", "r"), 0);
+    assert_non_null(finding_find(&h, FINDING_DISK_FULL, NULL));
+    assert_int_equal(h.findings.count, HEALTH_FINDINGS_MAX);
+    assert_int_equal(h.findings_left_out, 2);
+    fields_deinit(&cluster_health_type, &h);
+}
+
+TEST(test_the_encoding_of_a_report_stays)
+{
+    static const char golden[] = "\x84\x02\x32\x07\xc3\x0a\x09\x10\xcd\x1f\x0b";
+    const struct node_report report = {
+        .load = 50, .lacks_inodes = true, .applied = 9, .data_port = 7947
+    };
+    struct buf bytes;
+
+    buf_init(&bytes, KIB);
+    assert_int_equal(fields_encode(&node_report_type, &report, &bytes, NULL), 0);
+    assert_int_equal(bytes.len, sizeof(golden) - 1);
+    assert_memory_equal(bytes.ptr, golden, bytes.len);
+    buf_deinit(&bytes);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_fault_has_one_finding),
+        cmocka_unit_test(test_a_port_counts_as_blocked_only_if_the_other_node_runs),
+        cmocka_unit_test(test_consequences_of_a_lost_majority_are_not_repeated),
+        cmocka_unit_test(test_many_warnings_do_not_hide_an_error),
+        cmocka_unit_test(test_the_encoding_of_a_report_stays),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -140,33 +140,51 @@ static void tell_size(const struct upgrade *u)
         u->on_resize(u->ctx, size.ws_row, size.ws_col);
 }
 
-/* False: end of our input. */
-static bool pass_input(int fd)
-{
-    uint8_t piece[16384];
-    ssize_t n = read(STDIN_FILENO, piece, sizeof(piece));
+struct input {
+    bool is_open;
+    size_t begin, end; /* read, but not sent yet */
+    uint8_t bytes[16384];
+};
 
-    if (n < 0 && errno == EINTR)
-        return true;
-    if (n > 0 && send_all(fd, piece, (size_t)n) == 0)
-        return true;
-    (void)shutdown(fd, SHUT_WR); /* the command reads end of file */
-    return false;
+static void read_input(struct input *in, int fd)
+{
+    ssize_t n = read(STDIN_FILENO, in->bytes, sizeof(in->bytes));
+
+    if (n > 0) {
+        in->begin = 0;
+        in->end = (size_t)n;
+    } else if (n == 0 || errno != EINTR) {
+        in->is_open = false;
+        (void)shutdown(fd, SHUT_WR); /* the command reads end of file */
+    }
+}
+
+/* Never blocks: the command may read nothing until its output has been taken. */
+static void send_input(struct input *in, int fd)
+{
+    ssize_t n = send(fd, in->bytes + in->begin, in->end - in->begin, MSG_NOSIGNAL | MSG_DONTWAIT);
+
+    if (n >= 0)
+        in->begin += (size_t)n;
+    else if (errno != EAGAIN && errno != EINTR)
+        *in = (struct input){ .is_open = false };
 }
 
 static int carry(const struct upgrade *u, int fd, struct buf *rest)
 {
-    bool input = u->input;
+    struct input in = { .is_open = u->input };
 
     for (;;) {
-        struct pollfd p[] = { { .fd = fd, .events = POLLIN },
-                              { .fd = input ? STDIN_FILENO : -1, .events = POLLIN } };
+        bool is_sending = in.begin < in.end;
+        struct pollfd p[] = { { .fd = fd, .events = is_sending ? POLLIN | POLLOUT : POLLIN },
+                              { .fd = in.is_open && !is_sending ? STDIN_FILENO : -1,
+                                .events = POLLIN } };
         uint8_t piece[32768];
         ssize_t n;
 
         if (resized)
             tell_size(u);
-        if (signalled != 0) {
+        if (signalled != 0 && u->on_signal != NULL) {
             int signal = signalled;
 
             signalled = 0;
@@ -178,8 +196,10 @@ static int carry(const struct upgrade *u, int fd, struct buf *rest)
             return -errno;
         }
         if (p[1].revents != 0)
-            input = pass_input(fd);
-        if (p[0].revents == 0)
+            read_input(&in, fd);
+        if (in.begin < in.end)
+            send_input(&in, fd);
+        if ((p[0].revents & ~POLLOUT) == 0)
             continue;
         n = read(fd, piece, sizeof(piece));
         if (n < 0 && errno == EINTR)

@@ -15,6 +15,10 @@ expect_remote_works() { # CLIENT: a command like docker or shoal, for host 1. Ne
     say "-- $client: exec and attach carry both directions, and output follows the end of input"
     head -c 8000000 /dev/urandom >"$WORK/random"
     "$client" exec -i "$client" cat <"$WORK/random" | cmp - "$WORK/random" || fail "exec changed the bytes"
+    [ "$(head -c 20000000 /dev/zero | "$client" exec -i "$client" \
+        sh -c 'head -c 20000000 /dev/zero; cat >/dev/null' | wc -c)" = 20000000 ] ||
+        fail "a command that writes before it reads lost output"
+    [ "$(yes | "$client" exec -i "$client" head -n 1)" = y ] || fail "unread input cost the output"
     expect_exit 3 "$client" exec -i "$client" sh -c 'cat; echo after; echo error >&2; exit 3' <<<input
     expect_output $'input\nafter'
     expect_errors error

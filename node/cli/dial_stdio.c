@@ -5,10 +5,10 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/units.h"
 #include "node/cli/upgrade.h"
 
@@ -49,7 +49,7 @@ int dial_stdio_run(struct invocation *in)
     (void)signal(SIGPIPE, SIG_IGN); /* output may follow after the daemon has stopped reading */
     err = pthread_create(&input, NULL, copy_input, &fd);
     if (err != 0) {
-        (void)fprintf(stderr, "shoal: cannot start a thread: %s\n", strerror(err));
+        (void)fprintf(stderr, "shoal: cannot start a thread: %s\n", err_text(-err));
         return EXIT_ERROR;
     }
     (void)pthread_detach(input); /* cannot fail */

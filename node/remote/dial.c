@@ -86,7 +86,7 @@ static void run_ssh(void *arg)
     argv[count++] = url->at.host;
     argv[count] = command;
     (void)execvp(argv[0], unconst(argv)); /* returns only on failure */
-    (void)fprintf(stderr, "shoal: cannot run ssh: %s\n", strerror(errno));
+    (void)fprintf(stderr, "shoal: cannot run ssh: %s\n", err_text(err_errno()));
 }
 
 /* --- TLS */

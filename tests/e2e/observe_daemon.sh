@@ -4,6 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ./lib_cluster.sh
 need jq setpriv
+# shellcheck disable=SC2034 # of lib_cluster.sh
 DAEMON_OPTIONS=(--metrics-listen 0.0.0.0:9323)
 cluster_up 1
 cluster_join 1

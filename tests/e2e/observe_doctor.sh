@@ -6,6 +6,7 @@ cd "$(dirname "$0")"
 need jq
 faketime=$(echo /usr/lib/*/faketime/libfaketimeMT.so.1)
 [ -e "$faketime" ] || skip "libfaketime is not installed"
+# shellcheck disable=SC2034 # of lib_cluster.sh
 DAEMON_OPTIONS=(--metrics-listen 127.0.0.1:9323)
 cluster_up 4
 cluster_join 2
@@ -25,6 +26,12 @@ expect_match '^h2 +[0-9]+% .* GiB +20[0-9-]{8}$'
 for i in 1 3; do within 30 health_is $i '{"Healthy":true}200' || fail "/health of host $i"; done
 expect_exit 0 api 3 GET /metrics
 expect_match '^shoal_certificate_expiry_timestamp_seconds [0-9]{10}$'
+
+say "-- a daemon that hangs does not make doctor hang"
+kill -STOP "$(cat "$WORK/4/pid")"
+expect_finding 1 'node h4(: it does not answer| is down)'
+kill -CONT "$(cat "$WORK/4/pid")"
+expect_ready 1 4
 
 say "-- blocked ports, a wrong clock, a full disk"
 host 3 nft 'add table inet blocked; add chain inet blocked in { type filter hook input priority 0; }
@@ -67,5 +74,4 @@ expect_finding 1 'run .shoal recover.'
 for i in 1 4; do within 60 health_is $i '{"Healthy":false}503' || fail "/health of host $i without a leader"; done
 host 4 ip addr del "$(address 4)/24" dev eth0
 expect_finding 4 'advertises 10.99.0.4, which none of its interfaces has'
-expect_finding 1 'node h[34]: it does not answer|node h[34] is down'
 say "doctor finds the faults"

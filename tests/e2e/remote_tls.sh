@@ -74,10 +74,17 @@ expect_exit 0 host client bash -c "for i in {1..100}; do exec {fd}<>/dev/tcp/$(a
 if command -v docker >/dev/null; then expect_remote_works by_docker; else say "docker is not installed: not tried"; fi
 ! grep 'WARN api' "$WORK/1/log" | grep -i 'option' || fail "the HTTP server complains about its sockets"
 
-say "-- the daemon stops while a client is connected"
+say "-- the daemon stops while clients are connected; the web page connects again"
+by_shoal ui >"$WORK/url" 2>/dev/null &
+within 30 test -s "$WORK/url" || fail "shoal ui prints no URL"
+expect_exit 0 by_curl "$(cat "$WORK/url")overview"
 by_shoal logs -f by_shoal >"$WORK/followed" 2>&1 &
 within 30 grep -q '^up$' "$WORK/followed" || fail "logs -f prints nothing"
 stop_daemon
 within 30 ended $! || fail "the client still waits"
 ! grep 'still pending' "$WORK/1/log" || fail "the daemon waited for the client"
+expect_error 502 by_curl "$(cat "$WORK/url")overview"
+daemon_start 1 --tls-listen 0.0.0.0:2376 --tls-dir "$WORK/node"
+expect_ready 1 1
+expect_exit 0 by_curl "$(cat "$WORK/url")overview"
 say "the API works over TLS"

@@ -61,7 +61,7 @@ endif()
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka MHD=libmicrohttpd
-    JANSSON=jansson CURL=libcurl ARCHIVE=libarchive MNL=libmnl BPF=libbpf
+    JANSSON=jansson CURL=libcurl ARCHIVE=libarchive ZSTD=libzstd MNL=libmnl BPF=libbpf
     CARES=libcares SECCOMP=libseccomp CRYPTO=libcrypto)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
@@ -180,6 +180,8 @@ shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LM
 shoal_library(node_control DIR node/control PURE
   USES base overlaynet_address node_object node_store node_identity)
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
+shoal_library(node_backup DIR node/backup USES base node_object node_disk node_store node_identity
+  LIBS PkgConfig::UV PkgConfig::ZSTD PURE_FILES restore.c)
 shoal_library(node_cluster DIR node/cluster
   USES base node_clock raft gossip node_object node_disk node_identity LIBS PkgConfig::UV
   PURE_FILES link_attempts.c link_frame.c link_hello.c link_msg.c link_mux.c link_queue.c
@@ -193,8 +195,10 @@ shoal_library(node_agent DIR node/agent
     translate.c translate_files.c)
 shoal_library(node_api DIR node/api
   USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
+       node_backup
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
+  node_backup
   LIBS PkgConfig::CURL)
 shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
@@ -204,11 +208,11 @@ shoal_library(node_peer DIR node/peer
   PURE_FILES image_search.c)
 shoal_library(node_member DIR node/member
   USES base node_clock gossip overlaynet runtime node_object node_disk node_store node_control node_identity
-       node_cluster node_manager node_agent node_api node_host node_peer LIBS PkgConfig::UV
+       node_cluster node_manager node_agent node_api node_host node_peer node_backup LIBS PkgConfig::UV
   PURE_FILES member_list.c)
 shoal_library(node DIR node
   USES base node_clock overlaynet_address runtime node_object node_disk node_cluster node_manager node_agent node_api
-       node_cli node_host node_logs node_peer node_member LIBS PkgConfig::UV)
+       node_cli node_host node_logs node_peer node_member node_backup LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim
   USES base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity

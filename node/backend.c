@@ -131,6 +131,17 @@ static void unlock(void *ctx, const char *key, api_done done, void *owner)
     member_unlock(ctx, key, done, owner);
 }
 
+static int draft_backup(void *ctx, struct backup_draft *out, struct fault *why)
+{
+    return member_draft_backup(ctx, out, why);
+}
+
+static void restore(void *ctx, struct backup *backup, const char *advertise, api_done done,
+                    void *owner)
+{
+    member_restore(ctx, backup, advertise, done, owner);
+}
+
 static void *logs_open(void *ctx, const struct task *task, const struct logs_options *options,
                        const struct api_log_callbacks *callbacks)
 {
@@ -178,6 +189,8 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .join = join,
                                  .leave = leave,
                                  .unlock = unlock,
+                                 .draft_backup = draft_backup,
+                                 .restore = restore,
                                  .logs_open = logs_open,
                                  .logs_ops = &task_logs_ops,
                                  .exec_open = exec_open,

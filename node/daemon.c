@@ -25,6 +25,7 @@
 #include "node/logs/forwarder.h"
 #include "node/member/member.h"
 #include "node/shutdown.h"
+#include "node/upkeep.h"
 
 #define VERSION     "0.1.0"
 #define ANNOUNCE_MS 500
@@ -35,6 +36,7 @@ struct daemon {
     struct daemon_options options;
     struct runtime *runtime;
     struct member *member;
+    struct upkeep *upkeep; /* NULL until the runtime is ready */
     struct api *api;
     struct log_forwarder *logs;
     uv_signal_t term, interrupt, hangup, power;
@@ -126,6 +128,7 @@ static void close_parts(uv_timer_t *timer)
 
     (void)uv_timer_start(&d->limit, on_limit, STOP_MS, 0); /* not closing, has a callback */
     api_close(d->api, on_part_closed, d);
+    upkeep_close(d->upkeep, on_part_closed, d);
     d->traffic = d->shutting_down ? NULL : member_take_traffic(d->member);
     member_close(d->member, on_member_closed, d);
 }
@@ -144,7 +147,7 @@ static void stop(struct daemon *d, int exit_code)
         return;
     d->stopping = true;
     d->exit_code = exit_code;
-    d->open_parts = 2;
+    d->open_parts = 3;
     sd_notify_state("STOPPING=1");
     uv_update_time(&d->loop);
     if (!d->shutting_down && member_announce_stop(d->member, on_announced, d))
@@ -266,6 +269,8 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     d->ready = true;
     show_socket(d);
     member_start(d->member);
+    if (!d->stopping && upkeep_open(&d->loop, &d->options, d->member, &d->upkeep) < 0)
+        on_failed(d, "out of memory");
     sd_notify_state("READY=1");
     if (d->shutting_down) /* the signal came before the runtime was ready */
         shut_down(d);

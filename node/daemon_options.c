@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "node/cli/help.h"
 #include "node/host/journal.h"
+#include "node/upkeep_options.h"
 #include "overlaynet/address/ip.h"
 
 #define RUN_DIR       "/run/shoal"
@@ -78,6 +79,7 @@ static const struct option_def options[] = {
       .placeholder = "PATH",
       .help = "file with mirrors, proxies and insecure registries (default "
               "/etc/shoal/registries.json)" },
+    { .include = upkeep_options },
     { .name = "shut-down",
       .kind = OPTION_FLAG,
       .help = "stop this host's containers and daemon, then exit" },
@@ -176,6 +178,8 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = check_path("cgroup-parent", out->cgroup_parent, DAEMON_CGROUP_MAX);
     if (rc == 0)
         rc = check_subnet("egress-subnet", out->egress_subnet);
+    if (rc == 0)
+        rc = upkeep_options_read(a, out);
     if (rc == 0)
         rc = check_subnet("default-addr-pool", out->address_pool);
     return rc;

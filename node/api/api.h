@@ -38,6 +38,8 @@ struct cluster_spec;
 struct store;
 struct store_changes;
 struct transaction;
+struct backup;
+struct backup_draft;
 
 /* `err` is 0 or a code of base/err.h, `why` then a sentence for people, borrowed for the call. Each
  * is called exactly once, perhaps before the function that took it returns. */
@@ -144,6 +146,10 @@ struct api_backend {
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
+    int (*draft_backup)(void *ctx, struct backup_draft *out, struct fault *why); /* manager */
+    /* Changes `backup`. `advertise` may be NULL or "": chosen. */
+    void (*restore)(void *ctx, struct backup *backup, const char *advertise, api_done done,
+                    void *owner);
 
     /* --- logs of a task of any node (manager). NULL: could not be opened at all, and no call
      * comes. Otherwise valid until on_end. close: on_end follows, perhaps at once. */

@@ -170,6 +170,7 @@ void request_commit(struct request *r, int rc, unsigned status, json_t *body);
 /* --- reply.c. Each request is answered exactly once. */
 void reply_json(struct request *r, unsigned status, json_t *body); /* steals; NULL: no memory */
 void reply_empty(struct request *r, unsigned status);
+void reply_buffer(struct request *r, const char *content_type, struct buf *body); /* takes; 200 */
 void reply_text(struct request *r, unsigned status, const char *content_type, const char *text);
 /* Hands the connection over: `handler` gets `r`. */
 void reply_upgrade(struct request *r, MHD_UpgradeHandler handler, const char *content_type);

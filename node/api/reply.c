@@ -56,6 +56,19 @@ void reply_json(struct request *r, unsigned status, json_t *body)
     reply_header(r, "Content-Type", "application/json");
 }
 
+void reply_buffer(struct request *r, const char *content_type, struct buf *body)
+{
+    size_t len;
+    uint8_t *bytes = buf_take(body, &len);
+    struct MHD_Response *response =
+        MHD_create_response_from_buffer(len, bytes, MHD_RESPMEM_MUST_FREE);
+
+    if (response == NULL)
+        free(bytes);
+    answer(r, MHD_HTTP_OK, response);
+    reply_header(r, "Content-Type", content_type);
+}
+
 void reply_empty(struct request *r, unsigned status)
 {
     static char empty[] = "";

@@ -10,6 +10,7 @@
 #include "node/api/api_impl.h"
 #include "node/api/platform.h"
 #include "node/api/upgraded.h"
+#include "node/backup/backup.h"
 #include "node/clock/clock.h"
 
 static void refuse(struct request *r, unsigned status, const char *message)
@@ -74,6 +75,8 @@ static void find_route(struct request *r, const char *method)
     r->route = route_find(method, r->path, r->args, &other_method);
     if (r->route != NULL) {
         r->members = members_find(r->route->method, r->route->pattern);
+        if ((r->route->flags & ROUTE_BACKUP) != 0)
+            buf_init(&r->body, BACKUP_LEN_MAX);
         return;
     }
     unserved = route_unserved(method, r->path);

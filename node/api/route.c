@@ -30,6 +30,10 @@ static const struct route routes[] = {
     { "GET", "swarm", ROUTE_MANAGER, handle_swarm_inspect },
     { "POST", "swarm/update", ROUTE_MANAGER, handle_swarm_update },
     { "GET", "swarm/recovery", ROUTE_LOCAL, handle_swarm_recovery },
+    { "GET", "swarm/backup", ROUTE_LOCAL, handle_swarm_backup },
+    { "GET", "swarm/backupkey", ROUTE_LOCAL, handle_swarm_backup_key },
+    { "POST", "swarm/backupkey", ROUTE_MANAGER, handle_swarm_backup_key_rotate },
+    { "POST", "swarm/restore", ROUTE_BACKUP, handle_swarm_restore },
     { "POST", "swarm/unlock", ROUTE_LOCAL, handle_swarm_unlock },
     { "GET", "swarm/unlockkey", ROUTE_MANAGER, handle_swarm_unlock_key },
 

@@ -14,6 +14,7 @@ enum route_flag {
     ROUTE_MANAGER = 1, /* needs a manager, and a store that is not stale */
     ROUTE_CLUSTER = 2, /* as ROUTE_MANAGER where there is a manager, else as ROUTE_LOCAL */
     ROUTE_UPLOAD = 4,  /* handled as soon as the headers are there: the body streams */
+    ROUTE_BACKUP = 8,  /* the body is a backup, and has that limit */
 };
 
 /* In a pattern "*" stands for one part of a path and "**" for one or more: images have
@@ -52,6 +53,11 @@ void handle_plugin_inspect(struct request *r);
 void handle_events(struct request *r);
 void handle_health(struct request *r);
 void handle_metrics(struct request *r);
+/* backups.c */
+void handle_swarm_backup(struct request *r);
+void handle_swarm_backup_key(struct request *r);
+void handle_swarm_backup_key_rotate(struct request *r);
+void handle_swarm_restore(struct request *r);
 /* swarm.c */
 void handle_swarm_init(struct request *r);
 void handle_swarm_join(struct request *r);

@@ -106,7 +106,7 @@ static enum MHD_Result on_body(struct request *r, const char *bytes, size_t *len
             r->refusal =
                 rc == ERR_TOO_LARGE ? MHD_HTTP_CONTENT_TOO_LARGE : MHD_HTTP_INTERNAL_SERVER_ERROR;
             (void)snprintf(r->message, sizeof(r->message), "request body: %s (limit %llu bytes)",
-                           err_text(rc), (unsigned long long)API_BODY_MAX);
+                           err_text(rc), (unsigned long long)r->body.limit);
             buf_deinit(&r->body);
         }
     } else {

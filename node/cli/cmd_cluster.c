@@ -2,12 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <termios.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/time_text.h"
 #include "node/cli/command.h"
+#include "node/cli/prompt.h"
 
 static const struct option_def init_options[] = {
     { .name = "advertise-addr",
@@ -434,31 +434,13 @@ static int run_unlock_key(struct invocation *in)
     return print_unlock_key(in, args_flag(&in->args, "quiet"));
 }
 
-/* Not echoed, as a password. */
-static bool read_key(char *key, int len)
-{
-    struct termios shown, hidden;
-    bool is_terminal = tcgetattr(STDIN_FILENO, &shown) == 0, is_read;
-
-    if (is_terminal) {
-        (void)fputs("Unlock key: ", stderr);
-        hidden = shown;
-        hidden.c_lflag &= ~(tcflag_t)ECHO;
-        is_terminal = tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden) == 0;
-    }
-    is_read = fgets(key, len, stdin) != NULL;
-    if (is_terminal && tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown) == 0)
-        (void)fputc('\n', stderr);
-    return is_read;
-}
-
 static int run_unlock(struct invocation *in)
 {
     char key[256];
     json_t *body;
     int status;
 
-    if (!read_key(key, sizeof(key))) {
+    if (!prompt_secret("Unlock key", key, sizeof(key))) {
         (void)fputs("shoal: unlock: no key on standard input\n", stderr);
         return EXIT_USAGE;
     }

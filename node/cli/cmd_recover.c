@@ -1,9 +1,9 @@
 /* recover: a working cluster of one surviving manager. */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "node/cli/command.h"
+#include "node/cli/prompt.h"
 
 static const struct option_def recover_options[] = {
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
@@ -38,25 +38,9 @@ static void print_state(const json_t *state, const char *self)
         "index with\n`shoal recover` there, and recover the manager with the highest one.\n");
 }
 
-static bool is_confirmed(const struct invocation *in)
-{
-    char answer[16] = "";
-
-    if (args_flag(&in->args, "yes"))
-        return true;
-    if (!isatty(STDIN_FILENO)) {
-        (void)fputs("shoal: recover: confirm with --yes\n", stderr);
-        return false;
-    }
-    (void)fputs("Recover the cluster from this manager? [y/N] ", stdout);
-    (void)fflush(stdout);
-    return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
-}
-
 static int run_recover(struct invocation *in)
 {
     json_t *state = get_json(in, "/swarm/recovery"), *info, *body;
-    bool go;
     int status;
 
     if (state == NULL)
@@ -65,8 +49,7 @@ static int run_recover(struct invocation *in)
     print_state(state, text_at(info, "Name"));
     json_decref(info);
     json_decref(state);
-    go = is_confirmed(in);
-    if (!go)
+    if (!prompt_confirm(in, "Recover the cluster from this manager?"))
         return EXIT_ERROR;
     body = json_pack("{s:b, s:{}}", "ForceNewCluster", 1, "Spec");
     status = call(in, "POST", body, NULL, "/swarm/init");

@@ -326,6 +326,14 @@ static raft_term term_at(const struct wal_recovery *found, const struct raft_sta
     return found->base.last.term;
 }
 
+/* A new cluster whose machine has a state already starts as if that was an installed snapshot. */
+static void bootstrap_after_applied(struct raft_start *start, uint8_t conf[RAFT_CONF_LEN_MAX])
+{
+    start->installed.last = (struct raft_entry_id){ .term = 1, .index = start->applied };
+    start->installed.conf = slice_of(conf, raft_conf_encode(start->bootstrap, conf));
+    start->bootstrap = NULL;
+}
+
 static int start_core(struct raft_driver *d, struct wal_recovery *found, struct fault *why)
 {
     static const struct hash_seed no_seed;
@@ -339,6 +347,7 @@ static int start_core(struct raft_driver *d, struct wal_recovery *found, struct 
     };
     struct raft_event event = { .type = RAFT_START };
     struct wal_snapshot_found installed = { 0 };
+    uint8_t conf[RAFT_CONF_LEN_MAX];
     int rc = restore_installed(d, found, &installed, why);
 
     if (rc < 0)
@@ -359,6 +368,8 @@ static int start_core(struct raft_driver *d, struct wal_recovery *found, struct 
         .bootstrap = found->is_new ? d->cfg.bootstrap : NULL,
         .force_new_cluster = d->cfg.force_new_cluster,
     };
+    if (event.start.bootstrap != NULL && d->cfg.applied > 0)
+        bootstrap_after_applied(&event.start, conf);
     d->applied = d->machine_durable = d->durable_reported = d->cfg.applied;
     d->applied_term = term_at(found, &event.start, d->applied);
     rc = raft_pump_step(d, &event);
@@ -386,7 +397,7 @@ static int open_log(struct raft_driver *d, struct fault *why)
         log_error("raft", "the log is damaged in %u places, first: %s%s", found.damaged_places,
                   found.detail,
                   found.acknowledged.term == 0 ? "" : "; the leader will send the lost entries");
-    if (found.is_new && (d->cfg.applied > 0 || d->cfg.needs_log)) {
+    if (found.is_new && ((d->cfg.applied > 0 && d->cfg.bootstrap == NULL) || d->cfg.needs_log)) {
         rc = fault_set(why, ERR_CORRUPT,
                        "the raft log is missing, but this manager was a member of the cluster; "
                        "restore it from a backup, or remove this node and join it again");

@@ -64,7 +64,7 @@ struct raft_driver_config {
     const struct raft_conf *bootstrap;
 
     /* The node has used this id before: an empty log is an error, as it may have voted. An `applied`
-     * above 0 means the same. */
+     * above 0 means the same, except with `bootstrap`: then the new log begins after it. */
     bool needs_log;
     bool force_new_cluster;                    /* disaster recovery: raft_start */
     raft_index applied;                        /* what the state machine already has, durably */

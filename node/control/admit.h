@@ -37,7 +37,7 @@ struct cluster_change {
     const struct cluster_spec *spec; /* NULL: none; what it leaves out, or has as 0, is kept */
     const struct ca_root *root; /* NULL: none; newly made, signed by the newest, when spec has a
                                  * force_rotate that is neither 0 nor the stored one */
-    struct slice worker_token, manager_token, unlock_key; /* newly made; empty: kept */
+    struct slice worker_token, manager_token, unlock_key, backup_key; /* newly made; empty: kept */
 };
 /* ERR_UNAVAILABLE (a root, but too many rotations are in progress) */
 NODISCARD int admit_cluster_change(struct admit *a, uint64_t version,
@@ -52,7 +52,12 @@ NODISCARD int admit_cluster_spec(struct admit *a, const struct cluster_spec *spe
 /* How often the gossip key is rotated; 0 = 12 h. Not part of the spec: Docker's clients would drop
  * it with their next update. */
 NODISCARD int admit_gossip_key_period(struct admit *a, uint64_t version, int64_t period);
-enum admit_rotation { ROTATE_WORKER_TOKEN = 1, ROTATE_MANAGER_TOKEN = 2, ROTATE_UNLOCK_KEY = 4 };
+enum admit_rotation {
+    ROTATE_WORKER_TOKEN = 1,
+    ROTATE_MANAGER_TOKEN = 2,
+    ROTATE_UNLOCK_KEY = 4,
+    ROTATE_BACKUP_KEY = 8,
+};
 NODISCARD int admit_rotate(struct admit *a, unsigned what, struct slice fresh_secret);
 
 /* --- Nodes. An update is out of sequence when the spec has changed since `version`; other changes of

@@ -1,11 +1,13 @@
 /* Requests about the cluster: its settings, its root CA keys, its tokens. */
 #include <errno.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "node/control/admit_impl.h"
 #include "node/control/gossip_keys.h"
+#include "node/identity/backup_key.h"
 #include "overlaynet/address/ip.h"
 
 /* --- Creation */
@@ -93,6 +95,16 @@ int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
     return refuse_unsupported(a, spec);
 }
 
+/* The backup key must outlive the root that it may be derived from.  -ENOMEM */
+static int store_backup_key(struct cluster *c)
+{
+    uint8_t key[BACKUP_KEY_LEN];
+    int rc = backup_key_of(c, key) < 0 ? 0 : bytes_set(&c->backup_key, slice_of(key, sizeof(key)));
+
+    sodium_memzero(key, sizeof(key));
+    return rc;
+}
+
 /* A root that nodes would reject is refused here. */
 static int add_root(struct admit *a, struct cluster *c, const struct ca_root *root)
 {
@@ -105,7 +117,8 @@ static int add_root(struct admit *a, struct cluster *c, const struct ca_root *ro
                       c->roots.count - 1);
     if (c->roots.count == 0 || root->cross_signature.len == 0)
         return refuse(a, ERR_INVALID, "the new root CA key is not signed by the previous one");
-    if (LIST_ADD(&c->roots) == NULL || fields_copy(&ca_root_type, root, &copy) < 0)
+    if (store_backup_key(c) < 0 || LIST_ADD(&c->roots) == NULL ||
+        fields_copy(&ca_root_type, root, &copy) < 0)
         return -ENOMEM;
     memmove(&c->roots.items[1], &c->roots.items[0], (c->roots.count - 1) * sizeof(*c->roots.items));
     c->roots.items[0] = copy;
@@ -149,6 +162,8 @@ static int set_secrets(struct cluster *c, const struct cluster_change *change)
         rc = bytes_set(&c->join.manager, change->manager_token);
     if (rc == 0 && change->unlock_key.len > 0)
         rc = bytes_set(&c->unlock_key, change->unlock_key);
+    if (rc == 0 && change->backup_key.len > 0)
+        rc = bytes_set(&c->backup_key, change->backup_key);
     return rc;
 }
 
@@ -196,6 +211,8 @@ int admit_rotate(struct admit *a, unsigned what, struct slice fresh_secret)
         change.manager_token = fresh_secret;
     if ((what & ROTATE_UNLOCK_KEY) != 0)
         change.unlock_key = fresh_secret;
+    if ((what & ROTATE_BACKUP_KEY) != 0)
+        change.backup_key = fresh_secret;
     return admit_cluster_change(a, c == NULL ? 0 : c->version.index, &change);
 }
 

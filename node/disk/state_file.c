@@ -44,7 +44,7 @@ static int close_written(int fd, int rc)
     return rc;
 }
 
-static int write_all(int fd, struct slice bytes)
+int state_fd_write(int fd, struct slice bytes)
 {
     while (bytes.len > 0) {
         ssize_t n = write(fd, bytes.ptr, bytes.len);
@@ -66,7 +66,7 @@ static int write_synced(int dir_fd, const char *name, struct slice bytes)
         return -errno;
     rc = fchmod(fd, 0600) < 0 ? -errno : 0; /* an old file may have another mode */
     if (rc == 0)
-        rc = write_all(fd, bytes);
+        rc = state_fd_write(fd, bytes);
     if (rc == 0 && fsync(fd) < 0)
         rc = -errno;
     return close_written(fd, rc);
@@ -92,17 +92,10 @@ int state_file_write(const char *dir, const char *name, struct slice bytes)
     return close_written(dir_fd, rc);
 }
 
-int state_file_read(const char *dir, const char *name, struct buf *out)
+int state_fd_read(int fd, struct buf *out)
 {
-    int dir_fd = open_dir(dir), fd, rc = 0;
+    int rc = 0;
 
-    if (dir_fd < 0)
-        return dir_fd;
-    fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    if (fd < 0) {
-        rc = -errno;
-        goto out;
-    }
     while (rc == 0) {
         uint8_t chunk[4096];
         ssize_t n = read(fd, chunk, sizeof(chunk));
@@ -115,6 +108,21 @@ int state_file_read(const char *dir, const char *name, struct buf *out)
             rc = -errno;
         explicit_bzero(chunk, sizeof(chunk)); /* it may contain keys */
     }
+    return rc;
+}
+
+int state_file_read(const char *dir, const char *name, struct buf *out)
+{
+    int dir_fd = open_dir(dir), fd, rc;
+
+    if (dir_fd < 0)
+        return dir_fd;
+    fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0) {
+        rc = -errno;
+        goto out;
+    }
+    rc = state_fd_read(fd, out);
     (void)close(fd); /* read only */
 out:
     (void)close(dir_fd);

@@ -19,6 +19,10 @@ NODISCARD int state_file_write(const char *dir, const char *name, struct slice b
 /* Appends the contents to `out`.  -ENOENT, ERR_TOO_LARGE (out's limit), negative errno */
 NODISCARD int state_file_read(const char *dir, const char *name, struct buf *out);
 
+/* All of the bytes, to or from an open file. Errors as above */
+NODISCARD int state_fd_write(int fd, struct slice bytes);
+NODISCARD int state_fd_read(int fd, struct buf *out);
+
 /* Removes dir/name if it exists.  Negative errno */
 NODISCARD int state_file_remove(const char *dir, const char *name);
 

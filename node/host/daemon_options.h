@@ -12,6 +12,12 @@
 
 #define GOSSIP_PORT 7946 /* if the option names none */
 
+struct backup_options {
+    const char *dir; /* of scheduled backups; NULL = none */
+    mono_ns interval;
+    unsigned keep;
+};
+
 struct daemon_options {
     const char *state_dir;     /* survives reboots */
     const char *run_dir;       /* on a tmpfs */
@@ -28,6 +34,7 @@ struct daemon_options {
     const char *cgroup_parent; /* of every container; NULL = the runtime's choice */
     const char *registries;    /* path of the file that docs/registries.md describes */
     bool shut_down;            /* stop all containers instead of running a node */
+    struct backup_options backup;
     enum log_level log_level;
     enum log_format log_format;
 };

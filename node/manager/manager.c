@@ -181,6 +181,28 @@ static int open_parts(struct manager *m, struct fault *why)
     return rc == ERR_CORRUPT ? replace_store(m, path, why) : rc;
 }
 
+int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY_LEN],
+                        const struct store *s)
+{
+    struct store_disk *disk = NULL;
+    struct store_batch *all = NULL;
+    struct fault why;
+    char path[4096];
+    int rc;
+
+    (void)snprintf(path, sizeof(path), "%s/store", state_dir);
+    rc = store_disk_open(path, data_key, &disk, &why);
+    if (rc == 0)
+        rc = store_batch_new(&all);
+    if (rc == 0)
+        rc = store_batch_replace(all, s);
+    if (rc == 0)
+        rc = store_disk_commit(disk, all);
+    store_batch_free(all);
+    store_disk_close(disk);
+    return rc;
+}
+
 static int open_raft(struct manager *m, struct fault *why)
 {
     struct raft_driver_config cfg = {
@@ -209,6 +231,8 @@ static int open_raft(struct manager *m, struct fault *why)
         rc = raft_conf_init(&conf, m->cfg.raft_id, id_slice(&m->cfg.node_id));
         if (rc < 0)
             return rc;
+        /* After a restore, refuse previous managers: each of their epochs took a log entry. */
+        conf.epoch += cfg.applied;
         cfg.bootstrap = &conf;
     }
     rc = raft_driver_open(&cfg, &m->raft, why);

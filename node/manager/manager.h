@@ -51,6 +51,11 @@ NODISCARD int manager_open(const struct manager_config *cfg, struct manager **ou
                            struct fault *why);
 void manager_close(struct manager *m, void (*on_closed)(void *ctx), void *ctx);
 
+/* Before manager_open() with `bootstrap`: the cluster starts with these objects. Blocks.
+ *   Errors of store_disk_commit() */
+NODISCARD int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY_LEN],
+                                  const struct store *s);
+
 /* Always at the last applied entry. Borrow from it only until control returns to the loop. */
 const struct store *manager_store(const struct manager *m);
 

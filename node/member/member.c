@@ -143,6 +143,11 @@ void member_container(struct member *m, enum container_event_kind kind,
         agent_driver_container_event(m->agent, kind, info);
 }
 
+void member_tick(struct member *m)
+{
+    restore_call_workers(m);
+}
+
 void member_shut_down(struct member *m)
 {
     if (m->agent != NULL)

@@ -6,6 +6,7 @@
  *     member_new            reads what the last run saved; member_start makes it active again
  *     member_init           creates a cluster with this node as its first manager
  *     member_recover        continues a cluster with this manager alone
+ *     member_restore        continues a cluster from a backup
  *     member_join           joins another node's cluster with a token
  *     member_leave          stops the tasks and deletes the cluster's state from this node
  *     member_unlock         after a start, with autolock
@@ -25,7 +26,10 @@ struct agent_driver;
 struct api_init;
 struct api_join;
 struct api_remote;
+struct backup;
+struct backup_draft;
 struct daemon_options;
+struct fault;
 struct id;
 struct links;
 struct manager;
@@ -84,6 +88,15 @@ void member_init(struct member *m, const struct api_init *init, member_done done
  *   ERR_FORBIDDEN: not a manager */
 void member_recover(struct member *m, const struct api_init *init, member_done done, void *owner);
 
+/* As backup_draft_init(), of this manager's store as it is now.  ERR_UNAVAILABLE: not a manager */
+NODISCARD int member_draft_backup(const struct member *m, struct backup_draft *out,
+                                  struct fault *why);
+
+/* Makes this node the only manager of the cluster in the backup. Borrows and changes `b`. Done when it
+ * accepts changes.  ERR_EXISTS: already in a cluster */
+void member_restore(struct member *m, struct backup *b, const char *advertise, member_done done,
+                    void *owner);
+
 /* Done when the node has the role of its token; a manager also knows a leader.
  *   ERR_TIMEOUT: it joined, and becomes a manager as soon as the other managers agree */
 void member_join(struct member *m, const struct api_join *join, member_done done, void *owner);
@@ -120,6 +133,9 @@ typedef void (*member_image_resolved)(void *owner, int err, const char *message,
                                       const struct distribution_info *info);
 void member_resolve_image(struct member *m, const char *reference, const struct registry_auth *auth,
                           member_image_resolved done, void *owner);
+
+/* Call every few seconds. */
+void member_tick(struct member *m);
 
 /* Events of the runtime since member_start(). */
 void member_container(struct member *m, enum container_event_kind kind,

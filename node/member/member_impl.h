@@ -41,7 +41,8 @@
     X(S, 11, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL) /* the cluster's */              \
     /* never used again: its log is lost */                                                    \
     X(S, 12, U64, ANY, lost_raft_id, NULL, OPTIONAL)                                           \
-    X(S, 13, BOOL, ANY, recovers, NULL, OPTIONAL) /* a recovery is not complete */
+    X(S, 13, BOOL, ANY, recovers, NULL, OPTIONAL)    /* a recovery is not complete */          \
+    X(S, 14, TIME, ANY, restored_at, NULL, OPTIONAL) /* from a backup, on this node */
 FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
 
 enum leave_step { LEAVE_DEMOTING, LEAVE_LET_GO, LEAVE_STOPPING };
@@ -151,6 +152,11 @@ void recover_on_leading(struct member *m);
 void join_on_manager(struct member *m);
 void join_is_late(struct member *m);
 void leave_on_removed(struct member *m); /* raft has removed this manager */
+
+/* member_backup.c */
+void restore_on_leading(struct member *m);
+void restore_call_workers(
+    struct member *m); /* after a restore: dials nodes that have not returned */
 
 /* member_files.c: state on disk. member_dir writes the path of a folder to `out`. */
 const char *member_dir(const struct member *m, const char *name, char out[DAEMON_PATH_MAX + 64]);

@@ -134,6 +134,7 @@ static void on_leader(void *ctx, const struct id *leader)
     if (leader != NULL && id_equal(leader, &m->identity.cert.node)) {
         init_on_leading(m);
         recover_on_leading(m);
+        restore_on_leading(m);
     }
     traffic_on_leader(ctx, leader);
     join_on_manager(m);

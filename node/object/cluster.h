@@ -66,22 +66,23 @@ FIELDS_STRUCT(gossip_secret, GOSSIP_SECRET_FIELDS);
     X(S, 2, BYTES, LEN(16), manager, NULL, SECRET(OPTIONAL))
 FIELDS_STRUCT(join_secrets, JOIN_SECRETS_FIELDS);
 
-#define CLUSTER_FIELDS(X, S)                                                             \
-    OBJECT_HEAD_FIELDS(X, S)                                                             \
-    X(S, 5, STRUCT, cluster_spec, spec, "Spec", ALWAYS)                                  \
-    X(S, 6, STRUCT, join_secrets, join, NULL, OPTIONAL)                                  \
-    X(S, 7, LIST, OF(ca_root, OBJECT_LIST_MAX), roots, NULL,                             \
-      OPTIONAL) /* newest first; more than one only while they rotate */                 \
-    X(S, 8, LIST, OF(gossip_secret, OBJECT_LIST_MAX), gossip_keys, NULL, OPTIONAL)       \
-    X(S, 9, BYTES, LEN(32), unlock_key, NULL, SECRET(OPTIONAL))                          \
-    X(S, 10, LIST_STR, COUNT(16), address_pools, "DefaultAddrPool", OPTIONAL) /* CIDR */ \
-    X(S, 11, U32, RANGE(0, 29), subnet_size, "SubnetSize", OPTIONAL)                     \
-    X(S, 12, U32, RANGE(0, 65535), data_port, "DataPathPort", OPTIONAL)                  \
-    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL) /* forced new clusters raise it */         \
-    X(S, 14, TIME, ANY, gossip_key_rotated_at, NULL, OPTIONAL)                           \
-    X(S, 15, U64, ANY, gossip_key_index, NULL,                                           \
-      OPTIONAL) /* of the log: when the newest key was made */                           \
-    X(S, 16, DURATION, RANGE(0, INT64_MAX), gossip_key_period, NULL, OPTIONAL) /* 0: 12 h */
+#define CLUSTER_FIELDS(X, S)                                                                 \
+    OBJECT_HEAD_FIELDS(X, S)                                                                 \
+    X(S, 5, STRUCT, cluster_spec, spec, "Spec", ALWAYS)                                      \
+    X(S, 6, STRUCT, join_secrets, join, NULL, OPTIONAL)                                      \
+    X(S, 7, LIST, OF(ca_root, OBJECT_LIST_MAX), roots, NULL,                                 \
+      OPTIONAL) /* newest first; more than one only while they rotate */                     \
+    X(S, 8, LIST, OF(gossip_secret, OBJECT_LIST_MAX), gossip_keys, NULL, OPTIONAL)           \
+    X(S, 9, BYTES, LEN(32), unlock_key, NULL, SECRET(OPTIONAL))                              \
+    X(S, 10, LIST_STR, COUNT(16), address_pools, "DefaultAddrPool", OPTIONAL) /* CIDR */     \
+    X(S, 11, U32, RANGE(0, 29), subnet_size, "SubnetSize", OPTIONAL)                         \
+    X(S, 12, U32, RANGE(0, 65535), data_port, "DataPathPort", OPTIONAL)                      \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL) /* forced new clusters raise it */             \
+    X(S, 14, TIME, ANY, gossip_key_rotated_at, NULL, OPTIONAL)                               \
+    X(S, 15, U64, ANY, gossip_key_index, NULL,                                               \
+      OPTIONAL) /* of the log: when the newest key was made */                               \
+    X(S, 16, DURATION, RANGE(0, INT64_MAX), gossip_key_period, NULL, OPTIONAL) /* 0: 12 h */ \
+    X(S, 17, BYTES, LEN(32), backup_key, NULL, SECRET(OPTIONAL))               /* absent: derived */
 FIELDS_STRUCT(cluster, CLUSTER_FIELDS);
 
 /* A node that was removed: rejected until its certificate has expired. Its id is the node's. */

@@ -72,6 +72,11 @@ TEST(test_bad_values_are_refused)
         { "--log-format", "xml" },
         { "--state-dir", "relative" },
         { "--cgroup-parent", "up" },
+        { "--backup-dir", "relative" },
+        { "--backup-keep", "3" },
+        { "--backup-interval", "1h" },
+        { "--backup-dir=/b", "--backup-keep=0" },
+        { "--backup-dir=/b", "--backup-interval=10" },
         { "--no-such", "option" },
         { "an", "argument" },
         { "--egress-subnet", "10.1.1.1/16" },
@@ -110,8 +115,11 @@ static void escape(const char *text, char *out)
 TEST(test_the_manual_page_has_the_options_in_the_same_words)
 {
     const char *page = read_page();
+    struct options all;
 
-    for (const struct option_def *o = daemon_command.options; o->name != NULL; o++) {
+    options_expand(daemon_command.options, &all);
+    for (size_t i = 0; i < all.count; i++) {
+        const struct option_def *o = all.items[i].def;
         char name[64], value[64] = "", help[512], entry[1024];
 
         escape(o->name, name);

@@ -1,0 +1,80 @@
+#include "node/backup/backup_file.h"
+
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "node/disk/state_file.h"
+
+int backup_file_read(int fd, const uint8_t key[BACKUP_KEY_LEN], struct backup *out,
+                     struct fault *why)
+{
+    struct buf bytes;
+    int rc;
+
+    *out = (struct backup){ 0 };
+    buf_init(&bytes, BACKUP_LEN_MAX);
+    rc = state_fd_read(fd, &bytes);
+    rc = rc < 0 ? fault_system(why, rc, "cannot read the backup")
+                : backup_decode(buf_slice(&bytes), key, out, why);
+    buf_deinit(&bytes);
+    return rc;
+}
+
+static int write_verified(int fd, struct slice bytes, const uint8_t key[BACKUP_KEY_LEN],
+                          struct backup *out, struct fault *why)
+{
+    int rc = state_fd_write(fd, bytes);
+
+    if (rc == 0 && (fsync(fd) < 0 || lseek(fd, 0, SEEK_SET) < 0))
+        rc = err_errno();
+    if (rc < 0)
+        return fault_system(why, rc, "cannot write the backup");
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* a hint: read the disk, not the cache */
+    return backup_file_read(fd, key, out, why);
+}
+
+/* Changes `path`. Best effort: network file systems and write-only directories refuse it. */
+static void sync_directory_of(char *path)
+{
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): glibc's changes only its argument */
+    int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0)
+        return;
+    (void)fsync(fd);
+    (void)close(fd);
+}
+
+int backup_file_write(const char *path, struct slice bytes, const uint8_t key[BACKUP_KEY_LEN],
+                      struct backup *out, struct fault *why)
+{
+    char temp[PATH_MAX];
+    struct stat st;
+    int fd, rc;
+
+    *out = (struct backup){ 0 };
+    if (lstat(path, &st) == 0 && !S_ISREG(st.st_mode)) /* renaming would replace a device or link */
+        return fault_set(why, ERR_INVALID, "must be a regular file or a new name");
+    if (snprintf(temp, sizeof(temp), "%s.XXXXXX", path) >= (int)sizeof(temp))
+        return fault_system(why, -ENAMETOOLONG, "cannot create the backup");
+    fd = mkostemp(temp, O_CLOEXEC);
+    if (fd < 0)
+        return fault_system(why, err_errno(), "cannot create the backup");
+    rc = write_verified(fd, bytes, key, out, why);
+    (void)close(fd); /* synced */
+    if (rc == 0 && rename(temp, path) < 0)
+        rc = fault_system(why, err_errno(), "cannot create the backup");
+    if (rc < 0) {
+        (void)unlink(temp); /* the first error counts */
+        backup_deinit(out);
+        return rc;
+    }
+    sync_directory_of(temp);
+    return 0;
+}

@@ -1,0 +1,13 @@
+/* node/backup/restore.h - What changes in a cluster's objects when it is restored. Pure. */
+#ifndef NODE_BACKUP_RESTORE_H
+#define NODE_BACKUP_RESTORE_H
+
+#include "node/store/store.h"
+
+/* Makes `self` the only manager, as the Raft member `raft_id`. The applied index jumps beyond any that
+ * the cluster can have reached after the backup: workers and clients that have survived must never see
+ * a version decrease or repeat.  -ENOMEM, errors of store_apply() */
+NODISCARD int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id,
+                              wall_ns now);
+
+#endif /* NODE_BACKUP_RESTORE_H */

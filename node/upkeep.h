@@ -1,0 +1,17 @@
+/* node/upkeep.h - The daemon's periodic work: scheduled backups. */
+#ifndef NODE_UPKEEP_H
+#define NODE_UPKEEP_H
+
+#include "node/host/daemon_options.h"
+#include "node/member/member.h"
+
+struct upkeep;
+
+/* Call when the runtime is ready. Borrows the arguments until upkeep_close(), which must also follow
+ * an error.  -ENOMEM */
+NODISCARD int upkeep_open(uv_loop_t *loop, const struct daemon_options *options,
+                          struct member *member, struct upkeep **out);
+/* Accepts NULL, and then calls `on_closed` at once. */
+void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx);
+
+#endif /* NODE_UPKEEP_H */

@@ -1,0 +1,13 @@
+/* node/upkeep_options.h - The options of `shoal daemon` for node/upkeep.h. */
+#ifndef NODE_UPKEEP_OPTIONS_H
+#define NODE_UPKEEP_OPTIONS_H
+
+#include "node/cli/args.h"
+#include "node/host/daemon_options.h"
+
+extern const struct option_def upkeep_options[];
+
+/* *out borrows from `a`.  ERR_INVALID: the reason has been printed */
+NODISCARD int upkeep_options_read(const struct args *a, struct daemon_options *out);
+
+#endif /* NODE_UPKEEP_OPTIONS_H */

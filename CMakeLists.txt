@@ -202,7 +202,9 @@ shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object cha
   LIBS PkgConfig::CURL)
 shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
-shoal_library(node_host DIR node/host USES base node_object node_disk)
+shoal_library(node_space DIR node/space USES base node_clock node_disk runtime LIBS PkgConfig::UV
+  PURE_FILES space_rules.c)
+shoal_library(node_host DIR node/host USES base overlaynet_rules node_object node_disk node_space)
 shoal_library(node_peer DIR node/peer
   USES base runtime node_object node_cluster node_agent node_api LIBS PkgConfig::UV
   PURE_FILES image_search.c)
@@ -212,7 +214,7 @@ shoal_library(node_member DIR node/member
   PURE_FILES member_list.c)
 shoal_library(node DIR node
   USES base node_clock overlaynet_address runtime node_object node_disk node_cluster node_manager node_agent node_api
-       node_cli node_host node_logs node_peer node_member node_backup LIBS PkgConfig::UV)
+       node_cli node_host node_logs node_peer node_member node_backup node_space LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim
   USES base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity

@@ -269,7 +269,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     d->ready = true;
     show_socket(d);
     member_start(d->member);
-    if (!d->stopping && upkeep_open(&d->loop, &d->options, d->member, &d->upkeep) < 0)
+    if (!d->stopping && upkeep_open(&d->loop, &d->options, d->runtime, d->member, &d->upkeep) < 0)
         on_failed(d, "out of memory");
     sd_notify_state("READY=1");
     if (d->shutting_down) /* the signal came before the runtime was ready */
@@ -285,6 +285,7 @@ static void on_container(void *owner, enum container_event_kind kind,
         return;
     log_forwarder_on_container(d->logs, kind, info);
     member_container(d->member, kind, info);
+    upkeep_on_container(d->upkeep, info);
     if (d->api != NULL && kind != CONTAINER_EVENT_FOUND)
         api_on_container(d->api, kind, info);
 }

@@ -7,11 +7,14 @@
 #include "base/check.h"
 #include "node/backup/backup_timer.h"
 #include "node/manager/manager.h"
+#include "node/space/image_gc.h"
 
 #define TICK_MS 2000
 
 struct upkeep {
     struct member *member;
+    struct disk_watch disk;
+    struct image_gc *images;
     struct backup_timer *backups; /* NULL: none are scheduled */
     uv_timer_t tick;
     void (*on_closed)(void *ctx);
@@ -45,15 +48,41 @@ static int open_backups(struct upkeep *u, const struct backup_options *o)
     return o->dir == NULL ? 0 : backup_timer_open(&cfg, &u->backups);
 }
 
+static void find_keeper(void *ctx, const char *reference, image_gc_found done, void *owner)
+{
+    member_find_image_keeper(ctx, reference, done, owner);
+}
+
+static int open_images(struct upkeep *u, const struct daemon_options *o, struct runtime *runtime)
+{
+    const struct image_gc_config cfg = { .loop = u->tick.loop,
+                                         .state_dir = o->state_dir,
+                                         .runtime = runtime,
+                                         .disk = &u->disk,
+                                         .limits = o->images,
+                                         .ctx = u->member,
+                                         .find_keeper = find_keeper };
+
+    return image_gc_open(&cfg, &u->images);
+}
+
+void upkeep_on_container(struct upkeep *u, const struct container_info *info)
+{
+    if (u != NULL && info->image_id != NULL)
+        image_gc_note_use(u->images, info->image_id);
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct upkeep *u = timer->data;
 
+    member_set_disk_full(u->member, disk_watch_check(&u->disk) == DISK_FULL);
     member_tick(u->member);
+    image_gc_tick(u->images);
 }
 
-int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct member *member,
-                struct upkeep **out)
+int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct runtime *runtime,
+                struct member *member, struct upkeep **out)
 {
     struct upkeep *u = calloc(1, sizeof(*u));
     int rc;
@@ -62,9 +91,12 @@ int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct me
     if (u == NULL)
         return -ENOMEM;
     u->member = member;
+    u->disk = (struct disk_watch){ .dir = options->state_dir, .limit = options->disk };
     CHECK(uv_timer_init(loop, &u->tick) == 0);
     u->tick.data = u;
-    rc = open_backups(u, &options->backup);
+    rc = open_images(u, options, runtime);
+    if (rc == 0)
+        rc = open_backups(u, &options->backup);
     return rc < 0 ? rc : uv_timer_start(&u->tick, on_tick, 0, TICK_MS);
 }
 
@@ -92,6 +124,7 @@ void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx)
     u->on_closed = on_closed;
     u->closed_ctx = ctx;
     (void)uv_timer_stop(&u->tick); /* cannot fail */
+    image_gc_close(u->images);
     if (u->backups != NULL)
         backup_timer_close(u->backups, close_tick, u);
     else

@@ -1,4 +1,4 @@
-/* node/upkeep.h - The daemon's periodic work: scheduled backups. */
+/* node/upkeep.h - The daemon's periodic work: disk space, unused images, scheduled backups. */
 #ifndef NODE_UPKEEP_H
 #define NODE_UPKEEP_H
 
@@ -10,8 +10,11 @@ struct upkeep;
 /* Call when the runtime is ready. Borrows the arguments until upkeep_close(), which must also follow
  * an error.  -ENOMEM */
 NODISCARD int upkeep_open(uv_loop_t *loop, const struct daemon_options *options,
-                          struct member *member, struct upkeep **out);
+                          struct runtime *runtime, struct member *member, struct upkeep **out);
 /* Accepts NULL, and then calls `on_closed` at once. */
 void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx);
+
+/* Any event of a container. Accepts NULL. */
+void upkeep_on_container(struct upkeep *u, const struct container_info *info);
 
 #endif /* NODE_UPKEEP_H */

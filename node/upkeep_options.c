@@ -9,6 +9,8 @@
 
 #define BACKUP_INTERVAL "1h"
 #define BACKUP_KEEP     "168"
+#define IMAGE_MIN_AGE   "5m"
+#define IMAGE_MAX_AGE   "168h"
 
 const struct option_def upkeep_options[] = {
     { .name = "backup-dir",
@@ -21,6 +23,20 @@ const struct option_def upkeep_options[] = {
     { .name = "backup-keep",
       .placeholder = "COUNT",
       .help = "number of scheduled backups to keep (default " BACKUP_KEEP ")" },
+    { .name = "disk-min-free",
+      .placeholder = "SIZE",
+      .help = "free space below which this node gets no new tasks, such as 5g or 10%; 0 for no "
+              "limit (default 5%, at most 1g)" },
+    { .name = "image-min-age",
+      .placeholder = "DURATION",
+      .help = "time for which an unused image is always kept (default " IMAGE_MIN_AGE ")" },
+    { .name = "image-max-age",
+      .placeholder = "DURATION",
+      .help = "time after which an unused image is removed if it can be fetched again, or never "
+              "(default " IMAGE_MAX_AGE ")" },
+    { .name = "image-max-size",
+      .placeholder = "SIZE",
+      .help = "total size of unused images that can be fetched again (default: no limit)" },
     OPTIONS_END,
 };
 
@@ -61,7 +77,55 @@ static int read_backup(const struct args *a, struct backup_options *out)
     return read_duration(a, "backup-interval", BACKUP_INTERVAL, &out->interval);
 }
 
+static bool parse_size(const char *text, uint64_t *out)
+{
+    int64_t bytes;
+
+    if (text[0] < '0' || text[0] > '9' || parse_bytes(text, &bytes) < 0)
+        return false;
+    *out = (uint64_t)bytes;
+    return true;
+}
+
+static int read_disk(const struct args *a, struct disk_limit *out)
+{
+    const char *text = args_text(a, "disk-min-free", "");
+    char *end;
+    unsigned long percent = strtoul(text, &end, 10);
+
+    if (!args_given(a, "disk-min-free"))
+        *out = (struct disk_limit){ .bytes = GIB, .percent = 5 };
+    else if (end > text && strcmp(end, "%") == 0 && percent <= 50)
+        *out = (struct disk_limit){ .bytes = UINT64_MAX, .percent = (unsigned)percent };
+    else if (parse_size(text, &out->bytes))
+        out->percent = 100;
+    else
+        return refuse(a, "disk-min-free", "a size such as 5g, or 0% to 50%");
+    return 0;
+}
+
+static int read_images(const struct args *a, struct image_limits *out)
+{
+    const char *size = args_text(a, "image-max-size", NULL);
+
+    *out = (struct image_limits){ .max_age = MONO_NEVER, .max_bytes = UINT64_MAX };
+    if (size != NULL && !parse_size(size, &out->max_bytes))
+        return refuse(a, "image-max-size", "a size such as 20g");
+    if (strcmp(args_text(a, "image-max-age", ""), "never") != 0 &&
+        read_duration(a, "image-max-age", IMAGE_MAX_AGE, &out->max_age) < 0)
+        return ERR_INVALID;
+    if (read_duration(a, "image-min-age", IMAGE_MIN_AGE, &out->min_age) < 0)
+        return ERR_INVALID;
+    if (args_given(a, "image-max-age") && out->max_age < out->min_age)
+        return refuse(a, "image-max-age", "at least as long as --image-min-age");
+    return 0;
+}
+
 int upkeep_options_read(const struct args *a, struct daemon_options *out)
 {
-    return read_backup(a, &out->backup);
+    int rc = read_backup(a, &out->backup);
+
+    if (rc == 0)
+        rc = read_disk(a, &out->disk);
+    return rc < 0 ? rc : read_images(a, &out->images);
 }

@@ -309,6 +309,13 @@ NODISCARD int runtime_logs_offline(const char *state_dir, const char *key,
 
 /* --- Images ---------------------------------------------------------------------------- */
 
+/* Stored, and sent to other nodes. Of an image with several names the lowest number counts. */
+enum image_origin {
+    IMAGE_LOCAL = 0, /* loaded, imported, built or tagged here, or unknown */
+    IMAGE_FROM_REGISTRY = 1,
+    IMAGE_FROM_PEER = 2,
+};
+
 struct image_info {
     const char *id;                  /* config digest, "sha256:.." */
     const char *manifest_digest;     /* of this host's platform */
@@ -322,6 +329,7 @@ struct image_info {
     uint64_t size;            /* of its layers, unpacked */
     uint64_t blob_size;       /* of its blobs as stored and served */
     uint32_t container_count; /* that use it */
+    enum image_origin origin;
 };
 
 typedef void (*runtime_image_done)(void *owner, int err, const char *message,

@@ -28,10 +28,30 @@ static const struct option_def update_options[] = {
     OPTIONS_END,
 };
 
+static void add_problems(struct listing *t, const json_t *node)
+{
+    static const struct {
+        const char *member, *text;
+    } problems[] = {
+        { "DiskFull", "disk full" },
+        { "LogLags", "log lags" },
+        { "DuplicateIdentity", "duplicate identity" },
+    };
+    const json_t *reported = at(node, "Description.Problems");
+    char text[64] = ""; /* all of them fit */
+    size_t len = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(problems); i++)
+        if (json_is_true(json_object_get(reported, problems[i].member)))
+            len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s", len > 0 ? ", " : "",
+                                    problems[i].text);
+    listing_add(t, text);
+}
+
 static int run_list(struct invocation *in)
 {
     static const char *const titles[] = {
-        "ID", "HOSTNAME", "STATUS", "AVAILABILITY", "MANAGER STATUS", "ADDRESS", NULL
+        "ID", "HOSTNAME", "STATUS", "AVAILABILITY", "MANAGER STATUS", "ADDRESS", "PROBLEMS", NULL
     };
     json_t *nodes = get_json(in, "/nodes"), *info;
     struct listing t;
@@ -52,6 +72,7 @@ static int run_list(struct invocation *in)
         listing_add(&t, text_at(n, "Spec.Availability"));
         listing_add(&t, json_is_true(at(n, "ManagerStatus.Leader")) ? "leader" : reach);
         listing_add(&t, text_at(n, "Status.Addr"));
+        add_problems(&t, n);
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);

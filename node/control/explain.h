@@ -53,7 +53,8 @@ FIELDS_ENUM(why_code, WHY_CODE_LIST);
     E(WHY_FILTER_CONSTRAINT, 6, "constraint") \
     E(WHY_FILTER_PLATFORM, 7, "platform")     \
     E(WHY_FILTER_HOST_PORT, 8, "host_port")   \
-    E(WHY_FILTER_REPLICAS, 9, "max_replicas")
+    E(WHY_FILTER_REPLICAS, 9, "max_replicas") \
+    E(WHY_FILTER_DISK, 10, "disk_full")
 FIELDS_ENUM(why_filter_kind, WHY_FILTER_KIND_LIST);
 
 /* Nodes that one filter excludes, and an example: for resources the node with most of them free. A

@@ -48,6 +48,8 @@ static enum why_filter_kind kind_of(const struct verdict *v, const struct task *
         return WHY_FILTER_HOST_PORT;
     case FILTER_MAX_REPLICAS:
         return WHY_FILTER_REPLICAS;
+    case FILTER_DISK:
+        return WHY_FILTER_DISK;
     case FILTER_COUNT:
         break;
     }
@@ -214,6 +216,11 @@ static void describe_filter(struct explainer *e, struct why_filter *f, size_t al
                      " of %zu nodes (on %s by service "
                      "%s)",
                      f->port, f->nodes, all, f->node, f->service == NULL ? "" : f->service);
+        return;
+    case WHY_FILTER_DISK:
+        explain_text(e, &f->message,
+                     "the disk is full on %" PRIu64 " of %zu nodes (for example %s)", f->nodes, all,
+                     f->node);
         return;
     case WHY_FILTER_REPLICAS:
         explain_text(e, &f->message,

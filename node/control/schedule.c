@@ -297,6 +297,8 @@ static enum filter refusal(struct plan *p, const struct task *t, const struct ca
     if (placement != NULL && placement->max_replicas != 0 &&
         c->service_tasks >= placement->max_replicas)
         return FILTER_MAX_REPLICAS;
+    if (c->node->description.problems.disk_full)
+        return FILTER_DISK;
     return FILTER_COUNT;
 }
 

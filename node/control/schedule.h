@@ -1,8 +1,8 @@
 /* node/control/schedule.h - Chooses the node of a task. Pure.
  *
  * Filters exclude unsuitable nodes, in this order: ready and active, reservations, constraints,
- * platform, host ports, replicas per node. Of the others the best is chosen by the spread
- * preferences, then fewest tasks of the service (a node on which it failed recently counts as full;
+ * platform, host ports, replicas per node, disk space. Of the others the best is chosen by the
+ * spread preferences, then fewest tasks of the service (a node on which it failed recently counts as full;
  * the task that this one replaces does not count), then fewest tasks, then least reserved memory,
  * then the id. */
 #ifndef NODE_CONTROL_SCHEDULE_H
@@ -21,13 +21,14 @@ void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
 
 /* X(filter, Docker's text, position of the number of nodes), in Docker's order: a node is counted
  * for the first filter that excludes it. */
-#define FILTER_LIST(X)                                           \
-    X(READY, "not available for new tasks", BEFORE)              \
-    X(RESOURCES, "insufficient resources", AFTER)                \
-    X(CONSTRAINT, "scheduling constraints not satisfied", AFTER) \
-    X(PLATFORM, "unsupported platform", AFTER)                   \
-    X(HOST_PORT, "host-mode port already in use", AFTER)         \
-    X(MAX_REPLICAS, "max replicas per node limit exceed", NOWHERE)
+#define FILTER_LIST(X)                                             \
+    X(READY, "not available for new tasks", BEFORE)                \
+    X(RESOURCES, "insufficient resources", AFTER)                  \
+    X(CONSTRAINT, "scheduling constraints not satisfied", AFTER)   \
+    X(PLATFORM, "unsupported platform", AFTER)                     \
+    X(HOST_PORT, "host-mode port already in use", AFTER)           \
+    X(MAX_REPLICAS, "max replicas per node limit exceed", NOWHERE) \
+    X(DISK, "disk full", AFTER)
 
 enum filter {
 #define FILTER_ENUM(name, text, number) FILTER_##name,

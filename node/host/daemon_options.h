@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "base/log.h"
+#include "node/space/space_rules.h"
 
 #define DAEMON_PATH_MAX   3072
 #define DAEMON_CGROUP_MAX 200 /* what runtime_open accepts */
@@ -35,6 +36,8 @@ struct daemon_options {
     const char *registries;    /* path of the file that docs/registries.md describes */
     bool shut_down;            /* stop all containers instead of running a node */
     struct backup_options backup;
+    struct disk_limit disk;
+    struct image_limits images;
     enum log_level log_level;
     enum log_format log_format;
 };

@@ -17,6 +17,7 @@
 void member_serve(struct member *m)
 {
     m->serving = true;
+    (void)problems_describe(m); /* the first HELLO follows */
     agent_driver_start(m->agent);
     m->finder.deadline = 0;
     traffic_turn(m);
@@ -143,8 +144,25 @@ void member_container(struct member *m, enum container_event_kind kind,
         agent_driver_container_event(m->agent, kind, info);
 }
 
+void member_find_image_keeper(struct member *m, const char *reference, member_keeper_found done,
+                              void *owner)
+{
+    if (m->images == NULL || m->is_closing)
+        done(owner, ERR_UNAVAILABLE, IMAGE_LOCAL);
+    else
+        images_find_keeper(m->images, reference, done, owner);
+}
+
+void member_set_disk_full(struct member *m, bool is_full)
+{
+    m->problems.is_disk_full = is_full;
+}
+
 void member_tick(struct member *m)
 {
+    if (m->state != MEMBER_ACTIVE)
+        return;
+    problems_tick(m);
     restore_call_workers(m);
 }
 

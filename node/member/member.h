@@ -134,8 +134,14 @@ typedef void (*member_image_resolved)(void *owner, int err, const char *message,
 void member_resolve_image(struct member *m, const char *reference, const struct registry_auth *auth,
                           member_image_resolved done, void *owner);
 
-/* Call every few seconds. */
-void member_tick(struct member *m);
+/* As images_find_keeper() there. */
+typedef void (*member_keeper_found)(void *owner, int err, enum image_origin origin);
+void member_find_image_keeper(struct member *m, const char *reference, member_keeper_found done,
+                              void *owner);
+
+/* The next tick reports it to the managers. */
+void member_set_disk_full(struct member *m, bool is_full);
+void member_tick(struct member *m); /* call every few seconds */
 
 /* Events of the runtime since member_start(). */
 void member_container(struct member *m, enum container_event_kind kind,

@@ -81,6 +81,7 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     }
     member_show_cert(m);
     memcpy(m->description.issuer, cert->issuer, CLUSTER_KEY_LEN);
+    m->description.cert_expires_at = cert->not_after;
     traffic_describe(m);
     log_info("member", "new certificate as %s",
              enum_text(&node_role_names, (int)m->identity.cert.role));

@@ -145,6 +145,7 @@ void member_wipe(struct member *m)
     fields_deinit(&member_file_type, &m->file);
     fields_deinit(&cluster_record_type, &m->record);
     m->has_record = m->has_unlock_key = false;
+    m->problems.duplicate_until = 0;
     sodium_memzero(m->data_key, sizeof(m->data_key));
     sodium_memzero(m->unlock_key, sizeof(m->unlock_key));
 }

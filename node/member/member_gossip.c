@@ -8,6 +8,8 @@
 #include "node/clock/clock.h"
 #include "node/member/member_impl.h"
 
+#define DUPLICATE_SHOWN_NS (180 * NS_PER_S) /* gossip repeats its notice before that */
+
 /* A node that is not in the assignment yet has its certificate in its metadata. */
 static void judge_candidate(struct member *m, const struct gossip_notice *notice)
 {
@@ -95,6 +97,7 @@ static void on_notice(void *ctx, const struct gossip_notice *notice)
             log_warn("gossip", "cannot save the boot epoch");
         break;
     case GOSSIP_NOTICE_CONFLICT:
+        m->problems.duplicate_until = uv_hrtime() + DUPLICATE_SHOWN_NS;
         log_error("gossip", "another process runs with this node's identity: one of the two must "
                             "leave the cluster and join it again");
         break;

@@ -54,6 +54,12 @@ struct leave {
     bool is_let_go; /* raft has removed this manager */
 };
 
+struct problems {
+    bool is_disk_full, lags;
+    mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
+    mono_ns duplicate_until;
+};
+
 struct member {
     struct member_config cfg;
     enum member_state state;
@@ -66,6 +72,7 @@ struct member {
     bool has_unlock_key;
     bool is_runtime_ready;
     struct node_description description;
+    struct problems problems;
     char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */
     char data_addr[HOST_ADDRESS_LEN];
     unsigned data_port;
@@ -152,6 +159,10 @@ void recover_on_leading(struct member *m);
 void join_on_manager(struct member *m);
 void join_is_late(struct member *m);
 void leave_on_removed(struct member *m); /* raft has removed this manager */
+
+/* member_problems.c */
+bool problems_describe(struct member *m); /* updates m->description; true: it has changed */
+void problems_tick(struct member *m);
 
 /* member_backup.c */
 void restore_on_leading(struct member *m);

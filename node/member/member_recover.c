@@ -38,6 +38,7 @@ static int take_addresses(struct member *m, const struct api_init *init)
     m->description.gossip_key = old.gossip_key;
     m->description.gossip_key_newest = old.gossip_key_newest;
     fields_deinit(&node_description_type, &old);
+    (void)problems_describe(m); /* reported in any case */
     traffic_describe(m);
     return 0;
 }

@@ -46,6 +46,12 @@ FIELDS_STRUCT(engine_plugin, ENGINE_PLUGIN_FIELDS);
     X(S, 3, LIST, OF(engine_plugin, OBJECT_LIST_MAX), plugins, "Plugins", OPTIONAL)
 FIELDS_STRUCT(engine, ENGINE_FIELDS);
 
+#define NODE_PROBLEMS_FIELDS(X, S)                                                          \
+    X(S, 1, BOOL, ANY, disk_full, "DiskFull", OPTIONAL) /* it gets no new tasks */          \
+    X(S, 2, BOOL, ANY, log_lags, "LogLags", OPTIONAL)   /* a manager that cannot keep up */ \
+    X(S, 3, BOOL, ANY, duplicate_identity, "DuplicateIdentity", OPTIONAL) /* a cloned machine */
+FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
+
 /* Reported by the node when it joins and when something changes. */
 #define NODE_DESCRIPTION_FIELDS(X, S)                                                             \
     X(S, 1, STR, LEN(256), hostname, "Hostname", OPTIONAL)                                        \
@@ -61,7 +67,9 @@ FIELDS_STRUCT(engine, ENGINE_FIELDS);
       OPTIONAL) /* root CA key that signed its certificate */                                     \
     X(S, 11, U64, ANY, lost_raft_id, NULL,                                                        \
       OPTIONAL)                                  /* its disk lost the log of that Raft member */  \
-    X(S, 12, BOOL, ANY, stopped, NULL, OPTIONAL) /* its daemon is; containers and traffic go on */
+    X(S, 12, BOOL, ANY, stopped, NULL, OPTIONAL) /* its daemon is; its containers run */          \
+    X(S, 13, STRUCT, node_problems, problems, "Problems", OPTIONAL)                               \
+    X(S, 14, TIME, ANY, cert_expires_at, "CertExpiresAt", OPTIONAL)
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);
 
 #define NODE_STATUS_FIELDS(X, S)                                         \

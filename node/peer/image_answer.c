@@ -11,6 +11,7 @@ FIELDS_DEFINE(image_answer, IMAGE_ANSWER_FIELDS);
 struct question {
     struct runtime *runtime;
     wall_ns named_at;
+    enum image_origin origin;
     image_answer_done done;
     void *owner;
 };
@@ -19,7 +20,7 @@ static void on_described(void *owner, int err, const char *message,
                          const struct distribution_info *info)
 {
     struct question *q = owner;
-    struct image_answer answer = { .named_at = q->named_at };
+    struct image_answer answer = { .named_at = q->named_at, .origin = q->origin };
 
     (void)message;
     if (err == 0)
@@ -48,6 +49,7 @@ static void on_inspected(void *owner, int err, const char *message, const struct
         return;
     }
     q->named_at = image->named_at;
+    q->origin = image->origin;
     (void)snprintf(by_digest, sizeof(by_digest), "image@%s",
                    image->index_digest[0] != '\0' ? image->index_digest : image->manifest_digest);
     runtime_image_distribution(q->runtime, by_digest, NULL, on_described, q);

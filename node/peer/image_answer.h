@@ -8,12 +8,13 @@
 #define IMAGE_ANSWER_LEN_MAX (64 * KIB) /* encoded */
 
 /* `digest` is that of the index if there is one, so that nodes of every platform can use it. */
-#define IMAGE_ANSWER_FIELDS(X, S)                                                   \
-    X(S, 1, STR, LEN(1, 128), digest, NULL, REQUIRED)                               \
-    X(S, 2, STR, LEN(256), media_type, NULL, OPTIONAL)                              \
-    X(S, 3, U64, ANY, size, NULL, OPTIONAL)                                         \
-    X(S, 4, LIST_STR, COUNT(256), platforms, NULL, OPTIONAL) /* "linux/arm64/v8" */ \
-    X(S, 5, TIME, ANY, named_at, NULL, OPTIONAL) /* by a user of that node; 0 = by none */
+#define IMAGE_ANSWER_FIELDS(X, S)                                                          \
+    X(S, 1, STR, LEN(1, 128), digest, NULL, REQUIRED)                                      \
+    X(S, 2, STR, LEN(256), media_type, NULL, OPTIONAL)                                     \
+    X(S, 3, U64, ANY, size, NULL, OPTIONAL)                                                \
+    X(S, 4, LIST_STR, COUNT(256), platforms, NULL, OPTIONAL) /* "linux/arm64/v8" */        \
+    X(S, 5, TIME, ANY, named_at, NULL, OPTIONAL) /* by a user of that node; 0 = by none */ \
+    X(S, 6, U32, ANY, origin, NULL, OPTIONAL)    /* enum image_origin */
 FIELDS_STRUCT(image_answer, IMAGE_ANSWER_FIELDS);
 
 /* `answer` is NULL on an error, else borrowed for the call. */

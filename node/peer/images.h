@@ -55,4 +55,11 @@ typedef void (*images_resolved)(void *owner, int err, const char *message,
 void images_resolve(struct images *im, const char *reference, const struct registry_auth *auth,
                     images_resolved done, void *owner);
 
+/* Looks for another node that allows this one to remove its copy of an image: one that has the original,
+ * has pulled it, or has a copy and a lower id. `origin` is that node's. No registry is asked. `done`
+ * exactly once, perhaps before it returns.  ERR_NOT_FOUND */
+typedef void (*images_keeper_found)(void *owner, int err, enum image_origin origin);
+void images_find_keeper(struct images *im, const char *reference, images_keeper_found done,
+                        void *owner);
+
 #endif /* NODE_PEER_IMAGES_H */

@@ -27,6 +27,7 @@ struct resolution {
     char reference[IMAGES_REFERENCE_MAX];
     char registry[256];
     images_resolved done;
+    images_keeper_found on_keeper; /* instead of `done`: images_find_keeper() */
     void *owner;
     unsigned calls; /* that will come back, with this as their owner */
 
@@ -108,7 +109,10 @@ static void end(struct resolution *r, int err, const char *message,
     list_remove(&r->link);
     r->images = NULL;
     images_run_timer(im);
-    r->done(r->owner, err, message, info);
+    if (r->on_keeper != NULL)
+        r->on_keeper(r->owner, err, (enum image_origin)r->best.origin);
+    else
+        r->done(r->owner, err, message, info);
     free_if_over(r);
 }
 
@@ -162,10 +166,23 @@ static void advance(struct resolution *r);
 
 /* --- Answers */
 
-/* Takes the contents of `a`. */
-static void consider(struct resolution *r, struct image_answer *a)
+static bool is_source(const struct image_answer *a)
 {
-    if (r->best.digest == NULL || a->named_at > r->best.named_at) {
+    return a->digest != NULL && (a->origin == IMAGE_LOCAL || a->origin == IMAGE_FROM_REGISTRY);
+}
+
+static bool is_better(const struct resolution *r, const struct id *node,
+                      const struct image_answer *a)
+{
+    if (r->on_keeper == NULL)
+        return r->best.digest == NULL || a->named_at > r->best.named_at;
+    return is_source(a) || (a->origin == IMAGE_FROM_PEER && id_cmp(node, &r->images->cfg.self) < 0);
+}
+
+/* Takes the contents of `a`. */
+static void consider(struct resolution *r, const struct id *node, struct image_answer *a)
+{
+    if (is_better(r, node, a)) {
         fields_deinit(&image_answer_type, &r->best);
         r->best = *a;
         *a = (struct image_answer){ 0 };
@@ -185,7 +202,7 @@ static void on_own_answer(void *owner, int err, const struct image_answer *answe
     }
     r->has_own_answer = true;
     if (err == 0 && fields_copy(&image_answer_type, answer, &copy) == 0)
-        consider(r, &copy);
+        consider(r, &r->images->cfg.self, &copy);
     advance(r);
 }
 
@@ -242,7 +259,7 @@ static void on_closed(void *ctx, struct link_stream *s, int reason)
     if (r->images != NULL) {
         if (reason == 0 &&
             fields_decode(&image_answer_type, buf_slice(&q->answer), &answer, NULL) == 0)
-            consider(r, &answer);
+            consider(r, &q->node, &answer);
         image_search_answer(&r->nodes, &q->node, has_answered ? ANSWER_NO : ANSWER_NONE);
         advance(r);
     } else {
@@ -300,6 +317,11 @@ static bool ask_nodes(struct resolution *r)
 
 static void advance(struct resolution *r)
 {
+    if (r->on_keeper != NULL) {
+        if (is_source(&r->best) || ask_nodes(r))
+            end(r, r->best.digest != NULL ? 0 : ERR_NOT_FOUND, "", NULL);
+        return;
+    }
     if (!ask_nodes(r) || !r->has_own_answer)
         return;
     if (r->is_registry_silent) {
@@ -328,6 +350,25 @@ void images_resolve_close(struct images *im)
 
     while ((link = list_first(&im->resolutions)) != NULL)
         end(CONTAINER_OF(link, struct resolution, link), ERR_CLOSED, "this node is stopping", NULL);
+}
+
+void images_find_keeper(struct images *im, const char *reference, images_keeper_found done,
+                        void *owner)
+{
+    struct resolution *r = calloc(1, sizeof(*r));
+
+    if (r == NULL || images_list_candidates(im, &r->nodes) < 0) {
+        free(r);
+        done(owner, -ENOMEM, IMAGE_LOCAL);
+        return;
+    }
+    r->images = im;
+    r->on_keeper = done;
+    r->owner = owner;
+    (void)snprintf(r->reference, sizeof(r->reference), "%s", reference); /* cut: not found */
+    list_push_back(&im->resolutions, &r->link);
+    images_run_timer(im);
+    advance(r);
 }
 
 void images_resolve(struct images *im, const char *reference, const struct registry_auth *auth,

@@ -110,6 +110,14 @@ void runtime_image_list(struct runtime *rt,
 
 /* --- Tag */
 
+/* Tagging "web:1@sha256:.." as "web:1" completes a pull, and leaves the image's origin as it is. */
+static enum image_origin origin_of_tag(const char *name, const char *tag)
+{
+    size_t len = strlen(tag);
+
+    return strncmp(name, tag, len) == 0 && name[len] == '@' ? IMAGE_FROM_PEER : IMAGE_LOCAL;
+}
+
 static int run_tag(struct job *job)
 {
     struct image_job *j = CONTAINER_OF(job, struct image_job, job);
@@ -129,6 +137,7 @@ static int run_tag(struct job *job)
                         &(struct image_meaning){ .manifest = image.manifest,
                                                  .config = image.config_digest,
                                                  .index = image.index,
+                                                 .origin = origin_of_tag(j->name, j->other),
                                                  .named_at = runtime_wall_now() },
                         &job->fault);
     image_deinit(&image);

@@ -33,6 +33,16 @@ static const char *const *array_of(const struct str_list *list)
     return (const char *const *)array;
 }
 
+static enum image_origin origin_of(const struct image_references *refs, const struct digest *id)
+{
+    uint32_t origin = IMAGE_FROM_PEER;
+
+    for (size_t i = 0; i < refs->names.count; i++)
+        if (strcmp(refs->names.items[i].value.config, id->text) == 0)
+            origin = MIN(origin, refs->names.items[i].value.origin);
+    return (enum image_origin)origin;
+}
+
 static int collect_names(struct image_store *store, struct image_description *d)
 {
     struct image_references refs;
@@ -47,6 +57,7 @@ static int collect_names(struct image_store *store, struct image_description *d)
             continue;
         rc = str_list_append(strchr(name, '@') != NULL ? &d->repo_digests : &d->names, name);
     }
+    d->info.origin = origin_of(&refs, &d->id);
     fields_deinit(&image_references_type, &refs);
     return rc;
 }

@@ -190,6 +190,7 @@ static int register_image(struct image_job *j, const struct reference *ref,
     if (rc < 0)
         return rc;
     meaning.config = image.config_digest;
+    meaning.origin = IMAGE_FROM_PEER;
     rc = set_names(store, ref, &meaning, &job->fault);
     image.index = meaning.index;
     if (rc == 0)

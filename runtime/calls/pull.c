@@ -205,6 +205,7 @@ static int name_it(struct pull *p, const struct image *image)
     char name[REFERENCE_TEXT_MAX], repository[REFERENCE_TEXT_MAX - 80];
     struct image_meaning meaning = { .manifest = p->manifest_digest,
                                      .config = image->config_digest,
+                                     .origin = IMAGE_FROM_REGISTRY,
                                      .named_at = runtime_wall_now() };
     int rc;
 

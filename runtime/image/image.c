@@ -173,7 +173,8 @@ int image_set_name(struct image_store *store, const char *name, const struct ima
     const struct image_reference fresh = { .manifest = manifest.text,
                                            .config = config.text,
                                            .index = index.text[0] == '\0' ? NULL : index.text,
-                                           .named_at = meaning->named_at };
+                                           .named_at = meaning->named_at,
+                                           .origin = meaning->origin };
     char placeholder[DIGEST_TEXT_LEN + 2];
     const struct image_reference *before;
     int rc = 0;

@@ -17,7 +17,8 @@
     X(S, 2, STR, LEN(DIGEST_TEXT_LEN, DIGEST_TEXT_LEN), config, "Config", REQUIRED)             \
     /* the index that the manifest was chosen from, kept so that the digest stays resolvable */ \
     X(S, 3, STR, LEN(DIGEST_TEXT_LEN), index, "Index", OPTIONAL)                                \
-    X(S, 4, TIME, ANY, named_at, "NamedAt", OPTIONAL) /* by a user of this host */
+    X(S, 4, TIME, ANY, named_at, "NamedAt", OPTIONAL) /* by a user of this host */              \
+    X(S, 5, U32, RANGE(0, IMAGE_FROM_PEER), origin, "Origin", OPTIONAL)
 FIELDS_STRUCT(image_reference, IMAGE_REFERENCE_FIELDS);
 
 #define IMAGE_REFERENCES_FIELDS(X, S) \
@@ -77,6 +78,7 @@ struct image_meaning {
     struct digest manifest, config;
     struct digest index; /* "" = none */
     wall_ns named_at;
+    enum image_origin origin;
 };
 
 /* Points `name` (full, or NULL for a nameless image) at an image. An image that loses its last

@@ -18,8 +18,8 @@ shoal 3 image import "$WORK/image.tar" web:1 >/dev/null
 curl -sf --unix-socket "$WORK/3/run/shoal.sock" -o "$WORK/saved.tar" http://shoal/images/web:1/get
 curl -sf --unix-socket "$WORK/4/run/shoal.sock" --data-binary "@$WORK/saved.tar" http://shoal/images/load >/dev/null
 echo hidden | shoal 1 secret create key - >/dev/null
-shoal 1 service create -d --name web --mode global --secret key -p 8080:80 --stop-grace-period 0s web:1 \
-    sh -c "$(web_server "\$(cat /run/secrets/key)")" >/dev/null
+shoal 1 service create -d --name web --mode global -p 8080:80 --stop-grace-period 0s web:1 \
+    sh -c "$(web_server v1)" >/dev/null
 expect_running 1 web 3
 for i in 1 2 3 4 5; do # more than other requests may have
     head -c 900000 /dev/urandom | shoal 1 config create "large$i" - >/dev/null
@@ -61,8 +61,10 @@ within 60 runs_command 4 httpd || fail "the manager's task does not run again"
 within 60 node_is 4 1 down || fail "the lost manager is not down"
 within 60 running_off 4 web 2 1 || fail "the service does not run on the two nodes"
 [ "$(containers 3)" = "$kept" ] || fail "the worker's container was replaced"
-answers() { [ "$(ask 3)" = "hidden $(shoal 4 ps -q)" ]; }
-within 60 answers || fail "the new task does not answer with the secret through the worker"
+shoal 4 service create -d --name new --constraint node.hostname==h4 --secret key -p 8081:80 web:1 \
+    sh -c "$(web_server "\$(cat /run/secrets/key)")" >/dev/null
+answers() { ask 3 8081 | grep -q ^hidden; }
+within 60 answers || fail "a task on the manager does not answer with the secret through the worker"
 
 say "-- It survives a restart, and a new manager gets the state"
 daemon_kill 4

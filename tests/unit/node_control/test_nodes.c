@@ -127,12 +127,42 @@ TEST(test_a_manager_that_lost_its_log_becomes_another_member_of_raft)
     world_deinit(&w);
 }
 
+static void report_problems(struct world *w, uint64_t sequence, struct node_problems problems)
+{
+    struct node_description changed = { .problems = problems };
+    struct report report = { .sequence = sequence, .description = &changed };
+
+    assert_int_equal(control_reported(w->control, &w->nodes[0], &report, w->now), 0);
+    (void)world_settle(w);
+    world_agents(w);
+}
+
+TEST(test_a_node_with_a_full_disk_keeps_its_tasks_and_gets_no_more)
+{
+    struct world w;
+    struct id web;
+
+    world_init(&w, 1);
+    web = world_create(&w, "web", 1, (struct task_spec){ 0 }, NULL);
+    world_agents(&w);
+    report_problems(&w, 1000, (struct node_problems){ .disk_full = true });
+    world_change(&w, &web, 2, "web:1", NULL);
+    assert_int_equal(world_count(&w, &web, TASK_RUNNING), 1);
+    assert_string_equal(world_task(&w, &web, 2)->status.err,
+                        "no suitable node (disk full on 1 node)");
+    report_problems(&w, 2000, (struct node_problems){ 0 });
+    world_agents(&w);
+    assert_int_equal(world_count(&w, &web, TASK_RUNNING), 2);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_a_change_of_the_spec_outdates_a_version),
         cmocka_unit_test(test_an_old_node_object_needs_its_exact_version),
         cmocka_unit_test(test_a_daemon_that_is_stopped_for_a_moment_keeps_its_tasks),
+        cmocka_unit_test(test_a_node_with_a_full_disk_keeps_its_tasks_and_gets_no_more),
         cmocka_unit_test(test_a_manager_that_lost_its_log_becomes_another_member_of_raft),
     };
 

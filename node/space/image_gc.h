@@ -1,0 +1,36 @@
+/* node/space/image_gc.h - Removes unused images that this node can fetch again.
+ *
+ *     loaded, imported, built or tagged here   never removed: it may be the cluster's only copy
+ *     pulled from a registry, by any node      removed
+ *     any other copy from another node         removed if another node confirms that it keeps one */
+#ifndef NODE_SPACE_IMAGE_GC_H
+#define NODE_SPACE_IMAGE_GC_H
+
+#include "node/space/disk_watch.h"
+#include "runtime/runtime.h"
+
+struct image_gc;
+
+typedef void (*image_gc_found)(void *owner, int err, enum image_origin origin);
+
+struct image_gc_config { /* all borrowed until image_gc_close() */
+    uv_loop_t *loop;
+    const char *state_dir; /* until the process exits */
+    struct runtime *runtime;
+    struct disk_watch *disk;
+    struct image_limits limits;
+
+    void *ctx;
+    /* As images_find_keeper() of node/peer/images.h. */
+    void (*find_keeper)(void *ctx, const char *reference, image_gc_found done, void *owner);
+};
+
+NODISCARD int image_gc_open(const struct image_gc_config *cfg, struct image_gc **out); /* -ENOMEM */
+/* Accepts NULL. It is freed when the call that it waits for has returned. */
+void image_gc_close(struct image_gc *gc);
+
+/* Call every few seconds, after disk_watch_check(). Starts a pass if one is due. */
+void image_gc_tick(struct image_gc *gc);
+void image_gc_note_use(struct image_gc *gc, const char *image_id);
+
+#endif /* NODE_SPACE_IMAGE_GC_H */

@@ -1,0 +1,67 @@
+/* When a disk is full, and which image is removed. */
+#include "node/space/space_rules.h"
+#include "tests/support/unit.h"
+
+TEST(test_the_level_follows_free_bytes_and_inodes)
+{
+    const struct disk_limit limit = { .bytes = 1000, .percent = 5 }, none = { 0 };
+    const struct {
+        const char *why;
+        struct disk_usage usage;
+        enum disk_level before, after;
+    } cases[] = {
+        { "twice the limit", { 100000, 2000, 0, 0 }, DISK_OK, DISK_OK },
+        { "at the limit", { 100000, 1000, 0, 0 }, DISK_OK, DISK_LOW },
+        { "below it", { 100000, 999, 0, 0 }, DISK_OK, DISK_FULL },
+        { "a little more is not enough", { 100000, 1249, 0, 0 }, DISK_FULL, DISK_FULL },
+        { "a quarter more is", { 100000, 1250, 0, 0 }, DISK_FULL, DISK_LOW },
+        { "a small disk has a small limit", { 2000, 200, 0, 0 }, DISK_OK, DISK_OK },
+        { "few inodes", { 100000, 90000, 1000, 49 }, DISK_OK, DISK_FULL },
+        { "a small share of many inodes", { 100000, 90000, 9000000, 20000 }, DISK_OK, DISK_OK },
+        { "a file system without a size", { 0, 0, 0, 0 }, DISK_OK, DISK_OK },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        print_message("  %s\n", cases[i].why);
+        assert_int_equal(disk_level_of(&limit, &cases[i].usage, cases[i].before), cases[i].after);
+        assert_int_equal(disk_level_of(&none, &cases[i].usage, cases[i].before), DISK_OK);
+    }
+}
+
+TEST(test_the_least_recently_used_image_is_removed_beyond_a_limit)
+{
+    const struct unused_image images[] = { { "new", 30, 1005 }, { "old", 20, 1000 } };
+    const struct {
+        const char *why;
+        wall_ns now;
+        uint64_t max_bytes;
+        enum disk_level disk;
+        bool removes;
+    } cases[] = {
+        { "within all limits", 1099, 50, DISK_OK, false },
+        { "too old", 1100, 50, DISK_OK, true },
+        { "too large together", 1010, 49, DISK_OK, true },
+        { "space is low", 1010, 50, DISK_LOW, true },
+        { "just used", 1009, 0, DISK_FULL, false },
+        { "the clock was set back", 900, 0, DISK_FULL, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct image_limits limits = { 10, 100, cases[i].max_bytes };
+
+        print_message("  %s\n", cases[i].why);
+        assert_int_equal(image_to_remove(images, 2, &limits, cases[i].disk, cases[i].now),
+                         cases[i].removes ? 1 : 2);
+        assert_int_equal(image_to_remove(NULL, 0, &limits, cases[i].disk, cases[i].now), 0);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_level_follows_free_bytes_and_inodes),
+        cmocka_unit_test(test_the_least_recently_used_image_is_removed_beyond_a_limit),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

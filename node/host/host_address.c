@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #include "base/err.h"
+#include "overlaynet/rules/interfaces.h"
 
 static void format(const struct sockaddr *a, char out[HOST_ADDRESS_LEN])
 {
@@ -120,6 +121,13 @@ int host_address_resolve(const char *text, char out[HOST_ADDRESS_LEN])
 
 /* --- What this machine has */
 
+/* These interfaces stay while the daemon restarts. */
+static bool leads_to_containers(const char *name)
+{
+    return strcmp(name, EGRESS_BRIDGE) == 0 ||
+           strncmp(name, INGRESS_IFNAME_PREFIX, strlen(INGRESS_IFNAME_PREFIX)) == 0;
+}
+
 int host_address_only(char *out, size_t len)
 {
     struct ifaddrs *all;
@@ -133,7 +141,8 @@ int host_address_only(char *out, size_t len)
         char text[HOST_ADDRESS_LEN];
 
         if (i->ifa_addr == NULL || i->ifa_addr->sa_family != AF_INET ||
-            (i->ifa_flags & IFF_LOOPBACK) != 0 || is_link_local(i->ifa_addr))
+            (i->ifa_flags & IFF_LOOPBACK) != 0 || is_link_local(i->ifa_addr) ||
+            leads_to_containers(i->ifa_name))
             continue;
         format(i->ifa_addr, text);
         if (used + strlen(text) + 3 > len)

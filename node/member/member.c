@@ -189,7 +189,8 @@ int member_begin(struct member *m, member_done done, void *owner)
 {
     static const char joining[] = "This node is already joining a swarm.";
     static const char leaving[] = "This node is leaving a swarm: try again when it has left.";
-    static const char broken[] = "This node cannot read its cluster identity. Use \"docker swarm "
+    static const char broken[] = "This node cannot read its cluster identity. Unless it has the "
+                                 "last copy of the cluster's state, use \"docker swarm "
                                  "leave --force\" to delete it.";
     static const char locked[] =
         "Swarm is encrypted and needs to be unlocked before it can be used. Please use \"docker "

@@ -57,19 +57,24 @@ static void on_granted(void *ctx, const struct enroll_result *result)
         member_finish(m, 0, "");
 }
 
+/* A recovery is the only other request that waits while the node is active. */
+static bool is_joining(const struct member *m)
+{
+    return m->done != NULL && m->state == MEMBER_ACTIVE && !m->file.recovers;
+}
+
 void join_on_manager(struct member *m)
 {
     const struct id *self = &m->identity.cert.node;
 
-    if (m->done != NULL && m->state == MEMBER_ACTIVE && m->manager != NULL &&
-        manager_leader(m->manager) != NULL &&
+    if (is_joining(m) && m->manager != NULL && manager_leader(m->manager) != NULL &&
         store_get(manager_store(m->manager), OBJECT_NODE, self) != NULL)
         member_finish(m, 0, "");
 }
 
 void join_is_late(struct member *m)
 {
-    if (m->state == MEMBER_ACTIVE)
+    if (is_joining(m))
         member_finish(m, ERR_TIMEOUT,
                       "This node joined and is being promoted to manager in the background. Check "
                       "progress with `shoal info`.");

@@ -89,7 +89,8 @@ static void on_recovered(void *owner, int err, const struct fault *why)
                   why->text[0] != '\0' ? why->text : err_text(err));
     else
         log_info("member", "recovered: this manager is the only one");
-    member_finish(m, err, why->text);
+    if (m->state == MEMBER_ACTIVE) /* else the request that waits is a leave */
+        member_finish(m, err, why->text);
 }
 
 /* Former managers that come back are workers. */

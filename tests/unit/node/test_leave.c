@@ -160,6 +160,23 @@ TEST(test_a_leave_that_the_end_interrupts_is_a_leave)
     assert_int_equal(member_state(a->member), MEMBER_NONE);
 }
 
+static void count_managers(void *owner, int err, const char *why)
+{
+    assert_string_equal(why, "");
+    assert_int_equal(err, 0);
+    *(size_t *)owner = host_count_managers(&hosts.nodes[0]);
+}
+
+TEST(test_a_recovery_is_done_only_when_the_lost_managers_are_demoted)
+{
+    size_t managers = 0;
+
+    host_node_stop(&hosts.nodes[1]);
+    member_recover(hosts.nodes[0].member, &(struct api_init){ 0 }, count_managers, &managers);
+    HOSTS_UNTIL(&hosts, managers > 0);
+    assert_int_equal(managers, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -175,6 +192,9 @@ int main(void)
                                         open_two_managers, close_hosts),
         cmocka_unit_test_setup_teardown(test_a_manager_without_quorum_leaves_by_force,
                                         open_two_managers, close_hosts),
+        cmocka_unit_test_setup_teardown(
+            test_a_recovery_is_done_only_when_the_lost_managers_are_demoted, open_two_managers,
+            close_hosts),
         cmocka_unit_test_setup_teardown(test_the_end_during_a_demotion_is_clean, open_two_managers,
                                         close_hosts),
         cmocka_unit_test_setup_teardown(test_a_leave_that_the_end_interrupts_is_a_leave,

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./dev bench cluster [memory|writes|replicas|failover|lost]..: a whole cluster of three managers in
+# ./dev bench cluster [memory|writes|replicas|failover|lost|backup]..: a whole cluster of three managers in
 # network namespaces of this machine; all parts unless some are named. ROUNDS (3) may be set.
 set -eu
 cd "$(dirname "$0")"
@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 
 need jq
 ROUNDS=${ROUNDS:-3}
-parts=${*:-memory writes replicas failover lost}
+parts=${*:-memory writes replicas failover lost backup}
 row() { printf '%-34s %s\n' "$1" "$2"; }
 
 api() { curl -sf -m 5 --unix-socket "$WORK/$1/run/shoal.sock" "http://shoal/v1.41$2"; }
@@ -107,6 +107,43 @@ bench_lost() {
     done
 }
 
+timed() { # WHAT COMMAND..
+    local started
+    started=$(milliseconds)
+    "${@:2}" >/dev/null || fail "$1"
+    row "$1" "$(($(milliseconds) - started)) ms"
+}
+
+create_configs() { # HOST COUNT: each with 192 random bytes
+    head -c $(($2 * 192)) /dev/urandom | base64 -w 256 | awk -v socket="$WORK/$1/run/shoal.sock" '
+        NR > 1 { print "next" }
+        { printf "url http://shoal/configs/create\nunix-socket %s\njson {\"Name\":\"b%d\",\"Data\":\"%s\"}\n", socket, NR, $0 }' |
+        curl -sZ -K - >/dev/null 2>&1
+}
+
+# It destroys the cluster, so it is the last part.
+bench_backup() {
+    local i lead other
+    lead=$(leader 1)
+    other=$((lead % 3 + 1))
+    create_configs "$lead" 5000
+    shoal "$lead" service create -d --name pending --replicas 5000 --constraint node.hostname==none web:1 sleep 1d >/dev/null
+    has_objects() { api "$lead" /swarm/recovery | jq -e '.Tasks + .Configs >= 10000'; }
+    within 60 has_objects || fail "10 000 objects"
+    shoal "$lead" backup-key >"$WORK/key"
+    for i in $(seq "$ROUNDS"); do timed "backup" shoal "$lead" backup "$WORK/backup"; done
+    row "  objects, bytes" "$(api "$lead" /swarm/recovery | jq '.Tasks + .Configs'), $(stat -c %s "$WORK/backup")"
+    load_start backups shoal "$lead" backup "$WORK/again"
+    row "writes during backups" "$("$SHOAL_BUILD/bench_cluster_writes" "$WORK/$lead/run/shoal.sock" 1 3)"
+    row "  backups: good, failed" "$(load_stop backups)"
+    row "writes without" "$("$SHOAL_BUILD/bench_cluster_writes" "$WORK/$lead/run/shoal.sock" 1 3)"
+    host_kill "$lead"
+    host_kill $((other % 3 + 1))
+    timed "recovery from one manager" shoal "$other" recover --yes
+    shoal "$other" leave --force >/dev/null
+    timed "restore" shoal "$other" restore --yes "$WORK/backup" <"$WORK/key"
+}
+
 # /run is in memory, as on every machine with systemd.
 for i in 1 2 3; do
     mkdir -p "$WORK/$i/run"
@@ -123,7 +160,7 @@ shoal 1 service rm warm >/dev/null
 within 20 empty || fail "the first containers do not go away"
 for part in $parts; do
     case $part in
-    memory | writes | replicas | failover | lost) "bench_$part" ;;
-    *) say "parts: memory writes replicas failover lost"; exit 2 ;;
+    memory | writes | replicas | failover | lost | backup) "bench_$part" ;;
+    *) say "parts: memory writes replicas failover lost backup"; exit 2 ;;
     esac
 done

@@ -6,11 +6,18 @@
 #include <stdbool.h>
 
 #include "base/log.h"
+#include "node/space/space_rules.h"
 
 #define DAEMON_PATH_MAX   3072
 #define DAEMON_CGROUP_MAX 200 /* what runtime_open accepts */
 
 #define GOSSIP_PORT 7946 /* if the option names none */
+
+struct backup_options {
+    const char *dir; /* of scheduled backups; NULL = none */
+    mono_ns interval;
+    unsigned keep;
+};
 
 struct daemon_options {
     const char *state_dir;     /* survives reboots */
@@ -28,6 +35,9 @@ struct daemon_options {
     const char *cgroup_parent; /* of every container; NULL = the runtime's choice */
     const char *registries;    /* path of the file that docs/registries.md describes */
     bool shut_down;            /* stop all containers instead of running a node */
+    struct backup_options backup;
+    struct disk_limit disk;
+    struct image_limits images;
     enum log_level log_level;
     enum log_format log_format;
     const char *tls_listen, *metrics_listen; /* TCP addresses of the API; NULL = none */

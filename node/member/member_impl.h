@@ -41,7 +41,8 @@
     X(S, 11, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL) /* the cluster's */              \
     /* never used again: its log is lost */                                                    \
     X(S, 12, U64, ANY, lost_raft_id, NULL, OPTIONAL)                                           \
-    X(S, 13, BOOL, ANY, recovers, NULL, OPTIONAL) /* a recovery is not complete */
+    X(S, 13, BOOL, ANY, recovers, NULL, OPTIONAL)    /* a recovery is not complete */          \
+    X(S, 14, TIME, ANY, restored_at, NULL, OPTIONAL) /* from a backup, on this node */
 FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
 
 enum leave_step { LEAVE_DEMOTING, LEAVE_LET_GO, LEAVE_STOPPING };
@@ -51,6 +52,12 @@ struct leave {
     mono_ns deadline; /* of the step */
     bool is_proposing;
     bool is_let_go; /* raft has removed this manager */
+};
+
+struct problems {
+    bool is_disk_full, lags;
+    mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
+    mono_ns duplicate_until;
 };
 
 struct member {
@@ -65,6 +72,7 @@ struct member {
     bool has_unlock_key;
     bool is_runtime_ready;
     struct node_description description;
+    struct problems problems;
     char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */
     char data_addr[HOST_ADDRESS_LEN];
     unsigned data_port;
@@ -153,6 +161,15 @@ void recover_on_leading(struct member *m);
 void join_on_manager(struct member *m);
 void join_is_late(struct member *m);
 void leave_on_removed(struct member *m); /* raft has removed this manager */
+
+/* member_problems.c */
+bool problems_describe(struct member *m); /* updates m->description; true: it has changed */
+void problems_tick(struct member *m);
+
+/* member_backup.c */
+void restore_on_leading(struct member *m);
+void restore_call_workers(
+    struct member *m); /* after a restore: dials nodes that have not returned */
 
 /* member_files.c: state on disk. member_dir writes the path of a folder to `out`. */
 const char *member_dir(const struct member *m, const char *name, char out[DAEMON_PATH_MAX + 64]);

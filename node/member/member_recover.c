@@ -38,6 +38,7 @@ static int take_addresses(struct member *m, const struct api_init *init)
     m->description.gossip_key = old.gossip_key;
     m->description.gossip_key_newest = old.gossip_key_newest;
     fields_deinit(&node_description_type, &old);
+    (void)problems_describe(m); /* reported in any case */
     traffic_describe(m);
     return 0;
 }
@@ -88,7 +89,8 @@ static void on_recovered(void *owner, int err, const struct fault *why)
                   why->text[0] != '\0' ? why->text : err_text(err));
     else
         log_info("member", "recovered: this manager is the only one");
-    member_finish(m, err, why->text);
+    if (m->state == MEMBER_ACTIVE) /* else the request that waits is a leave */
+        member_finish(m, err, why->text);
 }
 
 /* Former managers that come back are workers. */

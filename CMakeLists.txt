@@ -201,7 +201,7 @@ shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
 shoal_library(node_host DIR node/host USES base node_object node_disk)
 shoal_library(node_peer DIR node/peer
   USES base runtime node_object node_cluster node_agent node_api LIBS PkgConfig::UV
-  PURE_FILES image_search.c)
+  PURE_FILES image_relay.c image_search.c)
 shoal_library(node_member DIR node/member
   USES base node_clock gossip overlaynet runtime node_object node_disk node_store node_control node_identity
        node_cluster node_manager node_agent node_api node_host node_peer LIBS PkgConfig::UV

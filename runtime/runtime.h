@@ -451,6 +451,9 @@ NODISCARD int runtime_blob_begin(struct runtime *rt, const char *digest, uint64_
 /* Copies; done when written. ERR_TOO_LARGE: more than `size`. One write at a time. */
 void runtime_blob_write(struct blob_ingest *ingest, struct slice bytes, runtime_done done,
                         void *owner);
+/* A descriptor for pread(2) of the bytes written so far and later; they are not verified yet. It is
+ * the caller's to close and outlives the ingest. Call it between two writes.  -EMFILE */
+NODISCARD int runtime_blob_peek(const struct blob_ingest *ingest);
 /* Verifies and publishes; frees the ingest.  ERR_CORRUPT: wrong length or digest */
 void runtime_blob_commit(struct blob_ingest *ingest, runtime_done done, void *owner);
 void runtime_blob_abort(struct blob_ingest *ingest); /* not while a write is under way */

@@ -1,7 +1,7 @@
 /* A fetch, step by step:
  *     search    which node has the reference?                          image_search.h
  *     missing   which blobs of its manifest are not on this node?
- *     blobs     one after the other from that node
+ *     blobs     one after the other from that node, and from other nodes that have the image
  *     register  unpacked and named
  *     pull      no node has it: from a registry
  * An error of the other node leads back to the search, an error of this one ends the fetch. */
@@ -18,6 +18,7 @@
 #include "node/peer/image_search.h"
 #include "node/peer/images_impl.h"
 
+#define SOURCES_MAX   4 /* nodes that send blobs of one image at once */
 #define TICK_MS       200
 #define BLOB_STALL_NS (15 * NS_PER_S) /* without a byte of a blob */
 
@@ -35,7 +36,17 @@ struct question {
     struct id node;
     char digest[IMAGES_DIGEST_MAX];
     size_t digest_len;
-    bool is_open; /* the stream is */
+    bool is_open;    /* the stream is */
+    bool has_failed; /* to send a blob */
+};
+
+/* One blob from one node. */
+struct transfer {
+    struct fetch *fetch;
+    struct blob_flow *blob; /* NULL: unused */
+    struct question *source;
+    char digest[IMAGES_DIGEST_MAX];
+    uint64_t size; /* 0: unknown */
 };
 
 struct fetch {
@@ -46,16 +57,23 @@ struct fetch {
     const char *pinned; /* the reference's own digest, or NULL */
     struct image_search candidates;
     struct list questions;
-    bool is_busy; /* a call of the runtime or a blob is in progress */
-    struct blob_flow *blob;
-    char blob_digest[IMAGES_DIGEST_MAX];
-    uint64_t blob_size; /* 0: unknown */
-    struct id node;     /* the present source ... */
+    bool is_calling;  /* a call of the runtime is in progress ... */
+    bool is_outdated; /* ... and a transfer has ended since it began */
+    struct transfer transfers[SOURCES_MAX];
+    size_t transfer_count;
+    int err;                 /* ends the use of the present source, once the transfers have ended */
+    struct question *source; /* the present one ... */
     char digest[IMAGES_DIGEST_MAX];
+    char failure[160]; /* of the last source; "" = none has failed */
     struct image_login login;
 };
 
 static void search(struct fetch *f);
+
+static bool is_busy(const struct fetch *f)
+{
+    return f->is_calling || f->transfer_count > 0;
+}
 
 /* --- Completion */
 
@@ -90,18 +108,18 @@ static void end(struct fetch *f, int err, const char *message)
         w->done(w->owner, err, message);
         free(w);
     }
-    if (!f->is_busy)
+    if (!is_busy(f))
         free(f);
 }
 
 /* The call in progress has returned. False: nothing is left to do. */
 static bool is_wanted(struct fetch *f)
 {
-    f->is_busy = false;
-    f->blob = NULL;
+    f->is_calling = false;
     if (f->images != NULL)
         return true;
-    free(f);
+    if (!is_busy(f))
+        free(f);
     return false;
 }
 
@@ -111,7 +129,10 @@ static void explain_missing(const struct fetch *f, const char *registry, char *o
 {
     size_t silent = image_search_silent_count(&f->candidates);
 
-    if (silent == 0)
+    if (f->failure[0] != '\0')
+        (void)snprintf(out, len, "image %.120s: %s, and %.200s", f->reference, f->failure,
+                       registry);
+    else if (silent == 0)
         (void)snprintf(out, len, "No such image: %.120s: no node of the cluster has it, and %.300s",
                        f->reference, registry);
     else
@@ -154,7 +175,7 @@ static void pull(struct fetch *f)
 {
     const struct registry_auth auth = login_auth(&f->login);
 
-    f->is_busy = true;
+    f->is_calling = true;
     runtime_image_pull(f->images->cfg.runtime, f->reference, &auth, report_progress, on_pulled, f);
 }
 
@@ -167,17 +188,24 @@ static bool is_of_this_node(int err)
 
 static void on_source_failed(struct fetch *f, int err, const char *message)
 {
-    const char *why = message == NULL || message[0] == '\0' ? err_text(err) : message;
+    const char *why = message[0] != '\0' ? message
+                      : err == ERR_CORRUPT
+                          ? "its copy is corrupt (remove the image there and load it again)"
+                          : err_text(err);
     char text[512];
 
     if (is_of_this_node(err)) {
-        (void)snprintf(text, sizeof(text), "image %.120s: cannot store it on this node: %.300s",
-                       f->reference, why);
+        (void)snprintf(text, sizeof(text), "image %.120s: cannot store it on this node: %.300s%s",
+                       f->reference, why,
+                       err == -ENOSPC ? "; free space with `docker image prune`" : "");
         log_error("images", "%s", text);
         end(f, err, text);
         return;
     }
-    log_warn("images", "%s: cannot use the image of node %s: %s", f->reference, f->node.text, why);
+    log_warn("images", "%s: cannot use the image of node %s: %s", f->reference,
+             f->source->node.text, why);
+    (void)snprintf(f->failure, sizeof(f->failure), "cannot fetch it from node %s: %.100s",
+                   f->source->node.text, why);
     search(f);
 }
 
@@ -205,18 +233,85 @@ static void report_blob(struct fetch *f, enum pull_phase phase, const char *dige
 
 static void ask_missing(struct fetch *f);
 
+/* A failure of an additional source only excludes that node. */
+static void note_failure(struct fetch *f, struct question *source, int err)
+{
+    source->has_failed = true;
+    if (is_of_this_node(err) || (source == f->source && f->err == 0))
+        f->err = err;
+}
+
 static void on_blob(void *owner, int err)
 {
-    struct fetch *f = owner;
+    struct transfer *t = owner;
+    struct fetch *f = t->fetch;
 
-    if (!is_wanted(f))
+    t->blob = NULL;
+    f->transfer_count--;
+    if (f->images == NULL) {
+        if (!is_busy(f))
+            free(f);
         return;
+    }
     if (err == 0)
-        report_blob(f, PULL_VERIFYING, f->blob_digest, f->blob_size, f->blob_size);
-    if (err < 0 && err != ERR_EXISTS)
-        on_source_failed(f, err, NULL);
+        report_blob(f, PULL_VERIFYING, t->digest, t->size, t->size);
+    else
+        note_failure(f, t->source, err);
+    if (f->is_calling)
+        f->is_outdated = true;
     else
         ask_missing(f);
+}
+
+static bool is_arriving(const struct fetch *f, const char *digest)
+{
+    for (size_t i = 0; i < SOURCES_MAX; i++)
+        if (f->transfers[i].blob != NULL && strcmp(f->transfers[i].digest, digest) == 0)
+            return true;
+    return false;
+}
+
+static bool can_send(const struct fetch *f, const struct question *q)
+{
+    for (size_t i = 0; i < SOURCES_MAX; i++)
+        if (f->transfers[i].blob != NULL && f->transfers[i].source == q)
+            return false;
+    return !q->is_open && !q->has_failed && strcmp(q->digest, f->source->digest) == 0;
+}
+
+/* The nearest node that has the same image as the present source and is sending nothing; or NULL. */
+static struct question *idle_source(struct fetch *f)
+{
+    LIST_EACH(link, &f->questions)
+    {
+        struct question *q = CONTAINER_OF(link, struct question, link);
+
+        if (can_send(f, q))
+            return q;
+    }
+    return NULL;
+}
+
+/* Does nothing while all sources are busy. */
+static void start_transfer(struct fetch *f, const struct blob_need *need)
+{
+    struct question *source;
+
+    while (f->err == 0 && f->transfer_count < SOURCES_MAX && (source = idle_source(f)) != NULL) {
+        struct transfer *t = f->transfers;
+        int rc;
+
+        while (t->blob != NULL)
+            t++;
+        *t = (struct transfer){ .fetch = f, .source = source, .size = need->size };
+        (void)snprintf(t->digest, sizeof(t->digest), "%s", need->digest);
+        rc = blob_fetch(f->images, &source->node, t->digest, t->size, on_blob, t, &t->blob);
+        if (rc == 0) {
+            f->transfer_count++;
+            return;
+        }
+        note_failure(f, source, rc);
+    }
 }
 
 static void on_missing(void *owner, int err, const char *message, const struct blob_need *needs,
@@ -226,46 +321,57 @@ static void on_missing(void *owner, int err, const char *message, const struct b
 
     if (!is_wanted(f))
         return;
-    if (err < 0) {
-        on_source_failed(f, err, message);
+    if (f->is_outdated) {
+        ask_missing(f);
         return;
     }
-    f->is_busy = true;
-    if (count == 0) {
-        runtime_image_register(f->images->cfg.runtime, f->reference, f->digest, report_progress,
-                               on_registered, f);
-        return;
-    }
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        if (is_arriving(f, needs[i].digest))
+            continue;
         report_blob(f, PULL_DOWNLOADING, needs[i].digest, 0, needs[i].size);
-    (void)snprintf(f->blob_digest, sizeof(f->blob_digest), "%s", needs[0].digest);
-    f->blob_size = needs[0].size;
-    err = blob_fetch(f->images, &f->node, needs[0].digest, needs[0].size, on_blob, f, &f->blob);
-    if (err < 0)
-        on_blob(f, err);
+        start_transfer(f, &needs[i]);
+    }
+    if (is_busy(f))
+        return; /* on_blob() asks again */
+    if (err < 0 || count > 0) {
+        on_source_failed(f, err < 0 ? err : f->err, message);
+        return;
+    }
+    f->is_calling = true;
+    runtime_image_register(f->images->cfg.runtime, f->reference, f->digest, report_progress,
+                           on_registered, f);
 }
 
 static void ask_missing(struct fetch *f)
 {
-    f->is_busy = true;
+    f->is_calling = true;
+    f->is_outdated = false;
     runtime_image_missing(f->images->cfg.runtime, f->digest, on_missing, f);
 }
 
 static void fetch_from(struct fetch *f, const struct id *node)
 {
-    const char *digest = f->pinned;
-
     LIST_EACH(link, &f->questions)
     {
-        const struct question *q = CONTAINER_OF(link, struct question, link);
+        struct question *q = CONTAINER_OF(link, struct question, link);
 
-        if (digest == NULL && id_equal(&q->node, node))
-            digest = q->digest;
+        if (id_equal(&q->node, node))
+            f->source = q;
     }
-    f->node = *node;
-    (void)snprintf(f->digest, sizeof(f->digest), "%s", digest);
+    f->err = 0;
+    f->source->has_failed = false;
+    memmove(f->digest, f->pinned != NULL ? f->pinned : f->source->digest, DIGEST_TEXT_LEN + 1);
     log_info("images", "fetching %s from node %s", f->reference, node->text);
     ask_missing(f);
+}
+
+static void check_transfer(struct transfer *t)
+{
+    if (t->blob == NULL)
+        return;
+    report_blob(t->fetch, PULL_DOWNLOADING, t->digest, blob_received(t->blob), t->size);
+    if (uv_hrtime() > mono_after(blob_last_progress(t->blob), BLOB_STALL_NS))
+        blob_cancel(t->blob, ERR_TIMEOUT);
 }
 
 /* --- search */
@@ -351,7 +457,7 @@ static void search(struct fetch *f)
 {
     struct id node;
 
-    while (!f->is_busy) {
+    while (!is_busy(f)) {
         switch (image_search_next(&f->candidates, uv_hrtime(), &node)) {
         case SEARCH_ASK:
             if (ask(f, &node) < 0)
@@ -377,12 +483,9 @@ static void on_tick(uv_timer_t *timer)
     {
         struct fetch *f = CONTAINER_OF(link, struct fetch, link);
 
-        if (f->blob != NULL)
-            report_blob(f, PULL_DOWNLOADING, f->blob_digest, blob_received(f->blob), f->blob_size);
-        if (f->blob != NULL && uv_hrtime() - blob_last_progress(f->blob) > BLOB_STALL_NS)
-            blob_cancel(f->blob, ERR_TIMEOUT);
-        else if (!f->is_busy)
-            search(f);
+        for (size_t i = 0; i < SOURCES_MAX; i++)
+            check_transfer(&f->transfers[i]);
+        search(f);
     }
     images_resolve_tick(im);
 }
@@ -552,6 +655,7 @@ int images_open(const struct images_config *cfg, struct images **out)
         return -ENOMEM;
     im->cfg = *cfg;
     list_init(&im->fetches);
+    list_init(&im->flows);
     list_init(&im->resolutions);
     (void)uv_timer_init(cfg->loop, &im->timer); /* always 0 */
     im->timer.data = im;
@@ -578,5 +682,6 @@ void images_close(struct images *im)
     while ((link = list_first(&im->fetches)) != NULL)
         end(CONTAINER_OF(link, struct fetch, link), ERR_CLOSED, "this node is stopping");
     images_resolve_close(im);
+    blob_flows_close(im);
     uv_close((uv_handle_t *)&im->timer, on_timer_closed);
 }

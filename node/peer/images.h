@@ -3,10 +3,11 @@
  * On the BLOBS channel a stream's header is one request:
  *     "image <reference>"   the answer is the digest of its manifest on that node, as text
  *     "resolve <reference>" the answer is an image_answer, encoded (image_answer.h)
- *     "blob <digest>"       the answer is the blob's bytes
+ *     "source <digest>"     the answer is the node to ask for the blob (image_relay.h), or empty
+ *     "blob <digest>"       the answer is the blob's bytes, also while they are still arriving there
  *
  * A node that lacks an image asks all others, nearest first (image_search.h), and fetches the missing
- * blobs from one that has it. Every blob is verified by its digest. A reference with a digest means
+ * blobs from those that have it, one blob from each at a time. Every blob is verified by its digest. A reference with a digest means
  * that digest and nothing else, whatever the other node answers; for a tag, the first node that has
  * it decides. If that node's image is for another platform or fetching fails, the next one is
  * tried, then a registry. Fetches of the same reference share one search. */

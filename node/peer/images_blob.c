@@ -1,16 +1,31 @@
 /* Bytes arrive in pieces of at most a window's size. They are written one piece at a time, and each
- * piece is returned to the window when it is written. */
+ * piece is returned to the window when it is written.
+ *
+ * For a large blob the source is first asked which node relays it (image_relay.h). If the relay fails,
+ * the source sends the blob itself. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "node/peer/images_impl.h"
 
 /* The manifest has the sizes of all other blobs; its own is unknown. */
 #define MANIFEST_LEN_MAX (4 * MIB)
 
 struct blob_flow {
+    struct list link;      /* in images.flows */
+    struct images *images; /* NULL: closed */
+    char digest[IMAGES_DIGEST_MAX];
+    uint64_t size;    /* 0: unknown */
+    struct id source; /* has the blob */
+    struct id sender; /* the source or a relay */
+    struct list followers;
+    int read_fd; /* for them; -1 before the first write */
+    uint64_t written;
     struct link_stream *stream; /* NULL: over */
     struct blob_ingest *ingest;
     struct buf waiting; /* arrived, not being written */
@@ -24,11 +39,75 @@ struct blob_flow {
 };
 
 static void advance(struct blob_flow *f);
+static int restart_at_source(struct blob_flow *f);
+
+/* --- Followers */
+
+static void update_follower(const struct blob_flow *f, struct blob_follower *follower)
+{
+    follower->available = f->written;
+    follower->err = f->err;
+    if (f->err == 0 && f->written > 0 && follower->fd < 0) {
+        follower->fd = fcntl(f->read_fd, F_DUPFD_CLOEXEC, 0);
+        if (follower->fd < 0)
+            follower->err = ERR_UNAVAILABLE;
+    }
+    if (follower->err < 0 || f->written == f->size || f->ingest == NULL)
+        list_remove(&follower->link);
+    follower->on_change(follower);
+}
+
+static void update_followers(struct blob_flow *f)
+{
+    LIST_EACH_SAFE(link, &f->followers)
+    {
+        update_follower(f, CONTAINER_OF(link, struct blob_follower, link));
+    }
+}
+
+bool blob_follow(struct images *im, const char *digest, const struct id *reader,
+                 struct blob_follower *follower)
+{
+    LIST_EACH(link, &im->flows)
+    {
+        struct blob_flow *f = CONTAINER_OF(link, struct blob_flow, link);
+
+        if (f->size >= RELAY_BYTES_MIN && strcmp(f->digest, digest) == 0 &&
+            !id_equal(&f->sender, reader)) {
+            list_push_back(&f->followers, &follower->link);
+            update_follower(f, follower);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- Receiving */
+
+static void release(struct blob_flow *f)
+{
+    if (f->ingest != NULL)
+        runtime_blob_abort(f->ingest);
+    if (f->stream != NULL)
+        link_stream_reset(f->stream, ERR_CLOSED);
+    f->ingest = NULL;
+    f->stream = NULL;
+    update_followers(f);
+    if (f->read_fd >= 0)
+        (void)close(f->read_fd); /* was only read */
+    buf_deinit(&f->waiting);
+    buf_deinit(&f->writing);
+}
 
 static void end(struct blob_flow *f)
 {
-    buf_deinit(&f->waiting);
-    buf_deinit(&f->writing);
+    release(f);
+    if (f->err < 0 && f->images != NULL && !id_equal(&f->sender, &f->source)) {
+        f->err = restart_at_source(f);
+        if (f->err == 0)
+            return;
+    }
+    list_remove(&f->link);
     f->done(f->owner, f->err);
     free(f);
 }
@@ -43,6 +122,11 @@ static void on_written(void *owner, int err, const char *message)
         f->err = err;
     if (f->stream != NULL)
         link_stream_consume(f->stream, f->writing.len);
+    if (err == 0 && f->written == 0)
+        f->read_fd = runtime_blob_peek(f->ingest); /* a failure concerns only followers */
+    f->written += f->writing.len;
+    update_followers(f);
+    f->progress = uv_hrtime();
     buf_clear(&f->writing);
     advance(f);
 }
@@ -55,6 +139,7 @@ static void on_committed(void *owner, int err, const char *message)
     f->committing = false;
     f->ingest = NULL;
     f->err = err;
+    f->progress = uv_hrtime();
     advance(f);
 }
 
@@ -64,10 +149,6 @@ static void advance(struct blob_flow *f)
     if (f->is_writing || f->committing)
         return;
     if (f->err < 0) {
-        if (f->ingest != NULL)
-            runtime_blob_abort(f->ingest);
-        if (f->stream != NULL)
-            link_stream_reset(f->stream, ERR_CLOSED);
         end(f);
         return;
     }
@@ -89,6 +170,12 @@ static void advance(struct blob_flow *f)
         end(f);
 }
 
+/* The sender's full disk must not be taken for this node's. */
+static int peer_error(int err)
+{
+    return err == ERR_NOT_FOUND ? err : ERR_UNAVAILABLE;
+}
+
 static void on_data(void *ctx, struct link_stream *s, struct slice data)
 {
     struct blob_flow *f = ctx;
@@ -107,7 +194,7 @@ static void on_finish(void *ctx, struct link_stream *s, int status)
 
     f->finished = status == 0;
     if (status < 0 && f->err == 0)
-        f->err = status;
+        f->err = peer_error(status);
     link_stream_finish(s, 0);
     advance(f);
 }
@@ -119,13 +206,13 @@ static void on_closed(void *ctx, struct link_stream *s, int reason)
     (void)s;
     f->stream = NULL;
     if (!f->finished && f->err == 0)
-        f->err = reason < 0 ? reason : ERR_CLOSED;
+        f->err = peer_error(reason);
     advance(f);
 }
 
 mono_ns blob_last_progress(const struct blob_flow *f)
 {
-    return f->progress;
+    return f->is_writing || f->committing ? uv_hrtime() : f->progress; /* this disk is slow */
 }
 
 uint64_t blob_received(const struct blob_flow *f)
@@ -140,37 +227,121 @@ void blob_cancel(struct blob_flow *f, int err)
     advance(f);
 }
 
-int blob_fetch(struct images *im, const struct id *peer, const char *digest, uint64_t size,
-               blob_done done, void *owner, struct blob_flow **out)
+/* --- Requests */
+
+static int request(struct blob_flow *f, const char *verb,
+                   const struct link_stream_callbacks *callbacks)
+{
+    char header[IMAGES_DIGEST_MAX + 8];
+
+    if (f->images == NULL)
+        return ERR_CLOSED;
+    (void)snprintf(header, sizeof(header), "%s %s", verb, f->digest);
+    f->progress = uv_hrtime();
+    return link_stream_open(f->images->cfg.links, &f->sender, LINK_BLOBS, slice_of_str(header),
+                            callbacks, f, &f->stream);
+}
+
+static int request_bytes(struct blob_flow *f)
 {
     static const struct link_stream_callbacks callbacks = { .on_data = on_data,
                                                             .on_finish = on_finish,
                                                             .on_closed = on_closed };
-    struct blob_flow *f = calloc(1, sizeof(*f));
-    char header[IMAGES_DIGEST_MAX + 8];
+
+    return request(f, "blob", &callbacks);
+}
+
+static void on_relay_data(void *ctx, struct link_stream *s, struct slice data)
+{
+    struct blob_flow *f = ctx;
+
+    (void)s;                                     /* the window is not reopened: an id fits */
+    IGNORE(buf_append_slice(&f->waiting, data)); /* without an id the source is asked */
+}
+
+static void on_relay_finish(void *ctx, struct link_stream *s, int status)
+{
+    (void)ctx;
+    (void)status;
+    link_stream_finish(s, 0);
+}
+
+/* Nodes of older versions refuse the question, and send the blob themselves. */
+static void on_relay_closed(void *ctx, struct link_stream *s, int reason)
+{
+    struct blob_flow *f = ctx;
+
+    (void)s;
+    f->stream = NULL;
+    if (reason == 0)
+        IGNORE(id_parse(buf_slice(&f->waiting), &f->sender)); /* else it stays the source */
+    buf_clear(&f->waiting);
+    f->err = request_bytes(f);
+    advance(f);
+}
+
+static int request_relay(struct blob_flow *f)
+{
+    static const struct link_stream_callbacks callbacks = { .on_data = on_relay_data,
+                                                            .on_finish = on_relay_finish,
+                                                            .on_closed = on_relay_closed };
+
+    return request(f, "source", &callbacks);
+}
+
+static int start(struct blob_flow *f, int (*first_request)(struct blob_flow *f))
+{
+    int rc = runtime_blob_begin(f->images->cfg.runtime, f->digest,
+                                f->size == 0 ? MANIFEST_LEN_MAX : f->size, &f->ingest);
+
+    if (rc < 0)
+        return rc;
+    f->sender = f->source;
+    f->read_fd = -1;
+    f->received = f->written = 0;
+    f->finished = false;
+    rc = first_request(f);
+    if (rc < 0)
+        runtime_blob_abort(f->ingest);
+    return rc;
+}
+
+static int restart_at_source(struct blob_flow *f)
+{
+    log_warn("images", "blob %s from node %s: %s; fetching it from node %s", f->digest,
+             f->sender.text, err_text(f->err), f->source.text);
+    return start(f, request_bytes);
+}
+
+int blob_fetch(struct images *im, const struct id *peer, const char *digest, uint64_t size,
+               blob_done done, void *owner, struct blob_flow **out)
+{
+    struct blob_flow *f = malloc(sizeof(*f));
     int rc;
 
     if (f == NULL)
         return -ENOMEM;
-    f->progress = uv_hrtime();
-    f->done = done;
-    f->owner = owner;
+    *f = (struct blob_flow){
+        .images = im, .size = size, .source = *peer, .done = done, .owner = owner
+    };
+    (void)snprintf(f->digest, sizeof(f->digest), "%s", digest);
+    list_init(&f->followers);
     buf_init(&f->waiting, 2 * LINK_STREAM_WINDOW);
     buf_init(&f->writing, 2 * LINK_STREAM_WINDOW);
-    rc = runtime_blob_begin(im->cfg.runtime, digest, size == 0 ? MANIFEST_LEN_MAX : size,
-                            &f->ingest);
+    rc = start(f, size >= RELAY_BYTES_MIN ? request_relay : request_bytes);
     if (rc < 0) {
         free(f);
         return rc;
     }
-    (void)snprintf(header, sizeof(header), "blob %s", digest);
-    rc = link_stream_open(im->cfg.links, peer, LINK_BLOBS, slice_of_str(header), &callbacks, f,
-                          &f->stream);
-    if (rc < 0) {
-        runtime_blob_abort(f->ingest);
-        free(f);
-        return rc;
-    }
+    list_push_back(&im->flows, &f->link);
     *out = f;
     return 0;
+}
+
+void blob_flows_close(struct images *im)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(&im->flows)) != NULL)
+        CONTAINER_OF(link, struct blob_flow, link)->images = NULL;
 }

@@ -3,6 +3,7 @@
 #define NODE_PEER_IMAGES_IMPL_H
 
 #include "base/list.h"
+#include "node/peer/image_relay.h"
 #include "node/peer/image_search.h"
 #include "node/peer/images.h"
 
@@ -15,6 +16,8 @@ struct images {
     size_t peer_count, peer_cap;
     struct list fetches;
     size_t fetch_count;
+    struct list flows; /* images_blob.c: blobs that are arriving */
+    struct image_relay relay;
     uv_timer_t timer;        /* runs while there are fetches or resolutions */
     struct list resolutions; /* images_resolve.c */
     struct {
@@ -45,5 +48,18 @@ NODISCARD int blob_fetch(struct images *im, const struct id *peer, const char *d
 mono_ns blob_last_progress(const struct blob_flow *f); /* on uv_hrtime()'s clock */
 uint64_t blob_received(const struct blob_flow *f);     /* bytes */
 void blob_cancel(struct blob_flow *f, int err);        /* `done` comes with it, perhaps at once */
+void blob_flows_close(struct images *im); /* they end by themselves, without using `im` */
+
+/* Reads a blob while it arrives. */
+struct blob_follower {
+    struct list link;   /* linked while more may arrive; list_remove() it to stop following */
+    int fd;             /* the follower's to close; -1 until there are bytes */
+    uint64_t available; /* bytes in the file */
+    int err;            /* the rest will not arrive */
+    void (*on_change)(struct blob_follower *follower); /* may free it */
+};
+/* False: that blob is not arriving. Otherwise on_change is called, the first time before it returns. */
+bool blob_follow(struct images *im, const char *digest, const struct id *reader,
+                 struct blob_follower *follower);
 
 #endif /* NODE_PEER_IMAGES_IMPL_H */

@@ -1,4 +1,4 @@
-/* Answers to peers: a digest, what a reference means, or the bytes of a blob. */
+/* Answers to peers: a digest, what a reference means, who relays a blob, or the bytes of a blob. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +13,9 @@
 
 struct serve_flow {
     struct images *images;
+    struct id client;
     struct link_stream *stream; /* NULL: the client has disconnected */
-    int fd;
+    struct blob_follower blob;  /* also of a blob that is complete */
     uv_fs_t read;
     uint64_t offset;
     bool busy;    /* a call of the runtime or a read is under way */
@@ -27,8 +28,9 @@ static void end_if_over(struct serve_flow *f)
 {
     if (f->busy || f->stream != NULL)
         return;
-    if (f->fd >= 0)
-        (void)close(f->fd); /* read only */
+    list_remove(&f->blob.link);
+    if (f->blob.fd >= 0)
+        (void)close(f->blob.fd); /* read only */
     free(f);
 }
 
@@ -107,10 +109,8 @@ static void on_read(uv_fs_t *req)
     f->busy = false;
     if (f->stream == NULL) {
         end_if_over(f);
-    } else if (n < 0) {
-        refuse(f, (int)n);
-    } else if (n == 0) {
-        link_stream_finish(f->stream, 0);
+    } else if (n <= 0) {
+        refuse(f, n < 0 ? (int)n : ERR_CORRUPT);
     } else {
         f->piece_len = (size_t)n;
         write_piece(f);
@@ -119,14 +119,27 @@ static void on_read(uv_fs_t *req)
 
 static void read_on(struct serve_flow *f)
 {
-    uv_buf_t piece = uv_buf_init((char *)f->piece, PIECE_LEN);
-    int rc =
-        uv_fs_read(f->images->cfg.loop, &f->read, f->fd, &piece, 1, (int64_t)f->offset, on_read);
+    uint64_t left = f->blob.available - f->offset;
+    uv_buf_t piece = uv_buf_init((char *)f->piece, (unsigned)MIN(left, PIECE_LEN));
+    int rc = f->blob.err;
 
+    if (rc == 0 && left > 0)
+        rc = uv_fs_read(f->images->cfg.loop, &f->read, f->blob.fd, &piece, 1, (int64_t)f->offset,
+                        on_read);
     if (rc < 0)
         refuse(f, rc);
-    else
+    else if (left > 0)
         f->busy = true;
+    else if (!list_is_linked(&f->blob.link))
+        link_stream_finish(f->stream, 0);
+}
+
+static void on_blob_changed(struct blob_follower *follower)
+{
+    struct serve_flow *f = CONTAINER_OF(follower, struct serve_flow, blob);
+
+    if (!f->busy && !f->blocked)
+        read_on(f);
 }
 
 static void on_blob(void *owner, int err, const char *message, int fd, uint64_t size)
@@ -134,9 +147,9 @@ static void on_blob(void *owner, int err, const char *message, int fd, uint64_t 
     struct serve_flow *f = owner;
 
     (void)message;
-    (void)size;
     f->busy = false;
-    f->fd = err < 0 ? -1 : fd;
+    f->blob.fd = err < 0 ? -1 : fd;
+    f->blob.available = size;
     if (f->stream == NULL)
         end_if_over(f);
     else if (err < 0)
@@ -192,6 +205,35 @@ static bool split(struct slice header, const char *word, char *out, size_t cap)
     return true;
 }
 
+static void serve_image(struct serve_flow *f, const char *reference)
+{
+    f->busy = true;
+    runtime_image_inspect(f->images->cfg.runtime, reference, on_image, f);
+}
+
+static void serve_resolve(struct serve_flow *f, const char *reference)
+{
+    f->busy = true;
+    if (image_answer_find(f->images->cfg.runtime, reference, on_answer, f) < 0)
+        on_answer(f, -ENOMEM, NULL);
+}
+
+static void serve_source(struct serve_flow *f, const char *digest)
+{
+    struct id relay = image_relay_join(&f->images->relay, digest, &f->client, uv_hrtime());
+
+    link_stream_finish(f->stream,
+                       id_is_none(&relay) ? 0 : link_stream_write(f->stream, id_slice(&relay)));
+}
+
+static void serve_blob(struct serve_flow *f, const char *digest)
+{
+    if (blob_follow(f->images, digest, &f->client, &f->blob))
+        return;
+    f->busy = true;
+    runtime_blob_open(f->images->cfg.runtime, digest, on_blob, f);
+}
+
 int images_on_stream(void *ctx, const struct link_peer *from, enum link_channel channel,
                      struct slice header, struct link_stream *stream)
 {
@@ -199,29 +241,31 @@ int images_on_stream(void *ctx, const struct link_peer *from, enum link_channel 
                                                             .on_writable = on_writable,
                                                             .on_finish = on_finish,
                                                             .on_closed = on_closed };
-    struct images *im = ctx;
+    static const struct {
+        const char *verb;
+        void (*serve)(struct serve_flow *f, const char *subject);
+    } requests[] = { { "image ", serve_image },
+                     { "resolve ", serve_resolve },
+                     { "source ", serve_source },
+                     { "blob ", serve_blob } };
     char subject[IMAGES_REFERENCE_MAX];
-    bool image = split(header, "image ", subject, sizeof(subject));
-    bool resolve = !image && split(header, "resolve ", subject, sizeof(subject));
     struct serve_flow *f;
+    size_t i = 0;
 
-    (void)from;
     (void)channel;
-    if (!image && !resolve && !split(header, "blob ", subject, sizeof(subject)))
+    while (i < ARRAY_LEN(requests) && !split(header, requests[i].verb, subject, sizeof(subject)))
+        i++;
+    if (i == ARRAY_LEN(requests))
         return ERR_UNSUPPORTED;
     f = calloc(1, sizeof(*f));
     if (f == NULL)
         return -ENOMEM;
-    f->images = im;
+    f->images = ctx;
+    f->client = from->node;
     f->stream = stream;
-    f->fd = -1;
-    f->busy = true;
+    f->blob = (struct blob_follower){ .fd = -1, .on_change = on_blob_changed };
+    list_init(&f->blob.link);
     link_stream_accept(stream, &callbacks, f);
-    if (image)
-        runtime_image_inspect(im->cfg.runtime, subject, on_image, f);
-    else if (resolve && image_answer_find(im->cfg.runtime, subject, on_answer, f) < 0)
-        on_answer(f, -ENOMEM, NULL);
-    else if (!resolve)
-        runtime_blob_open(im->cfg.runtime, subject, on_blob, f);
+    requests[i].serve(f, subject);
     return 0;
 }

@@ -1,5 +1,6 @@
 /* The calls of runtime.h about blobs: sending them to peers and receiving them. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -325,6 +326,16 @@ void runtime_blob_write(struct blob_ingest *in, struct slice bytes, runtime_done
     if (rc < 0)
         in->job.err = fault_system(&in->job.fault, rc, "blob %s", in->digest.text);
     job_start(&in->job, POOL_SLOW);
+}
+
+int runtime_blob_peek(const struct blob_ingest *in)
+{
+    int fd;
+
+    CHECK(!in->busy);
+    CHECK(in->writer.fd != 0);
+    fd = fcntl(in->writer.fd, F_DUPFD_CLOEXEC, 0);
+    return fd < 0 ? -errno : fd;
 }
 
 void runtime_blob_commit(struct blob_ingest *in, runtime_done done, void *owner)

@@ -146,16 +146,18 @@ shoal_library(runtime_host DIR runtime/host USES base runtime_spec
   LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::CRYPTO)
 shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::ARCHIVE)
+shoal_library(runtime_build DIR runtime/build USES base runtime_spec runtime_host runtime_image
+  PURE_FILES bases.c dockerfile.c image_change.c)
 shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base runtime_host)
 shoal_library(runtime_container DIR runtime/container
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_calls DIR runtime/calls
-  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_container)
+  USES base runtime_spec runtime_host runtime_image runtime_build runtime_volume runtime_container)
 shoal_library(runtime DIR runtime
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_container
-       runtime_calls)
+       runtime_build runtime_calls)
 
 shoal_library(chaos_scenario DIR chaos/scenario PURE USES base)
 shoal_library(chaos_lab DIR chaos/lab
@@ -193,6 +195,7 @@ shoal_library(node_agent DIR node/agent
     translate.c translate_files.c)
 shoal_library(node_api DIR node/api
   USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
+       runtime_image runtime_build
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
   LIBS PkgConfig::CURL)

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "runtime/image/reference.h"
+
 static const char *text_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
@@ -12,13 +14,12 @@ static const char *text_of(const json_t *object, const char *name)
     return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
-json_t *auth_parse(const char *header, struct registry_auth *out)
+static json_t *decode(const char *header)
 {
     size_t len = header != NULL ? strlen(header) : 0, text_len = 0;
     char *plain, *text;
     json_t *json = NULL;
 
-    *out = (struct registry_auth){ 0 };
     if (len == 0 || len > AUTH_HEADER_LEN_MAX)
         return NULL;
     plain = malloc(len + 1);
@@ -37,9 +38,49 @@ json_t *auth_parse(const char *header, struct registry_auth *out)
     }
     free(plain);
     free(text);
-    out->username = text_of(json, "username");
-    out->password = text_of(json, "password");
-    out->identity_token = text_of(json, "identitytoken");
-    out->registry_token = text_of(json, "registrytoken");
+    return json;
+}
+
+static struct registry_auth auth_of(const json_t *json)
+{
+    return (struct registry_auth){ .username = text_of(json, "username"),
+                                   .password = text_of(json, "password"),
+                                   .identity_token = text_of(json, "identitytoken"),
+                                   .registry_token = text_of(json, "registrytoken") };
+}
+
+json_t *auth_parse(const char *header, struct registry_auth *out)
+{
+    json_t *json = decode(header);
+
+    *out = auth_of(json);
+    return json;
+}
+
+/* Of "host:5000" or "https://index.docker.io/v1/". */
+static struct slice host_of(const char *text)
+{
+    const char *scheme_end = strstr(text, "://"),
+               *start = scheme_end != NULL ? scheme_end + 3 : text;
+    struct slice host = slice_of(start, strcspn(start, "/"));
+
+    return slice_equal(host, slice_of_str("index.docker.io")) ? slice_of_str("docker.io") : host;
+}
+
+json_t *auth_parse_config(const char *header, const char *name, struct registry_auth *out)
+{
+    json_t *json = decode(header), *entry;
+    struct reference ref;
+    struct fault ignored;
+    const char *server;
+
+    *out = auth_of(NULL);
+    if (reference_parse(name, &ref, &ignored) < 0)
+        return json;
+    json_object_foreach(json, server, entry)
+    {
+        if (slice_equal(host_of(server), slice_of_str(ref.registry)))
+            *out = auth_of(entry);
+    }
     return json;
 }

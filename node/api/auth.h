@@ -12,5 +12,7 @@
  * anything else is anonymous, as with Docker. `out` borrows from the returned value (json_decref;
  * may be NULL). */
 json_t *auth_parse(const char *header, struct registry_auth *out);
+/* The same for X-Registry-Config, which has credentials by registry: those for the image `name`. */
+json_t *auth_parse_config(const char *header, const char *name, struct registry_auth *out);
 
 #endif /* NODE_API_AUTH_H */

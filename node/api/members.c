@@ -43,7 +43,7 @@ static const struct api_member image_create_query[] = {
     SERVED("repo"),
     SERVED("tag"),
     HARMLESS("message", "a comment in the history"),
-    REFUSED("changes", "is not supported; set the command and environment at container creation"),
+    SERVED("changes"),
     SERVED("platform"),
     SERVED("X-Registry-Auth"),
     END,
@@ -71,15 +71,6 @@ static const struct api_member image_get_query[] = { SERVED("names"), SERVED("pl
 static const struct api_member image_load_query[] = {
     HARMLESS("quiet", "the answer has no progress"),
     SERVED("platform"),
-    END,
-};
-static const struct api_member build_prune_query[] = {
-    HARMLESS("keep-storage", "there is no build cache"),
-    HARMLESS("reserved-space", "there is no build cache"),
-    HARMLESS("max-used-space", "there is no build cache"),
-    HARMLESS("min-free-space", "there is no build cache"),
-    HARMLESS("all", "there is no build cache"),
-    HARMLESS("filters", "there is no build cache"),
     END,
 };
 
@@ -319,7 +310,9 @@ const struct members members_table[] = {
     ROW("GET /images/{name}/get", platform_query, NULL),
     ROW("GET /images/get", image_get_query, NULL),
     ROW("POST /images/load", image_load_query, NULL),
-    ROW("POST /build/prune", build_prune_query, NULL),
+    ROW("POST /build", members_build_query, NULL),
+    ROW("POST /build/prune", members_build_prune_query, NULL),
+    ROW("POST /commit", members_commit_query, members_commit_body),
     ROW("POST /auth", NULL, auth_body),
     ROW("GET /events", events_query, NULL),
     ROW("GET /system/df", df_query, NULL),

@@ -37,6 +37,13 @@
         .path = NULL \
     }
 
+/* --- members_build.c */
+
+extern const struct api_member members_build_query[];
+extern const struct api_member members_build_prune_query[];
+extern const struct api_member members_commit_query[];
+extern const struct api_member members_commit_body[];
+
 /* --- members_container.c */
 
 extern const struct api_member members_mount[];

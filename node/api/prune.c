@@ -1,4 +1,4 @@
-/* node/api/prune.c - Removing unused objects: /containers/prune, /volumes/prune, /build/prune.
+/* node/api/prune.c - Removing unused objects: /containers/prune, /volumes/prune.
  *
  * What is to go is drawn up first and then removed one after the other. What has come into use
  * meanwhile the runtime refuses to remove, and the answer does not list it. */
@@ -175,10 +175,4 @@ void handle_volume_prune(struct request *r)
     p->remove = runtime_volume_remove;
     request_hold(r);
     runtime_volume_list(r->api->cfg.runtime, add_volume, on_listed, r);
-}
-
-/* Nothing is built here, but `docker system prune` asks. */
-void handle_build_prune(struct request *r)
-{
-    reply_json(r, MHD_HTTP_OK, json_pack("{s:[],s:i}", "CachesDeleted", "SpaceReclaimed", 0));
 }

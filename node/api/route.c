@@ -107,6 +107,8 @@ static const struct route routes[] = {
     { "GET", "volumes/*", ROUTE_LOCAL, handle_volume_inspect },
     { "DELETE", "volumes/*", ROUTE_LOCAL, handle_volume_remove },
     { "GET", "system/df", ROUTE_LOCAL, handle_df },
+    { "POST", "commit", ROUTE_LOCAL, handle_commit },
+    { "POST", "build", ROUTE_UPLOAD, handle_build },
     { "POST", "build/prune", ROUTE_LOCAL, handle_build_prune },
 };
 
@@ -213,20 +215,16 @@ const struct route *route_find(const char *method, char *path, char *args[ROUTE_
     return NULL;
 }
 
-#define NO_BUILD                                                                              \
-    "building images is not supported; build elsewhere, then load the image or push it to a " \
-    "registry"
-#define NO_COPY "copying files is not supported; mount a volume, or run tar with exec"
-#define NO_LINK "changing the networks of a container is not supported; set them at creation"
+#define NO_BUILD "BuildKit is not supported; set DOCKER_BUILDKIT=0"
+#define NO_COPY  "copying files is not supported; mount a volume, or run tar with exec"
+#define NO_LINK  "changing the networks of a container is not supported; set them at creation"
 
 static const struct {
     const char *method; /* NULL: any */
     const char *pattern, *why;
 } unserved[] = {
-    { "POST", "build", NO_BUILD },
     { "POST", "session", NO_BUILD },
     { "POST", "grpc", NO_BUILD },
-    { "POST", "commit", NO_BUILD },
     { "GET", "containers/*/attach/ws",
       "attaching over a WebSocket is not supported; use POST /containers/ID/attach" },
     { "PUT", "volumes/*", "cluster volumes (CSI) are not supported" },

@@ -105,6 +105,9 @@ void handle_image_tag(struct request *r);
 void handle_image_push(struct request *r);
 void handle_image_remove(struct request *r);
 void handle_image_prune(struct request *r);
+void handle_build(struct request *r);
+void handle_build_prune(struct request *r);
+void handle_commit(struct request *r);
 void handle_image_load(struct request *r);
 void handle_image_create(struct request *r);
 void handle_image_save(struct request *r);
@@ -143,6 +146,5 @@ void handle_container_top(struct request *r);
 /* prune.c */
 void handle_container_prune(struct request *r);
 void handle_volume_prune(struct request *r);
-void handle_build_prune(struct request *r);
 
 #endif /* NODE_API_ROUTE_H */

@@ -24,6 +24,7 @@
 #include "base/utf8.h"
 #include "node/api/api_impl.h"
 #include "node/api/exec.h"
+#include "node/api/image_pull.h"
 #include "node/api/upgraded.h"
 
 #define SWEEP_INTERVAL_MS 1000
@@ -388,6 +389,12 @@ int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
     return 0;
 }
 
+/* Build, pull and push: clients take the end of the stream for success. */
+static bool has_progress(const struct request *r)
+{
+    return (r->route->flags & ROUTE_UPLOAD) != 0 || r->route->handle == handle_image_push;
+}
+
 /* Answers waiting requests with an error and ends streams. */
 static void end_requests(struct api *api)
 {
@@ -395,7 +402,9 @@ static void end_requests(struct api *api)
     {
         struct request *r = CONTAINER_OF(it, struct request, link);
 
-        if (r->stream.open)
+        if (r->stream.open && has_progress(r))
+            progress_fail(r, ERR_CLOSED, "the daemon is stopping");
+        else if (r->stream.open)
             stream_end(r);
         else if (r->conn != NULL && r->response == NULL)
             reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "the daemon is stopping");

@@ -188,23 +188,24 @@ static size_t on_read(char *bytes, size_t size, size_t count, void *ctx)
 }
 
 /* One JSON object a line; returns false for an error among them. */
-static bool print_progress(const struct buf *answer)
+static bool print_progress(struct slice lines)
 {
-    const char *at = (const char *)answer->ptr, *end = at + answer->len;
+    const char *at = (const char *)lines.ptr, *end = at + lines.len;
     bool good = true;
 
     while (at < end) {
         const char *line_end = memchr(at, '\n', (size_t)(end - at));
         size_t len = line_end == NULL ? (size_t)(end - at) : (size_t)(line_end - at);
-        json_t *line = json_loadb(at, len, 0, NULL);
+        json_t *line = json_loadb(at, len, JSON_ALLOW_NUL, NULL);
         const char *stream = json_string_value(json_object_get(line, "stream"));
         const char *status = json_string_value(json_object_get(line, "status"));
         const char *error = json_string_value(json_object_get(line, "error"));
 
         if (stream != NULL)
-            (void)fputs(stream, stdout);
+            (void)fwrite(stream, 1, json_string_length(json_object_get(line, "stream")), stdout);
         if (status != NULL)
             (void)puts(status);
+        (void)fflush(stdout);
         if (error != NULL) {
             (void)fprintf(stderr, "shoal: %s\n", error);
             good = false;
@@ -215,10 +216,33 @@ static bool print_progress(const struct buf *answer)
     return good;
 }
 
+struct progress {
+    CURL *curl;
+    struct buf *answer; /* what has not been printed */
+    bool has_failed;
+};
+
+static size_t on_progress(char *bytes, size_t size, size_t count, void *ctx)
+{
+    struct progress *p = ctx;
+    size_t taken = on_answer(bytes, size, count, p->answer), len = p->answer->len;
+    long status = 0;
+
+    (void)curl_easy_getinfo(p->curl, CURLINFO_RESPONSE_CODE, &status);
+    while (len > 0 && p->answer->ptr[len - 1] != '\n')
+        len--;
+    if (status < 400 && len > 0) {
+        p->has_failed |= !print_progress(slice_of(p->answer->ptr, len));
+        buf_consume(p->answer, len);
+    }
+    return taken;
+}
+
 int client_upload(struct client *c, const char *path, int fd, const char *type)
 {
     struct curl_slist *headers = curl_slist_append(NULL, type);
     struct buf answer;
+    struct progress progress = { .curl = c->curl, .answer = &answer };
     long status = 0;
     char why[1024];
     int rc;
@@ -231,13 +255,13 @@ int client_upload(struct client *c, const char *path, int fd, const char *type)
     (void)curl_easy_setopt(c->curl, CURLOPT_READFUNCTION, on_read);
     (void)curl_easy_setopt(c->curl, CURLOPT_READDATA, &fd);
     (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
-    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_answer);
-    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &answer);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_progress);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &progress);
     rc = perform(c, &status);
     if (rc == 0 && status >= 400) {
         take_why(&answer, status, why, sizeof(why));
         (void)fprintf(stderr, "shoal: %s\n", why);
-    } else if (rc == 0 && !print_progress(&answer)) {
+    } else if (rc == 0 && (!print_progress(buf_slice(&answer)) || progress.has_failed)) {
         rc = ERR_INVALID;
     }
     buf_deinit(&answer);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "node/cli/command.h"
+#include "node/cli/image_build.h"
 
 static const struct option_def load_options[] = {
     { .name = "input",
@@ -197,6 +198,13 @@ static int run_prune(struct invocation *in)
 }
 
 const struct command image_commands[] = {
+    { .name = "image build",
+      .usage = "DIRECTORY",
+      .help = "build an image from a Dockerfile",
+      .options = image_build_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_image_build },
     { .name = "image load",
       .help = "load a `docker save` archive or an OCI image",
       .options = load_options,

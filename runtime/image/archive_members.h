@@ -1,5 +1,5 @@
 /* runtime/image/archive_members.h - The files in an archive, stored as blobs while it is read: for
- * archive_in.c and archive_import.c only. */
+ * this folder only. */
 #ifndef RUNTIME_IMAGE_ARCHIVE_MEMBERS_H
 #define RUNTIME_IMAGE_ARCHIVE_MEMBERS_H
 

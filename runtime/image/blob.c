@@ -22,6 +22,26 @@ static struct path tmp_path(const struct blob_store *store, uint64_t number)
     return path_of("%s/tmp/%llu", store->dir.text, (unsigned long long)number);
 }
 
+static uint64_t take_number(struct blob_store *store)
+{
+    uint64_t number;
+
+    uv_mutex_lock(&store->mutex);
+    number = store->next_tmp++;
+    uv_mutex_unlock(&store->mutex);
+    return number;
+}
+
+struct path blob_scratch_path(struct blob_store *store)
+{
+    struct path p;
+
+    do
+        p = tmp_path(store, take_number(store));
+    while (access(p.text, F_OK) == 0); /* a leftover that could not be removed */
+    return p;
+}
+
 int blob_store_init(struct blob_store *store, const char *state_dir, struct fault *f)
 {
     struct path sub;
@@ -149,9 +169,7 @@ int blob_write_begin(struct blob_store *store, struct blob_writer *w)
 {
     struct path p;
 
-    uv_mutex_lock(&store->mutex);
-    w->number = store->next_tmp++;
-    uv_mutex_unlock(&store->mutex);
+    w->number = take_number(store);
     p = tmp_path(store, w->number);
     w->fd = open(p.text, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (w->fd < 0 && errno == EISDIR) /* a leftover that could not be removed */

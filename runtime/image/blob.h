@@ -54,6 +54,8 @@ NODISCARD int blob_open(struct blob_store *store, const struct digest *digest, i
 NODISCARD int blob_read(struct blob_store *store, const struct digest *digest, struct buf *out,
                         struct fault *f);
 struct path blob_path(const struct blob_store *store, const struct digest *digest);
+/* An unused name for a temporary file or tree. What is left there is removed at the next start. */
+struct path blob_scratch_path(struct blob_store *store);
 
 /* One being written. */
 struct blob_writer {

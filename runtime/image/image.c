@@ -219,8 +219,8 @@ void image_deinit(struct image *image)
     fields_deinit(&image_config_type, &image->config);
 }
 
-static int read_manifest(struct image_store *store, const struct digest *digest,
-                         struct manifest *out, struct fault *f)
+int image_read_manifest(struct image_store *store, const struct digest *digest,
+                        struct manifest *out, struct fault *f)
 {
     struct buf text;
     int rc;
@@ -240,7 +240,7 @@ int image_choose_manifest(struct image_store *store, const struct digest *digest
     const struct image_platform *host = manifest_host_platform();
     const struct descriptor *chosen;
     struct manifest m;
-    int rc = read_manifest(store, digest, &m, f);
+    int rc = image_read_manifest(store, digest, &m, f);
 
     if (rc < 0)
         return rc;
@@ -302,7 +302,7 @@ int image_open(struct image_store *store, const struct digest *manifest, struct 
     int rc;
 
     *out = (struct image){ .manifest = *manifest };
-    rc = read_manifest(store, manifest, &m, f);
+    rc = image_read_manifest(store, manifest, &m, f);
     if (rc < 0)
         return rc;
     if (manifest_is_index(&m))
@@ -476,7 +476,7 @@ static int keep_image(struct image_store *store, const struct digest *manifest, 
     struct manifest m;
     int rc = keep(blobs, manifest);
 
-    if (rc < 0 || read_manifest(store, manifest, &m, &ignored) < 0)
+    if (rc < 0 || image_read_manifest(store, manifest, &m, &ignored) < 0)
         return rc;
     for (size_t i = 0; rc == 0 && i < m.layers.count; i++) {
         struct digest layer = digest_from(m.layers.items[i].digest);

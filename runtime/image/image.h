@@ -90,6 +90,10 @@ NODISCARD int image_remove_name(struct image_store *store, const char *name, enu
 /* A copy of all references, the caller's to fields_deinit(&image_references_type). */
 NODISCARD int image_references_copy(struct image_store *store, struct image_references *out);
 
+/* A manifest or index of the store. *out is the caller's to fields_deinit(), and empty on failure. */
+NODISCARD int image_read_manifest(struct image_store *store, const struct digest *digest,
+                                  struct manifest *out, struct fault *f);
+
 /* The manifest for this host of `digest`, which is a manifest or an index in the store. */
 NODISCARD int image_choose_manifest(struct image_store *store, const struct digest *digest,
                                     struct digest *out_manifest, bool *out_is_index,

@@ -90,6 +90,14 @@ int manifest_parse(struct slice text, struct manifest *out, struct fault *f)
     return rc;
 }
 
+struct digest descriptor_digest(const struct descriptor *d)
+{
+    struct digest digest = { "" };
+
+    IGNORE(digest_parse(slice_of_str(d->digest), &digest)); /* manifest_parse() has checked it */
+    return digest;
+}
+
 const struct image_platform *manifest_host_platform(void)
 {
     static char os[] = "linux";

@@ -28,7 +28,7 @@ FIELDS_STRUCT(image_platform, IMAGE_PLATFORM_FIELDS);
 
 #define DESCRIPTOR_FIELDS(X, S)                                                     \
     X(S, 1, STR, LEN(256), media_type, "mediaType", OPTIONAL)                       \
-    X(S, 2, STR, LEN(DIGEST_TEXT_LEN, DIGEST_TEXT_LEN), digest, "digest", REQUIRED) \
+    X(S, 2, STR, LEN(1, 256), digest, "digest", REQUIRED) \
     X(S, 3, U64, RANGE(0, BLOB_BYTES_MAX), size, "size", ALWAYS)                    \
     X(S, 4, OPT, image_platform, platform, "platform", OPTIONAL)                    \
     X(S, 5, MAP_STR, COUNT(256), annotations, "annotations", OPTIONAL)              \
@@ -50,6 +50,8 @@ static inline bool manifest_is_index(const struct manifest *m)
 {
     return m->config == NULL;
 }
+
+struct digest descriptor_digest(const struct descriptor *d); /* of a parsed manifest */
 
 /* The entry of an index for a host: exact variant first, then any of the architecture, then 32-bit
  * programs that its processors run. NULL: none. */

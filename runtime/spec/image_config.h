@@ -19,6 +19,7 @@ FIELDS_STRUCT(image_set_mark, IMAGE_SET_MARK_FIELDS);
     X(S, 6, STR, LEN(32), stop_signal, "StopSignal", OPTIONAL)                     \
     X(S, 7, OPT, container_health_check, health_check, "Healthcheck", OPTIONAL)    \
     X(S, 8, LIST_STR, COUNT(64), shell, "Shell", OPTIONAL)                         \
+    X(S, 12, LIST_STR, COUNT(4096), on_build, "OnBuild", OPTIONAL)                 \
     X(S, 9, MAP, OF(image_set_mark, 1024), volumes, "Volumes", OPTIONAL)           \
     X(S, 10, MAP_STR, COUNT(65536), labels, "Labels", OPTIONAL)                    \
     X(S, 11, MAP, OF(image_set_mark, 4096), exposed_ports, "ExposedPorts", OPTIONAL)

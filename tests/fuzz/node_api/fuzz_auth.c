@@ -20,6 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     CHECK(auth.username == NULL || auth.username[0] != '\0');
     CHECK(held != NULL || (auth.username == NULL && auth.registry_token == NULL));
     json_decref(held);
+    json_decref(auth_parse_config(text, "web", &auth));
     free(text);
     return 0;
 }

@@ -11,6 +11,7 @@
 #include "node/api/route.h"
 #include "node/object/secret.h"
 #include "node/object/service.h"
+#include "runtime/spec/image_config.h"
 #include "tests/unit/node_api/support_api.h"
 
 #define LIST   SOURCE_DIR "/tests/unit/node_api/docker_requests.txt"
@@ -24,6 +25,7 @@ static const struct {
     { "POST /containers/create", &container_create_type },
     { "POST /containers/{id}/exec", &exec_create_type },
     { "POST /exec/{id}/start", &exec_start_type },
+    { "POST /commit", &image_run_type },
     { "POST /auth", &registry_login_type },
     { "POST /volumes/create", &volume_create_type },
     { "POST /networks/create", &network_spec_type },

@@ -80,7 +80,7 @@ TEST(test_unsupported_paths_have_a_message)
     const struct {
         const char *method, *path, *part; /* NULL: no such path */
     } cases[] = {
-        { "POST", "build", "building images is not supported" },
+        { "POST", "session", "BuildKit is not supported" },
         { "PUT", "containers/a/archive", "run tar with exec" },
         { "HEAD", "containers/a/archive", "run tar with exec" },
         { "GET", "containers/a/changes", "listing changed files" },

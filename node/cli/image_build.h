@@ -1,0 +1,10 @@
+/* node/cli/image_build.h - `shoal image build`. */
+#ifndef NODE_CLI_IMAGE_BUILD_H
+#define NODE_CLI_IMAGE_BUILD_H
+
+#include "node/cli/command.h"
+
+extern const struct option_def image_build_options[];
+int run_image_build(struct invocation *in);
+
+#endif /* NODE_CLI_IMAGE_BUILD_H */

@@ -1,0 +1,30 @@
+/* runtime/build/bases.h - Where a Dockerfile names images: FROM, COPY --from, RUN --mount. Pure. */
+#ifndef RUNTIME_BUILD_BASES_H
+#define RUNTIME_BUILD_BASES_H
+
+#include "base/buf.h"
+#include "base/fault.h"
+#include "base/fields.h"
+
+#define BASES_MAX 256 /* uses of images; also stages, and arguments before the first stage */
+
+struct bases {
+    struct str_list images; /* each once, with variables replaced */
+    struct {
+        struct slice word; /* in the text */
+        size_t image;      /* index of `images` */
+    } uses[BASES_MAX];
+    size_t use_count;
+};
+
+/* Reads the stages up to `target` (NULL: all). `args` are the build's. *out borrows `text`; call
+ * bases_deinit() in any case.  ERR_INVALID, ERR_TOO_LARGE, -ENOMEM */
+NODISCARD int bases_find(const char *text, const struct str_map *args, const char *target,
+                         struct bases *out, struct fault *f);
+void bases_deinit(struct bases *b);
+
+/* Appends the text with ids->items[i] in place of image i. */
+NODISCARD int bases_replace(const struct bases *b, const char *text, const struct str_list *ids,
+                            struct buf *out);
+
+#endif /* RUNTIME_BUILD_BASES_H */

@@ -1,0 +1,36 @@
+/* runtime/build/buildah.h - One command of buildah.
+ *
+ * It is the first process of its own PID and mount namespaces. So when it exits or is killed, or the
+ * daemon is, the kernel removes all its processes and mounts. */
+#ifndef RUNTIME_BUILD_BUILDAH_H
+#define RUNTIME_BUILD_BUILDAH_H
+
+#include <stdatomic.h>
+
+#include "base/fault.h"
+#include "runtime/host/file.h"
+
+struct buildah {
+    struct path storage;       /* its images: the build cache */
+    struct path work;          /* its working directory, for everything temporary */
+    const atomic_bool *cancel; /* or NULL */
+    int output_fd;             /* a socket for what it prints; -1 = none */
+};
+
+NODISCARD int buildah_check_installed(struct fault *f); /* ERR_UNSUPPORTED */
+
+/* `args` is NULL-terminated. With `result`, its standard output goes to that file of `work`.
+ *   ERR_INVALID (it failed; `f` has its own words), ERR_CLOSED (cancelled), errno */
+NODISCARD int buildah_run(const struct buildah *b, const char *const *args, const char *result,
+                          struct fault *f);
+
+/* Writes to output_fd; gives up when cancelled or when the reader has gone. */
+void buildah_print(const struct buildah *b, struct slice text);
+
+/* Files of `work`. */
+NODISCARD int buildah_read(const struct buildah *b, const char *name, struct buf *out,
+                           struct fault *f);
+NODISCARD int buildah_write(const struct buildah *b, const char *name, struct slice bytes,
+                            struct fault *f);
+
+#endif /* RUNTIME_BUILD_BUILDAH_H */

@@ -1,0 +1,275 @@
+/* The working directory of a build:
+ *
+ *     context/      as the client sent it
+ *     Dockerfile    with ids in place of the names of images
+ *     ignore        a copy of .dockerignore, which may be a link that leads out of the context
+ *     id            of the result */
+#include "runtime/build/builder.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "runtime/build/dockerfile.h"
+#include "runtime/build/exchange.h"
+#include "runtime/image/compose.h"
+
+#define ARGUMENTS_MAX 2400 /* more than the lists of build_options can hold */
+
+FIELDS_DEFINE(build_options, BUILD_OPTIONS_FIELDS);
+
+/* --- The context */
+
+/* Devices and pipes are never opened. */
+static int read_in_context(int root_fd, const char *name, struct buf *out)
+{
+    int rc, fd = file_open_in_root(root_fd, name, O_PATH, 0);
+    struct stat st;
+
+    if (fd < 0)
+        return fd;
+    rc = fstat(fd, &st) == 0 && S_ISREG(st.st_mode)
+             ? file_read(AT_FDCWD, path_of("/proc/self/fd/%d", fd).text, out)
+             : -ENOENT;
+    close(fd);
+    return rc;
+}
+
+static const char *dockerfile_name(const struct builder *b)
+{
+    return b->options.dockerfile != NULL ? b->options.dockerfile : "Dockerfile";
+}
+
+static int read_dockerfile(struct builder *b, int root_fd, struct fault *f)
+{
+    const char *name = dockerfile_name(b);
+    int rc;
+
+    buf_init(&b->dockerfile, DOCKERFILE_BYTES_MAX);
+    rc = read_in_context(root_fd, name, &b->dockerfile);
+    if (rc == 0)
+        rc = buf_append_byte(&b->dockerfile, 0);
+    if (rc == -ENOENT)
+        return fault_set(f, ERR_INVALID,
+                         "%.200s: not a file in the build context; name the Dockerfile with --file",
+                         name);
+    if (rc == ERR_TOO_LARGE ||
+        (rc == 0 && strlen((const char *)b->dockerfile.ptr) + 1 < b->dockerfile.len))
+        return fault_set(f, ERR_INVALID, "%.200s: must be text of less than 1 MiB", name);
+    return rc < 0 ? fault_system(f, rc, "%.200s", name) : 0;
+}
+
+static int copy_ignore_file(struct builder *b, int root_fd, struct fault *f)
+{
+    struct buf text;
+    int rc;
+
+    buf_init(&text, DOCKERFILE_BYTES_MAX);
+    rc = read_in_context(root_fd, ".dockerignore", &text);
+    rc = rc < 0 && rc != -ENOENT ? fault_system(f, rc, ".dockerignore")
+                                 : buildah_write(&b->buildah, "ignore", buf_slice(&text), f);
+    buf_deinit(&text);
+    return rc;
+}
+
+static int unpack_context(struct builder *b, int context_fd, struct fault *f)
+{
+    struct path root = path_of("%s/context", b->buildah.work.text);
+    struct unpack u = { .cancel = b->buildah.cancel };
+    int rc = dir_make(root.text, 0755);
+
+    u.root_fd = rc < 0 ? -1 : open(root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (u.root_fd < 0)
+        return fault_system(f, rc < 0 ? rc : -errno, "%s", root.text);
+    rc = unpack_tar(&u, context_fd, f);
+    rc = rc < 0 ? fault_prefix(f, rc, "build context") : read_dockerfile(b, u.root_fd, f);
+    if (rc == 0)
+        rc = copy_ignore_file(b, u.root_fd, f);
+    close(u.root_fd);
+    unpack_deinit(&u);
+    return rc;
+}
+
+static int find_bases(struct builder *b, struct fault *f)
+{
+    const struct image_platform *host = manifest_host_platform();
+    const char *const platform[][2] = { { "BUILDOS", host->os },
+                                        { "BUILDARCH", host->architecture },
+                                        { "TARGETOS", host->os },
+                                        { "TARGETARCH", host->architecture } };
+    const struct str_map *given = &b->options.args;
+    struct str_map args = { 0 };
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(platform); i++)
+        rc = str_map_set(&args, platform[i][0], platform[i][1]);
+    for (size_t i = 0; rc == 0 && i < given->count; i++)
+        rc = str_map_set(&args, given->items[i].key, given->items[i].value);
+    rc = rc < 0
+             ? fault_system(f, rc, "arguments")
+             : bases_find((const char *)b->dockerfile.ptr, &args, b->options.target, &b->bases, f);
+    str_map_clear(&args);
+    return rc < 0 ? fault_prefix(f, rc, "%.200s", dockerfile_name(b)) : 0;
+}
+
+int builder_prepare(struct builder *b, int context_fd, struct fault *f)
+{
+    int rc = compose_check_names(&b->options.names, f);
+
+    if (rc == 0)
+        rc = buildah_check_installed(f);
+    if (rc == 0)
+        rc = unpack_context(b, context_fd, f);
+    return rc < 0 ? rc : find_bases(b, f);
+}
+
+/* --- buildah's command line */
+
+struct arguments {
+    char *items[ARGUMENTS_MAX + 1];
+    size_t count;
+    bool failed;
+};
+
+PRINTF_LIKE(2, 3) static void add(struct arguments *a, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    if (a->count < ARGUMENTS_MAX && vasprintf(&a->items[a->count], format, args) >= 0)
+        a->count++;
+    else
+        a->failed = true;
+    va_end(args);
+}
+
+static void add_pairs(struct arguments *a, const char *option, const struct str_map *map)
+{
+    for (size_t i = 0; i < map->count; i++)
+        add(a, "--%s=%s=%s", option, map->items[i].key,
+            map->items[i].value == NULL ? "" : map->items[i].value);
+}
+
+static void add_limit(struct arguments *a, const char *option, uint64_t value)
+{
+    if (value > 0)
+        add(a, "--%s=%llu", option, (unsigned long long)value);
+}
+
+static void add_options(struct arguments *a, const struct build_options *o)
+{
+    add(a, "--network=%s", o->no_network ? "none" : "host");
+    if (o->no_cache)
+        add(a, "--no-cache");
+    if (o->target != NULL)
+        add(a, "--target=%s", o->target);
+    for (size_t i = 0; i < o->hosts.count; i++)
+        add(a, "--add-host=%s", o->hosts.items[i]);
+    add_pairs(a, "build-arg", &o->args);
+    add_pairs(a, "label", &o->labels);
+    add_limit(a, "memory", o->memory);
+    add_limit(a, "cpu-shares", o->cpu_shares);
+    add_limit(a, "cpu-period", o->cpu_period_us);
+    add_limit(a, "cpu-quota", o->cpu_quota_us);
+    add_limit(a, "shm-size", o->shm_bytes);
+}
+
+static int run_instructions(struct builder *b, struct fault *f)
+{
+    static const char *const fixed[] = { "build",           "--layers",
+                                         "--format=docker", "--pull=never",
+                                         "--isolation=oci", "--identity-label=false",
+                                         "--iidfile=id" };
+    const char *work = b->buildah.work.text;
+    struct arguments a = { .count = 0 };
+    int rc;
+
+    for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
+        add(&a, "%s", fixed[i]);
+    add(&a, "--runtime=%s", b->oci_runtime);
+    add(&a, "--cgroup-parent=%s", b->cgroup.text);
+    add(&a, "--file=%s/Dockerfile", work);
+    add(&a, "--ignorefile=%s/ignore", work);
+    add_options(&a, &b->options);
+    add(&a, "%s/context", work);
+    rc = a.failed ? fault_system(f, -ENOMEM, "build")
+                  : buildah_run(&b->buildah, (const char *const *)a.items, NULL, f);
+    for (size_t i = 0; i < a.count; i++)
+        free(a.items[i]);
+    return rc;
+}
+
+/* --- Running */
+
+static int provide_base(struct builder *b, const char *name, struct str_list *ids, struct fault *f)
+{
+    char line[512];
+    struct digest id;
+    int rc = exchange_export(&b->buildah, b->store, name, &id, f);
+
+    if (rc < 0)
+        return rc;
+    (void)snprintf(line, sizeof(line), "Using %.400s as %s\n", name, digest_hex(&id));
+    buildah_print(&b->buildah, slice_of_str(line));
+    return str_list_append(ids, digest_hex(&id)) < 0 ? fault_system(f, -ENOMEM, "build") : 0;
+}
+
+static int provide_bases(struct builder *b, struct fault *f)
+{
+    struct str_list ids = { 0 };
+    struct buf text;
+    int rc = 0;
+
+    buf_init(&text, 2 * DOCKERFILE_BYTES_MAX);
+    for (size_t i = 0; rc == 0 && i < b->bases.images.count; i++)
+        rc = provide_base(b, b->bases.images.items[i], &ids, f);
+    if (rc == 0 && bases_replace(&b->bases, (const char *)b->dockerfile.ptr, &ids, &text) < 0)
+        rc = fault_system(f, -ENOMEM, "build");
+    if (rc == 0)
+        rc = buildah_write(&b->buildah, "Dockerfile", buf_slice(&text), f);
+    buf_deinit(&text);
+    str_list_clear(&ids);
+    return rc;
+}
+
+/* Also those of a build during which the daemon was killed. */
+static void remove_containers(const struct builder *b)
+{
+    struct buildah quiet = { .storage = b->buildah.storage,
+                             .work = b->buildah.work,
+                             .output_fd = -1 };
+    struct fault f;
+
+    cgroup_remove(b->cgroups, b->cgroup.text);
+    if (buildah_run(&quiet, (const char *[]){ "rm", "--all", NULL }, NULL, &f) < 0)
+        log_warn("build", "cannot remove the containers of a build: %s; run `docker builder prune`",
+                 f.text);
+}
+
+int builder_run(struct builder *b, struct digest *out_id, struct fault *f)
+{
+    struct blob_use use;
+    int rc;
+
+    blob_use_begin(&b->store->blobs, &use);
+    rc = provide_bases(b, f);
+    if (rc == 0)
+        rc = run_instructions(b, f);
+    if (rc == 0)
+        rc = exchange_import(&b->buildah, b->store, "id", &b->options.names, out_id, f);
+    blob_use_end(&b->store->blobs, &use);
+    remove_containers(b);
+    return rc;
+}
+
+void builder_deinit(struct builder *b)
+{
+    fields_deinit(&build_options_type, &b->options);
+    buf_deinit(&b->dockerfile);
+    bases_deinit(&b->bases);
+}

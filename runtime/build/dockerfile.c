@@ -1,0 +1,227 @@
+#include "runtime/build/dockerfile.h"
+
+#include <ctype.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#define BLANKS      " \t\r"
+#define NESTING_MAX 8 /* of ${A:-${B:-..}} */
+
+/* --- Lines and words */
+
+static const char *next_line(const char *at)
+{
+    at += strcspn(at, "\n");
+    return *at == '\0' ? at : at + 1;
+}
+
+static const char *skip_comments(const char *line)
+{
+    for (;;) {
+        line += strspn(line, BLANKS "\n");
+        if (*line != '#')
+            return line;
+        line = next_line(line);
+    }
+}
+
+static bool continues(const struct dockerfile *d)
+{
+    return *d->at == d->escape && d->at[1 + strspn(d->at + 1, BLANKS)] == '\n';
+}
+
+struct dockerfile dockerfile_begin(const char *text)
+{
+    struct dockerfile d = { .at = text, .escape = '\\' };
+
+    if (strncmp(text, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
+        d.at += 3;
+    for (; *d.at == '#'; d.at = next_line(d.at)) {
+        const char *name = d.at + 1 + strspn(d.at + 1, BLANKS);
+        size_t len = strcspn(name, BLANKS "=\n");
+
+        if (word_is(slice_of(name, len), "escape") &&
+            name[len + strspn(name + len, BLANKS "=")] == '`')
+            d.escape = '`';
+    }
+    return d;
+}
+
+bool dockerfile_next_word(struct dockerfile *d, struct slice *word)
+{
+    const char *start;
+    char quote = 0;
+
+    d->at += strspn(d->at, BLANKS);
+    while (continues(d))
+        d->at = skip_comments(next_line(d->at));
+    start = d->at;
+    for (bool escaped = false; *d->at != '\0' && *d->at != '\n' && !continues(d); d->at++) {
+        if (escaped)
+            escaped = false;
+        else if (*d->at == d->escape && quote != '\'')
+            escaped = true;
+        else if (*d->at == quote)
+            quote = 0;
+        else if (quote == 0 && (*d->at == '"' || *d->at == '\''))
+            quote = *d->at;
+        else if (quote == 0 && strchr(BLANKS, *d->at) != NULL)
+            break;
+    }
+    *word = slice_of(start, (size_t)(d->at - start));
+    return word->len > 0;
+}
+
+struct slice dockerfile_rest(struct dockerfile *d)
+{
+    struct slice rest, word;
+
+    (void)dockerfile_next_word(d, &rest); /* else it is empty */
+    while (dockerfile_next_word(d, &word))
+        rest.len = (size_t)(word.ptr - rest.ptr) + word.len;
+    return rest;
+}
+
+bool dockerfile_next_instruction(struct dockerfile *d, struct slice *keyword)
+{
+    if (d->in_instruction)
+        (void)dockerfile_rest(d);
+    d->at = skip_comments(d->at);
+    d->in_instruction = true;
+    return dockerfile_next_word(d, keyword);
+}
+
+bool word_is(struct slice word, const char *text)
+{
+    if (word.len != strlen(text))
+        return false;
+    for (size_t i = 0; i < word.len; i++)
+        if (tolower(word.ptr[i]) != tolower((unsigned char)text[i]))
+            return false;
+    return true;
+}
+
+bool word_strip(struct slice *word, const char *prefix)
+{
+    size_t len = strlen(prefix);
+
+    if (word->len < len || memcmp(word->ptr, prefix, len) != 0)
+        return false;
+    *word = slice_of(word->ptr + len, word->len - len);
+    return true;
+}
+
+struct slice word_cut(struct slice *word, char separator)
+{
+    const uint8_t *found = memchr(word->ptr, separator, word->len);
+    struct slice head =
+        slice_of(word->ptr, found == NULL ? word->len : (size_t)(found - word->ptr));
+    size_t used = MIN(head.len + 1, word->len);
+
+    *word = slice_of(word->ptr + used, word->len - used);
+    return head;
+}
+
+/* --- Expansion */
+
+struct expansion {
+    struct slice rest;
+    const struct str_map *variables;
+    char escape;
+    unsigned depth;
+    struct buf out;
+};
+
+static int expand_until(struct expansion *e, char end);
+
+static char take(struct expansion *e)
+{
+    e->rest.len--;
+    return (char)*e->rest.ptr++;
+}
+
+/* After "${NAME". `value` is NULL if the variable is not set. */
+static int expand_modifier(struct expansion *e, const char *value)
+{
+    bool empty_is_unset = word_strip(&e->rest, ":");
+    bool is_set = value != NULL && !(empty_is_unset && value[0] == '\0');
+    bool is_default = word_strip(&e->rest, "-");
+    size_t before = e->out.len;
+    int rc;
+
+    if ((!is_default && !word_strip(&e->rest, "+")) || ++e->depth > NESTING_MAX)
+        return ERR_INVALID;
+    rc = expand_until(e, '}');
+    e->depth--;
+    if (rc < 0 || is_default != is_set)
+        return rc;
+    e->out.len = before;
+    return is_set ? buf_append_str(&e->out, value) : 0;
+}
+
+/* After "$". */
+static int expand_variable(struct expansion *e)
+{
+    bool has_braces = word_strip(&e->rest, "{");
+    char name[256] = "";
+    const char *value;
+    size_t len = 0;
+
+    while (e->rest.len > 0 && len + 1 < sizeof(name) &&
+           (isalnum(*e->rest.ptr) || *e->rest.ptr == '_'))
+        name[len++] = take(e);
+    if (len == 0)
+        return has_braces ? ERR_INVALID : buf_append_byte(&e->out, '$');
+    value = str_map_get(e->variables, name);
+    if (has_braces && !word_strip(&e->rest, "}"))
+        return expand_modifier(e, value);
+    return value == NULL ? 0 : buf_append_str(&e->out, value);
+}
+
+static bool is_escaped(const struct expansion *e, char end)
+{
+    return e->rest.len > 0 && (end != '"' || *e->rest.ptr == '"' || *e->rest.ptr == '$' ||
+                               (char)*e->rest.ptr == e->escape);
+}
+
+/* `end`: a quote, a brace, or 0 for the end of the word. */
+static int expand_until(struct expansion *e, char end)
+{
+    while (e->rest.len > 0) {
+        char c = take(e);
+        bool is_literal = end == '\'';
+        int rc;
+
+        if (c == end)
+            return 0;
+        if (!is_literal && c == '$')
+            rc = expand_variable(e);
+        else if (!is_literal && end != '"' && (c == '"' || c == '\''))
+            rc = expand_until(e, c);
+        else if (!is_literal && c == e->escape && is_escaped(e, end))
+            rc = buf_append_byte(&e->out, (uint8_t)take(e));
+        else
+            rc = buf_append_byte(&e->out, (uint8_t)c);
+        if (rc < 0)
+            return rc;
+    }
+    return end == 0 ? 0 : ERR_INVALID;
+}
+
+int dockerfile_expand(const struct dockerfile *d, struct slice word,
+                      const struct str_map *variables, char **out)
+{
+    struct expansion e = { .rest = word, .variables = variables, .escape = d->escape };
+    size_t len;
+    int rc;
+
+    buf_init(&e.out, DOCKERFILE_WORD_MAX);
+    rc = expand_until(&e, 0);
+    if (rc == 0)
+        rc = buf_append_byte(&e.out, 0);
+    if (rc == 0)
+        *out = (char *)buf_take(&e.out, &len);
+    buf_deinit(&e.out);
+    return rc;
+}

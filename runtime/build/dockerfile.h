@@ -1,0 +1,38 @@
+/* runtime/build/dockerfile.h - Instructions, words and variables of a Dockerfile. Pure.
+ *
+ *     struct dockerfile d = dockerfile_begin(text);
+ *     while (dockerfile_next_instruction(&d, &keyword))
+ *         while (dockerfile_next_word(&d, &word))
+ *
+ * Slices are parts of the text, with their quotes. Any text can be read; the builder finds mistakes. */
+#ifndef RUNTIME_BUILD_DOCKERFILE_H
+#define RUNTIME_BUILD_DOCKERFILE_H
+
+#include "base/fields.h"
+
+#define DOCKERFILE_BYTES_MAX MIB
+#define DOCKERFILE_WORD_MAX  (32 * KIB) /* expanded */
+
+struct dockerfile {
+    const char *at;
+    char escape;
+    bool in_instruction;
+};
+
+struct dockerfile dockerfile_begin(const char *text); /* borrows it */
+/* Skips what is left of the present one. */
+bool dockerfile_next_instruction(struct dockerfile *d, struct slice *keyword);
+bool dockerfile_next_word(struct dockerfile *d, struct slice *word);
+struct slice dockerfile_rest(struct dockerfile *d); /* all remaining words of the instruction */
+
+bool word_is(struct slice word, const char *text); /* ignores case */
+bool word_strip(struct slice *word, const char *prefix);
+/* Returns the part before `separator`, or all; leaves the part after it. */
+struct slice word_cut(struct slice *word, char separator);
+
+/* Removes quotes and replaces $A, ${A}, ${A:-default} and ${A:+alternative}. *out is owned.
+ *   ERR_INVALID (an open quote or brace, another modifier), ERR_TOO_LARGE, -ENOMEM */
+NODISCARD int dockerfile_expand(const struct dockerfile *d, struct slice word,
+                                const struct str_map *variables, char **out);
+
+#endif /* RUNTIME_BUILD_DOCKERFILE_H */

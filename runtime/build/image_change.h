@@ -1,0 +1,13 @@
+/* runtime/build/image_change.h - The option --change of commit and import. Pure. */
+#ifndef RUNTIME_BUILD_IMAGE_CHANGE_H
+#define RUNTIME_BUILD_IMAGE_CHANGE_H
+
+#include "base/fault.h"
+
+struct json_t;
+
+/* Applies Dockerfile instructions that only change settings, such as "ENV A=1", to the "config" object
+ * of an image config.  ERR_INVALID, -ENOMEM: `config` may be partly changed */
+NODISCARD int image_config_change(struct json_t *config, const char *text, struct fault *f);
+
+#endif /* RUNTIME_BUILD_IMAGE_CHANGE_H */

@@ -55,73 +55,38 @@ static void need(struct missing_job *m, const struct descriptor *d)
     m->count++;
 }
 
-static int need_of_manifest(struct missing_job *m, const struct manifest *manifest)
+/* Without a manifest nothing below it is known. */
+static int need_below(struct missing_job *m, struct digest *digest, unsigned depth)
 {
-    const struct descriptor *chosen;
-
-    if (!manifest_is_index(manifest)) {
-        need(m, manifest->config);
-        for (size_t i = 0; i < manifest->layers.count; i++)
-            need(m, &manifest->layers.items[i]);
-        return 0;
-    }
-    chosen = manifest_choose(manifest, manifest_host_platform());
-    if (chosen == NULL)
-        return fault_set(&m->job.fault, ERR_UNSUPPORTED, "image %s: has no manifest for %s/%s",
-                         m->digest_text, manifest_host_platform()->os,
-                         manifest_host_platform()->architecture);
-    need(m, chosen);
-    return 0;
-}
-
-static int read_manifest(struct missing_job *m, const struct digest *digest, struct manifest *out)
-{
-    struct buf text;
+    struct manifest manifest;
     int rc;
 
-    *out = (struct manifest){ 0 };
-    buf_init(&text, MANIFEST_BYTES_MAX);
-    rc = blob_read(&m->job.rt->images.blobs, digest, &text, &m->job.fault);
-    if (rc == 0)
-        rc = manifest_parse(buf_slice(&text), out, &m->job.fault);
-    buf_deinit(&text);
+    need(m, &(struct descriptor){ .digest = digest->text });
+    if (m->count > 0)
+        return 0;
+    rc = image_read_manifest(&m->job.rt->images, digest, &manifest, &m->job.fault);
+    if (rc < 0)
+        return rc;
+    if (manifest_is_index(&manifest)) {
+        rc = manifest_descend(&manifest, depth, digest, &m->job.fault);
+        rc = rc < 0 ? fault_prefix(&m->job.fault, rc, "image %s", m->digest_text)
+                    : need_below(m, digest, depth + 1);
+    } else {
+        need(m, manifest.config);
+        for (size_t i = 0; i < manifest.layers.count; i++)
+            need(m, &manifest.layers.items[i]);
+    }
+    fields_deinit(&manifest_type, &manifest);
     return rc;
 }
 
 static int run_missing(struct job *job)
 {
     struct missing_job *m = CONTAINER_OF(job, struct missing_job, job);
-    struct descriptor self = { .digest = m->digest_text };
-    struct manifest manifest;
-    struct digest digest, inner;
-    bool is_index;
+    struct digest digest;
     int rc = parse(job, m->digest_text, &digest);
 
-    if (rc < 0)
-        return rc;
-    need(m, &self);
-    if (m->count > 0) /* without the manifest nothing else is known */
-        return 0;
-    rc = read_manifest(m, &digest, &manifest);
-    if (rc < 0)
-        return rc;
-    is_index = manifest_is_index(&manifest);
-    rc = need_of_manifest(m, &manifest);
-    fields_deinit(&manifest_type, &manifest);
-    if (rc < 0 || !is_index || m->count > 0)
-        return rc;
-    rc = image_choose_manifest(&job->rt->images, &digest, &inner, &is_index, &job->fault);
-    if (rc == 0)
-        rc = read_manifest(m, &inner, &manifest);
-    if (rc < 0)
-        return rc;
-    if (manifest_is_index(&manifest))
-        rc = fault_set(&job->fault, ERR_UNSUPPORTED, "image %s: nested indexes are not supported",
-                       m->digest_text);
-    else
-        rc = need_of_manifest(m, &manifest);
-    fields_deinit(&manifest_type, &manifest);
-    return rc;
+    return rc < 0 ? rc : need_below(m, &digest, 0);
 }
 
 static void report_missing(struct job *job)

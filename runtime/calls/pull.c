@@ -84,29 +84,21 @@ static int fetch_manifest(struct pull *p, const char *what, struct manifest *out
 
 static int resolve(struct pull *p)
 {
-    const struct image_platform *host = manifest_host_platform();
     const char *what =
         p->reference.digest.text[0] != '\0' ? p->reference.digest.text : p->reference.tag;
-    const struct descriptor *chosen;
-    struct manifest index;
     int rc;
 
     report(p, PULL_RESOLVING, "", 0, 0);
     rc = fetch_manifest(p, what, &p->manifest, &p->top);
     p->manifest_digest = p->top;
-    if (rc < 0 || !manifest_is_index(&p->manifest))
-        return rc;
-    index = p->manifest;
-    p->manifest = (struct manifest){ 0 };
-    chosen = manifest_choose(&index, host);
-    if (chosen == NULL)
-        rc = fault_set(&p->job.fault, ERR_UNSUPPORTED, "has no manifest for %s/%s", host->os,
-                       host->architecture);
-    else
-        rc = fetch_manifest(p, chosen->digest, &p->manifest, &p->manifest_digest);
-    if (rc == 0 && manifest_is_index(&p->manifest))
-        rc = fault_set(&p->job.fault, ERR_UNSUPPORTED, "is an index in an index");
-    fields_deinit(&manifest_type, &index);
+    for (unsigned depth = 0; rc == 0 && manifest_is_index(&p->manifest); depth++) {
+        struct digest next;
+
+        rc = manifest_descend(&p->manifest, depth, &next, &p->job.fault);
+        fields_deinit(&manifest_type, &p->manifest);
+        if (rc == 0)
+            rc = fetch_manifest(p, next.text, &p->manifest, &p->manifest_digest);
+    }
     return rc;
 }
 
@@ -386,8 +378,14 @@ static int inquire(struct inquiry *q)
                    : manifest_is_index(&p->manifest) ? MEDIA_OCI_INDEX
                                                      : MEDIA_OCI_MANIFEST);
     for (size_t i = 0; rc == 0 && i < p->manifest.manifests.count; i++) {
-        if (p->manifest.manifests.items[i].platform != NULL)
-            rc = add_platform(q, p->manifest.manifests.items[i].platform);
+        const struct descriptor *d = &p->manifest.manifests.items[i];
+
+        if (d->platform != NULL) {
+            rc = add_platform(q, d->platform);
+        } else if (d->media_type != NULL && strcmp(d->media_type, MEDIA_OCI_INDEX) == 0) {
+            str_list_clear(&q->platforms); /* a partial list would exclude nodes that can run it */
+            break;
+        }
     }
     if (rc == 0 && !manifest_is_index(&p->manifest))
         rc = inquire_config(q, p->manifest.config);

@@ -237,25 +237,20 @@ int image_read_manifest(struct image_store *store, const struct digest *digest,
 int image_choose_manifest(struct image_store *store, const struct digest *digest,
                           struct digest *out_manifest, bool *out_is_index, struct fault *f)
 {
-    const struct image_platform *host = manifest_host_platform();
-    const struct descriptor *chosen;
+    struct digest at = *digest;
     struct manifest m;
-    int rc = image_read_manifest(store, digest, &m, f);
+    unsigned depth = 0;
+    int rc;
 
-    if (rc < 0)
-        return rc;
-    *out_is_index = manifest_is_index(&m);
-    if (!*out_is_index) {
-        *out_manifest = *digest;
-    } else {
-        chosen = manifest_choose(&m, host);
-        if (chosen == NULL)
-            rc = fault_set(f, ERR_UNSUPPORTED, "image %s: has no manifest for %s/%s", digest->text,
-                           host->os, host->architecture);
-        else
-            *out_manifest = digest_from(chosen->digest);
+    while ((rc = image_read_manifest(store, &at, &m, f)) == 0 && manifest_is_index(&m)) {
+        rc = manifest_descend(&m, depth++, &at, f);
+        fields_deinit(&manifest_type, &m);
+        if (rc < 0)
+            return fault_prefix(f, rc, "image %s", digest->text);
     }
     fields_deinit(&manifest_type, &m);
+    *out_manifest = at;
+    *out_is_index = depth > 0;
     return rc;
 }
 
@@ -493,6 +488,29 @@ static int keep_image(struct image_store *store, const struct digest *manifest, 
     return rc;
 }
 
+/* The index, and what the store has of its entries: nodes of other platforms fetch those of a pushed
+ * image from here. Of nested indexes, those that lead to this host's manifest. */
+static int keep_index(struct image_store *store, struct digest index, struct kept *blobs,
+                      struct kept *layers)
+{
+    struct fault ignored;
+    struct manifest m;
+    bool has_next = true;
+    int rc = keep(blobs, &index);
+
+    for (unsigned depth = 0;
+         rc == 0 && has_next && image_read_manifest(store, &index, &m, &ignored) == 0; depth++) {
+        for (size_t i = 0; rc == 0 && i < m.manifests.count; i++) {
+            struct digest entry = descriptor_digest(&m.manifests.items[i]);
+
+            rc = keep_image(store, &entry, blobs, layers);
+        }
+        has_next = manifest_descend(&m, depth, &index, &ignored) == 0;
+        fields_deinit(&manifest_type, &m);
+    }
+    return rc;
+}
+
 static int keep_all(struct image_store *store, const struct digest *also, size_t also_count,
                     struct kept *blobs, struct kept *layers)
 {
@@ -507,7 +525,7 @@ static int keep_all(struct image_store *store, const struct digest *also, size_t
 
         rc = keep_image(store, &manifest, blobs, layers);
         if (rc == 0 && index.text[0] != '\0')
-            rc = keep(blobs, &index);
+            rc = keep_index(store, index, blobs, layers);
     }
     for (size_t i = 0; rc == 0 && i < also_count; i++)
         rc = keep_image(store, &also[i], blobs, layers);

@@ -14,10 +14,33 @@ static const char *text_of(const char *s)
     return s == NULL ? "" : s;
 }
 
+static bool is_sha512(const struct descriptor *d)
+{
+    return strncmp(text_of(d->digest), "sha512:", 7) == 0;
+}
+
+/* The other entries are still usable. If there are none, one stays for the error message. */
+static void drop_sha512_entries(struct manifest *m)
+{
+    struct descriptor *entries = m->manifests.items;
+
+    for (size_t i = m->manifests.count; i-- > 0 && m->manifests.count > 1;) {
+        if (!is_sha512(&entries[i]))
+            continue;
+        fields_deinit(&descriptor_type, &entries[i]);
+        m->manifests.count--;
+        memmove(&entries[i], &entries[i + 1], (m->manifests.count - i) * sizeof(*entries));
+    }
+}
+
 static int check_descriptor(const struct descriptor *d, const char *what, struct fault *f)
 {
     struct digest digest;
 
+    if (is_sha512(d))
+        return fault_set(
+            f, ERR_UNSUPPORTED,
+            "manifest: %s: sha512 digests are not supported; push the image with sha256", what);
     if (digest_parse(slice_of_str(d->digest), &digest) < 0)
         return fault_set(f, ERR_MALFORMED,
                          "manifest: %s: digest \"%.80s\": must be sha256: and 64 hex digits", what,
@@ -84,6 +107,7 @@ int manifest_parse(struct slice text, struct manifest *out, struct fault *f)
                          "tool");
     if (rc < 0)
         return fault_set(f, ERR_MALFORMED, "manifest: %s", error.text);
+    drop_sha512_entries(out);
     rc = check_manifest(out, f);
     if (rc < 0)
         fields_deinit(&manifest_type, out);
@@ -157,7 +181,7 @@ bool image_platform_matches(const struct image_platform *p)
 const struct descriptor *manifest_choose(const struct manifest *index,
                                          const struct image_platform *host)
 {
-    const struct descriptor *best = NULL;
+    const struct descriptor *best = NULL, *nested = NULL;
     int best_rank = -1;
 
     for (size_t i = 0; i < index->manifests.count; i++) {
@@ -167,6 +191,8 @@ const struct descriptor *manifest_choose(const struct manifest *index,
         if (d->platform == NULL) { /* an index of one image says nothing about it */
             if (index->manifests.count == 1)
                 return d;
+            if (nested == NULL && strcmp(text_of(d->media_type), MEDIA_OCI_INDEX) == 0)
+                nested = d;
             continue;
         }
         rank = platform_rank(host, d->platform);
@@ -175,7 +201,22 @@ const struct descriptor *manifest_choose(const struct manifest *index,
             best_rank = rank;
         }
     }
-    return best;
+    return best != NULL ? best : nested;
+}
+
+int manifest_descend(const struct manifest *index, unsigned depth, struct digest *out,
+                     struct fault *f)
+{
+    const struct image_platform *host = manifest_host_platform();
+    const struct descriptor *chosen = manifest_choose(index, host);
+
+    if (depth >= INDEX_DEPTH_MAX)
+        return fault_set(f, ERR_UNSUPPORTED, "has more than %d levels of indexes", INDEX_DEPTH_MAX);
+    if (chosen == NULL)
+        return fault_set(f, ERR_UNSUPPORTED, "has no manifest for %s/%s", host->os,
+                         host->architecture);
+    *out = descriptor_digest(chosen);
+    return 0;
 }
 
 int image_config_parse(struct slice text, struct image_config *out, struct fault *f)

@@ -2,7 +2,8 @@
  * Docker's schema 2, which differ only in media types.
  *
  * What is read here comes from registries and archives, so it is checked whole: after a success
- * every digest is well-formed, every size bounded, every layer of a kind that can be unpacked. */
+ * every digest is well-formed, every size bounded, every layer of a kind that can be unpacked. Entries
+ * of an index that have a sha512 digest are left out. */
 #ifndef RUNTIME_IMAGE_MANIFEST_H
 #define RUNTIME_IMAGE_MANIFEST_H
 
@@ -26,12 +27,12 @@
     X(S, 3, STR, LEN(64), variant, "variant", OPTIONAL)
 FIELDS_STRUCT(image_platform, IMAGE_PLATFORM_FIELDS);
 
-#define DESCRIPTOR_FIELDS(X, S)                                                     \
-    X(S, 1, STR, LEN(256), media_type, "mediaType", OPTIONAL)                       \
-    X(S, 2, STR, LEN(1, 256), digest, "digest", REQUIRED) \
-    X(S, 3, U64, RANGE(0, BLOB_BYTES_MAX), size, "size", ALWAYS)                    \
-    X(S, 4, OPT, image_platform, platform, "platform", OPTIONAL)                    \
-    X(S, 5, MAP_STR, COUNT(256), annotations, "annotations", OPTIONAL)              \
+#define DESCRIPTOR_FIELDS(X, S)                                        \
+    X(S, 1, STR, LEN(256), media_type, "mediaType", OPTIONAL)          \
+    X(S, 2, STR, LEN(1, 256), digest, "digest", REQUIRED)              \
+    X(S, 3, U64, RANGE(0, BLOB_BYTES_MAX), size, "size", ALWAYS)       \
+    X(S, 4, OPT, image_platform, platform, "platform", OPTIONAL)       \
+    X(S, 5, MAP_STR, COUNT(256), annotations, "annotations", OPTIONAL) \
     X(S, 6, STR, LEN(256), artifact_type, "artifactType", OPTIONAL)
 FIELDS_STRUCT(descriptor, DESCRIPTOR_FIELDS);
 
@@ -53,10 +54,15 @@ static inline bool manifest_is_index(const struct manifest *m)
 
 struct digest descriptor_digest(const struct descriptor *d); /* of a parsed manifest */
 
+#define INDEX_DEPTH_MAX 4 /* indexes on the way to one manifest */
+
 /* The entry of an index for a host: exact variant first, then any of the architecture, then 32-bit
- * programs that its processors run. NULL: none. */
+ * programs that its processors run, then a nested index. NULL: none. */
 const struct descriptor *manifest_choose(const struct manifest *index,
                                          const struct image_platform *host);
+/* The same for this host, of an index below `depth` others.  ERR_UNSUPPORTED */
+NODISCARD int manifest_descend(const struct manifest *index, unsigned depth, struct digest *out,
+                               struct fault *f);
 /* The platform this program was built for. */
 const struct image_platform *manifest_host_platform(void);
 bool image_platform_matches(const struct image_platform *p); /* with that host */

@@ -250,6 +250,6 @@ int registry_authorize(struct registry *r, const struct auth_challenge *challeng
         return rc < 0 ? fault_system(f, rc, "registry %s: credentials", registry_host(r)) : 0;
     }
     return fault_set(f, ERR_UNAUTHENTICATED, "registry %s: %s", registry_host(r),
-                     r->username == NULL ? "wants a login; give credentials"
-                                         : "refuses the credentials");
+                     r->username == NULL ? "wants a login; " REGISTRY_LOGIN_ADVICE
+                                         : "refuses the credentials; " REGISTRY_LOGIN_ADVICE);
 }

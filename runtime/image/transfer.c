@@ -280,8 +280,8 @@ int transfer_judge(const struct transfer *t, CURLcode code, long status, struct 
     case 401:
         return fault_set(f, ERR_UNAUTHENTICATED, "registry %s: %s", registry_host(r),
                          r->username == NULL && r->identity_token == NULL
-                             ? "wants a login, or has no such repository; give credentials"
-                             : "refuses the credentials");
+                             ? "wants a login, or has no such repository; " REGISTRY_LOGIN_ADVICE
+                             : "refuses the credentials; " REGISTRY_LOGIN_ADVICE);
     case 403:
         return fault_set(f, ERR_FORBIDDEN, "registry %s: not permitted%s", registry_host(r),
                          words_of(t, words));

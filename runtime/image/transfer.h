@@ -13,6 +13,9 @@
 
 #include "runtime/image/registry.h"
 
+#define REGISTRY_LOGIN_ADVICE \
+    "set credentials with `docker login`; services need --with-registry-auth"
+
 /* One transfer under way. */
 struct transfer {
     struct registry *r;

@@ -18,9 +18,10 @@ versions() { # SERVICE: what the tasks of both nodes run
     rows 1 "$1" | while read -r task node; do echo "$node:$(shoal 1 exec "$task" cat /version)"; done |
         sort | tr '\n' ' '
 }
+has_versions() { [ "$(versions "$1")" = "h1:$2 h2:$2 " ]; }
 expect_versions() { # SERVICE TEXT
     expect_running 1 "$1" 2
-    [ "$(versions "$1")" = "h1:$2 h2:$2 " ] || fail "service $1 runs $(versions "$1")instead of $2"
+    within 60 has_versions "$@" || fail "service $1 runs $(versions "$1")instead of $2"
 }
 image_of() { d service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' "$1"; }
 create() { d service create -q --mode global --stop-grace-period 0s --name "$1" "${@:2}" sleep 1d; }

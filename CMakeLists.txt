@@ -148,16 +148,19 @@ shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_hos
   LIBS PkgConfig::CURL PkgConfig::ARCHIVE)
 shoal_library(runtime_build DIR runtime/build USES base runtime_spec runtime_host runtime_image
   PURE_FILES bases.c dockerfile.c image_change.c)
+shoal_library(runtime_serve DIR runtime/serve USES base runtime_spec runtime_host runtime_image
+  LIBS PkgConfig::MHD crypt PURE_FILES route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base runtime_host)
 shoal_library(runtime_container DIR runtime/container
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_calls DIR runtime/calls
-  USES base runtime_spec runtime_host runtime_image runtime_build runtime_volume runtime_container)
+  USES base runtime_spec runtime_host runtime_image runtime_build runtime_serve runtime_volume
+       runtime_container)
 shoal_library(runtime DIR runtime
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_container
-       runtime_build runtime_calls)
+       runtime_build runtime_serve runtime_calls)
 
 shoal_library(chaos_scenario DIR chaos/scenario PURE USES base)
 shoal_library(chaos_lab DIR chaos/lab

@@ -25,6 +25,7 @@
 #include "node/logs/forwarder.h"
 #include "node/member/member.h"
 #include "node/shutdown.h"
+#include "runtime/serve.h"
 
 #define VERSION     "0.1.0"
 #define ANNOUNCE_MS 500
@@ -265,6 +266,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
              runtime_host(d->runtime)->cgroup_layout, d->options.socket);
     d->ready = true;
     show_socket(d);
+    runtime_serve_registry(d->runtime);
     member_start(d->member);
     sd_notify_state("READY=1");
     if (d->shutting_down) /* the signal came before the runtime was ready */

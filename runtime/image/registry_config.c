@@ -18,6 +18,7 @@
 #define CERTIFICATES_DIRECTORY "/etc/docker/certs.d"
 
 FIELDS_DEFINE(registry_proxies, REGISTRY_PROXIES_FIELDS);
+FIELDS_DEFINE(registry_serve, REGISTRY_SERVE_FIELDS);
 FIELDS_DEFINE(registry_config, REGISTRY_CONFIG_FIELDS);
 
 static int check_mirrors(const char *path, const struct registry_config *c, struct fault *f)

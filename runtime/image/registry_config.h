@@ -17,11 +17,21 @@
     X(S, 3, STR, LEN(4096), except, "no-proxy", OPTIONAL)
 FIELDS_STRUCT(registry_proxies, REGISTRY_PROXIES_FIELDS);
 
+/* The built-in registry. All but `listen` and `anonymous` are paths. */
+#define REGISTRY_SERVE_FIELDS(X, S)                               \
+    X(S, 1, STR, LEN(64), listen, "listen", OPTIONAL)             \
+    X(S, 2, STR, LEN(1024), htpasswd, "htpasswd", OPTIONAL)       \
+    X(S, 3, BOOL, ANY, anonymous, "anonymous", OPTIONAL)          \
+    X(S, 4, STR, LEN(1024), certificate, "certificate", OPTIONAL) \
+    X(S, 5, STR, LEN(1024), key, "key", OPTIONAL)
+FIELDS_STRUCT(registry_serve, REGISTRY_SERVE_FIELDS);
+
 #define REGISTRY_CONFIG_FIELDS(X, S)                                                      \
     X(S, 1, LIST_STR, COUNT(256), insecure, "insecure-registries", OPTIONAL)              \
     X(S, 2, LIST_STR, COUNT(REGISTRY_MIRRORS_MAX), mirrors, "registry-mirrors", OPTIONAL) \
     X(S, 3, OPT, registry_proxies, proxies, "proxies", OPTIONAL)                          \
-    X(S, 4, STR, LEN(1024), certificates, "certificates", OPTIONAL)
+    X(S, 4, STR, LEN(1024), certificates, "certificates", OPTIONAL)                       \
+    X(S, 5, OPT, registry_serve, serve, "serve", OPTIONAL)
 FIELDS_STRUCT(registry_config, REGISTRY_CONFIG_FIELDS);
 
 /* A file that does not exist is an empty one; `path` may be NULL. *out is the caller's to

@@ -1,0 +1,77 @@
+/* Ties the life of the built-in registry to that of the runtime. */
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "runtime/container/job.h"
+#include "runtime/serve.h"
+#include "runtime/serve/server.h"
+
+#define EXPIRE_INTERVAL_MS 60000
+
+struct serving {
+    struct job job;
+    struct open_call open;
+    uv_timer_t timer;
+    struct server *server; /* NULL: not configured */
+};
+
+static void on_timer(uv_timer_t *timer)
+{
+    server_expire(CONTAINER_OF(timer, struct serving, timer)->server);
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    struct serving *s = CONTAINER_OF(handle, struct serving, timer);
+
+    server_stop(s->server);
+    runtime_handle_closed(s->job.rt);
+    free(s);
+}
+
+static void abort_serving(struct open_call *call)
+{
+    list_remove(&call->link);
+    uv_close((uv_handle_t *)&CONTAINER_OF(call, struct serving, open)->timer, on_timer_closed);
+}
+
+static int run_start(struct job *job)
+{
+    struct serving *s = CONTAINER_OF(job, struct serving, job);
+    struct registry_config config;
+    int rc = registry_config_read(job->rt->config.registry_config, &config, &job->fault);
+
+    if (rc < 0)
+        return rc;
+    if (config.serve != NULL)
+        rc = server_start(config.serve, &job->rt->images, &job->rt->closing, &s->server,
+                          &job->fault);
+    fields_deinit(&registry_config_type, &config);
+    return rc;
+}
+
+static void report_start(struct job *job)
+{
+    struct serving *s = CONTAINER_OF(job, struct serving, job);
+    struct runtime *rt = job->rt;
+
+    if (job->err < 0)
+        log_error("registry", "%s; the built-in registry stays off until the daemon restarts",
+                  job->fault.text);
+    if (s->server == NULL || atomic_load(&rt->closing)) {
+        server_stop(s->server);
+        free(s);
+        return;
+    }
+    CHECK(uv_timer_init(rt->loop, &s->timer) == 0); /* neither can fail */
+    CHECK(uv_timer_start(&s->timer, on_timer, EXPIRE_INTERVAL_MS, EXPIRE_INTERVAL_MS) == 0);
+    rt->open_handles++;
+    s->open.abort = abort_serving;
+    list_push_back(&rt->open_calls, &s->open.link);
+}
+
+void runtime_serve_registry(struct runtime *rt)
+{
+    job_start(job_new(rt, sizeof(struct serving), run_start, report_start), POOL_QUICK);
+}

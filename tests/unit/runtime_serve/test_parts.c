@@ -1,0 +1,90 @@
+/* Paths, passwords and unfinished pushes of the built-in registry. */
+#include <crypt.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "runtime/serve/htpasswd.h"
+#include "runtime/serve/pushes.h"
+#include "runtime/serve/route.h"
+#include "tests/support/unit.h"
+
+TEST(test_paths_are_read_from_their_end)
+{
+    static const char *const wrong[] = { "",
+                                         "/v2/manifests/1",
+                                         "/v2/A/manifests/1",
+                                         "/v2/a/tags/x",
+                                         "/v2/a\r\n/blobs/uploads/",
+                                         "/v2/a/manifests/1@x" };
+    struct resource r;
+
+    assert_true(resource_parse("/v2/a/blobs/uploads/manifests/V1", &r));
+    assert_int_equal(r.kind, RESOURCE_MANIFEST);
+    assert_string_equal(r.name, "a/blobs/uploads");
+    assert_string_equal(r.item, "V1");
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
+        assert_false(resource_parse(wrong[i], &r));
+}
+
+TEST(test_only_the_users_own_password_is_accepted)
+{
+    const char *hash = crypt("secret", "$2y$05$abcdefghijklmnopqrstuu");
+    char file[512];
+
+    (void)snprintf(file, sizeof(file), "#old:%s\nplain:secret\nempty:\ncut:$6$\nann:%s\r\n", hash,
+                   hash);
+    assert_true(htpasswd_accepts(file, "ann", "secret"));
+    assert_false(htpasswd_accepts(file, "ann", "secre"));
+    assert_false(htpasswd_accepts(file, "an", "secret"));
+    assert_false(htpasswd_accepts(file, "#old", "secret"));
+    assert_false(htpasswd_accepts(file, "plain", "secret"));
+    assert_false(htpasswd_accepts(file, "empty", ""));
+    assert_false(htpasswd_accepts(file, "cut", ""));
+}
+
+TEST(test_abandoned_pushes_expire)
+{
+    static struct pushes p;
+    char dir[] = "/tmp/shoal-pushes.XXXXXX";
+    struct blob_upload *u, *other;
+    struct blob_store blobs;
+    struct fault f;
+    struct id id;
+
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(blob_store_init(&blobs, dir, &f), 0);
+    pushes_init(&p, &blobs);
+    pushes_lease(&p, "app", 0);
+    for (size_t i = 0; i < PUSH_UPLOADS_MAX; i++) {
+        assert_int_equal(pushes_begin(&p, &u), 0);
+        pushes_return(&p, u, 0);
+    }
+    id = u->id;
+    pushes_expire(&p, PUSH_UPLOAD_IDLE_NS - 1);
+    assert_int_equal(pushes_begin(&p, &other), ERR_FULL);
+
+    assert_int_equal(pushes_take(&p, id.text, &u), 0);
+    pushes_expire(&p, PUSH_UPLOAD_IDLE_NS);
+    assert_int_equal(pushes_take(&p, id.text, &other), ERR_IN_USE);
+    assert_false(list_is_empty(&blobs.uses));
+
+    pushes_return(&p, u, PUSH_UPLOAD_IDLE_NS);
+    pushes_expire(&p, PUSH_LEASE_NS);
+    assert_int_equal(pushes_take(&p, id.text, &other), ERR_NOT_FOUND);
+    assert_true(list_is_empty(&blobs.uses));
+    assert_int_equal(remove(path_of("%s/blobs/tmp", dir).text), 0); /* it is empty */
+    pushes_deinit(&p);
+    blob_store_deinit(&blobs);
+    assert_int_equal(tree_remove(dir), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_paths_are_read_from_their_end),
+        cmocka_unit_test(test_only_the_users_own_password_is_accepted),
+        cmocka_unit_test(test_abandoned_pushes_expire),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

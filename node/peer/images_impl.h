@@ -32,6 +32,10 @@ int images_list_candidates(const struct images *im, struct image_search *out);
 void images_run_timer(
     struct images *im); /* call when fetches or resolutions were added or removed */
 
+/* images_fetch.c */
+void images_fetch_tick(struct images *im);
+void images_fetch_close(struct images *im); /* each ends with ERR_CLOSED */
+
 /* images_resolve.c */
 void images_resolve_tick(struct images *im);
 void images_resolve_close(struct images *im); /* each ends with ERR_CLOSED */

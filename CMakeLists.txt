@@ -146,16 +146,21 @@ shoal_library(runtime_host DIR runtime/host USES base runtime_spec
   LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::CRYPTO)
 shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::ARCHIVE)
+shoal_library(runtime_build DIR runtime/build USES base runtime_spec runtime_host runtime_image
+  PURE_FILES bases.c dockerfile.c image_change.c)
+shoal_library(runtime_serve DIR runtime/serve USES base runtime_spec runtime_host runtime_image
+  LIBS PkgConfig::MHD crypt PURE_FILES route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base runtime_host)
 shoal_library(runtime_container DIR runtime/container
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_calls DIR runtime/calls
-  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_container)
+  USES base runtime_spec runtime_host runtime_image runtime_build runtime_serve runtime_volume
+       runtime_container)
 shoal_library(runtime DIR runtime
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_container
-       runtime_calls)
+       runtime_build runtime_serve runtime_calls)
 
 shoal_library(chaos_scenario DIR chaos/scenario PURE USES base)
 shoal_library(chaos_lab DIR chaos/lab
@@ -201,7 +206,7 @@ shoal_library(node_agent DIR node/agent
     translate.c translate_files.c)
 shoal_library(node_api DIR node/api
   USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
-       node_backup node_remote
+       runtime_image runtime_build node_backup node_remote
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
        node_backup node_remote node_ui
@@ -213,7 +218,7 @@ shoal_library(node_space DIR node/space USES base node_clock node_disk runtime L
 shoal_library(node_host DIR node/host USES base overlaynet_rules node_object node_disk node_space)
 shoal_library(node_peer DIR node/peer
   USES base node_clock runtime node_object node_control node_cluster node_agent node_api LIBS PkgConfig::UV
-  PURE_FILES image_search.c)
+  PURE_FILES image_relay.c image_search.c)
 shoal_library(node_member DIR node/member
   USES base node_clock gossip overlaynet runtime node_object node_disk node_store node_control node_identity
        node_cluster node_manager node_agent node_api node_host node_peer node_backup LIBS PkgConfig::UV

@@ -26,6 +26,7 @@
 #include "node/member/member.h"
 #include "node/shutdown.h"
 #include "node/upkeep.h"
+#include "runtime/serve.h"
 
 #define VERSION     "0.1.0"
 #define ANNOUNCE_MS 500
@@ -268,6 +269,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
              runtime_host(d->runtime)->cgroup_layout, d->options.socket);
     d->ready = true;
     show_socket(d);
+    runtime_serve_registry(d->runtime);
     member_start(d->member);
     if (!d->stopping && upkeep_open(&d->loop, &d->options, d->runtime, d->member, &d->upkeep) < 0)
         on_failed(d, "out of memory");

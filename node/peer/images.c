@@ -1,390 +1,17 @@
-/* A fetch, step by step:
- *     search    which node has the reference?                          image_search.h
- *     missing   which blobs of its manifest are not on this node?
- *     blobs     one after the other from that node
- *     register  unpacked and named
- *     pull      no node has it: from a registry
- * An error of the other node leads back to the search, an error of this one ends the fetch. */
+/* What fetches and resolutions share: the list of peers and the timer. */
 #include "node/peer/images.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/err.h"
-#include "base/log.h"
-#include "node/agent/login.h"
-#include "node/peer/image_search.h"
 #include "node/peer/images_impl.h"
 
-#define TICK_MS       200
-#define BLOB_STALL_NS (15 * NS_PER_S) /* without a byte of a blob */
-
-struct waiting {
-    struct list link;
-    runtime_progress on_progress; /* or NULL */
-    agent_image_done done;
-    void *owner;
-};
-
-/* To one node. Kept after a good answer, because it has the digest. */
-struct question {
-    struct list link;    /* in fetch.questions */
-    struct fetch *fetch; /* NULL: over */
-    struct id node;
-    char digest[IMAGES_DIGEST_MAX];
-    size_t digest_len;
-    bool is_open; /* the stream is */
-};
-
-struct fetch {
-    struct list link;
-    struct images *images; /* NULL: over, freed when its last call has returned */
-    struct list waiting;
-    char reference[IMAGES_REFERENCE_MAX];
-    const char *pinned; /* the reference's own digest, or NULL */
-    struct image_search candidates;
-    struct list questions;
-    bool is_busy; /* a call of the runtime or a blob is in progress */
-    struct blob_flow *blob;
-    char blob_digest[IMAGES_DIGEST_MAX];
-    uint64_t blob_size; /* 0: unknown */
-    struct id node;     /* the present source ... */
-    char digest[IMAGES_DIGEST_MAX];
-    struct image_login login;
-};
-
-static void search(struct fetch *f);
-
-/* --- Completion */
-
-static void drop_questions(struct fetch *f)
-{
-    struct list *link;
-
-    while ((link = list_pop_front(&f->questions)) != NULL) {
-        struct question *q = CONTAINER_OF(link, struct question, link);
-
-        q->fetch = NULL;
-        if (!q->is_open)
-            free(q);
-    }
-}
-
-static void end(struct fetch *f, int err, const char *message)
-{
-    struct images *im = f->images;
-    struct list *link;
-
-    list_remove(&f->link);
-    im->fetch_count--;
-    images_run_timer(im);
-    f->images = NULL;
-    fields_deinit(&image_login_type, &f->login);
-    drop_questions(f);
-    image_search_deinit(&f->candidates);
-    while ((link = list_pop_front(&f->waiting)) != NULL) {
-        struct waiting *w = CONTAINER_OF(link, struct waiting, link);
-
-        w->done(w->owner, err, message);
-        free(w);
-    }
-    if (!f->is_busy)
-        free(f);
-}
-
-/* The call in progress has returned. False: nothing is left to do. */
-static bool is_wanted(struct fetch *f)
-{
-    f->is_busy = false;
-    f->blob = NULL;
-    if (f->images != NULL)
-        return true;
-    free(f);
-    return false;
-}
-
-/* --- pull */
-
-static void explain_missing(const struct fetch *f, const char *registry, char *out, size_t len)
-{
-    size_t silent = image_search_silent_count(&f->candidates);
-
-    if (silent == 0)
-        (void)snprintf(out, len, "No such image: %.120s: no node of the cluster has it, and %.300s",
-                       f->reference, registry);
-    else
-        (void)snprintf(out, len,
-                       "No such image: %.120s: %zu nodes did not answer, no other has it, and "
-                       "%.300s",
-                       f->reference, silent, registry);
-}
-
-static void on_pulled(void *owner, int err, const char *message, const struct image_info *image)
-{
-    struct fetch *f = owner;
-    char text[512];
-
-    (void)image;
-    if (!is_wanted(f))
-        return;
-    if (err == 0 || err == -ENOSPC) {
-        end(f, err, message);
-        return;
-    }
-    explain_missing(f, message, text, sizeof(text));
-    end(f, image_search_silent_count(&f->candidates) > 0 ? ERR_UNAVAILABLE : err, text);
-}
-
-static void report_progress(void *owner, const struct pull_progress *progress)
-{
-    struct fetch *f = owner;
-
-    LIST_EACH(link, &f->waiting)
-    {
-        const struct waiting *w = CONTAINER_OF(link, struct waiting, link);
-
-        if (w->on_progress != NULL)
-            w->on_progress(w->owner, progress);
-    }
-}
-
-static void pull(struct fetch *f)
-{
-    const struct registry_auth auth = login_auth(&f->login);
-
-    f->is_busy = true;
-    runtime_image_pull(f->images->cfg.runtime, f->reference, &auth, report_progress, on_pulled, f);
-}
-
-/* --- missing, blobs, register */
-
-static bool is_of_this_node(int err)
-{
-    return err == -ENOSPC || err == -EDQUOT || err == -EROFS || err == -EIO || err == -ENOMEM;
-}
-
-static void on_source_failed(struct fetch *f, int err, const char *message)
-{
-    const char *why = message == NULL || message[0] == '\0' ? err_text(err) : message;
-    char text[512];
-
-    if (is_of_this_node(err)) {
-        (void)snprintf(text, sizeof(text), "image %.120s: cannot store it on this node: %.300s",
-                       f->reference, why);
-        log_error("images", "%s", text);
-        end(f, err, text);
-        return;
-    }
-    log_warn("images", "%s: cannot use the image of node %s: %s", f->reference, f->node.text, why);
-    search(f);
-}
-
-static void on_registered(void *owner, int err, const char *message, const struct image_info *image)
-{
-    struct fetch *f = owner;
-
-    (void)image;
-    if (!is_wanted(f))
-        return;
-    if (err < 0)
-        on_source_failed(f, err, message);
-    else
-        end(f, 0, "");
-}
-
-static void report_blob(struct fetch *f, enum pull_phase phase, const char *digest,
-                        uint64_t current, uint64_t size)
-{
-    if (size > 0)
-        report_progress(f,
-                        &(struct pull_progress){
-                            .phase = phase, .digest = digest, .current = current, .total = size });
-}
-
-static void ask_missing(struct fetch *f);
-
-static void on_blob(void *owner, int err)
-{
-    struct fetch *f = owner;
-
-    if (!is_wanted(f))
-        return;
-    if (err == 0)
-        report_blob(f, PULL_VERIFYING, f->blob_digest, f->blob_size, f->blob_size);
-    if (err < 0 && err != ERR_EXISTS)
-        on_source_failed(f, err, NULL);
-    else
-        ask_missing(f);
-}
-
-static void on_missing(void *owner, int err, const char *message, const struct blob_need *needs,
-                       size_t count)
-{
-    struct fetch *f = owner;
-
-    if (!is_wanted(f))
-        return;
-    if (err < 0) {
-        on_source_failed(f, err, message);
-        return;
-    }
-    f->is_busy = true;
-    if (count == 0) {
-        runtime_image_register(f->images->cfg.runtime, f->reference, f->digest, report_progress,
-                               on_registered, f);
-        return;
-    }
-    for (size_t i = 0; i < count; i++)
-        report_blob(f, PULL_DOWNLOADING, needs[i].digest, 0, needs[i].size);
-    (void)snprintf(f->blob_digest, sizeof(f->blob_digest), "%s", needs[0].digest);
-    f->blob_size = needs[0].size;
-    err = blob_fetch(f->images, &f->node, needs[0].digest, needs[0].size, on_blob, f, &f->blob);
-    if (err < 0)
-        on_blob(f, err);
-}
-
-static void ask_missing(struct fetch *f)
-{
-    f->is_busy = true;
-    runtime_image_missing(f->images->cfg.runtime, f->digest, on_missing, f);
-}
-
-static void fetch_from(struct fetch *f, const struct id *node)
-{
-    const char *digest = f->pinned;
-
-    LIST_EACH(link, &f->questions)
-    {
-        const struct question *q = CONTAINER_OF(link, struct question, link);
-
-        if (digest == NULL && id_equal(&q->node, node))
-            digest = q->digest;
-    }
-    f->node = *node;
-    (void)snprintf(f->digest, sizeof(f->digest), "%s", digest);
-    log_info("images", "fetching %s from node %s", f->reference, node->text);
-    ask_missing(f);
-}
-
-/* --- search */
-
-/* "sha256:" and 64 hexadecimal digits. */
-static bool is_digest(const char *text)
-{
-    return strncmp(text, "sha256:", 7) == 0 && strlen(text) == 71 &&
-           strspn(text + 7, "0123456789abcdef") == 64;
-}
-
-static enum candidate_answer answer_of(const struct question *q, int reason)
-{
-    if (reason == 0)
-        return is_digest(q->digest) ? ANSWER_YES : ANSWER_NO;
-    return reason == ERR_NOT_FOUND ? ANSWER_NO : ANSWER_NONE;
-}
-
-static void on_question_data(void *ctx, struct link_stream *s, struct slice data)
-{
-    struct question *q = ctx;
-    size_t len = MIN(data.len, sizeof(q->digest) - 1 - q->digest_len);
-
-    memcpy(q->digest + q->digest_len, data.ptr, len);
-    q->digest_len += len;
-    link_stream_consume(s, data.len);
-}
-
-static void on_question_finish(void *ctx, struct link_stream *s, int status)
-{
-    (void)ctx;
-    (void)status;
-    link_stream_finish(s, 0);
-}
-
-static void on_question_closed(void *ctx, struct link_stream *s, int reason)
-{
-    struct question *q = ctx;
-    struct fetch *f = q->fetch;
-    enum candidate_answer answer = answer_of(q, reason);
-
-    (void)s;
-    q->is_open = false;
-    if (f == NULL) {
-        free(q);
-        return;
-    }
-    image_search_answer(&f->candidates, &q->node, answer);
-    if (answer != ANSWER_YES) {
-        list_remove(&q->link);
-        free(q);
-    }
-    search(f);
-}
-
-static int ask(struct fetch *f, const struct id *node)
-{
-    static const struct link_stream_callbacks callbacks = { .on_data = on_question_data,
-                                                            .on_finish = on_question_finish,
-                                                            .on_closed = on_question_closed };
-    struct question *q = calloc(1, sizeof(*q));
-    char header[IMAGES_REFERENCE_MAX + 8];
-    struct link_stream *stream;
-    int rc;
-
-    if (q == NULL)
-        return -ENOMEM;
-    (void)snprintf(header, sizeof(header), "image %s", f->reference);
-    rc = link_stream_open(f->images->cfg.links, node, LINK_BLOBS, slice_of_str(header), &callbacks,
-                          q, &stream);
-    if (rc < 0) {
-        free(q);
-        return rc;
-    }
-    q->fetch = f;
-    q->node = *node;
-    q->is_open = true;
-    list_push_back(&f->questions, &q->link);
-    return 0;
-}
-
-static void search(struct fetch *f)
-{
-    struct id node;
-
-    while (!f->is_busy) {
-        switch (image_search_next(&f->candidates, uv_hrtime(), &node)) {
-        case SEARCH_ASK:
-            if (ask(f, &node) < 0)
-                image_search_answer(&f->candidates, &node, ANSWER_NONE);
-            break;
-        case SEARCH_FETCH:
-            fetch_from(f, &node);
-            return;
-        case SEARCH_WAIT:
-            return; /* an answer or on_tick() continues */
-        case SEARCH_NONE:
-            pull(f);
-            return;
-        }
-    }
-}
+#define TICK_MS 200
 
 static void on_tick(uv_timer_t *timer)
 {
-    struct images *im = timer->data;
-
-    LIST_EACH_SAFE(link, &im->fetches)
-    {
-        struct fetch *f = CONTAINER_OF(link, struct fetch, link);
-
-        if (f->blob != NULL)
-            report_blob(f, PULL_DOWNLOADING, f->blob_digest, blob_received(f->blob), f->blob_size);
-        if (f->blob != NULL && uv_hrtime() - blob_last_progress(f->blob) > BLOB_STALL_NS)
-            blob_cancel(f->blob, ERR_TIMEOUT);
-        else if (!f->is_busy)
-            search(f);
-    }
-    images_resolve_tick(im);
+    images_fetch_tick(timer->data);
+    images_resolve_tick(timer->data);
 }
 
 /* Neither call fails: the timer is initialised, not closing, and has a callback. */
@@ -396,7 +23,7 @@ void images_run_timer(struct images *im)
         (void)uv_timer_start(&im->timer, on_tick, TICK_MS, TICK_MS);
 }
 
-/* --- Requests */
+/* --- Candidates */
 
 struct near_node {
     struct id id;
@@ -439,82 +66,6 @@ int images_list_candidates(const struct images *im, struct image_search *out)
     return rc;
 }
 
-static struct fetch *find_fetch(struct images *im, const char *reference)
-{
-    LIST_EACH(link, &im->fetches)
-    {
-        struct fetch *f = CONTAINER_OF(link, struct fetch, link);
-
-        if (strcmp(f->reference, reference) == 0)
-            return f;
-    }
-    return NULL;
-}
-
-static struct fetch *new_fetch(struct images *im, const char *reference)
-{
-    struct fetch *f = calloc(1, sizeof(*f));
-    const char *at;
-
-    if (f == NULL || images_list_candidates(im, &f->candidates) < 0) {
-        free(f);
-        return NULL;
-    }
-    f->images = im;
-    list_init(&f->waiting);
-    list_init(&f->questions);
-    (void)snprintf(f->reference, sizeof(f->reference), "%s", reference);
-    at = strrchr(f->reference, '@');
-    f->pinned = at != NULL && is_digest(at + 1) ? at + 1 : NULL;
-    list_push_back(&im->fetches, &f->link);
-    im->fetch_count++;
-    images_run_timer(im);
-    return f;
-}
-
-/* A later request may have the credentials that the first did not have. */
-static int keep_login(struct fetch *f, const struct registry_auth *auth)
-{
-    const struct image_login none = { 0 };
-
-    return auth == NULL || !fields_equal(&image_login_type, &f->login, &none)
-               ? 0
-               : login_set(&f->login, auth);
-}
-
-void images_fetch(struct images *im, const char *reference, const struct registry_auth *auth,
-                  runtime_progress on_progress, agent_image_done done, void *owner)
-{
-    struct fetch *f = find_fetch(im, reference);
-    struct waiting *w;
-    bool is_new = f == NULL;
-
-    if (strlen(reference) >= IMAGES_REFERENCE_MAX) {
-        done(owner, ERR_TOO_LARGE, "the image name is longer than 4095 bytes");
-        return;
-    }
-    if (is_new && im->fetch_count >= IMAGES_FETCHES_MAX) {
-        done(owner, ERR_FULL, "64 other images are being fetched; try again later");
-        return;
-    }
-    w = calloc(1, sizeof(*w));
-    if (w != NULL && is_new)
-        f = new_fetch(im, reference);
-    if (w == NULL || f == NULL) {
-        free(w);
-        done(owner, -ENOMEM, "out of memory");
-        return;
-    }
-    *w = (struct waiting){ .on_progress = on_progress, .done = done, .owner = owner };
-    list_push_back(&f->waiting, &w->link);
-    if (keep_login(f, auth) < 0 && is_new) {
-        end(f, -ENOMEM, "out of memory");
-        return;
-    }
-    if (is_new)
-        search(f);
-}
-
 /* --- Peers and life */
 
 static int reserve_peer(struct images *im)
@@ -552,6 +103,7 @@ int images_open(const struct images_config *cfg, struct images **out)
         return -ENOMEM;
     im->cfg = *cfg;
     list_init(&im->fetches);
+    list_init(&im->flows);
     list_init(&im->resolutions);
     (void)uv_timer_init(cfg->loop, &im->timer); /* always 0 */
     im->timer.data = im;
@@ -571,12 +123,10 @@ static void on_timer_closed(uv_handle_t *handle)
 
 void images_close(struct images *im)
 {
-    struct list *link;
-
     if (im == NULL)
         return;
-    while ((link = list_first(&im->fetches)) != NULL)
-        end(CONTAINER_OF(link, struct fetch, link), ERR_CLOSED, "this node is stopping");
+    images_fetch_close(im);
     images_resolve_close(im);
+    blob_flows_close(im);
     uv_close((uv_handle_t *)&im->timer, on_timer_closed);
 }

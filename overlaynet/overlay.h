@@ -91,7 +91,7 @@ struct overlay_config {
     struct uv_loop_s *loop; /* borrowed until overlay_close has called back */
     const char *state_dir;  /* survives reboots: the boot epoch that keeps handshakes fresh */
     const char *run_dir;    /* tmpfs */
-    struct id node_id;      /* this node */
+    struct id node_id;      /* this node; none = in no cluster until overlay_join() */
     uint8_t static_secret[OVERLAY_KEY_LEN]; /* X25519; copied, wiped on close */
     uint8_t static_public[OVERLAY_KEY_LEN];
     struct ip_endpoint bind;   /* none = all addresses of both families; port 0 = default */
@@ -124,6 +124,24 @@ void overlay_close(struct overlay *o, void (*done)(void *ctx), void *ctx);
  * sandboxes are removed. Before this call nothing that was found is removed. */
 void overlay_settle(struct overlay *o);
 
+/* What a node has only in a cluster; as in struct overlay_config. */
+struct overlay_identity {
+    struct id node_id;
+    const uint8_t *static_secret, *static_public;
+    uint16_t port;
+};
+
+/* Without a node id an overlay has local networks only: no data port, no data path. Joining opens
+ * both. Leaving closes them, forgets all keys and removes peers, and the networks and sandboxes that
+ * are not local.  -EADDRINUSE, -ENOMEM; nothing has changed then */
+NODISCARD int overlay_join(struct overlay *o, const struct overlay_identity *identity,
+                           struct fault *why);
+void overlay_leave(struct overlay *o);
+
+/* The first `cap` destinations that this host has a route to, except by default and by local networks.
+ * Needs no overlay. Returns their number.  Errors of the kernel */
+NODISCARD int overlay_host_routes(struct ip_prefix *out, size_t cap);
+
 /* --- Desired state --------------------------------------------------------------------------- */
 
 struct overlay_network {
@@ -137,6 +155,7 @@ struct overlay_network {
     bool encrypted;                    /* false: kernel VXLAN, readable on the wire */
     bool internal;                     /* no external connectivity */
     bool ingress;                      /* carries published ports between nodes */
+    bool local; /* of this host alone: no VNI, no peers; the host has the gateway addresses */
 };
 
 /* Sets a network. It costs kernel objects from its first sandbox on this node until it is
@@ -202,18 +221,23 @@ struct overlay_attachment {
 
 /* A port of the host that leads to this sandbox alone (host mode). */
 struct overlay_publish {
-    uint8_t protocol; /* IPPROTO_TCP or IPPROTO_UDP */
+    uint8_t protocol;         /* IPPROTO_TCP or IPPROTO_UDP */
+    struct ip_addr host_addr; /* none = all; 0.0.0.0 and :: = all of that family */
     uint16_t host_port;
     uint16_t target_port;
 };
 
+/* Whether a packet could be meant for both. Pure. */
+bool overlay_publish_overlap(const struct overlay_publish *a, const struct overlay_publish *b);
+
 struct overlay_sandbox {
     struct id id;
+    bool local; /* of a standalone container: overlay_leave() keeps it */
     bool
         in_host; /* no namespace of its own: the interfaces are interfaces of the host, for a node's
                    * gateway on the ingress network; ifname must then be unique on the host */
     bool egress; /* external connectivity through the host, masqueraded; refused together with an
-                   * internal network. The interface is named "egress0" */
+                   * internal network unless `local`. The interface is named "egress0" */
     const struct overlay_attachment *attachments;
     size_t attachment_count;
     const struct overlay_publish *publish; /* needs egress */
@@ -234,6 +258,10 @@ typedef void (*overlay_done)(void *ctx, int err, const char *why);
  *   endpoint), ERR_FULL, ERR_CLOSED, errors of the kernel */
 void overlay_sandbox_create(struct overlay *o, const struct overlay_sandbox *sandbox,
                             overlay_done done, void *ctx);
+
+/* A local sandbox of an earlier run is still wanted, and overlay_sandbox_create() will follow. Until then
+ * it stays as it is, also through overlay_settle(), and it can be destroyed.  ERR_FULL, -ENOMEM */
+NODISCARD int overlay_sandbox_keep(struct overlay *o, const struct id *sandbox_id);
 
 /* Removes it with its endpoints; unknown is no error. Processes still inside keep a namespace
  * without interfaces. */
@@ -305,7 +333,7 @@ NODISCARD int overlay_peer_status(const struct overlay *o, const struct id *node
                                   struct overlay_peer_status *out);
 
 struct overlay_status {
-    size_t networks, peers, peers_up, endpoints, sandboxes;
+    size_t networks, peers, peers_up, endpoints, sandboxes, local_sandboxes;
     size_t memory_bytes; /* of the endpoint and peer tables */
     unsigned lanes;
     const char *cipher_engine; /* "libipsec-mb", "libsodium" */

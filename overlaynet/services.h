@@ -41,6 +41,13 @@ NODISCARD int overlay_services_open(const struct overlay_services_config *cfg,
 void overlay_services_close(struct overlay_services *s, void (*done)(void *ctx), void *ctx);
 void overlay_services_settle(struct overlay_services *s);
 
+/* Call it after overlay_join() and overlay_leave(): forgets what the overlay no longer has. */
+void overlay_services_follow(struct overlay_services *s);
+
+/* The name of the service that publishes the port on every node, borrowed; NULL = none. */
+const char *overlay_services_publisher(const struct overlay_services *s, uint8_t protocol,
+                                       uint16_t port);
+
 enum overlay_service_mode { OVERLAY_VIP, OVERLAY_DNSRR };
 
 struct overlay_published {

@@ -99,6 +99,8 @@ void member_start(struct member *m)
     int rc;
 
     m->is_runtime_ready = true;
+    if (m->state == MEMBER_NONE && !m->identity.is_member && m->overlay != NULL)
+        overlay_settle(m->overlay); /* no agent will */
     if (m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED || !m->identity.is_member)
         return;
     rc = member_resolve_addresses(m);

@@ -1,7 +1,7 @@
 /* node/member/member.h - This node's membership of a cluster: none, joining, active, leaving.
  *
- * Owns what exists only in a cluster: overlay, links, gossip, the agent and, on managers, the
- * manager. The runtime belongs to the program: containers run with or without a cluster.
+ * Owns what exists only in a cluster: links, gossip, the agent and, on managers, the manager; and the
+ * overlay. The runtime belongs to the program: containers run with or without a cluster.
  *
  *     member_new            reads what the last run saved; member_start makes it active again
  *     member_init           creates a cluster with this node as its first manager
@@ -31,6 +31,7 @@ struct links;
 struct manager;
 struct member;
 struct node_description;
+struct overlay;
 struct overlay_services;
 struct store_changes;
 
@@ -66,8 +67,13 @@ void member_close(struct member *m, void (*on_closed)(void *ctx), void *ctx);
  * False: there is no cluster to notify, and `done` is not called. */
 bool member_announce_stop(struct member *m, void (*done)(void *ctx), void *ctx);
 
+/* The networks of this host, in a cluster or not; opened by the first call. Borrowed until
+ * member_take_traffic() or member_close().  Errors of overlay_open() */
+NODISCARD int member_networks(struct member *m, struct overlay **out_overlay,
+                              struct overlay_services **out_services, struct fault *why);
+
 /* Before member_close(): the traffic of this node, which then stays open, for traffic_leave().
- * NULL: no container has traffic with other nodes. */
+ * NULL: no container needs it for names or to reach other nodes. */
 struct overlay_services *member_take_traffic(struct member *m);
 
 /* Leaves the traffic to a child process until the next daemon starts. The caller exits. The

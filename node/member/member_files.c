@@ -130,7 +130,7 @@ void member_remove_dir(const struct member *m, const char *name)
  * still list the old node, and two nodes with one key could not be distinguished. */
 void member_wipe(struct member *m)
 {
-    static const char *const dirs[] = { "member", "raft", "store", "agent", "overlay", "node" };
+    static const char *const dirs[] = { "member", "raft", "store", "agent", "node" };
     char dir[DAEMON_PATH_MAX + 64];
 
     m->identity.is_member = false;
@@ -139,6 +139,8 @@ void member_wipe(struct member *m)
         log_error("member", "%s: cannot remove the membership", dir);
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
         member_remove_dir(m, dirs[i]);
+    if (m->overlay == NULL) /* ends the traffic process of a locked node */
+        member_remove_dir(m, "overlay");
     identity_deinit(&m->identity);
     if (member_read_identity(m) < 0)
         log_error("member", "%s: cannot write new keys", dir);

@@ -5,7 +5,8 @@
  *
  * close_next() closes one part after the other; each continues the chain when it is closed. It runs
  * when the program stops, when the node leaves the cluster, and when init or join has failed.
- * after_close() does the rest for each case. */
+ * after_close() does the rest for each case. Overlay and services also serve standalone containers:
+ * they leave the cluster, and are closed only when the program stops. */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,41 +32,66 @@ static void on_overlay_event(void *ctx, const struct overlay_event *event)
     if (event->kind == OVERLAY_NETWORK_FAILED)
         log_error("overlay", "network %s: %s", event->subject.text, event->detail);
     else if (event->detail[0] != '\0')
-        log_info("overlay", "%s: %s", event->subject.text, event->detail);
+        log_info("overlay", "%s: %s", id_is_none(&event->subject) ? "host" : event->subject.text,
+                 event->detail);
 }
 
-static int open_overlay(struct member *m)
+static int open_overlay(struct member *m, struct fault *why)
 {
     char state[DAEMON_PATH_MAX + 64];
-    struct fault why = { "" };
-    struct overlay_config cfg = {
-        .loop = m->cfg.loop,
-        .state_dir = member_dir(m, "overlay", state),
-        .run_dir = m->cfg.options->run_dir,
-        .node_id = m->identity.cert.node,
-        .bind = { .port = (uint16_t)m->data_port },
-        .on_event = on_overlay_event,
-        .event_ctx = m,
-    };
-    struct overlay_services_config services = { .loop = m->cfg.loop,
-                                                .run_dir = m->cfg.options->run_dir,
-                                                .node_id = m->identity.cert.node };
+    struct overlay_config cfg = { .loop = m->cfg.loop,
+                                  .state_dir = member_dir(m, "overlay", state),
+                                  .run_dir = m->cfg.options->run_dir,
+                                  .on_event = on_overlay_event };
     const char *egress = m->cfg.options->egress_subnet;
     int rc = state_dir_make(state);
 
     if (rc == 0 && egress != NULL)
         rc = ip_prefix_parse(slice_of_str(egress), &cfg.egress4);
-    memcpy(cfg.static_secret, m->identity.keys.static_secret, sizeof(cfg.static_secret));
-    memcpy(cfg.static_public, m->identity.keys.static_key, sizeof(cfg.static_public));
-    if (rc == 0)
-        rc = overlay_open(&cfg, &m->overlay, &why);
-    sodium_memzero(cfg.static_secret, sizeof(cfg.static_secret));
-    services.overlay = m->overlay;
-    if (rc == 0)
-        rc = overlay_services_open(&services, &m->services, &why);
+    return rc < 0 ? rc : overlay_open(&cfg, &m->overlay, why);
+}
+
+/* Once: they stay open until the program stops. */
+static int open_networks(struct member *m, struct fault *why)
+{
+    int rc = m->overlay == NULL ? open_overlay(m, why) : 0;
+    struct overlay_services_config cfg = { .loop = m->cfg.loop,
+                                           .overlay = m->overlay,
+                                           .run_dir = m->cfg.options->run_dir };
+
+    if (rc == 0 && m->services == NULL)
+        rc = overlay_services_open(&cfg, &m->services, why);
+    return rc < 0 && why->text[0] == '\0' ? fault_set(why, rc, "%s", err_text(rc)) : rc;
+}
+
+int member_networks(struct member *m, struct overlay **out_overlay,
+                    struct overlay_services **out_services, struct fault *why)
+{
+    int rc = open_networks(m, why);
+
     if (rc < 0)
+        return rc;
+    *out_overlay = m->overlay;
+    *out_services = m->services;
+    return 0;
+}
+
+static int join_overlay(struct member *m)
+{
+    struct overlay_identity identity = { .node_id = m->identity.cert.node,
+                                         .static_secret = m->identity.keys.static_secret,
+                                         .static_public = m->identity.keys.static_key,
+                                         .port = (uint16_t)m->data_port };
+    struct fault why = { "" };
+    int rc = open_networks(m, &why);
+
+    if (rc == 0)
+        rc = overlay_join(m->overlay, &identity, &why);
+    if (rc == 0)
+        overlay_services_follow(m->services);
+    else
         (void)snprintf(m->error, sizeof(m->error), "cannot start the overlay network: %.440s",
-                       why.text[0] != '\0' ? why.text : err_text(rc));
+                       why.text);
     return rc;
 }
 
@@ -254,7 +280,7 @@ int member_activate(struct member *m)
 
     memcpy(m->description.issuer, m->identity.cert.issuer, CLUSTER_KEY_LEN);
     if (rc == 0)
-        rc = open_overlay(m);
+        rc = join_overlay(m);
     if (rc == 0)
         rc = traffic_open_links(m);
     if (rc == 0)
@@ -315,19 +341,9 @@ static bool close_one(struct member *m)
                             m);
         return true;
     }
-    if (m->services != NULL) {
-        struct overlay_services *services = m->services;
-
-        m->services = NULL;
-        overlay_services_close(services, on_part_closed, m);
-        return true;
-    }
-    if (m->overlay != NULL) {
-        struct overlay *overlay = m->overlay;
-
-        m->overlay = NULL;
-        overlay_close(overlay, on_part_closed, m);
-        return true;
+    if (m->forgets && m->services != NULL) {
+        overlay_leave(m->overlay);
+        overlay_services_follow(m->services);
     }
     return false;
 }
@@ -337,10 +353,10 @@ struct overlay_services *member_take_traffic(struct member *m)
     struct overlay_services *services = m->services;
     struct overlay_status status;
 
-    if (m->state != MEMBER_ACTIVE || m->overlay == NULL || services == NULL)
+    if (services == NULL || m->state == MEMBER_PENDING || m->state == MEMBER_LEAVING)
         return NULL;
     overlay_status(m->overlay, &status);
-    if (status.sandboxes == 0 || status.peers == 0)
+    if (status.local_sandboxes == 0 && (status.sandboxes == 0 || status.peers == 0))
         return NULL;
     m->services = NULL;
     m->overlay = NULL;
@@ -363,6 +379,27 @@ static void on_timer_closed(uv_handle_t *handle)
     sodium_memzero(m->unlock_key, sizeof(m->unlock_key));
     free(m);
     on_closed(ctx);
+}
+
+/* The program stops. Calls itself again when a part is closed. */
+static void close_rest(void *ctx)
+{
+    struct member *m = ctx;
+    struct overlay_services *services = m->services;
+    struct overlay *overlay = m->overlay;
+
+    if (services != NULL) {
+        m->services = NULL;
+        overlay_services_close(services, close_rest, m);
+    } else if (overlay != NULL) {
+        m->overlay = NULL;
+        overlay_close(overlay, close_rest, m);
+    } else {
+        m->open_timers = 3;
+        uv_close((uv_handle_t *)&m->timer, on_timer_closed);
+        uv_close((uv_handle_t *)&m->renew_timer, on_timer_closed);
+        uv_close((uv_handle_t *)&m->settle_timer, on_timer_closed);
+    }
 }
 
 /* The node has left the cluster, or init or join has failed. */
@@ -396,10 +433,7 @@ static void after_close(struct member *m)
         reset_membership(m);
         return;
     }
-    m->open_timers = 3; /* the program stops */
-    uv_close((uv_handle_t *)&m->timer, on_timer_closed);
-    uv_close((uv_handle_t *)&m->renew_timer, on_timer_closed);
-    uv_close((uv_handle_t *)&m->settle_timer, on_timer_closed);
+    close_rest(m);
 }
 
 static void on_links_closed(void *ctx)

@@ -30,6 +30,11 @@ int ip_cmp(const struct ip_addr *a, const struct ip_addr *b)
     return memcmp(a->bytes, b->bytes, sizeof(a->bytes));
 }
 
+bool ip_is_unspecified(const struct ip_addr *a)
+{
+    return ip_equal(a, &(struct ip_addr){ .len = a->len });
+}
+
 bool ip_equal(const struct ip_addr *a, const struct ip_addr *b)
 {
     return ip_cmp(a, b) == 0;

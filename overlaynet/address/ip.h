@@ -38,6 +38,7 @@ static inline bool ip_is_none(const struct ip_addr *a)
     return a->len == 0;
 }
 
+bool ip_is_unspecified(const struct ip_addr *a); /* 0.0.0.0, :: or none */
 bool ip_equal(const struct ip_addr *a, const struct ip_addr *b);
 int ip_cmp(const struct ip_addr *a, const struct ip_addr *b); /* IPv4 sorts before IPv6 */
 

@@ -66,8 +66,8 @@ static unsigned choose_lanes(const struct overlay_config *cfg)
 
 static int check_config(const struct overlay_config *cfg, struct fault *why)
 {
-    if (cfg->loop == NULL || id_is_none(&cfg->node_id))
-        return fault_set(why, ERR_INVALID, "the event loop and the node id must be set");
+    if (cfg->loop == NULL)
+        return fault_set(why, ERR_INVALID, "the event loop must be set");
     if (strlen(cfg->state_dir) > 180 || strlen(cfg->run_dir) > 180)
         return fault_set(why, ERR_INVALID,
                          "paths of the state and run directory must be at most 180 bytes long");
@@ -112,7 +112,10 @@ static void on_lane_note(void *ctx)
 
 static void on_notes(uv_async_t *async)
 {
-    overlay_take_notes(CONTAINER_OF(async, struct overlay, notes));
+    struct overlay *o = CONTAINER_OF(async, struct overlay, notes);
+
+    if (o->fabric.lanes[0] != NULL) /* the node may have left its cluster meanwhile */
+        overlay_take_notes(o);
 }
 
 static void on_reconcile(uv_timer_t *timer)
@@ -155,8 +158,28 @@ static int run_lanes(struct overlay *o)
     int rc = 0;
 
     for (unsigned i = 0; i < o->fabric.lane_count && rc == 0; i++)
-        rc = lane_run(o->fabric.lanes[i]);
+        if (o->fabric.lanes[i] != NULL)
+            rc = lane_run(o->fabric.lanes[i]);
     return rc;
+}
+
+static void free_lanes(struct overlay *o)
+{
+    for (unsigned i = 0; i < o->fabric.lane_count; i++) {
+        lane_free(o->fabric.lanes[i]);
+        o->fabric.lanes[i] = NULL;
+    }
+}
+
+static int open_data_path(struct overlay *o, struct fault *why)
+{
+    uint8_t suites = o->cfg.no_hardware_aes ? AEAD_CHACHA20POLY1305 : aead_suites();
+    int rc;
+
+    session_local_init(&o->local, o->cfg.static_secret, o->cfg.static_public, suites,
+                       (uint8_t)o->fabric.lane_count, o->boot);
+    rc = open_lanes(o, o->fabric.lane_count);
+    return rc < 0 ? fault_system(why, rc, "cannot open data port %u/udp", o->cfg.bind.port) : 0;
 }
 
 static int init_fabric(struct overlay *o, unsigned lanes)
@@ -185,10 +208,7 @@ static void init_tables(struct overlay *o)
 
 static void free_overlay(struct overlay *o)
 {
-    for (unsigned i = 0; i < o->fabric.lane_count; i++) {
-        lane_free(o->fabric.lanes[i]);
-        o->fabric.lanes[i] = NULL;
-    }
+    free_lanes(o);
     o->is_closing = true;
     overlay_free_sandboxes(o);
     overlay_free_tables(o);
@@ -208,8 +228,6 @@ static int open_parts(struct overlay *o, struct fault *why)
                                   .egress6 = o->cfg.egress6,
                                   .last_egress4 = overlay_last_egress4(o),
                                   .no_egress = o->cfg.no_egress };
-    unsigned lanes = choose_lanes(&o->cfg);
-    uint8_t suites = AEAD_CHACHA20POLY1305;
     int rc;
 
     if (mkdir(o->state_dir, 0700) < 0 && errno != EEXIST)
@@ -217,19 +235,12 @@ static int open_parts(struct overlay *o, struct fault *why)
     rc = succession_announce(o->state_dir, &o->boot, why);
     if (rc == 0)
         rc = succession_take(o->state_dir, &o->succession, why);
-    if (rc < 0)
-        return rc;
-    if (!o->cfg.no_hardware_aes)
-        suites = aead_suites();
-    session_local_init(&o->local, o->cfg.static_secret, o->cfg.static_public, suites,
-                       (uint8_t)lanes, o->boot);
-    rc = init_fabric(o, lanes);
     if (rc == 0)
-        rc = open_lanes(o, lanes);
-    if (rc < 0)
-        return fault_set(why, rc, "cannot open data port %u/udp: %s", o->cfg.bind.port,
-                         err_text(rc));
-    rc = plumb_new(&plumb, &o->plumb, why);
+        rc = init_fabric(o, choose_lanes(&o->cfg));
+    if (rc == 0 && !id_is_none(&o->cfg.node_id))
+        rc = open_data_path(o, why);
+    if (rc == 0)
+        rc = plumb_new(&plumb, &o->plumb, why);
     if (rc == 0)
         overlay_keep_egress4(o);
     return rc;
@@ -288,12 +299,65 @@ int overlay_open(const struct overlay_config *cfg, struct overlay **out, struct 
     return 0;
 }
 
+/* --- Into and out of a cluster ---------------------------------------------------------------- */
+
+static void close_data_path(struct overlay *o)
+{
+    free_lanes(o);
+    (void)uv_timer_stop(&o->timer);
+    reclaim_poll(&o->fabric.reclaim); /* wipes the keys of sessions */
+    o->cfg.node_id = (struct id){ 0 };
+    sodium_memzero(o->cfg.static_secret, sizeof(o->cfg.static_secret));
+    sodium_memzero(&o->local, sizeof(o->local));
+}
+
+int overlay_join(struct overlay *o, const struct overlay_identity *identity, struct fault *why)
+{
+    int rc;
+
+    CHECK(id_is_none(&o->cfg.node_id));
+    o->cfg.node_id = identity->node_id;
+    o->cfg.bind.port = identity->port != 0 ? identity->port : OVERLAY_PORT_DEFAULT;
+    memcpy(o->cfg.static_secret, identity->static_secret, OVERLAY_KEY_LEN);
+    memcpy(o->cfg.static_public, identity->static_public, OVERLAY_KEY_LEN);
+    if (o->cfg.underlay_mtu == 0)
+        o->underlay_mtu = find_underlay_mtu();
+    atomic_store(&o->fabric.is_settled, false);
+    rc = open_data_path(o, why);
+    if (rc == 0) {
+        rc = run_lanes(o);
+        if (rc < 0)
+            (void)fault_system(why, rc, "cannot start threads");
+    }
+    if (rc < 0)
+        close_data_path(o);
+    return rc;
+}
+
+void overlay_leave(struct overlay *o)
+{
+    struct map_iter it = { 0 };
+
+    overlay_destroy_cluster_sandboxes(o);
+    while (map_next(&o->nets, &it)) {
+        const struct net *n = it.value;
+
+        if (!n->spec.local)
+            IGNORE(overlay_network_remove(o, &n->spec.id)); /* its sandboxes are gone */
+    }
+    it = (struct map_iter){ 0 };
+    while (map_next(&o->peers, &it))
+        overlay_peer_remove(o, &((const struct peer *)it.value)->fabric.node_id);
+    close_data_path(o);
+}
+
 /* --- Without threads, to fork ----------------------------------------------------------------- */
 
 void overlay_pause(struct overlay *o)
 {
     for (unsigned i = 0; i < o->fabric.lane_count; i++)
-        lane_pause(o->fabric.lanes[i]);
+        if (o->fabric.lanes[i] != NULL)
+            lane_pause(o->fabric.lanes[i]);
     worker_pause(o->worker);
 }
 
@@ -329,10 +393,7 @@ static void on_watch_closed(void *ctx)
 {
     struct overlay *o = ctx;
 
-    for (unsigned i = 0; i < o->fabric.lane_count; i++) {
-        lane_free(o->fabric.lanes[i]); /* before the handle that they wake */
-        o->fabric.lanes[i] = NULL;
-    }
+    free_lanes(o); /* before the handle that they wake */
     close_handle(o, (uv_handle_t *)&o->notes);
     close_handle(o, (uv_handle_t *)&o->timer);
     close_handle(o, (uv_handle_t *)&o->reconcile_timer);

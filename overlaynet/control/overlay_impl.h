@@ -83,7 +83,7 @@ struct overlay {
     struct map sandboxes;  /* struct sandbox, by id */
     mono_ns hints_at;
     struct heap timers;
-    size_t endpoint_count, peers_up, endpoint_bytes;
+    size_t local_sandbox_count, endpoint_count, peers_up, endpoint_bytes;
     uint64_t next_serial;
     uint64_t drift_total;
     uint32_t block_used[PACKET_BLOCKS / 32];
@@ -131,6 +131,7 @@ void overlay_keep_egress4(const struct overlay *o);
 void overlay_sync_vxlan(struct net *n,
                         bool refresh); /* endpoints of an unencrypted network changed */
 void overlay_reconcile(struct overlay *o);
+void overlay_destroy_cluster_sandboxes(struct overlay *o);
 void overlay_free_sandboxes(struct overlay *o);
 
 #endif /* OVERLAYNET_CONTROL_OVERLAY_IMPL_H */

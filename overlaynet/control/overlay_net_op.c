@@ -6,6 +6,21 @@
 #include "base/err.h"
 #include "overlaynet/control/overlay_op.h"
 
+static struct plumb_interface gateway_of(const struct overlay_network *s, uint32_t mtu)
+{
+    struct plumb_interface gateway = { .network_id = s->id,
+                                       .endpoint_id = s->id,
+                                       .ip4 = s->gateway4,
+                                       .ip6 = s->gateway6,
+                                       .bits4 = s->subnet4.bits,
+                                       .bits6 = s->subnet6.bits,
+                                       .mtu = mtu };
+
+    overlay_mac(&s->id, &s->gateway4, 0, gateway.mac);
+    plumb_gateway_name(&s->id, gateway.ifname);
+    return gateway;
+}
+
 void overlay_net_submit(struct overlay *o, struct net *n, enum op_kind kind)
 {
     struct op *op = overlay_op_new(o, kind);
@@ -15,10 +30,13 @@ void overlay_net_submit(struct overlay *o, struct net *n, enum op_kind kind)
     op->network = (struct plumb_network){ .id = n->spec.id,
                                           .mtu = overlay_net_mtu(o, n),
                                           .lanes = o->fabric.lane_count,
+                                          .is_local = n->spec.local,
                                           .is_vxlan = !n->spec.encrypted,
                                           .vni = n->spec.vni,
                                           .vxlan_port = o->cfg.vxlan_port,
                                           .vxlan_ip6 = o->cfg.bind.addr.len == IP6_LEN };
+    if (n->spec.local)
+        op->network.gateway = gateway_of(&n->spec, op->network.mtu);
     if (kind == OP_NETWORK_UP)
         n->state = NET_RISING;
     worker_submit(o->worker, &op->work);
@@ -61,7 +79,7 @@ void overlay_sync_vxlan(struct net *n, bool refresh)
     struct overlay *o = n->overlay;
     struct op *op;
 
-    if (n->spec.encrypted || n->state != NET_UP || o->is_closing)
+    if (n->spec.encrypted || n->spec.local || n->state != NET_UP || o->is_closing)
         return;
     n->is_dirty = n->is_syncing;
     if (n->is_syncing)
@@ -93,7 +111,7 @@ void overlay_vxlan_sync_done(struct overlay *o, struct op *op)
         overlay_sync_vxlan(n, /*refresh=*/false);
 }
 
-static void vxlan_up(struct net *n)
+static void up_without_lanes(struct net *n)
 {
     n->state = NET_UP;
     overlay_emit(n->overlay, OVERLAY_NETWORK_READY, &n->spec.id, 0, 0, "");
@@ -102,7 +120,7 @@ static void vxlan_up(struct net *n)
 
 static void close_taps(const struct op *op)
 {
-    if (op->network.is_vxlan)
+    if (op->network.is_vxlan || op->network.is_local)
         return;
     for (unsigned i = 0; i < op->network.lanes; i++)
         (void)close(op->tap_fds[i]);
@@ -117,8 +135,8 @@ void overlay_net_done(struct overlay *o, struct op *op, bool is_cancelled)
             close_taps(op);
             return;
         }
-        if (op->network.is_vxlan) {
-            vxlan_up(n);
+        if (op->network.is_vxlan || op->network.is_local) {
+            up_without_lanes(n);
             return;
         }
         o->fabric.tap_uso = op->has_uso;
@@ -139,7 +157,7 @@ int overlay_network_remove(struct overlay *o, const struct id *network_id)
         return 0;
     if (n->interface_count > 0)
         return ERR_IN_USE;
-    if (n->state != NET_DOWN)
+    if (n->state != NET_DOWN || n->spec.local) /* an earlier run may have left it up */
         overlay_net_submit(o, n, OP_NETWORK_DOWN);
     overlay_net_forget(n);
     return 0;

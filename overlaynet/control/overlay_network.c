@@ -19,13 +19,15 @@ uint32_t overlay_net_mtu(const struct overlay *o, const struct net *n)
 
     if (n->spec.mtu != 0)
         return n->spec.mtu;
+    if (n->spec.local)
+        return OVERLAY_UNDERLAY_MTU_DEFAULT;
     return o->underlay_mtu - (is_ip6 ? PACKET_UDP6_OVERHEAD : PACKET_UDP4_OVERHEAD) -
            (n->spec.encrypted ? PACKET_OVERHEAD : OVERLAY_VXLAN_HEADER_LEN) - FRAME_ETH_LEN;
 }
 
 static int check_network(const struct overlay_network *s)
 {
-    if (id_is_none(&s->id) || s->vni == 0 || s->vni > 0xffffff ||
+    if (id_is_none(&s->id) || (s->vni == 0) != s->local || s->vni > 0xffffff ||
         memchr(s->name, '\0', sizeof(s->name)) == NULL)
         return ERR_INVALID;
     if (s->subnet4.addr.len != 0 && s->subnet4.addr.len != IP4_LEN)
@@ -99,7 +101,7 @@ int overlay_network_set(struct overlay *o, const struct overlay_network *network
         return rc;
     if (n != NULL)
         return change_network(n, network);
-    if (find_vni(o, network->vni) != NULL)
+    if (!network->local && find_vni(o, network->vni) != NULL)
         return ERR_CONFLICT;
     n = calloc(1, sizeof(*n));
     if (n == NULL)

@@ -83,6 +83,7 @@ static void on_op_done(struct work *work, bool is_cancelled)
     if (op->done != NULL)
         op->done(op->ctx, op->rc,
                  op->rc < 0 && op->why.text[0] == '\0' ? err_text(op->rc) : op->why.text);
+    free(op->sandbox.publish);
     free(op->keep);
     free(op);
 }
@@ -142,7 +143,7 @@ void overlay_reconcile(struct overlay *o)
     while (map_next(&o->sandboxes, &it)) {
         struct sandbox *b = it.value;
 
-        if (b->pending == 0)
+        if (b->pending == 0 && !b->is_kept)
             (void)overlay_sandbox_submit(o, b, OP_SANDBOX_CHECK, NULL, NULL); /* or next time */
     }
 }

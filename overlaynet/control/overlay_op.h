@@ -14,6 +14,7 @@ struct sandbox {
     struct plumb_sandbox spec;
     unsigned pending; /* operations under way */
     bool is_up;
+    bool is_kept; /* of an earlier run; its spec is not known yet */
     bool is_gone; /* destroyed, or never came up: freed with the last operation */
 };
 

@@ -32,6 +32,8 @@ static int set_endpoint(struct overlay *o, const struct plumb_interface *iface, 
         .gateway = iface->gateway,
     };
 
+    if (network_of(o, iface)->spec.local)
+        return 0; /* the table is for lanes and peers */
     memcpy(e.mac, iface->mac, OVERLAY_MAC_LEN);
     return overlay_endpoint_set(o, &e);
 }
@@ -89,6 +91,19 @@ static int fill_interface(struct overlay *o, const struct overlay_attachment *a,
     return 0;
 }
 
+static int copy_ports(const struct overlay_publish *ports, size_t count, struct plumb_sandbox *out)
+{
+    out->publish = NULL;
+    out->publish_count = count;
+    if (count == 0)
+        return 0;
+    out->publish = malloc(count * sizeof(*ports));
+    if (out->publish == NULL)
+        return -ENOMEM;
+    memcpy(out->publish, ports, count * sizeof(*ports));
+    return 0;
+}
+
 static int fill_ports(const struct overlay_sandbox *s, struct plumb_sandbox *out, struct fault *why)
 {
     if (s->publish_count > 0 && !s->egress)
@@ -105,9 +120,8 @@ static int fill_ports(const struct overlay_sandbox *s, struct plumb_sandbox *out
             return fault_set(why, ERR_INVALID,
                              "published port %u: must be TCP or UDP, from 1 to 65535",
                              port->host_port);
-        out->publish[out->publish_count++] = *port;
     }
-    return 0;
+    return copy_ports(s->publish, s->publish_count, out);
 }
 
 static int fill_spec(struct overlay *o, const struct overlay_sandbox *s, struct plumb_sandbox *out,
@@ -115,7 +129,9 @@ static int fill_spec(struct overlay *o, const struct overlay_sandbox *s, struct 
 {
     int rc;
 
-    *out = (struct plumb_sandbox){ .id = s->id, .in_host = s->in_host, .egress = s->egress };
+    *out = (struct plumb_sandbox){
+        .id = s->id, .local = s->local, .in_host = s->in_host, .egress = s->egress
+    };
     if (id_is_none(&s->id))
         return fault_set(why, ERR_INVALID, "a sandbox must have an id");
     if (s->attachment_count > OVERLAY_ATTACHMENTS_MAX)
@@ -127,7 +143,8 @@ static int fill_spec(struct overlay *o, const struct overlay_sandbox *s, struct 
                          "of its own");
     rc = fill_ports(s, out, why);
     for (size_t i = 0; rc == 0 && i < s->attachment_count; i++) {
-        rc = fill_interface(o, &s->attachments[i], s->egress, &out->interfaces[i], why);
+        rc =
+            fill_interface(o, &s->attachments[i], s->egress && !s->local, &out->interfaces[i], why);
         out->interface_count++;
     }
     return rc;
@@ -169,6 +186,10 @@ bool overlay_sandbox_submit(struct overlay *o, struct sandbox *s, enum op_kind k
         return false;
     op->record = s;
     op->sandbox = s->spec;
+    if (copy_ports(s->spec.publish, s->spec.publish_count, &op->sandbox) < 0) {
+        free(op);
+        return false;
+    }
     op->done = done;
     op->ctx = ctx;
     s->pending++;
@@ -192,6 +213,12 @@ static void complete_later(struct overlay *o, int rc, const char *why, overlay_d
     worker_submit(o->worker, &op->work);
 }
 
+static void free_sandbox(struct sandbox *s)
+{
+    free(s->spec.publish);
+    free(s);
+}
+
 static void forget_sandbox(struct overlay *o, struct sandbox *s)
 {
     for (size_t i = 0; i < s->spec.interface_count; i++) {
@@ -199,6 +226,7 @@ static void forget_sandbox(struct overlay *o, struct sandbox *s)
         network_of(o, &s->spec.interfaces[i])->interface_count--;
     }
     s->spec.interface_count = 0;
+    o->local_sandbox_count -= s->spec.local;
     s->is_gone = true;
     (void)map_remove(&o->sandboxes, id_slice(&s->spec.id)); /* `s` itself */
 }
@@ -221,7 +249,7 @@ static int make_sandbox(struct overlay *o, const struct plumb_sandbox *spec, str
 }
 
 /* Replaces the desired state; interfaces that are no longer part of it stop being endpoints. */
-static void change_spec(struct overlay *o, struct sandbox *s, const struct plumb_sandbox *spec)
+static void change_spec(struct overlay *o, struct sandbox *s, struct plumb_sandbox *spec)
 {
     for (size_t i = 0; i < spec->interface_count; i++)
         network_of(o, &spec->interfaces[i])->interface_count++;
@@ -232,7 +260,11 @@ static void change_spec(struct overlay *o, struct sandbox *s, const struct plumb
             remove_endpoint(o, iface);
         network_of(o, iface)->interface_count--;
     }
+    o->local_sandbox_count -= s->spec.local;
+    o->local_sandbox_count += spec->local;
+    free(s->spec.publish);
     s->spec = *spec;
+    spec->publish = NULL; /* taken */
 }
 
 static void start_networks(struct overlay *o, const struct plumb_sandbox *spec)
@@ -248,7 +280,7 @@ static void start_networks(struct overlay *o, const struct plumb_sandbox *spec)
 void overlay_sandbox_create(struct overlay *o, const struct overlay_sandbox *sandbox,
                             overlay_done done, void *ctx)
 {
-    struct plumb_sandbox spec;
+    struct plumb_sandbox spec = { 0 };
     struct fault why = { "" };
     struct sandbox *s = find_sandbox(o, &sandbox->id);
     int rc = o->is_closing ? ERR_CLOSED : fill_spec(o, sandbox, &spec, &why);
@@ -265,13 +297,31 @@ void overlay_sandbox_create(struct overlay *o, const struct overlay_sandbox *san
             remove_endpoint(o, &spec.interfaces[i]);
         goto out;
     }
+    s->is_kept = false;
     change_spec(o, s, &spec);
     start_networks(o, &spec);
     if (!overlay_sandbox_submit(o, s, OP_SANDBOX_UP, done, ctx))
         rc = -ENOMEM;
 out:
+    free(spec.publish);
     if (rc < 0)
         complete_later(o, rc, why.text[0] == '\0' ? err_text(rc) : why.text, done, ctx);
+}
+
+int overlay_sandbox_keep(struct overlay *o, const struct id *sandbox_id)
+{
+    struct plumb_sandbox spec = { .id = *sandbox_id, .local = true };
+    struct sandbox *s = find_sandbox(o, sandbox_id);
+    int rc;
+
+    if (s != NULL)
+        return 0;
+    rc = make_sandbox(o, &spec, &s);
+    if (rc < 0)
+        return rc;
+    change_spec(o, s, &spec);
+    s->is_up = s->is_kept = true;
+    return 0;
 }
 
 void overlay_sandbox_destroy(struct overlay *o, const struct id *sandbox_id, overlay_done done,
@@ -287,6 +337,40 @@ void overlay_sandbox_destroy(struct overlay *o, const struct id *sandbox_id, ove
         complete_later(o, -ENOMEM, err_text(-ENOMEM), done, ctx);
     else
         forget_sandbox(o, s);
+}
+
+/* The others disappear with the namespaces of their networks. */
+static void keep_local_interfaces(struct overlay *o, struct sandbox *s)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < s->spec.interface_count; i++) {
+        struct net *n = network_of(o, &s->spec.interfaces[i]);
+
+        if (n->spec.local)
+            s->spec.interfaces[kept++] = s->spec.interfaces[i];
+        else
+            n->interface_count--;
+    }
+    s->spec.interface_count = kept;
+}
+
+void overlay_destroy_cluster_sandboxes(struct overlay *o)
+{
+    struct map_iter it = { 0 };
+
+    while (map_next(&o->sandboxes, &it)) {
+        struct sandbox *s = it.value;
+
+        if (s->spec.local) {
+            keep_local_interfaces(o, s);
+            continue;
+        }
+        (void)overlay_sandbox_submit(o, s, OP_SANDBOX_DOWN, NULL, NULL); /* or purged later */
+        forget_sandbox(o, s);
+        if (s->pending == 0)
+            free_sandbox(s);
+    }
 }
 
 void overlay_sandbox_netns(const struct overlay *o, const struct id *sandbox_id,
@@ -310,7 +394,7 @@ void overlay_sandbox_done(struct overlay *o, struct op *op, bool is_cancelled)
         forget_sandbox(o, s);
     }
     if (--s->pending == 0 && s->is_gone)
-        free(s);
+        free_sandbox(s);
 }
 
 void overlay_free_sandboxes(struct overlay *o)
@@ -318,6 +402,6 @@ void overlay_free_sandboxes(struct overlay *o)
     struct map_iter it = { 0 };
 
     while (map_next(&o->sandboxes, &it))
-        free(it.value);
+        free_sandbox(it.value);
     map_deinit(&o->sandboxes);
 }

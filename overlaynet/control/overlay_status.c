@@ -80,6 +80,7 @@ void overlay_status(const struct overlay *o, struct overlay_status *out)
         .peers_up = o->peers_up,
         .endpoints = o->endpoint_count,
         .sandboxes = o->sandboxes.count,
+        .local_sandboxes = o->local_sandbox_count,
         .memory_bytes = bytes,
         .lanes = o->fabric.lane_count,
         .cipher_engine = aead_engine(),

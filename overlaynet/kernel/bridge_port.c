@@ -8,7 +8,9 @@
 int bridge_port_set_up(struct netlink *nl, uint32_t port, uint32_t bridge,
                        enum netlink_port_role role, const struct guard_identity *who)
 {
-    int program = guard_bpf_load(who), rc;
+    /* Frames for the host skip the bridging. With br_netfilter, one for a published port would be
+     * bridged to its container, which isolated ports forbid; now the host routes it. */
+    int program = guard_bpf_load(who, role == NETLINK_PORT_EGRESS ? bridge : 0), rc;
 
     if (program < 0)
         return program;

@@ -188,6 +188,18 @@ static void finish(struct program *p, int32_t verdict)
     emit(p, (struct bpf_insn){ .code = BPF_JMP | BPF_EXIT });
 }
 
+/* return bpf_redirect(interface, BPF_F_INGRESS) */
+static void redirect(struct program *p, uint32_t interface)
+{
+    emit(p, (struct bpf_insn){ .code = BPF_ALU64 | BPF_MOV | BPF_K,
+                               .dst_reg = BPF_REG_1,
+                               .imm = (int32_t)interface });
+    emit(p, (struct bpf_insn){
+                .code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = BPF_REG_2, .imm = BPF_F_INGRESS });
+    emit(p, (struct bpf_insn){ .code = BPF_JMP | BPF_CALL, .imm = BPF_FUNC_redirect });
+    emit(p, (struct bpf_insn){ .code = BPF_JMP | BPF_EXIT });
+}
+
 static void resolve(struct program *p, int16_t mark, size_t target)
 {
     for (size_t i = 0; i < p->count; i++) {
@@ -198,7 +210,7 @@ static void resolve(struct program *p, int16_t mark, size_t target)
     }
 }
 
-size_t guard_bpf_build(const struct guard_identity *who, struct bpf_insn *out)
+size_t guard_bpf_build(const struct guard_identity *who, uint32_t receiver, struct bpf_insn *out)
 {
     struct program p = { .insns = out };
     size_t not_arp, not_ip4, drop_at, pass_at;
@@ -223,7 +235,10 @@ size_t guard_bpf_build(const struct guard_identity *who, struct bpf_insn *out)
     jump(&p, BPF_JNE, FRAME_TYPE_IP6, TO_DROP);
     check_ip6(&p, who);
     pass_at = p.count;
-    finish(&p, TC_ACT_UNSPEC);
+    if (receiver != 0)
+        redirect(&p, receiver);
+    else
+        finish(&p, TC_ACT_UNSPEC);
     drop_at = p.count;
     finish(&p, TC_ACT_SHOT);
     resolve(&p, TO_PASS, pass_at);
@@ -231,10 +246,10 @@ size_t guard_bpf_build(const struct guard_identity *who, struct bpf_insn *out)
     return p.count;
 }
 
-int guard_bpf_load(const struct guard_identity *who)
+int guard_bpf_load(const struct guard_identity *who, uint32_t receiver)
 {
     struct bpf_insn insns[GUARD_BPF_LEN_MAX];
-    size_t count = guard_bpf_build(who, insns);
+    size_t count = guard_bpf_build(who, receiver, insns);
     int fd = bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "shoal_guard", "GPL", insns, count, NULL);
 
     return fd < 0 ? -errno : fd;

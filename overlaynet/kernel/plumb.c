@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "overlaynet/kernel/netns.h"
+#include "overlaynet/rules/interfaces.h"
 
 void plumb_sandbox_path(const char *run_dir, const struct id *id, char out[OVERLAY_PATH_MAX])
 {
@@ -22,6 +23,11 @@ void plumb_sandbox_path(const char *run_dir, const struct id *id, char out[OVERL
 void plumb_network_path(const struct plumb *p, const struct id *id, char out[OVERLAY_PATH_MAX])
 {
     (void)snprintf(out, OVERLAY_PATH_MAX, "%.200s/netns/net-%s", p->run_dir, id->text);
+}
+
+void plumb_gateway_name(const struct id *network_id, char out[OVERLAY_IFNAME_MAX])
+{
+    (void)snprintf(out, OVERLAY_IFNAME_MAX, LOCAL_IFNAME_PREFIX "%.12s", network_id->text);
 }
 
 /* --- Life ------------------------------------------------------------------------------------ */
@@ -112,6 +118,9 @@ void plumb_purge(struct plumb *p, const struct id *keep, size_t count)
         (void)snprintf(path, sizeof(path), "%.200s/netns/%s", p->run_dir, entry->d_name);
         if (p->uplink != NULL && id_parse(slice_of_str(entry->d_name), &id) == 0)
             uplink_disconnect(p->uplink, &id);
+        if (strncmp(entry->d_name, "net-", 4) == 0 &&
+            id_parse(slice_of_str(entry->d_name + 4), &id) == 0)
+            plumb_network_down(p, &id);
         (void)netns_delete(path); /* busy ones are tried again at the next start */
     }
     if (dir != NULL)

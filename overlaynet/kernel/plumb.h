@@ -5,7 +5,7 @@
  * restart adopts, a later one repairs; *changes counts what was changed.
  *
  *     namespace net-<network>           namespace of a sandbox
- *       br0 --- tap0 ===> lanes            (or clear0: kernel VXLAN)
+ *       br0 --- tap0 ===> lanes            (or clear0: kernel VXLAN; or sl-<network> of the host)
  *        |----- p<endpoint> ------------- eth0
  *                                         egress0 ------- e<sandbox> --- shoal0 (host) --- world
  *
@@ -33,23 +33,6 @@ struct plumb_config {
     bool no_egress;
 };
 
-struct plumb_network {
-    struct id id;
-    uint32_t mtu;
-    unsigned lanes;
-    bool is_vxlan; /* kernel VXLAN instead of a TAP, with the next three */
-    uint32_t vni;
-    uint16_t vxlan_port;
-    bool vxlan_ip6; /* the underlay is IPv6 */
-};
-
-/* An endpoint of another host in an unencrypted network. */
-struct plumb_remote {
-    uint8_t mac[OVERLAY_MAC_LEN];
-    struct ip_addr ip4, ip6;
-    struct ip_addr host;
-};
-
 struct plumb_interface {
     struct id network_id, endpoint_id;
     struct ip_addr ip4, ip6;
@@ -60,13 +43,32 @@ struct plumb_interface {
     char ifname[OVERLAY_IFNAME_MAX];
 };
 
+struct plumb_network {
+    struct id id;
+    uint32_t mtu;
+    unsigned lanes;
+    bool is_vxlan; /* kernel VXLAN instead of a TAP, with the next three */
+    uint32_t vni;
+    uint16_t vxlan_port;
+    bool vxlan_ip6; /* the underlay is IPv6 */
+    bool is_local;  /* neither: the bridge leads to this interface of the host */
+    struct plumb_interface gateway;
+};
+
+/* An endpoint of another host in an unencrypted network. */
+struct plumb_remote {
+    uint8_t mac[OVERLAY_MAC_LEN];
+    struct ip_addr ip4, ip6;
+    struct ip_addr host;
+};
+
 struct plumb_sandbox {
     struct id id;
-    bool in_host, egress;
+    bool local, in_host, egress;
     size_t interface_count;
     struct plumb_interface interfaces[OVERLAY_ATTACHMENTS_MAX];
     size_t publish_count;
-    struct overlay_publish publish[OVERLAY_PUBLISH_MAX];
+    struct overlay_publish *publish; /* owned */
 };
 
 /* Creates the directories.
@@ -102,6 +104,7 @@ NODISCARD int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sa
  * sandboxes together). */
 void plumb_purge(struct plumb *p, const struct id *keep, size_t count);
 
+void plumb_gateway_name(const struct id *network_id, char out[OVERLAY_IFNAME_MAX]);
 void plumb_sandbox_path(const char *run_dir, const struct id *id, char out[OVERLAY_PATH_MAX]);
 
 #endif /* OVERLAYNET_KERNEL_PLUMB_H */

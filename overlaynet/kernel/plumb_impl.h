@@ -29,6 +29,11 @@ void plumb_network_path(const struct plumb *p, const struct id *id, char out[OVE
 struct wired_network *plumb_find_network(struct plumb *p, const struct id *id);
 void plumb_forget_network(struct wired_network *n);
 
+/* One filtered veth pair, from its network to the namespace `netns` of `nl`; -1 = the host's. */
+NODISCARD int plumb_connect(struct plumb *p, struct netlink *nl, int netns,
+                            const struct plumb_interface *iface, unsigned *changes,
+                            struct fault *why);
+
 /* Opens a socket inside the namespace; the thread is in it for no longer than that. */
 NODISCARD int plumb_open_netlink(int netns, struct netlink **out);
 

@@ -181,6 +181,8 @@ int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *
                            &n->bridge, changes);
     if (rc < 0)
         return fault_set(why, rc, "bridge %s: %s", BRIDGE, err_text(rc));
+    if (network->is_local)
+        return plumb_connect(p, p->host, -1, &network->gateway, changes, why);
     if (network->is_vxlan)
         rc = open_vxlan(p, n, network, changes);
     else if (tap_fds != NULL)
@@ -199,8 +201,14 @@ int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *
 void plumb_network_down(struct plumb *p, const struct id *network_id)
 {
     struct wired_network *n = plumb_find_network(p, network_id);
-    char path[OVERLAY_PATH_MAX];
+    char path[OVERLAY_PATH_MAX], name[OVERLAY_IFNAME_MAX];
+    uint32_t gateway;
 
+    /* A namespace disappears some time later; the next network may need the route at once. */
+    plumb_gateway_name(network_id, name);
+    gateway = netlink_index(p->host, name);
+    if (gateway != 0)
+        (void)netlink_delete_link(p->host, gateway);
     if (n != NULL)
         plumb_forget_network(n);
     plumb_network_path(p, network_id, path);

@@ -112,9 +112,8 @@ static bool is_port_right(const struct wired_network *n, const struct netlink_fo
     return port->up && !port->is_unlocked && port->master == n->bridge;
 }
 
-static int connect_interface(struct plumb *p, struct netlink *nl, int netns,
-                             const struct plumb_interface *iface, unsigned *changes,
-                             struct fault *why)
+int plumb_connect(struct plumb *p, struct netlink *nl, int netns,
+                  const struct plumb_interface *iface, unsigned *changes, struct fault *why)
 {
     struct wired_network *n = plumb_find_network(p, &iface->network_id);
     struct guard_identity who = identity_of(iface);
@@ -161,6 +160,8 @@ static void match_stray(void *ctx, const struct netlink_found *found)
         return;
     if (strcmp(found->name, UPLINK_IFNAME) == 0 && s->sandbox->egress)
         return;
+    if (s->sandbox->local && strncmp(found->name, "eth", 3) != 0)
+        return; /* the container's own, such as those of containers inside it */
     for (size_t i = 0; i < s->sandbox->interface_count; i++)
         if (strcmp(found->name, s->sandbox->interfaces[i].ifname) == 0)
             return;
@@ -186,7 +187,7 @@ static int connect_interfaces(struct plumb *p, struct netlink *nl, int netns,
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < sandbox->interface_count; i++)
-        rc = connect_interface(p, nl, netns, &sandbox->interfaces[i], changes, why);
+        rc = plumb_connect(p, nl, netns, &sandbox->interfaces[i], changes, why);
     return rc;
 }
 
@@ -216,6 +217,8 @@ int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sandbox, unsig
         (void)fault_set(why, rc, "namespace %s: %s", path, err_text(rc));
     else
         rc = connect_interfaces(p, nl, netns, sandbox, changes, why);
+    if (!sandbox->egress && created == 0 && p->uplink != NULL)
+        uplink_disconnect(p->uplink, &sandbox->id);
     if (rc == 0 && sandbox->egress)
         rc = uplink_connect(p->uplink, &sandbox->id, nl, netns, changes, why);
     if (rc == 0 && sandbox->egress)

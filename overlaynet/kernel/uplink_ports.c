@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "overlaynet/kernel/conntrack.h"
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/kernel/uplink_impl.h"
 
@@ -63,6 +64,37 @@ static int open_ports(struct uplink *u, const struct published *p, struct fault 
     return uplink_load_ports(u, why); /* a port led elsewhere */
 }
 
+static int compare_targets(const void *a, const void *b)
+{
+    return ingress_udp_target_cmp(a, b);
+}
+
+enum port_change { PORTS_OPENED, PORTS_CLOSED };
+
+/* UDP flows keep their destination: conntrack.h. Those that cannot be deleted expire. */
+static void forget_flows(const struct uplink *u, const struct published *p, enum port_change change)
+{
+    struct ingress_udp_target targets[2 * OVERLAY_PUBLISH_MAX];
+    struct ip_addr addr4 = uplink_addr4(u, &p->sandbox_id);
+    size_t count = 0;
+
+    for (size_t i = 0; i < p->count; i++) {
+        uint16_t port = p->ports[i].host_port;
+
+        if (p->ports[i].protocol != IPPROTO_UDP)
+            continue;
+        targets[count++] = (struct ingress_udp_target){ port, addr4 };
+        targets[count++] = (struct ingress_udp_target){ port, uplink_addr6(u, &addr4) };
+    }
+    if (count == 0)
+        return;
+    qsort(targets, count, sizeof(*targets), compare_targets);
+    if (change == PORTS_OPENED)
+        IGNORE(conntrack_forget_udp(NULL, 0, targets, count));
+    else
+        IGNORE(conntrack_forget_udp(targets, count, NULL, 0));
+}
+
 static struct published *find_published(const struct uplink *u, const struct id *sandbox_id)
 {
     LIST_EACH(it, &u->published)
@@ -83,8 +115,9 @@ void uplink_close_ports(struct uplink *u, const struct id *sandbox_id)
     if (p == NULL)
         return;
     list_remove(&p->link);
-    free(p);
     IGNORE(uplink_load_ports(u, &why)); /* stale then */
+    forget_flows(u, p, PORTS_CLOSED);
+    free(p);
 }
 
 void uplink_free_ports(struct uplink *u)
@@ -95,39 +128,33 @@ void uplink_free_ports(struct uplink *u)
 
 /* --- Conflicts ------------------------------------------------------------------------------- */
 
-#define PORTS 65536
-
-/* A bit for each port of a protocol. */
-struct taken {
-    uint8_t bits[2][PORTS / 8];
-};
-
-static bool take(struct taken *t, const struct overlay_publish *port)
+static bool overlaps(const struct overlay_publish *port, const struct overlay_publish *others,
+                     size_t count)
 {
-    uint8_t *byte = &t->bits[port->protocol == IPPROTO_TCP][port->host_port / 8];
-    uint8_t bit = (uint8_t)(1u << port->host_port % 8);
-    bool is_free = (*byte & bit) == 0;
-
-    *byte |= bit;
-    return is_free;
+    for (size_t i = 0; i < count; i++)
+        if (overlay_publish_overlap(port, &others[i]))
+            return true;
+    return false;
 }
 
 static int check_conflicts(const struct uplink *u, const struct published *wanted,
                            struct fault *why)
 {
-    struct taken taken = { { { 0 } } };
+    for (size_t i = 0; i < wanted->count; i++) {
+        const struct overlay_publish *port = &wanted->ports[i];
+        bool is_taken = overlaps(port, wanted->ports, i);
 
-    LIST_EACH(it, &u->published)
-    {
-        const struct published *p = CONTAINER_OF(it, struct published, link);
+        LIST_EACH(it, &u->published)
+        {
+            const struct published *p = CONTAINER_OF(it, struct published, link);
 
-        for (size_t i = 0; i < p->count && !id_equal(&p->sandbox_id, &wanted->sandbox_id); i++)
-            (void)take(&taken, &p->ports[i]);
-    }
-    for (size_t i = 0; i < wanted->count; i++)
-        if (!take(&taken, &wanted->ports[i]))
+            if (!id_equal(&p->sandbox_id, &wanted->sandbox_id))
+                is_taken = is_taken || overlaps(port, p->ports, p->count);
+        }
+        if (is_taken)
             return fault_set(why, ERR_CONFLICT, "port %u of this host leads to another sandbox",
-                             wanted->ports[i].host_port);
+                             port->host_port);
+    }
     return 0;
 }
 
@@ -139,7 +166,8 @@ int uplink_publish(struct uplink *u, const struct id *sandbox_id,
     int rc;
 
     if (!u->is_stale &&
-        (old == NULL ? count == 0 : old->count == count && memcmp(old->ports, ports, len) == 0))
+        (old == NULL ? count == 0
+                     : old->count == count && (len == 0 || memcmp(old->ports, ports, len) == 0)))
         return 0;
     p = malloc(sizeof(*p) + len);
     if (p == NULL)
@@ -159,5 +187,8 @@ int uplink_publish(struct uplink *u, const struct id *sandbox_id,
         free(old);
     }
     list_push_back(&u->published, &p->link);
-    return open_ports(u, p, why);
+    rc = open_ports(u, p, why);
+    if (rc == 0)
+        forget_flows(u, p, PORTS_OPENED);
+    return rc;
 }

@@ -502,7 +502,7 @@ void services_table_init(struct services_table *t, const struct hash_seed *seed)
     map_init(&t->unreachable, seed, NODES_MAX);
 }
 
-static void free_net(struct services_table *t, struct service_net *net)
+void services_table_forget(struct services_table *t, struct service_net *net)
 {
     struct map_iter it = { 0 };
 
@@ -523,7 +523,7 @@ void services_table_deinit(struct services_table *t)
     struct map_iter it = { 0 };
 
     while (map_next(&t->nets, &it))
-        free_net(t, it.value);
+        services_table_forget(t, it.value);
     map_deinit(&t->nets);
     map_deinit(&t->unreachable);
 }

@@ -94,6 +94,9 @@ int services_table_remove_backend(struct services_table *t, const struct id *net
 NODISCARD int services_table_reachable(struct services_table *t, const struct id *node_id,
                                        bool reachable);
 
+/* Frees a network with its services and backends. */
+void services_table_forget(struct services_table *t, struct service_net *net);
+
 /* Names a network that has services or backends: "web" is "web.shop" too. */
 void services_table_name(struct services_table *t, const struct id *network_id, const char *name);
 

@@ -4,6 +4,9 @@
 
 #define PORTS4 "ports4"
 #define PORTS6 "ports6"
+#define BOUND4 "bound4" /* ports of one address */
+#define BOUND6 "bound6"
+#define LOCAL  "\"" LOCAL_IFNAME_PREFIX "*\""
 
 #define CHAIN(name, hook) "add chain inet " EGRESS_TABLE " " name " { type " hook "; }\n"
 /* Of earlier versions, where it had another priority: that cannot be changed. */
@@ -61,6 +64,32 @@
     "\n"                                                                                         \
     "  }\n"
 
+/* A port of 127.0.0.1 is not for neighbours that send packets to that address. */
+#define BOUND_PORTS                                                                               \
+    "  map " BOUND4                                                                               \
+    " { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }\n"               \
+    "  map " BOUND6                                                                               \
+    " { type ipv6_addr . inet_proto . inet_service : ipv6_addr . inet_service; }\n"               \
+    "  chain from_outside {\n"                                                                    \
+    "    ip daddr != 127.0.0.0/8 dnat ip to ip daddr . meta l4proto . th dport map @" BOUND4 "\n" \
+    "    dnat ip6 to ip6 daddr . meta l4proto . th dport map @" BOUND6 "\n"                       \
+    "  }\n"                                                                                       \
+    "  chain from_here {\n"                                                                       \
+    "    dnat ip to ip daddr . meta l4proto . th dport map @" BOUND4 "\n"                         \
+    "    dnat ip6 to ip6 daddr . meta l4proto . th dport map @" BOUND6 "\n"                       \
+    "  }\n"
+
+/* The host routes nothing from or to a local network, except connections to its published ports. */
+#define LOCAL_NETWORKS                   \
+    "  chain forward {\n"                \
+    "    ct status dnat accept\n"        \
+    "    iifname " LOCAL " drop\n"       \
+    "    oifname " LOCAL " drop\n"       \
+    "  }\n"                              \
+    "  chain postrouting {\n"            \
+    "    iifname " LOCAL " masquerade\n" \
+    "  }\n"
+
 #define PASS(match) "    iifname " match " accept\n    oifname " match " accept\n"
 
 static int write_others(const struct egress_rules *r, struct buf *out)
@@ -88,6 +117,8 @@ int egress_write_table(const struct egress_rules *r, struct buf *out)
                         ip_prefix_format(&r->subnet6, six));
 
     if (rc == 0)
+        rc = buf_append_str(out, BOUND_PORTS LOCAL_NETWORKS);
+    if (rc == 0)
         rc = write_others(r, out);
     return rc == 0 ? buf_append_str(out, "}\n") : rc;
 }
@@ -98,19 +129,37 @@ void egress_flush_ports(struct nft_batch *b)
 {
     nft_set_flush(b, PORTS4);
     nft_set_flush(b, PORTS6);
+    nft_set_flush(b, BOUND4);
+    nft_set_flush(b, BOUND6);
 }
 
 /* Parts of a key or value are padded to 4 bytes each. */
 void egress_add_port(struct nft_batch *b, const struct overlay_publish *port,
                      const struct ip_addr *addr)
 {
-    const uint8_t key[8] = { port->protocol,          0, 0, 0, (uint8_t)(port->host_port >> 8),
-                             (uint8_t)port->host_port };
-    uint8_t to[IP6_LEN + 4] = { 0 };
+    static const char *const maps[2][2] = { { PORTS4, PORTS6 }, { BOUND4, BOUND6 } };
+    size_t at = ip_is_unspecified(&port->host_addr) ? 0 : addr->len;
+    uint8_t key[IP6_LEN + 8] = { 0 }, to[IP6_LEN + 4] = { 0 };
 
+    if (!ip_is_none(&port->host_addr) && port->host_addr.len != addr->len)
+        return;
+    memcpy(key, port->host_addr.bytes, at);
+    key[at] = port->protocol;
+    key[at + 4] = (uint8_t)(port->host_port >> 8);
+    key[at + 5] = (uint8_t)port->host_port;
     memcpy(to, addr->bytes, addr->len);
     to[addr->len] = (uint8_t)(port->target_port >> 8);
     to[addr->len + 1] = (uint8_t)port->target_port;
-    nft_element_add(b, addr->len == IP4_LEN ? PORTS4 : PORTS6, key, sizeof(key), to,
-                    addr->len + 4u);
+    nft_element_add(b, maps[at > 0][addr->len == IP6_LEN], key, at + 8, to, addr->len + 4u);
+}
+
+bool overlay_publish_overlap(const struct overlay_publish *a, const struct overlay_publish *b)
+{
+    const struct ip_addr *x = &a->host_addr, *y = &b->host_addr;
+
+    if (a->host_port != b->host_port || a->protocol != b->protocol)
+        return false;
+    if (x->len != y->len)
+        return ip_is_none(x) || ip_is_none(y);
+    return ip_is_unspecified(x) || ip_is_unspecified(y) || ip_equal(x, y);
 }

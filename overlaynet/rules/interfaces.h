@@ -4,6 +4,7 @@
 
 #define EGRESS_BRIDGE "shoal0" /* external connectivity */
 #define INGRESS_IFNAME_PREFIX \
-    "sh-" /* this host's interface on an ingress network; its id follows */
+    "sh-"                         /* this host's interface on an ingress network; its id follows */
+#define LOCAL_IFNAME_PREFIX "sl-" /* the same on a local network */
 
 #endif /* OVERLAYNET_RULES_INTERFACES_H */

@@ -220,10 +220,10 @@ static void on_op_done(struct work *work, bool is_cancelled)
         (void)map_remove(&target->services->targets, id_slice(&target->id)); /* `target` itself */
         target->is_gone = true;
     }
+    drop_target_if_done(target); /* first: `done` may detach it */
     if (op->done != NULL)
         op->done(op->ctx, op->rc,
                  op->rc < 0 && op->why.text[0] == '\0' ? err_text(op->rc) : op->why.text);
-    drop_target_if_done(target);
     free_op(op);
     check_applied(s);
 }
@@ -411,6 +411,30 @@ void overlay_services_settle(struct overlay_services *s)
     s->changes++;
     set_dirty(&s->host);
     flush_after(s, 0);
+}
+
+void overlay_services_follow(struct overlay_services *s)
+{
+    const struct overlay *o = s->cfg.overlay;
+    struct map_iter it = { 0 };
+
+    s->cfg.node_id = o->cfg.node_id;
+    while (map_next(&s->targets, &it)) {
+        struct id id = ((const struct rule_target *)it.value)->id;
+
+        if (map_get(&o->sandboxes, id_slice(&id)) == NULL)
+            overlay_services_detach(s, &id);
+    }
+    it = (struct map_iter){ 0 };
+    while (map_next(&s->table.nets, &it)) {
+        struct service_net *net = it.value;
+
+        if (overlay_find_net(o, &net->id) == NULL)
+            services_table_forget(&s->table, net);
+    }
+    map_clear(&s->table.unreachable);
+    if (s->is_settled)
+        mark(s, NULL);
 }
 
 void overlay_services_when_applied(struct overlay_services *s, void (*done)(void *ctx), void *ctx)

@@ -131,6 +131,30 @@ bool services_is_ingress(const struct overlay_services *s, const struct id *netw
     return n != NULL && n->spec.ingress;
 }
 
+static bool publishes(const struct service_group *g, uint8_t protocol, uint16_t port)
+{
+    for (size_t i = 0; i < g->port_count; i++)
+        if (g->ports[i].protocol == protocol && g->ports[i].published_port == port)
+            return true;
+    return false;
+}
+
+const char *overlay_services_publisher(const struct overlay_services *s, uint8_t protocol,
+                                       uint16_t port)
+{
+    struct map_iter nets = { 0 };
+
+    while (map_next(&s->table.nets, &nets)) {
+        const struct service_net *net = nets.value;
+        struct map_iter it = { 0 };
+
+        while (net->gateway_count > 0 && map_next(&net->groups, &it))
+            if (publishes(it.value, protocol, port))
+                return ((const struct service_group *)it.value)->names.texts[0];
+    }
+    return NULL;
+}
+
 /* Ports are open only where this host has an interface that leads to the backends. */
 static const struct backend *find_gateway(const struct overlay_services *s,
                                           const struct service_net *net)

@@ -211,7 +211,7 @@ TEST(test_the_kernel_program_is_its_twin)
     identities[3].any_source = true;
     prng_init(&p, 5);
     for (size_t k = 0; k < ARRAY_LEN(identities); k++) {
-        int program = guard_bpf_load(&identities[k]);
+        int program = guard_bpf_load(&identities[k], 0);
 
         if (program == -EPERM || program == -EACCES || program == -ENOSYS)
             skip(); /* needs CAP_BPF */

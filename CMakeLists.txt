@@ -191,8 +191,12 @@ shoal_library(node_agent DIR node/agent
   USES base node_clock node_object node_disk runtime_spec runtime overlaynet LIBS PkgConfig::UV
   PURE_FILES agent.c rows.c unit.c template.c template_value.c
     translate.c translate_files.c)
+shoal_library(node_local DIR node/local
+  USES base node_clock node_object node_disk runtime_spec runtime overlaynet_address overlaynet_names overlaynet
+  LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)
 shoal_library(node_api DIR node/api
   USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
+       node_local
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
   LIBS PkgConfig::CURL)
@@ -208,7 +212,7 @@ shoal_library(node_member DIR node/member
   PURE_FILES member_list.c)
 shoal_library(node DIR node
   USES base node_clock overlaynet_address runtime node_object node_disk node_cluster node_manager node_agent node_api
-       node_cli node_host node_logs node_peer node_member LIBS PkgConfig::UV)
+       node_cli node_host node_local node_logs node_peer node_member LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim
   USES base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity

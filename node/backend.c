@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "node/agent/agent_driver.h"
+#include "node/local/local.h"
 #include "node/manager/manager.h"
 #include "node/peer/task_exec.h"
 #include "node/peer/task_logs.h"
@@ -55,7 +56,7 @@ static const struct task *local_task(void *ctx, const char *container)
     return agent == NULL ? NULL : agent_driver_task(agent, container);
 }
 
-static const struct network *local_network(void *ctx, const struct id *network)
+static const struct network *assigned_network(void *ctx, const struct id *network)
 {
     const struct agent_driver *agent = member_agent(ctx);
 
@@ -168,7 +169,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .status = status,
                                  .description = description,
                                  .local_task = local_task,
-                                 .local_network = local_network,
+                                 .local_network = assigned_network,
                                  .store = store,
                                  .reachability = reachability,
                                  .read = read_barrier,
@@ -184,4 +185,16 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .exec_ops = &task_exec_ops,
                                  .fetch_image = fetch_image,
                                  .resolve_image = resolve_image };
+}
+
+static int open_networks(void *ctx, struct overlay **out_overlay,
+                         struct overlay_services **out_services, struct fault *why)
+{
+    return member_networks(ctx, out_overlay, out_services, why);
+}
+
+void backend_init_local(struct local_config *out, struct member *m)
+{
+    out->ctx = m;
+    out->open_networks = open_networks;
 }

@@ -8,4 +8,8 @@
 /* Fills the vtable; `m` is borrowed until the API is closed. */
 void backend_init(struct api_backend *out, struct member *m);
 
+/* The same for the functions that node/local calls. */
+struct local_config;
+void backend_init_local(struct local_config *out, struct member *m);
+
 #endif /* NODE_BACKEND_H */

@@ -22,6 +22,7 @@
 #include "node/host/api_socket.h"
 #include "node/host/sd_notify.h"
 #include "node/host/state_lock.h"
+#include "node/local/local.h"
 #include "node/logs/forwarder.h"
 #include "node/member/member.h"
 #include "node/shutdown.h"
@@ -35,6 +36,7 @@ struct daemon {
     struct daemon_options options;
     struct runtime *runtime;
     struct member *member;
+    struct local *local;
     struct api *api;
     struct log_forwarder *logs;
     uv_signal_t term, interrupt, hangup, power;
@@ -126,6 +128,7 @@ static void close_parts(uv_timer_t *timer)
 
     (void)uv_timer_start(&d->limit, on_limit, STOP_MS, 0); /* not closing, has a callback */
     api_close(d->api, on_part_closed, d);
+    local_close(d->local, on_part_closed, d);
     d->traffic = d->shutting_down ? NULL : member_take_traffic(d->member);
     member_close(d->member, on_member_closed, d);
 }
@@ -144,7 +147,7 @@ static void stop(struct daemon *d, int exit_code)
         return;
     d->stopping = true;
     d->exit_code = exit_code;
-    d->open_parts = 2;
+    d->open_parts = 3;
     sd_notify_state("STOPPING=1");
     uv_update_time(&d->loop);
     if (!d->shutting_down && member_announce_stop(d->member, on_announced, d))
@@ -185,6 +188,7 @@ static void on_shut_down(void *owner, int err, const char *message)
 
 static void shut_down(struct daemon *d)
 {
+    local_shut_down(d->local);
     member_shut_down(d->member);
     runtime_shut_down(d->runtime, on_shut_down, d);
 }
@@ -265,6 +269,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
              runtime_host(d->runtime)->cgroup_layout, d->options.socket);
     d->ready = true;
     show_socket(d);
+    local_start(d->local); /* first: the member removes sandboxes that have no owner */
     member_start(d->member);
     sd_notify_state("READY=1");
     if (d->shutting_down) /* the signal came before the runtime was ready */
@@ -279,6 +284,7 @@ static void on_container(void *owner, enum container_event_kind kind,
     if (d->stopping)
         return;
     log_forwarder_on_container(d->logs, kind, info);
+    local_on_container(d->local, kind, info);
     member_container(d->member, kind, info);
     if (d->api != NULL && kind != CONTAINER_EVENT_FOUND)
         api_on_container(d->api, kind, info);
@@ -354,12 +360,28 @@ static int open_member(struct daemon *d)
     return member_new(&cfg, &d->member);
 }
 
+static int open_local(struct daemon *d)
+{
+    struct local_config cfg = { .loop = &d->loop,
+                                .state_dir = d->options.state_dir,
+                                .runtime = d->runtime };
+    struct fault why = { "" };
+    int rc;
+
+    backend_init_local(&cfg, d->member);
+    rc = local_open(&cfg, &d->local, &why);
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: %s\n", why.text[0] != '\0' ? why.text : err_text(rc));
+    return rc;
+}
+
 static int open_api(struct daemon *d)
 {
     struct api_config cfg = { .loop = &d->loop,
                               .socket = d->options.socket,
                               .state_dir = d->options.state_dir,
                               .version = VERSION,
+                              .local = d->local,
                               .runtime = d->runtime };
     struct fault why = { "" };
     int rc;
@@ -379,6 +401,8 @@ static int start(struct daemon *d)
         rc = log_forwarder_open(&d->loop, d->runtime, d->options.state_dir, &d->logs);
     if (rc == 0)
         rc = open_member(d);
+    if (rc == 0)
+        rc = open_local(d);
     if (rc == 0)
         rc = open_api(d);
     if (rc < 0) {
@@ -426,6 +450,7 @@ int daemon_main(int argc, char **argv)
     if (lock_state(&d->options, &d->state_lock) < 0 || start(d) < 0)
         return 1;
     (void)uv_run(&d->loop, UV_RUN_DEFAULT);
+    local_free(d->local);
     rc = d->traffic == NULL ? 0 : traffic_leave(d->traffic, d->options.state_dir, d->state_lock);
     if (rc < 0)
         log_warn("daemon", "traffic between nodes pauses until the next start: %s", err_text(rc));

@@ -140,6 +140,10 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
  * texts for 127 and 126 have the phrases that Docker's clients look for (spec/refusal.h). */
 void runtime_container_start(struct runtime *rt, const char *id, runtime_done done, void *owner);
 
+/* More lines for /etc/hosts, from the next start on: addresses that were unknown at creation. They are
+ * not stored.  ERR_NOT_FOUND, ERR_CONFLICT (it is being started), -ENOMEM */
+NODISCARD int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice lines);
+
 /* Done when the process has exited; at once when it is not running. `grace_ns` UINT64_MAX and
  * `signal` 0 mean the spec's, then the image's, then SIGTERM and 10 s. */
 void runtime_container_stop(struct runtime *rt, const char *id, int signal, uint64_t grace_ns,

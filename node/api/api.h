@@ -34,6 +34,7 @@
 
 struct admit;
 struct api;
+struct local;
 struct cluster_spec;
 struct store;
 struct store_changes;
@@ -172,6 +173,7 @@ struct api_config {
     const char *state_dir;      /* shown as DockerRootDir */
     const char *version;        /* of the program */
     struct runtime *runtime;    /* borrowed until api_close's on_closed; ready. NULL: none */
+    struct local *local;        /* the same. NULL, for tests: the host's network stays untouched */
     struct api_backend backend; /* copied */
 };
 

@@ -151,6 +151,7 @@ json_t *request_warnings(const struct request *r);
 bool request_warn(struct request *r, const char *text); /* false: answered */
 
 void request_status(const struct request *r, struct api_status *out);
+bool request_needs_manager(struct request *r);      /* true: this node is none; answered */
 struct runtime *request_runtime(struct request *r); /* NULL: answered */
 /* For paths that need no manager, before they look into the store: true: the handler is called
  * again once it may be read, or the request has been answered. False: it may be read now, if there

@@ -1,8 +1,7 @@
 /* node/api/container_create.h - POST /containers/create: a standalone container.
  *
  * Its id has 64 hex digits, so no agent takes it for a task's. Members that are not in these tables
- * are refused or harmless: members.c. Cluster networks are for services; a standalone container has
- * only loopback ("none", which is also the default) or the host's network. */
+ * are refused or harmless: members.c. Networks, ports and restart policy: standalone.h. */
 #ifndef NODE_API_CONTAINER_CREATE_H
 #define NODE_API_CONTAINER_CREATE_H
 

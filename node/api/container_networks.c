@@ -149,23 +149,20 @@ void networks_add_details(json_t *container, const struct api_backend *b,
 
 /* --- Filters */
 
-static bool has_network(const struct filters *f, const struct api_backend *b,
-                        const struct container_info *info, const struct task *task)
+static bool has_network(const struct filters *f, const json_t *summary)
 {
-    const char *plain = plain_network(info);
+    json_t *networks = json_object_get(json_object_get(summary, "NetworkSettings"), "Networks");
+    const json_t *endpoint;
+    const char *name;
 
-    if (!filters_has(f, "network"))
-        return true;
-    if (plain != NULL)
-        return filters_exact(f, "network", plain);
-    for (size_t i = 0; task != NULL && i < task->attachments.count; i++) {
-        const struct id *network = &task->attachments.items[i].network_id;
+    json_object_foreach(networks, name, endpoint)
+    {
+        const char *id = json_string_value(json_object_get(endpoint, "NetworkID"));
 
-        if (filters_exact(f, "network", name_of(b, network)) ||
-            filters_prefix(f, "network", network->text))
+        if (filters_exact(f, "network", name) || (id != NULL && filters_prefix(f, "network", id)))
             return true;
     }
-    return false;
+    return !filters_has(f, "network");
 }
 
 /* "80", "80-90", "80/udp" */
@@ -179,25 +176,25 @@ static bool is_in_range(const char *range, uint32_t port, const char *protocol)
     return port >= first && port <= last && strcmp(*end == '/' ? end + 1 : "tcp", protocol) == 0;
 }
 
-static bool has_port(const struct filters *f, const char *key, const struct task *task,
-                     bool is_published)
+static bool has_port(const struct filters *f, const char *key, const json_t *summary,
+                     const char *member)
 {
-    for (size_t i = 0; task != NULL && i < task->ports.count; i++) {
-        const struct port *p = &task->ports.items[i];
-        uint32_t port = is_published ? host_port(task, p) : p->target_port;
+    const json_t *ports = json_object_get(summary, "Ports");
+
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        const json_t *p = json_array_get(ports, i);
+        uint32_t port = (uint32_t)json_integer_value(json_object_get(p, member));
 
         for (size_t k = 0; port != 0 && k < filters_count(f, key); k++)
-            if (is_in_range(filters_value(f, key, k), port, protocol_of(p)))
+            if (is_in_range(filters_value(f, key, k), port,
+                            json_string_value(json_object_get(p, "Type"))))
                 return true;
     }
     return !filters_has(f, key);
 }
 
-bool networks_match(const struct filters *f, const struct api_backend *b,
-                    const struct container_info *info)
+bool networks_match(const struct filters *f, const json_t *summary)
 {
-    const struct task *task = find_task(b, info);
-
-    return has_network(f, b, info, task) && has_port(f, "publish", task, /*is_published=*/true) &&
-           has_port(f, "expose", task, /*is_published=*/false);
+    return has_network(f, summary) && has_port(f, "publish", summary, "PublicPort") &&
+           has_port(f, "expose", summary, "PrivatePort");
 }

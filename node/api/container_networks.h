@@ -14,7 +14,6 @@ void networks_add_details(json_t *container, const struct api_backend *b,
                           const struct container_info *info);
 
 /* The filters "network" (a name or an id), "publish" and "expose" ("80", "80/udp", "8000-8010"). */
-bool networks_match(const struct filters *f, const struct api_backend *b,
-                    const struct container_info *info);
+bool networks_match(const struct filters *f, const json_t *summary);
 
 #endif /* NODE_API_CONTAINER_NETWORKS_H */

@@ -10,6 +10,7 @@
 #include "node/api/container_json.h"
 #include "node/api/container_networks.h"
 #include "node/api/container_sizes.h"
+#include "node/api/standalone_json.h"
 #include "node/api/target.h"
 #include "node/clock/clock.h"
 
@@ -22,6 +23,7 @@ struct listing {
     wall_ns now;
     wall_ns after, before; /* only what was created between: since= and before= */
     const struct api_backend *backend;
+    const struct local *local;
     const struct container_sizes *sizes; /* NULL: not asked for */
 };
 
@@ -57,7 +59,9 @@ static bool has_state(const struct listing *l, const struct container_info *info
 {
     static const char *const healths[] = { "none", "starting", "healthy", "unhealthy" };
     const struct filters *f = &l->filters;
-    bool running = info->state == CONTAINER_RUNNING || info->state == CONTAINER_PAUSED;
+    bool restarting = local_is_restarting(l->local, info->spec->id);
+    bool running =
+        restarting || info->state == CONTAINER_RUNNING || info->state == CONTAINER_PAUSED;
     char code[16];
 
     (void)snprintf(code, sizeof(code), "%d", info->exit_code);
@@ -65,7 +69,7 @@ static bool has_state(const struct listing *l, const struct container_info *info
         (info->state != CONTAINER_EXITED || !filters_exact(f, "exited", code)))
         return false;
     return (l->all || running || filters_has(f, "status") || filters_has(f, "exited")) &&
-           filters_exact(f, "status", container_state_text(info)) &&
+           filters_exact(f, "status", restarting ? "restarting" : container_state_text(info)) &&
            filters_exact(f, "health", healths[info->health]);
 }
 
@@ -79,7 +83,7 @@ static bool is_wanted(const struct listing *l, const struct container_info *info
            filters_prefix(f, "id", s->id) && has_name(f, s) && has_volume(f, info) &&
            filters_part(f, "ancestor", s->image) &&
            filters_exact(f, "is-task", is_task ? "true" : "false") &&
-           filters_labels(f, "label", &s->labels) && networks_match(f, l->backend, info);
+           filters_labels(f, "label", &s->labels);
 }
 
 static void add_container(void *owner, const struct container_info *info)
@@ -91,6 +95,11 @@ static void add_container(void *owner, const struct container_info *info)
         return;
     summary = container_summary_json(info, l->now);
     networks_add_summary(summary, l->backend, info);
+    standalone_add_summary(summary, l->local, info);
+    if (!networks_match(&l->filters, summary)) {
+        json_decref(summary);
+        return;
+    }
     if (l->sizes != NULL)
         sizes_add(l->sizes, info, summary);
     /* Newest first, as people expect it. */
@@ -127,6 +136,7 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
                          .now = clock_wall(),
                          .before = INT64_MAX,
                          .backend = &r->api->cfg.backend,
+                         .local = r->api->cfg.local,
                          .sizes = sizes };
     const char *text = request_query(r, "limit");
     long limit = text != NULL ? strtol(text, NULL, 10) : 0; /* no number: no limit */
@@ -190,6 +200,7 @@ static void on_image(void *owner, int err, const char *message, const struct ima
     } else if (!request_is_over(r)) {
         details = container_detail_json(info, err < 0 ? NULL : image);
         networks_add_details(details, &r->api->cfg.backend, info);
+        standalone_add_details(details, r->api->cfg.local, info);
         if (i->written >= 0)
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));
         if (i->total >= 0)
@@ -344,6 +355,23 @@ static bool parse_signal(struct request *r, int *out)
     return false;
 }
 
+/* Keeps its restart policy from starting it again. True: a restart was due or in progress. */
+static bool stop_restarts(struct request *r, const struct container_info *info)
+{
+    bool was_restarting = local_is_restarting(r->api->cfg.local, info->spec->id);
+
+    local_container_stopping(r->api->cfg.local, info->spec->id);
+    return was_restarting;
+}
+
+static void start(struct request *r, const char *id, runtime_done done)
+{
+    if (local_record(r->api->cfg.local, id) != NULL)
+        local_container_start(r->api->cfg.local, id, done, r);
+    else
+        runtime_container_start(r->api->cfg.runtime, id, done, r);
+}
+
 void handle_container_stop(struct request *r)
 {
     const struct container_info *info = request_container(r);
@@ -352,7 +380,8 @@ void handle_container_stop(struct request *r)
 
     if (info == NULL || !parse_grace(r, &grace_ns) || !parse_signal(r, &signal))
         return;
-    if (info->state == CONTAINER_CREATED || info->state == CONTAINER_EXITED) {
+    if (!stop_restarts(r, info) &&
+        (info->state == CONTAINER_CREATED || info->state == CONTAINER_EXITED)) {
         reply_empty(r, MHD_HTTP_NOT_MODIFIED);
         return;
     }
@@ -370,8 +399,12 @@ void handle_container_start(struct request *r)
         reply_empty(r, MHD_HTTP_NOT_MODIFIED);
         return;
     }
+    if (info->state == CONTAINER_PAUSED) {
+        reply_status(r, MHD_HTTP_CONFLICT, "cannot start a paused container, try unpause instead");
+        return;
+    }
     request_hold(r);
-    runtime_container_start(r->api->cfg.runtime, info->spec->id, on_started, r);
+    start(r, info->spec->id, on_started);
 }
 
 static void start_again(void *owner, int err, const char *message)
@@ -380,7 +413,7 @@ static void start_again(void *owner, int err, const char *message)
     const struct container_info *info = container_after(r, err, message);
 
     if (info != NULL)
-        runtime_container_start(r->api->cfg.runtime, info->spec->id, on_restarted, r);
+        start(r, info->spec->id, on_restarted);
 }
 
 void handle_container_restart(struct request *r)
@@ -392,6 +425,7 @@ void handle_container_restart(struct request *r)
     if (info == NULL || !parse_grace(r, &grace_ns) || !parse_signal(r, &signal))
         return;
     request_hold(r);
+    (void)stop_restarts(r, info);
     runtime_container_stop(r->api->cfg.runtime, info->spec->id, signal, grace_ns, start_again, r);
 }
 
@@ -416,6 +450,16 @@ static void on_killed(void *owner, int err, const char *message)
         on_done(r, err, message); /* NULL: it was removed by itself */
 }
 
+/* Others, such as SIGHUP to reload, leave the restart policy in force. */
+static bool is_stop_signal(const struct container_spec *spec, int signal)
+{
+    int own = SIGTERM;
+
+    if (spec->stop_signal != NULL)
+        IGNORE(container_signal_parse(spec->stop_signal, &own)); /* checked at its creation */
+    return signal == 0 || signal == SIGKILL || signal == SIGINT || signal == own;
+}
+
 void handle_container_kill(struct request *r)
 {
     const struct container_info *info = request_container(r);
@@ -424,7 +468,9 @@ void handle_container_kill(struct request *r)
     if (info == NULL || !parse_signal(r, &signal))
         return;
     request_hold(r);
-    if (signal == 0 || signal == SIGKILL)
+    if (is_stop_signal(info->spec, signal) && stop_restarts(r, info))
+        runtime_container_stop(r->api->cfg.runtime, info->spec->id, SIGKILL, 0, on_done, r);
+    else if (signal == 0 || signal == SIGKILL)
         runtime_container_kill(r->api->cfg.runtime, info->spec->id, SIGKILL, on_killed, r);
     else
         runtime_container_kill(r->api->cfg.runtime, info->spec->id, signal, on_signal, r);
@@ -471,8 +517,16 @@ void handle_container_remove(struct request *r)
 
     if (info == NULL)
         return;
-    if (request_flag(r, "force"))
+    if (request_flag(r, "force")) {
         how = volumes ? REMOVE_FORCE_VOLUMES : REMOVE_FORCE;
+        (void)stop_restarts(r, info);
+    } else if (local_is_restarting(r->api->cfg.local, info->spec->id)) {
+        reply_status(
+            r, MHD_HTTP_CONFLICT,
+            "container %s is restarting: stop the container before removing or force remove",
+            r->args[0]);
+        return;
+    }
     request_hold(r);
     runtime_container_remove(r->api->cfg.runtime, info->spec->id, how, on_done, r);
 }

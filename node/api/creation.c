@@ -8,16 +8,26 @@
 #include "base/err.h"
 #include "node/api/api_impl.h"
 #include "node/api/container_create.h"
+#include "node/api/standalone.h"
+#include "node/local/local.h"
+#include "node/local/ports.h"
 
 struct creation {
     char id[CONTAINER_ID_LEN_MAX + 1];
+    struct container_create msg; /* until the image has been inspected */
 };
 
 static void on_created(void *owner, int err, const char *message)
 {
     struct request *r = owner;
     const struct creation *c = r->state;
+    const struct local_record *record = local_record(r->api->cfg.local, c->id);
 
+    if (record != NULL && ports_published_count(record) > 0 &&
+        !local_is_external(r->api->cfg.local, record))
+        (void)json_array_append_new(r->warnings,
+                                    json_string("Published ports are discarded with network mode "
+                                                "host or none, and on internal networks"));
     reply_result_json(r, err, message, MHD_HTTP_CREATED,
                       err < 0 ? NULL
                               : json_pack("{s:s,s:O}", "Id", c->id, "Warnings", r->warnings));
@@ -83,26 +93,51 @@ static int build_spec(struct request *r, struct runtime *rt, const char *id,
     return rc;
 }
 
+/* On success on_created() follows. */
+static int create(struct request *r, struct container_create *msg, const char *image_config)
+{
+    const struct creation *c = r->state;
+    struct runtime *rt = r->api->cfg.runtime;
+    struct local *local = r->api->cfg.local;
+    struct local_record record = { 0 };
+    struct container_spec spec = { 0 };
+    int rc =
+        local == NULL ? 0 : standalone_record(r->json, &msg->host, image_config, &record, &r->err);
+
+    if (rc == 0)
+        rc = build_spec(r, rt, c->id, msg, &spec);
+    if (rc == 0 && local != NULL)
+        local_container_create(local, &spec, &record, on_created, r);
+    else if (rc == 0)
+        runtime_container_create(rt, &spec, on_created, r);
+    fields_deinit(&container_spec_type, &spec);
+    fields_deinit(&local_record_type, &record);
+    return rc;
+}
+
+/* The image has the ports that -P publishes. The runtime reports a missing one, after errors of the request. */
+static void on_image(void *owner, int err, const char *message, const struct image_info *image)
+{
+    struct request *r = owner;
+    struct container_create msg = ((struct creation *)r->state)->msg; /* the answer may free `r` */
+    int rc = request_is_over(r) ? ERR_CLOSED : create(r, &msg, err < 0 ? NULL : image->config);
+
+    (void)message;
+    fields_deinit(&container_create_type, &msg);
+    if (rc < 0)
+        on_created(r, rc, r->err.text);
+}
+
 void handle_container_create(struct request *r)
 {
     struct runtime *rt = request_runtime(r);
     struct creation *c = rt != NULL ? request_state(r, sizeof(*c)) : NULL;
     unsigned char random[CONTAINER_ID_LEN_MAX / 2];
-    struct container_create msg = { 0 };
-    struct container_spec spec;
-    int rc;
 
-    if (c == NULL || !request_parse(r, &container_create_type, &msg))
+    if (c == NULL || !request_parse(r, &container_create_type, &c->msg))
         return;
     randombytes_buf(random, sizeof(random));
     (void)sodium_bin2hex(c->id, sizeof(c->id), random, sizeof(random));
-    rc = build_spec(r, rt, c->id, &msg, &spec);
-    fields_deinit(&container_create_type, &msg);
-    if (rc < 0) {
-        reply_error(r, rc, r->err.text);
-        return;
-    }
     request_hold(r);
-    runtime_container_create(rt, &spec, on_created, r);
-    fields_deinit(&container_spec_type, &spec);
+    runtime_image_inspect(rt, c->msg.image, on_image, r);
 }

@@ -317,6 +317,13 @@ void events_exec(struct api *api, const char *action, const char *container, jso
         json_decref(attributes);
 }
 
+void events_network(struct api *api, const char *action, const struct id *id, const char *name,
+                    const char *container)
+{
+    publish(api, "network", action, id->text, "local",
+            json_pack("{s:s,s:s,s:s*}", "name", name, "type", "bridge", "container", container));
+}
+
 void events_volume(struct api *api, const char *action, const char *volume)
 {
     publish(api, "volume", action, volume, "local", json_pack("{s:s}", "driver", "local"));

@@ -18,6 +18,8 @@ void events_deinit(struct events *e);
  * itself. `name` and `value` are one more attribute, or NULL. */
 void events_container(struct api *api, const char *action, const struct container_info *info,
                       const char *name, const char *value);
+void events_network(struct api *api, const char *action, const struct id *id, const char *name,
+                    const char *container);
 void events_volume(struct api *api, const char *action, const char *volume);
 /* Of a command, if its container is on this host. Takes `attributes`. */
 void events_exec(struct api *api, const char *action, const char *container, json_t *attributes);

@@ -120,7 +120,7 @@ static const struct api_member network_create_body[] = {
     SERVED("Name"),
     HARMLESS("CheckDuplicate", "names are always unique"),
     SERVED("Driver"),
-    REFUSED_UNLESS("Scope", "swarm", "networks always span the cluster; omit it"),
+    SERVED("Scope"),
     SERVED("Internal"),
     SERVED("Attachable"),
     SERVED("Ingress"),
@@ -141,6 +141,17 @@ static const struct api_member network_create_body[] = {
     SERVED("EnableIPv6"),
     SERVED("Options"),
     SERVED("Labels"),
+    END,
+};
+
+static const struct api_member network_connect_body[] = {
+    SERVED("Container"),
+    INCLUDE("EndpointConfig", members_endpoint),
+    END,
+};
+static const struct api_member network_disconnect_body[] = {
+    SERVED("Container"),
+    HARMLESS("Force", "no endpoint outlives its container"),
     END,
 };
 
@@ -331,6 +342,8 @@ const struct members members_table[] = {
     ROW("GET /networks", filter_query, NULL),
     ROW("GET /networks/{id}", network_inspect_query, NULL),
     ROW("POST /networks/create", NULL, network_create_body),
+    ROW("POST /networks/{id}/connect", NULL, network_connect_body),
+    ROW("POST /networks/{id}/disconnect", NULL, network_disconnect_body),
     ROW("POST /networks/prune", filter_query, NULL),
     ROW("GET /nodes", filter_query, NULL),
     ROW("DELETE /nodes/{id}", force_query, NULL),

@@ -21,6 +21,28 @@ const struct api_member members_mount[] = {
     END,
 };
 
+#define ONLY_REPORTED "only an inspection reports it"
+
+const struct api_member members_endpoint[] = {
+    SERVED("IPAMConfig"),
+    REFUSED("IPAMConfig.LinkLocalIPs", "link-local addresses are not supported"),
+    SERVED("Links"),
+    SERVED("Aliases"),
+    REFUSED("MacAddress", "MAC addresses are not configurable"),
+    REFUSED("DriverOpts", "options of an endpoint are not supported"),
+    HARMLESS("GwPriority", "the default route does not lead through any of the networks"),
+    HARMLESS("NetworkID", ONLY_REPORTED),
+    HARMLESS("EndpointID", ONLY_REPORTED),
+    HARMLESS("Gateway", ONLY_REPORTED),
+    HARMLESS("IPAddress", ONLY_REPORTED),
+    HARMLESS("IPPrefixLen", ONLY_REPORTED),
+    HARMLESS("IPv6Gateway", ONLY_REPORTED),
+    HARMLESS("GlobalIPv6Address", ONLY_REPORTED),
+    HARMLESS("GlobalIPv6PrefixLen", ONLY_REPORTED),
+    HARMLESS("DNSNames", ONLY_REPORTED),
+    END,
+};
+
 /* --- Containers */
 
 const struct api_member members_container_list_query[] = {
@@ -51,7 +73,7 @@ const struct api_member members_wait_query[] = { SERVED("condition"), END };
 const struct api_member members_remove_query[] = {
     SERVED("v"),
     SERVED("force"),
-    REFUSED("link", "links between containers are not supported"),
+    REFUSED("link", "removing a link is not supported; create the container again"),
     END,
 };
 const struct api_member members_create_query[] = { SERVED("name"), SERVED("platform"), END };
@@ -93,12 +115,8 @@ static const struct api_member host_config_rows[] = {
     HARMLESS("ContainerIDFile", "the client writes this file"),
     SERVED("LogConfig"),
     SERVED("NetworkMode"),
-    REFUSED_IF_PRESENT("PortBindings",
-                       "publishing ports is not supported for standalone containers; use host "
-                       "networking or a service"),
-    REFUSED_UNLESS("RestartPolicy.Name", "no",
-                   "restart policies are not supported for standalone containers; use a service"),
-    HARMLESS("RestartPolicy.MaximumRetryCount", "it counts only with a restart policy"),
+    SERVED("PortBindings"),
+    SERVED("RestartPolicy"),
     SERVED("AutoRemove"),
     REFUSED_UNLESS("VolumeDriver", "local", "volume drivers other than local are not supported"),
     SERVED("VolumesFrom"),
@@ -117,12 +135,11 @@ static const struct api_member host_config_rows[] = {
     REFUSED_UNLESS("IpcMode", "private shareable",
                    "sharing an IPC namespace is not supported; use a tmpfs or volume"),
     REFUSED("Cgroup", "sharing a cgroup is not supported"),
-    REFUSED("Links", "links between containers are not supported; use services on a network"),
+    SERVED("Links"),
     SERVED("OomScoreAdj"),
     REFUSED("PidMode", "sharing a PID namespace is not supported"),
     REFUSED("Privileged", "privileged containers are not supported; add capabilities with CapAdd"),
-    REFUSED("PublishAllPorts", "publishing ports is not supported for standalone containers; use "
-                               "host networking or a service"),
+    SERVED("PublishAllPorts"),
     SERVED("ReadonlyRootfs"),
     SERVED("SecurityOpt"),
     REFUSED("StorageOpt", "limits of the writable layer are not supported; use a volume"),
@@ -145,7 +162,7 @@ const struct api_member members_container_create_body[] = {
     HARMLESS("AttachStdin", "clients attach with a request of its own"),
     HARMLESS("AttachStdout", "clients attach with a request of its own"),
     HARMLESS("AttachStderr", "clients attach with a request of its own"),
-    HARMLESS("ExposedPorts", "a note for people; it publishes nothing"),
+    SERVED("ExposedPorts"),
     SERVED("Tty"),
     SERVED("OpenStdin"),
     SERVED("StdinOnce"),
@@ -157,7 +174,7 @@ const struct api_member members_container_create_body[] = {
     SERVED("Volumes"),
     SERVED("WorkingDir"),
     SERVED("Entrypoint"),
-    HARMLESS("NetworkDisabled", "standalone containers have no network unless they ask for one"),
+    SERVED("NetworkDisabled"),
     REFUSED("MacAddress", "MAC addresses are not configurable"),
     HARMLESS("OnBuild", "only builds use it"),
     SERVED("Labels"),
@@ -165,8 +182,7 @@ const struct api_member members_container_create_body[] = {
     SERVED("StopTimeout"),
     REFUSED("Shell", "is not supported; name the shell in the health check: CMD, then the shell"),
     INCLUDE("HostConfig", host_config_rows),
-    REFUSED("NetworkingConfig",
-            "standalone containers cannot join networks; use host networking or a service"),
+    INCLUDE("NetworkingConfig.EndpointsConfig.*", members_endpoint),
     END,
 };
 

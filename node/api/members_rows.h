@@ -40,6 +40,7 @@
 /* --- members_container.c */
 
 extern const struct api_member members_mount[];
+extern const struct api_member members_endpoint[];
 extern const struct api_member members_container_list_query[];
 extern const struct api_member members_container_inspect_query[];
 extern const struct api_member members_stats_query[];

@@ -8,6 +8,8 @@
 #include "node/api/api_impl.h"
 #include "node/api/list_json.h"
 #include "node/api/map_json.h"
+#include "node/api/networks_local.h"
+#include "node/api/standalone_json.h"
 
 #define VNI_OPTION "com.docker.network.driver.overlay.vxlanid_list"
 
@@ -27,6 +29,11 @@ static json_t *subnets_json(const struct network *n)
     return json;
 }
 
+static bool is_bridge(const struct network_spec *s)
+{
+    return s->driver != NULL && strcmp(s->driver, "bridge") == 0;
+}
+
 static json_t *network_json(const struct network *n)
 {
     const struct network_spec *s = &n->spec;
@@ -41,11 +48,12 @@ static json_t *network_json(const struct network *n)
     }
     return json_pack(
         "{s:s,s:s,s:s,s:s,s:s,s:b,s:b,s:{s:s,s:n,s:o},s:b,s:b,s:b,s:{s:s},s:b,s:n,s:o,s:o}", "Name",
-        s->name, "Id", n->id.text, "Created", created, "Scope", "swarm", "Driver",
-        s->driver != NULL ? s->driver : "overlay", "EnableIPv4", 1, "EnableIPv6", s->enable_ipv6,
-        "IPAM", "Driver", "default", "Options", "Config", subnets_json(n), "Internal", s->internal,
-        "Attachable", s->attachable, "Ingress", s->ingress, "ConfigFrom", "Network", "",
-        "ConfigOnly", 0, "Containers", "Options", options, "Labels", map_json(&s->labels));
+        s->name, "Id", n->id.text, "Created", created, "Scope", is_bridge(s) ? "local" : "swarm",
+        "Driver", s->driver != NULL ? s->driver : "overlay", "EnableIPv4", 1, "EnableIPv6",
+        s->enable_ipv6, "IPAM", "Driver", "default", "Options", "Config", subnets_json(n),
+        "Internal", s->internal, "Attachable", s->attachable, "Ingress", s->ingress, "ConfigFrom",
+        "Network", "", "ConfigOnly", 0, "Containers", "Options", options, "Labels",
+        map_json(&s->labels));
 }
 
 /* --- Networks that every host has */
@@ -128,10 +136,23 @@ static bool is_wanted(const struct filters *f, const struct store *store, const 
             filters_exact(f, "dangling", is_used(store, n) ? "false" : "true"));
 }
 
+static bool is_local_wanted(const struct filters *f, const struct local *l, const struct network *n)
+{
+    bool is_default = strcmp(n->spec.name, LOCAL_DEFAULT_NETWORK) == 0;
+
+    return filters_prefix(f, "id", n->id.text) && filters_pattern(f, "name", n->spec.name) &&
+           filters_exact(f, "driver", "bridge") && filters_exact(f, "scope", "local") &&
+           filters_exact(f, "type", is_default ? "builtin" : "custom") &&
+           filters_labels(f, "label", &n->spec.labels) &&
+           filters_exact(f, "dangling",
+                         is_default || local_network_user(l, n) != NULL ? "false" : "true");
+}
+
 void handle_network_list(struct request *r)
 {
     static const char *const known[] = { "dangling", "driver", "id",   "label", "label!",
                                          "name",     "scope",  "type", NULL };
+    const struct network_list *locals = local_networks(r->api->cfg.local);
     const struct store *store = request_store(r);
     struct filters f;
     struct store_iter it;
@@ -147,6 +168,10 @@ void handle_network_list(struct request *r)
         if (is_wanted(&f, store, n))
             list_json_add(&list, network_json(n));
     }
+    for (size_t i = 0; i < locals->count; i++) {
+        if (is_local_wanted(&f, r->api->cfg.local, &locals->items[i]))
+            list_json_add(&list, network_json(&locals->items[i]));
+    }
     for (size_t i = 0; i < ARRAY_LEN(builtins); i++) {
         if (is_builtin_wanted(&f, builtins[i].name))
             list_json_add(&list, builtin_json(builtins[i].name, "local"));
@@ -155,33 +180,70 @@ void handle_network_list(struct request *r)
     reply_json(r, MHD_HTTP_OK, list);
 }
 
-void handle_network_create(struct request *r)
+/* --- Creation */
+
+/* Without a driver Docker creates a bridge network, which Compose relies on. For other clients a manager
+ * has always created one of the cluster. */
+static bool is_for_host(const struct request *r, const struct network_spec *s)
 {
-    struct network_spec spec = { 0 };
+    if (s->driver != NULL)
+        return is_bridge(s);
+    return request_store(r) == NULL ||
+           str_map_get(&s->labels, "com.docker.compose.network") != NULL ||
+           (s->scope != NULL && strcmp(s->scope, "local") == 0);
+}
+
+static void create_for_host(struct request *r, const struct network_spec *spec)
+{
+    const struct store *store = request_store(r);
+
+    if (builtin_driver(spec->name) != NULL || strcmp(spec->name, "default") == 0)
+        reply_status(r, MHD_HTTP_FORBIDDEN, "operation is not permitted on predefined %s network",
+                     spec->name);
+    else if (store != NULL && store_find_name(store, OBJECT_NETWORK, spec->name) != NULL)
+        reply_status(r, MHD_HTTP_CONFLICT, "network with name %s already exists", spec->name);
+    else
+        networks_local_create(r, spec);
+}
+
+static void create_for_cluster(struct request *r, const struct network_spec *spec)
+{
     struct admit a = { 0 };
     struct id id = { 0 };
     int rc;
 
+    request_admit(r, &a);
+    if (spec->scope != NULL && strcmp(spec->scope, "swarm") != 0)
+        rc = fault_set(&r->err, ERR_UNSUPPORTED,
+                       "Scope: overlay networks always span the cluster; omit it");
+    else if (local_network(r->api->cfg.local, spec->name) != NULL)
+        rc = fault_set(&r->err, ERR_EXISTS, "network with name %s already exists", spec->name);
+    else
+        rc = admit_network_create(&a, spec, &id);
+    request_commit(r, rc, MHD_HTTP_CREATED, json_pack("{s:s,s:s}", "Id", id.text, "Warning", ""));
+}
+
+void handle_network_create(struct request *r)
+{
+    struct network_spec spec = { 0 };
+
     if (!request_parse(r, &network_spec_type, &spec))
         return;
-    if (spec.driver != NULL &&
-        strcmp(spec.driver, "bridge") == 0) { /* what clients send by default */
-        fields_deinit(&network_spec_type, &spec);
-        reply_status(
-            r, MHD_HTTP_BAD_REQUEST,
-            "networks of a single host (driver bridge) are not supported; create one of the "
-            "cluster with: docker network create --driver overlay NAME");
-        return;
-    }
-    request_admit(r, &a);
-    if (spec.driver == NULL || spec.driver[0] == '\0')
-        rc = str_set(&spec.driver, "overlay");
-    else
-        rc = 0;
-    if (rc == 0)
-        rc = admit_network_create(&a, &spec, &id);
+    if (is_for_host(r, &spec))
+        create_for_host(r, &spec);
+    else if (spec.driver != NULL && strcmp(spec.driver, "overlay") != 0)
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "network driver %s is not supported: must be bridge or overlay", spec.driver);
+    else if (!request_needs_manager(r))
+        create_for_cluster(r, &spec);
     fields_deinit(&network_spec_type, &spec);
-    request_commit(r, rc, MHD_HTTP_CREATED, json_pack("{s:s,s:s}", "Id", id.text, "Warning", ""));
+}
+
+/* --- One network */
+
+static const struct network *find_local(const struct request *r)
+{
+    return local_network(r->api->cfg.local, r->args[0]);
 }
 
 static const struct network *find_network(struct request *r)
@@ -201,19 +263,27 @@ void handle_network_inspect(struct request *r)
     const char *scope = request_query(r, "scope");
     bool of_service = scope != NULL && strcmp(scope, "swarm") == 0;
     const struct network *n;
+    json_t *json;
 
     if (builtin_driver(r->args[0]) != NULL && (!of_service || strcmp(r->args[0], "host") == 0)) {
         reply_json(r, MHD_HTTP_OK, builtin_json(r->args[0], of_service ? "swarm" : "local"));
         return;
     }
-    n = find_network(r);
-    if (n != NULL)
-        reply_json(r, MHD_HTTP_OK, network_json(n));
+    n = of_service ? NULL : find_local(r);
+    if (n == NULL)
+        n = find_network(r);
+    if (n == NULL)
+        return;
+    json = network_json(n);
+    (void)json_object_set_new(json, "Containers",
+                              standalone_members_json(r->api->cfg.local, r->api->cfg.runtime, n));
+    reply_json(r, MHD_HTTP_OK, json);
 }
 
 void handle_network_remove(struct request *r)
 {
     const struct network *n;
+    struct api_status status;
     struct admit a = { 0 };
 
     if (builtin_driver(r->args[0]) != NULL) {
@@ -221,6 +291,14 @@ void handle_network_remove(struct request *r)
                      r->args[0]);
         return;
     }
+    n = find_local(r);
+    if (n != NULL) {
+        networks_local_remove(r, n);
+        return;
+    }
+    request_status(r, &status);
+    if (status.membership == API_LOCKED && request_needs_manager(r))
+        return;
     n = find_network(r);
     if (n == NULL)
         return;
@@ -243,6 +321,7 @@ void handle_network_prune(struct request *r)
     if (!request_filters(r, &f, known) || !prune_until(r, &f, &until))
         return;
     names = json_array();
+    networks_local_prune(r, &f, until, names);
     if (store == NULL) {
         filters_deinit(&f);
         reply_json(r, MHD_HTTP_OK, json_pack("{s:o}", "NetworksDeleted", names));
@@ -259,7 +338,7 @@ void handle_network_prune(struct request *r)
             rc = -ENOMEM;
     }
     filters_deinit(&f);
-    if (rc == 0 && json_array_size(names) == 0)
+    if (rc == 0 && r->txn.changes.count == 0)
         reply_json(r, MHD_HTTP_OK, json_pack("{s:o}", "NetworksDeleted", names));
     else
         request_commit(r, rc, MHD_HTTP_OK, json_pack("{s:o}", "NetworksDeleted", names));

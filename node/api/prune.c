@@ -6,8 +6,10 @@
 #include "node/api/api_impl.h"
 #include "node/api/container_sizes.h"
 #include "node/clock/clock.h"
+#include "node/local/local.h"
 
 struct pruning {
+    const struct local *local;
     const char *list_name; /* the answer's list of what was removed */
     void (*remove)(struct runtime *rt, const char *key, runtime_done done, void *owner);
     struct filters filters;
@@ -95,6 +97,7 @@ static struct pruning *begin(struct request *r, const char *list_name, const cha
     if (p == NULL || !request_filters(r, &p->filters, known) ||
         !prune_until(r, &p->filters, &p->until))
         return NULL;
+    p->local = r->api->cfg.local;
     p->list_name = list_name;
     p->keys = json_array();
     p->gone = json_array();
@@ -111,6 +114,7 @@ static void add_container(void *owner, const struct container_info *info)
     wall_ns since = info->finished != 0 ? info->finished : info->created;
 
     if (info->state != CONTAINER_RUNNING && info->state != CONTAINER_PAUSED && since <= p->until &&
+        !local_is_restarting(p->local, info->spec->id) &&
         str_map_get(labels, "com.docker.swarm.task.id") == NULL &&
         filters_labels(&p->filters, "label", labels))
         add_key(p, info->spec->id);

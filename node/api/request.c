@@ -158,7 +158,7 @@ void request_release(struct request *r)
 /* --- The way to the handler ----------------------------------------------------------------- */
 
 /* Docker's texts, which clients match on. */
-static bool refuse_without_manager(struct request *r)
+bool request_needs_manager(struct request *r)
 {
     static const char not_member[] =
         "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm join\" to "
@@ -196,7 +196,7 @@ static void on_read(void *owner, int err, const struct fault *why)
     else if (err < 0)
         reply_error(r, err, why != NULL ? why->text : NULL);
     else if (request_store(r) == NULL)
-        (void)refuse_without_manager(r); /* demoted meanwhile */
+        (void)request_needs_manager(r); /* demoted meanwhile */
     else
         r->route->handle(r);
     request_release(r);
@@ -246,7 +246,7 @@ void request_ready(struct request *r)
 
     if (!check_query(r))
         return;
-    if ((r->route->flags & ROUTE_MANAGER) != 0 && refuse_without_manager(r))
+    if ((r->route->flags & ROUTE_MANAGER) != 0 && request_needs_manager(r))
         return;
     if ((r->route->flags & (ROUTE_MANAGER | ROUTE_CLUSTER)) != 0 && has_store) {
         request_hold(r);

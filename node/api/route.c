@@ -50,10 +50,12 @@ static const struct route routes[] = {
     { "GET", "tasks/*", ROUTE_MANAGER, handle_task_inspect },
 
     { "GET", "networks", ROUTE_CLUSTER, handle_network_list },
-    { "POST", "networks/create", ROUTE_MANAGER, handle_network_create },
+    { "POST", "networks/create", ROUTE_CLUSTER, handle_network_create },
     { "POST", "networks/prune", ROUTE_CLUSTER, handle_network_prune },
     { "GET", "networks/*", ROUTE_CLUSTER, handle_network_inspect },
-    { "DELETE", "networks/*", ROUTE_MANAGER, handle_network_remove },
+    { "DELETE", "networks/*", ROUTE_CLUSTER, handle_network_remove },
+    { "POST", "networks/*/connect", ROUTE_LOCAL, handle_network_connect },
+    { "POST", "networks/*/disconnect", ROUTE_LOCAL, handle_network_disconnect },
 
     { "GET", "secrets", ROUTE_MANAGER, handle_secret_list },
     { "POST", "secrets/create", ROUTE_MANAGER, handle_secret_create },
@@ -217,7 +219,6 @@ const struct route *route_find(const char *method, char *path, char *args[ROUTE_
     "building images is not supported; build elsewhere, then load the image or push it to a " \
     "registry"
 #define NO_COPY "copying files is not supported; mount a volume, or run tar with exec"
-#define NO_LINK "changing the networks of a container is not supported; set them at creation"
 
 static const struct {
     const char *method; /* NULL: any */
@@ -236,8 +237,6 @@ static const struct {
     { "POST", "containers/*/rename", "renaming containers is not supported; create another one" },
     { "POST", "containers/*/update",
       "changing a container's limits is not supported; create another one, or update its service" },
-    { "POST", "networks/*/connect", NO_LINK },
-    { "POST", "networks/*/disconnect", NO_LINK },
     { "GET", "images/search", "searching registries is not supported; pull by name" },
     { NULL, "plugins/**", "plugins are not supported" },
 };

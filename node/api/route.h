@@ -86,6 +86,10 @@ void handle_network_create(struct request *r);
 void handle_network_inspect(struct request *r);
 void handle_network_remove(struct request *r);
 void handle_network_prune(struct request *r);
+
+/* networks_local.c */
+void handle_network_connect(struct request *r);
+void handle_network_disconnect(struct request *r);
 /* secrets.c */
 void handle_secret_list(struct request *r);
 void handle_secret_create(struct request *r);

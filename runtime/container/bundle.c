@@ -278,7 +278,10 @@ static int write_etc(const struct container *c, struct fault *f)
 
     buf_init(&text, MIB);
     buf_init(&resolv, RESOLV_BYTES_MAX);
-    rc = write_text(c, "hosts", &text, spec_hosts_text(spec, &text), f);
+    rc = spec_hosts_text(spec, &text);
+    if (rc == 0)
+        rc = buf_append_slice(&text, bytes_slice(&c->more_hosts));
+    rc = write_text(c, "hosts", &text, rc, f);
     if (rc == 0)
         rc = write_text(c, "hostname", &text, spec_hostname_text(spec, &text), f);
     IGNORE(file_read(AT_FDCWD, "/etc/resolv.conf", &resolv)); /* the host may have none */

@@ -50,6 +50,7 @@ void container_release(struct container *c)
     fields_deinit(&container_state_record_type, &c->state);
     fields_deinit(&container_state_record_type, &c->next);
     fields_deinit(&image_config_type, &c->image);
+    bytes_clear(&c->more_hosts);
     free(c);
 }
 

@@ -129,6 +129,19 @@ void runtime_container_start(struct runtime *rt, const char *id, runtime_done do
         container_enqueue(c, op);
 }
 
+int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice lines)
+{
+    struct container *c = runtime_find_id(rt, id);
+    struct list *head;
+
+    if (c == NULL)
+        return ERR_NOT_FOUND;
+    head = list_first(&c->ops);
+    if (head != NULL && CONTAINER_OF(head, struct op, link)->kind == OP_START)
+        return ERR_CONFLICT;
+    return bytes_set(&c->more_hosts, lines);
+}
+
 void runtime_container_stop(struct runtime *rt, const char *id, int signal, uint64_t grace_ns,
                             runtime_done done, void *owner)
 {

@@ -143,6 +143,7 @@ struct container {
     struct layer layers[LAYER_COUNT_MAX];
     struct digest manifest;
     size_t layer_count;
+    struct bytes more_hosts; /* changes between starts */
 
     /* belongs to the thread that runs an operation or the collection, while on_thread */
     struct container_state_record next;

@@ -43,7 +43,7 @@ gives 0 c rm one
 gives 2 c run --memory lots web:1 echo
 says --memory
 gives 125 c run --network somewhere web:1 echo
-says "use a service"
+says "network somewhere not found"
 gives 0 c run --rm web:1 echo
 gives 0 c ps -aq
 [ -z "$OUT" ] || fail "--rm leaves $OUT"
@@ -128,8 +128,8 @@ if command -v docker >/dev/null; then
     gives 0 docker rm stock
     gives 0 docker run -d --rm web:1 echo
     within 10 sh -c 'test -z "$(docker ps -aq)"' || fail "--rm leaves a container"
-    gives 125 docker run -d -p 80:80 web:1 echo
-    says PortBindings
+    gives 125 docker run -d -p 80:80/sctp web:1 echo
+    says "tcp or udp"
     gives 125 docker run -d --privileged web:1 echo
     says Privileged
 fi

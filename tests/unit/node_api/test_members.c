@@ -9,6 +9,7 @@
 #include "node/api/members.h"
 #include "node/api/messages.h"
 #include "node/api/route.h"
+#include "node/api/standalone.h"
 #include "node/object/secret.h"
 #include "node/object/service.h"
 #include "tests/unit/node_api/support_api.h"
@@ -22,11 +23,14 @@ static const struct {
     const struct fields *type;
 } bodies[] = {
     { "POST /containers/create", &container_create_type },
+    { "POST /containers/create", &standalone_create_type },
     { "POST /containers/{id}/exec", &exec_create_type },
     { "POST /exec/{id}/start", &exec_start_type },
     { "POST /auth", &registry_login_type },
     { "POST /volumes/create", &volume_create_type },
     { "POST /networks/create", &network_spec_type },
+    { "POST /networks/{id}/connect", &network_connect_type },
+    { "POST /networks/{id}/disconnect", &network_connect_type },
     { "POST /nodes/{id}/update", &node_spec_type },
     { "POST /swarm/init", &swarm_init_type },
     { "POST /swarm/join", &swarm_join_type },
@@ -98,6 +102,8 @@ static json_t *body_with(const char *member, char kind)
 
 static void check_field_table(const char *route, const char *member, char kind)
 {
+    struct fault last = { "its field table is not in this test" };
+
     for (size_t i = 0; i < ARRAY_LEN(bodies); i++) {
         json_t *body;
         struct fault err = { "" };
@@ -110,13 +116,13 @@ static void check_field_table(const char *route, const char *member, char kind)
         assert_non_null(out);
         if (fields_from_json(bodies[i].type, body, FIELDS_JSON_STRICT, out, &err) == 0)
             fields_deinit(bodies[i].type, out);
-        if (strstr(err.text, "has no field") != NULL)
-            fail_msg("%s: %s is served, but %s", route, member, err.text);
         free(out);
         json_decref(body);
-        return;
+        if (strstr(err.text, "has no field") == NULL)
+            return;
+        last = err;
     }
-    fail_msg("%s: its field table is not in this test", route);
+    fail_msg("%s: %s is served, but %s", route, member, last.text);
 }
 
 static int check(const struct members *m, const char *member, char kind, json_t *warnings,
@@ -249,11 +255,11 @@ TEST(test_values_that_mean_the_default_are_not_refused)
         "[]",
     };
     static const char *const refused[] = {
-        "{\"HostConfig\":{\"PortBindings\":{\"80/tcp\":[]}}}",
+        "{\"HostConfig\":{\"ReadonlyPaths\":{\"a\":[]}}}",
         "{\"HostConfig\":{\"MaskedPaths\":[]}}",
         "{\"hostconfig\":{\"PRIVILEGED\":true}}",
         "{\"HostConfig\":{\"Mounts\":[{},{\"ImageOptions\":{\"Subpath\":\"a\"}}]}}",
-        "{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"Aliases\":[\"c\"]}}}}",
+        "{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"MacAddress\":\"c\"}}}}",
     };
     const struct members *m = members_find("POST", "containers/create");
     struct fault err;

@@ -1,0 +1,116 @@
+/* node/local/local.h - Networks, published ports and restart policies of standalone containers.
+ *
+ * Decides for this host what the managers decide for tasks: subnets, addresses, ports, restarts. The
+ * overlay and the runtime carry it out, as for tasks. Works in a cluster and outside one.
+ *
+ *     local_open            reads what the last run saved
+ *     local_start           once the runtime is ready: takes containers over, applies restart policies
+ *     local_on_container    every event of the runtime
+ *     local_shut_down       before the host shuts down: no more restarts
+ *     local_close           before overlay and runtime close; containers and networks stay
+ *     local_free            after on_closed; reading is possible until then
+ *
+ * Each `done` is called exactly once, perhaps before the call returns; after a success the change is on
+ * disk. Calls about one container run in their order. Results are borrowed until control returns to the
+ * loop. On the loop's thread. */
+#ifndef NODE_LOCAL_LOCAL_H
+#define NODE_LOCAL_LOCAL_H
+
+#include "node/local/record.h"
+#include "overlaynet/services.h"
+#include "runtime/runtime.h"
+
+struct local;
+
+struct local_config {
+    uv_loop_t *loop;
+    const char *state_dir; /* the daemon's; borrowed */
+    struct runtime *runtime;
+    void *ctx; /* of the functions below */
+    /* Called when they are first needed: until then the host's network stays untouched. */
+    int (*open_networks)(void *ctx, struct overlay **out_overlay,
+                         struct overlay_services **out_services, struct fault *why);
+};
+
+/*   ERR_MALFORMED (the file is damaged), errors of reading it */
+NODISCARD int local_open(const struct local_config *cfg, struct local **out, struct fault *why);
+void local_start(struct local *l);
+void local_on_container(struct local *l, enum container_event_kind kind,
+                        const struct container_info *info);
+void local_shut_down(struct local *l);
+void local_close(struct local *l, void (*on_closed)(void *ctx), void *ctx);
+void local_free(struct local *l);
+
+/* --- Networks */
+
+/* Copies `spec`; *out_id is set before `done`.  ERR_EXISTS, errors of subnets_admit() */
+void local_network_create(struct local *l, const struct network_spec *spec, struct id *out_id,
+                          runtime_done done, void *owner);
+
+/* On disk after local_save().  ERR_FORBIDDEN: it is the default one, or a running container uses it */
+NODISCARD int local_network_remove(struct local *l, const struct network *n, struct fault *why);
+
+/* Done when all changes so far are on disk. */
+void local_save(struct local *l, runtime_done done, void *owner);
+
+/* --- Containers */
+
+/* Creates the runtime's container too. Takes the contents of both. In `record`, networks and the
+ * container of the mode may be given by name, id or a prefix of the id; its id and sandbox are set here.
+ *   ERR_INVALID, errors of runtime_container_create() */
+void local_container_create(struct local *l, struct container_spec *spec,
+                            struct local_record *record, runtime_done done, void *owner);
+
+/* Gives it addresses and ports, then starts it. After a failure it holds neither.
+ *   -EADDRINUSE (a port), errors of subnets_lease() and runtime_container_start() */
+void local_container_start(struct local *l, const char *id, runtime_done done, void *owner);
+
+/* A user stops, kills or removes it: its restart policy pauses until the next start. Accepts any id. */
+void local_container_stopping(struct local *l, const char *id);
+
+/* The runtime has another name for it. Accepts any id. */
+void local_container_renamed(struct local *l, const char *id);
+
+/* Call local_save() next.  ERR_INVALID */
+NODISCARD int local_container_set_restart(struct local *l, const char *id,
+                                          const struct local_restart *restart, struct fault *why);
+
+/* For running and stopped containers. Both take the contents of `e`; a disconnection reads only its
+ * network.  ERR_NOT_FOUND, ERR_INVALID, ERR_FORBIDDEN (already connected, or not connected) */
+void local_connect(struct local *l, const char *id, struct local_endpoint *e, runtime_done done,
+                   void *owner);
+void local_disconnect(struct local *l, const char *id, struct local_endpoint *e, runtime_done done,
+                      void *owner);
+
+/* --- Reading. These accept NULL for `l`, which has nothing. */
+
+const struct network_list *local_networks(const struct local *l);
+/* By name, id, or a unique prefix of the id; NULL = none. */
+const struct network *local_network(const struct local *l, const char *key);
+/* NULL: it has been removed. */
+const struct network *local_endpoint_network(const struct local *l, const struct local_endpoint *e);
+/* The id of a running container on it; NULL = none. */
+const char *local_network_user(const struct local *l, const struct network *n);
+
+/* NULL: a task's container, or one of a version without local networks. */
+const struct local_record *local_record(const struct local *l, const char *id);
+bool local_is_restarting(const struct local *l, const char *id);
+/* Why its last start failed; NULL = it did not. */
+const char *local_start_error(const struct local *l, const char *id);
+/* Whether it has external connectivity, which its ports need: one of its networks is not internal. */
+bool local_is_external(const struct local *l, const struct local_record *r);
+
+/* Its interface for an endpoint on network `n`. */
+struct overlay_attachment local_attachment(const struct local_record *r,
+                                           const struct local_endpoint *e, const struct network *n);
+
+/* Its DNS names there. They borrow from `spec`, `e` and this struct. */
+struct local_names {
+    const char *items[LOCAL_ALIASES_MAX + 3];
+    size_t count;
+    char short_id[13];
+};
+void local_names(const struct container_spec *spec, const struct local_endpoint *e,
+                 struct local_names *out);
+
+#endif /* NODE_LOCAL_LOCAL_H */

@@ -1,0 +1,151 @@
+/* What can be refused before anything is created. An unknown network or container is ERR_INVALID in a
+ * creation: clients take ERR_NOT_FOUND for a missing image, and pull it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/local/local_impl.h"
+#include "node/local/policy.h"
+
+static int check_aliases(const struct local_endpoint *e, struct fault *why)
+{
+    if (e->aliases.count > 0 && strcmp(e->network, LOCAL_DEFAULT_NETWORK) == 0)
+        return fault_set(why, ERR_INVALID,
+                         "network-scoped aliases are only supported for user-defined networks");
+    for (size_t i = 0; i < e->aliases.count; i++)
+        if (!names_is_word(e->aliases.items[i]))
+            return fault_set(why, ERR_INVALID, "alias \"%s\": must be a host name",
+                             e->aliases.items[i]);
+    return 0;
+}
+
+int local_admit_endpoint(const struct local *l, struct local_record *r, struct local_endpoint *e,
+                         struct fault *why)
+{
+    const struct network *n = local_network(l, e->network);
+    int rc;
+
+    if (id_is_none(&r->sandbox_id))
+        return fault_set(why, ERR_INVALID,
+                         "a container with network mode %s cannot be connected to a network",
+                         r->mode);
+    if (n == NULL)
+        return fault_set(why, ERR_NOT_FOUND, "network %s not found", e->network);
+    if (record_endpoint(r, n->spec.name) != NULL)
+        return fault_set(why, ERR_FORBIDDEN,
+                         "endpoint of container %.12s already exists in network %s", r->id,
+                         n->spec.name);
+    rc = str_set(&e->network, n->spec.name);
+    if (rc == 0)
+        rc = subnets_check(n, e, why);
+    if (rc == 0)
+        rc = check_aliases(e, why);
+    if (rc == 0)
+        rc = names_check_links(l, e, why);
+    if (rc == 0)
+        rc = record_add_endpoint(r, e);
+    return rc == ERR_FULL
+               ? fault_set(why, ERR_INVALID, "networks of a container: must be at most %d",
+                           LOCAL_ENDPOINTS_MAX)
+               : rc;
+}
+
+static int admit_endpoints(const struct local *l, struct local_record *r, struct fault *why)
+{
+    struct local_record given = { .endpoints = r->endpoints };
+    int rc = 0;
+
+    r->endpoints = (struct local_endpoint_list){ 0 };
+    for (size_t i = 0; rc == 0 && i < given.endpoints.count; i++)
+        rc = local_admit_endpoint(l, r, &given.endpoints.items[i], why);
+    fields_deinit(&local_record_type, &given);
+    return rc == ERR_NOT_FOUND ? ERR_INVALID : rc;
+}
+
+/* The container asks our resolver, and that asks the name servers of the request. On the default
+ * network, where Docker has no resolver, programs expect to find those in resolv.conf too. */
+static int use_sandbox(const struct local *l, struct container_spec *spec, struct local_record *r,
+                       struct fault *why)
+{
+    bool is_default = r->endpoints.count == 1 && record_endpoint(r, LOCAL_DEFAULT_NETWORK) != NULL;
+    char path[OVERLAY_PATH_MAX];
+    int rc;
+
+    if (spec->dns_servers.count > OVERLAY_SERVERS_MAX)
+        return fault_set(why, ERR_INVALID, "name servers: must be at most %d", OVERLAY_SERVERS_MAX);
+    for (size_t i = 0; i < spec->dns_servers.count; i++)
+        if (subnets_addr(spec->dns_servers.items[i]).len == 0)
+            return fault_set(why, ERR_INVALID, "name server %.64s: must be an IP address",
+                             spec->dns_servers.items[i]);
+    r->name_servers = spec->dns_servers;
+    spec->dns_servers = (struct str_list){ 0 };
+    r->sandbox_id = local_new_id();
+    overlay_sandbox_netns(l->overlay, &r->sandbox_id, path);
+    if (str_set(&spec->netns_path, path) < 0)
+        return -ENOMEM;
+    rc = str_list_append(&spec->dns_servers, OVERLAY_RESOLVER_ADDRESS);
+    for (size_t i = 0; rc == 0 && is_default && i < r->name_servers.count; i++)
+        rc = str_list_append(&spec->dns_servers, r->name_servers.items[i]);
+    return rc;
+}
+
+static int use_container(const struct local *l, struct container_spec *spec, struct local_record *r,
+                         struct fault *why)
+{
+    const char *key = record_shared_container(r);
+    const struct container_info *other = runtime_container_inspect(l->cfg.runtime, key);
+    char mode[CONTAINER_ID_LEN_MAX + 16];
+    int rc;
+
+    if (other == NULL)
+        return fault_set(why, ERR_INVALID, "network mode: No such container: %s", key);
+    if (other->spec->netns_path == NULL)
+        return fault_set(why, ERR_INVALID,
+                         "container %s has no network to share; give it an internal one", key);
+    if (ports_published_count(r) > 0 || spec->dns_servers.count > 0 || r->gateway_names.count > 0)
+        return fault_set(why, ERR_INVALID,
+                         "conflicting options: ports, name servers or host-gateway and the "
+                         "container type network mode; set them on container %s",
+                         key);
+    rc = str_set(&spec->netns_path, other->spec->netns_path);
+    for (size_t i = 0; rc == 0 && i < other->spec->dns_servers.count; i++)
+        rc = str_list_append(&spec->dns_servers, other->spec->dns_servers.items[i]);
+    (void)snprintf(mode, sizeof(mode), "container:%s", other->spec->id);
+    return rc < 0 ? rc : str_set(&r->mode, mode);
+}
+
+static int use_mode(struct local *l, struct container_spec *spec, struct local_record *r,
+                    struct fault *why)
+{
+    int rc;
+
+    if (strcmp(r->mode, "none") == 0)
+        return 0;
+    if (strcmp(r->mode, "host") == 0)
+        return str_set(&spec->netns_path, "host");
+    if (record_shared_container(r) != NULL)
+        return use_container(l, spec, r, why);
+    rc = local_open_networks(l, why);
+    return rc < 0 ? rc : use_sandbox(l, spec, r, why);
+}
+
+int local_admit_container(struct local *l, struct container_spec *spec, struct local_record *r,
+                          struct fault *why)
+{
+    int rc = policy_check(r, &r->restart, why);
+
+    if (r->ports.count > LOCAL_PORTS_MAX || ports_published_count(r) > OVERLAY_PUBLISH_MAX)
+        return fault_set(why, ERR_INVALID, "ports: must be at most %d exposed and %d published",
+                         LOCAL_PORTS_MAX, OVERLAY_PUBLISH_MAX);
+    for (size_t i = 0; i < r->gateway_names.count; i++)
+        if (!names_is_word(r->gateway_names.items[i]))
+            return fault_set(why, ERR_INVALID, "extra host \"%.64s\": must be a host name",
+                             r->gateway_names.items[i]);
+    if (rc == 0)
+        rc = str_set(&r->id, spec->id);
+    if (rc == 0)
+        rc = use_mode(l, spec, r, why);
+    if (rc == 0)
+        rc = admit_endpoints(l, r, why);
+    return rc < 0 ? rc : fields_validate(&local_record_type, r, why); /* or no save would succeed */
+}

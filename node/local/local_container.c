@@ -1,0 +1,295 @@
+/* The calls about a container, each as its list of steps. The record is on disk before anything is
+ * created, so the next daemon knows what a crash has left. */
+#include <string.h>
+
+#include "base/err.h"
+#include "node/local/local_impl.h"
+
+#define STEPS(...) ((const call_step[]){ __VA_ARGS__, NULL })
+
+/* --- Steps of several calls. Those about the sandbox do nothing while the container has none. */
+
+static int save(struct call *call)
+{
+    local_save(call->container->local, call_continue, call);
+    return STEP_WAITS;
+}
+
+static int lease(struct call *call)
+{
+    return call->container->record.is_connected ? sandbox_lease(call->container, &call->why) : 0;
+}
+
+static int set_names(struct call *call)
+{
+    return call->container->record.is_connected ? sandbox_set_names(call->container, &call->why)
+                                                : 0;
+}
+
+static int set_sandbox(struct call *call)
+{
+    if (!call->container->record.is_connected)
+        return 0;
+    sandbox_create(call->container, call_continue, call);
+    return STEP_WAITS;
+}
+
+static int set_resolver(struct call *call)
+{
+    if (!call->container->record.is_connected)
+        return 0;
+    sandbox_attach(call->container, call_continue, call);
+    return STEP_WAITS;
+}
+
+static void submit(struct standalone *c, const struct call_kind *kind, runtime_done done,
+                   void *owner)
+{
+    struct call *call = call_new(c, kind, done, owner);
+
+    if (call != NULL)
+        call_submit(call);
+}
+
+/* --- Creation */
+
+static int create_container(struct call *call)
+{
+    runtime_container_create(call->container->local->cfg.runtime, &call->spec, call_continue, call);
+    return STEP_WAITS;
+}
+
+static int forget_container(struct call *call)
+{
+    call->container->is_removed = true;
+    return 0;
+}
+
+static const struct call_kind creation = { STEPS(save, create_container), STEPS(forget_container) };
+
+void local_container_create(struct local *l, struct container_spec *spec,
+                            struct local_record *record, runtime_done done, void *owner)
+{
+    struct fault why = { "" };
+    struct standalone *c = NULL;
+    struct call *call = NULL;
+    int rc = l->phase == LOCAL_CLOSING ? ERR_CLOSED : local_admit_container(l, spec, record, &why);
+    struct container_spec taken = *spec; /* `done` may free the caller's memory */
+
+    *spec = (struct container_spec){ 0 };
+    if (rc == 0)
+        rc = standalone_add(l, record, &c);
+    if (rc == ERR_FULL)
+        (void)fault_set(&why, rc, "this node has %d containers already; remove some",
+                        LOCAL_CONTAINERS_MAX);
+    fields_deinit(&local_record_type, record);
+    if (rc < 0)
+        done(owner, rc, why.text);
+    else
+        call = call_new(c, &creation, done, owner);
+    if (call != NULL) {
+        call->spec = taken;
+        call_submit(call);
+        return;
+    }
+    fields_deinit(&container_spec_type, &taken);
+    if (c != NULL)
+        standalone_free(c);
+}
+
+/* --- Start */
+
+static int skip_if_running(struct call *call)
+{
+    if (standalone_is_running(call->container))
+        call->next = NULL;
+    call->container->restart_at = MONO_NEVER;
+    return 0;
+}
+
+static int reset_policy(struct call *call)
+{
+    call->container->record.is_stopped = false;
+    call->container->record.restart_count = 0;
+    call->container->delay_ns = 0;
+    return 0;
+}
+
+static int check_shared_network(struct call *call)
+{
+    const char *id = record_shared_container(&call->container->record);
+    const struct container_info *other;
+
+    if (id == NULL)
+        return 0;
+    other = runtime_container_inspect(call->container->local->cfg.runtime, id);
+    if (other != NULL && other->pid != 0)
+        return 0;
+    return fault_set(&call->why, ERR_CONFLICT,
+                     "cannot join network namespace of a non running container: %.12s", id);
+}
+
+static int take_ports(struct call *call)
+{
+    struct local_record *r = &call->container->record;
+    struct local *l = call->container->local;
+    int rc;
+
+    if (id_is_none(&r->sandbox_id))
+        return 0;
+    rc = local_open_networks(l, &call->why);
+    if (rc == 0 && record_endpoint(r, LOCAL_DEFAULT_NETWORK) != NULL)
+        rc = local_default_network(l, &call->why);
+    if (rc == 0)
+        rc = ports_choose(r, &l->ports, &call->why);
+    r->is_connected = rc == 0;
+    return rc;
+}
+
+static int start_container(struct call *call)
+{
+    struct standalone *c = call->container;
+    int rc;
+
+    if (c->record.is_stopped)
+        return fault_set(&call->why, ERR_CONFLICT, "the container was stopped during its start");
+    rc = names_write_hosts(c, &call->why);
+    if (rc < 0)
+        return rc;
+    runtime_container_start(c->local->cfg.runtime, c->record.id, call_continue, call);
+    return STEP_WAITS;
+}
+
+static int keep_error(struct call *call)
+{
+    IGNORE(str_set(&call->container->start_error, call->failure.text)); /* it is only shown */
+    return 0;
+}
+
+/* The user has the error, and decides. */
+static int stay_stopped(struct call *call)
+{
+    local_container_stopping(call->container->local, call->container->record.id);
+    return 0;
+}
+
+/* After a reboot, an address or another container may not be there yet. */
+static int try_again(struct call *call)
+{
+    call->container->has_exited = true;
+    call->container->ran_ns = 0;
+    return 0;
+}
+
+#define START                                                                            \
+    check_shared_network, take_ports, lease, save, set_sandbox, set_names, set_resolver, \
+        start_container
+
+static const struct call_kind start = { STEPS(skip_if_running, reset_policy, START),
+                                        STEPS(keep_error, stay_stopped) };
+static const struct call_kind restart = { STEPS(skip_if_running, START),
+                                          STEPS(keep_error, try_again) };
+static const struct call_kind adoption = { STEPS(lease, set_names, set_sandbox, set_resolver),
+                                           NULL };
+static const struct call_kind renaming = { STEPS(lease, set_names), NULL };
+
+void local_container_start(struct local *l, const char *id, runtime_done done, void *owner)
+{
+    submit(standalone_find(l, id), &start, done, owner);
+}
+
+void standalone_restart(struct standalone *c)
+{
+    submit(c, &restart, NULL, NULL);
+}
+
+void standalone_adopt(struct standalone *c)
+{
+    submit(c, &adoption, NULL, NULL);
+}
+
+void local_container_renamed(struct local *l, const char *id)
+{
+    submit(standalone_find(l, id), &renaming, NULL, NULL);
+}
+
+/* --- Networks */
+
+static int add_endpoint(struct call *call)
+{
+    struct standalone *c = call->container;
+    int rc = local_admit_endpoint(c->local, &c->record, &call->endpoint, &call->why);
+
+    call->has_added = rc == 0;
+    return rc;
+}
+
+static void drop_endpoint(struct standalone *c, struct local_endpoint *e)
+{
+    sandbox_release_endpoint(c, e);
+    record_remove_endpoint(&c->record, e);
+}
+
+static int remove_added(struct call *call)
+{
+    const struct local_endpoint_list *endpoints = &call->container->record.endpoints;
+
+    if (call->has_added)
+        drop_endpoint(call->container, &endpoints->items[endpoints->count - 1]);
+    else
+        call->next = NULL;
+    return 0;
+}
+
+/* The network of a stopped container may have been removed. */
+static int remove_endpoint(struct call *call)
+{
+    struct standalone *c = call->container;
+    const char *key = call->endpoint.network;
+    const struct network *n = local_network(c->local, key);
+    struct local_endpoint *e = record_endpoint(&c->record, n != NULL ? n->spec.name : key);
+
+    if (e == NULL && n == NULL)
+        return fault_set(&call->why, ERR_NOT_FOUND, "network %s not found", key);
+    if (e == NULL)
+        return fault_set(&call->why, ERR_FORBIDDEN,
+                         "container %.12s is not connected to network %s", c->record.id, key);
+    drop_endpoint(c, e);
+    return 0;
+}
+
+static const struct call_kind connection = {
+    STEPS(add_endpoint, lease, save, set_sandbox, set_names, set_resolver),
+    STEPS(remove_added, lease, set_sandbox, set_resolver, save),
+};
+static const struct call_kind disconnection = {
+    STEPS(remove_endpoint, lease, set_sandbox, set_resolver, save), NULL
+};
+
+static void submit_endpoint(struct standalone *c, const struct call_kind *kind,
+                            struct local_endpoint *e, runtime_done done, void *owner)
+{
+    struct local_endpoint taken = *e;
+    struct call *call;
+
+    *e = (struct local_endpoint){ 0 };
+    call = call_new(c, kind, done, owner);
+    if (call == NULL) {
+        fields_deinit(&local_endpoint_type, &taken);
+        return;
+    }
+    call->endpoint = taken;
+    call_submit(call);
+}
+
+void local_connect(struct local *l, const char *id, struct local_endpoint *e, runtime_done done,
+                   void *owner)
+{
+    submit_endpoint(standalone_find(l, id), &connection, e, done, owner);
+}
+
+void local_disconnect(struct local *l, const char *id, struct local_endpoint *e, runtime_done done,
+                      void *owner)
+{
+    submit_endpoint(standalone_find(l, id), &disconnection, e, done, owner);
+}

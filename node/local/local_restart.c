@@ -1,0 +1,164 @@
+/* What happens without a request: after an exit, after a removal, and when the daemon starts. */
+#include "base/err.h"
+#include "base/log.h"
+#include "node/local/local_impl.h"
+#include "node/local/policy.h"
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct local *l = timer->data;
+    mono_ns now = uv_hrtime(), next = MONO_NEVER;
+    struct map_iter it = { 0 };
+
+    while (l->phase == LOCAL_RUNNING && map_next(&l->containers, &it)) {
+        struct standalone *c = it.value;
+
+        if (c->restart_at > now) {
+            next = MIN(next, c->restart_at);
+            continue;
+        }
+        c->restart_at = MONO_NEVER;
+        standalone_restart(c);
+    }
+    /* It is active if a start has failed at once. */
+    if (next != MONO_NEVER && uv_is_active((uv_handle_t *)timer) == 0)
+        (void)uv_timer_start(timer, on_timer, (next - now) / NS_PER_MS + 1, 0); /* it is open */
+}
+
+static void restart_after(struct standalone *c, uint64_t delay_ns)
+{
+    c->is_restarting = true;
+    c->restart_at = uv_hrtime() + delay_ns;
+    (void)uv_timer_start(&c->local->timer, on_timer, 0, 0); /* it is open */
+}
+
+static void cancel_restart(struct standalone *c)
+{
+    c->is_restarting = false;
+    c->restart_at = MONO_NEVER;
+}
+
+static void apply_policy(struct standalone *c)
+{
+    const struct container_info *info = standalone_info(c);
+
+    c->has_exited = false;
+    if (info == NULL || c->local->phase != LOCAL_RUNNING ||
+        !policy_restarts(&c->record, POLICY_AT_EXIT, info->exit_code)) {
+        cancel_restart(c);
+        return;
+    }
+    c->record.restart_count++;
+    c->delay_ns = policy_delay(c->delay_ns, c->ran_ns);
+    restart_after(c, c->delay_ns);
+}
+
+void standalone_reconcile(struct standalone *c)
+{
+    struct local *l = c->local;
+
+    if (l->phase == LOCAL_CLOSING)
+        return;
+    if (c->record.is_connected && !standalone_is_running(c))
+        sandbox_release(c);
+    if (c->has_exited)
+        apply_policy(c);
+    if (c->is_removed && list_is_empty(&c->calls)) {
+        standalone_free(c);
+        local_changed(l);
+    }
+}
+
+void local_on_container(struct local *l, enum container_event_kind kind,
+                        const struct container_info *info)
+{
+    struct standalone *c = standalone_find(l, info->spec->id);
+
+    if (c == NULL || l->phase == LOCAL_OPEN)
+        return; /* local_start() looks at each */
+    if (kind == CONTAINER_EVENT_STARTED) {
+        cancel_restart(c);
+        IGNORE(str_set(&c->start_error, NULL)); /* allocates nothing */
+    } else if (kind == CONTAINER_EVENT_EXITED) {
+        c->has_exited = true;
+        c->ran_ns = info->finished - info->started;
+    } else if (kind == CONTAINER_EVENT_REMOVED) {
+        cancel_restart(c);
+        c->is_removed = true;
+    }
+    if (list_is_empty(&c->calls))
+        standalone_reconcile(c);
+}
+
+/* --- Users */
+
+void local_container_stopping(struct local *l, const char *id)
+{
+    struct standalone *c = standalone_find(l, id);
+
+    if (c == NULL || c->record.is_stopped || l->phase == LOCAL_CLOSING)
+        return;
+    c->record.is_stopped = true;
+    cancel_restart(c);
+    local_changed(l);
+}
+
+int local_container_set_restart(struct local *l, const char *id,
+                                const struct local_restart *restart, struct fault *why)
+{
+    struct standalone *c = standalone_find(l, id);
+    int rc;
+
+    if (c == NULL)
+        return fault_set(why, ERR_INVALID, LOCAL_NO_RECORD);
+    rc = policy_check(&c->record, restart, why);
+    if (rc < 0)
+        return rc;
+    c->record.restart = *restart;
+    if (restart->policy == LOCAL_NEVER)
+        cancel_restart(c);
+    return 0;
+}
+
+/* --- The daemon */
+
+static void on_removed(void *owner, int err, const char *message)
+{
+    (void)owner;
+    if (err < 0 && err != ERR_CLOSED)
+        log_warn("local", "%s", message);
+}
+
+/* Also the sandbox of a container that has exited is adopted, and then removed as after any exit. */
+static void take_over(struct standalone *c)
+{
+    const struct container_info *info = standalone_info(c);
+    bool has_exited = info != NULL && info->state == CONTAINER_EXITED;
+
+    c->is_removed = info == NULL;
+    if (has_exited && c->record.auto_remove)
+        runtime_container_remove(c->local->cfg.runtime, c->record.id, REMOVE_FORCE_VOLUMES,
+                                 on_removed, NULL);
+    if (has_exited && info->started != 0 &&
+        policy_restarts(&c->record, POLICY_AT_DAEMON_START, info->exit_code)) {
+        c->record.is_stopped = false;
+        restart_after(c, 0);
+    }
+    standalone_adopt(c);
+}
+
+void local_start(struct local *l)
+{
+    struct map_iter it = { 0 };
+
+    if (l->phase != LOCAL_OPEN)
+        return;
+    l->phase = LOCAL_RUNNING;
+    while (map_next(&l->containers, &it))
+        take_over(it.value);
+}
+
+void local_shut_down(struct local *l)
+{
+    l->phase = MAX(l->phase, LOCAL_SHUTTING_DOWN);
+}

@@ -1,0 +1,45 @@
+# shellcheck shell=bash
+# Standalone containers with networks, through the stock client. Source it, then: local_up.
+. ./lib_cluster.sh
+
+local_up() { # HOSTS [PROGRAM..]: the programs are also in the image
+    local i
+    type -P docker >/dev/null || skip "docker is not installed"
+    need jq "${@:2}"
+    cluster_up "$1"
+    make_image "${@:2}"
+    for i in $(seq 1 "$1"); do shoal "$i" image import "$WORK/image.tar" web:1 >/dev/null; done
+}
+
+# On host $ON, or the first.
+docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/${ON:-1}/run/shoal.sock" "$@"; }
+ok() { expect_exit 0 "$@"; }
+prints() { ok "${@:2}"; expect_output "$1"; } # TEXT COMMAND..
+eventually() { within 30 "$@" || fail "never true: $*"; }
+
+# A web server that answers with its name. Unknown names fail at once: its name server is a closed port.
+serve() { # NAME [OPTION..]
+    ok docker run -d --stop-timeout 0 --dns 127.0.0.1 --name "$@" web:1 sh -c "$(web_server "$1")"
+    eventually reaches "$1" 127.0.0.1 "$1"
+}
+reaches() { docker exec "$1" curl -gsf -m 5 "http://$2/" | grep -q "^$3 "; } # FROM ADDRESS NAME
+host_reaches() { host "$1" curl -gsf -m 5 "http://$2/" | grep -q "^$3 "; }    # HOST ADDRESS NAME
+unknown() { ! docker exec "$1" nslookup -type=a "$2" | grep -q '^Name:'; }   # FROM NAME
+blocked() { expect_error '\((7|28)\)' "${@:2}" curl -gsS -m 0.5 "http://$1/"; } # ADDRESS COMMAND..
+
+address_of() { docker inspect "$1" | jq -r ".[0].NetworkSettings.Networks[\"$2\"].${3:-IPAddress}"; }
+has() { docker inspect "$1" | jq -e ".[0] | $2"; } # OBJECT CONDITION
+expect_has() { ok docker inspect "$1"; expect_json ".[0] | $2"; }
+sandboxes() { [ "$(find "$WORK/${ON:-1}/run/netns" -mindepth 1 ! -name 'net-*' | wc -l)" = "$1" ]; } # COUNT
+
+daemon_stop() { # HOST SIGNAL
+    kill "-$2" "$(cat "$WORK/$1/pid")"
+    eventually ended "$(cat "$WORK/$1/pid")"
+}
+starts_logged() { [ "$(grep -c 'ready: ' "$WORK/$1/log")" -gt "$2" ]; }
+daemon_return() { # HOST: until it has found its containers
+    local before
+    before=$(grep -c 'ready: ' "$WORK/$1/log")
+    daemon_start "$1"
+    eventually starts_logged "$1" "$before"
+}

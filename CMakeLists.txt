@@ -212,7 +212,7 @@ shoal_library(node_member DIR node/member
   PURE_FILES member_list.c)
 shoal_library(node DIR node
   USES base node_clock overlaynet_address runtime node_object node_disk node_cluster node_manager node_agent node_api
-       node_cli node_host node_local node_logs node_peer node_member LIBS PkgConfig::UV)
+       node_cli node_control node_host node_local node_logs node_peer node_member LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim
   USES base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "node/agent/agent_driver.h"
+#include "node/control/claims.h"
 #include "node/local/local.h"
 #include "node/manager/manager.h"
 #include "node/peer/task_exec.h"
@@ -193,8 +194,31 @@ static int open_networks(void *ctx, struct overlay **out_overlay,
     return member_networks(ctx, out_overlay, out_services, why);
 }
 
+static int attachable_network(void *ctx, const char *key, const struct network **out,
+                              struct fault *why)
+{
+    *out = NULL;
+    if (member_answers(ctx) == NULL)
+        return fault_set(why, ERR_NOT_FOUND, "network %s not found", key);
+    return store(ctx) == NULL ? 0 : claims_network(store(ctx), key, out, why);
+}
+
+static int claim(void *ctx, struct claim_list *claims)
+{
+    return member_claim(ctx, claims);
+}
+
+static const struct claim_list *answers(void *ctx)
+{
+    return member_answers(ctx);
+}
+
 void backend_init_local(struct local_config *out, struct member *m)
 {
     out->ctx = m;
     out->open_networks = open_networks;
+    out->attachable_network = attachable_network;
+    out->claim = claim;
+    out->answers = answers;
+    out->assigned_network = assigned_network;
 }

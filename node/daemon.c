@@ -215,6 +215,13 @@ static void on_changed(void *ctx, const struct store_changes *changes)
         api_on_changed(d->api, changes);
 }
 
+static void on_answers(void *ctx)
+{
+    const struct daemon *d = ctx;
+
+    local_wake(d->local);
+}
+
 static void on_failed(void *ctx, const char *why)
 {
     struct daemon *d = ctx;
@@ -355,6 +362,7 @@ static int open_member(struct daemon *d)
                                  .runtime = d->runtime,
                                  .ctx = d,
                                  .on_changed = on_changed,
+                                 .on_answers = on_answers,
                                  .on_failed = on_failed };
 
     return member_new(&cfg, &d->member);

@@ -10,6 +10,7 @@
 #include "node/api/map_json.h"
 #include "node/api/networks_local.h"
 #include "node/api/standalone_json.h"
+#include "node/control/claims.h"
 
 #define VNI_OPTION "com.docker.network.driver.overlay.vxlanid_list"
 
@@ -120,7 +121,7 @@ static bool is_used(const struct store *store, const struct network *n)
                 return true;
         }
     }
-    return n->spec.ingress;
+    return n->spec.ingress || claims_holder(store, &n->id) != NULL;
 }
 
 static bool is_wanted(const struct filters *f, const struct store *store, const struct network *n)

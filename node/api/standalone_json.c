@@ -50,8 +50,12 @@ static struct interface interface_of(const struct local_record *r, const struct 
     struct interface i = { 0 };
     struct fault why;
 
-    if (r->is_connected && n != NULL && subnets_parse(&n->subnets, &i.subnets, &why) == 0)
+    if (e == NULL || n == NULL)
+        return i;
+    if (r->is_connected && subnets_parse(&n->subnets, &i.subnets, &why) == 0)
         i.at = local_attachment(r, e, n);
+    if (e->is_of_cluster) /* nothing answers there */
+        i.subnets.gateway4 = i.subnets.gateway6 = (struct ip_addr){ 0 };
     return i;
 }
 
@@ -106,7 +110,7 @@ static json_t *networks_json(const struct local *l, const struct local_record *r
         put(json, "IPAMConfig", table_json(&local_addrs_type, &e->fixed));
         put(json, "Links", str_list_json(&e->links));
         put(json, "Aliases", str_list_json(&e->aliases));
-        put(json, "NetworkID", json_string(n == NULL ? "" : n->id.text));
+        put(json, "NetworkID", json_string(n == NULL ? e->network_id.text : n->id.text));
         put_interface(json, interface_of(r, e, n));
         put(json, "DNSNames", texts_json(names.items, names.count));
         put(networks, e->network, json);

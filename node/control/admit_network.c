@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "node/control/admit_impl.h"
+#include "node/control/claims.h"
 #include "overlaynet/address/ip.h"
 
 /* --- Creation */
@@ -110,11 +111,15 @@ static int mark_removed(struct admit *a, const struct network *n)
 int admit_network_remove(struct admit *a, const struct id *id)
 {
     const struct network *n = store_network(a->store, id);
+    const struct node *holder = claims_holder(a->store, id);
     bool has_tasks = false;
     struct store_iter it;
 
     if (n == NULL || n->pending_delete)
         return refuse(a, ERR_NOT_FOUND, "network %s not found", id->text);
+    if (holder != NULL)
+        return refuse(a, ERR_IN_USE, "network %s is in use by a container on node %s", n->spec.name,
+                      holder->id.text);
     STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
     if (targets_have(&s->spec.task.networks, id) || targets_have(&s->spec.networks, id))
         return refuse(a, ERR_IN_USE, "network %s is in use by service %s", n->spec.name,

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "node/control/allocate_port.h"
+#include "node/control/claims.h"
 #include "overlaynet/address/ipam.h"
 
 struct allocator {
@@ -127,6 +128,13 @@ static void rebuild_leases(struct ipam *ipam, const struct store *s)
         reserve(ipam, &n->gateways.items[i].network_id, &n->id, n->gateways.items[i].addr);
         reserve(ipam, &n->gateways.items[i].network_id, &n->id, n->gateways.items[i].addr6);
     }
+    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
+    for (size_t i = 0; i < n->claims.count; i++) {
+        const struct claim *c = &n->claims.items[i];
+
+        reserve(ipam, &c->network_id, &c->id, c->addr);
+        reserve(ipam, &c->network_id, &c->id, c->addr6);
+    }
     STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
     for (size_t i = 0; holds_addresses(t) && i < t->attachments.count; i++) {
         reserve(ipam, &t->attachments.items[i].network_id, &t->id, t->attachments.items[i].addr);
@@ -231,6 +239,9 @@ static void on_node_removed(struct allocator *a, const struct node *n)
 {
     for (size_t i = 0; i < n->gateways.count; i++)
         ipam_release(a->ipam, id_slice(&n->gateways.items[i].network_id), id_slice(&n->id));
+    for (size_t i = 0; i < n->claims.count; i++)
+        ipam_release(a->ipam, id_slice(&n->claims.items[i].network_id),
+                     id_slice(&n->claims.items[i].id));
 }
 
 void allocator_changed(struct allocator *a, const struct store_changes *changes)
@@ -396,6 +407,8 @@ void allocate_networks(struct allocator *a, struct plan *p)
         for (size_t j = 0; ingress && j < nodes.count; j++)
             allocate_gateway(a, p, object_node(nodes.items[j]), &id);
     }
+    for (size_t i = 0; i < nodes.count; i++)
+        claims_reconcile(a->ipam, p, &nodes.items[i]->id);
 }
 
 /* --- Services */

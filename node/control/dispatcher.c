@@ -395,7 +395,9 @@ static void derive(struct dispatcher *d, struct pass *p)
                                                 .attached = &d->changed_attached,
                                                 .own_tasks = &conn->changed_tasks };
     bool all = d->dirty || conn->has_greeted;
-    int moved = all || conn->changed_tasks.count > 0 ? update_networks(p->store, conn) : 0;
+    bool has_changed =
+        conn->changed_tasks.count > 0 || omap_get(&d->changed_nodes, id_slice(&conn->node)) != NULL;
+    int moved = all || has_changed ? update_networks(p->store, conn) : 0;
 
     conn->pass++;
     if (moved < 0)

@@ -227,6 +227,33 @@ static void offer_gateways(const struct derivation *d, const struct node *n)
     }
 }
 
+/* Their keys begin with the node, as those of its gateways: they change with it. The other ids are
+ * cut, because a key has at most 64 characters. */
+static void offer_claims(const struct derivation *d, const struct node *n)
+{
+    for (size_t i = 0; i < n->claims.count; i++) {
+        const struct claim *c = &n->claims.items[i], *asked;
+        struct endpoint e = { .id = c->id,
+                              .network_id = c->network_id,
+                              .node_id = n->id,
+                              .addr = c->addr,
+                              .addr6 = c->addr6,
+                              .generation = c->generation };
+        char key[DISPATCHER_KEY_MAX];
+
+        if (c->refusal != NULL || omap_get(d->networks, id_slice(&c->network_id)) == NULL)
+            continue;
+        asked = claim_find(&n->description.claims, &c->id, c->generation);
+        if (asked == NULL || store_network(d->store, &c->network_id) == NULL)
+            continue;
+        e.aliases = asked->names;
+        e.ready = id_equal(&n->id, d->node) || is_up(d, &n->id);
+        (void)snprintf(key, sizeof(key), "port/%s/%.16s/%.16s", n->id.text, c->id.text,
+                       c->network_id.text);
+        offer(d, &(struct assigned){ .key = key, .endpoint = &e });
+    }
+}
+
 static void offer_network(const struct derivation *d, const struct network *n)
 {
     char key[DISPATCHER_KEY_MAX];
@@ -304,7 +331,10 @@ static void offer_networks(const struct derivation *d, const struct endpoint_ind
     for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e))
         offer_endpoints_on(d, endpoints, id_at(e));
     STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
-    offer_gateways(d, n);
+    {
+        offer_gateways(d, n);
+        offer_claims(d, n);
+    }
 }
 
 /* --- Of the cluster */
@@ -323,6 +353,7 @@ static void offer_cluster(const struct derivation *d)
                                  .gossip_keys = c->gossip_keys,
                                  .role = n->spec.role,
                                  .data_port = c->data_port,
+                                 .claims = n->claims,
                                  .raft_id = n->manager == NULL ? 0 : n->manager->raft_id,
                                  .stopped = n->description.stopped };
     r.roots.items = roots;
@@ -365,9 +396,13 @@ static bool concerns_node(const struct task *t)
 
 int dispatcher_networks(const struct store *s, const struct id *node, struct omap *networks)
 {
+    const struct node *self = store_node(s, node);
     struct store_iter it;
     int rc = 0;
 
+    for (size_t i = 0; self != NULL && i < self->claims.count && rc == 0; i++)
+        if (self->claims.items[i].refusal == NULL)
+            rc = omap_set(networks, id_slice(&self->claims.items[i].network_id), networks);
     STORE_EACH(&it, s, OBJECT_NETWORK, struct network, n)
     if (n->spec.ingress && rc == 0) /* every node takes part in ingress */
         rc = omap_set(networks, id_slice(&n->id), networks);
@@ -425,6 +460,7 @@ static void offer_changed_node(const struct derivation *d, struct id id)
     if (n != NULL) {
         offer_peer(d, n);
         offer_gateways(d, n);
+        offer_claims(d, n);
     }
 }
 

@@ -142,7 +142,12 @@ void local_release(struct local *l)
 
 static void on_timer_closed(uv_handle_t *timer)
 {
-    local_release(timer->data);
+    struct local *l = timer->data;
+    struct map_iter it = { 0 };
+
+    while (map_next(&l->containers, &it))
+        (void)cluster_turn(it.value, 0); /* ends the wait */
+    local_release(l);
 }
 
 void local_close(struct local *l, void (*on_closed)(void *ctx), void *ctx)

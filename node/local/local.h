@@ -17,6 +17,7 @@
 #define NODE_LOCAL_LOCAL_H
 
 #include "node/local/record.h"
+#include "node/object/claim.h"
 #include "overlaynet/services.h"
 #include "runtime/runtime.h"
 
@@ -30,6 +31,13 @@ struct local_config {
     /* Called when they are first needed: until then the host's network stays untouched. */
     int (*open_networks)(void *ctx, struct overlay **out_overlay,
                          struct overlay_services **out_services, struct fault *why);
+
+    /* Networks of the cluster. On success *out is NULL if only the managers can know. */
+    int (*attachable_network)(void *ctx, const char *key, const struct network **out,
+                              struct fault *why);
+    int (*claim)(void *ctx, struct claim_list *claims); /* all of them; takes the contents */
+    const struct claim_list *(*answers)(void *ctx);     /* NULL: in no cluster */
+    const struct network *(*assigned_network)(void *ctx, const struct id *id); /* NULL: none */
 };
 
 /*   ERR_MALFORMED (the file is damaged), errors of reading it */
@@ -37,6 +45,7 @@ NODISCARD int local_open(const struct local_config *cfg, struct local **out, str
 void local_start(struct local *l);
 void local_on_container(struct local *l, enum container_event_kind kind,
                         const struct container_info *info);
+void local_wake(struct local *l); /* when answers() has changed */
 void local_shut_down(struct local *l);
 void local_close(struct local *l, void (*on_closed)(void *ctx), void *ctx);
 void local_free(struct local *l);
@@ -87,7 +96,7 @@ void local_disconnect(struct local *l, const char *id, struct local_endpoint *e,
 const struct network_list *local_networks(const struct local *l);
 /* By name, id, or a unique prefix of the id; NULL = none. */
 const struct network *local_network(const struct local *l, const char *key);
-/* NULL: it has been removed. */
+/* NULL: it has been removed, or is of the cluster and not in use on this node. */
 const struct network *local_endpoint_network(const struct local *l, const struct local_endpoint *e);
 /* The id of a running container on it; NULL = none. */
 const char *local_network_user(const struct local *l, const struct network *n);

@@ -19,24 +19,47 @@ static int check_aliases(const struct local_endpoint *e, struct fault *why)
     return 0;
 }
 
+/* On a worker the managers check it, when the container starts. */
+static int use_cluster_network(const struct local *l, struct local_endpoint *e,
+                               const struct network **out, struct fault *why)
+{
+    int rc = l->cfg.attachable_network(l->cfg.ctx, e->network, out, why);
+    size_t len = 0;
+
+    for (size_t i = 0; i < e->aliases.count; i++)
+        len += strlen(e->aliases.items[i]);
+    if (rc == 0 && len > CLAIM_ALIASES_LEN_MAX)
+        return fault_set(
+            why, ERR_INVALID,
+            "aliases on a network of the cluster: must be at most %d characters together",
+            CLAIM_ALIASES_LEN_MAX);
+    e->is_of_cluster = true;
+    if (*out != NULL)
+        e->network_id = (*out)->id;
+    return rc;
+}
+
 int local_admit_endpoint(const struct local *l, struct local_record *r, struct local_endpoint *e,
                          struct fault *why)
 {
     const struct network *n = local_network(l, e->network);
-    int rc;
+    int rc = 0;
 
     if (id_is_none(&r->sandbox_id))
         return fault_set(why, ERR_INVALID,
                          "a container with network mode %s cannot be connected to a network",
                          r->mode);
+    if (strlen(e->network) > OBJECT_NAME_LEN_MAX || !names_is_word(e->network))
+        return fault_set(why, ERR_NOT_FOUND, "network %.100s not found", e->network);
     if (n == NULL)
-        return fault_set(why, ERR_NOT_FOUND, "network %s not found", e->network);
-    if (record_endpoint(r, n->spec.name) != NULL)
-        return fault_set(why, ERR_FORBIDDEN,
-                         "endpoint of container %.12s already exists in network %s", r->id,
-                         n->spec.name);
-    rc = str_set(&e->network, n->spec.name);
-    if (rc == 0)
+        rc = use_cluster_network(l, e, &n, why);
+    if (rc == 0 && n != NULL)
+        rc = str_set(&e->network, n->spec.name);
+    if (rc == 0 && record_endpoint(r, e->network) != NULL)
+        rc = fault_set(why, ERR_FORBIDDEN,
+                       "endpoint of container %.12s already exists in network %s", r->id,
+                       e->network);
+    if (rc == 0 && n != NULL && n->subnets.count > 0)
         rc = subnets_check(n, e, why);
     if (rc == 0)
         rc = check_aliases(e, why);

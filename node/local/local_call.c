@@ -19,6 +19,11 @@ struct call *call_new(struct standalone *c, const struct call_kind *kind, runtim
     } else if (c->local->phase == LOCAL_OPEN || c->local->phase == LOCAL_CLOSING) {
         err = ERR_UNAVAILABLE;
         why = "the daemon is starting or stopping; try again";
+    } else if (c->awaiting != NULL && c->awaiting->deadline == MONO_NEVER && done != NULL &&
+               standalone_is_running(c)) {
+        err = ERR_UNAVAILABLE;
+        why = "the container waits for its networks of the cluster; unlock this node, or stop the "
+              "container";
     } else {
         call = malloc(sizeof(*call));
     }

@@ -3,7 +3,10 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "node/local/local_impl.h"
+
+#define ANSWER_NS (20 * NS_PER_S) /* for the managers; enough for an election */
 
 #define STEPS(...) ((const call_step[]){ __VA_ARGS__, NULL })
 
@@ -18,6 +21,11 @@ static int save(struct call *call)
 static int lease(struct call *call)
 {
     return call->container->record.is_connected ? sandbox_lease(call->container, &call->why) : 0;
+}
+
+static int await_answers(struct call *call)
+{
+    return call->container->record.is_connected ? cluster_await(call, uv_hrtime() + ANSWER_NS) : 0;
 }
 
 static int set_names(struct call *call)
@@ -181,16 +189,14 @@ static int try_again(struct call *call)
     return 0;
 }
 
-#define START                                                                            \
-    check_shared_network, take_ports, lease, save, set_sandbox, set_names, set_resolver, \
-        start_container
+#define START                                                                             \
+    check_shared_network, take_ports, lease, await_answers, save, set_sandbox, set_names, \
+        set_resolver, start_container
 
 static const struct call_kind start = { STEPS(skip_if_running, reset_policy, START),
                                         STEPS(keep_error, stay_stopped) };
 static const struct call_kind restart = { STEPS(skip_if_running, START),
                                           STEPS(keep_error, try_again) };
-static const struct call_kind adoption = { STEPS(lease, set_names, set_sandbox, set_resolver),
-                                           NULL };
 static const struct call_kind renaming = { STEPS(lease, set_names), NULL };
 
 void local_container_start(struct local *l, const char *id, runtime_done done, void *owner)
@@ -201,11 +207,6 @@ void local_container_start(struct local *l, const char *id, runtime_done done, v
 void standalone_restart(struct standalone *c)
 {
     submit(c, &restart, NULL, NULL);
-}
-
-void standalone_adopt(struct standalone *c)
-{
-    submit(c, &adoption, NULL, NULL);
 }
 
 void local_container_renamed(struct local *l, const char *id)
@@ -249,7 +250,7 @@ static int remove_endpoint(struct call *call)
     const struct network *n = local_network(c->local, key);
     struct local_endpoint *e = record_endpoint(&c->record, n != NULL ? n->spec.name : key);
 
-    if (e == NULL && n == NULL)
+    if (e == NULL && n == NULL && c->local->cfg.answers(c->local->cfg.ctx) == NULL)
         return fault_set(&call->why, ERR_NOT_FOUND, "network %s not found", key);
     if (e == NULL)
         return fault_set(&call->why, ERR_FORBIDDEN,
@@ -259,7 +260,7 @@ static int remove_endpoint(struct call *call)
 }
 
 static const struct call_kind connection = {
-    STEPS(add_endpoint, lease, save, set_sandbox, set_names, set_resolver),
+    STEPS(add_endpoint, lease, await_answers, save, set_sandbox, set_names, set_resolver),
     STEPS(remove_added, lease, set_sandbox, set_resolver, save),
 };
 static const struct call_kind disconnection = {
@@ -292,4 +293,54 @@ void local_disconnect(struct local *l, const char *id, struct local_endpoint *e,
                       void *owner)
 {
     submit_endpoint(standalone_find(l, id), &disconnection, e, done, owner);
+}
+
+/* --- Adoption: after the daemon's start, and when a network of the cluster has been lost */
+
+/* That of a container that has exited is then removed, as after any exit. */
+static int keep_sandbox(struct call *call)
+{
+    struct standalone *c = call->container;
+    int rc;
+
+    if (!c->record.is_connected || !standalone_is_running(c))
+        call->next = NULL;
+    if (!c->record.is_connected)
+        return 0;
+    rc = local_open_networks(c->local, &call->why);
+    return rc < 0 ? rc : overlay_sandbox_keep(c->local->overlay, &c->record.sandbox_id);
+}
+
+static int drop_refused(struct call *call)
+{
+    struct standalone *c = call->container;
+
+    for (size_t i = c->record.endpoints.count; i-- > 0;) {
+        struct local_endpoint *e = &c->record.endpoints.items[i];
+        struct fault why;
+
+        if (!e->is_of_cluster || cluster_take_answer(c, e, &why) != ERR_FORBIDDEN)
+            continue;
+        log_warn("local", "container %.12s: %s; disconnecting it", c->record.id, why.text);
+        drop_endpoint(c, e);
+        local_changed(c->local);
+    }
+    return 0;
+}
+
+/* A locked node has its assignment only after it has been unlocked. */
+static int await_assignment(struct call *call)
+{
+    return cluster_await(call, MONO_NEVER);
+}
+
+static const struct call_kind adoption = {
+    STEPS(keep_sandbox, drop_refused, lease, set_names, await_assignment, set_sandbox,
+          set_resolver),
+    NULL,
+};
+
+void standalone_adopt(struct standalone *c)
+{
+    submit(c, &adoption, NULL, NULL);
 }

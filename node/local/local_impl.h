@@ -32,8 +32,9 @@ struct local {
     struct map containers; /* struct standalone, by id, in the order of creation */
     struct ipam *ipam;
     struct ports_host ports;
+    uint64_t generation; /* of the last claim */
     struct local_writer writer;
-    uv_timer_t timer; /* of the next restart */
+    uv_timer_t timer; /* of the next restart or deadline */
     size_t pending;   /* calls, a write, the timer: closing waits for them */
     void (*on_closed)(void *ctx);
     void *closed_ctx;
@@ -50,6 +51,7 @@ struct standalone {
     int64_t ran_ns;     /* before it exited */
     uint64_t delay_ns;  /* before its last restart */
     char *start_error;
+    struct call *awaiting; /* answers of the managers; NULL = none */
 };
 
 /* --- local.c */
@@ -86,7 +88,7 @@ NODISCARD int sandbox_lease(struct standalone *c, struct fault *why);
 NODISCARD int sandbox_set_names(struct standalone *c, struct fault *why);
 void sandbox_create(struct standalone *c, overlay_done done, void *ctx);
 void sandbox_attach(struct standalone *c, overlay_done done, void *ctx);
-void sandbox_release_endpoint(struct standalone *c, const struct local_endpoint *e);
+void sandbox_release_endpoint(struct standalone *c, struct local_endpoint *e);
 void sandbox_release(struct standalone *c);
 
 /* --- local_names.c */
@@ -121,6 +123,7 @@ struct call {
     bool has_added;                 /* .. the endpoint to the record */
     runtime_done done;              /* NULL: a failure is logged */
     void *owner;
+    mono_ns deadline; /* while it awaits answers */
 };
 
 /* NULL: `done` has been called with the reason. `c` may be NULL, which is such a reason. */
@@ -128,6 +131,19 @@ struct call *call_new(struct standalone *c, const struct call_kind *kind, runtim
                       void *owner);
 void call_submit(struct call *call);
 void call_continue(void *owner, int err, const char *message);
+
+/* --- local_cluster.c */
+bool cluster_has_endpoints(const struct local_record *r);
+NODISCARD int cluster_claim(struct standalone *c, struct fault *why);
+void cluster_withdraw(struct local *l, struct local_endpoint *e);
+/*   ERR_TIMEOUT: there is none yet. ERR_FORBIDDEN: refused */
+NODISCARD int cluster_take_answer(const struct standalone *c, struct local_endpoint *e,
+                                  struct fault *why);
+/* A step. With MONO_NEVER it waits as long as the container runs. */
+NODISCARD int cluster_await(struct call *call, mono_ns deadline);
+/* Continues a call that waits, which may free `c`. Returns when it is due again. */
+mono_ns cluster_turn(struct standalone *c, mono_ns now);
+bool cluster_is_refused(struct standalone *c); /* one of the claims that it holds */
 
 /* --- local_container.c */
 void standalone_adopt(struct standalone *c);

@@ -50,7 +50,9 @@ const struct network *local_network(const struct local *l, const char *key)
 
 const struct network *local_endpoint_network(const struct local *l, const struct local_endpoint *e)
 {
-    return local_network_named(l, e->network);
+    if (!e->is_of_cluster)
+        return local_network_named(l, e->network);
+    return l->phase == LOCAL_CLOSING ? NULL : l->cfg.assigned_network(l->cfg.ctx, &e->network_id);
 }
 
 const char *local_network_user(const struct local *l, const struct network *n)

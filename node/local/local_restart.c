@@ -4,32 +4,51 @@
 #include "node/local/local_impl.h"
 #include "node/local/policy.h"
 
+/* Returns when it is due again. */
+static mono_ns turn(struct standalone *c, mono_ns now)
+{
+    if (c->awaiting != NULL)
+        return cluster_turn(c, now);
+    if (c->local->phase != LOCAL_RUNNING)
+        return MONO_NEVER;
+    if (c->restart_at <= now) {
+        c->restart_at = MONO_NEVER;
+        standalone_restart(c);
+    } else if (list_is_empty(&c->calls) && cluster_is_refused(c)) {
+        standalone_adopt(c);
+    } else {
+        return c->restart_at;
+    }
+    return MONO_NEVER;
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct local *l = timer->data;
     mono_ns now = uv_hrtime(), next = MONO_NEVER;
     struct map_iter it = { 0 };
 
-    while (l->phase == LOCAL_RUNNING && map_next(&l->containers, &it)) {
-        struct standalone *c = it.value;
+    while (map_next(&l->containers, &it)) {
+        mono_ns due = turn(it.value, now);
 
-        if (c->restart_at > now) {
-            next = MIN(next, c->restart_at);
-            continue;
-        }
-        c->restart_at = MONO_NEVER;
-        standalone_restart(c);
+        next = MIN(next, due);
     }
-    /* It is active if a start has failed at once. */
-    if (next != MONO_NEVER && uv_is_active((uv_handle_t *)timer) == 0)
+    if (next != MONO_NEVER && uv_is_active((uv_handle_t *)timer) == 0) /* active: woken meanwhile */
         (void)uv_timer_start(timer, on_timer, (next - now) / NS_PER_MS + 1, 0); /* it is open */
+}
+
+/* Not at once: a timer that restarts itself without a delay would stall the loop. */
+void local_wake(struct local *l)
+{
+    if (l->phase != LOCAL_CLOSING)
+        (void)uv_timer_start(&l->timer, on_timer, 1, 0); /* it is open */
 }
 
 static void restart_after(struct standalone *c, uint64_t delay_ns)
 {
     c->is_restarting = true;
     c->restart_at = uv_hrtime() + delay_ns;
-    (void)uv_timer_start(&c->local->timer, on_timer, 0, 0); /* it is open */
+    local_wake(c->local);
 }
 
 static void cancel_restart(struct standalone *c)
@@ -61,6 +80,8 @@ void standalone_reconcile(struct standalone *c)
         return;
     if (c->record.is_connected && !standalone_is_running(c))
         sandbox_release(c);
+    if (cluster_has_endpoints(&c->record))
+        local_wake(l); /* a refusal may have come during a call */
     if (c->has_exited)
         apply_policy(c);
     if (c->is_removed && list_is_empty(&c->calls)) {
@@ -88,6 +109,8 @@ void local_on_container(struct local *l, enum container_event_kind kind,
     }
     if (list_is_empty(&c->calls))
         standalone_reconcile(c);
+    else if (c->awaiting != NULL)
+        local_wake(l);
 }
 
 /* --- Users */
@@ -129,7 +152,6 @@ static void on_removed(void *owner, int err, const char *message)
         log_warn("local", "%s", message);
 }
 
-/* Also the sandbox of a container that has exited is adopted, and then removed as after any exit. */
 static void take_over(struct standalone *c)
 {
     const struct container_info *info = standalone_info(c);

@@ -77,11 +77,13 @@ int sandbox_lease(struct standalone *c, struct fault *why)
     for (size_t i = 0; rc == 0 && i < c->record.endpoints.count; i++) {
         struct local_endpoint *e = &c->record.endpoints.items[i];
 
+        if (e->is_of_cluster)
+            continue;
         rc = subnets_lease(l->ipam, &c->record.sandbox_id, e, why);
         if (rc == 0)
             rc = local_network_set(l, local_network_named(l, e->network), why);
     }
-    return rc;
+    return rc == 0 && cluster_has_endpoints(&c->record) ? cluster_claim(c, why) : rc;
 }
 
 struct overlay_attachment local_attachment(const struct local_record *r,
@@ -89,6 +91,7 @@ struct overlay_attachment local_attachment(const struct local_record *r,
 {
     struct overlay_attachment a = { .network_id = n->id,
                                     .endpoint_id = r->sandbox_id,
+                                    .generation = e->generation,
                                     .ip4 = subnets_addr(e->leased.ip4),
                                     .ip6 = subnets_addr(e->leased.ip6) };
 
@@ -108,7 +111,7 @@ int sandbox_set_names(struct standalone *c, struct fault *why)
         int rc;
 
         local_names(info->spec, e, &names);
-        if (n == NULL || names.count == 0)
+        if (n == NULL || e->is_of_cluster || names.count == 0)
             continue;
         rc = overlay_backend_set(c->local->services,
                                  &(struct overlay_backend){ .network_id = n->id,
@@ -129,9 +132,9 @@ int sandbox_set_names(struct standalone *c, struct fault *why)
 bool local_is_external(const struct local *l, const struct local_record *r)
 {
     for (size_t i = 0; i < r->endpoints.count; i++) {
-        const struct network *n = local_network_named(l, r->endpoints.items[i].network);
+        const struct network *n = local_endpoint_network(l, &r->endpoints.items[i]);
 
-        if (n != NULL && !n->spec.internal)
+        if (n == NULL || !n->spec.internal) /* unknown only before a start */
             return true;
     }
     return false;
@@ -158,7 +161,7 @@ static void describe(const struct standalone *c, struct described *out)
                                    .name_servers = out->name_servers };
     for (size_t i = 0; i < r->endpoints.count; i++) {
         const struct local_endpoint *e = &r->endpoints.items[i];
-        const struct network *n = local_network_named(c->local, e->network);
+        const struct network *n = local_endpoint_network(c->local, e);
 
         if (n != NULL)
             out->attachments[s->attachment_count++] = local_attachment(r, e, n);
@@ -188,11 +191,15 @@ void sandbox_attach(struct standalone *c, overlay_done done, void *ctx)
 
 /* --- Giving it back */
 
-void sandbox_release_endpoint(struct standalone *c, const struct local_endpoint *e)
+void sandbox_release_endpoint(struct standalone *c, struct local_endpoint *e)
 {
     struct local *l = c->local;
     const struct network *n = local_network_named(l, e->network);
 
+    if (e->is_of_cluster) {
+        cluster_withdraw(l, e);
+        return;
+    }
     if (n != NULL && l->services != NULL)
         overlay_backend_remove(l->services, &n->id, &c->record.sandbox_id);
     ipam_release(l->ipam, slice_of_str(e->network), id_slice(&c->record.sandbox_id));

@@ -29,7 +29,8 @@ bool record_has_networks(const struct local_record *r)
 struct local_endpoint *record_endpoint(const struct local_record *r, const char *network)
 {
     for (size_t i = 0; i < r->endpoints.count; i++)
-        if (strcmp(r->endpoints.items[i].network, network) == 0)
+        if (strcmp(r->endpoints.items[i].network, network) == 0 ||
+            strcmp(r->endpoints.items[i].network_id.text, network) == 0)
             return &r->endpoints.items[i];
     return NULL;
 }

@@ -42,13 +42,16 @@ FIELDS_STRUCT(local_port, LOCAL_PORT_FIELDS);
 FIELDS_STRUCT(local_addrs, LOCAL_ADDRS_FIELDS);
 
 /* A container's place on a network; in JSON, Docker's EndpointSettings. A link is "container:alias". */
-#define LOCAL_ENDPOINT_FIELDS(X, S)                                                        \
-    X(S, 1, STR, LEN(OBJECT_NAME_LEN_MAX), network, NULL, OPTIONAL) /* its name */         \
-    X(S, 2, STRUCT, local_addrs, fixed, "IPAMConfig", OPTIONAL)                            \
-    X(S, 3, LIST_STR, COUNT_LEN(LOCAL_ALIASES_MAX, 253), aliases, "Aliases", OPTIONAL)     \
-    X(S, 4, LIST_STR, COUNT_LEN(LOCAL_LINKS_MAX, 512), links, "Links", OPTIONAL)           \
-    X(S, 5, U32, RANGE(0, LOCAL_ENDPOINTS_MAX), interface, NULL, OPTIONAL) /* N of ethN */ \
-    X(S, 6, STRUCT, local_addrs, leased, NULL, OPTIONAL)                   /* at the last start */
+#define LOCAL_ENDPOINT_FIELDS(X, S)                                                                \
+    X(S, 1, STR, LEN(OBJECT_NAME_LEN_MAX), network, NULL, OPTIONAL) /* its name */                 \
+    X(S, 2, STRUCT, local_addrs, fixed, "IPAMConfig", OPTIONAL)                                    \
+    X(S, 3, LIST_STR, COUNT_LEN(LOCAL_ALIASES_MAX, 253), aliases, "Aliases", OPTIONAL)             \
+    X(S, 4, LIST_STR, COUNT_LEN(LOCAL_LINKS_MAX, 512), links, "Links", OPTIONAL)                   \
+    X(S, 5, U32, RANGE(0, LOCAL_ENDPOINTS_MAX), interface, NULL, OPTIONAL) /* N of ethN */         \
+    X(S, 6, STRUCT, local_addrs, leased, NULL, OPTIONAL)                   /* at the last start */ \
+    X(S, 7, BOOL, ANY, is_of_cluster, NULL, OPTIONAL) /* the network; then also: */                \
+    X(S, 8, ID, ANY, network_id, NULL, OPTIONAL)      /* once it is known */                       \
+    X(S, 9, U64, ANY, generation, NULL, OPTIONAL)     /* of its claim; 0 = none */
 FIELDS_STRUCT(local_endpoint, LOCAL_ENDPOINT_FIELDS);
 
 #define LOCAL_RECORD_FIELDS(X, S)                                                             \
@@ -77,7 +80,7 @@ bool record_has_networks(const struct local_record *r); /* its mode is a network
 /* The container whose network it uses, borrowed; NULL = none. */
 const char *record_shared_container(const struct local_record *r);
 
-/* By the name of its network; NULL = none. */
+/* By the name of its network, or the id of one of the cluster; NULL = none. */
 struct local_endpoint *record_endpoint(const struct local_record *r, const char *network);
 
 /* Takes the contents of `e` and gives it the first free interface.  ERR_FULL, -ENOMEM */

@@ -25,6 +25,7 @@ struct agent_driver;
 struct api_init;
 struct api_join;
 struct api_remote;
+struct claim_list;
 struct daemon_options;
 struct id;
 struct links;
@@ -51,6 +52,7 @@ struct member_config {
     void *ctx;
     void (*on_changed)(void *ctx, const struct store_changes *changes); /* managers: for events */
     void (*on_failed)(void *ctx, const char *why);                      /* the program must stop */
+    void (*on_answers)(void *ctx); /* member_answers() may have changed; may be NULL */
 };
 
 /* `err` is 0 or a code of base/err.h, `why` then a sentence for people. */
@@ -71,6 +73,10 @@ bool member_announce_stop(struct member *m, void (*done)(void *ctx), void *ctx);
  * member_take_traffic() or member_close().  Errors of overlay_open() */
 NODISCARD int member_networks(struct member *m, struct overlay **out_overlay,
                               struct overlay_services **out_services, struct fault *why);
+
+/* Replaces this node's claims (node/object/claim.h); takes the contents of `claims`.  -ENOMEM */
+NODISCARD int member_claim(struct member *m, struct claim_list *claims);
+const struct claim_list *member_answers(const struct member *m); /* NULL: in no cluster */
 
 /* Before member_close(): the traffic of this node, which then stays open, for traffic_leave().
  * NULL: no container needs it for names or to reach other nodes. */

@@ -69,6 +69,7 @@ struct member {
     char data_addr[HOST_ADDRESS_LEN];
     unsigned data_port;
 
+    struct node_description claimed; /* only its claims; they outlive `description` */
     struct overlay *overlay;
     struct overlay_services *services;
     struct links *links;
@@ -200,5 +201,8 @@ void role_on_enroll(void *ctx, const struct link_enrollment *request);
 int role_admit(void *ctx, const struct cert *cert, enum node_role *role);
 void role_on_removed(void *ctx);
 void role_follow(struct member *m);
+
+/* --- member_claims.c */
+NODISCARD int member_describe_claims(const struct member *m, struct node_description *out);
 
 #endif /* NODE_MEMBER_MEMBER_IMPL_H */

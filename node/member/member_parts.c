@@ -103,6 +103,18 @@ static void fetch_image(void *ctx, const char *reference, const struct registry_
     images_fetch(m->images, reference, auth, on_progress, done, owner);
 }
 
+static void report_answers(const struct member *m)
+{
+    if (m->cfg.on_answers != NULL)
+        m->cfg.on_answers(m->cfg.ctx);
+}
+
+static void on_cluster(void *ctx, const struct cluster_record *record)
+{
+    role_on_cluster(ctx, record);
+    report_answers(ctx);
+}
+
 static int open_agent(struct member *m)
 {
     char state[DAEMON_PATH_MAX + 64];
@@ -117,7 +129,7 @@ static int open_agent(struct member *m)
         .ctx = m,
         .send = traffic_send,
         .fetch_image = fetch_image,
-        .on_cluster = role_on_cluster,
+        .on_cluster = on_cluster,
         .on_peer = traffic_on_peer,
     };
     int rc = state_dir_make(state);
@@ -270,7 +282,7 @@ int member_describe(const struct member *m, struct node_description *out)
                                out);
 
     out->lost_raft_id = m->file.lost_raft_id;
-    return rc;
+    return rc < 0 ? rc : member_describe_claims(m, out);
 }
 
 /* identity, file and data_key are set, addresses resolved. */
@@ -374,6 +386,7 @@ static void on_timer_closed(uv_handle_t *handle)
     identity_deinit(&m->identity);
     member_list_deinit(&m->members);
     fields_deinit(&member_file_type, &m->file);
+    fields_deinit(&node_description_type, &m->claimed);
     fields_deinit(&cluster_record_type, &m->record);
     sodium_memzero(m->data_key, sizeof(m->data_key));
     sodium_memzero(m->unlock_key, sizeof(m->unlock_key));
@@ -414,6 +427,7 @@ static void reset_membership(struct member *m)
     member_list_deinit(&m->members);
     member_list_init(&m->members);
     m->contact_count = 0;
+    report_answers(m);
     member_finish(m, err, err < 0 ? m->error : "");
 }
 

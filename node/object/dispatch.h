@@ -77,7 +77,8 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 4, ENUM, node_role, role, NULL, OPTIONAL) /* desired, of the node that receives this */ \
     X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                                     \
     X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)  /* of that node; 0 = no manager */               \
-    X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL) /* the cluster knows that its daemon stops */
+    X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL) /* the cluster knows that its daemon stops */    \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL) /* of that node, answered */
 FIELDS_STRUCT(cluster_record, CLUSTER_RECORD_FIELDS);
 
 /* Exactly one member is set, or `gone`. The order of keys is the order in which rows are applied:

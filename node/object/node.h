@@ -2,6 +2,7 @@
 #ifndef NODE_OBJECT_NODE_H
 #define NODE_OBJECT_NODE_H
 
+#include "node/object/claim.h"
 #include "node/object/common.h"
 
 #define NODE_ROLE_LIST(E)       \
@@ -47,21 +48,22 @@ FIELDS_STRUCT(engine_plugin, ENGINE_PLUGIN_FIELDS);
 FIELDS_STRUCT(engine, ENGINE_FIELDS);
 
 /* Reported by the node when it joins and when something changes. */
-#define NODE_DESCRIPTION_FIELDS(X, S)                                                             \
-    X(S, 1, STR, LEN(256), hostname, "Hostname", OPTIONAL)                                        \
-    X(S, 2, STRUCT, platform, platform, "Platform", ALWAYS)                                       \
-    X(S, 3, STRUCT, resources, resources, "Resources", ALWAYS)                                    \
-    X(S, 4, STRUCT, engine, engine, "Engine", ALWAYS)                                             \
-    X(S, 5, LIST_STR, COUNT(8), link_addrs, NULL, OPTIONAL) /* host:port of its link listener */  \
-    X(S, 6, STR, LEN(64), gossip_addr, NULL, OPTIONAL)      /* host:port */                       \
-    X(S, 7, LIST_STR, COUNT(8), data_addrs, NULL, OPTIONAL) /* host:port of encrypted data */     \
-    X(S, 8, U64, ANY, gossip_key, NULL, OPTIONAL)           /* epoch of its encryption key ... */ \
-    X(S, 9, U64, ANY, gossip_key_newest, NULL, OPTIONAL) /* ... and of the newest that it has */  \
-    X(S, 10, FIXED, SIZE(32), issuer, NULL,                                                       \
-      OPTIONAL) /* root CA key that signed its certificate */                                     \
-    X(S, 11, U64, ANY, lost_raft_id, NULL,                                                        \
-      OPTIONAL)                                  /* its disk lost the log of that Raft member */  \
-    X(S, 12, BOOL, ANY, stopped, NULL, OPTIONAL) /* its daemon is; containers and traffic go on */
+#define NODE_DESCRIPTION_FIELDS(X, S)                                                              \
+    X(S, 1, STR, LEN(256), hostname, "Hostname", OPTIONAL)                                         \
+    X(S, 2, STRUCT, platform, platform, "Platform", ALWAYS)                                        \
+    X(S, 3, STRUCT, resources, resources, "Resources", ALWAYS)                                     \
+    X(S, 4, STRUCT, engine, engine, "Engine", ALWAYS)                                              \
+    X(S, 5, LIST_STR, COUNT(8), link_addrs, NULL, OPTIONAL) /* host:port of its link listener */   \
+    X(S, 6, STR, LEN(64), gossip_addr, NULL, OPTIONAL)      /* host:port */                        \
+    X(S, 7, LIST_STR, COUNT(8), data_addrs, NULL, OPTIONAL) /* host:port of encrypted data */      \
+    X(S, 8, U64, ANY, gossip_key, NULL, OPTIONAL)           /* epoch of its encryption key ... */  \
+    X(S, 9, U64, ANY, gossip_key_newest, NULL, OPTIONAL) /* ... and of the newest that it has */   \
+    X(S, 10, FIXED, SIZE(32), issuer, NULL,                                                        \
+      OPTIONAL) /* root CA key that signed its certificate */                                      \
+    X(S, 11, U64, ANY, lost_raft_id, NULL,                                                         \
+      OPTIONAL)                                  /* its disk lost the log of that Raft member */   \
+    X(S, 12, BOOL, ANY, stopped, NULL, OPTIONAL) /* its daemon is; containers and traffic go on */ \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);
 
 #define NODE_STATUS_FIELDS(X, S)                                         \
@@ -89,7 +91,8 @@ FIELDS_STRUCT(manager_status, MANAGER_STATUS_FIELDS);
     X(S, 11, FIXED, SIZE(32), static_key, NULL, OPTIONAL)   /* X25519, public */               \
     X(S, 12, LIST, OF(attachment_ref, OBJECT_LIST_MAX), gateways, NULL,                        \
       OPTIONAL)                                    /* its address on ingress networks */       \
-    X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL) /* `spec` is the same since this version */
+    X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL) /* `spec` is the same since this version */ \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL) /* answered */
 
 /* The node's address on an ingress network: it forwards connections to published ports from there. */
 #define ATTACHMENT_REF_FIELDS(X, S)                                  \

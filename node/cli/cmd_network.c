@@ -1,15 +1,17 @@
 /* Networks. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/cli/command.h"
+#include "node/cli/container_network.h"
 #include "node/cli/spec_value.h"
 
 static const struct option_def create_options[] = {
     { .name = "driver",
       .letter = 'd',
       .placeholder = "DRIVER",
-      .help = "network driver (only overlay)" },
+      .help = "overlay (the default) spans the cluster, bridge is for this host alone" },
     { .name = "subnet",
       .kind = OPTION_LIST,
       .placeholder = "CIDR",
@@ -23,7 +25,7 @@ static const struct option_def create_options[] = {
     { .name = "ipv6", .kind = OPTION_FLAG, .help = "allocate IPv6 addresses as well" },
     { .name = "attachable",
       .kind = OPTION_FLAG,
-      .help = "accepted for compatibility; standalone containers cannot join cluster networks" },
+      .help = "let standalone containers join this overlay network" },
     { .name = "opt",
       .letter = 'o',
       .kind = OPTION_LIST,
@@ -104,14 +106,15 @@ static int run_list(struct invocation *in)
     for (size_t i = 0; i < json_array_size(networks); i++) {
         const json_t *n = json_array_get(networks, i);
         const char *encrypted = text_at(n, "Options.encrypted");
+        bool is_bridge = strcmp(text_at(n, "Driver"), "bridge") == 0;
 
-        if (strcmp(text_at(n, "Scope"), "swarm") != 0)
+        if (!is_bridge && strcmp(text_at(n, "Scope"), "swarm") != 0)
             continue;
         listing_addf(&t, "%.12s", text_at(n, "Id"));
         listing_add(&t, text_at(n, "Name"));
         listing_add(&t, text_at(n, "Driver"));
         listing_add(&t, text_at(json_array_get(at(n, "IPAM.Config"), 0), "Subnet"));
-        listing_add(&t, strcmp(encrypted, "false") == 0 ? "no" : "yes");
+        listing_add(&t, is_bridge || strcmp(encrypted, "false") == 0 ? "no" : "yes");
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
@@ -129,10 +132,48 @@ static int run_remove(struct invocation *in)
     return remove_each(in, "/networks", "");
 }
 
+static const struct option_def connect_options[] = {
+    { .name = "alias",
+      .kind = OPTION_LIST,
+      .placeholder = "NAME",
+      .help = "additional DNS name of the container" },
+    { .name = "ip", .placeholder = "ADDRESS", .help = "IPv4 address of the container" },
+    { .name = "ip6", .placeholder = "ADDRESS", .help = "IPv6 address of the container" },
+    { .name = "link",
+      .kind = OPTION_LIST,
+      .placeholder = "CONTAINER[:ALIAS]",
+      .help = "add another container to /etc/hosts at the next start" },
+    OPTIONS_END,
+};
+
+/* Takes `endpoint`, which may be NULL. */
+static int change_container(struct invocation *in, const char *action, json_t *endpoint)
+{
+    json_t *body =
+        json_pack("{s:s, s:o*}", "Container", in->args.positional[1], "EndpointConfig", endpoint);
+    char *network = client_escape(in->client, in->args.positional[0]);
+    int result = exit_of(
+        call(in, "POST", body, NULL, "/networks/%s/%s", network == NULL ? "" : network, action));
+
+    free(network);
+    json_decref(body);
+    return result;
+}
+
+static int run_connect(struct invocation *in)
+{
+    return change_container(in, "connect", container_network_endpoint(&in->args, "alias"));
+}
+
+static int run_disconnect(struct invocation *in)
+{
+    return change_container(in, "disconnect", NULL);
+}
+
 const struct command network_commands[] = {
     { .name = "network create",
       .usage = "NAME",
-      .help = "create an encrypted network that spans the cluster",
+      .help = "create an encrypted network that spans the cluster, or one of this host",
       .options = create_options,
       .min_args = 1,
       .max_args = 1,
@@ -144,6 +185,19 @@ const struct command network_commands[] = {
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_inspect },
+    { .name = "network connect",
+      .usage = "NETWORK CONTAINER",
+      .help = "connect a standalone container to a network",
+      .options = connect_options,
+      .min_args = 2,
+      .max_args = 2,
+      .run = run_connect },
+    { .name = "network disconnect",
+      .usage = "NETWORK CONTAINER",
+      .help = "disconnect a standalone container from a network",
+      .min_args = 2,
+      .max_args = 2,
+      .run = run_disconnect },
     { .name = "network rm",
       .usage = "NETWORK..",
       .help = "remove networks",

@@ -12,9 +12,32 @@ const struct option_def ps_options[] = {
     OPTIONS_END,
 };
 
+/* The published ones, as many as fit a column. */
+static void add_ports(struct listing *t, const json_t *ports)
+{
+    enum { SHOWN_LEN = 60 };
+    char text[SHOWN_LEN + 100] = "";
+
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        const json_t *p = json_array_get(ports, i);
+        size_t len = strlen(text);
+
+        if (number_at(p, "PublicPort") == 0)
+            continue;
+        if (len > SHOWN_LEN) {
+            listing_addf(t, "%s, ..", text);
+            return;
+        }
+        (void)snprintf(text + len, sizeof(text) - len, "%s%s:%d->%d/%s", len > 0 ? ", " : "",
+                       text_at(p, "IP"), (int)number_at(p, "PublicPort"),
+                       (int)number_at(p, "PrivatePort"), text_at(p, "Type"));
+    }
+    listing_add(t, text);
+}
+
 int run_ps(struct invocation *in)
 {
-    static const char *const titles[] = { "ID", "NAME", "IMAGE", "STATUS", NULL };
+    static const char *const titles[] = { "ID", "NAME", "IMAGE", "STATUS", "PORTS", NULL };
     json_t *all = get_json(in, "/containers/json%s", args_flag(&in->args, "all") ? "?all=1" : "");
     struct listing t;
 
@@ -29,6 +52,7 @@ int run_ps(struct invocation *in)
         listing_add(&t, name == NULL ? "" : name[0] == '/' ? name + 1 : name);
         listing_add(&t, text_at(c, "Image"));
         listing_add(&t, text_at(c, "Status"));
+        add_ports(&t, at(c, "Ports"));
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/cli/container_network.h"
 #include "node/cli/spec_env.h"
 #include "node/cli/spec_health.h"
 #include "node/cli/spec_list.h"
@@ -43,10 +44,7 @@ const struct option_def container_run_options[] = {
       .placeholder = "NAME",
       .path = "Domainname",
       .help = "domain name inside the container" },
-    { .name = "network",
-      .placeholder = "MODE",
-      .path = "HostConfig.NetworkMode",
-      .help = "network of the container: none (only loopback) or host" },
+    { .include = container_network_options },
     { .name = "memory",
       .letter = 'm',
       .kind = OPTION_BYTES,
@@ -235,6 +233,8 @@ static int apply(const struct args *a, json_t *body)
 
     if (rc == 0)
         rc = spec_options_apply(NULL, a, body);
+    if (rc == 0)
+        rc = container_network_apply(a, body);
     if (rc == 0)
         rc = spec_health_apply(a, body);
     set_tmpfs(args_list(a, "tmpfs"), body);

@@ -65,3 +65,22 @@ ok docker stop web
 prints '' docker port web
 ok docker start late
 eventually host_reaches client "$HERE:8080" late
+
+say "-- the same with shoal"
+ok shoal 1 network create -d bridge --subnet 172.25.0.0/24 net
+ok shoal 1 run -d --name own --network net --ip 172.25.0.9 --network-alias mine --restart on-failure:3 \
+    -p "$HERE:9100-9101:79-80" web:1 sh -c "$(web_server own)"
+eventually host_reaches client "$HERE:9101" own
+expect_has own '.HostConfig.RestartPolicy == {"Name": "on-failure", "MaximumRetryCount": 3}'
+ok shoal 1 network connect --alias other net late
+ok reaches late mine own
+ok reaches late 172.25.0.9 own
+ok reaches own other late
+ok shoal 1 network disconnect net late
+expect_has late '.NetworkSettings.Networks | keys == ["bridge"]'
+ok shoal 1 ps
+expect_match "own .*$HERE:9101->80/tcp"
+ok shoal 1 network ls
+expect_match 'net +bridge +172.25.0.0/24'
+expect_error 'must be like 80' shoal 1 run -p 1-2:1-3 web:1 echo
+expect_error 'RestartPolicy' shoal 1 run --restart sometimes web:1 echo

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/api/container_create.h"
+#include "node/api/standalone.h"
 #include "node/cli/container_spec.h"
 #include "node/cli/spec_words.h"
 #include "tests/support/unit.h"
@@ -53,6 +54,20 @@ static const struct row {
       "--health-start-period 1s --health-start-interval 1s web:1",
       "\"Healthcheck\":{\"Interval\":1000000000,\"Retries\":2,\"StartInterval\":1000000000,"
       "\"StartPeriod\":1000000000,\"Test\":[\"CMD-SHELL\",\"true\"],\"Timeout\":1000000000}" },
+    { "-p 127.0.0.1:8080:80 --publish 53/udp web:1",
+      "\"PortBindings\":{\"53/udp\":[{\"HostIp\":\"\",\"HostPort\":\"\"}],\"80/"
+      "tcp\":[{\"HostIp\":\"127.0.0.1\",\"HostPort\":\"8080\"}]}" },
+    { "-p [fd00::1]:10-11:20-21 web:1",
+      "\"21/tcp\":[{\"HostIp\":\"fd00::1\",\"HostPort\":\"11\"}]" },
+    { "--publish-all --expose 80-81 web:1",
+      "\"ExposedPorts\":{\"80/tcp\":{},\"81/tcp\":{}},\"HostConfig\":{\"PublishAllPorts\":true}" },
+    { "--network a --network b --network-alias x --ip 10.0.0.2 --ip6 fd00::2 --link c:d web:1",
+      "{\"a\":{\"Aliases\":[\"x\"],\"IPAMConfig\":{\"IPv4Address\":\"10.0.0.2\",\"IPv6Address\":"
+      "\"fd00::2\"},\"Links\":[\"c:d\"]},\"b\":{}}" },
+    { "--restart on-failure:3 web:1", "{\"MaximumRetryCount\":3,\"Name\":\"on-failure\"}" },
+    { "--restart on-failure:often web:1", NULL },
+    { "-p 1-2:1-3 web:1", NULL },
+    { "--expose 65536 web:1", NULL },
     { "--no-healthcheck web:1", "\"Healthcheck\":{\"Test\":[\"NONE\"]}" },
     { "--memory lots web:1", NULL },
     { "--cpus -1 web:1", NULL },
@@ -84,6 +99,22 @@ static json_t *body_of(const char *line)
     return body;
 }
 
+/* Checks and removes the members that have a table of their own. */
+static void take_standalone(json_t *body)
+{
+    json_t *host = json_object_get(body, "HostConfig");
+    struct local_record record;
+    struct fault err;
+
+    assert_int_equal(standalone_record(body, &(struct create_host){ 0 }, NULL, &record, &err), 0);
+    fields_deinit(&local_record_type, &record);
+    (void)json_object_del(body, "ExposedPorts");
+    (void)json_object_del(body, "NetworkingConfig");
+    (void)json_object_del(host, "PortBindings");
+    (void)json_object_del(host, "PublishAllPorts");
+    (void)json_object_del(host, "RestartPolicy");
+}
+
 TEST(test_each_option_has_its_place_and_the_api_knows_it)
 {
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -96,6 +127,7 @@ TEST(test_each_option_has_its_place_and_the_api_knows_it)
             (text != NULL && strstr(text, rows[i].expected) == NULL))
             fail_msg("%s gave %s", rows[i].line, text == NULL ? "an error" : text);
         if (body != NULL) {
+            take_standalone(body);
             if (fields_from_json(&container_create_type, body, FIELDS_JSON_STRICT, &msg, &err) < 0)
                 fail_msg("%s: %s", rows[i].line, err.text);
             fields_deinit(&container_create_type, &msg);

@@ -16,8 +16,8 @@
     "delete chain inet " EGRESS_TABLE " " name "\n"
 
 /* Rules are replaced, maps are kept: ports that an earlier run published stay open until the
- * sandboxes are set again. Ports answer at 127.0.0.1, but at ::1 they refuse: with br_netfilter the
- * replies go back to ::1 in the bridge, and what comes to ::1 from there is dropped.
+ * sandboxes are set again. Ports answer at 127.0.0.1, but at ::1 they refuse: the bridge has no
+ * route that would let the replies in.
  * Ports are looked up just before Docker's: a service that moves here takes its port along. */
 #define CHAINS                                                 \
     CHAIN("postrouting", "nat hook postrouting priority 100")  \

@@ -93,9 +93,19 @@ static void on_inspected(struct request *r, int err, const char *message,
     reply_result_json(r, err, message, MHD_HTTP_OK, err < 0 ? NULL : to_json(image));
 }
 
+/* API 1.45 dropped ContainerConfig. docker-compose 1 reads the image's volumes there, whatever the version. */
+static json_t *inspection_json(const struct image_info *image)
+{
+    json_t *json = image_detail_json(image), *config = json_object_get(json, "Config");
+
+    (void)json_object_set_new(json, "ContainerConfig",
+                              json_is_object(config) ? json_incref(config) : json_object());
+    return json;
+}
+
 static void on_detail(void *owner, int err, const char *message, const struct image_info *image)
 {
-    on_inspected(owner, err, message, image, image_detail_json);
+    on_inspected(owner, err, message, image, inspection_json);
 }
 
 static void on_history(void *owner, int err, const char *message, const struct image_info *image)

@@ -19,6 +19,7 @@ static const struct api_member version_query[] = { SERVED("version"), END };
 static const struct api_member window_query[] = { SERVED("h"), SERVED("w"), END };
 static const struct api_member force_query[] = { SERVED("force"), END };
 static const struct api_member top_query[] = { SERVED("ps_args"), END };
+static const struct api_member rename_query[] = { SERVED("name"), END };
 static const struct api_member stop_query[] = { SERVED("signal"), SERVED("t"), END };
 
 static const struct api_member logs_query[] = {
@@ -301,6 +302,7 @@ const struct members members_table[] = {
     ROW("POST /containers/{id}/stop", stop_query, NULL),
     ROW("POST /containers/{id}/restart", stop_query, NULL),
     ROW("POST /containers/{id}/kill", members_kill_query, NULL),
+    ROW("POST /containers/{id}/rename", rename_query, NULL),
     ROW("POST /containers/{id}/attach", members_attach_query, NULL),
     ROW("POST /containers/{id}/wait", members_wait_query, NULL),
     ROW("DELETE /containers/{id}", members_remove_query, NULL),

@@ -122,6 +122,8 @@ void handle_container_unpause(struct request *r);
 void handle_container_resize(struct request *r);
 void handle_container_create(struct request *r);
 void handle_container_remove(struct request *r);
+/* container_change.c */
+void handle_container_rename(struct request *r);
 /* container_wait.c */
 void handle_container_wait(struct request *r);
 /* attach.c */

@@ -132,6 +132,15 @@ static int run_unpause(struct invocation *in)
     return act_on_each(in, "unpause", "");
 }
 
+static int run_rename(struct invocation *in)
+{
+    char *name = client_escape(in->client, in->args.positional[1]);
+    int result = act_on(in, in->args.positional[0], "rename?name=", name == NULL ? "" : name, NULL);
+
+    free(name);
+    return result;
+}
+
 static int run_wait(struct invocation *in)
 {
     int result = EXIT_OK;
@@ -306,6 +315,12 @@ const struct command container_commands[] = {
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_unpause },
+    { .name = "container rename",
+      .usage = "CONTAINER NAME",
+      .help = "rename a container",
+      .min_args = 2,
+      .max_args = 2,
+      .run = run_rename },
     { .name = "container wait",
       .usage = "CONTAINER..",
       .help = "wait until containers stop and print their exit codes",

@@ -10,6 +10,12 @@ bool container_is_paused(const struct container *c);
 
 /* Appends the operation to the queue; takes it. */
 void container_enqueue(struct container *c, struct op *op);
+/* Queues an operation of OP_STEPS; takes `op`, which begins a block from malloc(3) and has its steps,
+ * `done` and `owner`. */
+void container_enqueue_steps(struct runtime *rt, const char *id, struct op *op);
+/*   ERR_EXISTS: a container has that name */
+NODISCARD int container_check_name_free(const struct runtime *rt, const char *name,
+                                        struct fault *f);
 /* SIGKILL to a container that is being stopped. */
 void container_force(struct container *c);
 

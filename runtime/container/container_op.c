@@ -47,6 +47,36 @@ static struct op *new_op(struct runtime *rt, const char *id, enum container_op k
     return op;
 }
 
+void container_enqueue_steps(struct runtime *rt, const char *id, struct op *op)
+{
+    struct container *c = runtime_find_id(rt, id);
+
+    op->kind = OP_STEPS;
+    if (!rt->is_ready || atomic_load(&rt->closing)) {
+        op->err = fault_set(&op->fault, ERR_CLOSED, "the runtime is not open");
+    } else if (c == NULL) {
+        op->err = fault_set(&op->fault, ERR_NOT_FOUND, "No such container: %.80s", id);
+    } else {
+        container_enqueue(c, op);
+        return;
+    }
+    op->later.run = container_finish_op;
+    runtime_later(rt, &op->later);
+}
+
+int container_check_name_free(const struct runtime *rt, const char *name, struct fault *f)
+{
+    const struct container *holder = omap_get(&rt->by_name, slice_of_str(name));
+
+    if (holder == NULL)
+        return 0;
+    return fault_set(f, ERR_EXISTS,
+                     "Conflict. The container name \"/%s\" is already in use by container "
+                     "\"%s\". You have to remove (or rename) that container to be able to reuse "
+                     "that name.",
+                     name, holder->record.spec.id);
+}
+
 static int check_new(struct runtime *rt, const struct container_spec *spec, struct fault *f)
 {
     const char *name = text_of(spec->name);
@@ -60,16 +90,9 @@ static int check_new(struct runtime *rt, const struct container_spec *spec, stru
         return fault_set(f, rc, "%s", error.text);
     if (runtime_find_id(rt, spec->id) != NULL)
         return fault_set(f, ERR_EXISTS, "container %s already exists", spec->id);
-    if (name[0] != '\0' && omap_get(&rt->by_name, slice_of_str(name)) != NULL) {
-        const struct container *holder = omap_get(&rt->by_name, slice_of_str(name));
-
-        return fault_set(
-            f, ERR_EXISTS,
-            "Conflict. The container name \"/%s\" is already in use by container "
-            "\"%s\". You have to remove (or rename) that container to be able to reuse "
-            "that name.",
-            name, holder->record.spec.id);
-    }
+    rc = container_check_name_free(rt, name, f);
+    if (rc < 0)
+        return rc;
     if (rt->container_count >= CONTAINER_COUNT_MAX)
         return fault_set(f, ERR_FULL,
                          "container %s: this node has %d containers already; remove some", spec->id,

@@ -70,6 +70,9 @@ static void run_op(struct work *w)
     case OP_REMOVE:
         op->err = launch_remove(c, op->how, &op->fault);
         return;
+    case OP_STEPS:
+        op->err = op->steps->run(op);
+        return;
     }
     UNREACHABLE("all kinds are above");
 }
@@ -163,6 +166,10 @@ static void on_op_run(struct work *w)
     case OP_REMOVE:
         if (after_remove(op))
             return;
+        break;
+    case OP_STEPS:
+        op->steps->finish(op);
+        end_op(op, op->err);
         break;
     }
     if (c->end_seen)
@@ -259,6 +266,17 @@ bool container_is_paused(const struct container *c)
     return container_is_running(c) && c->state.paused;
 }
 
+static bool begin_steps(struct op *op)
+{
+    int rc = op->steps->begin(op);
+
+    if (rc < 0)
+        end_op(op, rc);
+    else
+        submit(op);
+    return rc < 0;
+}
+
 /* Begins the operation, which is now at the head; true when it has finished already. */
 static bool begin_op(struct op *op)
 {
@@ -316,6 +334,8 @@ static bool begin_op(struct op *op)
         else
             submit(op);
         return false;
+    case OP_STEPS:
+        return begin_steps(op);
     }
     UNREACHABLE("all kinds are above");
 }

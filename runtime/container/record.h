@@ -1,6 +1,6 @@
 /* runtime/container/record.h - A container on disk: STATE/containers/ID/{spec,state}.
  *
- * `spec` is written once, when the container is created; `state` is replaced as a whole at each
+ * `spec` is written when the container is created or changed; `state` is replaced as a whole at each
  * step of its life. docs/formats/runtime.md describes both. Neither has the bytes of secrets.
  * Functions block; any thread. */
 #ifndef RUNTIME_CONTAINER_RECORD_H

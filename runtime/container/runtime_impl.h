@@ -105,6 +105,16 @@ enum container_op {
     OP_PAUSE,
     OP_UNPAUSE,
     OP_REMOVE,
+    OP_STEPS, /* leaves the state as it is, and brings its own code */
+};
+
+struct op;
+
+/* Of OP_STEPS. An error is in op->fault. */
+struct op_steps {
+    int (*begin)(struct op *op);   /* on the loop, at its turn; an error ends the operation */
+    int (*run)(struct op *op);     /* on a thread */
+    void (*finish)(struct op *op); /* on the loop, after `run`, whose result is op->err */
 };
 
 /* One operation in a container's queue. */
@@ -117,6 +127,7 @@ struct op {
     int signal;        /* STOP */
     uint64_t grace_ns; /* STOP */
     enum container_remove how;
+    const struct op_steps *steps;
     runtime_done done;
     void *owner;
     int err;
@@ -137,7 +148,8 @@ struct container {
     struct path run_dir;   /* RUN/containers/ID, the bundle while it runs */
     char cgroup_path[384];
 
-    /* constant once created; threads may read them during an operation */
+    /* constant once created, but for what change.c changes; threads may read them during an
+     * operation */
     struct container_record record;
     struct image_config image;
     struct layer layers[LAYER_COUNT_MAX];

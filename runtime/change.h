@@ -1,0 +1,14 @@
+/* runtime/change.h - Changes of an existing container, running or not.
+ *
+ * The rules of runtime.h apply. A change is on disk when `done` reports success. */
+#ifndef RUNTIME_CHANGE_H
+#define RUNTIME_CHANGE_H
+
+#include "runtime/runtime.h"
+
+/*   ERR_EXISTS   the name is in use
+ *   ERR_INVALID  it is not a valid name, or the present one */
+void runtime_container_rename(struct runtime *rt, const char *id, const char *name,
+                              runtime_done done, void *owner);
+
+#endif /* RUNTIME_CHANGE_H */

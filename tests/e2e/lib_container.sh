@@ -1,0 +1,30 @@
+# shellcheck shell=bash
+# One host with an image, for tests of single containers with the stock client. Source it, then: host_up.
+. ./lib_cluster.sh
+
+host_up() { # [PROGRAM..]: what else the test needs
+    type -P docker >/dev/null || skip "docker is not installed"
+    need jq "$@"
+    cluster_up 1
+    make_image
+    shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
+}
+
+docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
+on_host() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; } # with its mounts
+once() { docker run --rm --network none "$@"; }
+start() { expect_exit 0 docker run -d --network none --name "$@" web:1 sleep 1000; } # NAME [OPTION..]
+
+prints() { # TEXT COMMAND..
+    expect_exit 0 "${@:2}"
+    expect_output "$1"
+}
+inspected() { # CONTAINER CONDITION
+    expect_exit 0 docker inspect "$1"
+    expect_json ".[0] | $2"
+}
+daemon_restart() { # SIGNAL [OPTION..]
+    kill "-$1" "$(cat "$WORK/1/pid")"
+    within 30 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
+    daemon_start 1 "${@:2}"
+}

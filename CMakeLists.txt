@@ -148,8 +148,9 @@ shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_hos
   LIBS PkgConfig::CURL PkgConfig::ARCHIVE)
 shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base runtime_host)
+shoal_library(runtime_copy DIR runtime/copy USES base runtime_spec runtime_host LIBS PkgConfig::ARCHIVE)
 shoal_library(runtime_container DIR runtime/container
-  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log
+  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_calls DIR runtime/calls
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_container)

@@ -32,6 +32,11 @@
 #define SECCOMP_PROGRAMS_MAX      16
 #define SECCOMP_PROGRAM_BYTES_MAX (32 * KIB)
 
+#define COPY_DEPTH_MAX       256          /* of directories in a copy; each needs two descriptors */
+#define COPY_STALL_MS        (300 * 1000) /* a copy whose client does nothing occupies a thread */
+#define COPY_NOTES_BYTES_MAX (256 * MIB)  /* names of directories, whose times are set last */
+#define CHANGES_BYTES_MAX    (16 * MIB)   /* of the paths that a container has changed */
+
 #define HEALTH_OUTPUT_MAX    4096
 #define EXEC_COUNT_MAX       256       /* running at once, all containers */
 #define STREAM_QUEUE_MAX     (1 * MIB) /* input waiting for one exec or attach */

@@ -65,6 +65,7 @@ struct upload {
 struct stream {
     bool open;
     bool ended;
+    bool failed; /* its end closes the connection, so that the client sees an error */
     bool held;
     struct buf out;
     void *source; /* of the handler that made the stream */

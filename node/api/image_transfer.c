@@ -1,22 +1,20 @@
 /* node/api/image_transfer.c - Images in and out: load, import, pull, save.
  *
  * Archives stream through a socket pair between the connection and the runtime's own threads:
- * upload.c on the way in, struct pump on the way out. */
+ * upload.c on the way in, download.c on the way out. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/attr.h"
 #include "base/err.h"
 #include "node/api/api_impl.h"
 #include "node/api/auth.h"
+#include "node/api/download.h"
 #include "node/api/image_json.h"
 #include "node/api/platform.h"
 
 #define NAMES_MAX    128 /* of one save */
 #define NAME_LEN_MAX 512
-#define PUMP_BYTES   (64 * KIB)
 
 /* --- Load ----------------------------------------------------------------------------------- */
 
@@ -290,117 +288,13 @@ void handle_image_create(struct request *r)
 
 /* --- Save ----------------------------------------------------------------------------------- */
 
-/* Bytes that the runtime writes to one end go to the client from the other. The answer begins with
- * the first of them, so that an unknown image is still a clear error. */
-struct pump {
-    uv_poll_t poll; /* first: freed as it */
-    struct request *r;
-    int fd;
-};
-
-static void on_readable(uv_poll_t *poll, int status, int events);
-
-static void on_pump_closed(uv_handle_t *handle)
-{
-    struct pump *p = handle->data;
-
-    (void)close(p->fd); /* was only read */
-    request_release(p->r);
-    free(p);
-}
-
-static void close_pump(struct pump *p)
-{
-    p->r->stream.source = NULL;
-    (void)uv_poll_stop(&p->poll); /* cannot fail */
-    uv_close((uv_handle_t *)&p->poll, on_pump_closed);
-}
-
-static void hold_pump(struct request *r)
-{
-    struct pump *p = r->stream.source;
-
-    if (p != NULL)
-        (void)uv_poll_stop(&p->poll); /* cannot fail */
-}
-
-static void resume_pump(struct request *r)
-{
-    struct pump *p = r->stream.source;
-
-    if (p != NULL && uv_poll_start(&p->poll, UV_READABLE, on_readable) < 0)
-        stream_end(r);
-}
-
-static void abandon_pump(struct request *r)
-{
-    if (r->stream.source != NULL)
-        close_pump(r->stream.source);
-}
-
-static void on_readable(uv_poll_t *poll, int status, int events)
-{
-    struct pump *p = poll->data;
-    struct request *r = p->r;
-    uint8_t bytes[PUMP_BYTES];
-    ssize_t n;
-
-    (void)status; /* shows at the read */
-    (void)events;
-    n = read(p->fd, bytes, sizeof(bytes));
-    if (n < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
-    if (n > 0 && !r->stream.open && !request_is_over(r))
-        (void)stream_open(r, "application/x-tar"); /* shows at the write */
-    if (n > 0 && stream_write(r, slice_of(bytes, (size_t)n), slice_of("", 0)))
-        return;
-    close_pump(p);
-    stream_end(r);
-}
-
-/* All that was written is in the pair by now, or read. Once bytes have gone to the client a failure
- * can only show as an archive that is cut short. */
-static void on_saved(void *owner, int err, const char *message)
-{
-    struct request *r = owner;
-
-    if (!request_is_over(r) && err < 0)
-        reply_error(r, err, message);
-    request_release(r);
-}
-
 static void save(struct request *r, const char *const *names)
 {
     struct runtime *rt = request_runtime(r);
-    struct pump *p;
-    int fds[2];
+    int fd = rt != NULL ? download_open(r) : -1;
 
-    if (rt == NULL)
-        return;
-    p = calloc(1, sizeof(*p));
-    if (p == NULL || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0) {
-        free(p);
-        reply_error(r, -ENOMEM, NULL);
-        return;
-    }
-    p->r = r;
-    p->fd = fds[0];
-    if (uv_poll_init(r->api->cfg.loop, &p->poll, p->fd) < 0) {
-        (void)close(fds[0]); /* nothing was written */
-        (void)close(fds[1]);
-        free(p);
-        reply_error(r, -ENOMEM, NULL);
-        return;
-    }
-    p->poll.data = p;
-    request_hold(r); /* of the pump */
-    r->stream.source = p;
-    r->stream.on_hold = hold_pump;
-    r->stream.on_resume = resume_pump;
-    r->stream.on_gone = abandon_pump;
-    resume_pump(r);
-    request_hold(r);
-    runtime_image_save(rt, names, fds[1], on_saved, r);
+    if (fd >= 0)
+        runtime_image_save(rt, names, fd, download_done, r);
 }
 
 void handle_image_save(struct request *r)

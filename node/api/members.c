@@ -20,6 +20,13 @@ static const struct api_member window_query[] = { SERVED("h"), SERVED("w"), END 
 static const struct api_member force_query[] = { SERVED("force"), END };
 static const struct api_member top_query[] = { SERVED("ps_args"), END };
 static const struct api_member rename_query[] = { SERVED("name"), END };
+static const struct api_member path_query[] = { SERVED("path"), END };
+static const struct api_member copy_in_query[] = {
+    SERVED("path"),
+    SERVED("noOverwriteDirNonDir"),
+    SERVED("copyUIDGID"),
+    END,
+};
 static const struct api_member stop_query[] = { SERVED("signal"), SERVED("t"), END };
 
 static const struct api_member logs_query[] = {
@@ -295,6 +302,9 @@ const struct members members_table[] = {
     ROW("POST /containers/create", members_create_query, members_container_create_body),
     ROW("GET /containers/{id}/json", members_container_inspect_query, NULL),
     ROW("GET /containers/{id}/top", top_query, NULL),
+    ROW("HEAD /containers/{id}/archive", path_query, NULL),
+    ROW("GET /containers/{id}/archive", path_query, NULL),
+    ROW("PUT /containers/{id}/archive", copy_in_query, NULL),
     ROW("GET /containers/{id}/logs", logs_query, NULL),
     ROW("GET /containers/{id}/stats", members_stats_query, NULL),
     ROW("POST /containers/{id}/resize", window_query, NULL),

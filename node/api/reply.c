@@ -193,7 +193,7 @@ static ssize_t read_stream(void *cls, uint64_t pos, char *out, size_t max)
 
     (void)pos;
     if (len == 0 && s->ended)
-        return MHD_CONTENT_READER_END_OF_STREAM;
+        return s->failed ? MHD_CONTENT_READER_END_WITH_ERROR : MHD_CONTENT_READER_END_OF_STREAM;
     if (len == 0) {
         request_suspend(r);
         return 0;

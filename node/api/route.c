@@ -86,6 +86,11 @@ static const struct route routes[] = {
     { "GET", "containers/*/logs", ROUTE_LOCAL, handle_container_logs },
     { "GET", "containers/*/stats", ROUTE_LOCAL, handle_container_stats },
     { "GET", "containers/*/top", ROUTE_LOCAL, handle_container_top },
+    { "HEAD", "containers/*/archive", ROUTE_LOCAL, handle_container_path },
+    { "GET", "containers/*/archive", ROUTE_LOCAL, handle_container_copy_out },
+    { "PUT", "containers/*/archive", ROUTE_UPLOAD, handle_container_copy_in },
+    { "GET", "containers/*/export", ROUTE_LOCAL, handle_container_export },
+    { "GET", "containers/*/changes", ROUTE_LOCAL, handle_container_changes },
     { "POST", "containers/*/stop", ROUTE_LOCAL, handle_container_stop },
     { "POST", "containers/*/start", ROUTE_LOCAL, handle_container_start },
     { "POST", "containers/*/restart", ROUTE_LOCAL, handle_container_restart },
@@ -217,7 +222,6 @@ const struct route *route_find(const char *method, char *path, char *args[ROUTE_
 #define NO_BUILD                                                                              \
     "building images is not supported; build elsewhere, then load the image or push it to a " \
     "registry"
-#define NO_COPY "copying files is not supported; mount a volume, or run tar with exec"
 #define NO_LINK "changing the networks of a container is not supported; set them at creation"
 
 static const struct {
@@ -231,9 +235,6 @@ static const struct {
     { "GET", "containers/*/attach/ws",
       "attaching over a WebSocket is not supported; use POST /containers/ID/attach" },
     { "PUT", "volumes/*", "cluster volumes (CSI) are not supported" },
-    { NULL, "containers/*/archive", NO_COPY },
-    { "GET", "containers/*/export", NO_COPY },
-    { "GET", "containers/*/changes", "listing changed files of a container is not supported" },
     { "POST", "containers/*/update",
       "changing a container's limits is not supported; create another one, or update its service" },
     { "POST", "networks/*/connect", NO_LINK },

@@ -124,6 +124,12 @@ void handle_container_create(struct request *r);
 void handle_container_remove(struct request *r);
 /* container_change.c */
 void handle_container_rename(struct request *r);
+/* container_files.c */
+void handle_container_path(struct request *r);
+void handle_container_copy_out(struct request *r);
+void handle_container_copy_in(struct request *r);
+void handle_container_export(struct request *r);
+void handle_container_changes(struct request *r);
 /* container_wait.c */
 void handle_container_wait(struct request *r);
 /* attach.c */

@@ -52,15 +52,12 @@ static void read_in_root(int root_fd, const char *path, struct buf *out)
     close(fd);
 }
 
-int launch_user(const struct container *c, const char *user_text, const struct str_list *groups,
-                struct user *out, struct fault *f)
+int launch_user_in(int root, const char *user_text, const struct str_list *groups, struct user *out,
+                   struct fault *f)
 {
-    int root = open_root(c);
     struct buf passwd, group;
     int rc;
 
-    if (root < 0)
-        return fault_system(f, root, "root file system");
     buf_init(&passwd, USERDB_BYTES_MAX);
     buf_init(&group, USERDB_BYTES_MAX);
     read_in_root(root, "/etc/passwd", &passwd);
@@ -68,6 +65,18 @@ int launch_user(const struct container *c, const char *user_text, const struct s
     rc = user_resolve(user_text, groups, buf_slice(&passwd), buf_slice(&group), out, f);
     buf_deinit(&passwd);
     buf_deinit(&group);
+    return rc;
+}
+
+int launch_user(const struct container *c, const char *user_text, const struct str_list *groups,
+                struct user *out, struct fault *f)
+{
+    int root = open_root(c);
+    int rc;
+
+    if (root < 0)
+        return fault_system(f, root, "root file system");
+    rc = launch_user_in(root, user_text, groups, out, f);
     close(root);
     return rc;
 }
@@ -93,12 +102,6 @@ struct path bundle_subpath(const struct container *c, size_t mount)
 {
     return path_of("%s/subpath.%zu", c->run_dir.text, mount);
 }
-
-struct sources {
-    struct spec_source *items;
-    struct path *paths;
-    size_t count;
-};
 
 /* A part of a volume is opened in the volume, so that no link leads out of it, and mounted in the
  * bundle. Its path would not do: the OCI runtime would follow links on the host, and other containers
@@ -219,8 +222,7 @@ void bundle_unuse_volumes(const struct container *c, size_t mount_count, size_t 
     }
 }
 
-/* All sources, or none in use. The caller frees both arrays in any case. */
-static int find_sources(struct container *c, struct sources *out, struct fault *f)
+int bundle_find_sources(struct container *c, struct sources *out, struct fault *f)
 {
     const struct container_spec *spec = &c->record.spec;
     size_t max = spec->mounts.count + c->record.volumes.count, image_count = 0;
@@ -468,7 +470,7 @@ int bundle_prepare(struct container *c, struct fault *f)
     if (rc == 0)
         rc = write_configs(c, f);
     if (rc == 0)
-        rc = find_sources(c, &sources, f);
+        rc = bundle_find_sources(c, &sources, f);
     if (rc == 0) {
         rc = write_config_json(c, &sources, f);
         if (rc < 0)

@@ -36,6 +36,8 @@ static void end_op(struct op *op, int err)
     CHECK(c->busy);
     list_remove(&op->link);
     c->busy = false;
+    if (op->kind == OP_REMOVE)
+        atomic_store(&c->removing, false);
     op->err = err;
     if (err == 0)
         op->fault.text[0] = '\0';
@@ -347,9 +349,14 @@ void container_pump(struct container *c)
         struct list *head = list_first(&c->ops);
         struct op *op;
 
+        if (head == NULL && !container_is_running(c))
+            container_wake_waiters(c); /* none of the operations has started it */
         if (head == NULL || c->on_thread || c->collecting || atomic_load(&c->rt->closing))
             return;
         op = CONTAINER_OF(head, struct op, link);
+        if (c->view != NULL && !container_is_running(c) &&
+            (op->kind == OP_START || op->kind == OP_REMOVE))
+            return;    /* view_unref() calls again */
         if (c->busy) { /* a stop or removal that waited for the exit */
             if (container_is_running(c))
                 return;

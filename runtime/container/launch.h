@@ -15,6 +15,15 @@ NODISCARD int launch_read_exit_code(const struct container *c, uint32_t *out);
 /* bundle.c: everything up to config.json, volumes in use. Undone by launch_clean_up() and
  * bundle_unuse_volumes(). */
 NODISCARD int bundle_prepare(struct container *c, struct fault *f);
+
+struct sources {
+    struct spec_source *items;
+    struct path *paths;
+    size_t count;
+};
+/* Of all mounts, or no volume is in use. Needs the root file system. The caller frees both arrays in
+ * any case. */
+NODISCARD int bundle_find_sources(struct container *c, struct sources *out, struct fault *f);
 /* Where a part of a volume is mounted, for the mount with that index. */
 struct path bundle_subpath(const struct container *c, size_t mount);
 /* Of the first so many mounts and image volumes; SIZE_MAX = all. */

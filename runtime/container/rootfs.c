@@ -9,6 +9,8 @@
 
 #define LOWEST_LAYER 0ULL /* no layer of an image has this number */
 
+enum overlay_kind { WRITABLE, IMAGE_ONLY };
+
 /* Running containers may use the layer, so existing files are not changed. */
 static int make_file(const char *path)
 {
@@ -36,15 +38,18 @@ int rootfs_make_lowest(const struct runtime *rt, struct fault *f)
 
 /* A ":" in a path would separate two lower directories, so layers are named by numbers and the state
  * directory by a descriptor. */
-static size_t write_options(const struct container *c, int state_fd, int layers_fd, char *out,
-                            size_t cap)
+static size_t write_options(const struct container *c, enum overlay_kind kind, int state_fd,
+                            int layers_fd, char *out, size_t cap)
 {
     const char *id = c->record.spec.id;
-    size_t len = (size_t)snprintf(out, cap,
-                                  "upperdir=/proc/self/fd/%d/containers/%s/upper,"
-                                  "workdir=/proc/self/fd/%d/containers/%s/work,lowerdir=",
-                                  state_fd, id, state_fd, id);
+    size_t len = 0;
 
+    if (kind == WRITABLE)
+        len = (size_t)snprintf(out, cap,
+                               "upperdir=/proc/self/fd/%d/containers/%s/upper,"
+                               "workdir=/proc/self/fd/%d/containers/%s/work,",
+                               state_fd, id, state_fd, id);
+    len += (size_t)snprintf(out + len, cap - len, "lowerdir=");
     for (size_t i = c->layer_count; i-- > 0 && len < cap;)
         len += (size_t)snprintf(out + len, cap - len, "/proc/self/fd/%d/%llu/root:", layers_fd,
                                 (unsigned long long)c->layers[i].number);
@@ -54,12 +59,12 @@ static size_t write_options(const struct container *c, int state_fd, int layers_
     return len;
 }
 
-static int mount_at(const struct container *c, const char *target, int state_fd, int layers_fd,
-                    struct fault *f)
+static int mount_at(const struct container *c, enum overlay_kind kind, const char *target,
+                    int state_fd, int layers_fd, struct fault *f)
 {
     char options[4096]; /* the kernel takes no more */
 
-    if (write_options(c, state_fd, layers_fd, options, sizeof(options)) >= sizeof(options))
+    if (write_options(c, kind, state_fd, layers_fd, options, sizeof(options)) >= sizeof(options))
         return fault_set(f, ERR_TOO_LARGE,
                          "the image has more layers than one overlay mount can have");
     if (mount("overlay", target, "overlay", 0, options) < 0)
@@ -67,24 +72,34 @@ static int mount_at(const struct container *c, const char *target, int state_fd,
     return 0;
 }
 
-int rootfs_mount(const struct container *c, struct fault *f)
+static int mount_overlay(const struct container *c, enum overlay_kind kind, const char *target,
+                         struct fault *f)
 {
-    struct path target = path_of("%s/rootfs", c->run_dir.text);
     const char *state = c->rt->state_dir.text;
-    int rc = dir_make(target.text, 0755);
+    int rc = dir_make(target, 0755);
     int state_fd, layers_fd;
 
     if (rc < 0)
-        return fault_system(f, rc, "%s", target.text);
+        return fault_system(f, rc, "%s", target);
     state_fd = open(state, O_PATH | O_DIRECTORY | O_CLOEXEC);
     layers_fd = state_fd < 0 ? -1 : openat(state_fd, "layers", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (layers_fd < 0)
         rc = fault_system(f, -errno, "%s/layers", state);
     else
-        rc = mount_at(c, target.text, state_fd, layers_fd, f);
+        rc = mount_at(c, kind, target, state_fd, layers_fd, f);
     if (layers_fd >= 0)
         close(layers_fd);
     if (state_fd >= 0)
         close(state_fd);
     return rc;
+}
+
+int rootfs_mount(const struct container *c, struct fault *f)
+{
+    return mount_overlay(c, WRITABLE, path_of("%s/rootfs", c->run_dir.text).text, f);
+}
+
+int rootfs_mount_image(const struct container *c, const char *target, struct fault *f)
+{
+    return mount_overlay(c, IMAGE_ONLY, target, f);
 }

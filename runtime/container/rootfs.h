@@ -15,4 +15,7 @@ NODISCARD int rootfs_make_lowest(const struct runtime *rt, struct fault *f);
 /* At rootfs/ in the bundle. On a thread. */
 NODISCARD int rootfs_mount(const struct container *c, struct fault *f);
 
+/* The image alone, read-only, at `target`. It must have a layer. */
+NODISCARD int rootfs_mount_image(const struct container *c, const char *target, struct fault *f);
+
 #endif /* RUNTIME_CONTAINER_ROOTFS_H */

@@ -240,6 +240,11 @@ void runtime_close_rest(struct runtime *rt)
 {
     bool empty = rt->container_count == 0;
 
+    LIST_EACH(it, &rt->containers)
+    {
+        /* Those that were queued behind an operation on a thread. */
+        container_abort_ops(CONTAINER_OF(it, struct container, link));
+    }
     while (!list_is_empty(&rt->later))
         runtime_run_later(rt);
     while (!list_is_empty(&rt->containers))

@@ -24,6 +24,7 @@
 
 struct container;
 struct health;
+struct view;
 
 /* A completion that runs later: done() is never called from within the call itself. */
 struct later {
@@ -182,6 +183,8 @@ struct container {
     unsigned open_handles;
     bool freed; /* memory goes with the last handle */
     struct health *health;
+    struct view *view;    /* while its files are being copied */
+    atomic_bool removing; /* for threads too: cancels those copies */
     char health_output[HEALTH_OUTPUT_MAX + 1];
 };
 
@@ -212,6 +215,8 @@ NODISCARD int launch_load_image(struct container *c, struct fault *f);
 void launch_spec_input(const struct container *c, struct spec_input *in);
 NODISCARD int launch_user(const struct container *c, const char *user_text,
                           const struct str_list *groups, struct user *out, struct fault *f);
+NODISCARD int launch_user_in(int root, const char *user_text, const struct str_list *groups,
+                             struct user *out, struct fault *f);
 void launch_netns_path(const struct container *c, char out[PATH_TEXT_MAX]);
 
 /* health.c */

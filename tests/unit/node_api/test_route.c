@@ -81,9 +81,7 @@ TEST(test_unsupported_paths_have_a_message)
         const char *method, *path, *part; /* NULL: no such path */
     } cases[] = {
         { "POST", "build", "building images is not supported" },
-        { "PUT", "containers/a/archive", "run tar with exec" },
-        { "HEAD", "containers/a/archive", "run tar with exec" },
-        { "GET", "containers/a/changes", "listing changed files" },
+        { "GET", "containers/a/attach/ws", "over a WebSocket" },
         { "GET", "images/search", "pull by name" },
         { "POST", "plugins/a/enable", "plugins are not supported" },
         { "GET", "build", NULL },

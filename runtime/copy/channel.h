@@ -1,0 +1,25 @@
+/* runtime/copy/channel.h - A stream socket for a thread, whose waits are bounded and can be cancelled. */
+#ifndef RUNTIME_COPY_CHANNEL_H
+#define RUNTIME_COPY_CHANNEL_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "base/attr.h"
+#include "base/slice.h"
+
+struct channel {
+    int socket;
+    bool (*is_cancelled)(void *arg);
+    void *arg;
+    int err; /* the first: ERR_CLOSED (cancelled), ERR_TIMEOUT (COPY_STALL_MS), -EPIPE .. */
+};
+
+/* The number of bytes, which may be less than asked for; -1: see `err`. */
+NODISCARD ssize_t channel_send(struct channel *c, struct slice bytes);
+NODISCARD ssize_t channel_receive(struct channel *c, void *out, size_t cap); /* 0 at the end */
+
+/* Returns `err`, after a look whether it was cancelled. */
+NODISCARD int channel_check(struct channel *c);
+
+#endif /* RUNTIME_COPY_CHANNEL_H */

@@ -1,0 +1,34 @@
+/* runtime/copy/tar.h - Trees of a container to and from tar archives. Blocks.
+ *
+ * libarchive reads and writes the format. Its functions for disks are not used: they take paths, which
+ * a running container can redirect to the host with a symbolic link. */
+#ifndef RUNTIME_COPY_TAR_H
+#define RUNTIME_COPY_TAR_H
+
+#include <string.h>
+
+#include "base/fault.h"
+#include "runtime/copy/channel.h"
+
+/* Sends the file or tree `fd`, named `top`; NULL: only what is in it. Sockets are left out. */
+NODISCARD int tar_send(int fd, const char *top, struct channel *to, struct fault *f);
+
+struct tar_target {
+    int root_fd;     /* all names are resolved as if this were "/" */
+    const char *dir; /* where the entries go */
+    bool keep_kinds; /* no directory replaces a file, and no file a directory */
+    bool has_owner;  /* that replaces those of the entries */
+    uid_t uid;
+    gid_t gid;
+};
+
+/*   ERR_MALFORMED, ERR_INVALID (keep_kinds), -EROFS, -ENOSPC .. */
+NODISCARD int tar_receive(const struct tar_target *target, struct channel *from, struct fault *f);
+
+/* The others belong to the host or steer its file systems. */
+static inline bool tar_keeps_xattr(const char *name)
+{
+    return strncmp(name, "user.", 5) == 0 || strcmp(name, "security.capability") == 0;
+}
+
+#endif /* RUNTIME_COPY_TAR_H */

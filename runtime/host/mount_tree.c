@@ -1,0 +1,69 @@
+/* By system call numbers: glibc has these functions only since 2.36. */
+#include "runtime/host/mount_tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/mount.h>
+#include <sched.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <uv.h>
+
+#include "base/check.h"
+
+int mount_tree_copy(const char *path, unsigned flags)
+{
+    struct mount_attr attr = { .attr_set = MOUNT_ATTR_NODEV, .propagation = MS_PRIVATE };
+    int recursive = (flags & MOUNT_TREE_RECURSIVE) != 0 ? AT_RECURSIVE : 0;
+    int fd = (int)syscall(SYS_open_tree, AT_FDCWD, path,
+                          OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | recursive);
+    int rc;
+
+    if (fd < 0)
+        return -errno;
+    if ((flags & MOUNT_TREE_READ_ONLY) != 0)
+        attr.attr_set |= MOUNT_ATTR_RDONLY;
+    if (syscall(SYS_mount_setattr, fd, "", AT_EMPTY_PATH | AT_RECURSIVE, &attr, sizeof(attr)) == 0)
+        return fd;
+    rc = -errno;
+    close(fd);
+    return rc;
+}
+
+struct visit {
+    int pidfd;
+    int result;
+};
+
+/* This thread's "/" becomes the container's, so it must do nothing that could load a library. */
+static void visit_main(void *arg)
+{
+    struct visit *v = arg;
+
+    if (unshare(CLONE_FS) < 0 || setns(v->pidfd, CLONE_NEWNS) < 0)
+        v->result = -errno;
+    else
+        v->result = mount_tree_copy("/", MOUNT_TREE_RECURSIVE);
+}
+
+/* The kernel copies only mounts of the caller's own namespace. */
+int mount_tree_of_process(int pidfd)
+{
+    struct visit v = { .pidfd = pidfd };
+    uv_thread_t thread;
+    int rc = uv_thread_create(&thread, visit_main, &v);
+
+    if (rc < 0)
+        return rc;
+    CHECK(uv_thread_join(&thread) == 0);
+    return v.result;
+}
+
+int mount_tree_attach(int tree_fd, int target_fd)
+{
+    long rc = syscall(SYS_move_mount, tree_fd, "", target_fd, "",
+                      MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH);
+
+    return rc < 0 ? -errno : 0;
+}

@@ -11,4 +11,10 @@
 void runtime_container_rename(struct runtime *rt, const char *id, const char *name,
                               runtime_done done, void *owner);
 
+/* Changes limits, at once if it runs: resources_merge() of spec/resources.h says how.
+ *   ERR_INVALID  a value, or the kernel refuses it */
+void runtime_container_update(struct runtime *rt, const char *id,
+                              const struct container_limits *change, runtime_done done,
+                              void *owner);
+
 #endif /* RUNTIME_CHANGE_H */

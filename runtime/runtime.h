@@ -119,8 +119,9 @@ NODISCARD int runtime_open(const struct runtime_config *config, struct runtime *
 void runtime_close(struct runtime *rt, void (*on_closed)(void *owner), void *owner);
 
 struct runtime_host {
-    const char *oci_runtime;   /* "crun 1.8.1" */
-    const char *cgroup_layout; /* "v1", "v2" or "hybrid" */
+    const char *oci_runtime;    /* "crun 1.8.1" */
+    const char *cgroup_layout;  /* "v1", "v2" or "hybrid" */
+    const char *memory_warning; /* why memory limits have no effect; NULL = they have */
 };
 /* Borrows until runtime_close(). Valid after on_ready. */
 const struct runtime_host *runtime_host(const struct runtime *rt);

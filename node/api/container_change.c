@@ -1,19 +1,23 @@
 /* node/api/container_change.c - Requests that change an existing container. */
+#include "node/api/container_change.h"
+
 #include <stdio.h>
 
 #include "node/api/api_impl.h"
 #include "runtime/change.h"
 
-struct change {
+FIELDS_DEFINE(container_update, CONTAINER_UPDATE_FIELDS);
+
+struct changing {
     char id[CONTAINER_ID_LEN_MAX + 1];
     char old_name[CONTAINER_NAME_LEN_MAX + 2];
 };
 
 /* NULL: answered. */
-static const struct change *begin_change(struct request *r)
+static const struct changing *begin_change(struct request *r)
 {
     const struct container_info *info = request_container(r);
-    struct change *c = info == NULL ? NULL : request_state(r, sizeof(*c));
+    struct changing *c = info == NULL ? NULL : request_state(r, sizeof(*c));
 
     if (c == NULL)
         return NULL;
@@ -26,7 +30,7 @@ static const struct change *begin_change(struct request *r)
 static void on_renamed(void *owner, int err, const char *message)
 {
     struct request *r = owner;
-    const struct change *c = r->state;
+    const struct changing *c = r->state;
     const struct container_info *info = runtime_container_inspect(r->api->cfg.runtime, c->id);
 
     if (err == 0 && info != NULL)
@@ -36,7 +40,7 @@ static void on_renamed(void *owner, int err, const char *message)
 
 void handle_container_rename(struct request *r)
 {
-    const struct change *c = begin_change(r);
+    const struct changing *c = begin_change(r);
     const char *name = request_query(r, "name");
 
     if (c == NULL)
@@ -44,4 +48,49 @@ void handle_container_rename(struct request *r)
     name = name == NULL ? "" : name + (name[0] == '/');
     request_hold(r);
     runtime_container_rename(r->api->cfg.runtime, c->id, name, on_renamed, r);
+}
+
+void container_warn_of_limits(struct request *r, const struct container_limits *limits)
+{
+    const char *warning = runtime_host(r->api->cfg.runtime)->memory_warning;
+
+    if (warning != NULL && (limits->memory_bytes > 0 || limits->memory_reservation_bytes > 0))
+        (void)json_array_append_new(r->warnings, json_string(warning)); /* the log has it too */
+}
+
+static void on_updated(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    const struct changing *c = r->state;
+    const struct container_info *info = runtime_container_inspect(r->api->cfg.runtime, c->id);
+
+    if (err == 0 && info != NULL)
+        events_container(r->api, "update", info, NULL, NULL);
+    reply_result_json(r, err, message, MHD_HTTP_OK,
+                      json_pack("{s:o}", "Warnings", request_warnings(r)));
+}
+
+void handle_container_update(struct request *r)
+{
+    const struct changing *c = begin_change(r);
+    struct container_update msg = { 0 };
+    struct container_limits limits;
+
+    if (c == NULL || !request_parse(r, &container_update_type, &msg))
+        return;
+    limits = (struct container_limits){ .memory_bytes = msg.memory,
+                                        .memory_reservation_bytes = msg.reservation,
+                                        .memory_swap_bytes = msg.memory_swap,
+                                        .nano_cpus = msg.nano_cpus,
+                                        .cpu_shares = msg.cpu_shares,
+                                        .cpu_period_us = msg.cpu_period_us,
+                                        .cpu_quota_us = msg.cpu_quota_us,
+                                        .cpuset_cpus = msg.cpuset_cpus,
+                                        .cpuset_mems = msg.cpuset_mems };
+    if (msg.pids != NULL)
+        limits.pids = *msg.pids > 0 ? *msg.pids : -1;
+    container_warn_of_limits(r, &limits);
+    request_hold(r);
+    runtime_container_update(r->api->cfg.runtime, c->id, &limits, on_updated, r);
+    fields_deinit(&container_update_type, &msg);
 }

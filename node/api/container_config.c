@@ -256,10 +256,13 @@ static json_t *limits_json(const struct container_spec *s)
     /* Without a value of its own there is as much swap as memory, and MemorySwap is the sum. */
     int64_t swap = l->memory_swap_bytes != 0 ? l->memory_swap_bytes : 2 * l->memory_bytes;
 
-    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:o}", "NanoCpus", (json_int_t)l->nano_cpus,
-                     "CpuShares", (json_int_t)l->cpu_shares, "Memory", (json_int_t)l->memory_bytes,
-                     "MemoryReservation", (json_int_t)l->memory_reservation_bytes, "MemorySwap",
-                     (json_int_t)swap, "PidsLimit", (json_int_t)l->pids, "ShmSize",
+    return json_pack("{s:I,s:I,s:s,s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:o}", "CpuQuota",
+                     (json_int_t)l->cpu_quota_us, "CpuPeriod", (json_int_t)l->cpu_period_us,
+                     "CpusetCpus", text_of(l->cpuset_cpus), "CpusetMems", text_of(l->cpuset_mems),
+                     "NanoCpus", (json_int_t)l->nano_cpus, "CpuShares", (json_int_t)l->cpu_shares,
+                     "Memory", (json_int_t)l->memory_bytes, "MemoryReservation",
+                     (json_int_t)l->memory_reservation_bytes, "MemorySwap", (json_int_t)swap,
+                     "PidsLimit", (json_int_t)l->pids, "ShmSize",
                      (json_int_t)(s->shm_bytes > 0 ? s->shm_bytes : SHM_BYTES_DEFAULT), "Ulimits",
                      ulimits_json(s));
 }

@@ -128,22 +128,16 @@ static int take_hosts(const struct create_host *h, struct container_spec *spec, 
     return 0;
 }
 
-/* CpuQuota is CPU time in each CpuPeriod; NanoCpus is the same as a rate. */
-static int64_t nano_cpus_of(const struct create_host *h)
-{
-    int64_t period = h->cpu_period_us > 0 ? h->cpu_period_us : 100000;
-
-    return h->nano_cpus > 0 || h->cpu_quota_us <= 0
-               ? h->nano_cpus
-               : (int64_t)((double)h->cpu_quota_us * 1e9 / (double)period);
-}
-
-static void take_limits(const struct create_host *h, struct container_spec *spec)
+static void take_limits(struct create_host *h, struct container_spec *spec)
 {
     spec->limits.memory_bytes = h->memory;
     spec->limits.memory_reservation_bytes = h->reservation;
     spec->limits.memory_swap_bytes = h->memory > 0 ? h->memory_swap : 0;
-    spec->limits.nano_cpus = nano_cpus_of(h);
+    spec->limits.nano_cpus = h->nano_cpus;
+    spec->limits.cpu_quota_us = h->nano_cpus > 0 ? 0 : MAX(h->cpu_quota_us, 0);
+    spec->limits.cpu_period_us = h->cpu_period_us;
+    MOVE(spec->limits.cpuset_cpus, h->cpuset_cpus);
+    MOVE(spec->limits.cpuset_mems, h->cpuset_mems);
     spec->limits.cpu_shares = (uint64_t)h->cpu_shares;
     spec->limits.pids = MAX(h->pids, 0);
     spec->oom_score_adj = h->oom_score_adj;

@@ -71,6 +71,8 @@ FIELDS_STRUCT(create_log, CREATE_LOG_FIELDS);
     X(S, 24, I64, RANGE(-1, INT64_MAX), memory_swap, "MemorySwap", OPTIONAL)          \
     X(S, 25, I64, RANGE(0, INT64_MAX), nano_cpus, "NanoCpus", OPTIONAL)               \
     X(S, 26, I64, RANGE(0, 262144), cpu_shares, "CpuShares", OPTIONAL)                \
+    X(S, 50, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL)                     \
+    X(S, 51, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)                     \
     X(S, 27, I64, RANGE(-1, INT64_MAX), pids, "PidsLimit", OPTIONAL)                  \
     X(S, 28, LIST, OF(container_ulimit, 64), ulimits, "Ulimits", OPTIONAL)            \
     X(S, 29, OPT_BOOL, ANY, init, "Init", OPTIONAL)                                   \

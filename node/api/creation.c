@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "node/api/api_impl.h"
+#include "node/api/container_change.h"
 #include "node/api/container_create.h"
 
 struct creation {
@@ -67,6 +68,7 @@ static int check_host(struct request *r, struct runtime *rt, const struct create
 {
     int rc = check_runtime(rt, host->runtime, &r->err);
 
+    container_warn_of_limits(r, &spec->limits);
     return rc < 0 ? rc : take_volumes_from(rt, &host->volumes_from, spec, &r->err);
 }
 

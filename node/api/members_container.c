@@ -1,8 +1,9 @@
 /* node/api/members_container.c - Members of requests about containers and commands in them. */
 #include "node/api/members_rows.h"
 
-#define USE_CPUS        "is not supported; limit CPU time with NanoCpus, CpuQuota or CpuShares"
-#define NO_BLOCK_LIMITS "limits of block devices are not supported"
+#define USE_CPUS          "is not supported; limit CPU time with NanoCpus, CpuQuota or CpuShares"
+#define FIXED_AT_CREATION "cannot be changed; create another container"
+#define NO_BLOCK_LIMITS   "limits of block devices are not supported"
 
 const struct api_member members_mount[] = {
     SERVED("Type"),
@@ -56,7 +57,7 @@ const struct api_member members_remove_query[] = {
 };
 const struct api_member members_create_query[] = { SERVED("name"), SERVED("platform"), END };
 
-static const struct api_member host_config_rows[] = {
+static const struct api_member resource_rows[] = {
     SERVED("CpuShares"),
     SERVED("Memory"),
     REFUSED("CgroupParent", "is not configurable; limit the container with Memory and NanoCpus"),
@@ -70,11 +71,8 @@ static const struct api_member host_config_rows[] = {
     SERVED("CpuQuota"),
     REFUSED("CpuRealtimePeriod", USE_CPUS),
     REFUSED("CpuRealtimeRuntime", USE_CPUS),
-    REFUSED("CpusetCpus", USE_CPUS),
-    REFUSED("CpusetMems", USE_CPUS),
-    REFUSED("Devices", "device mappings are not supported"),
-    REFUSED("DeviceCgroupRules", "device mappings are not supported"),
-    REFUSED("DeviceRequests", "GPUs and other device requests are not supported"),
+    SERVED("CpusetCpus"),
+    SERVED("CpusetMems"),
     REFUSED("KernelMemory", "is not supported; limit all memory with Memory"),
     REFUSED("KernelMemoryTCP", "is not supported; limit all memory with Memory"),
     SERVED("MemoryReservation"),
@@ -82,13 +80,32 @@ static const struct api_member host_config_rows[] = {
     REFUSED_UNLESS("MemorySwappiness", "-1", "is not supported; limit swap with MemorySwap"),
     SERVED("NanoCpus"),
     REFUSED("OomKillDisable", "is not supported; lower OomScoreAdj instead"),
-    SERVED("Init"),
     SERVED("PidsLimit"),
-    SERVED("Ulimits"),
     HARMLESS("CpuCount", "Windows only"),
     HARMLESS("CpuPercent", "Windows only"),
     HARMLESS("IOMaximumIOps", "Windows only"),
     HARMLESS("IOMaximumBandwidth", "Windows only"),
+    END,
+};
+
+const struct api_member members_container_update_body[] = {
+    INCLUDE("", resource_rows),
+    REFUSED("Devices", FIXED_AT_CREATION),
+    REFUSED("DeviceCgroupRules", FIXED_AT_CREATION),
+    REFUSED("DeviceRequests", FIXED_AT_CREATION),
+    REFUSED("Init", FIXED_AT_CREATION),
+    REFUSED("Ulimits", FIXED_AT_CREATION),
+    REFUSED("RestartPolicy", FIXED_AT_CREATION),
+    END,
+};
+
+static const struct api_member host_config_rows[] = {
+    INCLUDE("", resource_rows),
+    REFUSED("Devices", "device mappings are not supported"),
+    REFUSED("DeviceCgroupRules", "device mappings are not supported"),
+    REFUSED("DeviceRequests", "GPUs and other device requests are not supported"),
+    SERVED("Init"),
+    SERVED("Ulimits"),
     SERVED("Binds"),
     HARMLESS("ContainerIDFile", "the client writes this file"),
     SERVED("LogConfig"),

@@ -50,6 +50,7 @@ extern const struct api_member members_wait_query[];
 extern const struct api_member members_remove_query[];
 extern const struct api_member members_create_query[];
 extern const struct api_member members_container_create_body[];
+extern const struct api_member members_container_update_body[];
 extern const struct api_member members_exec_create_body[];
 extern const struct api_member members_exec_start_body[];
 

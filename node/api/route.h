@@ -124,6 +124,7 @@ void handle_container_create(struct request *r);
 void handle_container_remove(struct request *r);
 /* container_change.c */
 void handle_container_rename(struct request *r);
+void handle_container_update(struct request *r);
 /* container_files.c */
 void handle_container_path(struct request *r);
 void handle_container_copy_out(struct request *r);

@@ -160,6 +160,7 @@ static json_t *info_json(struct request *r, json_int_t images)
     const struct node_description *d = cfg->backend.description(cfg->backend.ctx);
     const struct runtime_host *host = cfg->runtime != NULL ? runtime_host(cfg->runtime) : NULL;
     const char *oci = host != NULL && host->oci_runtime != NULL ? host->oci_runtime : "";
+    bool limits_memory = host == NULL || host->memory_warning == NULL;
     struct host_counts c = { 0 };
     char os_name[256], now[TIME_TEXT_MAX], oci_name[64];
     struct api_status st;
@@ -181,9 +182,10 @@ static json_t *info_json(struct request *r, json_int_t images)
         (json_int_t)c.running, "ContainersPaused", (json_int_t)c.paused, "ContainersStopped",
         (json_int_t)(c.all - c.running - c.paused), "Images", images, "Driver", "overlayfs",
         "DriverStatus", "OCI Runtime", oci, "Plugins", "Volume", "local", "Network", "overlay",
-        "Log", "json-file", "MemoryLimit", 1, "SwapLimit", 1, "CpuCfsPeriod", 1, "CpuCfsQuota", 1,
-        "CPUShares", 1, "CPUSet", 1, "PidsLimit", 1, "IPv4Forwarding", 1, "SystemTime", now,
-        "LoggingDriver", "json-file", "CgroupDriver", "cgroupfs", "CgroupVersion",
+        "Log", "json-file", "MemoryLimit", limits_memory, "SwapLimit", limits_memory,
+        "CpuCfsPeriod", 1, "CpuCfsQuota", 1, "CPUShares", 1, "CPUSet", 1, "PidsLimit", 1,
+        "IPv4Forwarding", 1, "SystemTime", now, "LoggingDriver", "json-file", "CgroupDriver",
+        "cgroupfs", "CgroupVersion",
         host != NULL && host->cgroup_layout != NULL && strcmp(host->cgroup_layout, "v2") == 0 ? "2"
                                                                                               : "1",
         "KernelVersion", u.release, "OperatingSystem", os_name, "OSType", "linux", "Architecture",

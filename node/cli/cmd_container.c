@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "node/cli/command.h"
+#include "node/cli/container_options.h"
 #include "node/cli/logs.h"
+#include "node/cli/spec_list.h"
+#include "node/cli/spec_value.h"
 #include "runtime/runtime.h"
 
 #define STATE_DIR_DEFAULT "/var/lib/shoal"
@@ -138,6 +141,40 @@ static int run_rename(struct invocation *in)
     int result = act_on(in, in->args.positional[0], "rename?name=", name == NULL ? "" : name, NULL);
 
     free(name);
+    return result;
+}
+
+static int update_each(struct invocation *in, json_t *limits)
+{
+    int result = EXIT_OK;
+
+    for (size_t i = 0; i < in->args.count; i++) {
+        char *name = client_escape(in->client, in->args.positional[i]);
+        json_t *answer = NULL;
+        const char *warning;
+
+        if (exit_of(call(in, "POST", limits, &answer, "/containers/%s/update",
+                         name == NULL ? "" : name)) == EXIT_OK)
+            (void)puts(in->args.positional[i]);
+        else
+            result = EXIT_ERROR;
+        warning = json_string_value(json_array_get(at(answer, "Warnings"), 0));
+        if (warning != NULL)
+            (void)fprintf(stderr, "shoal: warning: %s\n", warning);
+        json_decref(answer);
+        free(name);
+    }
+    return result;
+}
+
+static int run_update(struct invocation *in)
+{
+    json_t *body = json_object();
+    int result = spec_options_apply(NULL, &in->args, body) < 0
+                     ? EXIT_USAGE
+                     : update_each(in, spec_object(body, "HostConfig"));
+
+    json_decref(body);
     return result;
 }
 
@@ -321,6 +358,13 @@ const struct command container_commands[] = {
       .min_args = 2,
       .max_args = 2,
       .run = run_rename },
+    { .name = "container update",
+      .usage = "CONTAINER..",
+      .help = "change the limits of containers",
+      .options = container_limit_options,
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_update },
     { .name = "container wait",
       .usage = "CONTAINER..",
       .help = "wait until containers stop and print their exit codes",

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/cli/container_options.h"
 #include "node/cli/spec_env.h"
 #include "node/cli/spec_health.h"
 #include "node/cli/spec_list.h"
@@ -47,33 +48,7 @@ const struct option_def container_run_options[] = {
       .placeholder = "MODE",
       .path = "HostConfig.NetworkMode",
       .help = "network of the container: none (only loopback) or host" },
-    { .name = "memory",
-      .letter = 'm',
-      .kind = OPTION_BYTES,
-      .placeholder = "BYTES",
-      .path = "HostConfig.Memory",
-      .help = "memory limit" },
-    { .name = "memory-reservation",
-      .kind = OPTION_BYTES,
-      .placeholder = "BYTES",
-      .path = "HostConfig.MemoryReservation",
-      .help = "soft memory limit" },
-    { .name = "cpus",
-      .kind = OPTION_CPUS,
-      .placeholder = "CPUS",
-      .path = "HostConfig.NanoCpus",
-      .help = "CPU limit" },
-    { .name = "cpu-shares",
-      .letter = 'c',
-      .kind = OPTION_COUNT,
-      .placeholder = "N",
-      .path = "HostConfig.CpuShares",
-      .help = "relative CPU weight (default 1024)" },
-    { .name = "pids-limit",
-      .kind = OPTION_COUNT,
-      .placeholder = "N",
-      .path = "HostConfig.PidsLimit",
-      .help = "maximum number of processes" },
+    { .include = container_limit_options },
     { .name = "shm-size",
       .kind = OPTION_BYTES,
       .placeholder = "BYTES",

@@ -340,6 +340,7 @@ void launch_spec_input(const struct container *c, struct spec_input *in)
                                .cgroup_path = c->cgroup_path,
                                .init_path = c->record.spec.init ? c->rt->init_path : NULL,
                                .cgroup_v2 = c->rt->cgroup.layout == CGROUP_V2,
+                               .can_limit_memory = c->rt->cgroup.can_limit_memory,
                                .can_limit_swap = c->rt->cgroup.can_limit_swap,
                                .can_read_only_deep = c->rt->oci.is_crun };
 }

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "runtime/container/container.h"
 #include "runtime/spec/names.h"
+#include "runtime/spec/resources.h"
 
 /* --- Rename. Meanwhile the container has both names, so that no other one can take either. */
 
@@ -74,4 +75,123 @@ void runtime_container_rename(struct runtime *rt, const char *id, const char *na
     r->op = (struct op){ .steps = &steps, .done = done, .owner = owner };
     (void)snprintf(r->wanted, sizeof(r->wanted), "%s", name);
     container_enqueue_steps(rt, id, &r->op);
+}
+
+/* --- Limits */
+
+#define RESOURCES_JSON_MAX (64 * KIB)
+
+struct update {
+    struct op op;
+    struct container_limits change, limits;
+    runtime_done done;
+    void *owner;
+};
+
+static int begin_update(struct op *op)
+{
+    struct update *u = CONTAINER_OF(op, struct update, op);
+    struct container_limits merged =
+        resources_merge(&op->container->record.spec.limits, &u->change);
+
+    if (fields_copy(&container_limits_type, &merged, &u->limits) < 0)
+        return fault_system(&op->fault, -ENOMEM, "limits");
+    return resources_check(&u->limits, &op->fault);
+}
+
+/* crun 1.8 cannot remove these two limits: it writes -1 as an unsigned number. So they are removed
+ * here, and taken out of `from`. */
+static int lift_for_crun(const struct container *c, struct container_limits *from,
+                         const struct container_limits *to)
+{
+    int rc = 0;
+
+    if (resources_have_quota(from) && !resources_have_quota(to))
+        rc = cgroup_lift_quota(&c->rt->cgroup, c->cgroup_path);
+    if (rc == 0 && from->pids > 0 && to->pids == 0)
+        rc = cgroup_lift_pids(&c->rt->cgroup, c->cgroup_path);
+    from->nano_cpus = from->cpu_quota_us = from->pids = 0;
+    return rc;
+}
+
+static int apply_limits(const struct container *c, const struct container_limits *from,
+                        const struct container_limits *to, struct fault *f)
+{
+    struct path file = path_of("%s/resources.json", c->run_dir.text);
+    struct container_limits before = *from;
+    struct spec_input in;
+    struct buf text;
+    int rc;
+
+    if (c->next.phase != PHASE_RUNNING)
+        return 0;
+    rc = c->rt->oci.is_crun ? lift_for_crun(c, &before, to) : 0;
+    if (rc < 0)
+        return fault_system(f, rc, "cannot remove a limit");
+    launch_spec_input(c, &in);
+    buf_init(&text, RESOURCES_JSON_MAX);
+    rc = spec_update_json(&in, &before, to, &text, f);
+    if (rc == 0) {
+        rc = file_write(file.text, buf_slice(&text), 0600);
+        rc = rc < 0 ? fault_system(f, rc, "%s", file.text)
+                    : oci_update(&c->rt->oci, c->record.spec.id, file.text, f);
+    }
+    buf_deinit(&text);
+    return rc;
+}
+
+static int run_update(struct op *op)
+{
+    const struct update *u = CONTAINER_OF(op, struct update, op);
+    const struct container *c = op->container;
+    struct container_record record = c->record; /* borrows */
+    struct fault ignored;
+    int rc = cgroup_check_cpusets(&u->limits, &op->fault);
+
+    if (rc < 0)
+        return rc;
+    record.spec.limits = u->limits;
+    rc = apply_limits(c, &c->record.spec.limits, &u->limits, &op->fault);
+    if (rc == 0)
+        rc = record_write(c->state_dir.text, &record, &op->fault);
+    if (rc < 0) /* some of them may be in force */
+        IGNORE(apply_limits(c, &u->limits, &c->record.spec.limits, &ignored));
+    return rc;
+}
+
+static void finish_update(struct op *op)
+{
+    struct update *u = CONTAINER_OF(op, struct update, op);
+    struct container_limits old = op->container->record.spec.limits;
+
+    if (op->err < 0)
+        return;
+    op->container->record.spec.limits = u->limits;
+    u->limits = old;
+}
+
+static void report_update(void *owner, int err, const char *message)
+{
+    struct update *u = owner;
+
+    fields_deinit(&container_limits_type, &u->change);
+    fields_deinit(&container_limits_type, &u->limits);
+    u->done(u->owner, err, message);
+}
+
+void runtime_container_update(struct runtime *rt, const char *id,
+                              const struct container_limits *change, runtime_done done, void *owner)
+{
+    static const struct op_steps steps = { begin_update, run_update, finish_update };
+    struct update *u = calloc(1, sizeof(*u));
+
+    if (u == NULL || fields_copy(&container_limits_type, change, &u->change) < 0) {
+        free(u);
+        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct fault){ "out of memory" });
+        return;
+    }
+    u->op = (struct op){ .steps = &steps, .done = report_update, .owner = u };
+    u->done = done;
+    u->owner = owner;
+    container_enqueue_steps(rt, id, &u->op);
 }

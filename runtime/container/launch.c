@@ -215,6 +215,8 @@ int launch_create(struct container *c, struct fault *f)
     blob_use_begin(&c->rt->images.blobs, &use);
     rc = find_image(c, f);
     if (rc == 0)
+        rc = cgroup_check_cpusets(&c->record.spec.limits, f);
+    if (rc == 0)
         rc = make_dirs(c, f);
     if (rc == 0)
         rc = write_secrets(c, f);

@@ -203,6 +203,11 @@ static void on_loaded(struct work *w)
     }
     rt->host.oci_runtime = rt->oci.version;
     rt->host.cgroup_layout = cgroup_layout_name(rt->cgroup.layout);
+    if (!rt->cgroup.can_limit_memory) {
+        rt->host.memory_warning = "memory limits are ignored: the kernel's memory controller is "
+                                  "off; boot with cgroup_enable=memory";
+        log_warn("runtime", "%s", rt->host.memory_warning);
+    }
     if (!atomic_load(&rt->closing))
         (void)uv_timer_start(&rt->log_timer, on_log_timer, LOG_CHECK_MS, LOG_CHECK_MS);
     runtime_ready_if_settled(rt);

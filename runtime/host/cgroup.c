@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "runtime/host/clock.h"
 #include "runtime/host/file.h"
+#include "runtime/spec/resources.h"
 
 #define ROOT                  "/sys/fs/cgroup"
 #define CGROUP_FILE_BYTES_MAX (256 * KIB)
@@ -34,6 +35,42 @@ const char *cgroup_layout_name(enum cgroup_layout layout)
     return names[layout];
 }
 
+static struct path first_line(const char *file, const char *otherwise)
+{
+    struct path line = path_of("%s", otherwise);
+    struct buf text;
+
+    buf_init(&text, sizeof(line.text) - 1);
+    if (file_read(AT_FDCWD, file, &text) == 0 && text.len > 0)
+        line = path_of("%.*s", (int)text.len, (const char *)text.ptr);
+    buf_deinit(&text);
+    line.text[strcspn(line.text, "\n")] = '\0';
+    return line;
+}
+
+static int check_cpuset(const char *list, const char *what, const char *file, struct fault *f)
+{
+    struct path online;
+
+    if (list == NULL)
+        return 0;
+    online = first_line(file, "0");
+    if (resources_cpuset_within(list, online.text))
+        return 0;
+    return fault_set(f, ERR_INVALID,
+                     "Requested %s are not available - requested %.200s, available: %.200s", what,
+                     list, online.text);
+}
+
+int cgroup_check_cpusets(const struct container_limits *limits, struct fault *f)
+{
+    int rc = check_cpuset(limits->cpuset_cpus, "CPUs", "/sys/devices/system/cpu/online", f);
+
+    return rc < 0 ? rc
+                  : check_cpuset(limits->cpuset_mems, "memory nodes",
+                                 "/sys/devices/system/node/online", f);
+}
+
 int cgroup_detect(struct cgroup_host *out, struct fault *f)
 {
     struct statfs fs;
@@ -43,13 +80,15 @@ int cgroup_detect(struct cgroup_host *out, struct fault *f)
         return fault_system(f, -errno, ROOT);
     if (fs.f_type == CGROUP2_SUPER_MAGIC) {
         out->layout = CGROUP_V2;
-        out->can_limit_swap = true;
+        out->can_limit_memory = out->can_limit_swap =
+            strstr(first_line(ROOT "/cgroup.controllers", "").text, "memory") != NULL;
         return 0;
     }
-    if (stat(ROOT "/memory/memory.limit_in_bytes", &st) < 0 || stat(ROOT "/pids", &st) < 0)
-        return fault_set(f, ERR_UNSUPPORTED,
-                         ROOT ": neither cgroup v2 nor v1 with the memory and pids controllers is "
-                              "mounted; mount one, or boot with cgroup_enable=memory");
+    if (stat(ROOT "/pids", &st) < 0)
+        return fault_set(
+            f, ERR_UNSUPPORTED,
+            ROOT ": neither cgroup v2 nor v1 with the pids controller is mounted; mount one");
+    out->can_limit_memory = first_line(ROOT "/memory/memory.limit_in_bytes", "").text[0] != '\0';
     out->layout = statfs(ROOT "/unified", &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC
                       ? CGROUP_HYBRID
                       : CGROUP_V1;
@@ -156,7 +195,7 @@ int cgroup_stats(const struct cgroup_host *host, const char *path, struct contai
     struct container_stats s = { 0 };
     uint64_t host_bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     struct path dir =
-        host->layout == CGROUP_V2 ? path_of(ROOT "%s", path) : path_of(ROOT "/memory%s", path);
+        host->layout == CGROUP_V2 ? path_of(ROOT "%s", path) : path_of(ROOT "/pids%s", path);
     struct buf text;
 
     if (access(dir.text, F_OK) < 0)
@@ -172,6 +211,23 @@ int cgroup_stats(const struct cgroup_host *host, const char *path, struct contai
     s.read_at = runtime_wall_now();
     *out = s;
     return 0;
+}
+
+/* --- Limits */
+
+int cgroup_lift_quota(const struct cgroup_host *host, const char *path)
+{
+    if (host->layout == CGROUP_V2)
+        return file_write(path_of(ROOT "%s/cpu.max", path).text, slice_of_str("max"), 0644);
+    return file_write(path_of(ROOT "/cpu%s/cpu.cfs_quota_us", path).text, slice_of_str("-1"), 0644);
+}
+
+int cgroup_lift_pids(const struct cgroup_host *host, const char *path)
+{
+    struct path file =
+        path_of(ROOT "%s%s/pids.max", host->layout == CGROUP_V2 ? "" : "/pids", path);
+
+    return file_write(file.text, slice_of_str("max"), 0644);
 }
 
 /* --- Processes */

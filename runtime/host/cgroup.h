@@ -14,11 +14,14 @@ enum cgroup_layout {
 
 struct cgroup_host {
     enum cgroup_layout layout;
-    bool can_limit_swap;
+    bool can_limit_memory, can_limit_swap;
 };
 
 NODISCARD int cgroup_detect(struct cgroup_host *out, struct fault *f);
 const char *cgroup_layout_name(enum cgroup_layout layout);
+
+/*   ERR_INVALID: this host lacks one of the processors or memory nodes */
+NODISCARD int cgroup_check_cpusets(const struct container_limits *limits, struct fault *f);
 
 /* The functions below take the path as the OCI runtime got it, "/shoal/ID". */
 
@@ -28,6 +31,10 @@ bool cgroup_oom_killed(const struct cgroup_host *host, const char *path);
 /* Fills in all but the network's counters.  ERR_NOT_FOUND: gone */
 NODISCARD int cgroup_stats(const struct cgroup_host *host, const char *path,
                            struct container_stats *out);
+
+/* Removes its limit of CPU time or of processes. */
+NODISCARD int cgroup_lift_quota(const struct cgroup_host *host, const char *path);
+NODISCARD int cgroup_lift_pids(const struct cgroup_host *host, const char *path);
 
 /* Also of the groups below it. */
 void cgroup_each_process(const struct cgroup_host *host, const char *path,

@@ -161,6 +161,12 @@ int oci_command(const struct oci *oci, const char *command, const char *id, stru
     return run_checked(oci, (const char *const[]){ command, id }, 2, command, f);
 }
 
+int oci_update(const struct oci *oci, const char *id, const char *file, struct fault *f)
+{
+    return run_checked(oci, (const char *const[]){ "update", "--resources", file, id }, 4,
+                       "cannot change the limits", f);
+}
+
 /* What `crun start` does for a container without hooks: its first process waits for a byte. The byte
  * is written before the name is removed, because the name marks the container as not started. */
 static int release_waiting(const struct oci *oci, const char *id)

@@ -54,6 +54,8 @@ NODISCARD int oci_start(const struct oci *oci, const char *id, struct fault *f);
 /* `command` is pause, resume. */
 NODISCARD int oci_command(const struct oci *oci, const char *command, const char *id,
                           struct fault *f);
+/* `file` has a "resources" object. */
+NODISCARD int oci_update(const struct oci *oci, const char *id, const char *file, struct fault *f);
 /* Kills and deletes; success when the id is unknown. */
 NODISCARD int oci_delete(const struct oci *oci, const char *id, struct fault *f);
 

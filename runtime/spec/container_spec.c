@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "runtime/spec/caps.h"
 #include "runtime/spec/names.h"
+#include "runtime/spec/resources.h"
 
 FIELDS_ENUM_DEFINE(container_mount_kind, CONTAINER_MOUNT_KIND_ENUM);
 FIELDS_ENUM_DEFINE(container_propagation, CONTAINER_PROPAGATION_ENUM);
@@ -317,10 +318,7 @@ static int check_rights(const struct container_spec *s, struct fault *err)
             return invalid(err, "Ulimits[%zu].Soft: %lld: must be at most the hard limit %lld", i,
                            (long long)u->soft, (long long)u->hard);
     }
-    if (s->limits.memory_bytes > 0 && s->limits.memory_bytes < 4 * 1024 * 1024)
-        return invalid(err, "Limits.MemoryBytes: %lld: must be at least 4 MiB",
-                       (long long)s->limits.memory_bytes);
-    return 0;
+    return resources_check(&s->limits, err);
 }
 
 int container_spec_validate(const struct container_spec *s, struct fault *err)

@@ -82,10 +82,14 @@ FIELDS_STRUCT(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
     X(S, 2, I64, RANGE(0, INT64_MAX), memory_bytes, "MemoryBytes", OPTIONAL)                      \
     X(S, 3, I64, RANGE(0, INT64_MAX), pids, "Pids", OPTIONAL)                                     \
     X(S, 4, I64, RANGE(0, INT64_MAX), memory_reservation_bytes, "MemoryReservation", OPTIONAL)    \
-    X(S, 5, I64, RANGE(-1, INT64_MAX), memory_swap_bytes, "MemorySwap",                           \
-      OPTIONAL) /* with memory; \
-                                                       0 = as much swap as memory, -1 = all */                                                                 \
-    X(S, 6, U64, RANGE(0, 262144), cpu_shares, "CpuShares", OPTIONAL)
+    /* memory and swap together; 0 = as much swap as memory, -1 = all */                          \
+    X(S, 5, I64, RANGE(-1, INT64_MAX), memory_swap_bytes, "MemorySwap", OPTIONAL)                 \
+    X(S, 6, U64, RANGE(0, 262144), cpu_shares, "CpuShares", OPTIONAL)                             \
+    /* instead of nano_cpus: CPU time in each period; period 0 = 100 ms */                        \
+    X(S, 7, I64, RANGE(0, INT64_MAX / 1000000), cpu_quota_us, "CpuQuota", OPTIONAL)               \
+    X(S, 8, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", OPTIONAL)                         \
+    X(S, 9, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL) /* "0-3,8" */                    \
+    X(S, 10, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)
 FIELDS_STRUCT(container_limits, CONTAINER_LIMITS_FIELDS);
 
 #define CONTAINER_SECCOMP_ENUM(X)                    \

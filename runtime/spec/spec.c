@@ -88,6 +88,14 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
     return finish(&b, root, out);
 }
 
+int spec_update_json(const struct spec_input *in, const struct container_limits *from,
+                     const struct container_limits *to, struct buf *out, struct fault *f)
+{
+    struct spec_builder b = { .in = in, .f = f };
+
+    return finish(&b, spec_resources(&b, to, from), out);
+}
+
 int spec_exec_json(const struct spec_input *in, const struct spec_exec *exec, struct buf *out,
                    struct fault *f)
 {

@@ -40,8 +40,8 @@ struct spec_input {
      * compiles the profile, which is in the config in any case. */
     const char *seccomp_program;
     bool cgroup_v2;
-    bool can_limit_swap;
-    bool can_read_only_deep; /* the OCI runtime knows "rro" */
+    bool can_limit_memory, can_limit_swap; /* if not, the limit is left out */
+    bool can_read_only_deep;               /* the OCI runtime knows "rro" */
 };
 
 /* The capabilities that the container gets.  ERR_INVALID: one has an unknown name */
@@ -51,6 +51,10 @@ NODISCARD int spec_caps(const struct container_spec *spec, cap_set *out, struct 
  *   ERR_INVALID  no command, unknown capability, bad seccomp profile ..: see the message
  *   -ENOMEM */
 NODISCARD int spec_config_json(const struct spec_input *in, struct buf *out, struct fault *f);
+
+/* Appends the "resources" object that changes the limits of the running container. */
+NODISCARD int spec_update_json(const struct spec_input *in, const struct container_limits *from,
+                               const struct container_limits *to, struct buf *out, struct fault *f);
 
 /* Appends the "process" object for another command in the same container. */
 struct spec_exec {

@@ -45,6 +45,10 @@ json_t *spec_process(struct spec_builder *b, cap_set caps, const struct user *us
 json_t *spec_mounts(struct spec_builder *b);
 const char *spec_root_propagation(const struct container_spec *spec); /* NULL = the runtime's own */
 
+/* spec_resources.c */
+json_t *spec_resources(struct spec_builder *b, const struct container_limits *limits,
+                       const struct container_limits *before);
+
 /* spec_linux.c
  *   ERR_INVALID  the seccomp profile is not JSON */
 NODISCARD int spec_linux(struct spec_builder *b, cap_set caps, json_t **out);

@@ -7,64 +7,16 @@
 #include "runtime/spec/seccomp.h"
 #include "runtime/spec/spec_builder.h"
 
-#define CPU_PERIOD_US    100000
-#define CPU_QUOTA_US_MIN 1000 /* the kernel's */
-
 static const char *text_of(const char *s)
 {
     return s == NULL ? "" : s;
 }
 
-static void add_cpu(struct spec_builder *b, json_t *resources, const struct container_limits *l)
-{
-    json_t *cpu;
-    int64_t quota;
-
-    if (l->nano_cpus == 0 && l->cpu_shares == 0)
-        return;
-    cpu = spec_checked(b, json_object());
-    if (l->nano_cpus > 0) {
-        quota = l->nano_cpus / (1000000000 / CPU_PERIOD_US);
-        spec_set(b, cpu, "period", json_integer(CPU_PERIOD_US));
-        spec_set(b, cpu, "quota",
-                 json_integer(quota < CPU_QUOTA_US_MIN ? CPU_QUOTA_US_MIN : quota));
-    }
-    if (l->cpu_shares > 0)
-        spec_set(b, cpu, "shares", json_integer((json_int_t)l->cpu_shares));
-    spec_set(b, resources, "cpu", cpu);
-}
-
-static void add_memory(struct spec_builder *b, json_t *resources, const struct container_limits *l)
-{
-    json_t *memory;
-    int64_t total;
-
-    if (l->memory_bytes == 0 && l->memory_reservation_bytes == 0)
-        return;
-    memory = spec_checked(b, json_object());
-    if (l->memory_bytes > 0) {
-        spec_set(b, memory, "limit", json_integer(l->memory_bytes));
-        total = l->memory_swap_bytes;
-        if (total == 0) /* as much swap as memory */
-            total = l->memory_bytes > INT64_MAX / 2 ? INT64_MAX : 2 * l->memory_bytes;
-        if (b->in->can_limit_swap)
-            spec_set(b, memory, "swap", json_integer(total));
-    }
-    if (l->memory_reservation_bytes > 0)
-        spec_set(b, memory, "reservation", json_integer(l->memory_reservation_bytes));
-    spec_set(b, resources, "memory", memory);
-}
-
 static json_t *resources_json(struct spec_builder *b)
 {
-    const struct container_limits *l = &b->in->spec->limits;
-    json_t *r =
-        spec_checked(b, json_pack("{s:[{s:b, s:s}]}", "devices", "allow", 0, "access", "rwm"));
+    json_t *r = spec_resources(b, &b->in->spec->limits, &(struct container_limits){ 0 });
 
-    add_cpu(b, r, l);
-    add_memory(b, r, l);
-    if (l->pids > 0)
-        spec_set(b, r, "pids", json_pack("{s:I}", "limit", (json_int_t)l->pids));
+    spec_set(b, r, "devices", json_pack("[{s:b, s:s}]", "allow", 0, "access", "rwm"));
     return r;
 }
 

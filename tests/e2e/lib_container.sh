@@ -6,14 +6,16 @@ host_up() { # [PROGRAM..]: what else the test needs
     type -P docker >/dev/null || skip "docker is not installed"
     need jq "$@"
     cluster_up 1
+    await_runtime
     make_image
     shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 }
 
+await_runtime() { within 60 shoal 1 image ls || fail "the runtime does not open"; }
 docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
 on_host() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; } # with its mounts
-once() { docker run --rm --network none "$@"; }
-start() { expect_exit 0 docker run -d --network none --name "$@" web:1 sleep 1000; } # NAME [OPTION..]
+once() { docker run --rm --pull never --network none "$@"; }
+start() { expect_exit 0 docker run -d --pull never --network none --name "$@" web:1 sleep 1000; } # NAME [OPTION..]
 
 prints() { # TEXT COMMAND..
     expect_exit 0 "${@:2}"
@@ -27,4 +29,13 @@ daemon_restart() { # SIGNAL [OPTION..]
     kill "-$1" "$(cat "$WORK/1/pid")"
     within 30 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
     daemon_start 1 "${@:2}"
+    await_runtime
+}
+
+with_each_runtime() { # FUNCTION: gets the daemon's options, and leaves no container running
+    "$1"
+    command -v runc >/dev/null || { say "skipped with runc: it is not installed"; return; }
+    say "-- the same with runc"
+    daemon_restart TERM --oci-runtime runc
+    "$1" --oci-runtime runc
 }

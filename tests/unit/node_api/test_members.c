@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "node/api/container_change.h"
 #include "node/api/container_create.h"
 #include "node/api/members.h"
 #include "node/api/messages.h"
@@ -22,6 +23,7 @@ static const struct {
     const struct fields *type;
 } bodies[] = {
     { "POST /containers/create", &container_create_type },
+    { "POST /containers/{id}/update", &container_update_type },
     { "POST /containers/{id}/exec", &exec_create_type },
     { "POST /exec/{id}/start", &exec_start_type },
     { "POST /auth", &registry_login_type },

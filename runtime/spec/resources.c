@@ -1,0 +1,107 @@
+#include "runtime/spec/resources.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+
+#define MEMORY_BYTES_MIN (4 * 1024 * 1024)
+#define CPUSET_ANY       "0-65535"
+
+struct range {
+    unsigned long first, last;
+};
+
+static bool read_number(const char **text, unsigned long *out)
+{
+    size_t len = strspn(*text, "0123456789");
+
+    *out = strtoul(*text, NULL, 10);
+    *text += len;
+    return len > 0;
+}
+
+static bool read_range(const char **text, struct range *out)
+{
+    if (!read_number(text, &out->first))
+        return false;
+    out->last = out->first;
+    if (**text != '-')
+        return true;
+    ++*text;
+    return read_number(text, &out->last) && out->first <= out->last;
+}
+
+static bool has_range(const char *list, struct range wanted)
+{
+    struct range r;
+
+    while (read_range(&list, &r)) {
+        if (r.first <= wanted.first && wanted.last <= r.last)
+            return true;
+        list += *list == ',';
+    }
+    return false;
+}
+
+bool resources_cpuset_within(const char *list, const char *available)
+{
+    struct range r;
+
+    while (read_range(&list, &r) && has_range(available, r)) {
+        if (*list != ',')
+            return *list == '\0';
+        list++;
+    }
+    return false;
+}
+
+static int check_cpuset(const char *name, const char *list, struct fault *f)
+{
+    if (list == NULL || resources_cpuset_within(list, CPUSET_ANY))
+        return 0;
+    return fault_set(f, ERR_INVALID, "%s: \"%.100s\": must be a list such as 0-3,8", name, list);
+}
+
+int resources_check(const struct container_limits *l, struct fault *f)
+{
+    int rc;
+
+    if (l->memory_bytes > 0 && l->memory_bytes < MEMORY_BYTES_MIN)
+        return fault_set(f, ERR_INVALID, "Limits.MemoryBytes: %lld: must be at least 4 MiB",
+                         (long long)l->memory_bytes);
+    if (l->memory_swap_bytes > 0 &&
+        (l->memory_bytes == 0 || l->memory_swap_bytes < l->memory_bytes))
+        return fault_set(
+            f, ERR_INVALID,
+            "MemorySwap: %lld: needs a memory limit and must be at least as large; set both",
+            (long long)l->memory_swap_bytes);
+    rc = check_cpuset("CpusetCpus", l->cpuset_cpus, f);
+    return rc < 0 ? rc : check_cpuset("CpusetMems", l->cpuset_mems, f);
+}
+
+static int64_t changed(int64_t old, int64_t change)
+{
+    return change != 0 ? change : old;
+}
+
+struct container_limits resources_merge(const struct container_limits *old,
+                                        const struct container_limits *change)
+{
+    struct container_limits l = {
+        .nano_cpus = changed(change->cpu_quota_us != 0 ? 0 : old->nano_cpus, change->nano_cpus),
+        .cpu_period_us = changed(old->cpu_period_us, change->cpu_period_us),
+        .cpu_shares = change->cpu_shares != 0 ? change->cpu_shares : old->cpu_shares,
+        .cpuset_cpus = change->cpuset_cpus != NULL ? change->cpuset_cpus : old->cpuset_cpus,
+        .cpuset_mems = change->cpuset_mems != NULL ? change->cpuset_mems : old->cpuset_mems,
+        .memory_bytes = changed(old->memory_bytes, change->memory_bytes),
+        .memory_swap_bytes = changed(old->memory_swap_bytes, change->memory_swap_bytes),
+        .memory_reservation_bytes =
+            changed(old->memory_reservation_bytes, change->memory_reservation_bytes),
+        .pids = change->pids < 0 ? 0 : changed(old->pids, change->pids),
+    };
+
+    if (l.nano_cpus == 0 && change->cpu_quota_us >= 0)
+        l.cpu_quota_us = changed(old->cpu_quota_us, change->cpu_quota_us);
+    return l;
+}

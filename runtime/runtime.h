@@ -64,6 +64,7 @@ struct container_info {
     const struct container_spec *spec; /* as given to create; spec->id is the key */
     const char *image_id;              /* config digest, "sha256:.." */
     const struct str_map *volumes;     /* anonymous ones, also of the image: target -> name */
+    const char *apparmor_profile;      /* NULL = none */
     enum container_state state;
     enum container_health health;
     uint32_t failing_streak;   /* health checks failed in a row */
@@ -122,6 +123,7 @@ struct runtime_host {
     const char *oci_runtime;    /* "crun 1.8.1" */
     const char *cgroup_layout;  /* "v1", "v2" or "hybrid" */
     const char *memory_warning; /* why memory limits have no effect; NULL = they have */
+    bool has_apparmor;          /* containers get a profile by default */
 };
 /* Borrows until runtime_close(). Valid after on_ready. */
 const struct runtime_host *runtime_host(const struct runtime *rt);

@@ -224,6 +224,8 @@ static int translate_rights(const struct task *task, const struct task_container
         rc = copy_strings(&out->cap_drop, &c->capability_drop);
     if (rc == 0)
         rc = copy_map(&out->sysctls, &c->sysctls);
+    if (rc == 0 && c->privileges != NULL && c->privileges->apparmor.mode == APPARMOR_MODE_DISABLED)
+        rc = str_set(&out->apparmor, "unconfined");
     for (size_t i = 0; i < c->ulimits.count && rc == 0; i++) {
         struct container_ulimit *u = LIST_ADD(&out->ulimits);
 

@@ -230,6 +230,8 @@ static json_t *security_json(const struct container_spec *s)
 
     if (s->no_new_privileges)
         list_json_add(&list, json_string("no-new-privileges"));
+    if (s->apparmor != NULL)
+        list_json_add(&list, json_sprintf("apparmor=%s", s->apparmor));
     if (s->seccomp == CONTAINER_SECCOMP_UNCONFINED)
         list_json_add(&list, json_string("seccomp=unconfined"));
     if (s->seccomp == CONTAINER_SECCOMP_CUSTOM)

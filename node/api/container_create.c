@@ -53,45 +53,50 @@ static int take_log(const struct create_log *log, struct container_spec *spec, s
 
 /* --- Rights and limits */
 
-/* Containers have neither SELinux labels nor AppArmor profiles, so disabling them changes nothing. */
-static bool is_always_so(const char *option)
+/* The value of "NAME=value" or "NAME:value"; "" when the option has another name. */
+static const char *value_of(const char *option, const char *name)
 {
-    static const char *const options[] = { "label=disable",           "label:disable",
-                                           "apparmor=unconfined",     "apparmor:unconfined",
-                                           "no-new-privileges:false", "no-new-privileges=false" };
+    size_t len = strlen(name);
 
-    for (size_t i = 0; i < ARRAY_LEN(options); i++) {
-        if (strcmp(option, options[i]) == 0)
-            return true;
+    return strncmp(option, name, len) == 0 && strspn(option + len, "=:") > 0 ? option + len + 1
+                                                                             : "";
+}
+
+static int take_security_option(const char *option, struct container_spec *spec, struct fault *err)
+{
+    const char *seccomp = value_of(option, "seccomp"), *apparmor = value_of(option, "apparmor");
+    const char *no_new = value_of(option, "no-new-privileges");
+
+    if (apparmor[0] != '\0')
+        return str_set(&spec->apparmor, apparmor);
+    if (seccomp[0] == '{') {
+        spec->seccomp = CONTAINER_SECCOMP_CUSTOM;
+        return str_set(&spec->seccomp_profile, seccomp);
     }
-    return false;
+    if (strcmp(seccomp, "unconfined") == 0)
+        spec->seccomp = CONTAINER_SECCOMP_UNCONFINED;
+    else if (strcmp(seccomp, "builtin") == 0)
+        spec->seccomp = CONTAINER_SECCOMP_DEFAULT;
+    else if (strcmp(option, "no-new-privileges") == 0 || strcmp(no_new, "true") == 0)
+        spec->no_new_privileges = true;
+    else if (strcmp(no_new, "false") == 0)
+        spec->no_new_privileges = false;
+    else if (strcmp(value_of(option, "label"), "disable") != 0) /* there are no SELinux labels */
+        return fault_set(
+            err, ERR_UNSUPPORTED,
+            "HostConfig.SecurityOpt: '%.64s': must be no-new-privileges, seccomp or apparmor",
+            option);
+    return 0;
 }
 
 static int take_security(const struct create_host *h, struct container_spec *spec,
                          struct fault *err)
 {
-    for (size_t i = 0; i < h->security.count; i++) {
-        const char *option = h->security.items[i];
-        int rc = 0;
+    int rc = 0;
 
-        if (strcmp(option, "no-new-privileges") == 0 ||
-            strcmp(option, "no-new-privileges:true") == 0 ||
-            strcmp(option, "no-new-privileges=true") == 0)
-            spec->no_new_privileges = true;
-        else if (strcmp(option, "seccomp=unconfined") == 0)
-            spec->seccomp = CONTAINER_SECCOMP_UNCONFINED;
-        else if (strncmp(option, "seccomp={", 9) == 0) {
-            spec->seccomp = CONTAINER_SECCOMP_CUSTOM;
-            rc = str_set(&spec->seccomp_profile, option + 8);
-        } else if (!is_always_so(option)) {
-            rc = fault_set(err, ERR_UNSUPPORTED,
-                           "HostConfig.SecurityOpt: '%.64s': must be no-new-privileges or seccomp",
-                           option);
-        }
-        if (rc < 0)
-            return rc;
-    }
-    return 0;
+    for (size_t i = 0; rc == 0 && i < h->security.count; i++)
+        rc = take_security_option(h->security.items[i], spec, err);
+    return rc;
 }
 
 static int take_network(const struct create_host *h, struct container_spec *spec, struct fault *err)

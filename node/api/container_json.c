@@ -189,7 +189,10 @@ json_t *container_detail_json(const struct container_info *info, const struct im
                   container_host_config_json(info), "Config", config, "Mounts", mounts_json(s),
                   "NetworkSettings", "SandboxKey", s->netns_path, "Networks");
     (void)json_array_remove(argv, 0); /* fails when there is nothing to run */
-    if (json_object_set_new(json, "Args", argv) < 0) {
+    if (json_object_set_new(json, "Args", argv) < 0 ||
+        json_object_set_new(
+            json, "AppArmorProfile",
+            json_string(info->apparmor_profile != NULL ? info->apparmor_profile : "")) < 0) {
         json_decref(json);
         return NULL;
     }

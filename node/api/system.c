@@ -177,7 +177,7 @@ static json_t *info_json(struct request *r, json_int_t images)
     return json_pack(
         "{s:s,s:I,s:I,s:I,s:I,s:I,s:s,s:[[ss]],s:{s:[s],s:[s],s:[s]},s:b,s:b,s:b,s:b,s:b,s:b,s:b,"
         "s:b,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:I,s:I,s:s,s:s,s:[],s:s,s:{s:{s:s}},s:s,s:o,s:b,s:"
-        "s,s:[s],s:s,s:b,s:n}",
+        "s,s:[s*,s],s:s,s:b,s:n}",
         "ID", st.node_id.text, "Containers", (json_int_t)c.all, "ContainersRunning",
         (json_int_t)c.running, "ContainersPaused", (json_int_t)c.paused, "ContainersStopped",
         (json_int_t)(c.all - c.running - c.paused), "Images", images, "Driver", "overlayfs",
@@ -194,8 +194,9 @@ static json_t *info_json(struct request *r, json_int_t images)
         cfg->state_dir, "Name", d != NULL && d->hostname != NULL ? d->hostname : u.nodename,
         "Labels", "ServerVersion", cfg->version, "Runtimes", oci_name, "path", oci_name,
         "DefaultRuntime", oci_name, "Swarm", swarm_info_json(r, &st), "LiveRestoreEnabled", 1,
-        "Isolation", "", "SecurityOptions", "name=seccomp,profile=builtin", "IndexServerAddress",
-        "", "ExperimentalBuild", 0, "Warnings");
+        "Isolation", "", "SecurityOptions",
+        host != NULL && host->has_apparmor ? "name=apparmor" : NULL, "name=seccomp,profile=builtin",
+        "IndexServerAddress", "", "ExperimentalBuild", 0, "Warnings");
 }
 
 static void on_images(void *owner, int err, const char *message)

@@ -172,7 +172,7 @@ const struct option_def container_run_options[] = {
       .placeholder = "OPTION",
       .path = "HostConfig.SecurityOpt",
       .entry = &spec_text_entry,
-      .help = "security option: no-new-privileges or seccomp=unconfined" },
+      .help = "security option: no-new-privileges, seccomp=unconfined or apparmor=PROFILE" },
     { .name = "sysctl",
       .kind = OPTION_PAIR,
       .placeholder = "KEY=VALUE",

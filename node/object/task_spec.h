@@ -95,7 +95,16 @@ FIELDS_STRUCT(dns_config, DNS_CONFIG_FIELDS);
     X(S, 3, I64, ANY, hard, "Hard", ALWAYS)
 FIELDS_STRUCT(ulimit, ULIMIT_FIELDS);
 
-#define PRIVILEGES_FIELDS(X, S) X(S, 1, BOOL, ANY, no_new_privileges, "NoNewPrivileges", OPTIONAL)
+#define APPARMOR_MODE_ENUM(X) \
+    X(APPARMOR_MODE_DEFAULT, 0, "default") X(APPARMOR_MODE_DISABLED, 1, "disabled")
+FIELDS_ENUM(apparmor_mode, APPARMOR_MODE_ENUM);
+
+#define APPARMOR_OPTIONS_FIELDS(X, S) X(S, 1, ENUM, apparmor_mode, mode, "Mode", OPTIONAL)
+FIELDS_STRUCT(apparmor_options, APPARMOR_OPTIONS_FIELDS);
+
+#define PRIVILEGES_FIELDS(X, S)                                        \
+    X(S, 1, BOOL, ANY, no_new_privileges, "NoNewPrivileges", OPTIONAL) \
+    X(S, 2, STRUCT, apparmor_options, apparmor, "AppArmor", OPTIONAL)
 FIELDS_STRUCT(privileges, PRIVILEGES_FIELDS);
 
 #define TASK_CONTAINER_FIELDS(X, S)                                                             \

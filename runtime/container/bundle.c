@@ -11,6 +11,7 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "runtime/container/confinement.h"
 #include "runtime/container/launch.h"
 #include "runtime/container/rootfs.h"
 
@@ -337,6 +338,8 @@ void launch_spec_input(const struct container *c, struct spec_input *in)
 {
     *in = (struct spec_input){ .spec = &c->record.spec,
                                .image = &c->image,
+                               .host = c->rt->facts,
+                               .apparmor_profile = confinement_profile(c),
                                .cgroup_path = c->cgroup_path,
                                .init_path = c->record.spec.init ? c->rt->init_path : NULL,
                                .cgroup_v2 = c->rt->cgroup.layout == CGROUP_V2,
@@ -464,6 +467,8 @@ int bundle_prepare(struct container *c, struct fault *f)
 
     if (rc == 0)
         rc = check_secrets(c, f);
+    if (rc == 0)
+        rc = confinement_check(c, f);
     if (rc == 0)
         rc = make_working_dir(c, f);
     if (rc == 0)

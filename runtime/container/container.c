@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "runtime/container/confinement.h"
 #include "runtime/container/container.h"
 
 static const char *text_of(const char *s)
@@ -123,6 +124,7 @@ void container_refresh(struct container *c)
     i->spec = &c->record.spec;
     i->image_id = text_of(c->record.image_id);
     i->volumes = &c->record.volumes;
+    i->apparmor_profile = confinement_profile(c);
     switch (s->phase) {
     case PHASE_CREATED:
     case PHASE_STARTING:

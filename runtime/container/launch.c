@@ -24,6 +24,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "runtime/container/confinement.h"
 #include "runtime/container/launch.h"
 #include "runtime/host/process.h"
 #include "runtime/spec/names.h"
@@ -107,7 +108,8 @@ bool launch_is_mounted_over(const struct container_spec *spec, const char *targe
     return false;
 }
 
-static int attach_volumes(struct container *c, struct fault *f)
+/* *count is the number of mounts that are attached, also after an error. */
+static int attach_volumes(struct container *c, size_t *count, struct fault *f)
 {
     const struct container_spec *spec = &c->record.spec;
     int rc = 0;
@@ -115,6 +117,7 @@ static int attach_volumes(struct container *c, struct fault *f)
     for (size_t i = 0; rc == 0 && i < spec->mounts.count; i++) {
         if (spec->mounts.items[i].kind == CONTAINER_MOUNT_VOLUME)
             rc = attach_volume(c, &spec->mounts.items[i], spec->mounts.items[i].target, f);
+        *count += rc == 0;
     }
     for (size_t i = 0; rc == 0 && i < c->image.config.volumes.count; i++) {
         char target[NORMAL_PATH_MAX];
@@ -128,12 +131,12 @@ static int attach_volumes(struct container *c, struct fault *f)
     return rc;
 }
 
-static void detach_volumes(struct container *c, enum container_remove how)
+static void detach_volumes(struct container *c, size_t mount_count, enum container_remove how)
 {
     const struct container_spec *spec = &c->record.spec;
     struct fault ignored;
 
-    for (size_t i = 0; i < spec->mounts.count; i++) {
+    for (size_t i = 0; i < mount_count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
         if (m->kind == CONTAINER_MOUNT_VOLUME && text_of(m->source)[0] != '\0')
@@ -210,6 +213,7 @@ static int make_dirs(struct container *c, struct fault *f)
 int launch_create(struct container *c, struct fault *f)
 {
     struct blob_use use;
+    size_t attached = 0;
     int rc;
 
     blob_use_begin(&c->rt->images.blobs, &use);
@@ -219,9 +223,11 @@ int launch_create(struct container *c, struct fault *f)
     if (rc == 0)
         rc = make_dirs(c, f);
     if (rc == 0)
+        rc = confinement_choose(c, f);
+    if (rc == 0)
         rc = write_secrets(c, f);
     if (rc == 0)
-        rc = attach_volumes(c, f);
+        rc = attach_volumes(c, &attached, f);
     if (rc == 0)
         rc = record_write_state(c->state_dir.text, &c->next, f);
     if (rc == 0) /* last: a directory with a spec is a container */
@@ -230,7 +236,7 @@ int launch_create(struct container *c, struct fault *f)
     if (rc < 0) {
         struct path secrets = launch_secrets_dir(c);
 
-        detach_volumes(c, REMOVE_FORCE_VOLUMES);
+        detach_volumes(c, attached, REMOVE_FORCE_VOLUMES);
         IGNORE(tree_remove(secrets.text)); /* if it fails, the next opening retries */
         IGNORE(tree_remove(c->state_dir.text));
     }
@@ -489,6 +495,6 @@ int launch_remove(struct container *c, enum container_remove how, struct fault *
     if (rc < 0)
         log_warn("runtime", "container %s: cannot remove its files: %s; retrying at the next start",
                  id_of(c), err_text(rc));
-    detach_volumes(c, how);
+    detach_volumes(c, c->record.spec.mounts.count, how);
     return 0;
 }

@@ -17,7 +17,9 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "runtime/container/confinement.h"
 #include "runtime/container/rootfs.h"
+#include "runtime/host/facts.h"
 
 #define LOG_CHECK_MS    500 /* a log exceeds its limit by what is written in this time */
 #define DEFAULT_THREADS 8   /* of each kind; a start mostly waits: for children, for the kernel */
@@ -110,6 +112,9 @@ static int open_host(struct opening *o)
             fault_system(f, rc, "system call filters");
     }
     find_init(rt);
+    rt->facts = facts_find();
+    if (rc == 0)
+        confinement_open(rt);
     return rc;
 }
 
@@ -201,6 +206,7 @@ static void on_loaded(struct work *w)
         ready(rt, o->err);
         return;
     }
+    rt->host.has_apparmor = rt->has_apparmor;
     rt->host.oci_runtime = rt->oci.version;
     rt->host.cgroup_layout = cgroup_layout_name(rt->cgroup.layout);
     if (!rt->cgroup.can_limit_memory) {

@@ -54,6 +54,8 @@ struct runtime {
     char cgroup_parent[256];
     char init_path[512]; /* "" = none was found */
     struct oci oci;
+    struct spec_host facts;
+    bool has_apparmor; /* and the default profile is loaded */
     struct cgroup_host cgroup;
     struct conmon_cgroup monitors;
     struct mountns mountns;

@@ -54,7 +54,7 @@ static int compare_of(const char *op, enum scmp_compare *out)
     static const struct {
         const char *name;
         enum scmp_compare op;
-    } known[] = { { "SCMP_CMP_NE", SCMP_CMP_NE },
+    } known[] = { { "SCMP_CMP_LT", SCMP_CMP_LT },
                   { "SCMP_CMP_EQ", SCMP_CMP_EQ },
                   { "SCMP_CMP_MASKED_EQ", SCMP_CMP_MASKED_EQ } };
 

@@ -147,6 +147,8 @@ FIELDS_ENUM(container_seccomp, CONTAINER_SECCOMP_ENUM);
     X(S, 56, ENUM, container_seccomp, seccomp, "Seccomp", OPTIONAL)                                \
     X(S, 57, STR, LEN(1024 * 1024), seccomp_profile, "SeccompProfile",                             \
       OPTIONAL) /* JSON, custom */                                                                 \
+    /* a loaded profile or "unconfined"; "" = the default, where the host has AppArmor */          \
+    X(S, 80, STR, LEN(255), apparmor, "AppArmor", OPTIONAL)                                        \
     X(S, 58, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)                      \
     X(S, 59, STR, LEN(1024), cgroup_parent, "CgroupParent", OPTIONAL) /* "" = the runtime's */     \
     /* logs; 0 = the runtime's */                                                                  \

@@ -29,7 +29,8 @@ static const char *const allowed[] = {
     "sendfile64", "setxattr", "splice", "stat", "stat64", "statfs", "statfs64", "statx",
     "symlink", "symlinkat", "sync", "sync_file_range", "syncfs", "tee", "truncate", "truncate64",
     "umask", "unlink", "unlinkat", "utime", "utimensat", "utimensat_time64", "utimes", "vmsplice",
-    "write", "writev",
+    "write", "writev", "getxattrat", "listxattrat", "removexattrat", "setxattrat", "listmount",
+    "statmount",
     /* waiting */
     "_newselect", "epoll_create", "epoll_create1", "epoll_ctl", "epoll_ctl_old", "epoll_pwait",
     "epoll_pwait2", "epoll_wait", "epoll_wait_old", "eventfd", "eventfd2", "fanotify_mark",
@@ -82,7 +83,7 @@ static const char *const allowed[] = {
     "timer_create", "timer_delete", "timer_getoverrun", "timer_gettime", "timer_gettime64",
     "timer_settime", "timer_settime64",
     /* the machine */
-    "getrandom", "sysinfo", "uname",
+    "getrandom", "sysinfo", "uname", "uretprobe",
 #if defined(__x86_64__)
     "arch_prctl", "modify_ldt",
 #elif defined(__aarch64__)
@@ -96,17 +97,38 @@ static const char *const allowed[] = {
 
 struct opened {
     unsigned cap;
-    const char *names[24];
+    const char *names[26];
 };
 
 static const struct opened opened[] = {
     { CAP_BIT_DAC_READ_SEARCH, { "open_by_handle_at" } },
     { CAP_BIT_SYS_ADMIN,
-      { "bpf",           "clone",         "clone3",      "fanotify_init",   "fsconfig",
-        "fsmount",       "fsopen",        "fspick",      "lookup_dcookie",  "mount",
-        "mount_setattr", "move_mount",    "open_tree",   "perf_event_open", "quotactl",
-        "quotactl_fd",   "setdomainname", "sethostname", "setns",           "syslog",
-        "umount",        "umount2",       "unshare" } },
+      { "bpf",
+        "clone",
+        "clone3",
+        "fanotify_init",
+        "fsconfig",
+        "fsmount",
+        "fsopen",
+        "fspick",
+        "lookup_dcookie",
+        "mount",
+        "mount_setattr",
+        "move_mount",
+        "open_tree",
+        "perf_event_open",
+        "quotactl",
+        "quotactl_fd",
+        "setdomainname",
+        "sethostname",
+        "setns",
+        "syslog",
+        "umount",
+        "umount2",
+        "unshare",
+        "lsm_get_self_attr",
+        "lsm_list_modules",
+        "lsm_set_self_attr" } },
     { CAP_BIT_SYS_BOOT, { "reboot" } },
     { CAP_BIT_SYS_CHROOT, { "chroot" } },
     { CAP_BIT_SYS_MODULE, { "delete_module", "init_module", "finit_module" } },
@@ -122,8 +144,13 @@ static const struct opened opened[] = {
 };
 
 /* CLONE_NEW{NS,CGROUP,UTS,IPC,USER,PID,NET}: a new namespace needs CAP_SYS_ADMIN. */
-#define CLONE_NEW_MASK  INT64_C(0x7e020000)
-#define AF_VSOCK_NUMBER 40 /* reaches the hypervisor past every network namespace */
+#define CLONE_NEW_MASK INT64_C(0x7e020000)
+
+/* All socket families but AF_ALG (38), which exposes the kernel's cryptography code, and AF_VSOCK (40),
+ * which reaches the hypervisor past every network namespace. The upper ones are listed: the filter
+ * compares 64 bits and the kernel reads 32, so "greater than 40" would let both through. */
+#define FAMILIES_BELOW 38
+static const long long upper_families[] = { 39, 41, 42, 43, 44, 45 };
 
 /* personality(2): what it is, Linux 32 bits, no address randomisation, both, and "tell me". */
 static const long long personalities[] = { 0x0, 0x8, 0x20000, 0x20008, 0xffffffff };
@@ -164,7 +191,9 @@ static int add_rules(json_t *rules, cap_set caps)
 {
     int rc = add_names(rules, allowed, sizeof(allowed) / sizeof(allowed[0]));
 
-    rc |= add_argument(rules, "socket", AF_VSOCK_NUMBER, 0, "SCMP_CMP_NE");
+    rc |= add_argument(rules, "socket", FAMILIES_BELOW, 0, "SCMP_CMP_LT");
+    for (size_t i = 0; i < ARRAY_LEN(upper_families); i++)
+        rc |= add_argument(rules, "socket", upper_families[i], 0, "SCMP_CMP_EQ");
     for (size_t i = 0; i < sizeof(personalities) / sizeof(personalities[0]); i++)
         rc |= add_argument(rules, "personality", personalities[i], 0, "SCMP_CMP_EQ");
     for (size_t i = 0; i < sizeof(opened) / sizeof(opened[0]); i++) {

@@ -32,7 +32,13 @@ int spec_caps(const struct container_spec *spec, cap_set *out, struct fault *f)
 
 static int dump_buf(const char *bytes, size_t len, void *arg)
 {
-    return buf_append(arg, bytes, len) < 0 ? -1 : 0;
+    static const char mark[] = "-9223372036854775808"; /* SPEC_UINT64_MAX */
+    struct buf *out = arg;
+
+    /* jansson writes a number as one piece; no piece of a string follows a colon. */
+    if (len == strlen(mark) && memcmp(bytes, mark, len) == 0 && out->ptr[out->len - 1] == ':')
+        return buf_append_str(out, "18446744073709551615") < 0 ? -1 : 0;
+    return buf_append(out, bytes, len) < 0 ? -1 : 0;
 }
 
 /* Takes `root`. */

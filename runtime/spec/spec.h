@@ -21,7 +21,16 @@ struct spec_source {
     const struct container_mount *mount; /* NULL: an anonymous volume for a VOLUME of the image */
 };
 
+/* What is the same for all containers of a host. */
+struct spec_host {
+    unsigned kernel_version;    /* seccomp_kernel_version() */
+    unsigned thermal_cpu_count; /* that report their throttling, which is a side channel */
+    int64_t open_files_max;     /* the daemon's hard limit, which it may be unable to raise */
+};
+
 struct spec_input {
+    struct spec_host host;
+    const char *apparmor_profile; /* NULL = none */
     const struct container_spec *spec;
     const struct image_config *image;
     const struct user *user;

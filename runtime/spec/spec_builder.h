@@ -15,6 +15,9 @@
 
 #define SPEC_INIT_TARGET "/sbin/docker-init" /* where programs look for it under Docker */
 
+/* An integer that is written as UINT64_MAX, which jansson cannot hold. */
+#define SPEC_UINT64_MAX INT64_MIN
+
 struct spec_builder {
     const struct spec_input *in;
     struct fault *f;

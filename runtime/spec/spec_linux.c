@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "runtime/spec/seccomp.h"
+#include "runtime/spec/seccomp_profile.h"
 #include "runtime/spec/spec_builder.h"
 
 static const char *text_of(const char *s)
@@ -71,8 +72,8 @@ static const char *const read_only_paths[] = {
 static int add_seccomp(struct spec_builder *b, json_t *linux_object, cap_set caps)
 {
     const struct container_spec *spec = b->in->spec;
-    json_error_t error;
     json_t *profile;
+    int rc;
 
     switch (spec->seccomp) {
     case CONTAINER_SECCOMP_UNCONFINED:
@@ -83,13 +84,22 @@ static int add_seccomp(struct spec_builder *b, json_t *linux_object, cap_set cap
     case CONTAINER_SECCOMP_CUSTOM:
         break;
     }
-    profile = json_loads(text_of(spec->seccomp_profile), JSON_REJECT_DUPLICATES, &error);
-    if (!json_is_object(profile)) {
-        json_decref(profile);
-        return fault_set(b->f, ERR_INVALID, "seccomp profile: line %d: %s", error.line, error.text);
-    }
-    spec_set(b, linux_object, "seccomp", profile);
-    return 0;
+    rc = seccomp_profile_resolve(text_of(spec->seccomp_profile), caps, b->in->host.kernel_version,
+                                 &profile, b->f);
+    if (rc == 0)
+        spec_set(b, linux_object, "seccomp", profile);
+    return rc;
+}
+
+static void add_hidden_paths(struct spec_builder *b, json_t *linux_object)
+{
+    json_t *masked = spec_str_array(b, masked_paths, ARRAY_LEN(masked_paths));
+
+    for (unsigned i = 0; i < b->in->host.thermal_cpu_count; i++)
+        spec_append(b, masked, json_sprintf("/sys/devices/system/cpu/cpu%u/thermal_throttle", i));
+    spec_set(b, linux_object, "maskedPaths", masked);
+    spec_set(b, linux_object, "readonlyPaths",
+             spec_str_array(b, read_only_paths, ARRAY_LEN(read_only_paths)));
 }
 
 int spec_linux(struct spec_builder *b, cap_set caps, json_t **out)
@@ -101,9 +111,7 @@ int spec_linux(struct spec_builder *b, cap_set caps, json_t **out)
     const char *propagation = spec_root_propagation(b->in->spec);
     int rc;
 
-    spec_set(b, object, "maskedPaths", spec_str_array(b, masked_paths, ARRAY_LEN(masked_paths)));
-    spec_set(b, object, "readonlyPaths",
-             spec_str_array(b, read_only_paths, ARRAY_LEN(read_only_paths)));
+    add_hidden_paths(b, object);
     if (propagation != NULL)
         spec_set(b, object, "rootfsPropagation", json_string(propagation));
     rc = add_seccomp(b, object, caps);

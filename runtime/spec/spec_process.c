@@ -9,6 +9,10 @@
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
+/* systemd's defaults, and so Docker's: some programs allocate or loop by the soft limit. */
+#define OPEN_FILES_SOFT 1024
+#define OPEN_FILES_HARD 524288
+
 static const char *text_of(const char *s)
 {
     return s == NULL ? "" : s;
@@ -145,12 +149,14 @@ static json_t *caps_json(struct spec_builder *b, cap_set caps, const struct user
 
 static json_int_t rlimit_value(int64_t n)
 {
-    return n < 0 ? -1 : (json_int_t)n;
+    return n < 0 ? SPEC_UINT64_MAX : (json_int_t)n;
 }
 
 static json_t *rlimits_json(struct spec_builder *b)
 {
     const struct container_spec *spec = b->in->spec;
+    json_int_t files = MIN(b->in->host.open_files_max, OPEN_FILES_HARD);
+    bool has_files = false;
     json_t *list = spec_checked(b, json_array());
 
     for (size_t i = 0; i < spec->ulimits.count; i++) {
@@ -163,7 +169,12 @@ static json_t *rlimits_json(struct spec_builder *b)
         spec_append(b, list,
                     json_pack("{s:s, s:I, s:I}", "type", type, "soft", rlimit_value(u->soft),
                               "hard", rlimit_value(u->hard)));
+        has_files |= strcmp(u->name, "nofile") == 0;
     }
+    if (!has_files)
+        spec_append(b, list,
+                    json_pack("{s:s, s:I, s:I}", "type", "RLIMIT_NOFILE", "soft",
+                              MIN(files, OPEN_FILES_SOFT), "hard", files));
     return list;
 }
 
@@ -176,6 +187,8 @@ json_t *spec_process(struct spec_builder *b, cap_set caps, const struct user *us
                                           "cwd", dir, "capabilities", caps_json(b, caps, user),
                                           "noNewPrivileges", (int)spec->no_new_privileges));
 
+    if (b->in->apparmor_profile != NULL)
+        spec_set(b, p, "apparmorProfile", json_string(b->in->apparmor_profile));
     spec_set(b, p, "rlimits", rlimits_json(b));
     spec_set(b, p, "oomScoreAdj", json_integer((json_int_t)spec->oom_score_adj));
     return p;

@@ -35,5 +35,7 @@ program=$(sed -n 's/^ExecStart=\([^ ]*\) daemon$/\1/p' "$work/usr/lib/systemd/sy
 [ "$program" = "$work/usr/bin/shoal" ] || fail "the unit starts '$program'"
 grep -qx 'StartLimitIntervalSec=0' "$work/usr/lib/systemd/system/shoal.service" ||
     fail "systemd gives up after a few quick failures"
+[ "$(grep -cxE 'Limit(NPROC|CORE)=infinity' "$work/usr/lib/systemd/system/shoal.service")" = 2 ] ||
+    fail "containers inherit systemd's limits of processes and core dumps"
 program=$(sed -n 's/^ExecStop=\([^ ]*\) daemon --shut-down$/\1/p' "$work/usr/lib/systemd/system/shoal-containers.service")
 [ "$program" = "$work/usr/bin/shoal" ] || fail "the unit of containers stops them by '$program'"

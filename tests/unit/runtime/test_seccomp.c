@@ -110,7 +110,7 @@ static bool arguments_match(const json_t *rule, const struct seccomp_data *data)
         uint64_t two = (uint64_t)json_integer_value(json_object_get(item, "valueTwo"));
         const char *op = text_at(item, "op");
         bool match = strcmp(op, "SCMP_CMP_EQ") == 0   ? have == value
-                     : strcmp(op, "SCMP_CMP_NE") == 0 ? have != value
+                     : strcmp(op, "SCMP_CMP_LT") == 0 ? have < value
                                                       : (have & value) == two;
 
         if (!match)
@@ -143,9 +143,9 @@ static uint32_t decide(const json_t *profile, const char *call, const struct sec
 static void check_arch(const json_t *profile, const struct buf *program, uint32_t scmp_arch,
                        uint32_t audit_arch, int first)
 {
-    static const uint64_t arguments[] = { 0,  1,  8,          AF_VSOCK,   CLONE_NEWUSER,
-                                          17, 39, 0x20008,    0x40000,    CLONE_NEWNS | 17,
-                                          41, 41, 0xffffffff, 0x02000000, CLONE_THREAD };
+    static const uint64_t arguments[] = { 0,  1,      8,          AF_VSOCK,   CLONE_NEWUSER,
+                                          17, 39,     0x20008,    0x40000,    CLONE_NEWNS | 17,
+                                          41, AF_ALG, 0xffffffff, 0x02000000, CLONE_THREAD };
     const struct sock_filter *code = (const struct sock_filter *)(const void *)program->ptr;
 
     for (int number = first; number < first + 600; number++) {
@@ -346,6 +346,8 @@ static int probe(void)
     tell("personality, ask", syscall(SYS_personality, 0xffffffff));
     tell("personality, no randomising", syscall(SYS_personality, 0x40000));
     tell("socket, vsock", socket(AF_VSOCK, SOCK_STREAM, 0));
+    tell("socket, alg", socket(AF_ALG, SOCK_SEQPACKET, 0));
+    tell("socket, alg in 64 bits", syscall(SYS_socket, 1L << 32 | AF_ALG, SOCK_SEQPACKET, 0));
     tell("socket, inet", socket(AF_INET, SOCK_STREAM, 0));
     pid = clone((int (*)(void *))(uintptr_t)_exit, stack + sizeof(stack), CLONE_NEWUSER, 0);
     tell("clone, user namespace", pid);
@@ -375,6 +377,8 @@ static const char confined[] = "Seccomp:\t2\n"
                                "personality, ask: ok\n"
                                "personality, no randomising: EPERM\n"
                                "socket, vsock: EPERM\n"
+                               "socket, alg: EPERM\n"
+                               "socket, alg in 64 bits: EPERM\n"
                                "socket, inet: ok\n"
                                "clone, user namespace: EPERM\n"
                                "clone, plain: ok\n";

@@ -1,0 +1,23 @@
+#include "runtime/host/facts.h"
+
+#include <sys/resource.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "runtime/spec/seccomp_profile.h"
+
+struct spec_host facts_find(void)
+{
+    struct spec_host host = { 0 };
+    struct utsname system;
+    struct rlimit files;
+
+    CHECK(uname(&system) == 0);
+    CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
+    host.kernel_version = seccomp_kernel_version(system.release);
+    host.open_files_max = (int64_t)MIN(files.rlim_max, INT64_MAX);
+    if (access("/sys/devices/system/cpu/cpu0/thermal_throttle", F_OK) == 0)
+        host.thermal_cpu_count = (unsigned)sysconf(_SC_NPROCESSORS_CONF);
+    return host;
+}

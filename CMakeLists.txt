@@ -62,7 +62,7 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka MHD=libmicrohttpd
     JANSSON=jansson CURL=libcurl ARCHIVE=libarchive MNL=libmnl BPF=libbpf
-    CARES=libcares SECCOMP=libseccomp CRYPTO=libcrypto)
+    CARES=libcares SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
   list(GET pair 1 module)
@@ -143,7 +143,7 @@ shoal_library(overlaynet DIR overlaynet
 
 shoal_library(runtime_spec DIR runtime/spec PURE USES base)
 shoal_library(runtime_host DIR runtime/host USES base runtime_spec
-  LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::CRYPTO)
+  LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::YAML PkgConfig::CRYPTO)
 shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::ARCHIVE)
 shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
@@ -194,6 +194,7 @@ shoal_library(node_agent DIR node/agent
     translate.c translate_files.c)
 shoal_library(node_api DIR node/api
   USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
+       runtime_spec
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
   LIBS PkgConfig::CURL)

@@ -10,8 +10,6 @@
 #include "node/api/list_json.h"
 #include "node/api/map_json.h"
 
-#define SHM_BYTES_DEFAULT (64 * MIB)
-
 static const char *text_of(const char *text)
 {
     return text != NULL ? text : "";
@@ -265,7 +263,7 @@ static json_t *limits_json(const struct container_spec *s)
                      "Memory", (json_int_t)l->memory_bytes, "MemoryReservation",
                      (json_int_t)l->memory_reservation_bytes, "MemorySwap", (json_int_t)swap,
                      "PidsLimit", (json_int_t)l->pids, "ShmSize",
-                     (json_int_t)(s->shm_bytes > 0 ? s->shm_bytes : SHM_BYTES_DEFAULT), "Ulimits",
+                     (json_int_t)(s->shm_bytes > 0 ? s->shm_bytes : CONTAINER_SHM_BYTES), "Ulimits",
                      ulimits_json(s));
 }
 
@@ -281,13 +279,26 @@ static json_t *names_json(const struct container_spec *s)
                      "DnsSearch", texts_json(&s->dns_search), "ExtraHosts", hosts_json(&s->hosts));
 }
 
+static json_t *access_json(const struct container_access *a)
+{
+    json_t *json = NULL;
+
+    if (fields_to_json(&container_access_type, a, FIELDS_JSON_PLAIN, &json) < 0)
+        return NULL;
+    if (a->cdi_devices.count == 0 ||
+        add_all(json, json_pack("{s:[{s:s,s:i,s:o}]}", "DeviceRequests", "Driver", "cdi", "Count",
+                                0, "DeviceIDs", texts_json(&a->cdi_devices))))
+        return json;
+    json_decref(json);
+    return NULL;
+}
+
 static json_t *rights_json(const struct container_spec *s)
 {
-    return json_pack("{s:b,s:b,s:o,s:o,s:o,s:o,s:o,s:I}", "Privileged", 0, "ReadonlyRootfs",
-                     s->read_only, "CapAdd", texts_json(&s->cap_add), "CapDrop",
-                     texts_json(&s->cap_drop), "GroupAdd", texts_json(&s->groups), "SecurityOpt",
-                     security_json(s), "Sysctls", map_json(&s->sysctls), "OomScoreAdj",
-                     (json_int_t)s->oom_score_adj);
+    return json_pack("{s:b,s:o,s:o,s:o,s:o,s:o,s:I}", "ReadonlyRootfs", s->read_only, "CapAdd",
+                     texts_json(&s->cap_add), "CapDrop", texts_json(&s->cap_drop), "GroupAdd",
+                     texts_json(&s->groups), "SecurityOpt", security_json(s), "Sysctls",
+                     map_json(&s->sysctls), "OomScoreAdj", (json_int_t)s->oom_score_adj);
 }
 
 json_t *container_host_config_json(const struct container_info *info)
@@ -300,7 +311,7 @@ json_t *container_host_config_json(const struct container_info *info)
                   "Init", s->init, "Binds", binds_json(s), "Tmpfs", tmpfs_json(s));
 
     if (json != NULL && add_all(json, limits_json(s)) && add_all(json, names_json(s)) &&
-        add_all(json, rights_json(s)))
+        add_all(json, rights_json(s)) && add_all(json, access_json(&s->access)))
         return json;
     json_decref(json);
     return NULL;

@@ -42,43 +42,57 @@ FIELDS_STRUCT(create_tmpfs, CREATE_TMPFS_FIELDS);
     X(S, 7, STRUCT, create_tmpfs, tmpfs, "TmpfsOptions", OPTIONAL)
 FIELDS_STRUCT(create_mount, CREATE_MOUNT_FIELDS);
 
+#define CREATE_DEVICES_FIELDS(X, S)                                       \
+    X(S, 1, STR, LEN(64), driver, "Driver", OPTIONAL)                     \
+    X(S, 2, I64, RANGE(-1, 256), count, "Count", OPTIONAL) /* -1 = all */ \
+    X(S, 3, LIST_STR, COUNT_LEN(256, 200), ids, "DeviceIDs", OPTIONAL)
+FIELDS_STRUCT(create_devices, CREATE_DEVICES_FIELDS);
+
 #define CREATE_LOG_FIELDS(X, S)                   \
     X(S, 1, STR, LEN(64), type, "Type", OPTIONAL) \
     X(S, 2, MAP_STR, COUNT(64), config, "Config", OPTIONAL)
 FIELDS_STRUCT(create_log, CREATE_LOG_FIELDS);
 
-#define CREATE_HOST_FIELDS(X, S)                                                      \
-    X(S, 1, LIST_STR, COUNT(1024), binds, "Binds", OPTIONAL)                          \
-    X(S, 2, LIST, OF(create_mount, 1024), mounts, "Mounts", OPTIONAL)                 \
-    X(S, 3, MAP_STR, COUNT(1024), tmpfs, "Tmpfs", OPTIONAL)                           \
-    X(S, 4, STRUCT, create_log, log, "LogConfig", OPTIONAL)                           \
-    X(S, 5, STR, LEN(256), network_mode, "NetworkMode", OPTIONAL)                     \
-    X(S, 7, BOOL, ANY, auto_remove, "AutoRemove", OPTIONAL)                           \
-    X(S, 8, LIST_STR, COUNT(64), cap_add, "CapAdd", OPTIONAL)                         \
-    X(S, 9, LIST_STR, COUNT(64), cap_drop, "CapDrop", OPTIONAL)                       \
-    X(S, 10, LIST_STR, COUNT(64), dns, "Dns", OPTIONAL)                               \
-    X(S, 11, LIST_STR, COUNT(64), dns_options, "DnsOptions", OPTIONAL)                \
-    X(S, 12, LIST_STR, COUNT(64), dns_search, "DnsSearch", OPTIONAL)                  \
-    X(S, 13, LIST_STR, COUNT(4096), extra_hosts, "ExtraHosts", OPTIONAL)              \
-    X(S, 14, LIST_STR, COUNT(1024), groups, "GroupAdd", OPTIONAL)                     \
-    X(S, 15, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)         \
-    X(S, 18, BOOL, ANY, read_only, "ReadonlyRootfs", OPTIONAL)                        \
-    X(S, 19, LIST_STR, COUNT(64), security, "SecurityOpt", OPTIONAL)                  \
-    X(S, 20, I64, RANGE(0, INT64_MAX), shm_bytes, "ShmSize", OPTIONAL)                \
-    X(S, 21, MAP_STR, COUNT(1024), sysctls, "Sysctls", OPTIONAL)                      \
-    X(S, 22, I64, RANGE(0, INT64_MAX), memory, "Memory", OPTIONAL)                    \
-    X(S, 23, I64, RANGE(0, INT64_MAX), reservation, "MemoryReservation", OPTIONAL)    \
-    X(S, 24, I64, RANGE(-1, INT64_MAX), memory_swap, "MemorySwap", OPTIONAL)          \
-    X(S, 25, I64, RANGE(0, INT64_MAX), nano_cpus, "NanoCpus", OPTIONAL)               \
-    X(S, 26, I64, RANGE(0, 262144), cpu_shares, "CpuShares", OPTIONAL)                \
-    X(S, 50, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL)                     \
-    X(S, 51, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)                     \
-    X(S, 27, I64, RANGE(-1, INT64_MAX), pids, "PidsLimit", OPTIONAL)                  \
-    X(S, 28, LIST, OF(container_ulimit, 64), ulimits, "Ulimits", OPTIONAL)            \
-    X(S, 29, OPT_BOOL, ANY, init, "Init", OPTIONAL)                                   \
-    X(S, 31, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", OPTIONAL)            \
-    X(S, 32, I64, RANGE(-1, INT64_MAX / 1000000), cpu_quota_us, "CpuQuota", OPTIONAL) \
-    X(S, 33, LIST_STR, COUNT(64), volumes_from, "VolumesFrom", OPTIONAL)              \
+#define CREATE_HOST_FIELDS(X, S)                                                        \
+    X(S, 1, LIST_STR, COUNT(1024), binds, "Binds", OPTIONAL)                            \
+    X(S, 2, LIST, OF(create_mount, 1024), mounts, "Mounts", OPTIONAL)                   \
+    X(S, 3, MAP_STR, COUNT(1024), tmpfs, "Tmpfs", OPTIONAL)                             \
+    X(S, 4, STRUCT, create_log, log, "LogConfig", OPTIONAL)                             \
+    X(S, 5, STR, LEN(256), network_mode, "NetworkMode", OPTIONAL)                       \
+    X(S, 7, BOOL, ANY, auto_remove, "AutoRemove", OPTIONAL)                             \
+    X(S, 8, LIST_STR, COUNT(64), cap_add, "CapAdd", OPTIONAL)                           \
+    X(S, 9, LIST_STR, COUNT(64), cap_drop, "CapDrop", OPTIONAL)                         \
+    X(S, 10, LIST_STR, COUNT(64), dns, "Dns", OPTIONAL)                                 \
+    X(S, 11, LIST_STR, COUNT(64), dns_options, "DnsOptions", OPTIONAL)                  \
+    X(S, 12, LIST_STR, COUNT(64), dns_search, "DnsSearch", OPTIONAL)                    \
+    X(S, 13, LIST_STR, COUNT(4096), extra_hosts, "ExtraHosts", OPTIONAL)                \
+    X(S, 14, LIST_STR, COUNT(1024), groups, "GroupAdd", OPTIONAL)                       \
+    X(S, 15, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)           \
+    X(S, 18, BOOL, ANY, read_only, "ReadonlyRootfs", OPTIONAL)                          \
+    X(S, 19, LIST_STR, COUNT(64), security, "SecurityOpt", OPTIONAL)                    \
+    X(S, 20, I64, RANGE(0, INT64_MAX), shm_bytes, "ShmSize", OPTIONAL)                  \
+    X(S, 21, MAP_STR, COUNT(1024), sysctls, "Sysctls", OPTIONAL)                        \
+    X(S, 22, I64, RANGE(0, INT64_MAX), memory, "Memory", OPTIONAL)                      \
+    X(S, 23, I64, RANGE(0, INT64_MAX), reservation, "MemoryReservation", OPTIONAL)      \
+    X(S, 24, I64, RANGE(-1, INT64_MAX), memory_swap, "MemorySwap", OPTIONAL)            \
+    X(S, 25, I64, RANGE(0, INT64_MAX), nano_cpus, "NanoCpus", OPTIONAL)                 \
+    X(S, 26, I64, RANGE(0, 262144), cpu_shares, "CpuShares", OPTIONAL)                  \
+    X(S, 50, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL)                       \
+    X(S, 51, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)                       \
+    X(S, 52, BOOL, ANY, privileged, "Privileged", OPTIONAL)                             \
+    X(S, 53, LIST, OF(container_device, 256), devices, "Devices", OPTIONAL)             \
+    X(S, 54, LIST_STR, COUNT(256), device_rules, "DeviceCgroupRules", OPTIONAL)         \
+    X(S, 55, LIST, OF(create_devices, 64), device_requests, "DeviceRequests", OPTIONAL) \
+    X(S, 56, STR, LEN(300), pid_mode, "PidMode", OPTIONAL)                              \
+    X(S, 57, STR, LEN(300), ipc_mode, "IpcMode", OPTIONAL)                              \
+    X(S, 58, STR, LEN(16), uts_mode, "UTSMode", OPTIONAL)                               \
+    X(S, 59, STR, LEN(16), cgroup_mode, "CgroupnsMode", OPTIONAL)                       \
+    X(S, 27, I64, RANGE(-1, INT64_MAX), pids, "PidsLimit", OPTIONAL)                    \
+    X(S, 28, LIST, OF(container_ulimit, 64), ulimits, "Ulimits", OPTIONAL)              \
+    X(S, 29, OPT_BOOL, ANY, init, "Init", OPTIONAL)                                     \
+    X(S, 31, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", OPTIONAL)              \
+    X(S, 32, I64, RANGE(-1, INT64_MAX / 1000000), cpu_quota_us, "CpuQuota", OPTIONAL)   \
+    X(S, 33, LIST_STR, COUNT(64), volumes_from, "VolumesFrom", OPTIONAL)                \
     X(S, 34, STR, LEN(64), runtime, "Runtime", OPTIONAL)
 FIELDS_STRUCT(create_host, CREATE_HOST_FIELDS);
 
@@ -114,6 +128,10 @@ FIELDS_STRUCT(container_create, CONTAINER_CREATE_FIELDS);
  *   ERR_INVALID, ERR_UNSUPPORTED: `err` names the member; -ENOMEM */
 NODISCARD int container_create_spec(struct container_create *msg, const char *id, const char *name,
                                     struct container_spec *out, struct fault *err);
+
+/* Its devices and namespaces (container_access.c).  ERR_INVALID, -ENOMEM */
+NODISCARD int container_create_access(struct runtime *rt, const struct create_host *host,
+                                      struct container_access *out, struct fault *err);
 
 /* Its mounts, except VolumesFrom (container_mounts.c). */
 NODISCARD int container_create_mounts(struct container_create *msg, struct container_spec *spec,

@@ -68,6 +68,8 @@ static int check_host(struct request *r, struct runtime *rt, const struct create
 {
     int rc = check_runtime(rt, host->runtime, &r->err);
 
+    if (rc == 0)
+        rc = container_create_access(rt, host, &spec->access, &r->err);
     container_warn_of_limits(r, &spec->limits);
     return rc < 0 ? rc : take_volumes_from(rt, &host->volumes_from, spec, &r->err);
 }

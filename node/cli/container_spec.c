@@ -49,6 +49,7 @@ const struct option_def container_run_options[] = {
       .path = "HostConfig.NetworkMode",
       .help = "network of the container: none (only loopback) or host" },
     { .include = container_limit_options },
+    { .include = container_access_options },
     { .name = "shm-size",
       .kind = OPTION_BYTES,
       .placeholder = "BYTES",
@@ -213,6 +214,7 @@ static int apply(const struct args *a, json_t *body)
     if (rc == 0)
         rc = spec_health_apply(a, body);
     set_tmpfs(args_list(a, "tmpfs"), body);
+    container_devices_apply(a, body);
     return rc;
 }
 

@@ -14,6 +14,7 @@
 #include "runtime/container/confinement.h"
 #include "runtime/container/launch.h"
 #include "runtime/container/rootfs.h"
+#include "runtime/container/sharing.h"
 
 #define USERDB_BYTES_MAX      (4 * MIB)
 #define RESOLV_BYTES_MAX      (64 * KIB)
@@ -349,15 +350,17 @@ void launch_spec_input(const struct container *c, struct spec_input *in)
 }
 
 /* Without the program the OCI runtime compiles the profile itself, which only takes longer. */
-static int find_seccomp_program(const struct container *c, struct buf *out, struct fault *f)
+static int find_seccomp_program(const struct container *c, const struct spec_input *in,
+                                struct buf *out, struct fault *f)
 {
     const struct container_spec *spec = &c->record.spec;
     cap_set caps;
     int rc;
 
-    if (!c->rt->oci.is_crun || spec->seccomp != CONTAINER_SECCOMP_DEFAULT)
+    if (!c->rt->oci.is_crun || spec->seccomp != CONTAINER_SECCOMP_DEFAULT ||
+        spec->access.privileged)
         return 0;
-    rc = spec_caps(spec, &caps, f);
+    rc = spec_caps(in, &caps, f);
     if (rc < 0)
         return rc;
     rc = seccomp_cache_get(&c->rt->seccomp, caps, out);
@@ -409,7 +412,7 @@ static int write_input(struct container *c, struct spec_input *in, struct fault 
 
     buf_init(&text, CONFIG_JSON_BYTES_MAX);
     buf_init(&program, 2 * SECCOMP_PROGRAM_BYTES_MAX);
-    rc = find_seccomp_program(c, &program, f);
+    rc = find_seccomp_program(c, in, &program, f);
     in->seccomp_program = program.len > 0 ? (const char *)program.ptr : NULL;
     if (rc == 0)
         rc = spec_config_json(in, &text, f);
@@ -431,6 +434,7 @@ static int write_config_json(struct container *c, const struct sources *sources,
     struct path resolv = path_of("%s/resolv.conf", c->run_dir.text);
     struct path hostname = path_of("%s/hostname", c->run_dir.text);
     struct file_paths files = { 0 };
+    struct sharing sharing = { 0 };
     struct user *user = calloc(1, sizeof(*user));
     int rc = find_file_paths(c, &files);
     char netns[PATH_TEXT_MAX];
@@ -453,8 +457,11 @@ static int write_config_json(struct container *c, const struct sources *sources,
         in.source_count = sources->count;
         in.secret_paths = files.names;
         in.config_paths = files.names + spec->secrets.count;
-        rc = write_input(c, &in, f);
+        rc = sharing_prepare(c, &sharing, &in, f);
     }
+    if (rc == 0)
+        rc = write_input(c, &in, f);
+    fields_deinit(&device_edits_type, &sharing.edits);
     free_file_paths(&files);
     free(user);
     return rc;

@@ -26,7 +26,7 @@ int confinement_choose(struct container *c, struct fault *f)
 {
     const char *profile = c->record.spec.apparmor;
 
-    if (is_named(profile, "unconfined"))
+    if (is_named(profile, "unconfined") || (profile == NULL && c->record.spec.access.privileged))
         return 0;
     if (profile == NULL || is_named(profile, "docker-default"))
         profile = APPARMOR_DEFAULT;

@@ -417,7 +417,7 @@ static void remove_traces(struct container *c)
     cgroup_remove(&c->rt->cgroup, c->cgroup_path); /* kills the processes in it */
     (void)umount2(rootfs.text, MNT_DETACH);        /* it may not be mounted */
     rc = tree_remove(c->run_dir.text);
-    if (rc == -EBUSY) { /* subpaths of volumes are mounted in it */
+    if (rc == -EBUSY) { /* subpaths of volumes or shared memory are mounted in it */
         IGNORE(dir_each(c->run_dir.text, detach_entry, c));
         rc = tree_remove(c->run_dir.text);
     }

@@ -15,6 +15,7 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "runtime/container/stream.h"
+#include "runtime/host/cdi.h"
 #include "runtime/host/process.h"
 
 #define PROCESS_JSON_MAX (4 * MIB)
@@ -58,7 +59,10 @@ static int write_process(struct runtime_stream *s, const char *path)
                                    .tty = s->tty,
                                    .rows = s->rows,
                                    .columns = s->columns };
+        /* Variables and groups of its devices; if their files are gone, the command runs without. */
+        IGNORE(cdi_find(&c->record.spec.access.cdi_devices, &in.edits, &(struct fault){ "" }));
         rc = spec_exec_json(&in, &exec, &text, &s->fault);
+        fields_deinit(&device_edits_type, &in.edits);
     }
     if (rc == 0) {
         rc = file_write(path, buf_slice(&text), 0600);

@@ -1,5 +1,6 @@
 #include "runtime/host/facts.h"
 
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -19,5 +20,7 @@ struct spec_host facts_find(void)
     host.open_files_max = (int64_t)MIN(files.rlim_max, INT64_MAX);
     if (access("/sys/devices/system/cpu/cpu0/thermal_throttle", F_OK) == 0)
         host.thermal_cpu_count = (unsigned)sysconf(_SC_NPROCESSORS_CONF);
+    for (unsigned long i = 0; i < CAP_COUNT; i++)
+        host.caps |= (cap_set)(prctl(PR_CAPBSET_READ, i) == 1) << i;
     return host;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "runtime/spec/access.h"
 #include "runtime/spec/caps.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/resources.h"
@@ -20,6 +21,8 @@ FIELDS_DEFINE(container_file, CONTAINER_FILE_FIELDS);
 FIELDS_DEFINE(container_ulimit, CONTAINER_ULIMIT_FIELDS);
 FIELDS_DEFINE(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
 FIELDS_DEFINE(container_limits, CONTAINER_LIMITS_FIELDS);
+FIELDS_DEFINE(container_device, CONTAINER_DEVICE_FIELDS);
+FIELDS_DEFINE(container_access, CONTAINER_ACCESS_FIELDS);
 FIELDS_DEFINE(container_spec, CONTAINER_SPEC_FIELDS);
 
 static const char *text_of(const char *s)
@@ -345,5 +348,7 @@ int container_spec_validate(const struct container_spec *s, struct fault *err)
         rc = check_lines(&s->dns_options, "DNSOptions", err);
     if (rc == 0)
         rc = check_rights(s, err);
+    if (rc == 0)
+        rc = access_check(s, err);
     return rc;
 }

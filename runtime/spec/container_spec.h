@@ -12,6 +12,7 @@
 #define CONTAINER_NAME_LEN_MAX   253 /* [a-zA-Z0-9][a-zA-Z0-9_.-]* */
 #define CONTAINER_PATH_LEN_MAX   4095
 #define CONTAINER_FILE_BYTES_MAX (1000 * 1024) /* a config; Docker's limit */
+#define CONTAINER_SHM_BYTES      (64 * MIB)    /* by default */
 
 /* Each row has its bounds and its meaning. Paths in the container are absolute. */
 
@@ -98,6 +99,26 @@ FIELDS_STRUCT(container_limits, CONTAINER_LIMITS_FIELDS);
     X(CONTAINER_SECCOMP_CUSTOM, 2, "custom")
 FIELDS_ENUM(container_seccomp, CONTAINER_SECCOMP_ENUM);
 
+/* A device of the host, or a directory of them. */
+#define CONTAINER_DEVICE_FIELDS(X, S)                                                  \
+    X(S, 1, STR, LEN(1, CONTAINER_PATH_LEN_MAX), source, "PathOnHost", REQUIRED)       \
+    X(S, 2, STR, LEN(CONTAINER_PATH_LEN_MAX), target, "PathInContainer",               \
+      ALWAYS)                                                      /* "" = the same */ \
+    X(S, 3, STR, LEN(3), permissions, "CgroupPermissions", ALWAYS) /* "" = "rwm" */
+FIELDS_STRUCT(container_device, CONTAINER_DEVICE_FIELDS);
+
+/* What it shares with the host and with other containers. Modes of namespaces: spec/access.h. */
+#define CONTAINER_ACCESS_FIELDS(X, S)                                                             \
+    X(S, 1, BOOL, ANY, privileged, "Privileged", ALWAYS)                                          \
+    X(S, 2, LIST, OF(container_device, 256), devices, "Devices", ALWAYS)                          \
+    X(S, 3, LIST_STR, COUNT_LEN(256, 64), device_rules, "DeviceCgroupRules", ALWAYS)              \
+    X(S, 4, LIST_STR, COUNT_LEN(256, 256), cdi_devices, NULL, OPTIONAL) /* "vendor/class=name" */ \
+    X(S, 5, STR, LEN(300), pid_mode, "PidMode", ALWAYS)                                           \
+    X(S, 6, STR, LEN(300), ipc_mode, "IpcMode", ALWAYS)                                           \
+    X(S, 7, STR, LEN(16), uts_mode, "UTSMode", ALWAYS)                                            \
+    X(S, 8, STR, LEN(16), cgroup_mode, "CgroupnsMode", ALWAYS)
+FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
+
 #define CONTAINER_SPEC_FIELDS(X, S)                                                                \
     X(S, 1, STR, LEN(1, CONTAINER_ID_LEN_MAX), id, "ID", REQUIRED) /* [0-9a-z]+; never reused */   \
     X(S, 2, STR, LEN(CONTAINER_NAME_LEN_MAX), name, "Name", OPTIONAL) /* unique; "" = none */      \
@@ -149,6 +170,7 @@ FIELDS_ENUM(container_seccomp, CONTAINER_SECCOMP_ENUM);
       OPTIONAL) /* JSON, custom */                                                                 \
     /* a loaded profile or "unconfined"; "" = the default, where the host has AppArmor */          \
     X(S, 80, STR, LEN(255), apparmor, "AppArmor", OPTIONAL)                                        \
+    X(S, 81, STRUCT, container_access, access, "Access", OPTIONAL)                                 \
     X(S, 58, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)                      \
     X(S, 59, STR, LEN(1024), cgroup_parent, "CgroupParent", OPTIONAL) /* "" = the runtime's */     \
     /* logs; 0 = the runtime's */                                                                  \

@@ -19,14 +19,17 @@ static const char *text_of(const char *s)
     return s == NULL ? "" : s;
 }
 
-int spec_caps(const struct container_spec *spec, cap_set *out, struct fault *f)
+int spec_caps(const struct spec_input *in, cap_set *out, struct fault *f)
 {
+    const struct container_spec *spec = in->spec;
     const char *unknown = "";
 
     if (cap_set_of(&spec->cap_add, &spec->cap_drop, out, &unknown) < 0)
         return fault_set(f, ERR_INVALID,
                          "capability \"%.64s\": must be a name from capabilities(7), or ALL",
                          unknown);
+    if (spec->access.privileged)
+        *out = in->host.caps;
     return 0;
 }
 
@@ -61,7 +64,7 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
     json_t *linux_object = NULL, *args, *process, *root;
     char hostname[64];
     cap_set caps;
-    int rc = spec_caps(in->spec, &caps, f);
+    int rc = spec_caps(in, &caps, f);
 
     if (rc < 0)
         return rc;
@@ -81,13 +84,16 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
     }
     process = spec_process(&b, caps, in->user, spec->tty, spec_working_dir(spec, in->image), args,
                            spec_env(&b, in->user, spec->tty));
-    root =
-        spec_checked(&b, json_pack("{s:s, s:o, s:{s:s, s:b}, s:s, s:o, s:o}", "ociVersion", "1.0.2",
-                                   "process", process, "root", "path", in->rootfs, "readonly",
-                                   (int)spec->read_only, "hostname", spec_hostname(spec, hostname),
-                                   "mounts", spec_mounts(&b), "linux", linux_object));
+    root = spec_checked(
+        &b,
+        json_pack("{s:s, s:o, s:{s:s, s:b}, s:s*, s:o, s:o}", "ociVersion", "1.0.2", "process",
+                  process, "root", "path", in->rootfs, "readonly", (int)spec->read_only, "hostname",
+                  spec->access.uts_mode == NULL ? spec_hostname(spec, hostname) : NULL, "mounts",
+                  spec_mounts(&b), "linux", linux_object));
     if (text_of(spec->domainname)[0] != '\0' && root != NULL)
         spec_set(&b, root, "domainname", json_string(spec->domainname));
+    if (in->edits.hooks.count > 0)
+        spec_set(&b, root, "hooks", spec_device_hooks(&b));
     if (spec->seccomp == CONTAINER_SECCOMP_DEFAULT && in->seccomp_program != NULL && root != NULL)
         spec_set(&b, root, "annotations",
                  json_pack("{s:s}", SECCOMP_ANNOTATION, in->seccomp_program));
@@ -111,7 +117,7 @@ int spec_exec_json(const struct spec_input *in, const struct spec_exec *exec, st
     json_t *env = spec_env(&b, exec->user, exec->tty);
     json_t *process;
     cap_set caps;
-    int rc = spec_caps(in->spec, &caps, f);
+    int rc = spec_caps(in, &caps, f);
 
     for (size_t i = 0; exec->argv[i] != NULL; i++)
         spec_append_str(&b, args, exec->argv[i]);

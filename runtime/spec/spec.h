@@ -10,6 +10,7 @@
 #include "base/fault.h"
 #include "runtime/spec/caps.h"
 #include "runtime/spec/container_spec.h"
+#include "runtime/spec/device_edits.h"
 #include "runtime/spec/image_config.h"
 #include "runtime/spec/userdb.h"
 
@@ -23,6 +24,7 @@ struct spec_source {
 
 /* What is the same for all containers of a host. */
 struct spec_host {
+    cap_set caps;               /* the daemon's, and so a privileged container's */
     unsigned kernel_version;    /* seccomp_kernel_version() */
     unsigned thermal_cpu_count; /* that report their throttling, which is a side channel */
     int64_t open_files_max;     /* the daemon's hard limit, which it may be unable to raise */
@@ -37,8 +39,11 @@ struct spec_input {
     const char *rootfs;      /* path of the mounted root file system */
     const char *cgroup_path; /* "/shoal/ID" */
     const char *netns_path;  /* as the OCI runtime can open it; NULL = per spec->netns_path */
-    const char *init_path;   /* on the host; NULL when spec->init is off */
-    const char *hosts_path;  /* files to mount at /etc/hosts, .. */
+    const char *pidns_path, *ipcns_path; /* of another container; NULL = per spec->access */
+    const char *shm_path;                /* to mount at /dev/shm; NULL = per spec->access */
+    struct device_edits edits;           /* borrowed; its nodes are complete */
+    const char *init_path;               /* on the host; NULL when spec->init is off */
+    const char *hosts_path;              /* files to mount at /etc/hosts, .. */
     const char *resolv_path;
     const char *hostname_path;
     const struct spec_source *sources;
@@ -54,7 +59,7 @@ struct spec_input {
 };
 
 /* The capabilities that the container gets.  ERR_INVALID: one has an unknown name */
-NODISCARD int spec_caps(const struct container_spec *spec, cap_set *out, struct fault *f);
+NODISCARD int spec_caps(const struct spec_input *in, cap_set *out, struct fault *f);
 
 /* Appends the text of config.json.
  *   ERR_INVALID  no command, unknown capability, bad seccomp profile ..: see the message

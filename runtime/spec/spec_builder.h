@@ -48,6 +48,12 @@ json_t *spec_process(struct spec_builder *b, cap_set caps, const struct user *us
 json_t *spec_mounts(struct spec_builder *b);
 const char *spec_root_propagation(const struct container_spec *spec); /* NULL = the runtime's own */
 
+/* spec_devices.c */
+json_t *spec_device_nodes(struct spec_builder *b);
+json_t *spec_device_rules(struct spec_builder *b);
+json_t *spec_device_hooks(struct spec_builder *b);
+void spec_add_device_mounts(struct spec_builder *b, json_t *mounts);
+
 /* spec_resources.c */
 json_t *spec_resources(struct spec_builder *b, const struct container_limits *limits,
                        const struct container_limits *before);

@@ -1,9 +1,10 @@
 /* The "linux" object: limits, namespaces, kernel parameters, hidden paths and the filter of system
- * calls. Devices are denied here and allowed one by one by the OCI runtime's own list. */
+ * calls. */
 #include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
+#include "runtime/spec/access.h"
 #include "runtime/spec/seccomp.h"
 #include "runtime/spec/seccomp_profile.h"
 #include "runtime/spec/spec_builder.h"
@@ -17,7 +18,7 @@ static json_t *resources_json(struct spec_builder *b)
 {
     json_t *r = spec_resources(b, &b->in->spec->limits, &(struct container_limits){ 0 });
 
-    spec_set(b, r, "devices", json_pack("[{s:b, s:s}]", "allow", 0, "access", "rwm"));
+    spec_set(b, r, "devices", spec_device_rules(b));
     return r;
 }
 
@@ -26,21 +27,30 @@ static bool is_host_network(const struct container_spec *spec)
     return strcmp(text_of(spec->netns_path), "host") == 0;
 }
 
+/* Without a path a new one is made. */
+static void add_namespace(struct spec_builder *b, json_t *list, const char *type, const char *mode,
+                          const char *path)
+{
+    if (!access_mode_is(mode, "host"))
+        spec_append(
+            b, list,
+            json_pack("{s:s, s:s*}", "type", type, "path", text_of(path)[0] != '\0' ? path : NULL));
+}
+
 static json_t *namespaces_json(struct spec_builder *b)
 {
     const struct spec_input *in = b->in;
-    json_t *list = spec_checked(b, json_pack("[{s:s},{s:s},{s:s},{s:s}]", "type", "pid", "type",
-                                             "mount", "type", "uts", "type", "ipc"));
-    const char *netns = in->netns_path != NULL ? in->netns_path : text_of(in->spec->netns_path);
+    const struct container_access *a = &in->spec->access;
+    json_t *list = spec_checked(b, json_array());
 
-    if (in->cgroup_v2)
-        spec_append(b, list, json_pack("{s:s}", "type", "cgroup"));
-    if (is_host_network(in->spec))
-        return list;
-    if (netns[0] != '\0')
-        spec_append(b, list, json_pack("{s:s, s:s}", "type", "network", "path", netns));
-    else
-        spec_append(b, list, json_pack("{s:s}", "type", "network"));
+    add_namespace(b, list, "pid", a->pid_mode, in->pidns_path);
+    add_namespace(b, list, "mount", NULL, NULL);
+    add_namespace(b, list, "uts", a->uts_mode, NULL);
+    add_namespace(b, list, "ipc", a->ipc_mode, in->ipcns_path);
+    if (in->cgroup_v2 || a->cgroup_mode != NULL)
+        add_namespace(b, list, "cgroup", a->cgroup_mode, NULL);
+    add_namespace(b, list, "network", in->spec->netns_path,
+                  in->netns_path != NULL ? in->netns_path : in->spec->netns_path);
     return list;
 }
 
@@ -79,7 +89,8 @@ static int add_seccomp(struct spec_builder *b, json_t *linux_object, cap_set cap
     case CONTAINER_SECCOMP_UNCONFINED:
         return 0;
     case CONTAINER_SECCOMP_DEFAULT:
-        spec_set(b, linux_object, "seccomp", seccomp_default(caps));
+        if (!spec->access.privileged)
+            spec_set(b, linux_object, "seccomp", seccomp_default(caps));
         return 0;
     case CONTAINER_SECCOMP_CUSTOM:
         break;
@@ -111,7 +122,9 @@ int spec_linux(struct spec_builder *b, cap_set caps, json_t **out)
     const char *propagation = spec_root_propagation(b->in->spec);
     int rc;
 
-    add_hidden_paths(b, object);
+    if (!b->in->spec->access.privileged)
+        add_hidden_paths(b, object);
+    spec_set(b, object, "devices", spec_device_nodes(b));
     if (propagation != NULL)
         spec_set(b, object, "rootfsPropagation", json_string(propagation));
     rc = add_seccomp(b, object, caps);

@@ -5,9 +5,8 @@
 #include <string.h>
 
 #include "runtime/limits.h"
+#include "runtime/spec/access.h"
 #include "runtime/spec/spec_builder.h"
-
-#define SHM_BYTES (64 * MIB)
 
 static const char *text_of(const char *s)
 {
@@ -38,10 +37,11 @@ static void add_fixed_mount(struct spec_builder *b, json_t *mounts, const char *
 static void add_system_mounts(struct spec_builder *b, json_t *mounts)
 {
     uint64_t shm = b->in->spec->shm_bytes;
+    const char *sys_mode = b->in->spec->access.privileged ? "rw" : "ro";
     char shm_size[32];
 
     (void)snprintf(shm_size, sizeof(shm_size), "size=%llu",
-                   (unsigned long long)(shm == 0 ? SHM_BYTES : shm));
+                   (unsigned long long)(shm == 0 ? CONTAINER_SHM_BYTES : shm));
     add_fixed_mount(b, mounts, "/proc", "proc", "proc", OPTIONS("nosuid", "noexec", "nodev"));
     add_fixed_mount(b, mounts, "/dev", "tmpfs", "tmpfs",
                     OPTIONS("nosuid", "strictatime", "mode=755", "size=65536k"));
@@ -49,13 +49,17 @@ static void add_system_mounts(struct spec_builder *b, json_t *mounts)
         b, mounts, "/dev/pts", "devpts", "devpts",
         OPTIONS("nosuid", "noexec", "newinstance", "ptmxmode=0666", "mode=0620", "gid=5"));
     add_fixed_mount(b, mounts, "/sys", "sysfs", "sysfs",
-                    OPTIONS("nosuid", "noexec", "nodev", "ro"));
+                    OPTIONS("nosuid", "noexec", "nodev", sys_mode));
     add_fixed_mount(b, mounts, "/sys/fs/cgroup", "cgroup", "cgroup",
-                    OPTIONS("ro", "nosuid", "noexec", "nodev"));
+                    OPTIONS(sys_mode, "nosuid", "noexec", "nodev"));
     add_fixed_mount(b, mounts, "/dev/mqueue", "mqueue", "mqueue",
                     OPTIONS("nosuid", "noexec", "nodev"));
-    add_fixed_mount(b, mounts, "/dev/shm", "tmpfs", "shm",
-                    OPTIONS("nosuid", "noexec", "nodev", "mode=1777", shm_size));
+    if (b->in->shm_path != NULL)
+        add_fixed_mount(b, mounts, "/dev/shm", "bind", b->in->shm_path,
+                        OPTIONS("rbind", "rprivate"));
+    else if (!access_mode_is(b->in->spec->access.ipc_mode, "none"))
+        add_fixed_mount(b, mounts, "/dev/shm", "tmpfs", "shm",
+                        OPTIONS("nosuid", "noexec", "nodev", "mode=1777", shm_size));
 }
 
 static void add_tmpfs(struct spec_builder *b, json_t *mounts, const struct container_mount *m)
@@ -150,6 +154,7 @@ json_t *spec_mounts(struct spec_builder *b)
     if (in->init_path != NULL)
         add_file(b, mounts, SPEC_INIT_TARGET, in->init_path, /*read_only=*/true);
     add_user_mounts(b, mounts);
+    spec_add_device_mounts(b, mounts);
     for (size_t i = 0; i < in->spec->configs.count; i++)
         add_file(b, mounts, in->spec->configs.items[i].target, in->config_paths[i],
                  /*read_only=*/true);

@@ -90,6 +90,8 @@ json_t *spec_env(struct spec_builder *b, const struct user *user, bool tty)
         spec_set_env(b, env, in->image->config.env.items[i]);
     for (size_t i = 0; i < in->spec->env.count; i++)
         spec_set_env(b, env, in->spec->env.items[i]);
+    for (size_t i = 0; i < in->edits.env.count; i++)
+        spec_set_env(b, env, in->edits.env.items[i]);
     if (!has_env(env, "HOME"))
         set_env_pair(b, env, "HOME", user->home);
     return env;
@@ -123,6 +125,8 @@ static json_t *user_json(struct spec_builder *b, const struct user *user)
 
     for (size_t i = 0; i < user->group_count; i++)
         spec_append(b, groups, json_integer((json_int_t)user->groups[i]));
+    for (size_t i = 0; i < b->in->edits.groups.count; i++)
+        spec_append(b, groups, json_integer((uint32_t)b->in->edits.groups.items[i]));
     return spec_checked(b, json_pack("{s:I, s:I, s:o}", "uid", (json_int_t)user->uid, "gid",
                                      (json_int_t)user->gid, "additionalGids", groups));
 }

@@ -13,6 +13,7 @@ host_up() { # [PROGRAM..]: what else the test needs
 
 await_runtime() { within 60 shoal 1 image ls || fail "the runtime does not open"; }
 docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
+client_is_recent() { [ "$(docker version -f '{{.Client.Version}}' | cut -d . -f 1)" -ge 25 ]; }
 on_host() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; } # with its mounts
 once() { docker run --rm --pull never --network none "$@"; }
 start() { expect_exit 0 docker run -d --pull never --network none --name "$@" web:1 sleep 1000; } # NAME [OPTION..]

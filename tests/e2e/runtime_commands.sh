@@ -130,7 +130,7 @@ if command -v docker >/dev/null; then
     within 10 sh -c 'test -z "$(docker ps -aq)"' || fail "--rm leaves a container"
     gives 125 docker run -d -p 80:80 web:1 echo
     says PortBindings
-    gives 125 docker run -d --privileged web:1 echo
-    says Privileged
+    gives 125 docker run -d --blkio-weight 100 web:1 echo
+    says BlkioWeight
 fi
 say "ok"

@@ -32,6 +32,16 @@ static const struct row {
       "--oom-score-adj 7 web:1",
       "\"HostConfig\":{\"CpuShares\":512,\"Memory\":67108864,\"MemoryReservation\":33554432,"
       "\"NanoCpus\":1500000000,\"OomScoreAdj\":7,\"PidsLimit\":9,\"ShmSize\":1048576}" },
+    { "--memory-swap 1g --cpu-quota 5000 --cpu-period 9000 --cpuset-cpus 0-1 --cpuset-mems 0 web:1",
+      "\"CpuPeriod\":9000,\"CpuQuota\":5000,\"CpusetCpus\":\"0-1\",\"CpusetMems\":\"0\","
+      "\"MemorySwap\":1073741824" },
+    { "--privileged --pid host --ipc none --uts host --cgroupns private --volumes-from a:ro web:1",
+      "\"CgroupnsMode\":\"private\",\"IpcMode\":\"none\",\"PidMode\":\"host\","
+      "\"Privileged\":true,\"UTSMode\":\"host\",\"VolumesFrom\":[\"a:ro\"]" },
+    { "--device /a:r web:1",
+      "\"CgroupPermissions\":\"r\",\"PathInContainer\":\"/a\",\"PathOnHost\":\"/a\"" },
+    { "--device /a:/b web:1", "\"CgroupPermissions\":\"rwm\",\"PathInContainer\":\"/b\"" },
+    { "--device a.example/b=c web:1", "[{\"DeviceIDs\":[\"a.example/b=c\"],\"Driver\":\"cdi\"}]" },
     { "--memory 64m web:1", "\"Memory\":67108864" },
     { "-v d:/d:ro --volume /a:/b --tmpfs /t --tmpfs /u:size=1m web:1",
       "\"HostConfig\":{\"Binds\":[\"d:/d:ro\",\"/a:/b\"],\"Tmpfs\":{\"/t\":\"\","

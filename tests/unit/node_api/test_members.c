@@ -247,13 +247,13 @@ TEST(test_values_that_mean_the_default_are_not_refused)
         "\"MemorySwappiness\":-1,\"Isolation\":\"default\",\"Privileged\":false,\"Devices\":[],"
         "\"MaskedPaths\":null,\"UsernsMode\":\"\",\"ConsoleSize\":[0,0]},\"NetworkingConfig\":{"
         "\"EndpointsConfig\":{\"default\":{\"IPAMConfig\":null,\"GwPriority\":0}}}}",
-        "{\"hostconfig\":{\"privileged\":false}}",
+        "{\"hostconfig\":{\"oomkilldisable\":false}}",
         "[]",
     };
     static const char *const refused[] = {
         "{\"HostConfig\":{\"PortBindings\":{\"80/tcp\":[]}}}",
         "{\"HostConfig\":{\"MaskedPaths\":[]}}",
-        "{\"hostconfig\":{\"PRIVILEGED\":true}}",
+        "{\"hostconfig\":{\"OOMKILLDISABLE\":true}}",
         "{\"HostConfig\":{\"Mounts\":[{},{\"ImageOptions\":{\"Subpath\":\"a\"}}]}}",
         "{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"Aliases\":[\"c\"]}}}}",
     };

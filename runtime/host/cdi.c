@@ -1,0 +1,88 @@
+#include "runtime/host/cdi.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "runtime/host/cdi_file.h"
+#include "runtime/host/file.h"
+
+#define FILE_BYTES_MAX (4 * MIB)
+
+struct search {
+    const char *name;
+    struct device_edits *out;
+    unsigned found;
+    struct fault unreadable; /* of the last such file, which may be another vendor's */
+};
+
+static int search_devices(struct search *s, const struct cdi_file *file)
+{
+    for (size_t i = 0; i < file->devices.count; i++) {
+        const struct cdi_device *d = &file->devices.items[i];
+
+        if (strcmp(path_of("%s=%s", file->kind, d->name).text, s->name) != 0)
+            continue;
+        s->found++;
+        return device_edits_merge(s->out, &file->edits) < 0 ? -ENOMEM
+                                                            : device_edits_merge(s->out, &d->edits);
+    }
+    return 0;
+}
+
+static int search_file(void *arg, int dir_fd, const char *name)
+{
+    const char *suffix = strrchr(name, '.');
+    struct search *s = arg;
+    struct cdi_file file = { 0 };
+    struct fault f = { "" };
+    struct buf text;
+    int rc;
+
+    if (suffix == NULL || (strcmp(suffix, ".json") != 0 && strcmp(suffix, ".yaml") != 0))
+        return 0;
+    buf_init(&text, FILE_BYTES_MAX);
+    rc = file_read(dir_fd, name, &text);
+    if (rc == 0)
+        rc = cdi_file_parse(buf_slice(&text), &file, &f);
+    buf_deinit(&text);
+    if (rc < 0)
+        return fault_set(&s->unreadable, 0, "cannot read %s: %s", name,
+                         f.text[0] != '\0' ? f.text : err_text(rc));
+    rc = search_devices(s, &file);
+    fields_deinit(&cdi_file_type, &file);
+    return rc;
+}
+
+static int find_one(const char *name, struct device_edits *out, struct fault *f)
+{
+    static const char *const dirs[] = { "/var/run/cdi", "/etc/cdi" }; /* by precedence */
+    struct search s = { .name = name, .out = out };
+
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
+        int rc = dir_each(dirs[i], search_file, &s);
+
+        if (rc < 0 && rc != -ENOENT)
+            return fault_system(f, rc, "%s", dirs[i]);
+        if (s.found > 1)
+            return fault_set(f, ERR_INVALID,
+                             "CDI device %s: several files in %s describe it; keep one", name,
+                             dirs[i]);
+        if (s.found == 1)
+            return 0;
+    }
+    return fault_set(
+        f, ERR_INVALID, "unresolvable CDI device %s: not described in /etc/cdi or /var/run/cdi; %s",
+        name,
+        s.unreadable.text[0] != '\0' ? s.unreadable.text
+                                     : "use the vendor's tool, such as `nvidia-ctk cdi generate`");
+}
+
+int cdi_find(const struct str_list *names, struct device_edits *out, struct fault *f)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < names->count; i++)
+        rc = find_one(names->items[i], out, f);
+    return rc;
+}

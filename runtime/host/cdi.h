@@ -1,0 +1,12 @@
+/* runtime/host/cdi.h - Devices by their names in the Container Device Interface. Blocks.
+ *
+ * Their files are read each time, because they change with the drivers. */
+#ifndef RUNTIME_HOST_CDI_H
+#define RUNTIME_HOST_CDI_H
+
+#include "runtime/spec/device_edits.h"
+
+/* Adds what the devices ("nvidia.com/gpu=0") need to `out`.  ERR_INVALID: no file describes one */
+NODISCARD int cdi_find(const struct str_list *names, struct device_edits *out, struct fault *f);
+
+#endif /* RUNTIME_HOST_CDI_H */

@@ -9,6 +9,7 @@
 #include "node/api/image_json.h"
 #include "node/api/list_json.h"
 #include "node/api/map_json.h"
+#include "node/api/mounts_json.h"
 
 static const char *text_of(const char *text)
 {
@@ -152,40 +153,6 @@ json_t *container_config_json(const struct container_info *info, const struct im
 
 /* --- HostConfig */
 
-static json_t *binds_json(const struct container_spec *s)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < s->mounts.count; i++) {
-        const struct container_mount *m = &s->mounts.items[i];
-
-        if (m->kind != CONTAINER_MOUNT_TMPFS && text_of(m->source)[0] != '\0')
-            list_json_add(&list,
-                          json_sprintf("%s:%s%s", m->source, m->target, m->read_only ? ":ro" : ""));
-    }
-    return list;
-}
-
-static json_t *tmpfs_json(const struct container_spec *s)
-{
-    json_t *map = json_object();
-
-    for (size_t i = 0; i < s->mounts.count; i++) {
-        const struct container_mount *m = &s->mounts.items[i];
-
-        if (m->kind == CONTAINER_MOUNT_TMPFS && map != NULL &&
-            json_object_set_new(
-                map, m->target,
-                m->size_bytes == 0
-                    ? json_string("")
-                    : json_sprintf("size=%llu", (unsigned long long)m->size_bytes)) < 0) {
-            json_decref(map);
-            return NULL;
-        }
-    }
-    return map;
-}
-
 /* "NAME:ADDRESS" of lines "ADDRESS NAME". */
 static json_t *hosts_json(const struct str_list *lines)
 {
@@ -306,12 +273,13 @@ json_t *container_host_config_json(const struct container_info *info)
     const struct container_spec *s = info->spec;
     bool is_removed = str_map_get(&s->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL;
     json_t *json =
-        json_pack("{s:{s:s,s:i},s:o,s:b,s:b,s:o,s:o}", "RestartPolicy", "Name", "no",
+        json_pack("{s:{s:s,s:i},s:o,s:b,s:b,s:o}", "RestartPolicy", "Name", "no",
                   "MaximumRetryCount", 0, "LogConfig", log_json(s), "AutoRemove", is_removed,
-                  "Init", s->init, "Binds", binds_json(s), "Tmpfs", tmpfs_json(s));
+                  "Init", s->init, "VolumesFrom", texts_json(&s->volumes_from));
 
     if (json != NULL && add_all(json, limits_json(s)) && add_all(json, names_json(s)) &&
-        add_all(json, rights_json(s)) && add_all(json, access_json(&s->access)))
+        add_all(json, rights_json(s)) && add_all(json, mounts_requested_json(s)) &&
+        add_all(json, access_json(&s->access)))
         return json;
     json_decref(json);
     return NULL;

@@ -8,11 +8,12 @@
 
 #include "runtime/runtime.h"
 
-#define CREATE_BIND_FIELDS(X, S)                                               \
-    X(S, 1, ENUM, container_propagation, propagation, "Propagation", OPTIONAL) \
-    X(S, 2, BOOL, ANY, non_recursive, "NonRecursive", OPTIONAL)                \
-    X(S, 3, BOOL, ANY, create_mountpoint, "CreateMountpoint", OPTIONAL)        \
-    X(S, 4, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL)
+#define CREATE_BIND_FIELDS(X, S)                                                  \
+    X(S, 1, ENUM, container_propagation, propagation, "Propagation", OPTIONAL)    \
+    X(S, 2, BOOL, ANY, non_recursive, "NonRecursive", OPTIONAL)                   \
+    X(S, 3, BOOL, ANY, create_mountpoint, "CreateMountpoint", OPTIONAL)           \
+    X(S, 4, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) \
+    X(S, 5, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)
 FIELDS_STRUCT(create_bind, CREATE_BIND_FIELDS);
 
 #define CREATE_VOLUME_DRIVER_FIELDS(X, S)         \

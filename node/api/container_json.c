@@ -9,6 +9,7 @@
 #include "node/api/image_json.h"
 #include "node/api/list_json.h"
 #include "node/api/map_json.h"
+#include "node/api/mounts_json.h"
 
 #define STACK_MAX 512 /* of a printed command */
 
@@ -87,25 +88,6 @@ void container_status_text(const struct container_info *info, wall_ns now,
         (void)snprintf(out, CONTAINER_STATUS_MAX, "Up %s", age);
 }
 
-static json_t *mounts_json(const struct container_spec *s)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < s->mounts.count; i++) {
-        const struct container_mount *m = &s->mounts.items[i];
-        bool named = m->kind == CONTAINER_MOUNT_VOLUME;
-
-        list_json_add(&list,
-                      json_pack("{s:s,s:s*,s:s,s:s,s:s,s:b,s:s}", "Type",
-                                enum_text(&container_mount_kind_names, (int)m->kind), "Name",
-                                named ? m->source : NULL, "Source",
-                                m->source != NULL ? m->source : "", "Destination", m->target,
-                                "Mode", "", "RW", !m->read_only, "Propagation",
-                                enum_text(&container_propagation_names, (int)m->propagation)));
-    }
-    return list;
-}
-
 /* The command on one line, cut inside the bounds at the end of a word. */
 static void format_command(const struct container_spec *s, char out[STACK_MAX])
 {
@@ -146,7 +128,7 @@ json_t *container_summary_json(const struct container_info *info, wall_ns now)
                      "Created", (json_int_t)(info->created / (wall_ns)NS_PER_S), "Ports", "Labels",
                      map_json(&s->labels), "State", container_state_text(info), "Status", status,
                      "HostConfig", "NetworkMode", "default", "NetworkSettings", "Networks",
-                     "Mounts", mounts_json(s));
+                     "Mounts", mounts_json(info));
 }
 
 static json_t *state_json(const struct container_info *info)
@@ -186,7 +168,7 @@ json_t *container_detail_json(const struct container_info *info, const struct im
                   "Created", created, "Path", json_array_get(argv, 0), "State", state_json(info),
                   "Image", info->image_id, "Name", json_sprintf("/%s", name_of(s)), "RestartCount",
                   0, "Driver", "overlayfs", "Platform", "linux", "HostConfig",
-                  container_host_config_json(info), "Config", config, "Mounts", mounts_json(s),
+                  container_host_config_json(info), "Config", config, "Mounts", mounts_json(info),
                   "NetworkSettings", "SandboxKey", s->netns_path, "Networks");
     (void)json_array_remove(argv, 0); /* fails when there is nothing to run */
     if (json_object_set_new(json, "Args", argv) < 0 ||

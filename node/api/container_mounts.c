@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "node/api/container_create.h"
+#include "runtime/spec/names.h"
 
 static const char *text_of(const char *s)
 {
@@ -22,13 +23,19 @@ static int set_mount(struct container_mount *m, const char *source, const char *
     return str_set(&m->target, target);
 }
 
-static bool has_mount_at(const struct container_spec *spec, const char *target)
+/* In any spelling of the path; NULL: none. */
+static struct container_mount *mount_at(const struct container_spec *spec, const char *target)
 {
+    char wanted[NORMAL_PATH_MAX], path[NORMAL_PATH_MAX];
+
+    if (!path_normalize(target, PATH_REFUSE_PARENTS, wanted))
+        return NULL;
     for (size_t i = 0; i < spec->mounts.count; i++) {
-        if (strcmp(text_of(spec->mounts.items[i].target), target) == 0)
-            return true;
+        if (path_normalize(text_of(spec->mounts.items[i].target), PATH_REFUSE_PARENTS, path) &&
+            strcmp(path, wanted) == 0)
+            return &spec->mounts.items[i];
     }
-    return false;
+    return NULL;
 }
 
 /* --- Binds: "/target", "source:/target", "source:/target:ro,rshared" */
@@ -132,6 +139,8 @@ static int add_mount(struct container_spec *spec, struct create_mount *from, str
     m->non_recursive = from->bind.non_recursive;
     m->create_mountpoint = from->bind.create_mountpoint;
     m->read_only_non_recursive = from->bind.read_only_non_recursive;
+    m->read_only_forced = from->bind.read_only_forced;
+    m->origin = ORIGIN_LONG;
     m->size_bytes = (uint64_t)from->tmpfs.size_bytes;
     m->mode = from->tmpfs.mode;
     return take_volume_options(m, &from->volume, err);
@@ -159,6 +168,8 @@ int container_create_mounts(struct container_create *msg, struct container_spec 
     struct create_host *h = &msg->host;
     int rc = 0;
 
+    for (size_t i = 0; rc == 0 && i < h->volumes_from.count; i++)
+        rc = str_list_append(&spec->volumes_from, h->volumes_from.items[i]);
     for (size_t i = 0; rc == 0 && i < h->binds.count; i++)
         rc = add_bind(spec, h->binds.items[i], err);
     for (size_t i = 0; rc == 0 && i < h->mounts.count; i++)
@@ -166,44 +177,49 @@ int container_create_mounts(struct container_create *msg, struct container_spec 
     for (size_t i = 0; rc == 0 && i < h->tmpfs.count; i++)
         rc = add_tmpfs(spec, &h->tmpfs.items[i]);
     for (size_t i = 0; rc == 0 && i < msg->volumes.count; i++) {
-        if (!has_mount_at(spec, msg->volumes.items[i].key))
+        if (mount_at(spec, msg->volumes.items[i].key) == NULL)
             rc = set_mount(LIST_ADD(&spec->mounts), "", msg->volumes.items[i].key);
     }
     return rc;
 }
 
-/* --- Mounts of another container. Those of the new one's own come first. */
+/* --- Mounts of another container. Those of the new one's own come first, except "-v /path", which asks
+ * only that there is a volume. */
 
-static int copy_mount(const struct container_mount *from, const struct container_info *info,
-                      struct container_spec *spec)
+static int inherit(const struct container_mount *from, const struct container_info *info,
+                   bool read_only, struct container_spec *spec)
 {
-    struct container_mount *m = LIST_ADD(&spec->mounts);
-    int rc = m == NULL ? -ENOMEM : fields_copy(&container_mount_type, from, m);
+    struct container_mount *m = mount_at(spec, from->target);
+    int rc;
 
-    if (rc == 0 && text_of(m->source)[0] == '\0')
-        rc = str_set(&m->source, str_map_get(info->volumes, m->target));
-    return rc;
+    if (m == NULL)
+        m = LIST_ADD(&spec->mounts);
+    else if (m->kind == CONTAINER_MOUNT_VOLUME && m->source == NULL && m->origin == ORIGIN_SHORT)
+        fields_deinit(&container_mount_type, m);
+    else
+        return 0;
+    rc = m == NULL ? -ENOMEM : fields_copy(&container_mount_type, from, m);
+    if (rc < 0)
+        return rc;
+    m->origin = ORIGIN_INHERITED;
+    m->read_only |= read_only;
+    return m->source != NULL ? 0 : str_set(&m->source, str_map_get(info->volumes, m->target));
 }
 
 int container_mounts_from(const struct container_info *info, bool read_only,
                           struct container_spec *spec)
 {
-    size_t own_count = spec->mounts.count;
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < info->spec->mounts.count; i++) {
-        const struct container_mount *m = &info->spec->mounts.items[i];
-
-        if (m->kind != CONTAINER_MOUNT_TMPFS && !has_mount_at(spec, m->target))
-            rc = copy_mount(m, info, spec);
+        if (info->spec->mounts.items[i].kind != CONTAINER_MOUNT_TMPFS)
+            rc = inherit(&info->spec->mounts.items[i], info, read_only, spec);
     }
     for (size_t i = 0; rc == 0 && i < info->volumes->count; i++) { /* of its image */
-        const struct str_map_item *v = &info->volumes->items[i];
+        const struct container_mount m = { .kind = CONTAINER_MOUNT_VOLUME,
+                                           .target = info->volumes->items[i].key };
 
-        if (!has_mount_at(spec, v->key))
-            rc = set_mount(LIST_ADD(&spec->mounts), v->value, v->key);
+        rc = inherit(&m, info, read_only, spec);
     }
-    for (size_t i = own_count; read_only && i < spec->mounts.count; i++)
-        spec->mounts.items[i].read_only = true;
     return rc;
 }

@@ -226,6 +226,8 @@ static const struct api_member container_spec_rows[] = {
     SERVED("ReadOnly"),
     REFUSED("Mounts.BindOptions.ReadOnlyNonRecursive",
             "is not supported for services; omit it, or mount the directories below separately"),
+    REFUSED("Mounts.BindOptions.ReadOnlyForceRecursive",
+            "is not supported for services; omit it, mounts are recursively read-only by default"),
     INCLUDE("Mounts", members_mount),
     SERVED("StopSignal"),
     SERVED("StopGracePeriod"),

@@ -12,8 +12,6 @@ const struct api_member members_mount[] = {
     SERVED("ReadOnly"),
     HARMLESS("Consistency", "an option of Docker Desktop for macOS"),
     SERVED("BindOptions"),
-    REFUSED("BindOptions.ReadOnlyForceRecursive",
-            "is not supported; omit it, mounts are recursively read-only where the kernel can"),
     SERVED("VolumeOptions"),
     REFUSED("ImageOptions", "mounting images is not supported; use a volume, which is filled from "
                             "the container's image"),

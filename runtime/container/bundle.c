@@ -191,6 +191,10 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
         s->host_path = NULL;
         break;
     case CONTAINER_MOUNT_BIND:
+        if (m->read_only_forced && !c->rt->oci.can_read_only_deep)
+            return fault_set(f, ERR_UNSUPPORTED,
+                             "mount %.300s: recursively read-only mounts need crun 1.4 or runc 1.1",
+                             m->target);
         rc = find_bind(m, path, &s->is_file, f);
         break;
     case CONTAINER_MOUNT_VOLUME:
@@ -346,7 +350,7 @@ void launch_spec_input(const struct container *c, struct spec_input *in)
                                .cgroup_v2 = c->rt->cgroup.layout == CGROUP_V2,
                                .can_limit_memory = c->rt->cgroup.can_limit_memory,
                                .can_limit_swap = c->rt->cgroup.can_limit_swap,
-                               .can_read_only_deep = c->rt->oci.is_crun };
+                               .can_read_only_deep = c->rt->oci.can_read_only_deep };
 }
 
 /* Without the program the OCI runtime compiles the profile itself, which only takes longer. */

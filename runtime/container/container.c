@@ -124,6 +124,7 @@ void container_refresh(struct container *c)
     i->spec = &c->record.spec;
     i->image_id = text_of(c->record.image_id);
     i->volumes = &c->record.volumes;
+    i->volumes_dir = c->rt->volumes.dir.text;
     i->apparmor_profile = confinement_profile(c);
     switch (s->phase) {
     case PHASE_CREATED:

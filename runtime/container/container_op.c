@@ -106,6 +106,7 @@ static int check_new(struct runtime *rt, const struct container_spec *spec, stru
 void runtime_container_create(struct runtime *rt, const struct container_spec *spec,
                               runtime_done done, void *owner)
 {
+    static const struct str_map no_volumes;
     struct container *c = NULL;
     struct fault f = { "" };
     struct op *op = calloc(1, sizeof(*op));
@@ -129,6 +130,7 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
     if (rc < 0)
         goto fail;
     container_refresh(c);
+    c->info.volumes = &no_volumes; /* until the thread has filled the record's */
     op->kind = OP_CREATE;
     op->done = done;
     op->owner = owner;

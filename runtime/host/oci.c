@@ -82,6 +82,9 @@ static void read_version_and_copy(struct oci *oci)
         (void)snprintf(oci->version, sizeof(oci->version), "%s",
                        strrchr(oci->runtime.path, '/') + 1);
     oci->is_crun = strncmp(oci->version, "crun", 4) == 0;
+    oci->can_read_only_deep = oci->is_crun ? strverscmp(oci->version, "crun 1.4") >= 0
+                                           : strncmp(oci->version, "runc", 4) == 0 &&
+                                                 strverscmp(oci->version, "runc 1.1") >= 0;
 }
 
 int oci_init(struct oci *oci, const char *runtime, const char *conmon, const char *run_dir,

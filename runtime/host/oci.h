@@ -18,7 +18,8 @@ struct oci {
     char conmon[512]; /* absolute path */
     char version[64]; /* "crun 1.8.1" */
     bool is_crun;
-    struct path root; /* the OCI runtime's own state: RUN/oci */
+    bool can_read_only_deep; /* it knows the mount option "rro" */
+    struct path root;        /* the OCI runtime's own state: RUN/oci */
 };
 
 /* Finds the programs; NULL names mean crun, else runc, and conmon. */

@@ -16,6 +16,7 @@
 FIELDS_ENUM_DEFINE(container_mount_kind, CONTAINER_MOUNT_KIND_ENUM);
 FIELDS_ENUM_DEFINE(container_propagation, CONTAINER_PROPAGATION_ENUM);
 FIELDS_ENUM_DEFINE(container_seccomp, CONTAINER_SECCOMP_ENUM);
+FIELDS_ENUM_DEFINE(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
 FIELDS_DEFINE(container_mount, CONTAINER_MOUNT_FIELDS);
 FIELDS_DEFINE(container_file, CONTAINER_FILE_FIELDS);
 FIELDS_DEFINE(container_ulimit, CONTAINER_ULIMIT_FIELDS);
@@ -191,6 +192,11 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
             return invalid(err,
                            "Mounts[%zu].Source: \"%.150s\": must be an absolute path on the host",
                            i, source);
+        if (m->read_only_forced && m->read_only_non_recursive)
+            return invalid(
+                err,
+                "Mounts[%zu]: ReadOnlyForceRecursive and ReadOnlyNonRecursive exclude each other",
+                i);
         return 0;
     case CONTAINER_MOUNT_VOLUME:
         if (source[0] != '\0' && !name_is_valid(source))

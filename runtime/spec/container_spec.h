@@ -31,6 +31,13 @@ FIELDS_ENUM(container_mount_kind, CONTAINER_MOUNT_KIND_ENUM);
     X(CONTAINER_SLAVE, 5, "slave")
 FIELDS_ENUM(container_propagation, CONTAINER_PROPAGATION_ENUM);
 
+/* How the user asked for a mount; only inspections depend on it. */
+#define CONTAINER_MOUNT_ORIGIN_ENUM(X)                    \
+    X(ORIGIN_SHORT, 0, "short")         /* -v, --tmpfs */ \
+    X(ORIGIN_LONG, 1, "long")           /* --mount */     \
+    X(ORIGIN_INHERITED, 2, "inherited") /* --volumes-from */
+FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
+
 /* Rows that apply to one kind only are marked. */
 #define CONTAINER_MOUNT_FIELDS(X, S)                                                              \
     X(S, 1, ENUM, container_mount_kind, kind, "Type", REQUIRED)                                   \
@@ -48,7 +55,9 @@ FIELDS_ENUM(container_propagation, CONTAINER_PROPAGATION_ENUM);
     X(S, 12, U64, ANY, size_bytes, "SizeBytes", OPTIONAL)  /* tmpfs; 0 = half of memory */        \
     X(S, 13, U32, RANGE(0, 07777), mode, "Mode", OPTIONAL) /* tmpfs; 0 = 01777 */                 \
     X(S, 14, LIST_STR, COUNT(32), options, "TmpfsOptions", OPTIONAL) /* "exec", "uid=5" .. */     \
-    X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */
+    X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */     \
+    X(S, 16, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)      /* bind */     \
+    X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 
 /* A secret or a config. Secret bytes live on a tmpfs of their own and are mounted read-only. */
@@ -155,6 +164,7 @@ FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
     X(S, 40, LIST, OF(container_mount, 1024), mounts, "Mounts", OPTIONAL)                          \
     X(S, 41, LIST, OF(container_file, 1024), secrets, "Secrets", OPTIONAL)                         \
     X(S, 42, LIST, OF(container_file, 1024), configs, "Configs", OPTIONAL)                         \
+    X(S, 82, LIST_STR, COUNT(64), volumes_from, "VolumesFrom", OPTIONAL) /* for inspections */     \
     X(S, 43, BOOL, ANY, read_only, "ReadonlyRootfs", OPTIONAL)                                     \
     X(S, 44, U64, ANY, shm_bytes, "ShmSize", OPTIONAL) /* 0 = 64 MiB */                            \
     /* limits and rights */                                                                        \

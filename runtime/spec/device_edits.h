@@ -28,10 +28,10 @@ FIELDS_STRUCT(device_node, DEVICE_NODE_FIELDS);
 FIELDS_STRUCT(device_mount, DEVICE_MOUNT_FIELDS);
 
 /* Hooks after the start are not among them: the OCI runtime is not always called then. */
-#define DEVICE_STAGE_ENUM(X)                                                                    \
-    X(STAGE_PRESTART, 1, "prestart")                                                            \
-    X(STAGE_CREATE_RUNTIME, 2, "createRuntime") X(STAGE_CREATE_CONTAINER, 3, "createContainer") \
-        X(STAGE_START_CONTAINER, 4, "startContainer")
+#define DEVICE_STAGE_ENUM(X)                    \
+    X(STAGE_PRESTART, 1, "prestart")            \
+    X(STAGE_CREATE_RUNTIME, 2, "createRuntime") \
+    X(STAGE_CREATE_CONTAINER, 3, "createContainer") X(STAGE_START_CONTAINER, 4, "startContainer")
 FIELDS_ENUM(device_stage, DEVICE_STAGE_ENUM);
 
 #define DEVICE_HOOK_FIELDS(X, S)                                         \

@@ -80,15 +80,21 @@ static void add_tmpfs(struct spec_builder *b, json_t *mounts, const struct conta
     add_mount(b, mounts, m->target, "tmpfs", "tmpfs", options);
 }
 
+/* With crun a recursive propagation would make the mount itself recursive. */
+static const char *propagation_of(const struct container_mount *m)
+{
+    const char *text = enum_text(&container_propagation_names, (int)m->propagation);
+
+    return m->non_recursive && text[0] == 'r' ? text + 1 : text;
+}
+
 static void add_bind(struct spec_builder *b, json_t *mounts, const struct spec_source *s)
 {
     const struct container_mount *m = s->mount;
     json_t *options = spec_checked(b, json_array());
 
     spec_append_str(b, options, m != NULL && m->non_recursive ? "bind" : "rbind");
-    spec_append_str(b, options,
-                    m == NULL ? "rprivate"
-                              : enum_text(&container_propagation_names, (int)m->propagation));
+    spec_append_str(b, options, m == NULL ? "rprivate" : propagation_of(m));
     if (m != NULL && m->read_only) {
         spec_append_str(b, options, "ro");
         /* Otherwise mounts below the source would stay writable. Older versions of crun cannot mount a file

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <sodium.h>
@@ -14,9 +13,9 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "runtime/host/process.h"
 #include "runtime/limits.h"
 #include "runtime/spec/names.h"
+#include "runtime/volume/volume_mount.h"
 
 FIELDS_DEFINE(volume_meta, VOLUME_META_FIELDS);
 
@@ -148,6 +147,8 @@ static int make_volume(struct volume_store *store, const struct volume_wish *wis
     if (store->volumes.count >= VOLUME_COUNT_MAX)
         return fault_set(f, ERR_FULL, "volume %s: this node has %d volumes already; remove some",
                          name, VOLUME_COUNT_MAX);
+    if (wish->options != NULL && volume_mount_check(wish->options, f) < 0)
+        return fault_prefix(f, ERR_INVALID, "volume %s", name);
     buf_init(&bytes, RECORD_BYTES_MAX);
     meta.anonymous = wish->name == NULL || wish->name[0] == '\0';
     rc = dir_make(data.text, 0755);
@@ -252,40 +253,6 @@ void volume_unref(struct volume_store *store, const char *name)
     uv_mutex_unlock(&store->mutex);
 }
 
-/* By mount(8), which knows helpers and option words of every file system. */
-static int mount_options(const struct volume *v, struct fault *f)
-{
-    const char *type = str_map_get(&v->meta.options, "type");
-    const char *device = str_map_get(&v->meta.options, "device");
-    const char *options = str_map_get(&v->meta.options, "o");
-    const char *argv[12] = { "mount" };
-    struct buf output;
-    size_t n = 1;
-    int status, rc;
-
-    if (type != NULL && strcmp(type, "none") != 0) {
-        argv[n++] = "-t";
-        argv[n++] = type;
-    }
-    if (options != NULL) {
-        argv[n++] = "-o";
-        argv[n++] = options;
-    }
-    argv[n++] = "--";
-    argv[n++] = device == NULL ? "none" : device;
-    argv[n++] = v->mountpoint.text;
-    buf_init(&output, COMMAND_OUTPUT_MAX + 1);
-    rc = process_run(argv, COMMAND_TIMEOUT_MS, &output, &status);
-    if (rc == 0)
-        rc = buf_append_byte(&output, '\0');
-    if (rc < 0)
-        fault_system(f, rc, "volume %s: mount", v->name);
-    else if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-        rc = fault_set(f, ERR_INVALID, "volume %s: %.400s", v->name, (const char *)output.ptr);
-    buf_deinit(&output);
-    return rc;
-}
-
 static int note_entry(void *arg, int dir_fd, const char *name)
 {
     (void)dir_fd;
@@ -320,10 +287,12 @@ static void stop_using(struct volume *v)
 
 static int use(struct volume *v, int image_fd, struct fault *f)
 {
-    int rc = v->uses == 0 && v->meta.options.count > 0 ? mount_options(v, f) : 0;
+    int rc = v->uses == 0 && v->meta.options.count > 0
+                 ? volume_mount(&v->meta.options, v->mountpoint.text, f)
+                 : 0;
 
     if (rc < 0)
-        return rc;
+        return fault_prefix(f, rc, "volume %s", v->name);
     v->uses++;
     rc = image_fd < 0 ? 0 : fill(v, image_fd);
     if (rc < 0) {

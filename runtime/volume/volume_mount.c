@@ -1,0 +1,143 @@
+#include "runtime/volume/volume_mount.h"
+
+#include <netdb.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "runtime/host/file.h"
+#include "runtime/host/process.h"
+#include "runtime/limits.h"
+
+#define OPTIONS_LEN_MAX 4095 /* the kernel takes no more */
+
+int volume_mount_check(const struct str_map *options, struct fault *f)
+{
+    for (size_t i = 0; i < options->count; i++) {
+        const char *key = options->items[i].key;
+
+        if (strcmp(key, "type") != 0 && strcmp(key, "device") != 0 && strcmp(key, "o") != 0)
+            return fault_set(f, ERR_INVALID, "invalid option \"%.100s\": must be type, device or o",
+                             key);
+    }
+    return 0;
+}
+
+static const char *option_or(const struct str_map *options, const char *key, const char *otherwise)
+{
+    const char *value = str_map_get(options, key);
+
+    return value != NULL && value[0] != '\0' ? value : otherwise;
+}
+
+/* --- Network file systems */
+
+/* mount.nfs refuses a device without a server. */
+static bool needs_address(const char *type, const char *device)
+{
+    if (strcmp(type, "nfs") != 0 && strcmp(type, "nfs4") != 0 && strcmp(type, "cifs") != 0)
+        return false;
+    return device[0] == ':' || access(path_of("/sbin/mount.%s", type).text, X_OK) < 0;
+}
+
+/* What follows `prefix` in a word of the list; NULL: no word begins so. */
+static const char *find_word(const char *words, const char *prefix)
+{
+    for (const char *p = words; (p = strstr(p, prefix)) != NULL; p++) {
+        if (p == words || p[-1] == ',')
+            return p + strlen(prefix);
+    }
+    return NULL;
+}
+
+/* `text` begins with a name or address, which ends at one of `ends` or is in brackets. */
+static int resolve(const char *text, const char *ends, char out[NI_MAXHOST], struct fault *f)
+{
+    const char *start = text + (text[0] == '[');
+    struct path name =
+        path_of("%.*s", (int)MIN(strcspn(start, start > text ? "]" : ends), 255), start);
+    struct addrinfo *all, *best;
+    int rc;
+
+    if (name.text[0] == '\0')
+        return fault_set(f, ERR_INVALID, "the server must be in device, or in o as addr=SERVER");
+    rc = getaddrinfo(name.text, NULL, &(struct addrinfo){ .ai_socktype = SOCK_STREAM }, &all);
+    if (rc == 0) {
+        for (best = all; best->ai_family != AF_INET && best->ai_next != NULL;) /* as Docker */
+            best = best->ai_next;
+        rc = getnameinfo(best->ai_addr, best->ai_addrlen, out, NI_MAXHOST, NULL, 0, NI_NUMERICHOST);
+        freeaddrinfo(all);
+    }
+    return rc == 0 ? 0
+                   : fault_set(f, ERR_INVALID, "cannot resolve the server %.255s: %s", name.text,
+                               gai_strerror(rc));
+}
+
+/* The kernel needs addr= with a numeric address. `device` is "SERVER:/export" or "//SERVER/share". */
+static int add_address(const char *words, const char *device, struct path *out, struct fault *f)
+{
+    const char *given = find_word(words, "addr=");
+    char address[NI_MAXHOST];
+    int rc;
+
+    if (given == NULL)
+        given = find_word(words, "ip=");
+    rc = given != NULL ? resolve(given, ",", address, f)
+                       : resolve(device + strspn(device, "/\\"), ":/\\", address, f);
+    if (rc < 0)
+        return rc;
+    *out = given != NULL ? path_of("%.*s%.100s%s", (int)(given - words), words, address,
+                                   given + strcspn(given, ","))
+                         : path_of("addr=%.100s,%s", address, words);
+    return 0;
+}
+
+/* --- Mounting */
+
+static int run_mount(const char *const *argv, struct fault *f)
+{
+    struct buf output;
+    int status, rc;
+
+    buf_init(&output, COMMAND_OUTPUT_MAX + 1);
+    rc = process_run(argv, COMMAND_TIMEOUT_MS, &output, &status);
+    if (rc == 0)
+        rc = buf_append_byte(&output, '\0');
+    if (rc < 0)
+        fault_system(f, rc, "mount");
+    else if (status != 0)
+        rc = fault_set(f, ERR_INVALID, "%.400s", (const char *)output.ptr);
+    buf_deinit(&output);
+    return rc;
+}
+
+int volume_mount(const struct str_map *options, const char *target, struct fault *f)
+{
+    const char *type = option_or(options, "type", "none");
+    const char *device = option_or(options, "device", "none");
+    const char *words = option_or(options, "o", "defaults");
+    const char *argv[10] = { "mount" };
+    struct path resolved;
+    size_t n = 1;
+
+    if (strlen(words) > OPTIONS_LEN_MAX)
+        return fault_set(f, ERR_INVALID, "option o must be at most %d bytes", OPTIONS_LEN_MAX);
+    if (needs_address(type, device)) {
+        int rc = add_address(words, device, &resolved, f);
+
+        if (rc < 0)
+            return rc;
+        words = resolved.text;
+        argv[n++] = "-i"; /* no helper */
+    }
+    if (strcmp(type, "none") != 0) {
+        argv[n++] = "-t";
+        argv[n++] = type;
+    }
+    argv[n++] = "-o";
+    argv[n++] = words;
+    argv[n++] = "--";
+    argv[n++] = device;
+    argv[n] = target;
+    return run_mount(argv, f);
+}

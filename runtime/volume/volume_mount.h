@@ -1,0 +1,17 @@
+/* runtime/volume/volume_mount.h - The options type, device and o of a volume. Blocks.
+ *
+ * They are given to mount(8), which knows the option words and helpers of every file system. Docker
+ * calls the kernel directly, so its users write ":/export" with "addr=SERVER" for NFS and install no
+ * helpers. In these cases the server's name is resolved here. */
+#ifndef RUNTIME_VOLUME_VOLUME_MOUNT_H
+#define RUNTIME_VOLUME_VOLUME_MOUNT_H
+
+#include "base/fields.h"
+
+/*   ERR_INVALID: there is another option */
+NODISCARD int volume_mount_check(const struct str_map *options, struct fault *f);
+
+/*   ERR_INVALID: the fault has the output of mount(8) */
+NODISCARD int volume_mount(const struct str_map *options, const char *target, struct fault *f);
+
+#endif /* RUNTIME_VOLUME_VOLUME_MOUNT_H */

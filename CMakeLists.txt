@@ -62,7 +62,7 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka MHD=libmicrohttpd
     JANSSON=jansson CURL=libcurl ARCHIVE=libarchive MNL=libmnl BPF=libbpf
-    CARES=libcares SECCOMP=libseccomp CRYPTO=libcrypto)
+    CARES=libcares SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
   list(GET pair 1 module)
@@ -143,13 +143,14 @@ shoal_library(overlaynet DIR overlaynet
 
 shoal_library(runtime_spec DIR runtime/spec PURE USES base)
 shoal_library(runtime_host DIR runtime/host USES base runtime_spec
-  LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::CRYPTO)
+  LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::YAML PkgConfig::CRYPTO)
 shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::ARCHIVE)
 shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base runtime_host)
+shoal_library(runtime_copy DIR runtime/copy USES base runtime_spec runtime_host LIBS PkgConfig::ARCHIVE)
 shoal_library(runtime_container DIR runtime/container
-  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log
+  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_calls DIR runtime/calls
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_container)
@@ -196,7 +197,7 @@ shoal_library(node_local DIR node/local
   LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)
 shoal_library(node_api DIR node/api
   USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
-       node_local
+       runtime_spec node_local
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
   LIBS PkgConfig::CURL)

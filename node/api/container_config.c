@@ -9,8 +9,7 @@
 #include "node/api/image_json.h"
 #include "node/api/list_json.h"
 #include "node/api/map_json.h"
-
-#define SHM_BYTES_DEFAULT (64 * MIB)
+#include "node/api/mounts_json.h"
 
 static const char *text_of(const char *text)
 {
@@ -154,40 +153,6 @@ json_t *container_config_json(const struct container_info *info, const struct im
 
 /* --- HostConfig */
 
-static json_t *binds_json(const struct container_spec *s)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < s->mounts.count; i++) {
-        const struct container_mount *m = &s->mounts.items[i];
-
-        if (m->kind != CONTAINER_MOUNT_TMPFS && text_of(m->source)[0] != '\0')
-            list_json_add(&list,
-                          json_sprintf("%s:%s%s", m->source, m->target, m->read_only ? ":ro" : ""));
-    }
-    return list;
-}
-
-static json_t *tmpfs_json(const struct container_spec *s)
-{
-    json_t *map = json_object();
-
-    for (size_t i = 0; i < s->mounts.count; i++) {
-        const struct container_mount *m = &s->mounts.items[i];
-
-        if (m->kind == CONTAINER_MOUNT_TMPFS && map != NULL &&
-            json_object_set_new(
-                map, m->target,
-                m->size_bytes == 0
-                    ? json_string("")
-                    : json_sprintf("size=%llu", (unsigned long long)m->size_bytes)) < 0) {
-            json_decref(map);
-            return NULL;
-        }
-    }
-    return map;
-}
-
 /* "NAME:ADDRESS" of lines "ADDRESS NAME". */
 static json_t *hosts_json(const struct str_list *lines)
 {
@@ -230,6 +195,8 @@ static json_t *security_json(const struct container_spec *s)
 
     if (s->no_new_privileges)
         list_json_add(&list, json_string("no-new-privileges"));
+    if (s->apparmor != NULL)
+        list_json_add(&list, json_sprintf("apparmor=%s", s->apparmor));
     if (s->seccomp == CONTAINER_SECCOMP_UNCONFINED)
         list_json_add(&list, json_string("seccomp=unconfined"));
     if (s->seccomp == CONTAINER_SECCOMP_CUSTOM)
@@ -256,11 +223,14 @@ static json_t *limits_json(const struct container_spec *s)
     /* Without a value of its own there is as much swap as memory, and MemorySwap is the sum. */
     int64_t swap = l->memory_swap_bytes != 0 ? l->memory_swap_bytes : 2 * l->memory_bytes;
 
-    return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:o}", "NanoCpus", (json_int_t)l->nano_cpus,
-                     "CpuShares", (json_int_t)l->cpu_shares, "Memory", (json_int_t)l->memory_bytes,
-                     "MemoryReservation", (json_int_t)l->memory_reservation_bytes, "MemorySwap",
-                     (json_int_t)swap, "PidsLimit", (json_int_t)l->pids, "ShmSize",
-                     (json_int_t)(s->shm_bytes > 0 ? s->shm_bytes : SHM_BYTES_DEFAULT), "Ulimits",
+    return json_pack("{s:I,s:I,s:s,s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:o}", "CpuQuota",
+                     (json_int_t)l->cpu_quota_us, "CpuPeriod", (json_int_t)l->cpu_period_us,
+                     "CpusetCpus", text_of(l->cpuset_cpus), "CpusetMems", text_of(l->cpuset_mems),
+                     "NanoCpus", (json_int_t)l->nano_cpus, "CpuShares", (json_int_t)l->cpu_shares,
+                     "Memory", (json_int_t)l->memory_bytes, "MemoryReservation",
+                     (json_int_t)l->memory_reservation_bytes, "MemorySwap", (json_int_t)swap,
+                     "PidsLimit", (json_int_t)l->pids, "ShmSize",
+                     (json_int_t)(s->shm_bytes > 0 ? s->shm_bytes : CONTAINER_SHM_BYTES), "Ulimits",
                      ulimits_json(s));
 }
 
@@ -276,13 +246,26 @@ static json_t *names_json(const struct container_spec *s)
                      "DnsSearch", texts_json(&s->dns_search), "ExtraHosts", hosts_json(&s->hosts));
 }
 
+static json_t *access_json(const struct container_access *a)
+{
+    json_t *json = NULL;
+
+    if (fields_to_json(&container_access_type, a, FIELDS_JSON_PLAIN, &json) < 0)
+        return NULL;
+    if (a->cdi_devices.count == 0 ||
+        add_all(json, json_pack("{s:[{s:s,s:i,s:o}]}", "DeviceRequests", "Driver", "cdi", "Count",
+                                0, "DeviceIDs", texts_json(&a->cdi_devices))))
+        return json;
+    json_decref(json);
+    return NULL;
+}
+
 static json_t *rights_json(const struct container_spec *s)
 {
-    return json_pack("{s:b,s:b,s:o,s:o,s:o,s:o,s:o,s:I}", "Privileged", 0, "ReadonlyRootfs",
-                     s->read_only, "CapAdd", texts_json(&s->cap_add), "CapDrop",
-                     texts_json(&s->cap_drop), "GroupAdd", texts_json(&s->groups), "SecurityOpt",
-                     security_json(s), "Sysctls", map_json(&s->sysctls), "OomScoreAdj",
-                     (json_int_t)s->oom_score_adj);
+    return json_pack("{s:b,s:o,s:o,s:o,s:o,s:o,s:I}", "ReadonlyRootfs", s->read_only, "CapAdd",
+                     texts_json(&s->cap_add), "CapDrop", texts_json(&s->cap_drop), "GroupAdd",
+                     texts_json(&s->groups), "SecurityOpt", security_json(s), "Sysctls",
+                     map_json(&s->sysctls), "OomScoreAdj", (json_int_t)s->oom_score_adj);
 }
 
 json_t *container_host_config_json(const struct container_info *info)
@@ -290,12 +273,13 @@ json_t *container_host_config_json(const struct container_info *info)
     const struct container_spec *s = info->spec;
     bool is_removed = str_map_get(&s->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL;
     json_t *json =
-        json_pack("{s:{s:s,s:i},s:o,s:b,s:b,s:o,s:o}", "RestartPolicy", "Name", "no",
+        json_pack("{s:{s:s,s:i},s:o,s:b,s:b,s:o}", "RestartPolicy", "Name", "no",
                   "MaximumRetryCount", 0, "LogConfig", log_json(s), "AutoRemove", is_removed,
-                  "Init", s->init, "Binds", binds_json(s), "Tmpfs", tmpfs_json(s));
+                  "Init", s->init, "VolumesFrom", texts_json(&s->volumes_from));
 
     if (json != NULL && add_all(json, limits_json(s)) && add_all(json, names_json(s)) &&
-        add_all(json, rights_json(s)))
+        add_all(json, rights_json(s)) && add_all(json, mounts_requested_json(s)) &&
+        add_all(json, access_json(&s->access)))
         return json;
     json_decref(json);
     return NULL;

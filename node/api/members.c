@@ -19,6 +19,14 @@ static const struct api_member version_query[] = { SERVED("version"), END };
 static const struct api_member window_query[] = { SERVED("h"), SERVED("w"), END };
 static const struct api_member force_query[] = { SERVED("force"), END };
 static const struct api_member top_query[] = { SERVED("ps_args"), END };
+static const struct api_member rename_query[] = { SERVED("name"), END };
+static const struct api_member path_query[] = { SERVED("path"), END };
+static const struct api_member copy_in_query[] = {
+    SERVED("path"),
+    SERVED("noOverwriteDirNonDir"),
+    SERVED("copyUIDGID"),
+    END,
+};
 static const struct api_member stop_query[] = { SERVED("signal"), SERVED("t"), END };
 
 static const struct api_member logs_query[] = {
@@ -222,14 +230,15 @@ static const struct api_member container_spec_rows[] = {
                    "seccomp profiles are not supported for services; omit it"),
     REFUSED("Privileges.Seccomp.Profile",
             "seccomp profiles are not supported for services; omit it"),
-    REFUSED_UNLESS("Privileges.AppArmor.Mode", "default disabled",
-                   "AppArmor profiles are not supported"),
+    SERVED("Privileges.AppArmor.Mode"),
     SERVED("Privileges.NoNewPrivileges"),
     SERVED("TTY"),
     SERVED("OpenStdin"),
     SERVED("ReadOnly"),
     REFUSED("Mounts.BindOptions.ReadOnlyNonRecursive",
             "is not supported for services; omit it, or mount the directories below separately"),
+    REFUSED("Mounts.BindOptions.ReadOnlyForceRecursive",
+            "is not supported for services; omit it, mounts are recursively read-only by default"),
     INCLUDE("Mounts", members_mount),
     SERVED("StopSignal"),
     SERVED("StopGracePeriod"),
@@ -305,6 +314,9 @@ const struct members members_table[] = {
     ROW("POST /containers/create", members_create_query, members_container_create_body),
     ROW("GET /containers/{id}/json", members_container_inspect_query, NULL),
     ROW("GET /containers/{id}/top", top_query, NULL),
+    ROW("HEAD /containers/{id}/archive", path_query, NULL),
+    ROW("GET /containers/{id}/archive", path_query, NULL),
+    ROW("PUT /containers/{id}/archive", copy_in_query, NULL),
     ROW("GET /containers/{id}/logs", logs_query, NULL),
     ROW("GET /containers/{id}/stats", members_stats_query, NULL),
     ROW("POST /containers/{id}/resize", window_query, NULL),
@@ -312,6 +324,8 @@ const struct members members_table[] = {
     ROW("POST /containers/{id}/stop", stop_query, NULL),
     ROW("POST /containers/{id}/restart", stop_query, NULL),
     ROW("POST /containers/{id}/kill", members_kill_query, NULL),
+    ROW("POST /containers/{id}/rename", rename_query, NULL),
+    ROW("POST /containers/{id}/update", NULL, members_container_update_body),
     ROW("POST /containers/{id}/attach", members_attach_query, NULL),
     ROW("POST /containers/{id}/wait", members_wait_query, NULL),
     ROW("DELETE /containers/{id}", members_remove_query, NULL),

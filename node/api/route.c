@@ -88,6 +88,11 @@ static const struct route routes[] = {
     { "GET", "containers/*/logs", ROUTE_LOCAL, handle_container_logs },
     { "GET", "containers/*/stats", ROUTE_LOCAL, handle_container_stats },
     { "GET", "containers/*/top", ROUTE_LOCAL, handle_container_top },
+    { "HEAD", "containers/*/archive", ROUTE_LOCAL, handle_container_path },
+    { "GET", "containers/*/archive", ROUTE_LOCAL, handle_container_copy_out },
+    { "PUT", "containers/*/archive", ROUTE_UPLOAD, handle_container_copy_in },
+    { "GET", "containers/*/export", ROUTE_LOCAL, handle_container_export },
+    { "GET", "containers/*/changes", ROUTE_LOCAL, handle_container_changes },
     { "POST", "containers/*/stop", ROUTE_LOCAL, handle_container_stop },
     { "POST", "containers/*/start", ROUTE_LOCAL, handle_container_start },
     { "POST", "containers/*/restart", ROUTE_LOCAL, handle_container_restart },
@@ -97,6 +102,8 @@ static const struct route routes[] = {
     { "POST", "containers/*/wait", ROUTE_LOCAL, handle_container_wait },
     { "POST", "containers/*/attach", ROUTE_LOCAL, handle_container_attach },
     { "POST", "containers/*/resize", ROUTE_LOCAL, handle_container_resize },
+    { "POST", "containers/*/rename", ROUTE_LOCAL, handle_container_rename },
+    { "POST", "containers/*/update", ROUTE_LOCAL, handle_container_update },
     { "POST", "containers/*/exec", ROUTE_LOCAL, handle_exec_create },
     { "DELETE", "containers/*", ROUTE_LOCAL, handle_container_remove },
     { "POST", "exec/*/start", ROUTE_LOCAL, handle_exec_start },
@@ -218,7 +225,6 @@ const struct route *route_find(const char *method, char *path, char *args[ROUTE_
 #define NO_BUILD                                                                              \
     "building images is not supported; build elsewhere, then load the image or push it to a " \
     "registry"
-#define NO_COPY "copying files is not supported; mount a volume, or run tar with exec"
 
 static const struct {
     const char *method; /* NULL: any */
@@ -231,12 +237,6 @@ static const struct {
     { "GET", "containers/*/attach/ws",
       "attaching over a WebSocket is not supported; use POST /containers/ID/attach" },
     { "PUT", "volumes/*", "cluster volumes (CSI) are not supported" },
-    { NULL, "containers/*/archive", NO_COPY },
-    { "GET", "containers/*/export", NO_COPY },
-    { "GET", "containers/*/changes", "listing changed files of a container is not supported" },
-    { "POST", "containers/*/rename", "renaming containers is not supported; create another one" },
-    { "POST", "containers/*/update",
-      "changing a container's limits is not supported; create another one, or update its service" },
     { "GET", "images/search", "searching registries is not supported; pull by name" },
     { NULL, "plugins/**", "plugins are not supported" },
 };

@@ -24,6 +24,7 @@
 
 struct container;
 struct health;
+struct view;
 
 /* A completion that runs later: done() is never called from within the call itself. */
 struct later {
@@ -53,6 +54,8 @@ struct runtime {
     char cgroup_parent[256];
     char init_path[512]; /* "" = none was found */
     struct oci oci;
+    struct spec_host facts;
+    bool has_apparmor; /* and the default profile is loaded */
     struct cgroup_host cgroup;
     struct conmon_cgroup monitors;
     struct mountns mountns;
@@ -105,6 +108,16 @@ enum container_op {
     OP_PAUSE,
     OP_UNPAUSE,
     OP_REMOVE,
+    OP_STEPS, /* leaves the state as it is, and brings its own code */
+};
+
+struct op;
+
+/* Of OP_STEPS. An error is in op->fault. */
+struct op_steps {
+    int (*begin)(struct op *op);   /* on the loop, at its turn; an error ends the operation */
+    int (*run)(struct op *op);     /* on a thread */
+    void (*finish)(struct op *op); /* on the loop, after `run`, whose result is op->err */
 };
 
 /* One operation in a container's queue. */
@@ -117,6 +130,7 @@ struct op {
     int signal;        /* STOP */
     uint64_t grace_ns; /* STOP */
     enum container_remove how;
+    const struct op_steps *steps;
     runtime_done done;
     void *owner;
     int err;
@@ -137,7 +151,8 @@ struct container {
     struct path run_dir;   /* RUN/containers/ID, the bundle while it runs */
     char cgroup_path[384];
 
-    /* constant once created; threads may read them during an operation */
+    /* constant once created, but for what change.c changes; threads may read them during an
+     * operation */
     struct container_record record;
     struct image_config image;
     struct layer layers[LAYER_COUNT_MAX];
@@ -171,6 +186,8 @@ struct container {
     unsigned open_handles;
     bool freed; /* memory goes with the last handle */
     struct health *health;
+    struct view *view;    /* while its files are being copied */
+    atomic_bool removing; /* for threads too: cancels those copies */
     char health_output[HEALTH_OUTPUT_MAX + 1];
 };
 
@@ -201,6 +218,8 @@ NODISCARD int launch_load_image(struct container *c, struct fault *f);
 void launch_spec_input(const struct container *c, struct spec_input *in);
 NODISCARD int launch_user(const struct container *c, const char *user_text,
                           const struct str_list *groups, struct user *out, struct fault *f);
+NODISCARD int launch_user_in(int root, const char *user_text, const struct str_list *groups,
+                             struct user *out, struct fault *f);
 void launch_netns_path(const struct container *c, char out[PATH_TEXT_MAX]);
 
 /* health.c */

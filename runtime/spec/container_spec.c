@@ -8,17 +8,22 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "runtime/spec/access.h"
 #include "runtime/spec/caps.h"
 #include "runtime/spec/names.h"
+#include "runtime/spec/resources.h"
 
 FIELDS_ENUM_DEFINE(container_mount_kind, CONTAINER_MOUNT_KIND_ENUM);
 FIELDS_ENUM_DEFINE(container_propagation, CONTAINER_PROPAGATION_ENUM);
 FIELDS_ENUM_DEFINE(container_seccomp, CONTAINER_SECCOMP_ENUM);
+FIELDS_ENUM_DEFINE(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
 FIELDS_DEFINE(container_mount, CONTAINER_MOUNT_FIELDS);
 FIELDS_DEFINE(container_file, CONTAINER_FILE_FIELDS);
 FIELDS_DEFINE(container_ulimit, CONTAINER_ULIMIT_FIELDS);
 FIELDS_DEFINE(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
 FIELDS_DEFINE(container_limits, CONTAINER_LIMITS_FIELDS);
+FIELDS_DEFINE(container_device, CONTAINER_DEVICE_FIELDS);
+FIELDS_DEFINE(container_access, CONTAINER_ACCESS_FIELDS);
 FIELDS_DEFINE(container_spec, CONTAINER_SPEC_FIELDS);
 
 static const char *text_of(const char *s)
@@ -187,6 +192,11 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
             return invalid(err,
                            "Mounts[%zu].Source: \"%.150s\": must be an absolute path on the host",
                            i, source);
+        if (m->read_only_forced && m->read_only_non_recursive)
+            return invalid(
+                err,
+                "Mounts[%zu]: ReadOnlyForceRecursive and ReadOnlyNonRecursive exclude each other",
+                i);
         return 0;
     case CONTAINER_MOUNT_VOLUME:
         if (source[0] != '\0' && !name_is_valid(source))
@@ -317,10 +327,7 @@ static int check_rights(const struct container_spec *s, struct fault *err)
             return invalid(err, "Ulimits[%zu].Soft: %lld: must be at most the hard limit %lld", i,
                            (long long)u->soft, (long long)u->hard);
     }
-    if (s->limits.memory_bytes > 0 && s->limits.memory_bytes < 4 * 1024 * 1024)
-        return invalid(err, "Limits.MemoryBytes: %lld: must be at least 4 MiB",
-                       (long long)s->limits.memory_bytes);
-    return 0;
+    return resources_check(&s->limits, err);
 }
 
 int container_spec_validate(const struct container_spec *s, struct fault *err)
@@ -347,5 +354,7 @@ int container_spec_validate(const struct container_spec *s, struct fault *err)
         rc = check_lines(&s->dns_options, "DNSOptions", err);
     if (rc == 0)
         rc = check_rights(s, err);
+    if (rc == 0)
+        rc = access_check(s, err);
     return rc;
 }

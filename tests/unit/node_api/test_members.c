@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "node/api/container_change.h"
 #include "node/api/container_create.h"
 #include "node/api/members.h"
 #include "node/api/messages.h"
@@ -24,6 +25,7 @@ static const struct {
 } bodies[] = {
     { "POST /containers/create", &container_create_type },
     { "POST /containers/create", &standalone_create_type },
+    { "POST /containers/{id}/update", &container_update_type },
     { "POST /containers/{id}/exec", &exec_create_type },
     { "POST /exec/{id}/start", &exec_start_type },
     { "POST /auth", &registry_login_type },
@@ -251,13 +253,13 @@ TEST(test_values_that_mean_the_default_are_not_refused)
         "\"MemorySwappiness\":-1,\"Isolation\":\"default\",\"Privileged\":false,\"Devices\":[],"
         "\"MaskedPaths\":null,\"UsernsMode\":\"\",\"ConsoleSize\":[0,0]},\"NetworkingConfig\":{"
         "\"EndpointsConfig\":{\"default\":{\"IPAMConfig\":null,\"GwPriority\":0}}}}",
-        "{\"hostconfig\":{\"privileged\":false}}",
+        "{\"hostconfig\":{\"oomkilldisable\":false}}",
         "[]",
     };
     static const char *const refused[] = {
         "{\"HostConfig\":{\"ReadonlyPaths\":{\"a\":[]}}}",
         "{\"HostConfig\":{\"MaskedPaths\":[]}}",
-        "{\"hostconfig\":{\"PRIVILEGED\":true}}",
+        "{\"hostconfig\":{\"OOMKILLDISABLE\":true}}",
         "{\"HostConfig\":{\"Mounts\":[{},{\"ImageOptions\":{\"Subpath\":\"a\"}}]}}",
         "{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"MacAddress\":\"c\"}}}}",
     };

@@ -3,14 +3,19 @@
 
 #include <stdio.h>
 
+#include "base/err.h"
 #include "node/api/api_impl.h"
+#include "node/local/local.h"
 #include "runtime/change.h"
 
+FIELDS_DEFINE(update_restart, UPDATE_RESTART_FIELDS);
 FIELDS_DEFINE(container_update, CONTAINER_UPDATE_FIELDS);
 
 struct changing {
     char id[CONTAINER_ID_LEN_MAX + 1];
     char old_name[CONTAINER_NAME_LEN_MAX + 2];
+    bool has_restart;
+    struct local_restart restart;
 };
 
 /* NULL: answered. */
@@ -33,8 +38,10 @@ static void on_renamed(void *owner, int err, const char *message)
     const struct changing *c = r->state;
     const struct container_info *info = runtime_container_inspect(r->api->cfg.runtime, c->id);
 
-    if (err == 0 && info != NULL)
+    if (err == 0 && info != NULL) {
         events_container(r->api, "rename", info, "oldName", c->old_name);
+        local_container_renamed(r->api->cfg.local, c->id);
+    }
     reply_result_empty(r, err, message, MHD_HTTP_NO_CONTENT);
 }
 
@@ -70,6 +77,35 @@ static void on_updated(void *owner, int err, const char *message)
                       json_pack("{s:o}", "Warnings", request_warnings(r)));
 }
 
+/* The policy changes only if the limits could. */
+static void on_limits_updated(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    const struct changing *c = r->state;
+
+    if (err == 0 && c->has_restart)
+        local_container_set_restart(r->api->cfg.local, c->id, &c->restart, on_updated, r);
+    else
+        on_updated(r, err, message);
+}
+
+static int take_restart(struct request *r, const struct update_restart *given)
+{
+    struct changing *c = r->state;
+    int policy;
+
+    if (given->name == NULL)
+        return 0;
+    if (enum_parse(&local_policy_names, given->name, &policy) < 0)
+        return fault_set(
+            &r->err, ERR_INVALID,
+            "invalid restart policy \"%s\": must be no, always, unless-stopped or on-failure",
+            given->name);
+    c->has_restart = true;
+    c->restart = (struct local_restart){ (enum local_policy)policy, given->count_max };
+    return local_container_check_restart(r->api->cfg.local, c->id, &c->restart, &r->err);
+}
+
 void handle_container_update(struct request *r)
 {
     const struct changing *c = begin_change(r);
@@ -91,6 +127,9 @@ void handle_container_update(struct request *r)
         limits.pids = *msg.pids > 0 ? *msg.pids : -1;
     container_warn_of_limits(r, &limits);
     request_hold(r);
-    runtime_container_update(r->api->cfg.runtime, c->id, &limits, on_updated, r);
+    if (take_restart(r, &msg.restart) < 0)
+        on_updated(r, ERR_INVALID, r->err.text);
+    else
+        runtime_container_update(r->api->cfg.runtime, c->id, &limits, on_limits_updated, r);
     fields_deinit(&container_update_type, &msg);
 }

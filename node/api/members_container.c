@@ -115,7 +115,7 @@ const struct api_member members_container_update_body[] = {
     REFUSED("DeviceRequests", FIXED_AT_CREATION),
     REFUSED("Init", FIXED_AT_CREATION),
     REFUSED("Ulimits", FIXED_AT_CREATION),
-    REFUSED("RestartPolicy", FIXED_AT_CREATION),
+    SERVED("RestartPolicy"),
     END,
 };
 

@@ -80,9 +80,12 @@ void local_container_stopping(struct local *l, const char *id);
 /* The runtime has another name for it. Accepts any id. */
 void local_container_renamed(struct local *l, const char *id);
 
-/* Call local_save() next.  ERR_INVALID */
-NODISCARD int local_container_set_restart(struct local *l, const char *id,
-                                          const struct local_restart *restart, struct fault *why);
+/* Whether it may have that policy; setting checks it too. Both accept NULL for `l`.  ERR_INVALID */
+NODISCARD int local_container_check_restart(const struct local *l, const char *id,
+                                            const struct local_restart *restart, struct fault *why);
+void local_container_set_restart(struct local *l, const char *id,
+                                 const struct local_restart *restart, runtime_done done,
+                                 void *owner);
 
 /* For running and stopped containers. Both take the contents of `e`; a disconnection reads only its
  * network.  ERR_NOT_FOUND, ERR_INVALID, ERR_FORBIDDEN (already connected, or not connected) */

@@ -126,21 +126,29 @@ void local_container_stopping(struct local *l, const char *id)
     local_changed(l);
 }
 
-int local_container_set_restart(struct local *l, const char *id,
-                                const struct local_restart *restart, struct fault *why)
+int local_container_check_restart(const struct local *l, const char *id,
+                                  const struct local_restart *restart, struct fault *why)
+{
+    const struct local_record *r = local_record(l, id);
+
+    return r == NULL ? fault_set(why, ERR_INVALID, LOCAL_NO_RECORD) : policy_check(r, restart, why);
+}
+
+void local_container_set_restart(struct local *l, const char *id,
+                                 const struct local_restart *restart, runtime_done done,
+                                 void *owner)
 {
     struct standalone *c = standalone_find(l, id);
-    int rc;
+    struct fault why = { "" };
 
-    if (c == NULL)
-        return fault_set(why, ERR_INVALID, LOCAL_NO_RECORD);
-    rc = policy_check(&c->record, restart, why);
-    if (rc < 0)
-        return rc;
+    if (local_container_check_restart(l, id, restart, &why) < 0 || c == NULL) {
+        done(owner, ERR_INVALID, why.text);
+        return;
+    }
     c->record.restart = *restart;
     if (restart->policy == LOCAL_NEVER)
         cancel_restart(c);
-    return 0;
+    local_save(l, done, owner);
 }
 
 /* --- The daemon */

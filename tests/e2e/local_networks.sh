@@ -37,6 +37,10 @@ prints front docker network ls -f label=team=a --format '{{.Name}}'
 prints $'app\nweb' docker ps -f network=front --format '{{.Names}}'
 ok docker run --rm --network container:app web:1 curl -sf http://127.0.0.1/ http://www/
 expect_match '^app '
+ok docker rename web site
+ok reaches app site web
+ok unknown app web
+ok docker rename site web
 
 say "-- networks are isolated, also on a host that is a router"
 host 1 sysctl -qw net.ipv4.ip_forward=1

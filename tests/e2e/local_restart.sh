@@ -19,9 +19,12 @@ eventually has loop '.State.Status == "exited"'
 
 ok docker network create net
 serve web --network net --restart unless-stopped -p 8080:80
-serve app --network net --restart always
+serve app --network net
+ok docker update --restart always app
+ok docker update --cpu-shares 512 app
 serve once --network net -p 8081:80
 serve brief --network net --rm
+expect_error AutoRemove docker update --restart always brief
 ADDRESS=$(address_of web net)
 works() {
     eventually reaches app web web

@@ -62,7 +62,7 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka MHD=libmicrohttpd
     JANSSON=jansson CURL=libcurl ARCHIVE=libarchive ZSTD=libzstd MNL=libmnl BPF=libbpf
-    CARES=libcares SECCOMP=libseccomp CRYPTO=libcrypto SSL=libssl)
+    CARES=libcares SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto SSL=libssl)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
   list(GET pair 1 module)
@@ -143,7 +143,7 @@ shoal_library(overlaynet DIR overlaynet
 
 shoal_library(runtime_spec DIR runtime/spec PURE USES base)
 shoal_library(runtime_host DIR runtime/host USES base runtime_spec
-  LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::CRYPTO)
+  LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::YAML PkgConfig::CRYPTO)
 shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::ARCHIVE)
 shoal_library(runtime_build DIR runtime/build USES base runtime_spec runtime_host runtime_image
@@ -152,8 +152,9 @@ shoal_library(runtime_serve DIR runtime/serve USES base runtime_spec runtime_hos
   LIBS PkgConfig::MHD crypt PURE_FILES route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base runtime_host)
+shoal_library(runtime_copy DIR runtime/copy USES base runtime_spec runtime_host LIBS PkgConfig::ARCHIVE)
 shoal_library(runtime_container DIR runtime/container
-  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log
+  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_calls DIR runtime/calls
   USES base runtime_spec runtime_host runtime_image runtime_build runtime_serve runtime_volume
@@ -204,9 +205,12 @@ shoal_library(node_agent DIR node/agent
   USES base node_clock node_object node_disk runtime_spec runtime overlaynet LIBS PkgConfig::UV
   PURE_FILES agent.c rows.c unit.c template.c template_value.c
     translate.c translate_files.c)
+shoal_library(node_local DIR node/local
+  USES base node_clock node_object node_disk runtime_spec runtime overlaynet_address overlaynet_names overlaynet
+  LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)
 shoal_library(node_api DIR node/api
   USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
-       runtime_image runtime_build node_backup node_remote
+       runtime_spec runtime_image runtime_build node_backup node_local node_remote
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
        node_backup node_remote node_ui
@@ -225,7 +229,8 @@ shoal_library(node_member DIR node/member
   PURE_FILES member_list.c)
 shoal_library(node DIR node
   USES base node_clock overlaynet_address runtime node_object node_disk node_cluster node_manager node_agent node_api
-       node_cli node_host node_logs node_peer node_member node_backup node_space LIBS PkgConfig::UV)
+       node_cli node_control node_host node_local node_logs node_peer node_member node_backup node_space
+  LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim
   USES base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity

@@ -5,6 +5,8 @@
 
 #include "base/err.h"
 #include "node/agent/agent_driver.h"
+#include "node/control/claims.h"
+#include "node/local/local.h"
 #include "node/manager/manager.h"
 #include "node/member/member_report.h"
 #include "node/peer/task_exec.h"
@@ -56,7 +58,7 @@ static const struct task *local_task(void *ctx, const char *container)
     return agent == NULL ? NULL : agent_driver_task(agent, container);
 }
 
-static const struct network *local_network(void *ctx, const struct id *network)
+static const struct network *assigned_network(void *ctx, const struct id *network)
 {
     const struct agent_driver *agent = member_agent(ctx);
 
@@ -180,7 +182,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .status = status,
                                  .description = description,
                                  .local_task = local_task,
-                                 .local_network = local_network,
+                                 .local_network = assigned_network,
                                  .store = store,
                                  .reachability = reachability,
                                  .read = read_barrier,
@@ -200,4 +202,39 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .exec_ops = &task_exec_ops,
                                  .fetch_image = fetch_image,
                                  .resolve_image = resolve_image };
+}
+
+static int open_networks(void *ctx, struct overlay **out_overlay,
+                         struct overlay_services **out_services, struct fault *why)
+{
+    return member_networks(ctx, out_overlay, out_services, why);
+}
+
+static int attachable_network(void *ctx, const char *key, const struct network **out,
+                              struct fault *why)
+{
+    *out = NULL;
+    if (member_answers(ctx) == NULL)
+        return fault_set(why, ERR_NOT_FOUND, "network %s not found", key);
+    return store(ctx) == NULL ? 0 : claims_network(store(ctx), key, out, why);
+}
+
+static int claim(void *ctx, struct claim_list *claims)
+{
+    return member_claim(ctx, claims);
+}
+
+static const struct claim_list *answers(void *ctx)
+{
+    return member_answers(ctx);
+}
+
+void backend_init_local(struct local_config *out, struct member *m)
+{
+    out->ctx = m;
+    out->open_networks = open_networks;
+    out->attachable_network = attachable_network;
+    out->claim = claim;
+    out->answers = answers;
+    out->assigned_network = assigned_network;
 }

@@ -64,6 +64,8 @@ struct container_info {
     const struct container_spec *spec; /* as given to create; spec->id is the key */
     const char *image_id;              /* config digest, "sha256:.." */
     const struct str_map *volumes;     /* anonymous ones, also of the image: target -> name */
+    const char *volumes_dir;           /* the files of a volume are in NAME/_data below it */
+    const char *apparmor_profile;      /* NULL = none */
     enum container_state state;
     enum container_health health;
     uint32_t failing_streak;   /* health checks failed in a row */
@@ -119,8 +121,10 @@ NODISCARD int runtime_open(const struct runtime_config *config, struct runtime *
 void runtime_close(struct runtime *rt, void (*on_closed)(void *owner), void *owner);
 
 struct runtime_host {
-    const char *oci_runtime;   /* "crun 1.8.1" */
-    const char *cgroup_layout; /* "v1", "v2" or "hybrid" */
+    const char *oci_runtime;    /* "crun 1.8.1" */
+    const char *cgroup_layout;  /* "v1", "v2" or "hybrid" */
+    const char *memory_warning; /* why memory limits have no effect; NULL = they have */
+    bool has_apparmor;          /* containers get a profile by default */
 };
 /* Borrows until runtime_close(). Valid after on_ready. */
 const struct runtime_host *runtime_host(const struct runtime *rt);
@@ -139,6 +143,10 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
  * code is Docker's: 127 the program is not found, 126 it cannot be executed, 128 anything else. The
  * texts for 127 and 126 have the phrases that Docker's clients look for (spec/refusal.h). */
 void runtime_container_start(struct runtime *rt, const char *id, runtime_done done, void *owner);
+
+/* More lines for /etc/hosts, from the next start on: addresses that were unknown at creation. They are
+ * not stored.  ERR_NOT_FOUND, ERR_CONFLICT (it is being started), -ENOMEM */
+NODISCARD int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice lines);
 
 /* Done when the process has exited; at once when it is not running. `grace_ns` UINT64_MAX and
  * `signal` 0 mean the spec's, then the image's, then SIGTERM and 10 s. */

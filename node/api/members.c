@@ -19,6 +19,14 @@ static const struct api_member version_query[] = { SERVED("version"), END };
 static const struct api_member window_query[] = { SERVED("h"), SERVED("w"), END };
 static const struct api_member force_query[] = { SERVED("force"), END };
 static const struct api_member top_query[] = { SERVED("ps_args"), END };
+static const struct api_member rename_query[] = { SERVED("name"), END };
+static const struct api_member path_query[] = { SERVED("path"), END };
+static const struct api_member copy_in_query[] = {
+    SERVED("path"),
+    SERVED("noOverwriteDirNonDir"),
+    SERVED("copyUIDGID"),
+    END,
+};
 static const struct api_member stop_query[] = { SERVED("signal"), SERVED("t"), END };
 
 static const struct api_member logs_query[] = {
@@ -111,7 +119,7 @@ static const struct api_member network_create_body[] = {
     SERVED("Name"),
     HARMLESS("CheckDuplicate", "names are always unique"),
     SERVED("Driver"),
-    REFUSED_UNLESS("Scope", "swarm", "networks always span the cluster; omit it"),
+    SERVED("Scope"),
     SERVED("Internal"),
     SERVED("Attachable"),
     SERVED("Ingress"),
@@ -132,6 +140,17 @@ static const struct api_member network_create_body[] = {
     SERVED("EnableIPv6"),
     SERVED("Options"),
     SERVED("Labels"),
+    END,
+};
+
+static const struct api_member network_connect_body[] = {
+    SERVED("Container"),
+    INCLUDE("EndpointConfig", members_endpoint),
+    END,
+};
+static const struct api_member network_disconnect_body[] = {
+    SERVED("Container"),
+    HARMLESS("Force", "no endpoint outlives its container"),
     END,
 };
 
@@ -202,14 +221,15 @@ static const struct api_member container_spec_rows[] = {
                    "seccomp profiles are not supported for services; omit it"),
     REFUSED("Privileges.Seccomp.Profile",
             "seccomp profiles are not supported for services; omit it"),
-    REFUSED_UNLESS("Privileges.AppArmor.Mode", "default disabled",
-                   "AppArmor profiles are not supported"),
+    SERVED("Privileges.AppArmor.Mode"),
     SERVED("Privileges.NoNewPrivileges"),
     SERVED("TTY"),
     SERVED("OpenStdin"),
     SERVED("ReadOnly"),
     REFUSED("Mounts.BindOptions.ReadOnlyNonRecursive",
             "is not supported for services; omit it, or mount the directories below separately"),
+    REFUSED("Mounts.BindOptions.ReadOnlyForceRecursive",
+            "is not supported for services; omit it, mounts are recursively read-only by default"),
     INCLUDE("Mounts", members_mount),
     SERVED("StopSignal"),
     SERVED("StopGracePeriod"),
@@ -285,6 +305,9 @@ const struct members members_table[] = {
     ROW("POST /containers/create", members_create_query, members_container_create_body),
     ROW("GET /containers/{id}/json", members_container_inspect_query, NULL),
     ROW("GET /containers/{id}/top", top_query, NULL),
+    ROW("HEAD /containers/{id}/archive", path_query, NULL),
+    ROW("GET /containers/{id}/archive", path_query, NULL),
+    ROW("PUT /containers/{id}/archive", copy_in_query, NULL),
     ROW("GET /containers/{id}/logs", logs_query, NULL),
     ROW("GET /containers/{id}/stats", members_stats_query, NULL),
     ROW("POST /containers/{id}/resize", window_query, NULL),
@@ -292,6 +315,8 @@ const struct members members_table[] = {
     ROW("POST /containers/{id}/stop", stop_query, NULL),
     ROW("POST /containers/{id}/restart", stop_query, NULL),
     ROW("POST /containers/{id}/kill", members_kill_query, NULL),
+    ROW("POST /containers/{id}/rename", rename_query, NULL),
+    ROW("POST /containers/{id}/update", NULL, members_container_update_body),
     ROW("POST /containers/{id}/attach", members_attach_query, NULL),
     ROW("POST /containers/{id}/wait", members_wait_query, NULL),
     ROW("DELETE /containers/{id}", members_remove_query, NULL),
@@ -324,6 +349,8 @@ const struct members members_table[] = {
     ROW("GET /networks", filter_query, NULL),
     ROW("GET /networks/{id}", network_inspect_query, NULL),
     ROW("POST /networks/create", NULL, network_create_body),
+    ROW("POST /networks/{id}/connect", NULL, network_connect_body),
+    ROW("POST /networks/{id}/disconnect", NULL, network_disconnect_body),
     ROW("POST /networks/prune", filter_query, NULL),
     ROW("GET /nodes", filter_query, NULL),
     ROW("DELETE /nodes/{id}", force_query, NULL),

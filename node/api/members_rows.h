@@ -47,6 +47,7 @@ extern const struct api_member members_commit_body[];
 /* --- members_container.c */
 
 extern const struct api_member members_mount[];
+extern const struct api_member members_endpoint[];
 extern const struct api_member members_container_list_query[];
 extern const struct api_member members_container_inspect_query[];
 extern const struct api_member members_stats_query[];
@@ -57,6 +58,7 @@ extern const struct api_member members_wait_query[];
 extern const struct api_member members_remove_query[];
 extern const struct api_member members_create_query[];
 extern const struct api_member members_container_create_body[];
+extern const struct api_member members_container_update_body[];
 extern const struct api_member members_exec_create_body[];
 extern const struct api_member members_exec_start_body[];
 

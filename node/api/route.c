@@ -58,10 +58,12 @@ static const struct route routes[] = {
     { "GET", "tasks/*", ROUTE_MANAGER, handle_task_inspect },
 
     { "GET", "networks", ROUTE_CLUSTER, handle_network_list },
-    { "POST", "networks/create", ROUTE_MANAGER, handle_network_create },
+    { "POST", "networks/create", ROUTE_CLUSTER, handle_network_create },
     { "POST", "networks/prune", ROUTE_CLUSTER, handle_network_prune },
     { "GET", "networks/*", ROUTE_CLUSTER, handle_network_inspect },
-    { "DELETE", "networks/*", ROUTE_MANAGER, handle_network_remove },
+    { "DELETE", "networks/*", ROUTE_CLUSTER, handle_network_remove },
+    { "POST", "networks/*/connect", ROUTE_LOCAL, handle_network_connect },
+    { "POST", "networks/*/disconnect", ROUTE_LOCAL, handle_network_disconnect },
 
     { "GET", "secrets", ROUTE_MANAGER, handle_secret_list },
     { "POST", "secrets/create", ROUTE_MANAGER, handle_secret_create },
@@ -94,6 +96,11 @@ static const struct route routes[] = {
     { "GET", "containers/*/logs", ROUTE_LOCAL, handle_container_logs },
     { "GET", "containers/*/stats", ROUTE_LOCAL, handle_container_stats },
     { "GET", "containers/*/top", ROUTE_LOCAL, handle_container_top },
+    { "HEAD", "containers/*/archive", ROUTE_LOCAL, handle_container_path },
+    { "GET", "containers/*/archive", ROUTE_LOCAL, handle_container_copy_out },
+    { "PUT", "containers/*/archive", ROUTE_UPLOAD, handle_container_copy_in },
+    { "GET", "containers/*/export", ROUTE_LOCAL, handle_container_export },
+    { "GET", "containers/*/changes", ROUTE_LOCAL, handle_container_changes },
     { "POST", "containers/*/stop", ROUTE_LOCAL, handle_container_stop },
     { "POST", "containers/*/start", ROUTE_LOCAL, handle_container_start },
     { "POST", "containers/*/restart", ROUTE_LOCAL, handle_container_restart },
@@ -103,6 +110,8 @@ static const struct route routes[] = {
     { "POST", "containers/*/wait", ROUTE_LOCAL, handle_container_wait },
     { "POST", "containers/*/attach", ROUTE_LOCAL, handle_container_attach },
     { "POST", "containers/*/resize", ROUTE_LOCAL, handle_container_resize },
+    { "POST", "containers/*/rename", ROUTE_LOCAL, handle_container_rename },
+    { "POST", "containers/*/update", ROUTE_LOCAL, handle_container_update },
     { "POST", "containers/*/exec", ROUTE_LOCAL, handle_exec_create },
     { "DELETE", "containers/*", ROUTE_LOCAL, handle_container_remove },
     { "POST", "exec/*/start", ROUTE_LOCAL, handle_exec_start },
@@ -224,8 +233,6 @@ const struct route *route_find(const char *method, char *path, char *args[ROUTE_
 }
 
 #define NO_BUILD "BuildKit is not supported; set DOCKER_BUILDKIT=0"
-#define NO_COPY  "copying files is not supported; mount a volume, or run tar with exec"
-#define NO_LINK  "changing the networks of a container is not supported; set them at creation"
 
 static const struct {
     const char *method; /* NULL: any */
@@ -236,14 +243,6 @@ static const struct {
     { "GET", "containers/*/attach/ws",
       "attaching over a WebSocket is not supported; use POST /containers/ID/attach" },
     { "PUT", "volumes/*", "cluster volumes (CSI) are not supported" },
-    { NULL, "containers/*/archive", NO_COPY },
-    { "GET", "containers/*/export", NO_COPY },
-    { "GET", "containers/*/changes", "listing changed files of a container is not supported" },
-    { "POST", "containers/*/rename", "renaming containers is not supported; create another one" },
-    { "POST", "containers/*/update",
-      "changing a container's limits is not supported; create another one, or update its service" },
-    { "POST", "networks/*/connect", NO_LINK },
-    { "POST", "networks/*/disconnect", NO_LINK },
     { "GET", "images/search", "searching registries is not supported; pull by name" },
     { NULL, "plugins/**", "plugins are not supported" },
 };

@@ -160,6 +160,7 @@ static json_t *info_json(struct request *r, json_int_t images)
     const struct node_description *d = cfg->backend.description(cfg->backend.ctx);
     const struct runtime_host *host = cfg->runtime != NULL ? runtime_host(cfg->runtime) : NULL;
     const char *oci = host != NULL && host->oci_runtime != NULL ? host->oci_runtime : "";
+    bool limits_memory = host == NULL || host->memory_warning == NULL;
     struct host_counts c = { 0 };
     char os_name[256], now[TIME_TEXT_MAX], oci_name[64];
     struct api_status st;
@@ -176,14 +177,15 @@ static json_t *info_json(struct request *r, json_int_t images)
     return json_pack(
         "{s:s,s:I,s:I,s:I,s:I,s:I,s:s,s:[[ss]],s:{s:[s],s:[s],s:[s]},s:b,s:b,s:b,s:b,s:b,s:b,s:b,"
         "s:b,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:I,s:I,s:s,s:s,s:[],s:s,s:{s:{s:s}},s:s,s:o,s:b,s:"
-        "s,s:[s],s:s,s:b,s:n}",
+        "s,s:[s*,s],s:s,s:b,s:n}",
         "ID", st.node_id.text, "Containers", (json_int_t)c.all, "ContainersRunning",
         (json_int_t)c.running, "ContainersPaused", (json_int_t)c.paused, "ContainersStopped",
         (json_int_t)(c.all - c.running - c.paused), "Images", images, "Driver", "overlayfs",
         "DriverStatus", "OCI Runtime", oci, "Plugins", "Volume", "local", "Network", "overlay",
-        "Log", "json-file", "MemoryLimit", 1, "SwapLimit", 1, "CpuCfsPeriod", 1, "CpuCfsQuota", 1,
-        "CPUShares", 1, "CPUSet", 1, "PidsLimit", 1, "IPv4Forwarding", 1, "SystemTime", now,
-        "LoggingDriver", "json-file", "CgroupDriver", "cgroupfs", "CgroupVersion",
+        "Log", "json-file", "MemoryLimit", limits_memory, "SwapLimit", limits_memory,
+        "CpuCfsPeriod", 1, "CpuCfsQuota", 1, "CPUShares", 1, "CPUSet", 1, "PidsLimit", 1,
+        "IPv4Forwarding", 1, "SystemTime", now, "LoggingDriver", "json-file", "CgroupDriver",
+        "cgroupfs", "CgroupVersion",
         host != NULL && host->cgroup_layout != NULL && strcmp(host->cgroup_layout, "v2") == 0 ? "2"
                                                                                               : "1",
         "KernelVersion", u.release, "OperatingSystem", os_name, "OSType", "linux", "Architecture",
@@ -192,8 +194,9 @@ static json_t *info_json(struct request *r, json_int_t images)
         cfg->state_dir, "Name", d != NULL && d->hostname != NULL ? d->hostname : u.nodename,
         "Labels", "ServerVersion", cfg->version, "Runtimes", oci_name, "path", oci_name,
         "DefaultRuntime", oci_name, "Swarm", swarm_info_json(r, &st), "LiveRestoreEnabled", 1,
-        "Isolation", "", "SecurityOptions", "name=seccomp,profile=builtin", "IndexServerAddress",
-        "", "ExperimentalBuild", 0, "Warnings");
+        "Isolation", "", "SecurityOptions",
+        host != NULL && host->has_apparmor ? "name=apparmor" : NULL, "name=seccomp,profile=builtin",
+        "IndexServerAddress", "", "ExperimentalBuild", 0, "Warnings");
 }
 
 static void on_images(void *owner, int err, const char *message)

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/cli/container_network.h"
+#include "node/cli/container_options.h"
 #include "node/cli/spec_env.h"
 #include "node/cli/spec_health.h"
 #include "node/cli/spec_list.h"
@@ -43,37 +45,9 @@ const struct option_def container_run_options[] = {
       .placeholder = "NAME",
       .path = "Domainname",
       .help = "domain name inside the container" },
-    { .name = "network",
-      .placeholder = "MODE",
-      .path = "HostConfig.NetworkMode",
-      .help = "network of the container: none (only loopback) or host" },
-    { .name = "memory",
-      .letter = 'm',
-      .kind = OPTION_BYTES,
-      .placeholder = "BYTES",
-      .path = "HostConfig.Memory",
-      .help = "memory limit" },
-    { .name = "memory-reservation",
-      .kind = OPTION_BYTES,
-      .placeholder = "BYTES",
-      .path = "HostConfig.MemoryReservation",
-      .help = "soft memory limit" },
-    { .name = "cpus",
-      .kind = OPTION_CPUS,
-      .placeholder = "CPUS",
-      .path = "HostConfig.NanoCpus",
-      .help = "CPU limit" },
-    { .name = "cpu-shares",
-      .letter = 'c',
-      .kind = OPTION_COUNT,
-      .placeholder = "N",
-      .path = "HostConfig.CpuShares",
-      .help = "relative CPU weight (default 1024)" },
-    { .name = "pids-limit",
-      .kind = OPTION_COUNT,
-      .placeholder = "N",
-      .path = "HostConfig.PidsLimit",
-      .help = "maximum number of processes" },
+    { .include = container_network_options },
+    { .include = container_limit_options },
+    { .include = container_access_options },
     { .name = "shm-size",
       .kind = OPTION_BYTES,
       .placeholder = "BYTES",
@@ -197,7 +171,7 @@ const struct option_def container_run_options[] = {
       .placeholder = "OPTION",
       .path = "HostConfig.SecurityOpt",
       .entry = &spec_text_entry,
-      .help = "security option: no-new-privileges or seccomp=unconfined" },
+      .help = "security option: no-new-privileges, seccomp=unconfined or apparmor=PROFILE" },
     { .name = "sysctl",
       .kind = OPTION_PAIR,
       .placeholder = "KEY=VALUE",
@@ -236,8 +210,11 @@ static int apply(const struct args *a, json_t *body)
     if (rc == 0)
         rc = spec_options_apply(NULL, a, body);
     if (rc == 0)
+        rc = container_network_apply(a, body);
+    if (rc == 0)
         rc = spec_health_apply(a, body);
     set_tmpfs(args_list(a, "tmpfs"), body);
+    container_devices_apply(a, body);
     return rc;
 }
 

@@ -1,7 +1,7 @@
 /* node/member/member.h - This node's membership of a cluster: none, joining, active, leaving.
  *
- * Owns what exists only in a cluster: overlay, links, gossip, the agent and, on managers, the
- * manager. The runtime belongs to the program: containers run with or without a cluster.
+ * Owns what exists only in a cluster: links, gossip, the agent and, on managers, the manager; and the
+ * overlay. The runtime belongs to the program: containers run with or without a cluster.
  *
  *     member_new            reads what the last run saved; member_start makes it active again
  *     member_init           creates a cluster with this node as its first manager
@@ -28,6 +28,7 @@ struct api_join;
 struct api_remote;
 struct backup;
 struct backup_draft;
+struct claim_list;
 struct daemon_options;
 struct fault;
 struct id;
@@ -35,6 +36,7 @@ struct links;
 struct manager;
 struct member;
 struct node_description;
+struct overlay;
 struct overlay_services;
 struct store_changes;
 
@@ -54,6 +56,7 @@ struct member_config {
     void *ctx;
     void (*on_changed)(void *ctx, const struct store_changes *changes); /* managers: for events */
     void (*on_failed)(void *ctx, const char *why);                      /* the program must stop */
+    void (*on_answers)(void *ctx); /* member_answers() may have changed; may be NULL */
 };
 
 /* `err` is 0 or a code of base/err.h, `why` then a sentence for people. */
@@ -70,8 +73,17 @@ void member_close(struct member *m, void (*on_closed)(void *ctx), void *ctx);
  * False: there is no cluster to notify, and `done` is not called. */
 bool member_announce_stop(struct member *m, void (*done)(void *ctx), void *ctx);
 
+/* The networks of this host, in a cluster or not; opened by the first call. Borrowed until
+ * member_take_traffic() or member_close().  Errors of overlay_open() */
+NODISCARD int member_networks(struct member *m, struct overlay **out_overlay,
+                              struct overlay_services **out_services, struct fault *why);
+
+/* Replaces this node's claims (node/object/claim.h); takes the contents of `claims`.  -ENOMEM */
+NODISCARD int member_claim(struct member *m, struct claim_list *claims);
+const struct claim_list *member_answers(const struct member *m); /* NULL: in no cluster */
+
 /* Before member_close(): the traffic of this node, which then stays open, for traffic_leave().
- * NULL: no container has traffic with other nodes. */
+ * NULL: no container needs it for names or to reach other nodes. */
 struct overlay_services *member_take_traffic(struct member *m);
 
 /* Leaves the traffic to a child process until the next daemon starts. The caller exits. The

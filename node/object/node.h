@@ -2,6 +2,7 @@
 #ifndef NODE_OBJECT_NODE_H
 #define NODE_OBJECT_NODE_H
 
+#include "node/object/claim.h"
 #include "node/object/common.h"
 
 #define NODE_ROLE_LIST(E)       \
@@ -69,7 +70,8 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
       OPTIONAL)                                  /* its disk lost the log of that Raft member */  \
     X(S, 12, BOOL, ANY, stopped, NULL, OPTIONAL) /* its daemon is; its containers run */          \
     X(S, 13, STRUCT, node_problems, problems, "Problems", OPTIONAL)                               \
-    X(S, 14, TIME, ANY, cert_expires_at, "CertExpiresAt", OPTIONAL)
+    X(S, 14, TIME, ANY, cert_expires_at, "CertExpiresAt", OPTIONAL)                               \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);
 
 #define NODE_STATUS_FIELDS(X, S)                                         \
@@ -97,7 +99,8 @@ FIELDS_STRUCT(manager_status, MANAGER_STATUS_FIELDS);
     X(S, 11, FIXED, SIZE(32), static_key, NULL, OPTIONAL)   /* X25519, public */               \
     X(S, 12, LIST, OF(attachment_ref, OBJECT_LIST_MAX), gateways, NULL,                        \
       OPTIONAL)                                    /* its address on ingress networks */       \
-    X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL) /* `spec` is the same since this version */
+    X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL) /* `spec` is the same since this version */ \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL) /* answered */
 
 /* The node's address on an ingress network: it forwards connections to published ports from there. */
 #define ATTACHMENT_REF_FIELDS(X, S)                                  \

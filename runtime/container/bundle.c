@@ -11,8 +11,10 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "runtime/container/confinement.h"
 #include "runtime/container/launch.h"
 #include "runtime/container/rootfs.h"
+#include "runtime/container/sharing.h"
 
 #define USERDB_BYTES_MAX      (4 * MIB)
 #define RESOLV_BYTES_MAX      (64 * KIB)
@@ -52,15 +54,12 @@ static void read_in_root(int root_fd, const char *path, struct buf *out)
     close(fd);
 }
 
-int launch_user(const struct container *c, const char *user_text, const struct str_list *groups,
-                struct user *out, struct fault *f)
+int launch_user_in(int root, const char *user_text, const struct str_list *groups, struct user *out,
+                   struct fault *f)
 {
-    int root = open_root(c);
     struct buf passwd, group;
     int rc;
 
-    if (root < 0)
-        return fault_system(f, root, "root file system");
     buf_init(&passwd, USERDB_BYTES_MAX);
     buf_init(&group, USERDB_BYTES_MAX);
     read_in_root(root, "/etc/passwd", &passwd);
@@ -68,6 +67,18 @@ int launch_user(const struct container *c, const char *user_text, const struct s
     rc = user_resolve(user_text, groups, buf_slice(&passwd), buf_slice(&group), out, f);
     buf_deinit(&passwd);
     buf_deinit(&group);
+    return rc;
+}
+
+int launch_user(const struct container *c, const char *user_text, const struct str_list *groups,
+                struct user *out, struct fault *f)
+{
+    int root = open_root(c);
+    int rc;
+
+    if (root < 0)
+        return fault_system(f, root, "root file system");
+    rc = launch_user_in(root, user_text, groups, out, f);
     close(root);
     return rc;
 }
@@ -93,12 +104,6 @@ struct path bundle_subpath(const struct container *c, size_t mount)
 {
     return path_of("%s/subpath.%zu", c->run_dir.text, mount);
 }
-
-struct sources {
-    struct spec_source *items;
-    struct path *paths;
-    size_t count;
-};
 
 /* A part of a volume is opened in the volume, so that no link leads out of it, and mounted in the
  * bundle. Its path would not do: the OCI runtime would follow links on the host, and other containers
@@ -186,6 +191,10 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
         s->host_path = NULL;
         break;
     case CONTAINER_MOUNT_BIND:
+        if (m->read_only_forced && !c->rt->oci.can_read_only_deep)
+            return fault_set(f, ERR_UNSUPPORTED,
+                             "mount %.300s: recursively read-only mounts need crun 1.4 or runc 1.1",
+                             m->target);
         rc = find_bind(m, path, &s->is_file, f);
         break;
     case CONTAINER_MOUNT_VOLUME:
@@ -219,8 +228,7 @@ void bundle_unuse_volumes(const struct container *c, size_t mount_count, size_t 
     }
 }
 
-/* All sources, or none in use. The caller frees both arrays in any case. */
-static int find_sources(struct container *c, struct sources *out, struct fault *f)
+int bundle_find_sources(struct container *c, struct sources *out, struct fault *f)
 {
     const struct container_spec *spec = &c->record.spec;
     size_t max = spec->mounts.count + c->record.volumes.count, image_count = 0;
@@ -278,7 +286,10 @@ static int write_etc(const struct container *c, struct fault *f)
 
     buf_init(&text, MIB);
     buf_init(&resolv, RESOLV_BYTES_MAX);
-    rc = write_text(c, "hosts", &text, spec_hosts_text(spec, &text), f);
+    rc = spec_hosts_text(spec, &text);
+    if (rc == 0)
+        rc = buf_append_slice(&text, bytes_slice(&c->more_hosts));
+    rc = write_text(c, "hosts", &text, rc, f);
     if (rc == 0)
         rc = write_text(c, "hostname", &text, spec_hostname_text(spec, &text), f);
     IGNORE(file_read(AT_FDCWD, "/etc/resolv.conf", &resolv)); /* the host may have none */
@@ -335,23 +346,28 @@ void launch_spec_input(const struct container *c, struct spec_input *in)
 {
     *in = (struct spec_input){ .spec = &c->record.spec,
                                .image = &c->image,
+                               .host = c->rt->facts,
+                               .apparmor_profile = confinement_profile(c),
                                .cgroup_path = c->cgroup_path,
                                .init_path = c->record.spec.init ? c->rt->init_path : NULL,
                                .cgroup_v2 = c->rt->cgroup.layout == CGROUP_V2,
+                               .can_limit_memory = c->rt->cgroup.can_limit_memory,
                                .can_limit_swap = c->rt->cgroup.can_limit_swap,
-                               .can_read_only_deep = c->rt->oci.is_crun };
+                               .can_read_only_deep = c->rt->oci.can_read_only_deep };
 }
 
 /* Without the program the OCI runtime compiles the profile itself, which only takes longer. */
-static int find_seccomp_program(const struct container *c, struct buf *out, struct fault *f)
+static int find_seccomp_program(const struct container *c, const struct spec_input *in,
+                                struct buf *out, struct fault *f)
 {
     const struct container_spec *spec = &c->record.spec;
     cap_set caps;
     int rc;
 
-    if (!c->rt->oci.is_crun || spec->seccomp != CONTAINER_SECCOMP_DEFAULT)
+    if (!c->rt->oci.is_crun || spec->seccomp != CONTAINER_SECCOMP_DEFAULT ||
+        spec->access.privileged)
         return 0;
-    rc = spec_caps(spec, &caps, f);
+    rc = spec_caps(in, &caps, f);
     if (rc < 0)
         return rc;
     rc = seccomp_cache_get(&c->rt->seccomp, caps, out);
@@ -403,7 +419,7 @@ static int write_input(struct container *c, struct spec_input *in, struct fault 
 
     buf_init(&text, CONFIG_JSON_BYTES_MAX);
     buf_init(&program, 2 * SECCOMP_PROGRAM_BYTES_MAX);
-    rc = find_seccomp_program(c, &program, f);
+    rc = find_seccomp_program(c, in, &program, f);
     in->seccomp_program = program.len > 0 ? (const char *)program.ptr : NULL;
     if (rc == 0)
         rc = spec_config_json(in, &text, f);
@@ -425,6 +441,7 @@ static int write_config_json(struct container *c, const struct sources *sources,
     struct path resolv = path_of("%s/resolv.conf", c->run_dir.text);
     struct path hostname = path_of("%s/hostname", c->run_dir.text);
     struct file_paths files = { 0 };
+    struct sharing sharing = { 0 };
     struct user *user = calloc(1, sizeof(*user));
     int rc = find_file_paths(c, &files);
     char netns[PATH_TEXT_MAX];
@@ -447,8 +464,11 @@ static int write_config_json(struct container *c, const struct sources *sources,
         in.source_count = sources->count;
         in.secret_paths = files.names;
         in.config_paths = files.names + spec->secrets.count;
-        rc = write_input(c, &in, f);
+        rc = sharing_prepare(c, &sharing, &in, f);
     }
+    if (rc == 0)
+        rc = write_input(c, &in, f);
+    fields_deinit(&device_edits_type, &sharing.edits);
     free_file_paths(&files);
     free(user);
     return rc;
@@ -462,13 +482,15 @@ int bundle_prepare(struct container *c, struct fault *f)
     if (rc == 0)
         rc = check_secrets(c, f);
     if (rc == 0)
+        rc = confinement_check(c, f);
+    if (rc == 0)
         rc = make_working_dir(c, f);
     if (rc == 0)
         rc = write_etc(c, f);
     if (rc == 0)
         rc = write_configs(c, f);
     if (rc == 0)
-        rc = find_sources(c, &sources, f);
+        rc = bundle_find_sources(c, &sources, f);
     if (rc == 0) {
         rc = write_config_json(c, &sources, f);
         if (rc < 0)

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "runtime/container/confinement.h"
 #include "runtime/container/container.h"
 
 static const char *text_of(const char *s)
@@ -50,6 +51,7 @@ void container_release(struct container *c)
     fields_deinit(&container_state_record_type, &c->state);
     fields_deinit(&container_state_record_type, &c->next);
     fields_deinit(&image_config_type, &c->image);
+    bytes_clear(&c->more_hosts);
     free(c);
 }
 
@@ -123,6 +125,8 @@ void container_refresh(struct container *c)
     i->spec = &c->record.spec;
     i->image_id = text_of(c->record.image_id);
     i->volumes = &c->record.volumes;
+    i->volumes_dir = c->rt->volumes.dir.text;
+    i->apparmor_profile = confinement_profile(c);
     switch (s->phase) {
     case PHASE_CREATED:
     case PHASE_STARTING:

@@ -36,6 +36,8 @@ static void end_op(struct op *op, int err)
     CHECK(c->busy);
     list_remove(&op->link);
     c->busy = false;
+    if (op->kind == OP_REMOVE)
+        atomic_store(&c->removing, false);
     op->err = err;
     if (err == 0)
         op->fault.text[0] = '\0';
@@ -69,6 +71,9 @@ static void run_op(struct work *w)
         return;
     case OP_REMOVE:
         op->err = launch_remove(c, op->how, &op->fault);
+        return;
+    case OP_STEPS:
+        op->err = op->steps->run(op);
         return;
     }
     UNREACHABLE("all kinds are above");
@@ -163,6 +168,10 @@ static void on_op_run(struct work *w)
     case OP_REMOVE:
         if (after_remove(op))
             return;
+        break;
+    case OP_STEPS:
+        op->steps->finish(op);
+        end_op(op, op->err);
         break;
     }
     if (c->end_seen)
@@ -259,6 +268,17 @@ bool container_is_paused(const struct container *c)
     return container_is_running(c) && c->state.paused;
 }
 
+static bool begin_steps(struct op *op)
+{
+    int rc = op->steps->begin(op);
+
+    if (rc < 0)
+        end_op(op, rc);
+    else
+        submit(op);
+    return rc < 0;
+}
+
 /* Begins the operation, which is now at the head; true when it has finished already. */
 static bool begin_op(struct op *op)
 {
@@ -316,6 +336,8 @@ static bool begin_op(struct op *op)
         else
             submit(op);
         return false;
+    case OP_STEPS:
+        return begin_steps(op);
     }
     UNREACHABLE("all kinds are above");
 }
@@ -327,9 +349,14 @@ void container_pump(struct container *c)
         struct list *head = list_first(&c->ops);
         struct op *op;
 
+        if (head == NULL && !container_is_running(c))
+            container_wake_waiters(c); /* none of the operations has started it */
         if (head == NULL || c->on_thread || c->collecting || atomic_load(&c->rt->closing))
             return;
         op = CONTAINER_OF(head, struct op, link);
+        if (c->view != NULL && !container_is_running(c) &&
+            (op->kind == OP_START || op->kind == OP_REMOVE))
+            return;    /* view_unref() calls again */
         if (c->busy) { /* a stop or removal that waited for the exit */
             if (container_is_running(c))
                 return;

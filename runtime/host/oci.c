@@ -82,6 +82,9 @@ static void read_version_and_copy(struct oci *oci)
         (void)snprintf(oci->version, sizeof(oci->version), "%s",
                        strrchr(oci->runtime.path, '/') + 1);
     oci->is_crun = strncmp(oci->version, "crun", 4) == 0;
+    oci->can_read_only_deep = oci->is_crun ? strverscmp(oci->version, "crun 1.4") >= 0
+                                           : strncmp(oci->version, "runc", 4) == 0 &&
+                                                 strverscmp(oci->version, "runc 1.1") >= 0;
 }
 
 int oci_init(struct oci *oci, const char *runtime, const char *conmon, const char *run_dir,
@@ -159,6 +162,12 @@ static int run_checked(const struct oci *oci, const char *const *args, size_t co
 int oci_command(const struct oci *oci, const char *command, const char *id, struct fault *f)
 {
     return run_checked(oci, (const char *const[]){ command, id }, 2, command, f);
+}
+
+int oci_update(const struct oci *oci, const char *id, const char *file, struct fault *f)
+{
+    return run_checked(oci, (const char *const[]){ "update", "--resources", file, id }, 4,
+                       "cannot change the limits", f);
 }
 
 /* What `crun start` does for a container without hooks: its first process waits for a byte. The byte

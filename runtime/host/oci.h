@@ -18,7 +18,8 @@ struct oci {
     char conmon[512]; /* absolute path */
     char version[64]; /* "crun 1.8.1" */
     bool is_crun;
-    struct path root; /* the OCI runtime's own state: RUN/oci */
+    bool can_read_only_deep; /* it knows the mount option "rro" */
+    struct path root;        /* the OCI runtime's own state: RUN/oci */
 };
 
 /* Finds the programs; NULL names mean crun, else runc, and conmon. */
@@ -54,6 +55,8 @@ NODISCARD int oci_start(const struct oci *oci, const char *id, struct fault *f);
 /* `command` is pause, resume. */
 NODISCARD int oci_command(const struct oci *oci, const char *command, const char *id,
                           struct fault *f);
+/* `file` has a "resources" object. */
+NODISCARD int oci_update(const struct oci *oci, const char *id, const char *file, struct fault *f);
 /* Kills and deletes; success when the id is unknown. */
 NODISCARD int oci_delete(const struct oci *oci, const char *id, struct fault *f);
 

@@ -12,6 +12,7 @@
 #define CONTAINER_NAME_LEN_MAX   253 /* [a-zA-Z0-9][a-zA-Z0-9_.-]* */
 #define CONTAINER_PATH_LEN_MAX   4095
 #define CONTAINER_FILE_BYTES_MAX (1000 * 1024) /* a config; Docker's limit */
+#define CONTAINER_SHM_BYTES      (64 * MIB)    /* by default */
 
 /* Each row has its bounds and its meaning. Paths in the container are absolute. */
 
@@ -30,6 +31,13 @@ FIELDS_ENUM(container_mount_kind, CONTAINER_MOUNT_KIND_ENUM);
     X(CONTAINER_SLAVE, 5, "slave")
 FIELDS_ENUM(container_propagation, CONTAINER_PROPAGATION_ENUM);
 
+/* How the user asked for a mount; only inspections depend on it. */
+#define CONTAINER_MOUNT_ORIGIN_ENUM(X)                    \
+    X(ORIGIN_SHORT, 0, "short")         /* -v, --tmpfs */ \
+    X(ORIGIN_LONG, 1, "long")           /* --mount */     \
+    X(ORIGIN_INHERITED, 2, "inherited") /* --volumes-from */
+FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
+
 /* Rows that apply to one kind only are marked. */
 #define CONTAINER_MOUNT_FIELDS(X, S)                                                              \
     X(S, 1, ENUM, container_mount_kind, kind, "Type", REQUIRED)                                   \
@@ -47,7 +55,9 @@ FIELDS_ENUM(container_propagation, CONTAINER_PROPAGATION_ENUM);
     X(S, 12, U64, ANY, size_bytes, "SizeBytes", OPTIONAL)  /* tmpfs; 0 = half of memory */        \
     X(S, 13, U32, RANGE(0, 07777), mode, "Mode", OPTIONAL) /* tmpfs; 0 = 01777 */                 \
     X(S, 14, LIST_STR, COUNT(32), options, "TmpfsOptions", OPTIONAL) /* "exec", "uid=5" .. */     \
-    X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */
+    X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */     \
+    X(S, 16, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)      /* bind */     \
+    X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 
 /* A secret or a config. Secret bytes live on a tmpfs of their own and are mounted read-only. */
@@ -82,10 +92,14 @@ FIELDS_STRUCT(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
     X(S, 2, I64, RANGE(0, INT64_MAX), memory_bytes, "MemoryBytes", OPTIONAL)                      \
     X(S, 3, I64, RANGE(0, INT64_MAX), pids, "Pids", OPTIONAL)                                     \
     X(S, 4, I64, RANGE(0, INT64_MAX), memory_reservation_bytes, "MemoryReservation", OPTIONAL)    \
-    X(S, 5, I64, RANGE(-1, INT64_MAX), memory_swap_bytes, "MemorySwap",                           \
-      OPTIONAL) /* with memory; \
-                                                       0 = as much swap as memory, -1 = all */                                                                 \
-    X(S, 6, U64, RANGE(0, 262144), cpu_shares, "CpuShares", OPTIONAL)
+    /* memory and swap together; 0 = as much swap as memory, -1 = all */                          \
+    X(S, 5, I64, RANGE(-1, INT64_MAX), memory_swap_bytes, "MemorySwap", OPTIONAL)                 \
+    X(S, 6, U64, RANGE(0, 262144), cpu_shares, "CpuShares", OPTIONAL)                             \
+    /* instead of nano_cpus: CPU time in each period; period 0 = 100 ms */                        \
+    X(S, 7, I64, RANGE(0, INT64_MAX / 1000000), cpu_quota_us, "CpuQuota", OPTIONAL)               \
+    X(S, 8, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", OPTIONAL)                         \
+    X(S, 9, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL) /* "0-3,8" */                    \
+    X(S, 10, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)
 FIELDS_STRUCT(container_limits, CONTAINER_LIMITS_FIELDS);
 
 #define CONTAINER_SECCOMP_ENUM(X)                    \
@@ -93,6 +107,26 @@ FIELDS_STRUCT(container_limits, CONTAINER_LIMITS_FIELDS);
     X(CONTAINER_SECCOMP_UNCONFINED, 1, "unconfined") \
     X(CONTAINER_SECCOMP_CUSTOM, 2, "custom")
 FIELDS_ENUM(container_seccomp, CONTAINER_SECCOMP_ENUM);
+
+/* A device of the host, or a directory of them. */
+#define CONTAINER_DEVICE_FIELDS(X, S)                                                  \
+    X(S, 1, STR, LEN(1, CONTAINER_PATH_LEN_MAX), source, "PathOnHost", REQUIRED)       \
+    X(S, 2, STR, LEN(CONTAINER_PATH_LEN_MAX), target, "PathInContainer",               \
+      ALWAYS)                                                      /* "" = the same */ \
+    X(S, 3, STR, LEN(3), permissions, "CgroupPermissions", ALWAYS) /* "" = "rwm" */
+FIELDS_STRUCT(container_device, CONTAINER_DEVICE_FIELDS);
+
+/* What it shares with the host and with other containers. Modes of namespaces: spec/access.h. */
+#define CONTAINER_ACCESS_FIELDS(X, S)                                                             \
+    X(S, 1, BOOL, ANY, privileged, "Privileged", ALWAYS)                                          \
+    X(S, 2, LIST, OF(container_device, 256), devices, "Devices", ALWAYS)                          \
+    X(S, 3, LIST_STR, COUNT_LEN(256, 64), device_rules, "DeviceCgroupRules", ALWAYS)              \
+    X(S, 4, LIST_STR, COUNT_LEN(256, 256), cdi_devices, NULL, OPTIONAL) /* "vendor/class=name" */ \
+    X(S, 5, STR, LEN(300), pid_mode, "PidMode", ALWAYS)                                           \
+    X(S, 6, STR, LEN(300), ipc_mode, "IpcMode", ALWAYS)                                           \
+    X(S, 7, STR, LEN(16), uts_mode, "UTSMode", ALWAYS)                                            \
+    X(S, 8, STR, LEN(16), cgroup_mode, "CgroupnsMode", ALWAYS)
+FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
 
 #define CONTAINER_SPEC_FIELDS(X, S)                                                                \
     X(S, 1, STR, LEN(1, CONTAINER_ID_LEN_MAX), id, "ID", REQUIRED) /* [0-9a-z]+; never reused */   \
@@ -130,6 +164,7 @@ FIELDS_ENUM(container_seccomp, CONTAINER_SECCOMP_ENUM);
     X(S, 40, LIST, OF(container_mount, 1024), mounts, "Mounts", OPTIONAL)                          \
     X(S, 41, LIST, OF(container_file, 1024), secrets, "Secrets", OPTIONAL)                         \
     X(S, 42, LIST, OF(container_file, 1024), configs, "Configs", OPTIONAL)                         \
+    X(S, 82, LIST_STR, COUNT(64), volumes_from, "VolumesFrom", OPTIONAL) /* for inspections */     \
     X(S, 43, BOOL, ANY, read_only, "ReadonlyRootfs", OPTIONAL)                                     \
     X(S, 44, U64, ANY, shm_bytes, "ShmSize", OPTIONAL) /* 0 = 64 MiB */                            \
     /* limits and rights */                                                                        \
@@ -143,6 +178,9 @@ FIELDS_ENUM(container_seccomp, CONTAINER_SECCOMP_ENUM);
     X(S, 56, ENUM, container_seccomp, seccomp, "Seccomp", OPTIONAL)                                \
     X(S, 57, STR, LEN(1024 * 1024), seccomp_profile, "SeccompProfile",                             \
       OPTIONAL) /* JSON, custom */                                                                 \
+    /* a loaded profile or "unconfined"; "" = the default, where the host has AppArmor */          \
+    X(S, 80, STR, LEN(255), apparmor, "AppArmor", OPTIONAL)                                        \
+    X(S, 81, STRUCT, container_access, access, "Access", OPTIONAL)                                 \
     X(S, 58, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)                      \
     X(S, 59, STR, LEN(1024), cgroup_parent, "CgroupParent", OPTIONAL) /* "" = the runtime's */     \
     /* logs; 0 = the runtime's */                                                                  \

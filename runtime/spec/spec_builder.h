@@ -15,6 +15,9 @@
 
 #define SPEC_INIT_TARGET "/sbin/docker-init" /* where programs look for it under Docker */
 
+/* An integer that is written as UINT64_MAX, which jansson cannot hold. */
+#define SPEC_UINT64_MAX INT64_MIN
+
 struct spec_builder {
     const struct spec_input *in;
     struct fault *f;
@@ -44,6 +47,16 @@ json_t *spec_process(struct spec_builder *b, cap_set caps, const struct user *us
 /* spec_mounts.c */
 json_t *spec_mounts(struct spec_builder *b);
 const char *spec_root_propagation(const struct container_spec *spec); /* NULL = the runtime's own */
+
+/* spec_devices.c */
+json_t *spec_device_nodes(struct spec_builder *b);
+json_t *spec_device_rules(struct spec_builder *b);
+json_t *spec_device_hooks(struct spec_builder *b);
+void spec_add_device_mounts(struct spec_builder *b, json_t *mounts);
+
+/* spec_resources.c */
+json_t *spec_resources(struct spec_builder *b, const struct container_limits *limits,
+                       const struct container_limits *before);
 
 /* spec_linux.c
  *   ERR_INVALID  the seccomp profile is not JSON */

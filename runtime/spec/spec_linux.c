@@ -1,70 +1,24 @@
 /* The "linux" object: limits, namespaces, kernel parameters, hidden paths and the filter of system
- * calls. Devices are denied here and allowed one by one by the OCI runtime's own list. */
+ * calls. */
 #include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
+#include "runtime/spec/access.h"
 #include "runtime/spec/seccomp.h"
+#include "runtime/spec/seccomp_profile.h"
 #include "runtime/spec/spec_builder.h"
-
-#define CPU_PERIOD_US    100000
-#define CPU_QUOTA_US_MIN 1000 /* the kernel's */
 
 static const char *text_of(const char *s)
 {
     return s == NULL ? "" : s;
 }
 
-static void add_cpu(struct spec_builder *b, json_t *resources, const struct container_limits *l)
-{
-    json_t *cpu;
-    int64_t quota;
-
-    if (l->nano_cpus == 0 && l->cpu_shares == 0)
-        return;
-    cpu = spec_checked(b, json_object());
-    if (l->nano_cpus > 0) {
-        quota = l->nano_cpus / (1000000000 / CPU_PERIOD_US);
-        spec_set(b, cpu, "period", json_integer(CPU_PERIOD_US));
-        spec_set(b, cpu, "quota",
-                 json_integer(quota < CPU_QUOTA_US_MIN ? CPU_QUOTA_US_MIN : quota));
-    }
-    if (l->cpu_shares > 0)
-        spec_set(b, cpu, "shares", json_integer((json_int_t)l->cpu_shares));
-    spec_set(b, resources, "cpu", cpu);
-}
-
-static void add_memory(struct spec_builder *b, json_t *resources, const struct container_limits *l)
-{
-    json_t *memory;
-    int64_t total;
-
-    if (l->memory_bytes == 0 && l->memory_reservation_bytes == 0)
-        return;
-    memory = spec_checked(b, json_object());
-    if (l->memory_bytes > 0) {
-        spec_set(b, memory, "limit", json_integer(l->memory_bytes));
-        total = l->memory_swap_bytes;
-        if (total == 0) /* as much swap as memory */
-            total = l->memory_bytes > INT64_MAX / 2 ? INT64_MAX : 2 * l->memory_bytes;
-        if (b->in->can_limit_swap)
-            spec_set(b, memory, "swap", json_integer(total));
-    }
-    if (l->memory_reservation_bytes > 0)
-        spec_set(b, memory, "reservation", json_integer(l->memory_reservation_bytes));
-    spec_set(b, resources, "memory", memory);
-}
-
 static json_t *resources_json(struct spec_builder *b)
 {
-    const struct container_limits *l = &b->in->spec->limits;
-    json_t *r =
-        spec_checked(b, json_pack("{s:[{s:b, s:s}]}", "devices", "allow", 0, "access", "rwm"));
+    json_t *r = spec_resources(b, &b->in->spec->limits, &(struct container_limits){ 0 });
 
-    add_cpu(b, r, l);
-    add_memory(b, r, l);
-    if (l->pids > 0)
-        spec_set(b, r, "pids", json_pack("{s:I}", "limit", (json_int_t)l->pids));
+    spec_set(b, r, "devices", spec_device_rules(b));
     return r;
 }
 
@@ -73,21 +27,30 @@ static bool is_host_network(const struct container_spec *spec)
     return strcmp(text_of(spec->netns_path), "host") == 0;
 }
 
+/* Without a path a new one is made. */
+static void add_namespace(struct spec_builder *b, json_t *list, const char *type, const char *mode,
+                          const char *path)
+{
+    if (!access_mode_is(mode, "host"))
+        spec_append(
+            b, list,
+            json_pack("{s:s, s:s*}", "type", type, "path", text_of(path)[0] != '\0' ? path : NULL));
+}
+
 static json_t *namespaces_json(struct spec_builder *b)
 {
     const struct spec_input *in = b->in;
-    json_t *list = spec_checked(b, json_pack("[{s:s},{s:s},{s:s},{s:s}]", "type", "pid", "type",
-                                             "mount", "type", "uts", "type", "ipc"));
-    const char *netns = in->netns_path != NULL ? in->netns_path : text_of(in->spec->netns_path);
+    const struct container_access *a = &in->spec->access;
+    json_t *list = spec_checked(b, json_array());
 
-    if (in->cgroup_v2)
-        spec_append(b, list, json_pack("{s:s}", "type", "cgroup"));
-    if (is_host_network(in->spec))
-        return list;
-    if (netns[0] != '\0')
-        spec_append(b, list, json_pack("{s:s, s:s}", "type", "network", "path", netns));
-    else
-        spec_append(b, list, json_pack("{s:s}", "type", "network"));
+    add_namespace(b, list, "pid", a->pid_mode, in->pidns_path);
+    add_namespace(b, list, "mount", NULL, NULL);
+    add_namespace(b, list, "uts", a->uts_mode, NULL);
+    add_namespace(b, list, "ipc", a->ipc_mode, in->ipcns_path);
+    if (in->cgroup_v2 || a->cgroup_mode != NULL)
+        add_namespace(b, list, "cgroup", a->cgroup_mode, NULL);
+    add_namespace(b, list, "network", in->spec->netns_path,
+                  in->netns_path != NULL ? in->netns_path : in->spec->netns_path);
     return list;
 }
 
@@ -119,25 +82,35 @@ static const char *const read_only_paths[] = {
 static int add_seccomp(struct spec_builder *b, json_t *linux_object, cap_set caps)
 {
     const struct container_spec *spec = b->in->spec;
-    json_error_t error;
     json_t *profile;
+    int rc;
 
     switch (spec->seccomp) {
     case CONTAINER_SECCOMP_UNCONFINED:
         return 0;
     case CONTAINER_SECCOMP_DEFAULT:
-        spec_set(b, linux_object, "seccomp", seccomp_default(caps));
+        if (!spec->access.privileged)
+            spec_set(b, linux_object, "seccomp", seccomp_default(caps));
         return 0;
     case CONTAINER_SECCOMP_CUSTOM:
         break;
     }
-    profile = json_loads(text_of(spec->seccomp_profile), JSON_REJECT_DUPLICATES, &error);
-    if (!json_is_object(profile)) {
-        json_decref(profile);
-        return fault_set(b->f, ERR_INVALID, "seccomp profile: line %d: %s", error.line, error.text);
-    }
-    spec_set(b, linux_object, "seccomp", profile);
-    return 0;
+    rc = seccomp_profile_resolve(text_of(spec->seccomp_profile), caps, b->in->host.kernel_version,
+                                 &profile, b->f);
+    if (rc == 0)
+        spec_set(b, linux_object, "seccomp", profile);
+    return rc;
+}
+
+static void add_hidden_paths(struct spec_builder *b, json_t *linux_object)
+{
+    json_t *masked = spec_str_array(b, masked_paths, ARRAY_LEN(masked_paths));
+
+    for (unsigned i = 0; i < b->in->host.thermal_cpu_count; i++)
+        spec_append(b, masked, json_sprintf("/sys/devices/system/cpu/cpu%u/thermal_throttle", i));
+    spec_set(b, linux_object, "maskedPaths", masked);
+    spec_set(b, linux_object, "readonlyPaths",
+             spec_str_array(b, read_only_paths, ARRAY_LEN(read_only_paths)));
 }
 
 int spec_linux(struct spec_builder *b, cap_set caps, json_t **out)
@@ -149,9 +122,9 @@ int spec_linux(struct spec_builder *b, cap_set caps, json_t **out)
     const char *propagation = spec_root_propagation(b->in->spec);
     int rc;
 
-    spec_set(b, object, "maskedPaths", spec_str_array(b, masked_paths, ARRAY_LEN(masked_paths)));
-    spec_set(b, object, "readonlyPaths",
-             spec_str_array(b, read_only_paths, ARRAY_LEN(read_only_paths)));
+    if (!b->in->spec->access.privileged)
+        add_hidden_paths(b, object);
+    spec_set(b, object, "devices", spec_device_nodes(b));
     if (propagation != NULL)
         spec_set(b, object, "rootfsPropagation", json_string(propagation));
     rc = add_seccomp(b, object, caps);

@@ -309,7 +309,8 @@ void events_container(struct api *api, const char *action, const struct containe
 
 void events_exec(struct api *api, const char *action, const char *container, json_t *attributes)
 {
-    const struct container_info *info = runtime_container_inspect(api->cfg.runtime, container);
+    const struct container_info *info =
+        api->cfg.runtime == NULL ? NULL : runtime_container_inspect(api->cfg.runtime, container);
 
     if (info != NULL)
         publish_container(api, action, info, attributes);

@@ -27,7 +27,7 @@ row() { # TEXT FUNCTION: runs it, and goes on after a failure
     fi
 }
 shown() { docker inspect -f "{{json $2}}" "$1"; } # OBJECT MEMBER
-status_of() { api 1 "$@" 2>&1 >/dev/null; }
+status_of() { { api 1 "$@" >/dev/null; } 2>&1; }
 
 # --- docker run
 

@@ -151,7 +151,7 @@ static void stop(struct daemon *d, int exit_code)
         return;
     d->stopping = true;
     d->exit_code = exit_code;
-    d->open_parts = 3;
+    d->open_parts = 4; /* that close_parts() closes */
     sd_notify_state("STOPPING=1");
     uv_update_time(&d->loop);
     if (!d->shutting_down && member_announce_stop(d->member, on_announced, d))

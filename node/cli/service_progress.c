@@ -105,12 +105,15 @@ static size_t terminal_columns(void)
 static bool fetch_progress(struct invocation *in, const char *id, struct service_progress *out)
 {
     json_t *service = get_json(in, "/services/%s", id), *tasks;
-    bool fetched;
+    bool fetched, only_current;
 
     if (service == NULL)
         return false;
-    tasks =
-        get_json(in, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%%7D", id);
+    /* Until the leader has begun an update, the previous tasks must not count as its result. */
+    only_current =
+        at(service, "Spec.Mode.Replicated") != NULL && is(service, "UpdateStatus.State", "");
+    tasks = get_json(in, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%s%%7D",
+                     id, only_current ? "%2C%22_up-to-date%22%3A%7B%22true%22%3Atrue%7D" : "");
     fetched = tasks != NULL;
     *out = service_progress_of(service, tasks);
     json_decref(service);

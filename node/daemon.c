@@ -285,6 +285,8 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     member_start(d->member);
     if (!d->stopping && upkeep_open(&d->loop, &d->options, d->runtime, d->member, &d->upkeep) < 0)
         on_failed(d, "out of memory");
+    if (!d->stopping)
+        api_start(d->api);
     sd_notify_state("READY=1");
     if (d->shutting_down) /* the signal came before the runtime was ready */
         shut_down(d);

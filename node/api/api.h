@@ -5,7 +5,8 @@
  * do that, so nothing is forwarded here. The cluster is known only through struct api_backend,
  * which the program fills; containers, images and volumes come from the runtime.
  *
- *     api_open(&cfg, &api)        listens; answers at once, also while in no cluster
+ *     api_open(&cfg, &api)        listens; clients wait
+ *     api_start(api)              answers, also while in no cluster
  *     api_on_changed(api, ..)     reports what happened, for GET /events
  *     api_on_container(api, ..)
  *     api_close(api, ..)          ends streams, removes the socket
@@ -196,6 +197,9 @@ struct api_config {
  * means root access to the host. `why` is for people.
  *   ERR_EXISTS (someone answers there), -ENOMEM, errno of bind */
 NODISCARD int api_open(const struct api_config *cfg, struct api **out, struct fault *why);
+
+/* Call when the runtime is ready, so that the first request does not fail. */
+void api_start(struct api *api);
 
 /* Ends every stream, refuses new requests, frees `api` once no call to the backend is pending. */
 void api_close(struct api *api, void (*on_closed)(void *ctx), void *ctx);

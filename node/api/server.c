@@ -354,10 +354,12 @@ static int start_handles(struct api *api)
         return rc;
     api->poll.data = api;
     api->open_handles++;
-    rc = uv_poll_start(&api->poll, UV_READABLE, on_poll);
-    if (rc == 0)
-        rc = uv_timer_start(&api->sweep_timer, on_sweep, SWEEP_INTERVAL_MS, SWEEP_INTERVAL_MS);
-    return rc;
+    return uv_timer_start(&api->sweep_timer, on_sweep, SWEEP_INTERVAL_MS, SWEEP_INTERVAL_MS);
+}
+
+void api_start(struct api *api)
+{
+    (void)uv_poll_start(&api->poll, UV_READABLE, on_poll); /* the descriptor has no other handle */
 }
 
 int api_open(const struct api_config *cfg, struct api **out, struct fault *why)

@@ -6,12 +6,10 @@ host_up() { # [PROGRAM..]: what else the test needs
     type -P docker >/dev/null || skip "docker is not installed"
     need jq "$@"
     cluster_up 1
-    await_runtime
     make_image
     shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 }
 
-await_runtime() { within 60 shoal 1 image ls || fail "the runtime does not open"; }
 docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
 client_is_recent() { [ "$(docker version -f '{{.Client.Version}}' | cut -d . -f 1)" -ge 25 ]; }
 on_host() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; } # with its mounts
@@ -30,7 +28,6 @@ daemon_restart() { # SIGNAL [OPTION..]
     kill "-$1" "$(cat "$WORK/1/pid")"
     within 30 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
     daemon_start 1 "${@:2}"
-    await_runtime
 }
 
 with_each_runtime() { # FUNCTION: gets the daemon's options, and leaves no container running

@@ -305,6 +305,7 @@ void world_open_api(struct world *w)
     struct fault why = { "" };
 
     assert_int_equal(api_open(&cfg, &w->api, &why), 0);
+    api_start(w->api);
 }
 
 void world_prepare(struct world *w)

@@ -92,17 +92,24 @@ json_t *image_history_json(const struct image_info *image)
 {
     json_t *config = config_of(image), *list = json_array();
     json_t *history = json_object_get(config, "history");
+    size_t steps = json_array_size(history);
 
-    for (size_t i = json_array_size(history); i-- > 0;) { /* newest first */
+    if (steps == 0) /* not recorded: one for each layer */
+        steps = json_array_size(json_object_get(json_object_get(config, "rootfs"), "diff_ids"));
+    for (size_t i = steps; i-- > 0;) { /* newest first */
         const json_t *step = json_array_get(history, i);
         const char *created = text_member(step, "created");
-        wall_ns at = 0;
+        bool is_top = i + 1 == steps;
+        wall_ns at = image->created;
 
-        IGNORE(time_parse(slice_of_str(created), &at)); /* 0 when it is no time */
-        list_json_add(&list, json_pack("{s:s,s:I,s:s,s:n,s:i,s:s}", "Id", "<missing>", "Created",
-                                       (json_int_t)(at / (wall_ns)NS_PER_S), "CreatedBy",
-                                       text_member(step, "created_by"), "Tags", "Size", 0,
-                                       "Comment", text_member(step, "comment")));
+        IGNORE(time_parse(slice_of_str(created), &at)); /* else the image's */
+        list_json_add(&list,
+                      json_pack("{s:s,s:I,s:s,s:o,s:I,s:s}", "Id", is_top ? image->id : "<missing>",
+                                "Created", (json_int_t)(at / (wall_ns)NS_PER_S), "CreatedBy",
+                                text_member(step, "created_by"), "Tags",
+                                is_top ? image_names_json(image->names) : json_null(), "Size",
+                                (json_int_t)(steps == 1 ? image->size : 0), "Comment",
+                                text_member(step, "comment")));
     }
     json_decref(config);
     return list;

@@ -93,6 +93,10 @@ info_without_cluster() {
     [ "$(docker info -f '{{.MemTotal}}')" -gt 1000000 ]
     [ "$(docker info -f '{{.Debug}}')" = false ]
 }
+history_of_an_import() {
+    expect_exit 0 docker history -q --no-trunc web:1
+    expect_output "$(docker inspect -f '{{.Id}}' web:1)"
+}
 logs_of_none() {
     expect_exit 0 docker run --name mute --log-driver none web:1 busybox true
     expect_exit 1 docker logs mute
@@ -276,6 +280,7 @@ row "docker inspect tells what was asked for" inspect_tells
 row "docker info outside a cluster" info_without_cluster
 row "docker logs of a container without logs exits 1" logs_of_none
 row "docker events: members that clients before 25 read" events_of_old_clients
+row "docker history of an imported image" history_of_an_import
 row "docker logs --details" details_of_logs
 row "docker events of volumes" events_of_volumes
 row "docker events of commands, and filters by prefix and image" events_of_commands

@@ -27,7 +27,10 @@ static void redraw(struct progress_display *d, const char *headline, json_t *rea
         (void)fprintf(d->out, "\033[%zuA\033[J", d->rows); /* cursor up, erase below */
     d->rows = 0;
     put_line(d, "", headline);
-    json_object_foreach(reasons, key, line) put_line(d, INDENT, json_string_value(line));
+    json_object_foreach(reasons, key, line)
+    {
+        put_line(d, INDENT, json_string_value(line));
+    }
 }
 
 static void append(struct progress_display *d, const char *headline, json_t *reasons, mono_ns now)

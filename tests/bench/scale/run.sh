@@ -4,7 +4,8 @@
 set -eu
 cd "$(dirname "$0")"
 if [ $# != 1 ]; then
-    for size in ${*:-40 100 200}; do bash ./run.sh "$size"; done
+    [ $# != 0 ] || set -- 40 100 200
+    for size; do bash ./run.sh "$size"; done
     exit
 fi
 . ../../e2e/lib_cluster.sh

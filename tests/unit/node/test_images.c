@@ -208,7 +208,8 @@ TEST(test_a_digest_means_that_image_whatever_a_node_answers)
     (void)snprintf(reference, sizeof(reference), NAME "@sha256:%064d", 1);
     c = fetch(&hosts.nodes[2], reference);
     assert_true(c.err < 0);
-    assert_non_null(strstr(c.message, "no node of the cluster has it"));
+    assert_non_null(strstr(c.message, "cannot fetch it from node"));
+    assert_non_null(strstr(c.message, host_id(&hosts.nodes[1])->text));
     assert_int_equal(inspect(&hosts.nodes[2], reference).err, ERR_NOT_FOUND);
 }
 

@@ -229,7 +229,7 @@ TEST(test_a_node_that_goes_ends_what_was_asked_of_it)
 
     open_cluster(&h);
     (void)ask(&h.nodes[0], &h.nodes[1], &a);
-    (void)snprintf(expected, sizeof(expected), "the link to node %s is lost",
+    (void)snprintf(expected, sizeof(expected), "lost connection to node %s",
                    host_id(&h.nodes[1])->text);
     host_node_stop(&h.nodes[1]);
     HOSTS_UNTIL(&h, a.ended);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # ./dev bench scale [NODES]..: clusters of real daemons in network namespaces of this machine, three of
-# them managers; the workers all join at once. One row for each size (40 100 200; at most 250).
+# them managers; the workers all join at once. One table for each size (40 100 200; at most 250).
 set -eu
 cd "$(dirname "$0")"
 if [ $# != 1 ]; then
@@ -23,7 +23,7 @@ measure() { # WHAT COMMAND..
     local start all first
     start=$(milliseconds) all=$(cpu_ms "$HOSTS") first=$(cpu_ms 1)
     "${@:2}"
-    printf '  %-16s %6d ms; processor time: all daemons %6d ms, the leader %5d ms; %5d kB per daemon\n' "$1" \
+    printf '  %-16s %6d ms; processor time: all daemons %6d ms, first manager %5d ms; %5d kB per daemon\n' "$1" \
         $(($(milliseconds) - start)) $(($(cpu_ms "$HOSTS") - all)) $(($(cpu_ms 1) - first)) $(($(memory_kb "$HOSTS") / HOSTS))
 }
 

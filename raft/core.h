@@ -158,6 +158,7 @@ struct raft {
     uint64_t read_request; /* follower: newest request id; unique over restarts */
     bool request_open;
     mono_ns request_sent_at;
+    mono_ns request_took; /* the last one, until its answer or until it was given up */
 
     /* Snapshots. */
     struct held_snapshot held;

@@ -88,12 +88,18 @@ static bool has_phase(const struct raft *r, enum read_phase phase)
     return false;
 }
 
+static void close_request(struct raft *r)
+{
+    r->request_open = false;
+    r->request_took = r->now - r->request_sent_at;
+}
+
 void handle_read_res(struct raft *r, const struct raft_message *m)
 {
     if (r->role == RAFT_LEADER || !r->request_open || m->read_res.id != r->read_request ||
         m->from != r->leader)
         return;
-    r->request_open = false;
+    close_request(r);
     if (m->read_res.rejected) {
         fail_reads(r);
         return;
@@ -157,12 +163,19 @@ static void run_rounds(struct raft *r)
 
 /* --- follower */
 
+/* An answer takes two or three round trips, and counts only for the newest request: with a fixed
+ * time-out a distant follower would never read. */
+static mono_ns request_timeout(const struct raft *r)
+{
+    return 2 * MIN(MAX(r->request_took, r->cfg.heartbeat_ns), 16 * r->cfg.heartbeat_ns);
+}
+
 static void run_requests(struct raft *r)
 {
     if (r->leader == 0)
         return;
-    if (r->request_open && r->now - r->request_sent_at >= 2 * r->cfg.heartbeat_ns)
-        r->request_open = false; /* lost; the next one has a new id */
+    if (r->request_open && r->now - r->request_sent_at >= request_timeout(r))
+        close_request(r); /* lost; the next one has a new id */
     if (r->request_open || (!has_phase(r, READ_QUEUED) && !has_phase(r, READ_ASKED)))
         return;
     move_phase(r, READ_QUEUED, READ_ASKED, 0);

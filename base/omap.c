@@ -44,11 +44,20 @@ void omap_deinit(struct omap *m)
     omap_init(m);
 }
 
-static int compare(struct slice a, struct slice b)
+static uint32_t head_of(struct slice key)
+{
+    return (uint32_t)key.ptr[0] << 24 | (uint32_t)key.ptr[1] << 16 | (uint32_t)key.ptr[2] << 8 |
+           key.ptr[3];
+}
+
+static inline int compare(struct slice a, struct slice b)
 {
     size_t common = MIN(a.len, b.len);
-    int order = common == 0 ? 0 : memcmp(a.ptr, b.ptr, common);
+    int order;
 
+    if (common >= 4 && head_of(a) != head_of(b)) /* decides most comparisons without a call */
+        return head_of(a) < head_of(b) ? -1 : 1;
+    order = common == 0 ? 0 : memcmp(a.ptr, b.ptr, common);
     if (order != 0)
         return order;
     return (a.len > b.len) - (a.len < b.len);

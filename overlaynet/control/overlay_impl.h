@@ -17,7 +17,9 @@
 #include "overlaynet/wire/pmtu.h"
 
 #define OVERLAY_RECONCILE_MS         30000
-#define OVERLAY_HINTS                16                /* of unknown peers, for each lane .. */
+#define OVERLAY_MESH_PEERS_MAX       16 /* with more peers, sessions are made on demand .. */
+#define OVERLAY_IDLE_NS              (60 * NS_PER_S) /* .. and not renewed after so long without traffic */
+#define OVERLAY_HINTS                16              /* of unknown peers, for each lane .. */
 #define OVERLAY_HINTS_NS             (100 * NS_PER_MS) /* .. in so long */
 #define OVERLAY_UNDERLAY_MTU_DEFAULT 1500
 #define OVERLAY_HOST_RETRY_MS        2000
@@ -28,8 +30,9 @@
 struct peer {
     struct fabric_peer fabric;
     struct heap_node timer;
-    struct pmtu pmtu; /* its size is fabric.path_mtu */
-    size_t shared;    /* networks in which both this node and the peer have endpoints */
+    struct pmtu pmtu;   /* its size is fabric.path_mtu */
+    size_t shared;      /* networks in which both this node and the peer have endpoints */
+    mono_ns used_until; /* counts as in use, after its last traffic */
     uint64_t key_number;
     struct fabric_tx *next_tx; /* installed, not active yet */
     uint16_t next_tx_block;
@@ -82,6 +85,7 @@ struct overlay {
     struct map peer_marks; /* struct peer, by the address of its fabric_peer */
     struct map sandboxes;  /* struct sandbox, by id */
     mono_ns hints_at;
+    bool has_taken_hints; /* since then */
     struct heap timers;
     size_t local_sandbox_count, endpoint_count, peers_up, endpoint_bytes;
     uint64_t next_serial;

@@ -217,6 +217,8 @@ static void activate(struct overlay *o, struct peer *p, uint16_t block)
     publish_path(o, p);
     publish_tx(o, p, p->next_tx);
     p->next_tx = NULL;
+    for (unsigned i = 0; i < o->fabric.lane_count; i++)
+        lane_wake(o->fabric.lanes[i]);
 }
 
 static void retire_block(struct overlay *o, struct peer *p, uint16_t block)
@@ -338,6 +340,8 @@ static void arm_timer(struct overlay *o)
     mono_ns now = overlay_now(o), at = heap_deadline(&o->timers);
     uint64_t ms;
 
+    if (o->has_taken_hints)
+        at = MIN(at, mono_after(o->hints_at, OVERLAY_HINTS_NS));
     if (o->is_closing || at == MONO_NEVER) {
         (void)uv_timer_stop(&o->timer);
         return;
@@ -359,6 +363,13 @@ void overlay_peer_retime(struct overlay *o, struct peer *p)
     arm_timer(o);
 }
 
+/* Sessions between all nodes of a large cluster would cost the square of its size. */
+static bool is_wanted(const struct overlay *o, const struct peer *p, mono_ns now)
+{
+    return p->shared > 0 && (o->peers.count <= OVERLAY_MESH_PEERS_MAX || now < p->used_until ||
+                             atomic_load_explicit(&p->fabric.is_used, memory_order_relaxed));
+}
+
 void overlay_run_timers(struct overlay *o)
 {
     mono_ns now = overlay_now(o);
@@ -369,6 +380,9 @@ void overlay_run_timers(struct overlay *o)
         struct session_chance chance;
         struct session_output out;
 
+        if (atomic_exchange_explicit(&p->fabric.is_used, false, memory_order_relaxed))
+            p->used_until = mono_after(now, OVERLAY_IDLE_NS);
+        session_set_wanted(&p->fabric.session, is_wanted(o, p, now), now);
         draw_chance(o, &chance);
         session_on_timer(&p->fabric.session, &o->local, now, &chance, &out);
         if (out.block_used) {
@@ -390,7 +404,7 @@ void overlay_peer_want(struct overlay *o, struct peer *p)
 {
     if (!p->fabric.is_stated)
         return;
-    session_set_wanted(&p->fabric.session, p->shared > 0, overlay_now(o));
+    session_set_wanted(&p->fabric.session, is_wanted(o, p, overlay_now(o)), overlay_now(o));
     overlay_peer_retime(o, p);
 }
 
@@ -426,23 +440,28 @@ static struct peer *known_peer(const struct overlay *o, const struct fabric_peer
     return p != NULL && p->fabric.is_stated ? p : NULL;
 }
 
+/* Only a peer's first lane sends from its data port, so the address alone is enough. The port tells
+ * apart peers behind one address. */
 static struct peer *peer_at(const struct overlay *o, const struct ip_endpoint *addr)
 {
     struct map_iter it = { 0 };
+    struct peer *found = NULL;
 
     while (map_next(&o->peers, &it)) {
         struct peer *p = it.value;
         const struct session *s = &p->fabric.session;
 
-        if (!p->fabric.is_stated)
-            continue;
-        if (ip_equal(&s->addr.addr, &addr->addr) && s->addr.port == addr->port)
-            return p;
-        for (size_t i = 0; i < s->addr_count; i++)
-            if (ip_equal(&s->addrs[i].addr, &addr->addr) && s->addrs[i].port == addr->port)
+        for (size_t i = 0; p->fabric.is_stated && i <= s->addr_count; i++) {
+            const struct ip_endpoint *known = i < s->addr_count ? &s->addrs[i] : &s->addr;
+
+            if (!ip_equal(&known->addr, &addr->addr))
+                continue;
+            if (known->port == addr->port)
                 return p;
+            found = p;
+        }
     }
-    return NULL;
+    return found;
 }
 
 static void on_handshake(struct overlay *o, struct lane *l, struct peer *p,
@@ -491,6 +510,7 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
     struct ip_endpoint from = underlay_endpoint(&note->from);
     struct peer *p = note->kind == FABRIC_POKE ? peer_at(o, &from) : known_peer(o, note->peer);
 
+    o->has_taken_hints = o->has_taken_hints || note->kind == FABRIC_POKE;
     if (p == NULL)
         return;
     switch (note->kind) {
@@ -505,10 +525,13 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
         session_on_spent(&p->fabric.session, overlay_now(o));
         break;
     case FABRIC_POKE:
+        p->used_until = mono_after(overlay_now(o), OVERLAY_IDLE_NS); /* by the peer */
         session_on_poke(&p->fabric.session, overlay_now(o));
         break;
+    case FABRIC_USED:
+        break;
     }
-    overlay_peer_retime(o, p);
+    overlay_peer_want(o, p);
 }
 
 /* Hints of unknown peers are accepted at a limited rate. */
@@ -519,6 +542,7 @@ static void refill_hints(struct overlay *o)
     if (now < mono_after(o->hints_at, OVERLAY_HINTS_NS))
         return;
     o->hints_at = now;
+    o->has_taken_hints = false;
     for (unsigned i = 0; i < o->fabric.lane_count; i++)
         atomic_store_explicit(&o->fabric.lanes[i]->poke_credit, OVERLAY_HINTS,
                               memory_order_relaxed);
@@ -533,4 +557,5 @@ void overlay_take_notes(struct overlay *o)
             on_note(o, o->fabric.lanes[i], &note);
     refill_hints(o);
     reclaim_poll(&o->fabric.reclaim);
+    arm_timer(o);
 }

@@ -79,6 +79,7 @@ struct fabric_peer {
     _Atomic(struct fabric_tx *) tx;     /* NULL = no keys: nothing is sent */
     _Atomic(struct fabric_path *) path; /* set before tx */
     _Atomic uint64_t stamp_seen;        /* lanes drop older HELLOs at once */
+    _Atomic bool is_used;               /* set by lanes when they send; cleared by its timer */
     bool is_stated;                     /* the key below is valid */
     struct session session;             /* control thread, except its immutable MAC keys */
     size_t endpoint_count;
@@ -163,6 +164,7 @@ enum fabric_note_kind {
     FABRIC_CONTROL,   /* a control packet that opened */
     FABRIC_HEARD,     /* first data under an unproven session */
     FABRIC_SPENT,     /* a key of the peer's session nears its limit */
+    FABRIC_USED,      /* the peer's is_used was set */
     FABRIC_POKE,      /* a packet under an unknown session */
 };
 
@@ -170,7 +172,7 @@ struct fabric_note {
     enum fabric_note_kind kind;
     uint16_t block;
     struct packet_control control;
-    struct fabric_peer *peer; /* handshakes and SPENT: compare before use, it may be gone */
+    struct fabric_peer *peer; /* compare before use, it may be gone */
     struct sockaddr_storage from;
     uint16_t len;
     uint8_t bytes[SESSION_HELLO_LEN];

@@ -16,7 +16,8 @@
 
 #include "base/check.h"
 
-#define EVENTS_MAX 64
+#define EVENTS_MAX       64
+#define BACKLOG_CHECK_MS 250
 
 /* What an event is about: the VNI of a TAP, or one of these, which are no VNIs. */
 #define EVENT_UDP  UINT64_C(1)
@@ -24,18 +25,19 @@
 
 /* --- Notes ----------------------------------------------------------------------------------- */
 
-void lane_note(struct lane *l, const struct fabric_note *note)
+bool lane_note(struct lane *l, const struct fabric_note *note)
 {
     uint32_t tail = atomic_load_explicit(&l->ring.tail, memory_order_relaxed);
     uint32_t head = atomic_load_explicit(&l->ring.head, memory_order_acquire);
 
     if (tail - head == LANE_NOTES) {
         fabric_count(&l->common->drop_handshake_overflow, 1);
-        return;
+        return false;
     }
     l->ring.notes[tail % LANE_NOTES] = *note;
     atomic_store_explicit(&l->ring.tail, tail + 1, memory_order_release);
     l->on_note(l->ctx);
+    return true;
 }
 
 bool lane_take_note(struct lane *l, struct fabric_note *out)
@@ -70,7 +72,7 @@ static void purge_keys(struct lane *l)
     sodium_memzero(l->rx_keys, LANE_KEYS * sizeof(*l->rx_keys));
 }
 
-static void wake(struct lane *l)
+void lane_wake(struct lane *l)
 {
     uint64_t one = 1;
 
@@ -80,7 +82,7 @@ static void wake(struct lane *l)
 void lane_purge_keys(struct lane *l)
 {
     atomic_store_explicit(&l->purge_keys, true, memory_order_release);
-    wake(l);
+    lane_wake(l);
 }
 
 /* --- Loop ------------------------------------------------------------------------------------ */
@@ -92,6 +94,7 @@ static void drain_wake(struct lane *l)
     IGNORE(read(l->wake_fd, &count, sizeof(count))); /* its only purpose was to end the sleep */
     if (atomic_exchange_explicit(&l->purge_keys, false, memory_order_acquire))
         purge_keys(l);
+    lane_send_backlog(l);
 }
 
 static void turn(struct lane *l, const struct epoll_event *events, int count)
@@ -113,9 +116,10 @@ static void turn(struct lane *l, const struct epoll_event *events, int count)
         }
     }
     lane_flush_burst(l);
+    lane_trim_backlog(l);
 }
 
-static mono_ns now_ns(void)
+mono_ns lane_now(void)
 {
     struct timespec t;
 
@@ -151,7 +155,7 @@ static void gather_datagrams(struct lane *l)
 
     if (l->turn.sent + l->turn.received == 0 && pace_is_idle(&l->pace))
         return; /* no need to ask for the time */
-    at_most.tv_nsec = (long)pace_after(&l->pace, &l->turn, now_ns());
+    at_most.tv_nsec = (long)pace_after(&l->pace, &l->turn, lane_now());
     if (at_most.tv_nsec == 0)
         return;
     fabric_count(&l->common->gathered, 1);
@@ -171,9 +175,10 @@ static void *run(void *arg)
     /* A wait would end up to 50 us late otherwise: twice as long as it should be. */
     (void)prctl(PR_SET_TIMERSLACK, LANE_TIMER_SLACK_NS);
     while (!atomic_load_explicit(&l->is_stopping, memory_order_acquire)) {
-        int count = epoll_wait(l->epoll_fd, events, EVENTS_MAX, -1);
+        int count = epoll_wait(l->epoll_fd, events, EVENTS_MAX,
+                               l->backlog.bytes > 0 ? BACKLOG_CHECK_MS : -1);
 
-        if (count <= 0)
+        if (count < 0)
             continue; /* a signal */
         reclaim_enter(&l->fabric->reclaim, l->reader);
         turn(l, events, count);
@@ -210,6 +215,7 @@ int lane_new(const struct lane_config *cfg, struct lane **out)
     if (l == NULL)
         return rc;
     memset(l, 0, sizeof(*l));
+    backlog_init(&l->backlog);
     l->fabric = cfg->fabric;
     l->index = cfg->index;
     l->udp_fd = cfg->udp_fd;
@@ -219,6 +225,7 @@ int lane_new(const struct lane_config *cfg, struct lane **out)
     l->common = &cfg->fabric->common[cfg->index];
     l->on_note = cfg->on_note;
     l->ctx = cfg->ctx;
+    l->poke_credit = 1; /* the first note makes the control thread refill it */
     l->epoll_fd = l->wake_fd = -1;
     l->tx_keys = aligned_alloc(64, LANE_KEYS * sizeof(*l->tx_keys));
     l->rx_keys = aligned_alloc(64, LANE_KEYS * sizeof(*l->rx_keys));
@@ -262,7 +269,7 @@ void lane_pause(struct lane *l)
     if (!l->has_thread)
         return;
     atomic_store_explicit(&l->is_stopping, true, memory_order_release);
-    wake(l);
+    lane_wake(l);
     (void)pthread_join(l->thread, NULL); /* it is joinable and not us */
     l->has_thread = false;
 }
@@ -285,6 +292,7 @@ void lane_free(struct lane *l)
     close_fd(l->udp_fd);
     if (l->send_fd != l->udp_fd)
         close_fd(l->send_fd);
+    backlog_deinit(&l->backlog);
     free(l->tx_keys);
     free(l->rx_keys);
     free(l->frame);

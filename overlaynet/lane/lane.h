@@ -3,7 +3,8 @@
  * A lane takes large frames from its queue of each network's TAP, checks them, cuts them, encrypts
  * the pieces into one buffer and sends that with one call (UDP segmentation offload); and takes
  * what the kernel has gathered from its socket, opens it in place, checks it, joins it and hands
- * it to the TAP as one frame. Nothing is allocated and no lock is taken on the way.
+ * it to the TAP as one frame. No lock is taken on the way, and nothing is allocated once there
+ * are keys.
  *
  * The kernel steers packets to lanes by the session index in them (a socket filter on the
  * SO_REUSEPORT group), so the windows and counters of a session have one writer. Lane 0 sends from
@@ -18,6 +19,7 @@
 #include <pthread.h>
 #include <sys/uio.h>
 
+#include "overlaynet/lane/backlog.h"
 #include "overlaynet/lane/fabric.h"
 #include "overlaynet/wire/pace.h"
 #include "overlaynet/wire/segment.h"
@@ -96,6 +98,7 @@ struct lane {
     struct lane_key *tx_keys, *rx_keys;
     uint8_t *frame;    /* LANE_FRAME_ROOM, from a TAP */
     uint8_t *received; /* LANE_MESSAGES * LANE_MESSAGE_ROOM */
+    struct backlog backlog;
     struct lane_burst burst;
     struct lane_join joins[LANE_JOINS];
     unsigned last_join; /* where the last packet went */
@@ -126,15 +129,21 @@ void lane_unwatch(struct lane *l, struct fabric_port *port);
 /* Control thread: prepared keys of retired sessions are wiped at the next turn. */
 void lane_purge_keys(struct lane *l);
 
+/* Control thread: a peer has keys now; frames that wait for it are sent. */
+void lane_wake(struct lane *l);
+
 /* Control thread: takes the oldest note; false when there is none. */
 bool lane_take_note(struct lane *l, struct fabric_note *out);
 
 /* --- Between the files of the lane ------------------------------------------------------------ */
 
-void lane_note(struct lane *l, const struct fabric_note *note); /* drops and counts when full */
+mono_ns lane_now(void);
+bool lane_note(struct lane *l, const struct fabric_note *note); /* false: full; that is counted */
 const struct aead_key *lane_key(struct lane_key *keys, uint64_t serial, enum aead_suite suite,
                                 const uint8_t key[AEAD_KEY_LEN]);
 void lane_read_tap(struct lane *l, struct fabric_port *port);
+void lane_send_backlog(struct lane *l);
+void lane_trim_backlog(struct lane *l);
 void lane_flush_burst(struct lane *l);
 void lane_read_udp(struct lane *l);
 struct fabric_endpoint *lane_find_ip(const struct fabric *f, const struct fabric_network *n,

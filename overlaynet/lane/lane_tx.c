@@ -315,7 +315,18 @@ static bool is_allowed(struct lane *l, struct fabric_port *port, const uint8_t *
     return false;
 }
 
-static void send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame, size_t len,
+static void note_used(struct lane *l, struct fabric_peer *peer)
+{
+    if (atomic_load_explicit(&peer->is_used, memory_order_relaxed))
+        return;
+    atomic_store_explicit(&peer->is_used, true, memory_order_relaxed);
+    if (!lane_note(l, &(struct fabric_note){ .kind = FABRIC_USED, .peer = peer }))
+        atomic_store_explicit(&peer->is_used, false,
+                              memory_order_relaxed); /* the next frame tries */
+}
+
+/* False: it has to wait for keys. */
+static bool send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame, size_t len,
                        const struct vnet_header *vnet)
 {
     struct fabric_counters *c = &port->counters;
@@ -328,37 +339,80 @@ static void send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame,
 
     if (frame_parse(frame, len, &view) < 0) {
         fabric_count(&c->drop_tx_malformed, 1);
-        return;
+        return true;
     }
     if (view.protocol == FRAME_PROTO_UDP)
         l->turn.sent++;
     else
         l->turn.others++;
     if (!is_allowed(l, port, frame, &view))
-        return;
+        return true;
     dest = table_get(&port->network->by_mac, fabric_mac_key(frame));
     if (dest == NULL)
         dest = redirect(l, port, frame, &view, vnet);
     else if (dest->peer == NULL)
         fabric_count(&c->drop_tx_unknown_destination, 1);
     if (dest == NULL || dest->peer == NULL)
-        return;
+        return true;
+    note_used(l, dest->peer);
     tx = atomic_load_explicit(&dest->peer->tx, memory_order_acquire);
     path = atomic_load_explicit(&dest->peer->path, memory_order_acquire);
-    if (tx == NULL || path == NULL) {
-        fabric_count(&c->drop_tx_no_session, 1);
-        return;
-    }
+    if (tx == NULL || path == NULL)
+        return false;
     rc = segment_cut_start(&cut, frame, &view, vnet, path->piece_max);
     if (rc < 0) {
         fabric_count(rc == ERR_TOO_LARGE ? &c->drop_tx_too_large : &c->drop_tx_malformed, 1);
         if (rc == ERR_TOO_LARGE)
             answer_too_big(port, frame, &view, path);
-        return;
+        return true;
     }
     fabric_count(&c->tx_frames, 1);
     fabric_count(&c->tx_bytes, view.len);
     seal_frame(l, port, dest->peer, tx, path, &cut);
+    return true;
+}
+
+/* --- Frames that wait for keys */
+
+static struct fabric_port *port_of(const struct lane *l, const struct waiting_frame *f)
+{
+    struct fabric_network *n = table_get(&l->fabric->networks, f->vni);
+
+    return n == NULL ? NULL : &n->ports[l->index];
+}
+
+void lane_trim_backlog(struct lane *l)
+{
+    struct waiting_frame *f;
+
+    while (l->backlog.bytes > 0 && (f = backlog_surplus(&l->backlog, lane_now())) != NULL) {
+        struct fabric_port *port = port_of(l, f);
+
+        if (port != NULL)
+            fabric_count(&port->counters.drop_tx_no_session, 1);
+        backlog_remove(&l->backlog, f);
+    }
+}
+
+/* They are checked again: their endpoints may have changed. */
+void lane_send_backlog(struct lane *l)
+{
+    LIST_EACH_SAFE(link, &l->backlog.frames)
+    {
+        struct waiting_frame *f = CONTAINER_OF(link, struct waiting_frame, link);
+        struct fabric_port *port = port_of(l, f);
+
+        if (port == NULL || send_frame(l, port, f->bytes, f->len, &f->vnet))
+            backlog_remove(&l->backlog, f);
+    }
+}
+
+static void send_or_keep(struct lane *l, struct fabric_port *port, uint8_t *frame, size_t len,
+                         const struct vnet_header *vnet)
+{
+    if (!send_frame(l, port, frame, len, vnet) &&
+        !backlog_add(&l->backlog, port->network->vni, vnet, slice_of(frame, len), lane_now()))
+        fabric_count(&port->counters.drop_tx_no_session, 1);
 }
 
 void lane_read_tap(struct lane *l, struct fabric_port *port)
@@ -377,6 +431,6 @@ void lane_read_tap(struct lane *l, struct fabric_port *port)
         }
         bytes += (size_t)n;
         memcpy(&vnet, l->frame, VNET_LEN);
-        send_frame(l, port, l->frame + VNET_LEN, (size_t)n - VNET_LEN, &vnet);
+        send_or_keep(l, port, l->frame + VNET_LEN, (size_t)n - VNET_LEN, &vnet);
     }
 }

@@ -193,7 +193,8 @@ static struct ip_endpoint hello_addr(const struct session *s)
 
 void session_set_wanted(struct session *s, bool wanted, mono_ns now)
 {
-    if (wanted && !s->is_wanted && !s->current.is_set && !s->is_pending)
+    if (wanted && !s->is_wanted && !s->is_pending &&
+        (!s->current.is_set || s->handshake_at == MONO_NEVER))
         s->handshake_at = now;
     s->is_wanted = wanted;
 }

@@ -146,6 +146,7 @@ int bench_set_up(UNUSED void **state)
     make_networks();
     make_session();
     atomic_init(&bench->peer.tx, bench->tx);
+    atomic_store(&bench->peer.is_used, true);
     atomic_init(&bench->peer.path, &bench->path);
     start_lane(&u);
     return 0;

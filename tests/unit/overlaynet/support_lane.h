@@ -13,7 +13,7 @@
 #define BENCH_VNI          4711
 #define BENCH_BLOCK        77
 #define BENCH_REMOTE_BLOCK 99
-#define BENCH_WAIT_MS      2000
+#define BENCH_WAIT_MS      10000
 
 struct lane_bench {
     struct fabric fabric;

@@ -277,6 +277,27 @@ TEST(test_a_frame_to_an_old_mac_reaches_a_container_of_this_host)
     assert_false(bench_is_readable(bench->wire, 0));
 }
 
+TEST(test_a_frame_asks_for_keys_and_waits_for_them)
+{
+    size_t len = frame_make(&(struct frame_recipe){ .version = 4, .protocol = 1, .payload_len = 9 },
+                            bench_frame);
+    struct fabric_note note;
+
+    lane_pause(bench->lane);
+    atomic_store(&bench->peer.tx, NULL);
+    atomic_store(&bench->peer.is_used, false);
+    bench_send_tap(&bench_plain, bench_frame, len);
+    lane_read_tap(bench->lane, &bench->network->ports[0]);
+    assert_true(lane_take_note(bench->lane, &note));
+    assert_int_equal(note.kind, FABRIC_USED);
+    atomic_store(&bench->peer.tx, bench->tx);
+    lane_wake(bench->lane);
+    assert_int_equal(lane_run(bench->lane), 0);
+    assert_true(bench_is_readable(bench->wire, BENCH_WAIT_MS));
+    assert_int_equal(recv(bench->wire, bench_packet, sizeof(bench_packet), 0),
+                     len + PACKET_OVERHEAD);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -292,6 +313,7 @@ int main(void)
         BENCH_TEST(test_nothing_is_refused_before_all_endpoints_are_known),
         BENCH_TEST(test_a_frame_to_an_old_mac_reaches_the_address_and_corrects_the_sender),
         BENCH_TEST(test_a_frame_to_an_old_mac_reaches_a_container_of_this_host),
+        BENCH_TEST(test_a_frame_asks_for_keys_and_waits_for_them),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

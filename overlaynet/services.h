@@ -96,6 +96,8 @@ void overlay_backend_remove(struct overlay_services *s, const struct id *network
 /* Backends of a node that gossip reports as unreachable get no new connections meanwhile. */
 void overlay_services_reachable(struct overlay_services *s, const struct id *node_id,
                                 bool reachable);
+/* Those of a node that has only missed a probe get none if their service has others. */
+void overlay_services_suspect(struct overlay_services *s, const struct id *node_id, bool suspect);
 
 /* Calls `done` once everything stated so far is in force on this host. One call waits at a time:
  * another one replaces it, NULL cancels it. Not called from within the call. */

@@ -107,6 +107,8 @@ static void on_notice(void *ctx, const struct gossip_notice *notice)
         learn_address(m, notice);
         break;
     case GOSSIP_NOTICE_SUSPECT:
+        traffic_suspect(m, &notice->id, /*suspect=*/true);
+        break;
     case GOSSIP_NOTICE_META:
     case GOSSIP_NOTICE_DONE:
         break;

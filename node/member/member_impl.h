@@ -197,6 +197,7 @@ void traffic_on_leader(void *ctx, const struct id *leader);
 void traffic_describe(struct member *m); /* m->description has changed */
 void traffic_turn(struct member *m);     /* the finder's deadline */
 /* A notice of gossip. A node with a live link counts as reachable. */
+void traffic_suspect(struct member *m, const struct id *id, bool suspect);
 void traffic_report_reachable(struct member *m, const struct id *node, enum control_hearing what);
 
 /* member_gossip.c: starts gossip with the first keys, and passes on the later ones */

@@ -229,8 +229,16 @@ static void on_dispatch(void *ctx, const struct link_peer *from, enum link_chann
 
 /* --- Links */
 
+void traffic_suspect(struct member *m, const struct id *id, bool suspect)
+{
+    if (m->services != NULL)
+        overlay_services_suspect(m->services, id,
+                                 suspect && !member_list_is_stopped(&m->members, id));
+}
+
 void traffic_report_reachable(struct member *m, const struct id *id, enum control_hearing what)
 {
+    traffic_suspect(m, id, /*suspect=*/false); /* it is decided */
     if (m->manager != NULL && !m->closing_manager &&
         (what != CONTROL_UNREACHABLE || !link_is_up(m->links, id)))
         manager_heard(m->manager, id, what);

@@ -478,19 +478,45 @@ bool services_table_takes(const struct services_table *t, const struct backend *
     return b->ready && !b->gateway && map_get(&t->unreachable, id_slice(&b->node_id)) == NULL;
 }
 
-int services_table_reachable(struct services_table *t, const struct id *node_id, bool reachable)
+static bool is_suspect(const struct services_table *t, const struct backend *b)
 {
-    bool was = map_get(&t->unreachable, id_slice(node_id)) == NULL;
+    return t->suspect.count > 0 && map_get(&t->suspect, id_slice(&b->node_id)) != NULL;
+}
+
+bool services_table_prefers(const struct services_table *t, const struct backend *b)
+{
+    if (!is_suspect(t, b))
+        return services_table_takes(t, b);
+    LIST_EACH(link, &b->group->backends)
+    {
+        const struct backend *other = CONTAINER_OF(link, struct backend, link);
+
+        if (services_table_takes(t, other) && !is_suspect(t, other))
+            return false;
+    }
+    return services_table_takes(t, b);
+}
+
+static int set_member(struct map *nodes, const struct id *node_id, bool is_member)
+{
     int rc;
 
-    if (was == reachable)
+    if (!is_member)
+        return map_remove(nodes, id_slice(node_id)) != NULL;
+    if (map_get(nodes, id_slice(node_id)) != NULL)
         return 0;
-    if (reachable) {
-        (void)map_remove(&t->unreachable, id_slice(node_id)); /* the table itself */
-        return 1;
-    }
-    rc = map_set(&t->unreachable, id_slice(node_id), t);
+    rc = map_set(nodes, id_slice(node_id), nodes);
     return rc < 0 ? rc : 1;
+}
+
+int services_table_reachable(struct services_table *t, const struct id *node_id, bool reachable)
+{
+    return set_member(&t->unreachable, node_id, !reachable);
+}
+
+int services_table_suspect(struct services_table *t, const struct id *node_id, bool suspect)
+{
+    return set_member(&t->suspect, node_id, suspect);
 }
 
 /* --- Life ------------------------------------------------------------------------------------ */
@@ -500,6 +526,7 @@ void services_table_init(struct services_table *t, const struct hash_seed *seed)
     t->seed = *seed;
     map_init(&t->nets, seed, OVERLAY_NETWORKS_MAX);
     map_init(&t->unreachable, seed, NODES_MAX);
+    map_init(&t->suspect, seed, NODES_MAX);
 }
 
 void services_table_forget(struct services_table *t, struct service_net *net)
@@ -526,4 +553,5 @@ void services_table_deinit(struct services_table *t)
         services_table_forget(t, it.value);
     map_deinit(&t->nets);
     map_deinit(&t->unreachable);
+    map_deinit(&t->suspect);
 }

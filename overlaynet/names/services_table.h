@@ -75,7 +75,8 @@ struct service_net {
 struct services_table {
     struct hash_seed seed;
     struct map nets;        /* struct service_net, by id */
-    struct map unreachable; /* node ids; the value is the table itself */
+    struct map unreachable; /* node ids; the values are not used */
+    struct map suspect;     /* likewise */
 };
 
 void services_table_init(struct services_table *t, const struct hash_seed *seed);
@@ -93,6 +94,8 @@ int services_table_remove_backend(struct services_table *t, const struct id *net
 /* 1 when this is news.  ERR_FULL, -ENOMEM */
 NODISCARD int services_table_reachable(struct services_table *t, const struct id *node_id,
                                        bool reachable);
+NODISCARD int services_table_suspect(struct services_table *t, const struct id *node_id,
+                                     bool suspect);
 
 /* Frees a network with its services and backends. */
 void services_table_forget(struct services_table *t, struct service_net *net);
@@ -105,6 +108,8 @@ struct service_net *services_table_net(const struct services_table *t, const str
 
 /* Whether new connections may go to it. */
 bool services_table_takes(const struct services_table *t, const struct backend *b);
+/* Whether load balancing chooses it: on a suspect node only if the service has no other. */
+bool services_table_prefers(const struct services_table *t, const struct backend *b);
 
 /* Owners of a name, in upper or lower case; NULL = none. */
 const struct name_entry *service_net_find(const struct service_net *net, struct slice name);

@@ -45,7 +45,7 @@ static bool is_here(const struct ports *p, const struct backend *b)
 
 static bool takes(const struct ports *p, const struct backend *b, bool only_here)
 {
-    return services_table_takes(p->table, b) && !ip_is_none(addr_of(p, b)) &&
+    return services_table_prefers(p->table, b) && !ip_is_none(addr_of(p, b)) &&
            (!only_here || is_here(p, b));
 }
 

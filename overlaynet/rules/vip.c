@@ -34,7 +34,7 @@
 
 static bool takes(const struct services_table *t, const struct backend *b, uint8_t family)
 {
-    return services_table_takes(t, b) && !ip_is_none(family == IP4_LEN ? &b->ip4 : &b->ip6);
+    return services_table_prefers(t, b) && !ip_is_none(family == IP4_LEN ? &b->ip4 : &b->ip6);
 }
 
 static size_t count_takers(const struct services_table *t, const struct service_group *g)

@@ -486,6 +486,12 @@ void overlay_backend_remove(struct overlay_services *s, const struct id *network
         mark(s, network_id);
 }
 
+void overlay_services_suspect(struct overlay_services *s, const struct id *node_id, bool suspect)
+{
+    if (services_table_suspect(&s->table, node_id, suspect) > 0) /* else it is avoided later */
+        mark(s, NULL);
+}
+
 void overlay_services_reachable(struct overlay_services *s, const struct id *node_id,
                                 bool reachable)
 {

@@ -132,6 +132,22 @@ TEST(test_a_plan_s_hash_tells_what_is_in_it)
     assert_true(vip_plan_hash(&plan, &seed) != after);
 }
 
+TEST(test_a_suspect_node_is_avoided_while_another_serves)
+{
+    const struct id far = services_id("far"), here = services_id("near");
+
+    assert_int_equal(services_table_suspect(&table, &far, /*suspect=*/true), 1);
+    plan_sandbox("blue", 0);
+    assert_int_equal(leads("10.0.0.100", "10.0.0.2"), VIP_SLOTS_MIN);
+    assert_int_equal(services_table_reachable(&table, &here, /*reachable=*/false), 1);
+    plan_sandbox("blue", 0);
+    assert_int_equal(leads("10.0.0.100", "10.0.0.3"), VIP_SLOTS_MIN);
+    assert_int_equal(services_table_reachable(&table, &here, /*reachable=*/true), 1);
+    assert_int_equal(services_table_suspect(&table, &far, /*suspect=*/false), 1);
+    plan_sandbox("blue", 0);
+    assert_int_equal(leads("10.0.0.100", "10.0.0.3"), VIP_SLOTS_MIN / 2);
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -141,6 +157,7 @@ int main(void)
         CASE(test_a_virtual_ip_without_ready_backend_refuses),
         CASE(test_many_backends_get_more_slots),
         CASE(test_a_plan_s_hash_tells_what_is_in_it),
+        CASE(test_a_suspect_node_is_avoided_while_another_serves),
     };
 
     return cmocka_run_group_tests_name("vip", tests, NULL, NULL);

@@ -4,7 +4,8 @@
  *         ^              |                                       |
  *         +-- next address: unreachable ----------------- refused: done
  *
- * Another address is tried until a manager answers the request. A refusal is an answer. The token's
+ * Another address is tried until a manager answers the request. A refusal is an answer. If a
+ * manager was busy, all addresses are tried again after a pause. The token's
  * secret leaves this process only after the responder has shown a manager's certificate under the
  * root that the token names. */
 #include "node/cluster/enroll.h"
@@ -27,6 +28,8 @@
 #include "node/cluster/link_hello.h"
 
 #define ADDRESSES_MAX 16
+#define PAUSE_MIN_MS  500
+#define PAUSE_MAX_MS  3000
 #define ADDRESS_LEN   280 /* host names are longer than addresses */
 
 enum enroll_state { ENROLL_RESOLVING, ENROLL_CONNECTING, ENROLL_ASKING, ENROLL_DONE };
@@ -37,6 +40,9 @@ struct enroll {
     enum enroll_kind kind;
     char addresses[ADDRESSES_MAX][ADDRESS_LEN];
     size_t address_count, next_address;
+    mono_ns give_up_at;
+    bool has_met_manager;
+    bool was_busy; /* a manager, since the first address was tried last */
     struct identity identity;
     struct join_token token;
     struct buf description;
@@ -60,6 +66,11 @@ struct enroll {
 };
 
 static void try_next(struct enroll *e);
+
+static void on_start(uv_timer_t *timer)
+{
+    try_next(timer->data);
+}
 
 /* --- The end --- */
 
@@ -174,12 +185,17 @@ static void address_failed(struct enroll *e, int reason)
         explain(e, "%s: %s", e->addresses[e->next_address], err_text(reason));
     e->is_explained = false;
     e->status = reason;
-    if (e->next_address + 1 == e->address_count) {
+    if (e->next_address + 1 < e->address_count) {
+        e->next_address++;
+        try_next(e);
+    } else if (e->was_busy && uv_hrtime() < e->give_up_at) {
+        e->next_address = 0;
+        e->was_busy = false;
+        (void)uv_timer_start(&e->timer, on_start, /* fails only without a callback */
+                             PAUSE_MIN_MS + randombytes_uniform(PAUSE_MAX_MS - PAUSE_MIN_MS), 0);
+    } else {
         finish(e, reason);
-        return;
     }
-    e->next_address++;
-    try_next(e);
 }
 
 /* --- The conversation --- */
@@ -196,10 +212,12 @@ static int check_hello(struct enroll *e, struct conn *c, const struct link_hello
 
 static int on_hello(void *ctx, struct conn *c, const struct link_hello *hello)
 {
-    int rc = check_hello(ctx, c, hello);
+    struct enroll *e = ctx;
+    int rc = check_hello(e, c, hello);
 
+    e->has_met_manager = e->has_met_manager || rc == 0;
     if (rc == ERR_EXPIRED)
-        explain_expiry(ctx, hello->cert);
+        explain_expiry(e, hello->cert);
     return rc;
 }
 
@@ -288,9 +306,14 @@ static int receive_refusal(struct enroll *e, struct slice body)
     if (rc < 0)
         return rc;
     explain(e, "%s: %s", e->addresses[e->next_address], r.why == NULL ? err_text(r.code) : r.why);
-    finish(e, r.code < 0 ? r.code : ERR_MALFORMED);
+    if (r.code == ENROLL_TRY_AGAIN) {
+        e->was_busy = e->is_explained = true;
+        rc = ERR_UNAVAILABLE; /* ends the connection */
+    } else {
+        finish(e, r.code < 0 ? r.code : ERR_MALFORMED);
+    }
     fields_deinit(&enroll_refusal_type, &r);
-    return 0;
+    return rc;
 }
 
 static int on_frame(void *ctx, struct conn *c, const struct frame *f)
@@ -311,6 +334,16 @@ static int on_tick(void *ctx, struct conn *c, mono_ns now)
     return 0; /* its deadline is enough */
 }
 
+/* Before the request, ERR_FULL means too many wrong tokens. An address that has never shown a
+ * manager's certificate is more likely mistyped than busy. */
+static bool is_overload(const struct enroll *e, const struct conn *c, int reason)
+{
+    if (c->is_told)
+        return reason == ERR_FULL && e->state == ENROLL_ASKING;
+    return e->has_met_manager && (reason == ERR_TIMEOUT || reason == ERR_CLOSED ||
+                                  reason == -ECONNRESET || reason == -EPIPE);
+}
+
 /* A connection that is lost after the request leaves open whether the node has joined. Asking
  * another manager is harmless, because the keys are the same.
  */
@@ -318,7 +351,7 @@ static void on_down(void *ctx, struct conn *c, int reason)
 {
     struct enroll *e = ctx;
 
-    (void)c;
+    e->was_busy = e->was_busy || is_overload(e, c, reason);
     e->conn = NULL;
     address_failed(e, reason);
 }
@@ -393,11 +426,6 @@ static void try_next(struct enroll *e)
         address_failed(e, rc);
 }
 
-static void on_start(uv_timer_t *timer)
-{
-    try_next(timer->data);
-}
-
 /* --- The owner's calls --- */
 
 static int check_config(const struct enroll_config *cfg)
@@ -422,6 +450,7 @@ static int check_config(const struct enroll_config *cfg)
 static void copy_config(struct enroll *e, const struct enroll_config *cfg)
 {
     e->kind = cfg->kind;
+    e->give_up_at = mono_after(uv_hrtime(), cfg->patience);
     e->address_count = cfg->address_count;
     for (size_t i = 0; i < cfg->address_count; i++)
         (void)snprintf(e->addresses[i], ADDRESS_LEN, "%s", cfg->addresses[i]); /* checked */

@@ -15,6 +15,7 @@
 #ifndef NODE_CLUSTER_ENROLL_H
 #define NODE_CLUSTER_ENROLL_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -28,7 +29,9 @@
 #define ENROLL_DESCRIPTION_LEN_MAX 8192
 #define ENROLL_GOSSIP_KEYS_LEN_MAX 1024
 #define ENROLL_MANAGERS_MAX        16
-#define ENROLL_WHY_LEN_MAX         256
+/* The code of a refusal by a manager that is busy, or whose leader has changed. */
+#define ENROLL_TRY_AGAIN   (-EAGAIN)
+#define ENROLL_WHY_LEN_MAX 256
 
 enum enroll_kind { ENROLL_JOIN = 1, ENROLL_RENEW = 2 };
 
@@ -81,6 +84,7 @@ struct enroll_config {
     const struct identity *identity; /* JOIN: the keys; RENEW: also certificate and roots */
     const struct join_token *token;  /* JOIN only */
     struct slice description;
+    mono_ns patience; /* for so long it asks again while managers are busy; 0: once */
 };
 
 struct enroll_result {

@@ -8,6 +8,8 @@
 #include "node/identity/token.h"
 #include "node/member/member_impl.h"
 
+#define JOIN_PATIENCE_NS (60 * NS_PER_S)
+
 static int keep_grant(struct member *m, const struct enroll_grant *grant)
 {
     int rc = 0;
@@ -106,6 +108,7 @@ static int start_join(struct member *m, const struct api_join *join)
                                                    .address_count = join->remote_count,
                                                    .identity = &m->identity,
                                                    .token = &token,
+                                                   .patience = JOIN_PATIENCE_NS,
                                                    .description = buf_slice(&bytes) },
                           on_granted, m, &m->enroll);
     buf_deinit(&bytes);

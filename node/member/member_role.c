@@ -91,6 +91,8 @@ static void on_joined(void *owner, int err, const struct fault *why)
 
     if (err == 0)
         err = sign_again(e);
+    else if (err == ERR_UNKNOWN_OUTCOME || err == ERR_UNAVAILABLE || err == ERR_EXISTS)
+        err = ENROLL_TRY_AGAIN;
     grant_or_refuse(e, err, why->text[0] != '\0' ? why->text : err_text(err));
 }
 
@@ -118,7 +120,8 @@ static int make_node(const struct link_enrollment *request, enum node_role role,
 
     if (rc < 0)
         return rc;
-    randombytes_buf(bits, sizeof(bits));
+    /* From its key, so that a repeated request cannot add a second node. Cannot fail. */
+    (void)crypto_generichash(bits, sizeof(bits), request->identity_key, CLUSTER_KEY_LEN, NULL, 0);
     out->id = id_from_random(bits);
     out->spec.role = role;
     out->role = role;
@@ -126,6 +129,21 @@ static int make_node(const struct link_enrollment *request, enum node_role role,
     memcpy(out->identity_key, request->identity_key, CLUSTER_KEY_LEN);
     memcpy(out->static_key, request->static_key, CLUSTER_KEY_LEN);
     return 0;
+}
+
+/* A node that did not get its answer asks again, with the same request. */
+static int check_repeated(const struct node *known, const struct node *asking, struct fault *why)
+{
+    const struct str_list *a = &known->description.link_addrs, *b = &asking->description.link_addrs;
+
+    if (known->spec.role == asking->spec.role && a->count > 0 && b->count > 0 &&
+        strcmp(a->items[0], b->items[0]) == 0)
+        return 0;
+    return fault_set(
+        why, ERR_CONFLICT,
+        "node %s has the same keys, as when a machine is cloned; run the command again, "
+        "which uses new keys",
+        known->id.text);
 }
 
 static int prepare_join(struct member *m, const struct link_enrollment *request,
@@ -152,7 +170,9 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
         memcpy(node.description.issuer, e->grant.cert.issuer, CLUSTER_KEY_LEN);
     }
     manager_admit(m->manager, &admit, t, why);
-    if (rc == 0)
+    if (rc == 0 && store_node(admit.store, &node.id) != NULL)
+        rc = check_repeated(store_node(admit.store, &node.id), &node, why);
+    else if (rc == 0)
         rc = admit_node_join(&admit, &node);
     fields_deinit(&node_type, &node);
     return rc;
@@ -164,7 +184,7 @@ static void join(struct member *m, const struct link_enrollment *request, struct
     struct fault why = { "" };
     int rc = prepare_join(m, request, e, &t, &why);
 
-    if (rc < 0) {
+    if (rc < 0 || t.changes.count == 0) {
         fields_deinit(&transaction_type, &t);
         grant_or_refuse(e, rc, why.text[0] != '\0' ? why.text : err_text(rc));
         return;

@@ -19,6 +19,8 @@ struct fixture {
     size_t request_count;
     uint64_t ticket; /* of a request that is not answered yet */
     bool answers_later;
+    size_t busy_count; /* of the next requests */
+    mono_ns patience;
     struct cert prepared;
     char description[64];
 
@@ -64,6 +66,11 @@ static void on_enroll(void *ctx, const struct link_enrollment *r)
     if (r->kind == ENROLL_JOIN && !token_secret_equal(r->secret, f->token.secret)) {
         link_enrollment_refuse(f->manager.links, r->ticket, ERR_UNAUTHENTICATED,
                                "the join token is not valid (any more)");
+        return;
+    }
+    if (f->busy_count > 0) {
+        f->busy_count--;
+        link_enrollment_refuse(f->manager.links, r->ticket, ENROLL_TRY_AGAIN, "no leader");
         return;
     }
     assert_true(r->description.len < sizeof(f->description));
@@ -119,6 +126,7 @@ static struct enroll *ask(struct fixture *f, enum enroll_kind kind, const struct
                                        .address_count = has_first ? 2 : 1,
                                        .identity = &f->joiner,
                                        .token = token,
+                                       .patience = f->patience,
                                        .description = slice_of_str("a fine host") };
     struct enroll *e;
 
@@ -521,10 +529,11 @@ TEST(test_a_configuration_that_cannot_work)
         const char *why;
         struct enroll_config cfg;
     } cases[] = {
-        { "no address", { ENROLL_JOIN, good, 0, &joiner, &token, { NULL, 0 } } },
-        { "an address that is none", { ENROLL_JOIN, bad, 1, &joiner, &token, { NULL, 0 } } },
-        { "joining without a token", { ENROLL_JOIN, good, 1, &joiner, NULL, { NULL, 0 } } },
-        { "renewing without a certificate", { ENROLL_RENEW, good, 1, &joiner, NULL, { NULL, 0 } } },
+        { "no address", { ENROLL_JOIN, good, 0, &joiner, &token, { NULL, 0 }, 0 } },
+        { "an address that is none", { ENROLL_JOIN, bad, 1, &joiner, &token, { NULL, 0 }, 0 } },
+        { "joining without a token", { ENROLL_JOIN, good, 1, &joiner, NULL, { NULL, 0 }, 0 } },
+        { "renewing without a certificate",
+          { ENROLL_RENEW, good, 1, &joiner, NULL, { NULL, 0 }, 0 } },
     };
 
     start(&f, ROLE_MANAGER);
@@ -533,6 +542,28 @@ TEST(test_a_configuration_that_cannot_work)
         assert_int_equal(enroll_start(&f.cluster.loop, &cases[i].cfg, on_done, &f, &e),
                          ERR_INVALID);
     }
+    stop(&f);
+}
+
+TEST(test_a_busy_manager_is_asked_again)
+{
+    struct join_token wrong;
+    struct fixture f;
+
+    start(&f, ROLE_MANAGER);
+    f.busy_count = 2;
+    join(&f, &f.token);
+    assert_int_equal(f.status, ERR_UNAVAILABLE);
+    assert_non_null(strstr(f.why, "no leader"));
+    f.patience = 60 * NS_PER_S;
+    join(&f, &f.token);
+    assert_int_equal(f.status, 0);
+    assert_int_equal(f.request_count, 3);
+    wrong = f.token;
+    wrong.secret[0] ^= 1;
+    join(&f, &wrong);
+    assert_int_equal(f.status, ERR_UNAUTHENTICATED);
+    assert_int_equal(f.request_count, 4);
     stop(&f);
 }
 
@@ -554,6 +585,7 @@ int main(void)
         cmocka_unit_test(test_a_removed_node_does_not_renew),
         cmocka_unit_test(test_renewing_somebody_else_s_certificate),
         cmocka_unit_test(test_a_configuration_that_cannot_work),
+        cmocka_unit_test(test_a_busy_manager_is_asked_again),
     };
 
     return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);

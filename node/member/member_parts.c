@@ -17,6 +17,7 @@
 #include "node/disk/state_file.h"
 #include "node/host/description.h"
 #include "node/host/memory.h"
+#include "node/host/priority.h"
 #include "node/member/member_impl.h"
 #include "node/member/member_report.h"
 #include "node/peer/images.h"
@@ -207,6 +208,8 @@ int member_start_manager(struct member *m, bool bootstrap)
     if (rc < 0)
         (void)snprintf(m->error, sizeof(m->error), "cannot start the manager: %.440s",
                        why.text[0] != '\0' ? why.text : err_text(rc));
+    else
+        priority_raise();
     return rc;
 }
 
@@ -245,6 +248,7 @@ static void on_manager_stopped(void *ctx)
 void member_stop_manager(struct member *m)
 {
     m->closing_manager = true;
+    priority_restore();
     manager_close(m->manager, on_manager_stopped, m);
 }
 
@@ -335,6 +339,7 @@ static bool close_one(struct member *m)
         struct manager *manager = m->manager;
 
         m->manager = NULL;
+        priority_restore();
         manager_close(manager, on_part_closed, m);
         return true;
     }

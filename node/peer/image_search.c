@@ -5,7 +5,9 @@
 
 int image_search_init(struct image_search *c, const struct id *nodes, size_t count)
 {
-    *c = (struct image_search){ .items = calloc(count + 1, sizeof(*c->items)), .count = count };
+    *c = (struct image_search){ .items = calloc(count + 1, sizeof(*c->items)),
+                                .count = count,
+                                .first_round = SEARCH_ROUND_MAX };
     if (c->items == NULL)
         return -ENOMEM;
     for (size_t i = 0; i < count; i++)
@@ -51,7 +53,8 @@ enum search_step image_search_next(struct image_search *c, mono_ns now, struct i
         found->state = CANDIDATE_SILENT;
     if (c->next == c->count)
         return SEARCH_NONE;
-    c->round_end = MIN(c->next + SEARCH_ROUND_MAX, c->count);
+    c->round_end = MIN(
+        c->next == 0 ? c->first_round : c->next + MIN(c->next, (size_t)SEARCH_ROUND_MAX), c->count);
     c->deadline = mono_after(now, SEARCH_ROUND_NS);
     return ask_next(c, node);
 }

@@ -1,6 +1,7 @@
 /* node/peer/image_search.h - Which node to ask for an image next, and which to fetch it from. Pure.
  *
- * All other nodes are candidates, in the order given: nearest first. They are asked in rounds. A round
+ * All other nodes are candidates, in the order given: nearest first. They are asked in rounds, each
+ * as large as all before it together, up to SEARCH_ROUND_MAX. A round
  * is over when all its nodes have answered, or after SEARCH_ROUND_NS; an answer that comes later
  * still counts. As soon as one node has the image it is fetched from there, and if that fails, the
  * search continues.
@@ -39,9 +40,10 @@ struct candidate {
 struct image_search {
     struct candidate *items;
     size_t count;
-    size_t next;      /* the first that was not asked */
-    size_t round_end; /* the first of the next round */
-    mono_ns deadline; /* of the present round */
+    size_t first_round; /* its size; SEARCH_ROUND_MAX unless the owner lowers it */
+    size_t next;        /* the first that was not asked */
+    size_t round_end;   /* the first of the next round */
+    mono_ns deadline;   /* of the present round */
 };
 
 enum search_step { SEARCH_ASK, SEARCH_FETCH, SEARCH_WAIT, SEARCH_NONE };

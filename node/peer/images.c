@@ -2,11 +2,13 @@
 #include "node/peer/images.h"
 
 #include <errno.h>
+#include <sodium.h>
 #include <stdlib.h>
 
 #include "node/peer/images_impl.h"
 
-#define TICK_MS 200
+#define TICK_MS  200
+#define UNLINKED (MONO_NEVER - UINT32_MAX)
 
 static void on_tick(uv_timer_t *timer)
 {
@@ -37,30 +39,36 @@ static int by_distance(const void *a, const void *b)
     return x->distance < y->distance ? -1 : x->distance > y->distance;
 }
 
-/* The round trip of a live link; nodes without one come last, because they may be down. */
+/* The round trip of a live link; nodes without one come last, because they may be down. Their
+ * order is random, so that the nodes of a large cluster do not all ask the same ones. */
 static mono_ns distance_to(const struct images *im, const struct id *node)
 {
     struct link_info info;
 
     if (link_get_info(im->cfg.links, node, &info) < 0)
-        return MONO_NEVER;
-    return info.rtt == 0 ? MONO_NEVER - 1 : info.rtt;
+        return UNLINKED + randombytes_random();
+    return info.rtt == 0 ? UNLINKED - 1 : info.rtt;
 }
 
 int images_list_candidates(const struct images *im, struct image_search *out)
 {
     struct near_node *near = calloc(im->peer_count + 1, sizeof(*near));
     struct id *ids = calloc(im->peer_count + 1, sizeof(*ids));
+    size_t linked = 0;
     int rc = near == NULL || ids == NULL ? -ENOMEM : 0;
 
     if (rc == 0) {
         for (size_t i = 0; i < im->peer_count; i++)
             near[i] = (struct near_node){ im->peers[i], distance_to(im, &im->peers[i]) };
         qsort(near, im->peer_count, sizeof(*near), by_distance);
-        for (size_t i = 0; i < im->peer_count; i++)
+        for (size_t i = 0; i < im->peer_count; i++) {
             ids[i] = near[i].id;
+            linked += near[i].distance < UNLINKED;
+        }
         rc = image_search_init(out, ids, im->peer_count);
     }
+    if (rc == 0 && im->peer_count > SEARCH_ROUND_MAX && linked > 0) /* new links are expensive */
+        out->first_round = MIN(linked, out->first_round);
     free(near);
     free(ids);
     return rc;

@@ -54,6 +54,7 @@ struct fetch {
     const char *pinned; /* the reference's own digest, or NULL */
     struct image_search candidates;
     struct list questions;
+    bool has_pulled_early;
     bool is_calling;  /* a call of the runtime is in progress ... */
     bool is_outdated; /* ... and a transfer has ended since it began */
     struct transfer transfers[SOURCES_MAX];
@@ -151,6 +152,10 @@ static void on_pulled(void *owner, int err, const char *message, const struct im
         end(f, err, message);
         return;
     }
+    if (f->candidates.next < f->candidates.count) {
+        search(f);
+        return;
+    }
     explain_missing(f, message, text, sizeof(text));
     end(f, image_search_silent_count(&f->candidates) > 0 ? ERR_UNAVAILABLE : err, text);
 }
@@ -174,6 +179,18 @@ static void pull(struct fetch *f)
 
     f->is_calling = true;
     runtime_image_pull(f->images->cfg.runtime, f->reference, &auth, report_progress, on_pulled, f);
+}
+
+/* Else every node of a large cluster would ask every other for each new image of a registry. */
+static void pull_early(struct fetch *f)
+{
+    const struct image_search *c = &f->candidates;
+
+    if (f->pinned == NULL || f->has_pulled_early || c->next <= SEARCH_ROUND_MAX ||
+        c->next == c->count)
+        return;
+    f->has_pulled_early = true;
+    pull(f);
 }
 
 /* --- missing, blobs, register */
@@ -464,6 +481,7 @@ static void search(struct fetch *f)
             fetch_from(f, &node);
             return;
         case SEARCH_WAIT:
+            pull_early(f);
             return; /* an answer or the next tick continues */
         case SEARCH_NONE:
             pull(f);

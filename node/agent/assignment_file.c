@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "node/agent/agent_driver_impl.h"
+#include "node/agent/rows.h"
 #include "node/disk/state_file.h"
 
 #define FILE_NAME          "assignment"
@@ -15,12 +16,20 @@
 #define TAG_LEN            crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define ASSIGNMENT_LEN_MAX (512 * MIB)
 
+/* Encoded as an ASSIGN, but not limited to the rows of one message. */
+#define SAVED_ASSIGNMENT_FIELDS(X, S)          \
+    X(S, 2, U64, ANY, version, NULL, REQUIRED) \
+    X(S, 3, LIST, OF(assigned, ROWS_MAX), rows, NULL, OPTIONAL)
+FIELDS_STRUCT(saved_assignment, SAVED_ASSIGNMENT_FIELDS);
+FIELDS_DEFINE(saved_assignment, SAVED_ASSIGNMENT_FIELDS);
+
 static const char domain[] = "shoal assignment 1";
 
 /* Decrypts in place; the buffer is wiped afterwards. */
 static int decrypt(const struct agent_driver *d, struct buf *encrypted, struct assign *out)
 {
     uint8_t *text = encrypted->ptr + NONCE_LEN;
+    struct saved_assignment saved = { 0 };
     unsigned long long plain_len;
     int rc;
 
@@ -30,7 +39,9 @@ static int decrypt(const struct agent_driver *d, struct buf *encrypted, struct a
             text, &plain_len, NULL, text, encrypted->len - NONCE_LEN, (const uint8_t *)domain,
             sizeof(domain), encrypted->ptr, d->cfg.file_key) != 0)
         return ERR_CORRUPT;
-    rc = fields_decode(&assign_type, slice_of(text, (size_t)plain_len), out, NULL);
+    rc = fields_decode(&saved_assignment_type, slice_of(text, (size_t)plain_len), &saved, NULL);
+    if (rc == 0)
+        *out = (struct assign){ .version = saved.version, .rows = saved.rows };
     sodium_memzero(encrypted->ptr, encrypted->len);
     return rc == ERR_MALFORMED || rc == ERR_TOO_LARGE ? ERR_CORRUPT : rc;
 }
@@ -55,7 +66,7 @@ int assignment_load(const struct agent_driver *d, struct assign *out)
 }
 
 /* Rows are borrowed by the frame that is encoded, not copied. */
-static int gather(const struct agent_driver *d, struct assign *all)
+static int gather(const struct agent_driver *d, struct saved_assignment *all)
 {
     size_t count = agent_row_count(d->agent), i = 0;
     const struct assigned *row;
@@ -74,7 +85,7 @@ static int gather(const struct agent_driver *d, struct assign *all)
 
 int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_len)
 {
-    struct assign all = { 0 };
+    struct saved_assignment all = { 0 };
     uint8_t *encrypted = NULL;
     struct buf plain;
     int rc;
@@ -82,7 +93,7 @@ int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_
     buf_init(&plain, ASSIGNMENT_LEN_MAX);
     rc = gather(d, &all);
     if (rc == 0)
-        rc = fields_encode(&assign_type, &all, &plain, NULL);
+        rc = fields_encode(&saved_assignment_type, &all, &plain, NULL);
     if (rc == 0 && (encrypted = malloc(NONCE_LEN + plain.len + TAG_LEN)) == NULL)
         rc = -ENOMEM;
     if (rc == 0) {

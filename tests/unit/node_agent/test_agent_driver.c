@@ -416,6 +416,24 @@ TEST(test_who_shuts_down_says_goodbye_and_no_hello)
     driver_world_deinit(&w);
 }
 
+TEST(test_more_rows_than_a_message_holds_are_saved)
+{
+    struct assign f = { .version = 41 };
+    struct driver_world w;
+
+    driver_world_open(&w);
+    start(&w);
+    for (unsigned i = 1; i <= ASSIGNED_MAX + 1; i++)
+        frame_network(&f, i);
+    driver_world_assign(&w, &f);
+    driver_world_until(&w, is_written);
+    driver_world_close(&w);
+    driver_world_reopen(&w);
+    start(&w);
+    assert_int_equal(w.hello_version, 41);
+    driver_world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -433,6 +451,7 @@ int main(void)
         cmocka_unit_test(test_closing_does_not_wait_for_a_container_s_grace),
         cmocka_unit_test(test_frames_that_are_not_for_it_are_refused),
         cmocka_unit_test(test_who_shuts_down_says_goodbye_and_no_hello),
+        cmocka_unit_test(test_more_rows_than_a_message_holds_are_saved),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
-/* One turn: reports and liveness go into the plan, then every dirty service is reconciled, then the
- * plan becomes one transaction. A service is dirty when something of it changed. At a deadline all
- * services are reconciled: deadlines are rare. */
+/* One turn: reports and liveness go into the plan, then the services on the agenda are reconciled, then
+ * the plan becomes one transaction. Raft's heartbeats wait for a turn, so it is limited; the next one
+ * continues. */
 #include "node/control/control.h"
 
 #include <errno.h>
@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "node/control/agenda.h"
 #include "node/control/allocate.h"
 #include "node/control/gossip_keys.h"
 #include "node/control/nodes.h"
@@ -20,7 +21,9 @@
 #include "node/control/roots.h"
 #include "node/control/service.h"
 
-#define REPORTS_MAX 65536 /* waiting for a turn */
+#define REPORTS_MAX      65536 /* waiting for a turn */
+#define TURN_CHANGES_MAX 1024  /* tasks changed by reports, and again by services */
+#define TURN_TASKS_MAX   4096  /* of the services that are reconciled */
 
 struct queued_report {
     struct list link;
@@ -39,8 +42,9 @@ struct control {
     struct allocator *allocator;
     struct liveness *liveness;
     struct gossip_keys gossip_keys;
-    struct omap dirty;    /* service ids; the values are not used */
-    struct omap awaiting; /* likewise: services that wait for nodes to confirm their routing */
+    struct agenda agenda;
+    bool is_agenda_complete; /* it knows all services */
+    struct omap awaiting;    /* ids of services that wait for nodes to confirm their routing */
     uint64_t routed;
     struct omap reporters; /* node id -> struct reporter *, owned */
     struct list reports;
@@ -48,7 +52,7 @@ struct control {
     size_t report_count;
     bool all_dirty, nodes_dirty, networks_dirty;
     bool started, planning;
-    mono_ns deadline; /* of the last turn */
+    mono_ns deadline; /* of what belongs to no service */
 };
 
 int control_new(const struct control_config *cfg, struct control **out)
@@ -62,7 +66,7 @@ int control_new(const struct control_config *cfg, struct control **out)
     gossip_keys_init(&c->gossip_keys, cfg->key_seed);
     sodium_memzero(c->cfg.key_seed, sizeof(c->cfg.key_seed));
     prng_init(&c->rng, cfg->seed);
-    omap_init(&c->dirty);
+    agenda_init(&c->agenda);
     omap_init(&c->awaiting);
     omap_init(&c->reporters);
     list_init(&c->reports);
@@ -119,7 +123,7 @@ void control_free(struct control *c)
     drop_reports(c);
     drop_reporters(c);
     omap_deinit(&c->reporters);
-    omap_deinit(&c->dirty);
+    agenda_clear(&c->agenda);
     omap_deinit(&c->awaiting);
     allocator_free(c->allocator);
     liveness_free(c->liveness);
@@ -145,12 +149,14 @@ void control_start(struct control *c, const struct store *s, struct control_time
 void control_stop(struct control *c)
 {
     c->started = false;
+    agenda_clear(&c->agenda);
     drop_reports(c);
 }
 
 void control_reset(struct control *c)
 {
     c->all_dirty = c->nodes_dirty = c->networks_dirty = true;
+    c->is_agenda_complete = false;
     allocator_reset(c->allocator);
 }
 
@@ -158,8 +164,15 @@ void control_reset(struct control *c)
 
 static void mark_dirty(struct control *c, const struct id *service)
 {
-    if (!id_is_none(service) && omap_set(&c->dirty, id_slice(service), c) < 0)
-        c->all_dirty = true; /* only more work */
+    if (c->started && !id_is_none(service) && agenda_add(&c->agenda, service) < 0)
+        c->is_agenda_complete = false;
+}
+
+/* Its resources, ports and addresses are free for tasks that wait. */
+static bool has_ended(const struct task *before, const struct task *after)
+{
+    return after == NULL || (before != NULL && !task_state_is_terminal(before->status.state) &&
+                             task_state_is_terminal(after->status.state));
 }
 
 static void mark_change(struct control *c, const struct store_change *change)
@@ -169,9 +182,13 @@ static void mark_change(struct control *c, const struct store_change *change)
     switch (change->kind) {
     case OBJECT_SERVICE:
         mark_dirty(c, &any->id);
+        if (change->after == NULL)
+            agenda_add_blocked(&c->agenda);
         break;
     case OBJECT_TASK:
         mark_dirty(c, &object_task(any)->service_id);
+        if (has_ended(object_task(change->before), object_task(change->after)))
+            agenda_add_blocked(&c->agenda);
         break;
     case OBJECT_NODE:
     case OBJECT_CLUSTER:
@@ -206,9 +223,13 @@ bool control_routed(struct control *c, uint64_t index)
     c->routed = index;
     if (!is_due)
         return false;
-    for (const struct omap_node *n = omap_first(&c->awaiting); n != NULL; n = omap_next(n))
-        if (omap_set(&c->dirty, omap_key(n), c) < 0)
-            c->all_dirty = true;
+    for (const struct omap_node *n = omap_first(&c->awaiting); n != NULL; n = omap_next(n)) {
+        struct id service;
+        int rc = id_parse(omap_key(n), &service);
+
+        CHECK(rc == 0); /* keys are ids */
+        mark_dirty(c, &service);
+    }
     omap_deinit(&c->awaiting);
     omap_init(&c->awaiting);
     return true;
@@ -344,11 +365,14 @@ static void set_address(struct plan *p, const struct id *node)
 
 static void merge_reports(struct control *c, struct plan *p)
 {
-    LIST_EACH(link, &c->reports)
-    {
+    struct list *link;
+
+    while (p->changed[OBJECT_TASK].count < TURN_CHANGES_MAX &&
+           (link = list_pop_front(&c->reports)) != NULL) {
         struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
         struct reporter *r = reporter_of(c, &q->node);
 
+        list_push_back(&c->planned_reports, link);
         for (size_t i = 0; i < q->report.tasks.count; i++) {
             const struct task *t = plan_get_task(p, &q->report.tasks.items[i].task_id);
 
@@ -366,73 +390,53 @@ static void merge_reports(struct control *c, struct plan *p)
 
 /* --- Services */
 
-static bool has_service(const struct objects_view *services, const struct id *id)
+static void complete_agenda(struct control *c, const struct store *s)
 {
-    size_t low = 0, high = services->count;
+    struct store_iter it;
 
-    while (low < high) { /* in id order, but for created ones, which no task refers to yet */
-        size_t middle = low + (high - low) / 2;
-        int order = id_cmp(&services->items[middle]->id, id);
-
-        if (order == 0)
-            return true;
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return false;
+    c->is_agenda_complete = true;
+    STORE_EACH(&it, s, OBJECT_SERVICE, struct service, service)
+    mark_dirty(c, &service->id);
+    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
+    mark_dirty(c, &t->service_id);
 }
 
-static void reconcile_set(struct control *c, struct plan *p, struct schedule **schedule,
-                          const struct omap *services)
+/* Returns the number of its tasks. */
+static size_t reconcile_one(struct control *c, struct plan *p, struct schedule **schedule,
+                            const struct id *service)
 {
-    for (const struct omap_node *n = omap_first(services); n != NULL && p->err == 0;
-         n = omap_next(n)) {
-        struct id id;
-        int rc = id_parse(omap_key(n), &id);
+    struct agenda_wait wait = { .is_blocked = false };
+    mono_ns others = p->deadline;
+    struct tasks_view tasks;
 
-        CHECK(rc == 0); /* keys are ids */
-        service_reconcile(p, c->allocator, schedule, &id);
-    }
+    p->deadline = MONO_NEVER;
+    service_reconcile(p, c->allocator, schedule, service);
+    wait.deadline = p->deadline;
+    p->deadline = others;
+    tasks = plan_tasks_of_service(p, service);
+    for (size_t i = 0; i < tasks.count; i++)
+        wait.is_blocked = wait.is_blocked || tasks.items[i]->status.state <= TASK_PENDING;
+    if (tasks.count == 0 && plan_get_service(p, service) == NULL)
+        agenda_forget(&c->agenda, service);
+    else
+        agenda_wait(&c->agenda, service, wait);
+    return tasks.count;
 }
 
-/* Removed services that still have tasks. */
-static void reconcile_gone(struct control *c, struct plan *p, struct schedule **schedule,
-                           const struct objects_view *services)
+static void reconcile_services(struct control *c, struct plan *p)
 {
-    struct objects_view tasks = plan_all(p, OBJECT_TASK);
-    struct omap gone;
+    size_t changes_max = p->changed[OBJECT_TASK].count + TURN_CHANGES_MAX, tasks = 0;
+    struct schedule *schedule = NULL;
+    struct id service;
 
-    omap_init(&gone);
-    for (size_t i = 0; i < tasks.count && p->err == 0; i++) {
-        const struct id *service = &object_task(tasks.items[i])->service_id;
-
-        if (!id_is_none(service) && !has_service(services, service) &&
-            omap_set(&gone, id_slice(service), c) < 0)
-            p->err = -ENOMEM;
-    }
-    reconcile_set(c, p, schedule, &gone);
-    omap_deinit(&gone);
-}
-
-static void reconcile_all(struct control *c, struct plan *p, struct schedule **schedule)
-{
-    struct objects_view services = plan_all(p, OBJECT_SERVICE);
-
-    for (size_t i = 0; i < services.count && p->err == 0; i++) {
-        struct id id = services.items[i]->id;
-
-        service_reconcile(p, c->allocator, schedule, &id);
-    }
-    reconcile_gone(c, p, schedule, &services);
-}
-
-static void clean(struct control *c)
-{
-    omap_deinit(&c->dirty);
-    omap_init(&c->dirty);
-    c->all_dirty = c->nodes_dirty = c->networks_dirty = false;
+    if (!c->is_agenda_complete)
+        complete_agenda(c, p->store);
+    if (c->all_dirty)
+        agenda_add_all(&c->agenda);
+    agenda_add_expired(&c->agenda, p->now.mono);
+    while (p->err == 0 && tasks < TURN_TASKS_MAX && p->changed[OBJECT_TASK].count < changes_max &&
+           agenda_take(&c->agenda, &service))
+        tasks += reconcile_one(c, p, &schedule, &service);
 }
 
 static bool has_tasks_on(struct plan *p, const struct id *network)
@@ -457,8 +461,6 @@ static void remove_unused_networks(struct plan *p)
 
 static void decide(struct control *c, struct plan *p)
 {
-    struct schedule *schedule = NULL;
-
     allocator_begin(c->allocator, p);
     merge_reports(c, p);
     if (nodes_reconcile(c->liveness, p))
@@ -470,23 +472,15 @@ static void decide(struct control *c, struct plan *p)
     remove_unused_networks(p);
     if (c->networks_dirty)
         allocate_networks(c->allocator, p);
-    if (c->all_dirty)
-        reconcile_all(c, p, &schedule);
-    else
-        reconcile_set(c, p, &schedule, &c->dirty);
+    reconcile_services(c, p);
 }
 
-static bool is_due(const struct control *c, mono_ns now)
+static mono_ns next_turn(const struct control *c)
 {
-    return c->all_dirty || c->nodes_dirty || c->networks_dirty || c->dirty.count > 0 ||
-           !list_is_empty(&c->reports) || now >= c->deadline;
-}
-
-/* The plan has all reports and all dirty services. */
-static void settle_turn(struct control *c)
-{
-    list_splice_back(&c->planned_reports, &c->reports);
-    clean(c);
+    if (c->all_dirty || c->nodes_dirty || c->networks_dirty || !c->is_agenda_complete ||
+        !list_is_empty(&c->reports))
+        return 0;
+    return MIN(c->deadline, agenda_deadline(&c->agenda));
 }
 
 /* Not everything fitted into the plan. It is not known which reports are in it completely, so none
@@ -498,6 +492,7 @@ static void continue_later(struct control *c)
 
         r->in_plan = r->in_log;
     }
+    requeue_reports(c);
     control_reset(c);
 }
 
@@ -511,8 +506,8 @@ int control_turn(struct control *c, const struct store *s, struct control_time n
     *out = (struct control_output){ .deadline_ns = MONO_NEVER };
     if (!c->started || c->planning || store_the_cluster(s) == NULL)
         return 0;
-    if (!is_due(c, now.mono)) {
-        out->deadline_ns = c->deadline;
+    if (now.mono < next_turn(c)) {
+        out->deadline_ns = next_turn(c);
         return 0;
     }
     if (now.mono >= c->deadline)
@@ -523,19 +518,19 @@ int control_turn(struct control *c, const struct store *s, struct control_time n
     decide(c, &plan);
     rc = plan_finish(&plan, &out->plan);
     cut = plan.cut;
-    if (!c->all_dirty) /* services that were not reconciled keep their deadlines */
+    if (!c->all_dirty) /* what was not looked at keeps its deadline */
         plan.deadline = MIN(plan.deadline, c->deadline);
-    out->deadline_ns = c->deadline = plan.deadline;
+    c->deadline = plan.deadline;
+    c->all_dirty = c->nodes_dirty = c->networks_dirty = false;
     plan_deinit(&plan);
     if (rc < 0) {
         fields_deinit(&transaction_type, &out->plan);
-        allocator_reset(c->allocator);
+        continue_later(c);
         return rc;
     }
     if (cut)
         continue_later(c);
-    else
-        settle_turn(c);
+    out->deadline_ns = MAX(next_turn(c), now.mono);
     if (out->plan.changes.count > 0)
         c->planning = true;
     else

@@ -10,10 +10,12 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/omap.h"
+#include "node/control/dispatcher_members.h"
 #include "node/control/dispatcher_rows.h"
 
 #define FRAME_BYTES_MAX (1 * MIB)
 #define AGENTS_MAX      16384
+#define TURN_ROWS_MAX   20000 /* some 50 ms; then no further node gets all its rows in this turn */
 
 /* A row that the node has. */
 struct sent_row {
@@ -29,7 +31,9 @@ struct agent_conn {
     struct omap networks;      /* ids of those that it was on at its last pass */
     struct omap changed_tasks; /* ids of its own, since then */
     bool connected;
-    bool has_greeted; /* HELLO came since its last pass */
+    bool needs_all;   /* any of its rows may differ from what was sent */
+    uint64_t derived; /* entry that its rows were derived from last */
+    uint64_t members; /* serial of the member rows that it was sent */
 
     bool confirms;             /* it reports the version that its routing is at, ... */
     uint64_t asked, confirmed; /* ... of the last frame that asked for it, and as it reported */
@@ -38,9 +42,12 @@ struct agent_conn {
 struct dispatcher {
     struct omap conns;       /* node id -> struct agent_conn *, owned */
     struct omap unreachable; /* node ids that gossip reports as unreachable */
-    uint64_t derived;        /* entry that the assignments were derived from last */
+    struct member_rows members;
+    struct id resume; /* the first node that the last turn left out */
+    size_t turn_rows; /* derived so far for nodes that need all */
+    uint64_t derived; /* entry that the assignments were derived from last */
     struct omap changed_nodes, changed_attached; /* since then; see struct derivation_changes */
-    struct endpoint_index endpoints;             /* during a turn, from when it is first needed */
+    struct endpoint_index endpoints;             /* built when it is needed */
     bool dirty;  /* any row of any node may differ from what was sent */
     bool is_due; /* some may: by the sets of changes, or after a HELLO */
 };
@@ -51,6 +58,8 @@ int dispatcher_new(struct dispatcher **out)
 
     if (d == NULL)
         return -ENOMEM;
+    d->dirty = true;
+    member_rows_init(&d->members);
     omap_init(&d->conns);
     omap_init(&d->unreachable);
     omap_init(&d->changed_nodes);
@@ -70,7 +79,7 @@ static void clear_sent(struct agent_conn *s)
     for (const struct omap_node *n = omap_first(&s->sent); n != NULL; n = omap_next(n))
         free(omap_value(n));
     empty(&s->sent);
-    s->version = 0;
+    s->version = s->members = 0;
 }
 
 void dispatcher_clear(struct dispatcher *d)
@@ -87,7 +96,10 @@ void dispatcher_clear(struct dispatcher *d)
     empty(&d->unreachable);
     empty(&d->changed_nodes);
     empty(&d->changed_attached);
+    endpoint_index_deinit(&d->endpoints);
+    member_rows_clear(&d->members);
     d->derived = 0;
+    d->dirty = true;
 }
 
 void dispatcher_free(struct dispatcher *d)
@@ -119,7 +131,7 @@ int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct h
         clear_sent(s);
     s->confirms = h->confirms;
     s->connected = true;
-    s->has_greeted = d->is_due = true;
+    s->needs_all = d->is_due = true;
     return 0;
 }
 
@@ -153,17 +165,19 @@ const struct id *dispatcher_next(const struct dispatcher *d, const struct id *af
     return NULL;
 }
 
-void dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t version)
+bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t version)
 {
     struct agent_conn *c = omap_get(&d->conns, id_slice(node));
 
-    if (c != NULL && version <= c->version)
-        c->confirmed = MAX(c->confirmed, version);
+    if (c == NULL || version > c->version || version <= c->confirmed)
+        return false;
+    c->confirmed = version;
+    return version >= c->asked;
 }
 
 static uint64_t conn_routed(const struct agent_conn *c)
 {
-    return !c->confirms || c->confirmed >= c->asked ? UINT64_MAX : c->confirmed;
+    return !c->confirms || c->confirmed >= c->asked ? c->derived : c->confirmed;
 }
 
 uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s)
@@ -204,6 +218,15 @@ static void note_task(struct dispatcher *d, const struct task *t)
         note(d, &d->changed_attached, &t->id);
 }
 
+static void note_node(struct dispatcher *d, const struct node *n)
+{
+    if (n == NULL)
+        return;
+    note(d, &d->changed_nodes, &n->id);
+    if (n->claims.count > 0)
+        note(d, &d->changed_attached, &n->id);
+}
+
 /* Tasks and nodes change all the time, and cost only their own rows. */
 static void note_change(struct dispatcher *d, const struct store_change *c)
 {
@@ -213,11 +236,16 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
         note_task(d, object_task(c->after));
         break;
     case OBJECT_NODE:
-        note(d, &d->changed_nodes, c->after != NULL ? &c->after->id : &c->before->id);
+        note_node(d, object_node(c->before));
+        note_node(d, object_node(c->after));
         break;
     case OBJECT_SECRET:
     case OBJECT_CONFIG:
         if (c->before != NULL) /* only new tasks can refer to a new one */
+            d->dirty = true;
+        break;
+    case OBJECT_SERVICE:
+        if (dispatcher_service_differs(object_service(c->before), object_service(c->after)))
             d->dirty = true;
         break;
     case OBJECT_REMOVAL:
@@ -231,7 +259,7 @@ void dispatcher_changed(struct dispatcher *d, const struct store_changes *change
 {
     d->is_due = d->is_due || changes->count > 0;
     if (d->conns.count == 0)
-        return; /* as on followers, which take no turns that would empty the sets */
+        d->dirty = true; /* as on followers, which take no turns that would empty the sets */
     for (size_t i = 0; i < changes->count && !d->dirty; i++)
         note_change(d, &changes->items[i]);
 }
@@ -264,7 +292,8 @@ struct pass {
     struct assign *frame; /* the one being filled; NULL: nothing differs so far */
     uint64_t base;
     size_t bytes;
-    bool confirm; /* endpoints have changed */
+    size_t rows;  /* looked at */
+    bool confirm; /* endpoints or peers have changed */
     int err;
 };
 
@@ -294,17 +323,39 @@ static struct assign *open_frame(struct pass *p)
     return frame;
 }
 
+static void send_row(struct pass *p, const struct assigned *row)
+{
+    struct assign *frame = open_frame(p);
+    struct assigned *copy = frame == NULL ? NULL : LIST_ADD(&frame->rows);
+
+    if (copy == NULL || fields_copy(&assigned_type, row, copy) < 0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    p->confirm = p->confirm || strncmp(row->key, "port/", 5) == 0 || row->peer != NULL;
+    p->bytes += 256 + (row->secret != NULL ? row->secret->spec.data.len : 0) +
+                (row->config != NULL ? row->config->spec.data.len : 0);
+}
+
+static void send_member(void *ctx, const struct assigned *row)
+{
+    struct pass *p = ctx;
+
+    p->rows++;
+    if (p->err == 0)
+        send_row(p, row);
+}
+
 /* Sends the row if the node has another one or none. */
 static void offer(void *ctx, const struct assigned *row)
 {
     struct pass *p = ctx;
     struct sent_row *sent = omap_get(&p->conn->sent, slice_of_str(row->key));
-    struct assign *frame;
-    struct assigned *copy;
     uint64_t hash;
 
     if (p->err < 0 || (sent != NULL && sent->seen == p->conn->pass))
         return;
+    p->rows++;
     hash = fields_hash(&assigned_type, row);
     if (sent == NULL) {
         sent = calloc(1, sizeof(*sent));
@@ -319,20 +370,7 @@ static void offer(void *ctx, const struct assigned *row)
     }
     sent->hash = hash;
     sent->seen = p->conn->pass;
-    p->confirm = p->confirm || row->endpoint != NULL;
-    frame = open_frame(p);
-    copy = frame == NULL ? NULL : LIST_ADD(&frame->rows);
-    if (copy == NULL || fields_copy(&assigned_type, row, copy) < 0) {
-        p->err = -ENOMEM;
-        return;
-    }
-    p->bytes += 256 + (row->secret != NULL ? row->secret->spec.data.len : 0) +
-                (row->config != NULL ? row->config->spec.data.len : 0);
-}
-
-static bool has_prefix(struct slice key, const char *prefix)
-{
-    return key.len >= strlen(prefix) && memcmp(key.ptr, prefix, strlen(prefix)) == 0;
+    send_row(p, row);
 }
 
 /* Rows that this pass did not offer are gone. */
@@ -341,25 +379,16 @@ static void withdraw(void *ctx, const char *prefix)
     struct pass *p = ctx;
     const struct omap_node *n = omap_lower_bound(&p->conn->sent, slice_of_str(prefix));
 
-    while (n != NULL && p->err == 0 && has_prefix(omap_key(n), prefix)) {
+    while (n != NULL && p->err == 0 && omap_has_prefix(n, slice_of_str(prefix))) {
         struct sent_row *sent = omap_value(n);
         struct slice key = omap_key(n);
-        struct assign *frame;
-        struct assigned *row;
         char text[DISPATCHER_KEY_MAX];
 
         n = omap_next(n);
         if (sent->seen == p->conn->pass)
             continue;
         (void)snprintf(text, sizeof(text), "%.*s", (int)key.len, (const char *)key.ptr);
-        frame = open_frame(p);
-        row = frame == NULL ? NULL : LIST_ADD(&frame->rows);
-        if (row == NULL || str_set(&row->key, text) < 0) {
-            p->err = -ENOMEM;
-            return;
-        }
-        row->gone = true;
-        p->confirm = p->confirm || strncmp(text, "port/", 5) == 0; /* an endpoint */
+        send_row(p, &(struct assigned){ .key = text, .gone = true });
         (void)omap_remove(&p->conn->sent, slice_of_str(text));
         free(sent);
     }
@@ -394,28 +423,51 @@ static void derive(struct dispatcher *d, struct pass *p)
     const struct derivation_changes changes = { .nodes = &d->changed_nodes,
                                                 .attached = &d->changed_attached,
                                                 .own_tasks = &conn->changed_tasks };
-    bool all = d->dirty || conn->has_greeted;
-    bool has_changed =
-        conn->changed_tasks.count > 0 || omap_get(&d->changed_nodes, id_slice(&conn->node)) != NULL;
-    int moved = all || has_changed ? update_networks(p->store, conn) : 0;
 
     conn->pass++;
-    if (moved < 0)
-        p->err = moved;
-    else if (!all && moved == 0)
+    if (!conn->needs_all)
         dispatcher_changed_rows(&rows, &changes);
     else if (d->endpoints.items == NULL && endpoint_index_build(p->store, &d->endpoints) < 0)
         p->err = -ENOMEM;
     else
         dispatcher_rows(&rows, &d->endpoints);
+    /* Last: agents apply a difference in its order, and gateways need their network. */
+    member_rows_since(&d->members, conn->members, &conn->node, send_member, p);
+    conn->members = d->members.serial;
+}
+
+/* 1: its rows are derived in this turn, 0: in a later one.  -ENOMEM */
+static int prepare_conn(struct dispatcher *d, const struct store *s, struct agent_conn *conn)
+{
+    bool has_time = d->turn_rows < TURN_ROWS_MAX;
+    bool has_changed =
+        conn->changed_tasks.count > 0 || omap_get(&d->changed_nodes, id_slice(&conn->node)) != NULL;
+    int moved;
+
+    conn->needs_all = conn->needs_all || d->dirty;
+    moved = (conn->needs_all ? has_time : has_changed) ? update_networks(s, conn) : 0;
+    if (moved < 0)
+        return moved;
+    conn->needs_all = conn->needs_all || moved == 1;
+    if (!conn->needs_all || has_time)
+        return 1;
+    if (id_is_none(&d->resume))
+        d->resume = conn->node;
+    return 0;
 }
 
 static int turn_conn(struct dispatcher *d, const struct store *s, struct agent_conn *conn,
                      struct dispatcher_output *out)
 {
     struct pass p = { .store = s, .conn = conn, .out = out, .base = conn->version };
+    int rc = prepare_conn(d, s, conn);
 
+    if (rc <= 0)
+        return rc;
     derive(d, &p);
+    d->turn_rows += conn->needs_all ? p.rows : 0;
+    conn->needs_all = false;
+    conn->derived = store_applied(s);
     if (p.err < 0 || p.frame == NULL)
         return p.err;
     conn->version = store_applied(s);
@@ -427,39 +479,60 @@ static int turn_conn(struct dispatcher *d, const struct store *s, struct agent_c
 }
 
 /* Endpoints are ready only while their node is up. */
-static void note_tasks_of_changed_nodes(struct dispatcher *d, const struct store *s)
+static void note_endpoints_of_changed_nodes(struct dispatcher *d, const struct store *s)
 {
     for (const struct omap_node *n = omap_first(&d->changed_nodes); n != NULL; n = omap_next(n)) {
         struct id node = id_at(n);
         struct store_iter it;
 
+        note_node(d, store_node(s, &node));
         STORE_EACH_OF_NODE(&it, s, &node, t)
         if (t->attachments.count > 0)
             note(d, &d->changed_attached, &t->id);
     }
 }
 
-int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
+/* Begins where the last turn ran out of time, so that no node waits for ever. */
+static int turn_conns(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
 {
+    const struct omap_node *n = omap_lower_bound(&d->conns, id_slice(&d->resume));
     int rc = 0;
 
-    *out = (struct dispatcher_output){ 0 };
-    if (!d->dirty && !d->is_due)
-        return 0;
-    note_tasks_of_changed_nodes(d, s);
-    for (const struct omap_node *n = omap_first(&d->conns); n != NULL && rc == 0;
-         n = omap_next(n)) {
-        struct agent_conn *conn = omap_value(n);
+    d->resume = (struct id){ "" };
+    d->turn_rows = 0;
+    for (size_t i = 0; i < d->conns.count && rc == 0; i++, n = omap_next(n)) {
+        struct agent_conn *conn;
 
+        if (n == NULL)
+            n = omap_first(&d->conns);
+        conn = omap_value(n);
         if (conn->connected)
             rc = turn_conn(d, s, conn, out);
-        conn->has_greeted = false;
         empty(&conn->changed_tasks);
     }
+    return rc;
+}
+
+bool dispatcher_is_due(const struct dispatcher *d)
+{
+    return d->dirty || d->is_due;
+}
+
+int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
+{
+    int rc;
+
+    *out = (struct dispatcher_output){ 0 };
+    if (!dispatcher_is_due(d))
+        return 0;
+    note_endpoints_of_changed_nodes(d, s);
+    if (d->dirty || d->changed_attached.count > 0)
+        endpoint_index_deinit(&d->endpoints);
+    rc = member_rows_update(&d->members, s, &d->unreachable, d->dirty ? NULL : &d->changed_nodes);
+    if (rc == 0)
+        rc = turn_conns(d, s, out);
     empty(&d->changed_nodes);
     empty(&d->changed_attached);
-    free(d->endpoints.items);
-    d->endpoints = (struct endpoint_index){ 0 };
     if (rc < 0) { /* nothing is sent now: next time everything is */
         for (const struct omap_node *n = omap_first(&d->conns); n != NULL; n = omap_next(n))
             clear_sent(omap_value(n));
@@ -467,7 +540,8 @@ int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatch
         dispatcher_output_deinit(out);
         return rc;
     }
-    d->dirty = d->is_due = false;
+    d->dirty = false;
+    d->is_due = !id_is_none(&d->resume);
     d->derived = store_applied(s);
     return 0;
 }

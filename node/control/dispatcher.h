@@ -40,13 +40,18 @@ void dispatcher_reset(struct dispatcher *d);
 /* Unreachable nodes get no traffic, even before the store has them as DOWN. */
 void dispatcher_reachable(struct dispatcher *d, const struct id *node, enum control_hearing what);
 
-/* The node reported that its routing is at that version of its assignment. */
-void dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t version);
+/* The node reported that its routing is at that version of its assignment. True: with this it has
+ * caught up. */
+bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t version);
 /* Every ready node routes by the store as of this entry, or later. Nodes that never confirm do not
  * count. A ready node that is not connected may be arbitrarily far behind: 0. */
 uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s);
 
-/* The frames to send now. The caller frees with dispatcher_output_deinit.  -ENOMEM: try again */
+/* Whether a turn has work to do. */
+bool dispatcher_is_due(const struct dispatcher *d);
+
+/* The frames to send now. A turn is short, because Raft's heartbeats wait for it: of the nodes that need
+ * all their rows, some may be left for the next one. The caller frees with dispatcher_output_deinit.  -ENOMEM: try again */
 NODISCARD int dispatcher_turn(struct dispatcher *d, const struct store *s,
                               struct dispatcher_output *out);
 void dispatcher_output_deinit(struct dispatcher_output *out);

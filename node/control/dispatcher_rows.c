@@ -190,6 +190,12 @@ int endpoint_index_build(const struct store *s, struct endpoint_index *out)
     return 0;
 }
 
+void endpoint_index_deinit(struct endpoint_index *index)
+{
+    free(index->items);
+    *index = (struct endpoint_index){ 0 };
+}
+
 static void offer_endpoints_on(const struct derivation *d, const struct endpoint_index *all,
                                struct id network)
 {
@@ -220,14 +226,14 @@ static void offer_gateways(const struct derivation *d, const struct node *n)
                               .gateway = true };
         char key[DISPATCHER_KEY_MAX];
 
-        if (omap_get(d->networks, id_slice(&g->network_id)) == NULL)
+        if (store_network(d->store, &g->network_id) == NULL) /* an ingress network: all are on it */
             continue;
         (void)snprintf(key, sizeof(key), "port/%s/%s", n->id.text, g->network_id.text);
         offer(d, &(struct assigned){ .key = key, .endpoint = &e });
     }
 }
 
-/* Their keys begin with the node, as those of its gateways: they change with it. The other ids are
+/* Their keys begin with the node: they change with it. The other ids are
  * cut, because a key has at most 64 characters. */
 static void offer_claims(const struct derivation *d, const struct node *n)
 {
@@ -331,10 +337,35 @@ static void offer_networks(const struct derivation *d, const struct endpoint_ind
     for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e))
         offer_endpoints_on(d, endpoints, id_at(e));
     STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
-    {
-        offer_gateways(d, n);
-        offer_claims(d, n);
-    }
+    offer_claims(d, n);
+}
+
+static bool has_networks(const struct service *s)
+{
+    return s != NULL &&
+           s->spec.task.networks.count + s->spec.networks.count + s->endpoint.ports.count > 0;
+}
+
+/* What rows have of the spec; borrowed. */
+static struct service_spec dispatched_part(const struct service *s)
+{
+    return (struct service_spec){ .name = s->spec.name,
+                                  .networks = s->spec.networks,
+                                  .task.networks = s->spec.task.networks,
+                                  .image_login = s->spec.image_login };
+}
+
+bool dispatcher_service_differs(const struct service *before, const struct service *after)
+{
+    struct service_spec a, b;
+
+    if (before == NULL || after == NULL)
+        return has_networks(before) || has_networks(after) ||
+               (before != NULL && before->spec.image_login.len > 0);
+    a = dispatched_part(before);
+    b = dispatched_part(after);
+    return !fields_equal(&service_spec_type, &a, &b) ||
+           !fields_equal(&service_endpoint_type, &before->endpoint, &after->endpoint);
 }
 
 /* --- Of the cluster */
@@ -378,12 +409,16 @@ static void offer_peer(const struct derivation *d, const struct node *n)
                       .stopped = n->description.stopped };
     char key[DISPATCHER_KEY_MAX];
 
-    if (id_equal(&n->id, d->node))
-        return;
     memcpy(r.identity_key, n->identity_key, sizeof(r.identity_key));
     memcpy(r.static_key, n->static_key, sizeof(r.static_key));
     (void)snprintf(key, sizeof(key), "peer/%s", n->id.text);
     offer(d, &(struct assigned){ .key = key, .peer = &r });
+}
+
+void dispatcher_member_rows(const struct derivation *d, const struct node *n)
+{
+    offer_peer(d, n);
+    offer_gateways(d, n);
 }
 
 /* --- All of a node */
@@ -429,11 +464,7 @@ static void offer_tasks(const struct derivation *d, const struct omap *which)
 
 void dispatcher_rows(const struct derivation *d, const struct endpoint_index *endpoints)
 {
-    struct store_iter it;
-
     offer_cluster(d);
-    STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
-    offer_peer(d, n);
     offer_networks(d, endpoints);
     offer_tasks(d, NULL);
     d->on_complete(d->ctx, "");
@@ -453,15 +484,15 @@ static void complete_each(const struct derivation *d, const char *kind, const st
     }
 }
 
-static void offer_changed_node(const struct derivation *d, struct id id)
+static void offer_attached(const struct derivation *d, struct id id)
 {
-    const struct node *n = store_node(d->store, &id);
+    const struct task *t = store_task(d->store, &id);
+    const struct node *n = t == NULL ? store_node(d->store, &id) : NULL;
 
-    if (n != NULL) {
-        offer_peer(d, n);
-        offer_gateways(d, n);
+    if (t != NULL)
+        offer_endpoints(d, t);
+    if (n != NULL)
         offer_claims(d, n);
-    }
 }
 
 void dispatcher_changed_rows(const struct derivation *d, const struct derivation_changes *changes)
@@ -470,22 +501,13 @@ void dispatcher_changed_rows(const struct derivation *d, const struct derivation
         offer_cluster(d);
         d->on_complete(d->ctx, "cluster/");
     }
-    for (const struct omap_node *e = omap_first(changes->nodes); e != NULL; e = omap_next(e))
-        offer_changed_node(d, id_at(e));
-    for (const struct omap_node *e = omap_first(changes->attached); e != NULL; e = omap_next(e)) {
-        struct id id = id_at(e);
-        const struct task *t = store_task(d->store, &id);
-
-        if (t != NULL)
-            offer_endpoints(d, t);
-    }
+    for (const struct omap_node *e = omap_first(changes->attached); e != NULL; e = omap_next(e))
+        offer_attached(d, id_at(e));
     if (changes->own_tasks->count > 0) {
         offer_tasks(d, changes->own_tasks);
         d->on_complete(d->ctx, "config/");
         d->on_complete(d->ctx, "secret/");
     }
-    complete_each(d, "peer", changes->nodes);
-    complete_each(d, "port", changes->nodes);
     complete_each(d, "port", changes->attached);
     complete_each(d, "task", changes->own_tasks);
 }

@@ -32,7 +32,7 @@ struct derivation {
 struct derivation_changes {
     const struct omap *nodes; /* also those that became reachable or unreachable */
     const struct omap
-        *attached; /* tasks that are or were on a network; includes those of `nodes` */
+        *attached; /* tasks, and nodes with containers, that are or were on a network */
     const struct omap *own_tasks; /* of this node */
 };
 
@@ -41,14 +41,22 @@ NODISCARD int dispatcher_networks(const struct store *s, const struct id *node,
                                   struct omap *networks);
 
 /* The endpoints of all tasks, by network, so that a node's rows do not cost a pass over all tasks. It
- * borrows from the store until that changes. The caller frees `items`.  -ENOMEM */
+ * borrows from the store until a task on a network changes.  -ENOMEM */
 struct endpoint_index {
     struct indexed_endpoint *items; /* never NULL once it is built */
     size_t count;
 };
 NODISCARD int endpoint_index_build(const struct store *s, struct endpoint_index *out);
+void endpoint_index_deinit(struct endpoint_index *index);
 
-/* Derives every row. */
+/* Whether a change of a service changes rows. NULL: it did not or does not exist. */
+bool dispatcher_service_differs(const struct service *before, const struct service *after);
+
+/* Derives the rows about `n` that are the same for all nodes: the peer and its gateways. Uses neither
+ * `node` nor `networks` nor on_complete. */
+void dispatcher_member_rows(const struct derivation *d, const struct node *n);
+
+/* Derives every other row. */
 void dispatcher_rows(const struct derivation *d, const struct endpoint_index *endpoints);
 
 /* Derives the rows that these changes concern. Nothing else may have changed, including the node's

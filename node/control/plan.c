@@ -3,15 +3,48 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 
 #define ARENA_LEN_MAX (256 * MIB)
+#define CACHE_BITS    13
+#define CACHE_FROM    128 /* tasks in one list */
 
 struct plan_entry {
     enum change_op op;
     struct object *object; /* owned; NULL when removed */
 };
+
+/* Reconcilers look each task of a service up a dozen times. The trees would take most of a turn. */
+struct plan_cached {
+    const struct object *object; /* as the plan has it; NULL: free */
+    unsigned kind;
+};
+
+static struct plan_cached *cache_slot(const struct plan *p, const struct id *id)
+{
+    uint64_t bits;
+
+    memcpy(&bits, id->text + ID_LEN - sizeof(bits), sizeof(bits));
+    return &p->cache[bits * UINT64_C(0x9e3779b97f4a7c15) >> (64 - CACHE_BITS)];
+}
+
+static const struct object *cache_get(const struct plan *p, unsigned kind, const struct id *id)
+{
+    const struct plan_cached *c = p->cache == NULL ? NULL : cache_slot(p, id);
+
+    return c != NULL && c->object != NULL && c->kind == kind && id_equal(&c->object->id, id)
+               ? c->object
+               : NULL;
+}
+
+static void cache_set(const struct plan *p, unsigned kind, const struct id *id,
+                      const struct object *object)
+{
+    if (p->cache != NULL)
+        *cache_slot(p, id) = (struct plan_cached){ .object = object, .kind = kind };
+}
 
 void plan_init(struct plan *p, const struct store *s, struct control_time now, struct prng *rng)
 {
@@ -35,6 +68,7 @@ void plan_deinit(struct plan *p)
         }
         omap_deinit(&p->changed[kind]);
     }
+    free(p->cache);
     arena_deinit(&p->arena);
 }
 
@@ -43,20 +77,29 @@ static struct plan_entry *find(const struct plan *p, unsigned kind, const struct
     return omap_get(&p->changed[kind], id_slice(id));
 }
 
+/* `stored` is the store's object, or NULL if it is still to be looked up. */
+static const struct object *look_up(const struct plan *p, unsigned kind, const struct id *id,
+                                    const struct object *stored)
+{
+    const struct object *object = cache_get(p, kind, id);
+    const struct plan_entry *e;
+
+    if (object != NULL)
+        return object;
+    e = find(p, kind, id);
+    object = e != NULL ? e->object : stored != NULL ? stored : store_get(p->store, kind, id);
+    cache_set(p, kind, id, object);
+    return object;
+}
+
 const struct object *plan_get(const struct plan *p, unsigned kind, const struct id *id)
 {
-    const struct plan_entry *e = id_is_none(id) ? NULL : find(p, kind, id);
-
-    if (e != NULL)
-        return e->object;
-    return id_is_none(id) ? NULL : store_get(p->store, kind, id);
+    return id_is_none(id) ? NULL : look_up(p, kind, id, NULL);
 }
 
 const struct object *plan_current(const struct plan *p, unsigned kind, const struct object *stored)
 {
-    const struct plan_entry *e = find(p, kind, &stored->id);
-
-    return e != NULL ? e->object : stored;
+    return look_up(p, kind, &stored->id, stored);
 }
 
 /* Takes `object`. NULL and p->err: no memory. */
@@ -73,6 +116,7 @@ static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id
     }
     e->op = op;
     e->object = object;
+    cache_set(p, kind, id, object);
     return e;
 }
 
@@ -122,6 +166,7 @@ void plan_remove(struct plan *p, unsigned kind, const struct id *id)
         (void)add(p, kind, &copy, CHANGE_REMOVE, NULL); /* p->err says if it failed */
         return;
     }
+    cache_set(p, kind, &copy, NULL);
     object_free(kind, e->object);
     e->object = NULL;
     if (e->op == CHANGE_CREATE) {
@@ -211,6 +256,8 @@ tasks_of(struct plan *p, const struct id *owner, belongs filter,
 
     for (const struct task *t = first(p->store, owner, &it); t != NULL; t = store_next_task(&it))
         room++;
+    if (room >= CACHE_FROM && p->cache == NULL) /* without memory it is only slower */
+        p->cache = calloc((size_t)1 << CACHE_BITS, sizeof(*p->cache));
     list.items = list_memory(p, room);
     if (list.items == NULL)
         return (struct tasks_view){ 0 };

@@ -17,6 +17,7 @@ struct plan {
     const struct store *store;
     struct control_time now;
     struct prng *rng;
+    struct plan_cached *cache;                /* NULL: the plan is small */
     struct arena arena;                       /* lists that live as long as the turn */
     struct omap changed[OBJECT_KIND_MAX + 1]; /* id -> struct plan_entry * */
     mono_ns deadline;                         /* of the next turn, if nothing happens before */

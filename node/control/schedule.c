@@ -7,9 +7,11 @@
 
 #include "base/check.h"
 #include "node/control/constraint.h"
+#include "node/control/schedule_reason.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5
+#define BLOCK_NODES_MAX     32
 #define FULL                1000000 /* tasks that a node with recent failures seems to have */
 
 struct candidate {
@@ -24,6 +26,17 @@ struct candidate {
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;
+    struct block *block;
+    struct candidate *next; /* in its block */
+};
+
+/* Some nodes with the same values of all spread preferences. Their order changes only when one of them
+ * changes, so placing a task compares the nodes of one block, and the best of each other. */
+struct block {
+    struct candidate *first;
+    size_t count;
+    bool has_best;          /* `best` is up to date */
+    struct candidate *best; /* NULL: none suits */
 };
 
 /* A task in service_tasks. */
@@ -38,8 +51,10 @@ struct schedule {
     struct id service;  /* whose counts are in service_tasks */
     struct seat *seats; /* of that service, by slot */
     size_t seat_count;
-    bool has_placement; /* misfit and spread are set, for ... */
-    uint64_t placement; /* ... the placement with this hash */
+    bool is_prepared;      /* misfit, spread and blocks are set, for ... */
+    uint64_t spec_version; /* ... tasks with this version of the service's spec */
+    struct block *blocks;
+    size_t block_count;
     size_t preferences;
 };
 
@@ -86,7 +101,9 @@ static void count_candidate(struct plan *p, struct candidate *c)
     c->memory_left = c->node->description.resources.memory_bytes;
     STORE_EACH_OF_NODE(&it, p->store, &c->node->id, stored)
     {
-        const struct task *t = object_task(plan_current(p, OBJECT_TASK, task_object(stored)));
+        const struct task *t = holds_resources(stored)
+                                   ? object_task(plan_current(p, OBJECT_TASK, task_object(stored)))
+                                   : NULL;
 
         if (t != NULL && holds_resources(t))
             count_task(c, t);
@@ -98,9 +115,11 @@ struct schedule *schedule_new(struct plan *p)
     struct objects_view nodes = plan_all(p, OBJECT_NODE);
     struct schedule *s = arena_alloc(&p->arena, 1, sizeof(*s));
 
-    if (s != NULL)
+    if (s != NULL) {
         s->candidates = arena_alloc(&p->arena, nodes.count + 1, sizeof(*s->candidates));
-    if (s == NULL || s->candidates == NULL) {
+        s->blocks = arena_alloc(&p->arena, nodes.count + 1, sizeof(*s->blocks));
+    }
+    if (s == NULL || s->candidates == NULL || s->blocks == NULL) {
         p->err = -ENOMEM;
         return NULL;
     }
@@ -136,7 +155,7 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
     if (id_equal(&s->service, service))
         return;
     s->service = *service;
-    s->has_placement = false;
+    s->is_prepared = false;
     for (size_t i = 0; i < s->candidate_count; i++)
         s->candidates[i].service_tasks = s->candidates[i].service_failed = 0;
     tasks = plan_tasks_of_service(p, service);
@@ -166,6 +185,7 @@ static void set_replaced(const struct schedule *s, struct candidate *c, size_t c
     for (size_t d = 0; d < s->preferences; d++)
         *c->spread[d] = *c->spread[d] + c->replaced - count;
     c->replaced = count;
+    c->block->has_best = false;
 }
 
 enum marking { MARK, UNMARK };
@@ -269,17 +289,6 @@ const struct task *schedule_port_holder(struct plan *p, const struct task *t, co
     return NULL;
 }
 
-enum number_place { BEFORE, AFTER, NOWHERE };
-
-static const struct {
-    const char *text;
-    enum number_place number;
-} filter_texts[] = {
-#define FILTER_TEXT(name, text, number) { text, number },
-    FILTER_LIST(FILTER_TEXT)
-#undef FILTER_TEXT
-};
-
 /* The first filter that excludes the node; FILTER_COUNT: none. */
 static enum filter refusal(struct plan *p, const struct task *t, const struct candidate *c)
 {
@@ -352,6 +361,16 @@ static void divide_groups(struct spread_entry *entries, size_t count, size_t dep
     }
 }
 
+static void add_to_block(struct schedule *s, struct candidate *c, bool begins_group)
+{
+    if (begins_group || s->blocks[s->block_count - 1].count == BLOCK_NODES_MAX)
+        s->blocks[s->block_count++] = (struct block){ .first = NULL };
+    c->block = &s->blocks[s->block_count - 1];
+    c->next = c->block->first;
+    c->block->first = c;
+    c->block->count++;
+}
+
 static void group_nodes(struct schedule *s, struct plan *p, const struct placement *placement)
 {
     size_t count = s->candidate_count, depths = placement->preferences.count;
@@ -374,6 +393,9 @@ static void group_nodes(struct schedule *s, struct plan *p, const struct placeme
                 spread_value(&placement->preferences.items[d], entries[i].candidate->node);
         divide_groups(entries, count, d, loads + d * count);
     }
+    s->block_count = 0;
+    for (size_t i = 0; i < count; i++)
+        add_to_block(s, entries[i].candidate, i == 0 || entries[i].parent != entries[i - 1].parent);
     s->preferences = depths;
     free(entries);
 }
@@ -388,16 +410,17 @@ static enum filter misfit(const struct placement *placement, const struct node *
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
 {
     const struct placement *placement = t->spec.placement;
-    uint64_t hash = placement == NULL ? 0 : fields_hash(&placement_type, placement);
 
     count_service(s, p, &t->service_id);
-    if (s->has_placement && s->placement == hash)
+    if (s->is_prepared && s->spec_version == t->spec_version)
         return;
-    s->has_placement = true;
-    s->placement = hash;
-    s->preferences = 0;
-    for (size_t i = 0; i < s->candidate_count; i++)
+    s->is_prepared = true;
+    s->spec_version = t->spec_version;
+    s->preferences = s->block_count = 0;
+    for (size_t i = 0; i < s->candidate_count; i++) {
         s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
+        add_to_block(s, &s->candidates[i], i == 0);
+    }
     if (placement != NULL && placement->preferences.count > 0)
         group_nodes(s, p, placement);
 }
@@ -441,60 +464,43 @@ static bool is_better(const struct schedule *s, const struct candidate *a,
         return service_load(a) < service_load(b);
     if (a->tasks != b->tasks)
         return a->tasks < b->tasks;
-    return a->memory_left > b->memory_left; /* else the lower id, which came first */
+    return a->memory_left != b->memory_left ? a->memory_left > b->memory_left : a < b; /* by id */
+}
+
+static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
+                                       const struct task *t, struct block *b)
+{
+    if (b->has_best)
+        return b->best;
+    b->has_best = true;
+    b->best = NULL;
+    for (struct candidate *c = b->first; c != NULL; c = c->next)
+        if ((b->best == NULL || is_better(s, c, b->best)) && refusal(p, t, c) == FILTER_COUNT)
+            b->best = c;
+    return b->best;
+}
+
+/* NULL: no node suits. */
+static struct candidate *choose(struct schedule *s, struct plan *p, const struct task *t)
+{
+    struct candidate *best = NULL;
+
+    if (!id_is_none(&t->node_id)) {
+        best = find_candidate(s, &t->node_id);
+        return best != NULL && refusal(p, t, best) == FILTER_COUNT ? best : NULL;
+    }
+    mark_replaced(s, t, MARK);
+    for (size_t i = 0; i < s->block_count; i++) {
+        struct candidate *c = best_of_block(s, p, t, &s->blocks[i]);
+
+        if (c != NULL && (best == NULL || is_better(s, c, best)))
+            best = c;
+    }
+    mark_replaced(s, t, UNMARK);
+    return best;
 }
 
 /* --- Placing */
-
-/* The filter that excluded most nodes comes first. */
-static enum filter most_refusing(const size_t *refused)
-{
-    enum filter most = FILTER_READY;
-
-    for (enum filter f = FILTER_READY; f < FILTER_COUNT; f++)
-        if (refused[f] > refused[most])
-            most = f;
-    return most;
-}
-
-static size_t describe(enum filter f, size_t nodes, char *out, size_t len)
-{
-    const char *plural = nodes == 1 ? "" : "s";
-    int written = 0;
-
-    switch (filter_texts[f].number) {
-    case BEFORE:
-        written = snprintf(out, len, "%zu node%s %s", nodes, plural, filter_texts[f].text);
-        break;
-    case AFTER:
-        written = snprintf(out, len, "%s on %zu node%s", filter_texts[f].text, nodes, plural);
-        break;
-    case NOWHERE:
-        written = snprintf(out, len, "%s", filter_texts[f].text);
-        break;
-    }
-    return MIN((size_t)written, len - 1);
-}
-
-static void explain(struct plan *p, const struct id *task_id, size_t *refused)
-{
-    struct task *t = plan_edit_task(p, task_id);
-    char text[512] = "no suitable node";
-    size_t used = strlen(text);
-    const char *link = " (";
-
-    for (enum filter f = most_refusing(refused); refused[f] > 0; f = most_refusing(refused)) {
-        used += (size_t)snprintf(text + used, sizeof(text) - used, "%s", link);
-        used += describe(f, refused[f], text + used, sizeof(text) - used);
-        refused[f] = 0;
-        link = "; ";
-    }
-    if (link[0] == ';')
-        (void)snprintf(text + used, sizeof(text) - used, ")");
-    if (t != NULL && (str_set(&t->status.err, text) < 0 ||
-                      str_set(&t->status.message, "pending task scheduling") < 0))
-        p->err = -ENOMEM;
-}
 
 static void place(const struct schedule *s, struct plan *p, const struct id *task_id,
                   struct candidate *c)
@@ -514,33 +520,25 @@ static void place(const struct schedule *s, struct plan *p, const struct id *tas
     for (size_t d = 0; d < s->preferences; d++)
         ++*c->spread[d];
     count_task(c, t);
+    c->block->has_best = false;
 }
 
 void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
 {
     const struct task *t = plan_get_task(p, task_id);
-    size_t refused[FILTER_COUNT] = { 0 };
-    struct candidate *best = NULL;
+    size_t refused[FILTER_COUNT + 1] = { 0 };
+    struct candidate *best;
 
     if (t == NULL || t->status.state != TASK_PENDING)
         return;
     prepare(s, p, t);
-    mark_replaced(s, t, MARK);
-    for (size_t i = 0; i < s->candidate_count; i++) {
-        struct candidate *c = &s->candidates[i];
-        enum filter f;
-
-        if (!may_go_to(t, c) || (best != NULL && !is_better(s, c, best)))
-            continue; /* refusals are reported only if no node suits */
-        f = refusal(p, t, c);
-        if (f != FILTER_COUNT)
-            refused[f]++;
-        else
-            best = c;
-    }
-    mark_replaced(s, t, UNMARK);
-    if (best == NULL)
-        explain(p, task_id, refused);
-    else
+    best = choose(s, p, t);
+    if (best != NULL) {
         place(s, p, task_id, best);
+        return;
+    }
+    for (size_t i = 0; i < s->candidate_count; i++)
+        if (may_go_to(t, &s->candidates[i]))
+            refused[refusal(p, t, &s->candidates[i])]++;
+    schedule_set_reason(p, task_id, refused);
 }

@@ -145,15 +145,23 @@ static void turn_routing(struct manager *m, mono_ns *deadline)
         *deadline = 0;
 }
 
-static void turn_dispatcher(struct manager *m)
+static void turn_dispatcher(struct manager *m, mono_ns *deadline)
 {
     struct dispatcher_output out;
+    size_t asked = 0;
 
-    if (dispatcher_turn(m->dispatcher, m->store, &out) < 0)
-        return;
-    for (size_t i = 0; i < out.count; i++)
-        m->cfg.send_dispatch(m->cfg.ctx, &out.items[i].node, &out.items[i].frame);
-    dispatcher_output_deinit(&out);
+    if (uv_hrtime() >= m->pace.next_turn) {
+        if (dispatcher_turn(m->dispatcher, m->store, &out) < 0)
+            return;
+        for (size_t i = 0; i < out.count; i++) {
+            asked += out.items[i].frame.assign->confirm;
+            m->cfg.send_dispatch(m->cfg.ctx, &out.items[i].node, &out.items[i].frame);
+        }
+        dispatcher_output_deinit(&out);
+        dispatcher_pace_sent(&m->pace, asked, uv_hrtime());
+    }
+    if (dispatcher_is_due(m->dispatcher))
+        *deadline = MIN(*deadline, m->pace.next_turn);
 }
 
 static void on_changed_members(void *owner, int err, raft_index index, int apply_result)
@@ -213,7 +221,7 @@ void leader_on_pump(uv_prepare_t *pump)
         return;
     m->awake = false;
     turn_control(m, &deadline);
-    turn_dispatcher(m);
+    turn_dispatcher(m, &deadline);
     turn_routing(m, &deadline);
     turn_members(m, &deadline);
     now = uv_hrtime();
@@ -243,8 +251,8 @@ static int take_report(struct manager *m, const struct id *from, const struct re
         redirect(m, from);
         return 0;
     }
-    if (report->routed != 0)
-        dispatcher_confirmed(m->dispatcher, from, report->routed);
+    if (report->routed != 0 && dispatcher_confirmed(m->dispatcher, from, report->routed))
+        dispatcher_pace_confirmed(&m->pace, uv_hrtime());
     if (report->tasks.count == 0 && report->description == NULL && !report->stopping) {
         manager_wake(m); /* nothing for the log */
         return 0;

@@ -4,6 +4,7 @@
 
 #include "base/list.h"
 #include "base/map.h"
+#include "node/control/dispatcher_pace.h"
 #include "node/manager/forward.h"
 #include "node/manager/manager.h"
 #include "node/store/store_disk.h"
@@ -24,6 +25,7 @@ struct manager {
     struct store_disk *disk;
     struct control *control;
     struct dispatcher *dispatcher;
+    struct dispatcher_pace pace;
     struct prng ids;
 
     uv_prepare_t pump;

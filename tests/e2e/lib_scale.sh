@@ -1,11 +1,20 @@
 # shellcheck shell=bash
 # Large clusters: three managers, and workers that all join at once. Source it after lib_cluster.sh.
 
+# Each host knows the MAC addresses of the others. A switch floods requests for them in hardware; on
+# one machine they would cost processor time with the cube of the number of hosts.
+introduce_hosts() {
+    local i mac
+    for i in $(seq "$HOSTS"); do
+        read -r _ _ mac _ < <(ip -n "$CLUSTER-$i" -br link show eth0)
+        echo "neigh replace $(address "$i") lladdr $mac dev eth0"
+    done >"$WORK/neighbours"
+    for i in $(seq "$HOSTS"); do ip -n "$CLUSTER-$i" -batch "$WORK/neighbours"; done
+}
+
 scale_up() { # COUNT: the managers are a cluster, the workers' daemons run
-    local limit
-    limit=$(cat /proc/sys/net/ipv4/neigh/default/gc_thresh3) # for all namespaces together
-    [ "$limit" -ge $(($1 * $1)) ] || skip "$1 hosts on one machine need sysctl net.ipv4.neigh.default.gc_thresh3=$(($1 * $1))"
     cluster_up "$1"
+    introduce_hosts
     ip -n "$CLUSTER-client" addr flush dev eth0 # it has the address of host 100
     HOSTS=3 cluster_join
     mkdir -p "$WORK/root/bin"

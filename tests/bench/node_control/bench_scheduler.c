@@ -17,7 +17,7 @@ static struct world w;
 static struct id services[SERVICES_MAX];
 static size_t service_count, replicas;
 static size_t rows; /* sent to nodes since the last line */
-static clock_t started;
+static clock_t started, deciding, longest_turn;
 
 static void print_line(const char *what, size_t tasks)
 {
@@ -25,10 +25,14 @@ static void print_line(const char *what, size_t tasks)
     struct rusage usage;
 
     CHECK(getrusage(RUSAGE_SELF, &usage) == 0);
-    printf("  %-22s %8.3f s %7.1f us/task %9zu rows sent %5ld MB peak\n", what, seconds,
-           seconds * 1e6 / (double)tasks, rows, usage.ru_maxrss / 1024);
+    printf("  %-22s %8.3f s %7.1f us/task (deciding %6.1f) %9zu rows sent, longest turn %4.0f ms, "
+           "%4ld MB peak\n",
+           what, seconds, seconds * 1e6 / (double)tasks,
+           (double)deciding / CLOCKS_PER_SEC * 1e6 / (double)tasks, rows,
+           (double)longest_turn / CLOCKS_PER_SEC * 1e3, usage.ru_maxrss / 1024);
     fflush(stdout);
     rows = 0;
+    deciding = longest_turn = 0;
     started = clock();
 }
 
@@ -46,16 +50,19 @@ static void dispatch(void)
 static bool turn(void)
 {
     struct control_output out;
+    clock_t begin = clock();
     bool has_plan;
 
     CHECK(control_turn(w.control, w.store, w.now, &out) == 0);
+    deciding += clock() - begin;
     has_plan = out.plan.changes.count > 0;
     if (has_plan)
         world_plan(&w, &out);
     else
         fields_deinit(&transaction_type, &out.plan);
     dispatch();
-    return has_plan;
+    longest_turn = MAX(longest_turn, clock() - begin);
+    return has_plan || out.deadline_ns <= w.now.mono || dispatcher_is_due(w.dispatcher);
 }
 
 static void settle(void)
@@ -110,10 +117,10 @@ static void label_nodes(void)
 static void connect_nodes(void)
 {
     for (size_t i = 0; i < w.node_count; i++) {
+        if (store_node(w.store, &w.nodes[i])->status.state != NODE_READY)
+            continue;
         CHECK(dispatcher_hello(w.dispatcher, &w.nodes[i], &(struct hello){ 0 }) == 0);
         CHECK(control_reported(w.control, &w.nodes[i], &(struct report){ 0 }, w.now) == 0);
-        if (i % 100 == 99)
-            settle();
     }
     settle();
 }
@@ -126,11 +133,19 @@ static void create_services(void)
                                    .preferences = { .items = &preference, .count = 1 } };
 
     for (size_t i = 0; i < service_count; i++) {
-        char name[32];
+        char name[32], image[] = "web:1";
+        uint64_t count = replicas;
+        struct service_spec spec = {
+            .name = name,
+            .task = { .container = &(struct task_container){ .image = image },
+                      .placement = &placement },
+            .mode.replicated = &(struct replicated){ .replicas = &count },
+            .update = &(struct update_config){ .parallelism = replicas / 2 }
+        };
 
         snprintf(name, sizeof(name), "s%zu", i);
-        services[i] =
-            world_create(&w, name, replicas, (struct task_spec){ .placement = &placement }, NULL);
+        CHECK(world_apply(&w, admit_service_create(world_admit(&w), &spec, &services[i])) == 0);
+        settle();
     }
 }
 
@@ -146,6 +161,49 @@ static void lose_nodes(size_t count)
     converge();
 }
 
+static void change_images(void)
+{
+    for (size_t i = 0; i < service_count; i++) {
+        const struct service *s = store_service(w.store, &services[i]);
+        struct service_spec spec;
+
+        CHECK(fields_copy(&service_spec_type, &s->spec, &spec) == 0);
+        CHECK(str_set(&spec.task.container->image, "web:2") == 0);
+        CHECK(world_apply(
+                  &w, admit_service_update(world_admit(&w), &s->id, s->version.index, &spec)) == 0);
+        fields_deinit(&service_spec_type, &spec);
+    }
+    settle();
+}
+
+/* The new leader knows nothing but the store. */
+static void change_leader(void)
+{
+    control_stop(w.control);
+    dispatcher_clear(w.dispatcher);
+    control_start(w.control, w.store, w.now);
+    (void)control_routed(w.control, UINT64_MAX);
+    connect_nodes();
+}
+
+static bool is_updated(const struct id *service)
+{
+    const struct update_status *status = store_service(w.store, service)->update_status;
+
+    return status != NULL && status->state == UPDATE_COMPLETED;
+}
+
+static void finish_updates(void)
+{
+    for (size_t i = 0, rounds = 0; i < service_count; i++) {
+        while (!is_updated(&services[i])) {
+            CHECK(rounds++ < 10);
+            world_advance(&w, 6 * SECOND); /* for which an update watches new tasks */
+            converge();
+        }
+    }
+}
+
 static void run(size_t nodes, size_t tasks)
 {
     printf("%zu nodes, %zu tasks\n", nodes, tasks);
@@ -156,6 +214,7 @@ static void run(size_t nodes, size_t tasks)
     CHECK(dispatcher_new(&w.dispatcher) == 0);
     label_nodes();
     settle();
+    deciding = longest_turn = 0;
     started = clock();
     create_services();
     print_line("create, place, store", tasks);
@@ -165,6 +224,12 @@ static void run(size_t nodes, size_t tasks)
     print_line("all tasks start", tasks);
     lose_nodes(nodes / 24);
     print_line("4 % of nodes are lost", tasks);
+    change_images();
+    print_line("all begin to update", tasks);
+    change_leader();
+    print_line("the leader changes", tasks);
+    finish_updates();
+    print_line("the updates finish", tasks);
     dispatcher_free(w.dispatcher);
     world_deinit(&w);
 }

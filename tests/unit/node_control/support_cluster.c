@@ -120,6 +120,8 @@ size_t world_settle(struct world *w)
         assert_int_equal(control_turn(w->control, w->store, w->now, &out), 0);
         if (out.plan.changes.count == 0) {
             fields_deinit(&transaction_type, &out.plan);
+            if (out.deadline_ns <= w->now.mono)
+                continue; /* the turn had no time for all services */
             w->plans += plans;
             return plans;
         }

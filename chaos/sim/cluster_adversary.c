@@ -39,11 +39,13 @@ static void on_heal(void *ctx, uint64_t arg)
 static void partition(struct world *w)
 {
     unsigned group[COMPUTERS_MAX] = { 0 };
+    char text[COMPUTERS_MAX + 1] = "";
 
-    for (unsigned i = 0; i < w->computer_count; i++)
+    for (unsigned i = 0; i < w->computer_count; i++) {
         group[i] = (unsigned)prng_below(&w->adversary, 2);
-    sim_trace_line(&w->trace, w->clock.now, "the network parts: %u%u%u%u%u", group[0], group[1],
-                   group[2], group[3], group[4]);
+        text[i] = (char)('0' + group[i]);
+    }
+    sim_trace_line(&w->trace, w->clock.now, "the network parts: %s", text);
     sim_net_partition(&w->net, group, w->computer_count);
     sim_clock_after(&w->clock, some_time(w, 15000), on_heal, w, 0);
 }
@@ -130,6 +132,14 @@ static void pause_one(struct world *w)
     sim_trace_line(&w->trace, w->clock.now, "%u stands still", c->index);
     c->daemon->loop.paused_until = w->clock.now + time;
     sim_clock_after(&w->clock, time, on_resumed, c, 0);
+}
+
+static void fail_disk(struct world *w)
+{
+    struct computer *c = any_computer(w);
+
+    sim_trace_line(&w->trace, w->clock.now, "%u: the disk fails", c->index);
+    c->disk_fails_until = w->clock.now + some_time(w, 3000);
 }
 
 static void end_container(struct world *w)
@@ -239,6 +249,7 @@ static const struct {
     { offsetof(struct cluster_options, container), end_container },
     { offsetof(struct cluster_options, drain), change_availability },
     { offsetof(struct cluster_options, roles), change_role },
+    { offsetof(struct cluster_options, disk_error), fail_disk },
 };
 
 static uint64_t weight_of(const struct world *w, size_t fault)

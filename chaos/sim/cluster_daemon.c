@@ -249,8 +249,10 @@ static void on_failed(void *ctx, int err, const char *why)
 {
     struct daemon *d = ctx;
 
-    world_fail(d->world, "%u: the manager gives up: %s: %s", d->computer->index, err_text(err),
-               why);
+    d->world->calm_since = MAX(d->world->calm_since, d->world->clock.now);
+    if (err != -EIO || d->computer->disk_fails_until == 0)
+        world_fail(d->world, "%u: the manager gives up: %s: %s", d->computer->index, err_text(err),
+                   why);
     sim_clock_after(&d->world->clock, NS_PER_MS, on_failed_later, d, 0);
 }
 

@@ -16,6 +16,11 @@
 #include "node/store/store_disk.h"
 #include "raft/wal.h"
 
+static bool fails(const struct computer *c)
+{
+    return c->world->clock.now < c->disk_fails_until;
+}
+
 /* --- The log */
 
 void __real_wal_config_defaults(struct wal_config *cfg);
@@ -77,12 +82,33 @@ int raft_disk_run(struct raft_disk *d, const struct disk_job *job)
 
 static void start_op(struct disk_queue *q);
 
+/* A write fails half way, at the end of a sector: disks write no parts of one. */
+static int fail_op(struct disk_mem *disk, struct disk_op op)
+{
+    uint64_t end = (op.offset + op.data.len / 2) / DISK_SECTOR_BYTES * DISK_SECTOR_BYTES;
+
+    if (op.kind != DISK_WRITE) {
+        disk_mem_fail_next(disk, op.kind, -EIO);
+        return disk_mem_run(disk, &op);
+    }
+    if (end > op.offset) {
+        op.data.len = (size_t)(end - op.offset);
+        IGNORE(disk_mem_run(disk, &op)); /* it fails either way */
+    }
+    return -EIO;
+}
+
 static void run_op(uv_work_t *req)
 {
     struct disk_queue *q = CONTAINER_OF(req, struct disk_queue, req);
     const struct disk_op *op = &q->job.ops[q->next++];
 
-    q->status = q->disk->loop->dead ? 0 : disk_mem_run(q->disk->computer->raft_disk, op);
+    if (q->disk->loop->dead)
+        q->status = 0;
+    else if (fails(q->disk->computer))
+        q->status = fail_op(q->disk->computer->raft_disk, *op);
+    else
+        q->status = disk_mem_run(q->disk->computer->raft_disk, op);
 }
 
 static void after_op(uv_work_t *req, int status)
@@ -311,6 +337,8 @@ int store_disk_commit(struct store_disk *d, const struct store_batch *b)
 
     if (d->loop->dead)
         return 0;
+    if (fails(c))
+        return -EIO;
     if (b->replaces)
         free_stored(c);
     LIST_EACH(link, &b->rows)
@@ -381,6 +409,8 @@ int assignment_write(const char *state_dir, const uint8_t *bytes, size_t len)
     c = computer_of_loop(&q->uv);
     if (q->dead)
         return 0;
+    if (fails(c))
+        return -EIO;
     buf_clear(&c->assignment);
     return buf_append(&c->assignment, bytes, len);
 }

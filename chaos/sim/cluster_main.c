@@ -47,7 +47,7 @@ static bool read_scenario(const char *path)
     unsupported = scenario_unsupported(&scenario);
     if (unsupported != NULL || scenario.managers + scenario.workers > COMPUTERS_MAX) {
         (void)fprintf(stderr, "sim_cluster: %s: %s: only a lab can do this\n", path,
-                      unsupported != NULL ? unsupported : "more than 7 nodes");
+                      unsupported != NULL ? unsupported : "more than 16 nodes");
         return false;
     }
     has_scenario = true;

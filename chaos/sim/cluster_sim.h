@@ -22,7 +22,7 @@
 #include "raft/disk_mem.h"
 #include "runtime/runtime.h"
 
-enum { COMPUTERS_MAX = 7, SERVICES_MAX = 8, CLUSTER_KEY_BYTES = 32 };
+enum { COMPUTERS_MAX = 16, SERVICES_MAX = 8, CLUSTER_KEY_BYTES = 32 };
 
 struct world;
 struct daemon;
@@ -46,6 +46,7 @@ struct computer {
     struct daemon *daemon; /* NULL: the program does not run */
     unsigned lives;
 
+    mono_ns disk_fails_until; /* all writes do */
     struct disk_mem *raft_disk;
     struct omap stored; /* copy of the store: kind and id -> struct bytes *, owned */
     uint64_t stored_applied;

@@ -32,7 +32,7 @@ static void leave_only_changes(struct cluster_options *o, struct prng *p)
     o->duration_ms = prng_range(p, 50000, 80000);
     o->think_ms = prng_range(p, 1000, 4000);
     o->partition = o->one_way = o->kill = o->kill_leader = o->power = o->restart = 0;
-    o->pause = o->container = o->bad_images = o->loss = 0;
+    o->disk_error = o->pause = o->container = o->bad_images = o->loss = 0;
     o->drain = prng_range(p, 0, 3);
     o->roles = prng_range(p, 0, 2);
 }
@@ -66,6 +66,12 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     o->drain = maybe(&p, 0.4, 1, 5);
     o->roles = maybe(&p, 0.3, 1, 5);
     o->bad_images = maybe(&p, 0.4, 50, 400);
+    p = prng_fork(&root, "machines");
+    o->disk_error = maybe(&p, 0.15, 1, 5);
+    if (prng_chance(&p, 0.02)) { /* seldom: they take long */
+        o->computers = prng_chance(&p, 0.5) ? 9 : COMPUTERS_MAX;
+        o->managers = 5;
+    }
     p = prng_fork(&root, "changes");
     if (prng_chance(&p, 0.15))
         leave_only_changes(o, &p);

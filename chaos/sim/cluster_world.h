@@ -1,6 +1,6 @@
 /* chaos/sim/cluster_world.h - Whole clusters in one thread, from one seed.
  *
- * Three to five computers run the real raft driver, log, store, control, dispatcher, agent,
+ * Three to sixteen computers run the real raft driver, log, store, control, dispatcher, agent,
  * gossip core and finder. What is simulated is what they stand on: clock and event loop, disks,
  * links, packets, the container runtime and the overlay network. Users create, scale, update and
  * remove services and drain nodes; an adversary cuts, kills, cuts power, pauses and ends
@@ -22,8 +22,8 @@
 
 /* Columns; faults are weights, 0 = never. X(name, meaning) */
 #define CLUSTER_OPTIONS(X)                                            \
-    X(computers, "computers, 3 to 5")                                 \
-    X(managers, "of them managers: 1 or 3")                           \
+    X(computers, "computers, 3 to 16")                                \
+    X(managers, "of them managers: 1, 3 or 5")                        \
     X(services, "services that users work on")                        \
     X(duration_ms, "length of the safety phase")                      \
     X(think_ms, "mean pause of a user")                               \
@@ -40,6 +40,7 @@
     X(restart, "weight: stops a daemon politely and starts it again") \
     X(pause, "weight: a daemon stands still")                         \
     X(container, "weight: a container ends by itself")                \
+    X(disk_error, "weight: a disk fails all writes for a while")      \
     X(drain, "weight: a user drains or activates a node")             \
     X(roles, "weight: a user promotes or demotes a node")             \
     X(bad_images, "chance of 1000 that an update brings a bad image")

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -373,6 +374,7 @@ static void save_logs(const struct lab *lab)
 {
     char from[LAB_PATH_MAX + 32], to[512], part[65536];
 
+    (void)mkdir(lab->options->logs, 0777); /* it may exist; other errors show below */
     for (size_t i = 0; i < lab->node_count; i++) {
         FILE *in = fopen(lab_path(&lab->dir, i, "log", from, sizeof(from)), "re"), *out;
         size_t len;

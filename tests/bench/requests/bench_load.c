@@ -1,9 +1,10 @@
-/* bench_requests_load new|kept CLIENTS ADDRESS:PORT..: sends HTTP requests until SIGTERM.
+/* bench_requests_load new|kept|quick CLIENTS ADDRESS:PORT..: sends HTTP requests until SIGTERM.
  *
  * Each client sends one request after the other, to the addresses in turn: "new" with a connection
  * per request, "kept" on connections that stay open. A request is lost when it was not answered with
  * 200 within LIMIT_MS. A server may close an open connection at any time, so a request that meets
- * that is sent again on a new one, as every HTTP client does; it is counted as "resent".
+ * that is sent again on a new one, as every HTTP client does; it is counted as "resent". "quick" is "new"
+ * with QUICK_MS as the limit, to find out for how long connections fail.
  *
  * Each lost request is a line of stderr. At the end: requests, lost, resent, p50, p99 and max in ms. */
 #include <arpa/inet.h>
@@ -27,6 +28,7 @@ enum {
     CLIENTS_MAX = 64,
     TARGETS_MAX = 16,
     LIMIT_MS = 3000,
+    QUICK_MS = 250,
     PAUSE_US = 1000, /* the daemons and servers run on the same cores */
     BUCKET_US = 20,
     BUCKETS = LIMIT_MS * 1000 / BUCKET_US + 1,
@@ -46,6 +48,7 @@ struct client {
 static struct target targets[TARGETS_MAX];
 static size_t target_count;
 static bool keeps;
+static struct timeval limit = { .tv_sec = LIMIT_MS / 1000 };
 static atomic_bool stopping;
 static atomic_ulong requests, lost, resent, times[BUCKETS];
 
@@ -59,7 +62,6 @@ static uint64_t now_us(void)
 
 static int dial(const struct target *t)
 {
-    struct timeval limit = { .tv_sec = LIMIT_MS / 1000 };
     int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     if (fd < 0)
@@ -205,11 +207,14 @@ int main(int argc, char **argv)
 
     for (int i = 3; i < argc; i++)
         valid = parse_target(argv[i]) && valid;
-    if (!valid || (strcmp(argv[1], "new") != 0 && strcmp(argv[1], "kept") != 0)) {
-        (void)fprintf(stderr, "usage: %s new|kept CLIENTS ADDRESS:PORT..\n", argv[0]);
+    if (!valid || (strcmp(argv[1], "new") != 0 && strcmp(argv[1], "kept") != 0 &&
+                   strcmp(argv[1], "quick") != 0)) {
+        (void)fprintf(stderr, "usage: %s new|kept|quick CLIENTS ADDRESS:PORT..\n", argv[0]);
         return 2;
     }
     keeps = strcmp(argv[1], "kept") == 0;
+    if (strcmp(argv[1], "quick") == 0)
+        limit = (struct timeval){ .tv_usec = QUICK_MS * 1000L };
     (void)sigemptyset(&end);
     (void)sigaddset(&end, SIGTERM);
     (void)sigaddset(&end, SIGINT);

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# ./dev bench requests [idle|updates|checked|scale|drain|restart|leader]..: requests that planned changes lose, on
-# three managers in network namespaces of this machine. ROUNDS (8): updates of each kind.
+# ./dev bench requests [PART]..: requests that planned changes lose, on
+# three managers in network namespaces of this machine. ROUNDS (8): updates of each kind. FROM: the program
+# of an earlier version, which the cluster runs until the part "upgrade".
 #
 # nginx in six replicas; clients through the published port of every node, and through the virtual IP from a
 # container of every node, each with a connection per request ("new") and with open ones ("kept").
@@ -10,7 +11,8 @@ cd "$(dirname "$0")"
 
 need jq nginx
 ROUNDS=${ROUNDS:-8}
-parts=${*:-idle updates checked scale drain restart leader}
+PARTS="upgrade idle updates checked scale drain restart leader rotation thirty power"
+CURRENT=$SHOAL SHOAL=${FROM:-$SHOAL}
 LOAD=$SHOAL_BUILD/bench_requests_load
 LOST=0 REQUESTS=0
 declare -a NODES LOADS
@@ -142,14 +144,22 @@ daemon_restart() { # HOST SIGNAL
     within 30 leader "$1" || fail "no leader"
 }
 
-bench_restart() {
+restart_each() { # WHAT
     local i
     for i in 1 2 3; do
         load_begin
         daemon_restart "$i" TERM
         settled 6
-        load_end "daemon $i restarted"
+        load_end "daemon $i $1"
     done
+}
+
+bench_restart() { restart_each restarted; }
+
+bench_upgrade() {
+    [ "$SHOAL" != "$CURRENT" ] || { say "no upgrade: FROM names no other program" && return; }
+    SHOAL=$CURRENT
+    restart_each upgraded
 }
 
 bench_leader() {
@@ -161,8 +171,58 @@ bench_leader() {
     load_end "leader's daemon killed, started again"
 }
 
-cluster_up 3
-cluster_join
+# The gossip key changes when a node is removed.
+bench_rotation() {
+    local i
+    load_begin
+    shoal 1 ca --rotate >/dev/null || fail "the root CA key does not change"
+    shoal 4 join --token "$(shoal 1 token worker -q)" --advertise-addr "$(address 4)" "$(address 1):2377" >/dev/null
+    expect_ready 1 4
+    shoal 4 leave >/dev/null
+    within 30 shoal 1 node rm h4 || fail "host 4 cannot be removed"
+    for i in 1 2 3; do
+        within 30 grep -q 'gossip.* key 2 .*only' "$WORK/$i/log" || fail "host $i does not change its gossip key"
+    done
+    load_end "certificates and gossip key rotated"
+}
+
+# Without load. Its own end, so that programs of all versions are measured alike.
+bench_thirty() {
+    local started
+    shoal 1 service create -d --name thirty --replicas 30 --network back -p 8081:80 --stop-signal SIGQUIT \
+        --update-monitor 100ms web:1 nginx -c /etc/nginx.conf >/dev/null
+    within 60 running 1 thirty 30 || fail "30 replicas do not start"
+    started=$(milliseconds)
+    shoal 1 service update -d --env-add ROUND=1 thirty >/dev/null
+    within 180 is_updated thirty || fail "the update of 30 replicas does not end"
+    printf '%-44s %s ms\n' "30 replicas updated, one at a time" $(($(milliseconds) - started))
+    shoal 1 service rm thirty >/dev/null
+}
+is_updated() { api 1 GET "/services/$1" | grep -q '"State":"completed"'; }
+
+# Not a planned change: it does not count in the total, and comes last.
+bench_power() {
+    local i off kind
+    shoal 1 service update --force web >/dev/null # spreads the tasks again
+    runs_command 3 nginx || fail "host 3 has no task"
+    LOADS=()
+    load power.port ip netns exec "$CLUSTER-client" "$LOAD" quick 2 10.99.0.{1,2}:8080
+    for i in 1 2; do load "power.vip.$i" nsenter -t "$(client_pid "$i")" -n "$LOAD" quick 4 "$VIP:80"; done
+    off=$EPOCHREALTIME
+    host_kill 3
+    within 60 running_off 1 web 6 3 || fail "the tasks of host 3 are not replaced"
+    kill "${LOADS[@]}"
+    wait "${LOADS[@]}" || true
+    for kind in port vip; do
+        cat "$WORK/load/power.$kind"*.lost | awk -v off="$off" -v kind=$kind '
+            { began = $1 - $(NF - 1) / 1000 - off; if (began > last) last = began }
+            END { printf "%-44s %-10s %d failed, the last began after %.2f s\n", "host 3 loses power", kind ".new", NR, last }'
+    done
+}
+
+mkdir "$WORK/load"
+cluster_up 4
+HOSTS=3 cluster_join
 web_config
 make_image nginx
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
@@ -175,10 +235,8 @@ settled 6
 network=$(shoal 1 network inspect back | jq -r '.[0].Id // .[0].ID')
 VIP=$(shoal 1 service inspect web | jq -r --arg n "$network" '.[0].Endpoint.VirtualIPs[] | select(.NetworkID == $n) | .Addr | split("/")[0]')
 printf '%-44s %-10s %8s %6s %6s %8s %8s %8s\n' "" "clients" requests lost resent "p50 ms" "p99 ms" "max ms"
-for part in $parts; do
-    case $part in
-    idle | updates | checked | scale | drain | restart | leader) "bench_$part" ;;
-    *) fail "unknown part '$part'" ;;
-    esac
+for part in ${*:-$PARTS}; do
+    [[ " $PARTS " == *" $part "* ]] || fail "unknown part '$part'; there are: $PARTS"
+    "bench_$part"
 done
 say "$LOST of $REQUESTS requests lost"

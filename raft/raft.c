@@ -246,8 +246,10 @@ static int check_sender(struct raft *r, const struct raft_message *m)
 
 static int check_message(const struct raft *r, const struct raft_message *m)
 {
-    if (m->from == 0 || m->from == r->cfg.id || m->to != r->cfg.id)
+    if (m->from == 0 || m->from == r->cfg.id)
         return ERR_MALFORMED;
+    if (m->to != r->cfg.id) /* a removed member may know no present one: it must get its refusal */
+        return m->type != RAFT_REFUSED && is_removed(r, m->from) ? 0 : ERR_MALFORMED;
     if (m->type == RAFT_APPEND)
         return check_append(r, m);
     if (m->type == RAFT_SNAPSHOT_OFFER) {

@@ -112,6 +112,8 @@ static void take_frame(struct daemon *d, const struct id *from, const struct dis
         if (d->agent == NULL || d->stopping || !id_equal(from, &d->finder.target))
             return;
         finder_served(&d->finder, from);
+        if (d->manager != NULL && !d->closing_manager)
+            manager_served_by(d->manager, from);
         rc = agent_driver_frame(d->agent, frame);
         break;
     case DISPATCH_REDIRECT:

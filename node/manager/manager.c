@@ -40,11 +40,17 @@ static void on_conf(void *ctx, const struct raft_conf *conf)
  * new voter that is gone would cost a small cluster its majority. */
 void manager_assigned(struct manager *m, const struct cluster_record *record)
 {
-    if (m->closing || m->raft == NULL || record->raft_id == m->cfg.raft_id ||
+    m->is_demoted = record->raft_id != m->cfg.raft_id;
+    if (m->closing || m->raft == NULL || !m->is_demoted ||
         raft_conf_find(raft_driver_conf(m->raft), m->cfg.raft_id) != NULL)
         return;
     m->is_dismissed = true;
     m->cfg.on_removed(m->cfg.ctx);
+}
+
+void manager_served_by(struct manager *m, const struct id *leader)
+{
+    m->served_by = *leader;
 }
 
 static void on_refused(void *ctx, enum raft_refusal why)

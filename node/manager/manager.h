@@ -77,6 +77,8 @@ enum reachability manager_reachability(const struct manager *m, const struct id 
 /* What the assignment says about this node. A node that was demoted before it took part in Raft is told
  * so only here: on_removed follows. */
 void manager_assigned(struct manager *m, const struct cluster_record *record);
+/* The leader that sends this node its assignment. */
+void manager_served_by(struct manager *m, const struct id *leader);
 
 /* --- Events from the daemon. Only the leader acts on them. */
 void manager_heard(struct manager *m, const struct id *node, enum control_hearing what);

@@ -36,6 +36,8 @@ struct manager {
     bool planning;     /* a plan is proposed */
     bool changing;     /* a change of Raft's members is proposed */
     bool is_dismissed; /* demoted before it was a member of Raft: it sends nothing */
+    bool is_demoted;   /* says its assignment */
+    struct id served_by;
     mono_ns change_retry_at;
 
     struct map routes; /* raft id -> struct id *, learned from messages */

@@ -21,6 +21,21 @@ const struct id *route_to(const struct manager *m, raft_node_id to)
     return map_get_u64(&m->routes, to);
 }
 
+/* All managers that it knows may have been replaced while it was away. Then only the leader that serves
+ * its agent can tell it that Raft has removed it. */
+static bool needs_refusal(const struct manager *m)
+{
+    const struct raft_conf *conf = raft_driver_conf(m->raft);
+
+    if (!m->is_demoted || id_is_none(&m->served_by))
+        return false;
+    for (uint32_t i = 0; i < conf->member_count; i++)
+        if (slice_equal(slice_of(conf->members[i].context, conf->members[i].context_len),
+                        id_slice(&m->served_by)))
+            return false;
+    return true;
+}
+
 void route_send(void *ctx, raft_node_id to, struct slice bytes)
 {
     struct manager *m = ctx;
@@ -34,6 +49,9 @@ void route_send(void *ctx, raft_node_id to, struct slice bytes)
     rc = buf_append(&framed, &m->cfg.raft_id, ROUTE_LEN);
     if (rc == 0)
         rc = buf_append_slice(&framed, bytes);
+    if (rc == 0 && needs_refusal(m))
+        IGNORE(
+            link_send(m->cfg.links, &m->served_by, LINK_RAFT, buf_slice(&framed))); /* repeated */
     if (rc == 0)
         rc = link_send(m->cfg.links, node, LINK_RAFT, buf_slice(&framed));
     if (rc < 0)

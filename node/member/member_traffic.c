@@ -194,6 +194,8 @@ static void take_frame(struct member *m, const struct link_peer *from, const str
             return;
         finder_served(&m->finder, &from->node);
         member_list_set_leader(&m->members, &from->node);
+        if (m->manager != NULL && !m->closing_manager)
+            manager_served_by(m->manager, &from->node);
         rc = agent_driver_frame(m->agent, frame);
         break;
     case DISPATCH_REDIRECT:

@@ -8,6 +8,7 @@
  *     timeout ID                   it times out now
  *     advance MS                   time passes, nodes time out, messages are delivered
  *     deliver|drop [from=] [to=] [type=] [count=]     queued messages, and those that follow
+ *     misdeliver ID                all queued messages go to this node instead
  *     propose ID [count=] [bytes=] | read ID TICKET
  *     change ID op:member ..       add, make, learn, remove, set; force
  *     transfer ID TO | stop ID | forget ID | unreachable ID PEER
@@ -199,6 +200,12 @@ static void run_restart(struct rig *r, const struct words *w)
     rig_start(r, id_at(w, 1), &extra);
 }
 
+static void run_misdeliver(struct rig *r, unsigned to)
+{
+    for (size_t i = 0; i < r->queue_count; i++)
+        r->queue[i].to = to;
+}
+
 static void run_cut(struct rig *r, const struct words *w)
 {
     r->cut[id_at(w, 1)][id_at(w, 2)] = true;
@@ -340,6 +347,8 @@ static bool run_command(struct rig *r, char *line)
         run_release(r, &w);
     else if (strcmp(c, "cut") == 0)
         run_cut(r, &w);
+    else if (strcmp(c, "misdeliver") == 0)
+        run_misdeliver(r, id_at(&w, 1));
     else if (strcmp(c, "heal") == 0)
         memset(r->cut, 0, sizeof(r->cut));
     else if (strcmp(c, "quiet") == 0 || strcmp(c, "loud") == 0)

@@ -360,7 +360,7 @@ endforeach()
 if(NOT SHOAL_FUZZ)
   shoal_add_test(scenario/sim/raft scenario 120 sim_raft --seed 1 --count 300 --seconds 6)
   shoal_add_test(scenario/sim/cluster scenario 120 sim_cluster --seed 1 --count 1000 --seconds 8)
-  shoal_add_test(scenario/sim/cluster_seeds scenario 120 sim_cluster --once
+  shoal_add_test(scenario/sim/cluster_seeds scenario 120 sim_cluster --once --set key_period_s=2
     --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_seeds.txt) # that once broke a rule
 endif()
 

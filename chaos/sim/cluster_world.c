@@ -66,12 +66,13 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     o->drain = maybe(&p, 0.4, 1, 5);
     o->roles = maybe(&p, 0.3, 1, 5);
     o->bad_images = maybe(&p, 0.4, 50, 400);
-    p = prng_fork(&root, "machines");
+    p = prng_fork(&root, "computers");
     o->disk_error = maybe(&p, 0.15, 1, 5);
     if (prng_chance(&p, 0.02)) { /* seldom: they take long */
         o->computers = prng_chance(&p, 0.5) ? 9 : COMPUTERS_MAX;
         o->managers = 5;
     }
+    o->key_period_s = prng_chance(&p, 0.15) ? 2 : 3600; /* short: faults meet every step */
     p = prng_fork(&root, "changes");
     if (prng_chance(&p, 0.15))
         leave_only_changes(o, &p);
@@ -305,8 +306,6 @@ static void run_until(struct world *w, mono_ns until)
         ;
 }
 
-#define KEY_PERIOD_NS (INT64_C(2) * 1000000000) /* short, so that faults meet every step */
-
 /* --- Birth: init on the first computer, then joins, all before anything goes wrong */
 
 static struct node make_node(const struct computer *c, bool manager)
@@ -328,7 +327,7 @@ static int admit_first(struct world *w, struct admit *a)
                                .subnet_size = 24,
                                .data_port = 7947,
                                .epoch = 1,
-                               .gossip_key_period = KEY_PERIOD_NS };
+                               .gossip_key_period = (int64_t)(w->options.key_period_s * NS_PER_S) };
     struct gossip_secret *secret = LIST_ADD(&cluster.gossip_keys);
     int rc;
 

@@ -31,6 +31,7 @@
     X(loss, "packets lost, of 1000")                                  \
     X(repeat, "packets repeated, of 1000")                            \
     X(disk_us, "mean time of a disk operation")                       \
+    X(key_period_s, "life time of a gossip key")                      \
     X(fault_gap_ms, "mean time between acts of the adversary")        \
     X(partition, "weight: parts the network in two")                  \
     X(one_way, "weight: one computer hears nothing, or is not heard") \

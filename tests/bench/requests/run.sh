@@ -89,7 +89,7 @@ updates_of() { # WHAT OPTION..
     load_begin
     started=$(milliseconds)
     for i in $(seq "$ROUNDS"); do
-        shoal 1 service update --env-add ROUND="$i" web >/dev/null || fail "update"
+        shoal 1 service update --env-add ROUND="$what $i" web >/dev/null || fail "update"
     done
     load_end "$ROUNDS updates, $what"
     printf '%-44s %s ms each\n' "" $((($(milliseconds) - started) / ROUNDS))

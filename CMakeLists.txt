@@ -360,8 +360,10 @@ endforeach()
 if(NOT SHOAL_FUZZ)
   shoal_add_test(scenario/sim/raft scenario 120 sim_raft --seed 1 --count 300 --seconds 6)
   shoal_add_test(scenario/sim/cluster scenario 120 sim_cluster --seed 1 --count 1000 --seconds 8)
-  shoal_add_test(scenario/sim/cluster_seeds scenario 120 sim_cluster --once --set key_period_s=2
-    --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_seeds.txt) # that once broke a rule
+  foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
+    shoal_add_test(scenario/sim/cluster_seeds_${period} scenario 120 sim_cluster --once --set key_period_s=${period}
+      --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_seeds.txt)
+  endforeach()
 endif()
 
 # tests/fuzz/<library>/fuzz_x.c with tests/fuzz/<library>/corpus/x/: replayed everywhere, fuzzed

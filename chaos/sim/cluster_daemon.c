@@ -266,6 +266,8 @@ static void wipe_manager(struct computer *c)
     store_wipe(c);
 }
 
+static void on_certificate(void *ctx, uint64_t arg);
+
 static void on_manager_stopped(void *ctx)
 {
     struct daemon *d = ctx;
@@ -274,6 +276,8 @@ static void on_manager_stopped(void *ctx)
     d->closing_manager = false;
     if (!d->loop.dead)
         wipe_manager(d->computer);
+    if (!d->loop.dead && d->record.raft_id != d->removed_raft_id) /* promoted again? */
+        loop_after(&d->loop, NS_PER_MS, on_certificate, d, 0);
     d->manager_closed = true;
 }
 
@@ -284,6 +288,7 @@ static void on_removed(void *ctx)
 
     if (d->manager == NULL || d->closing_manager || d->stopping)
         return;
+    d->removed_raft_id = d->computer->member.raft_id;
     d->computer->member.raft_id = 0;
     d->closing_manager = true;
     d->manager_closed = false;

@@ -82,6 +82,7 @@ struct daemon {
     struct overlay *overlay;
     struct overlay_services *services;
     struct manager *manager;
+    uint64_t removed_raft_id; /* at the last demotion */
     struct agent_driver *agent;
     struct gossip *gossip;
     struct gossip_contact contacts[COMPUTERS_MAX];

@@ -88,6 +88,7 @@ struct member {
     struct images *images;
     struct task_exec_server execs;
     struct manager *manager;
+    uint64_t removed_raft_id; /* at the last demotion */
     struct finder finder;
     struct member_list members;
     struct gossip_contact contacts[FINDER_MANAGERS_MAX];

@@ -241,6 +241,8 @@ static void on_manager_stopped(void *ctx)
     lock_release(m); /* workers have no autolock: they are not sent new keys */
     if (m->is_closing)
         close_next(m);
+    else if (m->record.raft_id != m->removed_raft_id)
+        role_follow(m); /* it may have been promoted again meanwhile */
     else
         cert_check_renewal(m);
 }

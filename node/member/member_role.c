@@ -272,6 +272,7 @@ void role_on_removed(void *ctx)
     if (m->state != MEMBER_ACTIVE || m->is_closing || m->manager == NULL || m->closing_manager)
         return;
     log_info("member", "demoted to worker");
+    m->removed_raft_id = m->file.raft_id;
     m->file.raft_id = 0;
     if (member_save(m) < 0)
         log_warn("member", "cannot save the new role");

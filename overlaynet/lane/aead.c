@@ -137,7 +137,6 @@ bool aead_open(const struct aead_key *k, uint64_t counter, const uint8_t ad[AEAD
                const uint8_t *sealed, size_t sealed_len, uint8_t *out)
 {
     const void *schedule = k->schedule;
-    size_t len = sealed_len - AEAD_TAG_LEN;
     uint8_t nonce[NONCE_LEN];
 
     CHECK(sealed_len >= AEAD_TAG_LEN);
@@ -149,6 +148,7 @@ bool aead_open(const struct aead_key *k, uint64_t counter, const uint8_t ad[AEAD
     if (uses_ipsec()) {
         struct gcm_context_data ctx;
         uint8_t tag[AEAD_TAG_LEN], theirs[AEAD_TAG_LEN];
+        size_t len = sealed_len - AEAD_TAG_LEN;
 
         memcpy(theirs, sealed + len, AEAD_TAG_LEN); /* `out` may be `sealed` */
         IMB_AES256_GCM_DEC(engine.ipsec, schedule, &ctx, out, sealed, len, nonce, ad, AEAD_AD_LEN,

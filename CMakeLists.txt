@@ -1,5 +1,8 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.18...3.25)
 project(shoal VERSION 0.1.0 LANGUAGES C)
+if(CMAKE_SIZEOF_VOID_P LESS 8)
+  message(FATAL_ERROR "32-bit systems are not supported; on a Raspberry Pi, install the 64-bit system")
+endif()
 
 option(SHOAL_DCHECK "Keep the checks that cost real time" OFF)
 option(SHOAL_WERROR "Warnings are errors" OFF)
@@ -8,7 +11,11 @@ option(SHOAL_HARDEN "Hardening flags of the release build" OFF)
 set(SHOAL_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize=")
 set(SHOAL_TEST_PREFIX "" CACHE STRING "Before test names: ./dev test runs several builds in one ctest")
 
-set(CMAKE_C_STANDARD 17)
+if(CMAKE_VERSION VERSION_LESS 3.21) # which is the first to know C17
+  add_compile_options(-std=c17)
+else()
+  set(CMAKE_C_STANDARD 17)
+endif()
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_C_FLAGS_DEBUG "-Og -g3")
@@ -72,6 +79,10 @@ endforeach()
 get_target_property(dirs PkgConfig::MSGPACK INTERFACE_INCLUDE_DIRECTORIES)
 list(FILTER dirs INCLUDE REGEX "^/")
 set_target_properties(PkgConfig::MSGPACK PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${dirs}")
+if(MHD_VERSION VERSION_LESS 0.9.74) # as in RHEL 9: the former names of two constants
+  target_compile_definitions(PkgConfig::MHD INTERFACE MHD_HTTP_CONTENT_TOO_LARGE=MHD_HTTP_PAYLOAD_TOO_LARGE
+    MHD_RF_HTTP_1_0_COMPATIBLE_STRICT=MHD_RF_HTTP_VERSION_1_0_ONLY)
+endif()
 find_library(IPSEC_MB IPSec_MB) # x86 only; the data path falls back to libsodium without it
 if(NOT IPSEC_MB)
   set(IPSEC_MB "")
@@ -145,7 +156,7 @@ shoal_library(runtime_spec DIR runtime/spec PURE USES base)
 shoal_library(runtime_host DIR runtime/host USES base runtime_spec
   LIBS PkgConfig::UV PkgConfig::SECCOMP PkgConfig::YAML PkgConfig::CRYPTO)
 shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_host
-  LIBS PkgConfig::CURL PkgConfig::ARCHIVE)
+  LIBS PkgConfig::CURL PkgConfig::SSL PkgConfig::ARCHIVE)
 shoal_library(runtime_build DIR runtime/build USES base runtime_spec runtime_host runtime_image
   PURE_FILES bases.c dockerfile.c image_change.c)
 shoal_library(runtime_serve DIR runtime/serve USES base runtime_spec runtime_host runtime_image

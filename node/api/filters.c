@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/jansson_compat.h"
 
 static bool is_known(const char *const *known, const char *key)
 {

@@ -280,7 +280,8 @@ static void on_log(void *cls, const char *format, va_list args)
     /* It takes the socket pairs of TLS clients for TCP, and complains at every answer. */
     if (strstr(line, "Setting TCP_") == line || strstr(line, "Failed to push the data") == line)
         return;
-    if (strncmp(line, "Failed to send", strlen("Failed to send")) == 0)
+    if (strstr(line, "Failed to send") == line ||
+        strstr(line, "Connection was closed while sending") == line)
         log_debug("api", "%s", line); /* the client has gone: `docker run` does so every time */
     else
         log_warn_limited("http", "api", "%s", line);

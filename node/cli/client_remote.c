@@ -1,6 +1,6 @@
 /* libcurl 7.88, which Debian 12 has, calls connect(2) despite CURL_SOCKOPT_ALREADY_CONNECTED. So it
  * gets a placeholder that connects to itself, and the real connection replaces that before the
- * first request. */
+ * first request. Versions before 7.80 cannot do that, and need not. */
 #include "node/cli/client_remote.h"
 
 #include <fcntl.h>
@@ -9,6 +9,8 @@
 
 #include "base/err.h"
 #include "node/remote/dial.h"
+
+#if CURL_AT_LEAST_VERSION(7, 80, 0)
 
 static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *address)
 {
@@ -51,12 +53,38 @@ static int on_request(void *ctx, char *peer, char *local, int peer_port, int loc
     return rc < 0 ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
 }
 
+#else
+
+static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *address)
+{
+    struct client_remote *r = ctx;
+    int fd = dial(r->url, &r->error);
+
+    (void)purpose;
+    (void)address;
+    return fd < 0 ? CURL_SOCKET_BAD : fd;
+}
+
+static int on_socket_options(void *ctx, curl_socket_t fd, curlsocktype purpose)
+{
+    (void)ctx;
+    (void)fd;
+    (void)purpose;
+    return CURL_SOCKOPT_ALREADY_CONNECTED;
+}
+
+#endif
+
 void client_remote_prepare(struct client_remote *r, CURL *curl, const char *url)
 {
     *r = (struct client_remote){ .url = url, .placeholder = -1 };
     (void)curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, "/"); /* so no DNS and no proxy */
     (void)curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, on_open_socket);
     (void)curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, r);
+#if CURL_AT_LEAST_VERSION(7, 80, 0)
     (void)curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_request);
     (void)curl_easy_setopt(curl, CURLOPT_PREREQDATA, r);
+#else
+    (void)curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, on_socket_options);
+#endif
 }

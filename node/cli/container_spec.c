@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/jansson_compat.h"
 #include "node/cli/container_network.h"
 #include "node/cli/container_options.h"
 #include "node/cli/spec_env.h"

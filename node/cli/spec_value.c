@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/jansson_compat.h"
 #include "base/time_text.h"
 #include "node/cli/spec_words.h"
 

@@ -19,6 +19,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#ifndef OPEN_TREE_CLONE /* glibc before 2.36 */
+#include <linux/mount.h>
+#endif
+
 #include "base/err.h"
 
 /* --- The link */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/utsname.h>
+#include <unistd.h>
 
 #include <uv.h>
 
@@ -13,6 +14,15 @@
 #include "node/host/host_address.h"
 
 #define ENGINE_VERSION "0.1.0"
+
+static int64_t cpu_count(void)
+{
+#if UV_VERSION_HEX >= 0x012c00 /* 1.44 */
+    return uv_available_parallelism();
+#else
+    return sysconf(_SC_NPROCESSORS_ONLN);
+#endif
+}
 
 static int describe_addresses(const struct machine_addresses *a, struct node_description *out)
 {
@@ -64,7 +74,7 @@ int description_of_machine(const struct machine_addresses *a, struct node_descri
         rc = str_set(&out->platform.architecture, machine.machine);
     if (rc == 0)
         rc = str_set(&out->platform.os, "linux");
-    out->resources.nano_cpus = (int64_t)uv_available_parallelism() * INT64_C(1000000000);
+    out->resources.nano_cpus = cpu_count() * INT64_C(1000000000);
     out->resources.memory_bytes = (int64_t)uv_get_total_memory();
     if (rc == 0)
         rc = describe_engine(out);

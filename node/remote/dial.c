@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -99,8 +100,8 @@ static void run_relay(void *ssl)
     /* Copies of the parent's other sockets would keep them open. */
     for (int other = STDERR_FILENO + 1; other < fd; other++)
         (void)close(other);
-    closefrom(fd + 1);
-    (void)fcntl(fd, F_SETFL, O_NONBLOCK); /* cannot fail for a socket */
+    (void)syscall(__NR_close_range, fd + 1, ~0U, 0); /* glibc has it only since 2.34 */
+    (void)fcntl(fd, F_SETFL, O_NONBLOCK);            /* cannot fail for a socket */
     while ((rc = relay_step(&r)) == 0) {
         struct pollfd p[] = {
             { .fd = r.tls_events == 0 ? -1 : fd, .events = (short)r.tls_events },

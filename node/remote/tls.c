@@ -16,9 +16,14 @@ const char *tls_failure(const SSL *ssl)
     ERR_clear_error();
     if (ssl != NULL && SSL_get_verify_result(ssl) != X509_V_OK)
         return X509_verify_cert_error_string(SSL_get_verify_result(ssl));
-    if (ERR_SYSTEM_ERROR(code))
+    if (ERR_GET_LIB(code) == ERR_LIB_SYS)
         return err_text(-ERR_GET_REASON(code));
     return code != 0 && text != NULL ? text : "the connection closed or timed out";
+}
+
+static int load_ca(SSL_CTX *ctx, const char *path)
+{
+    return SSL_CTX_load_verify_locations(ctx, path, NULL);
 }
 
 static int load_key(SSL_CTX *ctx, const char *path)
@@ -44,7 +49,7 @@ static int load_files(SSL_CTX *ctx, const char *dir, struct fault *why)
         const char *name;
         int (*load)(SSL_CTX *ctx, const char *path); /* 1: success */
     } files[] = {
-        { "ca.pem", SSL_CTX_load_verify_file },
+        { "ca.pem", load_ca },
         { "cert.pem", SSL_CTX_use_certificate_chain_file },
         { "key.pem", load_key },
         { "crl.pem", load_revoked },
@@ -85,8 +90,9 @@ int tls_context(const char *dir, SSL_CTX **out, struct fault *why)
 
 void tls_subject(const SSL *ssl, char out[TLS_SUBJECT_MAX])
 {
-    const X509_NAME *name = X509_get_subject_name(SSL_get0_peer_certificate(ssl));
+    X509 *peer = SSL_get_peer_certificate(ssl);
 
-    if (X509_NAME_oneline(name, out, TLS_SUBJECT_MAX) == NULL)
+    if (X509_NAME_oneline(X509_get_subject_name(peer), out, TLS_SUBJECT_MAX) == NULL)
         out[0] = '\0';
+    X509_free(peer);
 }

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <microhttpd.h>
+#include <poll.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -137,8 +138,17 @@ const char *ui_url(const struct ui_server *s)
     return s->url;
 }
 
+/* MHD_run_wait() does this since libmicrohttpd 0.9.73. */
 void ui_serve(struct ui_server *s)
 {
-    while (MHD_run_wait(s->daemon, -1) == MHD_YES) {
+    struct pollfd p = { .fd = MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
+                        .events = POLLIN };
+
+    while (MHD_run(s->daemon) == MHD_YES) {
+        MHD_UNSIGNED_LONG_LONG ms; /* IDLE_TIMEOUT_S at most */
+
+        if (poll(&p, 1, MHD_get_timeout(s->daemon, &ms) == MHD_YES ? (int)ms : -1) < 0 &&
+            errno != EINTR)
+            return;
     }
 }

@@ -250,7 +250,11 @@ int guard_bpf_load(const struct guard_identity *who, uint32_t receiver)
 {
     struct bpf_insn insns[GUARD_BPF_LEN_MAX];
     size_t count = guard_bpf_build(who, receiver, insns);
+#if defined(LIBBPF_MAJOR_VERSION) /* since 0.6 */
     int fd = bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "shoal_guard", "GPL", insns, count, NULL);
+#else
+    int fd = bpf_load_program(BPF_PROG_TYPE_SCHED_CLS, insns, count, "GPL", 0, NULL, 0);
+#endif
 
     return fd < 0 ? -errno : fd;
 }

@@ -27,7 +27,7 @@ int netlink_set_port(struct netlink *nl, uint32_t index, enum netlink_port_role 
     /* ARP and neighbour solicitations must reach the others of this host, and the data path. */
     mnl_attr_put_u8(h, IFLA_BRPORT_MCAST_FLOOD, is_container || is_uplink);
     mnl_attr_put_u8(h, IFLA_BRPORT_BCAST_FLOOD, is_container || is_uplink);
-    mnl_attr_put_u8(h, IFLA_BRPORT_LOCKED, is_container || role == NETLINK_PORT_EGRESS);
+    mnl_attr_put_u8(h, NETLINK_BRPORT_LOCKED, is_container || role == NETLINK_PORT_EGRESS);
     mnl_attr_put_u8(h, IFLA_BRPORT_ISOLATED, role == NETLINK_PORT_EGRESS);
     mnl_attr_nest_end(h, info);
     return netlink_request(nl, h);

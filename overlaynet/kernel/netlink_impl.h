@@ -10,6 +10,9 @@
 #define NETLINK_MESSAGE_ROOM 4096
 #define NETLINK_ANSWER_ROOM  32768
 
+/* IFLA_BRPORT_LOCKED, which headers before Linux 5.18 lack and such kernels ignore. */
+#define NETLINK_BRPORT_LOCKED 39
+
 struct netlink {
     struct mnl_socket *socket;
     unsigned sequence;

@@ -27,7 +27,7 @@ static int on_port_attr(const struct nlattr *a, void *ctx)
 {
     struct netlink_found *f = ctx;
 
-    if (mnl_attr_get_type(a) == IFLA_BRPORT_LOCKED)
+    if (mnl_attr_get_type(a) == NETLINK_BRPORT_LOCKED)
         f->is_unlocked = mnl_attr_get_u8(a) == 0;
     return MNL_CB_OK;
 }

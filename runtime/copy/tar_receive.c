@@ -84,6 +84,20 @@ static struct timespec mtime_of(struct archive_entry *entry)
                               .tv_nsec = archive_entry_mtime_nsec(entry) };
 }
 
+/* Never through a link. fchmodat() does the same for AT_SYMLINK_NOFOLLOW, but only since glibc 2.32. */
+static int set_mode(int dir, const char *base, mode_t mode)
+{
+    int fd = openat(dir, base, O_PATH | O_NOFOLLOW | O_CLOEXEC), rc = -ENOTSUP;
+    struct stat st;
+
+    if (fd < 0)
+        return -errno;
+    if (fstat(fd, &st) == 0 && !S_ISLNK(st.st_mode))
+        rc = chmod(path_of("/proc/self/fd/%d", fd).text, mode) < 0 ? -errno : 0;
+    close(fd);
+    return rc;
+}
+
 /* Owner before mode and capabilities, which a change of the owner clears. */
 static int set_attributes(struct receiver *r, int dir, const char *base)
 {
@@ -97,9 +111,12 @@ static int set_attributes(struct receiver *r, int dir, const char *base)
 
     if (fchownat(dir, base, uid, gid, AT_SYMLINK_NOFOLLOW) < 0)
         return -errno;
-    if (archive_entry_filetype(r->entry) != AE_IFLNK &&
-        fchmodat(dir, base, archive_entry_mode(r->entry) & 07777, AT_SYMLINK_NOFOLLOW) < 0)
-        return -errno;
+    if (archive_entry_filetype(r->entry) != AE_IFLNK) {
+        int rc = set_mode(dir, base, archive_entry_mode(r->entry) & 07777);
+
+        if (rc < 0)
+            return rc;
+    }
     (void)archive_entry_xattr_reset(r->entry); /* counts them */
     while (archive_entry_xattr_next(r->entry, &name, &value, &len) == ARCHIVE_OK) {
         if (tar_keeps_xattr(name) && lsetxattr(path.text, name, value, len, 0) < 0 &&

@@ -212,7 +212,7 @@ int file_open_in_root(int root_fd, const char *path, int flags, mode_t mode)
     if ((flags & (O_CREAT | O_TMPFILE)) == 0)
         how.mode = 0;
     do { /* -EAGAIN: something was renamed below us meanwhile */
-        fd = syscall(SYS_openat2, root_fd, path, &how, sizeof(how));
+        fd = syscall(__NR_openat2, root_fd, path, &how, sizeof(how));
     } while (fd < 0 && (errno == EAGAIN || errno == EINTR));
     return fd < 0 ? -errno : (int)fd;
 }

@@ -12,6 +12,15 @@
 
 #include "base/check.h"
 
+#ifndef MOUNT_ATTR_SIZE_VER0 /* headers before Linux 5.12 */
+struct mount_attr {
+    uint64_t attr_set, attr_clr, propagation, userns_fd;
+};
+#endif
+#ifndef SYS_mount_setattr
+#define SYS_mount_setattr 442
+#endif
+
 int mount_tree_copy(const char *path, unsigned flags)
 {
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_NODEV, .propagation = MS_PRIVATE };

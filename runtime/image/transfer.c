@@ -19,6 +19,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "runtime/image/trust.h"
 
 #define BACKOFF_MS        500
 #define BACKOFF_MS_MAX    8000
@@ -171,14 +172,9 @@ static void set_proxy(const struct transfer *t, const char *url)
 static void set_certificates(const struct transfer *t)
 {
     const struct registry_certificates *certificates = &t->r->certificates;
-    struct curl_blob roots = { .data = certificates->roots.ptr,
-                               .len = certificates->roots.len,
-                               .flags = CURL_BLOB_COPY };
 
-    if (roots.len > 0) {
-        (void)curl_easy_setopt(t->curl, CURLOPT_CAPATH, "/etc/ssl/certs"); /* the system's, too */
-        (void)curl_easy_setopt(t->curl, CURLOPT_CAINFO_BLOB, &roots);
-    }
+    if (certificates->roots.len > 0)
+        trust_add_roots(t->curl, &certificates->roots);
     if (certificates->client[0] != '\0') {
         (void)curl_easy_setopt(t->curl, CURLOPT_SSLCERT, certificates->client);
         (void)curl_easy_setopt(t->curl, CURLOPT_SSLKEY, certificates->key);

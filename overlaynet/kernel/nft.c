@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <libmnl/libmnl.h>
 #include <linux/netfilter/nfnetlink.h>
+#include <pthread.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "base/err.h"
@@ -23,6 +25,29 @@ int nft_load(const char *text, struct fault *why)
     rc = command_run(argv, text, &output, why);
     buf_deinit(&output);
     return rc;
+}
+
+static bool is_old;
+
+static void read_version(void)
+{
+    char *argv[] = { (char[]){ "nft" }, (char[]){ "--version" }, NULL };
+    struct fault ignored; /* nft_load() reports an nft that does not run */
+    struct buf output;
+
+    buf_init(&output, NFT_OUTPUT_MAX);
+    is_old = command_run(argv, NULL, &output, &ignored) == 0 &&
+             buf_append_byte(&output, '\0') == 0 &&
+             strverscmp((const char *)output.ptr, "nftables v1.0.6") < 0;
+    buf_deinit(&output);
+}
+
+bool nft_is_old(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    (void)pthread_once(&once, read_version); /* cannot fail */
+    return is_old;
 }
 
 /* --- Batches --------------------------------------------------------------------------------- */

@@ -18,6 +18,9 @@
  *   -ENOENT (no nft), ERR_INVALID (refused), ERR_TIMEOUT, errors of posix_spawn and pipe */
 NODISCARD int nft_load(const char *text, struct fault *why);
 
+/* Whether nft is older than 1.0.6, as in Ubuntu 22.04, and needs simpler rules. The first call runs it. */
+bool nft_is_old(void);
+
 /* Carries out a batch that has ended: all of it or nothing.
  *   -ENOENT (a name in it is not there), -EOPNOTSUPP (an expression that the kernel lacks), errors
  *   of the kernel and of socket(2) */

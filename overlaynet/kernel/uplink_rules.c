@@ -32,7 +32,8 @@ static int write_rules(struct uplink *u, struct buf *out)
     struct egress_rules rules = { .subnet4 = u->subnet4,
                                   .subnet6 = u->subnet6,
                                   .drops_others4 = !forwarding.for_others4,
-                                  .drops_others6 = !forwarding.for_others6 };
+                                  .drops_others6 = !forwarding.for_others6,
+                                  .is_for_old_nft = nft_is_old() };
     int rc = bridges.names == NULL ? -ENOMEM : netlink_list_links(u->nl, add_bridge, &bridges);
 
     rules.bridges = (const char(*)[OVERLAY_IFNAME_MAX])bridges.names;
@@ -45,9 +46,23 @@ static int write_rules(struct uplink *u, struct buf *out)
     return rc;
 }
 
+static int declare_maps(struct fault *why)
+{
+    struct nft_batch b;
+    int rc;
+
+    nft_batch_begin(&b, EGRESS_TABLE, NFT_TEXT_MAX);
+    egress_declare_maps(&b);
+    rc = nft_batch_end(&b);
+    if (rc == 0)
+        rc = nft_send(&b);
+    nft_batch_deinit(&b);
+    return rc < 0 ? fault_system(why, rc, "cannot create the maps of published ports") : 0;
+}
+
 int uplink_load_rules(struct uplink *u, unsigned *changes, struct fault *why)
 {
-    bool is_there = nft_has_table(EGRESS_TABLE);
+    bool is_there = u->rules.len > 0 && nft_has_table(EGRESS_TABLE);
     struct buf text;
     int rc;
 
@@ -58,9 +73,13 @@ int uplink_load_rules(struct uplink *u, unsigned *changes, struct fault *why)
         goto out;
     }
     if (!is_there || text.len != u->rules.len || memcmp(text.ptr, u->rules.ptr, text.len) != 0) {
-        rc = nft_load((const char *)text.ptr, why);
-        if (rc < 0)
+        rc = nft_is_old() ? declare_maps(why) : 0;
+        if (rc == 0)
+            rc = nft_load((const char *)text.ptr, why);
+        if (rc < 0) {
+            u->rules.len = 0; /* the table may be there without them */
             goto out;
+        }
         (*changes)++;
         buf_deinit(&u->rules);
         u->rules = text;

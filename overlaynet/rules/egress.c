@@ -38,46 +38,45 @@
     "flush table inet " EGRESS_TABLE "\n"                                      \
     "table inet " EGRESS_TABLE " {\n"
 
-#define TABLE_BODY                                                                               \
-    "  chain postrouting {\n"                                                                    \
-    "    ip saddr %s oifname != " EGRESS_BRIDGE " masquerade\n"                                  \
-    "    ip6 saddr %s oifname != " EGRESS_BRIDGE " masquerade\n"                                 \
-    "    ip saddr 127.0.0.0/8 oifname " EGRESS_BRIDGE " masquerade\n"                            \
-    "    iifname " EGRESS_BRIDGE " oifname " EGRESS_BRIDGE " masquerade\n"                       \
-    "  }\n"                                                                                      \
-    "  chain loopback {\n"                                                                       \
-    "    iifname " EGRESS_BRIDGE " ip daddr 127.0.0.0/8 drop\n"                                  \
-    "  }\n"                                                                                      \
-    "  chain forward {\n"                                                                        \
-    "    iifname " EGRESS_BRIDGE " tcp flags syn tcp option maxseg size set rt mtu\n"            \
-    "    oifname " EGRESS_BRIDGE " ct direction reply accept\n"                                  \
-    "    oifname " EGRESS_BRIDGE " ct status dnat accept\n"                                      \
-    "    oifname " EGRESS_BRIDGE " drop\n"                                                       \
-    "  }\n"                                                                                      \
-    "  chain from_outside {\n"                                                                   \
-    "    fib daddr type local dnat ip to meta l4proto . th dport map @" PORTS4 "\n"              \
-    "    fib daddr type local dnat ip6 to meta l4proto . th dport map @" PORTS6 "\n"             \
-    "  }\n"                                                                                      \
-    "  chain from_here {\n"                                                                      \
-    "    fib daddr type local dnat ip to meta l4proto . th dport map @" PORTS4 "\n"              \
-    "    ip6 daddr != ::1 fib daddr type local dnat ip6 to meta l4proto . th dport map @" PORTS6 \
-    "\n"                                                                                         \
+#define TABLE_BODY                                                                    \
+    "  chain postrouting {\n"                                                         \
+    "    ip saddr %s oifname != " EGRESS_BRIDGE " masquerade\n"                       \
+    "    ip6 saddr %s oifname != " EGRESS_BRIDGE " masquerade\n"                      \
+    "    ip saddr 127.0.0.0/8 oifname " EGRESS_BRIDGE " masquerade\n"                 \
+    "    iifname " EGRESS_BRIDGE " oifname " EGRESS_BRIDGE " masquerade\n"            \
+    "  }\n"                                                                           \
+    "  chain loopback {\n"                                                            \
+    "    iifname " EGRESS_BRIDGE " ip daddr 127.0.0.0/8 drop\n"                       \
+    "  }\n"                                                                           \
+    "  chain forward {\n"                                                             \
+    "    iifname " EGRESS_BRIDGE " tcp flags syn tcp option maxseg size set rt mtu\n" \
+    "    oifname " EGRESS_BRIDGE " ct direction reply accept\n"                       \
+    "    oifname " EGRESS_BRIDGE " ct status dnat accept\n"                           \
+    "    oifname " EGRESS_BRIDGE " drop\n"                                            \
     "  }\n"
 
+#define BOUND_MAPS                                                                  \
+    "  map " BOUND4                                                                 \
+    " { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }\n" \
+    "  map " BOUND6                                                                 \
+    " { type ipv6_addr . inet_proto . inet_service : ipv6_addr . inet_service; }\n"
+
 /* A port of 127.0.0.1 is not for neighbours that send packets to that address. */
-#define BOUND_PORTS                                                                               \
-    "  map " BOUND4                                                                               \
-    " { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }\n"               \
-    "  map " BOUND6                                                                               \
-    " { type ipv6_addr . inet_proto . inet_service : ipv6_addr . inet_service; }\n"               \
-    "  chain from_outside {\n"                                                                    \
-    "    ip daddr != 127.0.0.0/8 dnat ip to ip daddr . meta l4proto . th dport map @" BOUND4 "\n" \
-    "    dnat ip6 to ip6 daddr . meta l4proto . th dport map @" BOUND6 "\n"                       \
-    "  }\n"                                                                                       \
-    "  chain from_here {\n"                                                                       \
-    "    dnat ip to ip daddr . meta l4proto . th dport map @" BOUND4 "\n"                         \
-    "    dnat ip6 to ip6 daddr . meta l4proto . th dport map @" BOUND6 "\n"                       \
+#define BY_PORT " meta l4proto . th dport map @"
+#define PORTS(dnat4, dnat6)                                                \
+    "  chain from_outside {\n"                                             \
+    "    fib daddr type local " dnat4 BY_PORT PORTS4 "\n"                  \
+    "    fib daddr type local " dnat6 BY_PORT PORTS6 "\n"                  \
+    "    ip daddr != 127.0.0.0/8 " dnat4 " ip daddr ." BY_PORT BOUND4 "\n" \
+    "    " dnat6 " ip6 daddr ." BY_PORT BOUND6 "\n"                        \
+    "  }\n"                                                                \
+    "  chain from_here {\n"                                                \
+    "    fib daddr type local " dnat4 BY_PORT PORTS4 "\n"                  \
+    "    ip6 daddr != ::1 fib daddr type local " dnat6 BY_PORT PORTS6 "\n" \
+    "    " dnat4 " ip daddr ." BY_PORT BOUND4 "\n"                         \
+    "    " dnat6 " ip6 daddr ." BY_PORT BOUND6 "\n"                        \
     "  }\n"
+#define OLD_DNAT(family) "meta l4proto { tcp, udp, sctp } dnat " family " addr . port to"
 
 /* The host routes nothing from or to a local network, except connections to its published ports. */
 #define LOCAL_NETWORKS                   \
@@ -117,13 +116,33 @@ int egress_write_table(const struct egress_rules *r, struct buf *out)
                         ip_prefix_format(&r->subnet6, six));
 
     if (rc == 0)
-        rc = buf_append_str(out, BOUND_PORTS LOCAL_NETWORKS);
+        rc = buf_append_str(out, r->is_for_old_nft ? PORTS(OLD_DNAT("ip"), OLD_DNAT("ip6"))
+                                                   : BOUND_MAPS PORTS("dnat ip to", "dnat ip6 to"));
+    if (rc == 0)
+        rc = buf_append_str(out, LOCAL_NETWORKS);
     if (rc == 0)
         rc = write_others(r, out);
     return rc == 0 ? buf_append_str(out, "}\n") : rc;
 }
 
 /* --- Published ports ------------------------------------------------------------------------- */
+
+static void add_bound_map(struct nft_batch *b, const char *name, uint32_t type, uint32_t len)
+{
+    nft_set_add(b,
+                &(struct nft_set){ .name = name,
+                                   .key_type = type << 12 | NFT_TYPE_PROTOCOL << 6 | NFT_TYPE_PORT,
+                                   .key_len = len + 8,
+                                   .data_type = type << 6 | NFT_TYPE_PORT,
+                                   .data_len = len + 4 });
+}
+
+void egress_declare_maps(struct nft_batch *b)
+{
+    nft_table_declare(b);
+    add_bound_map(b, BOUND4, NFT_TYPE_IP4, IP4_LEN);
+    add_bound_map(b, BOUND6, NFT_TYPE_IP6, IP6_LEN);
+}
 
 void egress_flush_ports(struct nft_batch *b)
 {

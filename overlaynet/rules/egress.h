@@ -28,11 +28,15 @@ struct egress_rules {
      * to the rules. */
     const char (*bridges)[OVERLAY_IFNAME_MAX];
     size_t bridge_count;
+    bool is_for_old_nft; /* before 1.0.6; then egress_declare_maps() comes first */
 };
 
 /* Writes the table as text for nft. The maps of published ports are kept if they exist.
  *   ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int egress_write_table(const struct egress_rules *r, struct buf *out);
+
+/* The maps whose declaration nft 0.9.8 refuses: their keys have more parts than their values. */
+void egress_declare_maps(struct nft_batch *b);
 
 /* One published port of the host: an element of each of the maps, which were flushed before. */
 void egress_flush_ports(struct nft_batch *b);

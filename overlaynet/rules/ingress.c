@@ -1,5 +1,6 @@
 /* The backends of a port are spread over slots, of which a random one is taken: one rule and one
- * map for all ports of a family, whatever their number. */
+ * map for all ports of a family, whatever their number. Old versions of nft cannot have a random
+ * number in a key of several parts, and get a rule for each port. */
 #include "overlaynet/rules/ingress.h"
 
 #include <errno.h>
@@ -31,6 +32,7 @@ struct ports {
     uint8_t family;                  /* IP4_LEN or IP6_LEN */
     uint8_t taken[2][PORTS_BY_BYTE]; /* by an earlier service */
     size_t count;
+    enum ingress_form form;
 };
 
 static const struct ip_addr *addr_of(const struct ports *p, const struct backend *b)
@@ -82,6 +84,30 @@ static int write_port(struct ports *p, const struct service_group *g,
     return rc;
 }
 
+static int write_port_rule(const struct ports *p, const struct service_group *g,
+                           const struct overlay_published *port)
+{
+    bool only_here = count_backends(p, g, /*only_here=*/true) > 0, is_ip4 = p->family == IP4_LEN;
+    size_t n = MIN(count_backends(p, g, only_here), VIP_SLOTS_MIN), i = 0;
+    char text[IP_TEXT_MAX];
+    int rc;
+
+    if (n == 0)
+        return 0;
+    rc =
+        buf_printf(p->out, "    meta nfproto %s %s dport %u dnat %s to numgen random mod %zu map {",
+                   is_ip4 ? "ipv4" : "ipv6", port->protocol == PROTOCOL_TCP ? "tcp" : "udp",
+                   port->published_port, is_ip4 ? "ip" : "ip6", n);
+    LIST_EACH(it, &g->backends)
+    {
+        const struct backend *b = CONTAINER_OF(it, struct backend, link);
+
+        if (rc == 0 && i < n && takes(p, b, only_here))
+            rc = buf_printf(p->out, " %zu : %s,", i++, ip_format(addr_of(p, b), text));
+    }
+    return rc < 0 ? rc : buf_printf(p->out, " } : %u\n", port->target_port);
+}
+
 static bool take(struct ports *p, const struct overlay_published *port)
 {
     uint8_t *byte = &p->taken[port->protocol == PROTOCOL_TCP][port->published_port / 8];
@@ -106,7 +132,8 @@ static int write_ports(struct ports *p, const struct id *networks, size_t count)
 
             for (size_t k = 0; rc == 0 && k < g->port_count; k++)
                 if (take(p, &g->ports[k]))
-                    rc = write_port(p, g, &g->ports[k]);
+                    rc = p->form == INGRESS_MAPS ? write_port(p, g, &g->ports[k])
+                                                 : write_port_rule(p, g, &g->ports[k]);
         }
     }
     if (rc == 0 && p->count > 0)
@@ -139,52 +166,57 @@ static int write_interface(const struct id *network, struct buf *out)
 }
 
 #define INGRESS_CLEAR "table inet " INGRESS_TABLE "\ndelete table inet " INGRESS_TABLE "\n"
-#define TO_PORT                                                                                    \
-    "fib daddr type local dnat ip to meta l4proto . th dport . numgen random mod %d map @ports4\n" \
-    "    fib daddr type local dnat ip6 to meta l4proto . th dport . numgen random mod %d map "     \
-    "@ports6\n"
+#define SLOT_KEY      "meta l4proto . th dport . numgen random mod %d"
 
-static int write_map(const struct services_table *table, const struct id *node_id,
-                     const struct id *networks, size_t count, uint8_t family, struct buf *out)
+/* Adds the ports of one family to the chain "published". */
+static int write_family(struct ports *p, const struct id *networks, size_t count)
 {
-    struct ports p = { .table = table, .node_id = node_id, .out = out, .family = family };
-    int rc =
-        buf_printf(out,
-                   "  map ports%c {\n"
-                   "    typeof meta l4proto . th dport . numgen random mod %d"
-                   " : %s daddr . th dport\n",
-                   family == IP4_LEN ? '4' : '6', VIP_SLOTS_MIN, family == IP4_LEN ? "ip" : "ip6");
+    const char *ip = p->family == IP4_LEN ? "ip" : "ip6";
+    const char *map = p->family == IP4_LEN ? "ports4" : "ports6";
+    int rc = p->form == INGRESS_MAPS
+                 ? buf_printf(p->out, "  map %s {\n    typeof " SLOT_KEY " : %s daddr . th dport\n",
+                              map, VIP_SLOTS_MIN, ip)
+                 : buf_append_str(p->out, "  chain published {\n");
 
     if (rc == 0)
-        rc = write_ports(&p, networks, count);
-    return rc < 0 ? rc : buf_append_str(out, "  }\n");
+        rc = write_ports(p, networks, count);
+    if (rc == 0 && p->form == INGRESS_MAPS)
+        rc = buf_printf(p->out, "  }\n  chain published {\n    dnat %s to " SLOT_KEY " map @%s\n",
+                        ip, VIP_SLOTS_MIN, map);
+    return rc < 0 ? rc : buf_append_str(p->out, "  }\n");
 }
 
 int ingress_write_host(const struct services_table *table, const struct id *node_id,
-                       const struct id *networks, size_t count, struct buf *out)
+                       const struct id *networks, size_t count, enum ingress_form form,
+                       struct buf *out)
 {
+    static const uint8_t families[] = { IP4_LEN, IP6_LEN };
     int rc;
 
     if (count == 0)
         return buf_append_str(out, INGRESS_CLEAR);
     rc = buf_append_str(out, INGRESS_CLEAR "table inet " INGRESS_TABLE " {\n");
+    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(families); i++) {
+        struct ports p = {
+            .table = table, .node_id = node_id, .out = out, .family = families[i], .form = form
+        };
+
+        rc = write_family(&p, networks, count);
+    }
     if (rc == 0)
-        rc = write_map(table, node_id, networks, count, IP4_LEN, out);
-    if (rc == 0)
-        rc = write_map(table, node_id, networks, count, IP6_LEN, out);
-    if (rc == 0)
-        rc = buf_printf(out,
-                        "  chain from_outside {\n"
-                        "    type nat hook prerouting priority -101\n"
-                        "    " TO_PORT "  }\n"
-                        "  chain from_here {\n"
-                        "    type nat hook output priority -101\n"
-                        "    " TO_PORT "  }\n"
-                        "  chain source { type nat hook postrouting priority srcnat; }\n"
-                        "  chain loopback { type filter hook prerouting priority raw; }\n"
-                        "  chain to_host { type filter hook input priority filter; }\n"
-                        "  chain through_host { type filter hook forward priority filter; }\n",
-                        VIP_SLOTS_MIN, VIP_SLOTS_MIN, VIP_SLOTS_MIN, VIP_SLOTS_MIN);
+        rc = buf_append_str(out,
+                            "  chain from_outside {\n"
+                            "    type nat hook prerouting priority -101\n"
+                            "    fib daddr type local jump published\n"
+                            "  }\n"
+                            "  chain from_here {\n"
+                            "    type nat hook output priority -101\n"
+                            "    fib daddr type local jump published\n"
+                            "  }\n"
+                            "  chain source { type nat hook postrouting priority srcnat; }\n"
+                            "  chain loopback { type filter hook prerouting priority raw; }\n"
+                            "  chain to_host { type filter hook input priority filter; }\n"
+                            "  chain through_host { type filter hook forward priority filter; }\n");
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = write_interface(&networks[i], out);
     return rc < 0 ? rc : buf_append_str(out, "}\n");

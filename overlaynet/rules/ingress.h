@@ -39,10 +39,16 @@ struct ingress_gateway {
  * unused. */
 uint32_t ingress_mark(const struct ip_addr *gateway4);
 
+enum ingress_form {
+    INGRESS_MAPS,  /* one lookup, however many ports there are */
+    INGRESS_RULES, /* a rule for each port, for nft before 1.0.6 */
+};
+
 /* Appends the host's rules: a table that replaces the one before. `networks` are those with
  * published ports. ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int ingress_write_host(const struct services_table *table, const struct id *node_id,
-                                 const struct id *networks, size_t count, struct buf *out);
+                                 const struct id *networks, size_t count, enum ingress_form form,
+                                 struct buf *out);
 
 /* An IPv6 backend of a published port. The host's interface has no link-local address (no rule would let
  * it pass), so the kernel has none to ask for neighbours from on behalf of a client: it is told

@@ -169,10 +169,15 @@ void nft_table_remove(struct nft_batch *b, const char *table)
     name_table(b, NFT_MSG_DELTABLE, 0, table);
 }
 
+void nft_table_declare(struct nft_batch *b)
+{
+    name_table(b, NFT_MSG_NEWTABLE, NLM_F_CREATE, b->table);
+}
+
 void nft_table_replace(struct nft_batch *b)
 {
     nft_table_remove(b, b->table);
-    name_table(b, NFT_MSG_NEWTABLE, NLM_F_CREATE, b->table);
+    nft_table_declare(b);
 }
 
 void nft_set_add(struct nft_batch *b, const struct nft_set *set)

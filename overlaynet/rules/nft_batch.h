@@ -39,12 +39,19 @@ void nft_batch_begin(struct nft_batch *b, const char *table, size_t limit);
 NODISCARD int nft_batch_end(struct nft_batch *b); /* ERR_TOO_LARGE, -ENOMEM */
 void nft_batch_deinit(struct nft_batch *b);
 
+void nft_table_declare(struct nft_batch *b); /* unless it exists */
 void nft_table_replace(struct nft_batch *b); /* an empty one, whatever was there */
 /* No table of that name, whether there was one or not. */
 void nft_table_remove(struct nft_batch *b, const char *table);
 
 /* Types as nft(8) numbers them, so that it can list the rules. */
-enum nft_type { NFT_TYPE_INTEGER = 4, NFT_TYPE_IP4 = 7, NFT_TYPE_IP6 = 8 };
+enum nft_type {
+    NFT_TYPE_INTEGER = 4,
+    NFT_TYPE_IP4 = 7,
+    NFT_TYPE_IP6 = 8,
+    NFT_TYPE_PROTOCOL = 12,
+    NFT_TYPE_PORT = 13,
+};
 
 struct nft_set {
     const char *name;

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "overlaynet/control/overlay_impl.h"
+#include "overlaynet/kernel/nft.h"
 #include "overlaynet/services/services_impl.h"
 
 /* Of everything that the worker applies: the rules, and what belongs to them. */
@@ -190,7 +191,8 @@ int services_write_host(struct rule_target *target, struct rules_op *op)
         if (!ip_is_none(&gateway->ip6))
             of_ip6[count6++] = net->id;
     }
-    rc = ingress_write_host(&s->table, &s->cfg.node_id, op->networks, count, &op->rules);
+    rc = ingress_write_host(&s->table, &s->cfg.node_id, op->networks, count,
+                            nft_is_old() ? INGRESS_RULES : INGRESS_MAPS, &op->rules);
     if (rc == 0)
         rc = ingress_neighbours(&s->table, of_ip6, count6, &op->neighbours,
                                 &op->host.neighbour_count);

@@ -53,7 +53,7 @@ static void write_host(const char *node)
     const struct id network = services_id("blue"), id = services_id(node);
 
     buf_clear(&text);
-    assert_int_equal(ingress_write_host(&table, &id, &network, 1, &text), 0);
+    assert_int_equal(ingress_write_host(&table, &id, &network, 1, INGRESS_MAPS, &text), 0);
     assert_int_equal(buf_append_byte(&text, '\0'), 0);
 }
 
@@ -118,7 +118,7 @@ TEST(test_without_ingress_networks_the_host_has_no_table)
 {
     const struct id node = services_id("near");
 
-    assert_int_equal(ingress_write_host(&table, &node, NULL, 0, &text), 0);
+    assert_int_equal(ingress_write_host(&table, &node, NULL, 0, INGRESS_MAPS, &text), 0);
     assert_int_equal(buf_append_byte(&text, '\0'), 0);
     assert_int_equal(count_of("{"), 0);
     assert_int_equal(count_of("delete table inet shoal_ingress"), 1);
@@ -184,11 +184,7 @@ TEST(test_ip6_backends_of_published_ports_are_neighbours)
     free(all);
 }
 
-#define TO_PORTS                                                                               \
-    "    fib daddr type local dnat ip to meta l4proto . th dport . numgen random mod 16 map "  \
-    "@ports4\n"                                                                                \
-    "    fib daddr type local dnat ip6 to meta l4proto . th dport . numgen random mod 16 map " \
-    "@ports6\n"
+#define TO_PORTS "    fib daddr type local jump published\n"
 
 /* The whole text, so that a change of it is seen as one. */
 TEST(test_the_table_of_the_host)
@@ -200,8 +196,14 @@ TEST(test_the_table_of_the_host)
         "  map ports4 {\n"
         "    typeof meta l4proto . th dport . numgen random mod 16 : ip daddr . th dport\n"
         "  }\n"
+        "  chain published {\n"
+        "    dnat ip to meta l4proto . th dport . numgen random mod 16 map @ports4\n"
+        "  }\n"
         "  map ports6 {\n"
         "    typeof meta l4proto . th dport . numgen random mod 16 : ip6 daddr . th dport\n"
+        "  }\n"
+        "  chain published {\n"
+        "    dnat ip6 to meta l4proto . th dport . numgen random mod 16 map @ports6\n"
         "  }\n"
         "  chain from_outside {\n"
         "    type nat hook prerouting priority -101\n" TO_PORTS "  }\n"

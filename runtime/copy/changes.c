@@ -67,13 +67,20 @@ static int find_deleted(struct search *s, const char *dir)
     return rc;
 }
 
+/* Mounts hide them in every container, but crun 0.17 copies them to the writable layer. */
+static bool is_mount_point(const char *path)
+{
+    return strcmp(path, "/etc/hostname") == 0 || strcmp(path, "/etc/hosts") == 0 ||
+           strcmp(path, "/etc/resolv.conf") == 0;
+}
+
 static int compare(void *arg, const struct walk_entry *e)
 {
     struct search *s = arg;
     bool is_whiteout = S_ISCHR(e->st.st_mode) && e->st.st_rdev == 0;
     int rc = 0;
 
-    if (e->path[0] != '\0' && !is_whiteout)
+    if (e->path[0] != '\0' && !is_whiteout && !is_mount_point(e->path))
         rc = note(s, e->path, exists(s->trees->image_fd, e->path) ? FILE_MODIFIED : FILE_ADDED);
     return rc == 0 && S_ISDIR(e->st.st_mode) ? find_deleted(s, e->path) : rc;
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "runtime/spec/seccomp_profile.h"
 
 struct spec_host facts_find(void)
@@ -17,6 +18,11 @@ struct spec_host facts_find(void)
     CHECK(uname(&system) == 0);
     CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
     host.kernel_version = seccomp_kernel_version(system.release);
+    if (host.kernel_version < seccomp_kernel_version("5.12")) /* mount_setattr(2) */
+        log_warn("runtime",
+                 "Linux %s is not supported: copying files and read-only mounts may fail; install "
+                 "5.12 or newer",
+                 system.release);
     host.open_files_max = (int64_t)MIN(files.rlim_max, INT64_MAX);
     if (access("/sys/devices/system/cpu/cpu0/thermal_throttle", F_OK) == 0)
         host.thermal_cpu_count = (unsigned)sysconf(_SC_NPROCESSORS_CONF);

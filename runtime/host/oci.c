@@ -85,6 +85,11 @@ static void read_version_and_copy(struct oci *oci)
     oci->can_read_only_deep = oci->is_crun ? strverscmp(oci->version, "crun 1.4") >= 0
                                            : strncmp(oci->version, "runc", 4) == 0 &&
                                                  strverscmp(oci->version, "runc 1.1") >= 0;
+    if (!oci->can_read_only_deep)
+        log_warn("runtime",
+                 "with %s, mounts below a read-only bind mount stay writable; use crun 1.4, runc "
+                 "1.1 or newer",
+                 oci->version);
 }
 
 int oci_init(struct oci *oci, const char *runtime, const char *conmon, const char *run_dir,

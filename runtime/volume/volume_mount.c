@@ -94,6 +94,16 @@ static int add_address(const char *words, const char *device, struct path *out, 
 
 /* --- Mounting */
 
+/* After EACCES, mount(8) tries again read-only and reports only that. */
+static int explain(const char *output, struct fault *f)
+{
+    if (strstr(output, ": cannot mount ") != NULL && strstr(output, " read-only.") != NULL)
+        return fault_set(f, ERR_INVALID,
+                         "cannot mount it: permission denied; check the user name and password, "
+                         "and that the server admits this host");
+    return fault_set(f, ERR_INVALID, "%.400s", output);
+}
+
 static int run_mount(const char *const *argv, struct fault *f)
 {
     struct buf output;
@@ -106,7 +116,7 @@ static int run_mount(const char *const *argv, struct fault *f)
     if (rc < 0)
         fault_system(f, rc, "mount");
     else if (status != 0)
-        rc = fault_set(f, ERR_INVALID, "%.400s", (const char *)output.ptr);
+        rc = explain((const char *)output.ptr, f);
     buf_deinit(&output);
     return rc;
 }

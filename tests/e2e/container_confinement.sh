@@ -35,6 +35,13 @@ expect_running 1 app 1
 inspected "$(docker ps -q)" '.HostConfig.SecurityOpt == ["apparmor=unconfined"] and .AppArmorProfile == ""'
 prints '' find "/proc/$(cat "$(find "$WORK/1/run" -name conmon.pid)")/fd" -lname '*.mdb'
 
+say "-- a kernel that is too old is named"
+expect_exit 1 grep 'Linux .* is not supported' "$WORK/1/log"
+printf '#!/bin/sh\nexec setarch --uname-2.6 "%s" "$@"\n' "$SHOAL" | install /dev/stdin "$WORK/on-old-kernel"
+SHOAL=$WORK/on-old-kernel daemon_restart TERM
+within 30 grep 'Linux 2\.6.* is not supported.* install 5.12' "$WORK/1/log" || fail "no warning"
+daemon_restart TERM
+
 say "-- the default AppArmor profile"
 parser=$(command -v apparmor_parser) || { say "skipped: apparmor is not installed"; exit 0; }
 if ! grep -qs Y /sys/module/apparmor/parameters/enabled; then

@@ -17,6 +17,10 @@ story() {
     local bind=type=bind,src=$WORK/dir,dst=/m
     expect_error 'Read-only' once -v "$WORK/single:/etc/single:ro" web:1 sh -c 'cat /etc/single; : >/etc/single'
     expect_output single
+    if [ $# = 0 ] && crun --version | grep -qE '^crun version (0|1\.[0-3])\b'; then
+        expect_exit 0 grep 'stay writable; use crun 1.4' "$WORK/1/log"
+        return
+    fi
     expect_error 'Read-only' once --mount "$bind,ro" web:1 sh -c ': >/m/below/inner'
     client_is_recent || { say "skipped: this docker client does not have bind-recursive"; return; }
     expect_error 'Read-only' once --mount "$bind,ro,bind-recursive=readonly,bind-propagation=rprivate" web:1 sh -c ': >/m/below/inner'

@@ -2,7 +2,7 @@
 # What `./dev install` lays down: a program that runs, manual pages that know every option of the
 # daemon and none besides, and units that name the installed program.
 set -euo pipefail
-: "${SHOAL_BUILD:?}"
+: "${SHOAL_BUILD:?}" "${SHOAL_SOURCE:?}"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
@@ -22,6 +22,18 @@ echo "--help" >>"$work/said"
 sort -uo "$work/said" "$work/said"
 sed 's/\\-/-/g' "$work/usr/share/man/man8/shoal-daemon.8" | options_of >"$work/documented"
 diff "$work/said" "$work/documented" || fail "shoal-daemon(8) and shoal daemon --help differ"
+
+for port in 2377/tcp 7946/udp 7947/udp 4789/udp; do
+    grep -q $port "$work/usr/share/man/man8/shoal-daemon.8" || fail "shoal-daemon(8) does not name $port"
+done
+
+# `./dev install` where dnf is the only package manager, and fails.
+if [ "$(id -u)" = 0 ]; then
+    printf '#!/bin/sh\necho "dnf $*"\nexit 1\n' | install -D /dev/stdin "$work/bin/dnf"
+    ln -s "$(command -v dirname)" "$(command -v id)" "$work/bin"
+    said=$(PATH=$work/bin "$SHOAL_SOURCE/dev" install 2>&1) && fail "installed without packages"
+    [[ $said == 'dnf install -y '*libuv-devel*'EPEL and CRB'* ]] || fail "with dnf: $said"
+fi
 
 page=$work/usr/share/man/man1/shoal.1
 "$work/usr/bin/shoal" help | awk '/^  [a-z]/ { print }' | sed -E 's/^  (.*[^ ])  +.*/\1/' |

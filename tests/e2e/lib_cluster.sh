@@ -241,6 +241,7 @@ make_image() { # [PROGRAM..]
             cp "$library" "$root$library"
         done
     done
+    cp --parents /lib/*/libnss_{dns,files}.so.2 "$root" 2>/dev/null || true # glibc before 2.34 loads them
     echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
     echo 'root:x:0:0:root:/:/bin/sh' >"$root/etc/passwd"
     tar -C "$root" -cf "$WORK/image.tar" .

@@ -46,9 +46,12 @@ set_tag live "$(version one)"
 expect_exit 0 shoal 1 service create --name app --mode global --stop-grace-period 0s --update-monitor 1ms "$REGISTRY/app:live" sleep 1d
 set_tag live "$(version two)"
 expect_exit 0 shoal 1 service update --image "$REGISTRY/app:live" app
+expect_exit 0 d pull "$REGISTRY/app:live"
 set_tag live "$(version three)"
 set_availability 2 active
 expect_everywhere two 2
+expect_exit 0 api 1 GET "/distribution/$REGISTRY/app:live/json" # what the stock client pins
+expect_json ".Descriptor.digest == \"$(cat "$LAYOUT/tags/live")\""
 expect_exit 0 d pull "$REGISTRY/app:live"
 expect_match "Digest: $(cat "$LAYOUT/tags/live")"
 

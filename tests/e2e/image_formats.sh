@@ -43,6 +43,10 @@ expect_content 1 "$REGISTRY/app:narrow" narrow
 set_tag foreign "$(add_index "$(version foreign s390x)")"
 expect_error "has no manifest for linux/$ARCH" d pull "$REGISTRY/app:foreign"
 
+say "-- the index counts where the image's config names another platform"
+set_tag mislabelled "$(add_index "$(version mislabelled s390x | jq -c ".platform.architecture = \"$ARCH\"")")"
+expect_content 1 "$REGISTRY/app:mislabelled" mislabelled
+
 say "-- a nested index next to a sha512 entry, from the registry and from a node"
 sha512=$(jq -c --arg d "sha512:$(sha512sum </dev/null | cut -c -128)" '.digest = $d' <<<"$native")
 set_tag nested "$(add_index "$sha512" "$(version foreign s390x)" "$(add_index "$(version nested)")")"

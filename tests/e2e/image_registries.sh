@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ./lib_cluster.sh
 
-need jq docker docker-registry skopeo openssl perl
+need jq docker docker-registry skopeo openssl perl socat
 export DOCKER_CONFIG=$WORK/docker-config
 REGISTRY=$(address 100):5000 PRIVATE=$(address 100):5443 MIRROR=$(address 100):5001 BUSY=$(address 100):5002
 docker_on() { local i=$1; shift; DOCKER_HOST="unix://$WORK/$i/run/shoal.sock" docker "$@"; }
@@ -54,6 +54,11 @@ expect_exit 0 d pull "$PRIVATE/team/web:1"
 expect_match 'Status: Downloaded newer image'
 expect_exit 0 d pull "$PRIVATE/team/web:1"
 expect_match 'Status: Image is up to date'
+
+say "-- TLS on loopback needs no configuration"
+host 1 socat TCP-LISTEN:5000,bind=127.0.0.1,fork "TCP:$PRIVATE" </dev/null >/dev/null 2>&1 &
+within 30 host 1 curl -sk https://127.0.0.1:5000/v2/ || fail "socat does not start"
+expect_exit 0 d pull 127.0.0.1:5000/team/web:1
 
 say "-- a mirror of Docker Hub"
 expect_exit 0 d pull mirrored:1

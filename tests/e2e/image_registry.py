@@ -7,7 +7,7 @@ The repository's name selects a behaviour:
     tokens   wants bearer tokens, and the first one expires after one use
     closed   refuses every token
     slow     sends nothing of a large blob for 32 s, like a cache that fetches it first
-    busy     answers its first request with a rate limit that has a date
+    busy     answers its first request with a rate limit that has a date, and refuses clients that return early
 """
 import email.utils
 import http.server
@@ -19,7 +19,7 @@ import time
 import urllib.parse
 
 ADDRESS, PORT, LAYOUT = sys.argv[1], int(sys.argv[2]), pathlib.Path(sys.argv[3])
-serials, busy_requests, valid = itertools.count(), itertools.count(), set()
+serials, valid = itertools.count(), set()
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -55,8 +55,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         name, _, item = path.split("/")[-3:]
         if name == "closed" or (name == "tokens" and not self.has_token()):
             return self.refuse(401, "token expired", ("WWW-Authenticate", f'Bearer realm="http://{ADDRESS}:{PORT}/token"'))
-        if name == "busy" and next(busy_requests) == 0:
-            return self.refuse(429, "come back later", ("Retry-After", email.utils.formatdate(time.time() + 9, usegmt=True)))
+        if name == "busy" and not self.server.busy_until:
+            self.server.busy_until = time.time() + 9
+            return self.refuse(429, "come back later", ("Retry-After", email.utils.formatdate(self.server.busy_until, usegmt=True)))
+        if name == "busy" and time.time() < self.server.busy_until - 2:  # dates are in whole seconds
+            return self.refuse(403, "too early")
         try:
             digest = item if ":" in item else (LAYOUT / "tags" / item).read_text().strip()
             body = (LAYOUT / "blobs" / digest.replace(":", "/")).read_bytes()
@@ -68,6 +71,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Server(http.server.ThreadingHTTPServer):
+    busy_until = 0
+
     def server_bind(self):  # without looking up its own name
         self.socket.bind(self.server_address)
 

@@ -77,8 +77,13 @@ TEST(test_a_seccomp_rule_applies_when_its_conditions_hold)
 TEST(test_the_config_has_what_the_host_calls_for)
 {
     static const char *const expected[] = {
-        "\"apparmorProfile\":\"strict\"", "/cpu1/thermal_throttle",
-        "\"soft\":1024,\"hard\":524288",  "\"statmount\"",
+        "\"apparmorProfile\":\"strict\"",
+        "/cpu1/thermal_throttle",
+        "\"soft\":1024,\"hard\":524288",
+        "\"statmount\"",
+        "\"listmount\"",
+        "\"getxattrat\"",
+        "\"uretprobe\"",
         "\"-9223372036854775808\"",
     };
     static const struct image_config image;

@@ -10,8 +10,8 @@ set -euo pipefail
 dir=$1
 base=$dir/base
 KERNEL=${KERNEL:-linux-image-cloud-amd64}
-SYSTEM_PACKAGES="systemd-sysv dbus udev kmod iproute2 procps man-db"
-TEST_PACKAGES="busybox-static curl"
+SYSTEM_PACKAGES="apparmor systemd-sysv dbus udev kmod iproute2 procps man-db"
+TEST_PACKAGES="busybox-static curl nfs-kernel-server samba"
 policy="$KERNEL $SYSTEM_PACKAGES $TEST_PACKAGES $RUN_PACKAGES"
 
 mirror() {
@@ -53,6 +53,7 @@ make_base() {
 make_shell() {
     cat >"$base/usr/local/sbin/vm-shell" <<'SHELL'
 #!/bin/bash
+until [ -e /dev/virtio-ports/shell ]; do sleep 2; done # udev may be slow
 exec 3<>/dev/virtio-ports/shell
 while read -r number command <&3; do
     output=$(base64 -d <<<"$command" | timeout -k 5 600 bash 2>&1 3>&-)
@@ -63,6 +64,7 @@ SHELL
     cat >"$base/etc/systemd/system/vm-shell.service" <<'UNIT'
 [Unit]
 Description=Commands of the test outside
+StartLimitIntervalSec=0
 
 [Service]
 ExecStart=/usr/local/sbin/vm-shell
@@ -80,6 +82,7 @@ configure() {
     : >"$base/etc/machine-id" # each machine makes one of its own
     echo '/dev/vda / ext4 defaults 0 1' >"$base/etc/fstab"
     echo shoal >"$base/etc/hostname"
+    echo '127.0.0.1 localhost h1 h2 h3' >"$base/etc/hosts"
     rm -f "$base/etc/resolv.conf"
     echo 'nameserver 10.99.0.254' >"$base/etc/resolv.conf"
     for i in 1 2 3; do
@@ -88,6 +91,7 @@ configure() {
     done
     make_shell
     chroot "$base" systemctl enable -q vm-shell systemd-networkd systemd-networkd-wait-online
+    chroot "$base" systemctl disable -q nfs-server nfs-client.target rpcbind.{service,socket} smbd nmbd samba-ad-dc # cases start them
 }
 
 # A root file system with a shell and a web server, as people would make one.

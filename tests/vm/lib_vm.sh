@@ -14,7 +14,8 @@ MEMORY=${MEMORY:-768}
 if [ -w /dev/kvm ] && grep -qE '^flags.* (vmx|svm) ' /proc/cpuinfo; then
     ACCELERATE=(-accel kvm -cpu host) SLOW=${SLOW:-1}
 else
-    ACCELERATE=(-accel "tcg,thread=multi" -cpu max) SLOW=${SLOW:-6}
+    # An old processor: it has AES, and little else that is slow to emulate.
+    ACCELERATE=(-accel "tcg,thread=multi" -cpu Westmere) SLOW=${SLOW:-6}
 fi
 
 say() { printf '%s\n' "$*"; }
@@ -43,7 +44,7 @@ vms_up() {
 vm_start() { # I [KERNEL ARGUMENT..]
     local i=$1 kernel
     shift
-    kernel="root=/dev/vda rw console=ttyS0 quiet systemd.show_status=0 systemd.hostname=h$i $*"
+    kernel="root=/dev/vda rw console=ttyS0 quiet mitigations=off systemd.show_status=0 systemd.hostname=h$i $*"
     [ -e "$WORK/$i.disk" ] || cp --sparse=always "$IMAGE/disk" "$WORK/$i.disk"
     rm -f "$WORK/$i.in" "$WORK/$i.out"
     mkfifo "$WORK/$i.in" "$WORK/$i.out"

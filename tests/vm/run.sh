@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./dev vm [v2|v1|hybrid|cluster]..: Shoal on stock Debian 12 with its own kernel and systemd, in
+# ./dev vm [v2|v1|hybrid|standalone|cluster]..: Shoal on stock Debian 12 with its own kernel and systemd, in
 # virtual machines; all parts unless some are named. MEMORY (768) MB for each; KERNEL is another
 # package of the kernel than linux-image-cloud-amd64; KEEP=1 keeps consoles and disks; SLOW=20 waits
 # so many times as long as a quick machine needs (1 with KVM, else 6), for one that is busy besides;
@@ -11,15 +11,16 @@ cd "$(dirname "$0")" || exit 1
 WORK=$(mktemp -d /tmp/shoal-vm.XXXXXX)
 . ./lib_vm.sh
 . ./machine.sh
+. ./standalone.sh
 . ./cluster.sh
 
 for part in "$@"; do
     case $part in
-    v2 | v1 | hybrid | cluster) ;;
-    *) echo "usage: ./dev vm [v2|v1|hybrid|cluster].." >&2; exit 2 ;;
+    v2 | v1 | hybrid | standalone | cluster) ;;
+    *) echo "usage: ./dev vm [v2|v1|hybrid|standalone|cluster].." >&2; exit 2 ;;
     esac
 done
-[ $# -gt 0 ] || set -- v2 v1 hybrid cluster
+[ $# -gt 0 ] || set -- v2 v1 hybrid standalone cluster
 
 end() {
     trap '' INT TERM HUP EXIT
@@ -36,6 +37,7 @@ for part in "$@"; do
     v2) machine v2 ;;
     v1) machine v1 systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=1 ;;
     hybrid) machine hybrid systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=0 ;;
+    standalone) standalone ;;
     cluster) cluster ;;
     esac
 done

@@ -244,7 +244,7 @@ shoal_library(node DIR node
   LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim
-  USES base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity
+  USES node_host base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity
        node_cluster node_manager node_agent node_peer node)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 

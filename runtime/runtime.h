@@ -76,14 +76,18 @@ struct container_info {
     bool oom_killed;           /* the kernel killed one of its processes because memory ran out */
     const char *error; /* why the last start failed, or why the exit status is unknown; else "" */
     wall_ns created, started, finished; /* 0 = not yet */
+
+    enum container_health readiness; /* as `health`, by spec->readiness_check */
+    const char *readiness_output;
 };
 
 enum container_event_kind {
     CONTAINER_EVENT_FOUND, /* by runtime_open: it existed before; info has its state */
     CONTAINER_EVENT_CREATED,
     CONTAINER_EVENT_STARTED,
-    CONTAINER_EVENT_EXITED, /* exactly once per start, also if it exited while no daemon ran */
-    CONTAINER_EVENT_HEALTH, /* info->health changed */
+    CONTAINER_EVENT_EXITED,    /* exactly once per start, also if it exited while no daemon ran */
+    CONTAINER_EVENT_HEALTH,    /* info->health changed */
+    CONTAINER_EVENT_READINESS, /* info->readiness changed */
     CONTAINER_EVENT_PAUSED,
     CONTAINER_EVENT_UNPAUSED,
     CONTAINER_EVENT_REMOVED, /* the last event of an id */
@@ -160,8 +164,9 @@ void runtime_container_pause(struct runtime *rt, const char *id, runtime_done do
 void runtime_container_unpause(struct runtime *rt, const char *id, runtime_done done, void *owner);
 
 /* Before the host shuts down. Refuses new starts (ERR_UNAVAILABLE) and stops all containers in
- * parallel, each with its own stop signal and grace period. Containers that cannot be stopped are
- * logged; `done` gets no error. Call it at most once, and runtime_close() next. */
+ * parallel, those with a lower spec->stop_round first, each with its own stop signal and grace
+ * period. Containers that cannot be stopped are logged; `done` gets no error. Call it at most once,
+ * and runtime_close() next. */
 void runtime_shut_down(struct runtime *rt, runtime_done done, void *owner);
 
 /* Moves this process to the control group of the containers' monitors: like them it outlives the

@@ -137,8 +137,4 @@ NODISCARD int container_create_access(struct runtime *rt, const struct create_ho
 NODISCARD int container_create_mounts(struct container_create *msg, struct container_spec *spec,
                                       struct fault *err);
 
-/* Adds the volumes and binds of another container, where `spec` has no mount yet.  -ENOMEM */
-NODISCARD int container_mounts_from(const struct container_info *info, bool read_only,
-                                    struct container_spec *spec);
-
 #endif /* NODE_API_CONTAINER_CREATE_H */

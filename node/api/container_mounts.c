@@ -1,5 +1,4 @@
-/* node/api/container_mounts.c - Mounts of a new container: Binds, Mounts, Tmpfs, Volumes and those of
- * other containers. */
+/* node/api/container_mounts.c - Mounts of a new container: Binds, Mounts, Tmpfs and Volumes. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,6 +6,7 @@
 #include "base/err.h"
 #include "node/api/container_create.h"
 #include "runtime/spec/names.h"
+#include "runtime/spec/shared_mounts.h"
 
 static const char *text_of(const char *s)
 {
@@ -21,21 +21,6 @@ static int set_mount(struct container_mount *m, const char *source, const char *
         return rc;
     m->kind = source[0] == '/' ? CONTAINER_MOUNT_BIND : CONTAINER_MOUNT_VOLUME;
     return str_set(&m->target, target);
-}
-
-/* In any spelling of the path; NULL: none. */
-static struct container_mount *mount_at(const struct container_spec *spec, const char *target)
-{
-    char wanted[NORMAL_PATH_MAX], path[NORMAL_PATH_MAX];
-
-    if (!path_normalize(target, PATH_REFUSE_PARENTS, wanted))
-        return NULL;
-    for (size_t i = 0; i < spec->mounts.count; i++) {
-        if (path_normalize(text_of(spec->mounts.items[i].target), PATH_REFUSE_PARENTS, path) &&
-            strcmp(path, wanted) == 0)
-            return &spec->mounts.items[i];
-    }
-    return NULL;
 }
 
 /* --- Binds: "/target", "source:/target", "source:/target:ro,rshared" */
@@ -177,49 +162,8 @@ int container_create_mounts(struct container_create *msg, struct container_spec 
     for (size_t i = 0; rc == 0 && i < h->tmpfs.count; i++)
         rc = add_tmpfs(spec, &h->tmpfs.items[i]);
     for (size_t i = 0; rc == 0 && i < msg->volumes.count; i++) {
-        if (mount_at(spec, msg->volumes.items[i].key) == NULL)
+        if (container_mount_at(spec, msg->volumes.items[i].key) == NULL)
             rc = set_mount(LIST_ADD(&spec->mounts), "", msg->volumes.items[i].key);
-    }
-    return rc;
-}
-
-/* --- Mounts of another container. Those of the new one's own come first, except "-v /path", which asks
- * only that there is a volume. */
-
-static int inherit(const struct container_mount *from, const struct container_info *info,
-                   bool read_only, struct container_spec *spec)
-{
-    struct container_mount *m = mount_at(spec, from->target);
-    int rc;
-
-    if (m == NULL)
-        m = LIST_ADD(&spec->mounts);
-    else if (m->kind == CONTAINER_MOUNT_VOLUME && m->source == NULL && m->origin == ORIGIN_SHORT)
-        fields_deinit(&container_mount_type, m);
-    else
-        return 0;
-    rc = m == NULL ? -ENOMEM : fields_copy(&container_mount_type, from, m);
-    if (rc < 0)
-        return rc;
-    m->origin = ORIGIN_INHERITED;
-    m->read_only |= read_only;
-    return m->source != NULL ? 0 : str_set(&m->source, str_map_get(info->volumes, m->target));
-}
-
-int container_mounts_from(const struct container_info *info, bool read_only,
-                          struct container_spec *spec)
-{
-    int rc = 0;
-
-    for (size_t i = 0; rc == 0 && i < info->spec->mounts.count; i++) {
-        if (info->spec->mounts.items[i].kind != CONTAINER_MOUNT_TMPFS)
-            rc = inherit(&info->spec->mounts.items[i], info, read_only, spec);
-    }
-    for (size_t i = 0; rc == 0 && i < info->volumes->count; i++) { /* of its image */
-        const struct container_mount m = { .kind = CONTAINER_MOUNT_VOLUME,
-                                           .target = info->volumes->items[i].key };
-
-        rc = inherit(&m, info, read_only, spec);
     }
     return rc;
 }

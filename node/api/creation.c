@@ -12,6 +12,7 @@
 #include "node/api/standalone.h"
 #include "node/local/local.h"
 #include "node/local/ports.h"
+#include "runtime/spec/shared_mounts.h"
 
 struct creation {
     char id[CONTAINER_ID_LEN_MAX + 1];
@@ -53,7 +54,7 @@ static int take_volumes_from(struct runtime *rt, const struct str_list *names,
         if (strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0)
             return fault_set(err, ERR_INVALID,
                              "HostConfig.VolumesFrom: '%.64s': mode must be ro or rw", text);
-        rc = container_mounts_from(info, strcmp(mode, "ro") == 0, spec);
+        rc = container_mounts_from(info->spec, info->volumes, strcmp(mode, "ro") == 0, spec);
         if (rc < 0)
             return fault_set(err, rc, "out of memory");
     }

@@ -148,6 +148,7 @@ void container_refresh(struct container *c)
     i->started = s->started;
     i->finished = s->finished;
     i->health_output = c->health_output;
+    i->readiness_output = c->readiness_output;
 }
 
 void container_emit(struct container *c, enum container_event_kind kind)

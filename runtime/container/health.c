@@ -1,4 +1,4 @@
-/* Health checks. One timer per container; a check is an exec whose exit status decides.
+/* Health and readiness checks. One timer for each; a check is an exec whose exit status decides.
  *
  *     starting --ok--> healthy <--ok / `retries` failures--> unhealthy
  *
@@ -10,10 +10,19 @@
 #include "base/err.h"
 #include "runtime/container/stream.h"
 
+/* Where the results of a check go. Points into the container. */
+struct results {
+    enum container_health *state;
+    char *output;
+    enum container_event_kind event;
+};
+
 struct health {
     struct container *container; /* NULL: it has exited, but a check is still running */
     struct runtime *rt;
     struct spec_health check;
+    struct results results;
+    uint32_t failures; /* in a row */
     uv_timer_t timer;
     struct runtime_stream *running;
     bool closed;
@@ -37,36 +46,34 @@ static void on_timer(uv_timer_t *timer);
 
 static void schedule(struct health *h)
 {
-    bool eager = in_start_period(h) && h->container->info.health == HEALTH_STARTING;
+    bool eager = in_start_period(h) && *h->results.state == HEALTH_STARTING;
     uint64_t ns =
         eager ? MIN(h->check.start_interval_ns, h->check.interval_ns) : h->check.interval_ns;
 
     (void)uv_timer_start(&h->timer, on_timer, MAX(ns / NS_PER_MS, 1), 0); /* it has a callback */
 }
 
-static void set_health(struct container *c, enum container_health health)
+static void set_state(struct health *h, enum container_health state)
 {
-    if (c->info.health == health)
+    if (*h->results.state == state)
         return;
-    c->info.health = health;
-    container_emit(c, CONTAINER_EVENT_HEALTH);
+    *h->results.state = state;
+    container_emit(h->container, h->results.event);
 }
 
 static void take_result(struct health *h, bool ok)
 {
-    struct container *c = h->container;
-
-    memcpy(c->health_output, h->output, h->output_len);
-    c->health_output[h->output_len] = '\0';
-    if (ok) {
-        c->info.failing_streak = 0;
-        set_health(c, HEALTH_HEALTHY);
+    memcpy(h->results.output, h->output, h->output_len);
+    h->results.output[h->output_len] = '\0';
+    if (!ok && *h->results.state == HEALTH_STARTING && in_start_period(h))
         return;
-    }
-    if (c->info.health == HEALTH_STARTING && in_start_period(h))
-        return;
-    if (++c->info.failing_streak >= h->check.retries)
-        set_health(c, HEALTH_UNHEALTHY);
+    h->failures = ok ? 0 : h->failures + 1;
+    if (h == h->container->health)
+        h->container->info.failing_streak = h->failures;
+    if (ok)
+        set_state(h, HEALTH_HEALTHY);
+    else if (h->failures >= h->check.retries)
+        set_state(h, HEALTH_UNHEALTHY);
 }
 
 static void on_output(void *owner, enum stream_source source, struct slice bytes)
@@ -134,31 +141,50 @@ static void on_timer(uv_timer_t *timer)
     free(argv);
 }
 
-void health_start(struct container *c)
+static void start(struct container *c, const struct spec_health *check, struct results results,
+                  struct health **out)
 {
-    struct spec_health check;
-    struct health *h;
+    struct health *h = calloc(1, sizeof(*h));
 
-    c->info.failing_streak = 0;
-    c->health_output[0] = '\0';
-    c->info.health = HEALTH_NONE;
-    if (!spec_health_check(&c->record.spec, &c->image, &check))
-        return;
-    h = calloc(1, sizeof(*h));
     if (h == NULL || uv_timer_init(c->rt->loop, &h->timer) < 0) {
         free(h); /* without checks it stays "starting" */
-        c->info.health = HEALTH_STARTING;
+        *results.state = HEALTH_STARTING;
         return;
     }
     h->container = c;
     h->rt = c->rt;
-    h->check = check;
+    h->check = *check;
+    h->results = results;
     h->started = uv_hrtime();
     h->timer.data = h;
     c->rt->open_handles++;
-    c->health = h;
-    set_health(c, HEALTH_STARTING);
+    *out = h;
+    set_state(h, HEALTH_STARTING);
     schedule(h);
+}
+
+static bool readiness_check(const struct container_spec *spec, struct spec_health *out)
+{
+    static const struct image_config no_image;
+
+    return spec_health_check(&(struct container_spec){ .health_check = spec->readiness_check },
+                             &no_image, out);
+}
+
+void health_start(struct container *c)
+{
+    const struct results health = { &c->info.health, c->health_output, CONTAINER_EVENT_HEALTH };
+    const struct results readiness = { &c->info.readiness, c->readiness_output,
+                                       CONTAINER_EVENT_READINESS };
+    struct spec_health check;
+
+    c->info.failing_streak = 0;
+    c->health_output[0] = c->readiness_output[0] = '\0';
+    c->info.health = c->info.readiness = HEALTH_NONE;
+    if (spec_health_check(&c->record.spec, &c->image, &check))
+        start(c, &check, health, &c->health);
+    if (readiness_check(&c->record.spec, &check))
+        start(c, &check, readiness, &c->readiness);
 }
 
 static void on_timer_closed(uv_handle_t *handle)
@@ -171,15 +197,21 @@ static void on_timer_closed(uv_handle_t *handle)
     runtime_handle_closed(rt);
 }
 
-void health_stop(struct container *c)
+static void stop(struct health **member)
 {
-    struct health *h = c->health;
+    struct health *h = *member;
 
     if (h == NULL)
         return;
-    c->health = NULL;
+    *member = NULL;
     h->container = NULL;
     if (h->running != NULL)
         runtime_stream_close(h->running);
     uv_close((uv_handle_t *)&h->timer, on_timer_closed);
+}
+
+void health_stop(struct container *c)
+{
+    stop(&c->health);
+    stop(&c->readiness);
 }

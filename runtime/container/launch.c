@@ -131,6 +131,21 @@ static int attach_volumes(struct container *c, size_t *count, struct fault *f)
     return rc;
 }
 
+static void note_anonymous(void *arg, const struct volume_info *v)
+{
+    *(bool *)arg = v->anonymous;
+}
+
+/* The container that it was created for may have been removed first. */
+static void remove_if_anonymous(struct volume_store *volumes, const char *name)
+{
+    bool anonymous = false;
+    struct fault ignored;
+
+    if (volume_find(volumes, name, note_anonymous, &anonymous, &ignored) == 0 && anonymous)
+        IGNORE(volume_remove(volumes, name, &ignored)); /* fails while a container refers to it */
+}
+
 static void detach_volumes(struct container *c, size_t mount_count, enum container_remove how)
 {
     const struct container_spec *spec = &c->record.spec;
@@ -139,8 +154,11 @@ static void detach_volumes(struct container *c, size_t mount_count, enum contain
     for (size_t i = 0; i < mount_count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
-        if (m->kind == CONTAINER_MOUNT_VOLUME && text_of(m->source)[0] != '\0')
-            volume_unref(&c->rt->volumes, m->source);
+        if (m->kind != CONTAINER_MOUNT_VOLUME || text_of(m->source)[0] == '\0')
+            continue;
+        volume_unref(&c->rt->volumes, m->source);
+        if (m->origin == ORIGIN_INHERITED && spec->runs_once && how == REMOVE_FORCE_VOLUMES)
+            remove_if_anonymous(&c->rt->volumes, m->source);
     }
     for (size_t i = 0; i < c->record.volumes.count; i++) {
         volume_unref(&c->rt->volumes, c->record.volumes.items[i].value);

@@ -41,7 +41,8 @@ struct open_call {
 /* shutdown.c */
 struct shutdown {
     bool begun;
-    size_t waiting; /* stops that have not finished, and one for runtime_shut_down() */
+    size_t waiting;             /* stops that have not finished, and one while a round begins */
+    uint32_t round, last_round; /* by stop_round of the specs */
     struct later later;
     runtime_done done;
     void *owner;
@@ -185,10 +186,10 @@ struct container {
     bool killed; /* that stop has sent SIGKILL */
     unsigned open_handles;
     bool freed; /* memory goes with the last handle */
-    struct health *health;
+    struct health *health, *readiness;
     struct view *view;    /* while its files are being copied */
     atomic_bool removing; /* for threads too: cancels those copies */
-    char health_output[HEALTH_OUTPUT_MAX + 1];
+    char health_output[HEALTH_OUTPUT_MAX + 1], readiness_output[HEALTH_OUTPUT_MAX + 1];
 };
 
 struct container *runtime_find_id(const struct runtime *rt, const char *id);

@@ -31,7 +31,7 @@ FIELDS_ENUM(container_mount_kind, CONTAINER_MOUNT_KIND_ENUM);
     X(CONTAINER_SLAVE, 5, "slave")
 FIELDS_ENUM(container_propagation, CONTAINER_PROPAGATION_ENUM);
 
-/* How the user asked for a mount; only inspections depend on it. */
+/* How the user asked for a mount. */
 #define CONTAINER_MOUNT_ORIGIN_ENUM(X)                    \
     X(ORIGIN_SHORT, 0, "short")         /* -v, --tmpfs */ \
     X(ORIGIN_LONG, 1, "long")           /* --mount */     \
@@ -145,6 +145,8 @@ FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
     X(S, 19, STR, LEN(32), stop_signal, "StopSignal", OPTIONAL) /* "SIGTERM", "TERM" or "15" */    \
     X(S, 20, OPT_DURATION, RANGE(0, INT64_MAX), stop_grace, "StopGracePeriod", OPTIONAL)           \
     X(S, 21, OPT, container_health_check, health_check, "Healthcheck", OPTIONAL)                   \
+    X(S, 25, OPT, container_health_check, readiness_check, NULL, OPTIONAL) /* never kills */       \
+    X(S, 26, U32, RANGE(0, 64), stop_round, NULL, OPTIONAL) /* see runtime_shut_down() */          \
     X(S, 22, MAP_STR, COUNT(65536), labels, "Labels", OPTIONAL)                                    \
     X(S, 23, BOOL, ANY, stdin_once, "StdinOnce",                                                   \
       OPTIONAL) /* its input ends when an attached stream's does */                                \

@@ -1,4 +1,4 @@
-/* node/object/task.h - One attempt to run one container on one node.
+/* node/object/task.h - One attempt to run one container, with its sidecars, on one node.
  *
  * The state only goes forward: of two observations the greater one is newer. A task's node never
  * changes; restarting a slot makes a new task. Who sets which state:
@@ -47,7 +47,7 @@ FIELDS_STRUCT(port_status, PORT_STATUS_FIELDS);
     X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, "Err", OPTIONAL)                        \
     X(S, 5, OPT, container_status, container, "ContainerStatus", OPTIONAL)              \
     X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                           \
-    X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and its health check passes */ \
+    X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */ \
     X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 
@@ -55,7 +55,10 @@ FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
  * that it does not know. The first release leaves it out. */
 enum task_cause {
     TASK_CAUSE_UNKNOWN = 0,
-    TASK_CAUSE_IMAGE = 1, /* the image is not on the node and could not be fetched */
+    TASK_CAUSE_IMAGE = 1,     /* the image is not on the node and could not be fetched */
+    TASK_CAUSE_READINESS = 2, /* it runs, but its readiness check fails */
+    TASK_CAUSE_SIDECAR = 3,   /* `message` names the sidecar that it waits for */
+    TASK_CAUSE_STOPPING = 4,  /* it has failed or finished; some of its containers still run */
 };
 
 /* A task's addresses on one network, until it has stopped. */

@@ -1,0 +1,15 @@
+/* node/object/readiness.h - A task's readiness check, from labels of its container: docs/tasks.md. Pure. */
+#ifndef NODE_OBJECT_READINESS_H
+#define NODE_OBJECT_READINESS_H
+
+#include "node/object/task_spec.h"
+
+#define READINESS_LABEL_PREFIX "shoal.readiness."
+#define READINESS_CMD_LABEL    READINESS_LABEL_PREFIX "cmd"
+
+/* The check with all defaults filled in; its `test` is empty if there is none. The caller owns *out
+ * (health_config_type), also after an error.  ERR_INVALID, -ENOMEM */
+NODISCARD int readiness_read(const struct str_map *labels, struct health_config *out,
+                             struct fault *err);
+
+#endif /* NODE_OBJECT_READINESS_H */

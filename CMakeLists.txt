@@ -202,9 +202,9 @@ shoal_library(node_manager DIR node/manager
   USES base node_clock raft node_object node_disk node_store node_control node_identity node_cluster
   LIBS PkgConfig::UV)
 shoal_library(node_agent DIR node/agent
-  USES base node_clock node_object node_disk runtime_spec runtime overlaynet LIBS PkgConfig::UV
-  PURE_FILES agent.c rows.c unit.c template.c template_value.c
-    translate.c translate_files.c)
+  USES base node_clock node_object node_disk runtime_spec runtime_image runtime overlaynet LIBS PkgConfig::UV
+  PURE_FILES agent.c rows.c unit.c unit_status.c template.c template_value.c
+    translate.c translate_files.c translate_generic.c)
 shoal_library(node_local DIR node/local
   USES base node_clock node_object node_disk runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)

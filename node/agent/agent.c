@@ -432,7 +432,7 @@ static mono_ns cut_off_at(const struct agent *a, const struct unit *u)
  * a node that was cut off learns of the change and of the stop at the same time. */
 static bool must_leave_first(struct agent *a, const struct unit *u, mono_ns now)
 {
-    if (a->asked <= a->routed || a->shutting_down || u->unhealthy || u->cut_off != NULL ||
+    if (a->asked <= a->routed || a->shutting_down || unit_is_ending(u) || u->cut_off != NULL ||
         (u->task != NULL && u->task->attachments.count == 0))
         return false;
     if (a->stops_at == 0)
@@ -458,6 +458,7 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
     if (counts_as_preparing(op.kind) && a->preparing >= AGENT_OPERATIONS_MAX)
         return 0; /* the next one to complete makes room */
     op.task_id = u->id;
+    op.container = u->current;
     op.token = ++a->next_token;
     rc = add_operation(a, &op);
     if (rc < 0)

@@ -46,6 +46,7 @@ struct agent_operation {
     enum agent_operation_kind kind;
     struct id task_id;          /* of container, sandbox and image operations ... */
     const struct task *task;    /* ... and its row; NULL when the managers have forgotten it */
+    unsigned container;         /* its number in the task: node/object/sidecar.h */
     const struct assigned *row; /* of network operations */
 };
 
@@ -61,25 +62,37 @@ struct agent_result {
     const char *message;                      /* for people; NULL when err is 0 */
     const struct container_status *container; /* of create and start; may be NULL */
     bool awaits_health;                       /* of start: RUNNING only after AGENT_HEALTHY */
+    bool awaits_readiness;                    /* likewise, after AGENT_READY */
 };
 
-enum agent_event_kind { AGENT_EXITED, AGENT_HEALTHY, AGENT_UNHEALTHY };
+enum agent_event_kind {
+    AGENT_EXITED,
+    AGENT_HEALTHY,
+    AGENT_UNHEALTHY,
+    AGENT_READY,
+    AGENT_NOT_READY
+};
 
 struct agent_event {
     enum agent_event_kind kind;
     struct id task_id;
-    int64_t exit_code; /* 128 + signal when killed by one */
+    unsigned container;
+    const char *output; /* of the readiness check; may be NULL */
+    int64_t exit_code;  /* 128 + signal when killed by one */
     bool oom_killed;
 };
 
 /* A container that the runtime has, from before. */
 struct agent_observed {
     struct id task_id;
+    unsigned number; /* of the container in its task */
     bool running;
     bool started; /* was it ever started? */
     int64_t exit_code;
     bool oom_killed;
-    bool awaits_health; /* it has a health check that has not passed yet */
+    bool awaits_health;    /* it has a health check that has not passed yet */
+    bool awaits_readiness; /* it has a readiness check; an event brings the result */
+    wall_ns finished;
     const struct container_status *container;
 };
 

@@ -13,7 +13,6 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/unconst.h"
 #include "node/agent/agent_driver_impl.h"
 
 static void wake(struct agent_driver *d)
@@ -226,57 +225,6 @@ void agent_driver_shut_down(struct agent_driver *d)
     wake(d);
 }
 
-static bool parse_task_id(const char *text, struct id *out)
-{
-    return id_parse(slice_of_str(text), out) == 0;
-}
-
-static struct container_status status_of(const struct container_info *info)
-{
-    return (struct container_status){ .container_id = unconst(info->spec->id),
-                                      .pid = info->pid,
-                                      .exit_code = info->exit_code };
-}
-
-void agent_driver_container_found(struct agent_driver *d, const struct container_info *info)
-{
-    const struct task *task = agent_driver_task(d, info->spec->id);
-    struct container_status status = status_of(info);
-    struct agent_observed o = {
-        .running = info->state == CONTAINER_RUNNING || info->state == CONTAINER_PAUSED,
-        .started = info->state != CONTAINER_CREATED,
-        .exit_code = info->exit_code,
-        .oom_killed = info->oom_killed,
-        .awaits_health =
-            info->health == HEALTH_STARTING || (task != NULL && listen_await(d, task, info)),
-        .container = &status,
-    };
-
-    if (!parse_task_id(info->spec->id, &o.task_id))
-        return; /* not a task's */
-    if (agent_observe(d->agent, &o, clock_wall()) < 0)
-        log_error("agent", "cannot take over container %s: out of memory", info->spec->id);
-}
-
-void agent_driver_container_event(struct agent_driver *d, enum container_event_kind kind,
-                                  const struct container_info *info)
-{
-    struct agent_event e = { .exit_code = info->exit_code, .oom_killed = info->oom_killed };
-
-    if (d->phase == AGENT_OPEN || !parse_task_id(info->spec->id, &e.task_id))
-        return;
-    if (kind == CONTAINER_EVENT_EXITED)
-        e.kind = AGENT_EXITED;
-    else if (kind == CONTAINER_EVENT_HEALTH && info->health == HEALTH_HEALTHY)
-        e.kind = AGENT_HEALTHY;
-    else if (kind == CONTAINER_EVENT_HEALTH && info->health == HEALTH_UNHEALTHY)
-        e.kind = AGENT_UNHEALTHY;
-    else
-        return;
-    agent_event(d->agent, &e, uv_hrtime(), clock_wall());
-    wake(d);
-}
-
 const struct task *agent_driver_task(const struct agent_driver *d, const char *task_id)
 {
     const struct assigned *row;
@@ -411,38 +359,19 @@ void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), vo
     uv_close((uv_handle_t *)&d->timer, on_handle_closed);
 }
 
-static void report_result(struct agent_driver *d, const struct driver_operation *op, int err,
-                          const char *message)
-{
-    const struct container_info *info = runtime_container_inspect(d->cfg.runtime, op->task_id.text);
-    struct container_status status = { 0 };
-    struct agent_result r = { .token = op->token, .err = err };
-
-    if (err < 0) {
-        r.message = message == NULL || message[0] == '\0' ? err_text(err) : message;
-        log_warn("agent", "task %s: %s", op->task_id.text, r.message);
-    } else if (info != NULL &&
-               (op->kind == AGENT_CONTAINER_CREATE || op->kind == AGENT_CONTAINER_START)) {
-        status = status_of(info);
-        r.container = &status;
-        r.awaits_health = info->health == HEALTH_STARTING ||
-                          (op->kind == AGENT_CONTAINER_START && listen_await(d, &op->task, info));
-    }
-    agent_result(d->agent, &r, uv_hrtime(), clock_wall());
-}
-
 void operation_done(struct driver_operation *op, int err, const char *message)
 {
     struct agent_driver *d = op->driver;
 
     if (d != NULL) {
         list_remove(&op->link);
-        report_result(d, op, err, message);
+        operation_report(d, op, err, message);
         if (op->kind == AGENT_SANDBOX_DESTROY)
             network_retry(d);
         wake(d);
     }
     fields_deinit(&task_type, &op->task);
+    sidecars_clear(&op->sidecars);
     free(op->layers);
     free(op);
 }

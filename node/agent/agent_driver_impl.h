@@ -4,6 +4,7 @@
 
 #include "base/list.h"
 #include "node/agent/agent_driver.h"
+#include "node/object/sidecar.h"
 
 #define LEAVING_MAX 256
 
@@ -55,7 +56,10 @@ struct driver_operation {
     uint64_t token;
     enum agent_operation_kind kind;
     struct id task_id;
-    struct task task; /* a copy: rows may change while it runs */
+    struct task task;             /* a copy: rows may change while it runs */
+    struct sidecar_list sidecars; /* of `task` */
+    unsigned container;           /* its number in the task */
+    struct id container_id;
 
     struct layer_progress *layers;
     size_t layer_count;
@@ -65,12 +69,16 @@ struct driver_operation {
 void operation_start(struct agent_driver *d, const struct agent_operation *op);
 void operation_done(struct driver_operation *op, int err, const char *message);
 
+/* Gives the agent the result of an operation. */
+void operation_report(struct agent_driver *d, const struct driver_operation *op, int err,
+                      const char *message);
+
 /* Tells the managers how far an image is. `owner`: the operation. */
 void operation_progress(void *owner, const struct pull_progress *p);
 
-/* The task's container has started. True: it counts as running only after an AGENT_HEALTHY, which comes
+/* A container of the task has started. True: it counts as running only after an AGENT_HEALTHY, which comes
  * from listen_turn. */
-bool listen_await(struct agent_driver *d, const struct task *task,
+bool listen_await(struct agent_driver *d, const struct task *task, unsigned number,
                   const struct container_info *info);
 mono_ns listen_turn(struct agent_driver *d, mono_ns now); /* when it is due again */
 void listen_clear(struct agent_driver *d);

@@ -1,5 +1,6 @@
 /* A task without a health check that publishes TCP ports is running once it listens on them: before
- * that, its address would refuse connections. */
+ * that, its address would refuse connections. Any of its containers may be the one that listens, so the
+ * wait follows the start of the last one. */
 #include <stdlib.h>
 
 #include "node/agent/agent_driver_impl.h"
@@ -11,6 +12,7 @@
 struct listen_wait {
     struct list link;
     struct id task_id;
+    unsigned container;
     mono_ns since, check_at;
 };
 
@@ -22,17 +24,19 @@ static bool publishes_tcp(const struct task *task)
     return false;
 }
 
-bool listen_await(struct agent_driver *d, const struct task *task,
+bool listen_await(struct agent_driver *d, const struct task *task, unsigned number,
                   const struct container_info *info)
 {
+    bool is_last = info->spec->stop_round == 0;
     struct listen_wait *w;
 
-    if (info->state != CONTAINER_RUNNING || info->health != HEALTH_NONE || !publishes_tcp(task))
+    if (info->state != CONTAINER_RUNNING || info->health != HEALTH_NONE || !is_last ||
+        !publishes_tcp(task))
         return false;
     w = malloc(sizeof(*w));
     if (w == NULL)
         return false; /* running at once: only early connections suffer */
-    *w = (struct listen_wait){ .task_id = task->id, .since = uv_hrtime() };
+    *w = (struct listen_wait){ .task_id = task->id, .container = number, .since = uv_hrtime() };
     list_push_back(&d->listen_waits, &w->link);
     return true;
 }
@@ -67,7 +71,9 @@ mono_ns listen_turn(struct agent_driver *d, mono_ns now)
     LIST_EACH_SAFE(link, &d->listen_waits)
     {
         struct listen_wait *w = CONTAINER_OF(link, struct listen_wait, link);
-        struct agent_event e = { .kind = AGENT_HEALTHY, .task_id = w->task_id };
+        struct agent_event e = { .kind = AGENT_HEALTHY,
+                                 .task_id = w->task_id,
+                                 .container = w->container };
 
         if (!is_over(d, w, now)) {
             next = MIN(next, w->check_at);

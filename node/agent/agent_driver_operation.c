@@ -10,6 +10,7 @@
 #include "node/agent/login.h"
 #include "node/agent/translate.h"
 #include "node/clock/clock.h"
+#include "runtime/spec/shared_mounts.h"
 
 #define NETNS_PATH_MAX OVERLAY_PATH_MAX
 
@@ -25,6 +26,13 @@ static void on_host_image(void *owner, int err, const char *message)
 
 /* --- Image: here, or fetched */
 
+static const char *image_of(const struct driver_operation *op)
+{
+    const struct sidecar *s = sidecars_get(&op->sidecars, op->container);
+
+    return s == NULL ? op->task.spec.container->image : s->container.image;
+}
+
 /* Fetches with the credentials of the task's service, if it has any. */
 static void fetch_image(struct driver_operation *op)
 {
@@ -36,13 +44,12 @@ static void fetch_image(struct driver_operation *op)
 
     (void)snprintf(key, sizeof(key), "secret/%s", op->task.service_id.text);
     row = agent_row(d->agent, key);
-    if (row != NULL && row->secret != NULL &&
+    if (row != NULL && row->secret != NULL && login_applies(&op->task.spec, image_of(op)) &&
         fields_decode(&image_login_type, bytes_slice(&row->secret->spec.data), &login, NULL) < 0)
         log_warn("agent", "task %s: cannot read its credentials for the registry",
                  op->task_id.text);
     auth = login_auth(&login);
-    d->cfg.fetch_image(d->cfg.ctx, op->task.spec.container->image, &auth, operation_progress,
-                       on_host_image, op);
+    d->cfg.fetch_image(d->cfg.ctx, image_of(op), &auth, operation_progress, on_host_image, op);
     fields_deinit(&image_login_type, &login);
 }
 
@@ -66,8 +73,7 @@ static void ensure_image(struct driver_operation *op)
         operation_done(op, ERR_INVALID, "the task has no ContainerSpec");
         return;
     }
-    runtime_image_inspect(op->driver->cfg.runtime, op->task.spec.container->image,
-                          on_image_inspected, op);
+    runtime_image_inspect(op->driver->cfg.runtime, image_of(op), on_image_inspected, op);
 }
 
 /* --- Sandbox: the namespace, then resolver and virtual IPs in it */
@@ -129,6 +135,8 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
     struct translate_input in = {
         .context = { .task = &op->task, .node_id = &d->cfg.node_id, .node = d->cfg.description },
         .agent = d->agent,
+        .sidecars = op->sidecars,
+        .container = op->container,
         .netns_path = host_network ? "host" : netns,
         .resolver = host_network || d->cfg.services == NULL ? NULL : OVERLAY_RESOLVER_ADDRESS,
     };
@@ -137,12 +145,28 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
     return translate_task(&in, spec, why);
 }
 
+static int share_volumes(const struct driver_operation *op, struct container_spec *spec,
+                         struct fault *why)
+{
+    const struct sidecar *s = sidecars_get(&op->sidecars, op->container);
+    const struct container_info *from;
+
+    if (s == NULL || s->no_volumes)
+        return 0;
+    from = runtime_container_inspect(op->driver->cfg.runtime, op->task_id.text);
+    if (from == NULL)
+        return fault_set(why, ERR_NOT_FOUND, "the main container is no longer on this host");
+    return container_mounts_from(from->spec, from->volumes, /*read_only=*/false, spec);
+}
+
 static void create_container(struct driver_operation *op)
 {
     struct container_spec spec = { 0 };
     struct fault why = { "" };
     int rc = translate(op, &spec, &why);
 
+    if (rc == 0)
+        rc = share_volumes(op, &spec, &why);
     if (rc < 0)
         operation_done(op, rc, why.text);
     else
@@ -151,9 +175,32 @@ static void create_container(struct driver_operation *op)
 }
 
 /* Its service may have another grace period by now. */
-static uint64_t stop_grace_of(const struct task *t)
+static uint64_t stop_grace_of(const struct driver_operation *op)
 {
-    return t == NULL || t->stop_grace == NULL ? UINT64_MAX : (uint64_t)*t->stop_grace;
+    if (op->task.stop_grace == NULL || op->container != MAIN_CONTAINER)
+        return UINT64_MAX;
+    return (uint64_t)*op->task.stop_grace;
+}
+
+/* NULL: no memory. A task with invalid sidecars has failed already, and is only released. */
+static struct driver_operation *new_operation(const struct agent_operation *request)
+{
+    struct driver_operation *op = calloc(1, sizeof(*op));
+
+    if (op == NULL)
+        return NULL;
+    if ((request->task != NULL && fields_copy(&task_type, request->task, &op->task) < 0) ||
+        sidecars_read(&op->task.spec, &op->sidecars, &(struct fault){ "" }) == -ENOMEM) {
+        fields_deinit(&task_type, &op->task);
+        free(op);
+        return NULL;
+    }
+    op->token = request->token;
+    op->kind = request->kind;
+    op->task_id = request->task_id;
+    op->container = request->container;
+    op->container_id = task_container_id(&op->task_id, op->container);
+    return op;
 }
 
 void operation_start(struct agent_driver *d, const struct agent_operation *request)
@@ -166,20 +213,15 @@ void operation_start(struct agent_driver *d, const struct agent_operation *reque
     }
     if (request->kind == AGENT_IMAGE_PULL_CANCEL)
         return; /* a fetch continues: the next task may need the image */
-    op = calloc(1, sizeof(*op));
-    if (op == NULL ||
-        (request->task != NULL && fields_copy(&task_type, request->task, &op->task) < 0)) {
+    op = new_operation(request);
+    if (op == NULL) {
         struct agent_result r = { .token = request->token, .err = -ENOMEM };
 
-        free(op);
         agent_result(d->agent, &r, uv_hrtime(), clock_wall());
         d->awake = true;
         return;
     }
     op->driver = d;
-    op->token = request->token;
-    op->kind = request->kind;
-    op->task_id = request->task_id;
     list_push_back(&d->operations, &op->link);
     switch (op->kind) {
     case AGENT_IMAGE_ENSURE:
@@ -192,15 +234,15 @@ void operation_start(struct agent_driver *d, const struct agent_operation *reque
         create_container(op);
         return;
     case AGENT_CONTAINER_START:
-        runtime_container_start(d->cfg.runtime, op->task_id.text, on_done, op);
+        runtime_container_start(d->cfg.runtime, op->container_id.text, on_done, op);
         return;
     case AGENT_CONTAINER_STOP:
-        runtime_container_stop(d->cfg.runtime, op->task_id.text, 0, stop_grace_of(request->task),
-                               on_done, op);
+        runtime_container_stop(d->cfg.runtime, op->container_id.text, 0, stop_grace_of(op), on_done,
+                               op);
         return;
     case AGENT_CONTAINER_REMOVE:
-        runtime_container_remove(d->cfg.runtime, op->task_id.text, REMOVE_FORCE_VOLUMES, on_done,
-                                 op);
+        runtime_container_remove(d->cfg.runtime, op->container_id.text, REMOVE_FORCE_VOLUMES,
+                                 on_done, op);
         return;
     case AGENT_SANDBOX_DESTROY:
         destroy_sandbox(op);

@@ -1,5 +1,19 @@
 #include "node/agent/login.h"
 
+#include <string.h>
+
+#include "runtime/image/reference.h"
+
+bool login_applies(const struct task_spec *task, const char *image)
+{
+    struct reference own, other;
+    struct fault ignored;
+
+    return reference_parse(task->container->image, &own, &ignored) == 0 &&
+           reference_parse(image, &other, &ignored) == 0 &&
+           strcmp(own.registry, other.registry) == 0;
+}
+
 int login_set(struct image_login *out, const struct registry_auth *auth)
 {
     int rc = str_set(&out->username, auth->username);

@@ -8,9 +8,18 @@
 
 #include "base/err.h"
 #include "node/agent/translate_files.h"
+#include "node/agent/translate_generic.h"
 #include "node/object/log_options.h"
+#include "node/object/readiness.h"
 
 #define EXPANDED_LEN_MAX (TASK_ARGUMENT_LEN_MAX + 1)
+#define HOSTNAME_ID_LEN  12 /* by default, a host name is the beginning of the id */
+
+/* NULL: the main container is translated. */
+static const struct sidecar *sidecar_of(const struct translate_input *in)
+{
+    return sidecars_get(&in->sidecars, in->container);
+}
 
 static int expand(const struct translate_input *in, const char *text, char **out, struct fault *err)
 {
@@ -97,19 +106,33 @@ static int translate_process(const struct translate_input *in, const struct task
     return rc;
 }
 
-static int translate_health(const struct health_config *h, struct container_spec *out)
+static int translate_health(const struct health_config *h, struct container_health_check **out)
 {
+    struct container_health_check *check;
+
     if (h == NULL)
         return 0;
-    out->health_check = calloc(1, sizeof(*out->health_check));
-    if (out->health_check == NULL)
+    *out = check = calloc(1, sizeof(*check));
+    if (check == NULL)
         return -ENOMEM;
-    out->health_check->interval = h->interval;
-    out->health_check->timeout = h->timeout;
-    out->health_check->start_period = h->start_period;
-    out->health_check->start_interval = h->start_interval;
-    out->health_check->retries = (uint32_t)MIN(h->retries, 1000);
-    return copy_strings(&out->health_check->test, &h->test);
+    check->interval = h->interval;
+    check->timeout = h->timeout;
+    check->start_period = h->start_period;
+    check->start_interval = h->start_interval;
+    check->retries = (uint32_t)MIN(h->retries, 1000);
+    return copy_strings(&check->test, &h->test);
+}
+
+static int translate_checks(const struct task_container *c, struct container_spec *out,
+                            struct fault *err)
+{
+    struct health_config readiness;
+    int rc = readiness_read(&c->labels, &readiness, err);
+
+    if (rc == 0 && readiness.test.count > 0)
+        rc = translate_health(&readiness, &out->readiness_check);
+    fields_deinit(&health_config_type, &readiness);
+    return rc < 0 ? rc : translate_health(c->health, &out->health_check);
 }
 
 /* Docker's form is "IP name.."; the older one of its API is "name:IP". */
@@ -214,10 +237,19 @@ static int translate_mounts(const struct translate_input *in, const struct task_
     return 0;
 }
 
-static int translate_rights(const struct task *task, const struct task_container *c,
+static const struct limit *limits_of(const struct translate_input *in)
+{
+    const struct resource_requirements *r = in->context.task->spec.resources;
+
+    if (sidecar_of(in) != NULL)
+        return &sidecar_of(in)->limits;
+    return r == NULL ? NULL : r->limits;
+}
+
+static int translate_rights(const struct translate_input *in, const struct task_container *c,
                             struct container_spec *out)
 {
-    const struct limit *limits = task->spec.resources == NULL ? NULL : task->spec.resources->limits;
+    const struct limit *limits = limits_of(in);
     int rc = copy_strings(&out->cap_add, &c->capability_add);
 
     if (rc == 0)
@@ -278,9 +310,20 @@ static int translate_labels(const struct translate_input *in, const struct task_
     return rc;
 }
 
+/* Containers stop in the reverse order of their start. */
+static uint32_t stop_round_of(const struct translate_input *in)
+{
+    unsigned position = 0;
+
+    while (sidecars_start_order(&in->sidecars, position) != in->container)
+        position++;
+    return (uint32_t)in->sidecars.count - position;
+}
+
 static int translate_identity(const struct translate_input *in, const struct task_container *c,
                               struct container_spec *out)
 {
+    struct id id = task_container_id(&in->context.task->id, in->container);
     struct buf name;
     int rc;
 
@@ -292,38 +335,71 @@ static int translate_identity(const struct translate_input *in, const struct tas
         rc = str_set(&out->name, (const char *)name.ptr);
     buf_deinit(&name);
     if (rc == 0)
-        rc = str_set(&out->id, in->context.task->id.text);
+        rc = str_set(&out->id, id.text);
     if (rc == 0)
         rc = str_set(&out->image, c->image);
+    out->stop_round = stop_round_of(in);
     out->runs_once = true; /* the managers replace a task that has stopped */
     return rc;
 }
 
-int translate_task(const struct translate_input *in, struct container_spec *out, struct fault *err)
+static int translate_container(const struct translate_input *in, const struct task_container *c,
+                               struct container_spec *out, struct fault *err)
 {
-    const struct task_container *c = in->context.task->spec.container;
-    int rc;
+    int rc = translate_identity(in, c, out);
 
-    if (c == NULL) {
-        (void)snprintf(err->text, sizeof(err->text), "the task has no ContainerSpec");
-        return ERR_INVALID;
-    }
-    rc = translate_identity(in, c, out);
     if (rc == 0)
         rc = translate_process(in, c, out, err);
     if (rc == 0)
-        rc = translate_health(c->health, out);
+        rc = translate_checks(c, out, err);
     if (rc == 0)
         rc = translate_names(in, c, out, err);
     if (rc == 0)
         rc = translate_mounts(in, c, out, err);
     if (rc == 0)
-        rc = translate_files(in, c, out, err);
+        rc = translate_files(in, in->context.task->spec.container, out, err);
     if (rc == 0)
-        rc = translate_rights(in->context.task, c, out);
+        rc = translate_rights(in, c, out);
     if (rc == 0)
         rc = translate_log(in->context.task->spec.log_driver, out, err);
     if (rc == 0)
         rc = translate_labels(in, c, out);
     return rc;
+}
+
+/* It shares the network of the main container, so by default also the names on it. */
+static int translate_sidecar(const struct translate_input *in, const struct sidecar *s,
+                             struct container_spec *out, struct fault *err)
+{
+    const struct task_container *shared = in->context.task->spec.container;
+    struct task_container c = s->container; /* borrowed */
+    char hostname[HOSTNAME_ID_LEN + 1], name[CONTAINER_NAME_LEN_MAX + 1];
+    int rc;
+
+    (void)snprintf(hostname, sizeof(hostname), "%.*s", HOSTNAME_ID_LEN, in->context.task->id.text);
+    if (c.hostname == NULL)
+        c.hostname = shared->hostname != NULL ? shared->hostname : hostname;
+    if (c.hosts.count == 0)
+        c.hosts = shared->hosts;
+    if (c.dns == NULL)
+        c.dns = shared->dns;
+    rc = translate_container(in, &c, out, err);
+    if (rc < 0)
+        return rc;
+    (void)snprintf(name, sizeof(name), "%s.%s", out->name, s->name);
+    rc = str_set(&out->name, name);
+    return rc < 0 ? rc : str_map_set(&out->labels, SIDECAR_NAME_LABEL, s->name);
+}
+
+int translate_task(const struct translate_input *in, struct container_spec *out, struct fault *err)
+{
+    const struct task *task = in->context.task;
+    int rc;
+
+    if (task->spec.container == NULL)
+        return fault_set(err, ERR_INVALID, "the task has no ContainerSpec");
+    if (sidecar_of(in) != NULL)
+        return translate_sidecar(in, sidecar_of(in), out, err);
+    rc = translate_container(in, task->spec.container, out, err);
+    return rc < 0 ? rc : translate_generic(task, out, err);
 }

@@ -4,6 +4,7 @@
 
 #include "node/agent/agent.h"
 #include "node/agent/template.h"
+#include "node/object/sidecar.h"
 #include "runtime/spec/container_spec.h"
 
 struct translate_input {
@@ -12,6 +13,9 @@ struct translate_input {
     const char *netns_path;    /* of the task's sandbox; "host" for the host's own */
     const char *resolver;      /* address of the resolver inside the sandbox; NULL = the host's. A
                                 * task on no network that names its own is given those instead */
+
+    struct sidecar_list sidecars; /* of the task; borrowed */
+    unsigned container;           /* the number of the one to translate */
 };
 
 /* Fills *out (all zeros before); container_spec_type owned by the caller, also after an error.

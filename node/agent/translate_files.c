@@ -67,6 +67,24 @@ static struct data_ref config_at(const struct task_container *c, size_t i)
     return (struct data_ref){ "config", "/", s->config_id, s->config_name, s->file };
 }
 
+/* Its target, without the name of a sidecar; NULL: it has none. */
+static const char *path_of_ref(const struct data_ref *ref)
+{
+    const char *path = NULL;
+
+    if (ref->target != NULL && ref->target->name != NULL)
+        (void)sidecar_of_file(ref->target->name, &path); /* see is_for() */
+    return path;
+}
+
+/* Whether it belongs to the container that is translated. */
+static bool is_for(const struct translate_input *in, const struct data_ref *ref)
+{
+    const char *path, *target = path_of_ref(ref) == NULL ? "" : ref->target->name;
+
+    return sidecars_find(&in->sidecars, sidecar_of_file(target, &path)) == in->container;
+}
+
 /* --- Templates */
 
 struct source {
@@ -103,7 +121,8 @@ static int append_data(void *owner, const char *function, const char *name, stru
         struct data data;
         int rc;
 
-        if (ref.target == NULL || ref.target->name == NULL || strcmp(ref.target->name, name) != 0)
+        if (!is_for(s->in, &ref) || path_of_ref(&ref) == NULL ||
+            strcmp(path_of_ref(&ref), name) != 0)
             continue;
         rc = find_data(s->in->agent, &ref, &data, err);
         s->has_secret |= is_secret;
@@ -185,8 +204,8 @@ static int fill_file(const struct data_ref *ref, const struct data *data,
 
     if (file == NULL)
         return -ENOMEM;
-    rc = set_path(ref, target != NULL && target->name != NULL ? target->name : data->name,
-                  &file->target, err);
+    rc =
+        set_path(ref, path_of_ref(ref) != NULL ? path_of_ref(ref) : data->name, &file->target, err);
     if (rc == 0)
         rc = bytes_set(&file->bytes, data->bytes);
     file->mode = target != NULL && target->mode != 0 ? target->mode & 07777 : FILE_MODE_DEFAULT;
@@ -226,12 +245,14 @@ int translate_files(const struct translate_input *in, const struct task_containe
     for (size_t i = 0; i < c->secrets.count && rc == 0; i++) {
         struct data_ref ref = secret_at(c, i);
 
-        rc = add_file(&s, &ref, out, err);
+        if (is_for(in, &ref))
+            rc = add_file(&s, &ref, out, err);
     }
     for (size_t i = 0; i < c->configs.count && rc == 0; i++) {
         struct data_ref ref = config_at(c, i);
 
-        rc = add_file(&s, &ref, out, err);
+        if (is_for(in, &ref))
+            rc = add_file(&s, &ref, out, err);
     }
     return rc;
 }

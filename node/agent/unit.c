@@ -3,130 +3,116 @@
 #include "node/agent/unit.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
+#include "node/agent/unit_status.h"
 
 #define RETRY_FIRST_NS       (200 * NS_PER_MS)
 #define RETRY_MAX_NS         (30 * NS_PER_S)
 #define PREPARE_ATTEMPTS_MAX 10 /* then a temporary error counts as permanent */
-
-static void set_text(char **member, const char *text)
-{
-    if (str_set(member, text) == 0)
-        return;
-    free(*member); /* an old text would be wrong */
-    *member = NULL;
-}
-
-/* Reports a later state. Texts are left out if memory runs out: the
- * state matters more. */
-static void set_state(struct unit *u, enum task_state state, const char *message, const char *err,
-                      wall_ns wall)
-{
-    if (state <= u->status.state)
-        return;
-    u->status.state = state;
-    u->status.timestamp = wall;
-    u->status.healthy = state == TASK_RUNNING;
-    set_text(&u->status.message, message);
-    set_text(&u->status.err, err);
-    u->status.cause = TASK_CAUSE_UNKNOWN;
-    u->dirty = true;
-    u->acknowledged = false;
-}
-
-static void set_shutdown(struct unit *u, wall_ns wall)
-{
-    set_state(u, TASK_SHUTDOWN, u->cut_off != NULL ? u->cut_off : "shutdown", NULL, wall);
-}
-
-/* The same state, with the error that keeps it from advancing. */
-static void set_reason(struct unit *u, const char *err)
-{
-    if (u->status.err != NULL && strcmp(u->status.err, err) == 0)
-        return;
-    if (str_set(&u->status.err, err) < 0)
-        return; /* set the next time */
-    u->dirty = true;
-    u->acknowledged = false;
-}
 
 static enum task_state desired(const struct unit *u)
 {
     return u->task == NULL ? TASK_REMOVE : u->task->desired_state;
 }
 
-static bool is_over(const struct unit *u)
+static bool has_started(const struct unit *u)
 {
-    return task_state_is_terminal(u->status.state);
+    return u->containers[sidecars_start_order(&u->sidecars, 0)].started;
 }
 
 /* --- What next */
 
+static int choose(struct unit *u, enum agent_operation_kind kind, unsigned number)
+{
+    u->current = number;
+    return (int)kind;
+}
+
+/* The main container is created first, because the sidecars get its anonymous volumes. */
 static int next_preparation(struct unit *u, wall_ns wall)
 {
-    set_state(u, TASK_ACCEPTED, "accepted", NULL, wall);
-    set_state(u, TASK_PREPARING, "preparing", NULL, wall);
-    if (!u->has_image)
-        return AGENT_IMAGE_ENSURE;
+    status_advance(u, TASK_PREPARING, "preparing", wall);
+    for (unsigned i = 0; i <= u->sidecars.count; i++)
+        if (!u->containers[i].has_image)
+            return choose(u, AGENT_IMAGE_ENSURE, i);
     if (!u->has_sandbox)
-        return AGENT_SANDBOX_CREATE;
-    if (!u->has_container)
-        return AGENT_CONTAINER_CREATE;
-    set_state(u, TASK_READY, "prepared", NULL, wall);
+        return choose(u, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
+    for (unsigned i = 0; i <= u->sidecars.count; i++)
+        if (!u->containers[i].exists)
+            return choose(u, AGENT_CONTAINER_CREATE, i);
+    status_advance(u, TASK_READY, "prepared", wall);
     return UNIT_NOTHING;
 }
 
 static int next_towards_running(struct unit *u, wall_ns wall)
 {
-    if (!u->started) {
+    if (!has_started(u)) {
         int op = next_preparation(u, wall);
 
         if (op != UNIT_NOTHING || desired(u) < TASK_RUNNING)
             return op;
-        set_state(u, TASK_STARTING, "starting", NULL, wall);
-        return AGENT_CONTAINER_START;
+        status_advance(u, TASK_STARTING, "starting", wall);
     }
-    if (!u->has_sandbox)
-        return AGENT_SANDBOX_CREATE; /* adopted: the overlay must know it again */
+    if (!u->has_sandbox) /* adopted: the overlay must know it again */
+        return choose(u, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
+    for (unsigned position = 0; position <= u->sidecars.count; position++) {
+        unsigned number = sidecars_start_order(&u->sidecars, position);
+
+        if (!u->containers[number].started)
+            return choose(u, AGENT_CONTAINER_START, number);
+        if (u->containers[number].awaits_health)
+            break;
+    }
     return UNIT_NOTHING;
 }
 
+/* Looks at all numbers: of a task whose row is gone, only the containers are known. */
 static int next_release(struct unit *u)
 {
-    if (u->running)
-        return AGENT_CONTAINER_STOP;
-    if (u->has_container && (u->task == NULL || !u->started)) /* one that ran has logs */
-        return AGENT_CONTAINER_REMOVE;
+    for (unsigned position = TASK_CONTAINERS_MAX; position-- > 0;) {
+        unsigned number = sidecars_start_order(&u->sidecars, position);
+
+        if (unit_container_runs(&u->containers[number]))
+            return choose(u, AGENT_CONTAINER_STOP, number);
+    }
+    for (unsigned i = TASK_CONTAINERS_MAX; i-- > 0;) /* one that ran has logs */
+        if (u->containers[i].exists && (u->task == NULL || !u->containers[i].started))
+            return choose(u, AGENT_CONTAINER_REMOVE, i);
     if (u->has_sandbox)
-        return AGENT_SANDBOX_DESTROY;
+        return choose(u, AGENT_SANDBOX_DESTROY, MAIN_CONTAINER);
     return UNIT_NOTHING;
 }
 
 /* Compares a task with what was observed at start. One that ran before and does not any more has
- * failed; it is not started again. */
-static void settle(struct unit *u, wall_ns wall)
+ * failed; it is not started again. False: no memory. */
+static bool settle(struct unit *u, wall_ns wall)
 {
+    struct fault why = { "" };
+    int rc = sidecars_read(&u->task->spec, &u->sidecars, &why);
+
+    if (rc == -ENOMEM)
+        return false;
     u->settled = true;
-    if (is_over(u))
-        return;
-    if (u->running)
-        set_state(u, u->awaits_health ? TASK_STARTING : TASK_RUNNING, "adopted", NULL, wall);
-    else if (!u->has_container && u->status.state >= TASK_STARTING)
-        set_state(u, TASK_FAILED, "failed", "its container is no longer on this host", wall);
+    if (rc < 0)
+        status_fail(u, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, why.text);
+    if (has_started(u))
+        status_advance(u, TASK_STARTING, "adopted", wall);
+    status_update(u, wall); /* an exit explains more than a missing container */
+    for (unsigned i = 0; i <= u->sidecars.count && u->status.state >= TASK_STARTING; i++)
+        if (!u->containers[i].exists)
+            status_fail(u, i, TASK_CAUSE_UNKNOWN, "its container is no longer on this host");
+    return true;
 }
 
 int unit_next(struct unit *u, mono_ns now, wall_ns wall)
 {
     bool unwanted = desired(u) >= TASK_SHUTDOWN || u->cut_off != NULL;
 
-    if (!u->settled && u->task != NULL)
-        settle(u, wall);
+    if (!u->settled && u->task != NULL && !settle(u, wall))
+        u->retry_at = mono_after(now, RETRY_FIRST_NS);
     if (u->token != 0) {
         bool pulls = u->operation == AGENT_IMAGE_ENSURE;
 
@@ -134,16 +120,20 @@ int unit_next(struct unit *u, mono_ns now, wall_ns wall)
     }
     if (now < u->retry_at)
         return UNIT_NOTHING;
-    if (unwanted && !is_over(u) && !u->running)
-        set_shutdown(u, wall);
-    if (unwanted || u->unhealthy || is_over(u))
+    if (unwanted && !unit_is_active(u))
+        status_shut_down(u);
+    status_update(u, wall);
+    if (unwanted || unit_is_ending(u))
         return next_release(u);
     return next_towards_running(u, wall);
 }
 
 bool unit_is_gone(const struct unit *u)
 {
-    return u->task == NULL && u->token == 0 && !u->running && !u->has_container && !u->has_sandbox;
+    for (unsigned i = 0; i < TASK_CONTAINERS_MAX; i++)
+        if (u->containers[i].exists)
+            return false;
+    return u->task == NULL && u->token == 0 && !u->has_sandbox;
 }
 
 /* --- What happened */
@@ -161,49 +151,20 @@ static mono_ns back_off(unsigned attempts)
     return MIN(delay, RETRY_MAX_NS);
 }
 
-static void set_exit(struct unit *u, int64_t exit_code, bool oom_killed, wall_ns wall)
+static void set_exit(struct unit_container *c, int64_t exit_code, bool oom_killed, wall_ns when)
 {
-    char err[128] = "";
-
-    u->running = false;
-    u->awaits_health = false;
-    if (u->status.container != NULL) {
-        u->status.container->exit_code = exit_code;
-        u->status.container->pid = 0;
-    }
-    if (u->unhealthy) {
-        set_state(u, TASK_FAILED, "failed", "unhealthy container", wall);
-    } else if (u->stopping || u->cut_off != NULL) {
-        set_shutdown(u, wall);
-    } else if (exit_code == 0 && !oom_killed) {
-        set_state(u, TASK_COMPLETE, "finished", NULL, wall);
-    } else {
-        (void)snprintf(err, sizeof(err), "non-zero exit (%" PRId64 ")%s", exit_code,
-                       oom_killed ? ": killed, out of memory" : "");
-        set_state(u, TASK_FAILED, "failed", err, wall);
-    }
+    c->started = c->exited = true; /* the exit can arrive before the result of the start */
+    c->exit_code = exit_code;
+    c->oom_killed = oom_killed;
+    c->exited_at = when;
 }
 
-/* A step towards running failed permanently. */
-static void fail(struct unit *u, const char *message, wall_ns wall)
-{
-    if (u->status.state < TASK_STARTING)
-        set_state(u, TASK_REJECTED, "preparing", message, wall);
-    else
-        set_state(u, TASK_FAILED, "starting", message, wall);
-}
-
-/* Of the failed operation, for programs; the text is for people. */
-static void set_cause(struct unit *u)
-{
-    u->status.cause = u->operation == AGENT_IMAGE_ENSURE ? TASK_CAUSE_IMAGE : TASK_CAUSE_UNKNOWN;
-}
-
-static void take_container(struct unit *u, const struct container_status *c)
+/* The status describes the main container. */
+static void take_container(struct unit *u, unsigned number, const struct container_status *c)
 {
     struct container_status *copy;
 
-    if (c == NULL)
+    if (c == NULL || number != MAIN_CONTAINER)
         return;
     copy = calloc(1, sizeof(*copy));
     if (copy == NULL || fields_copy(&container_status_type, c, copy) < 0) {
@@ -216,8 +177,7 @@ static void take_container(struct unit *u, const struct container_status *c)
     u->status.container = copy;
 }
 
-static void operation_failed(struct unit *u, const struct agent_result *r, mono_ns now,
-                             wall_ns wall)
+static void operation_failed(struct unit *u, const struct agent_result *r, mono_ns now)
 {
     bool towards_running =
         u->operation == AGENT_IMAGE_ENSURE || u->operation == AGENT_SANDBOX_CREATE ||
@@ -228,48 +188,47 @@ static void operation_failed(struct unit *u, const struct agent_result *r, mono_
     u->attempts++;
     if (towards_running) {
         const char *why = r->message == NULL ? err_text(r->err) : r->message;
+        enum task_cause cause =
+            u->operation == AGENT_IMAGE_ENSURE ? TASK_CAUSE_IMAGE : TASK_CAUSE_UNKNOWN;
 
         if (!is_temporary(r->err) || u->attempts >= PREPARE_ATTEMPTS_MAX) {
             u->attempts = 0;
-            fail(u, why, wall);
-            set_cause(u);
+            status_fail(u, u->current, cause, why);
             return;
         }
-        set_reason(u, why);
-        set_cause(u);
+        status_retrying(u, cause, why);
     }
     u->retry_at = mono_after(now, back_off(u->attempts));
 }
 
 static void operation_succeeded(struct unit *u, const struct agent_result *r, wall_ns wall)
 {
+    struct unit_container *c = &u->containers[u->current];
+
     switch (u->operation) {
     case AGENT_IMAGE_ENSURE:
-        u->has_image = true;
+        c->has_image = true;
         break;
     case AGENT_SANDBOX_CREATE:
         u->has_sandbox = true;
         break;
     case AGENT_CONTAINER_CREATE:
-        u->has_container = true;
-        take_container(u, r->container);
+        c->exists = true;
+        take_container(u, u->current, r->container);
         break;
     case AGENT_CONTAINER_START:
-        take_container(u, r->container);
-        u->started = true;
-        if (is_over(u)) /* its exit was reported first */
-            break;
-        u->running = true;
-        u->awaits_health = r->awaits_health;
-        if (!u->awaits_health)
-            set_state(u, TASK_RUNNING, "started", NULL, wall);
+        take_container(u, u->current, r->container);
+        c->started = true;
+        c->awaits_health = r->awaits_health;
+        if (r->awaits_readiness)
+            u->readiness = UNIT_UNCHECKED;
         break;
     case AGENT_CONTAINER_STOP:
-        if (u->running)
-            set_exit(u, 0, /*oom_killed=*/false, wall);
+        if (!c->exited)
+            set_exit(c, 0, /*oom_killed=*/false, wall);
         break;
     case AGENT_CONTAINER_REMOVE:
-        u->has_container = false;
+        c->exists = false;
         break;
     case AGENT_SANDBOX_DESTROY:
         u->has_sandbox = false;
@@ -304,31 +263,38 @@ void unit_result(struct unit *u, const struct agent_result *r, mono_ns now, wall
     CHECK(r->token == u->token);
     u->token = 0;
     if (r->err < 0 && !(r->err == ERR_NOT_FOUND && is_release(u->operation))) {
-        operation_failed(u, r, now, wall);
-        return;
+        operation_failed(u, r, now);
+    } else {
+        u->attempts = 0;
+        u->retry_at = 0;
+        operation_succeeded(u, r, wall);
     }
-    u->attempts = 0;
-    u->retry_at = 0;
-    operation_succeeded(u, r, wall);
+    status_update(u, wall);
 }
 
 void unit_event(struct unit *u, const struct agent_event *e, wall_ns wall)
 {
+    struct unit_container *c = &u->containers[e->container];
+
     switch (e->kind) {
     case AGENT_EXITED:
-        set_exit(u, e->exit_code, e->oom_killed, wall);
+        set_exit(c, e->exit_code, e->oom_killed, wall);
         break;
     case AGENT_HEALTHY:
-        if (u->awaits_health && u->running) {
-            u->awaits_health = false;
-            set_state(u, TASK_RUNNING, "started", NULL, wall);
-        }
+        c->awaits_health = false;
         break;
     case AGENT_UNHEALTHY:
-        if (u->running && !u->stopping)
-            u->unhealthy = true; /* unit_next stops it; its exit makes it FAILED */
+        c->unhealthy = unit_container_runs(c) && !u->stopping;
+        break;
+    case AGENT_READY:
+    case AGENT_NOT_READY:
+        u->readiness = e->kind == AGENT_READY ? UNIT_READY : UNIT_NOT_READY;
+        status_note_output(u, e->output);
+        status_changed(
+            u); /* after a restart, the managers may have another status than the saved */
         break;
     }
+    status_update(u, wall);
 }
 
 void unit_progress(struct unit *u, const char *message)
@@ -336,33 +302,37 @@ void unit_progress(struct unit *u, const char *message)
     if (u->token == 0 || u->operation != AGENT_IMAGE_ENSURE || u->status.state != TASK_PREPARING ||
         str_set(&u->status.message, message) < 0)
         return;
-    u->dirty = true;
-    u->acknowledged = false;
+    status_changed(u);
 }
 
 /* --- At start */
 
 void unit_observe(struct unit *u, const struct agent_observed *o, wall_ns wall)
 {
-    u->has_image = true;
-    u->has_container = true;
-    u->started = o->started;
-    u->running = o->running;
-    u->awaits_health = o->running && o->awaits_health;
-    take_container(u, o->container);
+    struct unit_container *c = &u->containers[o->number];
+
+    *c = (struct unit_container){ .has_image = true,
+                                  .exists = true,
+                                  .started = o->started || o->running,
+                                  .awaits_health = o->awaits_health };
+    if (o->awaits_readiness)
+        u->readiness = UNIT_UNCHECKED;
+    take_container(u, o->number, o->container);
     if (o->started && !o->running) {
         u->stopping = desired(u) >= TASK_SHUTDOWN;
-        set_exit(u, o->exit_code, o->oom_killed, wall);
+        set_exit(c, o->exit_code, o->oom_killed, o->finished != 0 ? o->finished : wall);
     }
 }
 
 void unit_cut_off(struct unit *u, const char *why)
 {
-    if (!is_over(u) && u->cut_off == NULL)
+    if (!unit_is_ending(u) && u->cut_off == NULL)
         u->cut_off = why;
 }
 
 void unit_deinit(struct unit *u)
 {
     fields_deinit(&task_status_type, &u->status);
+    sidecars_clear(&u->sidecars);
+    free(u->outcome.err);
 }

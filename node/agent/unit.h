@@ -8,11 +8,42 @@
  *   start     CONTAINER_START (then health)                      STARTING, RUNNING
  *   end       exit, CONTAINER_STOP                               COMPLETE, FAILED, SHUTDOWN
  *   release   SANDBOX_DESTROY at the end; CONTAINER_REMOVE when the managers have deleted the
- *             task, because until then its logs may be read */
+ *             task, because until then its logs may be read
+ *
+ * With sidecars, each step is done for all containers before the next. They start one after the other
+ * and stop in reverse. The first exit or failure decides the task's final state, which is reported only
+ * when all have stopped: the managers then give away its addresses and resources. */
 #ifndef NODE_AGENT_UNIT_H
 #define NODE_AGENT_UNIT_H
 
 #include "node/agent/agent.h"
+#include "node/object/sidecar.h"
+
+#define UNIT_OUTPUT_MAX 200 /* of a readiness check, in the status */
+
+struct unit_container {
+    bool has_image, exists;
+    bool started;       /* once; it never is again */
+    bool awaits_health; /* started, first health result is due */
+    bool unhealthy;
+    bool exited, oom_killed;
+    int64_t exit_code;
+    wall_ns exited_at;
+};
+
+enum unit_readiness {
+    UNIT_READY,     /* also without a check */
+    UNIT_UNCHECKED, /* since the container or this daemon started */
+    UNIT_NOT_READY,
+};
+
+/* The final status, while containers still run. */
+struct unit_outcome {
+    enum task_state state; /* TASK_NEW: not decided */
+    const char *message;
+    char *err; /* owned */
+    enum task_cause cause;
+};
 
 struct unit {
     struct id id;
@@ -24,19 +55,34 @@ struct unit {
 
     uint64_t token; /* of the operation in progress; 0 = none */
     enum agent_operation_kind operation;
+    unsigned current; /* the container of that operation, or of the one that unit_next returned */
 
-    bool settled; /* `task` was compared with what was observed at start */
-    bool has_image, has_sandbox, has_container;
-    bool started;        /* its container was started once; it never is again */
-    bool running;        /* its process runs, as far as we know */
-    bool awaits_health;  /* started, first health result is due */
-    bool stopping;       /* stopped by this node: its exit is no failure ... */
-    bool unhealthy;      /* ... unless this was why */
+    bool settled;                 /* `task` was compared with what was observed at start */
+    struct sidecar_list sidecars; /* of `task`, since then */
+    struct unit_container containers[TASK_CONTAINERS_MAX]; /* by number */
+    bool has_sandbox;
+
+    enum unit_readiness readiness;
+    char readiness_output[UNIT_OUTPUT_MAX + 1];
+
+    struct unit_outcome outcome;
+    bool stopping;       /* stopped by this node: an exit is no failure */
     const char *cut_off; /* why this node stops it without the managers; NULL = it does not */
 
     unsigned attempts; /* failed attempts of the present operation */
     mono_ns retry_at;  /* not before */
 };
+
+static inline bool unit_container_runs(const struct unit_container *c)
+{
+    return c->started && !c->exited;
+}
+
+/* It has failed or finished: what still runs is stopped. */
+static inline bool unit_is_ending(const struct unit *u)
+{
+    return u->outcome.state != TASK_NEW || task_state_is_terminal(u->status.state);
+}
 
 enum { UNIT_NOTHING = -1 };
 

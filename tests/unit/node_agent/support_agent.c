@@ -122,7 +122,9 @@ void bench_turn(struct bench *b)
         struct seen *s = &b->seen[b->count++];
 
         assert_true(b->count < OPERATIONS_SEEN_MAX);
-        *s = (struct seen){ .token = op->token, .kind = op->kind, .task_id = op->task_id };
+        *s = (struct seen){
+            .token = op->token, .kind = op->kind, .task_id = op->task_id, .container = op->container
+        };
         if (op->row != NULL)
             (void)snprintf(s->row, sizeof(s->row), "%s", op->row->key);
     }

@@ -12,6 +12,7 @@ struct seen { /* an operation, after its turn */
     uint64_t token;
     enum agent_operation_kind kind;
     struct id task_id;
+    unsigned container;
     char row[64]; /* key of its row, "" */
 };
 

@@ -1,0 +1,13 @@
+/* node/agent/translate_generic.h - A task's generic resources, as variables and devices. Pure. */
+#ifndef NODE_AGENT_TRANSLATE_GENERIC_H
+#define NODE_AGENT_TRANSLATE_GENERIC_H
+
+#include "node/object/task.h"
+#include "runtime/spec/container_spec.h"
+
+/* Adds DOCKER_RESOURCE_<KIND> for each kind, and the names that are CDI devices.
+ *   ERR_INVALID: a reservation was not assigned; -ENOMEM */
+NODISCARD int translate_generic(const struct task *t, struct container_spec *out,
+                                struct fault *err);
+
+#endif /* NODE_AGENT_TRANSLATE_GENERIC_H */

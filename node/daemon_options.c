@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "node/cli/help.h"
 #include "node/host/journal.h"
+#include "node/object/generic.h"
 #include "node/upkeep_options.h"
 #include "overlaynet/address/ip.h"
 
@@ -78,6 +79,11 @@ static const struct option_def options[] = {
       .placeholder = "CIDR",
       .help = "address pool for the networks of a cluster that is created on this node (default "
               "10.0.0.0/8)" },
+    { .name = "node-generic-resource",
+      .kind = OPTION_LIST,
+      .placeholder = "KIND=COUNT|NAME",
+      .help = "resource that tasks can reserve, such as licence=3 or the CDI device "
+              "gpu=nvidia.com/gpu=0" },
     { .name = "oci-runtime",
       .kind = OPTION_TEXT,
       .placeholder = "NAME",
@@ -170,6 +176,18 @@ static int check_subnet(const char *name, const char *text)
     return refuse(name, text, "an IPv4 subnet such as 10.20.0.0/16");
 }
 
+static int check_generic(const struct str_list *texts)
+{
+    struct resources parsed = { 0 };
+    struct fault err = { "out of memory" };
+    int rc = generic_parse(texts, &parsed.generic, &err);
+
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: daemon: --node-generic-resource %s\n", err.text);
+    fields_deinit(&resources_type, &parsed);
+    return rc;
+}
+
 static int parse_values(const struct args *a, struct daemon_options *out)
 {
     int rc = 0;
@@ -192,6 +210,8 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = check_path("cgroup-parent", out->cgroup_parent, DAEMON_CGROUP_MAX);
     if (rc == 0)
         rc = check_subnet("egress-subnet", out->egress_subnet);
+    if (rc == 0)
+        rc = check_generic(out->generic_resources);
     if (rc == 0)
         rc = upkeep_options_read(a, out);
     if (rc == 0)
@@ -230,6 +250,7 @@ static int fill(const struct args *a, struct daemon_options *out)
         .advertise = args_text(a, "advertise", NULL),
         .egress_subnet = args_text(a, "egress-subnet", NULL),
         .address_pool = args_text(a, "default-addr-pool", NULL),
+        .generic_resources = args_list(a, "node-generic-resource"),
         .oci_runtime = args_text(a, "oci-runtime", NULL),
         .cgroup_parent = args_text(a, "cgroup-parent", NULL),
         .registries = args_text(a, "registries", "/etc/shoal/registries.json"),

@@ -19,6 +19,13 @@ NODISCARD int check_spec_version(struct admit *a, const struct version *stored, 
 /* Letters, digits, '-', '_', '.', beginning and ending with a letter or digit. */
 NODISCARD int check_name(struct admit *a, const char *what, const char *name);
 
+/* admit_service.c */
+NODISCARD int check_container(struct admit *a, const struct task_container *c);
+NODISCARD int check_limits(struct admit *a, int64_t cpus, int64_t memory, const char *what);
+
+/* admit_task.c: sidecars, readiness and generic resources of a spec that has a container. */
+NODISCARD int check_task_features(struct admit *a, const struct service_spec *spec);
+
 /* No other object of that kind has the name. */
 NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
 

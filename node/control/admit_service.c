@@ -14,7 +14,7 @@
 
 /* --- Checks */
 
-static int check_limits(struct admit *a, int64_t cpus, int64_t memory, const char *what)
+int check_limits(struct admit *a, int64_t cpus, int64_t memory, const char *what)
 {
     if (cpus != 0 && cpus < CPU_MIN)
         return refuse(a, ERR_INVALID, "invalid cpu value %g of %s: must be at least %g",
@@ -29,10 +29,6 @@ static int check_resources(struct admit *a, const struct resource_requirements *
 {
     int rc = 0;
 
-    if (r != NULL && r->reservations != NULL && r->reservations->generic.count > 0)
-        return refuse(a, ERR_INVALID,
-                      "generic resources are not supported; label the nodes that have them and "
-                      "constrain the service to that label");
     if (r != NULL && r->limits != NULL)
         rc = check_limits(a, r->limits->nano_cpus, r->limits->memory_bytes, "limits");
     if (rc == 0 && r != NULL && r->reservations != NULL)
@@ -101,7 +97,7 @@ static int check_mounts(struct admit *a, const struct mount_list *mounts)
     return 0;
 }
 
-static int check_container(struct admit *a, const struct task_container *c)
+int check_container(struct admit *a, const struct task_container *c)
 {
     int rc;
 
@@ -236,6 +232,8 @@ static int check_spec(struct admit *a, const struct service_spec *spec, const st
         rc = check_container(a, spec->task.container);
     if (rc == 0)
         rc = check_resources(a, spec->task.resources);
+    if (rc == 0)
+        rc = check_task_features(a, spec);
     if (rc == 0)
         rc = check_log(a, spec->task.log_driver);
     if (rc == 0)

@@ -322,6 +322,20 @@ static void explain_running(struct explainer *e, struct why_reason *r, const str
                                                                            : "queued for update");
 }
 
+static void explain_not_ready(struct explainer *e, struct why_reason *r, const struct task *t)
+{
+    r->code = WHY_NOT_READY;
+    explain_text(e, &r->err, "%s", t->status.err);
+    explain_text(e, &r->message, "runs on %s, but receives no connections: %.*s", r->node,
+                 EXPLAIN_ERR(t->status.err));
+}
+
+static void explain_containers(struct explainer *e, struct why_reason *r, const struct task *t)
+{
+    r->code = t->status.cause == TASK_CAUSE_SIDECAR ? WHY_WAITS_FOR_SIDECAR : WHY_WAITS_FOR_NODE;
+    explain_text(e, &r->message, "%s is %.*s", r->node, EXPLAIN_ERR(t->status.message));
+}
+
 /* Of a slot that has not converged. */
 static void explain_slot(struct explainer *e, struct why_reason *r, const struct subject *of)
 {
@@ -337,6 +351,11 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
         explain_pending(e, r, t);
     else if (held)
         explain_waiting(e, r, of);
+    else if (t->status.cause == TASK_CAUSE_READINESS && t->status.err != NULL)
+        explain_not_ready(e, r, t);
+    else if ((t->status.cause == TASK_CAUSE_SIDECAR || t->status.cause == TASK_CAUSE_STOPPING) &&
+             t->status.message != NULL)
+        explain_containers(e, r, t);
     else if (t->status.state < TASK_RUNNING)
         explain_node_work(e, r, t);
     else

@@ -26,6 +26,8 @@
     E(WHY_WAITS_FOR_PREDECESSOR, 5, "waits_for_predecessor")                                   \
     E(WHY_WAITS_FOR_NODE, 6, "waits_for_node") /* that prepares or starts the task */          \
     E(WHY_WAITS_FOR_HEALTH, 7, "waits_for_health")                                             \
+    E(WHY_NOT_READY, 50, "not_ready") /* its readiness check fails */                          \
+    E(WHY_WAITS_FOR_SIDECAR, 51, "waits_for_sidecar")                                          \
     E(WHY_IMAGE_MISSING, 8, "image_missing")                                                   \
     E(WHY_BACKS_OFF, 9, "backs_off")  /* the task failed; restarted at Until */                \
     E(WHY_GIVEN_UP, 10, "given_up")   /* it ended and the restart policy allows no restart */  \
@@ -43,18 +45,20 @@
     E(WHY_ROLLED_BACK, 31, "rolled_back")
 FIELDS_ENUM(why_code, WHY_CODE_LIST);
 
-#define WHY_FILTER_KIND_LIST(E)               \
-    E(WHY_FILTER_NONE, 0, "")                 \
-    E(WHY_FILTER_DOWN, 1, "down")             \
-    E(WHY_FILTER_DRAINED, 2, "drained")       \
-    E(WHY_FILTER_PAUSED, 3, "paused")         \
-    E(WHY_FILTER_CPU, 4, "cpu")               \
-    E(WHY_FILTER_MEMORY, 5, "memory")         \
-    E(WHY_FILTER_CONSTRAINT, 6, "constraint") \
-    E(WHY_FILTER_PLATFORM, 7, "platform")     \
-    E(WHY_FILTER_HOST_PORT, 8, "host_port")   \
-    E(WHY_FILTER_REPLICAS, 9, "max_replicas") \
-    E(WHY_FILTER_DISK, 10, "disk_full")
+#define WHY_FILTER_KIND_LIST(E)                   \
+    E(WHY_FILTER_NONE, 0, "")                     \
+    E(WHY_FILTER_DOWN, 1, "down")                 \
+    E(WHY_FILTER_DRAINED, 2, "drained")           \
+    E(WHY_FILTER_PAUSED, 3, "paused")             \
+    E(WHY_FILTER_CPU, 4, "cpu")                   \
+    E(WHY_FILTER_MEMORY, 5, "memory")             \
+    E(WHY_FILTER_CONSTRAINT, 6, "constraint")     \
+    E(WHY_FILTER_PLATFORM, 7, "platform")         \
+    E(WHY_FILTER_HOST_PORT, 8, "host_port")       \
+    E(WHY_FILTER_REPLICAS, 9, "max_replicas")     \
+    E(WHY_FILTER_DISK, 10, "disk_full")           \
+    E(WHY_FILTER_GENERIC, 50, "generic_resource") \
+    E(WHY_FILTER_VERSION, 51, "version")
 FIELDS_ENUM(why_filter_kind, WHY_FILTER_KIND_LIST);
 
 /* Nodes that one filter excludes, and an example: for resources the node with most of them free. A
@@ -65,6 +69,7 @@ FIELDS_ENUM(why_filter_kind, WHY_FILTER_KIND_LIST);
     X(S, 3, ID, ANY, node_id, "NodeID", OPTIONAL)                                           \
     X(S, 4, STR, ANY, node, "Node", OPTIONAL)                                               \
     X(S, 5, STR, ANY, constraint, "Constraint", OPTIONAL)                                   \
+    X(S, 50, STR, ANY, lacks, "Lacks", OPTIONAL)  /* a generic resource, or a feature */    \
     X(S, 6, I64, ANY, wanted, "Wanted", OPTIONAL) /* nano CPUs, bytes, or tasks per node */ \
     X(S, 7, I64, ANY, left, "Free", OPTIONAL)                                               \
     X(S, 8, U32, ANY, port, "Port", OPTIONAL)                                               \

@@ -7,6 +7,8 @@
 
 #include "node/control/constraint.h"
 #include "node/control/explain_impl.h"
+#include "node/object/generic.h"
+#include "node/object/task_feature.h"
 
 #define AMOUNT_TEXT_MAX 32
 
@@ -38,7 +40,11 @@ static enum why_filter_kind kind_of(const struct verdict *v, const struct task *
     switch (v->filter) {
     case FILTER_READY:
         return kind_of_unready(v->node);
+    case FILTER_VERSION:
+        return WHY_FILTER_VERSION;
     case FILTER_RESOURCES:
+        if (generic_pool_lacks(&v->generic, t) != NULL)
+            return WHY_FILTER_GENERIC;
         return wanted_memory(t) > v->memory_left ? WHY_FILTER_MEMORY : WHY_FILTER_CPU;
     case FILTER_CONSTRAINT:
         return WHY_FILTER_CONSTRAINT;
@@ -63,14 +69,25 @@ static const char *failing_constraint(const struct verdict *v, const struct task
                : NULL;
 }
 
+/* The generic resource or the feature that the node lacks; NULL: it is excluded for another reason. */
+static const char *lacking(const struct verdict *v, const struct task *t)
+{
+    const struct generic_resource *r = generic_pool_lacks(&v->generic, t);
+
+    if (v->filter == FILTER_VERSION)
+        return task_feature_missing(&t->spec, &v->node->description.engine);
+    return v->filter == FILTER_RESOURCES && r != NULL ? generic_kind(r) : NULL;
+}
+
 /* NULL: not counted yet. */
 static struct why_filter *find_filter(struct why_reason *r, enum why_filter_kind kind,
-                                      const char *constraint)
+                                      const char *constraint, const char *lacks)
 {
     for (size_t i = 0; i < r->filters.count; i++) {
         struct why_filter *f = &r->filters.items[i];
 
-        if (f->kind == kind && (constraint == NULL || strcmp(f->constraint, constraint) == 0))
+        if (f->kind == kind && (constraint == NULL || strcmp(f->constraint, constraint) == 0) &&
+            (lacks == NULL || strcmp(f->lacks, lacks) == 0))
             return f;
     }
     return NULL;
@@ -97,6 +114,11 @@ static void note_node(struct explainer *e, struct why_filter *f, const struct ve
     if (f->kind == WHY_FILTER_MEMORY || f->kind == WHY_FILTER_CPU) {
         f->wanted = f->kind == WHY_FILTER_MEMORY ? wanted_memory(t) : wanted_cpus(t);
         f->left = MAX(f->kind == WHY_FILTER_MEMORY ? v->memory_left : v->cpus_left, 0);
+    } else if (f->kind == WHY_FILTER_GENERIC) {
+        const struct generic_resource *wanted = generic_pool_lacks(&v->generic, t);
+
+        f->wanted = generic_amount(wanted);
+        f->left = generic_pool_left(&v->generic, generic_kind(wanted));
     } else if (f->kind == WHY_FILTER_REPLICAS) {
         f->wanted = (int64_t)t->spec.placement->max_replicas;
     } else if (f->kind == WHY_FILTER_HOST_PORT) {
@@ -107,14 +129,15 @@ static void note_node(struct explainer *e, struct why_filter *f, const struct ve
 static bool has_more(const struct why_filter *f, const struct verdict *v)
 {
     return (f->kind == WHY_FILTER_MEMORY && v->memory_left > f->left) ||
-           (f->kind == WHY_FILTER_CPU && v->cpus_left > f->left);
+           (f->kind == WHY_FILTER_CPU && v->cpus_left > f->left) ||
+           (f->kind == WHY_FILTER_GENERIC && generic_pool_left(&v->generic, f->lacks) > f->left);
 }
 
 static void count_verdict(struct explainer *e, struct why_reason *r, const struct verdict *v,
                           const struct task *t)
 {
-    const char *constraint = failing_constraint(v, t);
-    struct why_filter *f = find_filter(r, kind_of(v, t), constraint);
+    const char *constraint = failing_constraint(v, t), *lacks = lacking(v, t);
+    struct why_filter *f = find_filter(r, kind_of(v, t), constraint, lacks);
 
     if (f == NULL) {
         if (r->filters.count == WHY_FILTERS_MAX)
@@ -126,6 +149,7 @@ static void count_verdict(struct explainer *e, struct why_reason *r, const struc
         }
         f->kind = kind_of(v, t);
         explain_text(e, &f->constraint, "%s", constraint == NULL ? "" : constraint);
+        explain_text(e, &f->lacks, "%s", lacks == NULL ? "" : lacks);
         note_node(e, f, v, t);
     } else if (has_more(f, v)) {
         note_node(e, f, v, t);
@@ -168,6 +192,19 @@ static void describe_resources(struct explainer *e, struct why_filter *f)
                  text(f->wanted, wanted), f->node, text(f->left, left));
 }
 
+static void describe_lack(struct explainer *e, struct why_filter *f, size_t all)
+{
+    if (f->kind == WHY_FILTER_VERSION)
+        explain_text(e, &f->message,
+                     "%" PRIu64 " of %zu nodes must be upgraded to support %s (for example %s)",
+                     f->nodes, all, f->lacks, f->node);
+    else
+        explain_text(e, &f->message,
+                     "not enough %s on %" PRIu64 " of %zu nodes: each task reserves %" PRId64
+                     ", %s has the most free (%" PRId64 ")",
+                     f->lacks, f->nodes, all, f->wanted, f->node, f->left);
+}
+
 static void describe_platform(struct explainer *e, struct why_filter *f, size_t all,
                               const struct task *t)
 {
@@ -201,6 +238,10 @@ static void describe_filter(struct explainer *e, struct why_filter *f, size_t al
     case WHY_FILTER_CPU:
     case WHY_FILTER_MEMORY:
         describe_resources(e, f);
+        return;
+    case WHY_FILTER_GENERIC:
+    case WHY_FILTER_VERSION:
+        describe_lack(e, f, all);
         return;
     case WHY_FILTER_CONSTRAINT:
         explain_text(e, &f->message,

@@ -68,7 +68,8 @@ static bool is_routed(struct plan *p, const struct task *t)
     const struct task *stored = store_task(p->store, &t->id);
 
     return stored != NULL && stored->leaving == t->leaving &&
-           stored->status.state == t->status.state && stored->version.index <= p->routed;
+           stored->status.state == t->status.state && stored->status.healthy == t->status.healthy &&
+           stored->version.index <= p->routed;
 }
 
 static void end_routing(struct plan *p, const struct id *task_id)

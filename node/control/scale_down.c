@@ -30,7 +30,7 @@ static size_t position_of(const struct objects_view *nodes, const struct id *id)
 
 static int rank_of(const struct slot *slot, const struct task *t)
 {
-    return t == NULL || slot->live_is_dead ? 0 : t->status.state < TASK_RUNNING ? 1 : 2;
+    return t == NULL || slot->live_is_dead ? 0 : task_is_ready(t) ? 2 : 1;
 }
 
 static bool goes_before(const struct candidate *a, const struct candidate *b, const size_t *load)

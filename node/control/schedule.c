@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "node/control/constraint.h"
 #include "node/control/schedule_reason.h"
+#include "node/object/task_feature.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5
@@ -17,6 +18,7 @@
 struct candidate {
     const struct node *node;
     int64_t cpus_left, memory_left;
+    struct generic_pool generic;
     size_t tasks;          /* of all services */
     size_t service_tasks;  /* of the service being placed */
     size_t service_failed; /* recently */
@@ -75,6 +77,7 @@ static void count_task(struct candidate *c, const struct task *t)
     const struct resources *r = reservations(t);
 
     c->tasks++;
+    generic_pool_take(&c->generic, t);
     if (r != NULL) {
         c->cpus_left -= r->nano_cpus;
         c->memory_left -= r->memory_bytes;
@@ -99,6 +102,7 @@ static void count_candidate(struct plan *p, struct candidate *c)
 
     c->cpus_left = c->node->description.resources.nano_cpus;
     c->memory_left = c->node->description.resources.memory_bytes;
+    generic_pool_init(&c->generic, p, c->node);
     STORE_EACH_OF_NODE(&it, p->store, &c->node->id, stored)
     {
         const struct task *t = holds_resources(stored)
@@ -247,7 +251,8 @@ static bool has_resources(const struct task *t, const struct candidate *c)
 {
     const struct resources *r = reservations(t);
 
-    return r == NULL || (r->nano_cpus <= c->cpus_left && r->memory_bytes <= c->memory_left);
+    return r == NULL || (r->nano_cpus <= c->cpus_left && r->memory_bytes <= c->memory_left &&
+                         generic_pool_lacks(&c->generic, t) == NULL);
 }
 
 /* The port of `a` that conflicts with one of `b`; NULL: none. */
@@ -308,6 +313,8 @@ static enum filter refusal(struct plan *p, const struct task *t, const struct ca
         return FILTER_MAX_REPLICAS;
     if (c->node->description.problems.disk_full)
         return FILTER_DISK;
+    if (task_feature_missing(&t->spec, &c->node->description.engine) != NULL)
+        return FILTER_VERSION;
     return FILTER_COUNT;
 }
 
@@ -441,6 +448,7 @@ struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const stru
         if (may_go_to(t, c))
             v.items[v.count++] = (struct verdict){ .node = c->node,
                                                    .filter = refusal(p, t, c),
+                                                   .generic = c->generic,
                                                    .cpus_left = c->cpus_left,
                                                    .memory_left = c->memory_left };
     }
@@ -511,6 +519,7 @@ static void place(const struct schedule *s, struct plan *p, const struct id *tas
         return;
     CHECK(id_is_none(&t->node_id) || id_equal(&t->node_id, &c->node->id));
     t->node_id = c->node->id;
+    generic_pool_assign(&c->generic, p, t);
     t->status.state = TASK_ASSIGNED;
     t->status.timestamp = p->now.wall;
     if (str_set(&t->status.message, "scheduler assigned task to node") < 0 ||

@@ -1,13 +1,14 @@
 /* node/control/schedule.h - Chooses the node of a task. Pure.
  *
  * Filters exclude unsuitable nodes, in this order: ready and active, reservations, constraints,
- * platform, host ports, replicas per node, disk space. Of the others the best is chosen by the
+ * platform, host ports, replicas per node, disk space, version. Of the others the best is chosen by the
  * spread preferences, then fewest tasks of the service (a node on which it failed recently counts as full;
  * the task that this one replaces does not count), then fewest tasks, then least reserved memory,
  * then the id. */
 #ifndef NODE_CONTROL_SCHEDULE_H
 #define NODE_CONTROL_SCHEDULE_H
 
+#include "node/control/generic_pool.h"
 #include "node/control/plan.h"
 
 struct schedule;
@@ -28,7 +29,8 @@ void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
     X(PLATFORM, "unsupported platform", AFTER)                     \
     X(HOST_PORT, "host-mode port already in use", AFTER)           \
     X(MAX_REPLICAS, "max replicas per node limit exceed", NOWHERE) \
-    X(DISK, "disk full", AFTER)
+    X(DISK, "disk full", AFTER)                                    \
+    X(VERSION, "version too old", AFTER)
 
 enum filter {
 #define FILTER_ENUM(name, text, number) FILTER_##name,
@@ -42,6 +44,7 @@ struct verdict {
     const struct node *node;
     enum filter filter;             /* the first that excludes it; FILTER_COUNT: none */
     int64_t cpus_left, memory_left; /* not reserved by tasks */
+    struct generic_pool generic;
 };
 
 struct verdicts {

@@ -62,6 +62,12 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct slot 
            update_is_dirty(s, t, plan_get_node(p, &t->node_id));
 }
 
+/* It may still become ready. */
+static bool is_unready(const struct task *t)
+{
+    return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
+}
+
 /* A start-first update that is rolled back still has the old task: it continues, its replacement stops. */
 static void keep_old_tasks(struct plan *p, const struct service *s, struct slots *slots)
 {
@@ -115,7 +121,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     }
     if (t->spec_version != s->spec_version)
         return; /* the update makes no difference to its task */
-    if (t->status.state < TASK_RUNNING || !id_is_none(&slot->older)) {
+    if (is_unready(t) || !id_is_none(&slot->older)) {
         out->busy++;
         return;
     }
@@ -229,14 +235,17 @@ static void update_slot(struct plan *p, const struct service *s, struct slot *sl
     slot->count++;
 }
 
+/* Tasks that are not ready come first: the others are the ones that serve. */
 static void update_some(struct plan *p, const struct service *s, struct slots *slots,
                         const struct update_config *c, size_t room)
 {
-    for (size_t i = 0; i < slots->count && room > 0 && p->err == 0; i++)
-        if (is_dirty(p, s, &slots->items[i])) {
-            update_slot(p, s, &slots->items[i], c);
-            room--;
-        }
+    for (int pass = 0; pass < 2; pass++)
+        for (size_t i = 0; i < slots->count && room > 0 && p->err == 0; i++)
+            if ((pass > 0 || is_unready(plan_get_task(p, &slots->items[i].live))) &&
+                is_dirty(p, s, &slots->items[i])) {
+                update_slot(p, s, &slots->items[i], c);
+                room--;
+            }
 }
 
 static void note_progress(struct plan *p, const struct id *id)

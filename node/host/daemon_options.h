@@ -13,6 +13,8 @@
 
 #define GOSSIP_PORT 7946 /* if the option names none */
 
+struct str_list;
+
 struct backup_options {
     const char *dir; /* of scheduled backups; NULL = none */
     mono_ns interval;
@@ -42,6 +44,7 @@ struct daemon_options {
     enum log_format log_format;
     const char *tls_listen, *metrics_listen; /* TCP addresses of the API; NULL = none */
     const char *tls_dir;
+    const struct str_list *generic_resources; /* as given; they are valid. NULL = none */
 };
 
 #endif /* NODE_HOST_DAEMON_OPTIONS_H */

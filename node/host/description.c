@@ -11,6 +11,8 @@
 #include "base/err.h"
 #include "node/host/daemon_options.h"
 #include "node/host/host_address.h"
+#include "node/object/generic.h"
+#include "node/object/task_feature.h"
 
 #define ENGINE_VERSION "0.1.0"
 
@@ -48,7 +50,7 @@ static int describe_engine(struct node_description *out)
         if (rc == 0)
             rc = str_set(&p->name, plugins[i].name);
     }
-    return rc;
+    return rc < 0 ? rc : task_features_announce(&out->engine);
 }
 
 int description_of_machine(const struct machine_addresses *a, struct node_description *out)
@@ -66,6 +68,8 @@ int description_of_machine(const struct machine_addresses *a, struct node_descri
         rc = str_set(&out->platform.os, "linux");
     out->resources.nano_cpus = (int64_t)uv_available_parallelism() * INT64_C(1000000000);
     out->resources.memory_bytes = (int64_t)uv_get_total_memory();
+    if (rc == 0 && a->generic != NULL)
+        rc = generic_parse(a->generic, &out->resources.generic, &(struct fault){ "" });
     if (rc == 0)
         rc = describe_engine(out);
     if (rc == 0)

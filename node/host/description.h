@@ -10,6 +10,7 @@ struct machine_addresses {
     const char *listen, *gossip; /* "0.0.0.0:2377": only the ports count */
     const char *data;            /* address for container traffic, without port */
     unsigned data_port;
+    const struct str_list *generic; /* resources, as generic_parse() takes them; NULL: none */
 };
 
 /* Reads the machine. The caller owns *out (node_description_type).  -ENOMEM, negative errno */

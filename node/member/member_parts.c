@@ -280,14 +280,15 @@ static void on_settle_timer(uv_timer_t *timer)
 
 int member_describe(const struct member *m, struct node_description *out)
 {
-    int rc =
-        description_of_machine(&(struct machine_addresses){ .hostname = m->cfg.options->hostname,
-                                                            .advertise = m->file.advertise,
-                                                            .listen = m->listen,
-                                                            .gossip = m->cfg.options->gossip,
-                                                            .data = m->data_addr,
-                                                            .data_port = m->data_port },
-                               out);
+    int rc = description_of_machine(
+        &(struct machine_addresses){ .hostname = m->cfg.options->hostname,
+                                     .advertise = m->file.advertise,
+                                     .listen = m->listen,
+                                     .gossip = m->cfg.options->gossip,
+                                     .generic = m->cfg.options->generic_resources,
+                                     .data = m->data_addr,
+                                     .data_port = m->data_port },
+        out);
 
     out->lost_raft_id = m->file.lost_raft_id;
     return rc < 0 ? rc : member_describe_claims(m, out);

@@ -37,13 +37,14 @@ TEST(test_logs_that_nobody_writes_are_refused)
     assert_refused((struct task_spec){ .log_driver = &driver }, "max-size 'much'");
 }
 
-TEST(test_generic_resources_are_refused)
+TEST(test_a_generic_resource_cannot_be_reserved_by_name)
 {
-    struct generic_resource gpu = { 0 };
+    char kind[] = "gpu", name[] = "first";
+    struct generic_resource gpu = { .named = &(struct named_resource){ kind, name } };
     struct resources reservations = { .generic = { &gpu, 1 } };
     struct resource_requirements resources = { .reservations = &reservations };
 
-    assert_refused((struct task_spec){ .resources = &resources }, "generic resources");
+    assert_refused((struct task_spec){ .resources = &resources }, "'gpu': must be a count");
 }
 
 /* --- Defaults that clients expect in the stored spec */
@@ -210,7 +211,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_logs_that_nobody_writes_are_refused),
-        cmocka_unit_test(test_generic_resources_are_refused),
+        cmocka_unit_test(test_a_generic_resource_cannot_be_reserved_by_name),
         cmocka_unit_test(test_a_service_without_a_mode_has_one_replica),
         cmocka_unit_test(test_more_ports_than_nodes_can_publish_are_refused),
         cmocka_unit_test(test_a_variable_longer_than_the_kernel_takes_is_refused),

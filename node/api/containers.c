@@ -237,7 +237,7 @@ void handle_container_inspect(struct request *r)
     if (!target_find(r, &at))
         return;
     if (at.local == NULL) {
-        reply_json(r, MHD_HTTP_OK, target_task_json(at.task));
+        reply_json(r, MHD_HTTP_OK, target_task_json(&at));
         return;
     }
     i = request_state(r, sizeof(*i));

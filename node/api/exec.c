@@ -199,13 +199,13 @@ static struct exec *new_exec(struct api *api, const struct target *at, struct ex
     uint8_t random[EXEC_ID_LEN / 2];
 
     if (e != NULL)
-        e->container = strdup(at->local != NULL ? at->local->spec->id : at->task->id.text);
+        e->container = strdup(at->local != NULL ? at->local->spec->id : at->container.text);
     if (e == NULL || e->container == NULL) {
         free(e);
         return NULL;
     }
     if (at->local == NULL) {
-        e->task = at->task->id;
+        e->task = at->container;
         e->node = at->task->node_id;
     }
     randombytes_buf(random, sizeof(random));
@@ -220,10 +220,12 @@ static struct exec *new_exec(struct api *api, const struct target *at, struct ex
     return e;
 }
 
+/* A task that has never been ready is still starting, although its containers run. */
 static bool is_running(const struct target *at)
 {
-    return at->local != NULL ? at->local->state == CONTAINER_RUNNING
-                             : at->task->status.state == TASK_RUNNING;
+    return at->local != NULL
+               ? at->local->state == CONTAINER_RUNNING
+               : at->task->status.state == TASK_RUNNING || at->task->status.state == TASK_STARTING;
 }
 
 static void create(struct request *r, const struct target *at, struct exec_create *spec)

@@ -11,15 +11,16 @@
 #include "node/agent/login.h"
 #include "node/api/auth.h"
 #include "node/control/update.h"
+#include "node/object/sidecar.h"
 
 #define DIGEST_TEXT_MAX 160
 #define PLATFORMS_MAX   32
 
 /* Kept by the request: a change that lost a race is decided again, with the same digest. */
 struct pin {
-    bool is_known;
-    char digest[DIGEST_TEXT_MAX]; /* "": the image was not found */
-    struct platform platforms[PLATFORMS_MAX];
+    unsigned next; /* number of the container to resolve; those before it are done */
+    char digests[TASK_CONTAINERS_MAX][DIGEST_TEXT_MAX]; /* "": not found, or not needed */
+    struct platform platforms[PLATFORMS_MAX];           /* of the main container's image */
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
 };
@@ -51,21 +52,22 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
         request_release(r);
         return;
     }
-    p->is_known = true;
     if (err == ERR_INVALID) {
         reply_error(r, err, why);
         request_release(r);
         return;
     }
     if (err == 0) {
-        (void)snprintf(p->digest, sizeof(p->digest), "%s", info->digest);
-        note_platforms(p, info->platforms);
+        (void)snprintf(p->digests[p->next], DIGEST_TEXT_MAX, "%s", info->digest);
+        if (p->next == MAIN_CONTAINER)
+            note_platforms(p, info->platforms);
         (void)snprintf(warning, sizeof(warning), "%s", why);
     } else {
         (void)snprintf(warning, sizeof(warning),
                        "the image's digest is unknown, so that nodes may use different ones: %s",
                        why);
     }
+    p->next++;
     if (warning[0] == '\0' || request_warn(r, warning))
         request_ready(r);
     request_release(r);
@@ -93,14 +95,16 @@ static int write_platforms(const struct pin *p, struct task_spec *task)
     return task->placement == NULL ? -ENOMEM : 0;
 }
 
-static int write_digest(const struct pin *p, struct task_spec *task)
+static int write_digest(const char *digest, char **image)
 {
     char pinned[OBJECT_TEXT_LEN_MAX + 1];
-    int len = snprintf(pinned, sizeof(pinned), "%s@%s", task->container->image, p->digest);
+    int len = snprintf(pinned, sizeof(pinned), "%s@%s", *image, digest);
 
+    if (digest[0] == '\0')
+        return 0;
     if (len >= (int)sizeof(pinned))
         return ERR_TOO_LARGE;
-    return str_set(&task->container->image, pinned);
+    return str_set(image, pinned);
 }
 
 static int encode_login(const struct registry_auth *auth, struct bytes *out)
@@ -159,45 +163,78 @@ bool images_keep_login(struct request *r, const struct service *now, struct serv
     return false;
 }
 
-static void resolve(struct request *r, const struct service_spec *spec)
+static void resolve(struct request *r, const struct service_spec *spec, const char *image)
 {
     const struct api_backend *b = &r->api->cfg.backend;
     struct image_login login = { 0 };
     struct registry_auth auth;
 
-    if (spec->image_login.len > 0)
+    if (spec->image_login.len > 0 && login_applies(&spec->task, image))
         IGNORE(fields_decode(&image_login_type, bytes_slice(&spec->image_login), &login,
                              NULL)); /* on an error the registry decides without a login */
     auth = login_auth(&login);
     request_hold(r);
-    b->resolve_image(b->ctx, spec->task.container->image, &auth, on_resolved, r);
+    b->resolve_image(b->ctx, image, &auth, on_resolved, r);
     fields_deinit(&image_login_type, &login);
+}
+
+/* The next image without a digest; NULL: none. */
+static const char *next_image(struct pin *p, const struct task_spec *task,
+                              const struct sidecar_list *sidecars)
+{
+    for (; p->next <= sidecars->count; p->next++) {
+        const struct sidecar *s = sidecars_get(sidecars, p->next);
+        const char *image = s == NULL ? task->container->image : s->container.image;
+
+        if (strchr(image, '@') == NULL)
+            return image;
+    }
+    return NULL;
+}
+
+static int write_pin(const struct pin *p, struct sidecar_list *sidecars, struct task_spec *task)
+{
+    int rc = write_digest(p->digests[MAIN_CONTAINER], &task->container->image);
+
+    for (size_t i = 0; i < sidecars->count && rc == 0; i++)
+        rc = write_digest(p->digests[i + 1], &sidecars->items[i].container.image);
+    if (rc == 0 && sidecars->count > 0)
+        rc = sidecars_write(sidecars, task);
+    if (rc == 0 && p->platform_count > 0)
+        rc = write_platforms(p, task);
+    return rc;
+}
+
+/* False: answered, or the handler is called again when one more image is resolved. */
+static bool advance(struct request *r, struct pin *p, struct service_spec *spec)
+{
+    struct fault why = { "" };
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, &why);
+    const char *image = rc < 0 ? NULL : next_image(p, &spec->task, &sidecars);
+
+    if (image != NULL)
+        resolve(r, spec, image);
+    else if (rc == 0)
+        rc = write_pin(p, &sidecars, &spec->task);
+    if (rc < 0)
+        reply_error(r, rc, why.text[0] != '\0' ? why.text : NULL);
+    sidecars_clear(&sidecars);
+    return rc == 0 && image == NULL;
 }
 
 bool images_pin(struct request *r, const struct service *now, struct service_spec *spec)
 {
-    const struct api_backend *b = &r->api->cfg.backend;
     const char *image = spec->task.container == NULL ? NULL : spec->task.container->image;
-    struct pin *p = r->state;
-    int rc = 0;
+    struct pin *p;
 
-    if (image == NULL || image[0] == '\0' || strchr(image, '@') != NULL || b->resolve_image == NULL)
+    if (image == NULL || image[0] == '\0' || r->api->cfg.backend.resolve_image == NULL)
         return true;
     if (now != NULL && !update_specs_differ(&now->spec.task, &spec->task))
         return true;
-    if (p != NULL && p->is_known) {
-        if (p->digest[0] != '\0')
-            rc = write_digest(p, &spec->task);
-        if (rc == 0 && p->platform_count > 0)
-            rc = write_platforms(p, &spec->task);
-        if (rc == 0)
-            return true;
-        fields_deinit(&service_spec_type, spec);
-        reply_error(r, rc, NULL);
-        return false;
-    }
-    if (request_state(r, sizeof(*p)) != NULL)
-        resolve(r, spec);
+    p = r->state != NULL ? r->state : request_state(r, sizeof(*p));
+    if (p != NULL && advance(r, p, spec))
+        return true;
     fields_deinit(&service_spec_type, spec);
     return false;
 }

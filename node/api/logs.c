@@ -15,6 +15,7 @@
 #include "node/api/api_impl.h"
 #include "node/api/log_details.h"
 #include "node/clock/clock.h"
+#include "node/object/sidecar.h"
 #include "runtime/log_lines.h"
 
 #define SOURCES_MAX   256 /* tasks of one service whose logs are shown at once */
@@ -23,9 +24,11 @@
 struct source {
     struct list link;
     struct request *r;
-    struct id task; /* none: a container of this host */
+    struct id task; /* or its sidecar; none: a container of this host */
     void *handle;   /* of the program or of the runtime; NULL once it has ended */
     char details[LOG_DETAILS_MAX];
+    char prefix[SIDECAR_NAME_LEN_MAX + sizeof("[] ")]; /* of a sidecar's lines */
+    bool is_optional; /* one of several containers: it is removed if it never starts */
     bool mid_line[STREAM_STDERR + 1]; /* the last record of the stream was only a piece */
     struct log_lines lines;           /* of a task */
 };
@@ -58,15 +61,16 @@ static void send_text(struct source *s, enum stream_source stream, wall_ns time,
 {
     struct log_request *l = s->r->state;
     uint8_t frame[8] = { (uint8_t)stream };
-    char head[sizeof(frame) + TIMESTAMP_MAX + sizeof(s->details)];
+    char head[sizeof(frame) + TIMESTAMP_MAX + sizeof(s->details) + sizeof(s->prefix)];
     char stamp[TIMESTAMP_MAX] = "";
     const char *details = l->details && line_start ? s->details : "";
     size_t head_len, frame_len = l->framed ? sizeof(frame) : 0, len;
 
     if (l->timestamps && line_start)
         format_time(time, stamp);
-    head_len = (size_t)snprintf(head + frame_len, sizeof(head) - frame_len, "%s%s%s", stamp,
-                                details, details[0] != '\0' ? " " : "");
+    head_len =
+        (size_t)snprintf(head + frame_len, sizeof(head) - frame_len, "%s%s%s%s", stamp, details,
+                         details[0] != '\0' ? " " : "", line_start ? s->prefix : "");
     len = head_len + text.len;
     for (size_t i = 0; i < 4; i++)
         frame[4 + i] = (uint8_t)(len >> (8 * (3 - i)));
@@ -119,7 +123,7 @@ static void on_end(void *owner, int err, const char *why)
     s->handle = NULL;
     if (!l->closing)
         log_lines_finish(&s->lines);
-    if (err < 0 && !l->closing) {
+    if (err < 0 && !l->closing && !(err == ERR_NOT_FOUND && s->is_optional)) {
         char text[512];
         int n = snprintf(text, sizeof(text), "error from daemon: %s: %s\n",
                          id_is_none(&s->task) ? r->args[0] : s->task.text,
@@ -186,21 +190,48 @@ static void describe_container(const struct container_info *info, char out[LOG_D
                                                    .tag = &tag });
 }
 
-static void open_task(struct request *r, const struct task *t)
+static bool is_open(const struct log_request *l, const struct id *container)
+{
+    LIST_EACH(it, &l->sources)
+    {
+        if (id_equal(&CONTAINER_OF(it, struct source, link)->task, container))
+            return true;
+    }
+    return false;
+}
+
+static void open_container(struct request *r, const struct task *t,
+                           const struct sidecar_list *sidecars, unsigned number)
 {
     const struct api_backend *b = &r->api->cfg.backend;
+    const struct sidecar *sidecar = sidecars_get(sidecars, number);
+    const struct task where = { .id = task_container_id(&t->id, number), .node_id = t->node_id };
     struct log_request *l = r->state;
-    struct source *s = add_source(r);
+    struct source *s = is_open(l, &where.id) ? NULL : add_source(r);
 
     if (s == NULL)
         return;
-    s->task = t->id;
+    s->task = where.id;
+    s->is_optional = sidecars->count > 0;
+    if (sidecar != NULL)
+        (void)snprintf(s->prefix, sizeof(s->prefix), "[%s] ", sidecar->name);
     describe_task(t, s->details);
     s->handle = b->logs_open(
-        b->ctx, t, &l->options,
+        b->ctx, &where, &l->options,
         &(struct api_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
     if (s->handle == NULL)
         drop_source(s);
+}
+
+/* Opens those of its containers that are not open yet. */
+static void open_task(struct request *r, const struct task *t)
+{
+    struct sidecar_list sidecars;
+
+    IGNORE(sidecars_read(&t->spec, &sidecars, &(struct fault){ "" })); /* then the main one only */
+    for (unsigned number = 0; number <= sidecars.count; number++)
+        open_container(r, t, &sidecars, number);
+    sidecars_clear(&sidecars);
 }
 
 static void each_source(struct request *r, void (*of_program)(void *handle),
@@ -344,23 +375,25 @@ void handle_task_logs(struct request *r)
     request_release(r);
 }
 
+/* Its containers stop one by one. The log of one that has exited must not be sent again. */
+static bool is_stopping(const struct task *t)
+{
+    return t->status.cause == TASK_CAUSE_STOPPING;
+}
+
 void logs_on_task(struct api *api, const struct task *task)
 {
-    if (!has_logs(task) || task_state_is_terminal(task->status.state))
+    if (!has_logs(task) || task_state_is_terminal(task->status.state) || is_stopping(task))
         return;
     LIST_EACH_SAFE(it, &api->requests)
     {
         struct request *r = CONTAINER_OF(it, struct request, link);
         struct log_request *l = r->state;
-        bool known = false;
 
         if (r->route == NULL || r->route->handle != handle_service_logs || !r->stream.open ||
             r->stream.ended || !l->options.follow || !id_equal(&l->service, &task->service_id))
             continue;
-        LIST_EACH(source, &l->sources)
-        known = known || id_equal(&CONTAINER_OF(source, struct source, link)->task, &task->id);
-        if (!known)
-            open_task(r, task);
+        open_task(r, task);
     }
 }
 

@@ -255,8 +255,6 @@ static const struct api_member service_body[] = {
     INCLUDE("TaskTemplate.ContainerSpec", container_spec_rows),
     REFUSED("TaskTemplate.NetworkAttachmentSpec", "is set only by dockerd; omit it"),
     SERVED("TaskTemplate.Resources"),
-    REFUSED("TaskTemplate.Resources.Reservations.GenericResources",
-            "generic resources are not supported; use placement constraints on node labels"),
     SERVED("TaskTemplate.RestartPolicy"),
     SERVED("TaskTemplate.Placement"),
     SERVED("TaskTemplate.ForceUpdate"),

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "node/agent/template.h"
+#include "node/object/sidecar.h"
 
 static int check(const char *member, const char *text, struct fault *err)
 {
@@ -38,9 +39,8 @@ static int check_mount(const struct mount *m, struct fault *err)
     return rc;
 }
 
-int placeholders_check(const struct service_spec *spec, struct fault *err)
+static int check_container(const struct task_container *c, struct fault *err)
 {
-    const struct task_container *c = spec->task.container;
     int rc = c == NULL ? 0 : check("Hostname", c->hostname, err);
 
     for (size_t i = 0; c != NULL && i < c->env.count && rc == 0; i++)
@@ -48,4 +48,18 @@ int placeholders_check(const struct service_spec *spec, struct fault *err)
     for (size_t i = 0; c != NULL && i < c->mounts.count && rc == 0; i++)
         rc = check_mount(&c->mounts.items[i], err);
     return rc;
+}
+
+int placeholders_check(const struct service_spec *spec, struct fault *err)
+{
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, err);
+
+    for (size_t i = 0; i < sidecars.count && rc == 0; i++) {
+        rc = check_container(&sidecars.items[i].container, err);
+        if (rc == ERR_INVALID)
+            fault_prefix(err, rc, "sidecar %s", sidecars.items[i].name);
+    }
+    sidecars_clear(&sidecars);
+    return rc < 0 ? rc : check_container(spec->task.container, err);
 }

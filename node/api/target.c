@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/time_text.h"
+#include "node/object/sidecar.h"
 
 #define TASK_NAME_MAX 256
 
@@ -106,6 +107,32 @@ const struct task *target_find_task(const struct store *s, const char *name, str
 
 /* --- For a request -------------------------------------------------------------------------- */
 
+/* False: `name` is not that of a task followed by that of one of its sidecars. */
+static bool find_sidecar(const struct store *s, const char *name, struct target *out)
+{
+    const char *dot = strrchr(name, '.');
+    char task_name[TASK_NAME_MAX];
+    struct sidecar_list sidecars;
+    struct fault ignored;
+    const struct task *t;
+    unsigned number;
+
+    if (dot == NULL)
+        return false;
+    (void)snprintf(task_name, sizeof(task_name), "%.*s", (int)(dot - name), name);
+    t = target_find_task(s, task_name, &ignored);
+    if (t == NULL || sidecars_read(&t->spec, &sidecars, &ignored) < 0)
+        return false;
+    number = sidecars_find(&sidecars, slice_of_str(dot + 1));
+    sidecars_clear(&sidecars);
+    if (number == MAIN_CONTAINER)
+        return false;
+    *out = (struct target){ .task = t,
+                            .container = task_container_id(&t->id, number),
+                            .sidecar = dot + 1 };
+    return true;
+}
+
 bool target_find(struct request *r, struct target *out)
 {
     struct runtime *rt = r->api->cfg.runtime;
@@ -119,19 +146,21 @@ bool target_find(struct request *r, struct target *out)
     if (request_refresh(r))
         return false;
     fault_set(&why, ERR_NOT_FOUND, "No such container: %s", r->args[0]);
-    if (request_store(r) != NULL)
+    if (request_store(r) != NULL && !find_sidecar(request_store(r), r->args[0], out))
         out->task = target_find_task(request_store(r), r->args[0], &why);
+    if (out->task != NULL && out->sidecar == NULL)
+        out->container = out->task->id;
     if (out->task != NULL && rt != NULL) /* one of this node, named as a task */
-        out->local = runtime_container_inspect(rt, out->task->id.text);
+        out->local = runtime_container_inspect(rt, out->container.text);
     if (out->local == NULL && out->task == NULL)
         reply_status(r, MHD_HTTP_NOT_FOUND, "%s", why.text);
     return out->local != NULL || out->task != NULL;
 }
 
-json_t *target_task_json(const struct task *t)
+/* `id` is one that target_find() accepts, because clients continue with it. */
+static json_t *container_json(const struct task *t, const struct task_container *c, const char *id)
 {
-    const struct task_container *c = t->spec.container;
-    const struct container_status *status = t->status.container;
+    const struct container_status *status = c == t->spec.container ? t->status.container : NULL;
     char created[TIME_TEXT_MAX], started[TIME_TEXT_MAX], place[TASK_NAME_MAX];
     bool running = t->status.state == TASK_RUNNING;
     const char *image = c != NULL && c->image != NULL ? c->image : "";
@@ -143,12 +172,31 @@ json_t *target_task_json(const struct task *t)
     return json_pack(
         "{s:s,s:s,s:s,s:o,s:s,s:s,s:{s:s,s:b,s:b,s:b,s:i,s:i,s:s,s:s},"
         "s:{s:s,s:b,s:b,s:{}},s:{s:s,s:{s:s,s:{}}},s:{s:s}}",
-        "Id", t->id.text, "Created", created, "Platform", "linux", "Name",
-        json_sprintf("/%s.%s", place, t->id.text), "Path", "", "Image", image, "State", "Status",
+        "Id", id, "Created", created, "Platform", "linux", "Name",
+        json_sprintf("/%s.%s", place, id), "Path", "", "Image", image, "State", "Status",
         running ? "running" : enum_text(&task_state_names, (int)t->status.state), "Running",
         running, "Paused", 0, "Restarting", 0, "Pid", status == NULL ? 0 : (int)status->pid,
         "ExitCode", status == NULL ? 0 : (int)status->exit_code, "Error",
         t->status.err == NULL ? "" : t->status.err, "StartedAt", started, "Config", "Image", image,
         "Tty", tty, "OpenStdin", open_stdin, "Labels", "HostConfig", "NetworkMode", "default",
         "LogConfig", "Type", "json-file", "Config", "Node", "ID", t->node_id.text);
+}
+
+json_t *target_task_json(const struct target *at)
+{
+    const struct task *t = at->task;
+    struct sidecar_list sidecars;
+    const struct sidecar *s;
+    char id[TASK_NAME_MAX];
+    json_t *json;
+
+    if (at->sidecar == NULL)
+        return container_json(t, t->spec.container, t->id.text);
+    if (sidecars_read(&t->spec, &sidecars, &(struct fault){ "" }) < 0)
+        return NULL;
+    s = sidecars_get(&sidecars, sidecars_find(&sidecars, slice_of_str(at->sidecar)));
+    (void)snprintf(id, sizeof(id), "%s.%s", t->id.text, s->name);
+    json = container_json(t, &s->container, id);
+    sidecars_clear(&sidecars);
+    return json;
 }

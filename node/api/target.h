@@ -3,7 +3,8 @@
  *
  * Containers of this host come first, by id, prefix or name. On a manager a name that is none of
  * those may be a task's: its id or a prefix of it, "web.1" (the one that runs in that slot), or
- * both with a point between, with the node's id in place of the slot for global services. */
+ * both with a point between, with the node's id in place of the slot for global services. Any of
+ * these followed by ".proxy" is the task's sidecar of that name. */
 #ifndef NODE_API_TARGET_H
 #define NODE_API_TARGET_H
 
@@ -12,6 +13,8 @@
 struct target {
     const struct container_info *local; /* NULL: elsewhere */
     const struct task *task;            /* elsewhere; borrowed from the store for the turn */
+    struct id container;                /* of that task: its main one, or a sidecar */
+    const char *sidecar; /* its name, borrowed from the request; NULL: the main container */
 };
 
 /* False: answered, or the handler will be called again. */
@@ -21,6 +24,6 @@ bool target_find(struct request *r, struct target *out);
 const struct task *target_find_task(const struct store *s, const char *name, struct fault *why);
 
 /* A task of another node as GET /containers/ID/json shows a container: as far as is known here. */
-json_t *target_task_json(const struct task *t);
+json_t *target_task_json(const struct target *at);
 
 #endif /* NODE_API_TARGET_H */

@@ -2,6 +2,7 @@
  * the service's spec; those without a path are handled by service_spec.c. */
 #include "node/cli/service_spec.h"
 #include "node/cli/spec_health.h"
+#include "node/cli/spec_readiness.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec."
 
@@ -237,6 +238,21 @@ static const struct option_def entry_options[] = {
       .help = "make a config available as /NAME; also takes source=,target=,uid=,gid=,mode=",
       .removed_by = "NAME",
       .remove_help = "remove a config from the service" },
+    { .name = "sidecar",
+      .kind = OPTION_LIST,
+      .placeholder = "name=..,image=..",
+      .help = "run another container in each task, with the same network and volumes; also takes "
+              "args=, env=, start=after, health-cmd=, limit-memory= and others",
+      .removed_by = "NAME",
+      .remove_help = "remove a sidecar" },
+    { .name = "generic-resource",
+      .kind = OPTION_LIST,
+      .placeholder = "KIND=COUNT",
+      .entry = &spec_generic_entry,
+      .path = "TaskTemplate.Resources.Reservations.GenericResources",
+      .help = "reserve a resource of the node for each task, such as gpu=1",
+      .removed_by = "KIND",
+      .remove_help = "remove the reservation of a generic resource" },
     { .name = "constraint",
       .kind = OPTION_LIST,
       .placeholder = "KEY==VALUE",
@@ -340,6 +356,7 @@ static const struct option_def shared_options[] = {
       .placeholder = "KEY=VALUE",
       .help = "log driver option, such as max-size=10m or max-file=3" },
     { .include = spec_health_options },
+    { .include = spec_readiness_options },
     { .include = value_options },
     OPTIONS_END,
 };

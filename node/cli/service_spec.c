@@ -6,6 +6,8 @@
 #include "node/cli/spec_caps.h"
 #include "node/cli/spec_env.h"
 #include "node/cli/spec_health.h"
+#include "node/cli/spec_readiness.h"
+#include "node/cli/spec_sidecars.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
 
@@ -103,6 +105,8 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
     if (rc == 0)
         rc = spec_health_apply(a, container);
     if (rc == 0)
+        rc = spec_readiness_apply(a, container);
+    if (rc == 0)
         rc = spec_caps_apply(a, container);
     if (rc == 0)
         rc = set_log(a, spec);
@@ -117,14 +121,18 @@ int service_spec_create(const struct args *a, const struct spec_names *names, js
 
     if (rc == 0)
         rc = spec_env_files(a, CONTAINER ".Env", spec);
-    return rc == 0 ? apply(a, names, spec) : rc;
+    if (rc == 0)
+        rc = apply(a, names, spec);
+    return rc < 0 ? rc : spec_sidecars_apply(a, "sidecar", NULL, spec);
 }
 
 int service_spec_update(const struct args *a, const struct spec_names *names, json_t *spec)
 {
     json_int_t force = json_integer_value(spec_at(spec, "TaskTemplate.ForceUpdate"));
+    int rc;
 
     if (args_flag(a, "force"))
         spec_put(spec, "TaskTemplate.ForceUpdate", json_integer(force + 1));
-    return apply(a, names, spec);
+    rc = apply(a, names, spec);
+    return rc < 0 ? rc : spec_sidecars_apply(a, "sidecar-add", "sidecar-rm", spec);
 }

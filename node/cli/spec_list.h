@@ -37,6 +37,7 @@ extern const struct spec_entry spec_address_entry;    /* of IPv4 or IPv6 */
 extern const struct spec_entry spec_host_entry;       /* NAME:ADDRESS, to a line of /etc/hosts */
 extern const struct spec_entry spec_preference_entry; /* spread=KEY */
 extern const struct spec_entry spec_ulimit_entry;     /* NAME=SOFT[:HARD] */
+extern const struct spec_entry spec_generic_entry;    /* KIND=COUNT */
 extern const struct spec_entry spec_port_entry;
 extern const struct spec_entry spec_mount_entry;
 extern const struct spec_entry spec_network_entry;

@@ -103,6 +103,13 @@ static const struct row {
       "\"DNSConfig\":{\"Nameservers\":[\"10.1.2.3\"],\"Options\":[\"ndots:1\"],"
       "\"Search\":[\"example.org\"]}" },
     { "--sysctl net.core.somaxconn=512", "\"Sysctls\":{\"net.core.somaxconn\":\"512\"}" },
+    { "--ready-cmd true --ready-interval 1s --ready-timeout 3s --ready-retries 4",
+      "\"shoal.readiness.cmd\":\"true\",\"shoal.readiness.interval\":\"1s\","
+      "\"shoal.readiness.retries\":\"4\",\"shoal.readiness.timeout\":\"3s\"" },
+    { "--sidecar name=a,image=old --sidecar name=a,image=new",
+      "\"[{\\\"Name\\\":\\\"a\\\",\\\"ContainerSpec\\\":{\\\"Image\\\":\\\"new\\\"}}]\"" },
+    { "--generic-resource gpu=1 --generic-resource gpu=2",
+      "\"GenericResources\":[{\"DiscreteResourceSpec\":{\"Kind\":\"gpu\",\"Value\":2}}]" },
     { "--ulimit nofile=1024:2048 --ulimit core=-1",
       "\"Ulimits\":[{\"Hard\":2048,\"Name\":\"nofile\",\"Soft\":1024},{\"Hard\":-1,"
       "\"Name\":\"core\",\"Soft\":-1}]" },

@@ -149,7 +149,10 @@ bool names_are_unsettled(const struct lab *lab, const char *service, const json_
                          size_t count, char *why, size_t len)
 {
     uint64_t asked = 0; /* bit per node */
+    size_t ready = 0;
 
+    for (size_t t = 0; t < count; t++) /* a running task with an error fails its readiness check */
+        ready += api_text(tasks[t], "Status.Err")[0] == '\0';
     for (size_t t = 0; t < count && count <= ADDRESSES_MAX; t++) {
         size_t node = 0;
 
@@ -159,7 +162,7 @@ bool names_are_unsettled(const struct lab *lab, const char *service, const json_
         if (node == lab->node_count || (asked >> node & 1) != 0)
             continue;
         asked |= UINT64_C(1) << node;
-        if (is_wrong(lab, node, tasks[t], service, count, why, len))
+        if (is_wrong(lab, node, tasks[t], service, ready, why, len))
             return true;
     }
     return false;

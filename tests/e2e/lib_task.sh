@@ -1,0 +1,23 @@
+# shellcheck shell=bash
+# For the tests of docs/tasks.md: a manager and a worker, and the image web:1 on the manager.
+. ./lib_cluster.sh
+
+need jq docker
+
+docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
+shows() { "${@:2}" 2>&1 | grep -E -- "$1" >/dev/null; } # PATTERN COMMAND..
+await() { within 30 shows "$@" || { run_command "${@:2}"; unexpected "never printed /$1/"; }; }
+
+pair_up() {
+    cluster_up 2
+    # shellcheck disable=SC2119 # no further programs
+    make_image
+    cluster_join 1
+    expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
+}
+
+worker_restart() { # SIGNAL [OPTION..]
+    kill "-$1" "$(cat "$WORK/2/pid")"
+    within 20 ended "$(cat "$WORK/2/pid")" || fail "the daemon does not exit"
+    daemon_start 2 "${@:2}"
+}

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/calendar.h"
 #include "base/err.h"
 
 #define NS_PER_MINUTE (60 * NS_PER_S)
@@ -173,12 +174,7 @@ int duration_parse(struct slice text, int64_t *out_ns)
 
 /* --- Times. */
 
-struct civil {
-    int64_t year;
-    int64_t month, day; /* from 1 */
-};
-
-static int64_t days_from_civil(struct civil c)
+int64_t days_from_civil(struct civil c)
 {
     int64_t year = c.month <= 2 ? c.year - 1 : c.year; /* of a year that begins in March */
     int64_t era = (year >= 0 ? year : year - 399) / 400;
@@ -189,7 +185,7 @@ static int64_t days_from_civil(struct civil c)
     return era * DAYS_PER_ERA + day_of_era - 719468; /* 0000-03-01 to 1970-01-01 */
 }
 
-static struct civil civil_from_days(int64_t days)
+struct civil civil_from_days(int64_t days)
 {
     int64_t shifted = days + 719468;
     int64_t era = (shifted >= 0 ? shifted : shifted - (DAYS_PER_ERA - 1)) / DAYS_PER_ERA;

@@ -203,6 +203,7 @@ struct container_stats {
     uint64_t pids, pids_limit;                                     /* limit 0 = none */
     uint64_t block_read_bytes, block_write_bytes;
     uint64_t net_rx_bytes, net_tx_bytes, net_rx_packets, net_tx_packets; /* without loopback */
+    uint64_t tcp_accepted; /* connections, in its network namespace */
 };
 void runtime_container_stats(struct runtime *rt, const char *id,
                              void (*done)(void *owner, int err, const char *message,

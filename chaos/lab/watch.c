@@ -134,22 +134,23 @@ static uint32_t wanted_replicas(const struct lab *lab, const json_t *service)
     return (uint32_t)json_integer_value(replicas); /* 0 for a job */
 }
 
-static bool was_drained(const struct lab *lab, const json_t *task)
+static bool is_moved(const struct lab *lab, const json_t *task)
 {
     size_t node = node_by_id(lab, api_text(task, "NodeID"));
 
-    return node < lab->node_count && lab->nodes[node].was_drained;
+    return json_is_true(api_at(task, "Rebalanced")) ||
+           (node < lab->node_count && lab->nodes[node].was_drained);
 }
 
-/* Services choose the order of updates. Without a choice, only the tasks of a drained node are replaced
- * before they stop. */
+/* Services choose the order of updates. Without a choice, only draining and rebalancing replace
+ * tasks before they stop. */
 static bool may_overlap(const struct lab *lab, const json_t *service, const json_t *a,
                         const json_t *b)
 {
     const char *order = api_text(service, "Spec.UpdateConfig.Order");
 
     return strcmp(order, "start-first") == 0 ||
-           (order[0] == '\0' && (was_drained(lab, a) || was_drained(lab, b)));
+           (order[0] == '\0' && (is_moved(lab, a) || is_moved(lab, b)));
 }
 
 /* Managers need a moment to notice that a node is off. */

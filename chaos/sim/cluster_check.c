@@ -232,6 +232,8 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
             const struct store_change *c = &changes->items[i];
 
             trace_change(d, c);
+            if (c->kind == OBJECT_TASK && c->before == NULL && c->after != NULL)
+                w->result.moves += object_task(c->after)->rebalanced;
             if (c->kind == OBJECT_TASK && c->before != NULL && c->after != NULL)
                 check_task(w, object_task(c->before), object_task(c->after));
         }

@@ -10,7 +10,7 @@
 static struct cluster_options options;
 static struct cluster_result result;
 static struct {
-    uint64_t events, entries, acknowledged, refused, unknown, starts, kills, elections;
+    uint64_t events, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
     mono_ns slowest;
 } sum;
 
@@ -95,6 +95,7 @@ static void count(void)
     sum.refused += result.refused;
     sum.unknown += result.unknown;
     sum.starts += result.starts;
+    sum.moves += result.moves;
     sum.kills += result.kills;
     sum.elections += result.elections;
     sum.slowest = MAX(sum.slowest, result.healed_in);
@@ -104,10 +105,10 @@ static void totals(void)
 {
     printf("%" PRIu64 " events; %" PRIu64 " entries applied, %" PRIu64
            " requests acknowledged, %" PRIu64 " refused, %" PRIu64 " of unknown outcome, %" PRIu64
-           " containers started, %" PRIu64 " kills, %" PRIu64 " elections; healed within %" PRIu64
-           " s\n",
+           " containers started, %" PRIu64 " rebalanced, %" PRIu64 " kills, %" PRIu64
+           " elections; healed within %" PRIu64 " s\n",
            sum.events, sum.entries, sum.acknowledged, sum.refused, sum.unknown, sum.starts,
-           sum.kills, sum.elections, sum.slowest / NS_PER_S);
+           sum.moves, sum.kills, sum.elections, sum.slowest / NS_PER_S);
 }
 
 int main(int argc, char **argv)

@@ -162,6 +162,10 @@ static void build_spec(struct user *u, struct wish *w, struct spec_parts *p)
                               .monitor = 2 * (int64_t)NS_PER_S,
                               .restart_delay = 200 * (int64_t)NS_PER_MS,
                               .network_name = "net" };
+    static char key[] = LABEL_REBALANCE, value[] = "true";
+    static struct str_map_item rebalance = { key, value }; /* also for stop-first */
+
+    p->spec.labels = (struct str_map){ .items = &rebalance, .count = u->global ? 0 : 1 };
     p->spec.name = u->name;
     p->container.image = w->image;
     p->spec.task.container = &p->container;

@@ -361,6 +361,15 @@ void runtime_container_remove(struct runtime *rt, const char *id, enum container
     op_start(op_new(rt, OP_REMOVE, id, done, owner), 1, 20);
 }
 
+/* These containers have no counters. */
+void runtime_container_stats(UNUSED struct runtime *rt, UNUSED const char *id,
+                             void (*done)(void *owner, int err, const char *message,
+                                          const struct container_stats *stats),
+                             void *owner)
+{
+    done(owner, ERR_UNSUPPORTED, "no counters", NULL);
+}
+
 const struct container_info *runtime_container_inspect(struct runtime *rt, const char *key)
 {
     const struct sim_container *k = container_find(rt->computer, key);

@@ -332,6 +332,7 @@ static int admit_first(struct world *w, struct admit *a)
     int rc;
 
     CHECK(secret != NULL && str_set(&cluster.spec.name, "default") == 0);
+    CHECK(str_map_set(&cluster.spec.labels, LABEL_REBALANCE_DELAY, "2s") == 0); /* runs are short */
     secret->epoch = 1;
     CHECK(bytes_set(&secret->key, slice_of(c->secret_key, GOSSIP_KEY_LEN)) == 0);
     n.status.state = NODE_READY;

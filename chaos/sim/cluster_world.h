@@ -66,7 +66,7 @@ struct cluster_result {
     uint64_t events;
     mono_ns simulated; /* virtual time that passed */
     mono_ns healed_in; /* from the last fault to the wanted state */
-    uint64_t acts, entries, acknowledged, refused, unknown, starts, kills, elections;
+    uint64_t acts, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
 };
 
 void cluster_options_draw(struct cluster_options *o, uint64_t seed);

@@ -357,6 +357,11 @@ void agent_disconnected(struct agent *a, mono_ns now)
     a->connected = false;
 }
 
+bool agent_is_connected(const struct agent *a)
+{
+    return a->connected;
+}
+
 void agent_routed(struct agent *a, uint64_t version)
 {
     a->confirming = 0;

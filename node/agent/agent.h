@@ -116,6 +116,7 @@ void agent_progress(struct agent *a, const struct id *task, const char *message)
 /* The link to the managers came or went: disconnect policies count from there. */
 void agent_connected(struct agent *a, mono_ns now);
 void agent_disconnected(struct agent *a, mono_ns now);
+bool agent_is_connected(const struct agent *a);
 void agent_acknowledged(struct agent *a, uint64_t sequence);
 void agent_routed(struct agent *a, uint64_t version);
 

@@ -130,10 +130,12 @@ static void confirm(struct agent_driver *d, uint64_t version)
 static void turn(struct agent_driver *d)
 {
     mono_ns listen_at = listen_turn(d, uv_hrtime());
+    mono_ns load_at = load_turn(d, uv_hrtime());
     struct agent_output out;
 
     d->awake = false;
     agent_turn(d->agent, uv_hrtime(), clock_wall(), &out);
+    out.deadline_ns = MIN(out.deadline_ns, load_at);
     if (out.report != NULL)
         send_report(d, out.report);
     for (size_t i = 0; i < out.operations.count; i++)
@@ -179,6 +181,7 @@ int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame)
         agent_driver_connected(d);
         return 0;
     }
+    load_note(d, frame->assign);
     if (frame->assign->base == 0 && !frame->assign->more)
         d->lacks_secrets = false;
     d->row_changed = true;
@@ -404,6 +407,7 @@ void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), vo
     listen_clear(d);
     if (d->cfg.services != NULL)
         overlay_services_when_applied(d->cfg.services, NULL, NULL);
+    load_close(d);
     d->phase = AGENT_CLOSING;
     d->on_closed = on_closed;
     d->closed_ctx = ctx;

@@ -26,6 +26,9 @@ struct agent_driver {
     struct list listen_waits; /* started tasks that do not listen yet */
     uint64_t confirming;      /* version of the assignment whose routing is being applied */
 
+    struct load_round *load_round; /* in progress; NULL = none */
+    mono_ns load_at;               /* of the next one */
+
     struct id leaving[LEAVING_MAX]; /* networks to remove when no sandbox uses them */
     size_t leaving_count;
 
@@ -74,6 +77,11 @@ bool listen_await(struct agent_driver *d, const struct task *task,
                   const struct container_info *info);
 mono_ns listen_turn(struct agent_driver *d, mono_ns now); /* when it is due again */
 void listen_clear(struct agent_driver *d);
+
+/* The load of tasks that are autoscaled. */
+void load_note(struct agent_driver *d, const struct assign *rows);
+mono_ns load_turn(struct agent_driver *d, mono_ns now); /* when it is due again */
+void load_close(struct agent_driver *d);
 
 /* Applies a network row within the call. */
 void network_row(struct agent_driver *d, const struct agent_operation *op);

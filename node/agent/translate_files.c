@@ -31,6 +31,12 @@ static const char *text_of(const struct data_ref *ref)
     return ref->name == NULL ? ref->id : ref->name;
 }
 
+/* A replaced version is renamed, but its file is not. */
+static const char *first_name(const char *name, const struct rotation *r)
+{
+    return r->replaced_by != NULL ? r->replaced_by : name;
+}
+
 static int find_data(const struct agent *agent, const struct data_ref *ref, struct data *out,
                      struct fault *err)
 {
@@ -45,11 +51,11 @@ static int find_data(const struct agent *agent, const struct data_ref *ref, stru
         return ERR_UNAVAILABLE;
     }
     if (row->secret != NULL)
-        *out = (struct data){ row->secret->spec.name, bytes_slice(&row->secret->spec.data),
-                              row->secret->spec.templating };
+        *out = (struct data){ first_name(row->secret->spec.name, &row->secret->rotation),
+                              bytes_slice(&row->secret->spec.data), row->secret->spec.templating };
     else
-        *out = (struct data){ row->config->spec.name, bytes_slice(&row->config->spec.data),
-                              row->config->spec.templating };
+        *out = (struct data){ first_name(row->config->spec.name, &row->config->rotation),
+                              bytes_slice(&row->config->spec.data), row->config->spec.templating };
     return 0;
 }
 

@@ -69,11 +69,13 @@ static const struct route routes[] = {
     { "POST", "secrets/create", ROUTE_MANAGER, handle_secret_create },
     { "GET", "secrets/*", ROUTE_MANAGER, handle_secret_inspect },
     { "POST", "secrets/*/update", ROUTE_MANAGER, handle_secret_update },
+    { "POST", "secrets/*/rotate", ROUTE_MANAGER, handle_secret_rotate },
     { "DELETE", "secrets/*", ROUTE_MANAGER, handle_secret_remove },
     { "GET", "configs", ROUTE_MANAGER, handle_config_list },
     { "POST", "configs/create", ROUTE_MANAGER, handle_config_create },
     { "GET", "configs/*", ROUTE_MANAGER, handle_config_inspect },
     { "POST", "configs/*/update", ROUTE_MANAGER, handle_config_update },
+    { "POST", "configs/*/rotate", ROUTE_MANAGER, handle_config_rotate },
     { "DELETE", "configs/*", ROUTE_MANAGER, handle_config_remove },
 
     { "GET", "images/json", ROUTE_LOCAL, handle_image_list },

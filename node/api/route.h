@@ -106,11 +106,13 @@ void handle_secret_list(struct request *r);
 void handle_secret_create(struct request *r);
 void handle_secret_inspect(struct request *r);
 void handle_secret_update(struct request *r);
+void handle_secret_rotate(struct request *r);
 void handle_secret_remove(struct request *r);
 void handle_config_list(struct request *r);
 void handle_config_create(struct request *r);
 void handle_config_inspect(struct request *r);
 void handle_config_update(struct request *r);
+void handle_config_rotate(struct request *r);
 void handle_config_remove(struct request *r);
 /* images.c, image_transfer.c */
 void handle_image_list(struct request *r);

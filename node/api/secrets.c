@@ -106,6 +106,41 @@ static void update(struct request *r, unsigned kind)
     request_commit(r, rc, MHD_HTTP_OK, NULL);
 }
 
+#define NEXT_VERSION_FIELDS(X, S) \
+    X(S, 1, BYTES, LEN(CONFIG_DATA_LEN_MAX), data, "Data", SECRET(OPTIONAL))
+FIELDS_STRUCT(next_version, NEXT_VERSION_FIELDS);
+FIELDS_DEFINE(next_version, NEXT_VERSION_FIELDS);
+
+static bool is_template(unsigned kind, const struct object *o)
+{
+    return (kind == OBJECT_SECRET ? object_secret(o)->spec.templating
+                                  : object_config(o)->spec.templating) != NULL;
+}
+
+/* Not in Docker. */
+static void rotate(struct request *r, unsigned kind)
+{
+    const struct object *o = request_object(r, kind);
+    struct next_version next;
+    struct rotated result = { 0 };
+    json_t *answer = NULL;
+    struct admit a = { 0 };
+    int rc = 0;
+
+    if (o == NULL || !request_parse(r, &next_version_type, &next))
+        return;
+    request_admit(r, &a);
+    if (is_template(kind, o))
+        rc = template_check(bytes_slice(&next.data), TEMPLATE_OF_DATA, &r->err);
+    if (rc == 0)
+        rc = admit_data_rotate(&a, kind, &o->id, bytes_slice(&next.data), &result);
+    fields_deinit(&next_version_type, &next);
+    if (rc == 0)
+        rc = fields_to_json(&rotated_type, &result, FIELDS_JSON_PLAIN, &answer);
+    fields_deinit(&rotated_type, &result);
+    request_commit(r, rc, MHD_HTTP_CREATED, answer);
+}
+
 static void discard(struct request *r, unsigned kind)
 {
     const struct object *o = request_object(r, kind);
@@ -133,6 +168,10 @@ static void discard(struct request *r, unsigned kind)
     void handle_##name##_update(struct request *r)  \
     {                                               \
         update(r, kind);                            \
+    }                                               \
+    void handle_##name##_rotate(struct request *r)  \
+    {                                               \
+        rotate(r, kind);                            \
     }                                               \
     void handle_##name##_remove(struct request *r)  \
     {                                               \

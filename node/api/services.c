@@ -5,6 +5,7 @@
 #include "node/api/images_pin.h"
 #include "node/api/list_json.h"
 #include "node/api/placeholders.h"
+#include "node/api/zone_file.h"
 #include "node/clock/clock.h"
 #include "node/control/explain.h"
 #include "node/control/health.h"
@@ -84,6 +85,8 @@ void handle_service_create(struct request *r)
     request_admit(r, &a);
     rc = placeholders_check(&spec, &r->err);
     if (rc == 0)
+        rc = zone_file_attach(&spec);
+    if (rc == 0)
         rc = admit_service_create(&a, &spec, &id);
     fields_deinit(&service_spec_type, &spec);
     request_commit(r, rc, MHD_HTTP_CREATED,
@@ -134,6 +137,8 @@ void handle_service_update(struct request *r)
             return;
         request_admit(r, &a);
         rc = placeholders_check(&spec, &r->err);
+        if (rc == 0)
+            rc = zone_file_attach(&spec);
         if (rc == 0)
             rc = admit_service_update(&a, &s->id, version, &spec);
         fields_deinit(&service_spec_type, &spec);

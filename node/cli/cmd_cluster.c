@@ -8,6 +8,7 @@
 #include "base/time_text.h"
 #include "node/cli/command.h"
 #include "node/cli/prompt.h"
+#include "node/cli/spec_policy.h"
 
 static const struct option_def init_options[] = {
     { .name = "advertise-addr",
@@ -90,6 +91,7 @@ static const struct option_def update_options[] = {
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
       .help = "interval at which the gossip encryption key is replaced (default 12h)" },
+    { .include = cluster_policy_options },
     { .name = "task-history-limit",
       .kind = OPTION_COUNT,
       .placeholder = "N",
@@ -371,6 +373,7 @@ static int change_settings(struct invocation *in, json_t *spec)
         (void)json_object_set_new(json_object_get(spec, "CAConfig"), "NodeCertExpiry",
                                   json_integer(ns));
     }
+    spec_policy_of_cluster(&in->args, spec);
     if (history != NULL)
         (void)json_object_set_new(json_object_get(spec, "Orchestration"),
                                   "TaskHistoryRetentionLimit",

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/units.h"
 #include "node/cli/command.h"
+#include "node/cli/service_progress.h"
 
 #define DATA_LEN_MAX (1 * MIB)
 
@@ -20,6 +21,14 @@ static const struct option_def create_options[] = {
       .kind = OPTION_LIST,
       .placeholder = "KEY=VALUE",
       .help = "label of the secret or config" },
+    OPTIONS_END,
+};
+
+static const struct option_def update_options[] = {
+    { .name = "detach",
+      .letter = 'd',
+      .kind = OPTION_FLAG,
+      .help = "return before the services that use it are updated" },
     OPTIONS_END,
 };
 
@@ -57,28 +66,83 @@ static json_t *base64_of(const struct buf *data)
     return json;
 }
 
-static int create(struct invocation *in, const char *kind)
+/* From the file after the name, or standard input. Returns owned; NULL: the error was printed. */
+static json_t *read_data(const struct invocation *in)
 {
-    json_t *body, *answer = NULL;
+    json_t *text = NULL;
     struct buf data;
-    int status;
 
     buf_init(&data, DATA_LEN_MAX);
-    if (read_all(in->args.count > 1 ? in->args.positional[1] : "-", &data) < 0) {
-        buf_deinit(&data);
-        return EXIT_ERROR;
-    }
-    body = json_pack("{s:s, s:o, s:o}", "Name", in->args.positional[0], "Labels",
-                     pairs_of(args_list(&in->args, "label")), "Data", base64_of(&data));
+    if (read_all(in->args.count > 1 ? in->args.positional[1] : "-", &data) == 0)
+        text = base64_of(&data);
     if (data.ptr != NULL)
         sodium_memzero(data.ptr, data.len);
     buf_deinit(&data);
+    return text;
+}
+
+static int create(struct invocation *in, const char *kind)
+{
+    json_t *data = read_data(in), *body, *answer = NULL;
+    int status;
+
+    if (data == NULL)
+        return EXIT_ERROR;
+    body = json_pack("{s:s, s:o, s:o}", "Name", in->args.positional[0], "Labels",
+                     pairs_of(args_list(&in->args, "label")), "Data", data);
     status = call(in, "POST", body, &answer, "/%ss/create", kind);
     if (exit_of(status) == EXIT_OK)
         (void)puts(text_at(answer, "ID"));
     json_decref(body);
     json_decref(answer);
     return exit_of(status);
+}
+
+static int await_service(struct invocation *in, const char *name)
+{
+    json_t *service = get_json(in, "/services/%s", name);
+    int result = EXIT_ERROR;
+
+    (void)printf("updating service %s\n", name);
+    if (service != NULL)
+        result = service_progress_wait(in, text_at(service, "ID"));
+    json_decref(service);
+    service = result == EXIT_OK ? get_json(in, "/services/%s", name) : NULL;
+    if (service == NULL)
+        return EXIT_ERROR;
+    if (strcmp(text_at(service, "UpdateStatus.State"), "paused") == 0 ||
+        strstr(text_at(service, "UpdateStatus.State"), "rollback") != NULL) {
+        (void)fprintf(stderr,
+                      "shoal: service %s failed with the new version; see `shoal service why %s`\n",
+                      name, name);
+        result = EXIT_ERROR;
+    }
+    json_decref(service);
+    return result;
+}
+
+static int update(struct invocation *in, const char *kind)
+{
+    json_t *body = json_pack("{s:o}", "Data", read_data(in)), *answer = NULL;
+    char *name = client_escape(in->client, in->args.positional[0]);
+    const json_t *services;
+    int result = EXIT_ERROR;
+
+    if (body != NULL && name != NULL)
+        result = exit_of(call(in, "POST", body, &answer, "/%ss/%s/rotate", kind, name));
+    if (result == EXIT_OK)
+        (void)puts(text_at(answer, "ID"));
+    services = args_flag(&in->args, "detach") ? NULL : at(answer, "Services");
+    for (size_t i = 0; i < json_array_size(services); i++) {
+        const char *service = json_string_value(json_array_get(services, i));
+
+        if (service == NULL || await_service(in, service) != EXIT_OK)
+            result = EXIT_ERROR;
+    }
+    free(name);
+    json_decref(body);
+    json_decref(answer);
+    return result;
 }
 
 static int list(struct invocation *in, const char *kind)
@@ -110,6 +174,10 @@ static int list(struct invocation *in, const char *kind)
     {                                                      \
         return create(in, #kind);                          \
     }                                                      \
+    static int run_##kind##_update(struct invocation *in)  \
+    {                                                      \
+        return update(in, #kind);                          \
+    }                                                      \
     static int run_##kind##_ls(struct invocation *in)      \
     {                                                      \
         return list(in, #kind);                            \
@@ -133,6 +201,13 @@ KIND_COMMANDS(config)
       .min_args = 1,                                                                        \
       .max_args = 2,                                                                        \
       .run = run_##kind##_create },                                                         \
+        { .name = #kind " update",                                                          \
+          .usage = "NAME [FILE]",                                                           \
+          .help = "replace a " #kind "'s data and update the services that use it",         \
+          .options = update_options,                                                        \
+          .min_args = 1,                                                                    \
+          .max_args = 2,                                                                    \
+          .run = run_##kind##_update },                                                     \
         { .name = #kind " ls",                                                              \
           .help = "list the " #kind "s",                                                    \
           .options = list_options,                                                          \

@@ -2,6 +2,7 @@
  * the service's spec; those without a path are handled by service_spec.c. */
 #include "node/cli/service_spec.h"
 #include "node/cli/spec_health.h"
+#include "node/cli/spec_policy.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec."
 
@@ -324,6 +325,7 @@ static const struct option_def shared_options[] = {
       .kind = OPTION_COUNT,
       .placeholder = "N",
       .help = "maximum number of tasks of a job that run at the same time" },
+    { .include = service_policy_options },
     { .name = "cap-add",
       .kind = OPTION_LIST,
       .placeholder = "CAPABILITY",

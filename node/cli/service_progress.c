@@ -60,6 +60,9 @@ struct service_progress service_progress_of(const json_t *service, const json_t 
          is(service, "UpdateStatus.State", "paused") ||
          is(service, "UpdateStatus.State", "rollback_completed") ||
          is(service, "UpdateStatus.State", "rollback_paused"));
+    (void)snprintf(out.next_run, sizeof(out.next_run), "%s",
+                   text_at(service, "ScheduleStatus.NextRun"));
+    out.is_over = out.is_over || out.next_run[0] != '\0';
     return out;
 }
 
@@ -136,8 +139,11 @@ int service_progress_wait(struct invocation *in, const char *id)
         json_t *reasons = service_progress_reasons(why);
         char headline[96];
 
-        (void)snprintf(headline, sizeof(headline), "%zu of %zu tasks %s", p.done, p.wanted,
-                       p.reached);
+        if (p.next_run[0] != '\0')
+            (void)snprintf(headline, sizeof(headline), "next scheduled run: %.19sZ", p.next_run);
+        else
+            (void)snprintf(headline, sizeof(headline), "%zu of %zu tasks %s", p.done, p.wanted,
+                           p.reached);
         display.columns = terminal_columns();
         progress_display_show(&display, headline, reasons, now);
         json_decref(reasons);

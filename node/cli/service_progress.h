@@ -9,6 +9,7 @@ struct service_progress {
     size_t done, wanted;
     const char *reached; /* "running", of jobs "completed" */
     bool is_over;        /* the service has converged, or the job has completed */
+    char next_run[40];   /* of a scheduled job, which is not waited for; else "" */
 };
 struct service_progress service_progress_of(const json_t *service, const json_t *tasks);
 

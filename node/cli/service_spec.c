@@ -6,6 +6,7 @@
 #include "node/cli/spec_caps.h"
 #include "node/cli/spec_env.h"
 #include "node/cli/spec_health.h"
+#include "node/cli/spec_policy.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
 
@@ -21,7 +22,8 @@ static int set_mode(const struct args *a, json_t *spec)
         { "replicated-job", "Mode.ReplicatedJob" },
         { "global-job", "Mode.GlobalJob" },
     };
-    const char *text = args_text(a, "mode", modes[0].name);
+    bool is_scheduled = args_text(a, "schedule", "")[0] != '\0';
+    const char *text = args_text(a, "mode", is_scheduled ? "replicated-job" : "replicated");
 
     for (size_t i = 0; i < ARRAY_LEN(modes); i++)
         if (strcmp(text, modes[i].name) == 0) {
@@ -106,6 +108,7 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
         rc = spec_caps_apply(a, container);
     if (rc == 0)
         rc = set_log(a, spec);
+    spec_policy_of_service(a, spec);
     complete_change(spec, "UpdateConfig");
     complete_change(spec, "RollbackConfig");
     return rc;

@@ -159,7 +159,10 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
     if (n->spec.role == ROLE_MANAGER && spec->role == ROLE_WORKER &&
         nodes_count_managers(a->store) == 1)
         return refuse(a, ERR_INVALID, "attempting to demote the last manager of the swarm");
-    rc = fields_copy(&node_type, n, &copy);
+    if (n->spec.role == ROLE_WORKER && spec->role == ROLE_MANAGER)
+        rc = check_may_promote(a, n);
+    if (rc == 0)
+        rc = fields_copy(&node_type, n, &copy);
     if (rc < 0)
         return rc;
     fields_deinit(&node_spec_type, &copy.spec);

@@ -90,4 +90,14 @@ NODISCARD int admit_data_update(struct admit *a, unsigned kind, const struct id 
                                 uint64_t version, const void *spec);
 NODISCARD int admit_data_remove(struct admit *a, unsigned kind, const struct id *id);
 
+#define ROTATED_FIELDS(X, S)                                                                     \
+    X(S, 1, ID, ANY, id, "ID", REQUIRED)                                /* of the new version */ \
+    X(S, 2, LIST_STR, COUNT(CHANGES_MAX), services, "Services", ALWAYS) /* now being updated */
+FIELDS_STRUCT(rotated, ROTATED_FIELDS);
+
+/* The next version, and an update of every service that uses it. The caller owns *out
+ * (rotated_type), also after an error. */
+NODISCARD int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id,
+                                struct slice data, struct rotated *out);
+
 #endif /* NODE_CONTROL_ADMIT_H */

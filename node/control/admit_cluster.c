@@ -92,7 +92,7 @@ int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
         return refuse(a, ERR_INVALID, "swarm spec must be named \"default\"");
     if (spec->ca.node_cert_expiry != 0 && spec->ca.node_cert_expiry < ADMIT_CERT_EXPIRY_MIN_NS)
         return refuse(a, ERR_INVALID, "minimum certificate expiry time is 1h0m0s");
-    return refuse_unsupported(a, spec);
+    return check_cluster_policies(a, spec) < 0 ? ERR_INVALID : refuse_unsupported(a, spec);
 }
 
 /* The backup key must outlive the root that it may be derived from.  -ENOMEM */

@@ -1,12 +1,21 @@
 /* Secrets and configs: named, labelled bytes that tasks get as files. Their data never changes;
- * only their labels do. */
+ * only their labels do. Rotation makes a new object. */
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/control/admit_impl.h"
+#include "node/control/rotation.h"
+
+#define ROTATION_LEN_MAX (3 * MIB) /* of all objects: a log entry holds 4 MiB */
+
+FIELDS_DEFINE(rotated, ROTATED_FIELDS);
 
 /* How both of them begin, as every object begins with a struct object. */
 struct data_spec {
@@ -34,30 +43,13 @@ struct data_kind {
     unsigned kind;
     const struct fields *spec_type;
     size_t len_max;
-    bool (*is_used)(const struct task_container *c, const char *id);
 };
-
-static bool uses_secret(const struct task_container *c, const char *id)
-{
-    for (size_t i = 0; i < c->secrets.count; i++)
-        if (strcmp(c->secrets.items[i].secret_id, id) == 0)
-            return true;
-    return false;
-}
-
-static bool uses_config(const struct task_container *c, const char *id)
-{
-    for (size_t i = 0; i < c->configs.count; i++)
-        if (strcmp(c->configs.items[i].config_id, id) == 0)
-            return true;
-    return false;
-}
 
 static const struct data_kind *data_kind(unsigned kind)
 {
     static const struct data_kind kinds[] = {
-        { OBJECT_SECRET, &secret_spec_type, SECRET_DATA_LEN_MAX, uses_secret },
-        { OBJECT_CONFIG, &config_spec_type, CONFIG_DATA_LEN_MAX, uses_config },
+        { OBJECT_SECRET, &secret_spec_type, SECRET_DATA_LEN_MAX },
+        { OBJECT_CONFIG, &config_spec_type, CONFIG_DATA_LEN_MAX },
     };
 
     CHECK(kind == OBJECT_SECRET || kind == OBJECT_CONFIG);
@@ -72,6 +64,14 @@ static const struct data_object *find_data(const struct admit *a, unsigned kind,
 
 /* --- Create */
 
+static int check_len(struct admit *a, const struct data_kind *k, size_t len)
+{
+    if (len > 0 && len <= k->len_max)
+        return 0;
+    return refuse(a, ERR_INVALID, "%s data must be larger than 0 and less than %zu bytes",
+                  object_kind_text(k->kind), k->len_max);
+}
+
 static int check_data(struct admit *a, const struct data_kind *k, const struct data_spec *spec)
 {
     const char *what = object_kind_text(k->kind);
@@ -79,10 +79,7 @@ static int check_data(struct admit *a, const struct data_kind *k, const struct d
 
     if (rc == 0)
         rc = check_free_name(a, k->kind, spec->name);
-    if (rc == 0 && (spec->data.len == 0 || spec->data.len > k->len_max))
-        rc = refuse(a, ERR_INVALID, "%s data must be larger than 0 and less than %zu bytes", what,
-                    k->len_max);
-    return rc;
+    return rc < 0 ? rc : check_len(a, k, spec->data.len);
 }
 
 int admit_data_create(struct admit *a, unsigned kind, const void *spec, struct id *out_id)
@@ -150,6 +147,126 @@ int admit_data_update(struct admit *a, unsigned kind, const struct id *id, uint6
     return rc;
 }
 
+/* --- Rotate */
+
+/* Renames it to NAME.v1, or to its id if that name is taken or too long. */
+static int retire(struct admit *a, unsigned kind, const struct data_object *old)
+{
+    struct data_object *copy = (struct data_object *)(void *)object_copy(kind, &old->head);
+    char name[2 * OBJECT_NAME_LEN_MAX];
+    struct rotation *rotation;
+    int rc;
+
+    if (copy == NULL)
+        return -ENOMEM;
+    rotation = unconst(rotation_of(kind, &copy->head));
+    (void)snprintf(name, sizeof(name), "%s.v%" PRIu64, old->spec.name, rotation->count + 1);
+    if (strlen(name) > OBJECT_NAME_LEN_MAX || store_find_name(a->store, kind, name) != NULL)
+        (void)snprintf(name, sizeof(name), "%s", old->head.id.text);
+    rc = str_set(&rotation->replaced_by, old->spec.name);
+    if (rc == 0)
+        rc = str_set(&copy->spec.name, name);
+    if (rc == 0)
+        rc = transaction_update(a->out, kind, &copy->head);
+    object_free(kind, &copy->head);
+    return rc;
+}
+
+static int create_next(struct admit *a, unsigned kind, const struct data_object *old,
+                       struct slice data, const struct id *id)
+{
+    struct data_object *next = (struct data_object *)(void *)object_copy(kind, &old->head);
+    struct rotation *rotation;
+    int rc;
+
+    if (next == NULL)
+        return -ENOMEM;
+    next->head = (struct object){ .id = *id };
+    rotation = unconst(rotation_of(kind, &next->head));
+    rotation->count++;
+    sodium_memzero(next->spec.data.ptr, next->spec.data.len);
+    rc = bytes_set(&next->spec.data, data);
+    if (rc == 0)
+        rc = transaction_create(a->out, kind, &next->head);
+    object_free(kind, &next->head);
+    return rc;
+}
+
+/* Any version: a service that was rolled back has an older one. */
+static bool is_version_of(const struct admit *a, unsigned kind, const char *id_text,
+                          const char *name)
+{
+    struct id id;
+    const struct data_object *o =
+        id_parse(slice_of_str(id_text), &id) < 0 ? NULL : find_data(a, kind, &id);
+    const char *former = o == NULL ? NULL : rotation_of(kind, &o->head)->replaced_by;
+
+    return o != NULL && strcmp(former != NULL ? former : o->spec.name, name) == 0;
+}
+
+static int follow(struct admit *a, unsigned kind, const struct service *s, const char *name,
+                  struct rotated *out)
+{
+    struct service_spec spec;
+    struct data_reference ref;
+    bool uses = false;
+    int rc;
+
+    for (size_t i = 0; !uses && data_reference_at(&s->spec.task, kind, i, &ref); i++)
+        uses = is_version_of(a, kind, *ref.id, name);
+    if (!uses)
+        return 0;
+    rc = fields_copy(&service_spec_type, &s->spec, &spec);
+    for (size_t i = 0; rc == 0 && data_reference_at(&spec.task, kind, i, &ref); i++)
+        if (is_version_of(a, kind, *ref.id, name))
+            rc = str_set(ref.id, out->id.text) < 0 ? -ENOMEM : str_set(ref.name, name);
+    if (rc == 0)
+        rc = admit_service_follow(a, s, &spec);
+    fields_deinit(&service_spec_type, &spec);
+    return rc < 0 || service_is_job(&s->spec) ? rc : str_list_append(&out->services, s->spec.name);
+}
+
+static bool fits_entry(const struct transaction *t)
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < t->changes.count; i++)
+        len += t->changes.items[i].object.len;
+    return len <= ROTATION_LEN_MAX;
+}
+
+int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id, struct slice data,
+                      struct rotated *out)
+{
+    const struct data_object *old = find_data(a, kind, id);
+    const char *what = object_kind_text(kind);
+    struct store_iter it;
+    int rc;
+
+    *out = (struct rotated){ .id = admit_fresh_id(a) };
+    if (old == NULL)
+        return refuse(a, ERR_NOT_FOUND, "%s %s not found", what, id->text);
+    if (rotation_of(kind, &old->head)->replaced_by != NULL)
+        return refuse(a, ERR_CONFLICT, "%s %s is an old version; update %s instead", what,
+                      old->spec.name, rotation_of(kind, &old->head)->replaced_by);
+    rc = check_len(a, data_kind(kind), data.len);
+    if (rc == 0)
+        rc = check_managers_support(a, "rotation");
+    if (rc == 0)
+        rc = retire(a, kind, old);
+    if (rc == 0)
+        rc = create_next(a, kind, old, data, &out->id);
+    STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
+    if (rc == 0)
+        rc = follow(a, kind, s, old->spec.name, out);
+    if (rc == ERR_FULL || (rc == 0 && !fits_entry(a->out)))
+        return refuse(a, ERR_INVALID,
+                      "%s %s is used by too many services to change them at once; create "
+                      "another %s and update them one by one",
+                      what, old->spec.name, what);
+    return rc;
+}
+
 /* --- Remove */
 
 int admit_data_remove(struct admit *a, unsigned kind, const struct id *id)
@@ -161,8 +278,7 @@ int admit_data_remove(struct admit *a, unsigned kind, const struct id *id)
     if (stored == NULL)
         return refuse(a, ERR_NOT_FOUND, "%s %s not found", what, id->text);
     STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
-    if (s->spec.task.container != NULL &&
-        data_kind(kind)->is_used(s->spec.task.container, id->text))
+    if (data_is_used_by(&s->spec.task, kind, id))
         return refuse(a, ERR_INVALID, "%s '%s' is in use by the following service: %s", what,
                       stored->spec.name, s->spec.name);
     return transaction_remove(a->out, kind, &stored->head);

@@ -22,4 +22,17 @@ NODISCARD int check_name(struct admit *a, const char *what, const char *name);
 /* No other object of that kind has the name. */
 NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
 
+/* admit_service.c: an update to `spec` that is not checked and does not run a job again. */
+NODISCARD int admit_service_follow(struct admit *a, const struct service *s,
+                                   const struct service_spec *spec);
+
+/* admit_policy.c: checks the labels of node/object/policy.h and sets what follows from them. `s` has
+ * its new spec, which is `asked` with defaults. */
+NODISCARD int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s);
+NODISCARD int check_cluster_policies(struct admit *a, const struct cluster_spec *spec);
+
+/* Any manager may become the leader, so all must have the feature. */
+NODISCARD int check_managers_support(struct admit *a, const char *feature);
+NODISCARD int check_may_promote(struct admit *a, const struct node *n);
+
 #endif /* NODE_CONTROL_ADMIT_IMPL_H */

@@ -5,8 +5,10 @@
 
 #include "base/err.h"
 #include "node/control/admit_impl.h"
+#include "node/control/autoscale.h"
 #include "node/control/constraint.h"
 #include "node/control/names.h"
+#include "node/control/periodic.h"
 #include "node/object/log_options.h"
 
 #define MEMORY_MIN (INT64_C(4) * 1024 * 1024)
@@ -306,11 +308,13 @@ static int complete_mode(struct service_mode *mode)
     return mode->replicated == NULL ? -ENOMEM : set_default(&mode->replicated->replicas, 1);
 }
 
-/* Every change of a job starts its next iteration. */
+/* Every change of a job starts its next iteration, unless a schedule does that. */
 static int begin_iteration(struct admit *a, struct service *s)
 {
     if (!service_is_job(&s->spec))
         return 0;
+    if (s->schedule != NULL && periodic_is_wanted(&s->spec))
+        return periodic_admit(s, a->wall);
     if (s->job_status != NULL) {
         s->job_status->iteration.index++;
     } else {
@@ -319,7 +323,7 @@ static int begin_iteration(struct admit *a, struct service *s)
             return -ENOMEM;
     }
     s->job_status->last_execution = a->wall;
-    return 0;
+    return periodic_admit(s, a->wall);
 }
 
 static int set_spec(struct admit *a, const struct service_spec *spec, struct service *s)
@@ -334,6 +338,8 @@ static int set_spec(struct admit *a, const struct service_spec *spec, struct ser
     rc = complete_mode(&s->spec.mode);
     if (rc == 0)
         rc = begin_iteration(a, s);
+    if (rc == 0)
+        rc = admit_policies(a, spec, s);
     return rc < 0 ? rc : resolve_targets(a, &s->spec.task.networks);
 }
 
@@ -437,6 +443,31 @@ int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
     return rc;
 }
 
+int admit_service_follow(struct admit *a, const struct service *s, const struct service_spec *spec)
+{
+    struct service next = *s; /* borrows everything */
+    struct service_spec previous = s->spec;
+
+    next.previous_spec = &previous;
+    next.spec = *spec;
+    next.spec_version++;
+    next.spec_since = s->version.index + 1;
+    next.update_status = NULL;
+    return transaction_update(a->out, OBJECT_SERVICE, service_object(&next));
+}
+
+static int check_previous(struct admit *a, const struct service *s)
+{
+    if (s->previous_spec == NULL)
+        return refuse(a, ERR_INVALID, "service %s does not have a previous spec", s->id.text);
+    if (check_references(a, s->previous_spec->task.container) < 0)
+        return refuse(a, ERR_INVALID,
+                      "cannot roll back %s: its previous spec uses a secret or config that was "
+                      "removed or replaced; update the service, secret or config instead",
+                      s->spec.name);
+    return 0;
+}
+
 static int begin_rollback(struct admit *a, struct service *s)
 {
     s->update_status = calloc(1, sizeof(*s->update_status));
@@ -454,8 +485,8 @@ int admit_service_rollback(struct admit *a, const struct id *id, uint64_t versio
     struct service_spec previous;
     int rc = find(a, id, version, &s);
 
-    if (rc == 0 && s->previous_spec == NULL)
-        rc = refuse(a, ERR_INVALID, "service %s does not have a previous spec", id->text);
+    if (rc == 0)
+        rc = check_previous(a, s);
     if (rc == 0)
         rc = fields_copy(&service_type, s, &copy);
     if (rc < 0)
@@ -463,6 +494,7 @@ int admit_service_rollback(struct admit *a, const struct id *id, uint64_t versio
     previous = *copy.previous_spec;
     *copy.previous_spec = copy.spec; /* a second rollback reverts the first */
     copy.spec = previous;
+    autoscale_keep_replicas(&s->spec, &copy.spec);
     copy.spec_version++;
     copy.spec_since = copy.version.index + 1;
     forget_update(&copy);

@@ -18,6 +18,7 @@
 #include "node/control/gossip_keys.h"
 #include "node/control/nodes.h"
 #include "node/control/plan.h"
+#include "node/control/policies.h"
 #include "node/control/roots.h"
 #include "node/control/service.h"
 
@@ -42,6 +43,7 @@ struct control {
     struct allocator *allocator;
     struct liveness *liveness;
     struct gossip_keys gossip_keys;
+    struct policies policies;
     struct agenda agenda;
     bool is_agenda_complete; /* it knows all services */
     struct omap awaiting;    /* ids of services that wait for nodes to confirm their routing */
@@ -125,6 +127,7 @@ void control_free(struct control *c)
     omap_deinit(&c->reporters);
     agenda_clear(&c->agenda);
     omap_deinit(&c->awaiting);
+    policies_clear(&c->policies);
     allocator_free(c->allocator);
     liveness_free(c->liveness);
     gossip_keys_deinit(&c->gossip_keys);
@@ -137,6 +140,7 @@ void control_start(struct control *c, const struct store *s, struct control_time
     c->started = true;
     c->planning = false;
     c->routed = 0;
+    policies_clear(&c->policies);
     gossip_keys_start(&c->gossip_keys);
     drop_reports(c);
     drop_reporters(c);
@@ -149,6 +153,7 @@ void control_start(struct control *c, const struct store *s, struct control_time
 void control_stop(struct control *c)
 {
     c->started = false;
+    policies_clear(&c->policies);
     agenda_clear(&c->agenda);
     drop_reports(c);
 }
@@ -179,6 +184,8 @@ static void mark_change(struct control *c, const struct store_change *change)
 {
     const struct object *any = change->after != NULL ? change->after : change->before;
 
+    if (c->started)
+        policies_changed(&c->policies, change);
     switch (change->kind) {
     case OBJECT_SERVICE:
         mark_dirty(c, &any->id);
@@ -272,6 +279,13 @@ int control_reported(struct control *c, const struct id *node, const struct repo
     c->report_count++;
     control_heard(c, node, CONTROL_ALIVE, now);
     return 0;
+}
+
+void control_measured(struct control *c, const struct store *s, const struct id *node,
+                      const struct task_load_list *loads, struct control_time now)
+{
+    for (size_t i = 0; c->started && i < loads->count; i++)
+        autoscaler_measured(&c->policies.autoscaler, s, node, &loads->items[i], now.mono);
 }
 
 bool control_next_ack(struct control *c, struct id *node, uint64_t *sequence)
@@ -411,6 +425,7 @@ static size_t reconcile_one(struct control *c, struct plan *p, struct schedule *
 
     p->deadline = MONO_NEVER;
     service_reconcile(p, c->allocator, schedule, service);
+    policies_reconcile(&c->policies, p, service);
     wait.deadline = p->deadline;
     p->deadline = others;
     tasks = plan_tasks_of_service(p, service);
@@ -437,6 +452,7 @@ static void reconcile_services(struct control *c, struct plan *p)
     while (p->err == 0 && tasks < TURN_TASKS_MAX && p->changed[OBJECT_TASK].count < changes_max &&
            agenda_take(&c->agenda, &service))
         tasks += reconcile_one(c, p, &schedule, &service);
+    policies_turn(&c->policies, p, c->allocator, &schedule);
 }
 
 static bool has_tasks_on(struct plan *p, const struct id *network)
@@ -480,7 +496,7 @@ static mono_ns next_turn(const struct control *c)
     if (c->all_dirty || c->nodes_dirty || c->networks_dirty || !c->is_agenda_complete ||
         !list_is_empty(&c->reports))
         return 0;
-    return MIN(c->deadline, agenda_deadline(&c->agenda));
+    return MIN(MIN(c->deadline, c->policies.deadline), agenda_deadline(&c->agenda));
 }
 
 /* Not everything fitted into the plan. It is not known which reports are in it completely, so none

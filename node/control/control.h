@@ -71,6 +71,10 @@ void control_heard(struct control *c, const struct id *node, enum control_hearin
 NODISCARD int control_reported(struct control *c, const struct id *node, const struct report *r,
                                struct control_time now);
 
+/* The load of a node's tasks, for autoscaling. No turn is due because of it. */
+void control_measured(struct control *c, const struct store *s, const struct id *node,
+                      const struct task_load_list *loads, struct control_time now);
+
 /* Every node that is ready routes by the store as of entry `index`, or later: names, virtual IPs and
  * ports. True: a turn is due because of it. */
 bool control_routed(struct control *c, uint64_t index);

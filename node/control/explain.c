@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "node/control/explain_impl.h"
+#include "node/control/periodic.h"
 
 #define SENTENCE_LEN_MAX 1536
 #define ERR_LEN_MAX      512 /* of an error inside a sentence */
@@ -458,7 +459,8 @@ static void explain_no_slots(struct explainer *e, const struct slots *slots)
                           .ports = e->s->endpoint.ports };
     struct why_reason *r;
 
-    if (!service_is_global(&e->s->spec) || count_live(slots) > 0)
+    if (!service_is_global(&e->s->spec) || count_live(slots) > 0 ||
+        periodic_is_waiting(&e->p, e->s))
         return;
     r = explain_service_reason(e, WHY_NO_SUITABLE_NODE);
     if (r != NULL)
@@ -491,7 +493,8 @@ static void explain_stopping(struct explainer *e)
 
 static bool is_note(enum why_code code)
 {
-    return code == WHY_SCALED_TO_ZERO || code == WHY_ROLLED_BACK;
+    return code == WHY_SCALED_TO_ZERO || code == WHY_ROLLED_BACK || code == WHY_REBALANCING ||
+           code == WHY_SCHEDULED || code == WHY_RUN || code == WHY_AUTOSCALED;
 }
 
 static void conclude(struct explainer *e, const struct slots *slots)
@@ -530,6 +533,7 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
     explain_no_slots(&e, &slots);
     explain_update(&e, &slots);
     explain_stopping(&e);
+    explain_policies(&e, &slots);
     if (e.p.err == 0)
         explain_slots(&e, &slots);
     conclude(&e, &slots);

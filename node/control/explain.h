@@ -40,7 +40,11 @@
     E(WHY_ROLLBACK_PAUSED, 25, "rollback_paused")                                              \
     /* of a service that has converged: worth knowing */                                       \
     E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                \
-    E(WHY_ROLLED_BACK, 31, "rolled_back")
+    E(WHY_ROLLED_BACK, 31, "rolled_back")                                                      \
+    E(WHY_REBALANCING, 44, "rebalancing")                                                      \
+    E(WHY_SCHEDULED, 45, "scheduled") /* the next run is at Until */                           \
+    E(WHY_RUN, 46, "run")             /* of a scheduled job */                                 \
+    E(WHY_AUTOSCALED, 47, "autoscaled")
 FIELDS_ENUM(why_code, WHY_CODE_LIST);
 
 #define WHY_FILTER_KIND_LIST(E)               \

@@ -33,6 +33,9 @@ void explain_placement(struct explainer *e, struct why_reason *r, const struct t
 /* explain_update.c: the progress of an update or a rollback. */
 void explain_update(struct explainer *e, const struct slots *slots);
 
+/* explain_policy.c: rebalancing, the schedule, autoscaling. */
+void explain_policies(struct explainer *e, const struct slots *slots);
+
 /* Adds a reason that concerns the service; NULL: out of memory. */
 struct why_reason *explain_service_reason(struct explainer *e, enum why_code code);
 

@@ -46,7 +46,7 @@ static size_t room_to_move(struct plan *p, const struct service *s, const struct
     return room;
 }
 
-static void migrate_slot(struct plan *p, const struct service *s, struct slot *slot)
+void migrate_slot(struct plan *p, const struct service *s, struct slot *slot)
 {
     struct task *replacement;
 

@@ -319,7 +319,7 @@ static bool may_go_to(const struct task *t, const struct candidate *c)
 
 /* --- What is the same for all tasks with one placement */
 
-static const char *spread_value(const struct placement_preference *preference, const struct node *n)
+const char *spread_value(const struct placement_preference *preference, const struct node *n)
 {
     const char *key = preference->spread == NULL ? "" : preference->spread->descriptor;
     const char *value = NULL;

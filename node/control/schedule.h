@@ -57,6 +57,9 @@ struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const stru
 const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
                                         const struct port **port);
 
+/* The node's value of the label that the preference names; "" if it has none. Borrowed. */
+const char *spread_value(const struct placement_preference *preference, const struct node *n);
+
 /* Whether the image runs there, as far as `p` names platforms. */
 bool node_has_platform(const struct node *n, const struct placement *p);
 

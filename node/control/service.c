@@ -6,6 +6,23 @@
 #include <string.h>
 
 #include "node/control/constraint.h"
+#include "node/control/periodic.h"
+#include "node/control/rebalance.h"
+
+uint64_t service_replicas(const struct service_spec *spec)
+{
+    const struct replicated *r = spec->mode.replicated;
+
+    return r == NULL || r->replicas == NULL ? 1 : *r->replicas;
+}
+
+bool service_uses_host_network(const struct service_spec *spec)
+{
+    for (size_t i = 0; i < spec->task.networks.count; i++)
+        if (strcmp(spec->task.networks.items[i].target, "host") == 0)
+            return true;
+    return false;
+}
 
 /* --- New tasks */
 
@@ -104,13 +121,6 @@ void service_restart_dead(struct plan *p, const struct service *s, struct slots 
 
 /* --- Replicated: as many slots as asked for */
 
-static uint64_t wanted_replicas(const struct service *s)
-{
-    const struct replicated *r = s->spec.mode.replicated;
-
-    return r == NULL || r->replicas == NULL ? 1 : *r->replicas;
-}
-
 static size_t count_live(const struct slots *slots)
 {
     size_t count = 0;
@@ -139,7 +149,7 @@ void service_open_slots(struct plan *p, const struct service *s, const struct sl
 
 static void reconcile_replicated(struct plan *p, const struct service *s, struct slots *slots)
 {
-    uint64_t wanted = wanted_replicas(s);
+    uint64_t wanted = service_replicas(&s->spec);
     size_t live = count_live(slots);
 
     if (live > wanted)
@@ -351,7 +361,9 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     s = plan_get_service(p, service_id);
     jobs_retire(p, s);
     slots = slots_of(p, s);
-    reconcile_slots(p, s, &slots);
+    rebalance_cancel(p, s, &slots);
+    if (!periodic_is_waiting(p, s))
+        reconcile_slots(p, s, &slots);
     if (!service_is_job(&s->spec))
         update_reconcile(p, service_id, &slots);
     s = plan_get_service(p, service_id);

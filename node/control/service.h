@@ -64,6 +64,10 @@ struct restart {
 struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead);
 uint64_t restart_attempts_max(const struct service *s); /* 0: no limit */
 
+/* service.c: what a spec asks for. */
+uint64_t service_replicas(const struct service_spec *spec); /* 1 unless it is replicated */
+bool service_uses_host_network(const struct service_spec *spec);
+
 /* service.c: new tasks for the `count` lowest free slots up to `last`. */
 void service_open_slots(struct plan *p, const struct service *s, const struct slots *slots,
                         uint64_t last, uint64_t count);
@@ -75,6 +79,9 @@ void history_trim(struct plan *p, const struct id *service_id);
 /* migrate.c: replaces tasks whose node does not suit them any more. */
 void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots);
 
+/* migrate.c: replaces the slot's task, in the order of the service's updates. */
+void migrate_slot(struct plan *p, const struct service *s, struct slot *slot);
+
 /* scale_down.c: removes the tasks of `surplus` slots. */
 void scale_down(struct plan *p, struct slots *slots, size_t surplus);
 
@@ -85,6 +92,9 @@ void jobs_reconcile(struct plan *p, const struct service *s, struct slots *slots
 
 /* update.c: replaces dirty tasks, at most `parallelism` slots at a time. */
 void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots);
+
+/* update.c: an update or rollback is in progress or paused, or begins when the service has its turn. */
+bool update_is_unfinished(const struct plan *p, const struct service *s);
 
 /* update.c: the progress of an update or rollback. */
 struct update_progress {

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/control/autoscale.h"
 #include "node/control/service.h"
 
 #define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
@@ -31,6 +32,11 @@ static const struct update_config *config_of(const struct service *s)
 static int64_t monitor_of(const struct update_config *c)
 {
     return c->monitor == NULL || *c->monitor == 0 ? MONITOR_DEFAULT : *c->monitor;
+}
+
+int64_t update_pause(const struct service *s)
+{
+    return MAX(config_of(s)->delay, monitor_of(config_of(s)));
 }
 
 /* Two tasks on one node cannot both have its port. */
@@ -144,6 +150,19 @@ struct update_progress update_measure(struct plan *p, const struct service *s,
 
 /* --- Status */
 
+bool update_is_unfinished(const struct plan *p, const struct service *s)
+{
+    enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+    struct store_iter it;
+
+    if (state != UPDATE_NONE)
+        return state != UPDATE_COMPLETED && state != UPDATE_ROLLBACK_COMPLETED;
+    STORE_EACH_OF_SERVICE(&it, p->store, &s->id, t)
+    if (task_is_live(t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
+        return !service_is_job(&s->spec);
+    return false;
+}
+
 static void set_status(struct plan *p, const struct id *service_id, enum update_state state,
                        const char *message)
 {
@@ -181,6 +200,7 @@ static void roll_back(struct plan *p, const struct id *service_id, const char *w
     }
     previous = s->previous_spec;
     s->previous_spec = NULL;
+    autoscale_keep_replicas(&s->spec, previous);
     fields_deinit(&service_spec_type, &s->spec);
     s->spec = *previous;
     free(previous);

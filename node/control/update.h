@@ -15,6 +15,10 @@
 /* Whether tasks of `a` would have to be replaced for `b`, wherever they are placed. */
 bool update_specs_differ(const struct task_spec *a, const struct task_spec *b);
 
+/* How long a new task runs before the next one may be replaced without an update: the longer of the
+ * update delay and the monitor time. */
+int64_t update_pause(const struct service *s);
+
 /* `n` is the task's node; NULL: it has none yet, or it is gone. What GET /tasks shows with the filter
  * _up-to-date=true are the tasks that are not dirty. */
 bool update_is_dirty(const struct service *s, const struct task *t, const struct node *n);

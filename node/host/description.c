@@ -66,7 +66,7 @@ int description_of_machine(const struct machine_addresses *a, struct node_descri
     struct utsname machine;
     int rc;
 
-    *out = (struct node_description){ 0 };
+    *out = (struct node_description){ .has_policies = true };
     if (uname(&machine) < 0)
         return -errno;
     rc = str_set(&out->hostname, a->hostname != NULL ? a->hostname : machine.nodename);

@@ -251,6 +251,7 @@ static int take_report(struct manager *m, const struct id *from, const struct re
         redirect(m, from);
         return 0;
     }
+    control_measured(m->control, m->store, from, &report->loads, manager_now());
     if (report->routed != 0 && dispatcher_confirmed(m->dispatcher, from, report->routed))
         dispatcher_pace_confirmed(&m->pace, uv_hrtime());
     if (report->tasks.count == 0 && report->description == NULL && !report->stopping) {

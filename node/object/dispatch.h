@@ -113,12 +113,13 @@ FIELDS_STRUCT(assign, ASSIGN_FIELDS);
     X(S, 2, STRUCT, task_status, status, NULL, REQUIRED)
 FIELDS_STRUCT(reported, REPORTED_FIELDS);
 
-#define REPORT_FIELDS(X, S)                                                               \
-    X(S, 1, U64, ANY, sequence, NULL, REQUIRED)                                           \
-    X(S, 2, LIST, OF(reported, ASSIGNED_MAX), tasks, NULL, OPTIONAL)                      \
-    X(S, 3, OPT, node_description, description, NULL, OPTIONAL) /* when it has changed */ \
-    X(S, 4, BOOL, ANY, stopping, NULL, OPTIONAL)                /* the node shuts down */ \
-    X(S, 5, U64, ANY, routed, NULL, OPTIONAL) /* names, virtual IPs and ports are at this version */
+#define REPORT_FIELDS(X, S)                                                                       \
+    X(S, 1, U64, ANY, sequence, NULL, REQUIRED)                                                   \
+    X(S, 2, LIST, OF(reported, ASSIGNED_MAX), tasks, NULL, OPTIONAL)                              \
+    X(S, 3, OPT, node_description, description, NULL, OPTIONAL) /* when it has changed */         \
+    X(S, 4, BOOL, ANY, stopping, NULL, OPTIONAL)                /* the node shuts down */         \
+    X(S, 5, U64, ANY, routed, NULL, OPTIONAL) /* names, virtual IPs, ports are at this version */ \
+    X(S, 44, LIST, OF(task_load, ASSIGNED_MAX), loads, NULL, OPTIONAL) /* not acknowledged */
 FIELDS_STRUCT(report, REPORT_FIELDS);
 
 #define HELLO_FIELDS(X, S)                                                                \

@@ -3,6 +3,7 @@
 #define NODE_OBJECT_SERVICE_H
 
 #include "node/object/image_login.h"
+#include "node/object/policy.h"
 #include "node/object/task_spec.h"
 
 #define SERVICE_TASKS_MAX 65536 /* replicas, or completions of a job */
@@ -92,18 +93,19 @@ FIELDS_STRUCT(virtual_ip, VIRTUAL_IP_FIELDS);
     X(S, 3, LIST, OF(virtual_ip, OBJECT_LIST_MAX), virtual_ips, "VirtualIPs", OPTIONAL)
 FIELDS_STRUCT(service_endpoint, SERVICE_ENDPOINT_FIELDS);
 
-#define SERVICE_SPEC_FIELDS(X, S)                                            \
-    X(S, 1, STR, LEN(OBJECT_NAME_LEN_MAX), name, "Name",                     \
-      OPTIONAL) /* absent: admission makes one */                            \
-    X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", ALWAYS)     \
-    X(S, 3, STRUCT, task_spec, task, "TaskTemplate", ALWAYS)                 \
-    X(S, 4, STRUCT, service_mode, mode, "Mode", ALWAYS)                      \
-    X(S, 5, OPT, update_config, update, "UpdateConfig", OPTIONAL)            \
-    X(S, 6, OPT, update_config, rollback, "RollbackConfig", OPTIONAL)        \
-    X(S, 7, LIST, OF(network_target, OBJECT_LIST_MAX), networks, "Networks", \
-      OPTIONAL) /* old clients; see TaskTemplate */                          \
-    X(S, 8, OPT, endpoint_spec, endpoint, "EndpointSpec", OPTIONAL)          \
-    X(S, 9, BYTES, LEN(IMAGE_LOGIN_LEN_MAX), image_login, NULL, SECRET(OPTIONAL))
+#define SERVICE_SPEC_FIELDS(X, S)                                                 \
+    X(S, 1, STR, LEN(OBJECT_NAME_LEN_MAX), name, "Name",                          \
+      OPTIONAL) /* absent: admission makes one */                                 \
+    X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", ALWAYS)          \
+    X(S, 3, STRUCT, task_spec, task, "TaskTemplate", ALWAYS)                      \
+    X(S, 4, STRUCT, service_mode, mode, "Mode", ALWAYS)                           \
+    X(S, 5, OPT, update_config, update, "UpdateConfig", OPTIONAL)                 \
+    X(S, 6, OPT, update_config, rollback, "RollbackConfig", OPTIONAL)             \
+    X(S, 7, LIST, OF(network_target, OBJECT_LIST_MAX), networks, "Networks",      \
+      OPTIONAL) /* old clients; see TaskTemplate */                               \
+    X(S, 8, OPT, endpoint_spec, endpoint, "EndpointSpec", OPTIONAL)               \
+    X(S, 9, BYTES, LEN(IMAGE_LOGIN_LEN_MAX), image_login, NULL, SECRET(OPTIONAL)) \
+    X(S, 44, BYTES, LEN(TIME_ZONE_LEN_MAX), time_zone, NULL, OPTIONAL) /* TZif */
 FIELDS_STRUCT(service_spec, SERVICE_SPEC_FIELDS);
 
 /* The tasks of a job complete. Each change of the service starts its next iteration. */
@@ -112,16 +114,19 @@ FIELDS_STRUCT(service_spec, SERVICE_SPEC_FIELDS);
     X(S, 2, TIME, ANY, last_execution, "LastExecution", OPTIONAL)
 FIELDS_STRUCT(job_status, JOB_STATUS_FIELDS);
 
-#define SERVICE_FIELDS(X, S)                                                              \
-    OBJECT_HEAD_FIELDS(X, S)                                                              \
-    X(S, 5, STRUCT, service_spec, spec, "Spec", ALWAYS)                                   \
-    X(S, 6, OPT, service_spec, previous_spec, "PreviousSpec", OPTIONAL)                   \
-    X(S, 7, STRUCT, service_endpoint, endpoint, "Endpoint", ALWAYS)                       \
-    X(S, 8, OPT, update_status, update_status, "UpdateStatus", OPTIONAL)                  \
-    X(S, 9, OPT, job_status, job_status, "JobStatus", OPTIONAL)                           \
-    X(S, 10, U64, ANY, spec_version, NULL, OPTIONAL)    /* counts changes of the spec */  \
-    X(S, 11, BOOL, ANY, pending_delete, NULL, OPTIONAL) /* removed after its last task */ \
-    X(S, 12, U64, ANY, spec_since, NULL, OPTIONAL)      /* `spec` is the same since this version */
+#define SERVICE_FIELDS(X, S)                                                                   \
+    OBJECT_HEAD_FIELDS(X, S)                                                                   \
+    X(S, 5, STRUCT, service_spec, spec, "Spec", ALWAYS)                                        \
+    X(S, 6, OPT, service_spec, previous_spec, "PreviousSpec", OPTIONAL)                        \
+    X(S, 7, STRUCT, service_endpoint, endpoint, "Endpoint", ALWAYS)                            \
+    X(S, 8, OPT, update_status, update_status, "UpdateStatus", OPTIONAL)                       \
+    X(S, 9, OPT, job_status, job_status, "JobStatus", OPTIONAL)                                \
+    X(S, 10, U64, ANY, spec_version, NULL, OPTIONAL)    /* counts changes of the spec */       \
+    X(S, 11, BOOL, ANY, pending_delete, NULL, OPTIONAL) /* removed after its last task */      \
+    X(S, 12, U64, ANY, spec_since, NULL, OPTIONAL) /* `spec` is the same since this version */ \
+    X(S, 44, OPT, schedule_status, schedule, "ScheduleStatus", OPTIONAL)                       \
+    X(S, 45, OPT, autoscale_status, autoscale, "AutoscaleStatus", OPTIONAL)                    \
+    X(S, 46, TIME, ANY, move_failed_at, NULL, OPTIONAL) /* pauses rebalancing */
 FIELDS_STRUCT(service, SERVICE_FIELDS);
 
 static inline bool service_is_job(const struct service_spec *spec)

@@ -93,7 +93,9 @@ FIELDS_STRUCT(attachment, ATTACHMENT_FIELDS);
       OPTIONAL) /* of its service when it was told to stop; absent: that of `spec` */         \
     X(S, 22, ENUM, task_state, leaving, NULL,                                                 \
       OPTIONAL) /* desired once no node routes to it; 0: it is not leaving */                 \
-    X(S, 23, TIME, ANY, leave_by, NULL, OPTIONAL) /* then whether they do or not */
+    X(S, 23, TIME, ANY, leave_by, NULL, OPTIONAL)           /* then whether they do or not */ \
+    X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
+    X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */
 FIELDS_STRUCT(task, TASK_FIELDS);
 
 /* A final state: the container does not run any more. */

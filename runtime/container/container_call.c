@@ -74,6 +74,21 @@ static void add_network(pid_t pid, struct container_stats *s)
     buf_deinit(&text);
 }
 
+/* /proc/PID/net/snmp has two lines "Tcp: ..", names and values; PassiveOpens is the sixth. */
+static void add_connections(pid_t pid, struct container_stats *s)
+{
+    struct path p = path_of("/proc/%d/net/snmp", (int)pid);
+    const char *line = NULL;
+    struct buf text;
+
+    buf_init(&text, 64 * KIB);
+    if (file_read(AT_FDCWD, p.text, &text) == 0 && buf_append_byte(&text, '\0') == 0)
+        line = strstr((const char *)text.ptr, "\nTcp:");
+    if (line != NULL) /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers */
+        (void)sscanf(line, " %*[^\n] Tcp: %*s %*s %*s %*s %*s %" SCNu64, &s->tcp_accepted);
+    buf_deinit(&text);
+}
+
 static int run_stats(struct job *job)
 {
     struct container_job *j = CONTAINER_OF(job, struct container_job, job);
@@ -82,6 +97,7 @@ static int run_stats(struct job *job)
     if (rc < 0)
         return fault_set(&job->fault, ERR_CONFLICT, "container %s is not running", j->id);
     add_network(j->pid, &j->stats);
+    add_connections(j->pid, &j->stats);
     return 0;
 }
 

@@ -130,6 +130,15 @@ void runtime_container_remove(struct runtime *rt, const char *id, enum container
     answer_done(done, owner, 0);
 }
 
+/* These containers have no counters. */
+void runtime_container_stats(UNUSED struct runtime *rt, UNUSED const char *id,
+                             void (*done)(void *owner, int err, const char *message,
+                                          const struct container_stats *stats),
+                             void *owner)
+{
+    done(owner, ERR_UNSUPPORTED, "no counters", NULL);
+}
+
 const struct container_info *runtime_container_inspect(struct runtime *rt, const char *key)
 {
     (void)rt;

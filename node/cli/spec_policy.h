@@ -1,0 +1,14 @@
+/* node/cli/spec_policy.h - Options that are short forms of the labels of node/object/policy.h. */
+#ifndef NODE_CLI_SPEC_POLICY_H
+#define NODE_CLI_SPEC_POLICY_H
+
+#include "node/cli/spec_value.h"
+
+/* For tables of options to include. */
+extern const struct option_def service_policy_options[], cluster_policy_options[];
+
+/* Change "Labels" of `spec`; an empty value removes a service's label. The manager checks the values. */
+void spec_policy_of_service(const struct args *a, json_t *spec);
+void spec_policy_of_cluster(const struct args *a, json_t *spec);
+
+#endif /* NODE_CLI_SPEC_POLICY_H */

@@ -1,0 +1,61 @@
+/* node/object/policy.h - What the leader does by itself: the labels that ask for it, and its records.
+ *
+ * Settings are labels because Docker's clients keep labels and stack files can set them.
+ * docs/policies.md describes them. */
+#ifndef NODE_OBJECT_POLICY_H
+#define NODE_OBJECT_POLICY_H
+
+#include "node/object/common.h"
+
+#define LABEL_REBALANCE          "shoal.rebalance"       /* of a service, or of the cluster */
+#define LABEL_REBALANCE_DELAY    "shoal.rebalance.delay" /* of the cluster */
+#define LABEL_SCHEDULE           "shoal.schedule"
+#define LABEL_TIME_ZONE          "shoal.schedule.timezone"
+#define LABEL_AUTOSCALE          "shoal.autoscale" /* only a prefix */
+#define LABEL_AUTOSCALE_MIN      LABEL_AUTOSCALE ".min"
+#define LABEL_AUTOSCALE_MAX      LABEL_AUTOSCALE ".max"
+#define LABEL_AUTOSCALE_CPU      LABEL_AUTOSCALE ".cpu"
+#define LABEL_AUTOSCALE_REQUESTS LABEL_AUTOSCALE ".requests"
+#define LABEL_AUTOSCALE_DELAY    LABEL_AUTOSCALE ".down-delay"
+
+#define TIME_ZONE_LEN_MAX (16 * 1024) /* of a file of tzdata */
+#define JOB_RUNS_MAX      20
+#define LOAD_INTERVAL_NS  (3 * NS_PER_S) /* between two measurements of a task */
+
+#define RUN_STATE_LIST(E)            \
+    E(RUN_ACTIVE, 0, "running")      \
+    E(RUN_COMPLETED, 1, "completed") \
+    E(RUN_FAILED, 2, "failed")       \
+    E(RUN_CANCELLED, 3, "cancelled")
+FIELDS_ENUM(run_state, RUN_STATE_LIST);
+
+#define JOB_RUN_FIELDS(X, S)                                \
+    X(S, 1, ENUM, run_state, state, "State", ALWAYS)        \
+    X(S, 2, U64, ANY, iteration, "JobIteration", ALWAYS)    \
+    X(S, 3, TIME, ANY, started_at, "StartedAt", OPTIONAL)   \
+    X(S, 4, TIME, ANY, finished_at, "FinishedAt", OPTIONAL) \
+    X(S, 5, U64, ANY, skipped, "Skipped", OPTIONAL) /* runs that were due meanwhile */
+FIELDS_STRUCT(job_run, JOB_RUN_FIELDS);
+
+#define SCHEDULE_STATUS_FIELDS(X, S)                                                \
+    X(S, 1, TIME, ANY, next_run, "NextRun", OPTIONAL)                               \
+    X(S, 2, TIME, ANY, planned_at, NULL, OPTIONAL) /* when next_run was computed */ \
+    X(S, 3, LIST, OF(job_run, JOB_RUNS_MAX), runs, "Runs", ALWAYS) /* newest first */
+FIELDS_STRUCT(schedule_status, SCHEDULE_STATUS_FIELDS);
+
+#define AUTOSCALE_STATUS_FIELDS(X, S)                                                           \
+    X(S, 1, TIME, ANY, scaled_at, "ScaledAt", OPTIONAL)                                         \
+    X(S, 2, STR, LEN(256), message, "Message", OPTIONAL) /* that change and its reason */       \
+    X(S, 3, BOOL, ANY, limited, "Limited", OPTIONAL) /* the load needs more than the maximum */ \
+    X(S, 4, BOOL, ANY, unmeasured, "Unmeasured", OPTIONAL) /* some tasks report no load */
+FIELDS_STRUCT(autoscale_status, AUTOSCALE_STATUS_FIELDS);
+
+/* Counters since the start of a task. They are not stored. */
+#define TASK_LOAD_FIELDS(X, S)                                                   \
+    X(S, 1, ID, ANY, task_id, NULL, REQUIRED)                                    \
+    X(S, 2, U64, ANY, read_at, NULL, OPTIONAL) /* monotonic clock of its node */ \
+    X(S, 3, U64, ANY, cpu_ns, NULL, OPTIONAL)                                    \
+    X(S, 4, U64, ANY, connections, NULL, OPTIONAL) /* TCP, accepted */
+FIELDS_STRUCT(task_load, TASK_LOAD_FIELDS);
+
+#endif /* NODE_OBJECT_POLICY_H */

@@ -52,10 +52,13 @@ static int read_output(int fd, struct buf *output)
 {
     for (;;) {
         struct pollfd p = { .fd = fd, .events = POLLIN };
+        int ready = poll(&p, 1, COMMAND_TIMEOUT_MS);
         char text[4096];
         ssize_t n;
 
-        if (poll(&p, 1, COMMAND_TIMEOUT_MS) <= 0)
+        if (ready < 0 && errno == EINTR)
+            continue;
+        if (ready <= 0)
             return ERR_TIMEOUT;
         n = read(fd, text, sizeof(text));
         if (n <= 0)

@@ -21,6 +21,8 @@ static bool is_local(enum fault_kind kind)
 
 static int check_scenario(const struct scenario *s, struct fault *why)
 {
+    if (scenario_needs_lab(s) != NULL)
+        return fault_set(why, ERR_UNSUPPORTED, "%s: only a lab can do this", scenario_needs_lab(s));
     if (s->service_count > 0)
         return fault_set(why, ERR_UNSUPPORTED,
                          "service %s: only a lab makes services; name those that run in probes",

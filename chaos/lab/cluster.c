@@ -173,46 +173,45 @@ static int load_image(struct lab *lab, struct fault *why)
 }
 
 /* Asked often until it answers, so that no client is sent to a server that does not listen yet. */
-static json_t *health_check(void)
-{
-    return json_pack("{s:[s,s,s,s,s,s], s:I, s:I, s:I, s:I, s:i}", "Test", "CMD", "wget", "-q",
-                     "-O", "/dev/null", "http://127.0.0.1/", "Interval",
-                     (json_int_t)(15 * NS_PER_S), "Timeout", (json_int_t)(5 * NS_PER_S),
-                     "StartPeriod", (json_int_t)(15 * NS_PER_S), "StartInterval",
-                     (json_int_t)(200 * NS_PER_MS), "Retries", 3);
-}
+static const char *const health_check[] = {
+    "cmd=exec wget -q -O /dev/null http://127.0.0.1/",
+    "interval=15s",
+    "timeout=5s",
+    "start-period=15s",
+    "start-interval=200ms",
+    "retries=3",
+};
 
 /* Answers what it has accepted before it stops: a lost request is then the cluster's fault. */
 static const char web_server[] = "trap 'sleep 0.5; exit 0' TERM; httpd -f -p 80 -h /www & wait";
 
-static json_t *container_spec(const struct scenario_service *s)
+static int create_service(struct lab *lab, const struct scenario_service *s, struct fault *why)
 {
-    const char *image = s->image[0] == '\0' ? IMAGE : s->image;
+    bool is_web = s->image[0] == '\0' && s->command[0] == '\0';
+    const char *command = is_web ? web_server : s->command;
+    struct arguments a = { 0 };
 
-    if (s->command[0] != '\0')
-        return json_pack("{s:s, s:[s,s,s]}", "Image", image, "Command", "sh", "-c", s->command);
-    if (s->image[0] != '\0')
-        return json_pack("{s:s}", "Image", image);
-    return json_pack("{s:s, s:[s,s,s], s:o}", "Image", image, "Command", "sh", "-c", web_server,
-                     "Healthcheck", health_check());
-}
-
-static json_t *service_spec(const struct scenario_service *s)
-{
-    json_t *mode = s->global
-                       ? json_pack("{s:{}}", "Global")
-                       : json_pack("{s:{s:I}}", "Replicated", "Replicas", (json_int_t)s->replicas);
-    json_t *ports = json_array();
-
+    arguments_add(&a, "service");
+    arguments_add(&a, "create");
+    arguments_add(&a, "--detach");
+    arguments_add(&a, "--name=%s", s->name);
+    arguments_add(&a, "--network=" NETWORK);
+    arguments_add(&a, "--update-order=%s", s->start_first ? "start-first" : "stop-first");
+    if (s->global)
+        arguments_add(&a, "--mode=global");
+    else
+        arguments_add(&a, "--replicas=%u", (unsigned)s->replicas);
     if (s->port != 0)
-        IGNORE(json_array_append_new(ports, json_pack("{s:s, s:i, s:I}", "Protocol", "tcp",
-                                                      "TargetPort", SERVICE_PORT, "PublishedPort",
-                                                      (json_int_t)s->port)));
-    return json_pack("{s:s, s:{s:o, s:[{s:s}]}, s:o, s:{s:s, s:i}, s:{s:o}}", "Name", s->name,
-                     "TaskTemplate", "ContainerSpec", container_spec(s), "Networks", "Target",
-                     NETWORK, "Mode", mode, "UpdateConfig", "Order",
-                     s->start_first ? "start-first" : "stop-first", "Parallelism", 1,
-                     "EndpointSpec", "Ports", ports);
+        arguments_add(&a, "--publish=%u:%d", (unsigned)s->port, SERVICE_PORT);
+    for (size_t i = 0; is_web && i < ARRAY_LEN(health_check); i++)
+        arguments_add(&a, "--health-%s", health_check[i]);
+    if (command[0] != '\0')
+        arguments_add(&a, "--entrypoint=sh -c");
+    arguments_add_from(&a, &s->options, 0);
+    arguments_add(&a, "%s", s->image[0] == '\0' ? IMAGE : s->image);
+    if (command[0] != '\0')
+        arguments_add(&a, "%s", command);
+    return lab_command_run(lab, s->name, &a, why);
 }
 
 /* --- What a user brings */
@@ -279,21 +278,18 @@ int services_make(struct lab *lab, struct fault *why)
 {
     const struct scenario *s = lab->scenario;
     json_t *network = json_pack("{s:s, s:s}", "Name", NETWORK, "Driver", "overlay");
-    int rc = 0;
+    bool needs_image = s->service_count > 0 || s->setup_count > 0;
+    int rc = needs_image ? load_image(lab, why) : 0;
 
-    if (s->service_count > 0)
-        rc = load_image(lab, why);
-    if (rc == 0 && s->service_count > 0)
+    if (rc == 0 && needs_image)
         rc = call(lab, 0, "POST", "/networks/create", network, NULL, why);
-    for (size_t i = 0; i < s->service_count && rc == 0; i++) {
-        json_t *spec = service_spec(&s->services[i]);
-
-        rc = call(lab, 0, "POST", "/services/create", spec, NULL, why);
-        json_decref(spec);
-    }
     json_decref(network);
     if (rc == 0 && lab->options->image != NULL)
         rc = load_archive(lab, lab->options->image, why);
+    for (size_t i = 0; i < s->setup_count && rc == 0; i++)
+        rc = lab_command_run(lab, s->setups[i].text, &s->setups[i].arguments, why);
+    for (size_t i = 0; i < s->service_count && rc == 0; i++)
+        rc = create_service(lab, &s->services[i], why);
     if (rc == 0 && lab->options->stack != NULL)
         rc = deploy(lab, why);
     return rc;

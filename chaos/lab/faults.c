@@ -101,7 +101,53 @@ static void note_failure(struct lab *lab, size_t fault, const char *why)
         f->ended = mono_now();
 }
 
-void fault_start(struct lab *lab, const struct plan_event *e)
+static void end_step(struct lab *lab, size_t fault, int rc, const struct fault *why)
+{
+    (void)pthread_mutex_lock(&lab->lock);
+    lab->record->faults[fault].ended = mono_now();
+    if (rc < 0) {
+        note_failure(lab, fault, why->text);
+        lab->record->incomplete = true;
+    }
+    (void)pthread_mutex_unlock(&lab->lock);
+}
+
+static void start_step(struct lab *lab, const struct scenario_fault *s)
+{
+    struct record_fault f = { .phase = s->phase, .began = mono_now() };
+    struct fault why = { "too many commands run at the same time" };
+    size_t number, i = 0;
+    int rc = ERR_FULL;
+
+    (void)snprintf(f.text, sizeof(f.text), "%s", s->text);
+    (void)pthread_mutex_lock(&lab->lock);
+    number = record_fault(lab->record, &f);
+    (void)pthread_mutex_unlock(&lab->lock);
+    while (i < ARRAY_LEN(lab->steps) && lab->steps[i].command.pid != 0)
+        i++;
+    if (i < ARRAY_LEN(lab->steps)) {
+        lab->steps[i].fault = number;
+        rc = lab_command_start(lab, &s->command, &lab->steps[i].command, &why);
+    }
+    if (rc < 0)
+        end_step(lab, number, rc, &why);
+}
+
+static void poll_steps(struct lab *lab)
+{
+    for (size_t i = 0; i < ARRAY_LEN(lab->steps); i++) {
+        struct lab_step *s = &lab->steps[i];
+        struct fault why = { "" };
+        int rc = s->command.pid == 0 ? -EAGAIN : lab_command_poll(&s->command, &why);
+
+        if (rc == -EAGAIN)
+            continue;
+        lab_command_deinit(&s->command);
+        end_step(lab, s->fault, rc, &why);
+    }
+}
+
+static void order_fault(struct lab *lab, const struct plan_event *e)
 {
     const struct scenario_fault *s = &lab->scenario->faults[e->fault];
     struct order o = { .kind = s->kind, .length = s->length, .given = s->given };
@@ -141,6 +187,16 @@ void fault_start(struct lab *lab, const struct plan_event *e)
             (void)snprintf(o.node_id, sizeof(o.node_id), "%s", lab->nodes[i].id);
             send_order(lab, &o, number);
         }
+}
+
+void fault_start(struct lab *lab, const struct plan_event *e)
+{
+    const struct scenario_fault *s = &lab->scenario->faults[e->fault];
+
+    if (s->kind == FAULT_COMMAND)
+        start_step(lab, s);
+    else
+        order_fault(lab, e);
     lab_progress(lab, "%s", s->text);
 }
 
@@ -148,6 +204,8 @@ bool faults_left(struct lab *lab)
 {
     bool left = false;
 
+    for (size_t i = 0; i < ARRAY_LEN(lab->steps); i++)
+        left = left || lab->steps[i].command.pid != 0;
     (void)pthread_mutex_lock(&lab->lock);
     for (size_t i = 0; i < LAB_ORDERS_MAX; i++)
         left = left || lab->orders[i].open;
@@ -197,6 +255,7 @@ int events_take(struct lab *lab, int timeout_ms, struct fault *why)
     struct event e;
     int rc;
 
+    poll_steps(lab);
     while ((rc = keeper_next_event(lab->keeper, timeout_ms, &e)) == 0) {
         timeout_ms = 0;
         if (e.kind == EVENT_FAILED && e.order == 0)

@@ -138,18 +138,9 @@ static pid_t start_daemon(const struct keeping *k, size_t node)
     char state[LAB_PATH_MAX + 32], run[LAB_PATH_MAX + 32], log[LAB_PATH_MAX + 32], group[96];
     char notify[LAB_PATH_MAX + 64], control[LAB_PATH_MAX + 64], preload[LAB_PATH_MAX + 64];
     char *env[] = { notify, control, preload, NULL };
-    char program[sizeof(k->config.program)];
-    char *argv[] = { program,
-                     (char[]){ "daemon" },
-                     (char[]){ "--state-dir" },
-                     state,
-                     (char[]){ "--run-dir" },
-                     run,
-                     (char[]){ "--cgroup-parent" },
-                     group,
-                     NULL };
+    char *argv[ARGUMENTS_MAX + 1];
+    struct arguments a = { 0 };
 
-    (void)snprintf(program, sizeof(program), "%s", k->config.program);
     (void)lab_path(&k->config.dir, node, "state", state, sizeof(state));
     (void)lab_path(&k->config.dir, node, "run", run, sizeof(run));
     (void)lab_path(&k->config.dir, node, "log", log, sizeof(log));
@@ -161,6 +152,15 @@ static pid_t start_daemon(const struct keeping *k, size_t node)
     (void)snprintf(preload, sizeof(preload), "LD_PRELOAD=%s", k->preload);
     if (k->preload[0] == '\0')
         env[1] = NULL;
+    arguments_add(&a, "%s", k->config.program);
+    arguments_add(&a, "daemon");
+    arguments_add_from(&a, &k->config.daemon_options, 0);
+    arguments_add(&a, "--state-dir=%s", state);
+    arguments_add(&a, "--run-dir=%s", run);
+    arguments_add(&a, "--cgroup-parent=%s", group);
+    if (a.overflowed)
+        return -E2BIG;
+    arguments_vector(&a, argv);
     return machine_spawn(k->machines[node].process_one, log, argv, env);
 }
 

@@ -40,7 +40,8 @@ struct keeper_config {
     size_t nodes;      /* without the clients' machine, which comes after them */
     uint64_t disk;     /* bytes */
     char program[256]; /* shoal */
-    bool preload; /* for faults of clocks and disks: preload.h */ // /* "" = none */
+    bool preload;      /* for faults of clocks and disks: preload.h */
+    struct arguments daemon_options;
 };
 
 /* One fault on one node. */

@@ -110,6 +110,7 @@ static int start_machines(struct lab *lab, struct fault *why)
     if (rc < 0)
         return rc;
     config.dir = lab->dir;
+    config.daemon_options = lab->scenario->daemon_options;
     for (size_t i = 0; i < lab->scenario->fault_count; i++)
         config.preload |= lab->scenario->faults[i].kind == FAULT_CLOCK ||
                           lab->scenario->faults[i].kind == FAULT_DISK_SLOW ||
@@ -141,7 +142,7 @@ static mono_ns settle(struct lab *lab, mono_ns limit, mono_ns stays, char *why, 
     do {
         mono_ns now = mono_now();
 
-        if (cluster_is_unsettled(lab, why, len))
+        if (cluster_is_unsettled(lab, why, len) || output_is_missing(lab, why, len))
             since = 0;
         else if (since == 0)
             since = now;
@@ -330,6 +331,8 @@ static int run(struct lab *lab, struct fault *why)
         rc = run_phases(lab, why);
     r->ended = mono_now();
     end_threads(lab);
+    for (size_t i = 0; i < ARRAY_LEN(lab->steps); i++)
+        lab_command_deinit(&lab->steps[i].command);
     if (rc < 0)
         return rc;
     if (own) {

@@ -17,6 +17,7 @@ struct lab_options {
     const char *attach; /* socket of a running cluster's manager, to be broken instead of
                                         a lab's own; NULL = a lab */
     bool majority;      /* .. also when too few managers remain */
+    const char *folder; /* of the scenario: its commands run there */
     const char *image;  /* an archive that the nodes get; NULL = none */
     const char *stack;  /* a compose file whose services are deployed; NULL = none */
     const char *logs;   /* a folder for the nodes' logs; NULL = none */

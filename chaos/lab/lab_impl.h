@@ -24,6 +24,18 @@ struct lab_order {
     bool hurts; /* clients avoid the node meanwhile, as a load balancer does */
 };
 
+struct lab_command {
+    pid_t pid; /* 0 = none */
+    int output;
+    mono_ns until;
+    bool exited;
+};
+
+struct lab_step { /* a command of a phase, while it runs */
+    struct lab_command command;
+    size_t fault; /* in the record */
+};
+
 struct lab_node {
     char socket[SOCKET_MAX], id[SCENARIO_NAME_MAX];
     char address[48];    /* "" = none */
@@ -43,6 +55,7 @@ struct lab {
     pthread_t threads[LAB_THREADS_MAX];
     size_t thread_count;
     _Atomic bool stopping;
+    struct lab_step steps[SCENARIO_COMMANDS_MAX]; /* main thread only */
 
     pthread_mutex_t lock; /* for all below, and the record */
     struct lab_node nodes[CLUSTER_NODES_MAX];
@@ -61,6 +74,17 @@ json_t *cluster_get(struct lab *lab, const char *path);
 
 /* The first process of a container, as this process sees it; 0: it does not run. */
 pid_t container_process(const struct lab *lab, size_t node, const char *container);
+
+/* --- command.c: `shoal` commands; `a` is what follows that word */
+NODISCARD int lab_command_start(struct lab *lab, const struct arguments *a, struct lab_command *out,
+                                struct fault *why);
+NODISCARD int lab_command_poll(struct lab_command *c, struct fault *why); /* -EAGAIN: it runs */
+void lab_command_deinit(struct lab_command *c);                           /* kills it if it runs */
+NODISCARD int lab_command_run(struct lab *lab, const char *title, const struct arguments *a,
+                              struct fault *why);
+
+/* Whether a text that is expected after the current phase is not printed. */
+bool output_is_missing(struct lab *lab, char *why, size_t len);
 
 /* --- watch.c: what nodes are doing */
 NODISCARD int watch_start(struct lab *lab);

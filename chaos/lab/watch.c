@@ -120,11 +120,18 @@ static bool should_run(const json_t *task)
     return strcmp(api_text(task, "DesiredState"), "running") == 0;
 }
 
+static bool may_run(const json_t *task)
+{
+    return should_run(task) || strcmp(api_text(task, "DesiredState"), "complete") == 0;
+}
+
 static uint32_t wanted_replicas(const struct lab *lab, const json_t *service)
 {
     const json_t *replicas = api_at(service, "Spec.Mode.Replicated.Replicas");
 
-    return replicas == NULL ? (uint32_t)lab->node_count : (uint32_t)json_integer_value(replicas);
+    if (api_at(service, "Spec.Mode.Global") != NULL)
+        return (uint32_t)lab->node_count;
+    return (uint32_t)json_integer_value(replicas); /* 0 for a job */
 }
 
 static bool was_drained(const struct lab *lab, const json_t *task)
@@ -367,7 +374,7 @@ static bool containers_are_unsettled(const struct lab *lab, const json_t *tasks,
             bool known = id == NULL;
 
             for (size_t t = 0; t < json_array_size(tasks) && !known; t++)
-                known = should_run(json_array_get(tasks, t)) &&
+                known = may_run(json_array_get(tasks, t)) &&
                         strcmp(api_text(json_array_get(tasks, t), "ID"), id) == 0;
             if (!known)
                 (void)snprintf(why, len, "h%zu runs a container of task %s, which should not run",

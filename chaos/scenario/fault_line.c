@@ -135,13 +135,18 @@ static int parse_options(struct scenario_fault *f, struct words *w, struct fault
 
 int fault_line_parse(struct scenario_fault *f, struct words *w, struct fault *why)
 {
-    const char *text = w->at < w->count ? w->line + (w->items[w->at] - w->split) : "";
+    const char *text = words_rest(w);
 
     (void)snprintf(f->text, sizeof(f->text), "%.*s", (int)strcspn(text, "#"), text);
     for (size_t len = strlen(f->text); len > 0 && strchr(" \t\r", f->text[len - 1]) != NULL; len--)
         f->text[len - 1] = '\0';
-    if (parse_kind(f, w, why) < 0 || parse_where(f, w, why) < 0 || parse_length(f, w, why) < 0 ||
-        parse_options(f, w, why) < 0)
+    if (parse_kind(f, w, why) < 0)
+        return ERR_INVALID;
+    if (f->kind == FAULT_COMMAND && w->at == w->count)
+        return fault_set(why, ERR_INVALID, "a command is missing, such as: shoal service ls");
+    if (f->kind == FAULT_COMMAND)
+        return arguments_parse(&f->command, words_rest(w), why);
+    if (parse_where(f, w, why) < 0 || parse_length(f, w, why) < 0 || parse_options(f, w, why) < 0)
         return ERR_INVALID;
     if (f->length == 0 && (fault_flags(f->kind) & FAULT_BRIEF) == 0)
         return fault_set(why, ERR_INVALID, "%s: the length is missing, such as: for 5s", f->text);

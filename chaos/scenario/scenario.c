@@ -108,6 +108,79 @@ static int parse_probe(struct scenario *s, struct words *w, struct fault *why)
                      line[0] == 'p' ? "http, tcp or dns" : "writes or register", word);
 }
 
+/* --- Commands and their options */
+
+static int take_options(struct arguments *options, const struct words *w, struct fault *why)
+{
+    if (words_rest(w)[0] != '-')
+        return fault_set(why, ERR_INVALID, "options are missing, such as: --name value");
+    return arguments_parse(options, words_rest(w), why);
+}
+
+static int parse_daemon(struct scenario *s, struct words *w, struct fault *why)
+{
+    return take_options(&s->daemon_options, w, why);
+}
+
+static int parse_options(struct scenario *s, struct words *w, struct fault *why)
+{
+    char name[SCENARIO_NAME_MAX];
+
+    if (take_name(w, name, sizeof(name), "service", why) < 0)
+        return ERR_INVALID;
+    for (size_t i = 0; i < s->service_count; i++)
+        if (strcmp(s->services[i].name, name) == 0)
+            return take_options(&s->services[i].options, w, why);
+    return fault_set(why, ERR_INVALID, "there is no service '%s' above this line", name);
+}
+
+static int parse_setup(struct scenario *s, struct words *w, struct fault *why)
+{
+    struct scenario_command *c = &s->setups[s->setup_count];
+
+    if (s->setup_count == SCENARIO_COMMANDS_MAX)
+        return fault_set(why, ERR_TOO_LARGE, "at most %d setup lines", SCENARIO_COMMANDS_MAX);
+    if (w->count < 3 || strcmp(w->items[w->at++], "shoal") != 0)
+        return fault_set(why, ERR_INVALID, "a command is missing: setup shoal volume create data");
+    (void)snprintf(c->text, sizeof(c->text), "%s", w->line);
+    s->setup_count++;
+    return arguments_parse(&c->arguments, words_rest(w), why);
+}
+
+/* expect "TEXT" in shoal ARGUMENT.. */
+static int parse_expect_output(struct scenario *s, const struct words *w, struct fault *why)
+{
+    struct scenario_command *c = &s->expectations[s->expectation_count];
+    struct arguments all = { 0 };
+
+    if (s->expectation_count == SCENARIO_COMMANDS_MAX)
+        return fault_set(why, ERR_TOO_LARGE, "at most %d expected texts", SCENARIO_COMMANDS_MAX);
+    if (arguments_parse(&all, words_rest(w), why) < 0)
+        return ERR_INVALID;
+    if (all.count < 4 || arguments_at(&all, 0)[0] == '\0' ||
+        strcmp(arguments_at(&all, 1), "in") != 0 || strcmp(arguments_at(&all, 2), "shoal") != 0)
+        return fault_set(why, ERR_INVALID,
+                         "must have the form: expect \"3/3\" in shoal service ls");
+    (void)snprintf(c->text, sizeof(c->text), "%s", w->line);
+    (void)snprintf(c->expected, sizeof(c->expected), "%s", arguments_at(&all, 0));
+    arguments_add_from(&c->arguments, &all, 3);
+    c->phase = (unsigned)s->phase_count - 1;
+    s->expectation_count++;
+    return 0;
+}
+
+const char *scenario_needs_lab(const struct scenario *s)
+{
+    if (s->setup_count > 0)
+        return s->setups[0].text;
+    if (s->expectation_count > 0)
+        return s->expectations[0].text;
+    for (size_t i = 0; i < s->service_count; i++)
+        if (s->services[i].options.count > 0)
+            return "options of a service";
+    return s->daemon_options.count > 0 ? "options of the daemon" : NULL;
+}
+
 static int parse_expect(struct scenario *s, struct words *w, struct fault *why)
 {
     const struct value_def defs[] = {
@@ -118,6 +191,8 @@ static int parse_expect(struct scenario *s, struct words *w, struct fault *why)
         { "write-outage", VALUE_DURATION, 0, (int64_t)(3600 * NS_PER_S), &s->write_outage },
     };
 
+    if (strspn(words_rest(w), "\"'") > 0)
+        return parse_expect_output(s, w, why);
     return values_parse(w, defs, ARRAY_LEN(defs), why);
 }
 
@@ -126,7 +201,7 @@ static int parse_expect(struct scenario *s, struct words *w, struct fault *why)
 static int next_phase(struct scenario *s, struct fault *why)
 {
     const struct scenario_phase *last = &s->phases[s->phase_count - 1];
-    bool used = last->random_for > 0 ||
+    bool used = last->random_for > 0 || s->expectation_count > 0 ||
                 (s->fault_count > 0 && s->faults[s->fault_count - 1].phase == s->phase_count - 1);
 
     if (!used)
@@ -204,7 +279,8 @@ static int parse_line(struct scenario *s, struct words *w, struct fault *why)
     } lines[] = {
         { "cluster", parse_cluster }, { "service", parse_service }, { "probe", parse_probe },
         { "load", parse_probe },      { "at", parse_at },           { "then", parse_then },
-        { "random", parse_random },   { "expect", parse_expect },
+        { "random", parse_random },   { "expect", parse_expect },   { "daemon", parse_daemon },
+        { "setup", parse_setup },     { "options", parse_options },
     };
     const char *word = w->items[0];
 
@@ -215,8 +291,8 @@ static int parse_line(struct scenario *s, struct words *w, struct fault *why)
         if (strcmp(lines[i].word, word) == 0)
             return lines[i].parse(s, w, why);
     return fault_set(why, ERR_INVALID,
-                     "a line must begin with cluster, service, probe, load, at, then, random, "
-                     "expect or a weight, not '%s'",
+                     "a line must begin with cluster, daemon, setup, service, options, probe, "
+                     "load, at, then, random, expect or a weight, not '%s'",
                      word);
 }
 
@@ -241,6 +317,8 @@ static int check_whole(const struct scenario *s, struct fault *why)
             return fault_set(why, ERR_INVALID,
                              "random faults are missing below 'random': 3 kill node for 5s");
     }
+    if (s->setup_count > 0) /* they may create any service */
+        return 0;
     /* Without services of its own a scenario is about those of a stack. */
     for (size_t i = 0; s->service_count > 0 && i < s->probe_count; i++)
         if (s->probes[i].target[0] != '\0' && !has_service(s, s->probes[i].target))

@@ -26,6 +26,7 @@
 #include "base/fault.h"
 #include "base/slice.h"
 #include "base/units.h"
+#include "chaos/scenario/arguments.h"
 #include "chaos/scenario/selector.h"
 
 enum {
@@ -34,6 +35,7 @@ enum {
     SCENARIO_PHASES_MAX = 32,
     SCENARIO_SERVICES_MAX = 16,
     SCENARIO_PROBES_MAX = 16,
+    SCENARIO_COMMANDS_MAX = 16,
     SCENARIO_LINE_MAX = 200,
     SCENARIO_NAME_MAX = 64,
 };
@@ -62,7 +64,8 @@ enum {
     X(DEMOTE, "demote", FAULT_REMOTE, "the manager is a worker until the end")                    \
     X(UPDATE, "update", FAULT_SERVICE | FAULT_REMOTE | FAULT_BRIEF, "all tasks are replaced")     \
     X(SCALE, "scale", FAULT_SERVICE | FAULT_REMOTE | FAULT_BRIEF,                                 \
-      "the service gets more or fewer replicas")
+      "the service gets more or fewer replicas")                                                  \
+    X(COMMAND, "shoal", FAULT_BRIEF, "a command runs against a manager")
 
 enum fault_flag {
     FAULT_FROM = 1,      /* has a second selector */
@@ -111,7 +114,8 @@ struct scenario_fault {
     char service[SCENARIO_NAME_MAX]; /* "" = none */
     mono_ns length;                  /* 0 = over at once */
     int64_t options[FAULT_OPTION_COUNT];
-    uint64_t given; /* bit per option */
+    uint64_t given;           /* bit per option */
+    struct arguments command; /* FAULT_COMMAND: what follows "shoal" */
     unsigned phase;
     mono_ns at;      /* from the start of the phase */
     uint64_t weight; /* > 0: one of the phase's random faults */
@@ -126,6 +130,15 @@ struct scenario_service {
     char name[SCENARIO_NAME_MAX], image[SCENARIO_LINE_MAX], command[SCENARIO_LINE_MAX];
     uint64_t replicas, port; /* port 0: not published */
     bool global, start_first;
+    struct arguments options; /* more for `service create` */
+};
+
+/* A `setup` line, or an `expect` line with a command. */
+struct scenario_command {
+    struct arguments arguments;       /* what follows "shoal" */
+    char text[SCENARIO_LINE_MAX];     /* the line */
+    char expected[SCENARIO_LINE_MAX]; /* in its output .. */
+    unsigned phase;                   /* .. when the cluster has recovered from this phase */
 };
 
 enum probe_kind { PROBE_HTTP, PROBE_TCP, PROBE_DNS, PROBE_WRITES, PROBE_REGISTER };
@@ -146,7 +159,9 @@ struct scenario {
     struct scenario_probe probes[SCENARIO_PROBES_MAX];
     struct scenario_fault faults[SCENARIO_FAULTS_MAX];
     struct scenario_phase phases[SCENARIO_PHASES_MAX];
-    size_t service_count, probe_count, fault_count;
+    struct scenario_command setups[SCENARIO_COMMANDS_MAX], expectations[SCENARIO_COMMANDS_MAX];
+    struct arguments daemon_options;
+    size_t service_count, probe_count, fault_count, setup_count, expectation_count;
     size_t phase_count; /* >= 1 */
 
     /* What is accepted; the rules about lost writes, stale reads and doubled tasks have no option. */
@@ -160,6 +175,9 @@ struct scenario {
 /* Reads a scenario. `why` says "line 3: ..".
  *   ERR_INVALID, ERR_TOO_LARGE (more than a limit above) */
 NODISCARD int scenario_parse(struct slice text, struct scenario *out, struct fault *why);
+
+/* A statement other than a fault that only a lab can carry out, borrowed from `s`; NULL = none. */
+const char *scenario_needs_lab(const struct scenario *s);
 
 const char *fault_word(enum fault_kind kind);
 unsigned fault_flags(enum fault_kind kind);

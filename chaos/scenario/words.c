@@ -34,6 +34,11 @@ int words_split(struct words *w, const char *line, size_t len)
     }
 }
 
+const char *words_rest(const struct words *w)
+{
+    return w->at < w->count ? w->line + (w->items[w->at] - w->split) : "";
+}
+
 static int parse_number(const char *text, uint64_t *out, const char **rest)
 {
     char *end;

@@ -23,6 +23,9 @@ struct words {
 /* Splits a line; what follows a # is a comment.  ERR_TOO_LARGE */
 NODISCARD int words_split(struct words *w, const char *line, size_t len);
 
+/* The line as it was written, from the next word on. Borrowed from `w`. */
+const char *words_rest(const struct words *w);
+
 enum value_type {
     VALUE_NUMBER,
     VALUE_DURATION, /* nanoseconds */

@@ -193,5 +193,5 @@ const char *scenario_unsupported(const struct scenario *s)
         if ((fault_flags(s->faults[i].kind) & FAULT_SIMULATED) == 0 ||
             fault_has(&s->faults[i], OPTION_FLAP))
             return s->faults[i].text;
-    return NULL;
+    return scenario_needs_lab(s);
 }

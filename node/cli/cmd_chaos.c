@@ -203,6 +203,8 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     struct scenario *scenario = calloc(1, sizeof(*scenario));
     struct record record = { 0 };
     struct fault why = { "" };
+    const char *slash = strrchr(path, '/');
+    static char folder[PATH_MAX_LEN];
     int result, rc;
 
     if (scenario == NULL)
@@ -212,6 +214,9 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
         result = EXIT_USAGE;
     if (result != EXIT_OK)
         goto out;
+    (void)snprintf(folder, sizeof(folder), "%.*s.", slash == NULL ? 0 : (int)(slash - path) + 1,
+                   path);
+    options->folder = folder;
     options->scenario = scenario;
     options->seed = seed_of(in);
     options->progress = args_flag(&in->args, "quiet") ? NULL : print_progress;

@@ -43,6 +43,20 @@ EOT
 grep -q 'BROKEN' "$work/strict" || fail "the text names no broken rule"
 grep -q '<failure' "$work/strict.xml" || fail "JUnit names no failure"
 
+# Commands find their files; one that fails, and a text that is not printed, fail the run.
+echo hello >"$work/page"
+cat >"$work/commands.txt" <<'EOT'
+cluster managers=1 workers=0
+setup shoal config create page page
+at 0s shoal config rm absent
+expect "page" in shoal config ls
+expect "other" in shoal config ls
+expect recovery=1s
+EOT
+! "$shoal" chaos lab --quiet "$work/commands.txt" >"$work/commands" || fail "a missing text passes"
+grep -q '"other" in shoal config ls: not found' "$work/commands" || fail "$(cat "$work/commands")"
+grep -q 'failed: .*absent' "$work/commands" || fail "$(cat "$work/commands")"
+
 # Killed, a lab takes its machines, control groups and folder along.
 printf 'at 1s pause leader for 60s\nat 1s cut h2 from others for 60s\n' >"$work/long.txt"
 "$shoal" chaos lab "$work/long.txt" >"$work/long" &

@@ -72,6 +72,35 @@ TEST(test_a_whole_scenario)
     assert_int_equal(s->lost, 5000);
 }
 
+TEST(test_commands_keep_their_words_and_their_phase)
+{
+    const struct scenario *s = parse("service web\n"
+                                     "options web --env A='b # c' # a comment\n"
+                                     "options web --user \"\"\n"
+                                     "expect '1/1' in shoal service ls\n"
+                                     "then shoal service rm for $HOME\n"
+                                     "expect \"it's\" in shoal info\n");
+
+    assert_int_equal(s->services[0].options.count, 4);
+    assert_string_equal(arguments_at(&s->services[0].options, 1), "A=b # c");
+    assert_int_equal(s->faults[0].phase, 1);
+    assert_string_equal(arguments_at(&s->faults[0].command, 3), "$HOME");
+    assert_int_equal(s->expectations[0].phase, 0);
+    assert_int_equal(s->expectations[1].phase, 1);
+    assert_string_equal(s->expectations[1].expected, "it's");
+    assert_string_equal(arguments_at(&s->expectations[1].arguments, 0), "info");
+}
+
+TEST(test_commands_and_options_need_a_lab)
+{
+    assert_null(scenario_needs_lab(parse("service a\nexpect lost=0%")));
+    assert_non_null(scenario_needs_lab(parse("service a\noptions a --init")));
+    assert_non_null(scenario_needs_lab(parse("daemon --log-level debug")));
+    assert_non_null(scenario_needs_lab(parse("setup shoal info")));
+    assert_non_null(scenario_needs_lab(parse("expect 'a' in shoal info")));
+    assert_int_equal(fault_flags(FAULT_COMMAND) & (FAULT_SIMULATED | FAULT_REMOTE), 0);
+}
+
 TEST(test_an_empty_scenario_is_a_cluster_without_faults)
 {
     const struct scenario *s = parse("");
@@ -106,6 +135,12 @@ TEST(test_mistakes_are_explained_with_their_line)
         { "cluster nodes=3", "there are: managers=, workers=, disk=" },
         { "3 kill leader", "a weight belongs below" },
         { "random 5s", "random faults are missing" },
+        { "setup ls -l", "a command is missing" },
+        { "then shoal", "a command is missing" },
+        { "then shoal service rm 'a", "a closing quote is missing" },
+        { "options a --init", "there is no service 'a' above" },
+        { "daemon", "options are missing" },
+        { "expect '' in shoal info", "must have the form" },
         { "load cpu", "must be writes or register" },
     };
 
@@ -122,6 +157,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_whole_scenario),
+        cmocka_unit_test(test_commands_keep_their_words_and_their_phase),
+        cmocka_unit_test(test_commands_and_options_need_a_lab),
         cmocka_unit_test(test_an_empty_scenario_is_a_cluster_without_faults),
         cmocka_unit_test(test_mistakes_are_explained_with_their_line),
     };

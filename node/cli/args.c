@@ -232,7 +232,7 @@ int parse_bytes(const char *text, int64_t *out)
     double value = strtod(text, &end);
     const char *unit = *end == '\0' ? units : strchr(units, *end | 0x20);
 
-    if (end == text || unit == NULL || value < 0 ||
+    if (end == text || unit == NULL || !(value >= 0) /* also NaN */ ||
         (*end != '\0' && end[1] != '\0' && strcasecmp(end + 1, "b") != 0 &&
          strcasecmp(end + 1, "ib") != 0))
         return ERR_INVALID;
@@ -249,7 +249,7 @@ int parse_cpus(const char *text, int64_t *out)
     char *end;
     double value = strtod(text, &end);
 
-    if (end == text || *end != '\0' || value < 0 || value > 1e6)
+    if (end == text || *end != '\0' || !(value >= 0 && value <= 1e6))
         return ERR_INVALID;
     *out = (int64_t)(value * 1e9 + 0.5);
     return 0;

@@ -43,12 +43,11 @@ const char *service_replicas_text(const json_t *service, char *out, size_t len)
     return out;
 }
 
-int service_listing_run_list(struct invocation *in)
+int service_listing_print(struct invocation *in, json_t *services)
 {
     static const char *const titles[] = {
         "ID", "NAME", "MODE", "REPLICAS", "IMAGE", "PORTS", NULL
     };
-    json_t *services = get_json(in, "/services?status=true");
     struct listing t;
 
     if (services == NULL)
@@ -82,6 +81,11 @@ int service_listing_run_list(struct invocation *in)
     return EXIT_OK;
 }
 
+int service_listing_run_list(struct invocation *in)
+{
+    return service_listing_print(in, get_json(in, "/services?status=true"));
+}
+
 static const char *host_of(const json_t *nodes, const char *id)
 {
     for (size_t i = 0; i < json_array_size(nodes); i++)
@@ -112,7 +116,7 @@ static void add_task(struct listing *t, const json_t *task, const json_t *nodes,
     listing_add(t, text_at(task, "Status.Err"));
 }
 
-int service_listing_run_tasks(struct invocation *in)
+int service_listing_print_tasks(struct invocation *in, char *const *names, size_t count)
 {
     static const char *const titles[] = { "ID",      "NAME",  "IMAGE", "NODE",
                                           "DESIRED", "STATE", "ERROR", NULL };
@@ -121,8 +125,8 @@ int service_listing_run_tasks(struct invocation *in)
     int result = nodes == NULL ? EXIT_ERROR : EXIT_OK;
 
     listing_init(&t, titles);
-    for (size_t i = 0; i < in->args.count && result == EXIT_OK; i++) {
-        json_t *service = service_get(in, in->args.positional[i]), *tasks = NULL;
+    for (size_t i = 0; i < count && result == EXIT_OK; i++) {
+        json_t *service = service_get(in, names[i]), *tasks = NULL;
 
         if (service != NULL)
             tasks =
@@ -140,4 +144,9 @@ int service_listing_run_tasks(struct invocation *in)
     listing_deinit(&t);
     json_decref(nodes);
     return result;
+}
+
+int service_listing_run_tasks(struct invocation *in)
+{
+    return service_listing_print_tasks(in, in->args.positional, in->args.count);
 }

@@ -7,6 +7,10 @@
 int service_listing_run_list(struct invocation *in);  /* service ls */
 int service_listing_run_tasks(struct invocation *in); /* service ps SERVICE.. */
 
+/* The same of other services. Takes `services`; NULL stands for an error that has been printed. */
+int service_listing_print(struct invocation *in, json_t *services);
+int service_listing_print_tasks(struct invocation *in, char *const *names, size_t count);
+
 /* As Docker's table has them: "replicated job", "1/2 (3/5 completed)". Pure. */
 const char *service_mode_text(const json_t *service);
 const char *service_replicas_text(const json_t *service, char *out, size_t len);

@@ -6,8 +6,6 @@
 
 #include "base/err.h"
 
-#define CAP_NAME_MAX 64
-
 static size_t find(const json_t *list, const char *name)
 {
     size_t i = 0;
@@ -27,20 +25,19 @@ static void remove_name(json_t *list, const char *name)
     (void)json_array_remove(list, find(list, name)); /* nothing when it is not there */
 }
 
-/* "net_admin" to "CAP_NET_ADMIN"; ALL and RESET stay as they are. */
-static int normalise(const char *option, const char *text, char out[CAP_NAME_MAX])
+bool spec_caps_name(const char *text, char out[SPEC_CAP_NAME_MAX])
 {
     size_t len = strlen(text);
     bool prefixed = strncasecmp(text, "CAP_", 4) == 0;
     bool word = strcasecmp(text, "ALL") == 0 || strcasecmp(text, "RESET") == 0;
 
-    if (len == 0 || len >= CAP_NAME_MAX - 4 ||
+    if (len == 0 || len >= SPEC_CAP_NAME_MAX - 4 ||
         text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_")] != '\0')
-        return spec_refuse(option, text, "must be a capability, such as NET_ADMIN");
-    (void)snprintf(out, CAP_NAME_MAX, "%s%s", prefixed || word ? "" : "CAP_", text);
+        return false;
+    (void)snprintf(out, SPEC_CAP_NAME_MAX, "%s%s", prefixed || word ? "" : "CAP_", text);
     for (char *c = out; *c != '\0'; c++)
         *c = (char)toupper((unsigned char)*c);
-    return 0;
+    return true;
 }
 
 /* Adds the given names to `list` and removes them from `other`. */
@@ -49,10 +46,10 @@ static int apply(const struct args *a, const char *option, json_t *list, json_t 
     const struct str_list *given = args_list(a, option);
 
     for (size_t i = 0; i < given->count; i++) {
-        char name[CAP_NAME_MAX];
+        char name[SPEC_CAP_NAME_MAX];
 
-        if (normalise(option, given->items[i], name) < 0)
-            return ERR_INVALID;
+        if (!spec_caps_name(given->items[i], name))
+            return spec_refuse(option, given->items[i], "must be a capability, such as NET_ADMIN");
         if (strcmp(name, "RESET") == 0) {
             (void)json_array_clear(list);
             continue;

@@ -4,6 +4,11 @@
 
 #include "node/cli/spec_value.h"
 
+#define SPEC_CAP_NAME_MAX 64
+
+/* "net_admin" to "CAP_NET_ADMIN"; ALL and RESET stay as they are. False: it is not a name. */
+bool spec_caps_name(const char *text, char out[SPEC_CAP_NAME_MAX]);
+
 /* `--cap-add` and `--cap-drop`, with the same meaning in create and update: adding a capability
  * removes it from the dropped ones and vice versa, and the others stay unchanged. A capability given
  * to both is added. RESET clears the list first.  ERR_INVALID: the reason has been printed */

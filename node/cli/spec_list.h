@@ -42,6 +42,9 @@ extern const struct spec_entry spec_mount_entry;
 extern const struct spec_entry spec_network_entry;
 extern const struct spec_entry spec_secret_entry, spec_config_entry;
 
+/* The error message, or NULL: the mount is valid. */
+const char *spec_mount_problem(const json_t *mount);
+
 /* Adds what `text` stands for to the list at `path`; `option` is for errors. */
 NODISCARD int spec_list_add(const struct spec_entry *entry, const struct spec_names *names,
                             const char *option, const char *text, const char *path, json_t *spec);

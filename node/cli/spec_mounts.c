@@ -35,8 +35,7 @@ static const char *text_of(const json_t *mount, const char *key)
     return text == NULL ? "" : text;
 }
 
-/* The error message, or NULL: the mount is valid. */
-static const char *problem_of(const json_t *mount)
+const char *spec_mount_problem(const json_t *mount)
 {
     static const struct {
         const char *type, *options, *mixed;
@@ -71,7 +70,7 @@ static int read_mount(const struct spec_names *names, const char *option, const 
 {
     json_t *mount = json_pack("{s:s}", "Type", "volume");
     int rc = spec_parts_read(option, text, parts, mount);
-    const char *problem = rc == 0 ? problem_of(mount) : NULL;
+    const char *problem = rc == 0 ? spec_mount_problem(mount) : NULL;
 
     (void)names;
     (void)json_array_append_new(out, mount);

@@ -9,11 +9,18 @@
 
 #include "base/err.h"
 #include "base/time_text.h"
+#include "node/cli/printable.h"
 #include "node/cli/spec_words.h"
 
 int spec_refuse(const char *option, const char *text, const char *expected)
 {
-    (void)fprintf(stderr, "shoal: --%s %s: %s\n", option, text, expected);
+    (void)fputs(strchr(option, ':') == NULL ? "shoal: --" : "shoal: ", stderr);
+    printable_put(option, stderr);
+    (void)fputc(' ', stderr);
+    printable_put(text, stderr);
+    (void)fputs(": ", stderr);
+    printable_put(expected, stderr);
+    (void)fputc('\n', stderr);
     return ERR_INVALID;
 }
 

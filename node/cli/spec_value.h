@@ -36,7 +36,8 @@ NODISCARD int spec_value_set(const struct spec_row *row, const char *text, json_
 /* Applies each given option of the table, which ends with a NULL option.  ERR_INVALID: the reason has been printed */
 NODISCARD int spec_values_apply(const struct spec_row *rows, const struct args *a, json_t *spec);
 
-/* Prints "shoal: --option text: expected"; returns ERR_INVALID. */
+/* Prints "shoal: --option text: expected"; returns ERR_INVALID. `option` may be a place in a file
+ * instead: "FILE:LINE: KEY:". */
 int spec_refuse(const char *option, const char *text, const char *expected);
 
 #endif /* NODE_CLI_SPEC_VALUE_H */

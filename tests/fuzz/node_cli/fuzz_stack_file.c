@@ -1,0 +1,56 @@
+/* A compose file; after a form feed, the text of every other file. They are refused, or make a stack
+ * whose services do not differ from themselves. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "node/cli/stack_diff.h"
+#include "node/cli/stack_file.h"
+#include "node/cli/text_file.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
+
+static int read_file(void *ctx, const char *path, struct buf *out)
+{
+    const struct slice *files = ctx;
+    enum text_encoding encoding;
+
+    return text_decode(files[strcmp(path, "/app/a") != 0], out, &encoding);
+}
+
+static void warn(UNUSED void *ctx, const char *text)
+{
+    CHECK(strchr(text, ':') != NULL ||
+          strlen(text) > 600); /* it has a place, unless that was cut */
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
+{
+    static FILE *quiet;
+    const uint8_t *feed = memchr(data, '\f', len);
+    struct slice files[2] = { slice_of(data, len), slice_of_str("A=1") };
+    char *names[] = { (char[]){ "a" } }, *environment[] = { (char[]){ "HOME=/home" }, NULL };
+    const struct compose_host host = { "/app", files, read_file, read_file, warn };
+    const struct compose_request request = { .name = "s",
+                                             .files = { .items = names, .count = 1 },
+                                             .environment = environment };
+    json_t *stack;
+
+    if (quiet == NULL)
+        quiet = fopen("/dev/null", "w");
+    CHECK(quiet != NULL);
+    stderr = quiet; /* each refusal is printed */
+    if (feed != NULL) {
+        files[0].len = (size_t)(feed - data);
+        files[1] = slice_of(feed + 1, len - files[0].len - 1);
+    }
+    stack = stack_file_read(&host, &request);
+    EACH_MEMBER (service, at(stack, "services")) {
+        json_t *lines = stack_diff_service(service.value, service.value);
+
+        CHECK(json_array_size(lines) == 0);
+        json_decref(lines);
+    }
+    json_decref(stack);
+    return 0;
+}

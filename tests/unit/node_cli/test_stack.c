@@ -1,0 +1,274 @@
+/* Compose files become specs, or messages with file and line; specs are compared; services are judged. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/cli/stack_apply.h"
+#include "node/cli/stack_diff.h"
+#include "node/cli/stack_file.h"
+#include "tests/support/unit.h"
+
+#define WEB(keys) "services:\n  web:\n    image: web\n    " keys "\n"
+#define SPEC      "services.s_web."
+#define CONTAINER SPEC STACK_CONTAINER "."
+
+struct row {
+    const char *a, *b;           /* -c a -c b */
+    const char *dotenv, *other;  /* .env and sub/other */
+    const char *path, *expected; /* JSON with ' for "; no path: the files are refused */
+    const char *message;         /* a part of what is printed; NULL: nothing is */
+};
+
+static int read_file(void *ctx, const char *path, struct buf *out)
+{
+    const struct row *row = ctx;
+    const char *const files[][2] = { { "/app/a", row->a },
+                                     { "/app/b", row->b },
+                                     { "/app/.env", row->dotenv },
+                                     { "/app/sub/other", row->other } };
+
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        if (files[i][1] != NULL && strcmp(files[i][0], path) == 0)
+            return buf_append(out, files[i][1], strlen(files[i][1]) + 1);
+    return -ENOENT;
+}
+
+static void warn(UNUSED void *ctx, const char *text)
+{
+    (void)stack_report("%s", text);
+}
+
+static json_t *parse(const char *text)
+{
+    char *copy = strdup(text);
+    json_t *json;
+
+    for (char *c = copy; (c = strchr(c, '\'')) != NULL;)
+        *c = '"';
+    json = json_loads(copy, JSON_DECODE_ANY, NULL);
+    free(copy);
+    assert_non_null(json);
+    return json;
+}
+
+static void expect_json(const json_t *json, const char *text)
+{
+    json_t *expected = parse(text);
+
+    if (!json_equal(json == NULL ? json_null() : json, expected))
+        fail_msg("expected %s, got %s", text, json_dumps(json, JSON_ENCODE_ANY));
+    json_decref(expected);
+}
+
+static json_t *load(const struct row *row)
+{
+    char *names[] = { (char[]){ "a" }, (char[]){ "b" } }, printed[4096] = "";
+    char *environment[] = { (char[]){ "SET=shell" }, (char[]){ "EMPTY=" }, NULL };
+    const struct compose_host host = { "/app", unconst(row), read_file, read_file, warn };
+    const struct compose_request request = { .name = "s",
+                                             .files = { .items = names,
+                                                        .count = row->b == NULL ? 1 : 2 },
+                                             .environment = environment };
+    FILE *errors = stderr;
+    json_t *stack;
+
+    stderr = fmemopen(printed, sizeof(printed) - 1, "w");
+    stack = stack_file_read(&host, &request);
+    (void)fclose(stderr);
+    stderr = errors;
+    if (row->message == NULL ? printed[0] != '\0' : strstr(printed, row->message) == NULL)
+        fail_msg("%s\nprinted '%s'", row->a, printed);
+    return stack;
+}
+
+static void check(const struct row *rows, size_t count)
+{
+    for (const struct row *row = rows; row < rows + count; row++) {
+        json_t *stack = load(row);
+
+        assert_int_equal(stack != NULL, row->path != NULL);
+        if (row->path != NULL)
+            expect_json(at(stack, row->path), row->expected);
+        json_decref(stack);
+    }
+}
+
+TEST(test_variables_come_from_the_environment_then_from_files)
+{
+    static const struct row rows[] = {
+        { WEB("command: $SET ${F}x ${EMPTY:-a} x${EMPTY-a} ${NO:-${F}} ${SET:+b} $$F 5$"),
+          .dotenv = "SET=file\r\nF=f\r\n", .path = CONTAINER "Args",
+          "['shell','fx','a','x','f','b','$F','5$']" },
+        { WEB("environment: [A, B, C, D]"),
+          .dotenv = "# c\nexport A = \"1\\n\\$X $SET\" # c\nB='$A\n'\nC=x#y # c\nD= # c",
+          .path = CONTAINER "Env", "['A=1\\n$X shell','B=$A\\n','C=x#y','D=']" },
+        { WEB("env_file: [{path: sub/other}, {path: no, required: false}]\n    environment: {B: "
+              "1.10}"),
+          .other = "A='1'\nB=2", .path = CONTAINER "Env", "['A=1','B=1.10']" },
+        { WEB("env_file: sub/other"), .other = "\nA=${SET}", CONTAINER "Env", "['A=${SET}']",
+          "sub/other:2: quotes, variables" },
+        { WEB("user: x$NO"), .path = CONTAINER "User", "'x'", "a:4: user: variable NO is not set" },
+        { WEB("user: ${EMPTY:?who}"), .message = "a:4: user: variable EMPTY must be set: who" },
+        { WEB("user: ${A"), .message = "a:4: user: ${ must be closed" },
+        { WEB(""), .dotenv = "A='\n'\nB=\"x", .message = ".env:3: the quote" },
+        { WEB("") "secrets: {k: {environment: SET}}", .path = "secrets.s_k.Data", "'c2hlbGw='" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_files_combine_as_in_compose)
+{
+    static const struct row rows[] = {
+        { "x-a: &a {A: 1, B: 1}\nx-b: &b {B: 2, C: 2}\n" WEB("environment: {A: 0, <<: [*a, *b]}"),
+          .path = CONTAINER "Env", "['A=0','B=1','C=2']" },
+        { WEB("environment: [A=1, B=1]"), WEB("environment: {B: 2}"), .path = CONTAINER "Env",
+          "['A=1','B=2']" },
+        { WEB("command: [a]"), WEB("command: [b]"), .path = CONTAINER "Args", "['b']" },
+        { WEB("dns_search: a"), WEB("dns_search: [b, a]"), .path = CONTAINER "DNSConfig.Search",
+          "['a','b']" },
+        { WEB("group_add: [a]"), WEB("group_add: !override [b]"), .path = CONTAINER "Groups",
+          "['b']" },
+        { WEB("ports: [80]"), WEB("ports: !reset []"), .path = SPEC "EndpointSpec.Ports", "null" },
+        { WEB("volumes: [/a:/x]"), WEB("volumes: [../b:/x]"), .path = CONTAINER "Mounts",
+          "[{'Type':'bind','Source':'/b','Target':'/x'}]" },
+        { WEB("extends: {file: sub/other, service: b}"),
+          .other = "services: {a: {volumes: ['.:/x']}, b: {extends: a}}", CONTAINER "Mounts",
+          "[{'Type':'bind','Source':'/app/sub','Target':'/x'}]" },
+        { "include: [sub/other]\n" WEB("depends_on: [db]"), .other = "services: {db: {image: db}}",
+          "After", "{'s_web':{'s_db':true},'s_db':{}}" },
+        { WEB("profiles: [p]\n    depends_on: {db: {required: false}}") "  db: {profiles: [q], "
+                                                                        "env_file: no}",
+          .dotenv = "COMPOSE_PROFILES=o,p", .path = "After", "{'s_web':{}}" },
+        { "include: [sub/other]\n" WEB(""), .other = WEB("user: x"),
+          .message = "sub/other:2: web: is also defined at a:3" },
+        { "include: [a]", .message = "a:1: include: files include each other" },
+        { WEB("extends: web"), .message = "a:4: extends: services extend each other" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_a_key_is_served_or_named_with_file_and_line)
+{
+    static const struct row rows[] = {
+        { WEB("deploy: {resources: {reservations: {generic_resources: [discrete_resource_spec: "
+              "{kind: gpu, value: 2}]}}}"),
+          .path = SPEC "TaskTemplate.Resources.Reservations.GenericResources",
+          "[{'DiscreteResourceSpec':{'Kind':'gpu','Value':2}}]" },
+        { WEB("tmpfs: /t:size=1k,mode=700"), .path = CONTAINER "Mounts",
+          "[{'Type':'tmpfs','Target':'/t','TmpfsOptions':{'SizeBytes':1024,'Mode':448}}]" },
+        { WEB("build: {context: .}"), .path = "Name", "'s'", "a:4: build: ignored" },
+        { WEB(""), WEB("deploy:\n      replica: 2"), .message = "b:5: replica: unknown key" },
+        { WEB("ports:\n    - {target: 1, publish: 2}"), .message = "a:5: publish: unknown key" },
+        { WEB("ports: [\"\\e\"]"), .message = "shoal: a:4: ports: \\x1b: must be 8080:80" },
+        { WEB("ports: ['127.0.0.1:1:1']"),
+          .message = "a:4: ports: cannot publish on 127.0.0.1 only" },
+        { WEB("mem_limit: nan"), .message = "a:4: mem_limit: 'nan' must be a number of bytes" },
+        { WEB("deploy: [a]"), .message = "a:4: deploy: must be a mapping, not a list" },
+        { WEB("image: twice"), .message = "a:4: image: is already defined in line 3" },
+        { WEB("volumes: [v:/v]"), .message = "a:4: volumes: 'v' must be defined" },
+        { WEB("depends_on: [db]"), .message = "a:4: db: must be a service" },
+        { WEB("depends_on: [db]") "  db: {image: db, depends_on: [web]}",
+          .message = "a:2: web: can never start" },
+        { "services:\n\tweb:", .message = "a:2: invalid YAML" },
+        { "", .message = "a:1: needs `services`" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_aliases_cannot_exhaust_memory)
+{
+    char text[1024] = "- &a [x]\n";
+
+    for (size_t len = strlen(text); len < 900;)
+        len += (size_t)snprintf(text + len, sizeof(text) - len, "- &a [*a, *a, *a, *a]\n");
+    assert_null(load(&(struct row){ text, .message = "more than 64 MiB" }));
+    assert_null(load(&(struct row){ "&a [*a]", .message = "needs the anchor" }));
+}
+
+TEST(test_a_service_in_the_network_of_another_is_its_sidecar)
+{
+    json_t *stack = load(&(struct row){
+        .a = WEB("depends_on: [vpn]\n    mem_reservation: 1k") "  log: {image: l, network_mode: "
+                                                               "'service:web', volumes_from: "
+                                                               "[web], depends_on: [db]}\n"
+                                                               "  vpn: {image: v, network_mode: "
+                                                               "'service:web', secrets: [k], "
+                                                               "mem_reservation: 1k, cpus: 1}\n"
+                                                               "  db: {image: db}\nsecrets: {k: "
+                                                               "{external: true}}" });
+    json_t *sidecars = stack_get_sidecars(at(stack, "services.s_web"));
+
+    EACH_ITEM (sidecar, sidecars)
+        spec_put(sidecar.value, "ContainerSpec.Labels", NULL);
+    expect_json(sidecars, "[{'Name':'vpn','ContainerSpec':{'Image':'v'},'Limits':{'NanoCPUs':"
+                          "1000000000},'NoVolumes':true},"
+                          "{'Name':'log','ContainerSpec':{'Image':'l'},'Start':'after'}]");
+    expect_json(at(stack, "After"), "{'s_web':{'s_db':true},'s_db':{}}");
+    expect_json(at(stack, SPEC "TaskTemplate.Resources.Reservations.MemoryBytes"), "2048");
+    expect_json(at(json_array_get(at(stack, CONTAINER "Secrets"), 0), "File.Name"),
+                "'sidecar:vpn:k'");
+    json_decref(sidecars);
+    json_decref(stack);
+}
+
+TEST(test_a_diff_has_only_what_changes_the_meaning)
+{
+    static const char *const rows[][3] = {
+        { "{'Env':[1,2]}", "{'Env':[2,1],'UpdateConfig':{'Parallelism':1},'DNSConfig':{}}", "[]" },
+        { "{'Args':[1,2]}", "{'Args':[2,1]}", "['- Args: [1, 2]','+ Args: [2, 1]']" },
+        { "{}", "{'UpdateConfig':{'Parallelism':0}}", "['+ UpdateConfig.Parallelism: 0']" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_t *a = parse(rows[i][0]), *b = parse(rows[i][1]), *lines = stack_diff_service(a, b);
+
+        expect_json(lines, rows[i][2]);
+        json_decref(lines);
+        json_decref(a);
+        json_decref(b);
+    }
+    assert_true(stack_is_same_tag("web", "docker.io/library/web:latest@sha256:0"));
+    assert_false(stack_is_same_tag("web", "web:1"));
+}
+
+TEST(test_a_deploy_waits_only_for_what_can_still_happen)
+{
+    static const struct {
+        const char *why;
+        size_t obstacles;
+        bool has_failed;
+    } rows[] = {
+        { "{'Places':[{'Code':'given_up','State':'complete'},{'Code':'node_lost'}]}", 0, false },
+        { "{'Places':[{'Code':'backs_off'},{'Code':'node_lost','Slot':1}]}", 2, false },
+        { "{'Places':[{'Code':'given_up','State':'failed'}]}", 1, true },
+        { "{'Reasons':[{'Code':'stopping'},{'Code':'update_monitored'}]}", 1, false },
+        { "{'Reasons':[{'Code':'rolled_back'}]}", 1, true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_t *why = parse(rows[i].why);
+        struct stack_verdict v = stack_judge(why, /*was_changed=*/true);
+
+        assert_int_equal(v.obstacles, rows[i].obstacles);
+        assert_int_equal(v.has_failed, rows[i].has_failed);
+        json_decref(why);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_variables_come_from_the_environment_then_from_files),
+        cmocka_unit_test(test_files_combine_as_in_compose),
+        cmocka_unit_test(test_a_key_is_served_or_named_with_file_and_line),
+        cmocka_unit_test(test_aliases_cannot_exhaust_memory),
+        cmocka_unit_test(test_a_service_in_the_network_of_another_is_its_sidecar),
+        cmocka_unit_test(test_a_diff_has_only_what_changes_the_meaning),
+        cmocka_unit_test(test_a_deploy_waits_only_for_what_can_still_happen),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -189,8 +189,9 @@ set_source_files_properties(node/ui/server.c PROPERTIES
   COMPILE_DEFINITIONS PAGE_FILE="${CMAKE_SOURCE_DIR}/node/ui/page.html"
   OBJECT_DEPENDS ${CMAKE_SOURCE_DIR}/node/ui/page.html)
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
+shoal_library(node_https DIR node/https PURE USES base node_object)
 shoal_library(node_control DIR node/control PURE
-  USES base overlaynet_address node_object node_store node_identity)
+  USES base overlaynet_address node_object node_store node_https node_identity)
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base node_object node_disk node_store node_identity
   LIBS PkgConfig::UV PkgConfig::ZSTD PURE_FILES restore.c)
@@ -214,7 +215,7 @@ shoal_library(node_api DIR node/api
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_compose DIR node/compose PURE USES base LIBS PkgConfig::YAML)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
-       node_backup node_compose node_remote node_ui
+       node_backup node_compose node_https node_remote node_ui
   LIBS PkgConfig::CURL)
 shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "node/backup/backup_timer.h"
+#include "node/control/admit_https.h"
 #include "node/manager/manager.h"
 #include "node/space/image_gc.h"
 
@@ -72,12 +74,36 @@ void upkeep_on_container(struct upkeep *u, const struct container_info *info)
         image_gc_note_use(u->images, info->image_id);
 }
 
+static void on_https_refreshed(UNUSED void *owner, int err, UNUSED const struct fault *why)
+{
+    if (err == 0) /* otherwise the next tick tries again */
+        log_info("https", "updated the routes of the proxy");
+}
+
+/* By the tick and not with each change, so that the services of a stack cost one update. */
+static void refresh_https(struct manager *manager)
+{
+    struct transaction t = { 0 };
+    struct fault why = { "out of memory" };
+    struct admit a;
+
+    if (manager == NULL || !manager_is_leader(manager))
+        return;
+    manager_admit(manager, &a, &t, &why);
+    if (admit_https_refresh(&a) < 0)
+        log_warn_limited("refresh", "https", "cannot update the routes of the proxy: %s", why.text);
+    else if (t.changes.count > 0)
+        manager_propose(manager, &t, on_https_refreshed, NULL);
+    fields_deinit(&transaction_type, &t);
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct upkeep *u = timer->data;
 
     member_set_disk_full(u->member, disk_watch_check(&u->disk) == DISK_FULL);
     member_tick(u->member);
+    refresh_https(member_manager(u->member));
     image_gc_tick(u->images);
 }
 

@@ -40,6 +40,7 @@ for name in $names; do
     left=$([ $number = 1 ] && echo "about $((count * 20 / 60 + 1)) min" ||
         echo "$((((SECONDS - began) * (count - number + 1) / (number - 1) + 59) / 60)) min left")
     printf '[%d/%d, %s] %s ' "$number" "$count" "$left" "$name"
+    [ ! -e "$scenarios/files/$name.sh" ] || bash "$scenarios/files/$name.sh" # makes what it needs
     "$SHOAL_BUILD/shoal" chaos lab --quiet --seed "${SEED:-1}" --report "$out/$name.html" \
         --report "$out/$name.json" --report "$out/$name.xml" "$scenarios/$name.txt" >"$out/$name.txt" 2>&1
     status=$?

@@ -40,7 +40,7 @@ struct command {
 extern const struct command cluster_commands[], node_commands[], service_commands[],
     network_commands[], secret_commands[], image_commands[], container_commands[],
     volume_commands[], exec_commands[], run_commands[], system_commands[], chaos_commands[],
-    stack_commands[], backup_commands[], recover_commands[];
+    stack_commands[], https_commands[], backup_commands[], recover_commands[];
 
 /* EXIT_OK for a status below 400, else EXIT_ERROR: the client has printed the error. */
 int exit_of(int status);

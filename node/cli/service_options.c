@@ -203,6 +203,13 @@ static const struct option_def entry_options[] = {
       .help = "publish a port on every node; also takes published=,target=,protocol=,mode=host",
       .removed_by = "[HOSTPORT:]PORT[/udp]",
       .remove_help = "remove a published port" },
+    { .name = "publish-host",
+      .kind = OPTION_LIST,
+      .placeholder = "HOST[:PORT]",
+      .help = "serve https://HOST on every node from the tasks' HTTP port (default 80); needs "
+              "`shoal https enable`",
+      .removed_by = "HOST",
+      .remove_help = "remove a published host name" },
     { .name = "network",
       .kind = OPTION_LIST,
       .placeholder = "NAME",

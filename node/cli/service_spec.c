@@ -6,6 +6,7 @@
 #include "node/cli/spec_caps.h"
 #include "node/cli/spec_env.h"
 #include "node/cli/spec_health.h"
+#include "node/cli/spec_https.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
 
@@ -100,6 +101,8 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
 
     if (rc == 0)
         rc = set_replicas(a, spec);
+    if (rc == 0)
+        rc = spec_https_apply(a, spec);
     if (rc == 0)
         rc = spec_health_apply(a, container);
     if (rc == 0)

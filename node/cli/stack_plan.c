@@ -4,6 +4,8 @@
 
 #include "node/cli/printable.h"
 #include "node/cli/stack_diff.h"
+#include "node/https/hosts.h"
+#include "node/https/proxy.h"
 
 #define PLATFORMS "TaskTemplate.Placement.Platforms"
 #define FORCE     "TaskTemplate.ForceUpdate"
@@ -235,12 +237,28 @@ static bool keep_image(struct stack_api *api, const json_t *held, json_t *task)
     return true;
 }
 
+static void keep_proxy_network(const json_t *held, json_t *spec)
+{
+    json_t *networks = spec_array(spec, "TaskTemplate.Networks");
+
+    EACH_ITEM (target, networks) {
+        if (stack_text_is(target.value, "Target", HTTPS_PROXY))
+            return;
+    }
+    EACH_ITEM (target, at(held, "TaskTemplate.Networks")) {
+        if (stack_text_is(target.value, "Target", HTTPS_PROXY))
+            (void)json_array_append_new(networks, json_pack("{s:s}", "Target", HTTPS_PROXY));
+    }
+}
+
 /* Keeps what the cluster has added to a spec, so that it does not count as a change. */
 static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
 {
     json_t *sidecars = stack_get_sidecars(spec), *held_sidecars = stack_get_sidecars(held);
 
     spec_put(spec, FORCE, json_integer(number_at(held, FORCE)));
+    if (stack_get(spec, "Labels", HTTPS_HOSTS_LABEL) != NULL)
+        keep_proxy_network(held, spec);
     if (keep_image(api, at(held, "TaskTemplate"), spec_at(spec, "TaskTemplate")))
         spec_put(spec, PLATFORMS, json_incref(spec_at(held, PLATFORMS)));
     EACH_ITEM (sidecar, sidecars) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/control/admit_https.h"
 #include "node/control/admit_impl.h"
 #include "node/control/constraint.h"
 #include "node/control/names.h"
@@ -334,7 +335,9 @@ static int set_spec(struct admit *a, const struct service_spec *spec, struct ser
     rc = complete_mode(&s->spec.mode);
     if (rc == 0)
         rc = begin_iteration(a, s);
-    return rc < 0 ? rc : resolve_targets(a, &s->spec.task.networks);
+    if (rc == 0)
+        rc = resolve_targets(a, &s->spec.task.networks);
+    return rc < 0 ? rc : admit_https(a, s);
 }
 
 /* --- Requests */

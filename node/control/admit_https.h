@@ -1,0 +1,14 @@
+/* node/control/admit_https.h - Services that are published under host names, and their proxy. */
+#ifndef NODE_CONTROL_ADMIT_HTTPS_H
+#define NODE_CONTROL_ADMIT_HTTPS_H
+
+#include "node/control/admit.h"
+
+/* For a service with a new spec, whose networks are IDs. With host names: checks them and attaches it
+ * to the proxy's network; without them any more: detaches it. The proxy gets its configuration. */
+NODISCARD int admit_https(struct admit *a, struct service *s);
+
+/* Updates the proxy if its configuration is outdated; otherwise a->out stays empty. */
+NODISCARD int admit_https_refresh(struct admit *a);
+
+#endif /* NODE_CONTROL_ADMIT_HTTPS_H */

@@ -1,0 +1,27 @@
+/* node/https/proxy.h - The cluster's proxy: an ordinary global service that runs Caddy.
+ *
+ * Its spec holds all settings: two labels for ACME, a config with the ACME server's CA, a secret for
+ * each provided certificate. Managers derive Caddy's configuration and put it into a variable. */
+#ifndef NODE_HTTPS_PROXY_H
+#define NODE_HTTPS_PROXY_H
+
+#include <jansson.h>
+
+#include "node/object/service.h"
+
+#define HTTPS_PROXY       "shoal-https"      /* its service, network and volume */
+#define HTTPS_ACME_LABEL  "shoal.https.acme" /* URL of the directory, or "off" */
+#define HTTPS_EMAIL_LABEL "shoal.https.email"
+#define HTTPS_VARIABLE    "SHOAL_HTTPS_CONFIG"
+#define HTTPS_HOSTS_MAX   200 /* of a cluster: their routes fit into one variable */
+
+bool https_is_proxy(const struct service_spec *spec);
+
+/* The spec of a new proxy, as the API's JSON. Returns owned; NULL: no memory. */
+json_t *https_proxy_spec(void);
+
+/* "SHOAL_HTTPS_CONFIG={..}". `routes` maps host names to "SERVICE:PORT". Returns an owned string; NULL:
+ * no memory. */
+json_t *https_proxy_variable(const struct service_spec *proxy, const struct str_map *routes);
+
+#endif /* NODE_HTTPS_PROXY_H */

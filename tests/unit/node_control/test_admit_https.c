@@ -1,0 +1,96 @@
+/* Host names are checked when they are asked for, and the proxy follows them. */
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/control/admit_https.h"
+#include "node/https/hosts.h"
+#include "node/https/proxy.h"
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_cluster.h"
+
+static struct id enable(struct world *w)
+{
+    const struct network_spec network = { .name = (char[]){ HTTPS_PROXY },
+                                          .driver = (char[]){ "overlay" } };
+    json_t *json = https_proxy_spec();
+    struct service_spec spec;
+    struct id id;
+
+    world_init(w, 1);
+    assert_int_equal(world_apply(w, admit_network_create(world_admit(w), &network, &id)), 0);
+    assert_int_equal(
+        fields_from_json(&service_spec_type, json, FIELDS_JSON_STRICT, &spec, &world_error), 0);
+    assert_int_equal(world_apply(w, admit_service_create(world_admit(w), &spec, &id)), 0);
+    fields_deinit(&service_spec_type, &spec);
+    json_decref(json);
+    return id;
+}
+
+static int publish(struct world *w, const char *name, const char *hosts)
+{
+    struct str_map_item label = { .key = (char[]){ HTTPS_HOSTS_LABEL }, .value = unconst(hosts) };
+    struct task_container container = { .image = (char[]){ "web:1" } };
+    const struct service_spec spec = { .name = unconst(name),
+                                       .labels = { &label, 1 },
+                                       .task.container = &container };
+    struct id id;
+
+    return world_apply(w, admit_service_create(world_admit(w), &spec, &id));
+}
+
+static size_t refresh(struct world *w)
+{
+    struct admit *a = world_admit(w);
+    int rc = admit_https_refresh(a);
+    size_t changes = a->out->changes.count;
+
+    assert_int_equal(world_apply(w, rc), 0);
+    return changes;
+}
+
+TEST(test_only_free_and_plain_host_names_are_accepted)
+{
+    static const char *const refused[] = {
+        "A.test",  "b.test,b.test", "*.test",  "{env.X}",  "https://b.test", "b.test/x", "b..test",
+        "-b.test", "10.1.2.3",      "b.test:", "b.test:0", "b.test:65536",   ":80"
+    };
+    struct world w;
+
+    (void)enable(&w);
+    assert_int_equal(publish(&w, "a", "a.test"), 0);
+    for (size_t i = 0; i < ARRAY_LEN(refused); i++)
+        if (publish(&w, "b", refused[i]) != ERR_INVALID)
+            fail_msg("%s was accepted", refused[i]);
+    world_deinit(&w);
+}
+
+TEST(test_the_most_and_longest_names_cost_one_update_of_the_proxy)
+{
+    char name[64], host[300];
+    struct world w;
+    struct id proxy = enable(&w);
+
+    assert_int_equal(refresh(&w), 0);
+    for (int i = 0; i < HTTPS_HOSTS_MAX; i++) {
+        (void)snprintf(name, sizeof(name), "%063d", i);
+        (void)snprintf(host, sizeof(host), "%s.%s.%s.x%.60s:65535", name, name, name, name);
+        assert_int_equal(publish(&w, name, host), 0);
+    }
+    assert_int_equal(publish(&w, "more", "more.test"), ERR_INVALID);
+    assert_int_equal(refresh(&w), 1);
+    assert_non_null(
+        strstr(store_service(w.store, &proxy)->spec.task.container->env.items[1], name));
+    assert_int_equal(refresh(&w), 0);
+    world_deinit(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_free_and_plain_host_names_are_accepted),
+        cmocka_unit_test(test_the_most_and_longest_names_cost_one_update_of_the_proxy),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

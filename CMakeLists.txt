@@ -215,7 +215,7 @@ shoal_library(node_api DIR node/api
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_compose DIR node/compose PURE USES base LIBS PkgConfig::YAML)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
-       node_backup node_compose node_https node_remote node_ui
+       node_backup node_compose node_https node_remote node_ui runtime_image
   LIBS PkgConfig::CURL)
 shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)

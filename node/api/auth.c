@@ -57,16 +57,6 @@ json_t *auth_parse(const char *header, struct registry_auth *out)
     return json;
 }
 
-/* Of "host:5000" or "https://index.docker.io/v1/". */
-static struct slice host_of(const char *text)
-{
-    const char *scheme_end = strstr(text, "://"),
-               *start = scheme_end != NULL ? scheme_end + 3 : text;
-    struct slice host = slice_of(start, strcspn(start, "/"));
-
-    return slice_equal(host, slice_of_str("index.docker.io")) ? slice_of_str("docker.io") : host;
-}
-
 json_t *auth_parse_config(const char *header, const char *name, struct registry_auth *out)
 {
     json_t *json = decode(header), *entry;
@@ -79,7 +69,7 @@ json_t *auth_parse_config(const char *header, const char *name, struct registry_
         return json;
     json_object_foreach(json, server, entry)
     {
-        if (slice_equal(host_of(server), slice_of_str(ref.registry)))
+        if (reference_is_registry(server, ref.registry))
             *out = auth_of(entry);
     }
     return json;

@@ -23,6 +23,7 @@ struct client {
     enum api_scheme scheme;
     char socket[API_URL_MAX];
     struct client_remote remote;
+    const char *header;
 };
 
 int client_open(const char *socket, struct client **out)
@@ -138,16 +139,21 @@ static void take_why(const struct buf *answer, long status, char *why, size_t wh
     json_decref(json);
 }
 
+void client_set_header(struct client *c, const char *line)
+{
+    c->header = line;
+}
+
 static int exchange(struct client *c, const char *body, struct buf *answer, long *status)
 {
-    struct curl_slist *headers = NULL;
+    struct curl_slist *headers = c->header == NULL ? NULL : curl_slist_append(NULL, c->header);
     int rc;
 
     if (body != NULL) {
-        headers = curl_slist_append(NULL, "Content-Type: application/json");
-        (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
+        headers = curl_slist_append(headers, "Content-Type: application/json");
         (void)curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, body);
     }
+    (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_answer);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, answer);
     rc = perform(c, status);

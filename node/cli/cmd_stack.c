@@ -12,6 +12,12 @@
 
 #define EXIT_DIFFERENT 3
 
+static const struct option_def login_options[] = {
+    { .name = "with-registry-auth",
+      .kind = OPTION_FLAG,
+      .help = "send the credentials of `docker login` for the images' registries" },
+    OPTIONS_END,
+};
 static const struct option_def file_options[] = {
     { .name = "compose-file",
       .letter = 'c',
@@ -30,6 +36,7 @@ static const struct option_def file_options[] = {
     { .name = "prune",
       .kind = OPTION_FLAG,
       .help = "remove the stack's services that are not in the files" },
+    { .include = login_options },
     OPTIONS_END,
 };
 static const struct option_def pace_options[] = {
@@ -59,6 +66,7 @@ static const struct option_def diff_options[] = {
 };
 static const struct option_def rollback_options[] = {
     { .include = pace_options },
+    { .include = login_options },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show the changes" },
     OPTIONS_END,
 };
@@ -129,9 +137,13 @@ static bool read_pace(const struct args *a, struct stack_pace *pace)
     return true;
 }
 
-static bool show_plan(struct stack_api *api, struct stack_plan *plan)
+static bool show_plan(struct stack_api *api, struct stack_plan *plan, const struct args *a)
 {
-    if (plan->wanted == NULL || !stack_plan_make(api, plan))
+    if (plan->wanted == NULL)
+        return false;
+    if (args_flag(a, "with-registry-auth") && !stack_api_read_logins(api, plan->wanted))
+        return false;
+    if (!stack_plan_make(api, plan))
         return false;
     stack_plan_print(plan);
     return true;
@@ -170,9 +182,10 @@ static int run_deploy(struct invocation *in)
     if (!read_pace(&in->args, &pace))
         return EXIT_USAGE;
     plan.wanted = read_files(&in->args);
-    is_good = show_plan(&api, &plan) &&
+    is_good = show_plan(&api, &plan, &in->args) &&
               (stack_plan_is_empty(&plan) || deploy(&api, &plan, &pace, &in->args));
     stack_plan_deinit(&plan);
+    json_decref(api.logins);
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -181,11 +194,12 @@ static int run_diff(struct invocation *in)
     struct stack_api api = { .client = in->client };
     struct stack_plan plan = { .wanted = read_files(&in->args),
                                .prunes = args_flag(&in->args, "prune") };
-    int result = show_plan(&api, &plan) ? EXIT_OK : EXIT_ERROR;
+    int result = show_plan(&api, &plan, &in->args) ? EXIT_OK : EXIT_ERROR;
 
     if (result == EXIT_OK && args_flag(&in->args, "exit-code") && !stack_plan_is_empty(&plan))
         result = EXIT_DIFFERENT;
     stack_plan_deinit(&plan);
+    json_decref(api.logins);
     return result;
 }
 
@@ -216,13 +230,14 @@ static int run_rollback(struct invocation *in)
         return EXIT_USAGE;
     current = fetch_existing(&api, in->args.positional[0]);
     plan.wanted = current == NULL ? NULL : stack_record_read(current);
-    is_good = show_plan(&api, &plan);
+    is_good = show_plan(&api, &plan, &in->args);
     if (is_good && !stack_plan_is_empty(&plan) && !args_flag(&in->args, "dry-run")) {
         is_good = stack_apply(&api, &plan, &pace) && stack_record_write(&api, &plan);
         if (is_good)
             stack_apply_clean(&api, &plan);
     }
     stack_plan_deinit(&plan);
+    json_decref(api.logins);
     json_decref(current);
     return is_good ? EXIT_OK : EXIT_ERROR;
 }

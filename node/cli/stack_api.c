@@ -6,6 +6,8 @@
 #include <uv.h>
 
 #include "base/units.h"
+#include "node/cli/docker_login.h"
+#include "node/cli/stack_diff.h"
 
 #define POLL_MS         200
 #define PATIENCE_NS     (60 * NS_PER_S) /* with a cluster that has no leader */
@@ -178,14 +180,63 @@ json_t *stack_api_fetch(struct stack_api *api, const char *name)
     return stack;
 }
 
+/* --- Registries */
+
+bool stack_api_read_logins(struct stack_api *api, const json_t *stack)
+{
+    struct fault why;
+    json_t *config = docker_login_read(&why);
+    bool is_good = config != NULL;
+
+    api->logins = json_object();
+    EACH_MEMBER (service, at(stack, "services")) {
+        const char *image = text_at(service.value, STACK_CONTAINER ".Image");
+        json_t *value = NULL;
+
+        is_good = is_good && docker_login_header(config, image, &value, &why) == 0;
+        if (value != NULL)
+            (void)json_object_set_new(api->logins, image,
+                                      json_sprintf("X-Registry-Auth: %s", text_at(value, "")));
+        json_decref(value);
+    }
+    json_decref(config);
+    return is_good || stack_report("--with-registry-auth: %s", why.text);
+}
+
+static const char *login_for(const struct stack_api *api, const char *image)
+{
+    EACH_MEMBER (login, api->logins) {
+        if (stack_is_same_tag(login.key, image))
+            return json_string_value(login.value);
+    }
+    return NULL;
+}
+
+json_t *stack_api_digest(struct stack_api *api, const char *image)
+{
+    struct stack_api once = { .client = api->client }; /* a registry may stay unavailable */
+    json_t *answer = NULL, *digest;
+
+    client_set_header(api->client, login_for(api, image));
+    (void)stack_api_try(&once, "GET", "distribution", image, "/json", NULL, &answer);
+    client_set_header(api->client, NULL);
+    memcpy(api->why, once.why, sizeof(api->why));
+    digest = json_incref(spec_at(answer, "Descriptor.digest"));
+    json_decref(answer);
+    return digest;
+}
+
 /* --- Writing */
 
 static int post(struct stack_api *api, const char *collection, const char *name, const char *suffix,
                 const json_t *spec)
 {
     json_t *answer = NULL;
-    int status = stack_api_try(api, "POST", collection, name, suffix, spec, &answer);
+    int status;
 
+    client_set_header(api->client, login_for(api, text_at(spec, STACK_CONTAINER ".Image")));
+    status = stack_api_try(api, "POST", collection, name, suffix, spec, &answer);
+    client_set_header(api->client, NULL);
     EACH_ITEM (warning, at(answer, "Warnings"))
         (void)stack_report("warning: %s: %s", text_at(spec, "Name"), text_at(warning.value, ""));
     json_decref(answer);

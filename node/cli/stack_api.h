@@ -9,6 +9,7 @@
 
 struct stack_api {
     struct client *client;
+    json_t *logins;    /* image -> its header X-Registry-Auth; may be NULL; the caller frees it */
     bool is_manager;   /* a request has succeeded, so "unavailable" will pass */
     bool was_repeated; /* the last request: an earlier attempt may have been applied */
     char why[1024];    /* of the last request */
@@ -37,6 +38,11 @@ bool stack_api_create(struct stack_api *api, const char *collection, const json_
 int stack_api_update(struct stack_api *api, const char *collection, const json_t *object,
                      const json_t *spec);
 bool stack_api_remove(struct stack_api *api, const char *collection, const char *name);
+
+/* Fills `logins` for the images of a stack, from those of `docker login`. */
+bool stack_api_read_logins(struct stack_api *api, const json_t *stack);
+/* The digest that a tag means now, as a string. NULL: see `why`; nothing has been printed. */
+json_t *stack_api_digest(struct stack_api *api, const char *image);
 
 /* Creates or updates a service, whose spec refers to secrets and configs by name. */
 bool stack_api_put_service(struct stack_api *api, const json_t *spec);

@@ -209,15 +209,12 @@ static bool check_references(struct stack_api *api, const struct stack_plan *pla
 /* Whether the tag `image` still means `digest`. If that is unknown, running tasks are left alone. */
 static bool is_latest(struct stack_api *api, const char *image, const char *digest)
 {
-    struct stack_api once = { .client = api->client }; /* a registry may stay unavailable */
-    json_t *answer = NULL;
-    bool is_same;
+    json_t *latest = stack_api_digest(api, image);
+    bool is_same = latest == NULL || stack_text_is(latest, "", digest);
 
-    if (exit_of(stack_api_try(&once, "GET", "distribution", image, "/json", NULL, &answer)) !=
-        EXIT_OK)
-        (void)stack_report("warning: cannot check whether %s has changed: %s", image, once.why);
-    is_same = answer == NULL || stack_text_is(answer, "Descriptor.digest", digest);
-    json_decref(answer);
+    if (latest == NULL)
+        (void)stack_report("warning: cannot check whether %s has changed: %s", image, api->why);
+    json_decref(latest);
     return is_same;
 }
 

@@ -165,3 +165,14 @@ bool reference_is_local(const char *registry)
     return strcmp(host, "localhost") == 0 || strcmp(host, "[::1]") == 0 ||
            (inet_pton(AF_INET, host, &address) == 1 && ntohl(address.s_addr) >> 24 == 127);
 }
+
+bool reference_is_registry(const char *server, const char *registry)
+{
+    const char *scheme_end = strstr(server, "://");
+    const char *start = scheme_end != NULL ? scheme_end + 3 : server;
+    struct slice host = slice_of(start, strcspn(start, "/"));
+
+    if (slice_equal(host, slice_of_str("index.docker.io")))
+        host = slice_of_str("docker.io");
+    return slice_equal(host, slice_of_str(registry));
+}

@@ -29,4 +29,7 @@ void reference_format_repository(const struct reference *r, char out[REFERENCE_T
 /* Whether its registry is on this machine, which needs no encryption: localhost, 127.x or [::1]. */
 bool reference_is_local(const char *registry);
 
+/* Whether the server of a login, "host:5000" or "https://index.docker.io/v1/", is that registry. */
+bool reference_is_registry(const char *server, const char *registry);
+
 #endif /* RUNTIME_IMAGE_REFERENCE_H */

@@ -90,6 +90,14 @@ push --dest-creds ann:secret "$ARCHIVE" "docker://$REGISTRY/team/other:1"
 expect_exit 0 d service update -q --image "$REGISTRY/team/other:1" web
 expect_running 1 web 1
 
+say "-- shoal stack deploy sends those of docker login"
+push --dest-creds ann:secret "$ARCHIVE" "docker://$REGISTRY/team/stack:1"
+echo "services: {a: {image: '$REGISTRY/team/stack:1', command: sleep 1d, stop_signal: KILL}}" >"$WORK/stack.yml"
+expect_exit 0 shoal 1 stack deploy --with-registry-auth --timeout 60s -c "$WORK/stack.yml" private
+expect_exit 0 shoal 1 stack diff --with-registry-auth --exit-code -c "$WORK/stack.yml" private
+expect_errors ""
+expect_exit 0 shoal 1 stack rm private
+
 say "-- without credentials: the reason is given"
 expect_exit 0 d service create -q -d --name closed --no-resolve-image "$REGISTRY/team/closed:1" sleep 1d
 expect_match 'wants a login'

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/err.h"
+#include "node/cli/docker_login.h"
 #include "node/cli/stack_apply.h"
 #include "node/cli/stack_diff.h"
 #include "node/cli/stack_file.h"
@@ -258,6 +260,34 @@ TEST(test_a_deploy_waits_only_for_what_can_still_happen)
     }
 }
 
+TEST(test_a_login_is_sent_only_for_its_own_registry)
+{
+    static const struct {
+        const char *image;
+        int rc;
+        bool has_login;
+    } rows[] = {
+        { "team/web", 0, true },
+        { "a.test:5000/web", 0, true },
+        { "a.test/web", 0, false },
+        { "helper.test/web", ERR_UNSUPPORTED, false },
+        { "bad.test/web", ERR_INVALID, false },
+    };
+    json_t *config =
+        parse("{'auths':{'https://index.docker.io/v1/':{'auth':'YTpi'},"
+              "'a.test:5000':{'auth':'YTpi'},'helper.test':{},'bad.test':{'auth':'YWJj'}}}");
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct fault why;
+        json_t *header;
+
+        assert_int_equal(docker_login_header(config, rows[i].image, &header, &why), rows[i].rc);
+        assert_int_equal(header != NULL, rows[i].has_login);
+        json_decref(header);
+    }
+    json_decref(config);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +298,7 @@ int main(void)
         cmocka_unit_test(test_a_service_in_the_network_of_another_is_its_sidecar),
         cmocka_unit_test(test_a_diff_has_only_what_changes_the_meaning),
         cmocka_unit_test(test_a_deploy_waits_only_for_what_can_still_happen),
+        cmocka_unit_test(test_a_login_is_sent_only_for_its_own_registry),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,9 @@
 /* One loop polls all services that are on their way:
  *
- *     BLOCKED --its dependencies are DONE; the spec is sent--> WAITING --ready or failed--> DONE
+ *     BLOCKED --its dependencies are ready; the spec is sent--> WAITING <--> READY --> DONE
+ *
+ * A task that crashes at its start runs for a moment too. Managers monitor an update for that; a new
+ * service is monitored here, in READY, while the services that depend on it proceed.
  *
  * A service without changes takes part only if a changed one depends on it. */
 #include "node/cli/stack_apply.h"
@@ -14,8 +17,9 @@
 #include "node/cli/stack_record.h"
 
 #define EXPLAIN_NS (5 * NS_PER_S) /* until the first line about a service; then ever longer */
+#define MONITOR_NS (5 * NS_PER_S) /* as the default of updates */
 
-enum step_state { STEP_DONE, STEP_BLOCKED, STEP_WAITING };
+enum step_state { STEP_DONE, STEP_BLOCKED, STEP_WAITING, STEP_READY };
 
 struct step {
     const char *name;
@@ -23,7 +27,7 @@ struct step {
     enum step_state state;
     bool is_changed, is_needed;
     size_t most, fewest; /* obstacles: the peak, and the low after it; a new record is progress */
-    mono_ns started_at, progressed_at, explain_at;
+    mono_ns started_at, progressed_at, ready_at, explain_at;
 };
 
 struct rollout {
@@ -119,6 +123,16 @@ static bool mark_outdated(struct stack_api *api, const struct step *s, json_t *w
     return true;
 }
 
+static mono_ns monitor_time(const struct rollout *r, const struct step *s)
+{
+    const json_t *given = at(s->spec, "UpdateConfig.Monitor");
+
+    if (r->pace->detaches || stack_is_job(s->spec) ||
+        stack_get(r->plan->current, "services", s->name) != NULL)
+        return 0;
+    return given == NULL ? MONITOR_NS : (mono_ns)json_integer_value(given);
+}
+
 static bool act_on(const struct rollout *r, struct step *s, const struct stack_verdict *v)
 {
     mono_ns now = uv_hrtime();
@@ -130,7 +144,12 @@ static bool act_on(const struct rollout *r, struct step *s, const struct stack_v
         s->fewest = v->obstacles;
         s->progressed_at = now;
     }
-    if (v->obstacles == 0) {
+    if (s->state == STEP_WAITING)
+        s->ready_at = now;
+    s->state = v->obstacles == 0 ? STEP_READY : STEP_WAITING;
+    if (s->state == STEP_READY) {
+        if (now - s->ready_at < monitor_time(r, s))
+            return true;
         s->state = STEP_DONE;
         say(s, stack_is_job(s->spec) ? "completed" : "ready");
     } else if (r->pace->timeout_ns > 0 && now - s->progressed_at > r->pace->timeout_ns) {
@@ -176,7 +195,8 @@ static void include_step(struct rollout *r, struct step *s)
 static bool may_start(const struct rollout *r, const struct step *s)
 {
     for (size_t i = 0; i < r->count; i++)
-        if (r->steps[i].state != STEP_DONE && depends_on(r, s, &r->steps[i]))
+        if (r->steps[i].state != STEP_DONE && r->steps[i].state != STEP_READY &&
+            depends_on(r, s, &r->steps[i]))
             return false;
     return true;
 }
@@ -201,7 +221,7 @@ static bool roll_out(struct rollout *r)
     while (is_busy) {
         is_busy = false;
         for (struct step *s = r->steps; s < r->steps + r->count; s++) {
-            if (s->state == STEP_DONE || !may_start(r, s))
+            if (s->state == STEP_DONE || (s->state == STEP_BLOCKED && !may_start(r, s)))
                 continue;
             is_busy = true;
             if (s->state == STEP_BLOCKED ? start_step(r, s) : poll_step(r, s))

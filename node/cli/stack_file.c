@@ -19,7 +19,7 @@ static bool is_name(const char *name)
     while (isalnum((unsigned char)name[len]) ||
            (name[len] != '\0' && strchr("-_.", name[len]) != NULL))
         len++;
-    return name[len] == '\0' && len <= OBJECT_NAME_LEN_MAX && isalnum((unsigned char)name[0]) &&
+    return len <= OBJECT_NAME_LEN_MAX && name[len] == '\0' && isalnum((unsigned char)name[0]) &&
            isalnum((unsigned char)name[len - 1]);
 }
 

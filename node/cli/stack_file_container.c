@@ -68,7 +68,7 @@ static void read_health_test(struct stack_reader *r, struct compose_value *servi
         { NULL, OPTION_TEXT, NULL },
     };
     const struct compose_value *test = reader_any(r, service, "healthcheck.test");
-    const char *form = compose_first(test) == NULL ? "NONE" : test->first->text;
+    const char *form = test == NULL || test->first == NULL ? "NONE" : test->first->text;
 
     if (reader_flag(r, service, "healthcheck.disable"))
         spec_put(container, "Healthcheck", json_pack("{s:[s]}", "Test", "NONE"));

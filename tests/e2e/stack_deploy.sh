@@ -98,8 +98,8 @@ printf three >word
 WEB=false MONITOR=2m expect_error "stack shop was rolled back" stack deploy --profile more
 answers "v1 one blue"
 [ "$(objects)" = "$before" ] || fail "the failed deploy left: $(objects)"
-echo 'services: {stuck: {image: web, deploy: {placement: {constraints: [node.role==worker]}}}}' >stuck.yaml
-expect_error "no progress.*node.role" stack deploy -c stuck.yaml --timeout 3s other
+echo 'services: {a: {image: web, command: sh -c "sleep 1; false", deploy: {update_config: {monitor: 2m}}}}' >crash.yaml
+expect_error "other_a made no progress" stack deploy -c crash.yaml --timeout 2s other
 expect_exit 0 stack rollback shop # reverts the first rollback
 answers "v1 swordfish red"
 [ "$(rows 1 shop_db)" = "$db" ] || fail "the task of an unchanged service was replaced"

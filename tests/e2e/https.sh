@@ -10,7 +10,7 @@ export DOCKER_CONFIG=$WORK/docker-config DOCKER_HOST=unix://$WORK/1/run/shoal.so
 cluster_up 3
 make_image caddy
 cluster_join 2
-docker import "$WORK/image.tar" web:1 >/dev/null
+docker import "$WORK/image.tar" localhost/web:1 >/dev/null
 cd "$WORK"
 
 certificate() { # FILE ALTERNATIVE-NAME
@@ -39,10 +39,10 @@ host client env -i PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 "$(command -v pe
 within 60 host client curl -sf --noproxy '*' --cacert acme.crt -o trusted.crt https://$ACME:15000/roots/0 || fail "pebble"
 
 say "-- certificates by ACME"
-create() { shoal 1 service create --name "$1" --publish-host "$2" --stop-signal KILL web:1 sh -c "$(web_server "$1")"; }
+create() { shoal 1 service create --name "$1" --publish-host "$2" --stop-signal KILL localhost/web:1 sh -c "$(web_server "$1")"; }
 expect_error 'shoal https enable' create app app.shop.test
 expect_exit 0 shoal 1 config create acme-ca acme.crt
-expect_exit 0 shoal 1 https enable --image web:1 --acme https://$ACME:14000/dir --acme-ca acme-ca --email me@shop.test
+expect_exit 0 shoal 1 https enable --image localhost/web:1 --acme https://$ACME:14000/dir --acme-ca acme-ca --email me@shop.test
 expect_exit 0 create app App.shop.test
 expect_served app.shop.test app
 within 90 has_issued 2 || fail "$(issued) certificates for two proxies"
@@ -63,7 +63,7 @@ say "-- routes follow the labels of a stack, and the options of update"
 cat >stack.yml <<'STACK'
 services:
   web:
-    image: web:1
+    image: localhost/web:1
     command: sh -c 'echo blog >/tmp/index.html; exec httpd -f -p 81 -h /tmp'
     deploy: {labels: {shoal.https.hosts: "blog.own.test:81"}}
 STACK

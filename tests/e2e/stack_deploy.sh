@@ -9,7 +9,7 @@ export DOCKER_CONFIG=$WORK/docker-config DOCKER_HOST=unix://$WORK/1/run/shoal.so
 cluster_up 1
 make_image
 cluster_join 1
-docker import "$WORK/image.tar" web:latest >/dev/null
+docker import "$WORK/image.tar" localhost/web:latest >/dev/null
 cp "$SHOAL_SOURCE/tests/fuzz/node_cli/corpus/stack_file/docker.yaml" "$WORK"
 cd "$WORK"
 
@@ -39,7 +39,7 @@ say "-- in order: the job fails without a healthy db, and the page needs the job
 echo COLOUR=blue >.env
 cat >compose.yaml <<'FILE'
 name: shop
-x-base: &base {image: web, stop_signal: SIGKILL, volumes: ["data:/data"]}
+x-base: &base {image: localhost/web, stop_signal: SIGKILL, volumes: ["data:/data"]}
 services:
   web:
     <<: *base
@@ -98,16 +98,16 @@ printf three >word
 WEB=false MONITOR=2m expect_error "stack shop was rolled back" stack deploy --profile more
 answers "v1 one blue"
 [ "$(objects)" = "$before" ] || fail "the failed deploy left: $(objects)"
-echo 'services: {a: {image: web, command: sh -c "sleep 1; false", deploy: {update_config: {monitor: 2m}}}}' >crash.yaml
+echo 'services: {a: {image: localhost/web, command: sh -c "sleep 1; false", deploy: {update_config: {monitor: 2m}}}}' >crash.yaml
 expect_error "other_a made no progress" stack deploy -c crash.yaml --timeout 2s other
 expect_exit 0 stack rollback shop # reverts the first rollback
 answers "v1 swordfish red"
 [ "$(rows 1 shop_db)" = "$db" ] || fail "the task of an unchanged service was replaced"
 
 say "-- a tag that has moved is a change"
-docker import -c 'ENV NEW=1' image.tar web:latest >/dev/null
+docker import -c 'ENV NEW=1' image.tar localhost/web:latest >/dev/null
 expect_exit 0 stack diff
-expect_match '^    - Image: "web.*@sha256'
+expect_match '^    - Image: "localhost/web.*@sha256'
 expect_exit 0 stack rm shop
 [ "$(objects)" = "$empty" ] || fail "stack rm left: $(objects)"
 expect_error "stack shop not found" stack rm shop

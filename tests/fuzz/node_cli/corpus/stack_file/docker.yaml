@@ -3,7 +3,7 @@ version: "3.13"
 x-nowhere: &nowhere {constraints: [node.labels.none == 1]}
 services:
   all:
-    image: web:latest
+    image: localhost/web:latest
     entrypoint: [sh, -c]
     command: echo "a b" 'c' $$HOME ${UNSET_IN_TESTS:-d}
     env_file: app.env
@@ -47,13 +47,13 @@ services:
       rollback_config: {parallelism: 0, monitor: 1s}
       placement: {<<: *nowhere, preferences: [spread: node.labels.zone], max_replicas_per_node: 1}
   agent:
-    image: web:latest
+    image: localhost/web:latest
     restart: on-failure:3
     healthcheck: {disable: true}
     networks: [host]
     deploy: {mode: global, endpoint_mode: dnsrr, placement: *nowhere}
   job:
-    image: web:latest
+    image: localhost/web:latest
     deploy: {mode: replicated-job, replicas: 3, placement: *nowhere}
 networks:
   front: {attachable: true, labels: [d=4]}

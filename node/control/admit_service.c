@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/control/admit_https.h"
 #include "node/control/admit_impl.h"
 #include "node/control/autoscale.h"
 #include "node/control/constraint.h"
@@ -338,7 +339,9 @@ static int set_spec(struct admit *a, const struct service_spec *spec, struct ser
         rc = begin_iteration(a, s);
     if (rc == 0)
         rc = admit_policies(a, spec, s);
-    return rc < 0 ? rc : resolve_targets(a, &s->spec.task.networks);
+    if (rc == 0)
+        rc = resolve_targets(a, &s->spec.task.networks);
+    return rc < 0 ? rc : admit_https(a, s);
 }
 
 /* --- Requests */

@@ -28,6 +28,8 @@ static struct container_status status_of(const struct container_info *info)
 {
     return (struct container_status){ .container_id = unconst(info->spec->id),
                                       .pid = info->pid,
+                                      .has_volumes =
+                                          info->volumes != NULL && info->volumes->count > 0,
                                       .exit_code = info->exit_code };
 }
 

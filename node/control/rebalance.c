@@ -6,6 +6,7 @@
 
 #include "node/control/balance.h"
 #include "node/control/settings.h"
+#include "node/object/sidecar.h"
 
 #define DELAY_DEFAULT_NS  (120 * NS_PER_S)
 #define REST_NS           (500 * NS_PER_MS) /* between two turns that examine services */
@@ -59,10 +60,12 @@ const char *rebalance_obstacle(const struct service_spec *spec)
 }
 
 /* Stop-first lowers the capacity, clients of dnsrr keep addresses, and a task that is never restarted
- * may not be meant to run twice. */
+ * may not be meant to run twice. The volumes of sidecars are not known. */
 static bool needs_consent(const struct service_spec *spec)
 {
-    return (spec->update != NULL && spec->update->order == ORDER_STOP_FIRST) ||
+    return (spec->task.container != NULL &&
+            str_map_get(&spec->task.container->labels, SIDECARS_LABEL) != NULL) ||
+           (spec->update != NULL && spec->update->order == ORDER_STOP_FIRST) ||
            (spec->endpoint != NULL && spec->endpoint->mode == ENDPOINT_DNSRR) ||
            (spec->task.restart != NULL && spec->task.restart->condition == RESTART_NONE);
 }
@@ -73,6 +76,15 @@ static bool may_move(const struct service *s)
 
     return service_replicas(&s->spec) > 1 && rebalance_obstacle(&s->spec) == NULL &&
            (label == NULL ? !needs_consent(&s->spec) : strcmp(label, "true") == 0);
+}
+
+/* Only a task's node knows the volumes that its image declares, and older versions do not tell. */
+static bool may_have_volumes(struct plan *p, const struct task *t)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+
+    return (t->status.container != NULL && t->status.container->has_volumes) ||
+           (n != NULL && n->description.engine.version != NULL && !n->description.has_policies);
 }
 
 /* How long the service needs to be left alone at least; 0: it is steady. */
@@ -93,6 +105,8 @@ static mono_ns unsteady_for(struct plan *p, const struct service *s, const struc
         if (!task_is_live(t) || !task_is_ready(t) ||
             MAX(t->running_since, t->created_at) > p->now.wall - pause)
             return RETRY_NS;
+        if (may_have_volumes(p, t))
+            return MONO_NEVER;
         ready++;
     }
     return ready == service_replicas(&s->spec) ? 0 : 5 * RETRY_NS;

@@ -34,7 +34,8 @@ FIELDS_ENUM(task_state, TASK_STATE_LIST);
 #define CONTAINER_STATUS_FIELDS(X, S)                            \
     X(S, 1, STR, LEN(64), container_id, "ContainerID", OPTIONAL) \
     X(S, 2, I64, ANY, pid, "PID", OPTIONAL)                      \
-    X(S, 3, I64, ANY, exit_code, "ExitCode", OPTIONAL)
+    X(S, 3, I64, ANY, exit_code, "ExitCode", OPTIONAL)           \
+    X(S, 44, BOOL, ANY, has_volumes, NULL, OPTIONAL) /* anonymous ones, also of its image */
 FIELDS_STRUCT(container_status, CONTAINER_STATUS_FIELDS);
 
 #define PORT_STATUS_FIELDS(X, S) X(S, 1, LIST, OF(port, OBJECT_LIST_MAX), ports, "Ports", OPTIONAL)

@@ -215,6 +215,21 @@ TEST(test_any_history_ends_even_and_at_rest_without_a_missing_replica)
     }
 }
 
+TEST(test_tasks_with_volumes_of_their_image_stay)
+{
+    struct world w;
+    struct id id = start_uneven(&w, FOUR);
+    const struct task *t = world_task(&w, &id, 1);
+    struct reported row = { .task_id = t->id, .status = t->status };
+    struct report report = { .tasks = { .items = &row, .count = 1 } };
+
+    row.status.container = &(struct container_status){ .has_volumes = true };
+    assert_int_equal(control_reported(w.control, &t->node_id, &report, w.now), 0);
+    pass(&w, 2 * DELAY_S);
+    assert_int_equal(live_on(&w, 1), 0);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +239,7 @@ int main(void)
         cmocka_unit_test(test_a_failed_move_keeps_the_task_and_is_not_repeated),
         cmocka_unit_test(test_an_update_cancels_a_move_and_none_starts_during_it),
         cmocka_unit_test(test_any_history_ends_even_and_at_rest_without_a_missing_replica),
+        cmocka_unit_test(test_tasks_with_volumes_of_their_image_stay),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -194,6 +194,8 @@ const struct container_info *runtime_container_inspect(struct runtime *rt, const
  * walks its whole table of connections: call it for containers that have just started, and seldom. */
 bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
                                size_t count);
+/* Connections wait to be accepted in a container on a network. As slow, unless it has no TCP socket. */
+bool runtime_container_has_backlog(struct runtime *rt, const char *id);
 
 /* Calls `each` for all containers in order of creation, before it returns. */
 void runtime_container_list(struct runtime *rt,

@@ -115,6 +115,11 @@ bool container_listens(const struct computer *c, const struct sim_container *k)
            c->world->clock.now >= k->started + (mono_ns)(k->spec.id[0] % 8) * 50 * NS_PER_MS;
 }
 
+bool runtime_container_has_backlog(UNUSED struct runtime *rt, UNUSED const char *id)
+{
+    return false; /* requests take no time */
+}
+
 bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
                                size_t count)
 {

@@ -131,6 +131,7 @@ static void turn(struct agent_driver *d)
     mono_ns listen_at = listen_turn(d, uv_hrtime());
     mono_ns load_at = load_turn(d, uv_hrtime());
     struct agent_output out;
+    mono_ns stop_at;
 
     d->awake = false;
     agent_turn(d->agent, uv_hrtime(), clock_wall(), &out);
@@ -139,6 +140,8 @@ static void turn(struct agent_driver *d)
         send_report(d, out.report);
     for (size_t i = 0; i < out.operations.count; i++)
         operation_start(d, &out.operations.items[i]);
+    stop_at = stop_turn(d, uv_hrtime());
+    out.deadline_ns = MIN(out.deadline_ns, stop_at);
     if (out.confirm != 0)
         confirm(d, out.confirm);
     settle(d);
@@ -350,6 +353,7 @@ void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), vo
 {
     struct list *link;
 
+    (void)stop_turn(d, MONO_NEVER); /* sends the signals that wait */
     while ((link = list_pop_front(&d->operations)) != NULL)
         CONTAINER_OF(link, struct driver_operation, link)->driver = NULL;
     listen_clear(d);

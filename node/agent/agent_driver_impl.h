@@ -63,6 +63,7 @@ struct driver_operation {
     struct sidecar_list sidecars; /* of `task` */
     unsigned container;           /* its number in the task */
     struct id container_id;
+    mono_ns signal_by, check_at; /* of a stop that has not sent its signal; else signal_by is 0 */
 
     struct layer_progress *layers;
     size_t layer_count;
@@ -90,6 +91,10 @@ void listen_clear(struct agent_driver *d);
 void load_note(struct agent_driver *d, const struct assign *rows);
 mono_ns load_turn(struct agent_driver *d, mono_ns now); /* when it is due again */
 void load_close(struct agent_driver *d);
+
+/* The container is stopped by the next stop_turn or a later one, which returns when it is due again. */
+void stop_begin(struct driver_operation *op, mono_ns now);
+mono_ns stop_turn(struct agent_driver *d, mono_ns now);
 
 /* Applies a network row within the call. */
 void network_row(struct agent_driver *d, const struct agent_operation *op);

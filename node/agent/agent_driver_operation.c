@@ -174,14 +174,6 @@ static void create_container(struct driver_operation *op)
     fields_deinit(&container_spec_type, &spec);
 }
 
-/* Its service may have another grace period by now. */
-static uint64_t stop_grace_of(const struct driver_operation *op)
-{
-    if (op->task.stop_grace == NULL || op->container != MAIN_CONTAINER)
-        return UINT64_MAX;
-    return (uint64_t)*op->task.stop_grace;
-}
-
 /* NULL: no memory. A task with invalid sidecars has failed already, and is only released. */
 static struct driver_operation *new_operation(const struct agent_operation *request)
 {
@@ -237,8 +229,7 @@ void operation_start(struct agent_driver *d, const struct agent_operation *reque
         runtime_container_start(d->cfg.runtime, op->container_id.text, on_done, op);
         return;
     case AGENT_CONTAINER_STOP:
-        runtime_container_stop(d->cfg.runtime, op->container_id.text, 0, stop_grace_of(op), on_done,
-                               op);
+        stop_begin(op, uv_hrtime());
         return;
     case AGENT_CONTAINER_REMOVE:
         runtime_container_remove(d->cfg.runtime, op->container_id.text, REMOVE_FORCE_VOLUMES,

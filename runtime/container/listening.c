@@ -6,49 +6,82 @@
 
 #include "runtime/runtime.h"
 
-#define STATE_LISTEN 10 /* TCP_LISTEN of the kernel */
+#define STATE_SYN_RECEIVED 3 /* TCP_SYN_RECV of the kernel */
+#define STATE_LISTEN       10
 
-/* A line is "0: ADDRESS:PORT ADDRESS:PORT STATE ..", all but the first number hexadecimal.
- * 0: it is not that of a listener. */
-static uint16_t listener_port(const char *line)
-{
-    unsigned long numbers[3] = { 0 }; /* what follows each colon */
-    char *end = NULL;
-
-    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
-        line = strchr(line, ':');
-        if (line == NULL)
-            return 0;
-        numbers[i] = strtoul(++line, &end, 16);
-    }
-    return strtoul(end, NULL, 16) == STATE_LISTEN ? (uint16_t)numbers[1] : 0;
-}
-
-struct port_set {
-    uint8_t bits[(UINT16_MAX + 1) / 8];
+struct sockets {
+    uint8_t listening[(UINT16_MAX + 1) / 8]; /* a bit for each port */
+    bool has_backlog;
 };
 
-static void add_listeners(pid_t pid, const char *table, struct port_set *set)
+/* A line is "0: ADDRESS:PORT ADDRESS:PORT STATE UNSENT:UNREAD ..", all but the first number hexadecimal.
+ * UNREAD of a listener counts its connections that were not accepted yet. */
+static void add_socket(const char *line, struct sockets *s)
 {
-    char path[64], line[512];
-    FILE *f;
+    enum { LOCAL_ADDRESS, LOCAL_PORT, REMOTE_PORT, UNREAD, COUNT };
+    unsigned long numbers[COUNT] = { 0 }, state = 0; /* what follows each colon */
+    char *end = NULL;
+    uint16_t port;
 
-    (void)snprintf(path, sizeof(path), "/proc/%d/net/%s", (int)pid, table);
-    f = fopen(path, "re");
+    for (size_t i = 0; i < COUNT; i++) {
+        line = strchr(line, ':');
+        if (line == NULL)
+            return;
+        numbers[i] = strtoul(++line, &end, 16);
+        if (i == REMOTE_PORT)
+            state = strtoul(end, NULL, 16);
+    }
+    port = (uint16_t)numbers[LOCAL_PORT];
+    if (state == STATE_LISTEN)
+        s->listening[port / 8] |= (uint8_t)(1u << port % 8);
+    if (state == STATE_SYN_RECEIVED || (state == STATE_LISTEN && numbers[UNREAD] > 0))
+        s->has_backlog = true;
+}
+
+/* `family` is "" or "6". */
+static FILE *open_table(pid_t pid, const char *name, const char *family)
+{
+    char path[64];
+
+    (void)snprintf(path, sizeof(path), "/proc/%d/net/%s%s", (int)pid, name, family);
+    return fopen(path, "re");
+}
+
+/* Counters are much cheaper to read than the table. */
+static unsigned long count_sockets(pid_t pid, const char *family)
+{
+    FILE *f = open_table(pid, "sockstat", family);
+    unsigned long count = 0;
+    char line[256];
+
+    if (f == NULL)
+        return 0;
+    while (fgets(line, sizeof(line), f) != NULL) {
+        const char *number = strstr(line, "inuse ");
+
+        if (strncmp(line, "TCP", 3) == 0 && number != NULL)
+            count = strtoul(number + strlen("inuse "), NULL, 10);
+    }
+    (void)fclose(f);
+    return count;
+}
+
+static void add_sockets(pid_t pid, const char *family, struct sockets *s)
+{
+    FILE *f = open_table(pid, "tcp", family);
+    char line[512];
+
     if (f == NULL)
         return;
-    while (fgets(line, sizeof(line), f) != NULL) {
-        uint16_t port = listener_port(line);
-
-        set->bits[port / 8] |= (uint8_t)(1u << port % 8);
-    }
+    while (fgets(line, sizeof(line), f) != NULL)
+        add_socket(line, s);
     (void)fclose(f);
 }
 
-static bool has_all(const struct port_set *set, const uint16_t *ports, size_t count)
+static bool has_all(const struct sockets *s, const uint16_t *ports, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if ((set->bits[ports[i] / 8] & 1u << ports[i] % 8) == 0)
+        if ((s->listening[ports[i] / 8] & 1u << ports[i] % 8) == 0)
             return false;
     return true;
 }
@@ -57,12 +90,26 @@ bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_
                                size_t count)
 {
     const struct container_info *info = runtime_container_inspect(rt, id);
-    struct port_set listening = { { 0 } };
+    struct sockets s = { .has_backlog = false };
 
     if (info == NULL || info->pid <= 0)
         return false;
-    add_listeners(info->pid, "tcp", &listening);
-    if (!has_all(&listening, ports, count))
-        add_listeners(info->pid, "tcp6", &listening);
-    return has_all(&listening, ports, count);
+    add_sockets(info->pid, "", &s);
+    if (!has_all(&s, ports, count))
+        add_sockets(info->pid, "6", &s);
+    return has_all(&s, ports, count);
+}
+
+bool runtime_container_has_backlog(struct runtime *rt, const char *id)
+{
+    const struct container_info *info = runtime_container_inspect(rt, id);
+    struct sockets s = { .has_backlog = false };
+
+    if (info == NULL || info->pid <= 0)
+        return false;
+    if (count_sockets(info->pid, "") > 1) /* one is the resolver's */
+        add_sockets(info->pid, "", &s);
+    if (!s.has_backlog && count_sockets(info->pid, "6") > 0)
+        add_sockets(info->pid, "6", &s);
+    return s.has_backlog;
 }

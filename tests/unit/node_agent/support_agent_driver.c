@@ -145,6 +145,11 @@ const struct container_info *runtime_container_inspect(struct runtime *rt, const
     return fake_exists && strcmp(key, fake_spec.id) == 0 ? &fake_info : NULL;
 }
 
+bool runtime_container_has_backlog(UNUSED struct runtime *rt, UNUSED const char *id)
+{
+    return false;
+}
+
 bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
                                size_t count)
 {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/cli/printable.h"
+#include "node/object/policy.h"
 
 const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS] = {
     { "secrets", "secret", STACK_CONTAINER ".Secrets", "SecretID", "SecretName" },
@@ -36,6 +37,12 @@ bool stack_text_is(const json_t *object, const char *path, const char *text)
 bool stack_is_job(const json_t *spec)
 {
     return at(spec, "Mode.ReplicatedJob") != NULL || at(spec, "Mode.GlobalJob") != NULL;
+}
+
+void stack_drop_autoscaled(json_t *spec)
+{
+    if (stack_get(spec, "Labels", LABEL_AUTOSCALE_MAX) != NULL)
+        (void)json_object_del(spec_at(spec, "Mode.Replicated"), "Replicas");
 }
 
 json_t *stack_get_sidecars(const json_t *spec)

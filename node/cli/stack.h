@@ -37,6 +37,9 @@ const char *stack_label(const json_t *spec, const char *key);
 bool stack_text_is(const json_t *object, const char *path, const char *text);
 bool stack_is_job(const json_t *spec);
 
+/* Removes the number of replicas from the spec of an autoscaled service: the managers choose it. */
+void stack_drop_autoscaled(json_t *spec);
+
 /* The array in a service's label. Get returns owned, or NULL; put takes it. */
 json_t *stack_get_sidecars(const json_t *spec);
 void stack_put_sidecars(json_t *spec, json_t *sidecars);

@@ -325,8 +325,10 @@ static bool put_service(struct stack_api *api, const json_t *spec)
 bool stack_api_put_service(struct stack_api *api, const json_t *spec)
 {
     json_t *copy = json_deep_copy(spec);
-    bool is_done = insert_ids(api, copy) && put_service(api, copy);
+    bool is_done;
 
+    stack_drop_autoscaled(copy);
+    is_done = insert_ids(api, copy) && put_service(api, copy);
     json_decref(copy);
     return is_done;
 }

@@ -15,6 +15,7 @@
 #include "node/cli/printable.h"
 #include "node/cli/service_progress.h"
 #include "node/cli/stack_record.h"
+#include "node/object/policy.h"
 
 #define EXPLAIN_NS (5 * NS_PER_S) /* until the first line about a service; then ever longer */
 #define MONITOR_NS (5 * NS_PER_S) /* as the default of updates */
@@ -204,8 +205,9 @@ static bool may_start(const struct rollout *r, const struct step *s)
 static bool start_step(const struct rollout *r, struct step *s)
 {
     bool is_awaited = s->is_changed ? s->is_needed || !r->pace->detaches : !r->pace->restores;
+    bool is_scheduled = stack_get(s->spec, "Labels", LABEL_SCHEDULE) != NULL;
 
-    s->state = is_awaited ? STEP_WAITING : STEP_DONE;
+    s->state = is_awaited && !is_scheduled ? STEP_WAITING : STEP_DONE;
     s->started_at = uv_hrtime();
     s->explain_at = s->started_at + EXPLAIN_NS;
     if (!s->is_changed)

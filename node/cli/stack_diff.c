@@ -102,6 +102,7 @@ static json_t *lines_of(const json_t *original)
     /* These two follow from the image. */
     spec_put(spec, "TaskTemplate.Placement.Platforms", NULL);
     (void)json_object_del(spec_at(spec, "Labels"), STACK_IMAGE_LABEL);
+    stack_drop_autoscaled(spec);
     drop_empty(spec);
     flatten("", spec, lines);
     json_decref(sidecars);

@@ -96,6 +96,9 @@ static void read_mode(struct stack_reader *r, struct compose_value *service, jso
     json_int_t count;
 
     reader_rows(r, service, rows, given);
+    for (const struct spec_row *row = rows; row->option != NULL; row++)
+        if (stack_get(spec, "Labels", LABEL_AUTOSCALE_MAX) != NULL)
+            reader_ignore(r, reader_any(r, service, row->option), "the service is autoscaled");
     count = json_object_size(given) > 0 ? number_at(given, "Replicas") : 1;
     if (strcmp(mode, "replicated") == 0)
         spec_put(spec, "Mode.Replicated.Replicas", json_integer(count));

@@ -152,7 +152,7 @@ static int check_proxy(struct admit *a, const struct service_spec *spec)
                           "secret %s must contain a certificate chain and its private key, as PEM",
                           secret->name);
     }
-    return 0;
+    return find_proxy(a->store) != NULL ? 0 : check_managers_support(a, "the HTTPS proxy");
 }
 
 /* Returns owned; NULL: no memory. */

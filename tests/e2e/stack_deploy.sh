@@ -104,6 +104,22 @@ expect_exit 0 stack rollback shop # reverts the first rollback
 answers "v1 swordfish red"
 [ "$(rows 1 shop_db)" = "$db" ] || fail "the task of an unchanged service was replaced"
 
+say "-- replicas of an autoscaled service are the managers' choice; a scheduled job is not awaited"
+cat >auto.yaml <<'FILE'
+services:
+  a:
+    image: localhost/web
+    command: sleep 1d
+    deploy:
+      labels: [shoal.autoscale.min=2, shoal.autoscale.max=3, shoal.autoscale.cpu=0.5]
+      update_config: {monitor: 100ms}
+  b: {image: localhost/web, command: echo, deploy: {mode: replicated-job, labels: [shoal.schedule=0 3 1 1 *]}}
+FILE
+expect_exit 0 stack deploy -c auto.yaml auto
+[[ $OUT != *completed* ]] || unexpected "reported a run that has not happened"
+expect_exit 0 stack diff --exit-code -c auto.yaml auto
+expect_exit 0 stack rm auto
+
 say "-- a tag that has moved is a change"
 docker import -c 'ENV NEW=1' image.tar localhost/web:latest >/dev/null
 expect_exit 0 stack diff

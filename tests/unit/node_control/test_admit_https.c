@@ -85,11 +85,34 @@ TEST(test_the_most_and_longest_names_cost_one_update_of_the_proxy)
     world_deinit(&w);
 }
 
+TEST(test_the_proxy_needs_managers_that_can_configure_it)
+{
+    json_t *json = https_proxy_spec();
+    struct service_spec spec;
+    struct world w;
+    struct id id = enable(&w);
+    struct node *old = unconst(store_node(w.store, &w.nodes[0]));
+
+    old->spec.role = ROLE_MANAGER;
+    old->description.has_policies = false;
+    assert_int_equal(str_set(&old->description.engine.version, "0.1.0"), 0);
+    assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &id)), 0);
+    assert_int_equal(
+        fields_from_json(&service_spec_type, json, FIELDS_JSON_STRICT, &spec, &world_error), 0);
+    assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)),
+                     ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "upgrade all managers"));
+    fields_deinit(&service_spec_type, &spec);
+    json_decref(json);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_free_and_plain_host_names_are_accepted),
         cmocka_unit_test(test_the_most_and_longest_names_cost_one_update_of_the_proxy),
+        cmocka_unit_test(test_the_proxy_needs_managers_that_can_configure_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

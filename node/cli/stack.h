@@ -13,11 +13,11 @@
 #include "node/cli/command.h"
 #include "node/cli/json_each.h"
 #include "node/cli/spec_value.h"
+#include "node/object/sidecar.h"
 
-#define STACK_LABEL          "com.docker.stack.namespace"
-#define STACK_IMAGE_LABEL    "com.docker.stack.image"
-#define STACK_SIDECARS_LABEL "shoal.sidecars"
-#define STACK_CONTAINER      "TaskTemplate.ContainerSpec"
+#define STACK_LABEL       "com.docker.stack.namespace"
+#define STACK_IMAGE_LABEL "com.docker.stack.image"
+#define STACK_CONTAINER   "TaskTemplate.ContainerSpec"
 
 /* What secrets and configs differ in. */
 struct stack_data_kind {

@@ -42,9 +42,22 @@ static const char *local_data(const struct task_container *c)
     return NULL;
 }
 
+static const char *local_data_of_task(const struct task_spec *spec)
+{
+    const char *data = local_data(spec->container);
+    struct sidecar_list sidecars;
+
+    if (sidecars_read(spec, &sidecars, &(struct fault){ "" }) < 0)
+        return "its sidecars cannot be read";
+    for (size_t i = 0; i < sidecars.count && data == NULL; i++)
+        data = local_data(&sidecars.items[i].container);
+    sidecars_clear(&sidecars);
+    return data;
+}
+
 const char *rebalance_obstacle(const struct service_spec *spec)
 {
-    const char *data = local_data(spec->task.container);
+    const char *data = local_data_of_task(&spec->task);
 
     if (service_is_global(spec) || service_is_job(spec))
         return "its mode is not replicated";
@@ -60,7 +73,7 @@ const char *rebalance_obstacle(const struct service_spec *spec)
 }
 
 /* Stop-first lowers the capacity, clients of dnsrr keep addresses, and a task that is never restarted
- * may not be meant to run twice. The volumes of sidecars are not known. */
+ * may not be meant to run twice. Volumes of sidecars' images are not known. */
 static bool needs_consent(const struct service_spec *spec)
 {
     return (spec->task.container != NULL &&

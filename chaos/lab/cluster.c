@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -243,35 +242,20 @@ static int load_archive(struct lab *lab, const char *path, struct fault *why)
     return text[0] == '\0' ? 0 : fault_set(why, ERR_UNAVAILABLE, "cannot load %s: %s", path, text);
 }
 
-/* The docker client reads compose files, and speaks the same API. */
 static int deploy(struct lab *lab, struct fault *why)
 {
-    char host[SOCKET_MAX + 16], file[4096];
-    char *argv[] = { (char[]){ "docker" },
-                     (char[]){ "stack" },
-                     (char[]){ "deploy" },
-                     (char[]){ "-c" },
-                     file,
-                     (char[]){ STACK },
-                     NULL };
-    int status = 0;
-    pid_t pid;
+    char *file = realpath(lab->options->stack, NULL); /* commands run in the scenario's folder */
+    struct arguments a = { 0 };
 
-    (void)snprintf(host, sizeof(host), "unix://%s", lab->nodes[0].socket);
-    (void)snprintf(file, sizeof(file), "%s", lab->options->stack);
-    pid = fork();
-    if (pid == 0) {
-        if (setenv("DOCKER_HOST", host, 1) == 0) /* NOLINT(concurrency-mt-unsafe): one thread */
-            (void)execvp(argv[0], argv);
-        _exit(127);
-    }
-    if (pid < 0 || waitpid(pid, &status, 0) < 0)
-        return fault_system(why, err_errno(), "cannot start the docker client");
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 127)
-        return fault_set(why, ERR_UNSUPPORTED,
-                         "--stack needs the docker client, which reads compose files: install "
-                         "docker-cli");
-    return status == 0 ? 0 : fault_set(why, ERR_INVALID, "%s was not deployed", file);
+    if (file == NULL)
+        return fault_system(why, err_errno(), "cannot read %s", lab->options->stack);
+    arguments_add(&a, "stack");
+    arguments_add(&a, "deploy");
+    arguments_add(&a, "--detach");
+    arguments_add(&a, "--compose-file=%s", file);
+    arguments_add(&a, STACK);
+    free(file);
+    return lab_command_run(lab, "--stack", &a, why);
 }
 
 int services_make(struct lab *lab, struct fault *why)

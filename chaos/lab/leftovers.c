@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/id.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "overlaynet/kernel/netns.h"
@@ -96,10 +97,9 @@ static size_t groups; /* nftw has no argument for its callback; only the main th
 
 static int count_group(const char *path, const struct stat *st, int type, struct FTW *at)
 {
-    (void)path;
     (void)st;
-    (void)at;
-    groups += type == FTW_D;
+    /* Those of containers: a node makes their parents for its first task, and keeps them. */
+    groups += type == FTW_D && strlen(path + at->base) >= ID_LEN;
     return 0;
 }
 

@@ -125,12 +125,33 @@ static bool may_run(const json_t *task)
     return should_run(task) || strcmp(api_text(task, "DesiredState"), "complete") == 0;
 }
 
-static uint32_t wanted_replicas(const struct lab *lab, const json_t *service)
+/* That have or had a task of the service. */
+static uint32_t count_nodes_of(const struct lab *lab, const json_t *service, const json_t *tasks)
+{
+    bool seen[CLUSTER_NODES_MAX] = { false };
+    uint32_t count = 0;
+
+    for (size_t t = 0; t < json_array_size(tasks); t++) {
+        const json_t *task = json_array_get(tasks, t);
+        size_t node = node_by_id(lab, api_text(task, "NodeID"));
+
+        if (node < lab->node_count && !seen[node] &&
+            strcmp(api_text(task, "ServiceID"), api_text(service, "ID")) == 0) {
+            seen[node] = true;
+            count++;
+        }
+    }
+    return count;
+}
+
+static uint32_t wanted_replicas(const struct lab *lab, const json_t *service, const json_t *tasks)
 {
     const json_t *replicas = api_at(service, "Spec.Mode.Replicated.Replicas");
 
     if (api_at(service, "Spec.Mode.Global") != NULL)
-        return (uint32_t)lab->node_count;
+        return json_array_size(api_at(service, "Spec.TaskTemplate.Placement.Constraints")) > 0
+                   ? count_nodes_of(lab, service, tasks)
+                   : (uint32_t)lab->node_count;
     return (uint32_t)json_integer_value(replicas); /* 0 for a job */
 }
 
@@ -218,7 +239,7 @@ static void take_tasks(struct lab *lab, const json_t *services, const json_t *ta
         const json_t *service = json_array_get(services, s);
         struct record_replicas c = { .at = mono_now(), .service = (uint16_t)s };
 
-        c.wanted = wanted_replicas(lab, service);
+        c.wanted = wanted_replicas(lab, service, tasks);
         for (size_t t = 0; t < json_array_size(tasks); t++) {
             const json_t *task = json_array_get(tasks, t);
             size_t node = node_by_id(lab, api_text(task, "NodeID"));
@@ -320,7 +341,7 @@ static bool service_is_unsettled(const struct lab *lab, const json_t *service, c
                                  char *why, size_t len)
 {
     const char *name = api_text(service, "Spec.Name"), *update;
-    uint32_t running = 0, wanted = wanted_replicas(lab, service);
+    uint32_t running = 0, wanted = wanted_replicas(lab, service, tasks);
 
     for (size_t t = 0; t < json_array_size(tasks); t++) {
         const json_t *task = json_array_get(tasks, t);

@@ -31,8 +31,7 @@ static const struct option_def lab_options[] = {
     { .name = "stack",
       .kind = OPTION_TEXT,
       .placeholder = "FILE",
-      .help =
-          "deploy a compose file, whose services the scenario names (needs the docker client)" },
+      .help = "deploy a compose file, whose services the scenario names" },
     { .name = "image",
       .kind = OPTION_TEXT,
       .placeholder = "FILE",

@@ -57,6 +57,17 @@ EOT
 grep -q '"other" in shoal config ls: not found' "$work/commands" || fail "$(cat "$work/commands")"
 grep -q 'failed: .*absent' "$work/commands" || fail "$(cat "$work/commands")"
 
+# A compose file, with a global service that runs on some nodes only.
+cat >"$work/compose.yml" <<'EOT'
+services:
+  edge:
+    image: lab:1
+    command: sleep 1d
+    deploy: {mode: global, placement: {constraints: [node.role==worker]}}
+EOT
+printf 'cluster managers=1 workers=1\nsetup shoal image ls\nat 0s pause worker for 100ms\nexpect "1/1" in shoal service ls\n' >"$work/stack.txt"
+"$shoal" chaos lab --quiet --stack "$work/compose.yml" "$work/stack.txt" >"$work/stack" 2>&1 || fail "$(cat "$work/stack")"
+
 # Killed, a lab takes its machines, control groups and folder along.
 printf 'at 1s pause leader for 60s\nat 1s cut h2 from others for 60s\n' >"$work/long.txt"
 "$shoal" chaos lab "$work/long.txt" >"$work/long" &

@@ -78,15 +78,18 @@
     "  }\n"
 #define OLD_DNAT(family) "meta l4proto { tcp, udp, sctp } dnat " family " addr . port to"
 
-/* The host routes nothing from or to a local network, except connections to its published ports. */
-#define LOCAL_NETWORKS                   \
-    "  chain forward {\n"                \
-    "    ct status dnat accept\n"        \
-    "    iifname " LOCAL " drop\n"       \
-    "    oifname " LOCAL " drop\n"       \
-    "  }\n"                              \
-    "  chain postrouting {\n"            \
-    "    iifname " LOCAL " masquerade\n" \
+/* The host routes nothing from or to a local network, except connections to its published ports. These are
+ * masqueraded, and so are the host's own, whose source may be a gateway: the container would answer on the
+ * local network, with an address that it may not use there. */
+#define LOCAL_NETWORKS                                                               \
+    "  chain forward {\n"                                                            \
+    "    ct status dnat accept\n"                                                    \
+    "    iifname " LOCAL " drop\n"                                                   \
+    "    oifname " LOCAL " drop\n"                                                   \
+    "  }\n"                                                                          \
+    "  chain postrouting {\n"                                                        \
+    "    iifname " LOCAL " masquerade\n"                                             \
+    "    oifname " EGRESS_BRIDGE " ct status dnat fib saddr type local masquerade\n" \
     "  }\n"
 
 #define PASS(match) "    iifname " match " accept\n    oifname " match " accept\n"

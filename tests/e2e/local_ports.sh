@@ -11,6 +11,7 @@ say "-- all addresses, or one"
 serve web -p 8080:80
 ok host_reaches client "$HERE:8080" web
 ok host_reaches 1 localhost:8080 web
+ok host_reaches 1 172.17.0.1:8080 web # where Testcontainers looks
 prints '80/tcp -> 0.0.0.0:8080' docker port web
 prints '0.0.0.0:8080->80/tcp' docker ps -f publish=8080 --format '{{.Ports}}'
 serve private -p 127.0.0.1:8081:80

@@ -333,9 +333,13 @@ struct image_info {
     const char *config;              /* the config blob, JSON text */
     const char *architecture, *os, *variant;
     wall_ns created;
-    wall_ns named_at;         /* when the name got this meaning on this host; 0 = from a node */
-    uint64_t size;            /* of its layers, unpacked */
-    uint64_t blob_size;       /* of its blobs as stored and served */
+    wall_ns named_at;            /* when the name got this meaning on this host; 0 = from a node */
+    uint64_t size;               /* of its layers, unpacked */
+    uint64_t blob_size;          /* of its blobs as stored and served */
+    const uint64_t *layer_sizes; /* unpacked, lowest first */
+    size_t layer_count;
+    const char *manifest_type; /* its media type */
+    uint64_t manifest_size;
     uint32_t container_count; /* that use it */
     enum image_origin origin;
 };

@@ -67,6 +67,23 @@ json_t *image_summary_json(const struct image_info *image)
     return json;
 }
 
+json_t *image_manifests_json(const struct image_info *image, json_t *containers)
+{
+    bool has_variant = image->variant != NULL && image->variant[0] != '\0';
+    json_t *descriptor =
+        json_pack("{s:s,s:s,s:I}", "mediaType", image->manifest_type, "digest",
+                  image->manifest_digest, "size", (json_int_t)image->manifest_size);
+    json_t *data =
+        json_pack("{s:{s:s,s:s,s:s*},s:o,s:{s:I}}", "Platform", "architecture", image->architecture,
+                  "os", image->os, "variant", has_variant ? image->variant : NULL, "Containers",
+                  containers, "Size", "Unpacked", (json_int_t)image->size);
+
+    return json_pack(
+        "[{s:s,s:o,s:b,s:{s:I,s:I},s:s,s:o}]", "ID", image->manifest_digest, "Descriptor",
+        descriptor, "Available", 1, "Size", "Content", (json_int_t)image->blob_size, "Total",
+        (json_int_t)image->blob_size + (json_int_t)image->size, "Kind", "image", "ImageData", data);
+}
+
 json_t *image_detail_json(const struct image_info *image)
 {
     char created[TIME_TEXT_MAX], never[TIME_TEXT_MAX];
@@ -92,7 +109,7 @@ json_t *image_history_json(const struct image_info *image)
 {
     json_t *config = config_of(image), *list = json_array();
     json_t *history = json_object_get(config, "history");
-    size_t steps = json_array_size(history);
+    size_t steps = json_array_size(history), layer = image->layer_count;
 
     if (steps == 0) /* not recorded: one for each layer */
         steps = json_array_size(json_object_get(json_object_get(config, "rootfs"), "diff_ids"));
@@ -100,6 +117,8 @@ json_t *image_history_json(const struct image_info *image)
         const json_t *step = json_array_get(history, i);
         const char *created = text_member(step, "created");
         bool is_top = i + 1 == steps;
+        bool has_layer = layer > 0 && !json_is_true(json_object_get(step, "empty_layer"));
+        uint64_t size = has_layer ? image->layer_sizes[--layer] : 0;
         wall_ns at = image->created;
 
         IGNORE(time_parse(slice_of_str(created), &at)); /* else the image's */
@@ -108,8 +127,7 @@ json_t *image_history_json(const struct image_info *image)
                                 "Created", (json_int_t)(at / (wall_ns)NS_PER_S), "CreatedBy",
                                 text_member(step, "created_by"), "Tags",
                                 is_top ? image_names_json(image->names) : json_null(), "Size",
-                                (json_int_t)(steps == 1 ? image->size : 0), "Comment",
-                                text_member(step, "comment")));
+                                (json_int_t)size, "Comment", text_member(step, "comment")));
     }
     json_decref(config);
     return list;

@@ -14,5 +14,7 @@ json_t *image_names_json(const char *const *names);
 json_t *image_summary_json(const struct image_info *image);
 json_t *image_detail_json(const struct image_info *image);
 json_t *image_history_json(const struct image_info *image);
+/* "Manifests": that of this host's platform. Takes `containers`, an array of ids. */
+json_t *image_manifests_json(const struct image_info *image, json_t *containers);
 
 #endif /* NODE_API_IMAGE_JSON_H */

@@ -9,6 +9,34 @@
 #include "node/api/image_json.h"
 #include "node/api/list_json.h"
 
+struct users {
+    const char *image_id;
+    json_t *ids;
+};
+
+static void add_user(void *owner, const struct container_info *info)
+{
+    struct users *u = owner;
+
+    if (strcmp(info->image_id, u->image_id) == 0)
+        list_json_add(&u->ids, json_string(info->spec->id));
+}
+
+/* Adds them if the client has asked for them. Takes `json`; NULL: no memory. */
+static json_t *with_manifests(const struct request *r, const struct image_info *image, json_t *json)
+{
+    struct users users = { .image_id = image->id };
+
+    if (!request_flag(r, "manifests") || !json_is_object(json))
+        return json;
+    users.ids = json_array();
+    runtime_container_list(r->api->cfg.runtime, add_user, &users);
+    if (json_object_set_new(json, "Manifests", image_manifests_json(image, users.ids)) == 0)
+        return json;
+    json_decref(json);
+    return NULL;
+}
+
 /* --- List ----------------------------------------------------------------------------------- */
 
 struct listing {
@@ -50,7 +78,7 @@ static void add_image(void *owner, const struct image_info *image)
         json_decref(json);
         return;
     }
-    list_json_add(&l->list, json);
+    list_json_add(&l->list, with_manifests(r, image, json));
 }
 
 static void on_listed(void *owner, int err, const char *message)
@@ -90,7 +118,8 @@ static void on_inspected(struct request *r, int err, const char *message,
         (void)snprintf(absent, sizeof(absent), "No such image: %s", r->args[0]);
         message = absent;
     }
-    reply_result_json(r, err, message, MHD_HTTP_OK, err < 0 ? NULL : to_json(image));
+    reply_result_json(r, err, message, MHD_HTTP_OK,
+                      err < 0 ? NULL : with_manifests(r, image, to_json(image)));
 }
 
 /* API 1.45 dropped ContainerConfig. docker-compose 1 reads the image's volumes there, whatever the version. */

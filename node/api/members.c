@@ -42,7 +42,7 @@ static const struct api_member image_list_query[] = {
     SERVED("filters"),
     HARMLESS("shared-size", "-1 means that it was not calculated"),
     HARMLESS("digests", "digests are always listed"),
-    HARMLESS("manifests", "the answer describes the one platform of the image"),
+    SERVED("manifests"),
     END,
 };
 static const struct api_member image_create_query[] = {
@@ -59,7 +59,7 @@ static const struct api_member image_create_query[] = {
 static const struct api_member platform_query[] = { SERVED("platform"), END };
 static const struct api_member image_inspect_query[] = {
     SERVED("platform"),
-    HARMLESS("manifests", "the answer describes the one platform of the image"),
+    SERVED("manifests"),
     END,
 };
 static const struct api_member image_push_query[] = {

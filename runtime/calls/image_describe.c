@@ -62,23 +62,26 @@ static int collect_names(struct image_store *store, struct image_description *d)
     return rc;
 }
 
-static uint64_t blob_sizes(struct image_store *store, const struct digest *manifest)
+static void describe_manifest(struct image_store *store, struct image_description *d)
 {
+    struct image_info *info = &d->info;
     struct manifest m;
     struct fault ignored;
     struct buf text;
-    uint64_t total = 0;
 
+    info->manifest_type = d->manifest_type;
     buf_init(&text, MANIFEST_BYTES_MAX);
-    if (blob_read(&store->blobs, manifest, &text, &ignored) == 0 &&
+    if (blob_read(&store->blobs, &d->manifest, &text, &ignored) == 0 &&
         manifest_parse(buf_slice(&text), &m, &ignored) == 0) {
-        total = text.len + (m.config != NULL ? m.config->size : 0);
+        (void)snprintf(d->manifest_type, sizeof(d->manifest_type), "%s",
+                       m.media_type != NULL ? m.media_type : MEDIA_OCI_MANIFEST);
+        info->manifest_size = text.len;
+        info->blob_size = text.len + (m.config != NULL ? m.config->size : 0);
         for (size_t i = 0; i < m.layers.count; i++)
-            total += m.layers.items[i].size;
+            info->blob_size += m.layers.items[i].size;
         fields_deinit(&manifest_type, &m);
     }
     buf_deinit(&text);
-    return total;
 }
 
 static void fill_info(struct image_store *store, struct image_description *d,
@@ -98,10 +101,14 @@ static void fill_info(struct image_store *store, struct image_description *d,
     i->variant = d->config.variant == NULL ? "" : d->config.variant;
     if (created == NULL || time_parse(slice_of_str(created), &i->created) < 0)
         i->created = 0;
-    for (size_t k = 0; k < image->layer_count; k++)
+    for (size_t k = 0; k < image->layer_count; k++) {
+        d->layer_sizes[k] = image->layers[k].bytes;
         i->size += image->layers[k].bytes;
+    }
+    i->layer_sizes = d->layer_sizes;
+    i->layer_count = image->layer_count;
     i->named_at = image->named_at;
-    i->blob_size = blob_sizes(store, &d->manifest);
+    describe_manifest(store, d);
 }
 
 int image_describe(struct image_store *store, struct image *image, struct image_description **out,

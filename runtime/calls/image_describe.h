@@ -12,6 +12,8 @@ struct image_description {
     struct image_config config;
     struct buf config_text;
     struct str_list names, repo_digests;
+    uint64_t layer_sizes[LAYER_COUNT_MAX];
+    char manifest_type[128];
 };
 
 /* On a thread. Takes the config out of `image`; returns *out owned: image_description_free(). */

@@ -97,6 +97,16 @@ history_of_an_import() {
     expect_exit 0 docker history -q --no-trunc web:1
     expect_output "$(docker inspect -f '{{.Id}}' web:1)"
 }
+sizes_of_images() {
+    expect_exit 0 docker run --name grown web:1 sh -c 'head -c 300000 /dev/urandom >/x'
+    expect_exit 0 docker commit grown grown:1
+    expect_exit 0 api 1 GET /images/grown:1/history
+    expect_json ".[0].Size >= 300000 and .[0].Size < 400000 and (map(.Size) | add) == $(shown grown:1 .Size)"
+    expect_exit 0 docker rmi grown:1
+    expect_exit 0 api 1 GET '/images/json?manifests=1'
+    expect_json ".[0].Manifests[0] | .Size.Content > .Descriptor.size and .ImageData.Containers == [$(shown grown .Id)]"
+    expect_exit 0 docker rm grown
+}
 logs_of_none() {
     expect_exit 0 docker run --name mute --log-driver none web:1 busybox true
     expect_exit 1 docker logs mute
@@ -281,6 +291,7 @@ row "docker info outside a cluster" info_without_cluster
 row "docker logs of a container without logs exits 1" logs_of_none
 row "docker events: members that clients before 25 read" events_of_old_clients
 row "docker history of an imported image" history_of_an_import
+row "sizes of layers and manifests" sizes_of_images
 row "docker logs --details" details_of_logs
 row "docker events of volumes" events_of_volumes
 row "docker events of commands, and filters by prefix and image" events_of_commands

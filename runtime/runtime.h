@@ -61,11 +61,12 @@ enum container_health {
 #define CONTAINER_EXIT_UNKNOWN 255
 
 struct container_info {
-    const struct container_spec *spec; /* as given to create; spec->id is the key */
-    const char *image_id;              /* config digest, "sha256:.." */
-    const struct str_map *volumes;     /* anonymous ones, also of the image: target -> name */
-    const char *volumes_dir;           /* the files of a volume are in NAME/_data below it */
-    const char *apparmor_profile;      /* NULL = none */
+    const struct container_spec *spec;     /* as given to create; spec->id is the key */
+    const char *image_id;                  /* config digest, "sha256:.." */
+    const struct str_map *volumes;         /* anonymous ones, also of the image: target -> name */
+    const char *volumes_dir;               /* the files of a volume are in NAME/_data below it */
+    const struct str_list *command, *args; /* the spec's, or else the image's */
+    const char *apparmor_profile;          /* NULL = none */
     enum container_state state;
     enum container_health health;
     uint32_t failing_streak;   /* health checks failed in a row */

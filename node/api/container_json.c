@@ -89,13 +89,13 @@ void container_status_text(const struct container_info *info, wall_ns now,
 }
 
 /* The command on one line, cut inside the bounds at the end of a word. */
-static void format_command(const struct container_spec *s, char out[STACK_MAX])
+static void format_command(const struct container_info *info, char out[STACK_MAX])
 {
-    const struct str_list *parts[] = { &s->command, &s->args };
+    const struct str_list *parts[] = { info->command, info->args };
     size_t len = 0;
 
     out[0] = '\0';
-    for (size_t k = 0; k < ARRAY_LEN(parts); k++) {
+    for (size_t k = 0; k < ARRAY_LEN(parts) && parts[k] != NULL; k++) {
         for (size_t i = 0; i < parts[k]->count; i++) {
             size_t n = strlen(parts[k]->items[i]);
 
@@ -121,7 +121,7 @@ json_t *container_summary_json(const struct container_info *info, wall_ns now)
     char status[CONTAINER_STATUS_MAX], command[STACK_MAX];
 
     container_status_text(info, now, status);
-    format_command(s, command);
+    format_command(info, command);
     return json_pack("{s:s,s:[o],s:s,s:s,s:s,s:I,s:[],s:o,s:s,s:s,s:{s:s},s:{s:{}},s:o}", "Id",
                      s->id, "Names", json_sprintf("/%s", name_of(s)), "Image",
                      image_familiar_name(s->image), "ImageID", info->image_id, "Command", command,

@@ -10,12 +10,14 @@
 #include "node/api/container_change.h"
 #include "node/api/container_create.h"
 #include "node/api/standalone.h"
+#include "node/control/names.h"
 #include "node/local/local.h"
 #include "node/local/ports.h"
 
 struct creation {
     char id[CONTAINER_ID_LEN_MAX + 1];
-    struct container_create msg; /* until the image has been inspected */
+    char name[OBJECT_NAME_LEN_MAX + 1]; /* generated; "" = the client has given one */
+    struct container_create msg;        /* until the image has been inspected */
 };
 
 static void on_created(void *owner, int err, const char *message)
@@ -84,10 +86,38 @@ static int check_host(struct request *r, struct runtime *rt, const struct create
     return rc < 0 ? rc : take_volumes_from(rt, &host->volumes_from, spec, &r->err);
 }
 
+/* Other requests count too: the runtime gets their containers only after the record has been saved. */
+static bool is_name_taken(const struct request *r, const char *name)
+{
+    LIST_EACH(it, &r->api->requests)
+    {
+        const struct request *other = CONTAINER_OF(it, struct request, link);
+        const struct creation *c = other->state;
+
+        if (other != r && other->route == r->route && c != NULL && strcmp(c->name, name) == 0)
+            return true;
+    }
+    return runtime_container_inspect(r->api->cfg.runtime, name) != NULL;
+}
+
+static const char *choose_name(struct request *r)
+{
+    const char *given = request_query(r, "name");
+    struct creation *c = r->state;
+    unsigned attempt = 0;
+
+    if (given != NULL && given[0] != '\0')
+        return given;
+    do
+        name_make(&r->api->ids, attempt++, c->name);
+    while (is_name_taken(r, c->name));
+    return c->name;
+}
+
 static int build_spec(struct request *r, struct runtime *rt, const char *id,
                       struct container_create *msg, struct container_spec *spec)
 {
-    int rc = container_create_spec(msg, id, request_query(r, "name"), spec, &r->err);
+    int rc = container_create_spec(msg, id, choose_name(r), spec, &r->err);
 
     if (rc < 0)
         return rc;

@@ -1,4 +1,4 @@
-/* node/control/names.h - Names for services that users did not name: "brave_otter". Pure. */
+/* node/control/names.h - Names for services and containers that users did not name: "brave_otter". Pure. */
 #ifndef NODE_CONTROL_NAMES_H
 #define NODE_CONTROL_NAMES_H
 

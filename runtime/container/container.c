@@ -117,6 +117,22 @@ int container_list(struct container *c)
 
 /* --- What callers see */
 
+/* Empty lists of the image are not lent: the thread that creates the container may fill them. */
+static void refresh_command(struct container *c)
+{
+    const struct container_spec *spec = &c->record.spec;
+    const struct image_run *image = &c->image.config;
+
+    c->info.command = &spec->command;
+    c->info.args = &spec->args;
+    if (spec->command.count > 0)
+        return;
+    if (image->entrypoint.count > 0)
+        c->info.command = &image->entrypoint;
+    if (spec->args.count == 0 && image->cmd.count > 0)
+        c->info.args = &image->cmd;
+}
+
 void container_refresh(struct container *c)
 {
     const struct container_state_record *s = &c->state;
@@ -127,6 +143,7 @@ void container_refresh(struct container *c)
     i->volumes = &c->record.volumes;
     i->volumes_dir = c->rt->volumes.dir.text;
     i->apparmor_profile = confinement_profile(c);
+    refresh_command(c);
     switch (s->phase) {
     case PHASE_CREATED:
     case PHASE_STARTING:

@@ -107,6 +107,15 @@ sizes_of_images() {
     expect_json ".[0].Manifests[0] | .Size.Content > .Descriptor.size and .ImageData.Containers == [$(shown grown .Id)]"
     expect_exit 0 docker rm grown
 }
+ps_without_arguments() {
+    local id
+    expect_exit 0 docker import -c 'ENTRYPOINT ["echo"]' -c 'CMD ["default"]' "$WORK/image.tar" speaker:1
+    id=$(docker create speaker:1)
+    expect_exit 0 docker ps -af "id=$id" --format '{{.Names}} {{.Command}}'
+    expect_match '^[a-z]+_[a-z]+ "echo default"$'
+    expect_exit 0 docker rm "${OUT%% *}"
+    expect_exit 0 docker rmi speaker:1
+}
 logs_of_none() {
     expect_exit 0 docker run --name mute --log-driver none web:1 busybox true
     expect_exit 1 docker logs mute
@@ -296,6 +305,7 @@ row "docker logs --details" details_of_logs
 row "docker events of volumes" events_of_volumes
 row "docker events of commands, and filters by prefix and image" events_of_commands
 row "clients that are too new or too old" other_versions
+row "docker ps: a generated name and the image's command" ps_without_arguments
 row "docker ps: filters" name_filters
 row "docker prune: filters" prune_filters
 row "docker container prune counts bytes" prune_counts_bytes

@@ -64,6 +64,7 @@ struct container_info {
     const struct container_spec *spec;     /* as given to create; spec->id is the key */
     const char *image_id;                  /* config digest, "sha256:.." */
     const struct str_map *volumes;         /* anonymous ones, also of the image: target -> name */
+    const struct str_list *event_volumes;  /* only in an event: those created or removed with it */
     const char *volumes_dir;               /* the files of a volume are in NAME/_data below it */
     const struct str_list *command, *args; /* the spec's, or else the image's */
     const char *apparmor_profile;          /* NULL = none */

@@ -4,6 +4,7 @@
  * its stream's limit instead of growing. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/utsname.h>
 
 #include "base/err.h"
 #include "node/api/api_impl.h"
@@ -11,6 +12,7 @@
 #include "node/api/container_wait.h"
 #include "node/api/image_json.h"
 #include "node/api/logs.h"
+#include "node/api/mounts_json.h"
 #include "node/clock/clock.h"
 
 #define REPOSITORY_MAX 512
@@ -362,12 +364,54 @@ void events_removed_images(struct api *api, const json_t *removed)
     }
 }
 
+void events_daemon_reload(struct api *api, const char *setting, const char *value)
+{
+    const struct api_backend *b = &api->cfg.backend;
+    const char *name = b->description(b->ctx)->hostname; /* NULL outside a cluster */
+    struct api_status status = { 0 };
+    struct utsname host;
+
+    if (name == NULL && uname(&host) == 0)
+        name = host.nodename;
+    b->status(b->ctx, &status);
+    publish(api, "daemon", "reload", status.node_id.text, "local",
+            json_pack("{s:s*,s:s}", "name", name, setting, value));
+}
+
+static void publish_mounts(struct api *api, const char *action, const struct container_info *info)
+{
+    json_t *mounts = mounts_json(info);
+
+    for (size_t i = 0; i < json_array_size(mounts); i++) {
+        const json_t *m = json_array_get(mounts, i);
+
+        if (strcmp(text_of(m, "Type"), "volume") == 0)
+            publish(api, "volume", action, text_of(m, "Name"), "local",
+                    json_pack("{s:s,s:s,s:s,s:s}", "driver", "local", "container", info->spec->id,
+                              "destination", text_of(m, "Destination"), "read/write",
+                              json_is_true(json_object_get(m, "RW")) ? "true" : "false"));
+    }
+    json_decref(mounts);
+}
+
+static void publish_volumes(struct api *api, enum container_event_kind kind,
+                            const struct container_info *info)
+{
+    for (size_t i = 0; info->event_volumes != NULL && i < info->event_volumes->count; i++)
+        events_volume(api, container_action(kind, info), info->event_volumes->items[i]);
+    if (kind == CONTAINER_EVENT_STARTED)
+        publish_mounts(api, "mount", info);
+    else if (kind == CONTAINER_EVENT_EXITED)
+        publish_mounts(api, "unmount", info);
+}
+
 void api_on_container(struct api *api, enum container_event_kind kind,
                       const struct container_info *info)
 {
     const char *action = container_action(kind, info);
     char code[16];
 
+    publish_volumes(api, kind, info);
     if (kind == CONTAINER_EVENT_EXITED &&
         str_map_get(&info->spec->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL)
         runtime_container_remove(api->cfg.runtime, info->spec->id, REMOVE_FORCE_VOLUMES, on_removed,

@@ -21,6 +21,8 @@ void events_container(struct api *api, const char *action, const struct containe
 void events_network(struct api *api, const char *action, const struct id *id, const char *name,
                     const char *container);
 void events_volume(struct api *api, const char *action, const char *volume);
+/* A setting of the running daemon has changed. */
+void events_daemon_reload(struct api *api, const char *setting, const char *value);
 /* Of a command, if its container is on this host. Takes `attributes`. */
 void events_exec(struct api *api, const char *action, const char *container, json_t *attributes);
 

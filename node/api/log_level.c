@@ -21,6 +21,7 @@ void handle_log_level_set(struct request *r)
     for (enum log_level level = LOG_LEVEL_DEBUG; name != NULL && level < LOG_LEVEL_OFF; level++)
         if (strcmp(name, log_level_name(level)) == 0) {
             log_set_level(level);
+            events_daemon_reload(r->api, "log-level", name);
             handle_log_level(r);
             return;
         }

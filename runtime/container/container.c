@@ -51,6 +51,7 @@ void container_release(struct container *c)
     fields_deinit(&container_state_record_type, &c->state);
     fields_deinit(&container_state_record_type, &c->next);
     fields_deinit(&image_config_type, &c->image);
+    str_list_clear(&c->event_volumes);
     bytes_clear(&c->more_hosts);
     free(c);
 }
@@ -169,8 +170,12 @@ void container_refresh(struct container *c)
 
 void container_emit(struct container *c, enum container_event_kind kind)
 {
+    bool has_volumes = kind == CONTAINER_EVENT_CREATED || kind == CONTAINER_EVENT_REMOVED;
+
+    c->info.event_volumes = has_volumes ? &c->event_volumes : NULL;
     if (!atomic_load(&c->rt->closing) && c->rt->config.on_event != NULL)
         c->rt->config.on_event(c->rt->config.owner, kind, &c->info);
+    c->info.event_volumes = NULL;
 }
 
 bool container_is_running(const struct container *c)

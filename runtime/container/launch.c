@@ -79,7 +79,7 @@ static int write_secrets(struct container *c, struct fault *f)
 static int attach_volume(struct container *c, const struct container_mount *m, const char *target,
                          struct fault *f)
 {
-    struct volume_wish wish = { .now = c->record.created };
+    struct volume_wish wish = { .now = c->record.created, .created = &c->event_volumes };
     char name[CONTAINER_NAME_LEN_MAX + 1];
     int rc;
 
@@ -142,11 +142,15 @@ static void detach_volumes(struct container *c, size_t mount_count, enum contain
         if (m->kind == CONTAINER_MOUNT_VOLUME && text_of(m->source)[0] != '\0')
             volume_unref(&c->rt->volumes, m->source);
     }
+    str_list_clear(&c->event_volumes);
     for (size_t i = 0; i < c->record.volumes.count; i++) {
-        volume_unref(&c->rt->volumes, c->record.volumes.items[i].value);
-        if (how == REMOVE_STOPPED_VOLUMES ||
-            how == REMOVE_FORCE_VOLUMES) /* fails if another container mounts it by name */
-            IGNORE(volume_remove(&c->rt->volumes, c->record.volumes.items[i].value, &ignored));
+        const char *name = c->record.volumes.items[i].value;
+
+        volume_unref(&c->rt->volumes, name);
+        if (how != REMOVE_STOPPED_VOLUMES && how != REMOVE_FORCE_VOLUMES)
+            continue;
+        if (volume_remove(&c->rt->volumes, name, &ignored) == 0) /* unless another one mounts it */
+            IGNORE(str_list_append(&c->event_volumes, name));    /* only an event is lost */
     }
 }
 

@@ -162,6 +162,7 @@ struct container {
 
     /* belongs to the thread that runs an operation or the collection, while on_thread */
     struct container_state_record next;
+    struct str_list event_volumes; /* that its creation has created, or its removal removed */
 
     /* loop only */
     struct container_state_record state;

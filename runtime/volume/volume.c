@@ -225,6 +225,8 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
                        "volume %s: exists with other options; remove it or use another name",
                        out_name);
     uv_mutex_unlock(&store->mutex);
+    if (rc == 0 && v == NULL && wish->created != NULL)
+        IGNORE(str_list_append(wish->created, out_name)); /* only an event is lost */
     return rc;
 }
 

@@ -143,6 +143,23 @@ events_of_volumes() {
     expect_exit 0 actions -f volume=watched
     expect_output create,destroy
 }
+events_of_implicit_volumes() {
+    local anonymous
+    expect_exit 0 docker run --name first -v implicit:/a -v /b web:1 echo
+    anonymous=$(shown first .Mounts | jq -r '.[] | select(.Destination == "/b").Name')
+    expect_exit 0 docker create --name second -v implicit:/a web:1 echo
+    expect_exit 0 docker rm -v first second
+    expect_exit 0 docker volume rm implicit
+    for name in implicit "$anonymous"; do
+        expect_exit 0 actions -f "volume=$name"
+        expect_output create,mount,unmount,destroy
+    done
+}
+events_of_the_daemon() {
+    expect_exit 0 api 1 POST '/log-level?level=info'
+    expect_exit 0 actions -f daemon=h1
+    expect_output reload
+}
 events_of_commands() {
     expect_exit 0 docker run -d --name watched web:1 sleep 1d
     expect_exit 0 docker exec watched echo hello
@@ -303,6 +320,8 @@ row "docker history of an imported image" history_of_an_import
 row "sizes of layers and manifests" sizes_of_images
 row "docker logs --details" details_of_logs
 row "docker events of volumes" events_of_volumes
+row "docker events of volumes that containers create" events_of_implicit_volumes
+row "docker events of the daemon" events_of_the_daemon
 row "docker events of commands, and filters by prefix and image" events_of_commands
 row "clients that are too new or too old" other_versions
 row "docker ps: a generated name and the image's command" ps_without_arguments

@@ -32,6 +32,10 @@ FIELDS_STRUCT(create_volume, CREATE_VOLUME_FIELDS);
     X(S, 2, U32, RANGE(0, 07777), mode, "Mode", OPTIONAL)
 FIELDS_STRUCT(create_tmpfs, CREATE_TMPFS_FIELDS);
 
+#define CREATE_IMAGE_FIELDS(X, S) \
+    X(S, 1, STR, LEN(CONTAINER_PATH_LEN_MAX), subpath, "Subpath", OPTIONAL)
+FIELDS_STRUCT(create_image, CREATE_IMAGE_FIELDS);
+
 #define CREATE_MOUNT_FIELDS(X, S)                                         \
     X(S, 1, STR, LEN(16), type, "Type", OPTIONAL)                         \
     X(S, 2, STR, LEN(CONTAINER_PATH_LEN_MAX), source, "Source", OPTIONAL) \
@@ -39,7 +43,8 @@ FIELDS_STRUCT(create_tmpfs, CREATE_TMPFS_FIELDS);
     X(S, 4, BOOL, ANY, read_only, "ReadOnly", OPTIONAL)                   \
     X(S, 5, STRUCT, create_bind, bind, "BindOptions", OPTIONAL)           \
     X(S, 6, STRUCT, create_volume, volume, "VolumeOptions", OPTIONAL)     \
-    X(S, 7, STRUCT, create_tmpfs, tmpfs, "TmpfsOptions", OPTIONAL)
+    X(S, 7, STRUCT, create_tmpfs, tmpfs, "TmpfsOptions", OPTIONAL)        \
+    X(S, 8, STRUCT, create_image, image, "ImageOptions", OPTIONAL)
 FIELDS_STRUCT(create_mount, CREATE_MOUNT_FIELDS);
 
 #define CREATE_DEVICES_FIELDS(X, S)                                       \

@@ -131,7 +131,7 @@ static int add_mount(struct container_spec *spec, struct create_mount *from, str
         return rc;
     if (enum_parse(&container_mount_kind_names, text_of(from->type), &kind) < 0)
         return fault_set(err, ERR_INVALID,
-                         "HostConfig.Mounts: type '%.32s': must be bind, volume or tmpfs",
+                         "HostConfig.Mounts: type '%.32s': must be bind, volume, tmpfs or image",
                          text_of(from->type));
     m->kind = (enum container_mount_kind)kind;
     m->read_only = from->read_only;
@@ -143,6 +143,13 @@ static int add_mount(struct container_spec *spec, struct create_mount *from, str
     m->origin = ORIGIN_LONG;
     m->size_bytes = (uint64_t)from->tmpfs.size_bytes;
     m->mode = from->tmpfs.mode;
+    if (m->kind == CONTAINER_MOUNT_IMAGE) {
+        m->read_only = true;
+        return str_set(&m->subpath, from->image.subpath);
+    }
+    if (from->image.subpath != NULL)
+        return fault_set(err, ERR_INVALID,
+                         "HostConfig.Mounts: with ImageOptions the type must be image");
     return take_volume_options(m, &from->volume, err);
 }
 

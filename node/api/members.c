@@ -230,6 +230,9 @@ static const struct api_member container_spec_rows[] = {
             "is not supported for services; omit it, or mount the directories below separately"),
     REFUSED("Mounts.BindOptions.ReadOnlyForceRecursive",
             "is not supported for services; omit it, mounts are recursively read-only by default"),
+    REFUSED(
+        "Mounts.ImageOptions",
+        "is not supported for services; use a volume, which is filled from the container's image"),
     INCLUDE("Mounts", members_mount),
     SERVED("StopSignal"),
     SERVED("StopGracePeriod"),

@@ -13,8 +13,7 @@ const struct api_member members_mount[] = {
     HARMLESS("Consistency", "an option of Docker Desktop for macOS"),
     SERVED("BindOptions"),
     SERVED("VolumeOptions"),
-    REFUSED("ImageOptions", "mounting images is not supported; use a volume, which is filled from "
-                            "the container's image"),
+    SERVED("ImageOptions"),
     SERVED("TmpfsOptions"),
     REFUSED("TmpfsOptions.Options", "is not supported; use SizeBytes and Mode"),
     END,

@@ -101,6 +101,7 @@ static json_t *tmpfs_json(const struct container_mount *m)
 
 static json_t *long_form_json(const struct container_mount *m)
 {
+    bool is_image = m->kind == CONTAINER_MOUNT_IMAGE;
     char type[16];
     const struct create_mount form = {
         .type = type,
@@ -115,7 +116,8 @@ static json_t *long_form_json(const struct container_mount *m)
         .volume = { .no_copy = m->no_copy,
                     .labels = m->labels,
                     .driver.options = m->driver_options,
-                    .subpath = m->subpath },
+                    .subpath = is_image ? NULL : m->subpath },
+        .image = { .subpath = is_image ? m->subpath : NULL },
         .tmpfs = { .size_bytes = (int64_t)m->size_bytes, .mode = m->mode },
     };
     json_t *json = NULL;

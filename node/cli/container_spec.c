@@ -119,7 +119,7 @@ const struct option_def container_run_options[] = {
       .placeholder = "type=..,source=..,target=..",
       .path = "HostConfig.Mounts",
       .entry = &spec_mount_entry,
-      .help = "mount a volume, bind or tmpfs; also takes readonly, bind-propagation=, "
+      .help = "mount a volume, bind, tmpfs or image; also takes readonly, bind-propagation=, "
               "volume-nocopy, volume-label=, tmpfs-size= and others" },
     { .name = "tmpfs",
       .kind = OPTION_LIST,

@@ -23,6 +23,7 @@ static const struct spec_row parts[] = {
     { "volume-driver", OPTION_TEXT, "VolumeOptions.DriverConfig.Name" },
     { "volume-opt", OPTION_PAIR, "VolumeOptions.DriverConfig.Options" },
     { "volume-subpath", OPTION_TEXT, "VolumeOptions.Subpath" },
+    { "image-subpath", OPTION_TEXT, "ImageOptions.Subpath" },
     { "tmpfs-size", OPTION_BYTES, "TmpfsOptions.SizeBytes" },
     { "tmpfs-mode", OPTION_MODE, "TmpfsOptions.Mode" },
     { NULL, OPTION_TEXT, NULL },
@@ -43,6 +44,7 @@ static const char *problem_of(const json_t *mount)
     } types[] = {
         { "bind", "BindOptions", "bind- options are supported only for type=bind" },
         { "volume", "VolumeOptions", "volume- options are supported only for type=volume" },
+        { "image", "ImageOptions", "image- options are supported only for type=image" },
         { "tmpfs", "TmpfsOptions", "tmpfs- options are supported only for type=tmpfs" },
     };
     const char *type = text_of(mount, "Type");
@@ -56,7 +58,7 @@ static const char *problem_of(const json_t *mount)
             return types[i].mixed;
     }
     if (!known)
-        return "type must be bind, volume or tmpfs";
+        return "type must be bind, volume or tmpfs, or image for a standalone container";
     if (text_of(mount, "Target")[0] != '/')
         return "target must be an absolute path in the container: target=/PATH";
     if (strcmp(type, "bind") == 0 && text_of(mount, "Source")[0] != '/')

@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "base/time_text.h"
+#include "runtime/container/image_mount.h"
 #include "runtime/limits.h"
 
 void image_description_free(struct image_description *d)
@@ -145,13 +146,21 @@ int image_describe(struct image_store *store, struct image *image, struct image_
     return 0;
 }
 
+static bool uses(const struct container *c, const struct image_description *d)
+{
+    const struct str_map *mounted = image_mounts_of(c);
+
+    for (size_t i = 0; i < mounted->count; i++) {
+        if (strcmp(mounted->items[i].value, d->manifest.text) == 0)
+            return true;
+    }
+    return c->record.image_id != NULL && strcmp(c->record.image_id, d->id.text) == 0;
+}
+
 void image_count_users(const struct runtime *rt, struct image_description *d)
 {
     LIST_EACH(it, &rt->containers)
     {
-        const struct container *c = CONTAINER_OF(it, struct container, link);
-
-        d->info.container_count +=
-            c->record.image_id != NULL && strcmp(c->record.image_id, d->id.text) == 0;
+        d->info.container_count += uses(CONTAINER_OF(it, struct container, link), d);
     }
 }

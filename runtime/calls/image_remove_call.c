@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "runtime/calls/image_job.h"
+#include "runtime/container/image_mount.h"
 
 /* --- Remove */
 
@@ -21,9 +22,21 @@ struct remove_job {
     uint64_t removed_count;
 };
 
+static void note_manifest(struct remove_job *r, const char *manifest)
+{
+    if (manifest != NULL && digest_parse(slice_of_str(manifest), &r->used[r->used_count]) == 0)
+        r->used_count++;
+}
+
 static void note_used(struct runtime *rt, struct remove_job *r)
 {
-    r->used = calloc(rt->container_count + 1, sizeof(*r->used));
+    size_t count = rt->container_count;
+
+    LIST_EACH(it, &rt->containers)
+    {
+        count += image_mounts_of(CONTAINER_OF(it, struct container, link))->count;
+    }
+    r->used = calloc(count + 1, sizeof(*r->used));
     if (r->used == NULL) {
         r->image.job.err = fault_system(&r->image.job.fault, -ENOMEM, "images");
         return;
@@ -31,10 +44,11 @@ static void note_used(struct runtime *rt, struct remove_job *r)
     LIST_EACH(it, &rt->containers)
     {
         const struct container *c = CONTAINER_OF(it, struct container, link);
+        const struct str_map *mounted = image_mounts_of(c);
 
-        if (c->record.manifest != NULL &&
-            digest_parse(slice_of_str(c->record.manifest), &r->used[r->used_count]) == 0)
-            r->used_count++;
+        note_manifest(r, c->record.manifest);
+        for (size_t i = 0; i < mounted->count; i++)
+            note_manifest(r, mounted->items[i].value);
     }
 }
 

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "runtime/container/confinement.h"
+#include "runtime/container/image_mount.h"
 #include "runtime/container/launch.h"
 #include "runtime/container/rootfs.h"
 #include "runtime/container/sharing.h"
@@ -130,7 +131,8 @@ static int mount_subpath(const struct container *c, const struct container_mount
     if (volume_fd >= 0)
         close(volume_fd);
     if (rc < 0)
-        return fault_system(f, rc, "cannot access subpath %.300s of the volume", m->subpath);
+        return fault_system(f, rc, "cannot access subpath %.300s of the %s", m->subpath,
+                            enum_text(&container_mount_kind_names, (int)m->kind));
     *in_out = target;
     return 0;
 }
@@ -196,6 +198,11 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
                              "mount %.300s: recursively read-only mounts need crun 1.4 or runc 1.1",
                              m->target);
         rc = find_bind(m, path, &s->is_file, f);
+        break;
+    case CONTAINER_MOUNT_IMAGE:
+        rc = image_mount(c, i, path, f);
+        if (rc == 0 && text_of(m->subpath)[0] != '\0')
+            rc = mount_subpath(c, m, path, f);
         break;
     case CONTAINER_MOUNT_VOLUME:
         if (name[0] == '\0')

@@ -25,6 +25,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "runtime/container/confinement.h"
+#include "runtime/container/image_mount.h"
 #include "runtime/container/launch.h"
 #include "runtime/host/process.h"
 #include "runtime/spec/names.h"
@@ -222,6 +223,8 @@ int launch_create(struct container *c, struct fault *f)
 
     blob_use_begin(&c->rt->images.blobs, &use);
     rc = find_image(c, f);
+    if (rc == 0)
+        rc = image_mounts_resolve(c, f);
     if (rc == 0)
         rc = cgroup_check_cpusets(&c->record.spec.limits, f);
     if (rc == 0)
@@ -421,7 +424,7 @@ static void remove_traces(struct container *c)
     cgroup_remove(&c->rt->cgroup, c->cgroup_path); /* kills the processes in it */
     (void)umount2(rootfs.text, MNT_DETACH);        /* it may not be mounted */
     rc = tree_remove(c->run_dir.text);
-    if (rc == -EBUSY) { /* subpaths of volumes or shared memory are mounted in it */
+    if (rc == -EBUSY) { /* images, subpaths of volumes or shared memory are mounted in it */
         IGNORE(dir_each(c->run_dir.text, detach_entry, c));
         rc = tree_remove(c->run_dir.text);
     }

@@ -24,7 +24,8 @@ FIELDS_ENUM(container_phase, CONTAINER_PHASE_ENUM);
     X(S, 3, STR, LEN(DIGEST_TEXT_LEN, DIGEST_TEXT_LEN), manifest, "Manifest", REQUIRED)          \
     X(S, 4, MAP_STR, COUNT(2048), volumes, "Volumes", OPTIONAL) /* target -> anonymous volume */ \
     X(S, 5, TIME, ANY, created, "Created", OPTIONAL)                                             \
-    X(S, 10, STR, LEN(255), apparmor_profile, "AppArmorProfile", OPTIONAL) /* "" = none */
+    X(S, 10, STR, LEN(255), apparmor_profile, "AppArmorProfile", OPTIONAL) /* "" = none */       \
+    X(S, 57, MAP_STR, COUNT(1024), images, "Images", OPTIONAL)             /* target -> manifest */
 FIELDS_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
 
 #define CONTAINER_STATE_FIELDS(X, S)                                                         \

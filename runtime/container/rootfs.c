@@ -9,7 +9,13 @@
 
 #define LOWEST_LAYER 0ULL /* no layer of an image has this number */
 
-enum overlay_kind { WRITABLE, IMAGE_ONLY };
+enum overlay_kind { WRITABLE, IMAGE_ONLY, OTHER_IMAGE };
+
+struct stack {
+    enum overlay_kind kind;
+    const struct layer *layers; /* lowest first */
+    size_t layer_count;
+};
 
 /* Running containers may use the layer, so existing files are not changed. */
 static int make_file(const char *path)
@@ -38,41 +44,42 @@ int rootfs_make_lowest(const struct runtime *rt, struct fault *f)
 
 /* A ":" in a path would separate two lower directories, so layers are named by numbers and the state
  * directory by a descriptor. */
-static size_t write_options(const struct container *c, enum overlay_kind kind, int state_fd,
+static size_t write_options(const struct container *c, const struct stack *s, int state_fd,
                             int layers_fd, char *out, size_t cap)
 {
     const char *id = c->record.spec.id;
     size_t len = 0;
 
-    if (kind == WRITABLE)
+    if (s->kind == WRITABLE)
         len = (size_t)snprintf(out, cap,
                                "upperdir=/proc/self/fd/%d/containers/%s/upper,"
                                "workdir=/proc/self/fd/%d/containers/%s/work,",
                                state_fd, id, state_fd, id);
     len += (size_t)snprintf(out + len, cap - len, "lowerdir=");
-    for (size_t i = c->layer_count; i-- > 0 && len < cap;)
+    for (size_t i = s->layer_count; i-- > 0 && len < cap;)
         len += (size_t)snprintf(out + len, cap - len, "/proc/self/fd/%d/%llu/root:", layers_fd,
-                                (unsigned long long)c->layers[i].number);
+                                (unsigned long long)s->layers[i].number);
+    /* A read-only overlay needs two layers. Below another image is an empty directory. */
     if (len < cap)
-        len += (size_t)snprintf(out + len, cap - len, "/proc/self/fd/%d/%llu/root", layers_fd,
-                                LOWEST_LAYER);
+        len += (size_t)snprintf(out + len, cap - len, "/proc/self/fd/%d/%llu/root%s", layers_fd,
+                                LOWEST_LAYER, s->kind == OTHER_IMAGE ? "/proc" : "");
     return len;
 }
 
-static int mount_at(const struct container *c, enum overlay_kind kind, const char *target,
+static int mount_at(const struct container *c, const struct stack *s, const char *target,
                     int state_fd, int layers_fd, struct fault *f)
 {
     char options[4096]; /* the kernel takes no more */
 
-    if (write_options(c, kind, state_fd, layers_fd, options, sizeof(options)) >= sizeof(options))
+    if (write_options(c, s, state_fd, layers_fd, options, sizeof(options)) >= sizeof(options))
         return fault_set(f, ERR_TOO_LARGE,
                          "the image has more layers than one overlay mount can have");
     if (mount("overlay", target, "overlay", 0, options) < 0)
-        return fault_system(f, -errno, "cannot mount the image's %zu layers", c->layer_count);
+        return fault_system(f, -errno, "cannot mount the image's %zu layers", s->layer_count);
     return 0;
 }
 
-static int mount_overlay(const struct container *c, enum overlay_kind kind, const char *target,
+static int mount_overlay(const struct container *c, const struct stack *s, const char *target,
                          struct fault *f)
 {
     const char *state = c->rt->state_dir.text;
@@ -86,7 +93,7 @@ static int mount_overlay(const struct container *c, enum overlay_kind kind, cons
     if (layers_fd < 0)
         rc = fault_system(f, -errno, "%s/layers", state);
     else
-        rc = mount_at(c, kind, target, state_fd, layers_fd, f);
+        rc = mount_at(c, s, target, state_fd, layers_fd, f);
     if (layers_fd >= 0)
         close(layers_fd);
     if (state_fd >= 0)
@@ -96,10 +103,22 @@ static int mount_overlay(const struct container *c, enum overlay_kind kind, cons
 
 int rootfs_mount(const struct container *c, struct fault *f)
 {
-    return mount_overlay(c, WRITABLE, path_of("%s/rootfs", c->run_dir.text).text, f);
+    const struct stack s = { WRITABLE, c->layers, c->layer_count };
+
+    return mount_overlay(c, &s, path_of("%s/rootfs", c->run_dir.text).text, f);
 }
 
 int rootfs_mount_image(const struct container *c, const char *target, struct fault *f)
 {
-    return mount_overlay(c, IMAGE_ONLY, target, f);
+    const struct stack s = { IMAGE_ONLY, c->layers, c->layer_count };
+
+    return mount_overlay(c, &s, target, f);
+}
+
+int rootfs_mount_other(const struct container *c, const struct image *image, const char *target,
+                       struct fault *f)
+{
+    const struct stack s = { OTHER_IMAGE, image->layers, image->layer_count };
+
+    return mount_overlay(c, &s, target, f);
 }

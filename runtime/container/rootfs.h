@@ -18,4 +18,8 @@ NODISCARD int rootfs_mount(const struct container *c, struct fault *f);
 /* The image alone, read-only, at `target`. It must have a layer. */
 NODISCARD int rootfs_mount_image(const struct container *c, const char *target, struct fault *f);
 
+/* The same with another image, and without the shared lowest layer. */
+NODISCARD int rootfs_mount_other(const struct container *c, const struct image *image,
+                                 const char *target, struct fault *f);
+
 #endif /* RUNTIME_CONTAINER_ROOTFS_H */

@@ -208,6 +208,10 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
             return invalid(err, "Mounts[%zu].Subpath: \"%.150s\": must stay inside the volume", i,
                            m->subpath);
         return 0;
+    case CONTAINER_MOUNT_IMAGE:
+        if (source[0] == '\0')
+            return invalid(err, "Mounts[%zu].Source: must name an image", i);
+        return 0;
     case CONTAINER_MOUNT_TMPFS:
         if (source[0] != '\0')
             return invalid(err, "Mounts[%zu].Source: \"%.150s\": must be empty for a tmpfs", i,
@@ -219,7 +223,7 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
         }
         return 0;
     }
-    return invalid(err, "Mounts[%zu].Type: must be bind, volume or tmpfs", i);
+    return invalid(err, "Mounts[%zu].Type: must be bind, volume, tmpfs or image", i);
 }
 
 static int check_mounts(const struct container_spec *s, struct fault *err)

@@ -19,7 +19,8 @@
 #define CONTAINER_MOUNT_KIND_ENUM(X)       \
     X(CONTAINER_MOUNT_BIND, 1, "bind")     \
     X(CONTAINER_MOUNT_VOLUME, 2, "volume") \
-    X(CONTAINER_MOUNT_TMPFS, 3, "tmpfs")
+    X(CONTAINER_MOUNT_TMPFS, 3, "tmpfs")   \
+    X(CONTAINER_MOUNT_IMAGE, 4, "image")
 FIELDS_ENUM(container_mount_kind, CONTAINER_MOUNT_KIND_ENUM);
 
 #define CONTAINER_PROPAGATION_ENUM(X)    \
@@ -42,14 +43,14 @@ FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
 #define CONTAINER_MOUNT_FIELDS(X, S)                                                              \
     X(S, 1, ENUM, container_mount_kind, kind, "Type", REQUIRED)                                   \
     X(S, 2, STR, LEN(1, CONTAINER_PATH_LEN_MAX), target, "Target", REQUIRED)                      \
-    /* bind: absolute path on the host; volume: its name, "" = anonymous */                       \
+    /* bind: absolute path on the host; volume: its name, "" = anonymous; image: a reference */   \
     X(S, 3, STR, LEN(CONTAINER_PATH_LEN_MAX), source, "Source", OPTIONAL)                         \
     X(S, 4, BOOL, ANY, read_only, "ReadOnly", OPTIONAL)                                           \
     X(S, 5, ENUM, container_propagation, propagation, "Propagation", OPTIONAL) /* bind */         \
     X(S, 6, BOOL, ANY, non_recursive, "NonRecursive", OPTIONAL)                /* bind */         \
     X(S, 7, BOOL, ANY, create_mountpoint, "CreateMountpoint", OPTIONAL) /* bind: mkdir -p */      \
     X(S, 8, BOOL, ANY, no_copy, "NoCopy", OPTIONAL) /* volume: do not fill from the image */      \
-    X(S, 9, STR, LEN(CONTAINER_PATH_LEN_MAX), subpath, "Subpath", OPTIONAL) /* volume */          \
+    X(S, 9, STR, LEN(CONTAINER_PATH_LEN_MAX), subpath, "Subpath", OPTIONAL) /* volume, image */   \
     X(S, 10, MAP_STR, COUNT(128), labels, "Labels", OPTIONAL)          /* volume, when created */ \
     X(S, 11, MAP_STR, COUNT(128), driver_options, "Options", OPTIONAL) /* volume, when created */ \
     X(S, 12, U64, ANY, size_bytes, "SizeBytes", OPTIONAL)  /* tmpfs; 0 = half of memory */        \

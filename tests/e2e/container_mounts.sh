@@ -45,6 +45,24 @@ expect_error 'Read-only' docker run --name heir --network none -v /data/ --volum
 expect_output data
 inspected heir '.HostConfig.VolumesFrom == ["owner:ro"] and .HostConfig.Binds == [] and [.Mounts[].RW] == [false, false]'
 
+say "-- images"
+mkdir -p "$WORK/pages/en"
+echo hello >"$WORK/pages/en/index"
+tar -C "$WORK/pages" -c . | docker import - pages:1 >/dev/null
+pages=type=image,src=pages:1,dst=/m
+prints hello shoal 1 run --rm --network none --mount "$pages,image-subpath=en" web:1 cat /m/index
+expect_error 'Read-only' once --mount "$pages" web:1 mkdir /m/de
+expect_error 'subpath de of the image' shoal 1 run --rm --network none --mount "$pages,image-subpath=de" web:1 echo
+expect_error 'absent:1 is not on this node' once --mount type=image,src=absent:1,dst=/m web:1 echo
+expect_exit 0 docker create --name reader --network none --mount "$pages" web:1 busybox ls /m
+daemon_restart TERM
+expect_error 'being used' docker rmi pages:1
+expect_exit 0 docker tag web:1 pages:1
+expect_exit 0 docker image prune -f
+prints en docker start -a reader
+expect_exit 0 docker rm reader
+prints '' find "$WORK/1/run" -name 'image.*'
+
 say "-- drivers and their options"
 expect_error 'not found' docker volume create -d other odd
 expect_error 'not supported' once --mount dst=/m,src=odd,volume-driver=other web:1 echo

@@ -262,7 +262,7 @@ TEST(test_values_that_mean_the_default_are_not_refused)
         "{\"HostConfig\":{\"ReadonlyPaths\":{\"a\":[]}}}",
         "{\"HostConfig\":{\"MaskedPaths\":[]}}",
         "{\"hostconfig\":{\"OOMKILLDISABLE\":true}}",
-        "{\"HostConfig\":{\"Mounts\":[{},{\"ImageOptions\":{\"Subpath\":\"a\"}}]}}",
+        "{\"HostConfig\":{\"Mounts\":[{},{\"TmpfsOptions\":{\"Options\":[[\"a\"]]}}]}}",
         "{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"MacAddress\":\"c\"}}}}",
     };
     const struct members *m = members_find("POST", "containers/create");

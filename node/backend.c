@@ -10,6 +10,7 @@
 #include "node/manager/manager.h"
 #include "node/member/member_report.h"
 #include "node/peer/task_exec.h"
+#include "node/peer/task_files.h"
 #include "node/peer/task_logs.h"
 
 static void status(void *ctx, struct api_status *out)
@@ -164,6 +165,13 @@ static int exec_open(void *ctx, const struct api_exec *exec,
     return rc;
 }
 
+static int task_files(void *ctx, const struct task *task, const struct files_call *call)
+{
+    struct links *links = member_links(ctx);
+
+    return links == NULL ? ERR_UNAVAILABLE : task_files_call(links, task, call);
+}
+
 static void fetch_image(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner)
 {
@@ -200,6 +208,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .logs_ops = &task_logs_ops,
                                  .exec_open = exec_open,
                                  .exec_ops = &task_exec_ops,
+                                 .task_files = task_files,
                                  .fetch_image = fetch_image,
                                  .resolve_image = resolve_image };
 }

@@ -35,6 +35,7 @@
 
 struct admit;
 struct api;
+struct files_call;
 struct local;
 struct cluster_spec;
 struct node_report;
@@ -170,6 +171,10 @@ struct api_backend {
     int (*exec_open)(void *ctx, const struct api_exec *exec,
                      const struct stream_callbacks *callbacks, void **out);
     const struct api_process_ops *exec_ops;
+
+    /* Files of a task of another node (manager), as files_call_run(). On error no call comes, and the
+     * socket stays the caller's. NULL: there is no way. */
+    int (*task_files)(void *ctx, const struct task *task, const struct files_call *call);
 
     /* An image by reference, from peers or a registry, as tasks get theirs. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,

@@ -1,14 +1,17 @@
 /* node/api/container_files.c - Files of containers: docker cp, export and diff. */
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <sodium.h>
 
+#include "base/err.h"
 #include "base/time_text.h"
 #include "base/utf8.h"
 #include "node/api/download.h"
+#include "node/api/files_call.h"
 #include "node/api/list_json.h"
-#include "runtime/files.h"
+#include "node/api/target.h"
 
 /* Names of files can be in any encoding. */
 static json_t *name_json(const char *name)
@@ -67,14 +70,41 @@ static void add_path_header(struct request *r, const struct path_info *info)
     free(text);
 }
 
-/* The container and the path in it. NULL: answered. */
-static const struct container_info *find_path(struct request *r, const char **out)
+/* The container and the path in it. False: as target_find(). */
+static bool find_path(struct request *r, struct target *target, struct files_call *call)
 {
-    *out = request_query(r, "path");
-    if (*out != NULL && **out != '\0')
-        return request_container(r);
+    call->path = request_query(r, "path");
+    if (call->path != NULL && call->path[0] != '\0')
+        return target_find(r, target);
     reply_status(r, MHD_HTTP_BAD_REQUEST, "bad parameter: path cannot be empty");
-    return NULL;
+    return false;
+}
+
+/* The request is held for call->done. */
+static void begin(struct request *r, const struct target *target, struct files_call *call)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    const struct task *t = target->task;
+    int rc;
+
+    call->loop = r->api->cfg.loop;
+    call->owner = r;
+    if (target->local != NULL) {
+        files_call_run(r->api->cfg.runtime, target->local->spec->id, call);
+        return;
+    }
+    if (id_is_none(&t->node_id)) {
+        rc = fault_set(&r->err, ERR_CONFLICT, "task %s has no node yet", t->id.text);
+    } else {
+        rc = b->task_files == NULL ? ERR_UNSUPPORTED : b->task_files(b->ctx, t, call);
+        if (rc == 0)
+            return;
+        (void)fault_system(&r->err, rc, "cannot access task %s on node %s", t->id.text,
+                           t->node_id.text);
+    }
+    if (call->socket >= 0)
+        (void)close(call->socket); /* unused */
+    call->done(r, rc, r->err.text);
 }
 
 static void on_done(void *owner, int err, const char *message)
@@ -92,13 +122,15 @@ static void on_path(void *owner, const struct path_info *info)
 
 void handle_container_path(struct request *r)
 {
-    const char *path;
-    const struct container_info *info = find_path(r, &path);
+    struct files_call call = {
+        .kind = FILES_STAT, .socket = -1, .on_found = on_path, .done = on_done
+    };
+    struct target target;
 
-    if (info == NULL)
+    if (!find_path(r, &target, &call))
         return;
     request_hold(r);
-    runtime_files_read(r->api->cfg.runtime, info->spec->id, path, -1, on_path, on_done, r);
+    begin(r, &target, &call);
 }
 
 static void on_source(void *owner, const struct path_info *info)
@@ -109,39 +141,39 @@ static void on_source(void *owner, const struct path_info *info)
 
 void handle_container_copy_out(struct request *r)
 {
-    const char *path;
-    const struct container_info *info = find_path(r, &path);
-    int fd = info != NULL ? download_open(r) : -1;
+    struct files_call call = { .kind = FILES_READ, .on_found = on_source, .done = download_done };
+    struct target target;
 
-    if (fd >= 0)
-        runtime_files_read(r->api->cfg.runtime, info->spec->id, path, fd, on_source, download_done,
-                           r);
+    call.socket = find_path(r, &target, &call) ? download_open(r) : -1;
+    if (call.socket >= 0)
+        begin(r, &target, &call);
 }
 
 void handle_container_copy_in(struct request *r)
 {
-    const char *path;
-    const struct container_info *info = find_path(r, &path);
-    int fd = info != NULL ? upload_open(r) : -1;
-    unsigned flags = 0;
+    struct files_call call = { .kind = FILES_WRITE, .done = on_done };
+    struct target target;
 
-    if (fd < 0)
+    r->is_fresh = true; /* the body is arriving, and cannot wait for a read barrier */
+    call.socket = find_path(r, &target, &call) ? upload_open(r) : -1;
+    if (call.socket < 0)
         return;
     if (request_flag(r, "noOverwriteDirNonDir"))
-        flags |= FILES_KEEP_KINDS;
+        call.flags |= FILES_KEEP_KINDS;
     if (request_flag(r, "copyUIDGID"))
-        flags |= FILES_OWNED_BY_USER;
+        call.flags |= FILES_OWNED_BY_USER;
     request_hold(r);
-    runtime_files_write(r->api->cfg.runtime, info->spec->id, path, fd, flags, on_done, r);
+    begin(r, &target, &call);
 }
 
 void handle_container_export(struct request *r)
 {
-    const struct container_info *info = request_container(r);
-    int fd = info != NULL ? download_open(r) : -1;
+    struct files_call call = { .kind = FILES_EXPORT, .done = download_done };
+    struct target target;
 
-    if (fd >= 0)
-        runtime_files_export(r->api->cfg.runtime, info->spec->id, fd, download_done, r);
+    call.socket = target_find(r, &target) ? download_open(r) : -1;
+    if (call.socket >= 0)
+        begin(r, &target, &call);
 }
 
 struct changes {
@@ -164,12 +196,15 @@ static void on_compared(void *owner, int err, const char *message)
 
 void handle_container_changes(struct request *r)
 {
-    const struct container_info *info = request_container(r);
-    struct changes *c = info != NULL ? request_state(r, sizeof(*c)) : NULL;
+    struct files_call call = {
+        .kind = FILES_CHANGES, .socket = -1, .on_change = add_change, .done = on_compared
+    };
+    struct target target;
+    struct changes *c = target_find(r, &target) ? request_state(r, sizeof(*c)) : NULL;
 
     if (c == NULL)
         return;
     c->list = json_array();
     request_hold(r);
-    runtime_files_changes(r->api->cfg.runtime, info->spec->id, add_change, on_compared, r);
+    begin(r, &target, &call);
 }

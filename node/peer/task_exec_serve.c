@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "node/peer/exec_wire.h"
 #include "node/peer/task_exec.h"
+#include "node/peer/task_files.h"
 #include "node/peer/task_stream.h"
 
 #define IN_MAX   (LINK_STREAM_WINDOW + EXEC_FRAME_LEN_MAX + EXEC_FRAME_HEADER_LEN)
@@ -296,7 +297,7 @@ static int on_stream(void *ctx, const struct link_peer *from, enum link_channel 
     if (server->count >= TASK_EXEC_SERVED_MAX)
         return ERR_FULL;
     if (fields_decode(&exec_request_type, header, &r, NULL) < 0)
-        return ERR_MALFORMED;
+        return task_files_accept(server, from, header, stream);
     log_info("exec", "task %s: manager %s runs %s", r.task_id.text, from->node.text,
              r.argv.count > 0 ? r.argv.items[0] : "nothing");
     rc = accept_request(server, &r, stream);

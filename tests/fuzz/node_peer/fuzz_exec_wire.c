@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "node/peer/exec_wire.h"
+#include "node/peer/files_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
@@ -14,6 +15,8 @@ static void check_message(const struct fields *type, struct slice bytes)
         struct exec_request request;
         struct exec_window window;
         struct exec_result result;
+        struct files_request files;
+        struct files_note note;
     } first, second;
     struct buf again;
 
@@ -34,6 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct buf again;
 
     check_message(&exec_request_type, slice_of(data, len));
+    check_message(&files_request_type, slice_of(data, len));
     buf_init(&again, 1 * MIB);
     while (at < len && len <= 512 * KIB) {
         struct exec_frame f;
@@ -47,6 +51,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         CHECK(again.len == (size_t)taken && memcmp(again.ptr, data + at, again.len) == 0);
         if (f.kind == EXEC_WINDOW)
             check_message(&exec_window_type, f.bytes);
+        if (f.kind == FILES_NOTE_FRAME)
+            check_message(&files_note_type, f.bytes);
         if (f.kind == EXEC_RESULT)
             check_message(&exec_result_type, f.bytes);
         at += (size_t)taken;

@@ -1,0 +1,4 @@
+#include "node/peer/files_wire.h"
+
+FIELDS_DEFINE(files_request, FILES_REQUEST_FIELDS);
+FIELDS_DEFINE(files_note, FILES_NOTE_FIELDS);

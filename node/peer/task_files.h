@@ -1,0 +1,18 @@
+/* node/peer/task_files.h - Files of tasks on any node: cp, diff and export. Wire format: files_wire.h.
+ *
+ * These calls share the channel, the permission and the limit of commands in tasks (task_exec.h). */
+#ifndef NODE_PEER_TASK_FILES_H
+#define NODE_PEER_TASK_FILES_H
+
+#include "node/api/files_call.h"
+#include "node/peer/task_exec.h"
+
+/* The client's end: api_backend.task_files.  Errors of link_stream_open() and socket(2) */
+NODISCARD int task_files_call(struct links *links, const struct task *task,
+                              const struct files_call *call);
+
+/* The serving end: accepts the stream of a manager.  ERR_MALFORMED: `header` is no request for files */
+NODISCARD int task_files_accept(struct task_exec_server *server, const struct link_peer *from,
+                                struct slice header, struct link_stream *stream);
+
+#endif /* NODE_PEER_TASK_FILES_H */

@@ -224,7 +224,7 @@ shoal_library(node_api DIR node/api
        runtime_spec runtime_image runtime_build node_backup node_local node_remote
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
-       node_backup node_remote node_ui
+       node_backup node_remote node_ui runtime_copy runtime_host
   LIBS PkgConfig::CURL)
 shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)

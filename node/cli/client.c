@@ -166,6 +166,21 @@ int client_get(struct client *c, const char *path, long timeout_s, struct buf *o
     return rc < 0 ? rc : (int)status;
 }
 
+int client_head(struct client *c, const char *path, const char *name, const char **out)
+{
+    struct curl_header *header;
+    long status = 0;
+    int rc;
+
+    prepare(c, "HEAD", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_NOBODY, 1L);
+    rc = perform(c, &status);
+    *out = curl_easy_header(c->curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
+               ? header->value
+               : "";
+    return rc < 0 ? rc : (int)status;
+}
+
 int client_try(struct client *c, const char *method, const char *path, const json_t *body,
                json_t **out, char *why, size_t why_len)
 {
@@ -265,7 +280,7 @@ static size_t on_progress(char *bytes, size_t size, size_t count, void *ctx)
     return taken;
 }
 
-int client_upload(struct client *c, const char *path, int fd, const char *type)
+static int upload(struct client *c, const char *method, const char *path, int fd, const char *type)
 {
     struct curl_slist *headers = curl_slist_append(NULL, type);
     struct buf answer;
@@ -277,7 +292,7 @@ int client_upload(struct client *c, const char *path, int fd, const char *type)
     headers = curl_slist_append(headers, "Transfer-Encoding: chunked");
     headers = curl_slist_append(headers, "Expect:");
     buf_init(&answer, ANSWER_LEN_MAX);
-    prepare(c, "POST", path);
+    prepare(c, method, path);
     (void)curl_easy_setopt(c->curl, CURLOPT_POST, 1L);
     (void)curl_easy_setopt(c->curl, CURLOPT_READFUNCTION, on_read);
     (void)curl_easy_setopt(c->curl, CURLOPT_READDATA, &fd);
@@ -294,6 +309,16 @@ int client_upload(struct client *c, const char *path, int fd, const char *type)
     buf_deinit(&answer);
     curl_slist_free_all(headers);
     return rc < 0 ? rc : (int)status;
+}
+
+int client_upload(struct client *c, const char *path, int fd, const char *type)
+{
+    return upload(c, "POST", path, fd, type);
+}
+
+int client_put(struct client *c, const char *path, int fd, const char *type)
+{
+    return upload(c, "PUT", path, fd, type);
 }
 
 /* --- Streams */

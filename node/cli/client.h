@@ -32,6 +32,13 @@ NODISCARD int client_get(struct client *c, const char *path, long timeout_s, str
 /* Sends a file as the body, and prints "stream" and "error" lines of the answer as they come. */
 NODISCARD int client_upload(struct client *c, const char *path, int fd, const char *type);
 
+/* The same with PUT instead of POST. */
+NODISCARD int client_put(struct client *c, const char *path, int fd, const char *type);
+
+/* A header of the answer to HEAD, borrowed until the next request; "" if it is absent. Prints only errors of the
+ * connection. */
+NODISCARD int client_head(struct client *c, const char *path, const char *name, const char **out);
+
 /* Passes the answer on as it arrives; on_data returns false to stop. */
 NODISCARD int client_stream(struct client *c, const char *path,
                             bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len),

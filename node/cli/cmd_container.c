@@ -1,11 +1,18 @@
 /* Containers of this node, whether a service's or on their own. */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "node/cli/command.h"
+#include "node/cli/container_copy.h"
 #include "node/cli/container_options.h"
+#include "node/cli/container_tar.h"
 #include "node/cli/logs.h"
+#include "node/cli/printable.h"
 #include "node/cli/spec_list.h"
 #include "node/cli/spec_value.h"
 #include "runtime/runtime.h"
@@ -66,6 +73,70 @@ static int run_offline(struct invocation *in)
 static int run_logs(struct invocation *in)
 {
     return args_flag(&in->args, "offline") ? run_offline(in) : logs_run(in, "/containers");
+}
+
+/* --- Files */
+
+static int run_diff(struct invocation *in)
+{
+    char *name = client_escape(in->client, in->args.positional[0]);
+    json_t *changes = get_json(in, "/containers/%s/changes", name == NULL ? "" : name);
+
+    free(name);
+    if (changes == NULL)
+        return EXIT_ERROR;
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const json_t *change = json_array_get(changes, i);
+
+        (void)printf("%c ", "CAD?"[MIN((size_t)number_at(change, "Kind"), (size_t)3)]);
+        printable_put(text_at(change, "Path"), stdout);
+        (void)putchar('\n');
+    }
+    json_decref(changes);
+    return EXIT_OK;
+}
+
+static const struct option_def export_options[] = {
+    { .name = "output",
+      .letter = 'o',
+      .placeholder = "FILE",
+      .help = "write to a file instead of the standard output" },
+    OPTIONS_END,
+};
+
+/* The file appears only when it is complete. */
+static int export_to(struct invocation *in, const char *url, const char *file)
+{
+    char temporary[PATH_MAX_LEN];
+    struct stat st;
+    int fd, result;
+
+    if (lstat(file, &st) == 0 && !S_ISREG(st.st_mode)) {
+        (void)fprintf(stderr, "shoal: --output %s: must be a regular file\n", file);
+        return EXIT_ERROR;
+    }
+    (void)snprintf(temporary, sizeof(temporary), "%s.XXXXXX", file);
+    fd = mkostemp(temporary, O_CLOEXEC);
+    result = fd < 0 ? EXIT_ERROR : container_tar_save(in->client, url, fd);
+    if (fd < 0 || close(fd) < 0 || (result == EXIT_OK && rename(temporary, file) < 0)) {
+        (void)fprintf(stderr, "shoal: %s: %s\n", file, strerror(errno));
+        result = EXIT_ERROR;
+    }
+    if (fd >= 0 && result != EXIT_OK)
+        (void)unlink(temporary);
+    return result;
+}
+
+static int run_export(struct invocation *in)
+{
+    const char *file = args_text(&in->args, "output", NULL);
+    char *name = client_escape(in->client, in->args.positional[0]);
+    char url[PATH_MAX_LEN];
+
+    (void)snprintf(url, sizeof(url), "/containers/%s/export", name == NULL ? "" : name);
+    free(name);
+    return file != NULL ? export_to(in, url, file)
+                        : container_tar_save(in->client, url, STDOUT_FILENO);
 }
 
 /* --- The others */
@@ -313,6 +384,26 @@ const struct command container_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_logs },
+    { .name = "container cp",
+      .usage = "[CONTAINER:]SOURCE [CONTAINER:]DESTINATION",
+      .help = "copy files to or from a container or task; - is a tar archive",
+      .options = container_copy_options,
+      .min_args = 2,
+      .max_args = 2,
+      .run = run_container_copy },
+    { .name = "container diff",
+      .usage = "CONTAINER",
+      .help = "list the files that a container has added, changed or deleted",
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_diff },
+    { .name = "container export",
+      .usage = "CONTAINER",
+      .help = "write the root file system of a container as a tar archive",
+      .options = export_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_export },
     { .name = "container stats",
       .usage = "[CONTAINER..]",
       .help = "show CPU, memory and network use of containers",

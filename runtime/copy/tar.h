@@ -16,6 +16,7 @@ NODISCARD int tar_send(int fd, const char *top, struct channel *to, struct fault
 struct tar_target {
     int root_fd;     /* all names are resolved as if this were "/" */
     const char *dir; /* where the entries go */
+    const char *top; /* replaces the first part of each name; NULL: they stay */
     bool keep_kinds; /* no directory replaces a file, and no file a directory */
     bool has_owner;  /* that replaces those of the entries */
     uid_t uid;

@@ -55,12 +55,20 @@ static int input_fault(struct receiver *r)
                      text == NULL ? "truncated" : text);
 }
 
+static bool rename_top(const char *top, char path[NORMAL_PATH_MAX])
+{
+    struct path rest = path_of("%s", strchrnul(path, '/'));
+
+    return snprintf(path, NORMAL_PATH_MAX, "%s%s", top, rest.text) < NORMAL_PATH_MAX;
+}
+
 static int find_place(struct receiver *r, const char *name, struct place *out)
 {
     char path[NORMAL_PATH_MAX];
     const char *slash, *base;
 
     if (!path_normalize(name, PATH_RESOLVE_PARENTS, path) ||
+        (r->target->top != NULL && !rename_top(r->target->top, path)) ||
         strlen(r->target->dir) + strlen(path) >= NORMAL_PATH_MAX)
         return fault_set(r->f, ERR_MALFORMED,
                          "entry %.200s: must stay inside the directory and not be too long", name);

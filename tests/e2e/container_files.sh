@@ -98,6 +98,31 @@ prints $'C /bin\nD /bin/seq\nC /etc\nC /etc/passwd\nA /new\nA /new/a' docker dif
 docker export changed | docker import - again:1 >/dev/null
 prints a once again:1 sh -c '[ ! -e /bin/seq ] && [ ! -e /run/tree ] && cat /new/a'
 
+say "-- the same with shoal"
+own() { shoal 1 container "$@"; }
+prints "$(docker diff changed)" own diff changed
+expect_exit 0 own export -o changed.tar changed
+expect_error 'No such container' own export -o changed.tar typo
+prints a tar -xOf changed.tar new/a
+expect_exit 0 own cp tree up:/renamed
+expect_exit 0 own cp -a up:/renamed returned
+prints "$(described tree)" described returned
+expect_exit 0 own cp up:/renamed/twin returned/sub
+prints 0:0 stat -c %u:%g returned/sub/twin
+expect_exit 0 own cp tree/sub/. up:/absolute
+expect_exit 0 own cp up:/absolute/. merged
+prints $'absolute-one\nempty\nfile\ngröße\nrelative-one' ls merged
+expect_exit 0 own cp -L up:/renamed/link merged
+expect_exit 0 cmp merged/link tree/twin
+own cp up:/run/one - | own cp - changed:/new
+prints one contents changed:/new/one
+expect_error 'cannot copy a directory to a file' own cp up:/renamed one
+expect_error 'no such directory' own cp one up:/none/
+expect_error 'Could not find the file /none' own cp up:/none .
+expect_error 'No such container' own cp one typo:/tmp/
+expect_error 'read-only' own cp tree up:/frozen
+expect_exit 2 own cp one two
+
 say "-- a client that does not read delays neither a stop nor a removal, and gets an error"
 docker exec up busybox truncate -s 1G /large
 { docker export up 2>/dev/null || : >failed; } | { head -c 1 >begun && within 100 test -e removed && cat >/dev/null; } &

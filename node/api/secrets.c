@@ -7,6 +7,7 @@
 #include "node/agent/template.h"
 #include "node/api/api_impl.h"
 #include "node/api/list_json.h"
+#include "node/api/object_stream.h"
 
 static const struct str_map *labels_of(unsigned kind, const struct object *o)
 {
@@ -18,24 +19,22 @@ static void list(struct request *r, unsigned kind)
     static const char *const known[] = { "id", "label", "name", "names", NULL };
     struct filters f;
     struct store_iter it;
-    json_t *all;
+    json_t *ids;
 
     if (!request_filters(r, &f, known))
         return;
-    all = json_array();
+    ids = json_array();
     for (const struct object *o = store_first(request_store(r), kind, &it); o != NULL;
          o = store_next(&it)) {
         const char *name = object_name(kind, o);
-        json_t *json = NULL;
 
         if (!filters_prefix(&f, "id", o->id.text) || !filters_prefix(&f, "name", name) ||
             !filters_exact(&f, "names", name) || !filters_labels(&f, "label", labels_of(kind, o)))
             continue;
-        IGNORE(fields_to_json(object_kind_type(kind), o, FIELDS_JSON_PLAIN, &json));
-        list_json_add(&all, json); /* NULL: no memory */
+        list_json_add(&ids, json_string(o->id.text));
     }
     filters_deinit(&f);
-    reply_json(r, MHD_HTTP_OK, all);
+    object_stream_reply(r, kind, ids);
 }
 
 static void inspect(struct request *r, unsigned kind)

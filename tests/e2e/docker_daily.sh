@@ -300,6 +300,14 @@ dropped_members() { # taken without effect before
     expect_error 'ip-range|IPRange' docker network create -d overlay --subnet 10.77.0.0/16 --ip-range 10.77.5.0/24 n
     expect_error 'AuxiliaryAddresses|aux' docker network create -d overlay --subnet 10.77.0.0/16 --aux-address a=10.77.0.9 n
 }
+large_configs() { # encoded as the client reads: those that are removed meanwhile are missing
+    local name
+    head -c 1000000 /dev/urandom >"$WORK/large"
+    for name in large{1..6}; do expect_exit 0 docker config create "$name" "$WORK/large"; done
+    list() { curl -s --unix-socket "$WORK/1/run/shoal.sock" http://shoal/configs; }
+    list | jq -r '.[5].Spec.Data' | base64 -d | cmp - "$WORK/large"
+    list | { dd bs=1 count=1 && docker config rm large{1..6} >&2 && cat; } | jq -e 'length < 6'
+}
 long_names() { # one character less than Docker allows; nodes of the first version could not read more
     expect_error 'use 1 to 63' docker config create "$(printf 'n%.0s' $(seq 64))" "$WORK/word"
 }
@@ -345,6 +353,7 @@ row "docker info: the default address pool" pool_of_addresses
 row "a service's SELinux context is not dropped" privileges
 row "docker login asks the registry" login_asks_the_registry
 row "docker network create: what has no effect is refused" dropped_members
+row "docker config ls does not encode all configs at once" large_configs
 row "a name that is too long is refused with the limit" long_names
 
 [ ${#FAILED[@]} = 0 ] || fail "${#FAILED[@]} of them"

@@ -46,8 +46,13 @@ int check_spec_version(struct admit *a, const struct version *stored, uint64_t s
 
 int check_name(struct admit *a, const char *what, const char *name)
 {
+    return check_name_up_to(a, what, name, OBJECT_NAME_LEN_MAX);
+}
+
+int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max)
+{
     size_t len = name == NULL ? 0 : strlen(name);
-    bool good = len > 0 && len <= OBJECT_NAME_LEN_MAX && isalnum((unsigned char)name[0]) &&
+    bool good = len > 0 && len <= len_max && isalnum((unsigned char)name[0]) &&
                 isalnum((unsigned char)name[len - 1]);
 
     for (size_t i = 0; good && i < len; i++)
@@ -55,8 +60,8 @@ int check_name(struct admit *a, const char *what, const char *name)
     if (good)
         return 0;
     return refuse(a, ERR_INVALID,
-                  "invalid %s name '%.80s': use 1 to %d letters, digits, '-', '_' and '.'", what,
-                  name == NULL ? "" : name, OBJECT_NAME_LEN_MAX);
+                  "invalid %s name '%.80s': use 1 to %zu letters, digits, '-', '_' and '.'", what,
+                  name == NULL ? "" : name, len_max);
 }
 
 int check_free_name(struct admit *a, unsigned kind, const char *name)

@@ -72,10 +72,12 @@ static const struct data_object *find_data(const struct admit *a, unsigned kind,
 
 /* --- Create */
 
+#define DATA_NAME_LEN_MAX 64 /* as in node/object/secret.h, and in Docker */
+
 static int check_data(struct admit *a, const struct data_kind *k, const struct data_spec *spec)
 {
     const char *what = object_kind_text(k->kind);
-    int rc = check_name(a, what, spec->name);
+    int rc = check_name_up_to(a, what, spec->name, DATA_NAME_LEN_MAX);
 
     if (rc == 0)
         rc = check_free_name(a, k->kind, spec->name);

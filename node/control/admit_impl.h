@@ -20,6 +20,7 @@ NODISCARD int check_spec_version(struct admit *a, const struct version *stored, 
 NODISCARD int check_name(struct admit *a, const char *what, const char *name);
 
 /* No other object of that kind has the name. */
+NODISCARD int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max);
 NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
 
 #endif /* NODE_CONTROL_ADMIT_IMPL_H */

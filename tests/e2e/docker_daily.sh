@@ -308,8 +308,16 @@ large_configs() { # encoded as the client reads: those that are removed meanwhil
     list | jq -r '.[5].Spec.Data' | base64 -d | cmp - "$WORK/large"
     list | { dd bs=1 count=1 && docker config rm large{1..6} >&2 && cat; } | jq -e 'length < 6'
 }
-long_names() { # one character less than Docker allows; nodes of the first version could not read more
-    expect_error 'use 1 to 63' docker config create "$(printf 'n%.0s' $(seq 64))" "$WORK/word"
+long_names() {
+    local name kind
+    name=$(printf 'n%.0s' $(seq 64))
+    for kind in config secret; do
+        expect_exit 0 docker "$kind" create "$name" "$WORK/word"
+        expect_error 'Name.*64' docker "$kind" create "${name}n" "$WORK/word"
+    done
+    expect_exit 0 timeout 60 docker service create --name long --mode replicated-job --config "$name" --secret "$name" \
+        web:1 cat "/$name" "/run/secrets/$name"
+    expect_exit 0 docker service rm long
 }
 
 row "docker run: a program that is missing ends with 127" missing_program
@@ -354,7 +362,7 @@ row "a service's SELinux context is not dropped" privileges
 row "docker login asks the registry" login_asks_the_registry
 row "docker network create: what has no effect is refused" dropped_members
 row "docker config ls does not encode all configs at once" large_configs
-row "a name that is too long is refused with the limit" long_names
+row "names of secrets and configs have up to 64 characters" long_names
 
 [ ${#FAILED[@]} = 0 ] || fail "${#FAILED[@]} of them"
 say "as everybody knows it"

@@ -21,7 +21,8 @@ NODISCARD int nft_load(const char *text, struct fault *why);
 /* Whether nft is older than 1.0.6, as in Ubuntu 22.04, and needs simpler rules. The first call runs it. */
 bool nft_is_old(void);
 
-/* Carries out a batch that has ended: all of it or nothing.
+/* Carries out a batch that has ended: all of it or nothing. If it deletes anything, the call also waits
+ * for an RCU grace period, 10 ms or more.
  *   -ENOENT (a name in it is not there), -EOPNOTSUPP (an expression that the kernel lacks), errors
  *   of the kernel and of socket(2) */
 NODISCARD int nft_send(const struct nft_batch *b);

@@ -24,7 +24,7 @@ struct uplink {
     uint32_t bridge;
     size_t port_count; /* of the bridge, when the program started */
     struct list published;
-    bool is_stale;    /* the maps of ports could not be written: try again at the next change */
+    bool is_stale;    /* the maps of ports are out of date: the next change rewrites them */
     bool is_settled;  /* the maps have no ports of an earlier run that are to be kept */
     struct buf rules; /* the text of the table that is loaded */
     struct firewalls firewalls;

@@ -32,7 +32,7 @@ static int send_batch(struct nft_batch *b)
     return rc;
 }
 
-/* Writes all of both maps in one transaction: always right, and ports seldom change. */
+/* Writes all of both maps in one transaction. */
 int uplink_load_ports(struct uplink *u, struct fault *why)
 {
     struct nft_batch b;
@@ -49,12 +49,13 @@ int uplink_load_ports(struct uplink *u, struct fault *why)
     return rc < 0 ? fault_system(why, rc, "rules of published ports") : 0;
 }
 
-/* Until all sandboxes are set again after a restart, ports of the others must stay open. */
+/* Only adds if it can: deleting is slow (nft_send), and until all sandboxes are set again after a restart,
+ * ports of the others must stay open. */
 static int open_ports(struct uplink *u, const struct published *p, struct fault *why)
 {
     struct nft_batch b;
 
-    if (u->is_settled || u->is_stale)
+    if (u->is_stale)
         return uplink_load_ports(u, why);
     nft_batch_begin(&b, EGRESS_TABLE, BATCH_MAX);
     add_ports(u, p, IP4_LEN, &b);
@@ -183,6 +184,7 @@ int uplink_publish(struct uplink *u, const struct id *sandbox_id,
         return rc;
     }
     if (old != NULL) {
+        u->is_stale |= u->is_settled; /* the maps have its previous ports */
         list_remove(&old->link);
         free(old);
     }

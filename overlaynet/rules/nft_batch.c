@@ -174,10 +174,9 @@ void nft_table_declare(struct nft_batch *b)
     name_table(b, NFT_MSG_NEWTABLE, NLM_F_CREATE, b->table);
 }
 
-void nft_table_replace(struct nft_batch *b)
+void nft_table_add(struct nft_batch *b)
 {
-    nft_table_remove(b, b->table);
-    nft_table_declare(b);
+    name_table(b, NFT_MSG_NEWTABLE, NLM_F_CREATE | NLM_F_EXCL, b->table);
 }
 
 void nft_set_add(struct nft_batch *b, const struct nft_set *set)

@@ -6,7 +6,7 @@
  * table, named at the beginning; the first error is returned by nft_batch_end().
  *
  *     nft_batch_begin(&b, "shoal_services", limit)
- *     nft_table_replace, nft_set_add, nft_element_add .., nft_chain_add
+ *     nft_table_add, nft_set_add, nft_element_add .., nft_chain_add
  *     nft_rule_begin, expressions from left to right, nft_rule_end
  *     nft_batch_end(&b), nft_send(&b, ..), nft_batch_deinit(&b)
  *
@@ -40,7 +40,7 @@ NODISCARD int nft_batch_end(struct nft_batch *b); /* ERR_TOO_LARGE, -ENOMEM */
 void nft_batch_deinit(struct nft_batch *b);
 
 void nft_table_declare(struct nft_batch *b); /* unless it exists */
-void nft_table_replace(struct nft_batch *b); /* an empty one, whatever was there */
+void nft_table_add(struct nft_batch *b);     /* it must not exist */
 /* No table of that name, whether there was one or not. */
 void nft_table_remove(struct nft_batch *b, const char *table);
 

@@ -274,7 +274,7 @@ static void refuse(const struct family *f, struct nft_batch *b)
 
 void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, struct nft_batch *b)
 {
-    nft_table_replace(b);
+    nft_table_add(b);
     for (size_t i = 0; i < ARRAY_LEN(families); i++) {
         add_sets(&families[i], b);
         add_elements(p, &families[i], b);

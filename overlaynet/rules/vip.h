@@ -51,7 +51,7 @@ struct vip_ports {
     uint16_t udp, tcp;
 };
 
-/* Writes the whole table, which replaces the one before: resolver and virtual IPs. */
+/* Writes the whole table, which must not exist: resolver and virtual IPs. */
 void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, struct nft_batch *b);
 /* Writes new contents of the maps. The table in force has the same `slots`. */
 void vip_write_contents(const struct vip_plan *p, struct nft_batch *b);

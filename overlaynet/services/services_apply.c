@@ -12,6 +12,7 @@
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/kernel/nft.h"
+#include "overlaynet/kernel/nft_list.h"
 
 /* Replies to a connection through a gateway leave by another interface than the route to the client,
  * and what arrives seems to come in at the wrong one. */
@@ -74,11 +75,13 @@ static int send_rules(const struct services_apply_sandbox *a)
     int rc;
 
     nft_batch_begin(&batch, VIP_TABLE, SERVICES_RULES_MAX);
+    if (a->is_whole && nft_has_table(VIP_TABLE)) /* deleting is slow: nft_send() */
+        nft_table_remove(&batch, VIP_TABLE);
     if (a->is_whole)
         vip_write_table(a->plan, &ports, &batch);
     else
         vip_write_contents(a->plan, &batch);
-    if (a->is_whole && a->clears_text)
+    if (a->is_whole && a->clears_text && nft_has_table(SERVICES_MARKS_TABLE))
         nft_table_remove(&batch, SERVICES_MARKS_TABLE);
     rc = nft_batch_end(&batch);
     if (rc == 0)

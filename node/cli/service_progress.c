@@ -101,22 +101,73 @@ static size_t terminal_columns(void)
     return size.ws_col > 0 ? size.ws_col : 80;
 }
 
+#define ONLY_OUTDATED "%2C%22_up-to-date%22%3A%7B%22false%22%3Atrue%7D"
+
+static json_t *fetch_tasks(struct invocation *in, const char *id, const char *filter)
+{
+    return get_json(in, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%s%%7D",
+                    id, filter);
+}
+
+static bool takes_tasks(const json_t *nodes, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *n = json_array_get(nodes, i);
+
+        if (is(n, "ID", id))
+            return is(n, "Status.State", "ready") && is(n, "Spec.Availability", "active") &&
+
+                   !json_is_true(at(n, "Description.Problems.DiskFull"));
+    }
+    return false;
+}
+
+/* Those that an update will replace. That of a global service skips nodes that take no tasks. */
+static json_t *fetch_outdated(struct invocation *in, const json_t *service)
+{
+    json_t *tasks = fetch_tasks(in, text_at(service, "ID"), ONLY_OUTDATED), *nodes;
+
+    if (at(service, "Spec.Mode.Global") == NULL || json_array_size(tasks) == 0)
+        return tasks;
+    nodes = get_json(in, "/nodes");
+    if (nodes == NULL) {
+        json_decref(tasks);
+        return NULL;
+    }
+    for (size_t i = json_array_size(tasks); i-- > 0;) {
+        if (!takes_tasks(nodes, text_at(json_array_get(tasks, i), "NodeID")))
+            (void)json_array_remove(tasks, i); /* it is there */
+    }
+    json_decref(nodes);
+    return tasks;
+}
+
+/* Until the leader has begun an update, the previous tasks must not count as its result. */
+static void discount(const json_t *service, const json_t *outdated, struct service_progress *p)
+{
+    size_t running = service_progress_of(service, outdated).done;
+
+    p->done -= MIN(p->done, running);
+    p->is_over = p->is_over && running == 0;
+}
+
 /* False: the error was printed. */
 static bool fetch_progress(struct invocation *in, const char *id, struct service_progress *out)
 {
-    json_t *service = get_json(in, "/services/%s", id), *tasks;
-    bool fetched, only_current;
+    json_t *service = get_json(in, "/services/%s", id), *outdated, *tasks;
+    bool fetched;
 
     if (service == NULL)
         return false;
-    /* Until the leader has begun an update, the previous tasks must not count as its result. */
-    only_current =
-        at(service, "Spec.Mode.Replicated") != NULL && is(service, "UpdateStatus.State", "");
-    tasks = get_json(in, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%s%%7D",
-                     id, only_current ? "%2C%22_up-to-date%22%3A%7B%22true%22%3Atrue%7D" : "");
+    outdated = !is_job(service) && is(service, "UpdateStatus.State", "")
+                   ? fetch_outdated(in, service)
+                   : json_array();
+    tasks = outdated != NULL ? fetch_tasks(in, id, "") : NULL;
     fetched = tasks != NULL;
     *out = service_progress_of(service, tasks);
+    discount(service, outdated, out);
     json_decref(service);
+    json_decref(outdated);
     json_decref(tasks);
     return fetched;
 }

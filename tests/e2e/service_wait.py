@@ -1,0 +1,42 @@
+"""A manager whose leader is slow to begin an update: service_wait.py SHOAL DIRECTORY"""
+import json
+import socketserver
+import subprocess
+import sys
+import threading
+from http.server import BaseHTTPRequestHandler
+from urllib.parse import parse_qs, urlsplit
+
+
+class Manager(BaseHTTPRequestHandler):
+    def answer(self, value):
+        self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(value).encode())
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.answer({})
+
+    def do_GET(self):
+        url, states = urlsplit(self.path), self.server.states
+        if url.path == "/tasks":
+            wanted = json.loads(parse_qs(url.query)["filters"][0]).get("_up-to-date", ["true", "false"])
+            is_listed = ("false" if states else "true") in wanted
+            task = {"NodeID": "h1", "DesiredState": "running", "Status": {"State": "running"}}
+            self.answer([task] if is_listed else [])
+        elif url.path == "/nodes":
+            self.answer([{"ID": "h1", "Status": {"State": "ready"}, "Spec": {"Availability": "active"}}])
+        elif url.path == "/services/web":
+            spec = {"Name": "web", "Mode": self.server.mode, "TaskTemplate": {"ContainerSpec": {"Image": "web:1"}}}
+            self.answer({"ID": "web", "Spec": spec, "UpdateStatus": {"State": states.pop(0)}})
+        else:
+            self.answer({})
+
+
+server = socketserver.UnixStreamServer(sys.argv[2] + "/api.sock", Manager)
+threading.Thread(target=server.serve_forever, daemon=True).start()
+for mode in {"Replicated": {"Replicas": 1}}, {"Global": {}}:
+    server.mode, server.states = mode, ["", "", "", "updating", "completed"]
+    subprocess.run([sys.argv[1], "--socket", server.server_address, "service", "update", "--force", "web"],
+                   check=True, timeout=60)
+    if server.states:
+        sys.exit("FAILED: %s: it returned before the states %s" % (mode, server.states))

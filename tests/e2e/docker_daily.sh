@@ -60,6 +60,13 @@ size_of_tmpfs() {
     expect_exit 0 docker run --rm --mount type=tmpfs,target=/t,tmpfs-size=1m web:1 busybox df -k /t
     expect_match ' 1024 '
 }
+subpath_of_a_volume() {
+    expect_exit 0 docker run --rm -v parts:/v web:1 sh -c 'mkdir /v/a; echo inside >/v/a/file'
+    expect_exit 0 shoal 1 run --rm --mount src=parts,dst=/a,volume-subpath=a web:1 cat /a/file
+    expect_output inside
+    within 20 docker volume rm parts || fail "the volume stays in use"
+}
+bad_archive() { expect_error 'archive' docker load -i "$WORK/root/etc/passwd"; }
 missing_image() { # the name of a registry that does not resolve is a typo: one try
     expect_exit 125 docker run --rm registry.invalid/typo:1 sh
     expect_match 'registry.invalid: its name cannot be resolved'
@@ -155,6 +162,25 @@ events_of_implicit_volumes() {
         expect_output create,mount,unmount,destroy
     done
 }
+events_of_networks() {
+    expect_exit 0 docker network create joined
+    expect_exit 0 docker run -d --name guest web:1 sleep 1d
+    expect_exit 0 docker network connect joined guest
+    expect_exit 0 docker network disconnect joined guest
+    expect_exit 0 docker rm -f guest
+    expect_exit 0 docker network rm joined
+    expect_exit 0 actions -f network=joined
+    expect_output create,connect,disconnect,destroy
+}
+event_of_memory() {
+    expect_exit 0 docker create --name greedy -m 16m --memory-swap 16m web:1 busybox tail /dev/zero
+    if [ -z "$ERR" ]; then # else a warning that this host cannot limit memory
+        expect_exit 137 docker start -a greedy
+        expect_exit 0 actions -f container=greedy
+        expect_match oom,die
+    fi
+    expect_exit 0 docker rm greedy
+}
 events_of_the_daemon() {
     expect_exit 0 api 1 POST '/log-level?level=info'
     expect_exit 0 actions -f daemon=h1
@@ -200,6 +226,17 @@ prune_counts_bytes() {
     expect_exit 0 docker container prune -f
     expect_match 'reclaimed space: [0-9.]+kB'
 }
+prune_names_images() {
+    local id
+    id=$(docker import -c 'LABEL old=1' "$WORK/image.tar")
+    expect_exit 0 docker image prune -f --filter label=old
+    expect_match "deleted: $id"
+}
+prune_keeps_volumes_with_options() {
+    expect_exit 0 docker volume create -o type=tmpfs -o device=tmpfs special
+    expect_exit 0 api 1 POST /volumes/prune
+    expect_exit 0 docker volume rm special
+}
 old_volume_prune() { # clients before API 1.42 mean all unused volumes
     expect_exit 0 docker volume create named
     run_command api 1 POST /volumes/prune
@@ -234,6 +271,21 @@ exec_framing() { # the stream has frames unless the start says that there is a t
     expect_exit 0 docker rm -f shell
 }
 
+exec_options() {
+    local id
+    expect_exit 0 docker run -d --name sized web:1 sleep 1d
+    id=$(api 1 POST /containers/sized/exec '{"Tty":true,"AttachStdout":true,"ConsoleSize":[31,97],
+        "Cmd":["sh","-c","until busybox stty size | busybox grep 97; do sleep 0.1; done"]}' 2>/dev/null | jq -r .Id)
+    expect_exit 0 api 1 POST "/exec/$id/start" '{"Tty":true}'
+    expect_match '31 97'
+    expect_error 'Privileged' docker exec --privileged sized echo
+    expect_exit 0 docker kill sized
+    expect_exit 0 docker start sized
+    expect_exit 0 docker stop -t 0 sized
+    expect_exit 0 actions -f container=sized
+    expect_match 'kill,.*start,.*stop'
+    expect_exit 0 docker rm sized
+}
 exec_pid() {
     local id
     expect_exit 0 docker run -d --name parent web:1 sleep 1d
@@ -308,6 +360,41 @@ large_configs() { # encoded as the client reads: those that are removed meanwhil
     list | jq -r '.[5].Spec.Data' | base64 -d | cmp - "$WORK/large"
     list | { dd bs=1 count=1 && docker config rm large{1..6} >&2 && cat; } | jq -e 'length < 6'
 }
+refused_in_services() {
+    expect_error 'Protocol.*tcp.*udp' docker service create -d -p 80:80/sctp web:1
+    expect_error 'driver' docker service create -d --mount src=d,dst=/d,volume-driver=rclone web:1
+    expect_error 'Type.*bind' docker service create -d --mount type=image,src=web:1,dst=/d web:1
+}
+templates_in_volume_options() {
+    mkdir "$WORK/named"
+    expect_exit 0 timeout 60 docker service create --name named --mode replicated-job \
+        --mount "src=named,dst=/v,volume-opt=type=none,volume-opt=o=bind,volume-opt=device=$WORK/{{.Service.Name}}" \
+        web:1 mkdir /v/made
+    [ -d "$WORK/named/made" ]
+    expect_exit 0 docker service rm named
+}
+networks_of_old_clients() {
+    expect_exit 0 docker network create -d overlay old
+    [ "$(status_of POST /services/create '{"Name":"old","Networks":[{"Target":"old"}],
+        "Mode":{"Replicated":{"Replicas":0}},"TaskTemplate":{"ContainerSpec":{"Image":"web:1"}}}')" = 201 ]
+    expect_exit 0 docker service inspect old
+    expect_json ".[0].Spec.TaskTemplate.Networks[0].Target == $(docker network inspect -f '{{json .ID}}' old)"
+    expect_exit 0 docker service rm old
+}
+options_of_init() { # last: it replaces the cluster
+    expect_exit 0 docker swarm leave -f
+    host 1 ip addr add 10.99.0.51/32 dev lo
+    expect_exit 0 docker swarm init --advertise-addr eth0:2400 --listen-addr "$(address 1):2400" \
+        --data-path-addr 10.99.0.51 --data-path-port 4242
+    expect_match "$(address 1):2400"
+    expect_exit 0 host 1 ss -Hltn
+    expect_match "$(address 1):2400 "
+    has_data_port() { host 1 ss -Hlun | grep -q ':4242 '; }
+    within 20 has_data_port || fail "nothing listens at the data port"
+    expect_exit 0 docker config create kept "$WORK/word"
+    expect_exit 0 docker swarm init --force-new-cluster --advertise-addr eth0:2400 --listen-addr "$(address 1):2400"
+    within 20 docker config inspect kept || fail "the new cluster lacks the config"
+}
 long_names() {
     local name kind
     name=$(printf 'n%.0s' $(seq 64))
@@ -327,6 +414,8 @@ row 'docker run --entrypoint ""' empty_entrypoint
 row "docker run -v a:/b:cached" option_of_macs
 row "docker run: options work or are refused" options_work
 row "docker run --mount type=tmpfs,tmpfs-size=" size_of_tmpfs
+row "run --mount volume-subpath=" subpath_of_a_volume
+row "docker load of what is no archive" bad_archive
 row "docker run of an image that nobody has" missing_image
 row "docker inspect tells what was asked for" inspect_tells
 row "docker info outside a cluster" info_without_cluster
@@ -337,6 +426,8 @@ row "sizes of layers and manifests" sizes_of_images
 row "docker logs --details" details_of_logs
 row "docker events of volumes" events_of_volumes
 row "docker events of volumes that containers create" events_of_implicit_volumes
+row "docker events of networks" events_of_networks
+row "docker events: oom" event_of_memory
 row "docker events of the daemon" events_of_the_daemon
 row "docker events of commands, and filters by prefix and image" events_of_commands
 row "clients that are too new or too old" other_versions
@@ -344,11 +435,14 @@ row "docker ps: a generated name and the image's command" ps_without_arguments
 row "docker ps: filters" name_filters
 row "docker prune: filters" prune_filters
 row "docker container prune counts bytes" prune_counts_bytes
+row "docker image prune names what it deleted" prune_names_images
+row "docker volume prune keeps volumes with options" prune_keeps_volumes_with_options
 row "volume prune of clients before API 1.42" old_volume_prune
 row "docker rm -v removes anonymous volumes" anonymous_volumes
 row "docker volume rm -f of an absent volume" absent_volume
 row "a killed container can be removed at once" kill_and_remove
 row "exec: the start decides about frames" exec_framing
+row "exec: ConsoleSize and Privileged; events of kill and stop" exec_options
 row "exec: inspect has the pid" exec_pid
 row "a health check that times out leaves no children" hanging_health_check
 row "docker inspect finds secrets and names what is missing" inspect_finds_all_kinds
@@ -363,6 +457,10 @@ row "docker login asks the registry" login_asks_the_registry
 row "docker network create: what has no effect is refused" dropped_members
 row "docker config ls does not encode all configs at once" large_configs
 row "names of secrets and configs have up to 64 characters" long_names
+row "services: SCTP, volume drivers and mounts of images are refused" refused_in_services
+row "services: templates in options of volumes" templates_in_volume_options
+row "services: Spec.Networks of old clients" networks_of_old_clients
+row "docker swarm init: addresses, ports, --force-new-cluster" options_of_init
 
 [ ${#FAILED[@]} = 0 ] || fail "${#FAILED[@]} of them"
 say "as everybody knows it"

@@ -91,6 +91,7 @@ answers 8080 "shop_web red swordfish"
 returns docker service rollback shop_web
 answers 8080 "shop_web blue swordfish"
 returns docker stack deploy --detach=false --prune -c stack.yml shop # back to one task
+returns docker stack deploy --detach=false -c stack.yml shop         # unchanged
 
 say "-- gone, and deployed again"
 for _ in 1 2; do

@@ -31,6 +31,9 @@ expect_exit 0 d service inspect app
 expect_json ".[0].Spec.TaskTemplate | (.ContainerSpec.Image | endswith(\"$(digest_of "$index")\")) and (.Placement.Platforms | length) == 3"
 expect_error "this host supports only linux/$ARCH" d pull --platform linux/s390x "$REGISTRY/app:all"
 
+expect_exit 0 api 1 POST "/images/create?fromImage=$REGISTRY/app&tag=absent"
+expect_errors 404 # not an error inside a stream
+
 say "-- a node has the index but not this platform's layer: the registry is next"
 rm "$(blob_on 1 "$(jq -r '.layers[1].digest' "$(blob_on 1 "$(digest_of "$native")")")")"
 expect_exit 0 docker_on 2 pull "$REGISTRY/app:all"

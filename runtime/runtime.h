@@ -61,11 +61,13 @@ enum container_health {
 #define CONTAINER_EXIT_UNKNOWN 255
 
 struct container_info {
-    const struct container_spec *spec; /* as given to create; spec->id is the key */
-    const char *image_id;              /* config digest, "sha256:.." */
-    const struct str_map *volumes;     /* anonymous ones, also of the image: target -> name */
-    const char *volumes_dir;           /* the files of a volume are in NAME/_data below it */
-    const char *apparmor_profile;      /* NULL = none */
+    const struct container_spec *spec;     /* as given to create; spec->id is the key */
+    const char *image_id;                  /* config digest, "sha256:.." */
+    const struct str_map *volumes;         /* anonymous ones, also of the image: target -> name */
+    const struct str_list *event_volumes;  /* only in an event: those created or removed with it */
+    const char *volumes_dir;               /* the files of a volume are in NAME/_data below it */
+    const struct str_list *command, *args; /* the spec's, or else the image's */
+    const char *apparmor_profile;          /* NULL = none */
     enum container_state state;
     enum container_health health;
     uint32_t failing_streak;   /* health checks failed in a row */
@@ -341,9 +343,13 @@ struct image_info {
     const char *config;              /* the config blob, JSON text */
     const char *architecture, *os, *variant;
     wall_ns created;
-    wall_ns named_at;         /* when the name got this meaning on this host; 0 = from a node */
-    uint64_t size;            /* of its layers, unpacked */
-    uint64_t blob_size;       /* of its blobs as stored and served */
+    wall_ns named_at;            /* when the name got this meaning on this host; 0 = from a node */
+    uint64_t size;               /* of its layers, unpacked */
+    uint64_t blob_size;          /* of its blobs as stored and served */
+    const uint64_t *layer_sizes; /* unpacked, lowest first */
+    size_t layer_count;
+    const char *manifest_type; /* its media type */
+    uint64_t manifest_size;
     uint32_t container_count; /* that use it */
     enum image_origin origin;
 };

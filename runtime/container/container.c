@@ -51,6 +51,7 @@ void container_release(struct container *c)
     fields_deinit(&container_state_record_type, &c->state);
     fields_deinit(&container_state_record_type, &c->next);
     fields_deinit(&image_config_type, &c->image);
+    str_list_clear(&c->event_volumes);
     bytes_clear(&c->more_hosts);
     free(c);
 }
@@ -117,6 +118,22 @@ int container_list(struct container *c)
 
 /* --- What callers see */
 
+/* Empty lists of the image are not lent: the thread that creates the container may fill them. */
+static void refresh_command(struct container *c)
+{
+    const struct container_spec *spec = &c->record.spec;
+    const struct image_run *image = &c->image.config;
+
+    c->info.command = &spec->command;
+    c->info.args = &spec->args;
+    if (spec->command.count > 0)
+        return;
+    if (image->entrypoint.count > 0)
+        c->info.command = &image->entrypoint;
+    if (spec->args.count == 0 && image->cmd.count > 0)
+        c->info.args = &image->cmd;
+}
+
 void container_refresh(struct container *c)
 {
     const struct container_state_record *s = &c->state;
@@ -127,6 +144,7 @@ void container_refresh(struct container *c)
     i->volumes = &c->record.volumes;
     i->volumes_dir = c->rt->volumes.dir.text;
     i->apparmor_profile = confinement_profile(c);
+    refresh_command(c);
     switch (s->phase) {
     case PHASE_CREATED:
     case PHASE_STARTING:
@@ -153,8 +171,12 @@ void container_refresh(struct container *c)
 
 void container_emit(struct container *c, enum container_event_kind kind)
 {
+    bool has_volumes = kind == CONTAINER_EVENT_CREATED || kind == CONTAINER_EVENT_REMOVED;
+
+    c->info.event_volumes = has_volumes ? &c->event_volumes : NULL;
     if (!atomic_load(&c->rt->closing) && c->rt->config.on_event != NULL)
         c->rt->config.on_event(c->rt->config.owner, kind, &c->info);
+    c->info.event_volumes = NULL;
 }
 
 bool container_is_running(const struct container *c)

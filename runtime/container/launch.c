@@ -25,6 +25,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "runtime/container/confinement.h"
+#include "runtime/container/image_mount.h"
 #include "runtime/container/launch.h"
 #include "runtime/host/process.h"
 #include "runtime/spec/names.h"
@@ -79,7 +80,7 @@ static int write_secrets(struct container *c, struct fault *f)
 static int attach_volume(struct container *c, const struct container_mount *m, const char *target,
                          struct fault *f)
 {
-    struct volume_wish wish = { .now = c->record.created };
+    struct volume_wish wish = { .now = c->record.created, .created = &c->event_volumes };
     char name[CONTAINER_NAME_LEN_MAX + 1];
     int rc;
 
@@ -160,11 +161,15 @@ static void detach_volumes(struct container *c, size_t mount_count, enum contain
         if (m->origin == ORIGIN_INHERITED && spec->runs_once && how == REMOVE_FORCE_VOLUMES)
             remove_if_anonymous(&c->rt->volumes, m->source);
     }
+    str_list_clear(&c->event_volumes);
     for (size_t i = 0; i < c->record.volumes.count; i++) {
-        volume_unref(&c->rt->volumes, c->record.volumes.items[i].value);
-        if (how == REMOVE_STOPPED_VOLUMES ||
-            how == REMOVE_FORCE_VOLUMES) /* fails if another container mounts it by name */
-            IGNORE(volume_remove(&c->rt->volumes, c->record.volumes.items[i].value, &ignored));
+        const char *name = c->record.volumes.items[i].value;
+
+        volume_unref(&c->rt->volumes, name);
+        if (how != REMOVE_STOPPED_VOLUMES && how != REMOVE_FORCE_VOLUMES)
+            continue;
+        if (volume_remove(&c->rt->volumes, name, &ignored) == 0) /* unless another one mounts it */
+            IGNORE(str_list_append(&c->event_volumes, name));    /* only an event is lost */
     }
 }
 
@@ -236,6 +241,8 @@ int launch_create(struct container *c, struct fault *f)
 
     blob_use_begin(&c->rt->images.blobs, &use);
     rc = find_image(c, f);
+    if (rc == 0)
+        rc = image_mounts_resolve(c, f);
     if (rc == 0)
         rc = cgroup_check_cpusets(&c->record.spec.limits, f);
     if (rc == 0)
@@ -435,7 +442,7 @@ static void remove_traces(struct container *c)
     cgroup_remove(&c->rt->cgroup, c->cgroup_path); /* kills the processes in it */
     (void)umount2(rootfs.text, MNT_DETACH);        /* it may not be mounted */
     rc = tree_remove(c->run_dir.text);
-    if (rc == -EBUSY) { /* subpaths of volumes or shared memory are mounted in it */
+    if (rc == -EBUSY) { /* images, subpaths of volumes or shared memory are mounted in it */
         IGNORE(dir_each(c->run_dir.text, detach_entry, c));
         rc = tree_remove(c->run_dir.text);
     }

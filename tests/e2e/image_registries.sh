@@ -82,7 +82,7 @@ expect_exit 0 d push "$PRIVATE/team/pushed:1"
 
 say "-- credentials go with the service to the nodes that run it, and nowhere else"
 for i in 1 2; do docker_on "$i" image prune -af >/dev/null; done
-expect_exit 0 d service create -q --with-registry-auth --name web --constraint node.hostname==h2 \
+expect_exit 0 d service create -q -d --with-registry-auth --name web --constraint node.hostname==h2 \
     --stop-grace-period 0s "$REGISTRY/team/web:1" sleep 1d
 expect_running 1 web 1
 expect_exit 0 has_image 2 "$REGISTRY/team/web:1@$(d service inspect web | jq -r '.[0].Spec.TaskTemplate.ContainerSpec.Image | split("@")[1]')"

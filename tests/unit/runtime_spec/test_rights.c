@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "runtime/spec/access.h"
 #include "runtime/spec/resources.h"
+#include "runtime/spec/seccomp.h"
 #include "runtime/spec/seccomp_profile.h"
 #include "runtime/spec/spec.h"
 #include "tests/support/unit.h"
@@ -74,6 +75,32 @@ TEST(test_a_seccomp_rule_applies_when_its_conditions_hold)
     }
 }
 
+static bool default_profile_names(cap_set caps, const char *call)
+{
+    json_t *profile = seccomp_default(caps);
+    char *text = json_dumps(profile, JSON_COMPACT);
+    bool is_named;
+
+    assert_non_null(text);
+    is_named = strstr(text, call) != NULL;
+    free(text);
+    json_decref(profile);
+    return is_named;
+}
+
+TEST(test_calls_of_security_modules_need_sys_admin)
+{
+    static const char *const calls[] = { "\"lsm_get_self_attr\"", "\"lsm_list_modules\"",
+                                         "\"lsm_set_self_attr\"" };
+    const cap_set admin = UINT64_C(1) << CAP_BIT_SYS_ADMIN;
+
+    for (size_t i = 0; i < ARRAY_LEN(calls); i++) {
+        print_message("  %s\n", calls[i]);
+        assert_true(default_profile_names(admin, calls[i]));
+        assert_false(default_profile_names(~admin, calls[i]));
+    }
+}
+
 TEST(test_the_config_has_what_the_host_calls_for)
 {
     static const char *const expected[] = {
@@ -83,6 +110,9 @@ TEST(test_the_config_has_what_the_host_calls_for)
         "\"statmount\"",
         "\"listmount\"",
         "\"getxattrat\"",
+        "\"setxattrat\"",
+        "\"listxattrat\"",
+        "\"removexattrat\"",
         "\"uretprobe\"",
         "\"-9223372036854775808\"",
     };
@@ -123,6 +153,7 @@ int main(void)
         cmocka_unit_test(test_a_cpuset_is_a_list_of_available_ranges),
         cmocka_unit_test(test_a_device_rule_has_a_type_numbers_and_permissions),
         cmocka_unit_test(test_a_seccomp_rule_applies_when_its_conditions_hold),
+        cmocka_unit_test(test_calls_of_security_modules_need_sys_admin),
         cmocka_unit_test(test_the_config_has_what_the_host_calls_for),
     };
 

@@ -8,10 +8,12 @@
 #include "base/log.h"
 #include "node/backup/backup_timer.h"
 #include "node/control/admit_https.h"
+#include "node/host/memory.h"
 #include "node/manager/manager.h"
 #include "node/space/image_gc.h"
 
-#define TICK_MS 2000
+#define TICK_MS    2000
+#define TRIM_TICKS 15
 
 struct upkeep {
     struct member *member;
@@ -19,6 +21,7 @@ struct upkeep {
     struct image_gc *images;
     struct backup_timer *backups; /* NULL: none are scheduled */
     uv_timer_t tick;
+    unsigned ticks;
     void (*on_closed)(void *ctx);
     void *closed_ctx;
 };
@@ -105,6 +108,8 @@ static void on_tick(uv_timer_t *timer)
     member_tick(u->member);
     refresh_https(member_manager(u->member));
     image_gc_tick(u->images);
+    if (++u->ticks % TRIM_TICKS == 0)
+        memory_trim();
 }
 
 int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct runtime *runtime,

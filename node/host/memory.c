@@ -4,6 +4,7 @@
 #include "node/host/memory.h"
 
 #include <link.h>
+#include <malloc.h>
 #include <stdint.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -40,4 +41,9 @@ void memory_drop_start_pages(void)
     uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
 
     (void)dl_iterate_phdr(drop_object, &page);
+}
+
+void memory_trim(void)
+{
+    (void)malloc_trim(0); /* says whether there were any */
 }

@@ -1,4 +1,4 @@
-/* node/host/memory.h - Releases memory that only the start needed. */
+/* node/host/memory.h - Releases memory that is no longer needed. */
 #ifndef NODE_HOST_MEMORY_H
 #define NODE_HOST_MEMORY_H
 
@@ -7,5 +7,8 @@
  * kernel's mapping of neighbouring pages leave most of them resident though a node at rest touches
  * few: of 20 MB resident, 17 are such. Data is not touched. Costs less than a millisecond. */
 void memory_drop_start_pages(void);
+
+/* Gives the kernel the pages that malloc holds unused, as after a burst of work. */
+void memory_trim(void);
 
 #endif /* NODE_HOST_MEMORY_H */

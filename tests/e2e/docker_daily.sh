@@ -395,6 +395,15 @@ options_of_init() { # last: it replaces the cluster
     expect_exit 0 docker swarm init --force-new-cluster --advertise-addr eth0:2400 --listen-addr "$(address 1):2400"
     within 20 docker config inspect kept || fail "the new cluster lacks the config"
 }
+both_tokens() {
+    local before version
+    before=$(api 1 GET /swarm 2>/dev/null)
+    version=$(jq .Version.Index <<<"$before")
+    [ "$(status_of POST "/swarm/update?version=$version&rotateWorkerToken=true&rotateManagerToken=true" "$(jq .Spec <<<"$before")")" = 200 ] ||
+        fail "two rotations at once are refused"
+    api 1 GET /swarm 2>/dev/null | jq -e --argjson old "$before" \
+        '.JoinTokens.Worker != $old.JoinTokens.Worker and .JoinTokens.Manager != $old.JoinTokens.Manager' >/dev/null
+}
 long_names() {
     local name kind
     name=$(printf 'n%.0s' $(seq 64))
@@ -460,6 +469,7 @@ row "names of secrets and configs have up to 64 characters" long_names
 row "services: SCTP, volume drivers and mounts of images are refused" refused_in_services
 row "services: templates in options of volumes" templates_in_volume_options
 row "services: Spec.Networks of old clients" networks_of_old_clients
+row "both join tokens are rotated by one request" both_tokens
 row "docker swarm init: addresses, ports, --force-new-cluster" options_of_init
 
 [ ${#FAILED[@]} = 0 ] || fail "${#FAILED[@]} of them"

@@ -141,32 +141,43 @@ static int write_ports(struct ports *p, const struct id *networks, size_t count)
     return rc;
 }
 
-/* A interface takes what belongs to connections that left through it, and nothing else: containers of
- * the network reach neither the host nor what is behind it. */
+/* An interface takes what belongs to connections that left through it, and nothing else: containers of
+ * the network reach neither the host nor what is behind it. A SYN that conntrack takes for part of a
+ * connection that was just reset is dropped: when the client repeats it, that one is forgotten. */
 static int write_interface(const struct id *network, struct buf *out)
 {
     char name[OVERLAY_IFNAME_MAX];
 
     (void)snprintf(name, sizeof(name), INGRESS_IFNAME_FORMAT, network->text);
-    return buf_printf(out,
-                      "  chain source {\n"
-                      "    oifname \"%s\" fib saddr type local masquerade\n"
-                      "    oifname \"%s\" iifname \"" EGRESS_BRIDGE "\" masquerade\n"
-                      "  }\n"
-                      "  chain loopback {\n"
-                      "    iifname \"%s\" ip daddr 127.0.0.0/8 drop\n"
-                      "  }\n"
-                      "  chain to_host {\n"
-                      "    iifname \"%s\" ct direction original drop\n"
-                      "  }\n"
-                      "  chain through_host {\n"
-                      "    iifname \"%s\" ct direction original drop\n"
-                      "  }\n",
-                      name, name, name, name, name);
+    return buf_printf(
+        out,
+        "  chain source {\n"
+        "    oifname \"%s\" fib saddr type local masquerade\n"
+        "    oifname \"%s\" iifname \"" EGRESS_BRIDGE "\" masquerade\n"
+        "  }\n"
+        "  chain loopback {\n"
+        "    iifname \"%s\" ip daddr 127.0.0.0/8 drop\n"
+        "  }\n"
+        "  chain to_host {\n"
+        "    iifname \"%s\" ct direction original drop\n"
+        "  }\n"
+        "  chain through_host {\n"
+        "    iifname \"%s\" ct direction original drop\n"
+        "    oifname \"%s\" tcp flags == syn ct status assured ct expiration < 2s drop\n"
+        "  }\n",
+        name, name, name, name, name, name);
 }
 
 #define INGRESS_CLEAR "table inet " INGRESS_TABLE "\ndelete table inet " INGRESS_TABLE "\n"
 #define SLOT_KEY      "meta l4proto . th dport . numgen random mod %d"
+
+/* Two chains: a packet that is under way while the table is replaced can pass the new chain before the
+ * change and the old one after it, when each is empty. That cannot happen to it twice. */
+#define TO_PUBLISHED_AT(chain, hook, priority)                                \
+    "  chain " chain " {\n    type nat hook " hook " priority " priority "\n" \
+    "    fib daddr type local jump published\n  }\n"
+#define TO_PUBLISHED(chain, hook) \
+    TO_PUBLISHED_AT(chain, hook, "-102") TO_PUBLISHED_AT(chain "_again", hook, "-101")
 
 /* Adds the ports of one family to the chain "published". */
 static int write_family(struct ports *p, const struct id *networks, size_t count)
@@ -204,19 +215,14 @@ int ingress_write_host(const struct services_table *table, const struct id *node
         rc = write_family(&p, networks, count);
     }
     if (rc == 0)
-        rc = buf_append_str(out,
-                            "  chain from_outside {\n"
-                            "    type nat hook prerouting priority -101\n"
-                            "    fib daddr type local jump published\n"
-                            "  }\n"
-                            "  chain from_here {\n"
-                            "    type nat hook output priority -101\n"
-                            "    fib daddr type local jump published\n"
-                            "  }\n"
-                            "  chain source { type nat hook postrouting priority srcnat; }\n"
-                            "  chain loopback { type filter hook prerouting priority raw; }\n"
-                            "  chain to_host { type filter hook input priority filter; }\n"
-                            "  chain through_host { type filter hook forward priority filter; }\n");
+        rc = buf_append_str(
+            out,
+            TO_PUBLISHED("from_outside", "prerouting") TO_PUBLISHED(
+                "from_here",
+                "output") "  chain source { type nat hook postrouting priority srcnat; }\n"
+                          "  chain loopback { type filter hook prerouting priority raw; }\n"
+                          "  chain to_host { type filter hook input priority filter; }\n"
+                          "  chain through_host { type filter hook forward priority filter; }\n");
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = write_interface(&networks[i], out);
     return rc < 0 ? rc : buf_append_str(out, "}\n");
@@ -399,6 +405,10 @@ int ingress_write_sandbox(const struct services_table *table,
         rc = write_gateways(table, &interfaces[i].network_id, out, &written);
     if (rc == 0 && written > 0)
         rc = buf_append_str(out, "\n    }\n  }\n"
+                                 "  chain arriving_first {\n" /* twice: see TO_PUBLISHED */
+                                 "    type filter hook prerouting priority -151\n"
+                                 "    ct state new ct mark set ether saddr map @gateways\n"
+                                 "  }\n"
                                  "  chain arriving {\n"
                                  "    type filter hook prerouting priority mangle\n"
                                  "    ct state new ct mark set ether saddr map @gateways\n"
@@ -415,6 +425,19 @@ int ingress_write_sandbox(const struct services_table *table,
         rc = buf_printf(out, "    iifname \"%s\" ct direction original ct mark 0 reject\n",
                         interfaces[i].ifname);
     return rc == 0 && count > 0 ? buf_append_str(out, "  }\n") : rc;
+}
+
+/* The zone is the end of the gateway's MAC address, a hash: one pair of 65536 shares a zone. */
+int ingress_write_zones(const struct ingress_interface *interfaces, size_t count, struct buf *out)
+{
+    int rc = buf_append_str(out, "table inet shoal_zones {\n"
+                                 "  chain arriving {\n"
+                                 "    type filter hook prerouting priority raw\n");
+
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = buf_printf(out, "    iifname \"%s\" ct original zone set @ll,80,16\n",
+                        interfaces[i].ifname);
+    return rc < 0 ? rc : buf_append_str(out, "  }\n}\n");
 }
 
 /* An unconnected UDP socket answers from whatever address the route to the client suggests, which

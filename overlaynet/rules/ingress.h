@@ -90,6 +90,12 @@ NODISCARD int ingress_write_sandbox(const struct services_table *table,
                                     const struct ingress_interface *interfaces, size_t count,
                                     struct buf *out);
 
+/* Appends a table that gives each gateway a conntrack zone. A client may use one source port towards two
+ * nodes, and both connections may lead to one task: the kernel then gives the second another port.
+ * Only for a sandbox without connections: existing ones would not be recognised any more. */
+NODISCARD int ingress_write_zones(const struct ingress_interface *interfaces, size_t count,
+                                  struct buf *out);
+
 /* Appends a table for answers of unconnected UDP sockets; nothing when there is no gateway. It
  * stays when the table above is replaced. */
 NODISCARD int ingress_write_datagrams(const struct services_table *table,

@@ -30,6 +30,13 @@ static void allow_marked_routes(const struct services_apply_sandbox *a)
     }
 }
 
+/* The kernel remembers a connection that the server has reset for 10 s, and leads a new one from the same
+ * port to the same task, which may have stopped. Without this setting only those few fail. */
+static void remember_resets_for(const char *seconds)
+{
+    (void)netns_sysctl("netfilter/nf_conntrack_tcp_timeout_close", seconds);
+}
+
 static int make_marked_route(struct netlink *nl, const struct ingress_gateway *g)
 {
     uint32_t mark = ingress_mark(&g->ip4);
@@ -90,6 +97,16 @@ static int send_rules(const struct services_apply_sandbox *a)
     return rc;
 }
 
+/* Without zones, which a kernel may lack, only connections with equal source ports suffer. */
+static int load_text(const struct services_apply_sandbox *a, struct fault *why)
+{
+    const char *text = (const char *)a->text->ptr;
+
+    if (!nft_has_table(SERVICES_MARKS_TABLE) && nft_load(text, why) == 0)
+        return 0;
+    return nft_load(text + a->zones_len, why);
+}
+
 static int load(const struct services_apply_sandbox *a, struct fault *why)
 {
     int rc = send_rules(a);
@@ -104,7 +121,9 @@ static int load(const struct services_apply_sandbox *a, struct fault *why)
         (void)fault_set(why, rc, "rules of virtual IPs: %s", err_text(rc));
         return rc;
     }
-    return a->has_text ? nft_load((const char *)a->text->ptr, why) : 0;
+    if (a->plan->count > 0)
+        remember_resets_for("0");
+    return a->has_text ? load_text(a, why) : 0;
 }
 
 static int apply_inside(const struct services_apply_sandbox *a, struct fault *why)
@@ -218,6 +237,7 @@ int services_apply_host(const struct services_apply_host *a, struct fault *why)
 
     if (rc < 0 || a->network_count == 0)
         return rc;
+    remember_resets_for("1"); /* it is for all of the host; the rules make clients wait that long */
     rc = forwarding_enable();
     if (rc < 0)
         (void)fault_system(why, rc, "cannot turn on IP forwarding");

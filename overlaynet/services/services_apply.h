@@ -26,6 +26,7 @@ struct services_apply_sandbox {
     const struct vip_plan *plan;
     bool is_whole;          /* replace the table, not only the contents of its maps */
     const struct buf *text; /* routes back to gateways; ends with NUL */
+    size_t zones_len;       /* its beginning, which is for new sandboxes only */
     bool has_text;          /* load it */
     bool clears_text;       /* whole: there is none, and an earlier table is removed */
     size_t interface_count;

@@ -66,7 +66,7 @@ size_t services_named_networks(const struct rule_target *target, struct id *out)
 }
 
 /* Rules for ingress networks, which few sandboxes have and which seldom change: as text. */
-static int write_text(const struct rule_target *target, struct buf *out)
+static int write_text(const struct rule_target *target, struct buf *out, size_t *out_zones_len)
 {
     const struct services_table *t = &target->services->table;
     struct ingress_interface interfaces[OVERLAY_ATTACHMENTS_MAX];
@@ -81,7 +81,10 @@ static int write_text(const struct rule_target *target, struct buf *out)
     }
     if (count == 0)
         return 0;
-    rc = buf_append_str(out, MARKS_BEGIN);
+    rc = ingress_write_zones(interfaces, count, out);
+    *out_zones_len = out->len;
+    if (rc == 0)
+        rc = buf_append_str(out, MARKS_BEGIN);
     if (rc == 0)
         rc = ingress_write_sandbox(t, interfaces, count, out);
     if (rc == 0)
@@ -100,7 +103,7 @@ int services_write_sandbox(struct rule_target *target, struct rules_op *op)
     int rc = vip_plan_make(&s->table, named, count, salt, &op->plan);
 
     if (rc == 0)
-        rc = write_text(target, &op->rules);
+        rc = write_text(target, &op->rules, &op->apply.zones_len);
     if (rc == 0)
         rc = collect_gateways(target, op);
     if (rc < 0)

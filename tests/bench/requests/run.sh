@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # ./dev bench requests [PART]..: requests that planned changes lose, on
-# three managers in network namespaces of this machine. ROUNDS (8): updates of each kind. FROM: the program
+# three managers in network namespaces of this machine. ROUNDS (12): updates of each kind. FROM: the program
 # of an earlier version, which the cluster runs until the part "upgrade".
 #
 # nginx in six replicas; clients through the published port of every node, and through the virtual IP from a
@@ -10,7 +10,7 @@ cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
 
 need jq nginx
-ROUNDS=${ROUNDS:-8}
+ROUNDS=${ROUNDS:-12}
 PARTS="upgrade idle updates checked scale drain restart leader rotation thirty power"
 CURRENT=$SHOAL SHOAL=${FROM:-$SHOAL}
 LOAD=$SHOAL_BUILD/bench_requests_load
@@ -213,11 +213,12 @@ bench_power() {
     within 60 running_off 1 web 6 3 || fail "the tasks of host 3 are not replaced"
     kill "${LOADS[@]}"
     wait "${LOADS[@]}" || true
-    for kind in port vip; do
-        cat "$WORK/load/power.$kind"*.lost | awk -v off="$off" -v kind=$kind '
-            { began = $1 - $(NF - 1) / 1000 - off; if (began > last) last = began }
-            END { printf "%-44s %-10s %d failed, the last began after %.2f s\n", "host 3 loses power", kind ".new", NR, last }'
+    for kind in port:2 vip:8; do # and the number of clients
+        cat "$WORK/load/power.${kind%:*}"*.lost | awk -v kind="${kind%:*}.new" -v clients="${kind#*:}" '
+            { ms += $(NF - 1) }
+            END { printf "%-44s %-10s %d failed, for %.2f s per client\n", "host 3 loses power", kind, NR, ms / 1000 / clients }'
     done
+    [ -z "${LOG:-}" ] || sed "s/^/power off at $off: /" "$WORK"/load/power.*.lost >>"$LOG"
 }
 
 mkdir "$WORK/load"

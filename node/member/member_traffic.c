@@ -240,7 +240,8 @@ void traffic_suspect(struct member *m, const struct id *id, bool suspect)
 
 void traffic_report_reachable(struct member *m, const struct id *id, enum control_hearing what)
 {
-    traffic_suspect(m, id, /*suspect=*/false); /* it is decided */
+    traffic_suspect(m, id,
+                    what != CONTROL_ALIVE); /* also while managers still list it as reachable */
     if (m->manager != NULL && !m->closing_manager &&
         (what != CONTROL_UNREACHABLE || !link_is_up(m->links, id)))
         manager_heard(m->manager, id, what);
@@ -353,6 +354,7 @@ static void remove_manager(struct member *m, const struct id *node)
 static void remove_peer(struct member *m, const struct id *node)
 {
     member_list_remove(&m->members, node);
+    traffic_suspect(m, node, /*suspect=*/false);
     remove_manager(m, node);
     link_forget(m->links, node);
     if (m->gossip != NULL)

@@ -32,9 +32,11 @@ static void note(struct lab *lab, struct record_op *op, int status)
     (void)pthread_mutex_unlock(&lab->lock);
 }
 
-static uint8_t any_manager(struct lab *lab, struct prng *p)
+/* Each manager has a client of its own: if all chose at random, all would soon wait for one that is cut
+ * off, which would look like an outage of the cluster. */
+static uint8_t manager_of(struct lab *lab, unsigned client, struct prng *p)
 {
-    return (uint8_t)prng_below(p, lab->api_count);
+    return (uint8_t)(client < lab->api_count ? client : prng_below(p, lab->api_count));
 }
 
 /* To the next manager when one cannot be reached, as clients do that know them all. */
@@ -207,7 +209,7 @@ void load_register(struct lab *lab, size_t probe, unsigned client, struct prng *
     int status;
 
     op.client = (uint16_t)client;
-    op.node = any_manager(lab, p);
+    op.node = manager_of(lab, client, p);
     op.key = next_register(lab, op.node);
     status = read_register(lab, &op, &read);
     note(lab, &op, status);
@@ -215,7 +217,7 @@ void load_register(struct lab *lab, size_t probe, unsigned client, struct prng *
         op.kind = OP_CHANGE;
         op.expected = op.value;
         op.value = prng_u64(p) >> 1; /* never the same twice */
-        op.node = any_manager(lab, p);
+        op.node = manager_of(lab, client, p);
         op.called = mono_now();
         note(lab, &op, change_register(lab, &op, read));
     }

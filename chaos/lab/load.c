@@ -151,21 +151,27 @@ void loads_verify(struct lab *lab)
 
 /* --- Registers */
 
+/* Names are unique, so it is made once however often this is called. */
+static void create_register(struct lab *lab, uint8_t node, uint32_t key)
+{
+    char name[96];
+
+    (void)snprintf(name, sizeof(name), "chaos-%llx-register-%u",
+                   (unsigned long long)lab->record->wall, key);
+    IGNORE(create(lab, &node, name, "0")); /* the next client that misses it tries again */
+}
+
 /* Returns which register is in use; makes the next one in time. */
 static uint32_t next_register(struct lab *lab, uint8_t node)
 {
-    char name[96];
     uint32_t ops, key;
 
     (void)pthread_mutex_lock(&lab->lock);
     ops = lab->register_ops++;
     (void)pthread_mutex_unlock(&lab->lock);
     key = ops / OPS_OF_REGISTER;
-    if (ops == 0 || ops % OPS_OF_REGISTER == OPS_OF_REGISTER / 2) {
-        (void)snprintf(name, sizeof(name), "chaos-%llx-register-%u",
-                       (unsigned long long)lab->record->wall, ops == 0 ? 0 : key + 1);
-        IGNORE(create(lab, &node, name, "0")); /* without it, its reads fail and say nothing */
-    }
+    if (ops == 0 || ops % OPS_OF_REGISTER == OPS_OF_REGISTER / 2)
+        create_register(lab, node, ops == 0 ? 0 : key + 1);
     return key;
 }
 
@@ -213,6 +219,8 @@ void load_register(struct lab *lab, size_t probe, unsigned client, struct prng *
     op.key = next_register(lab, op.node);
     status = read_register(lab, &op, &read);
     note(lab, &op, status);
+    if (status == 404)
+        create_register(lab, op.node, op.key);
     if (status == 200 && prng_chance(p, 0.5)) {
         op.kind = OP_CHANGE;
         op.expected = op.value;

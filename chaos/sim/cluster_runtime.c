@@ -155,9 +155,14 @@ static void nothing(uv_work_t *req)
 static void create(struct op *op)
 {
     struct computer *c = op->rt->computer;
-    const struct task *task = agent_driver_task(op->rt->daemon->agent, op->id);
+    const struct task *task;
     struct sim_container *k;
 
+    if (op->rt->daemon->agent == NULL) { /* the daemon is stopping */
+        op->err = ERR_CLOSED;
+        return;
+    }
+    task = agent_driver_task(op->rt->daemon->agent, op->id);
     if (container_find(c, op->id) != NULL) {
         op->err = ERR_EXISTS;
         return;

@@ -125,8 +125,11 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         out->dirty++;
         return;
     }
-    if (t->spec_version != s->spec_version)
-        return; /* the update makes no difference to its task */
+    if (t->spec_version !=
+        s->spec_version) { /* it stays, but the update before may just have made it */
+        out->busy += is_unready(t) && t->status.state >= TASK_ASSIGNED;
+        return;
+    }
     if (is_unready(t) || !id_is_none(&slot->older)) {
         out->busy++;
         return;

@@ -356,6 +356,22 @@ TEST(test_a_window_as_short_as_the_delay_limits_attempts)
     world_deinit(&w);
 }
 
+TEST(test_a_deploy_without_changes_does_not_hurry_an_update)
+{
+    struct world w;
+    struct id id;
+
+    world_init(&w, 2);
+    id = world_create(&w, "web", 3, (struct task_spec){ 0 }, NULL);
+    run_all(&w);
+    for (int i = 0; i < 3; i++)
+        world_change(&w, &id, 3, "web:2", NULL);
+    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
+    run_all(&w);
+    assert_string_equal(world_task(&w, &id, 3)->spec.container->image, "web:2");
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -368,6 +384,7 @@ int main(void)
         cmocka_unit_test(test_a_monitor_time_of_zero_is_the_default),
         cmocka_unit_test(test_a_new_grace_period_applies_to_tasks_that_the_update_stops),
         cmocka_unit_test(test_a_window_as_short_as_the_delay_limits_attempts),
+        cmocka_unit_test(test_a_deploy_without_changes_does_not_hurry_an_update),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -225,13 +225,24 @@ uint64_t faulted_nodes(struct lab *lab)
     return nodes;
 }
 
+/* Random faults overlap: a node that one has taken down is no target for another. */
+static bool is_down_by_other(const struct lab *lab, const struct lab_order *o)
+{
+    for (const struct lab_order *other = lab->orders; other < lab->orders + LAB_ORDERS_MAX; other++)
+        if (other != o && other->open && other->node == o->node &&
+            (other->kind == FAULT_POWER || other->kind == FAULT_KILL || other->kind == FAULT_STOP))
+            return true;
+    return false;
+}
+
 static void on_fault_event(struct lab *lab, const struct event *e)
 {
     struct lab_order *o = &lab->orders[e->order % LAB_ORDERS_MAX];
 
     if (e->kind == EVENT_FAILED) {
         note_failure(lab, o->fault, e->text);
-        lab->record->incomplete = true; /* what held was not put to the test */
+        if (!o->hurts || !is_down_by_other(lab, o))
+            lab->record->incomplete = true; /* what held was not put to the test */
     }
     if (e->kind != EVENT_ENDED)
         return;

@@ -68,6 +68,9 @@ EOT
 printf 'cluster managers=1 workers=1\nsetup shoal image ls\nat 0s pause worker for 100ms\nexpect "1/1" in shoal service ls\n' >"$work/stack.txt"
 "$shoal" chaos lab --quiet --stack "$work/compose.yml" "$work/stack.txt" >"$work/stack" 2>&1 || fail "$(cat "$work/stack")"
 
+printf 'cluster managers=1 workers=1\nat 0s power h2 for 3s\nat 1s pause h2 for 1s\n' >"$work/overlap.txt"
+"$shoal" chaos lab --quiet "$work/overlap.txt" >"$work/overlap" || fail "faults that overlap: $(cat "$work/overlap")"
+
 # Killed, a lab takes its machines, control groups and folder along.
 printf 'at 1s pause leader for 60s\nat 1s cut h2 from others for 60s\n' >"$work/long.txt"
 "$shoal" chaos lab "$work/long.txt" >"$work/long" &

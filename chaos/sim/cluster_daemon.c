@@ -334,6 +334,8 @@ static void on_certificate(void *ctx, uint64_t arg)
     if (d->manager != NULL || d->stopping || d->record.role != ROLE_MANAGER ||
         d->record.raft_id == 0)
         return;
+    if (d->computer->member.raft_id != d->record.raft_id) /* left from an earlier promotion */
+        wipe_manager(d->computer);
     d->computer->member.raft_id = d->record.raft_id;
     sim_trace_line(&d->world->trace, d->world->clock.now, "%u: becomes a manager",
                    d->computer->index);

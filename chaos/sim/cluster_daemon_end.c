@@ -54,6 +54,7 @@ static void bury(struct daemon *d)
     if (d->agent != NULL && !loop_run_dead(&d->loop, &d->agent_closed))
         world_fail(d->world, "%u: an agent does not close", d->computer->index);
     loop_leave(before);
+    loop_finish_works(&d->loop); /* left if it was killed after its agent had closed */
     free_parts(d);
 }
 

@@ -12,7 +12,7 @@ struct sim_sandbox {
     struct id id;
     struct id networks[OVERLAY_ATTACHMENTS_MAX];
     size_t network_count;
-    const struct overlay *asked; /* the life that last wanted it */
+    const struct daemon *asked; /* the life that last wanted it */
 };
 
 struct overlay {
@@ -121,7 +121,7 @@ void overlay_settle(struct overlay *o)
         struct sim_sandbox *s = omap_value(n);
 
         n = omap_next(n);
-        if (s->asked == o)
+        if (s->asked == o->daemon)
             continue;
         (void)omap_remove(all, id_slice(&s->id));
         free(s);
@@ -146,7 +146,7 @@ static void make(struct op *op)
         CHECK(s != NULL && omap_set(all, id_slice(&op->sandbox.id), s) == 0);
     }
     *s = op->sandbox;
-    s->asked = op->overlay;
+    s->asked = op->overlay->daemon;
 }
 
 static void take_effect(uv_work_t *req)

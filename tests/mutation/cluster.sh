@@ -10,8 +10,8 @@ set -eu
 cd "$(dirname "$0")/../.."
 source=$PWD
 build=$(realpath "${BUILD:-build/dev}")
-seeds=${SEEDS:-200}
-seconds=${SECONDS_MAX:-90}
+seeds=${SEEDS:-1000}
+seconds=${SECONDS_MAX:-300}
 work=$(mktemp -d "${TMPDIR:-/tmp}/shoal-mutation.XXXXXX")
 trap 'rm -rf "$work"' EXIT INT TERM
 read -ra cc <<<"${CC:-cc} -std=c17 -D_GNU_SOURCE -DSHOAL_DCHECK=1 -Og -g -fno-strict-aliasing -w"

@@ -12,6 +12,7 @@ cd "$(dirname "$0")"
 need jq nginx
 ROUNDS=${ROUNDS:-12}
 PARTS="upgrade idle updates checked scale drain restart leader rotation thirty power"
+chosen=${*:-$PARTS}
 CURRENT=$SHOAL SHOAL=${FROM:-$SHOAL}
 LOAD=$SHOAL_BUILD/bench_requests_load
 LOST=0 REQUESTS=0
@@ -236,7 +237,7 @@ settled 6
 network=$(shoal 1 network inspect back | jq -r '.[0].Id // .[0].ID')
 VIP=$(shoal 1 service inspect web | jq -r --arg n "$network" '.[0].Endpoint.VirtualIPs[] | select(.NetworkID == $n) | .Addr | split("/")[0]')
 printf '%-44s %-10s %8s %6s %6s %8s %8s %8s\n' "" "clients" requests lost resent "p50 ms" "p99 ms" "max ms"
-for part in ${*:-$PARTS}; do
+for part in $chosen; do
     [[ " $PARTS " == *" $part "* ]] || fail "unknown part '$part'; there are: $PARTS"
     "bench_$part"
 done

@@ -10,8 +10,10 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/control/admit_https.h"
 #include "node/control/admit_impl.h"
 #include "node/control/rotation.h"
+#include "node/https/proxy.h"
 
 #define ROTATION_LEN_MAX (3 * MIB) /* of all objects: a log entry holds 4 MiB */
 
@@ -207,7 +209,7 @@ static bool is_version_of(const struct admit *a, unsigned kind, const char *id_t
 }
 
 static int follow(struct admit *a, unsigned kind, const struct service *s, const char *name,
-                  struct rotated *out)
+                  struct slice data, struct rotated *out)
 {
     struct service_spec spec;
     struct data_reference ref;
@@ -218,6 +220,9 @@ static int follow(struct admit *a, unsigned kind, const struct service *s, const
         uses = is_version_of(a, kind, *ref.id, name);
     if (!uses)
         return 0;
+    if (kind == OBJECT_SECRET && https_is_proxy(&s->spec) &&
+        admit_https_certificate(a, name, data) < 0)
+        return ERR_INVALID;
     rc = fields_copy(&service_spec_type, &s->spec, &spec);
     for (size_t i = 0; rc == 0 && data_reference_at(&spec.task, kind, i, &ref); i++)
         if (is_version_of(a, kind, *ref.id, name))
@@ -260,7 +265,7 @@ int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id, struc
         rc = create_next(a, kind, old, data, &out->id);
     STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
     if (rc == 0)
-        rc = follow(a, kind, s, old->spec.name, out);
+        rc = follow(a, kind, s, old->spec.name, data, out);
     if (rc == ERR_FULL || (rc == 0 && !fits_entry(a->out)))
         return refuse(a, ERR_INVALID,
                       "%s %s is used by too many services to change them at once; create "

@@ -122,12 +122,20 @@ static int publish(struct admit *a, struct service *s)
 
 /* --- The proxy */
 
-static bool contains(const struct bytes *data, const char *text)
+static bool contains(struct slice data, const char *text)
 {
-    for (size_t i = 0, len = strlen(text); i + len <= data->len; i++)
-        if (memcmp(data->ptr + i, text, len) == 0)
+    for (size_t i = 0, len = strlen(text); i + len <= data.len; i++)
+        if (memcmp(data.ptr + i, text, len) == 0)
             return true;
     return false;
+}
+
+int admit_https_certificate(struct admit *a, const char *secret, struct slice data)
+{
+    if (contains(data, "-BEGIN CERTIFICATE-") && contains(data, " PRIVATE KEY-"))
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "secret %s must contain a certificate chain and its private key, as PEM", secret);
 }
 
 static int check_proxy(struct admit *a, const struct service_spec *spec)
@@ -146,11 +154,8 @@ static int check_proxy(struct admit *a, const struct service_spec *spec)
         if (rc < 0)
             return rc;
         secret = &object_secret(o)->spec;
-        if (!contains(&secret->data, "-BEGIN CERTIFICATE-") ||
-            !contains(&secret->data, " PRIVATE KEY-"))
-            return refuse(a, ERR_INVALID,
-                          "secret %s must contain a certificate chain and its private key, as PEM",
-                          secret->name);
+        if (admit_https_certificate(a, secret->name, bytes_slice(&secret->data)) < 0)
+            return ERR_INVALID;
     }
     return find_proxy(a->store) != NULL ? 0 : check_managers_support(a, "the HTTPS proxy");
 }

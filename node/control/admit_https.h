@@ -8,6 +8,9 @@
  * to the proxy's network; without them any more: detaches it. The proxy gets its configuration. */
 NODISCARD int admit_https(struct admit *a, struct service *s);
 
+/* Checks the data of a secret that the proxy uses.  ERR_INVALID */
+NODISCARD int admit_https_certificate(struct admit *a, const char *secret, struct slice data);
+
 /* Updates the proxy if its configuration is outdated; otherwise a->out stays empty. */
 NODISCARD int admit_https_refresh(struct admit *a);
 

@@ -48,6 +48,15 @@ int update_from(struct world *w, const struct id *service, const char *json)
     return rc;
 }
 
+int rotate_secret(struct world *w, const struct id *id, const char *data)
+{
+    struct rotated result;
+    int rc = admit_data_rotate(world_admit(w), OBJECT_SECRET, id, slice_of_str(data), &result);
+
+    fields_deinit(&rotated_type, &result);
+    return world_apply(w, rc);
+}
+
 void pass(struct world *w, int seconds)
 {
     while (seconds-- > 0) {

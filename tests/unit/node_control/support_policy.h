@@ -9,6 +9,8 @@
 int create_from(struct world *w, const char *json, struct id *out);
 int update_from(struct world *w, const struct id *service, const char *json);
 
+int rotate_secret(struct world *w, const struct id *id, const char *data); /* does not settle */
+
 void pass(struct world *w, int seconds); /* agents obey meanwhile */
 void change_leader(struct world *w);
 void set_node(struct world *w, size_t node, enum availability to);

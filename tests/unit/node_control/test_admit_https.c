@@ -7,7 +7,7 @@
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
 #include "tests/support/unit.h"
-#include "tests/unit/node_control/support_cluster.h"
+#include "tests/unit/node_control/support_policy.h"
 
 static struct id enable(struct world *w)
 {
@@ -107,12 +107,34 @@ TEST(test_the_proxy_needs_managers_that_can_configure_it)
     world_deinit(&w);
 }
 
+TEST(test_a_renewed_certificate_needs_its_key)
+{
+    char pem[] = "-BEGIN CERTIFICATE- -BEGIN PRIVATE KEY-", json[200];
+    const struct secret_spec spec = { .name = (char[]){ "site" },
+                                      .data = { (uint8_t *)pem, strlen(pem) } };
+    struct world w;
+    struct id proxy = enable(&w), id;
+
+    assert_int_equal(world_apply(&w, admit_data_create(world_admit(&w), OBJECT_SECRET, &spec, &id)),
+                     0);
+    (void)snprintf(
+        json, sizeof(json),
+        "'TaskTemplate':{'ContainerSpec':{'Secrets':[{'SecretID':'%s','File':{'Name':'a'}}]}}",
+        id.text);
+    assert_int_equal(update_from(&w, &proxy, json), 0);
+    assert_int_equal(rotate_secret(&w, &id, "-BEGIN CERTIFICATE-"), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "secret site must contain"));
+    assert_int_equal(rotate_secret(&w, &id, pem), 0);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_free_and_plain_host_names_are_accepted),
         cmocka_unit_test(test_the_most_and_longest_names_cost_one_update_of_the_proxy),
         cmocka_unit_test(test_the_proxy_needs_managers_that_can_configure_it),
+        cmocka_unit_test(test_a_renewed_certificate_needs_its_key),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

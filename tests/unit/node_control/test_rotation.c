@@ -37,15 +37,6 @@ static struct id add_user(struct world *w, const char *more)
     return id;
 }
 
-static int rotate(struct world *w, const struct id *id)
-{
-    struct rotated result;
-    int rc = admit_data_rotate(world_admit(w), OBJECT_SECRET, id, slice_of_str("next"), &result);
-
-    fields_deinit(&rotated_type, &result);
-    return world_apply(w, rc);
-}
-
 static void assert_secret_exists(const struct world *w, const struct task_spec *spec)
 {
     struct id id;
@@ -81,13 +72,13 @@ TEST(test_no_task_loses_its_version_and_one_version_remains)
         (void)add_user(&w, "'Mode':{'Replicated':{'Replicas':3}}");
         for (int i = 0; i < 200; i++) {
             if (prng_chance(&p, 0.05))
-                assert_int_equal(rotate(&w, current(&w)), 0);
+                assert_int_equal(rotate_secret(&w, current(&w), "next"), 0);
             if (prng_chance(&p, 0.03))
                 change_leader(&w);
             check_and_fail_some(&w, &p);
             pass(&w, 1);
         }
-        assert_int_equal(rotate(&w, current(&w)), 0);
+        assert_int_equal(rotate_secret(&w, current(&w), "next"), 0);
         change_leader(&w);
         pass(&w, 60);
         assert_int_equal(store_count(w.store, OBJECT_SECRET), 1);
@@ -105,9 +96,9 @@ TEST(test_a_job_gets_the_version_without_running_again)
     start(&w);
     first = *current(&w);
     job = add_user(&w, "'Mode':{'ReplicatedJob':{}}");
-    assert_int_equal(rotate(&w, &first), 0);
+    assert_int_equal(rotate_secret(&w, &first, "next"), 0);
     assert_string_equal(store_secret(w.store, &first)->spec.name, "key.v1");
-    assert_int_equal(rotate(&w, &first), ERR_CONFLICT);
+    assert_int_equal(rotate_secret(&w, &first, "next"), ERR_CONFLICT);
     pass(&w, 10);
     assert_null(store_secret(w.store, &first));
     assert_int_equal(store_count(w.store, OBJECT_TASK), 1);

@@ -4,31 +4,21 @@
 #include "base/err.h"
 #include "node/control/admit_impl.h"
 #include "node/control/autoscale.h"
+#include "node/control/nodes.h"
 #include "node/control/periodic.h"
 #include "node/control/rebalance.h"
 #include "node/control/settings.h"
-
-static const char *name_of(const struct node *n)
-{
-    return n->description.hostname != NULL ? n->description.hostname : n->id.text;
-}
-
-/* A node that has just joined has no description yet. */
-static bool is_too_old(const struct node *n)
-{
-    return n->description.engine.version != NULL && !n->description.has_policies;
-}
 
 int check_managers_support(struct admit *a, const char *feature)
 {
     struct store_iter it;
 
     STORE_EACH(&it, a->store, OBJECT_NODE, struct node, n)
-    if (n->spec.role == ROLE_MANAGER && is_too_old(n))
+    if (n->spec.role == ROLE_MANAGER && node_lacks_policies(n))
         return refuse(a, ERR_CONFLICT,
                       "%s needs a newer version of Shoal on manager %s or on the leader; "
                       "upgrade all managers first",
-                      feature, name_of(n));
+                      feature, node_name(n));
     return 0;
 }
 
@@ -36,14 +26,14 @@ int check_may_promote(struct admit *a, const struct node *n)
 {
     struct store_iter it;
 
-    if (!is_too_old(n))
+    if (!node_lacks_policies(n))
         return 0;
     STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
     if (s->schedule != NULL || s->autoscale != NULL)
         return refuse(a, ERR_CONFLICT,
                       "the version of Shoal on %s does not support the %s of service %s; "
                       "upgrade the node first",
-                      name_of(n), s->schedule != NULL ? "schedule" : "autoscaling", s->spec.name);
+                      node_name(n), s->schedule != NULL ? "schedule" : "autoscaling", s->spec.name);
     return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "node/control/admit_impl.h"
+#include "node/control/nodes.h"
 #include "node/object/generic.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
@@ -99,15 +100,15 @@ static int check_managers(struct admit *a, const struct task_spec *task)
         return 0;
     STORE_EACH(&it, a->store, OBJECT_NODE, struct node, n)
     {
-        const struct node_description *d = &n->description;
-        const char *missing =
-            n->spec.role == ROLE_MANAGER ? task_feature_missing(task, &d->engine) : NULL;
+        const char *missing = n->spec.role == ROLE_MANAGER
+                                  ? task_feature_missing(task, &n->description.engine)
+                                  : NULL;
 
         if (missing != NULL)
             return refuse(
                 a, ERR_INVALID,
                 "manager %s runs a version that does not support %s; upgrade all managers first",
-                d->hostname != NULL ? d->hostname : n->id.text, missing);
+                node_name(n), missing);
     }
     return 0;
 }

@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "node/control/explain_impl.h"
+#include "node/control/nodes.h"
 #include "node/control/periodic.h"
 
 #define SENTENCE_LEN_MAX 1536
@@ -62,9 +63,7 @@ void explain_duration(int64_t ns, char out[DURATION_TEXT_MAX])
 
 const char *explain_node_name(const struct node *n)
 {
-    if (n == NULL)
-        return "a node that is gone";
-    return n->description.hostname != NULL ? n->description.hostname : n->id.text;
+    return n == NULL ? "a node that is gone" : node_name(n);
 }
 
 struct why_reason *explain_service_reason(struct explainer *e, enum why_code code)

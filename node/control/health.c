@@ -12,6 +12,7 @@
 #include "base/fields.h"
 #include "base/utf8.h"
 #include "node/control/explain.h"
+#include "node/control/nodes.h"
 #include "node/control/service.h"
 
 FIELDS_ENUM_DEFINE(finding_code, FINDING_CODE_LIST);
@@ -152,11 +153,6 @@ static void report(struct checkup *c, enum finding_code code, enum finding_sever
         c->rc = finding_add(c->out, code, severity, subject, message, remedy);
 }
 
-static const char *name_of(const struct node *n)
-{
-    return n->description.hostname == NULL ? n->id.text : n->description.hostname;
-}
-
 static void check_node(struct checkup *c, const struct node *n)
 {
     bool is_manager = n->spec.role == ROLE_MANAGER;
@@ -174,12 +170,12 @@ static void check_node(struct checkup *c, const struct node *n)
             c, FINDING_MANAGER_UNREACHABLE, SEVERITY_WARNING, &n->id,
             "start its daemon, or check the network to it; if it is lost for good, run `shoal node "
             "demote` and `shoal node rm`",
-            "manager %s is unreachable", name_of(n));
+            "manager %s is unreachable", node_name(n));
     else if (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED)
         report(c, FINDING_NODE_DOWN, SEVERITY_WARNING, &n->id,
                "start its daemon, or check the network to it; if it is lost for good, run `shoal "
                "node rm`",
-               "node %s is down; its tasks run elsewhere", name_of(n));
+               "node %s is down; its tasks run elsewhere", node_name(n));
 }
 
 static void check_managers(struct checkup *c)
@@ -221,8 +217,8 @@ static void check_versions(struct checkup *c)
         if (strcmp(version, first->description.engine.version) == 0)
             continue;
         report(c, FINDING_VERSIONS_DIFFER, SEVERITY_NOTE, &n->id, "finish the upgrade",
-               "%s runs version %s, %s runs version %s", name_of(first),
-               first->description.engine.version, name_of(n), version);
+               "%s runs version %s, %s runs version %s", node_name(first),
+               first->description.engine.version, node_name(n), version);
         return;
     }
 }

@@ -182,3 +182,13 @@ size_t nodes_count_managers(const struct store *s)
     count += n->spec.role == ROLE_MANAGER;
     return count;
 }
+
+const char *node_name(const struct node *n)
+{
+    return n->description.hostname != NULL ? n->description.hostname : n->id.text;
+}
+
+bool node_lacks_policies(const struct node *n)
+{
+    return n->description.engine.version != NULL && !n->description.has_policies;
+}

@@ -20,4 +20,10 @@ bool nodes_reconcile(struct liveness *l, struct plan *p);
 /* Nodes whose desired role is manager. */
 size_t nodes_count_managers(const struct store *s);
 
+/* Its host name, or else its id. Borrowed. */
+const char *node_name(const struct node *n);
+
+/* Its version does not know node/object/policy.h. False until a node has described itself. */
+bool node_lacks_policies(const struct node *n);
+
 #endif /* NODE_CONTROL_NODES_H */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/control/balance.h"
+#include "node/control/nodes.h"
 #include "node/control/settings.h"
 #include "node/object/sidecar.h"
 
@@ -97,7 +98,7 @@ static bool may_have_volumes(struct plan *p, const struct task *t)
     const struct node *n = plan_get_node(p, &t->node_id);
 
     return (t->status.container != NULL && t->status.container->has_volumes) ||
-           (n != NULL && n->description.engine.version != NULL && !n->description.has_policies);
+           (n != NULL && node_lacks_policies(n));
 }
 
 /* How long the service needs to be left alone at least; 0: it is steady. */

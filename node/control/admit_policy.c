@@ -8,6 +8,8 @@
 #include "node/control/periodic.h"
 #include "node/control/rebalance.h"
 #include "node/control/settings.h"
+#include "node/https/proxy.h"
+#include "node/object/task_feature.h"
 
 int check_managers_support(struct admit *a, const char *feature)
 {
@@ -22,6 +24,18 @@ int check_managers_support(struct admit *a, const char *feature)
     return 0;
 }
 
+/* What the older node would ignore as the leader; NULL: nothing. */
+static const char *unsupported(const struct service *s, const struct node *older)
+{
+    if (s->schedule != NULL)
+        return "schedule";
+    if (s->autoscale != NULL)
+        return "autoscaling";
+    if (https_is_proxy(&s->spec))
+        return "HTTPS proxy";
+    return task_feature_missing(&s->spec.task, &older->description.engine);
+}
+
 int check_may_promote(struct admit *a, const struct node *n)
 {
     struct store_iter it;
@@ -29,11 +43,11 @@ int check_may_promote(struct admit *a, const struct node *n)
     if (!node_lacks_policies(n))
         return 0;
     STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
-    if (s->schedule != NULL || s->autoscale != NULL)
+    if (unsupported(s, n) != NULL)
         return refuse(a, ERR_CONFLICT,
                       "the version of Shoal on %s does not support the %s of service %s; "
                       "upgrade the node first",
-                      node_name(n), s->schedule != NULL ? "schedule" : "autoscaling", s->spec.name);
+                      node_name(n), unsupported(s, n), s->spec.name);
     return 0;
 }
 

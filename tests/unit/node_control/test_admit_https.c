@@ -128,6 +128,22 @@ TEST(test_a_renewed_certificate_needs_its_key)
     world_deinit(&w);
 }
 
+TEST(test_an_older_worker_is_not_promoted_while_there_is_a_proxy)
+{
+    struct node *old;
+    struct world w;
+
+    (void)enable(&w);
+    old = unconst(store_node(w.store, &w.nodes[0]));
+    old->spec.role = ROLE_WORKER;
+    assert_int_equal(str_set(&old->description.engine.version, "0.1.0"), 0);
+    assert_int_equal(admit_node_update(world_admit(&w), &old->id, old->version.index,
+                                       &(struct node_spec){ .role = ROLE_MANAGER }),
+                     ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "HTTPS proxy"));
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -135,6 +151,7 @@ int main(void)
         cmocka_unit_test(test_the_most_and_longest_names_cost_one_update_of_the_proxy),
         cmocka_unit_test(test_the_proxy_needs_managers_that_can_configure_it),
         cmocka_unit_test(test_a_renewed_certificate_needs_its_key),
+        cmocka_unit_test(test_an_older_worker_is_not_promoted_while_there_is_a_proxy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/object/generic.h"
 #include "node/object/task_feature.h"
 #include "tests/support/unit.h"
@@ -235,6 +236,24 @@ TEST(test_scaling_down_keeps_the_ready_task)
     world_deinit(&w);
 }
 
+TEST(test_an_older_worker_is_not_promoted_while_tasks_need_a_feature)
+{
+    struct node *old;
+    struct world w;
+    struct id id;
+
+    world_init(&w, 2);
+    upgrade(&w, 0, NOTHING);
+    assert_int_equal(create_labelled(&w, "shoal.sidecars", SIDECAR(""), &id), 0);
+    old = unconst(store_node(w.store, &w.nodes[1]));
+    assert_int_equal(str_set(&old->description.engine.version, "0.1.0"), 0);
+    assert_int_equal(admit_node_update(world_admit(&w), &old->id, old->version.index,
+                                       &(struct node_spec){ .role = ROLE_MANAGER }),
+                     ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "sidecars"));
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +264,7 @@ int main(void)
         cmocka_unit_test(test_older_versions_get_no_task_that_they_would_run_incompletely),
         cmocka_unit_test(test_an_update_begins_with_unready_tasks_and_waits_for_readiness),
         cmocka_unit_test(test_scaling_down_keeps_the_ready_task),
+        cmocka_unit_test(test_an_older_worker_is_not_promoted_while_tasks_need_a_feature),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,12 +2,14 @@
 #ifndef NODE_CONTROL_TIMERS_H
 #define NODE_CONTROL_TIMERS_H
 
+#include "base/heap.h"
 #include "base/id.h"
 #include "base/omap.h"
 #include "base/units.h"
 
 struct timers {
-    struct omap by_id, by_time; /* -> struct timer *, owned by by_id */
+    struct omap by_id; /* -> struct timer *, owned */
+    struct heap by_time;
 };
 
 void timers_clear(struct timers *t);

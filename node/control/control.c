@@ -103,13 +103,6 @@ static void drop_reports(struct control *c)
     drop_planned(c);
 }
 
-/* The plan was refused: its reports come first in the next one. */
-static void requeue_reports(struct control *c)
-{
-    list_splice_back(&c->planned_reports, &c->reports);
-    list_splice_back(&c->reports, &c->planned_reports);
-}
-
 static void drop_reporters(struct control *c)
 {
     for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n))
@@ -499,8 +492,8 @@ static mono_ns next_turn(const struct control *c)
     return MIN(MIN(c->deadline, c->policies.deadline), agenda_deadline(&c->agenda));
 }
 
-/* Not everything fitted into the plan. It is not known which reports are in it completely, so none
- * is acknowledged: merging one twice changes nothing. */
+/* The plan was cut or refused, or could not be made. None of its reports is acknowledged, and they come
+ * first in the next one: merging one twice changes nothing. */
 static void continue_later(struct control *c)
 {
     for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n)) {
@@ -508,7 +501,8 @@ static void continue_later(struct control *c)
 
         r->in_plan = r->in_log;
     }
-    requeue_reports(c);
+    list_splice_back(&c->planned_reports, &c->reports);
+    list_splice_back(&c->reports, &c->planned_reports);
     control_reset(c);
 }
 
@@ -557,18 +551,14 @@ int control_turn(struct control *c, const struct store *s, struct control_time n
 void control_planned(struct control *c, int err)
 {
     c->planning = false;
-    if (err == 0)
-        drop_planned(c);
-    else
-        requeue_reports(c);
+    if (err != 0) {
+        continue_later(c);
+        return;
+    }
+    drop_planned(c);
     for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n)) {
         struct reporter *r = omap_value(n);
 
-        if (err == 0)
-            r->in_log = r->in_plan;
-        else
-            r->in_plan = r->in_log;
+        r->in_log = r->in_plan;
     }
-    if (err < 0)
-        control_reset(c);
 }

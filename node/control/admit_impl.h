@@ -18,6 +18,7 @@ NODISCARD int check_spec_version(struct admit *a, const struct version *stored, 
 
 /* Letters, digits, '-', '_', '.', beginning and ending with a letter or digit. */
 NODISCARD int check_name(struct admit *a, const char *what, const char *name);
+NODISCARD int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max);
 
 /* admit_service.c */
 NODISCARD int check_container(struct admit *a, const struct task_container *c);
@@ -27,7 +28,6 @@ NODISCARD int check_limits(struct admit *a, int64_t cpus, int64_t memory, const 
 NODISCARD int check_task_features(struct admit *a, const struct service_spec *spec);
 
 /* No other object of that kind has the name. */
-NODISCARD int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max);
 NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
 
 /* admit_service.c: an update to `spec` that is not checked and does not run a job again. */

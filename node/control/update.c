@@ -125,8 +125,8 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         out->dirty++;
         return;
     }
-    if (t->spec_version !=
-        s->spec_version) { /* it stays, but the update before may just have made it */
+    if (t->spec_version != s->spec_version) {
+        /* It stays, but the update before may just have made it. */
         out->busy += is_unready(t) && t->status.state >= TASK_ASSIGNED;
         return;
     }

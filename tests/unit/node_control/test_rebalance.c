@@ -174,7 +174,8 @@ TEST(test_an_update_cancels_a_move_and_none_starts_during_it)
                                  "{'Order':'start-first','Parallelism':1}"),
                      0);
     assert_int_equal(world_live(&w, &id), 5);
-    while (store_service(w.store, &id)->update_status->state == UPDATE_UPDATING) {
+    for (int i = 0; store_service(w.store, &id)->update_status->state == UPDATE_UPDATING; i++) {
+        assert_true(i < 600);
         STORE_EACH_OF_SERVICE(&it, w.store, &id, t)
         assert_false(t->rebalanced && task_is_live(t));
         pass(&w, 1);

@@ -167,12 +167,26 @@ static int extend(struct loader *l, struct compose_value *document, struct compo
 
 /* --- include */
 
-static bool is_equal(const struct compose_value *a, const struct compose_value *b)
+/* The text of `v`, with a relative path made absolute. NULL: at a limit. */
+static const char *resolved_text(struct compose *c, const struct compose_value *v)
 {
+    bool is_mount = strcmp(v->key, "volumes") == 0 || strcmp(v->key, "source") == 0;
+    bool is_file = strcmp(v->key, "file") == 0 && v->kind == COMPOSE_TEXT && v->text[0] != '~';
+
+    if (is_file || (is_mount && v->text[0] == '.'))
+        return compose_path(c, v->origin.dir, v->text);
+    return v->text;
+}
+
+static bool is_equal(struct compose *c, const struct compose_value *a,
+                     const struct compose_value *b)
+{
+    const char *text_a = resolved_text(c, a), *text_b = resolved_text(c, b);
+
     if (a->kind != b->kind || a->count != b->count || strcmp(a->key, b->key) != 0 ||
-        strcmp(a->text, b->text) != 0)
+        text_a == NULL || text_b == NULL || strcmp(text_a, text_b) != 0)
         return false;
-    for (a = a->first, b = b->first; a != NULL && is_equal(a, b); a = a->next)
+    for (a = a->first, b = b->first; a != NULL && is_equal(c, a, b); a = a->next)
         b = b->next;
     return a == NULL;
 }
@@ -187,7 +201,7 @@ static int import(struct compose *c, struct compose_value *document, struct comp
             const struct compose_value *held =
                 compose_get(compose_get(document, section->key), v->key);
 
-            if (held != NULL && !is_equal(held, v))
+            if (held != NULL && !is_equal(c, held, v))
                 return compose_refuse(c, v, "is also defined at %s:%zu; rename one of them",
                                       held->origin.file, held->origin.line);
             if (held != NULL)

@@ -144,6 +144,12 @@ TEST(test_files_combine_as_in_compose)
           .dotenv = "COMPOSE_PROFILES=o,p", .path = "After", "{'s_web':{}}" },
         { "include: [sub/other]\n" WEB(""), .other = WEB("user: x"),
           .message = "sub/other:2: web: is also defined at a:3" },
+        { "include: [sub/other]\n" WEB("") "secrets: {k: {file: a}}",
+          .other = "secrets: {k: {file: a}}", .message = "sub/other:1: k: is also defined at a:6" },
+        { "include: [sub/other]\n" WEB("") "secrets: {k: {file: a}}",
+          .other = "secrets: {k: {file: ../a}}", "secrets.s_k.Name", "'s_k'" },
+        { "include: [sub/other]\n" WEB("volumes: [./d:/d]"), .other = WEB("volumes: [./d:/d]"),
+          .message = "sub/other:2: web: is also defined at a:3" },
         { "include: [a]", .message = "a:1: include: files include each other" },
         { WEB("extends: web"), .message = "a:4: extends: services extend each other" },
     };

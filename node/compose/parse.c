@@ -144,6 +144,9 @@ static int read_alias(struct parser *p, struct compose_value *v)
     copy->key = v->key;
     copy->origin = v->origin;
     *v = *copy;
+    if (v->kind == COMPOSE_LIST)
+        COMPOSE_EACH (entry, v)
+            entry->key = v->key;
     return 0;
 }
 

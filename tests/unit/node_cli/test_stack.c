@@ -109,6 +109,8 @@ TEST(test_variables_come_from_the_environment_then_from_files)
           .other = "A='1'\nB=2", .path = CONTAINER "Env", "['A=1','B=1.10']" },
         { WEB("env_file: sub/other"), .other = "\nA=${SET}", CONTAINER "Env", "['A=${SET}']",
           "sub/other:2: quotes, variables" },
+        { "x-f: &f [sub/other]\n" WEB("label_file: *f"), .other = "a='1'", CONTAINER "Labels.a",
+          "'1'" },
         { WEB("user: x$NO"), .path = CONTAINER "User", "'x'", "a:4: user: variable NO is not set" },
         { WEB("user: ${EMPTY:?who}"), .message = "a:4: user: variable EMPTY must be set: who" },
         { WEB("user: ${A"), .message = "a:4: user: ${ must be closed" },

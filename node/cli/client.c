@@ -172,18 +172,33 @@ int client_get(struct client *c, const char *path, long timeout_s, struct buf *o
     return rc < 0 ? rc : (int)status;
 }
 
-int client_head(struct client *c, const char *path, const char *name, const char **out)
+struct wanted_header {
+    const char *name;
+    struct buf *value;
+};
+
+/* curl_easy_header() would need libcurl 7.83. */
+static size_t on_header(char *line, size_t size, size_t count, void *ctx)
 {
-    struct curl_header *header;
+    const struct wanted_header *h = ctx;
+    size_t len = size * count, colon = strlen(h->name);
+
+    if (len <= colon || line[colon] != ':' || strncasecmp(line, h->name, colon) != 0)
+        return len;
+    return buf_append(h->value, line + colon + 1, len - colon - 1) < 0 ? 0 : len;
+}
+
+int client_head(struct client *c, const char *path, const char *name, struct buf *out)
+{
+    struct wanted_header header = { name, out };
     long status = 0;
     int rc;
 
     prepare(c, "HEAD", path);
     (void)curl_easy_setopt(c->curl, CURLOPT_NOBODY, 1L);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERDATA, &header);
     rc = perform(c, &status);
-    *out = curl_easy_header(c->curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
-               ? header->value
-               : "";
     return rc < 0 ? rc : (int)status;
 }
 

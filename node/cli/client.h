@@ -38,9 +38,9 @@ NODISCARD int client_upload(struct client *c, const char *path, int fd, const ch
 /* The same with PUT instead of POST. */
 NODISCARD int client_put(struct client *c, const char *path, int fd, const char *type);
 
-/* A header of the answer to HEAD, borrowed until the next request; "" if it is absent. Prints only errors of the
- * connection. */
-NODISCARD int client_head(struct client *c, const char *path, const char *name, const char **out);
+/* Appends the value of a header of the answer to HEAD, if it is there, with the white space around it.
+ * Prints only errors of the connection. */
+NODISCARD int client_head(struct client *c, const char *path, const char *name, struct buf *out);
 
 /* Passes the answer on as it arrives; on_data returns false to stop. */
 NODISCARD int client_stream(struct client *c, const char *path,

@@ -117,17 +117,20 @@ static struct path url_of(struct invocation *in, const struct side *s, const cha
 static int stat_remote(struct invocation *in, const struct side *s, json_t **out)
 {
     uint8_t text[4 * PATH_MAX_LEN];
-    const char *base64;
+    struct buf base64;
     size_t len;
+    int status;
 
     *out = NULL;
-    if (client_head(in->client, url_of(in, s, s->path.text).text, "X-Docker-Container-Path-Stat",
-                    &base64) < 0)
-        return EXIT_ERROR;
-    if (sodium_base642bin(text, sizeof(text), base64, strlen(base64), NULL, &len, NULL,
-                          sodium_base64_VARIANT_ORIGINAL) == 0)
+    buf_init(&base64, 2 * sizeof(text));
+    status = client_head(in->client, url_of(in, s, s->path.text).text,
+                         "X-Docker-Container-Path-Stat", &base64);
+    if (base64.len > 0 &&
+        sodium_base642bin(text, sizeof(text), (const char *)base64.ptr, base64.len, " \t\r\n", &len,
+                          NULL, sodium_base64_VARIANT_ORIGINAL) == 0)
         *out = json_loadb((const char *)text, len, 0, NULL);
-    return EXIT_OK;
+    buf_deinit(&base64);
+    return status < 0 ? EXIT_ERROR : EXIT_OK;
 }
 
 /* An answer to HEAD has no message that tells a missing container from a missing file. */

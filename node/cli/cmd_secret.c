@@ -51,21 +51,6 @@ static int read_all(const char *path, struct buf *out)
     return rc;
 }
 
-static json_t *base64_of(const struct buf *data)
-{
-    size_t len = sodium_base64_ENCODED_LEN(data->len, sodium_base64_VARIANT_ORIGINAL);
-    char *text = malloc(len);
-    json_t *json = NULL;
-
-    if (text == NULL)
-        return NULL;
-    (void)sodium_bin2base64(text, len, data->ptr, data->len, sodium_base64_VARIANT_ORIGINAL);
-    json = json_string(text);
-    sodium_memzero(text, len);
-    free(text);
-    return json;
-}
-
 /* From the file after the name, or standard input. Returns owned; NULL: the error was printed. */
 static json_t *read_data(const struct invocation *in)
 {
@@ -74,7 +59,7 @@ static json_t *read_data(const struct invocation *in)
 
     buf_init(&data, DATA_LEN_MAX);
     if (read_all(in->args.count > 1 ? in->args.positional[1] : "-", &data) == 0)
-        text = base64_of(&data);
+        text = base64_of(buf_slice(&data));
     if (data.ptr != NULL)
         sodium_memzero(data.ptr, data.len);
     buf_deinit(&data);

@@ -1,6 +1,7 @@
 #include "node/cli/command.h"
 #include "node/clock/clock.h"
 
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,6 +70,21 @@ const char *text_at(const json_t *object, const char *path)
 json_int_t number_at(const json_t *object, const char *path)
 {
     return json_integer_value(at(object, path));
+}
+
+json_t *base64_of(struct slice data)
+{
+    size_t len = sodium_base64_ENCODED_LEN(data.len, sodium_base64_VARIANT_ORIGINAL);
+    char *text = malloc(len);
+    json_t *json = NULL;
+
+    if (text == NULL)
+        return NULL;
+    (void)sodium_bin2base64(text, len, data.ptr, data.len, sodium_base64_VARIANT_ORIGINAL);
+    json = json_string(text);
+    sodium_memzero(text, len);
+    free(text);
+    return json;
 }
 
 json_t *pairs_of(const struct str_list *list)

@@ -59,6 +59,9 @@ const json_t *at(const json_t *object, const char *path);
 json_t *pairs_of(const struct str_list *list);
 json_t *texts_of(const struct str_list *list);
 
+/* A string; returns owned. NULL: no memory. */
+json_t *base64_of(struct slice data);
+
 enum listing_format format_of(const struct invocation *in); /* needs list_options */
 extern const struct option_def list_options[];
 

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/cli/stack.h"
+#include "node/cli/command.h"
+#include "node/cli/json_each.h"
 #include "runtime/image/reference.h"
 
 #define LOGIN_LEN_MAX 8192
@@ -48,7 +49,7 @@ static json_t *header_of(const json_t *entry)
         json = json_pack("{s:s, s:s, s:s}", "username", login, "password", password,
                          "identitytoken", text_at(entry, "identitytoken"));
     text = json_dumps(json, JSON_COMPACT);
-    header = text == NULL ? NULL : stack_encode_data(slice_of_str(text));
+    header = text == NULL ? NULL : base64_of(slice_of_str(text));
     json_decref(json);
     free(text);
     return header;

@@ -119,7 +119,6 @@ static bool takes_tasks(const json_t *nodes, const char *id)
 
         if (is(n, "ID", id))
             return is(n, "Status.State", "ready") && is(n, "Spec.Availability", "active") &&
-
                    !json_is_true(at(n, "Description.Problems.DiskFull"));
     }
     return false;

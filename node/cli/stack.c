@@ -1,6 +1,5 @@
 #include "node/cli/stack.h"
 
-#include <sodium.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -59,20 +58,6 @@ void stack_put_sidecars(json_t *spec, json_t *sidecars)
                                   json_string(text));
     free(text);
     json_decref(sidecars);
-}
-
-json_t *stack_encode_data(struct slice data)
-{
-    size_t len = sodium_base64_encoded_len(data.len, sodium_base64_VARIANT_ORIGINAL);
-    char *text = malloc(len);
-    json_t *encoded;
-
-    if (text == NULL)
-        return NULL;
-    encoded = json_string(
-        sodium_bin2base64(text, len, data.ptr, data.len, sodium_base64_VARIANT_ORIGINAL));
-    free(text);
-    return encoded;
 }
 
 bool stack_report(const char *format, ...)

@@ -44,9 +44,6 @@ void stack_drop_autoscaled(json_t *spec);
 json_t *stack_get_sidecars(const json_t *spec);
 void stack_put_sidecars(json_t *spec, json_t *sidecars);
 
-/* "Data" of a secret's or config's spec. Returns owned; NULL: no memory. */
-json_t *stack_encode_data(struct slice data);
-
 /* Prints "shoal: " and a line to standard error; control characters are escaped. Returns false. */
 bool stack_report(const char *format, ...) PRINTF_LIKE(1, 2);
 

@@ -111,7 +111,7 @@ static void read_data(struct stack_reader *r, struct compose_value *v, json_t *s
     else if (data.len == 0)
         READER_REFUSE(r, v, "must not be empty");
     else
-        spec_put(spec, "Data", stack_encode_data(buf_slice(&data)));
+        spec_put(spec, "Data", base64_of(buf_slice(&data)));
     buf_deinit(&data);
 }
 

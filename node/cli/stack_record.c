@@ -54,7 +54,7 @@ static bool store(struct stack_api *api, const json_t *current, const char *text
         return false;
     spec = json_pack("{s:o, s:{s:s, s:o}, s:o}", "Name", name, "Labels", STACK_LABEL, stack,
                      STACK_RECORD_LABEL, json_sprintf("%llu", number_of(newest(current)) + 1),
-                     "Data", stack_encode_data(slice_of_str(text)));
+                     "Data", base64_of(slice_of_str(text)));
     is_stored = stack_api_create(api, "configs", spec);
     json_decref(spec);
     return is_stored;

@@ -373,7 +373,8 @@ static int change_settings(struct invocation *in, json_t *spec)
         (void)json_object_set_new(json_object_get(spec, "CAConfig"), "NodeCertExpiry",
                                   json_integer(ns));
     }
-    spec_policy_of_cluster(&in->args, spec);
+    if (spec_policy_of_cluster(&in->args, spec) < 0)
+        return EXIT_USAGE;
     if (history != NULL)
         (void)json_object_set_new(json_object_get(spec, "Orchestration"),
                                   "TaskHistoryRetentionLimit",

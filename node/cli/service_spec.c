@@ -115,7 +115,8 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
         rc = spec_caps_apply(a, container);
     if (rc == 0)
         rc = set_log(a, spec);
-    spec_policy_of_service(a, spec);
+    if (rc == 0)
+        rc = spec_policy_of_service(a, spec);
     complete_change(spec, "UpdateConfig");
     complete_change(spec, "RollbackConfig");
     return rc;

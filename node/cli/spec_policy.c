@@ -43,18 +43,22 @@ const struct option_def cluster_policy_options[] = {
     OPTIONS_END,
 };
 
-static void set_label(json_t *spec, const char *key, const char *value)
+static int set_label(json_t *spec, const char *option, const char *key, const char *value)
 {
-    (void)json_object_set_new(spec_object(spec, "Labels"), key, json_string(value));
+    if (json_object_set_new(spec_object(spec, "Labels"), key, json_string(value)) < 0)
+        return spec_refuse(option, value, "must be text in UTF-8");
+    return 0;
 }
 
-static void set_rebalance(const struct args *a, json_t *spec)
+static int set_rebalance(const struct args *a, json_t *spec)
 {
-    if (args_given(a, "rebalance"))
-        set_label(spec, LABEL_REBALANCE, args_flag(a, "rebalance") ? "true" : "false");
+    if (!args_given(a, "rebalance"))
+        return 0;
+    return set_label(spec, "rebalance", LABEL_REBALANCE,
+                     args_flag(a, "rebalance") ? "true" : "false");
 }
 
-void spec_policy_of_service(const struct args *a, json_t *spec)
+int spec_policy_of_service(const struct args *a, json_t *spec)
 {
     static const struct {
         const char *option, *label;
@@ -67,23 +71,27 @@ void spec_policy_of_service(const struct args *a, json_t *spec)
         { "autoscale-requests", LABEL_AUTOSCALE_REQUESTS },
         { "autoscale-down-delay", LABEL_AUTOSCALE_DELAY },
     };
+    int rc = set_rebalance(a, spec);
 
-    set_rebalance(a, spec);
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+    for (size_t i = 0; i < ARRAY_LEN(rows) && rc == 0; i++) {
         bool dropped =
             args_flag(a, "no-autoscale") && strstr(rows[i].label, LABEL_AUTOSCALE) != NULL;
         const char *value = args_text(a, rows[i].option, dropped ? "" : NULL);
 
         if (value != NULL && value[0] != '\0')
-            set_label(spec, rows[i].label, value);
+            rc = set_label(spec, rows[i].option, rows[i].label, value);
         else if (value != NULL)
             (void)json_object_del(spec_at(spec, "Labels"), rows[i].label); /* may be absent */
     }
+    return rc;
 }
 
-void spec_policy_of_cluster(const struct args *a, json_t *spec)
+int spec_policy_of_cluster(const struct args *a, json_t *spec)
 {
-    set_rebalance(a, spec);
-    if (args_given(a, "rebalance-delay"))
-        set_label(spec, LABEL_REBALANCE_DELAY, args_text(a, "rebalance-delay", ""));
+    const char *delay = args_text(a, "rebalance-delay", NULL);
+    int rc = set_rebalance(a, spec);
+
+    if (rc == 0 && delay != NULL)
+        rc = set_label(spec, "rebalance-delay", LABEL_REBALANCE_DELAY, delay);
+    return rc;
 }

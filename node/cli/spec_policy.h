@@ -7,8 +7,9 @@
 /* For tables of options to include. */
 extern const struct option_def service_policy_options[], cluster_policy_options[];
 
-/* Change "Labels" of `spec`; an empty value removes a service's label. The manager checks the values. */
-void spec_policy_of_service(const struct args *a, json_t *spec);
-void spec_policy_of_cluster(const struct args *a, json_t *spec);
+/* Change "Labels" of `spec`; an empty value removes a service's label. The manager checks the values.
+ *   ERR_INVALID: the reason has been printed */
+NODISCARD int spec_policy_of_service(const struct args *a, json_t *spec);
+NODISCARD int spec_policy_of_cluster(const struct args *a, json_t *spec);
 
 #endif /* NODE_CLI_SPEC_POLICY_H */

@@ -324,6 +324,20 @@ TEST(test_an_environment_from_files)
     }
 }
 
+TEST(test_a_policy_that_is_not_utf8_is_refused)
+{
+    char *argv[] = { (char[]){ "--schedule=@every\xa0" } };
+    json_t *spec = json_object();
+    struct fault why;
+    struct args args;
+
+    assert_int_equal(
+        args_parse(&args, service_create_options, 1, argv, /*stop_at_first=*/false, &why), 0);
+    assert_int_equal(service_spec_create(&args, &support_names, spec), ERR_INVALID);
+    args_deinit(&args);
+    json_decref(spec);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -332,6 +346,7 @@ int main(void)
         cmocka_unit_test(test_every_option_is_in_these_rows),
         cmocka_unit_test(test_values_that_make_no_sense_are_refused),
         cmocka_unit_test(test_an_environment_from_files),
+        cmocka_unit_test(test_a_policy_that_is_not_utf8_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -420,6 +420,7 @@ int lab_run(const struct lab_options *options, struct record *record, struct fau
     }
     describe(lab);
     rc = run(lab, why);
+    record->incomplete |= lab_is_interrupted();
     if (options->logs != NULL && options->attach == NULL)
         save_logs(lab);
     if (options->keep && lab->keeper != NULL && !lab_is_interrupted())

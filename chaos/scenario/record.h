@@ -108,7 +108,7 @@ struct record {
     struct record_phase phases[SCENARIO_PHASES_MAX];
     size_t phase_count;
     uint32_t checked; /* bit per rule that was looked at */
-    bool incomplete;  /* memory ran out, or the run was interrupted */
+    bool incomplete;  /* interrupted, or a fault, a command or a check could not be done */
 };
 
 void record_deinit(struct record *r);

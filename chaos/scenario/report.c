@@ -130,6 +130,9 @@ int report_text(const struct record *r, struct buf *out)
         rc = put_clients(r, out);
     if (rc == 0)
         rc = put_rules(r, out);
+    if (rc == 0 && r->incomplete)
+        rc = buf_append_str(
+            out, "\n  INCOMPLETE: not everything was done or checked, so the run has not passed\n");
     if (rc == 0 && !record_passed(r))
         rc = buf_printf(out, "\n  again: %s\n", r->command);
     return rc;

@@ -50,7 +50,7 @@ for name in $names; do
     else
         failed=$((failed + 1))
         echo "FAILED: $out/$name.html"
-        sed -n '/^shoal:/p; /^  BROKEN/,/^  ok\|^$/{/^  ok\|^$/!p}' "$out/$name.txt"
+        sed -n '/^shoal:\|^      not done:\|^  INCOMPLETE/p; /^  BROKEN/,/^  ok\|^$/{/^  ok\|^$/!p}' "$out/$name.txt"
     fi
     [ ! -s "$out/$name.json" ] || row "$name" >>"$out/results.md"
 done

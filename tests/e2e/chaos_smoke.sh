@@ -71,14 +71,27 @@ printf 'cluster managers=1 workers=1\nsetup shoal image ls\nat 0s pause worker f
 printf 'cluster managers=1 workers=1\nat 0s power h2 for 3s\nat 1s pause h2 for 1s\n' >"$work/overlap.txt"
 "$shoal" chaos lab --quiet "$work/overlap.txt" >"$work/overlap" || fail "faults that overlap: $(cat "$work/overlap")"
 
+await_text() { # TEXT FILE
+    for _ in $(seq 300); do
+        grep -qs "$1" "$2" && break
+        sleep 0.1
+    done
+}
+
+# A signal is the normal end of --keep, but a run that it cuts short has not passed.
+printf 'cluster managers=1 workers=0\nat 0s shoal node ls\nat 10m kill h1 for 1s\n' >"$work/kept.txt"
+"$shoal" chaos lab --keep "$work/kept.txt" >"$work/kept" &
+kept=$!
+await_text 'shoal node ls' "$work/kept"
+kill $kept
+! wait $kept || fail "an interrupted run passes: $(cat "$work/kept")"
+grep -q INCOMPLETE "$work/kept" || fail "$(cat "$work/kept")"
+
 # Killed, a lab takes its machines, control groups and folder along.
 printf 'at 1s pause leader for 60s\nat 1s cut h2 from others for 60s\n' >"$work/long.txt"
 "$shoal" chaos lab "$work/long.txt" >"$work/long" &
 killed=$!
-for _ in $(seq 300); do
-    grep -q 'cut h2' "$work/long" && break
-    sleep 0.1
-done
+await_text 'cut h2' "$work/long"
 folder=$(readlink /proc/$killed/fd/* | sed -n 's|/lock$||p' | head -n 1)
 [ -d "$folder" ] || fail "the lab has no folder"
 kill -9 $killed

@@ -41,6 +41,7 @@ TEST(test_every_entry_can_be_read)
     if (rc == ERR_UNSUPPORTED) { /* no busybox here: the reason says what to install */
         assert_non_null(strstr(why.text, "busybox-static"));
         buf_deinit(&tar);
+        print_message("skipped: %s\n", why.text);
         skip();
     }
     assert_int_equal(rc, 0);

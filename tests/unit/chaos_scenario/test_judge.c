@@ -199,6 +199,22 @@ TEST(test_reports_say_what_broke)
     }
 }
 
+TEST(test_an_incomplete_run_says_so_below_its_rules)
+{
+    const char *rules;
+    struct buf out;
+
+    r.checked = 1U << RULE_RECOVERY;
+    r.incomplete = true;
+    buf_init(&out, REPORT_MAX);
+    assert_int_equal(report_text(&r, &out), 0);
+    assert_int_equal(buf_append_byte(&out, 0), 0);
+    rules = strstr((const char *)out.ptr, rule_text(RULE_RECOVERY));
+    assert_non_null(rules);
+    assert_non_null(strstr(rules, "INCOMPLETE"));
+    buf_deinit(&out);
+}
+
 TEST(test_two_reports_are_compared)
 {
     struct buf before, after, out;
@@ -240,6 +256,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_stale_read_of_a_register_is_found, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_reports_say_what_broke, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_an_incomplete_run_says_so_below_its_rules, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_two_reports_are_compared, set_up, tear_down),
     };
 

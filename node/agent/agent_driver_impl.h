@@ -60,7 +60,7 @@ struct driver_operation {
     enum agent_operation_kind kind;
     struct id task_id;
     struct task task;             /* a copy: rows may change while it runs */
-    struct sidecar_list sidecars; /* of `task` */
+    struct sidecar_list sidecars; /* of `task`; read only for an image or a new container */
     unsigned container;           /* its number in the task */
     struct id container_id;
     mono_ns signal_by, check_at; /* of a stop that has not sent its signal; else signal_by is 0 */

@@ -69,11 +69,15 @@ static void on_image_inspected(void *owner, int err, const char *message,
 
 static void ensure_image(struct driver_operation *op)
 {
-    if (op->task.spec.container == NULL) {
+    struct fault why = { "" };
+    int rc = sidecars_read(&op->task.spec, &op->sidecars, &why);
+
+    if (rc < 0)
+        operation_done(op, rc, why.text);
+    else if (op->task.spec.container == NULL)
         operation_done(op, ERR_INVALID, "the task has no ContainerSpec");
-        return;
-    }
-    runtime_image_inspect(op->driver->cfg.runtime, image_of(op), on_image_inspected, op);
+    else
+        runtime_image_inspect(op->driver->cfg.runtime, image_of(op), on_image_inspected, op);
 }
 
 /* --- Sandbox: the namespace, then resolver and virtual IPs in it */
@@ -163,8 +167,10 @@ static void create_container(struct driver_operation *op)
 {
     struct container_spec spec = { 0 };
     struct fault why = { "" };
-    int rc = translate(op, &spec, &why);
+    int rc = sidecars_read(&op->task.spec, &op->sidecars, &why);
 
+    if (rc == 0)
+        rc = translate(op, &spec, &why);
     if (rc == 0)
         rc = share_volumes(op, &spec, &why);
     if (rc < 0)
@@ -174,16 +180,14 @@ static void create_container(struct driver_operation *op)
     fields_deinit(&container_spec_type, &spec);
 }
 
-/* NULL: no memory. A task with invalid sidecars has failed already, and is only released. */
+/* NULL: no memory. */
 static struct driver_operation *new_operation(const struct agent_operation *request)
 {
     struct driver_operation *op = calloc(1, sizeof(*op));
 
     if (op == NULL)
         return NULL;
-    if ((request->task != NULL && fields_copy(&task_type, request->task, &op->task) < 0) ||
-        sidecars_read(&op->task.spec, &op->sidecars, &(struct fault){ "" }) == -ENOMEM) {
-        fields_deinit(&task_type, &op->task);
+    if (request->task != NULL && fields_copy(&task_type, request->task, &op->task) < 0) {
         free(op);
         return NULL;
     }

@@ -290,8 +290,7 @@ void unit_event(struct unit *u, const struct agent_event *e, wall_ns wall)
     case AGENT_NOT_READY:
         u->readiness = e->kind == AGENT_READY ? UNIT_READY : UNIT_NOT_READY;
         status_note_output(u, e->output);
-        status_changed(
-            u); /* after a restart, the managers may have another status than the saved */
+        status_changed(u); /* after a restart, the managers' status may not be the saved one */
         break;
     }
     status_update(u, wall);

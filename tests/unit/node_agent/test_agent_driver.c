@@ -1,5 +1,6 @@
 /* The host: what the agent decides is carried out, and survives a restart. */
 #include <errno.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -434,6 +435,32 @@ TEST(test_more_rows_than_a_message_holds_are_saved)
     driver_world_deinit(&w);
 }
 
+static void *malloc_until_sandbox(size_t len)
+{
+    return fake_sandboxes == 0 ? malloc(len) : NULL;
+}
+
+/* Without the list, the main container would get the secrets of the sidecars. */
+TEST(test_no_container_is_created_if_the_sidecars_cannot_be_read)
+{
+    struct assign f = { 0 };
+    struct task *t = frame_task(&f, 1, TASK_READY);
+    struct driver_world w;
+
+    assert_int_equal(str_map_set(&t->spec.container->labels, SIDECARS_LABEL,
+                                 "[{\"Name\":\"a\",\"ContainerSpec\":{\"Image\":\"web:1\"}}]"),
+                     0);
+    driver_world_open(&w);
+    start(&w);
+    json_set_alloc_funcs(malloc_until_sandbox, free);
+    driver_world_assign(&w, &f);
+    driver_world_until(&w, is_over);
+    driver_world_until(&w, has_no_sandbox);
+    json_set_alloc_funcs(malloc, free);
+    assert_int_equal(fake_created, 0);
+    driver_world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -452,6 +479,7 @@ int main(void)
         cmocka_unit_test(test_frames_that_are_not_for_it_are_refused),
         cmocka_unit_test(test_who_shuts_down_says_goodbye_and_no_hello),
         cmocka_unit_test(test_more_rows_than_a_message_holds_are_saved),
+        cmocka_unit_test(test_no_container_is_created_if_the_sidecars_cannot_be_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

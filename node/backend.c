@@ -165,11 +165,12 @@ static int exec_open(void *ctx, const struct api_exec *exec,
     return rc;
 }
 
-static int task_files(void *ctx, const struct task *task, const struct files_call *call)
+static int task_files(void *ctx, const struct id *node, const struct id *container,
+                      const struct files_call *call)
 {
     struct links *links = member_links(ctx);
 
-    return links == NULL ? ERR_UNAVAILABLE : task_files_call(links, task, call);
+    return links == NULL ? ERR_UNAVAILABLE : task_files_call(links, node, container, call);
 }
 
 static void fetch_image(void *ctx, const char *reference, const struct registry_auth *auth,

@@ -174,7 +174,8 @@ struct api_backend {
 
     /* Files of a task of another node (manager), as files_call_run(). On error no call comes, and the
      * socket stays the caller's. NULL: there is no way. */
-    int (*task_files)(void *ctx, const struct task *task, const struct files_call *call);
+    int (*task_files)(void *ctx, const struct id *node, const struct id *container,
+                      const struct files_call *call);
 
     /* An image by reference, from peers or a registry, as tasks get theirs. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,

@@ -102,9 +102,9 @@ static void on_closed(struct files_relay *r, int reason)
     free(c);
 }
 
-static int open_stream(struct client *c, struct links *links, const struct id *task)
+static int open_stream(struct client *c, struct links *links, const struct id *container)
 {
-    struct files_request request = { .task_id = *task,
+    struct files_request request = { .task_id = *container,
                                      .kind = c->call.kind,
                                      .flags = c->call.flags };
     int rc = str_set(&request.path, c->call.path != NULL ? c->call.path : "/");
@@ -144,7 +144,8 @@ static int open_relay(struct client *c)
     return rc;
 }
 
-int task_files_call(struct links *links, const struct task *task, const struct files_call *call)
+int task_files_call(struct links *links, const struct id *node, const struct id *container,
+                    const struct files_call *call)
 {
     struct client *c = calloc(1, sizeof(*c));
     int rc;
@@ -152,8 +153,8 @@ int task_files_call(struct links *links, const struct task *task, const struct f
     if (c == NULL)
         return -ENOMEM;
     c->call = *call;
-    c->node = task->node_id;
-    rc = open_stream(c, links, &task->id);
+    c->node = *node;
+    rc = open_stream(c, links, container);
     if (rc == 0) {
         rc = open_relay(c);
         if (rc < 0)

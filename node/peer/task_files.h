@@ -8,8 +8,8 @@
 #include "node/peer/task_exec.h"
 
 /* The client's end: api_backend.task_files.  Errors of link_stream_open() and socket(2) */
-NODISCARD int task_files_call(struct links *links, const struct task *task,
-                              const struct files_call *call);
+NODISCARD int task_files_call(struct links *links, const struct id *node,
+                              const struct id *container, const struct files_call *call);
 
 /* The serving end: accepts the stream of a manager.  ERR_MALFORMED: `header` is no request for files */
 NODISCARD int task_files_accept(struct task_exec_server *server, const struct link_peer *from,

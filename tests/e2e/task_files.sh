@@ -25,6 +25,13 @@ ok docker diff app.1
 expect_match '^A /tmp/tree/large$'
 docker export app.1 | tar -xO tmp/tree/large | cmp - tree/large || fail "the export differs"
 
+say "-- a sidecar has its own files"
+ok shoal 1 service create -d --name pair --constraint node.hostname==h2 --sidecar 'name=side,image=web:1,args=sleep 1d' web:1 sleep 1d
+expect_running 1 pair 1
+ok docker cp tree/link pair.1.side:/tmp
+prints link docker exec pair.1.side busybox ls /tmp
+prints '' docker exec pair.1 busybox ls /tmp
+
 say "-- errors"
 expect_error 'Could not find the file /none' docker cp app.1:/none .
 expect_error 'invalid tar archive' docker cp - app.1:/tmp <tree/large

@@ -3,13 +3,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
-int image_search_init(struct image_search *c, const struct id *nodes, size_t count)
+int image_search_init(struct image_search *c, const struct id *nodes, size_t count, size_t linked)
 {
     *c = (struct image_search){ .items = calloc(count + 1, sizeof(*c->items)),
                                 .count = count,
                                 .first_round = SEARCH_ROUND_MAX };
     if (c->items == NULL)
         return -ENOMEM;
+    if (count > SEARCH_ROUND_MAX && linked > 0)
+        c->first_round = MIN(linked, c->first_round);
     for (size_t i = 0; i < count; i++)
         c->items[i].node = nodes[i];
     return 0;
@@ -36,10 +38,17 @@ static enum search_step ask_next(struct image_search *c, struct id *node)
     return SEARCH_ASK;
 }
 
+static size_t round_size(const struct image_search *c)
+{
+    return c->next == 0 ? c->first_round : MIN(c->next, (size_t)SEARCH_ROUND_MAX);
+}
+
 enum search_step image_search_next(struct image_search *c, mono_ns now, struct id *node)
 {
     struct candidate *found = find_state(c, CANDIDATE_HAS_IT);
 
+    if (now < c->paused_until)
+        return SEARCH_WAIT;
     if (found != NULL) {
         found->state = CANDIDATE_DONE;
         *node = found->node;
@@ -53,8 +62,12 @@ enum search_step image_search_next(struct image_search *c, mono_ns now, struct i
         found->state = CANDIDATE_SILENT;
     if (c->next == c->count)
         return SEARCH_NONE;
-    c->round_end = MIN(
-        c->next == 0 ? c->first_round : c->next + MIN(c->next, (size_t)SEARCH_ROUND_MAX), c->count);
+    if (c->may_pull && c->next > SEARCH_ROUND_MAX) {
+        c->may_pull = false;
+        c->paused_until = mono_after(now, SEARCH_REGISTRY_NS);
+        return SEARCH_PULL;
+    }
+    c->round_end = MIN(c->next + round_size(c), c->count);
     c->deadline = mono_after(now, SEARCH_ROUND_NS);
     return ask_next(c, node);
 }
@@ -70,6 +83,21 @@ void image_search_answer(struct image_search *c, const struct id *node,
         if (id_equal(&c->items[i].node, node) &&
             (c->items[i].state == CANDIDATE_ASKED || c->items[i].state == CANDIDATE_SILENT))
             c->items[i].state = states[answer];
+}
+
+void image_search_allow_pull(struct image_search *c)
+{
+    c->may_pull = true;
+}
+
+void image_search_pull_progressed(struct image_search *c)
+{
+    c->paused_until = MONO_NEVER;
+}
+
+void image_search_pull_ended(struct image_search *c)
+{
+    c->paused_until = 0;
 }
 
 size_t image_search_silent_count(const struct image_search *c)

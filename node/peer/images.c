@@ -65,10 +65,8 @@ int images_list_candidates(const struct images *im, struct image_search *out)
             ids[i] = near[i].id;
             linked += near[i].distance < UNLINKED;
         }
-        rc = image_search_init(out, ids, im->peer_count);
+        rc = image_search_init(out, ids, im->peer_count, linked);
     }
-    if (rc == 0 && im->peer_count > SEARCH_ROUND_MAX && linked > 0) /* new links are expensive */
-        out->first_round = MIN(linked, out->first_round);
     free(near);
     free(ids);
     return rc;

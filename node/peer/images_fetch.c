@@ -3,7 +3,7 @@
  *     missing   which blobs of its manifest are not on this node?
  *     blobs     one after the other from that node, and from other nodes that have the image
  *     register  unpacked and named
- *     pull      no node has it: from a registry
+ *     pull      from a registry, if no node has it; in a large cluster also during the search
  * An error of the other node leads back to the search, an error of this one ends the fetch. */
 #include <errno.h>
 #include <stdio.h>
@@ -54,8 +54,9 @@ struct fetch {
     const char *pinned; /* the reference's own digest, or NULL */
     struct image_search candidates;
     struct list questions;
-    bool has_pulled_early;
-    bool is_calling;  /* a call of the runtime is in progress ... */
+    bool is_search_over; /* no node has it: the pull decides */
+    bool is_pulling;
+    bool is_calling;  /* another call of the runtime is in progress ... */
     bool is_outdated; /* ... and a transfer has ended since it began */
     struct transfer transfers[SOURCES_MAX];
     size_t transfer_count;
@@ -74,6 +75,12 @@ static bool is_busy(const struct fetch *f)
 }
 
 /* --- Completion */
+
+static void free_if_idle(struct fetch *f)
+{
+    if (!is_busy(f) && !f->is_pulling)
+        free(f);
+}
 
 static void drop_questions(struct fetch *f)
 {
@@ -106,8 +113,7 @@ static void end(struct fetch *f, int err, const char *message)
         w->done(w->owner, err, message);
         free(w);
     }
-    if (!is_busy(f))
-        free(f);
+    free_if_idle(f);
 }
 
 /* The call in progress has returned. False: nothing is left to do. */
@@ -116,8 +122,7 @@ static bool is_wanted(struct fetch *f)
     f->is_calling = false;
     if (f->images != NULL)
         return true;
-    if (!is_busy(f))
-        free(f);
+    free_if_idle(f);
     return false;
 }
 
@@ -146,13 +151,19 @@ static void on_pulled(void *owner, int err, const char *message, const struct im
     char text[512];
 
     (void)image;
-    if (!is_wanted(f))
+    f->is_pulling = false;
+    if (f->images == NULL) {
+        free_if_idle(f);
         return;
+    }
+    image_search_pull_ended(&f->candidates);
+    if (is_busy(f))
+        return; /* a node was found meanwhile, and that transfer continues */
     if (err == 0 || err == -ENOSPC) {
         end(f, err, message);
         return;
     }
-    if (f->candidates.next < f->candidates.count) {
+    if (!f->is_search_over) {
         search(f);
         return;
     }
@@ -173,24 +184,23 @@ static void report_progress(void *owner, const struct pull_progress *progress)
     }
 }
 
+static void on_pull_progress(void *owner, const struct pull_progress *progress)
+{
+    struct fetch *f = owner;
+
+    if (progress->current > 0)
+        image_search_pull_progressed(&f->candidates);
+    report_progress(f, progress);
+}
+
 static void pull(struct fetch *f)
 {
     const struct registry_auth auth = login_auth(&f->login);
 
-    f->is_calling = true;
-    runtime_image_pull(f->images->cfg.runtime, f->reference, &auth, report_progress, on_pulled, f);
-}
-
-/* Else every node of a large cluster would ask every other for each new image of a registry. */
-static void pull_early(struct fetch *f)
-{
-    const struct image_search *c = &f->candidates;
-
-    if (f->pinned == NULL || f->has_pulled_early || c->next <= SEARCH_ROUND_MAX ||
-        c->next == c->count)
+    if (f->is_pulling)
         return;
-    f->has_pulled_early = true;
-    pull(f);
+    f->is_pulling = true;
+    runtime_image_pull(f->images->cfg.runtime, f->reference, &auth, on_pull_progress, on_pulled, f);
 }
 
 /* --- missing, blobs, register */
@@ -263,8 +273,7 @@ static void on_blob(void *owner, int err)
     t->blob = NULL;
     f->transfer_count--;
     if (f->images == NULL) {
-        if (!is_busy(f))
-            free(f);
+        free_if_idle(f);
         return;
     }
     if (err == 0)
@@ -471,7 +480,7 @@ static void search(struct fetch *f)
 {
     struct id node;
 
-    while (!is_busy(f)) {
+    while (!is_busy(f) && !f->is_search_over) {
         switch (image_search_next(&f->candidates, uv_hrtime(), &node)) {
         case SEARCH_ASK:
             if (ask(f, &node) < 0)
@@ -480,10 +489,13 @@ static void search(struct fetch *f)
         case SEARCH_FETCH:
             fetch_from(f, &node);
             return;
+        case SEARCH_PULL:
+            pull(f);
+            return;
         case SEARCH_WAIT:
-            pull_early(f);
             return; /* an answer or the next tick continues */
         case SEARCH_NONE:
+            f->is_search_over = true;
             pull(f);
             return;
         }
@@ -531,6 +543,8 @@ static struct fetch *new_fetch(struct images *im, const char *reference)
     (void)snprintf(f->reference, sizeof(f->reference), "%s", reference);
     at = strrchr(f->reference, '@');
     f->pinned = at != NULL && is_digest(at + 1) ? at + 1 : NULL;
+    if (f->pinned != NULL)
+        image_search_allow_pull(&f->candidates);
     list_push_back(&im->fetches, &f->link);
     im->fetch_count++;
     images_run_timer(im);

@@ -307,6 +307,7 @@ static bool ask_nodes(struct resolution *r)
                 image_search_answer(&r->nodes, &node, ANSWER_NONE);
             break;
         case SEARCH_FETCH: /* never: answers are compared, not used at once */
+        case SEARCH_PULL:  /* never: not allowed */
         case SEARCH_WAIT:
             return false;
         case SEARCH_NONE:

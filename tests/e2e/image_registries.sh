@@ -92,7 +92,7 @@ expect_exit 0 d service inspect web
 
 say "-- an update without credentials keeps them"
 push --dest-creds ann:secret "$ARCHIVE" "docker://$REGISTRY/team/other:1"
-expect_exit 0 d service update -q --image "$REGISTRY/team/other:1" web
+DOCKER_HOST="unix://$WORK/1/run/shoal.sock" expect_exit 0 timeout 60 docker service update -q --image "$REGISTRY/team/other:1" web
 expect_running 1 web 1
 
 say "-- shoal stack deploy sends those of docker login"

@@ -192,11 +192,10 @@ void runtime_container_wait(struct runtime *rt, const char *id, runtime_done don
  * one, or a name. NULL: no such container. */
 const struct container_info *runtime_container_inspect(struct runtime *rt, const char *key);
 
-/* The running container accepts TCP connections on all these ports. Takes milliseconds, because the kernel
- * walks its whole table of connections: call it for containers that have just started, and seldom. */
+/* The running container accepts TCP connections on all these ports. */
 bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
                                size_t count);
-/* Connections wait to be accepted in a container on a network. As slow, unless it has no TCP socket. */
+/* Connections wait to be accepted in a container on a network. Takes a millisecond if it listens. */
 bool runtime_container_has_backlog(struct runtime *rt, const char *id);
 
 /* Calls `each` for all containers in order of creation, before it returns. */

@@ -7,7 +7,7 @@
 #include "node/clock/clock.h"
 
 #define LISTEN_WAIT_NS (5 * NS_PER_S) /* then it is running all the same: it may never listen */
-#define LISTEN_POLL_NS (20 * NS_PER_MS)
+#define LISTEN_POLL_NS (4 * NS_PER_MS)
 
 struct listen_wait {
     struct list link;
@@ -55,7 +55,7 @@ static bool listens(struct agent_driver *d, const struct id *task_id)
     return runtime_container_listens(d->cfg.runtime, task_id->text, ports, count);
 }
 
-/* Checks are costly, so they become rarer the longer a program takes. */
+/* Checks become rarer the longer a program takes. */
 static bool is_over(struct agent_driver *d, struct listen_wait *w, mono_ns now)
 {
     if (now < w->check_at)

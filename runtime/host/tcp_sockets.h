@@ -1,0 +1,31 @@
+/* runtime/host/tcp_sockets.h - The listening TCP sockets of a process's network namespace.
+ *
+ * From sock_diag(7). Reading /proc/net/tcp would walk the connections of the whole host twice. */
+#ifndef RUNTIME_HOST_TCP_SOCKETS_H
+#define RUNTIME_HOST_TCP_SOCKETS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "base/attr.h"
+
+enum tcp_sockets_scope {
+    TCP_SOCKETS_LISTENERS,
+    TCP_SOCKETS_HANDSHAKES, /* also connections that are being opened; takes about a millisecond */
+};
+
+struct tcp_sockets {
+    uint8_t ports[(UINT16_MAX + 1) / 8]; /* a bit for each that has a listener */
+    unsigned listener_count;
+    bool has_backlog; /* a connection has not been accepted yet */
+};
+
+/* Of both address families.
+ *   -ENOENT (no such process), ERR_UNSUPPORTED (a kernel without CONFIG_INET_DIAG), errors of setns(2)
+ *   and socket(2) */
+NODISCARD int tcp_sockets_read(pid_t pid, enum tcp_sockets_scope scope, struct tcp_sockets *out);
+
+bool tcp_sockets_has_port(const struct tcp_sockets *s, uint16_t port);
+
+#endif /* RUNTIME_HOST_TCP_SOCKETS_H */

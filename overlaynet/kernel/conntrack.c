@@ -141,3 +141,11 @@ int conntrack_forget_udp(const struct ingress_udp_target *was, size_t was_count,
     free(s.flows);
     return rc;
 }
+
+int conntrack_flush(void)
+{
+    struct nfnetlink_request r;
+
+    nfnetlink_begin(&r, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, AF_UNSPEC, NLM_F_ACK);
+    return nfnetlink_exchange(&r, NULL, NULL);
+}

@@ -1,4 +1,4 @@
-/* overlaynet/kernel/conntrack.h - Lets UDP senders reach a port's current backends.
+/* overlaynet/kernel/conntrack.h - Removes entries of the kernel's connection tracking.
  *
  * The kernel decides once for each flow where it goes, and a flow lasts while packets come. A sender
  * with a fixed port, such as a router's syslog, would never reach a service that started after it, or
@@ -16,5 +16,8 @@
  * stay, and so do replies that other connections of the host wait for.  -ENOMEM, errors of the kernel */
 NODISCARD int conntrack_forget_udp(const struct ingress_udp_target *was, size_t was_count,
                                    const struct ingress_udp_target *is, size_t is_count);
+
+/* Forgets all flows of the thread's namespace.  Errors as above */
+NODISCARD int conntrack_flush(void);
 
 #endif /* OVERLAYNET_KERNEL_CONNTRACK_H */

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "overlaynet/kernel/bridge_port.h"
+#include "overlaynet/kernel/conntrack.h"
 #include "overlaynet/kernel/netns.h"
 
 #define PORT_ID_LEN 14 /* of the id's characters: an interface name has 15 */
@@ -228,11 +229,29 @@ int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sandbox, unsig
     return rc;
 }
 
+/* While a namespace has flows, the kernel searches the flows of the whole host for each interface and
+ * address that it loses. This way it searches once. A failure only costs that time. */
+static void forget_flows(const char *netns_path)
+{
+    int netns = netns_open_existing(netns_path), home;
+
+    if (netns < 0)
+        return;
+    if (netns_enter(netns, &home) == 0) {
+        IGNORE(conntrack_flush());
+        netns_leave(home);
+    }
+    (void)close(netns);
+}
+
 int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sandbox, struct fault *why)
 {
     char path[OVERLAY_PATH_MAX], port[OVERLAY_IFNAME_MAX];
     int rc;
 
+    plumb_sandbox_path(p->run_dir, &sandbox->id, path);
+    if (!sandbox->in_host)
+        forget_flows(path);
     for (size_t i = 0; i < sandbox->interface_count; i++) {
         struct wired_network *n = plumb_find_network(p, &sandbox->interfaces[i].network_id);
 
@@ -244,7 +263,6 @@ int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sandbox, str
         return 0;
     if (p->uplink != NULL)
         uplink_disconnect(p->uplink, &sandbox->id);
-    plumb_sandbox_path(p->run_dir, &sandbox->id, path);
     rc = netns_delete(path);
     return rc < 0 ? fault_set(why, rc, "namespace %s: %s", path, err_text(rc)) : 0;
 }

@@ -80,21 +80,34 @@ static int read_answers(struct mnl_socket *socket)
     return rc == 0 && !is_done ? -EPROTO : rc;
 }
 
-int nft_send(const struct nft_batch *b)
+int nft_send_keeping(const struct nft_batch *b, struct mnl_socket **out)
 {
     struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
-    int room = (int)MIN(2 * b->bytes.len, (size_t)INT32_MAX), rc = 0;
+    int room = (int)MIN(2 * b->bytes.len, (size_t)INT32_MAX);
 
+    *out = socket;
     if (socket == NULL)
         return -errno;
     if (b->bytes.len > SEND_ROOM_MIN &&
         setsockopt(mnl_socket_get_fd(socket), SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room)) < 0)
-        rc = -errno;
-    if (rc == 0 && (mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
-                    mnl_socket_sendto(socket, b->bytes.ptr, b->bytes.len) < 0))
-        rc = -errno;
-    if (rc == 0)
-        rc = read_answers(socket);
-    (void)mnl_socket_close(socket); /* nothing was buffered */
+        return -errno;
+    if (mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
+        mnl_socket_sendto(socket, b->bytes.ptr, b->bytes.len) < 0)
+        return -errno;
+    return read_answers(socket);
+}
+
+void nft_close(struct mnl_socket *socket)
+{
+    if (socket != NULL)
+        (void)mnl_socket_close(socket); /* nothing was buffered */
+}
+
+int nft_send(const struct nft_batch *b)
+{
+    struct mnl_socket *socket;
+    int rc = nft_send_keeping(b, &socket);
+
+    nft_close(socket);
     return rc;
 }

@@ -27,4 +27,10 @@ bool nft_is_old(void);
  *   of the kernel and of socket(2) */
 NODISCARD int nft_send(const struct nft_batch *b);
 
+/* The same without that wait, which happens in nft_close(): sockets that are closed together share one
+ * grace period. The caller owns *out, also on failure. */
+struct mnl_socket;
+NODISCARD int nft_send_keeping(const struct nft_batch *b, struct mnl_socket **out);
+void nft_close(struct mnl_socket *socket); /* accepts NULL */
+
 #endif /* OVERLAYNET_KERNEL_NFT_H */

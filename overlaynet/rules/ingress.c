@@ -25,10 +25,13 @@ uint32_t ingress_mark(const struct ip_addr *gateway4)
 
 /* --- The host -------------------------------------------------------------------------------- */
 
+static const uint8_t families[] = { IP4_LEN, IP6_LEN };
+
 struct ports {
     const struct services_table *table;
     const struct id *node_id;
     struct buf *out;
+    struct nft_batch *batch;         /* takes the elements instead of `out`; may be NULL */
     uint8_t family;                  /* IP4_LEN or IP6_LEN */
     uint8_t taken[2][PORTS_BY_BYTE]; /* by an earlier service */
     size_t count;
@@ -60,12 +63,46 @@ static size_t count_backends(const struct ports *p, const struct service_group *
     return n;
 }
 
+static const char *map_of(const struct ports *p)
+{
+    return p->family == IP4_LEN ? "ports4" : "ports6";
+}
+
+/* Each part of a key or a value is padded to four bytes. */
+static int add_element(const struct ports *p, const struct overlay_published *port, uint32_t slot,
+                       const struct ip_addr *to)
+{
+    uint8_t key[12] = { [0] = port->protocol,
+                        [4] = (uint8_t)(port->published_port >> 8),
+                        [5] = (uint8_t)port->published_port };
+    uint8_t value[IP6_LEN + 4] = { 0 };
+
+    memcpy(key + 8, &slot, sizeof(slot)); /* as numgen leaves it in its register */
+    memcpy(value, to->bytes, to->len);
+    value[to->len] = (uint8_t)(port->target_port >> 8);
+    value[to->len + 1] = (uint8_t)port->target_port;
+    nft_element_add(p->batch, map_of(p), key, sizeof(key), value, to->len + 4u);
+    return p->batch->err;
+}
+
+static int write_element(struct ports *p, const struct overlay_published *port, uint32_t slot,
+                         const struct ip_addr *to)
+{
+    char text[IP_TEXT_MAX];
+
+    if (p->batch != NULL)
+        return add_element(p, port, slot, to);
+    return buf_printf(p->out, "%s\n      %s . %u . %u : %s . %u",
+                      p->count++ == 0 ? "    elements = {" : ",",
+                      port->protocol == PROTOCOL_TCP ? "tcp" : "udp", port->published_port, slot,
+                      ip_format(to, text), port->target_port);
+}
+
 static int write_port(struct ports *p, const struct service_group *g,
                       const struct overlay_published *port)
 {
     bool only_here = count_backends(p, g, /*only_here=*/true) > 0;
     size_t n = count_backends(p, g, only_here), i = 0;
-    char text[IP_TEXT_MAX];
     int rc = 0;
 
     LIST_EACH(it, &g->backends)
@@ -75,10 +112,7 @@ static int write_port(struct ports *p, const struct service_group *g,
         if (!takes(p, b, only_here))
             continue;
         for (size_t slot = i; rc == 0 && slot < VIP_SLOTS_MIN; slot += n)
-            rc = buf_printf(p->out, "%s\n      %s . %u . %zu : %s . %u",
-                            p->count++ == 0 ? "    elements = {" : ",",
-                            port->protocol == PROTOCOL_TCP ? "tcp" : "udp", port->published_port,
-                            slot, ip_format(addr_of(p, b), text), port->target_port);
+            rc = write_element(p, port, (uint32_t)slot, addr_of(p, b));
         i++;
     }
     return rc;
@@ -183,7 +217,7 @@ static int write_interface(const struct id *network, struct buf *out)
 static int write_family(struct ports *p, const struct id *networks, size_t count)
 {
     const char *ip = p->family == IP4_LEN ? "ip" : "ip6";
-    const char *map = p->family == IP4_LEN ? "ports4" : "ports6";
+    const char *map = map_of(p);
     int rc = p->form == INGRESS_MAPS
                  ? buf_printf(p->out, "  map %s {\n    typeof " SLOT_KEY " : %s daddr . th dport\n",
                               map, VIP_SLOTS_MIN, ip)
@@ -201,7 +235,6 @@ int ingress_write_host(const struct services_table *table, const struct id *node
                        const struct id *networks, size_t count, enum ingress_form form,
                        struct buf *out)
 {
-    static const uint8_t families[] = { IP4_LEN, IP6_LEN };
     int rc;
 
     if (count == 0)
@@ -226,6 +259,21 @@ int ingress_write_host(const struct services_table *table, const struct id *node
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = write_interface(&networks[i], out);
     return rc < 0 ? rc : buf_append_str(out, "}\n");
+}
+
+void ingress_write_contents(const struct services_table *table, const struct id *node_id,
+                            const struct id *networks, size_t count, struct nft_batch *b)
+{
+    for (size_t i = 0; i < ARRAY_LEN(families); i++) {
+        struct ports p = { .table = table,
+                           .node_id = node_id,
+                           .batch = b,
+                           .family = families[i],
+                           .form = INGRESS_MAPS };
+
+        nft_set_flush(b, map_of(&p));
+        (void)write_ports(&p, networks, count); /* the batch keeps the error */
+    }
 }
 
 static bool is_neighbour(const struct services_table *table, const struct backend *b)

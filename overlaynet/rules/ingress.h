@@ -24,6 +24,7 @@
 #include "base/buf.h"
 #include "overlaynet/names/services_table.h"
 #include "overlaynet/rules/interfaces.h"
+#include "overlaynet/rules/nft_batch.h"
 
 #define INGRESS_TABLE "shoal_ingress"
 #define INGRESS_IFNAME_FORMAT \
@@ -49,6 +50,10 @@ enum ingress_form {
 NODISCARD int ingress_write_host(const struct services_table *table, const struct id *node_id,
                                  const struct id *networks, size_t count, enum ingress_form form,
                                  struct buf *out);
+
+/* Writes new contents for the maps of that table, which has the form INGRESS_MAPS. */
+void ingress_write_contents(const struct services_table *table, const struct id *node_id,
+                            const struct id *networks, size_t count, struct nft_batch *b);
 
 /* An IPv6 backend of a published port. The host's interface has no link-local address (no rule would let
  * it pass), so the kernel has none to ask for neighbours from on behalf of a client: it is told

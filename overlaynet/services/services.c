@@ -169,12 +169,35 @@ static void note_failure(struct rule_target *target, const struct rules_op *op, 
 
 static void free_op(struct rules_op *op)
 {
+    nft_close(op->netlink);
+    nft_batch_deinit(&op->contents);
     buf_deinit(&op->rules);
     vip_plan_deinit(&op->plan);
     free(op->gateways);
     free(op->neighbours);
     free(op->udp);
     free(op);
+}
+
+static void close_netlink(struct work *work)
+{
+    struct rules_op *op = CONTAINER_OF(work, struct rules_op, work);
+
+    nft_close(op->netlink);
+    op->netlink = NULL;
+}
+
+static void on_netlink_closed(struct work *work, UNUSED bool is_cancelled)
+{
+    free_op(CONTAINER_OF(work, struct rules_op, work));
+}
+
+/* nft_close() waits for the kernel, so it comes after the rules of all other targets. */
+static void free_op_later(struct overlay_services *s, struct rules_op *op)
+{
+    op->work.run = close_netlink;
+    op->work.done = on_netlink_closed;
+    worker_submit(s->worker, &op->work);
 }
 
 static void keep_applied(struct overlay_services *s, struct rules_op *op)
@@ -224,7 +247,7 @@ static void on_op_done(struct work *work, bool is_cancelled)
     if (op->done != NULL)
         op->done(op->ctx, op->rc,
                  op->rc < 0 && op->why.text[0] == '\0' ? err_text(op->rc) : op->why.text);
-    free_op(op);
+    free_op_later(s, op);
     check_applied(s);
 }
 
@@ -241,6 +264,7 @@ static struct rules_op *new_op(struct rule_target *target, overlay_done done, vo
     op->done = done;
     op->ctx = ctx;
     op->sockets = target->ports;
+    op->apply.out_netlink = op->host.out_netlink = &op->netlink;
     return op;
 }
 

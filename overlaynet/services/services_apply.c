@@ -92,7 +92,7 @@ static int send_rules(const struct services_apply_sandbox *a)
         nft_table_remove(&batch, SERVICES_MARKS_TABLE);
     rc = nft_batch_end(&batch);
     if (rc == 0)
-        rc = nft_send(&batch);
+        rc = nft_send_keeping(&batch, a->out_netlink);
     nft_batch_deinit(&batch);
     return rc;
 }
@@ -135,7 +135,7 @@ static int apply_inside(const struct services_apply_sandbox *a, struct fault *wh
         return rc;
     }
     rc = load(a, why);
-    if (rc == 0) {
+    if (rc == 0 && a->has_text) {
         rc = make_marked_routes(a);
         if (rc < 0)
             (void)fault_set(why, rc, "routes back to gateways: %s", err_text(rc));
@@ -225,9 +225,16 @@ static int renew_flows(const struct services_apply_host *a)
     return conntrack_forget_udp(a->udp_before, a->udp_before_count, a->udp, a->udp_count);
 }
 
+static int load_host(const struct services_apply_host *a, struct fault *why)
+{
+    if (a->contents != NULL && nft_send_keeping(a->contents, a->out_netlink) == 0)
+        return 0;
+    return nft_load((const char *)a->rules->ptr, why);
+}
+
 int services_apply_host(const struct services_apply_host *a, struct fault *why)
 {
-    int rc = nft_load((const char *)a->rules->ptr, why);
+    int rc = load_host(a, why);
 
     if (rc == 0) {
         rc = renew_flows(a);

@@ -2,7 +2,7 @@
  * ports.
  *
  * Tables are loaded whole: the first time creates, a repetition repairs, one after a restart
- * adopts. The maps of virtual IPs, which change with every backend, are the only
+ * adopts. The maps of virtual IPs and ports, which change with every backend, are the only
  * thing that is replaced while their table is known to exist. Runs on the worker thread. */
 #ifndef OVERLAYNET_SERVICES_SERVICES_APPLY_H
 #define OVERLAYNET_SERVICES_SERVICES_APPLY_H
@@ -13,6 +13,7 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/fault.h"
+#include "overlaynet/kernel/nft.h"
 #include "overlaynet/rules/ingress.h"
 #include "overlaynet/rules/vip.h"
 #include "overlaynet/services/resolver.h"
@@ -27,7 +28,7 @@ struct services_apply_sandbox {
     bool is_whole;          /* replace the table, not only the contents of its maps */
     const struct buf *text; /* routes back to gateways; ends with NUL */
     size_t zones_len;       /* its beginning, which is for new sandboxes only */
-    bool has_text;          /* load it */
+    bool has_text;          /* load it, and make the routes to the gateways */
     bool clears_text;       /* whole: there is none, and an earlier table is removed */
     size_t interface_count;
     char ifnames[OVERLAY_ATTACHMENTS_MAX][OVERLAY_IFNAME_MAX];
@@ -35,6 +36,7 @@ struct services_apply_sandbox {
     size_t gateway_count;
     bool opens_sockets;               /* else `sockets` has the ports of the open ones */
     struct resolver_sockets *sockets; /* on success the caller's, when opened */
+    struct mnl_socket **out_netlink;  /* the caller's, for nft_close() */
 };
 
 /* On failure `why` has a sentence.
@@ -42,8 +44,10 @@ struct services_apply_sandbox {
 NODISCARD int services_apply_sandbox(const struct services_apply_sandbox *a, struct fault *why);
 
 struct services_apply_host {
-    const struct buf *rules;   /* ingress_write_host() */
-    const struct id *networks; /* those with an interface of this host */
+    const struct buf *rules;          /* ingress_write_host() */
+    const struct nft_batch *contents; /* tried first; NULL: the table must be replaced */
+    struct mnl_socket **out_netlink;  /* the caller's, for nft_close() */
+    const struct id *networks;        /* those with an interface of this host */
     const bool *
         has_ip6; /* whether that interface has an address of IPv6; one on an older network lacks it */
     size_t network_count;

@@ -36,7 +36,7 @@ struct rule_target {
     unsigned pending;              /* operations under way */
     bool is_dirty, is_gone;
     uint64_t loaded;      /* hash of the applied rules; 0 = unknown */
-    uint64_t loaded_text; /* that of their text; 0 also if there is none */
+    uint64_t loaded_text; /* that of what only nft(8) can change; 0 also if there is none */
     unsigned loaded_slots;
     uint64_t behind;  /* number of the first change that it lacks; 0: none */
     uint64_t loading; /* likewise, of what is being loaded */
@@ -72,7 +72,9 @@ struct overlay_services {
 struct rules_op {
     struct work work;
     struct rule_target *target;
-    struct buf rules; /* text */
+    struct buf rules;           /* text */
+    struct nft_batch contents;  /* of the host's maps */
+    struct mnl_socket *netlink; /* that a batch was sent through */
     struct vip_plan plan;
     uint64_t hash, text_hash;
     char path[OVERLAY_PATH_MAX];

@@ -108,9 +108,10 @@ int services_write_sandbox(struct rule_target *target, struct rules_op *op)
         rc = collect_gateways(target, op);
     if (rc < 0)
         return rc;
-    op->text_hash = op->rules.len == 0 ? 0 : hash_bytes(&s->seed, buf_slice(&op->rules));
-    op->hash = hash_of(s, vip_plan_hash(&op->plan, &s->seed) ^ op->text_hash, op->gateways,
-                       op->apply.gateway_count * sizeof(*op->gateways));
+    if (op->rules.len > 0)
+        op->text_hash = hash_of(s, hash_bytes(&s->seed, buf_slice(&op->rules)), op->gateways,
+                                op->apply.gateway_count * sizeof(*op->gateways));
+    op->hash = vip_plan_hash(&op->plan, &s->seed) ^ op->text_hash;
     overlay_sandbox_netns(s->cfg.overlay, &target->id, op->path);
     op->apply.netns_path = op->path;
     op->apply.plan = &op->plan;
@@ -174,6 +175,22 @@ static const struct backend *find_gateway(const struct overlay_services *s,
     return NULL;
 }
 
+/* While the networks stay the same, only the contents of the maps change. */
+static int write_contents(const struct rule_target *target, size_t network_count,
+                          struct rules_op *op)
+{
+    const struct overlay_services *s = target->services;
+
+    op->text_hash = hash_bytes(&s->seed, slice_of(op->networks, network_count * sizeof(struct id)));
+    if (target->loaded == 0 || op->text_hash != target->loaded_text || network_count == 0 ||
+        nft_is_old())
+        return 0;
+    op->host.contents = &op->contents;
+    nft_batch_begin(&op->contents, INGRESS_TABLE, SERVICES_RULES_MAX);
+    ingress_write_contents(&s->table, &s->cfg.node_id, op->networks, network_count, &op->contents);
+    return nft_batch_end(&op->contents);
+}
+
 int services_write_host(struct rule_target *target, struct rules_op *op)
 {
     struct overlay_services *s = target->services;
@@ -196,6 +213,8 @@ int services_write_host(struct rule_target *target, struct rules_op *op)
     }
     rc = ingress_write_host(&s->table, &s->cfg.node_id, op->networks, count,
                             nft_is_old() ? INGRESS_RULES : INGRESS_MAPS, &op->rules);
+    if (rc == 0)
+        rc = write_contents(target, count, op);
     if (rc == 0)
         rc = ingress_neighbours(&s->table, of_ip6, count6, &op->neighbours,
                                 &op->host.neighbour_count);

@@ -9,6 +9,8 @@
 
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/kernel/netns.h"
+#include "overlaynet/kernel/nft.h"
+#include "overlaynet/rules/ingress.h"
 #include "support_sandboxes.h"
 #include "tests/support/unit.h"
 
@@ -247,12 +249,46 @@ TEST(test_published_udp_port_keeps_the_client_s_address_too)
     sandboxes_stop(&server);
 }
 
+static int change_table(void (*change)(struct nft_batch *b, const char *name), const char *name)
+{
+    struct nft_batch b;
+    int rc;
+
+    nft_batch_begin(&b, INGRESS_TABLE, 4096);
+    change(&b, name);
+    assert_int_equal(nft_batch_end(&b), 0);
+    rc = nft_send(&b);
+    nft_batch_deinit(&b);
+    return rc;
+}
+
+TEST(test_a_change_keeps_the_table_and_restores_a_missing_one)
+{
+    struct server server;
+
+    if (!sandboxes.is_ready)
+        skip();
+    sandboxes_serve(&server, &sandboxes.carol_id, SOCK_STREAM);
+    publish(IPPROTO_UDP);
+    assert_int_equal(change_table(nft_chain_declare, "marker"), 0);
+    publish(IPPROTO_TCP);
+    assert_int_equal(change_table(nft_chain_flush, "marker"), 0);
+    check_all(/*over_udp=*/false);
+    publish(IPPROTO_UDP);
+    check((struct client){ .address = "127.0.0.1" }, NULL);
+    assert_int_equal(change_table(nft_table_remove, INGRESS_TABLE), 0);
+    publish(IPPROTO_TCP);
+    check_all(/*over_udp=*/false);
+    sandboxes_stop(&server);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_published_port_leads_to_a_backend_that_sees_the_client),
         cmocka_unit_test(test_the_interface_is_no_way_into_the_host),
         cmocka_unit_test(test_published_udp_port_keeps_the_client_s_address_too),
+        cmocka_unit_test(test_a_change_keeps_the_table_and_restores_a_missing_one),
     };
 
     return cmocka_run_group_tests_name("published", tests, set_up, sandboxes_tear_down);

@@ -66,6 +66,7 @@ struct uv_loop_s; /* uv_loop_t: <uv.h> brings macros that readers of this page d
 enum overlay_event_kind {
     OVERLAY_PEER_UP,        /* keys agreed and the peer answers */
     OVERLAY_PEER_DOWN,      /* no authentic packet arrived for 15 s although we sent */
+    OVERLAY_PEER_SILENT,    /* no data for 100 to 200 ms after a TCP SYN; at most ten a second */
     OVERLAY_NETWORK_READY,  /* its kernel objects exist */
     OVERLAY_NETWORK_FAILED, /* they could not be created; retried at the next reconciliation */
     OVERLAY_DRIFT,          /* kernel state differed from desired state and was repaired */
@@ -119,6 +120,9 @@ NODISCARD int overlay_open(const struct overlay_config *cfg, struct overlay **ou
 /* Stops the data path, forgets all keys, leaves kernel state. Pending operations end with
  * ERR_CLOSED before `done`. Accepts NULL (then `done` is not called). */
 void overlay_close(struct overlay *o, void (*done)(void *ctx), void *ctx);
+
+/* on_event is not called any more. */
+void overlay_stop_events(struct overlay *o);
 
 /* All desired state of this start has been given: namespaces and interfaces of other networks and
  * sandboxes are removed. Before this call nothing that was found is removed. */

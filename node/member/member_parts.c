@@ -30,8 +30,11 @@
 
 static void on_overlay_event(void *ctx, const struct overlay_event *event)
 {
-    (void)ctx;
-    if (event->kind == OVERLAY_NETWORK_FAILED)
+    struct member *m = ctx;
+
+    if (event->kind == OVERLAY_PEER_SILENT && m->gossip != NULL)
+        gossip_driver_link_lost(m->gossip, &event->subject); /* probes it now */
+    else if (event->kind == OVERLAY_NETWORK_FAILED)
         log_error("overlay", "network %s: %s", event->subject.text, event->detail);
     else if (event->detail[0] != '\0')
         log_info("overlay", "%s: %s", id_is_none(&event->subject) ? "host" : event->subject.text,
@@ -44,7 +47,8 @@ static int open_overlay(struct member *m, struct fault *why)
     struct overlay_config cfg = { .loop = m->cfg.loop,
                                   .state_dir = member_dir(m, "overlay", state),
                                   .run_dir = m->cfg.options->run_dir,
-                                  .on_event = on_overlay_event };
+                                  .on_event = on_overlay_event,
+                                  .event_ctx = m };
     const char *egress = m->cfg.options->egress_subnet;
     int rc = state_dir_make(state);
 
@@ -380,6 +384,7 @@ struct overlay_services *member_take_traffic(struct member *m)
     overlay_status(m->overlay, &status);
     if (status.local_sandboxes == 0 && (status.sandboxes == 0 || status.peers == 0))
         return NULL;
+    overlay_stop_events(m->overlay);
     m->services = NULL;
     m->overlay = NULL;
     return services;

@@ -26,6 +26,11 @@ mono_ns overlay_now(const struct overlay *o)
     return uv_hrtime();
 }
 
+void overlay_stop_events(struct overlay *o)
+{
+    o->cfg.on_event = NULL;
+}
+
 void overlay_emit(struct overlay *o, enum overlay_event_kind kind, const struct id *subject,
                   int err, uint32_t value, const char *detail)
 {

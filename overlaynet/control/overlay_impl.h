@@ -86,6 +86,7 @@ struct overlay {
     struct map sandboxes;  /* struct sandbox, by id */
     mono_ns hints_at;
     bool has_taken_hints; /* since then */
+    mono_ns silence_at;   /* of the next check; 0: none is needed */
     struct heap timers;
     size_t local_sandbox_count, endpoint_count, peers_up, endpoint_bytes;
     uint64_t next_serial;
@@ -123,6 +124,10 @@ void overlay_peer_want(struct overlay *o, struct peer *p);
 void overlay_peer_drop_sessions(struct overlay *o, struct peer *p);
 void overlay_take_notes(struct overlay *o);
 void overlay_run_timers(struct overlay *o);
+
+/* overlay_silence.c: peers that do not answer new connections */
+void overlay_silence_watch(struct overlay *o, mono_ns now);
+void overlay_silence_check(struct overlay *o, mono_ns now); /* harmless when early */
 
 /* overlay_host.c: rules and settings of the host */
 NODISCARD int overlay_host_watch(struct overlay *o);

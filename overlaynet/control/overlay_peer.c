@@ -342,6 +342,8 @@ static void arm_timer(struct overlay *o)
 
     if (o->has_taken_hints)
         at = MIN(at, mono_after(o->hints_at, OVERLAY_HINTS_NS));
+    if (o->silence_at != 0)
+        at = MIN(at, o->silence_at);
     if (o->is_closing || at == MONO_NEVER) {
         (void)uv_timer_stop(&o->timer);
         return;
@@ -395,6 +397,7 @@ void overlay_run_timers(struct overlay *o)
         }
         run_commands(o, p, &out);
     }
+    overlay_silence_check(o, now);
     refill_hints(o);
     reclaim_poll(&o->fabric.reclaim);
     arm_timer(o);
@@ -511,6 +514,8 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
     struct peer *p = note->kind == FABRIC_POKE ? peer_at(o, &from) : known_peer(o, note->peer);
 
     o->has_taken_hints = o->has_taken_hints || note->kind == FABRIC_POKE;
+    if (note->kind == FABRIC_SYN)
+        overlay_silence_watch(o, overlay_now(o));
     if (p == NULL)
         return;
     switch (note->kind) {
@@ -529,6 +534,7 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
         session_on_poke(&p->fabric.session, overlay_now(o));
         break;
     case FABRIC_USED:
+    case FABRIC_SYN:
         break;
     }
     overlay_peer_want(o, p);

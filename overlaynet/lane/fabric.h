@@ -73,6 +73,13 @@ struct fabric_rx {
     struct fabric_rx_lane lanes[]; /* one for each lane of the peer */
 };
 
+/* Whether a peer has sent data since a TCP SYN went to it. */
+enum fabric_syn {
+    FABRIC_SYN_ANSWERED, /* set by lanes */
+    FABRIC_SYN_SENT,     /* set by lanes */
+    FABRIC_SYN_WAITING,  /* set by the control thread: sent before its last check */
+};
+
 /* A node. Exists while it was stated, or endpoints refer to it. */
 struct fabric_peer {
     struct id node_id;
@@ -80,8 +87,9 @@ struct fabric_peer {
     _Atomic(struct fabric_path *) path; /* set before tx */
     _Atomic uint64_t stamp_seen;        /* lanes drop older HELLOs at once */
     _Atomic bool is_used;               /* set by lanes when they send; cleared by its timer */
-    bool is_stated;                     /* the key below is valid */
-    struct session session;             /* control thread, except its immutable MAC keys */
+    _Atomic(enum fabric_syn) syn;
+    bool is_stated;         /* the key below is valid */
+    struct session session; /* control thread, except its immutable MAC keys */
     size_t endpoint_count;
     uint32_t path_mtu;
 };
@@ -135,6 +143,7 @@ struct fabric {
     struct fabric_counters *common; /* one for each lane: what belongs to no network */
     _Atomic bool udp_gso;           /* switched off when a device refuses it */
     _Atomic bool is_settled;        /* all endpoints are known: other addresses are refused */
+    _Atomic bool has_sent_syn;      /* set by lanes; cleared by the check of all peers */
     bool udp_gro, tap_uso;
 };
 
@@ -165,6 +174,7 @@ enum fabric_note_kind {
     FABRIC_HEARD,     /* first data under an unproven session */
     FABRIC_SPENT,     /* a key of the peer's session nears its limit */
     FABRIC_USED,      /* the peer's is_used was set */
+    FABRIC_SYN,       /* has_sent_syn was set */
     FABRIC_POKE,      /* a packet under an unknown session */
 };
 

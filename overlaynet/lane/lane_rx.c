@@ -203,6 +203,8 @@ static void on_data(struct lane *l, const struct packet_header *h, uint8_t *pack
         return;
     }
     replay_accept(&k->replay, h->counter);
+    if (atomic_load_explicit(&rx->peer->syn, memory_order_relaxed) != FABRIC_SYN_ANSWERED)
+        atomic_store(&rx->peer->syn, FABRIC_SYN_ANSWERED);
     if (!k->is_heard) {
         struct fabric_note note = { .kind = FABRIC_HEARD, .block = rx->block, .peer = rx->peer };
 

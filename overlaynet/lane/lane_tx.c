@@ -315,14 +315,22 @@ static bool is_allowed(struct lane *l, struct fabric_port *port, const uint8_t *
     return false;
 }
 
-static void note_used(struct lane *l, struct fabric_peer *peer)
+/* One note until the control thread clears `flag`. */
+static void note_once(struct lane *l, _Atomic bool *flag, enum fabric_note_kind kind,
+                      struct fabric_peer *peer)
 {
-    if (atomic_load_explicit(&peer->is_used, memory_order_relaxed))
+    if (atomic_load_explicit(flag, memory_order_relaxed))
         return;
-    atomic_store_explicit(&peer->is_used, true, memory_order_relaxed);
-    if (!lane_note(l, &(struct fabric_note){ .kind = FABRIC_USED, .peer = peer }))
-        atomic_store_explicit(&peer->is_used, false,
-                              memory_order_relaxed); /* the next frame tries */
+    atomic_store_explicit(flag, true, memory_order_relaxed);
+    if (!lane_note(l, &(struct fabric_note){ .kind = kind, .peer = peer }))
+        atomic_store_explicit(flag, false, memory_order_relaxed); /* the next frame tries */
+}
+
+static void note_syn(struct lane *l, struct fabric_peer *peer)
+{
+    if (atomic_load(&peer->syn) == FABRIC_SYN_ANSWERED)
+        atomic_store(&peer->syn, FABRIC_SYN_SENT);
+    note_once(l, &l->fabric->has_sent_syn, FABRIC_SYN, peer);
 }
 
 /* False: it has to wait for keys. */
@@ -354,7 +362,9 @@ static bool send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame,
         fabric_count(&c->drop_tx_unknown_destination, 1);
     if (dest == NULL || dest->peer == NULL)
         return true;
-    note_used(l, dest->peer);
+    note_once(l, &dest->peer->is_used, FABRIC_USED, dest->peer);
+    if (frame_is_syn(frame, &view))
+        note_syn(l, dest->peer);
     tx = atomic_load_explicit(&dest->peer->tx, memory_order_acquire);
     path = atomic_load_explicit(&dest->peer->path, memory_order_acquire);
     if (tx == NULL || path == NULL)

@@ -51,7 +51,7 @@ _Noreturn void overlay_services_linger(struct overlay_services *s)
     uv_fs_event_t watch = { .data = o };
     uv_timer_t limit;
 
-    o->cfg.on_event = NULL; /* the parts that they were for are gone */
+    overlay_stop_events(o); /* the parts that they were for are gone */
     s->on_applied = NULL;
     if (resume(s) < 0 || uv_timer_init(s->cfg.loop, &limit) < 0 ||
         uv_timer_start(&limit, on_limit, OVERLAY_LINGER_MS, 0) < 0 ||

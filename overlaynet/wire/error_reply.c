@@ -17,10 +17,6 @@
 #define IP4_HEADER_LEN      20
 #define IP6_HEADER_LEN      40
 #define TCP_HEADER_LEN      20
-#define TCP_FIN             0x01
-#define TCP_SYN             0x02
-#define TCP_RST             0x04
-#define TCP_ACK             0x10
 #define QUOTED_MAX          64
 
 /* RFC 1122 3.2.2: no error about an error. */
@@ -97,20 +93,20 @@ static size_t write_reset(const uint8_t *frame, const struct frame_view *v, uint
     struct frame_view reply;
     uint8_t *tcp;
 
-    if (v->payload == 0 || (ask[13] & TCP_RST) != 0)
+    if (v->payload == 0 || (ask[13] & FRAME_TCP_RST) != 0)
         return 0;
     reply = write_headers(frame, v, FRAME_PROTO_TCP, TCP_HEADER_LEN, out);
     tcp = out + reply.l4;
     memcpy(tcp, ask + 2, 2);
     memcpy(tcp + 2, ask, 2);
     tcp[12] = TCP_HEADER_LEN / 4 << 4;
-    tcp[13] = TCP_RST;
-    if ((ask[13] & TCP_ACK) != 0) {
+    tcp[13] = FRAME_TCP_RST;
+    if ((ask[13] & FRAME_TCP_ACK) != 0) {
         memcpy(tcp + 4, ask + 8, 4); /* the number that the sender expects */
     } else {
-        taken += (ask[13] & TCP_SYN) != 0;
-        taken += (ask[13] & TCP_FIN) != 0;
-        tcp[13] |= TCP_ACK;
+        taken += (ask[13] & FRAME_TCP_SYN) != 0;
+        taken += (ask[13] & FRAME_TCP_FIN) != 0;
+        tcp[13] |= FRAME_TCP_ACK;
         frame_put32(tcp + 8, frame_get32(ask + 4) + taken);
     }
     frame_put16(tcp + 16, (uint16_t)~frame_fold(frame_sum(

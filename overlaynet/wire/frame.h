@@ -27,6 +27,15 @@
 #define FRAME_PROTO_ICMP6    58
 #define FRAME_PROTO_DSTOPTS  60
 
+#define FRAME_TCP_FLAGS 13 /* offset in the TCP header */
+#define FRAME_TCP_FIN   0x01
+#define FRAME_TCP_SYN   0x02
+#define FRAME_TCP_RST   0x04
+#define FRAME_TCP_PSH   0x08
+#define FRAME_TCP_ACK   0x10
+#define FRAME_TCP_URG   0x20
+#define FRAME_TCP_CWR   0x80
+
 struct frame_view {
     size_t len;       /* of the frame without padding after the IP packet */
     uint16_t type;    /* EtherType */
@@ -39,6 +48,12 @@ struct frame_view {
 
 /*   ERR_MALFORMED  a header is cut off or its lengths contradict the frame's */
 NODISCARD int frame_parse(const uint8_t *frame, size_t len, struct frame_view *out);
+
+static inline bool frame_is_syn(const uint8_t *frame, const struct frame_view *view)
+{
+    return view->protocol == FRAME_PROTO_TCP && view->payload != 0 &&
+           (frame[view->l4 + FRAME_TCP_FLAGS] & FRAME_TCP_SYN) != 0;
+}
 
 static inline bool frame_is_group(const uint8_t *frame)
 {

@@ -8,13 +8,6 @@
 #include "base/err.h"
 
 #define IP4_DONT_FRAGMENT 0x40
-#define TCP_FLAGS         13 /* offset in the TCP header */
-#define TCP_FIN           0x01
-#define TCP_SYN           0x02
-#define TCP_RST           0x04
-#define TCP_PSH           0x08
-#define TCP_URG           0x20
-#define TCP_CWR           0x80
 
 /* --- Cutting --------------------------------------------------------------------------------- */
 
@@ -121,9 +114,9 @@ static void write_piece_headers(const struct segment_cut *c, uint8_t *piece, siz
     }
     frame_put32(l4 + 4, frame_get32(l4 + 4) + (uint32_t)c->done);
     if (!is_last)
-        l4[TCP_FLAGS] &= (uint8_t) ~(TCP_FIN | TCP_PSH);
+        l4[FRAME_TCP_FLAGS] &= (uint8_t) ~(FRAME_TCP_FIN | FRAME_TCP_PSH);
     if (c->index != 0)
-        l4[TCP_FLAGS] &= (uint8_t)~TCP_CWR; /* RFC 3168: once for each reduction */
+        l4[FRAME_TCP_FLAGS] &= (uint8_t)~FRAME_TCP_CWR; /* RFC 3168: once for each reduction */
 }
 
 size_t segment_cut_next(struct segment_cut *c, uint8_t **out)
@@ -160,7 +153,8 @@ void segment_join_start(struct segment_join *j, uint8_t *frame, const struct fra
     j->piece_len = j->total_payload = view->payload == 0 ? 0 : view->len - view->payload;
     j->is_closed = j->piece_len == 0;
     if (view->payload != 0 && view->protocol == FRAME_PROTO_TCP &&
-        (frame[view->l4 + TCP_FLAGS] & (TCP_FIN | TCP_SYN | TCP_RST | TCP_PSH | TCP_URG)) != 0)
+        (frame[view->l4 + FRAME_TCP_FLAGS] &
+         (FRAME_TCP_FIN | FRAME_TCP_SYN | FRAME_TCP_RST | FRAME_TCP_PSH | FRAME_TCP_URG)) != 0)
         j->is_closed = true;
 }
 
@@ -197,13 +191,14 @@ static bool same_network_headers(const uint8_t *a, const uint8_t *b, const struc
 static bool same_tcp_headers(const struct segment_join *j, const uint8_t *b)
 {
     const uint8_t *tcp_a = j->first + j->view.l4, *tcp_b = b + j->view.l4;
-    const uint8_t may_differ = TCP_FIN | TCP_PSH;
+    const uint8_t may_differ = FRAME_TCP_FIN | FRAME_TCP_PSH;
 
     return memcmp(tcp_a, tcp_b, 4) == 0 && /* ports */
            frame_get32(tcp_b + 4) == frame_get32(tcp_a + 4) + (uint32_t)j->total_payload &&
            memcmp(tcp_a + 8, tcp_b + 8, 5) == 0 && /* acknowledgement, header length */
            /* CWR belongs to the first piece only, so it must not appear later. */
-           ((tcp_b[TCP_FLAGS] ^ (tcp_a[TCP_FLAGS] & ~TCP_CWR)) & ~may_differ) == 0 &&
+           ((tcp_b[FRAME_TCP_FLAGS] ^ (tcp_a[FRAME_TCP_FLAGS] & ~FRAME_TCP_CWR)) & ~may_differ) ==
+               0 &&
            memcmp(tcp_a + 14, tcp_b + 14, 2) == 0 && /* window; then skip the checksum */
            memcmp(tcp_a + 18, tcp_b + 18, j->view.payload - j->view.l4 - 18) == 0;
 }
@@ -224,8 +219,9 @@ bool segment_join_append(struct segment_join *j, const uint8_t *frame,
     if (view->protocol == FRAME_PROTO_TCP) {
         if (!same_tcp_headers(j, frame))
             return false;
-        if ((frame[view->l4 + TCP_FLAGS] & (TCP_FIN | TCP_PSH)) != 0) {
-            j->first[view->l4 + TCP_FLAGS] |= frame[view->l4 + TCP_FLAGS] & (TCP_FIN | TCP_PSH);
+        if ((frame[view->l4 + FRAME_TCP_FLAGS] & (FRAME_TCP_FIN | FRAME_TCP_PSH)) != 0) {
+            j->first[view->l4 + FRAME_TCP_FLAGS] |=
+                frame[view->l4 + FRAME_TCP_FLAGS] & (FRAME_TCP_FIN | FRAME_TCP_PSH);
             j->is_closed = true;
         }
     } else if (memcmp(j->first + view->l4, frame + view->l4, 4) != 0) {
@@ -259,7 +255,8 @@ void segment_join_finish(struct segment_join *j, struct vnet_header *out)
     };
     if (j->count > 1) {
         out->gso_type = gso_type(v);
-        if (v->protocol == FRAME_PROTO_TCP && (j->first[v->l4 + TCP_FLAGS] & TCP_CWR) != 0)
+        if (v->protocol == FRAME_PROTO_TCP &&
+            (j->first[v->l4 + FRAME_TCP_FLAGS] & FRAME_TCP_CWR) != 0)
             out->gso_type |= VNET_GSO_ECN;
         out->gso_size = (uint16_t)j->piece_len;
         out->header_len = (uint16_t)v->payload;

@@ -298,6 +298,31 @@ TEST(test_a_frame_asks_for_keys_and_waits_for_them)
                      len + PACKET_OVERHEAD);
 }
 
+static void send_tcp(uint8_t flags)
+{
+    const struct frame_recipe tcp = { .version = 4,
+                                      .protocol = FRAME_PROTO_TCP,
+                                      .tcp_flags = flags };
+    uint64_t sent = bench_read(&bench_net_counters()->tx_frames);
+
+    bench_send_tap(&bench_plain, bench_frame, frame_make(&tcp, bench_frame));
+    bench_await(&bench_net_counters()->tx_frames, sent + 1);
+}
+
+TEST(test_a_syn_is_remembered_until_the_peer_sends_data)
+{
+    send_tcp(FRAME_TCP_ACK);
+    assert_int_equal(atomic_load(&bench->peer.syn), FABRIC_SYN_ANSWERED);
+    send_tcp(FRAME_TCP_SYN);
+    assert_int_equal(atomic_load(&bench->peer.syn), FABRIC_SYN_SENT);
+    assert_true(atomic_load(&bench->fabric.has_sent_syn));
+    atomic_store(&bench->peer.syn, FABRIC_SYN_WAITING);
+    send_tcp(FRAME_TCP_SYN); /* the first one counts */
+    assert_int_equal(atomic_load(&bench->peer.syn), FABRIC_SYN_WAITING);
+    bench_assert_works();
+    assert_int_equal(atomic_load(&bench->peer.syn), FABRIC_SYN_ANSWERED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -314,6 +339,7 @@ int main(void)
         BENCH_TEST(test_a_frame_to_an_old_mac_reaches_the_address_and_corrects_the_sender),
         BENCH_TEST(test_a_frame_to_an_old_mac_reaches_a_container_of_this_host),
         BENCH_TEST(test_a_frame_asks_for_keys_and_waits_for_them),
+        BENCH_TEST(test_a_syn_is_remembered_until_the_peer_sends_data),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

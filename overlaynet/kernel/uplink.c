@@ -267,8 +267,14 @@ static int make_port(struct uplink *u, const char *port, int netns, const uint8_
 {
     struct netlink_link near = { .name = port };
     struct netlink_link far = { .name = UPLINK_IFNAME, .mac = mac };
+    int rc = netlink_add_veth(u->nl, &near, &far, netns);
+    char name[64];
 
-    return netlink_add_veth(u->nl, &near, &far, netns);
+    /* A port needs no link-local address, and removing one makes the kernel search all flows. */
+    (void)snprintf(name, sizeof(name), "ipv6/conf/%s/addr_gen_mode", port);
+    if (rc == 0)
+        (void)netns_sysctl(name, "1");
+    return rc;
 }
 
 int uplink_connect(struct uplink *u, const struct id *sandbox_id, struct netlink *sandbox,

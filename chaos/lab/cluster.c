@@ -34,7 +34,7 @@ static int call(const struct lab *lab, size_t node, const char *method, const ch
     return fault_set(why, ERR_UNAVAILABLE, "h%zu: %s %.100s: %s", node + 1, method, url, text);
 }
 
-json_t *cluster_get(struct lab *lab, const char *path)
+json_t *cluster_get_within(struct lab *lab, const char *path, unsigned timeout_ms)
 {
     for (size_t i = 0; i < lab->api_count; i++) {
         struct api_request r = { .socket = lab->nodes[i].socket, .method = "GET", .url = path };
@@ -43,13 +43,18 @@ json_t *cluster_get(struct lab *lab, const char *path)
 
         if (lab->options->attach == NULL && keeper_machine(lab->keeper, i)->daemon <= 0)
             continue;
-        r.timeout_ms = 1000;
+        r.timeout_ms = timeout_ms;
         status = api_call(&r, &json, NULL, 0);
         if (status == 200)
             return json;
         json_decref(json);
     }
     return NULL;
+}
+
+json_t *cluster_get(struct lab *lab, const char *path)
+{
+    return cluster_get_within(lab, path, 1000);
 }
 
 /* --- Nodes */

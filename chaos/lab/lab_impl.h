@@ -71,6 +71,8 @@ NODISCARD int services_make(struct lab *lab, struct fault *why);
 
 /* GET from the first manager that answers; NULL: none did. The caller owns the result. */
 json_t *cluster_get(struct lab *lab, const char *path);
+json_t *cluster_get_within(struct lab *lab, const char *path,
+                           unsigned timeout_ms); /* for each node */
 
 /* The first process of a container, as this process sees it; 0: it does not run. */
 pid_t container_process(const struct lab *lab, size_t node, const char *container);

@@ -10,7 +10,8 @@
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/linear.h"
 
-#define LABEL "shoal-chaos" /* on all configs of ours; has the register's value */
+#define LABEL   "shoal-chaos" /* on all configs of ours; has the register's value */
+#define LIST_MS 30000         /* a long run has written thousands of configs */
 
 enum {
     CALL_MS = 3000,
@@ -124,7 +125,7 @@ static void remove_all(struct lab *lab, const json_t *configs)
 
 void loads_verify(struct lab *lab)
 {
-    json_t *configs = cluster_get(lab, "/configs");
+    json_t *configs = cluster_get_within(lab, "/configs", LIST_MS);
     struct found f = { .run = (unsigned long long)lab->record->wall,
                        .count = json_array_size(configs) };
 

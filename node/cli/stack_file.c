@@ -303,11 +303,10 @@ static bool needs_any(const json_t *dependencies, const json_t *of)
     return false;
 }
 
-/* Removes the services that can start until none is left, or only those that wait for a cycle. */
-static void check_cycles(struct stack_reader *r)
+/* Removes the services that can start until none is left, or only those that wait for a cycle.
+ * Takes `left`, whose names are the services' keys after a prefix. */
+static void check_cycles(struct stack_reader *r, json_t *left, size_t prefix_len)
 {
-    json_t *left = json_copy(spec_at(r->stack, "After"));
-
     for (size_t count = 0; count != json_object_size(left);) {
         count = json_object_size(left);
         EACH_MEMBER (m, left) {
@@ -316,9 +315,24 @@ static void check_cycles(struct stack_reader *r)
         }
     }
     EACH_MEMBER (m, left)
-        READER_REFUSE(r, find_service(r, m.key + strlen(r->project->name) + 1),
+        READER_REFUSE(r, find_service(r, m.key + prefix_len),
                       "can never start: its `depends_on` leads into a cycle");
     json_decref(left);
+}
+
+/* Unlike "After", it has those within one task. Returns owned. */
+static json_t *dependencies_as_written(const struct compose_value *services)
+{
+    json_t *all = json_object();
+
+    COMPOSE_EACH (service, services) {
+        json_t *needs = json_object();
+
+        COMPOSE_EACH (v, compose_get(service, "depends_on"))
+            (void)json_object_set_new(needs, v->key, json_true());
+        (void)json_object_set_new(all, service->key, needs);
+    }
+    return all;
 }
 
 /* --- Services */
@@ -374,7 +388,9 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
             read_service(&r, service);
     }
     if (!r.has_failed)
-        check_cycles(&r);
+        check_cycles(&r, dependencies_as_written(services), 0);
+    if (!r.has_failed)
+        check_cycles(&r, json_copy(spec_at(r.stack, "After")), strlen(project->name) + 1);
     if (!r.has_failed)
         reader_report_unused(&r, project->root);
     if (compose_first(services) == NULL)

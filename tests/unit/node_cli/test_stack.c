@@ -181,6 +181,9 @@ TEST(test_a_key_is_served_or_named_with_file_and_line)
         { WEB("depends_on: [db]"), .message = "a:4: db: must be a service" },
         { WEB("depends_on: [db]") "  db: {image: db, depends_on: [web]}",
           .message = "a:2: web: can never start" },
+        { WEB("depends_on: [db]") "  db: {image: db, depends_on: [web], network_mode: "
+                                  "'service:web'}",
+          .message = "a:2: web: can never start" },
         { "services:\n\tweb:", .message = "a:2: invalid YAML" },
         { "", .message = "a:1: needs `services`" },
     };

@@ -300,7 +300,8 @@ hanging_health_check() {
         --health-timeout 500ms --health-retries 4 web:1 sleep 1d
     unhealthy() { [ "$(shown hangs .State.Health.Status)" = '"unhealthy"' ]; }
     within 30 unhealthy || fail "it is not unhealthy"
-    [ "$(docker top hangs | grep -c 'sleep 777$')" -le 1 ] || fail "children of earlier checks are left"
+    expect_exit 0 docker exec hangs busybox ps
+    [ "$(grep -c 'sleep 777$' <<<"$OUT")" -le 1 ] || fail "children of earlier checks are left"
     expect_exit 0 docker rm -f hangs
 }
 

@@ -190,11 +190,20 @@ static void on_shut_down(void *owner, int err, const char *message)
     stop(d, 0);
 }
 
+static void on_departed(void *owner, UNUSED int err, UNUSED const char *why)
+{
+    struct daemon *d = owner;
+
+    if (d->stopping)
+        return; /* `--shut-down` stops the containers */
+    member_shut_down(d->member);
+    runtime_shut_down(d->runtime, on_shut_down, d);
+}
+
 static void shut_down(struct daemon *d)
 {
     local_shut_down(d->local);
-    member_shut_down(d->member);
-    runtime_shut_down(d->runtime, on_shut_down, d);
+    member_depart(d->member, on_departed, d);
 }
 
 static void on_power(uv_signal_t *handle, int number)

@@ -17,10 +17,14 @@
 #include "base/map.h"
 #include "node/agent/rows.h"
 #include "node/agent/unit.h"
+#include "node/agent/unit_status.h"
 
 #define REPORT_INTERVAL_NS (20 * NS_PER_MS)
 #define UNITS_MAX          65536
 #define LEAVE_NS_MAX       (1 * NS_PER_S) /* then tasks stop although the routing is not in force */
+#define DEPART_DECISION_NS \
+    (12 * NS_PER_S) /* managers wait 5 s for a replacement, 5 s for routing */
+#define DEPART_STOP_NS (30 * NS_PER_S)
 
 static const char shut_down_text[] = "the node shuts down";
 
@@ -368,6 +372,21 @@ void agent_routed(struct agent *a, uint64_t version)
     a->stops_at = 0;
     a->routed = version;
     a->owes_routed = true;
+}
+
+bool agent_may_depart(const struct agent *a, mono_ns waited)
+{
+    bool awaits_managers = a->connected && waited < DEPART_DECISION_NS;
+
+    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n)) {
+        const struct unit *u = omap_value(n);
+
+        if (u->task == NULL || u->task->attachments.count == 0 || !unit_is_active(u))
+            continue;
+        if (u->task->desired_state >= TASK_SHUTDOWN ? waited < DEPART_STOP_NS : awaits_managers)
+            return false;
+    }
+    return true;
 }
 
 void agent_shut_down(struct agent *a)

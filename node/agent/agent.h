@@ -133,6 +133,10 @@ bool agent_is_connected(const struct agent *a);
 void agent_acknowledged(struct agent *a, uint64_t sequence);
 void agent_routed(struct agent *a, uint64_t version);
 
+/* For a node that asked to be drained `waited` ago: no task on a network runs any more, or it has
+ * waited long enough. */
+bool agent_may_depart(const struct agent *a, mono_ns waited);
+
 /* The host is shutting down: reports it to the managers, reports every task as shut down whatever
  * its exit code, and starts nothing any more. Cannot be undone. */
 void agent_shut_down(struct agent *a);

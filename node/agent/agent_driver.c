@@ -223,6 +223,11 @@ void agent_driver_reachable(struct agent_driver *d, const struct id *node, bool 
         overlay_services_reachable(d->cfg.services, node, reachable);
 }
 
+bool agent_driver_may_depart(const struct agent_driver *d, mono_ns waited)
+{
+    return agent_may_depart(d->agent, waited);
+}
+
 void agent_driver_shut_down(struct agent_driver *d)
 {
     if (d->phase == AGENT_RUNNING)

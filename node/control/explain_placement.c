@@ -30,7 +30,7 @@ static int64_t wanted_cpus(const struct task *t)
 
 static enum why_filter_kind kind_of_unready(const struct node *n)
 {
-    if (n->status.state != NODE_READY || n->description.stopped)
+    if (n->status.state != NODE_READY || n->description.stopped || n->description.is_departing)
         return WHY_FILTER_DOWN;
     return n->spec.availability == AVAILABILITY_DRAIN ? WHY_FILTER_DRAINED : WHY_FILTER_PAUSED;
 }

@@ -1,8 +1,11 @@
 /* Tasks leave a node that is drained, or that lost a label which their service wants. The replacement
  * runs first, unless the service asked for stop-first: then only as many move at a time as an update
- * replaces. Tasks of a job never overlap. */
+ * replaces. Tasks of a job never overlap. A node that is about to leave or shut down is drained too,
+ * but cannot wait long. */
 #include "node/control/constraint.h"
 #include "node/control/service.h"
+
+#define REPLACEMENT_WAIT_NS (INT64_C(5) * 1000000000) /* on a departing node */
 
 static bool starts_first(const struct service *s)
 {
@@ -19,9 +22,8 @@ static bool must_move(struct plan *p, const struct service *s, const struct task
 
     if (n == NULL)
         return false;
-    return n->spec.availability == AVAILABILITY_DRAIN ||
-           (t->spec_version == s->spec_version && placement != NULL &&
-            !constraints_hold(&placement->constraints, n));
+    return node_is_drained(n) || (t->spec_version == s->spec_version && placement != NULL &&
+                                  !constraints_hold(&placement->constraints, n));
 }
 
 /* Its predecessor has stopped, and it does not serve yet. A task without a node, or one that has failed
@@ -46,6 +48,26 @@ static size_t room_to_move(struct plan *p, const struct service *s, const struct
     return room;
 }
 
+static bool is_on_departing_node(struct plan *p, const struct task *t)
+{
+    const struct node *n = t == NULL ? NULL : plan_get_node(p, &t->node_id);
+
+    return n != NULL && n->description.is_departing;
+}
+
+bool migrate_may_wait(struct plan *p, const struct slot *slot)
+{
+    const struct task *stored = store_task(p->store, &slot->live);
+
+    if (stored == NULL || !is_on_departing_node(p, plan_get_task(p, &slot->older)))
+        return true;
+    if (stored->status.state < TASK_ASSIGNED ||
+        p->now.wall >= stored->created_at + REPLACEMENT_WAIT_NS)
+        return false;
+    plan_wake_at(p, stored->created_at + REPLACEMENT_WAIT_NS);
+    return true;
+}
+
 void migrate_slot(struct plan *p, const struct service *s, struct slot *slot)
 {
     struct task *replacement;
@@ -65,14 +87,14 @@ void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
 {
     size_t room = room_to_move(p, s, slots);
 
-    for (size_t i = 0; i < slots->count && room > 0 && p->err == 0; i++) {
+    for (size_t i = 0; i < slots->count && p->err == 0; i++) {
         struct slot *slot = &slots->items[i];
         const struct task *t = plan_get_task(p, &slot->live);
 
         if (t == NULL || slot->live_is_dead || slot->is_done || !id_is_none(&slot->older) ||
-            !must_move(p, s, t))
+            (room == 0 && !is_on_departing_node(p, t)) || !must_move(p, s, t))
             continue;
         migrate_slot(p, s, slot);
-        room--;
+        room -= room > 0;
     }
 }

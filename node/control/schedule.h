@@ -66,11 +66,16 @@ const char *spread_value(const struct placement_preference *preference, const st
 /* Whether the image runs there, as far as `p` names platforms. */
 bool node_has_platform(const struct node *n, const struct placement *p);
 
+static inline bool node_is_drained(const struct node *n)
+{
+    return n->spec.availability == AVAILABILITY_DRAIN || n->description.is_departing;
+}
+
 /* Whether new tasks may be assigned to the node. */
 static inline bool node_takes_tasks(const struct node *n)
 {
     return n->status.state == NODE_READY && !n->description.stopped &&
-           n->spec.availability == AVAILABILITY_ACTIVE;
+           !n->description.is_departing && n->spec.availability == AVAILABILITY_ACTIVE;
 }
 
 #endif /* NODE_CONTROL_SCHEDULE_H */

@@ -173,7 +173,7 @@ static bool keeps_tasks(const struct service *s, const struct node *n)
 {
     const struct placement *placement = s->spec.task.placement;
 
-    return n->spec.availability != AVAILABILITY_DRAIN &&
+    return !node_is_drained(n) &&
            (placement == NULL || constraints_hold(&placement->constraints, n));
 }
 
@@ -259,7 +259,8 @@ static void retire_replaced(struct plan *p, const struct slots *slots)
     for (size_t i = 0; i < slots->count; i++) {
         const struct task *live = plan_get_task(p, &slots->items[i].live);
 
-        if (!id_is_none(&slots->items[i].older) && live != NULL && task_is_ready(live))
+        if (!id_is_none(&slots->items[i].older) && live != NULL &&
+            (task_is_ready(live) || !migrate_may_wait(p, &slots->items[i])))
             task_shut(p, &slots->items[i].older, TASK_SHUTDOWN);
     }
 }

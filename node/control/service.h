@@ -79,6 +79,9 @@ void history_trim(struct plan *p, const struct id *service_id);
 /* migrate.c: replaces tasks whose node does not suit them any more. */
 void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots);
 
+/* migrate.c: whether the slot's older task may go on waiting for its replacement. */
+bool migrate_may_wait(struct plan *p, const struct slot *slot);
+
 /* migrate.c: replaces the slot's task, in the order of the service's updates. */
 void migrate_slot(struct plan *p, const struct service *s, struct slot *slot);
 

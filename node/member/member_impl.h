@@ -47,7 +47,16 @@ FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
 
 enum leave_step { LEAVE_DEMOTING, LEAVE_LET_GO, LEAVE_STOPPING };
 
+struct departure {
+    uv_timer_t timer;
+    mono_ns since;
+    member_done done; /* NULL: none is in progress */
+    void *owner;
+};
+
 struct leave {
+    member_done done; /* until the node is drained */
+    void *owner;
     enum leave_step step;
     mono_ns deadline; /* of the step */
     bool is_proposing;
@@ -115,6 +124,7 @@ struct member {
     struct cluster *new_cluster; /* init: proposed once this manager leads */
     struct node *new_node;
     struct leave leave;
+    struct departure departure;
 
     void (*on_announced)(void *ctx); /* member_announce_stop(); NULL */
     void *announced_ctx;
@@ -153,6 +163,9 @@ void member_close_parts(struct member *m);
 void member_abandon(struct member *m, int err);
 /* Call first when an enrolment is complete. True: the parts are closing, do nothing. */
 NODISCARD bool member_enroll_is_over(struct member *m);
+
+/* member_depart.c */
+void departure_end(struct member *m, int err);
 
 /* member_init.c, member_recover.c, member_join.c, member_leave.c: events for them */
 void init_on_leading(struct member *m); /* this manager leads */

@@ -1,5 +1,5 @@
-/* Leaving. A worker stops its tasks, then leaves. A manager is first demoted, while it can still
- * vote for that:
+/* Leaving. After member_depart(), a worker stops its remaining tasks, then leaves. A manager is first
+ * demoted, while it can still vote for that:
  *
  *     LEAVE_DEMOTING   its role in the store becomes worker; refused for the last manager
  *     LEAVE_LET_GO     the leader, if need be a new one, removes it from raft's members
@@ -159,6 +159,31 @@ void leave_on_removed(struct member *m)
     m->leave.is_let_go = true;
 }
 
+static void on_departed(void *owner, int err, const char *why)
+{
+    struct member *m = owner;
+    bool is_closed = m->state != MEMBER_ACTIVE;
+
+    if (err < 0) {
+        m->leave.done(m->leave.owner, err, why);
+        return;
+    }
+    member_finish(m, ERR_UNAVAILABLE, "this node is leaving the cluster"); /* a join in progress */
+    m->done = m->leave.done;
+    m->done_owner = m->leave.owner;
+    m->forgets = true;
+    m->state = MEMBER_LEAVING;
+    if (is_closed) { /* nothing is open but what could be */
+        member_close_parts(m);
+        return;
+    }
+    if (m->manager != NULL && !m->closing_manager)
+        go_to(m, LEAVE_DEMOTING, DEMOTE_NS);
+    else
+        begin_stopping(m);
+    (void)uv_timer_start(&m->timer, on_leave_timer, 0, STEP_MS); /* fails for a closing handle */
+}
+
 void member_leave(struct member *m, enum member_leave_how how, member_done done, void *owner)
 {
     bool is_closed = m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED;
@@ -175,20 +200,10 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
              "ignore this message. ");
         return;
     }
-    member_finish(m, ERR_UNAVAILABLE, "this node is leaving the cluster"); /* a join in progress */
-    m->done = done;
-    m->done_owner = owner;
-    m->forgets = true;
-    if (is_closed) { /* nothing is open but what could be */
-        m->state = MEMBER_LEAVING;
-        member_close_parts(m);
+    if (m->departure.done != NULL) {
+        done(owner, ERR_UNAVAILABLE, "This node is already leaving the swarm or shutting down.");
         return;
     }
-    m->state = MEMBER_LEAVING;
-    m->leave = (struct leave){ .step = LEAVE_DEMOTING };
-    if (is_manager)
-        go_to(m, LEAVE_DEMOTING, DEMOTE_NS);
-    else
-        begin_stopping(m);
-    (void)uv_timer_start(&m->timer, on_leave_timer, 0, STEP_MS); /* fails for a closing handle */
+    m->leave = (struct leave){ .done = done, .owner = owner, .step = LEAVE_DEMOTING };
+    member_depart(m, on_departed, m);
 }

@@ -423,7 +423,8 @@ static void close_rest(void *ctx)
         m->overlay = NULL;
         overlay_close(overlay, close_rest, m);
     } else {
-        m->open_timers = 3;
+        m->open_timers = 4;
+        uv_close((uv_handle_t *)&m->departure.timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->renew_timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->settle_timer, on_timer_closed);
@@ -488,6 +489,7 @@ void member_close_parts(struct member *m)
     (void)uv_timer_stop(&m->timer); /* cannot fail for an open handle */
     (void)uv_timer_stop(&m->renew_timer);
     (void)uv_timer_stop(&m->settle_timer);
+    departure_end(m, ERR_CLOSED);
     close_next(m);
 }
 

@@ -71,6 +71,7 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
     X(S, 12, BOOL, ANY, stopped, NULL, OPTIONAL) /* its daemon is; its containers run */          \
     X(S, 13, STRUCT, node_problems, problems, "Problems", OPTIONAL)                               \
     X(S, 14, TIME, ANY, cert_expires_at, "CertExpiresAt", OPTIONAL)                               \
+    X(S, 15, BOOL, ANY, is_departing, NULL, OPTIONAL) /* about to leave or shut down */           \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                 \
     X(S, 44, BOOL, ANY, has_policies, NULL, OPTIONAL) /* its version knows policy.h */
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);

@@ -6,12 +6,6 @@ set -eu
 cd "$(dirname "$0")"
 . ./lib_cluster.sh
 
-# What a machine's init runs before it shuts down.
-shut_down() { # HOST
-    nsenter -t "$(cat "$WORK/$1/mounts.pid")" -m -u -n "$SHOAL" daemon --state-dir "$WORK/$1/state" \
-        --run-dir "$WORK/$1/run" --cgroup-parent "/$GROUP/h$1" --shut-down >"$WORK/$1/down" 2>&1 ||
-        fail "--shut-down on host $1: $(cat "$WORK/$1/down")"
-}
 expect_ended() { # CONTAINER STATUS: without an error
     expect_exit 0 shoal 1 container inspect "$1"
     expect_json ".[0].State | .ExitCode == $2 and (.Error // \"\") == \"\""

@@ -192,6 +192,13 @@ daemon_start() { # HOST [OPTION..]
 
 daemon_kill() { kill -9 "$(cat "$WORK/$1/pid")" 2>/dev/null || true; }
 
+# What a machine's init runs before it shuts down.
+shut_down() { # HOST
+    nsenter -t "$(cat "$WORK/$1/mounts.pid")" -m -u -n "$SHOAL" daemon --state-dir "$WORK/$1/state" \
+        --run-dir "$WORK/$1/run" --cgroup-parent "/$GROUP/h$1" --shut-down >"$WORK/$1/down" 2>&1 ||
+        fail "--shut-down on host $1: $(cat "$WORK/$1/down")"
+}
+
 # Everything of a host ends, as when its power fails.
 host_kill() {
     ip -n "$CLUSTER-$1" link set eth0 down

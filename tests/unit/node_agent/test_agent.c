@@ -581,6 +581,35 @@ TEST(test_a_long_report_is_continued)
     bench_close(&b);
 }
 
+static void assign_on_network(struct bench *b, enum task_state desired)
+{
+    struct assign f = { 0 };
+    struct task *t = frame_task(&f, 1, desired);
+
+    assert_non_null(LIST_ADD(&t->attachments));
+    assert_int_equal(bench_assign(b, &f), 0);
+}
+
+TEST(test_a_node_departs_when_its_tasks_on_networks_have_stopped)
+{
+    struct bench b;
+
+    bench_open(&b);
+    bench_start_task(&b, 1);
+    assert_true(agent_may_depart(b.agent, 0));
+    assign_on_network(&b, TASK_RUNNING);
+    assert_false(agent_may_depart(b.agent, 11 * NS_PER_S));
+    assert_true(agent_may_depart(b.agent, 12 * NS_PER_S)); /* as under an older leader */
+    agent_disconnected(b.agent, b.now);
+    assert_true(agent_may_depart(b.agent, 0));
+    assign_on_network(&b, TASK_SHUTDOWN);
+    assert_false(agent_may_depart(b.agent, 29 * NS_PER_S));
+    assert_true(agent_may_depart(b.agent, 30 * NS_PER_S));
+    exit_task(&b, 1, 0);
+    assert_true(agent_may_depart(b.agent, 0));
+    bench_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -607,6 +636,7 @@ int main(void)
         cmocka_unit_test(test_a_report_is_repeated_until_it_is_in_the_log),
         cmocka_unit_test(test_reports_are_gathered),
         cmocka_unit_test(test_a_long_report_is_continued),
+        cmocka_unit_test(test_a_node_departs_when_its_tasks_on_networks_have_stopped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -200,6 +200,68 @@ TEST(test_a_new_leader_continues)
     world_deinit(&w);
 }
 
+static void set_departing(struct world *w, const struct id *node, bool is_departing)
+{
+    struct node_description description = store_node(w->store, node)->description;
+    const struct report report = { .description = &description };
+
+    description.is_departing = is_departing;
+    assert_int_equal(control_reported(w->control, node, &report, w->now), 0);
+    (void)world_settle(w);
+}
+
+TEST(test_a_departing_node_waits_for_a_replacement_for_a_while)
+{
+    struct world w;
+    struct id web;
+
+    world_init(&w, 2);
+    web = create(&w, 2, /*on_network=*/true);
+    confirm(&w);
+    set_departing(&w, &w.nodes[1], /*is_departing=*/true);
+    assert_int_equal(world_count(&w, &web, TASK_ASSIGNED), 1);
+    world_advance(&w, 5 * SECOND - 1);
+    (void)world_settle(&w);
+    assert_int_equal(count_leaving(&w, &web), 0);
+    world_advance(&w, 1);
+    (void)world_settle(&w);
+    assert_int_equal(count_leaving(&w, &web), 1);
+    world_deinit(&w);
+}
+
+TEST(test_a_task_that_fits_nowhere_else_leaves_at_once_and_returns_with_its_node)
+{
+    struct world w;
+    struct id web;
+
+    world_init(&w, 1);
+    web = create(&w, 1, /*on_network=*/true);
+    confirm(&w);
+    set_departing(&w, &w.nodes[0], /*is_departing=*/true);
+    assert_int_equal(count_leaving(&w, &web), 1);
+    confirm(&w);
+    world_agents(&w);
+    assert_int_equal(world_count(&w, &web, TASK_RUNNING), 0);
+    set_departing(&w, &w.nodes[0], /*is_departing=*/false);
+    world_agents(&w);
+    assert_int_equal(world_count(&w, &web, TASK_RUNNING), 1);
+    world_deinit(&w);
+}
+
+TEST(test_stop_first_tasks_of_a_departing_node_leave_together)
+{
+    struct world w;
+    struct id web;
+
+    world_init(&w, 2);
+    web = create(&w, 6, /*on_network=*/true);
+    world_change(&w, &web, 6, "web:1", &(struct update_config){ .parallelism = 1 });
+    confirm(&w);
+    set_departing(&w, &w.nodes[1], /*is_departing=*/true);
+    assert_int_equal(count_leaving(&w, &web), 3);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +272,10 @@ int main(void)
         cmocka_unit_test(test_an_update_is_complete_when_nodes_route_to_every_task),
         cmocka_unit_test(test_the_old_task_stays_until_nodes_route_to_the_new_one),
         cmocka_unit_test(test_a_new_leader_continues),
+        cmocka_unit_test(test_a_departing_node_waits_for_a_replacement_for_a_while),
+        cmocka_unit_test(
+            test_a_task_that_fits_nowhere_else_leaves_at_once_and_returns_with_its_node),
+        cmocka_unit_test(test_stop_first_tasks_of_a_departing_node_leave_together),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # ./dev bench requests [PART]..: requests that planned changes lose, on
 # three managers in network namespaces of this machine. ROUNDS (12): updates of each kind. FROM: the program
-# of an earlier version, which the cluster runs until the part "upgrade".
+# of an earlier version, which the cluster runs until the part "upgrade". EQUAL=1: a daemon has no more weight
+# in the scheduler than the containers, as under systemd.
 #
 # nginx in six replicas; clients through the published port of every node, and through the virtual IP from a
 # container of every node, each with a connection per request ("new") and with open ones ("kept").
@@ -17,6 +18,7 @@ CURRENT=$SHOAL SHOAL=${FROM:-$SHOAL}
 LOAD=$SHOAL_BUILD/bench_requests_load
 LOST=0 REQUESTS=0
 declare -a NODES LOADS
+declare -A IDLE_P99
 
 web_config() { # the answer names the container
     mkdir -p "$WORK/root/etc" "$WORK/root/var/log/nginx" "$WORK/root/var/lib/nginx"
@@ -58,15 +60,17 @@ load_begin() { # [HOST]: without clients on that host
 }
 
 load_end() { # WHAT: a row for each way to the service
-    local kind figures
+    local kind figures n lost p99
     kill "${LOADS[@]}"
     wait "${LOADS[@]}" || true
     for kind in port.new port.kept vip.new vip.kept; do
         figures=$(cat "$WORK/load/$kind"* | awk 'NF == 6 { n += $1; lost += $2; again += $3
             if ($4 > p50) p50 = $4; if ($5 > p99) p99 = $5; if ($6 > max) max = $6 }
             END { printf "%8d %6d %6d %8.2f %8.2f %8.1f", n, lost, again, p50, p99, max }')
-        printf '%-44s %-10s %s\n' "$1" "$kind" "$figures"
-        read -r n lost _ <<<"$figures"
+        read -r n lost _ _ p99 _ <<<"$figures"
+        [ "$1" != "nothing changes" ] || IDLE_P99[$kind]=$p99
+        printf '%-44s %-10s %s %8s\n' "$1" "$kind" "$figures" \
+            "$(awk -v p99="$p99" -v idle="${IDLE_P99[$kind]:-0}" 'BEGIN { if (idle) printf "%.1f", p99 / idle }')"
         REQUESTS=$((REQUESTS + n)) LOST=$((LOST + lost))
     done
     [ -z "${LOG:-}" ] || grep -H . "$WORK"/load/*.lost | sed "s|^$WORK/load/|$1: |" >>"$LOG" || true
@@ -236,9 +240,10 @@ shoal 1 service create -d --name web --replicas 6 --network back -p 8080:80 --st
 settled 6
 network=$(shoal 1 network inspect back | jq -r '.[0].Id // .[0].ID')
 VIP=$(shoal 1 service inspect web | jq -r --arg n "$network" '.[0].Endpoint.VirtualIPs[] | select(.NetworkID == $n) | .Addr | split("/")[0]')
-printf '%-44s %-10s %8s %6s %6s %8s %8s %8s\n' "" "clients" requests lost resent "p50 ms" "p99 ms" "max ms"
+printf '%-44s %-10s %8s %6s %6s %8s %8s %8s %8s\n' "" "clients" requests lost resent "p50 ms" "p99 ms" "max ms" "p99/idle"
 for part in $chosen; do
     [[ " $PARTS " == *" $part "* ]] || fail "unknown part '$part'; there are: $PARTS"
+    [ -z "${EQUAL:-}" ] || for i in 1 2 3; do echo 0 >"/proc/$(cat "$WORK/$i/pid")/autogroup"; done
     "bench_$part"
 done
 say "$LOST of $REQUESTS requests lost"

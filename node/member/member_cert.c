@@ -1,6 +1,6 @@
-/* Certificates: those that this node signs as a manager, and its own.
+/* This node's certificate.
  *
- * renewal.h decides when its own is due. A manager has the root CA key and signs its own
+ * renewal.h decides when a new one is due. A manager has the root CA key and signs its own
  * certificate; a worker requests one from a manager. The old one is used until the new one is on
  * disk and sent to the peers. */
 #include <errno.h>
@@ -14,21 +14,6 @@
 #include "node/member/member_impl.h"
 
 #define ASKED_MAX 16 /* managers, in one renewal */
-
-int cert_sign(const struct cluster *cluster, struct cert *cert)
-{
-    const struct ca_root *root = cluster->roots.count == 0 ? NULL : &cluster->roots.items[0];
-    wall_ns validity = cluster->spec.ca.node_cert_expiry;
-    struct ca ca;
-    int rc;
-
-    if (root == NULL || root->secret_key.len < CLUSTER_KEY_LEN)
-        return ERR_UNAVAILABLE;
-    ca_init(&ca, root->secret_key.ptr);
-    rc = ca_issue_valid(&ca, cert, clock_wall(), validity == 0 ? CERT_VALIDITY_NS : validity);
-    ca_deinit(&ca);
-    return rc;
-}
 
 /* --- What this node should have */
 

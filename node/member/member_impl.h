@@ -221,17 +221,19 @@ void member_show_cert(
 /* The managers that gossip keeps trying; while none answers, also all neighbours on the network. */
 void member_set_contacts(struct member *m);
 
-/* member_cert.c: certificates, this node's own and those that it signs as a manager */
+/* member_enroll.c: what a manager does for nodes that join or renew */
+void enroll_on_request(void *ctx, const struct link_enrollment *request);
 NODISCARD int cert_sign(const struct cluster *cluster, struct cert *cert);
+
+/* member_cert.c: this node's certificate */
 void cert_check_renewal(struct member *m); /* requests a new one, now or when it is due */
 
 /* member_managers.c: the list of managers for the next start and for renewals */
 void managers_add(struct member *m, const struct peer *peer);
 void managers_remove(struct member *m, const struct id *node);
 
-/* member_role.c: admission, enrolment, and this node's own role */
+/* member_role.c: admission, and this node's own role */
 void role_on_cluster(void *ctx, const struct cluster_record *record);
-void role_on_enroll(void *ctx, const struct link_enrollment *request);
 int role_admit(void *ctx, const struct cert *cert, enum node_role *role);
 void role_on_removed(void *ctx);
 void role_follow(struct member *m);

@@ -68,9 +68,10 @@ static bool is_joining(const struct member *m)
 void join_on_manager(struct member *m)
 {
     const struct id *self = &m->identity.cert.node;
+    const struct manager *manager = member_manager(m);
 
-    if (is_joining(m) && m->manager != NULL && manager_leader(m->manager) != NULL &&
-        store_get(manager_store(m->manager), OBJECT_NODE, self) != NULL)
+    if (is_joining(m) && manager != NULL && manager_leader(manager) != NULL &&
+        store_get(manager_store(manager), OBJECT_NODE, self) != NULL)
         member_finish(m, 0, "");
 }
 

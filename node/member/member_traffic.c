@@ -303,7 +303,7 @@ int traffic_open_links(struct member *m)
                     .admit = role_admit,
                     .on_peer_up = on_peer_up,
                     .on_peer_down = on_peer_down,
-                    .on_enroll = role_on_enroll,
+                    .on_enroll = enroll_on_request,
                     .on_refused = on_refused },
     };
     int rc = links_new(m->cfg.loop, &cfg, &m->links);

@@ -1,0 +1,238 @@
+/* Enrolment, on a manager: a new node, or a new certificate for a known one. */
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "node/clock/clock.h"
+#include "node/identity/ca.h"
+#include "node/member/member_impl.h"
+
+int cert_sign(const struct cluster *cluster, struct cert *cert)
+{
+    const struct ca_root *root = cluster->roots.count == 0 ? NULL : &cluster->roots.items[0];
+    wall_ns validity = cluster->spec.ca.node_cert_expiry;
+    struct ca ca;
+    int rc;
+
+    if (root == NULL || root->secret_key.len < CLUSTER_KEY_LEN)
+        return ERR_UNAVAILABLE;
+    ca_init(&ca, root->secret_key.ptr);
+    rc = ca_issue_valid(&ca, cert, clock_wall(), validity == 0 ? CERT_VALIDITY_NS : validity);
+    ca_deinit(&ca);
+    return rc;
+}
+
+/* Lives until its proposal is decided. */
+struct enrolment {
+    struct member *member;
+    uint64_t ticket;
+    struct enroll_grant grant;
+};
+
+/* A node that has joined needs the addresses of managers. */
+static void list_managers(const struct member *m, struct enroll_grant *grant)
+{
+    struct store_iter it;
+
+    STORE_EACH(&it, manager_store(member_manager(m)), OBJECT_NODE, struct node, n)
+    {
+        struct enroll_manager *out = &grant->managers[grant->manager_count];
+
+        if (n->spec.role != ROLE_MANAGER || n->description.link_addrs.count == 0 ||
+            grant->manager_count == ENROLL_MANAGERS_MAX)
+            continue;
+        out->node = n->id;
+        (void)snprintf(out->address, sizeof(out->address), "%s",
+                       n->description.link_addrs.items[0]);
+        grant->manager_count++;
+    }
+}
+
+static void grant_or_refuse(struct enrolment *e, int err, const char *why)
+{
+    int rc;
+
+    if (err < 0) {
+        link_enrollment_refuse(e->member->links, e->ticket, err, why);
+    } else {
+        rc = link_enrollment_grant(e->member->links, e->ticket, &e->grant);
+        if (rc < 0)
+            log_warn("enroll", "cannot send a certificate: %s", err_text(rc));
+    }
+    free(e);
+}
+
+/* The root may have changed since the request: then the certificate is signed again. */
+static int sign_again(struct enrolment *e)
+{
+    const struct manager *manager = member_manager(e->member);
+    const struct cluster *c = manager == NULL ? NULL : store_the_cluster(manager_store(manager));
+
+    if (c == NULL || c->roots.count == 0 ||
+        memcmp(c->roots.items[0].public_key, e->grant.cert.issuer, CLUSTER_KEY_LEN) == 0)
+        return 0;
+    e->grant.trust = ca_trust(&e->member->identity.trust, c->roots.items, c->roots.count);
+    return cert_sign(c, &e->grant.cert);
+}
+
+static void on_joined(void *owner, int err, const struct fault *why)
+{
+    struct enrolment *e = owner;
+
+    if (err == 0)
+        err = sign_again(e);
+    else if (err == ERR_UNKNOWN_OUTCOME || err == ERR_UNAVAILABLE || err == ERR_EXISTS)
+        err = ENROLL_TRY_AGAIN;
+    grant_or_refuse(e, err, why->text[0] != '\0' ? why->text : err_text(err));
+}
+
+static int role_of_secret(const struct cluster *cluster, const uint8_t secret[TOKEN_SECRET_LEN],
+                          enum node_role *out)
+{
+    const struct bytes *worker = &cluster->join.worker, *manager = &cluster->join.manager;
+
+    if (manager->len == TOKEN_SECRET_LEN && token_secret_equal(secret, manager->ptr)) {
+        *out = ROLE_MANAGER;
+        return 0;
+    }
+    if (worker->len == TOKEN_SECRET_LEN && token_secret_equal(secret, worker->ptr)) {
+        *out = ROLE_WORKER;
+        return 0;
+    }
+    return ERR_UNAUTHENTICATED;
+}
+
+static int make_node(const struct link_enrollment *request, enum node_role role, struct node *out)
+{
+    uint8_t bits[ID_RANDOM_LEN];
+    struct fault err;
+    int rc = fields_decode(&node_description_type, request->description, &out->description, &err);
+
+    if (rc < 0)
+        return rc;
+    /* From its key, so that a repeated request cannot add a second node. Cannot fail. */
+    (void)crypto_generichash(bits, sizeof(bits), request->identity_key, CLUSTER_KEY_LEN, NULL, 0);
+    out->id = id_from_random(bits);
+    out->spec.role = role;
+    out->role = role;
+    out->status.state = NODE_UNKNOWN;
+    memcpy(out->identity_key, request->identity_key, CLUSTER_KEY_LEN);
+    memcpy(out->static_key, request->static_key, CLUSTER_KEY_LEN);
+    return 0;
+}
+
+/* A node that did not get its answer asks again, with the same request. */
+static int check_repeated(const struct node *known, const struct node *asking, struct fault *why)
+{
+    const struct str_list *a = &known->description.link_addrs, *b = &asking->description.link_addrs;
+
+    if (known->spec.role == asking->spec.role && a->count > 0 && b->count > 0 &&
+        strcmp(a->items[0], b->items[0]) == 0)
+        return 0;
+    return fault_set(
+        why, ERR_CONFLICT,
+        "node %s has the same keys, as when a machine is cloned; run the command again, "
+        "which uses new keys",
+        known->id.text);
+}
+
+static int prepare_join(struct member *m, const struct link_enrollment *request,
+                        struct enrolment *e, struct transaction *t, struct fault *why)
+{
+    const struct cluster *cluster = store_the_cluster(manager_store(member_manager(m)));
+    struct node node = { 0 };
+    enum node_role role;
+    struct admit admit;
+    int rc;
+
+    rc = role_of_secret(cluster, request->secret, &role);
+    if (rc < 0) {
+        (void)snprintf(why->text, sizeof(why->text),
+                       "the join token is not valid any more: get the current one with `shoal "
+                       "token` on a manager");
+        return rc;
+    }
+    rc = make_node(request, role, &node);
+    if (rc == 0) {
+        e->grant.cert.node = node.id;
+        e->grant.cert.role = role;
+        rc = cert_sign(cluster, &e->grant.cert);
+        memcpy(node.description.issuer, e->grant.cert.issuer, CLUSTER_KEY_LEN);
+    }
+    manager_admit(member_manager(m), &admit, t, why);
+    if (rc == 0 && store_node(admit.store, &node.id) != NULL)
+        rc = check_repeated(store_node(admit.store, &node.id), &node, why);
+    else if (rc == 0)
+        rc = admit_node_join(&admit, &node);
+    fields_deinit(&node_type, &node);
+    return rc;
+}
+
+static void join(struct member *m, const struct link_enrollment *request, struct enrolment *e)
+{
+    struct transaction t = { 0 };
+    struct fault why = { "" };
+    int rc = prepare_join(m, request, e, &t, &why);
+
+    if (rc < 0 || t.changes.count == 0) {
+        fields_deinit(&transaction_type, &t);
+        grant_or_refuse(e, rc, why.text[0] != '\0' ? why.text : err_text(rc));
+        return;
+    }
+    manager_propose(member_manager(m), &t, on_joined, e);
+}
+
+static void renew(struct member *m, const struct link_enrollment *request, struct enrolment *e)
+{
+    const struct store *s = manager_store(member_manager(m));
+    const struct node *n = store_node(s, &request->cert->node);
+    int rc;
+
+    if (n == NULL || store_removal(s, &request->cert->node) != NULL) {
+        grant_or_refuse(e, ERR_REMOVED, "this node was removed from the cluster");
+        return;
+    }
+    if (memcmp(n->identity_key, request->identity_key, CLUSTER_KEY_LEN) != 0) {
+        grant_or_refuse(e, ERR_UNAUTHENTICATED, "this node's key is not the one it joined with");
+        return;
+    }
+    e->grant.cert.node = n->id;
+    e->grant.cert.role = n->spec.role;
+    rc = cert_sign(store_the_cluster(s), &e->grant.cert);
+    grant_or_refuse(e, rc, err_text(rc));
+}
+
+void enroll_on_request(void *ctx, const struct link_enrollment *request)
+{
+    struct member *m = ctx;
+    const struct cluster *cluster;
+    struct enrolment *e;
+
+    if (member_manager(m) == NULL || store_the_cluster(manager_store(member_manager(m))) == NULL) {
+        link_enrollment_refuse(m->links, request->ticket, ERR_UNAVAILABLE,
+                               "this node is not a manager; use a manager's address");
+        return;
+    }
+    e = calloc(1, sizeof(*e));
+    if (e == NULL) {
+        link_enrollment_refuse(m->links, request->ticket, -ENOMEM, "out of memory");
+        return;
+    }
+    e->member = m;
+    e->ticket = request->ticket;
+    cluster = store_the_cluster(manager_store(member_manager(m)));
+    e->grant.trust = ca_trust(&m->identity.trust, cluster->roots.items, cluster->roots.count);
+    e->grant.cert.cluster = m->identity.cert.cluster;
+    e->grant.data_port = cluster->data_port;
+    memcpy(e->grant.cert.identity_key, request->identity_key, CLUSTER_KEY_LEN);
+    memcpy(e->grant.cert.static_key, request->static_key, CLUSTER_KEY_LEN);
+    list_managers(m, &e->grant);
+    if (request->kind == ENROLL_JOIN)
+        join(m, request, e);
+    else
+        renew(m, request, e);
+}

@@ -247,7 +247,7 @@ shoal_library(node DIR node
 
 shoal_library(sim DIR chaos/sim
   USES node_host base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity
-       node_cluster node_manager node_agent node_peer node)
+       node_cluster node_manager node_agent node_peer node_api node_clock node_member node)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 
 if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
@@ -286,6 +286,7 @@ add_executable(sim_cluster ${sim_cluster_sources}
 target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_chaos_scenario)
 target_link_options(sim_cluster PRIVATE -Wl,--wrap=wal_config_defaults) # chaos/sim/cluster_disk.c
+target_link_options(sim_cluster PRIVATE -Wl,--wrap=setsockopt) # chaos/sim/cluster_tcp.c
 install(TARGETS sim_cluster RUNTIME DESTINATION lib/shoal OPTIONAL) # for `shoal chaos sim`
 
 # --- Tests: a file in the right folder is a test, nothing to register.
@@ -375,7 +376,7 @@ if(NOT SHOAL_FUZZ)
   shoal_add_test(scenario/sim/cluster scenario 120 sim_cluster --seed 1 --count 1000 --seconds 8)
   foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
     shoal_add_test(scenario/sim/cluster_seeds_${period} scenario 120 sim_cluster --once --set key_period_s=${period}
-      --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_seeds.txt)
+      --set joiners=0 --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_seeds.txt)
   endforeach()
 endif()
 

@@ -11,6 +11,8 @@ static void next_act(struct world *w);
 
 static struct computer *any_computer(struct world *w)
 {
+    if (w->victim != NULL)
+        return w->victim;
     return &w->computers[prng_below(&w->adversary, w->computer_count)];
 }
 
@@ -297,6 +299,27 @@ static void next_act(struct world *w)
     sim_clock_after(&w->clock, gap, on_act, w, w->result.acts);
 }
 
+static void on_strike(void *ctx, uint64_t arg)
+{
+    struct computer *c = ctx;
+    struct world *w = c->world;
+    struct prng kept = w->adversary;
+
+    (void)arg;
+    if (w->over || w->healing)
+        return;
+    w->adversary = prng_fork_u64(&kept, w->clock.now);
+    w->victim = c;
+    act(w);
+    w->victim = NULL;
+    w->adversary = kept;
+}
+
+void adversary_strike(struct computer *victim, mono_ns delay)
+{
+    sim_clock_after(&victim->world->clock, delay, on_strike, victim, 0);
+}
+
 void adversary_begin(struct world *w)
 {
     w->result.acts = 0;
@@ -337,6 +360,7 @@ static void on_tend(void *ctx, uint64_t arg)
     if (w->over)
         return;
     activate_one(w);
+    joins_tidy(w);
     for (unsigned i = 0; i < w->computer_count; i++)
         on_restart(&w->computers[i], 0); /* some take long to stop */
     sim_clock_after(&w->clock, NS_PER_S, on_tend, w, 0);

@@ -167,6 +167,7 @@ static void compare_store(struct daemon *d, const struct store_changes *changes)
     uint64_t index = store_applied(manager_store(d->manager));
     uint64_t *seen = &w->checks->stores[index % ENTRIES_MAX];
 
+    joins_on_store(w, manager_store(d->manager));
     update_hash(d, changes);
     sim_trace_number(&w->trace, d->store_hash);
     if (*seen == 0)
@@ -232,6 +233,8 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
             const struct store_change *c = &changes->items[i];
 
             trace_change(d, c);
+            if (c->kind == OBJECT_NODE && c->before == NULL && c->after != NULL)
+                joins_on_node(w, manager_store(d->manager), object_node(c->after));
             if (c->kind == OBJECT_TASK && c->before == NULL && c->after != NULL)
                 w->result.moves += object_task(c->after)->rebalanced;
             if (c->kind == OBJECT_TASK && c->before != NULL && c->after != NULL)

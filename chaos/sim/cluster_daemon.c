@@ -182,6 +182,7 @@ static void on_leader(void *ctx, const struct id *leader)
 
     if (leader == NULL || d->stopping)
         return;
+    membership_on_manager(d);
     finder_redirect(&d->finder, leader, d->world->clock.now);
     find_manager(d);
     if (d->manager != NULL && manager_is_leader(d->manager)) {
@@ -229,11 +230,13 @@ static void on_peer_down(void *ctx, const struct link_peer *peer, int reason)
 static void on_changed(void *ctx, const struct store_changes *changes)
 {
     check_changes(ctx, changes);
+    membership_on_manager(ctx);
 }
 
 static void on_reset(void *ctx)
 {
     check_reset(ctx);
+    membership_on_manager(ctx);
 }
 
 static void on_failed_later(void *ctx, uint64_t arg)
@@ -466,15 +469,13 @@ static void on_found(void *owner, const struct container_info *info)
     agent_driver_container_found(d->agent, info);
 }
 
-static void on_boot(void *ctx, uint64_t arg)
+void daemon_open_parts(struct daemon *d)
 {
-    struct daemon *d = ctx;
     struct computer *c = d->computer;
     struct links_events events = { .ctx = d,
                                    .on_peer_up = on_peer_up,
                                    .on_peer_down = on_peer_down };
 
-    (void)arg;
     d->links = links_open(d, &events);
     links_handle(d->links, LINK_DISPATCH,
                  &(struct link_handler){ .ctx = d, .on_message = on_dispatch });
@@ -490,10 +491,21 @@ static void on_boot(void *ctx, uint64_t arg)
     if (c->member.raft_id != 0)
         start_manager(d, c->index == 0 && c->lives == 1);
     runtime_container_list(d->runtime, on_found, d);
+}
+
+void daemon_serve(struct daemon *d)
+{
     d->serving = true;
     agent_driver_start(d->agent);
     d->finder.deadline = 0;
     find_manager(d);
+}
+
+static void on_boot(void *ctx, uint64_t arg)
+{
+    (void)arg;
+    daemon_open_parts(ctx);
+    daemon_serve(ctx);
 }
 
 void daemon_start(struct computer *c)
@@ -514,5 +526,6 @@ void daemon_start(struct computer *c)
     loop_init(&d->loop, &c->world->clock, prng_fork(&d->prng, "loop"));
     sim_trace_line(&c->world->trace, c->world->clock.now, "%u: daemon starts, life %u", c->index,
                    c->lives);
-    loop_after(&d->loop, prng_range(&d->prng, 5, 200) * NS_PER_MS, on_boot, d, 0);
+    if (!c->is_outside)
+        loop_after(&d->loop, prng_range(&d->prng, 5, 200) * NS_PER_MS, on_boot, d, 0);
 }

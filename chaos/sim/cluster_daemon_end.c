@@ -9,6 +9,7 @@ static void free_parts(struct daemon *d)
 {
     struct sim_loop *before = loop_enter(&d->loop);
 
+    membership_end(d);
     gossip_end(d);
     if (d->runtime != NULL)
         runtime_end(d->runtime);
@@ -54,7 +55,8 @@ static void bury(struct daemon *d)
     if (d->agent != NULL && !loop_run_dead(&d->loop, &d->agent_closed))
         world_fail(d->world, "%u: an agent does not close", d->computer->index);
     loop_leave(before);
-    loop_finish_works(&d->loop); /* left if it was killed after its agent had closed */
+    if (!d->computer->is_outside)    /* a join is cancelled before its work ends */
+        loop_finish_works(&d->loop); /* left if it was killed after its agent had closed */
     free_parts(d);
 }
 
@@ -75,6 +77,7 @@ void daemon_kill(struct computer *c, enum disk_mem_crash_mode mode)
     c->daemon = NULL;
     loop_kill(&d->loop);
     links_on_process_gone(c, mode == DISK_MEM_KEEP);
+    sockets_on_process_gone(c, mode == DISK_MEM_KEEP);
     bury(d);
     disk_mem_crash(c->raft_disk, mode, draw, &c->prng);
     LIST_EACH(link, &c->containers)
@@ -91,6 +94,7 @@ static void on_stopped(void *ctx, uint64_t arg)
     d->computer->daemon = NULL;
     loop_kill(&d->loop);
     links_on_process_gone(d->computer, true);
+    sockets_on_process_gone(d->computer, /*kernel_lives=*/true);
     loop_finish_works(&d->loop); /* containers that still stop do not hold up a daemon */
     links_die(d->links);
     free_parts(d);

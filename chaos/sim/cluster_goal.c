@@ -86,6 +86,7 @@ void check_container_stopping(struct computer *c, const struct sim_container *k)
  * computer has a backend whose program listens. */
 enum { REPLICAS_ENOUGH = 3 };
 #define SERVED_NS (20 * NS_PER_S) /* after an accident, or a new service */
+#define JOINED_NS (5 * NS_PER_S)
 
 static bool has_enough(const struct service *s)
 {
@@ -137,6 +138,12 @@ static void watch_service(struct world *w, const struct store *store, const stru
     *since = &w->served[i].since;
 }
 
+/* It may be without its first assignment. */
+static bool is_new(const struct computer *c)
+{
+    return c->is_outside || (c->joined_at != 0 && c->world->clock.now < c->joined_at + JOINED_NS);
+}
+
 void check_requests(struct computer *c)
 {
     struct world *w = c->world;
@@ -144,7 +151,7 @@ void check_requests(struct computer *c)
     struct store_iter it;
     mono_ns *since;
 
-    if (leader == NULL || w->over)
+    if (leader == NULL || w->over || is_new(c))
         return;
     STORE_EACH(&it, manager_store(leader->manager), OBJECT_SERVICE, struct service, s)
     {
@@ -290,14 +297,16 @@ const char *check_unsettled(struct world *w)
 {
     struct daemon *leader = leading_daemon(w);
     const struct store *s;
-    const char *off = NULL;
+    const char *off;
     struct store_iter it;
 
     if (leader == NULL)
         return "there is no leader";
     s = manager_store(leader->manager);
+    off = joins_unsettled(w, s);
     for (unsigned i = 0; i < w->computer_count && off == NULL; i++)
-        off = computer_is_off(&w->computers[i], s);
+        if (!w->computers[i].is_outside)
+            off = computer_is_off(&w->computers[i], s);
     STORE_EACH(&it, s, OBJECT_SERVICE, struct service, service)
     if (off == NULL)
         off = service_is_off(w, s, service);

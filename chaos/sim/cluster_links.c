@@ -11,7 +11,6 @@
 #include "base/err.h"
 #include "chaos/sim/cluster_links.h"
 
-#define RETRANSMIT_NS (200 * NS_PER_MS)
 #define CONNECT_NS    (2 * NS_PER_S)
 #define DEAD_AFTER_NS (3 * NS_PER_S)
 #define WATCH_NS      (500 * NS_PER_MS)
@@ -32,7 +31,7 @@ static struct links *links_at(struct world *w, unsigned computer)
     return d == NULL ? NULL : d->links;
 }
 
-static mono_ns delay_of(struct world *w)
+mono_ns links_delay(struct world *w)
 {
     mono_ns delay = w->net.delay_min +
                     prng_below(&w->links_prng, 2 * (w->net.delay_mean - w->net.delay_min) + 1);
@@ -92,7 +91,7 @@ static void pump_at(struct conn *c, unsigned side, mono_ns at)
 static void transmit(struct conn *c, unsigned side, struct link_message *m)
 {
     struct list *first = list_first(&c->ends[side].out);
-    mono_ns at = c->world->clock.now + delay_of(c->world);
+    mono_ns at = c->world->clock.now + links_delay(c->world);
 
     c->ends[side].last_at = m->at = MAX(at, c->ends[side].last_at + 1);
     list_push_back(&c->ends[side].out, &m->link);
@@ -235,7 +234,7 @@ static void say_goodbye(struct conn *c, unsigned side, int reason)
 
     CHECK(g != NULL);
     *g = (struct goodbye){ c, !side, reason };
-    sim_clock_after(&c->world->clock, delay_of(c->world), on_goodbye, g, 0);
+    sim_clock_after(&c->world->clock, links_delay(c->world), on_goodbye, g, 0);
 }
 
 static void close_from(struct conn *c, unsigned side, int reason)
@@ -381,7 +380,7 @@ static void dial(struct peer_link *p)
     if (p->dialling || p->conn != NULL)
         return;
     p->dialling = true;
-    loop_after(&l->daemon->loop, 3 * delay_of(l->world), on_dialled, p, 0);
+    loop_after(&l->daemon->loop, 3 * links_delay(l->world), on_dialled, p, 0);
 }
 
 static void on_redial(void *ctx, uint64_t arg)

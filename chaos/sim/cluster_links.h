@@ -1,8 +1,10 @@
-/* chaos/sim/cluster_links.h - Private to cluster_links*.c. */
+/* chaos/sim/cluster_links.h - Private to cluster_links*.c and cluster_tcp.c. */
 #ifndef SIM_CLUSTER_LINKS_H
 #define SIM_CLUSTER_LINKS_H
 
 #include "chaos/sim/cluster_sim.h"
+
+#define RETRANSMIT_NS (200 * NS_PER_MS)
 
 enum link_message_kind {
     LINK_MESSAGE,
@@ -70,6 +72,8 @@ struct link_stream {
     void *ctx;
     bool accepted, finished_here, finished_there;
 };
+
+mono_ns links_delay(struct world *w); /* of the next bytes on any connection */
 
 struct link_message *link_message_new(enum link_message_kind kind, enum link_channel channel,
                                       uint64_t stream, int status, struct slice bytes);

@@ -11,6 +11,7 @@ static struct cluster_options options;
 static struct cluster_result result;
 static struct {
     uint64_t events, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
+    uint64_t joins, failed_joins;
     mono_ns slowest;
 } sum;
 
@@ -23,6 +24,7 @@ static void draw(uint64_t seed)
     if (!has_scenario)
         return;
     options.scenario = &scenario;
+    options.joiners = 0;
     options.managers = scenario.managers;
     options.computers = scenario.managers + scenario.workers;
     options.duration_ms = scenario_length(&scenario, seed) / NS_PER_MS;
@@ -98,6 +100,8 @@ static void count(void)
     sum.moves += result.moves;
     sum.kills += result.kills;
     sum.elections += result.elections;
+    sum.joins += result.joins;
+    sum.failed_joins += result.failed_joins;
     sum.slowest = MAX(sum.slowest, result.healed_in);
 }
 
@@ -106,9 +110,10 @@ static void totals(void)
     printf("%" PRIu64 " events; %" PRIu64 " entries applied, %" PRIu64
            " requests acknowledged, %" PRIu64 " refused, %" PRIu64 " of unknown outcome, %" PRIu64
            " containers started, %" PRIu64 " rebalanced, %" PRIu64 " kills, %" PRIu64
-           " elections; healed within %" PRIu64 " s\n",
+           " elections, %" PRIu64 " joins, %" PRIu64 " failed joins; healed within %" PRIu64 " s\n",
            sum.events, sum.entries, sum.acknowledged, sum.refused, sum.unknown, sum.starts,
-           sum.moves, sum.kills, sum.elections, sum.slowest / NS_PER_S);
+           sum.moves, sum.kills, sum.elections, sum.joins, sum.failed_joins,
+           sum.slowest / NS_PER_S);
 }
 
 int main(int argc, char **argv)

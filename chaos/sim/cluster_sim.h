@@ -16,6 +16,7 @@
 #include "gossip/gossip.h"
 #include "node/agent/agent_driver.h"
 #include "node/cluster/link.h"
+#include "node/identity/ca.h"
 #include "node/manager/manager.h"
 #include "node/peer/finder.h"
 #include "overlaynet/overlay.h"
@@ -52,6 +53,10 @@ struct computer {
     uint64_t stored_applied;
     struct buf assignment;
     struct member_record member;
+    struct node_keys keys; /* made when it first joins or is asked by a joiner */
+    bool has_keys;
+    bool is_outside;   /* it has yet to join: no node has its `id` */
+    mono_ns joined_at; /* 0: a founder */
 
     struct list containers; /* struct sim_container, in order of creation */
     struct omap sandboxes;  /* id -> struct sim_sandbox *, owned */
@@ -77,6 +82,7 @@ struct daemon {
     struct daemon *next; /* all that ever lived, until the world ends */
     struct sim_loop loop;
     struct prng prng;
+    struct member *member; /* NULL until it takes part in a join */
     struct links *links;
     struct runtime *runtime;
     struct overlay *overlay;
@@ -109,10 +115,13 @@ struct world {
     struct prng adversary, workload, lives, links_prng;
     struct computer computers[COMPUTERS_MAX];
     unsigned computer_count;
+    unsigned founder_count; /* the first ones; the others join by token */
     struct daemon *daemons;
-    struct list conns;
+    struct list conns, sockets;
     uint64_t next_stream;
     struct id cluster;
+    struct ca ca;
+    struct computer *victim; /* of the adversary's present act; NULL: any */
     unsigned birth_step;
     bool over, healing;
     mono_ns calm_since; /* no fault of network or process from then on */
@@ -123,6 +132,7 @@ struct world {
     } served[SERVICES_MAX];
 
     struct checks *checks;
+    struct joins *joins; /* NULL: all are founders */
     struct operator* operators;
 };
 
@@ -133,6 +143,8 @@ struct computer *computer_of_loop(const uv_loop_t *loop);
 
 /* --- cluster_daemon.c, cluster_daemon_end.c: one life */
 void daemon_start(struct computer *c);
+void daemon_open_parts(struct daemon *d); /* at its start, or when it has joined */
+void daemon_serve(struct daemon *d);
 void daemon_kill(struct computer *c, enum disk_mem_crash_mode mode); /* the kernel lives on */
 void daemon_stop(struct computer *c);                                /* politely; takes a while */
 void daemon_deinit_all(struct world *w);                             /* ends them; */
@@ -148,6 +160,16 @@ void links_die(struct links *l);  /* streams end, nothing leaves any more */
 void links_drop(struct links *l); /* frees */
 void links_on_process_gone(struct computer *c, bool kernel_lives);
 void conns_deinit(struct world *w);
+
+/* --- cluster_tcp.c */
+void sockets_on_process_gone(struct computer *c, bool kernel_lives);
+void sockets_deinit(struct world *w);
+
+/* --- cluster_member.c */
+struct member *membership_of(struct daemon *d);
+void membership_accept(struct daemon *d, uv_stream_t *listener);
+void membership_on_manager(struct daemon *d); /* its store or its leader has changed */
+void membership_end(struct daemon *d);
 
 /* --- cluster_gossip.c */
 void gossip_begin(struct daemon *d, const struct cluster_record *record);
@@ -201,7 +223,20 @@ void operators_deinit(struct world *w);
 /* Compares a store that was read linearizably with what was acknowledged. */
 void operators_verify(struct world *w, struct daemon *d);
 
+/* --- cluster_join.c: users who join computers, and its rules */
+void joins_init(struct world *w, struct cluster *cluster); /* gives it a root and tokens */
+void joins_begin(struct world *w);
+void joins_deinit(struct world *w);
+void joins_tidy(struct world *w); /* one step in removing what failed commands have left */
+void joins_on_store(struct world *w, const struct store *s);
+void joins_on_node(struct world *w, const struct store *s, const struct node *added);
+void joins_on_request(struct daemon *at, const uint8_t key[CLUSTER_KEY_LEN]);
+void joins_on_grant(struct computer *c, const struct cert *cert);
+const char *joins_unsettled(const struct world *w, const struct store *s);
+
 /* --- cluster_adversary.c */
+void adversary_strike(struct computer *victim,
+                      mono_ns delay); /* one more act of this seed's kinds */
 void adversary_begin(struct world *w);
 void adversary_end(struct world *w); /* heals everything */
 

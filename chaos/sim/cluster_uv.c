@@ -23,7 +23,7 @@ struct sim_handle {
     uv_timer_cb on_timer;
     mono_ns due;
     uint64_t repeat_ms;
-    uv_close_cb on_close;
+    uv_close_cb on_closing, on_close;
 };
 
 struct sim_work {
@@ -340,6 +340,11 @@ static struct sim_handle *add_handle(uv_loop_t *loop, uv_handle_t *h, uv_handle_
     return s;
 }
 
+void loop_add_socket(uv_loop_t *loop, uv_tcp_t *h, uv_close_cb on_closing)
+{
+    add_handle(loop, (uv_handle_t *)h, UV_TCP)->on_closing = on_closing;
+}
+
 int uv_prepare_init(uv_loop_t *loop, uv_prepare_t *h)
 {
     (void)add_handle(loop, (uv_handle_t *)h, UV_PREPARE);
@@ -430,6 +435,8 @@ void uv_close(uv_handle_t *h, uv_close_cb on_close)
     s->active = false;
     s->closing = true;
     s->on_close = on_close;
+    if (s->on_closing != NULL)
+        s->on_closing(h);
     loop_poke(loop_of(h->loop));
 }
 

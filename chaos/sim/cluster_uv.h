@@ -49,6 +49,9 @@ void loop_after(struct sim_loop *l, mono_ns delay, sim_action *action, void *ctx
 void loop_work(struct sim_loop *l, mono_ns takes, uv_work_t *req, uv_work_cb work,
                uv_after_work_cb after);
 
+/* `on_closing` is called from within uv_close(). */
+void loop_add_socket(uv_loop_t *loop, uv_tcp_t *h, uv_close_cb on_closing);
+
 /* A killed process: what is open on its loop is closed by its owners, without any effect on the
  * world; this runs it, with a clock of its own, until `*closed`. False: it never got there. */
 void loop_kill(struct sim_loop *l);

@@ -13,7 +13,7 @@
 #include "base/unconst.h"
 #include "chaos/sim/cluster_sim.h"
 
-#define BIRTH_S    60 /* from the first daemon to a cluster of all computers */
+#define BIRTH_S    60 /* from the first daemon to a cluster of all founders */
 #define LIVENESS_S 120
 
 /* Each seed leaves out many kinds of fault: the presence of one hides what others would find
@@ -76,6 +76,8 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     p = prng_fork(&root, "changes");
     if (prng_chance(&p, 0.15))
         leave_only_changes(o, &p);
+    p = prng_fork(&root, "joiners");
+    o->joiners = maybe(&p, 0.3, 1, o->computers - 1);
 }
 
 #define COLUMN(name, text) { #name, offsetof(struct cluster_options, name) },
@@ -235,6 +237,7 @@ static void computer_init(struct world *w, unsigned index)
     c->id = fresh_id(&c->prng);
     (void)crypto_sign_seed_keypair(c->public_key, c->secret_key, seed); /* cannot fail */
     c->powered = true;
+    c->is_outside = index >= w->founder_count;
     c->raft_disk = disk_mem_new(256 * MIB);
     CHECK(c->raft_disk != NULL);
     omap_init(&c->stored);
@@ -265,8 +268,11 @@ static struct world *world_new(const struct cluster_options *o)
     sim_net_init(&w->net, &w->clock, prng_fork(&root, "net"), gossip_deliver, w);
     w->net.delay_mean = MAX(o->delay_us * NS_PER_US, w->net.delay_min);
     list_init(&w->conns);
+    list_init(&w->sockets);
     w->cluster = fresh_id(&w->lives);
     w->computer_count = (unsigned)MIN(MAX(o->computers, UINT64_C(1)), (uint64_t)COMPUTERS_MAX);
+    w->founder_count =
+        w->computer_count - (unsigned)MIN(o->joiners, (uint64_t)w->computer_count - 1);
     for (unsigned i = 0; i < w->computer_count; i++)
         computer_init(w, i);
     checks_init(w);
@@ -283,6 +289,7 @@ static void world_free(struct world *w)
         (void)sim_clock_step(&w->clock, n->deadline); /* what is under way frees itself */
     sim_clock_deinit(&w->clock);
     conns_deinit(w);
+    sockets_deinit(w);
     for (unsigned i = 0; i < w->computer_count; i++) {
         struct computer *c = &w->computers[i];
 
@@ -295,6 +302,7 @@ static void world_free(struct world *w)
     }
     daemons_free(w);
     operators_deinit(w);
+    joins_deinit(w);
     checks_deinit(w);
     set_log(NULL);
     free(w);
@@ -306,7 +314,7 @@ static void run_until(struct world *w, mono_ns until)
         ;
 }
 
-/* --- Birth: init on the first computer, then joins, all before anything goes wrong */
+/* --- Birth: init on the first computer, then the other founders, before anything goes wrong */
 
 static struct node make_node(const struct computer *c, bool manager)
 {
@@ -340,6 +348,8 @@ static int admit_first(struct world *w, struct admit *a)
     CHECK(n.manager != NULL);
     n.manager->raft_id = c->member.raft_id;
     n.manager->reachability = REACHABILITY_REACHABLE;
+    if (w->founder_count < w->computer_count)
+        joins_init(w, &cluster);
     rc = admit_cluster_init(a, &cluster, &n);
     fields_deinit(&cluster_type, &cluster);
     fields_deinit(&node_type, &n);
@@ -385,7 +395,7 @@ static void propose_birth(struct world *w, struct daemon *d)
     manager_admit(d->manager, &a, &t, &why);
     if (step == 0)
         rc = admit_first(w, &a);
-    else if (step < w->computer_count)
+    else if (step < w->founder_count)
         rc = admit_join(w, &a, step);
     else
         rc = admit_network(&a);
@@ -438,7 +448,7 @@ static void settle(struct world *w, mono_ns within, const char *when)
 
 static void give_birth(struct world *w)
 {
-    unsigned steps = w->computer_count + 1;
+    unsigned steps = w->founder_count + 1;
 
     w->computers[0].member.raft_id = 0x1001;
     daemon_start(&w->computers[0]);
@@ -449,7 +459,7 @@ static void give_birth(struct world *w)
             return;
         propose_birth(w, d);
         await_birth(w, step);
-        if (step > 0 && step < w->computer_count) {
+        if (step > 0 && step < w->founder_count) {
             struct computer *c = &w->computers[step];
 
             c->member.managers[c->member.manager_count++] = w->computers[0].id;
@@ -500,6 +510,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     w->net.repeat = (double)o->repeat / 1000;
     on_check(w, 0);
     operators_begin(w);
+    joins_begin(w);
     adversary_begin(w);
     run_until(w, w->clock.now + o->duration_ms * NS_PER_MS);
     if (!w->result.failed)

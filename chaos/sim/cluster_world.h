@@ -3,8 +3,8 @@
  * Three to sixteen computers run the real raft driver, log, store, control, dispatcher, agent,
  * gossip core and finder. What is simulated is what they stand on: clock and event loop, disks,
  * links, packets, the container runtime and the overlay network. Users create, scale, update and
- * remove services and drain nodes; an adversary cuts, kills, cuts power, pauses and ends
- * containers.
+ * remove services, drain nodes and join computers; an adversary cuts, kills, cuts power, pauses
+ * and ends containers.
  *
  * First a safety phase: rules that must hold all the time. Then everything is healed, and the
  * cluster must become what its users asked for, within a bound.
@@ -21,29 +21,30 @@
 #include "base/units.h"
 
 /* Columns; faults are weights, 0 = never. X(name, meaning) */
-#define CLUSTER_OPTIONS(X)                                            \
-    X(computers, "computers, 3 to 16")                                \
-    X(managers, "of them managers: 1, 3 or 5")                        \
-    X(services, "services that users work on")                        \
-    X(duration_ms, "length of the safety phase")                      \
-    X(think_ms, "mean pause of a user")                               \
-    X(delay_us, "mean one-way delay")                                 \
-    X(loss, "packets lost, of 1000")                                  \
-    X(repeat, "packets repeated, of 1000")                            \
-    X(disk_us, "mean time of a disk operation")                       \
-    X(key_period_s, "life time of a gossip key")                      \
-    X(fault_gap_ms, "mean time between acts of the adversary")        \
-    X(partition, "weight: parts the network in two")                  \
-    X(one_way, "weight: one computer hears nothing, or is not heard") \
-    X(kill, "weight: kills a daemon, containers stay")                \
-    X(kill_leader, "weight: kills the leading manager's daemon")      \
-    X(power, "weight: a computer loses power")                        \
-    X(restart, "weight: stops a daemon politely and starts it again") \
-    X(pause, "weight: a daemon stands still")                         \
-    X(container, "weight: a container ends by itself")                \
-    X(disk_error, "weight: a disk fails all writes for a while")      \
-    X(drain, "weight: a user drains or activates a node")             \
-    X(roles, "weight: a user promotes or demotes a node")             \
+#define CLUSTER_OPTIONS(X)                                              \
+    X(computers, "computers, 3 to 16")                                  \
+    X(managers, "of them managers: 1, 3 or 5")                          \
+    X(services, "services that users work on")                          \
+    X(duration_ms, "length of the safety phase")                        \
+    X(think_ms, "mean pause of a user")                                 \
+    X(delay_us, "mean one-way delay")                                   \
+    X(loss, "packets lost, of 1000")                                    \
+    X(repeat, "packets repeated, of 1000")                              \
+    X(disk_us, "mean time of a disk operation")                         \
+    X(key_period_s, "life time of a gossip key")                        \
+    X(fault_gap_ms, "mean time between acts of the adversary")          \
+    X(partition, "weight: parts the network in two")                    \
+    X(one_way, "weight: one computer hears nothing, or is not heard")   \
+    X(kill, "weight: kills a daemon, containers stay")                  \
+    X(kill_leader, "weight: kills the leading manager's daemon")        \
+    X(power, "weight: a computer loses power")                          \
+    X(restart, "weight: stops a daemon politely and starts it again")   \
+    X(pause, "weight: a daemon stands still")                           \
+    X(container, "weight: a container ends by itself")                  \
+    X(disk_error, "weight: a disk fails all writes for a while")        \
+    X(drain, "weight: a user drains or activates a node")               \
+    X(roles, "weight: a user promotes or demotes a node")               \
+    X(joiners, "the last computers: they join by token during the run") \
     X(bad_images, "chance of 1000 that an update brings a bad image")
 
 struct scenario;
@@ -67,6 +68,7 @@ struct cluster_result {
     mono_ns simulated; /* virtual time that passed */
     mono_ns healed_in; /* from the last fault to the wanted state */
     uint64_t acts, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
+    uint64_t joins, failed_joins; /* commands */
 };
 
 void cluster_options_draw(struct cluster_options *o, uint64_t seed);

@@ -26,11 +26,12 @@ int cert_sign(const struct cluster *cluster, struct cert *cert)
     return rc;
 }
 
-/* Lives until its proposal is decided. */
+/* Lives until the request is answered. */
 struct enrolment {
     struct member *member;
-    uint64_t ticket;
+    struct link_enrollment request; /* without address and certificate */
     struct enroll_grant grant;
+    uint8_t description[]; /* of the request */
 };
 
 /* A node that has joined needs the addresses of managers. */
@@ -52,17 +53,31 @@ static void list_managers(const struct member *m, struct enroll_grant *grant)
     }
 }
 
+static void begin_grant(struct enrolment *e)
+{
+    const struct member *m = e->member;
+    const struct cluster *cluster = store_the_cluster(manager_store(member_manager(m)));
+
+    e->grant.trust = ca_trust(&m->identity.trust, cluster->roots.items, cluster->roots.count);
+    e->grant.cert.cluster = m->identity.cert.cluster;
+    e->grant.data_port = cluster->data_port;
+    memcpy(e->grant.cert.identity_key, e->request.identity_key, CLUSTER_KEY_LEN);
+    memcpy(e->grant.cert.static_key, e->request.static_key, CLUSTER_KEY_LEN);
+    list_managers(m, &e->grant);
+}
+
 static void grant_or_refuse(struct enrolment *e, int err, const char *why)
 {
     int rc;
 
     if (err < 0) {
-        link_enrollment_refuse(e->member->links, e->ticket, err, why);
+        link_enrollment_refuse(e->member->links, e->request.ticket, err, why);
     } else {
-        rc = link_enrollment_grant(e->member->links, e->ticket, &e->grant);
+        rc = link_enrollment_grant(e->member->links, e->request.ticket, &e->grant);
         if (rc < 0)
             log_warn("enroll", "cannot send a certificate: %s", err_text(rc));
     }
+    sodium_memzero(e->request.secret, sizeof(e->request.secret));
     free(e);
 }
 
@@ -158,6 +173,7 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
     }
     rc = make_node(request, role, &node);
     if (rc == 0) {
+        begin_grant(e);
         e->grant.cert.node = node.id;
         e->grant.cert.role = role;
         rc = cert_sign(cluster, &e->grant.cert);
@@ -186,6 +202,20 @@ static void join(struct member *m, const struct link_enrollment *request, struct
     manager_propose(member_manager(m), &t, on_joined, e);
 }
 
+/* Without the read, a manager that is behind would accept a token that was rotated, and refuse its
+ * successor. */
+static void on_up_to_date(void *owner, int err, const struct fault *why)
+{
+    struct enrolment *e = owner;
+
+    if (member_manager(e->member) == NULL)
+        grant_or_refuse(e, ENROLL_TRY_AGAIN, "this manager is stopping");
+    else if (err < 0)
+        grant_or_refuse(e, ENROLL_TRY_AGAIN, why->text);
+    else
+        join(e->member, &e->request, e);
+}
+
 static void renew(struct member *m, const struct link_enrollment *request, struct enrolment *e)
 {
     const struct store *s = manager_store(member_manager(m));
@@ -200,6 +230,7 @@ static void renew(struct member *m, const struct link_enrollment *request, struc
         grant_or_refuse(e, ERR_UNAUTHENTICATED, "this node's key is not the one it joined with");
         return;
     }
+    begin_grant(e);
     e->grant.cert.node = n->id;
     e->grant.cert.role = n->spec.role;
     rc = cert_sign(store_the_cluster(s), &e->grant.cert);
@@ -209,7 +240,6 @@ static void renew(struct member *m, const struct link_enrollment *request, struc
 void enroll_on_request(void *ctx, const struct link_enrollment *request)
 {
     struct member *m = ctx;
-    const struct cluster *cluster;
     struct enrolment *e;
 
     if (member_manager(m) == NULL || store_the_cluster(manager_store(member_manager(m))) == NULL) {
@@ -217,22 +247,20 @@ void enroll_on_request(void *ctx, const struct link_enrollment *request)
                                "this node is not a manager; use a manager's address");
         return;
     }
-    e = calloc(1, sizeof(*e));
+    e = calloc(1, sizeof(*e) + request->description.len);
     if (e == NULL) {
         link_enrollment_refuse(m->links, request->ticket, -ENOMEM, "out of memory");
         return;
     }
     e->member = m;
-    e->ticket = request->ticket;
-    cluster = store_the_cluster(manager_store(member_manager(m)));
-    e->grant.trust = ca_trust(&m->identity.trust, cluster->roots.items, cluster->roots.count);
-    e->grant.cert.cluster = m->identity.cert.cluster;
-    e->grant.data_port = cluster->data_port;
-    memcpy(e->grant.cert.identity_key, request->identity_key, CLUSTER_KEY_LEN);
-    memcpy(e->grant.cert.static_key, request->static_key, CLUSTER_KEY_LEN);
-    list_managers(m, &e->grant);
+    e->request = *request;
+    e->request.address = NULL;
+    e->request.cert = NULL;
+    e->request.description.ptr = e->description;
+    if (request->description.len > 0)
+        memcpy(e->description, request->description.ptr, request->description.len);
     if (request->kind == ENROLL_JOIN)
-        join(m, request, e);
+        manager_read(member_manager(m), on_up_to_date, e);
     else
         renew(m, request, e);
 }

@@ -5,7 +5,8 @@
  *         +-- next address: unreachable ----------------- refused: done
  *
  * Another address is tried until a manager answers the request. A refusal is an answer. If a
- * manager was busy, all addresses are tried again after a pause. The token's
+ * manager was busy, or a request got no answer, all addresses are tried again after a pause: the node
+ * may have been added, and giving up would leave it in the cluster without a machine. The token's
  * secret leaves this process only after the responder has shown a manager's certificate under the
  * root that the token names. */
 #include "node/cluster/enroll.h"
@@ -42,7 +43,8 @@ struct enroll {
     size_t address_count, next_address;
     mono_ns give_up_at;
     bool has_met_manager;
-    bool was_busy; /* a manager, since the first address was tried last */
+    bool may_have_joined; /* an earlier request has no known outcome */
+    bool was_busy;        /* a manager, since the first address was tried last */
     struct identity identity;
     struct join_token token;
     struct buf description;
@@ -188,7 +190,7 @@ static void address_failed(struct enroll *e, int reason)
     if (e->next_address + 1 < e->address_count) {
         e->next_address++;
         try_next(e);
-    } else if (e->was_busy && uv_hrtime() < e->give_up_at) {
+    } else if ((e->was_busy || e->may_have_joined) && uv_hrtime() < e->give_up_at) {
         e->next_address = 0;
         e->was_busy = false;
         (void)uv_timer_start(&e->timer, on_start, /* fails only without a callback */
@@ -306,7 +308,7 @@ static int receive_refusal(struct enroll *e, struct slice body)
     if (rc < 0)
         return rc;
     explain(e, "%s: %s", e->addresses[e->next_address], r.why == NULL ? err_text(r.code) : r.why);
-    if (r.code == ENROLL_TRY_AGAIN) {
+    if (r.code == ENROLL_TRY_AGAIN || (r.code == ERR_UNAVAILABLE && e->may_have_joined)) {
         e->was_busy = e->is_explained = true;
         rc = ERR_UNAVAILABLE; /* ends the connection */
     } else {
@@ -352,6 +354,7 @@ static void on_down(void *ctx, struct conn *c, int reason)
     struct enroll *e = ctx;
 
     e->was_busy = e->was_busy || is_overload(e, c, reason);
+    e->may_have_joined = e->may_have_joined || e->state == ENROLL_ASKING;
     e->conn = NULL;
     address_failed(e, reason);
 }

@@ -53,77 +53,70 @@ bool fields_is_zero(const struct fields *type, const void *obj)
 
 /* --- Free */
 
-/* Wipes and frees; NULL is fine. */
-static void release(const struct field *f, void *ptr, size_t len)
+/* Whether the member is all there is of the field: it points to nothing. */
+static bool is_flat(const struct field *f)
 {
-    if (ptr != NULL && is_secret(f))
-        sodium_memzero(ptr, len);
-    free(ptr);
+    return f->shape == FIELD_ONE && f->kind != FIELD_STR && f->kind != FIELD_BYTES &&
+           f->kind != FIELD_STRUCT;
 }
 
-void value_deinit(const struct field *f, void *value)
+/* These free what is pointed to and wipe secrets. Zeroing the rest is done once, at the top. */
+static void release_object(const struct fields *type, void *obj);
+
+static void release_value(const struct field *f, void *value)
 {
     if (f->kind == FIELD_STR) {
         char *text = *(char **)value;
 
-        release(f, text, text == NULL ? 0 : strlen(text));
+        if (text != NULL && is_secret(f))
+            sodium_memzero(text, strlen(text));
+        free(text);
     } else if (f->kind == FIELD_BYTES) {
         struct bytes *b = value;
 
-        release(f, b->ptr, b->len);
+        if (b->ptr != NULL && is_secret(f))
+            sodium_memzero(b->ptr, b->len);
+        free(b->ptr);
     } else if (f->kind == FIELD_STRUCT) {
-        fields_deinit(f->type, value);
-        return;
+        release_object(f->type, value);
     }
     if (is_secret(f))
         sodium_memzero(value, f->size);
-    else
-        memset(value, 0, f->size);
 }
 
-static void deinit_items(const struct field *f, struct any_list *list)
+static void release_items(const struct field *f, const struct any_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         if (f->shape == FIELD_MAP) {
             free(*map_key(f, list, i));
-            value_deinit(f, map_value(f, list, i));
+            release_value(f, map_value(f, list, i));
         } else {
-            value_deinit(f, list_item(f, list, i));
+            release_value(f, list_item(f, list, i));
         }
     }
-    free(list->items);
-    *list = (struct any_list){ 0 };
 }
 
-static void deinit_field(const struct field *f, void *obj)
+static void release_object(const struct fields *type, void *obj)
 {
-    void *member = member_of(f, obj);
+    for (const struct field *f = type->rows, *end = f + type->count; f < end; f++) {
+        void *member = member_of(f, obj);
 
-    switch ((enum field_shape)f->shape) {
-    case FIELD_ONE:
-        value_deinit(f, member);
-        return;
-    case FIELD_POINTER: {
-        void **pointer = member;
-
-        if (*pointer != NULL)
-            value_deinit(f, *pointer);
-        free(*pointer);
-        *pointer = NULL;
-        return;
+        if (f->shape == FIELD_ONE) {
+            if (!is_flat(f) || is_secret(f))
+                release_value(f, member);
+        } else if (*(void **)member != NULL) { /* the value, or the items */
+            if (f->shape == FIELD_POINTER)
+                release_value(f, *(void **)member);
+            else
+                release_items(f, member);
+            free(*(void **)member);
+        }
     }
-    case FIELD_LIST:
-    case FIELD_MAP:
-        deinit_items(f, member);
-        return;
-    }
-    UNREACHABLE("tables have no other shapes");
 }
 
 void fields_deinit(const struct fields *type, void *obj)
 {
-    for (uint32_t i = 0; i < type->count; i++)
-        deinit_field(&type->rows[i], obj);
+    release_object(type, obj);
     memset(obj, 0, type->size); /* padding too: what is left compares and hashes as zeros */
 }
 
@@ -186,7 +179,7 @@ static int copy_items(const struct field *f, const struct any_list *src, struct 
     return rc;
 }
 
-static int copy_field(const struct field *f, const void *src_obj, void *dst_obj)
+static inline int copy_field(const struct field *f, const void *src_obj, void *dst_obj)
 {
     const void *src = member_const(f, src_obj);
     void *dst = member_of(f, dst_obj);

@@ -173,12 +173,29 @@ static int check_len(const struct field *f, size_t len, const struct field_path 
                       (long long)f->min);
 }
 
+/* ASCII without NUL, as nearly all texts are. A byte of 0 gets its high bit by the subtraction. */
+static bool is_plain(struct slice text)
+{
+    uint64_t bits = 0, word;
+
+    if (text.len < sizeof(word)) {
+        for (size_t i = 0; i < text.len; i++)
+            bits |= text.ptr[i] | (text.ptr[i] - 1U);
+    } else {
+        for (size_t i = 0; i < text.len; i += sizeof(word)) {
+            memcpy(&word, text.ptr + MIN(i, text.len - sizeof(word)), sizeof(word));
+            bits |= word | (word - UINT64_C(0x0101010101010101));
+        }
+    }
+    return (bits & UINT64_C(0x8080808080808080)) == 0;
+}
+
 int text_check(const struct field *f, struct slice text, const struct field_path *at,
                struct fault *err)
 {
     int rc = check_len(f, text.len, at, err);
 
-    if (rc < 0)
+    if (rc < 0 || is_plain(text))
         return rc;
     if (!utf8_is_valid(text))
         return field_fail(err, ERR_INVALID, at, "is not valid UTF-8");

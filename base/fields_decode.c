@@ -39,10 +39,16 @@ static int fail_kind(struct decoder *d, const struct field *f, const struct fiel
     return field_fail(d->err, ERR_MALFORMED, at, "%s", kind_texts[f->kind]);
 }
 
-static int next(struct decoder *d, const struct field_path *at, struct wire_token *out)
+static inline int next(struct decoder *d, const struct field_path *at, struct wire_token *out)
 {
-    int rc = wire_next(&d->in, out);
+    int rc;
 
+    if (wire_left(&d->in) > 0 && *d->in.pos <= 0x7f) { /* every tag, and most numbers */
+        out->kind = WIRE_UINT;
+        out->uint = *d->in.pos++;
+        return 0;
+    }
+    rc = wire_next(&d->in, out);
     return rc < 0 ? field_fail(d->err, rc, at, "truncated or not msgpack") : 0;
 }
 
@@ -312,12 +318,14 @@ static int decode_field(struct decoder *d, const struct field *f, const struct f
     UNREACHABLE("tables have no other shapes");
 }
 
-/* The row of `tag`, or UINT32_MAX. Rows come in table order, so the next one is tried first. */
+/* The row of `tag`, or UINT32_MAX. Rows come in table order, so the later ones are tried first. */
 static uint32_t find_row(const struct fields *type, uint64_t tag, uint32_t hint)
 {
-    if (hint < type->count && type->rows[hint].tag == tag)
-        return hint;
-    for (uint32_t i = 0; i < type->count; i++) {
+    for (uint32_t i = hint; i < type->count; i++) {
+        if (type->rows[i].tag == tag)
+            return i;
+    }
+    for (uint32_t i = 0; i < hint; i++) {
         if (type->rows[i].tag == tag)
             return i;
     }

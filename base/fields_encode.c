@@ -19,7 +19,7 @@ struct encoder {
 static int encode_struct(struct encoder *e, const struct fields *type, const void *obj,
                          const struct field_path *at, unsigned depth);
 
-static int put_text(struct encoder *e, const char *text, size_t len)
+static inline int put_text(struct encoder *e, const char *text, size_t len)
 {
     int rc = wire_put_str(&e->w, len);
 
@@ -39,16 +39,16 @@ static int check_slowly(struct encoder *e, const struct field *f, const void *va
     return e->check ? value_check(f, value, at, e->err) : 0;
 }
 
-static int encode_unsigned(struct encoder *e, const struct field *f, uint64_t v, const void *value,
-                           const struct field_path *at)
+static inline int encode_unsigned(struct encoder *e, const struct field *f, uint64_t v,
+                                  const void *value, const struct field_path *at)
 {
     int rc = unsigned_in_range(f, v) ? 0 : check_slowly(e, f, value, at);
 
     return rc == 0 ? wire_put_uint64(&e->w, v) : rc;
 }
 
-static int encode_signed(struct encoder *e, const struct field *f, int64_t v, const void *value,
-                         const struct field_path *at)
+static inline int encode_signed(struct encoder *e, const struct field *f, int64_t v,
+                                const void *value, const struct field_path *at)
 {
     int rc = signed_in_range(f, v) && f->names == NULL ? 0 : check_slowly(e, f, value, at);
 
@@ -187,6 +187,7 @@ static int encode_struct(struct encoder *e, const struct fields *type, const voi
                          const struct field_path *at, unsigned depth)
 {
     uint64_t present = 0; /* bit i: row i */
+    size_t count = 0;
     int rc;
 
     if (depth > FIELDS_DEPTH_MAX)
@@ -200,10 +201,12 @@ static int encode_struct(struct encoder *e, const struct fields *type, const voi
     for (uint32_t i = 0; i < type->count; i++) {
         const struct field *f = &type->rows[i];
 
-        if (presence_of(f) == FIELD_REQUIRED || !field_is_zero(f, obj))
+        if (presence_of(f) == FIELD_REQUIRED || !field_is_zero(f, obj)) {
             present |= UINT64_C(1) << i;
+            count++;
+        }
     }
-    rc = wire_put_map(&e->w, (size_t)__builtin_popcountll(present));
+    rc = wire_put_map(&e->w, count);
     for (; present != 0 && rc == 0; present &= present - 1) {
         const struct field *f = &type->rows[__builtin_ctzll(present)];
 

@@ -121,16 +121,18 @@ static inline bool field_is_zero(const struct field *f, const void *obj)
 {
     const void *member = member_const(f, obj);
 
-    switch ((enum field_shape)f->shape) {
-    case FIELD_ONE:
-        return value_is_zero(f, member);
-    case FIELD_POINTER:
+    if (f->shape == FIELD_POINTER)
         return *(void *const *)member == NULL;
-    case FIELD_LIST:
-    case FIELD_MAP:
+    if (f->shape != FIELD_ONE)
         return ((const struct any_list *)member)->count == 0;
+    if (f->size == sizeof(uint64_t)) { /* spares most absent fields the jump by kind */
+        uint64_t word;
+
+        memcpy(&word, member, sizeof(word));
+        if (word == 0)
+            return true;
     }
-    UNREACHABLE("tables have no other shapes");
+    return value_is_zero(f, member);
 }
 
 /* The path to a field, for errors: a chain on the stack, outermost last. */
@@ -161,8 +163,5 @@ NODISCARD int count_check(const struct field *f, size_t count, const struct fiel
 /* Checks presence and the type's one-of rule for the object itself, not for objects inside it. */
 NODISCARD int struct_check(const struct fields *type, const void *obj, const struct field_path *at,
                            struct fault *err);
-
-/* Frees what one value points to and zeroes it. */
-void value_deinit(const struct field *f, void *value);
 
 #endif /* BASE_FIELDS_IMPL_H */

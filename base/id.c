@@ -26,16 +26,30 @@ struct id id_from_random(const uint8_t random[ID_RANDOM_LEN])
     return id;
 }
 
+#define EACH_BYTE(b) (UINT64_C(0x0101010101010101) * (b))
+
+/* The high bit of each byte tells whether it is in the range; for bytes below 0x80. */
+static uint64_t bytes_within(uint64_t word, unsigned first, unsigned last)
+{
+    return (word + EACH_BYTE(0x80 - first)) & ~(word + EACH_BYTE(0x7f - last));
+}
+
+static inline bool are_eight_digits(const uint8_t *text)
+{
+    uint64_t word, valid;
+
+    memcpy(&word, text, sizeof(word));
+    valid = (bytes_within(word, '0', '9') | bytes_within(word, 'a', 'z')) & ~word;
+    return (valid & EACH_BYTE(0x80)) == EACH_BYTE(0x80);
+}
+
 int id_parse(struct slice text, struct id *out)
 {
-    int valid = 0; /* counted: branches on random characters would be mispredicted */
-
     if (text.len != ID_LEN)
         return ERR_MALFORMED;
-    for (size_t i = 0; i < ID_LEN; i++)
-        valid += ((uint8_t)(text.ptr[i] - '0') < 10) + ((uint8_t)(text.ptr[i] - 'a') < 26);
-    if (valid != ID_LEN)
-        return ERR_MALFORMED;
+    for (size_t i = 0; i < ID_LEN; i += 8)
+        if (!are_eight_digits(text.ptr + MIN(i, (size_t)ID_LEN - 8)))
+            return ERR_MALFORMED;
     memcpy(out->text, text.ptr, ID_LEN);
     out->text[ID_LEN] = '\0';
     return 0;

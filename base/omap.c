@@ -44,22 +44,28 @@ void omap_deinit(struct omap *m)
     omap_init(m);
 }
 
-static uint32_t head_of(struct slice key)
+/* Big-endian, so that words are ordered as their bytes are. */
+static inline uint64_t word_at(const uint8_t *p)
 {
-    return (uint32_t)key.ptr[0] << 24 | (uint32_t)key.ptr[1] << 16 | (uint32_t)key.ptr[2] << 8 |
-           key.ptr[3];
+    return (uint64_t)p[0] << 56 | (uint64_t)p[1] << 48 | (uint64_t)p[2] << 40 |
+           (uint64_t)p[3] << 32 | (uint64_t)p[4] << 24 | (uint64_t)p[5] << 16 |
+           (uint64_t)p[6] << 8 | p[7];
 }
 
+/* Keys are short: a call of memcmp() would cost more than this. */
 static inline int compare(struct slice a, struct slice b)
 {
-    size_t common = MIN(a.len, b.len);
-    int order;
+    size_t common = MIN(a.len, b.len), i = 0;
 
-    if (common >= 4 && head_of(a) != head_of(b)) /* decides most comparisons without a call */
-        return head_of(a) < head_of(b) ? -1 : 1;
-    order = common == 0 ? 0 : memcmp(a.ptr, b.ptr, common);
-    if (order != 0)
-        return order;
+    for (; i + 8 <= common; i += 8) {
+        uint64_t x = word_at(a.ptr + i), y = word_at(b.ptr + i);
+
+        if (x != y)
+            return x < y ? -1 : 1;
+    }
+    for (; i < common; i++)
+        if (a.ptr[i] != b.ptr[i])
+            return a.ptr[i] - b.ptr[i];
     return (a.len > b.len) - (a.len < b.len);
 }
 
@@ -75,7 +81,7 @@ void *omap_value(const struct omap_node *n)
 
 bool omap_has_prefix(const struct omap_node *n, struct slice prefix)
 {
-    return n->key_len >= prefix.len && slice_equal(slice_of(n->key, prefix.len), prefix);
+    return n->key_len >= prefix.len && compare(slice_of(n->key, prefix.len), prefix) == 0;
 }
 
 static int height(const struct omap_node *n)

@@ -320,6 +320,22 @@ TEST(test_damaged_messages)
     buf_deinit(&out);
 }
 
+TEST(test_a_bad_byte_is_found_in_every_place_of_a_text)
+{
+    for (size_t len = 1; len <= 25; len++)
+        for (size_t at = 0; at < len; at++)
+            for (unsigned c = 0; c <= UINT8_MAX; c++) {
+                uint8_t bytes[32] = { 0x82, 4, 1, 10, (uint8_t)(0xa0 | len) };
+                struct every e;
+
+                memset(bytes + 5, 'a', len);
+                bytes[5 + at] = (uint8_t)c;
+                assert_int_equal(fields_decode(&every_type, slice_of(bytes, 5 + len), &e, NULL),
+                                 c > 0 && c < 0x80 ? 0 : ERR_MALFORMED);
+                fields_deinit(&every_type, &e);
+            }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -333,6 +349,7 @@ int main(void)
         cmocka_unit_test(test_memory_is_bounded_by_the_length),
         cmocka_unit_test(test_a_failed_encode_appends_nothing),
         cmocka_unit_test(test_damaged_messages),
+        cmocka_unit_test(test_a_bad_byte_is_found_in_every_place_of_a_text),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

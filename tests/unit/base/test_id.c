@@ -60,6 +60,19 @@ TEST(test_anything_else_is_malformed)
     assert_string_equal(id.text, "untouched");
 }
 
+TEST(test_every_byte_is_judged_in_every_place)
+{
+    for (size_t at = 0; at < ID_LEN; at++)
+        for (unsigned c = 0; c <= UINT8_MAX; c++) {
+            uint8_t text[] = "09az09az09az09az09az09az0";
+            bool is_digit = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z');
+            struct id id;
+
+            text[at] = (uint8_t)c;
+            assert_int_equal(id_parse(slice_of(text, ID_LEN), &id), is_digit ? 0 : ERR_MALFORMED);
+        }
+}
+
 TEST(test_none_is_empty)
 {
     struct id none = { 0 };
@@ -74,6 +87,7 @@ int main(void)
         cmocka_unit_test(test_text_is_the_number_in_base_36),
         cmocka_unit_test(test_random_ids_parse_to_themselves_and_keep_their_order),
         cmocka_unit_test(test_anything_else_is_malformed),
+        cmocka_unit_test(test_every_byte_is_judged_in_every_place),
         cmocka_unit_test(test_none_is_empty),
     };
 

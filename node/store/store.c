@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
@@ -81,6 +82,17 @@ static int index_object(struct store *s, unsigned kind, struct object *object)
     if (rc < 0)
         unindex(s, kind, object);
     return rc;
+}
+
+/* Of two versions of an object: then indexing one replaces the other, and needs no memory. */
+static bool has_same_keys(unsigned kind, const struct object *a, const struct object *b)
+{
+    const char *a_name = object_name(kind, a), *b_name = object_name(kind, b);
+
+    if (a_name == NULL || b_name == NULL ? a_name != b_name : strcmp(a_name, b_name) != 0)
+        return false;
+    return kind != OBJECT_TASK || (id_equal(&as_task(a)->service_id, &as_task(b)->service_id) &&
+                                   id_equal(&as_task(a)->node_id, &as_task(b)->node_id));
 }
 
 /* --- Life */
@@ -218,7 +230,7 @@ static int apply_change(struct store *s, const struct change *c, uint64_t index,
             return ERR_EXISTS;
         }
     }
-    if (before != NULL)
+    if (before != NULL && (after == NULL || !has_same_keys(c->kind, before, after)))
         unindex(s, c->kind, before);
     if (after != NULL) {
         rc = index_object(s, c->kind, after);

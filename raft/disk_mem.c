@@ -14,9 +14,10 @@
 
 struct inode {
     struct inode *next;
-    uint8_t *now, *safe;  /* both `cap` bytes, zero beyond their length */
+    uint8_t *now, *safe;  /* both `held` bytes, zero beyond their length */
     uint8_t *dirty, *bad; /* one byte per sector */
     size_t cap;           /* whole sectors */
+    size_t held;          /* whole sectors; the zeros after them take no memory */
     size_t now_len, safe_len;
     size_t dirty_first, dirty_end; /* no sector outside of these is dirty */
     size_t data_end;               /* both images are zero from there on */
@@ -244,12 +245,37 @@ static int grow_inode(struct disk_mem *d, struct inode *n, uint64_t len)
         return 0;
     if (disk_mem_used(d) - n->cap + cap > d->capacity)
         return -ENOSPC;
-    if (!grow_bytes(&n->now, n->cap, cap) || !grow_bytes(&n->safe, n->cap, cap) ||
-        !grow_bytes(&n->dirty, n->cap / SECTOR, cap / SECTOR) ||
+    if (!grow_bytes(&n->dirty, n->cap / SECTOR, cap / SECTOR) ||
         !grow_bytes(&n->bad, n->cap / SECTOR, cap / SECTOR))
         return -ENOMEM;
     n->cap = cap;
     return 0;
+}
+
+/* Gives memory to the first `len` bytes, for which there is room. */
+static bool hold(struct inode *n, size_t len)
+{
+    size_t held = MIN((2 * len + SECTOR - 1) / SECTOR * SECTOR, n->cap);
+
+    if (len <= n->held)
+        return true;
+    if (!grow_bytes(&n->now, n->held, held) || !grow_bytes(&n->safe, n->held, held))
+        return false;
+    n->held = held;
+    return true;
+}
+
+static void zero_range(struct inode *n, size_t from, size_t to)
+{
+    to = MIN(to, n->held);
+    if (from < to)
+        memset(n->now + from, 0, to - from);
+}
+
+static void save_sector(struct inode *n, size_t i)
+{
+    if (i * SECTOR < n->held)
+        memcpy(n->safe + i * SECTOR, n->now + i * SECTOR, SECTOR);
 }
 
 static int open_or_create(struct disk_mem *d, const char *file, struct inode **out)
@@ -313,9 +339,11 @@ static int write_bytes(struct disk_mem *d, const char *file, uint64_t offset, co
     rc = grow_inode(d, n, end);
     if (rc < 0)
         return rc;
-    if (data == NULL && offset < n->now_len)
-        memset(n->now + offset, 0, MIN(len, n->now_len - (size_t)offset));
-    if (data != NULL)
+    if (data != NULL && !hold(n, (size_t)end))
+        return -ENOMEM;
+    if (data == NULL)
+        zero_range(n, (size_t)offset, MIN((size_t)end, n->now_len));
+    else
         memcpy(n->now + offset, data, len);
     n->now_len = MAX(n->now_len, (size_t)end);
     if (data != NULL)
@@ -335,8 +363,7 @@ static int fill_file(struct disk_mem *d, const struct disk_op *op)
         rc = open_or_create(d, op->file, &n);
     if (rc < 0)
         return rc;
-    if (n->now_len > op->len) /* bytes beyond the end read as zeros when the file grows again */
-        memset(n->now + op->len, 0, n->now_len - op->len);
+    zero_range(n, (size_t)op->len, n->now_len); /* as they must read when the file grows again */
     n->now_len = (size_t)op->len;
     return 0;
 }
@@ -364,7 +391,7 @@ static int sync_file(struct disk_mem *d, const struct disk_op *op)
         return -ENOENT;
     for (size_t i = n->dirty_first; i < n->dirty_end; i++)
         if (n->dirty[i])
-            memcpy(n->safe + i * SECTOR, n->now + i * SECTOR, SECTOR);
+            save_sector(n, i);
     forget_dirty(n);
     n->safe_len = n->now_len;
     return 0;
@@ -457,7 +484,7 @@ static int64_t read_file(void *ctx, const char *file, uint64_t offset, uint8_t *
 {
     struct disk_mem *d = ctx;
     struct inode *n = find_inode(d, file);
-    size_t got;
+    size_t got, held;
 
     if (n == NULL)
         return -ENOENT;
@@ -467,8 +494,11 @@ static int64_t read_file(void *ctx, const char *file, uint64_t offset, uint8_t *
     for (size_t i = (size_t)offset / SECTOR; got > 0 && i <= (offset + got - 1) / SECTOR; i++)
         if (n->bad[i])
             return -EIO;
-    if (got > 0)
-        memcpy(out, n->now + offset, got);
+    held = offset < n->held ? MIN(got, n->held - (size_t)offset) : 0;
+    if (held > 0)
+        memcpy(out, n->now + offset, held);
+    if (got > held)
+        memset(out + held, 0, got - held);
     return (int64_t)got;
 }
 
@@ -486,7 +516,7 @@ static void crash_inode(struct inode *n, enum disk_mem_crash_mode mode, disk_mem
 
     for (size_t i = n->dirty_first; i < n->dirty_end; i++)
         if (mode == DISK_MEM_TEAR && n->dirty[i] && (draw(ctx) & 1) != 0)
-            memcpy(n->safe + i * SECTOR, n->now + i * SECTOR, SECTOR);
+            save_sector(n, i);
     forget_dirty(n);
     if (mode == DISK_MEM_TEAR && unsafe_len != n->safe_len && (draw(ctx) & 1) != 0)
         n->safe_len = unsafe_len;
@@ -547,7 +577,7 @@ bool disk_mem_flip(struct disk_mem *d, const char *file, uint64_t offset, uint8_
 {
     struct inode *n = find_inode(d, file);
 
-    if (n == NULL || offset >= n->now_len)
+    if (n == NULL || offset >= n->now_len || !hold(n, (size_t)offset + 1))
         return false;
     n->now[offset] ^= mask;
     n->safe[offset] ^= mask;

@@ -281,12 +281,18 @@ target_link_libraries(sim_raft PRIVATE shoal_sim)
 # Whole clusters: its own definitions of libuv, links, disks, runtime and overlay come first, so that
 # the linker takes nothing of the real ones.
 file(GLOB sim_cluster_sources CONFIGURE_DEPENDS chaos/sim/cluster_*.c)
+list(FILTER sim_cluster_sources EXCLUDE REGEX "/cluster_memory\\.c$")
 add_executable(sim_cluster ${sim_cluster_sources}
   chaos/sim/clock.c chaos/sim/net.c chaos/sim/program.c chaos/sim/trace.c)
 target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_chaos_scenario)
 target_link_options(sim_cluster PRIVATE -Wl,--wrap=wal_config_defaults) # chaos/sim/cluster_disk.c
 target_link_options(sim_cluster PRIVATE -Wl,--wrap=setsockopt) # chaos/sim/cluster_tcp.c
+target_link_options(sim_cluster PRIVATE -Wl,--wrap=rows_assign) # chaos/sim/cluster_assignment.c
+if(NOT SHOAL_SANITIZE)
+  target_sources(sim_cluster PRIVATE chaos/sim/cluster_memory.c)
+  target_link_options(sim_cluster PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free)
+endif()
 install(TARGETS sim_cluster RUNTIME DESTINATION lib/shoal OPTIONAL) # for `shoal chaos sim`
 
 # --- Tests: a file in the right folder is a test, nothing to register.
@@ -378,6 +384,8 @@ if(NOT SHOAL_FUZZ)
     shoal_add_test(scenario/sim/cluster_seeds_${period} scenario 120 sim_cluster --once --set key_period_s=${period}
       --set joiners=0 --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_seeds.txt)
   endforeach()
+  shoal_add_test(scenario/sim/cluster_join_seeds scenario 120 sim_cluster --set joiners=2 --set services=1
+    --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_join_seeds.txt)
 endif()
 
 # tests/fuzz/<library>/fuzz_x.c with tests/fuzz/<library>/corpus/x/: replayed everywhere, fuzzed

@@ -1,4 +1,4 @@
-/* chaos/sim/clock.c - A heap of events. */
+/* chaos/sim/clock.c - A binary heap of events in an array: none is ever cancelled, so they can move. */
 #include "chaos/sim/clock.h"
 
 #include <stdlib.h>
@@ -7,46 +7,62 @@
 #include "base/check.h"
 
 struct sim_event {
-    struct heap_node node;
+    mono_ns at;
+    uint64_t sequence;
     sim_action *action;
     void *ctx;
     uint64_t arg;
-    struct sim_event *next_spare;
 };
 
 void sim_clock_init(struct sim_clock *c)
 {
     *c = (struct sim_clock){ 0 };
-    heap_init(&c->heap);
 }
 
 void sim_clock_deinit(struct sim_clock *c)
 {
-    struct heap_node *n;
+    free(c->events);
+    c->events = NULL;
+    c->count = c->cap = 0;
+}
 
-    while ((n = heap_min(&c->heap)) != NULL) {
-        heap_remove(&c->heap, n);
-        free(CONTAINER_OF(n, struct sim_event, node));
-    }
-    while (c->spare != NULL) {
-        struct sim_event *e = c->spare;
+static bool is_before(const struct sim_event *a, const struct sim_event *b)
+{
+    return a->at != b->at ? a->at < b->at : a->sequence < b->sequence;
+}
 
-        c->spare = e->next_spare;
-        free(e);
+/* Puts `e` into the hole at `i`, or above it. */
+static void rise(struct sim_clock *c, size_t i, struct sim_event e)
+{
+    for (; i > 0 && is_before(&e, &c->events[(i - 1) / 2]); i = (i - 1) / 2)
+        c->events[i] = c->events[(i - 1) / 2];
+    c->events[i] = e;
+}
+
+static struct sim_event take_first(struct sim_clock *c)
+{
+    struct sim_event first = c->events[0];
+    size_t hole = 0, last = --c->count;
+
+    for (size_t child = 1; child < last; child = 2 * hole + 1) {
+        child += child + 1 < last && is_before(&c->events[child + 1], &c->events[child]);
+        c->events[hole] = c->events[child];
+        hole = child;
     }
+    rise(c, hole, c->events[last]);
+    return first;
 }
 
 void sim_clock_at(struct sim_clock *c, mono_ns at, sim_action *action, void *ctx, uint64_t arg)
 {
-    struct sim_event *e = c->spare;
+    struct sim_event e = { MAX(at, c->now), c->ran + c->count, action, ctx, arg };
 
-    if (e != NULL)
-        c->spare = e->next_spare;
-    else
-        e = malloc(sizeof(*e));
-    CHECK(e != NULL);
-    *e = (struct sim_event){ .action = action, .ctx = ctx, .arg = arg };
-    heap_set(&c->heap, &e->node, MAX(at, c->now));
+    if (c->count == c->cap) {
+        c->cap = 2 * c->cap + 64;
+        c->events = realloc(c->events, c->cap * sizeof(*c->events));
+        CHECK(c->events != NULL);
+    }
+    rise(c, c->count++, e);
 }
 
 void sim_clock_after(struct sim_clock *c, mono_ns delay, sim_action *action, void *ctx,
@@ -57,20 +73,15 @@ void sim_clock_after(struct sim_clock *c, mono_ns delay, sim_action *action, voi
 
 bool sim_clock_step(struct sim_clock *c, mono_ns until)
 {
-    mono_ns at = heap_deadline(&c->heap);
-    struct heap_node *n = heap_pop_due(&c->heap, until);
-    struct sim_event *e, call;
+    struct sim_event e;
 
-    if (n == NULL) {
+    if (c->count == 0 || c->events[0].at > until) {
         c->now = MAX(c->now, until);
         return false;
     }
-    e = CONTAINER_OF(n, struct sim_event, node);
-    c->now = at;
+    e = take_first(c);
+    c->now = e.at;
     c->ran++;
-    call = *e;
-    e->next_spare = c->spare;
-    c->spare = e;
-    call.action(call.ctx, call.arg);
+    e.action(e.ctx, e.arg);
     return true;
 }

@@ -6,18 +6,18 @@
 #define SIM_CLOCK_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
-#include "base/heap.h"
 #include "base/units.h"
 
 typedef void sim_action(void *ctx, uint64_t arg);
 
 struct sim_clock {
     mono_ns now;
-    struct heap heap;
-    struct sim_event *spare; /* for reuse */
-    uint64_t ran;            /* events */
+    struct sim_event *events; /* scheduled */
+    size_t count, cap;
+    uint64_t ran; /* events */
 };
 
 void sim_clock_init(struct sim_clock *c);

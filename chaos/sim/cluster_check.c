@@ -29,6 +29,7 @@ struct checks {
     size_t vote_count, vote_cap;
     struct seen_entry entries[ENTRIES_MAX];
     uint64_t stores[ENTRIES_MAX]; /* hash of the store at this index; 0 = not seen yet */
+    uint64_t addresses_at;        /* index of the store whose addresses were checked last */
     struct raft_entry *scratch;
     struct buf encoded;
 };
@@ -151,12 +152,9 @@ static void update_hash(struct daemon *d, const struct store_changes *changes)
         d->store_hash = hash_store(c, s);
         return;
     }
-    for (size_t i = 0; i < changes->count; i++) {
-        const struct store_change *change = &changes->items[i];
-
-        d->store_hash ^= hash_object(c, change->kind, change->before) ^
-                         hash_object(c, change->kind, change->after);
-    }
+    d->store_hash ^= d->added_hash;
+    for (size_t i = 0; i < changes->count; i++)
+        d->store_hash ^= hash_object(c, changes->items[i].kind, changes->items[i].before);
     if (store_applied(s) % 64 == 0 && d->store_hash != hash_store(c, s))
         world_fail(d->world, "%u: its store changed more than it says", d->computer->index);
 }
@@ -281,6 +279,9 @@ void check_periodically(struct world *w)
         return;
     for (unsigned i = 0; i < w->computer_count; i++)
         check_requests(&w->computers[i]);
+    if (w->checks->addresses_at == store_applied(s))
+        return;
+    w->checks->addresses_at = store_applied(s);
     STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
     for (size_t i = 0; i < t->attachments.count && !task_state_is_terminal(t->status.state); i++)
         check_address(w, s, t, &t->attachments.items[i]);

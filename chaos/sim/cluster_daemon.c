@@ -16,6 +16,14 @@ struct computer *computer_of_loop(const uv_loop_t *loop)
     return d->computer;
 }
 
+struct daemon *running_daemon(void)
+{
+    struct sim_loop *l = loop_enter(NULL);
+
+    loop_leave(l);
+    return CONTAINER_OF(l, struct daemon, loop);
+}
+
 struct daemon *leading_daemon(struct world *w)
 {
     struct daemon *best = NULL;
@@ -522,6 +530,7 @@ void daemon_start(struct computer *c)
     c->world->daemons = d;
     c->daemon = d;
     c->lives++;
+    buf_init(&d->journal, GIB);
     d->prng = prng_fork_u64(&c->prng, c->lives);
     loop_init(&d->loop, &c->world->clock, prng_fork(&d->prng, "loop"));
     sim_trace_line(&c->world->trace, c->world->clock.now, "%u: daemon starts, life %u", c->index,

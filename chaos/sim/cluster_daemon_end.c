@@ -180,6 +180,7 @@ void daemons_free(struct world *w)
         struct daemon *d = w->daemons;
 
         w->daemons = d->next;
+        buf_deinit(&d->journal);
         free(d);
     }
 }

@@ -1,9 +1,9 @@
 /* chaos/sim/cluster_disk.c - What survives a process: raft_disk.h over raft/disk_mem.h,
- * store_disk.h and the agent's assignment in memory.
+ * and store_disk.h in memory.
  *
  * An operation of the log takes effect when its time has come, so a crash can come between any
- * two. The copy of the store and the assignment change in one step each, as LMDB's transactions
- * and a renamed file do. A dead process changes nothing. */
+ * two. The copy of the store changes in one step, as LMDB's transactions do.
+ * A dead process changes nothing. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,12 +11,11 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "chaos/sim/cluster_sim.h"
-#include "node/agent/agent_driver_impl.h"
 #include "node/cluster/raft_disk.h"
 #include "node/store/store_disk.h"
 #include "raft/wal.h"
 
-static bool fails(const struct computer *c)
+bool disk_fails(const struct computer *c)
 {
     return c->world->clock.now < c->disk_fails_until;
 }
@@ -105,7 +104,7 @@ static void run_op(uv_work_t *req)
 
     if (q->disk->loop->dead)
         q->status = 0;
-    else if (fails(q->disk->computer))
+    else if (disk_fails(q->disk->computer))
         q->status = fail_op(q->disk->computer->raft_disk, *op);
     else
         q->status = disk_mem_run(q->disk->computer->raft_disk, op);
@@ -273,8 +272,9 @@ void store_batch_free(struct store_batch *b)
     free(b);
 }
 
-static void add_row(struct store_batch *b, unsigned kind, const struct id *id,
-                    const struct object *o)
+/* Returns the hash of the object; 0 for none. */
+static uint64_t add_row(struct store_batch *b, unsigned kind, const struct id *id,
+                        const struct object *o)
 {
     struct batch_row *row = calloc(1, sizeof(*row));
 
@@ -282,17 +282,24 @@ static void add_row(struct store_batch *b, unsigned kind, const struct id *id,
     row->kind = kind;
     row->id = *id;
     buf_init(&row->bytes, 16 * MIB);
-    if (o != NULL)
-        CHECK(fields_encode(object_kind_type(kind), o, &row->bytes, NULL) == 0);
     list_push_back(&b->rows, &row->link);
+    if (o == NULL)
+        return 0;
+    CHECK(buf_reserve(&row->bytes, KIB) == 0); /* enough for most */
+    CHECK(fields_encode(object_kind_type(kind), o, &row->bytes, NULL) == 0);
+    return sim_hash(kind, buf_slice(&row->bytes));
 }
 
 int store_batch_add(struct store_batch *b, const struct store_changes *changes, uint64_t applied)
 {
+    struct daemon *d = running_daemon();
+
+    d->added_hash = 0;
     for (size_t i = 0; i < changes->count; i++) {
         const struct store_change *c = &changes->items[i];
 
-        add_row(b, c->kind, c->after != NULL ? &c->after->id : &c->before->id, c->after);
+        d->added_hash ^=
+            add_row(b, c->kind, c->after != NULL ? &c->after->id : &c->before->id, c->after);
     }
     b->applied = applied;
     return 0;
@@ -306,7 +313,7 @@ int store_batch_replace(struct store_batch *b, const struct store *s)
     b->replaces = true;
     for (unsigned kind = 1; kind <= OBJECT_KIND_MAX; kind++)
         for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it))
-            add_row(b, kind, &o->id, o);
+            (void)add_row(b, kind, &o->id, o);
     b->applied = store_applied(s);
     return 0;
 }
@@ -337,7 +344,7 @@ int store_disk_commit(struct store_disk *d, const struct store_batch *b)
 
     if (d->loop->dead)
         return 0;
-    if (fails(c))
+    if (disk_fails(c))
         return -EIO;
     if (b->replaces)
         free_stored(c);
@@ -368,53 +375,6 @@ int store_disk_commit(struct store_disk *d, const struct store_batch *b)
     return 0;
 }
 
-/* --- The assignment: written in one step by the worker that the host starts */
-
-int assignment_load(const struct agent_driver *h, struct assign *out)
-{
-    struct computer *c = computer_of_loop(h->cfg.loop);
-
-    if (c->assignment.len == 0)
-        return -ENOENT;
-    return fields_decode(&assign_type, buf_slice(&c->assignment), out, NULL);
-}
-
-int assignment_encrypt(const struct agent_driver *h, uint8_t **out, size_t *out_len)
-{
-    struct assign all = { .version = agent_version(h->agent) };
-    const struct assigned *row;
-    struct buf bytes;
-    int rc;
-
-    buf_init(&bytes, 64 * MIB);
-    all.rows.items = calloc(agent_row_count(h->agent) + 1, sizeof(*all.rows.items));
-    CHECK(all.rows.items != NULL);
-    for (row = agent_next_row(h->agent, NULL); row != NULL;
-         row = agent_next_row(h->agent, row->key))
-        if (row->secret == NULL)
-            all.rows.items[all.rows.count++] = *row;
-    rc = fields_encode(&assign_type, &all, &bytes, NULL);
-    free(all.rows.items); /* the rows are the agent's */
-    *out = buf_take(&bytes, out_len);
-    return rc;
-}
-
-int assignment_write(const char *state_dir, const uint8_t *bytes, size_t len)
-{
-    struct sim_loop *q = loop_enter(NULL);
-    struct computer *c;
-
-    (void)state_dir;
-    loop_leave(q);
-    c = computer_of_loop(&q->uv);
-    if (q->dead)
-        return 0;
-    if (fails(c))
-        return -EIO;
-    buf_clear(&c->assignment);
-    return buf_append(&c->assignment, bytes, len);
-}
-
 void store_wipe(struct computer *c)
 {
     free_stored(c);
@@ -424,6 +384,5 @@ void store_wipe(struct computer *c)
 void disks_deinit(struct computer *c)
 {
     free_stored(c);
-    buf_deinit(&c->assignment);
     disk_mem_free(c->raft_disk);
 }

@@ -180,7 +180,7 @@ int member_save(struct member *m)
     struct computer *c = daemon_of(m)->computer;
 
     joins_on_grant(c, &m->identity.cert);
-    if (c->world->clock.now < c->disk_fails_until)
+    if (disk_fails(c))
         return -EIO;
     c->id = m->identity.cert.node;
     c->is_outside = false;

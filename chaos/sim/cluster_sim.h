@@ -36,6 +36,13 @@ struct member_record {
     size_t manager_count;
 };
 
+/* The agent's file: see cluster_assignment.c. */
+struct saved_rows {
+    const struct buf *journal; /* of the daemon that wrote it; NULL: there is no file */
+    size_t len;
+    uint64_t version;
+};
+
 struct computer {
     struct world *world;
     unsigned index;
@@ -51,7 +58,7 @@ struct computer {
     struct disk_mem *raft_disk;
     struct omap stored; /* copy of the store: kind and id -> struct bytes *, owned */
     uint64_t stored_applied;
-    struct buf assignment;
+    struct saved_rows assignment;
     struct member_record member;
     struct node_keys keys; /* made when it first joins or is asked by a joiner */
     bool has_keys;
@@ -90,6 +97,7 @@ struct daemon {
     struct manager *manager;
     uint64_t removed_raft_id; /* at the last demotion */
     struct agent_driver *agent;
+    struct buf journal; /* of the agent's rows; kept until the world ends */
     struct gossip *gossip;
     struct gossip_contact contacts[COMPUTERS_MAX];
     size_t contact_count;
@@ -97,6 +105,7 @@ struct daemon {
     struct finder finder;
     struct cluster_record record;
     uint64_t store_hash; /* of the manager's store; 0: not known */
+    uint64_t added_hash; /* of the objects that the last entry wrote, as encoded for the disk */
     bool serving;
     bool stopping, agent_closing; /* asked to end */
     bool closing_manager;         /* it becomes a worker */
@@ -140,6 +149,7 @@ struct world {
 void world_fail(struct world *w, const char *format, ...) PRINTF_LIKE(2, 3);
 struct computer *computer_by_id(const struct world *w, const struct id *id);
 struct computer *computer_of_loop(const uv_loop_t *loop);
+struct daemon *running_daemon(void);
 
 /* --- cluster_daemon.c, cluster_daemon_end.c: one life */
 void daemon_start(struct computer *c);
@@ -196,7 +206,8 @@ void routes_clear(struct computer *c);
 const struct id *route_next(const struct computer *c, const struct id *service,
                             const struct omap_node **after);
 
-/* --- cluster_disk.c: log, store and assignment */
+/* --- cluster_disk.c: log and store */
+bool disk_fails(const struct computer *c);
 void disks_deinit(struct computer *c);
 void store_wipe(struct computer *c);
 

@@ -245,7 +245,6 @@ static void computer_init(struct world *w, unsigned index)
     omap_init(&c->images);
     omap_init(&c->routes);
     list_init(&c->containers);
-    buf_init(&c->assignment, 64 * MIB);
     describe(c);
 }
 
@@ -285,8 +284,8 @@ static void world_free(struct world *w)
 {
     w->over = true;
     daemon_deinit_all(w);
-    for (struct heap_node *n; (n = heap_min(&w->clock.heap)) != NULL;)
-        (void)sim_clock_step(&w->clock, n->deadline); /* what is under way frees itself */
+    while (w->clock.count > 0)
+        (void)sim_clock_step(&w->clock, MONO_NEVER); /* what is under way frees itself */
     sim_clock_deinit(&w->clock);
     conns_deinit(w);
     sockets_deinit(w);

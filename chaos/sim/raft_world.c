@@ -137,8 +137,8 @@ static void world_free(struct world *w)
     w->healing = true;
     for (unsigned i = 0; i < w->host_count; i++)
         host_deinit(&w->hosts[i]);
-    for (struct heap_node *n; (n = heap_min(&w->clock.heap)) != NULL;)
-        (void)sim_clock_step(&w->clock, n->deadline); /* packets are freed on arrival */
+    while (w->clock.count > 0)
+        (void)sim_clock_step(&w->clock, MONO_NEVER); /* packets are freed on arrival */
     sim_clock_deinit(&w->clock);
     machine_deinit(&w->machine);
     free(w->first_conf);

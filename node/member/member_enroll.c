@@ -34,7 +34,8 @@ struct enrolment {
     uint8_t description[]; /* of the request */
 };
 
-/* A node that has joined needs the addresses of managers. */
+/* A node that has joined needs the addresses of managers. This one counts even while it is being
+ * demoted: the others may not have started yet. */
 static void list_managers(const struct member *m, struct enroll_grant *grant)
 {
     struct store_iter it;
@@ -42,8 +43,9 @@ static void list_managers(const struct member *m, struct enroll_grant *grant)
     STORE_EACH(&it, manager_store(member_manager(m)), OBJECT_NODE, struct node, n)
     {
         struct enroll_manager *out = &grant->managers[grant->manager_count];
+        bool manages = n->spec.role == ROLE_MANAGER || id_equal(&n->id, &m->identity.cert.node);
 
-        if (n->spec.role != ROLE_MANAGER || n->description.link_addrs.count == 0 ||
+        if (!manages || n->description.link_addrs.count == 0 ||
             grant->manager_count == ENROLL_MANAGERS_MAX)
             continue;
         out->node = n->id;

@@ -386,8 +386,8 @@ if(NOT SHOAL_FUZZ)
   endforeach()
   shoal_add_test(scenario/sim/cluster_join_seeds scenario 120 sim_cluster --set joiners=2 --set services=1
     --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_join_seeds.txt)
-  shoal_add_test(scenario/sim/cluster_join_demoted scenario 120 sim_cluster --seed 7200735
-    --set joiners=4 --set services=0 --set roles=4) # the only running manager is being demoted
+  shoal_add_test(scenario/sim/cluster_role_seeds scenario 120 sim_cluster --set joiners=4 --set services=0
+    --set roles=4 --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_role_seeds.txt)
 endif()
 
 # tests/fuzz/<library>/fuzz_x.c with tests/fuzz/<library>/corpus/x/: replayed everywhere, fuzzed

@@ -21,7 +21,7 @@ const struct id *route_to(const struct manager *m, raft_node_id to)
     return map_get_u64(&m->routes, to);
 }
 
-/* All managers that it knows may have been replaced while it was away. Then only the leader that serves
+/* All voters that it knows may have been replaced while it was away. Then only the leader that serves
  * its agent can tell it that Raft has removed it. */
 static bool needs_refusal(const struct manager *m)
 {
@@ -30,7 +30,8 @@ static bool needs_refusal(const struct manager *m)
     if (!m->is_demoted || id_is_none(&m->served_by))
         return false;
     for (uint32_t i = 0; i < conf->member_count; i++)
-        if (slice_equal(slice_of(conf->members[i].context, conf->members[i].context_len),
+        if ((conf->members[i].flags & (RAFT_VOTER | RAFT_VOTER_OLD)) != 0 &&
+            slice_equal(slice_of(conf->members[i].context, conf->members[i].context_len),
                         id_slice(&m->served_by)))
             return false;
     return true;

@@ -86,7 +86,6 @@ bool succession_is_over(const char *state_dir, uint32_t boot)
 
 int succession_take(const char *state_dir, int *out, struct fault *why)
 {
-    static const struct timespec pause = { .tv_nsec = 1000000 };
     char path[OVERLAY_PATH_MAX + 16];
     int fd;
 
@@ -94,12 +93,15 @@ int succession_take(const char *state_dir, int *out, struct fault *why)
     fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
         return fault_system(why, err_errno(), "cannot open %s", path);
-    for (int i = 0; i < SUCCESSION_WAIT_MS; i++) {
+    for (long waited_ms = 0; waited_ms < SUCCESSION_WAIT_MS;) {
+        long pause_ms = 1 + waited_ms / 64;
+
         if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
             *out = fd;
             return 0;
         }
-        (void)nanosleep(&pause, NULL);
+        (void)nanosleep(&(struct timespec){ .tv_nsec = pause_ms * 1000000 }, NULL);
+        waited_ms += pause_ms;
     }
     (void)close(fd);
     return fault_set(why, ERR_IN_USE, "another process still holds %s: stop it (see fuser %s)",

@@ -12,7 +12,7 @@
 #include "base/attr.h"
 #include "base/fault.h"
 
-#define SUCCESSION_WAIT_MS 2000 /* for the process before; it needs a millisecond */
+#define SUCCESSION_WAIT_MS 30000 /* for the process before; milliseconds unless the host is busy */
 
 /* Writes a number that is higher at every start, on disk before it is used: peers refuse handshakes
  * that are older than one they have seen. If the file was lost, the clock replaces it.

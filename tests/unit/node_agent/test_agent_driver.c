@@ -84,8 +84,7 @@ static void publish(struct task *t, enum port_protocol protocol)
 
 static bool was_checked(struct driver_world *w)
 {
-    (void)w;
-    return fake_listen_checks >= 2;
+    return fake_listen_checks >= 2 && reported(w, NULL) >= TASK_STARTING;
 }
 
 TEST(test_a_task_with_a_published_port_is_running_once_it_listens)

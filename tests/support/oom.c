@@ -12,8 +12,8 @@ void *__wrap_malloc(size_t len);
 void *__wrap_calloc(size_t count, size_t size);
 void *__wrap_realloc(void *ptr, size_t len);
 
-static unsigned countdown; /* 0 = off */
-static bool failed;
+static _Thread_local unsigned countdown; /* 0 = off */
+static _Thread_local bool failed;
 
 static bool must_fail(void)
 {

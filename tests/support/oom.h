@@ -16,7 +16,7 @@
 
 #include <stdbool.h>
 
-void oom_fail_at(unsigned n); /* the n-th allocation from now on fails, once; 0 = none */
+void oom_fail_at(unsigned n); /* the n-th next allocation of this thread fails, once; 0 = none */
 bool oom_has_failed(void);    /* whether it has failed; also cancels oom_fail_at() */
 
 #endif /* TESTS_SUPPORT_OOM_H */

@@ -195,7 +195,7 @@ const struct container_info *runtime_container_inspect(struct runtime *rt, const
 /* The running container accepts TCP connections on all these ports. */
 bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
                                size_t count);
-/* Connections wait to be accepted in a container on a network. Takes a millisecond if it listens. */
+/* Connections wait to be accepted in a container on a network. Slower: see tcp_sockets.h. */
 bool runtime_container_has_backlog(struct runtime *rt, const char *id);
 
 /* Calls `each` for all containers in order of creation, before it returns. */

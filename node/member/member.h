@@ -122,7 +122,7 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
 void member_unlock(struct member *m, const char *key, member_done done, void *owner);
 
 /* Done, perhaps at once, when other nodes send no requests to this node's tasks any more, or after a
- * time limit. The node gets no tasks afterwards.  ERR_CLOSED */
+ * time limit. Leaving or member_shut_down() must follow.  ERR_CLOSED */
 void member_depart(struct member *m, member_done done, void *owner);
 
 /* Tells the managers that this node shuts down, and starts no more tasks. The caller stops the

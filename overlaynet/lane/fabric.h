@@ -3,8 +3,8 @@
  * The control thread writes, lanes read; objects are replaced, never changed under a reader, and
  * freed through the reclaimer. Each lane owns its own part of a session (one key and counter for
  * sending, one key and replay window for each lane of the peer that is steered to it), its
- * sockets, its TAP queues and its counters, so nothing on the path of a packet is locked or
- * shared for writing.
+ * sockets, its TAP queues and its counters, so nothing on the path of a packet is locked.
+ * Only a few flags are shared for writing; they are written when they change.
  *
  *     control --(tables, sessions)--> lanes --(ring: handshakes, control packets, hints)--> control
  */

@@ -12,7 +12,7 @@
 
 enum tcp_sockets_scope {
     TCP_SOCKETS_LISTENERS,
-    TCP_SOCKETS_HANDSHAKES, /* also connections that are being opened; takes about a millisecond */
+    TCP_SOCKETS_HANDSHAKES, /* also those being opened; walks the host's connections once */
 };
 
 struct tcp_sockets {

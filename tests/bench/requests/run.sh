@@ -2,7 +2,7 @@
 # ./dev bench requests [PART]..: requests that planned changes lose, on
 # three managers in network namespaces of this machine. ROUNDS (12): updates of each kind. FROM: the program
 # of an earlier version, which the cluster runs until the part "upgrade". EQUAL=1: a daemon has no more weight
-# in the scheduler than the containers, as under systemd.
+# in the scheduler than the containers.
 #
 # nginx in six replicas; clients through the published port of every node, and through the virtual IP from a
 # container of every node, each with a connection per request ("new") and with open ones ("kept").

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.18...3.25)
-project(shoal VERSION 0.1.0 LANGUAGES C)
+project(shoal VERSION 0.2.0 LANGUAGES C)
 if(CMAKE_SIZEOF_VOID_P LESS 8)
   message(FATAL_ERROR "32-bit systems are not supported; on a Raspberry Pi, install the 64-bit system")
 endif()
@@ -8,6 +8,7 @@ option(SHOAL_DCHECK "Keep the checks that cost real time" OFF)
 option(SHOAL_WERROR "Warnings are errors" OFF)
 option(SHOAL_FUZZ "Build fuzz targets with libFuzzer instead of the corpus replayer" OFF)
 option(SHOAL_HARDEN "Hardening flags of the release build" OFF)
+set(SHOAL_DEBUG_INFO -g CACHE STRING "-g1 is enough for stack traces, and quicker to build")
 set(SHOAL_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize=")
 set(SHOAL_TEST_PREFIX "" CACHE STRING "Before test names: ./dev test runs several builds in one ctest")
 
@@ -18,8 +19,8 @@ else()
 endif()
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
-set(CMAKE_C_FLAGS_DEBUG "-Og -g3")
-set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
+set(CMAKE_C_FLAGS_DEBUG "-Og ${SHOAL_DEBUG_INFO}")
+set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 ${SHOAL_DEBUG_INFO}")
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow -Wundef -Wvla
   -Wstrict-prototypes -Wmissing-prototypes -Wcast-qual -Wwrite-strings -Wpointer-arith -Wformat=2
@@ -62,6 +63,16 @@ endif()
 find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER "${CCACHE}")
+endif()
+
+# Each test is a program of its own: mold links them several times as fast. Releases use the system's linker.
+find_program(MOLD mold)
+include(CheckLinkerFlag)
+if(MOLD AND NOT SHOAL_HARDEN)
+  check_linker_flag(C -fuse-ld=mold HAS_MOLD)
+  if(HAS_MOLD)
+    add_link_options(-fuse-ld=mold -Wl,--no-threads)
+  endif()
 endif()
 
 # --- Outside libraries, each for what it is made for (docs/architecture.md).
@@ -131,6 +142,7 @@ function(shoal_library name)
 endfunction()
 
 shoal_library(base DIR base PURE LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
+set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
 shoal_library(raft DIR raft PURE USES base)
 shoal_library(gossip DIR gossip PURE USES base)
 
@@ -254,6 +266,11 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
   add_executable(shoal node/main.c)
   target_compile_definitions(shoal PRIVATE _GNU_SOURCE)
   target_link_libraries(shoal PRIVATE shoal_node)
+  # Only main.c knows the commit, so a new commit rebuilds no library and no test.
+  add_custom_target(commit BYPRODUCTS generated/commit.h COMMAND ${CMAKE_COMMAND}
+    -DSOURCE=${CMAKE_SOURCE_DIR} -DHEADER=generated/commit.h -P ${CMAKE_SOURCE_DIR}/packaging/commit.cmake)
+  add_dependencies(shoal commit)
+  target_include_directories(shoal PRIVATE ${CMAKE_BINARY_DIR}/generated)
   # The manual page is what the commands say of themselves.
   add_custom_command(OUTPUT shoal.1 COMMAND sh -c "$<TARGET_FILE:shoal> help --roff >shoal.1"
     DEPENDS shoal VERBATIM)

@@ -1,6 +1,7 @@
 # Shared by the checks in this folder. Each check is run with
 #   SHOAL_SOURCE   the tree to judge
 #   SHOAL_BUILD    its build directory: objects, include-table.txt, compile_commands.json
+#   SHOAL_CHANGED  optional: a file that lists the only files which the slow checks judge
 # prints what breaks the rule as file:line: text, and exits 1 if anything did.
 # shellcheck shell=bash
 set -euo pipefail
@@ -15,7 +16,12 @@ trap 'rm -rf "$work"' EXIT
 sources() {
     local args=()
     for pattern in "$@"; do args+=(-o -name "$pattern"); done
-    find . \( -name build -o -name .git \) -prune -o -type f \( "${args[@]:1}" \) -print | sed 's|^\./||' | sort
+    find . \( -path ./build -o -name .git \) -prune -o -type f \( "${args[@]:1}" \) -print | sed 's|^\./||' | sort
+}
+
+# judged: of the file names on standard input, those that this run judges.
+judged() {
+    if [ -n "${SHOAL_CHANGED:-}" ]; then awk 'FILENAME != "-" { changed[$1]; next } $1 in changed' "$SHOAL_CHANGED" -; else cat; fi
 }
 
 # verdict FILE WHAT: fails with the lines of FILE if it has any.

@@ -8,6 +8,11 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 export XDG_CACHE_HOME=$scratch/cache
 failures=0
+if [ -n "${SHOAL_CHANGED:-}" ] && ! grep -qE '^(tests/lint/|\.clang-)' "$SHOAL_CHANGED"; then
+    echo "no check has changed"
+    exit 0
+fi
+unset SHOAL_CHANGED
 
 # A clean tree: pure base, pure raft on it, runtime with one pure file and one driver.
 fresh() {
@@ -102,6 +107,12 @@ catches purity 'raft/new.c: not built' "an object that was not built"
 
 fresh && printf 'int  x ;\n' >>base/sum.h
 catches format base/sum.h "bad formatting"
+echo base/sum.c >"$scratch/changed"
+SHOAL_CHANGED=$scratch/changed passes format
+echo base/sum.h >"$scratch/changed"
+SHOAL_CHANGED=$scratch/changed catches format base/sum.h "bad formatting of a changed file"
+fresh && mkdir runtime/build && printf 'int  x ;\n' >runtime/build/x.h
+catches format runtime/build/x.h "bad formatting in a source folder named build"
 fresh && printf 'size_t len(void);\n' >base/len.h
 catches headers base/len.h "a header that needs another before it"
 fresh && printf '/* TO''DO: later */\n' >>base/sum.c

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# clang-tidy over every library source. A file that was found clean is remembered by the contents
+# clang-tidy over every source of the product and the tests; it also gives clang's warnings.
+# A file that was found clean is remembered by the contents
 # of everything that decides the verdict - its own text, our headers that it includes, its compile
 # command, the configuration, the tool's version - together with its warnings, so only what changed
 # is analysed again. The cache is shared by all checkouts of a user. The path-sensitive analyzer takes
-# ten times as long as all other checks and only warns, so it runs when SHOAL_ANALYZE is set
-# (./dev ci).
+# four times as long as all other checks, so it runs on the product when SHOAL_ANALYZE is set (./dev ci).
 . "$(dirname "$0")/lib.sh"
 cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/shoal-tidy
 mkdir -p "$cache"
@@ -12,12 +12,12 @@ find "$cache" -type f -mtime +30 -delete
 checks='-clang-analyzer-*'
 [ -z "${SHOAL_ANALYZE:-}" ] || checks=-none
 export checks
-tool=$checks$(clang-tidy --version | sha256sum)$(sha256sum <.clang-tidy)$(sha256sum <"${BASH_SOURCE[0]}")
+tool=$checks$(clang-tidy --version | sha256sum)$(sources .clang-tidy | xargs cat "${BASH_SOURCE[0]}" | sha256sum)
 
 sources '*.c' '*.h' | xargs -d '\n' sha256sum >"$work/sums"
 ninja -C "$SHOAL_BUILD" -t deps >"$work/deps"
 
-# One line per library object: "source<TAB>everything that decides", the latter hashed below.
+# One line per source: "source<TAB>everything that decides", the latter hashed below.
 # ccache may make the dependencies relative to the build directory.
 awk -v root="$SHOAL_SOURCE/" -v relative="$(realpath --relative-to="$SHOAL_BUILD" "$SHOAL_SOURCE")/" -v build="$SHOAL_BUILD" -v tool="$tool" '
 FILENAME == ARGV[1] { sum[$2] = $1; next }
@@ -44,15 +44,16 @@ FILENAME == ARGV[2] { # compile_commands.json
 }
 END { flush() }
 function flush() {
-    if (object ~ /^CMakeFiles\/shoal_[a-z_]*\.dir\// && source != "" && (source in sum))
+    if (object != "" && (source in sum) && !seen[source]++)
         print source "\t" tool command_of[source] text
     object = ""
-}' "$work/sums" "$SHOAL_BUILD/compile_commands.json" "$work/deps" | sort -u |
+}' "$work/sums" "$SHOAL_BUILD/compile_commands.json" "$work/deps" | sort >"$work/objects"
+[ -s "$work/objects" ] || { echo "no objects in $SHOAL_BUILD" >&2; exit 1; }
+judged <"$work/objects" |
     while IFS=$'\t' read -r source decides; do
         key=$(printf '%s' "$decides" | sha256sum | cut -c1-64)
         echo "$source $key"
     done >"$work/keys"
-[ -s "$work/keys" ] || { echo "no library objects in $SHOAL_BUILD" >&2; exit 1; }
 
 while read -r source key; do
     [ -e "$cache/$key" ] || echo "$source $key"

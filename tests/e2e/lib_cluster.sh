@@ -46,13 +46,14 @@ api() {
 }
 ask() { ip netns exec "$CLUSTER-client" curl -sf -m 2 "http://$(address "$1"):${2:-8080}/"; }
 
-# Waits until the command succeeds: within SECONDS COMMAND..
+# within SECONDS COMMAND..: waits until the command succeeds. A long wait asks less often, because asking
+# takes processor time from what it waits for.
 within() {
     local limit=$1 start=$SECONDS
     shift
     until "$@" >/dev/null 2>&1; do
         [ $((SECONDS - start)) -lt "$limit" ] || return 1
-        sleep 0.05
+        if [ $((SECONDS - start)) -lt 2 ]; then sleep 0.05; else sleep 0.2; fi
     done
 }
 
@@ -335,6 +336,10 @@ guard() { # ARGUMENTS OF THE SCRIPT..
     status=$?
     trap '' INT TERM HUP
     kill -KILL -- "-$CHILD" 2>/dev/null # what it left in the background
+    if grep -s ': check failed: ' "$WORK"/*/log >&2; then # the script may not have asked that daemon again
+        echo "FAILED: a daemon has aborted" >&2
+        status=1
+    fi
     [ -z "$INTERRUPTED" ] || status=130
     HOSTS=0
     [ ! -s "$WORK/owner" ] || read -r _ _ HOSTS <"$WORK/owner"

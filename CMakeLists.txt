@@ -7,10 +7,11 @@ endif()
 option(SHOAL_DCHECK "Keep the checks that cost real time" OFF)
 option(SHOAL_WERROR "Warnings are errors" OFF)
 option(SHOAL_FUZZ "Build fuzz targets with libFuzzer instead of the corpus replayer" OFF)
+option(SHOAL_COVERAGE "Count the lines that run (clang)" OFF)
 option(SHOAL_HARDEN "Hardening flags of the release build" OFF)
 set(SHOAL_DEBUG_INFO -g CACHE STRING "-g1 is enough for stack traces, and quicker to build")
 set(SHOAL_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize=")
-set(SHOAL_TEST_PREFIX "" CACHE STRING "Before test names: ./dev test runs several builds in one ctest")
+set(SHOAL_TEST_PREFIX "" CACHE STRING "Before test names, to tell builds apart in one log")
 
 if(CMAKE_VERSION VERSION_LESS 3.21) # which is the first to know C17
   add_compile_options(-std=c17)
@@ -44,7 +45,15 @@ if(SHOAL_SANITIZE)
   add_link_options(-fsanitize=${SHOAL_SANITIZE})
   if(SHOAL_SANITIZE MATCHES "undefined")
     add_compile_options(-fno-sanitize-recover=all)
+    if(CMAKE_C_COMPILER_ID STREQUAL "GNU") # as shared libraries, only one of the two obeys log_path
+      add_link_options(-static-libasan -static-libubsan)
+    endif()
   endif()
+endif()
+if(SHOAL_COVERAGE) # counters in a mapped file: tests end daemons with SIGKILL
+  add_compile_options(-fprofile-instr-generate -fcoverage-mapping -fprofile-update=atomic
+    "SHELL:-mllvm -runtime-counter-relocation")
+  add_link_options(-fprofile-instr-generate)
 endif()
 if(SHOAL_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
@@ -59,7 +68,6 @@ if(SHOAL_HARDEN)
   add_link_options(-pie -Wl,-z,relro,-z,now)
 endif()
 
-# ccache halves the cost of the several builds that the tests need.
 find_program(CCACHE ccache)
 if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER "${CCACHE}")
@@ -290,7 +298,7 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
   include(packaging/deb.cmake)
 endif()
 
-# The simulator as a program; a share of its seeds is a test, below.
+# The simulator as a program; some of its seeds are tests.
 add_executable(sim_raft chaos/sim/main.c)
 target_compile_definitions(sim_raft PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_raft PRIVATE shoal_sim)
@@ -312,152 +320,4 @@ if(NOT SHOAL_SANITIZE)
 endif()
 install(TARGETS sim_cluster RUNTIME DESTINATION lib/shoal OPTIONAL) # for `shoal chaos sim`
 
-# --- Tests: a file in the right folder is a test, nothing to register.
-enable_testing()
-function(shoal_uses_of folder out) # tests/unit/node_store -> shoal_node_store
-  if(TARGET shoal_${folder})
-    set(${out} shoal_${folder} PARENT_SCOPE)
-  else()
-    message(FATAL_ERROR "tests/*/${folder}: no library shoal_${folder}")
-  endif()
-endfunction()
-
-set(SELF_CONTAINED_WORLDS gossip)
-function(shoal_test_executable name source folder)
-  shoal_uses_of(${folder} lib)
-  # A world that needs only its own library is compiled into that library's tests.
-  file(GLOB world CONFIGURE_DEPENDS chaos/sim/${folder}_world*.c chaos/sim/${folder}_model*.c)
-  if(NOT folder IN_LIST SELF_CONTAINED_WORLDS)
-    set(world "")
-  endif()
-  add_executable(${name} ${source} ${ARGN} ${world})
-  target_compile_definitions(${name} PRIVATE _GNU_SOURCE SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-  target_link_libraries(${name} PRIVATE ${lib} PkgConfig::CMOCKA)
-  if(world)
-    target_link_libraries(${name} PRIVATE m) # logarithms of the models
-  endif()
-  target_compile_options(${name} PRIVATE -Wno-null-dereference) # a test that would, fails anyway
-endfunction()
-
-function(shoal_add_test name label timeout_s) # shoal_add_test(NAME LABEL TIMEOUT COMMAND ..)
-  add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND ${ARGN})
-  set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout_s}
-    SKIP_RETURN_CODE 77) # cannot run on this machine; it has printed why
-endfunction()
-
-# Unit tests may make allocations fail: tests/support/oom.h.
-add_library(test_oom OBJECT tests/support/oom.c)
-target_include_directories(test_oom PRIVATE ${CMAKE_SOURCE_DIR})
-
-# Which kinds of tests a build has: the fuzz preset only fuzzes, sanitizers judge no style or speed.
-file(GLOB unit_tests CONFIGURE_DEPENDS tests/unit/*/test_*.c)
-file(GLOB runners CONFIGURE_DEPENDS tests/scenario/*/runner*.c)
-file(GLOB fuzzers CONFIGURE_DEPENDS tests/fuzz/*/fuzz_*.c)
-file(GLOB benches CONFIGURE_DEPENDS tests/bench/*/bench_*.c)
-set(script_kinds e2e lint)
-if(SHOAL_FUZZ)
-  set(unit_tests "")
-  set(runners "")
-endif()
-if(SHOAL_SANITIZE)
-  set(benches "")
-  set(script_kinds e2e)
-endif()
-
-# tests/unit/<library>/test_x.c; fixtures shared in that folder: tests/unit/<library>/support_*.c
-foreach(source ${unit_tests})
-  get_filename_component(stem ${source} NAME_WE)
-  get_filename_component(dir ${source} DIRECTORY)
-  get_filename_component(folder ${dir} NAME)
-  string(REGEX REPLACE "^test_" "" stem ${stem})
-  file(GLOB support CONFIGURE_DEPENDS ${dir}/support_*.c)
-  shoal_test_executable(unit_${folder}_${stem} ${source} ${folder} ${support}
-    $<TARGET_OBJECTS:test_oom>)
-  target_link_options(unit_${folder}_${stem} PRIVATE
-    -Wl,--wrap=malloc -Wl,--wrap=calloc -Wl,--wrap=realloc)
-  shoal_add_test(unit/${folder}/${stem} unit 120 unit_${folder}_${stem})
-endforeach()
-
-# tests/scenario/<library>/runner*.c reads the .txt files beside it, one test each.
-foreach(source ${runners})
-  get_filename_component(dir ${source} DIRECTORY)
-  get_filename_component(folder ${dir} NAME)
-  if(NOT TARGET scenario_${folder})
-    file(GLOB sources CONFIGURE_DEPENDS ${dir}/*.c)
-    list(REMOVE_ITEM sources ${source})
-    shoal_test_executable(scenario_${folder} ${source} ${folder} ${sources})
-    file(GLOB scripts CONFIGURE_DEPENDS ${dir}/*.txt)
-    foreach(script ${scripts})
-      get_filename_component(stem ${script} NAME_WE)
-      shoal_add_test(scenario/${folder}/${stem} scenario 120 scenario_${folder} ${script})
-    endforeach()
-  endif()
-endforeach()
-
-if(NOT SHOAL_FUZZ)
-  shoal_add_test(scenario/sim/raft scenario 120 sim_raft --seed 1 --count 300 --seconds 6)
-  shoal_add_test(scenario/sim/cluster scenario 120 sim_cluster --seed 1 --count 1000 --seconds 8)
-  foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
-    shoal_add_test(scenario/sim/cluster_seeds_${period} scenario 120 sim_cluster --once --set key_period_s=${period}
-      --set joiners=0 --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_seeds.txt)
-  endforeach()
-  shoal_add_test(scenario/sim/cluster_join_seeds scenario 120 sim_cluster --set joiners=2 --set services=1
-    --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_join_seeds.txt)
-  shoal_add_test(scenario/sim/cluster_role_seeds scenario 120 sim_cluster --set joiners=4 --set services=0
-    --set roles=4 --seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim/cluster_role_seeds.txt)
-endif()
-
-# tests/fuzz/<library>/fuzz_x.c with tests/fuzz/<library>/corpus/x/: replayed everywhere, fuzzed
-# in the fuzz preset.
-add_custom_target(fuzzers) # all of them
-add_library(test_replay OBJECT tests/fuzz/replay.c)
-foreach(source ${fuzzers})
-  get_filename_component(stem ${source} NAME_WE)
-  get_filename_component(dir ${source} DIRECTORY)
-  get_filename_component(folder ${dir} NAME)
-  string(REGEX REPLACE "^fuzz_" "" stem ${stem})
-  set(target fuzz_${folder}_${stem})
-  set(corpus ${dir}/corpus/${stem})
-  if(SHOAL_FUZZ)
-    shoal_test_executable(${target} ${source} ${folder})
-    target_link_options(${target} PRIVATE -fsanitize=fuzzer)
-    set(command sh ${CMAKE_SOURCE_DIR}/tests/fuzz/run.sh $<TARGET_FILE:${target}> ${corpus})
-  else()
-    shoal_test_executable(${target} ${source} ${folder} $<TARGET_OBJECTS:test_replay>)
-    set(command ${target} ${corpus})
-  endif()
-  add_dependencies(fuzzers ${target})
-  shoal_add_test(fuzz/${folder}/${stem} fuzz 300 ${command})
-endforeach()
-
-# tests/bench/<library>/bench_x.c, run by ./dev bench; shares the unit tests' fixtures.
-foreach(source ${benches})
-  get_filename_component(stem ${source} NAME_WE)
-  get_filename_component(dir ${source} DIRECTORY)
-  get_filename_component(folder ${dir} NAME)
-  string(REGEX REPLACE "^bench_" "" stem ${stem})
-  file(GLOB support CONFIGURE_DEPENDS tests/unit/${folder}/support_*.c)
-  set(library ${folder})
-  if(folder MATCHES "^(cluster|requests)$") # loads of whole clusters are clients of the API
-    set(library base)
-  endif()
-  shoal_test_executable(bench_${folder}_${stem} ${source} ${library} ${support})
-endforeach()
-
-# tests/e2e/*.sh: real nodes in network namespaces; tests/lint/*.sh: what keeps the tree clean.
-# A script that exits 77 is skipped and counted, and has printed why.
-cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-foreach(kind ${script_kinds})
-  file(GLOB scripts CONFIGURE_DEPENDS tests/${kind}/*.sh)
-  list(FILTER scripts EXCLUDE REGEX "/lib[^/]*\\.sh$")
-  foreach(script ${scripts})
-    get_filename_component(stem ${script} NAME_WE)
-    shoal_add_test(${kind}/${stem} ${kind} 600 bash ${script})
-    set_tests_properties(${SHOAL_TEST_PREFIX}${kind}/${stem} PROPERTIES
-      ENVIRONMENT "SHOAL_SOURCE=${CMAKE_SOURCE_DIR};SHOAL_BUILD=${CMAKE_BINARY_DIR}")
-    if("${kind}/${stem}" MATCHES "^lint/(tidy|cppcheck)$") # use every core themselves
-      set_tests_properties(${SHOAL_TEST_PREFIX}${kind}/${stem} PROPERTIES PROCESSORS ${cores}
-        TIMEOUT 1800)
-    endif()
-  endforeach()
-endforeach()
+include(tests/tests.cmake)

@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# run_test.sh COMMAND..: runs one test for ctest, and fails it for what its exit status does not show:
+#   - a sanitizer's report from any of its processes, such as a daemon that the test no longer asked;
+#   - with SHOAL_NO_SKIPS, a skip of the test or a part of it, unless "the kernel lacks" something.
+# With SHOAL_PASSED, a directory, it remembers what passed and does not run that again: see `key`.
+set -u
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# What decides the result of a unit or scenario test: its program, the files that its arguments name, and
+# the text files of the unit tests.
+key() {
+    local argument
+    {
+        printf '%s\n' "$@"
+        for argument in "$@" "$SHOAL_SOURCE"/tests/unit/*/*.txt; do
+            [[ $argument != /* ]] || find "$argument" -type f -exec cksum {} + 2>&1 | sort
+        done
+    } | sha256sum | cut -c -64
+}
+
+# A test says why it skips in a line "skipped: ..."; cmocka adds a line of its own after that.
+unexcused_skips() { # STATUS <OUTPUT
+    awk -v status="$1" '
+        /^skipped: the kernel lacks / { excused = any = 1; next }
+        /^skipped/ { print; excused = any = 1; next }
+        /^\[ RUN +\]/ { running = 1; excused = 0 }
+        /^\[ +SKIPPED +\]/ && running && !excused { print }
+        /^\[ +(OK|FAILED|SKIPPED) +\]/ { running = 0 }
+        END { if (status == 77 && !any) print "exit status 77" }'
+}
+
+passed=
+if [ -n "${SHOAL_PASSED:-}" ] && [ "$1" != bash ]; then # a script can depend on anything
+    passed=$SHOAL_PASSED/$(key "$@")
+    [ ! -e "$passed" ] || { echo "unchanged since it passed"; exit 0; }
+fi
+
+chmod 1733 "$work" # some tests run programs as other users
+export ASAN_OPTIONS=log_path=$work/report:${ASAN_OPTIONS:-}
+export UBSAN_OPTIONS=log_path=$work/report:print_stacktrace=1:${UBSAN_OPTIONS:-}
+export TSAN_OPTIONS=log_path=$work/report:die_after_fork=0:${TSAN_OPTIONS:-}
+"$@" 2>&1 | tee "$work/output"
+status=${PIPESTATUS[0]}
+
+mapfile -t reports < <(grep -lsE 'ERROR: |WARNING: ThreadSanitizer|FATAL: |runtime error: ' "$work"/report.*)
+if [ ${#reports[@]} -gt 0 ]; then
+    cat "${reports[@]}"
+    echo "FAILED: a sanitizer reports errors in ${#reports[@]} of the test's processes"
+    exit 1
+fi
+skips=$(unexcused_skips "$status" <"$work/output")
+if [ -n "$skips" ] && [ -n "${SHOAL_NO_SKIPS:-}" ]; then
+    printf 'FAILED: only a kernel that lacks a feature excuses a skip:\n%s\n' "$skips"
+    exit 1
+fi
+[ "$status" != 0 ] || [ -n "$skips" ] || [ -z "$passed" ] || : >"$passed"
+exit "$status"

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# tests/gate/run_test.sh stands between every test and its verdict, so it is tested itself.
+set -euo pipefail
+: "${SHOAL_SOURCE:?}"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+unset SHOAL_NO_SKIPS SHOAL_PASSED
+
+expect() { # STATUS WHAT COMMAND..
+    local status=0
+    bash "$SHOAL_SOURCE/tests/gate/run_test.sh" "${@:3}" >"$work/out" 2>&1 || status=$?
+    [ "$status" = "$1" ] || { echo "$2: status $status, not $1:"; sed 's/^/> /' "$work/out"; exit 1; }
+}
+
+expect 0 "a test that passes" true
+expect 3 "a test that fails" sh -c 'exit 3'
+expect 77 "a skip" sh -c 'echo "skipped: no docker"; exit 77'
+
+export SHOAL_NO_SKIPS=1
+case='[ RUN      ] test_x\n%b[  SKIPPED ] test_x\n[  SKIPPED ] 1 test(s), listed below:\n[  SKIPPED ] test_x\n'
+expect 1 "a forbidden skip" sh -c 'echo "skipped: no docker"; exit 77'
+expect 1 "a skip without a reason" sh -c 'exit 77'
+expect 1 "a skipped part" echo "skipped with runc: it is not installed"
+expect 1 "a skipped case of a unit test" printf "$case" ''
+expect 77 "a skip for the kernel" sh -c 'echo "skipped: the kernel lacks eBPF"; exit 77'
+expect 0 "a case skipped for the kernel" printf "$case" 'skipped: the kernel lacks eBPF\n'
+
+echo 'int main(int argc, char **argv) { return argc + 0x7fffffff; }' >"$work/bug.c"
+gcc -w -fsanitize=address,undefined -static-libasan -static-libubsan -o "$work/bug" "$work/bug.c"
+expect 1 "undefined behaviour that the test ignores" sh -c "$work/bug; true"
+echo 'int main(void) { char *p = __builtin_malloc(1); __builtin_free(p); return *p; }' >"$work/bug.c"
+gcc -w -fsanitize=address,undefined -static-libasan -static-libubsan -o "$work/bug" "$work/bug.c"
+expect 1 "a use after free that the test ignores" sh -c "$work/bug; true"
+
+export SHOAL_PASSED=$work/passed
+mkdir "$SHOAL_PASSED"
+echo right >"$work/input"
+expect 0 "a first run" grep right "$work/input"
+expect 0 "a second run" grep right "$work/input"
+grep -q unchanged "$work/out" || { echo "a test that has passed is run again"; exit 1; }
+echo wrong >"$work/input"
+expect 1 "a changed input" grep right "$work/input"
+expect 1 "a failure is not remembered" grep right "$work/input"
+echo "the gate hides no failure"

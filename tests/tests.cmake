@@ -1,0 +1,167 @@
+# A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
+# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, clients, lint.
+enable_testing()
+
+# --- Which tests a build has, as a pattern of their names.
+set(contract "e2e/(docker_.*|compose|container_.*)") # run a second time, with Docker's current clients
+if(SHOAL_FUZZ)
+  set(wanted "fuzz/.*")
+elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
+  string(JOIN "|" wanted
+    "unit/(node|node_manager|overlaynet|overlaynet_lane|runtime|runtime_host)/.*"
+    "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)"
+    "e2e/(backup_files|container_files|exec_streams|image_(build|peers|serve)|local_networks)"
+    "e2e/(log_drivers|overlay_(restart|two_hosts))")
+elseif(SHOAL_SANITIZE) # of the end-to-end tests: the API, streams and the life cycle of containers
+  string(JOIN "|" wanted
+    "(unit|scenario|fuzz)/.*" "${contract}"
+    "e2e/(exec|local|remote|task)_.*"
+    "e2e/(cluster_(bad_input|docker)|daemon_stop|image_(build|commit|formats|peers)|log_drivers)")
+else()
+  set(wanted ".*")
+endif()
+
+# Every test runs through tests/gate/run_test.sh. One that exits with 77 is skipped, and has printed why.
+function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
+  if(name MATCHES "^(${wanted})$")
+    string(REGEX REPLACE "/.*" "" label ${name})
+    add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh ${ARGN})
+    set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout_s}
+      SKIP_RETURN_CODE 77 ENVIRONMENT "SHOAL_SOURCE=${CMAKE_SOURCE_DIR};SHOAL_BUILD=${CMAKE_BINARY_DIR}")
+  endif()
+endfunction()
+
+# --- Programs
+
+# tests/<kind>/<folder>/<prefix>_<stem>.c
+macro(shoal_parts_of source)
+  get_filename_component(dir ${source} DIRECTORY)
+  get_filename_component(folder ${dir} NAME)
+  get_filename_component(stem ${source} NAME_WE)
+  string(REGEX REPLACE "^(test|fuzz|bench)_" "" stem ${stem})
+endmacro()
+
+function(shoal_test_settings target library)
+  if(NOT TARGET shoal_${library})
+    message(FATAL_ERROR "tests/*/${library}: no library shoal_${library}")
+  endif()
+  target_compile_definitions(${target} PRIVATE _GNU_SOURCE SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+  target_link_libraries(${target} PRIVATE shoal_${library} PkgConfig::CMOCKA)
+  target_compile_options(${target} PRIVATE -Wno-null-dereference) # a test that would, fails anyway
+endfunction()
+
+# Fixtures are compiled once for all tests of a library: tests/unit/<library>/support_*.c, and for gossip
+# its simulated world, which needs no other library.
+function(shoal_test_executable name library) # NAME LIBRARY SOURCE..
+  add_executable(${name} ${ARGN})
+  shoal_test_settings(${name} ${library})
+  file(GLOB fixtures CONFIGURE_DEPENDS tests/unit/${library}/support_*.c)
+  if(library STREQUAL "gossip")
+    file(GLOB world CONFIGURE_DEPENDS chaos/sim/gossip_world*.c chaos/sim/gossip_model*.c)
+    list(APPEND fixtures ${world})
+  endif()
+  if(fixtures AND NOT TARGET fixtures_${library})
+    add_library(fixtures_${library} OBJECT EXCLUDE_FROM_ALL ${fixtures})
+    shoal_test_settings(fixtures_${library} ${library})
+  endif()
+  if(fixtures AND (name MATCHES "^(unit|bench)_" OR library STREQUAL "gossip"))
+    target_sources(${name} PRIVATE $<TARGET_OBJECTS:fixtures_${library}>)
+  endif()
+endfunction()
+
+# Unit tests may make allocations fail: tests/support/oom.h.
+add_library(test_oom OBJECT tests/support/oom.c)
+target_include_directories(test_oom PRIVATE ${CMAKE_SOURCE_DIR})
+
+file(GLOB unit_tests CONFIGURE_DEPENDS tests/unit/*/test_*.c)
+foreach(source ${unit_tests})
+  shoal_parts_of(${source})
+  if("unit/${folder}/${stem}" MATCHES "^(${wanted})$")
+    set(target unit_${folder}_${stem})
+    shoal_test_executable(${target} ${folder} ${source} $<TARGET_OBJECTS:test_oom>)
+    target_link_options(${target} PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
+    shoal_add_test(unit/${folder}/${stem} 300 $<TARGET_FILE:${target}>)
+  endif()
+endforeach()
+
+# tests/scenario/<library>/runner.c reads the .txt files beside it, one test each.
+file(GLOB runners CONFIGURE_DEPENDS tests/scenario/*/runner.c)
+foreach(source ${runners})
+  shoal_parts_of(${source})
+  if("scenario/${folder}/" MATCHES "^(${wanted})$")
+    file(GLOB sources CONFIGURE_DEPENDS ${dir}/*.c)
+    shoal_test_executable(scenario_${folder} ${folder} ${sources})
+    file(GLOB scripts CONFIGURE_DEPENDS ${dir}/*.txt)
+    foreach(script ${scripts})
+      get_filename_component(stem ${script} NAME_WE)
+      shoal_add_test(scenario/${folder}/${stem} 300 $<TARGET_FILE:scenario_${folder}> ${script})
+    endforeach()
+  endif()
+endforeach()
+
+# The simulators: a fixed number of fixed seeds, so every machine runs the same.
+set(sim $<TARGET_FILE:sim_cluster>)
+set(seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim)
+shoal_add_test(scenario/sim/raft 300 $<TARGET_FILE:sim_raft> --seed 1 --count 300)
+shoal_add_test(scenario/sim/cluster 300 ${sim} --seed 1 --count 20)
+foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
+  shoal_add_test(scenario/sim/cluster_seeds_${period} 300 ${sim} --once --set key_period_s=${period}
+    --set joiners=0 --seeds ${seeds}/cluster_seeds.txt)
+endforeach()
+shoal_add_test(scenario/sim/cluster_join_seeds 300 ${sim} --set joiners=2 --set services=1
+  --seeds ${seeds}/cluster_join_seeds.txt)
+shoal_add_test(scenario/sim/cluster_role_seeds 300 ${sim} --set joiners=4 --set services=0 --set roles=4
+  --seeds ${seeds}/cluster_role_seeds.txt)
+if(NOT "scenario/sim/" MATCHES "^(${wanted})$")
+  set_target_properties(sim_raft sim_cluster shoal_sim PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
+
+# tests/fuzz/<library>/fuzz_x.c: every build replays corpus/x/ beside it; only the preset fuzz searches.
+add_library(test_replay OBJECT tests/support/replay.c)
+shoal_test_settings(test_replay base)
+add_custom_target(fuzzers)
+file(GLOB fuzzers CONFIGURE_DEPENDS tests/fuzz/*/fuzz_*.c)
+foreach(source ${fuzzers})
+  shoal_parts_of(${source})
+  set(target fuzz_${folder}_${stem})
+  if(SHOAL_FUZZ)
+    shoal_test_executable(${target} ${folder} ${source})
+    target_link_options(${target} PRIVATE -fsanitize=fuzzer)
+    add_dependencies(fuzzers ${target})
+    shoal_add_test(fuzz/${folder}/${stem} 0 sh ${CMAKE_SOURCE_DIR}/tests/fuzz/run.sh $<TARGET_FILE:${target}>
+      ${dir}/corpus/${stem})
+  elseif("fuzz/${folder}/${stem}" MATCHES "^(${wanted})$")
+    shoal_test_executable(${target} ${folder} ${source} $<TARGET_OBJECTS:test_replay>)
+    shoal_add_test(fuzz/${folder}/${stem} 300 $<TARGET_FILE:${target}> ${dir}/corpus/${stem})
+  endif()
+endforeach()
+
+# tests/bench/<library>/bench_x.c, run by ./dev bench. Tests of the overlay use one of them as their node.
+file(GLOB benches CONFIGURE_DEPENDS tests/bench/*/bench_*.c)
+if(SHOAL_SANITIZE)
+  list(FILTER benches INCLUDE REGEX "/overlaynet/bench_node\\.c$")
+endif()
+foreach(source ${benches})
+  shoal_parts_of(${source})
+  set(library ${folder})
+  if(folder MATCHES "^(cluster|requests)$") # loads of whole clusters are clients of the API
+    set(library base)
+  endif()
+  shoal_test_executable(bench_${folder}_${stem} ${library} ${source})
+endforeach()
+
+# --- Scripts
+
+file(GLOB scripts CONFIGURE_DEPENDS tests/e2e/*.sh tests/clients/*.sh tests/lint/*.sh)
+list(FILTER scripts EXCLUDE REGEX "/lib[^/]*\\.sh$")
+foreach(script ${scripts})
+  shoal_parts_of(${script})
+  if(folder STREQUAL "lint")
+    shoal_add_test(lint/${stem} 3000 bash ${script})
+  else()
+    shoal_add_test(${folder}/${stem} 600 bash ${script})
+  endif()
+  if("${folder}/${stem}" MATCHES "^${contract}$")
+    shoal_add_test(clients/e2e/${stem} 600 bash ${script})
+  endif()
+endforeach()

@@ -17,6 +17,11 @@
 
 /* --- Checks */
 
+static const char *text_of(const char *member)
+{
+    return member == NULL ? "" : member;
+}
+
 int check_limits(struct admit *a, int64_t cpus, int64_t memory, const char *what)
 {
     if (cpus != 0 && cpus < CPU_MIN)
@@ -63,7 +68,7 @@ static int check_volume_driver(struct admit *a, const struct mount *m)
     return refuse(
         a, ERR_INVALID,
         "ContainerSpec.Mounts: %.100s: volume driver '%.60s' is not supported: must be local",
-        m->target, d->name);
+        text_of(m->target), d->name);
 }
 
 static int check_references(struct admit *a, const struct task_container *c)
@@ -73,14 +78,16 @@ static int check_references(struct admit *a, const struct task_container *c)
 
         if (id_parse(slice_of_str(c->secrets.items[i].secret_id), &id) < 0 ||
             store_secret(a->store, &id) == NULL)
-            return refuse(a, ERR_INVALID, "secret not found: %.80s", c->secrets.items[i].secret_id);
+            return refuse(a, ERR_INVALID, "secret not found: %.80s",
+                          text_of(c->secrets.items[i].secret_id));
     }
     for (size_t i = 0; i < c->configs.count; i++) {
         struct id id;
 
         if (id_parse(slice_of_str(c->configs.items[i].config_id), &id) < 0 ||
             store_config(a->store, &id) == NULL)
-            return refuse(a, ERR_INVALID, "config not found: %.80s", c->configs.items[i].config_id);
+            return refuse(a, ERR_INVALID, "config not found: %.80s",
+                          text_of(c->configs.items[i].config_id));
     }
     return 0;
 }
@@ -88,14 +95,15 @@ static int check_references(struct admit *a, const struct task_container *c)
 static int check_mounts(struct admit *a, const struct mount_list *mounts)
 {
     for (size_t i = 0; i < mounts->count; i++) {
+        const char *target = text_of(mounts->items[i].target);
         int rc = check_volume_driver(a, &mounts->items[i]);
 
         if (rc < 0)
             return rc;
         for (size_t j = 0; j < i; j++)
-            if (strcmp(mounts->items[i].target, mounts->items[j].target) == 0)
+            if (strcmp(target, text_of(mounts->items[j].target)) == 0)
                 return refuse(a, ERR_INVALID, "ContainerSpec: duplicate mount point: %.100s",
-                              mounts->items[i].target);
+                              target);
     }
     return 0;
 }
@@ -215,9 +223,14 @@ static int check_log(struct admit *a, const struct driver *d)
 
 static int check_networks(struct admit *a, const struct service_spec *spec)
 {
-    size_t count = spec->task.networks.count > 0 ? spec->task.networks.count : spec->networks.count;
+    const struct network_target_list *targets =
+        spec->task.networks.count > 0 ? &spec->task.networks : &spec->networks;
+    size_t count = targets->count + service_uses_ingress(spec);
 
-    count += service_uses_ingress(spec);
+    for (size_t i = 0; i < targets->count; i++)
+        if (targets->items[i].target == NULL)
+            return refuse(a, ERR_INVALID,
+                          "TaskTemplate.Networks: Target must be the name or ID of a network");
     if (count <= TASK_NETWORKS_MAX)
         return 0;
     return refuse(

@@ -328,9 +328,11 @@ static bool may_go_to(const struct task *t, const struct candidate *c)
 
 const char *spread_value(const struct placement_preference *preference, const struct node *n)
 {
-    const char *key = preference->spread == NULL ? "" : preference->spread->descriptor;
+    const char *key = preference->spread == NULL ? NULL : preference->spread->descriptor;
     const char *value = NULL;
 
+    if (key == NULL)
+        return "";
     if (strncmp(key, "node.labels.", 12) == 0)
         value = str_map_get(&n->spec.labels, key + 12);
     else if (strncmp(key, "engine.labels.", 14) == 0)

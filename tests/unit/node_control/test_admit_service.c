@@ -207,6 +207,34 @@ TEST(test_changes_of_the_managers_do_not_outdate_a_client)
     world_deinit(&w);
 }
 
+/* --- Empty texts */
+
+TEST(test_a_network_without_a_target_is_refused)
+{
+    struct network_target empty = { 0 };
+
+    assert_refused((struct task_spec){ .networks = { &empty, 1 } }, "Networks: Target must be");
+}
+
+/* As in Docker, it is the node that rejects a target that is not a path. */
+TEST(test_empty_mount_targets_are_compared_like_others)
+{
+    char image[] = "web:1", name[] = "web", data[] = "/data";
+    struct mount mounts[3] = { [1] = { .target = data } };
+    struct task_container container = { .image = image, .mounts = { mounts, 3 } };
+    struct service_spec spec = { .name = name, .task.container = &container };
+    struct world w;
+    struct id id;
+
+    world_init(&w, 1);
+    assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)),
+                     ERR_INVALID);
+    assert_string_equal(world_error.text, "ContainerSpec: duplicate mount point: ");
+    container.mounts.count = 2;
+    assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)), 0);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -218,6 +246,8 @@ int main(void)
         cmocka_unit_test(test_more_networks_than_a_task_can_have_are_refused),
         cmocka_unit_test(test_changes_of_the_managers_do_not_outdate_a_client),
         cmocka_unit_test(test_volume_drivers_are_refused),
+        cmocka_unit_test(test_a_network_without_a_target_is_refused),
+        cmocka_unit_test(test_empty_mount_targets_are_compared_like_others),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -318,6 +318,19 @@ TEST(test_preferences_spread_level_by_level)
     world_deinit(&w);
 }
 
+TEST(test_an_empty_preference_is_ignored)
+{
+    struct placement_preference preference = { .spread = &(struct spread){ 0 } };
+    struct placement placement = { .preferences = { &preference, 1 } };
+    struct world w;
+    struct id id;
+
+    world_init(&w, 2);
+    id = world_create(&w, "web", 2, (struct task_spec){ .placement = &placement }, NULL);
+    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 2);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -328,6 +341,7 @@ int main(void)
         cmocka_unit_test(test_reservations_are_held_while_a_task_runs),
         cmocka_unit_test(test_an_update_keeps_the_spread),
         cmocka_unit_test(test_preferences_spread_level_by_level),
+        cmocka_unit_test(test_an_empty_preference_is_ignored),
         cmocka_unit_test(test_a_task_that_its_node_rejects_runs_elsewhere),
         cmocka_unit_test(test_open_ports_are_all_different),
         cmocka_unit_test(test_a_port_that_is_added_leaves_the_others_theirs),

@@ -21,6 +21,7 @@ static const struct sidecar *sidecar_of(const struct translate_input *in)
     return sidecars_get(&in->sidecars, in->container);
 }
 
+/* An empty result is NULL, as in any member; lists and maps need "" instead. */
 static int expand(const struct translate_input *in, const char *text, char **out, struct fault *err)
 {
     struct buf b;
@@ -62,7 +63,7 @@ static int expand_map(const struct translate_input *in, const struct str_map *fr
 
         rc = expand(in, from->items[i].value, &expanded, err);
         if (rc == 0)
-            rc = str_map_set(to, from->items[i].key, expanded);
+            rc = str_map_set(to, from->items[i].key, expanded == NULL ? "" : expanded);
         free(expanded);
     }
     return rc;
@@ -80,7 +81,7 @@ static int translate_process(const struct translate_input *in, const struct task
 
         rc = expand(in, c->env.items[i], &expanded, err);
         if (rc == 0)
-            rc = str_list_append(&out->env, expanded);
+            rc = str_list_append(&out->env, expanded == NULL ? "" : expanded);
         free(expanded);
     }
     if (rc == 0)

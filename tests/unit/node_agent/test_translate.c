@@ -158,6 +158,10 @@ TEST(test_each_field_has_its_place)
         { "\"Mounts\":[{\"Type\":\"tmpfs\",\"Target\":\"/t\",\"TmpfsOptions\":{\"SizeBytes\":64,"
           "\"Mode\":448}}]",
           "", "{\"Type\":\"tmpfs\",\"Target\":\"/t\",\"SizeBytes\":64,\"Mode\":448}" },
+        { "\"Mounts\":[{\"Type\":\"volume\",\"Target\":\"/b\",\"VolumeOptions\":{"
+          "\"Labels\":{\"a\":\"\"},\"DriverConfig\":{\"Options\":{\"o\":\"\"}}}}]",
+          "", "\"Labels\":{\"a\":\"\"},\"Options\":{\"o\":\"\"}" },
+        { "\"Env\":[\"\",\"{{.Node.Platform.Architecture}}\"]", "", "\"Env\":[\"\",\"\"]" },
         { "\"CapabilityAdd\":[\"NET_ADMIN\"],\"CapabilityDrop\":[\"CHOWN\"]", "",
           "\"CapAdd\":[\"NET_ADMIN\"],\"CapDrop\":[\"CHOWN\"]" },
         { "\"Ulimits\":[{\"Name\":\"nofile\",\"Soft\":1,\"Hard\":2}]", "",

@@ -56,12 +56,13 @@ int runtime_stream_write(struct runtime_stream *s, struct slice bytes)
 
     if (s->input_shut || !s->open_stdin || s->state == STREAM_CLOSING)
         return ERR_CLOSED;
-    if (s->state == STREAM_STARTING ||
-        bytes.len >
-            STREAM_QUEUE_MAX - MIN(uv_stream_get_write_queue_size(stream), STREAM_QUEUE_MAX))
+    if (s->state == STREAM_STARTING)
         return ERR_FULL;
-    if (stream == NULL)
+    if (stream == NULL) /* such as when the OCI runtime exited without sending a terminal */
         return ERR_CLOSED;
+    if (bytes.len >
+        STREAM_QUEUE_MAX - MIN(uv_stream_get_write_queue_size(stream), STREAM_QUEUE_MAX))
+        return ERR_FULL;
     while (bytes.len > 0) {
         struct slice now = slice_of(bytes.ptr, MIN(bytes.len, piece));
         int rc = write_piece(stream, now);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "runtime/container/stream.h"
 #include "support_group.h"
 #include "tests/support/unit.h"
 
@@ -79,6 +80,18 @@ TEST(test_exec_with_a_terminal)
     assert_non_null(strstr(t.out, "40 132"));
     assert_non_null(strstr(t.out, "got hello"));
     assert_int_equal(t.exit_code, 4);
+}
+
+/* The OCI runtime has exited without sending a terminal, and its errors are still being read. */
+TEST(test_input_for_a_terminal_that_never_came_is_refused)
+{
+    struct runtime_stream s = {
+        .kind = KIND_EXEC, .state = STREAM_STARTING, .tty = true, .open_stdin = true
+    };
+
+    assert_int_equal(runtime_stream_write(&s, slice_of_str("l")), ERR_FULL);
+    s.state = STREAM_OPEN;
+    assert_int_equal(runtime_stream_write(&s, slice_of_str("l")), ERR_CLOSED);
 }
 
 /* Held back until the command is gone and for longer than a stream waits for what a command left
@@ -222,6 +235,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         CASE(exec_runs_beside_and_hands_on_its_exit_code),
         CASE(exec_with_a_terminal),
+        CASE(input_for_a_terminal_that_never_came_is_refused),
         CASE(output_of_a_command_that_is_gone_is_read),
         CASE(output_on_a_terminal_of_a_command_that_is_gone_is_read),
         CASE(exec_stdin_reaches_end_of_file),

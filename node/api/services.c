@@ -124,7 +124,7 @@ void handle_service_update(struct request *r)
 
     if (s == NULL || !request_version(r, &version))
         return;
-    if (rollback != NULL && rollback[0] != '\0') {
+    if (rollback != NULL && rollback[0] != '\0' && strcmp(rollback, "none") != 0) {
         if (strcmp(rollback, "previous") != 0) {
             reply_status(r, MHD_HTTP_BAD_REQUEST, "unrecognized rollback option %.64s", rollback);
             return;

@@ -290,6 +290,14 @@ TEST(test_services)
     json_decref(ask_json(&w, "POST", path, "{}", 200));
     service = store_find_name(w.store, OBJECT_SERVICE, "web");
     assert_string_equal(object_service(service)->spec.task.container->image, "busybox:latest");
+    (void)snprintf(path, sizeof(path), "/services/web/update?version=%d&rollback=None",
+                   (int)service->version.index);
+    assert_refused(&w, "POST", path, web, 400, "unrecognized rollback option None");
+    (void)snprintf(path, sizeof(path), "/services/web/update?version=%d&rollback=none",
+                   (int)service->version.index);
+    json_decref(ask_json(&w, "POST", path, web, 200));
+    service = store_find_name(w.store, OBJECT_SERVICE, "web");
+    assert_string_equal(object_service(service)->spec.task.container->image, "busybox:latest");
     json = ask_json(&w, "GET", "/services/web/why", NULL, 200);
     assert_true(json_is_false(json_object_get(json, "AsDesired")));
     assert_string_equal(text_at(json_array_get(json_object_get(json, "Reasons"), 0), "Code"),

@@ -1,5 +1,7 @@
 /* node/api/containers.c - /containers: those of this host. The tasks' own are the agent's: what is
  * stopped or removed here, it will replace. */
+#include "node/api/containers.h"
+
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -281,13 +283,6 @@ static void on_stopped(void *owner, int err, const char *message)
     on_done(owner, err, message);
 }
 
-static void on_restarted(void *owner, int err, const char *message)
-{
-    if (err == 0)
-        (void)tell(owner, "restart", NULL, NULL);
-    on_done(owner, err, message);
-}
-
 /* No request waits for this; the runtime logs failures. */
 static void on_dropped(void *owner, int err, const char *message)
 {
@@ -296,32 +291,43 @@ static void on_dropped(void *owner, int err, const char *message)
     (void)message;
 }
 
-/* AutoRemove also applies to a container that could not start. */
+/* Of a request to restart. By id: the container may be renamed meanwhile. */
+struct restart {
+    char id[CONTAINER_ID_LEN_MAX + 1];
+    bool is_over;
+};
+
+static bool has_restart_request(struct api *api, const char *id)
+{
+    LIST_EACH(it, &api->requests)
+    {
+        const struct request *r = CONTAINER_OF(it, struct request, link);
+        const struct restart *restart = r->state;
+
+        if (restart != NULL && r->route->handle == handle_container_restart && !restart->is_over &&
+            strcmp(restart->id, id) == 0)
+            return true;
+    }
+    return false;
+}
+
+void containers_auto_remove(struct api *api, const struct container_info *info)
+{
+    if ((info->state == CONTAINER_CREATED || info->state == CONTAINER_EXITED) &&
+        str_map_get(&info->spec->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL &&
+        !has_restart_request(api, info->spec->id))
+        runtime_container_remove(api->cfg.runtime, info->spec->id, REMOVE_FORCE_VOLUMES, on_dropped,
+                                 NULL);
+}
+
 static void on_started(void *owner, int err, const char *message)
 {
     struct request *r = owner;
-    struct runtime *rt = r->api->cfg.runtime;
-    const struct container_info *info = runtime_container_inspect(rt, r->args[0]);
+    const struct container_info *info = runtime_container_inspect(r->api->cfg.runtime, r->args[0]);
 
-    if (err < 0 && info != NULL && info->state != CONTAINER_RUNNING &&
-        str_map_get(&info->spec->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL)
-        runtime_container_remove(rt, info->spec->id, REMOVE_FORCE_VOLUMES, on_dropped, NULL);
+    if (err < 0 && info != NULL)
+        containers_auto_remove(r->api, info);
     on_done(r, err, message);
-}
-
-/* The container, after a successful call on it. NULL: answered and released. */
-static const struct container_info *container_after(struct request *r, int err, const char *message)
-{
-    const struct container_info *info;
-
-    if (err < 0 || request_is_over(r)) {
-        on_done(r, err, message);
-        return NULL;
-    }
-    info = request_container(r);
-    if (info == NULL)
-        request_release(r);
-    return info;
 }
 
 /* Seconds of "t", or the container's own grace. False: answered. */
@@ -407,23 +413,45 @@ void handle_container_start(struct request *r)
     start(r, info->spec->id, on_started);
 }
 
+static void on_restarted(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    struct restart *restart = r->state;
+    const struct container_info *info = runtime_container_inspect(r->api->cfg.runtime, restart->id);
+
+    restart->is_over = true;
+    if (info != NULL && err == 0)
+        events_container(r->api, "restart", info, NULL, NULL);
+    if (info != NULL) /* it may not have started, or have exited again already */
+        containers_auto_remove(r->api, info);
+    on_done(r, err, message);
+}
+
+/* Also if the client has hung up, as in Docker: it did not ask for a stopped container. */
 static void start_again(void *owner, int err, const char *message)
 {
     struct request *r = owner;
-    const struct container_info *info = container_after(r, err, message);
+    const struct restart *restart = r->state;
 
-    if (info != NULL)
-        start(r, info->spec->id, on_restarted);
+    if (err < 0 || r->api->closing)
+        on_restarted(r, err < 0 ? err : ERR_CLOSED, message);
+    else
+        start(r, restart->id, on_restarted);
 }
 
 void handle_container_restart(struct request *r)
 {
     const struct container_info *info = request_container(r);
+    struct restart *restart;
     uint64_t grace_ns;
     int signal;
 
     if (info == NULL || !parse_grace(r, &grace_ns) || !parse_signal(r, &signal))
         return;
+    restart = request_state(r, sizeof(*restart));
+    if (restart == NULL)
+        return;
+    (void)snprintf(restart->id, sizeof(restart->id), "%s", info->spec->id);
     request_hold(r);
     (void)stop_restarts(r, info);
     runtime_container_stop(r->api->cfg.runtime, info->spec->id, signal, grace_ns, start_again, r);

@@ -8,8 +8,8 @@
 
 #include "base/err.h"
 #include "node/api/api_impl.h"
-#include "node/api/container_create.h"
 #include "node/api/container_wait.h"
+#include "node/api/containers.h"
 #include "node/api/image_json.h"
 #include "node/api/logs.h"
 #include "node/api/mounts_json.h"
@@ -282,14 +282,6 @@ static const char *container_action(enum container_event_kind kind,
     return NULL;
 }
 
-/* No request waits for this; the runtime logs failures. */
-static void on_removed(void *owner, int err, const char *message)
-{
-    (void)owner;
-    (void)err;
-    (void)message;
-}
-
 /* Takes `attributes`. */
 static void publish_container(struct api *api, const char *action,
                               const struct container_info *info, json_t *attributes)
@@ -416,10 +408,8 @@ void api_on_container(struct api *api, enum container_event_kind kind,
     char code[16];
 
     publish_volumes(api, kind, info);
-    if (kind == CONTAINER_EVENT_EXITED &&
-        str_map_get(&info->spec->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL)
-        runtime_container_remove(api->cfg.runtime, info->spec->id, REMOVE_FORCE_VOLUMES, on_removed,
-                                 NULL);
+    if (kind == CONTAINER_EVENT_EXITED)
+        containers_auto_remove(api, info);
     waits_on_container(api, kind, info);
     (void)snprintf(code, sizeof(code), "%d", info->exit_code);
     if (kind == CONTAINER_EVENT_EXITED && info->oom_killed)

@@ -207,16 +207,24 @@ int firewall_parse_iptables(struct slice text, struct firewall_table *t)
 
 /* --- Where the jump belongs ------------------------------------------------------------------ */
 
-static bool is_ours(const struct firewall_table *t, const struct firewall_rule *r)
+static bool is_our_chain(const struct firewall_chain *c)
 {
-    return r->verdict == FIREWALL_JUMP && strcmp(t->chains[r->target].name, FIREWALL_CHAIN) == 0;
+    return strcmp(c->name, FIREWALL_CHAIN) == 0;
 }
 
-/* Chains may be reached in many ways, so what is known of one is kept while a question is answered. */
-static void forget_answers(struct firewall_table *t)
+static bool is_ours(const struct firewall_table *t, const struct firewall_rule *r)
+{
+    return r->verdict == FIREWALL_JUMP && is_our_chain(&t->chains[r->target]);
+}
+
+/* Chains may be reached in many ways, so what is known of one is kept while a question is answered.
+ * Our chain and `chain` are judged as they will be after the change, when both accept some packets:
+ * otherwise the change would alter the answer, and the jump would move again. */
+static void forget_answers(struct firewall_table *t, size_t chain)
 {
     for (size_t i = 0; i < t->chain_count; i++)
-        t->chains[i].drops_all = t->chains[i].is_passive = FIREWALL_UNKNOWN;
+        t->chains[i].drops_all = t->chains[i].is_passive =
+            i == chain || is_our_chain(&t->chains[i]) ? FIREWALL_NO : FIREWALL_UNKNOWN;
 }
 
 static size_t find_drop(struct firewall_table *t, size_t chain);
@@ -275,14 +283,14 @@ static bool is_passive(struct firewall_table *t, const struct firewall_rule *r)
 
 bool firewall_drops(struct firewall_table *t, size_t chain)
 {
-    forget_answers(t);
+    forget_answers(t, chain);
     return t->chains[chain].drops_rest || find_drop(t, chain) < t->chains[chain].rule_count;
 }
 
 static bool is_complete(const struct firewall_table *t)
 {
     for (size_t i = 0; i < t->chain_count; i++)
-        if (strcmp(t->chains[i].name, FIREWALL_CHAIN) == 0)
+        if (is_our_chain(&t->chains[i]))
             return t->chains[i].rule_count == RULES_OF_OURS;
     return false;
 }
@@ -293,7 +301,7 @@ bool firewall_needs_jump(struct firewall_table *t, size_t chain, size_t *before)
     bool is_right = false;
     size_t at, ours = 0;
 
-    forget_answers(t);
+    forget_answers(t, chain);
     at = find_drop(t, chain);
     while (at > 0 && (is_ours(t, &c->rules[at - 1]) || is_passive(t, &c->rules[at - 1])))
         at--;

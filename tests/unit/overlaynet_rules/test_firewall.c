@@ -65,6 +65,14 @@ TEST(test_the_jump_is_behind_all_rules_that_decide_and_before_the_drop)
           true, true, 2 },
         { "flushed: our chain is empty",
           "-P FORWARD DROP\n-N SHOAL-FORWARD\n-A FORWARD -j SHOAL-FORWARD\n", true, true, 1 },
+        { "a chain that leads to ours decides, even while ours is empty",
+          "-P FORWARD DROP\n-N SHOAL-FORWARD\n-N a\n-A FORWARD -j a\n"
+          "-A a -i lan0 -j SHOAL-FORWARD\n",
+          true, true, 1 },
+        { "what our chain holds now is replaced, so it drops nothing",
+          "-P FORWARD ACCEPT\n-N SHOAL-FORWARD\n-A SHOAL-FORWARD -j DROP\n"
+          "-A FORWARD -g SHOAL-FORWARD\n",
+          false, true, 1 },
         { "twice",
           "-P FORWARD DROP\n" OURS "-A FORWARD -j SHOAL-FORWARD\n-A FORWARD -j SHOAL-FORWARD\n",
           true, true, 2 },

@@ -109,6 +109,9 @@ struct task_sandbox {
 };
 NODISCARD int sandbox_of_task(const struct agent_driver *d, const struct task *task,
                               struct task_sandbox *out, struct fault *err);
+/* Appends the addresses at which others reach the task; loopback if there are none.  -ENOMEM */
+NODISCARD int task_addresses(const struct agent_driver *d, const struct task *task,
+                             bool host_network, struct str_list *out);
 
 /* The encrypted assignment on disk. */
 NODISCARD int assignment_load(const struct agent_driver *d, struct assign *out);

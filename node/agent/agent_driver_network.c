@@ -296,17 +296,23 @@ void network_row(struct agent_driver *d, const struct agent_operation *op)
 
 /* --- A task's sandbox */
 
+/* NULL: this node has not received it. */
+static const struct assigned *network_of(const struct agent_driver *d, const struct attachment *a)
+{
+    char key[64];
+
+    (void)snprintf(key, sizeof(key), "network/%s", a->network_id.text);
+    return agent_row(d->agent, key);
+}
+
 static int add_attachment(const struct agent_driver *d, const struct task *task, size_t i,
                           struct task_sandbox *out, struct fault *err)
 {
     const struct attachment *a = &task->attachments.items[i];
     struct overlay_attachment *interface = &out->attachments[out->sandbox.attachment_count];
-    const struct assigned *row;
-    char key[64];
+    const struct assigned *row = network_of(d, a);
     int rc;
 
-    (void)snprintf(key, sizeof(key), "network/%s", a->network_id.text);
-    row = agent_row(d->agent, key);
     if (row == NULL) {
         (void)snprintf(err->text, sizeof(err->text), "this node has not received network %s yet",
                        a->network_id.text);
@@ -377,4 +383,50 @@ int sandbox_of_task(const struct agent_driver *d, const struct task *task, struc
             };
     }
     return add_name_servers(task, out, err);
+}
+
+/* --- The addresses of a task's host name */
+
+static int append_address(struct str_list *out, const struct ip_addr *addr)
+{
+    char text[IP_TEXT_MAX];
+
+    return ip_is_none(addr) ? 0 : str_list_append(out, ip_format(addr, text));
+}
+
+static int append_attached(const struct agent_driver *d, const struct task *task, bool ingress,
+                           struct str_list *out)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < task->attachments.count && rc == 0; i++) {
+        const struct attachment *a = &task->attachments.items[i];
+        const struct assigned *row = network_of(d, a);
+        struct ip_addr addr;
+
+        if (row == NULL || row->network->spec.ingress != ingress)
+            continue;
+        if (parse_addr(a->addr, &addr) == 0)
+            rc = append_address(out, &addr);
+        if (rc == 0 && !ingress && parse_addr(a->addr6, &addr) == 0)
+            rc = append_address(out, &addr);
+    }
+    return rc;
+}
+
+int task_addresses(const struct agent_driver *d, const struct task *task, bool host_network,
+                   struct str_list *out)
+{
+    const struct str_list *advertised = &d->cfg.description->link_addrs;
+    struct ip_endpoint node;
+    int rc = 0;
+
+    if (!host_network) {
+        rc = append_attached(d, task, /*ingress=*/false, out);
+        if (rc == 0 && out->count == 0) /* ingress carries published ports, not peers' traffic */
+            rc = append_attached(d, task, /*ingress=*/true, out);
+    } else if (advertised->count > 0 && parse_host_port(advertised->items[0], &node) == 0) {
+        rc = append_address(out, &node.addr);
+    }
+    return rc == 0 && out->count == 0 ? str_list_append(out, "127.0.0.1") : rc;
 }

@@ -136,6 +136,7 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
     struct agent_driver *d = op->driver;
     char netns[NETNS_PATH_MAX];
     bool host_network = wants_host_network(&op->task);
+    struct str_list addresses = { 0 };
     struct translate_input in = {
         .context = { .task = &op->task, .node_id = &d->cfg.node_id, .node = d->cfg.description },
         .agent = d->agent,
@@ -143,10 +144,15 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
         .container = op->container,
         .netns_path = host_network ? "host" : netns,
         .resolver = host_network || d->cfg.services == NULL ? NULL : OVERLAY_RESOLVER_ADDRESS,
+        .addresses = &addresses,
     };
+    int rc = task_addresses(d, &op->task, host_network, &addresses);
 
     overlay_sandbox_netns(d->cfg.overlay, &op->task_id, netns);
-    return translate_task(&in, spec, why);
+    if (rc == 0)
+        rc = translate_task(&in, spec, why);
+    str_list_clear(&addresses);
+    return rc;
 }
 
 static int share_volumes(const struct driver_operation *op, struct container_spec *spec,

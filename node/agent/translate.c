@@ -11,6 +11,7 @@
 #include "node/agent/translate_generic.h"
 #include "node/object/log_options.h"
 #include "node/object/readiness.h"
+#include "runtime/spec/spec.h"
 
 #define EXPANDED_LEN_MAX (TASK_ARGUMENT_LEN_MAX + 1)
 #define HOSTNAME_ID_LEN  12 /* by default, a host name is the beginning of the id */
@@ -154,6 +155,20 @@ static int translate_hosts(const struct str_list *hosts, struct container_spec *
     return 0;
 }
 
+/* After the lines of the spec, which may give the name another address. */
+static int add_own_name(const struct str_list *addresses, struct container_spec *out)
+{
+    for (size_t i = 0; addresses != NULL && i < addresses->count; i++) {
+        char line[512], hostname[64];
+
+        (void)snprintf(line, sizeof(line), "%s %s", addresses->items[i],
+                       spec_hostname(out, hostname));
+        if (str_list_append(&out->hosts, line) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
 /* Only Shoal's resolver knows the names of services. A task on no network needs none of them, so it
  * may use the name servers of its spec. */
 static bool wants_resolver(const struct translate_input *in, const struct task_container *c)
@@ -170,6 +185,8 @@ static int translate_names(const struct translate_input *in, const struct task_c
 
     if (rc == 0)
         rc = translate_hosts(&c->hosts, out);
+    if (rc == 0)
+        rc = add_own_name(in->addresses, out);
     if (rc == 0 && wants_resolver(in, c))
         rc = str_list_append(&out->dns_servers, in->resolver);
     if (rc == 0 && c->dns != NULL) {

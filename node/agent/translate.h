@@ -13,6 +13,7 @@ struct translate_input {
     const char *netns_path;    /* of the task's sandbox; "host" for the host's own */
     const char *resolver;      /* address of the resolver inside the sandbox; NULL = the host's. A
                                 * task on no network that names its own is given those instead */
+    const struct str_list *addresses; /* what the container's host name resolves to; may be NULL */
 
     struct sidecar_list sidecars; /* of the task; borrowed */
     unsigned container;           /* the number of the one to translate */

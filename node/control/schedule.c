@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "node/control/constraint.h"
 #include "node/control/schedule_reason.h"
+#include "node/control/service.h"
+#include "node/object/sidecar.h"
 #include "node/object/task_feature.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
@@ -19,7 +21,8 @@ struct candidate {
     const struct node *node;
     int64_t cpus_left, memory_left;
     struct generic_pool generic;
-    size_t tasks;          /* of all services */
+    size_t tasks;          /* of all services, without ... */
+    size_t stopping;       /* ... those that only hold resources for a little longer */
     size_t service_tasks;  /* of the service being placed */
     size_t service_failed; /* recently */
     size_t replaced;       /* of service_tasks, those that the task being placed replaces */
@@ -47,12 +50,23 @@ struct seat {
     struct candidate *candidate;
 };
 
+/* Where a task that has no node yet would like to stay. */
+struct home {
+    uint64_t slot;
+    const struct task *task, *predecessor; /* borrowed during find_homes() */
+    struct candidate *candidate;           /* the predecessor's; NULL: the task goes anywhere */
+    bool has_volume, predecessor_stops;
+    bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
+};
+
 struct schedule {
     struct candidate *candidates; /* in id order */
     size_t candidate_count;
     struct id service;  /* whose counts are in service_tasks */
     struct seat *seats; /* of that service, by slot */
     size_t seat_count;
+    struct home *homes; /* of that service, by slot */
+    size_t home_count;
     bool is_prepared;      /* misfit, spread and blocks are set, for ... */
     uint64_t spec_version; /* ... tasks with this version of the service's spec */
     struct block *blocks;
@@ -84,6 +98,12 @@ static void count_task(struct candidate *c, const struct task *t)
     }
 }
 
+static void count_stopping(struct candidate *c)
+{
+    c->tasks -= c->tasks > 0;
+    c->stopping++;
+}
+
 static int compare_with_candidate(const void *id, const void *candidate)
 {
     return id_cmp(id, &((const struct candidate *)candidate)->node->id);
@@ -109,8 +129,11 @@ static void count_candidate(struct plan *p, struct candidate *c)
                                    ? object_task(plan_current(p, OBJECT_TASK, task_object(stored)))
                                    : NULL;
 
-        if (t != NULL && holds_resources(t))
-            count_task(c, t);
+        if (t == NULL || !holds_resources(t))
+            continue;
+        count_task(c, t);
+        if (!task_is_live(stored))
+            count_stopping(c);
     }
 }
 
@@ -151,6 +174,133 @@ static int compare_seats(const void *a, const void *b)
     return (x->slot > y->slot) - (x->slot < y->slot);
 }
 
+/* --- Predecessors */
+
+static bool mounts_named_volume(const struct task_container *c)
+{
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+
+        if (m->type == MOUNT_VOLUME && m->source != NULL && m->source[0] != '\0')
+            return true;
+    }
+    return false;
+}
+
+static bool has_named_volume(struct plan *p, const struct task *t)
+{
+    bool found = mounts_named_volume(t->spec.container);
+    struct sidecar_list sidecars;
+
+    if (found)
+        return true;
+    if (sidecars_read(&t->spec, &sidecars, &(struct fault){ "" }) == -ENOMEM)
+        p->err = -ENOMEM;
+    for (size_t i = 0; i < sidecars.count && !found; i++)
+        found = mounts_named_volume(&sidecars.items[i].container);
+    sidecars_clear(&sidecars);
+    return found;
+}
+
+/* Of two tasks of a slot, whether `a` is the likelier to have written its data last. */
+static bool is_later(struct plan *p, const struct task *a, const struct task *b)
+{
+    if ((a->running_since != 0) != (b->running_since != 0))
+        return a->running_since != 0;
+    if (task_is_dead(p, a) != task_is_dead(p, b))
+        return task_is_dead(p, b);
+    return a->created_at != b->created_at ? a->created_at > b->created_at
+                                          : a->spec_version > b->spec_version;
+}
+
+static int compare_homes(const void *a, const void *b)
+{
+    const struct home *x = a, *y = b;
+
+    return (x->slot > y->slot) - (x->slot < y->slot);
+}
+
+static struct home *find_home(const struct schedule *s, uint64_t slot)
+{
+    return s->home_count == 0 ? NULL
+                              : bsearch(&(struct home){ .slot = slot }, s->homes, s->home_count,
+                                        sizeof(*s->homes), compare_homes);
+}
+
+static void settle_home(struct schedule *s, struct plan *p, struct home *h)
+{
+    const struct service *service = plan_get_service(p, &s->service);
+    const struct task *old = h->predecessor;
+    /* A task that never ran left no data, but failures in an update push the one that did out of the
+     * history. */
+    bool may_have_data =
+        old->running_since != 0 || (service != NULL && service->update_status != NULL);
+
+    h->has_volume = may_have_data && has_named_volume(p, h->task) && has_named_volume(p, old);
+    if (h->has_volume || old->spec_version != h->task->spec_version)
+        h->candidate = find_candidate(s, &old->node_id);
+    h->predecessor_stops = !task_is_live(old) && holds_resources(old);
+    h->is_kept = h->candidate != NULL && !(task_is_live(old) && holds_resources(old));
+    if (h->is_kept)
+        h->candidate->service_tasks++;
+}
+
+/* Tasks of jobs continue nothing, and those of global services have their node. */
+static void find_homes(struct schedule *s, struct plan *p, const struct tasks_view *tasks)
+{
+    for (size_t i = 0; i < tasks->count; i++) {
+        const struct task *t = tasks->items[i];
+
+        if (id_is_none(&t->node_id) && task_is_live(t) && t->job_iteration == NULL)
+            s->homes[s->home_count++] = (struct home){ .slot = t->slot, .task = t };
+    }
+    qsort(s->homes, s->home_count, sizeof(*s->homes), compare_homes);
+    for (size_t i = 0; i < tasks->count; i++) {
+        const struct task *t = tasks->items[i];
+        struct home *h = t->status.state < TASK_ASSIGNED ? NULL : find_home(s, t->slot);
+
+        if (h != NULL && (h->predecessor == NULL || is_later(p, t, h->predecessor)))
+            h->predecessor = t;
+    }
+    for (size_t i = 0; i < s->home_count; i++)
+        if (s->homes[i].predecessor != NULL)
+            settle_home(s, p, &s->homes[i]);
+}
+
+/* NULL: the task goes anywhere. */
+static struct home *home_of(const struct schedule *s, const struct task *t)
+{
+    struct home *h = id_is_none(&t->node_id) ? find_home(s, t->slot) : NULL;
+
+    return h != NULL && h->candidate != NULL ? h : NULL;
+}
+
+/* Accepts NULL. */
+static void set_kept(const struct schedule *s, struct home *h, bool is_kept)
+{
+    struct candidate *c;
+
+    if (h == NULL || h->is_kept == is_kept)
+        return;
+    c = h->candidate;
+    c->service_tasks = c->service_tasks + is_kept - h->is_kept;
+    for (size_t d = 0; d < s->preferences; d++)
+        *c->spread[d] = *c->spread[d] + is_kept - h->is_kept;
+    c->block->has_best = false;
+    h->is_kept = is_kept;
+}
+
+/* --- Counting the tasks of a service */
+
+/* The nodes are counted once per turn, perhaps before this task's service had its part in it. */
+static bool stops_in_this_turn(const struct plan *p, const struct task *t)
+{
+    const struct task *stored =
+        holds_resources(t) && !task_is_live(t) ? store_task(p->store, &t->id) : NULL;
+
+    return stored != NULL && task_is_live(stored);
+}
+
 /* Tasks of one service are counted when its first task is placed. */
 static void count_service(struct schedule *s, struct plan *p, const struct id *service)
 {
@@ -164,8 +314,9 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
         s->candidates[i].service_tasks = s->candidates[i].service_failed = 0;
     tasks = plan_tasks_of_service(p, service);
     s->seats = arena_alloc(&p->arena, tasks.count + 1, sizeof(*s->seats));
-    s->seat_count = 0;
-    if (s->seats == NULL) {
+    s->homes = arena_alloc(&p->arena, tasks.count + 1, sizeof(*s->homes));
+    s->seat_count = s->home_count = 0;
+    if (s->seats == NULL || s->homes == NULL) {
         p->err = -ENOMEM;
         return;
     }
@@ -179,9 +330,12 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
             s->seats[s->seat_count++] = (struct seat){ .slot = t->slot, .candidate = c };
             c->service_tasks++;
         }
+        if (stops_in_this_turn(p, t))
+            count_stopping(c);
         c->service_failed += count_failure(p, t);
     }
     qsort(s->seats, s->seat_count, sizeof(*s->seats), compare_seats);
+    find_homes(s, p, &tasks);
 }
 
 static void set_replaced(const struct schedule *s, struct candidate *c, size_t count)
@@ -444,6 +598,7 @@ struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const stru
         return v;
     }
     prepare(s, p, t);
+    set_kept(s, home_of(s, t), /*is_kept=*/false);
     for (size_t i = 0; i < s->candidate_count; i++) {
         const struct candidate *c = &s->candidates[i];
 
@@ -464,16 +619,29 @@ static size_t service_load(const struct candidate *c)
     return c->service_tasks - c->replaced + (c->service_failed >= RECENT_FAILURES_MAX ? FULL : 0);
 }
 
+/* Negative: `a` has less to do. */
+static int compare_loads(const struct schedule *s, const struct candidate *a,
+                         const struct candidate *b)
+{
+    size_t x = service_load(a), y = service_load(b);
+
+    for (size_t d = 0; d < s->preferences; d++)
+        if (*a->spread[d] != *b->spread[d])
+            return *a->spread[d] < *b->spread[d] ? -1 : 1;
+    if (x == y) {
+        x = a->tasks - MIN(a->replaced, a->tasks);
+        y = b->tasks - MIN(b->replaced, b->tasks);
+    }
+    return (x > y) - (x < y);
+}
+
 static bool is_better(const struct schedule *s, const struct candidate *a,
                       const struct candidate *b)
 {
-    for (size_t d = 0; d < s->preferences; d++)
-        if (*a->spread[d] != *b->spread[d])
-            return *a->spread[d] < *b->spread[d];
-    if (service_load(a) != service_load(b))
-        return service_load(a) < service_load(b);
-    if (a->tasks != b->tasks)
-        return a->tasks < b->tasks;
+    int order = compare_loads(s, a, b);
+
+    if (order != 0)
+        return order < 0;
     return a->memory_left != b->memory_left ? a->memory_left > b->memory_left : a < b; /* by id */
 }
 
@@ -490,15 +658,45 @@ static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
     return b->best;
 }
 
-/* NULL: no node suits. */
-static struct candidate *choose(struct schedule *s, struct plan *p, const struct task *t)
+enum homing { MOVES, STAYS, WAITS };
+
+/* `best` is where the task would go otherwise, or NULL. */
+static enum homing homing(const struct schedule *s, struct plan *p, const struct task *t,
+                          const struct home *h, const struct candidate *best)
 {
+    struct candidate c = *h->candidate;
+    enum filter filter;
+    bool gets_room;
+
+    if (h->has_volume)
+        c.service_tasks -= c.replaced; /* with start-first, the two are one replica */
+    else if (best != NULL && compare_loads(s, best, &c) < 0)
+        return MOVES;
+    filter = refusal(p, t, &c);
+    if (filter == FILTER_COUNT)
+        return STAYS;
+    /* Another replacement may have taken the predecessor's room, and will leave its own. */
+    gets_room = h->predecessor_stops || (h->has_volume && c.stopping > 0);
+    return gets_room && c.misfit == FILTER_COUNT &&
+                   (filter == FILTER_RESOURCES || filter == FILTER_HOST_PORT)
+               ? WAITS
+               : MOVES;
+}
+
+/* NULL: no node suits. *out_waits: the task is not to go there, but to wait for its predecessor's. */
+static struct candidate *choose(struct schedule *s, struct plan *p, const struct task *t,
+                                bool *out_waits)
+{
+    struct home *home = home_of(s, t);
+    bool was_kept = home != NULL && home->is_kept;
     struct candidate *best = NULL;
+    enum homing how;
 
     if (!id_is_none(&t->node_id)) {
         best = find_candidate(s, &t->node_id);
         return best != NULL && refusal(p, t, best) == FILTER_COUNT ? best : NULL;
     }
+    set_kept(s, home, /*is_kept=*/false);
     mark_replaced(s, t, MARK);
     for (size_t i = 0; i < s->block_count; i++) {
         struct candidate *c = best_of_block(s, p, t, &s->blocks[i]);
@@ -506,8 +704,11 @@ static struct candidate *choose(struct schedule *s, struct plan *p, const struct
         if (c != NULL && (best == NULL || is_better(s, c, best)))
             best = c;
     }
+    how = home == NULL ? MOVES : homing(s, p, t, home, best);
     mark_replaced(s, t, UNMARK);
-    return best;
+    *out_waits = how == WAITS;
+    set_kept(s, home, was_kept && *out_waits);
+    return how == STAYS ? home->candidate : best;
 }
 
 /* --- Placing */
@@ -539,13 +740,15 @@ void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
     const struct task *t = plan_get_task(p, task_id);
     size_t refused[FILTER_COUNT + 1] = { 0 };
     struct candidate *best;
+    bool waits = false;
 
     if (t == NULL || t->status.state != TASK_PENDING)
         return;
     prepare(s, p, t);
-    best = choose(s, p, t);
+    best = choose(s, p, t, &waits);
     if (best != NULL) {
-        place(s, p, task_id, best);
+        if (!waits)
+            place(s, p, task_id, best);
         return;
     }
     for (size_t i = 0; i < s->candidate_count; i++)

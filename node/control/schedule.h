@@ -4,7 +4,11 @@
  * platform, host ports, replicas per node, disk space, version. Of the others the best is chosen by the
  * spread preferences, then fewest tasks of the service (a node on which it failed recently counts as full;
  * the task that this one replaces does not count), then fewest tasks, then least reserved memory,
- * then the id. */
+ * then the id. Tasks that are stopping count only for the filters.
+ *
+ * A replacement stays on its predecessor's node if that node passes the filters and either the task
+ * has a named volume, or it is part of an update and no node has fewer tasks. If it needs what a
+ * stopping task still holds there, it waits. */
 #ifndef NODE_CONTROL_SCHEDULE_H
 #define NODE_CONTROL_SCHEDULE_H
 

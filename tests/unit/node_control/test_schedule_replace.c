@@ -1,0 +1,181 @@
+/* Where the task goes that replaces another. */
+#include <stdio.h>
+
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_policy.h"
+
+#define VOLUME   "'ContainerSpec':{'Mounts':[{'Type':'volume','Source':'data','Target':'/data'}]}"
+#define PLAIN    "'ContainerSpec':{}"
+#define RESERVES ",'Resources':{'Reservations':{'MemoryBytes':6000000000}}" /* of 8 GiB */
+#define ONE_EACH ",'Placement':{'MaxReplicas':1}"
+#define HOST_PORT \
+    ",'EndpointSpec':{'Ports':[{'TargetPort':80,'PublishedPort':80,'PublishMode':'host'}]}"
+#define START_FIRST  ",'UpdateConfig':{'Parallelism':1,'Order':'start-first'}"
+#define ALL_AT_ONCE  ",'UpdateConfig':{'Parallelism':0}"
+#define REPLICAS_MAX 6
+
+static struct id create(struct world *w, unsigned replicas, const char *task, const char *rest)
+{
+    char json[768];
+    struct id id;
+
+    (void)snprintf(json, sizeof(json),
+                   "'Name':'db','Mode':{'Replicated':{'Replicas':%u}},'TaskTemplate':{%s}%s",
+                   replicas, task, rest);
+    assert_int_equal(create_from(w, json, &id), 0);
+    pass(w, 2);
+    return id;
+}
+
+static void load_node(struct world *w, const struct id *node)
+{
+    char json[256];
+    struct id id;
+
+    (void)snprintf(json, sizeof(json),
+                   "'Name':'busy','Mode':{'Replicated':{'Replicas':3}},"
+                   "'TaskTemplate':{'Placement':{'Constraints':['node.id==%s']}}",
+                   node->text);
+    assert_int_equal(create_from(w, json, &id), 0);
+    pass(w, 2);
+}
+
+static void update(struct world *w, const struct id *id, int version)
+{
+    char json[64];
+
+    (void)snprintf(json, sizeof(json), "'TaskTemplate':{'ForceUpdate':%d}", version);
+    assert_int_equal(update_from(w, id, json), 0);
+}
+
+/* The node on which the slot runs the current spec. */
+static struct id node_of(struct world *w, const struct id *id, uint64_t slot)
+{
+    const struct task *t = world_task(w, id, slot);
+
+    assert_int_equal(t->status.state, TASK_RUNNING);
+    assert_int_equal(t->spec.force_update, store_service(w->store, id)->spec.task.force_update);
+    return t->node_id;
+}
+
+TEST(test_an_update_leaves_each_slot_on_its_node)
+{
+    static const struct {
+        unsigned replicas;
+        const char *task, *rest;
+        bool is_uneven;
+    } rows[] = {
+        { 1, PLAIN, "", false },
+        { 1, PLAIN, START_FIRST, false },
+        { 1, PLAIN RESERVES, "", false },
+        { 1, PLAIN, HOST_PORT, false },
+        { 6, PLAIN, ALL_AT_ONCE, false },
+        { 1, VOLUME, "", true },
+        { 1, VOLUME, START_FIRST, true },
+        { 1, VOLUME RESERVES, "", true },
+        { 2, VOLUME RESERVES, ALL_AT_ONCE, true },
+        { 2, VOLUME, HOST_PORT START_FIRST, true },
+        { 2, VOLUME ONE_EACH, ALL_AT_ONCE, true },
+        { 2, VOLUME ONE_EACH, START_FIRST, true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct id id, nodes[REPLICAS_MAX];
+        struct world w;
+
+        print_message("  %s%s\n", rows[i].task, rows[i].rest);
+        world_init(&w, 3);
+        id = create(&w, rows[i].replicas, rows[i].task, rows[i].rest);
+        for (unsigned k = 0; k < rows[i].replicas; k++)
+            nodes[k] = node_of(&w, &id, k + 1);
+        if (rows[i].is_uneven)
+            load_node(&w, &nodes[0]);
+        for (int version = 1; version < 4; version++) {
+            update(&w, &id, version);
+            pass(&w, 15);
+            for (unsigned k = 0; k < rows[i].replicas; k++)
+                assert_string_equal(node_of(&w, &id, k + 1).text, nodes[k].text);
+        }
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_replacement_moves_if_it_has_no_volume_or_does_not_fit)
+{
+    for (int has_volume = 0; has_volume < 2; has_volume++) {
+        struct id id, node;
+        struct world w;
+
+        world_init(&w, 2);
+        id = create(&w, 1, has_volume ? VOLUME : PLAIN, "");
+        node = node_of(&w, &id, 1);
+        load_node(&w, &node);
+        if (has_volume)
+            set_node(&w, id_equal(&node, &w.nodes[0]) ? 0 : 1, AVAILABILITY_PAUSE);
+        update(&w, &id, 1);
+        pass(&w, 15);
+        assert_string_not_equal(node_of(&w, &id, 1).text, node.text);
+        world_deinit(&w);
+    }
+}
+
+/* As in a stack: the nodes are counted before the second service stops its task. */
+TEST(test_services_that_are_updated_in_one_turn_stay)
+{
+    struct id ids[2], nodes[2];
+    struct world w;
+
+    world_init(&w, 3);
+    assert_int_equal(create_from(&w, "'Name':'a','TaskTemplate':{" VOLUME RESERVES "}", &ids[0]),
+                     0);
+    ids[1] = create(&w, 1, VOLUME RESERVES, "");
+    for (size_t i = 0; i < 2; i++) {
+        const struct service *s = store_service(w.store, &ids[i]);
+        struct service_spec spec = s->spec;
+
+        nodes[i] = node_of(&w, &ids[i], 1);
+        spec.task.force_update++;
+        assert_int_equal(world_apply(&w, admit_service_update(world_admit(&w), &ids[i],
+                                                              s->version.index, &spec)),
+                         0);
+    }
+    pass(&w, 15);
+    for (size_t i = 0; i < 2; i++)
+        assert_string_equal(node_of(&w, &ids[i], 1).text, nodes[i].text);
+    world_deinit(&w);
+}
+
+/* More failures than the history keeps, and than it takes for a node to count as full. */
+TEST(test_failures_and_the_way_back_stay_with_the_volume)
+{
+    struct id id, node;
+    struct world w;
+
+    world_init(&w, 2);
+    id = create(&w, 1, VOLUME, "");
+    node = node_of(&w, &id, 1);
+    update(&w, &id, 1);
+    for (int i = 0; i < 8; i++) {
+        assert_string_equal(world_task(&w, &id, 1)->node_id.text, node.text);
+        world_report(&w, world_task(&w, &id, 1), TASK_REJECTED, 0);
+        world_agents(&w);
+        for (int s = 0; s < 600 && world_task(&w, &id, 1)->status.state == TASK_REJECTED; s++)
+            world_advance(&w, SECOND);
+    }
+    update(&w, &id, 0);
+    pass(&w, 15);
+    assert_string_equal(node_of(&w, &id, 1).text, node.text);
+    world_deinit(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_update_leaves_each_slot_on_its_node),
+        cmocka_unit_test(test_a_replacement_moves_if_it_has_no_volume_or_does_not_fit),
+        cmocka_unit_test(test_services_that_are_updated_in_one_turn_stay),
+        cmocka_unit_test(test_failures_and_the_way_back_stay_with_the_volume),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

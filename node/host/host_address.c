@@ -125,7 +125,8 @@ int host_address_resolve(const char *text, char out[HOST_ADDRESS_LEN])
 static bool leads_to_containers(const char *name)
 {
     return strcmp(name, EGRESS_BRIDGE) == 0 ||
-           strncmp(name, INGRESS_IFNAME_PREFIX, strlen(INGRESS_IFNAME_PREFIX)) == 0;
+           strncmp(name, INGRESS_IFNAME_PREFIX, strlen(INGRESS_IFNAME_PREFIX)) == 0 ||
+           strncmp(name, LOCAL_IFNAME_PREFIX, strlen(LOCAL_IFNAME_PREFIX)) == 0;
 }
 
 int host_address_only(char *out, size_t len)

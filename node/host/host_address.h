@@ -18,8 +18,8 @@ NODISCARD int host_address_resolve(const char *text, char out[HOST_ADDRESS_LEN])
 void host_address_with_port(const char *address, const char *text, unsigned port,
                             char out[HOST_ADDRESS_LEN]);
 
-/* The only address of this machine that is neither loopback nor link-local, for when none was given.
- * `out` has `len` bytes.
+/* The only address of this machine that is neither loopback, link-local nor on a network of containers,
+ * for when none was given. `out` has `len` bytes.
  *   ERR_NOT_FOUND (none), ERR_CONFLICT (several: `out` lists them) */
 NODISCARD int host_address_only(char *out, size_t len);
 

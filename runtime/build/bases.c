@@ -136,6 +136,7 @@ int bases_find(const char *text, const struct str_map *args, const char *target,
 {
     struct scan s = { .file = dockerfile_begin(text), .args = args, .out = out };
     struct slice keyword = slice_of_str(text);
+    bool is_empty = true;
     int rc = define_platform(&s);
 
     *out = (struct bases){ .use_count = 0 };
@@ -143,6 +144,7 @@ int bases_find(const char *text, const struct str_map *args, const char *target,
         bool in_target =
             target != NULL && s.stage_count > 0 && word_is(s.stages[s.stage_count - 1], target);
 
+        is_empty = false;
         if (word_is(keyword, "FROM") && in_target)
             break;
         if (word_is(keyword, "FROM"))
@@ -153,7 +155,12 @@ int bases_find(const char *text, const struct str_map *args, const char *target,
             rc = scan_flags(&s);
     }
     str_map_clear(&s.variables);
-    return rc < 0 ? explain(rc, (const char *)keyword.ptr, f) : 0;
+    if (rc < 0)
+        return explain(rc, (const char *)keyword.ptr, f);
+    if (is_empty) /* clients look for Docker's words */
+        return fault_set(f, ERR_INVALID, "%s; begin it with FROM",
+                         text[0] == '\0' ? "cannot be empty" : "file with no instructions");
+    return 0;
 }
 
 void bases_deinit(struct bases *b)

@@ -76,6 +76,23 @@ TEST(test_a_mistake_is_reported_with_its_line)
     bases_deinit(&bases);
 }
 
+TEST(test_a_file_without_instructions_is_refused)
+{
+    static const char *const cases[][2] = { { "", "cannot be empty" },
+                                            { "\n \t\r\n", "file with no instructions" },
+                                            { "# FROM a", "file with no instructions" } };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct bases bases;
+        struct fault f;
+
+        assert_int_equal(bases_find(cases[i][0], &(struct str_map){ 0 }, NULL, &bases, &f),
+                         ERR_INVALID);
+        assert_non_null(strstr(f.text, cases[i][1]));
+        bases_deinit(&bases);
+    }
+}
+
 TEST(test_changes_mean_what_they_do_in_a_dockerfile)
 {
     static const struct {
@@ -124,6 +141,7 @@ int main(void)
         cmocka_unit_test(test_lines_continue_over_comments),
         cmocka_unit_test(test_only_declared_arguments_are_replaced),
         cmocka_unit_test(test_a_mistake_is_reported_with_its_line),
+        cmocka_unit_test(test_a_file_without_instructions_is_refused),
         cmocka_unit_test(test_changes_mean_what_they_do_in_a_dockerfile),
     };
 

@@ -56,7 +56,7 @@ static bool has_variable(const json_t *env, const char *variable)
     return false;
 }
 
-/* The image's variables come first; "NAME" alone removes one of them. */
+/* The image's variables come first; "NAME" alone removes one of them, and is shown as in Docker. */
 static json_t *merge_env(const json_t *image, const json_t *own)
 {
     json_t *merged = json_array();
@@ -72,8 +72,7 @@ static json_t *merge_env(const json_t *image, const json_t *own)
     }
     json_array_foreach(own, i, item)
     {
-        if (strchr(json_string_value(item), '=') != NULL)
-            list_json_add(&merged, json_string(json_string_value(item)));
+        list_json_add(&merged, json_string(json_string_value(item)));
     }
     return merged;
 }

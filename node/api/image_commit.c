@@ -109,6 +109,14 @@ static int merge_member(json_t *config, const char *name, json_t *value)
     return json_object_set(config, name, value);
 }
 
+/* The format of images has only NAME=VALUE; "NAME" alone has already removed the image's. */
+static void drop_unset_variables(json_t *env)
+{
+    for (size_t i = json_array_size(env); i-- > 0;)
+        if (strchr(json_string_value(json_array_get(env, i)), '=') == NULL)
+            (void)json_array_remove(env, i); /* it exists */
+}
+
 static json_t *merged_config(const struct container_info *info, const struct image_info *image,
                              const json_t *body)
 {
@@ -119,6 +127,7 @@ static json_t *merged_config(const struct container_info *info, const struct ima
     json_t *container = container_config_json(info, image), *config = json_object();
     bool ok = container != NULL;
 
+    drop_unset_variables(json_object_get(container, "Env"));
     for (size_t i = 0; ok && i < ARRAY_LEN(members); i++)
         ok = merge_member(config, members[i], json_object_get(container, members[i])) == 0 &&
              merge_member(config, members[i], json_object_get(body, members[i])) == 0;

@@ -52,7 +52,7 @@ TEST(test_what_is_asked_for_comes_before_the_images)
     assert_int_equal(str_list_append(&spec.command, "sh"), 0);
     assert_int_equal(str_map_set(&spec.labels, "own", "1"), 0);
     json = config_of(&spec);
-    assert_member(json, "Env", "[\"PATH=/bin\",\"A=own\"]");
+    assert_member(json, "Env", "[\"PATH=/bin\",\"A=own\",\"GONE\"]");
     assert_member(json, "Entrypoint", "[\"sh\"]");
     assert_member(json, "Cmd", "null"); /* the image's would go to its own entrypoint */
     assert_member(json, "User", "\"me\"");

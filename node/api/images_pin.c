@@ -7,9 +7,9 @@
 
 #include "base/attr.h"
 #include "base/err.h"
-#include "base/unconst.h"
 #include "node/agent/login.h"
 #include "node/api/auth.h"
+#include "node/api/image_platforms.h"
 #include "node/control/update.h"
 #include "node/object/sidecar.h"
 
@@ -71,28 +71,6 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
     if (warning[0] == '\0' || request_warn(r, warning))
         request_ready(r);
     request_release(r);
-}
-
-/* `p` stays the owner of the texts. */
-static int write_platforms(const struct pin *p, struct task_spec *task)
-{
-    const struct placement with = { .platforms = { .items = unconst(p->platforms),
-                                                   .count = p->platform_count } };
-    struct placement copy = { 0 };
-    int rc = fields_copy(&placement_type, &with, &copy);
-
-    if (rc < 0)
-        return rc;
-    if (task->placement == NULL)
-        task->placement = calloc(1, sizeof(*task->placement));
-    if (task->placement != NULL) {
-        struct platform_list old = task->placement->platforms;
-
-        task->placement->platforms = copy.platforms;
-        copy.platforms = old;
-    }
-    fields_deinit(&placement_type, &copy);
-    return task->placement == NULL ? -ENOMEM : 0;
 }
 
 static int write_digest(const char *digest, char **image)
@@ -200,23 +178,26 @@ static int write_pin(const struct pin *p, struct sidecar_list *sidecars, struct 
         rc = write_digest(p->digests[i + 1], &sidecars->items[i].container.image);
     if (rc == 0 && sidecars->count > 0)
         rc = sidecars_write(sidecars, task);
-    if (rc == 0 && p->platform_count > 0)
-        rc = write_platforms(p, task);
     return rc;
 }
 
 /* False: answered, or the handler is called again when one more image is resolved. */
-static bool advance(struct request *r, struct pin *p, struct service_spec *spec)
+static bool advance(struct request *r, struct pin *p, const struct service *now,
+                    struct service_spec *spec)
 {
+    const struct platform_list found = { p->platforms, p->platform_count };
     struct fault why = { "" };
     struct sidecar_list sidecars;
     int rc = sidecars_read(&spec->task, &sidecars, &why);
-    const char *image = rc < 0 ? NULL : next_image(p, &spec->task, &sidecars);
+    bool keeps_tasks = now != NULL && !update_specs_differ(&now->spec.task, &spec->task);
+    const char *image = rc < 0 || keeps_tasks ? NULL : next_image(p, &spec->task, &sidecars);
 
     if (image != NULL)
         resolve(r, spec, image);
-    else if (rc == 0)
+    else if (rc == 0 && !keeps_tasks)
         rc = write_pin(p, &sidecars, &spec->task);
+    if (rc == 0 && image == NULL)
+        rc = image_platforms_write(&found, now, &spec->task);
     if (rc < 0)
         reply_error(r, rc, why.text[0] != '\0' ? why.text : NULL);
     sidecars_clear(&sidecars);
@@ -230,10 +211,8 @@ bool images_pin(struct request *r, const struct service *now, struct service_spe
 
     if (image == NULL || image[0] == '\0' || r->api->cfg.backend.resolve_image == NULL)
         return true;
-    if (now != NULL && !update_specs_differ(&now->spec.task, &spec->task))
-        return true;
     p = r->state != NULL ? r->state : request_state(r, sizeof(*p));
-    if (p != NULL && advance(r, p, spec))
+    if (p != NULL && advance(r, p, now, spec))
         return true;
     fields_deinit(&service_spec_type, spec);
     return false;

@@ -12,9 +12,9 @@
 bool images_keep_login(struct request *r, const struct service *now, struct service_spec *spec);
 
 /* Finds out which digest the image's tag means now and writes it into `spec`, together with the
- * platforms that the image is for. An image that neither a registry nor a node has keeps its tag, and
- * the answer gets a warning. An update that leaves the tasks as they are, such as another number of
- * replicas, leaves the image, too. `now` is NULL for a new service.
+ * platforms that the image is for (image_platforms.h). An image that neither a registry nor a node has
+ * keeps its tag, and the answer gets a warning. An update that leaves the tasks as they are, such as
+ * another number of replicas, leaves the image, too. `now` is NULL for a new service.
  * False: `spec` was freed, and the request's handler is called again once the digest is known, or the
  * request has been answered. Needs request_state(). */
 bool images_pin(struct request *r, const struct service *now, struct service_spec *spec);

@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "node/api/api_impl.h"
 #include "node/api/defaults.h"
+#include "node/api/image_platforms.h"
 #include "node/api/images_pin.h"
 #include "node/api/list_json.h"
 #include "node/api/placeholders.h"
@@ -24,7 +25,11 @@ static json_t *service_json(const struct service *s)
 {
     json_t *json = NULL;
 
-    return fields_to_json(&service_type, s, FIELDS_JSON_PLAIN, &json) < 0 ? NULL : json;
+    if (fields_to_json(&service_type, s, FIELDS_JSON_PLAIN, &json) < 0)
+        return NULL;
+    image_platforms_hide(json_object_get(json_object_get(json, "Spec"), "TaskTemplate"));
+    image_platforms_hide(json_object_get(json_object_get(json, "PreviousSpec"), "TaskTemplate"));
+    return json;
 }
 
 static const char *mode_text(const struct service_mode *m)

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "node/api/api_impl.h"
+#include "node/api/image_platforms.h"
 #include "node/api/list_json.h"
 #include "node/control/update.h"
 
@@ -45,6 +46,7 @@ static json_t *task_json(const struct store *store, const struct task *t)
 
     if (fields_to_json(&task_type, t, FIELDS_JSON_PLAIN, &json) < 0)
         return NULL;
+    image_platforms_hide(json_object_get(json, "Spec"));
     if (set_job_slot(json, t) < 0) {
         json_decref(json);
         return NULL;

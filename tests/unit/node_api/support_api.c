@@ -270,10 +270,19 @@ static const struct api_process_ops fake_logs_ops = { .hold = fake_logs_hold,
 static void fake_resolve_image(void *ctx, const char *reference, const struct registry_auth *auth,
                                api_image_resolved done, void *owner)
 {
+    char platform[64], digest[80];
+    const char *const platforms[] = { platform, NULL };
+
     (void)ctx;
-    (void)reference;
     (void)auth;
-    done(owner, ERR_NOT_FOUND, "no node of the cluster has it", NULL);
+    if (strncmp(reference, "for:", 4) != 0) {
+        done(owner, ERR_NOT_FOUND, "no node of the cluster has it", NULL);
+        return;
+    }
+    /* "for:arm64" is an image for that architecture. */
+    (void)snprintf(platform, sizeof(platform), "linux/%s", reference + 4);
+    (void)snprintf(digest, sizeof(digest), "sha256:%064zx", strlen(reference));
+    done(owner, 0, "", &(struct distribution_info){ .digest = digest, .platforms = platforms });
 }
 
 /* --- Opening and closing -------------------------------------------------------------------- */

@@ -1,7 +1,8 @@
-/* GET /tasks as the docker client reads it while it waits for a service. */
+/* GET /tasks as the docker client reads it while it waits for a service, and placements. */
 #include <jansson.h>
 #include <stdio.h>
 
+#include "node/control/schedule.h"
 #include "tests/unit/node_api/support_api.h"
 
 static void add_task(struct world *w, const struct service *s, uint8_t number, uint64_t slot)
@@ -95,11 +96,129 @@ TEST(test_slots_of_jobs_begin_at_0)
     world_close(&w);
 }
 
+/* --- Placements */
+
+#define PLACED(image, placement) \
+    "{\"Name\":\"web\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"" image "\"}" placement "}}"
+#define ONLY_ARM "{\"Platforms\":[{\"Architecture\":\"arm\",\"OS\":\"linux\"}]}"
+
+static void assert_placement(const json_t *task_spec, const char *expected)
+{
+    char *text = json_dumps(json_object_get(task_spec, "Placement"), JSON_COMPACT);
+
+    assert_non_null(task_spec);
+    assert_string_equal(text == NULL ? "none" : text, expected);
+    free(text);
+}
+
+static void assert_shown(struct world *w, const char *member, const char *expected)
+{
+    json_t *service = ask_json(w, "GET", "/services/web", NULL, 200);
+
+    assert_placement(json_object_get(json_object_get(service, member), "TaskTemplate"), expected);
+    json_decref(service);
+}
+
+static bool runs_on(struct world *w, const char *architecture)
+{
+    struct node n = { 0 };
+    bool is_suited;
+
+    assert_int_equal(str_set(&n.description.platform.architecture, architecture), 0);
+    is_suited = node_has_platform(&n, find(w, "web")->spec.task.placement);
+    fields_deinit(&node_type, &n);
+    return is_suited;
+}
+
+/* As clients update: they send back what they have read, with one member set. */
+static void change(struct world *w, const char *member, const char *value)
+{
+    json_t *service = ask_json(w, "GET", "/services/web", NULL, 200);
+    json_t *spec = json_object_get(service, "Spec"), *task = json_object_get(spec, "TaskTemplate");
+    char *text;
+
+    assert_int_equal(
+        json_object_set_new(json_object_get(task, "ContainerSpec"), member, json_string(value)), 0);
+    text = json_dumps(spec, 0);
+    update(w, text);
+    free(text);
+    json_decref(service);
+}
+
+TEST(test_a_placement_comes_back_as_it_was_sent)
+{
+    static const char *const cases[][2] = {
+        { PLACED("for:s390x", ""), "none" },
+        { PLACED("for:s390x", ",\"Placement\":{}"), "{}" },
+        { PLACED("for:s390x", ",\"Placement\":{\"MaxReplicas\":1}"), "{\"MaxReplicas\":1}" },
+        { PLACED("for:s390x", ",\"Placement\":" ONLY_ARM), ONLY_ARM },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct world w;
+        json_t *tasks;
+
+        world_open_member(&w);
+        json_decref(ask_json(&w, "POST", "/services/create", cases[i][0], 201));
+        add_task(&w, find(&w, "web"), 1, 1);
+        change(&w, "User", "web");
+        assert_shown(&w, "Spec", cases[i][1]);
+        assert_shown(&w, "PreviousSpec", cases[i][1]);
+        tasks = ask_json(&w, "GET", "/tasks", NULL, 200);
+        assert_placement(json_object_get(json_array_get(tasks, 0), "Spec"), cases[i][1]);
+        json_decref(tasks);
+        world_close(&w);
+    }
+}
+
+TEST(test_the_platforms_of_the_image_restrict_nodes_through_updates)
+{
+    struct world w;
+    char first[128];
+
+    world_open_member(&w);
+    json_decref(ask_json(&w, "POST", "/services/create", PLACED("for:s390x", ""), 201));
+    assert_true(runs_on(&w, "s390x") && !runs_on(&w, "riscv64"));
+    (void)snprintf(first, sizeof(first), "%s", find(&w, "web")->spec.task.container->image);
+    change(&w, "Image", first); /* no change */
+    assert_true(runs_on(&w, "s390x") && !runs_on(&w, "riscv64"));
+    change(&w, "User", "web");
+    assert_true(runs_on(&w, "s390x") && !runs_on(&w, "riscv64"));
+    change(&w, "Image", "for:riscv64");
+    assert_true(!runs_on(&w, "s390x") && runs_on(&w, "riscv64"));
+    change(&w, "Image", first); /* a rollback by the client */
+    assert_true(runs_on(&w, "s390x") && !runs_on(&w, "riscv64"));
+    change(&w, "Image", "unknown");
+    assert_true(runs_on(&w, "s390x") && runs_on(&w, "riscv64"));
+    world_close(&w);
+}
+
+/* Shoal 0.1 stored the image's platforms as if the client had sent them. */
+TEST(test_stored_platforms_replace_no_task_and_follow_the_image)
+{
+    struct world w;
+    char image[128];
+
+    world_open_member(&w);
+    json_decref(ask_json(&w, "POST", "/services/create",
+                         PLACED("for:arm", ",\"Placement\":" ONLY_ARM), 201));
+    add_task(&w, find(&w, "web"), 1, 1);
+    (void)snprintf(image, sizeof(image), "%s", find(&w, "web")->spec.task.container->image);
+    change(&w, "Image", image);
+    assert_int_equal(count(&w, "{\"_up-to-date\":{\"true\":true}}"), 1);
+    change(&w, "Image", "for:s390x");
+    assert_true(runs_on(&w, "s390x") && !runs_on(&w, "arm"));
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_task_is_up_to_date_until_a_change_concerns_it),
         cmocka_unit_test(test_slots_of_jobs_begin_at_0),
+        cmocka_unit_test(test_a_placement_comes_back_as_it_was_sent),
+        cmocka_unit_test(test_the_platforms_of_the_image_restrict_nodes_through_updates),
+        cmocka_unit_test(test_stored_platforms_replace_no_task_and_follow_the_image),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

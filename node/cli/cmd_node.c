@@ -48,12 +48,37 @@ static void add_problems(struct listing *t, const json_t *node)
     listing_add(t, text);
 }
 
+/* "" until the node has described itself. */
+static const char *version_of(const json_t *node)
+{
+    return text_at(node, "Description.Engine.EngineVersion");
+}
+
+static bool versions_differ(const json_t *nodes)
+{
+    const char *first = "";
+
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const char *version = version_of(json_array_get(nodes, i));
+
+        if (first[0] == '\0')
+            first = version;
+        else if (version[0] != '\0' && strcmp(version, first) != 0)
+            return true;
+    }
+    return false;
+}
+
 static int run_list(struct invocation *in)
 {
-    static const char *const titles[] = {
-        "ID", "HOSTNAME", "STATUS", "AVAILABILITY", "MANAGER STATUS", "ADDRESS", "PROBLEMS", NULL
-    };
     json_t *nodes = get_json(in, "/nodes"), *info;
+    /* Scripts count the table's columns, so it has this one last, and only when it tells something. */
+    bool has_version = format_of(in) == LISTING_JSON || versions_differ(nodes);
+    const char *last = has_version ? "VERSION" : NULL;
+    const char *const titles[] = {
+        "ID",       "HOSTNAME", "STATUS", "AVAILABILITY", "MANAGER STATUS", "ADDRESS",
+        "PROBLEMS", last,       NULL
+    };
     struct listing t;
 
     if (nodes == NULL)
@@ -73,6 +98,8 @@ static int run_list(struct invocation *in)
         listing_add(&t, json_is_true(at(n, "ManagerStatus.Leader")) ? "leader" : reach);
         listing_add(&t, text_at(n, "Status.Addr"));
         add_problems(&t, n);
+        if (has_version)
+            listing_add(&t, version_of(n));
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
@@ -173,7 +200,10 @@ static int run_demote(struct invocation *in)
 }
 
 const struct command node_commands[] = {
-    { .name = "node ls", .help = "list the nodes", .options = list_options, .run = run_list },
+    { .name = "node ls",
+      .help = "list the nodes, with their versions if these differ",
+      .options = list_options,
+      .run = run_list },
     { .name = "node inspect",
       .usage = "NODE..",
       .help = "show details of one or more nodes",

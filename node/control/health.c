@@ -216,7 +216,8 @@ static void check_versions(struct checkup *c)
             first = n;
         if (strcmp(version, first->description.engine.version) == 0)
             continue;
-        report(c, FINDING_VERSIONS_DIFFER, SEVERITY_NOTE, &n->id, "finish the upgrade",
+        report(c, FINDING_VERSIONS_DIFFER, SEVERITY_NOTE, &n->id,
+               "finish the upgrade; `shoal node ls` shows the version of each node",
                "%s runs version %s, %s runs version %s", node_name(first),
                first->description.engine.version, node_name(n), version);
         return;

@@ -17,10 +17,11 @@ int check_managers_support(struct admit *a, const char *feature)
 
     STORE_EACH(&it, a->store, OBJECT_NODE, struct node, n)
     if (n->spec.role == ROLE_MANAGER && node_lacks_policies(n))
-        return refuse(a, ERR_CONFLICT,
-                      "%s needs a newer version of Shoal on manager %s or on the leader; "
-                      "upgrade all managers first",
-                      feature, node_name(n));
+        return refuse(
+            a, ERR_CONFLICT,
+            "%s is not supported by the early build of 0.1.0 that manager %s or the leader "
+            "runs; upgrade all managers first",
+            feature, node_name(n));
     return 0;
 }
 

@@ -209,7 +209,7 @@ int survey_check(const struct survey *survey, struct cluster_health *out)
             break;
         case PROBE_UNSUPPORTED:
             report(&c, FINDING_VERSIONS_DIFFER, SEVERITY_NOTE, "finish the upgrade",
-                   "it runs an older version, which does not report its health");
+                   "it runs an early build of 0.1.0, which does not report its health");
             break;
         case PROBE_ANSWERED:
             check_answer(&c, c.probe);

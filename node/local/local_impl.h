@@ -8,9 +8,9 @@
 #include "node/local/ports.h"
 #include "node/local/subnets.h"
 
-#define LOCAL_NO_RECORD                                                                       \
-    "this container is a task, or was created by an earlier version; update its service, or " \
-    "create it again"
+#define LOCAL_NO_RECORD                                                                \
+    "this container is a task, or was created by an early build of 0.1.0; update its " \
+    "service, or create it again"
 
 /* Only ever forward. */
 enum local_phase { LOCAL_OPEN, LOCAL_RUNNING, LOCAL_SHUTTING_DOWN, LOCAL_CLOSING };

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/backend.h"
+#include "node/cli/cli.h"
 #include "node/daemon_options.h"
 #include "node/disk/state_file.h"
 #include "node/host/api_socket.h"
@@ -29,13 +30,13 @@
 #include "node/upkeep.h"
 #include "runtime/serve.h"
 
-#define VERSION     "0.1.0"
 #define ANNOUNCE_MS 500
 #define STOP_MS     7500
 
 struct daemon {
     uv_loop_t loop;
     struct daemon_options options;
+    const char *commit;
     struct runtime *runtime;
     struct member *member;
     struct upkeep *upkeep; /* NULL until the runtime is ready */
@@ -410,7 +411,7 @@ static int open_api(struct daemon *d)
                               .tls_dir = d->options.tls_dir,
                               .metrics_listen = d->options.metrics_listen,
                               .state_dir = d->options.state_dir,
-                              .version = VERSION,
+                              .commit = d->commit,
                               .local = d->local,
                               .runtime = d->runtime };
     struct fault why = { "" };
@@ -453,7 +454,7 @@ static int start(struct daemon *d)
     return rc < 0 ? rc : uv_signal_start(&d->power, on_power, SIGPWR);
 }
 
-int daemon_main(int argc, char **argv)
+int daemon_main(int argc, char **argv, const char *commit)
 {
     static struct daemon daemon;
     struct daemon *d = &daemon;
@@ -461,8 +462,11 @@ int daemon_main(int argc, char **argv)
 
     argv = uv_setup_args(argc, argv); /* for the title of the process that it leaves behind */
     rc = daemon_options_parse(argc, argv, &d->options);
+    if (rc == DAEMON_OPTIONS_VERSION)
+        cli_print_version(commit);
     if (rc != 0)
         return rc > 0 ? 0 : 2;
+    d->commit = commit;
     if (sodium_init() < 0 || uv_loop_init(&d->loop) < 0) {
         (void)fputs("shoal: no source of randomness, or out of memory\n", stderr);
         return 1;

@@ -5,7 +5,8 @@
 #include "node/host/daemon_options.h"
 #include "runtime/runtime.h"
 
-int daemon_main(int argc, char **argv);
+/* `commit`: that the program was built from; "" if unknown. Borrowed. */
+int daemon_main(int argc, char **argv, const char *commit);
 
 /* Opens the runtime with the directories of the options; `cfg` has the loop and the callbacks. */
 NODISCARD int daemon_open_runtime(const struct daemon_options *options, struct runtime_config *cfg,

@@ -109,6 +109,9 @@ static const struct option_def options[] = {
       .kind = OPTION_TEXT,
       .placeholder = "FORMAT",
       .help = "format of log lines: text or json (default text)" },
+    { .name = "version",
+      .kind = OPTION_FLAG,
+      .help = "print the version and the commit, then exit" },
     { .name = NULL },
 };
 
@@ -274,6 +277,8 @@ int daemon_options_parse(int argc, char **argv, struct daemon_options *out)
         help_command(&daemon_command, stdout);
         return 1;
     }
+    if (rc == 0 && args_flag(&a, "version"))
+        return DAEMON_OPTIONS_VERSION;
     if (rc == 0 && a.count > 0) {
         (void)snprintf(err.text, sizeof(err.text), "unexpected argument %.200s", a.positional[0]);
         rc = ERR_INVALID;

@@ -10,8 +10,11 @@ struct command;
 /* Its options are what --help, shoal-daemon(8) and the parser know. */
 extern const struct command daemon_command;
 
+#define DAEMON_OPTIONS_VERSION 2
+
 /* argv[0] is "daemon". Texts in *out are valid until the next call. Prints help and errors itself.
- *   returns 0: run; 1: help was printed, exit 0; ERR_INVALID: exit 2; -ENOMEM */
+ *   returns 0: run; 1: help was printed, exit 0; DAEMON_OPTIONS_VERSION: print the version, exit 0;
+ *   ERR_INVALID: exit 2; -ENOMEM */
 NODISCARD int daemon_options_parse(int argc, char **argv, struct daemon_options *out);
 
 #endif /* NODE_DAEMON_OPTIONS_H */

@@ -193,7 +193,7 @@ struct api_config {
     const char *tls_dir;        /* its certificates: node/remote/tls.h */
     const char *metrics_listen; /* /metrics and /health without authentication. NULL: none */
     const char *state_dir;      /* shown as DockerRootDir */
-    const char *version;        /* of the program */
+    const char *commit;         /* that the program was built from; "" if unknown */
     struct runtime *runtime;    /* borrowed until api_close's on_closed; ready. NULL: none */
     struct local *local;        /* the same. NULL, for tests: the host's network stays untouched */
     struct api_backend backend; /* copied */

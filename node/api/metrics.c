@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/version.h"
 #include "node/api/api_impl.h"
 #include "node/api/health.h"
 
@@ -116,7 +117,7 @@ static void print_node(struct metrics *m, const struct request *r)
         runtime_container_list(r->api->cfg.runtime, count_container, &containers);
     describe(m, "shoal_info", "gauge", "The version of the node.");
     PRINT(m, "shoal_info{version=");
-    quote(m, r->api->cfg.version);
+    quote(m, shoal_version);
     PRINT(m, ",node_id=\"%s\"} 1\n", status.node_id.text);
     gauge(m, "shoal_member", "1 if the node is an active member of a cluster.",
           status.membership == API_ACTIVE);

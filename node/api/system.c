@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/time_text.h"
 #include "base/utf8.h"
+#include "base/version.h"
 #include "node/api/api_impl.h"
 #include "node/api/list_json.h"
 #include "node/api/platform.h"
@@ -37,7 +38,7 @@ void handle_ping(struct request *r)
 
 void handle_version(struct request *r)
 {
-    const char *version = r->api->cfg.version;
+    const char *version = shoal_version, *commit = r->api->cfg.commit;
     struct utsname u;
     const char *arch;
 
@@ -48,13 +49,14 @@ void handle_version(struct request *r)
     arch = platform_architecture(u.machine);
     reply_json(
         r, MHD_HTTP_OK,
-        json_pack("{s:{s:s},s:[{s:s,s:s,s:{s:s,s:s,s:s,s:s,s:s}}],s:s,s:s,s:s,s:s,s:s,s:s,s:s,"
+        json_pack("{s:{s:s},s:[{s:s,s:s,s:{s:s,s:s,s:s,s:s,s:s,s:s}}],s:s,s:s,s:s,s:s,s:s,s:s,s:s,"
                   "s:s}",
                   "Platform", "Name", "Shoal", "Components", "Name", "Engine", "Version", version,
-                  "Details", "ApiVersion", API_VERSION, "MinAPIVersion", API_VERSION_MIN, "Arch",
-                  arch, "Os", "linux", "KernelVersion", u.release, "Version", version, "ApiVersion",
-                  API_VERSION, "MinAPIVersion", API_VERSION_MIN, "GitCommit", "", "GoVersion", "",
-                  "Os", "linux", "Arch", arch, "KernelVersion", u.release));
+                  "Details", "GitCommit", commit, "ApiVersion", API_VERSION, "MinAPIVersion",
+                  API_VERSION_MIN, "Arch", arch, "Os", "linux", "KernelVersion", u.release,
+                  "Version", version, "ApiVersion", API_VERSION, "MinAPIVersion", API_VERSION_MIN,
+                  "GitCommit", commit, "GoVersion", "", "Os", "linux", "Arch", arch,
+                  "KernelVersion", u.release));
 }
 
 /* Plugins are not supported, but clients list them. */
@@ -192,7 +194,7 @@ static json_t *info_json(struct request *r, json_int_t images)
         u.machine, "NCPU", (json_int_t)sysconf(_SC_NPROCESSORS_ONLN), "MemTotal",
         (json_int_t)sysconf(_SC_PHYS_PAGES) * (json_int_t)sysconf(_SC_PAGESIZE), "DockerRootDir",
         cfg->state_dir, "Name", d != NULL && d->hostname != NULL ? d->hostname : u.nodename,
-        "Labels", "ServerVersion", cfg->version, "Runtimes", oci_name, "path", oci_name,
+        "Labels", "ServerVersion", shoal_version, "Runtimes", oci_name, "path", oci_name,
         "DefaultRuntime", oci_name, "Swarm", swarm_info_json(r, &st), "LiveRestoreEnabled", 1,
         "Isolation", "", "SecurityOptions",
         host != NULL && host->has_apparmor ? "name=apparmor" : NULL, "name=seccomp,profile=builtin",

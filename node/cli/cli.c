@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/version.h"
 #include "node/cli/complete.h"
 #include "node/cli/help.h"
 
@@ -61,9 +62,10 @@ static int check_count(const struct invocation *in)
     return ERR_INVALID;
 }
 
-static int run(const struct command *c, int argc, char **argv, const char *socket)
+static int run(const struct command *c, int argc, char **argv, const char *socket,
+               const char *commit)
 {
-    struct invocation in = { .command = c };
+    struct invocation in = { .command = c, .commit = commit };
     struct fault err = { "out of memory" };
     int result = EXIT_USAGE;
 
@@ -125,7 +127,15 @@ static int without_command(int argc, char **argv)
     return unknown(argc, argv);
 }
 
-int cli_main(int argc, char **argv)
+void cli_print_version(const char *commit)
+{
+    if (commit[0] == '\0')
+        (void)printf("shoal %s\n", shoal_version);
+    else
+        (void)printf("shoal %s (commit %s)\n", shoal_version, commit);
+}
+
+int cli_main(int argc, char **argv, const char *commit)
 {
     const char *socket = socket_of_environment();
     const struct command *c;
@@ -147,11 +157,15 @@ int cli_main(int argc, char **argv)
         help_overview(&groups, stderr);
         return EXIT_USAGE;
     }
+    if (strcmp(argv[0], "--version") == 0) {
+        cli_print_version(commit);
+        return EXIT_OK;
+    }
     if (strcmp(argv[0], "help") == 0 || strcmp(argv[0], "--help") == 0 ||
         strcmp(argv[0], "-h") == 0)
         return help(argc - 1, argv + 1);
     c = find(argc, argv, &words);
     if (c == NULL)
         return without_command(argc, argv);
-    return run(c, argc - (int)words, argv + words, socket);
+    return run(c, argc - (int)words, argv + words, socket, commit);
 }

@@ -2,7 +2,11 @@
 #ifndef NODE_CLI_CLI_H
 #define NODE_CLI_CLI_H
 
-/* argv[1] is the command. Returns the exit status: 0, 1 (error), 2 (usage). */
-int cli_main(int argc, char **argv);
+/* argv[1] is the command. Returns the exit status: 0, 1 (error), 2 (usage).
+ * `commit`: that the program was built from; "" if unknown. */
+int cli_main(int argc, char **argv, const char *commit);
+
+/* Prints the line of --version. */
+void cli_print_version(const char *commit);
 
 #endif /* NODE_CLI_CLI_H */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cli/cli.h"
 #include "node/cli/command.h"
 #include "node/cli/dial_stdio.h"
 #include "node/cli/doctor.h"
@@ -75,16 +76,22 @@ static int run_info(struct invocation *in)
     return result;
 }
 
+/* Scripts read the daemon's version in the first line, and wait for a daemon by the exit status. */
 static int run_version(struct invocation *in)
 {
-    json_t *version = get_json(in, "/version");
+    json_t *daemon = get_json(in, "/version");
+    const char *commit = text_at(daemon, "GitCommit");
+    int result = daemon == NULL ? EXIT_ERROR : EXIT_OK;
 
-    if (version == NULL)
-        return EXIT_ERROR;
-    (void)printf("shoal %s (API %s)\n", text_at(version, "Version"),
-                 text_at(version, "ApiVersion"));
-    json_decref(version);
-    return EXIT_OK;
+    if (daemon != NULL)
+        (void)printf("shoal %s (API %s)\n", text_at(daemon, "Version"),
+                     text_at(daemon, "ApiVersion"));
+    if (commit[0] != '\0')
+        (void)printf("daemon: commit %s\n", commit);
+    (void)fputs("client: ", stdout);
+    cli_print_version(in->commit);
+    json_decref(daemon);
+    return result;
 }
 
 static int run_logs(struct invocation *in)
@@ -187,6 +194,8 @@ const struct command system_commands[] = {
       .options = ui_options,
       .run = ui_run },
     { .name = "info", .help = "show details of this node", .run = run_info },
-    { .name = "version", .help = "show the versions of the node and its API", .run = run_version },
+    { .name = "version",
+      .help = "show the versions of the node, its API and this client",
+      .run = run_version },
     COMMANDS_END,
 };

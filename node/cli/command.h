@@ -17,6 +17,7 @@ struct invocation {
     const struct command *command;
     struct client *client;
     struct args args;
+    const char *commit; /* of this program; "" if unknown */
 };
 
 /* Rows of the tables below are written with the names of these members. */

@@ -46,7 +46,8 @@ static void put_first_words(const struct command_groups *groups, const char *sta
     static const char *const others[][2] = { { "daemon", "run a node" },
                                              { "help", "show the commands" },
                                              { "--host", "a node on another machine" },
-                                             { "--socket", "the daemon's socket" } };
+                                             { "--socket", "the daemon's socket" },
+                                             { "--version", "show the version" } };
 
     for (size_t i = 0; i < ARRAY_LEN(others); i++)
         if (begins_with(others[i][0], start))

@@ -9,9 +9,9 @@ static void print_line(const struct command *c, FILE *out)
 
 void help_overview(const struct command_groups *groups, FILE *out)
 {
-    (void)fputs(
-        "usage: shoal [--socket PATH | --host URL] COMMAND\n\n  daemon                run a node\n",
-        out);
+    (void)fputs("usage: shoal [--socket PATH | --host URL] COMMAND\n       shoal --version\n\n"
+                "  daemon                run a node\n",
+                out);
     for (size_t g = 0; g < groups->count; g++) {
         (void)fputc('\n', out);
         for (const struct command *c = groups->items[g]; c->name != NULL; c++)
@@ -141,6 +141,7 @@ void help_manual(const struct command_groups *groups, FILE *out)
         "Commands about services, networks,\nsecrets and configs need a manager; containers and "
         "images are those of this machine.\n"
         ".TP\n\\fB\\-\\-socket\\fR \\fIPATH\\fR\nthe daemon's socket\n"
+        ".TP\n\\fB\\-\\-version\\fR\nprint the version and the commit of this program\n"
         ".TP\n\\fB\\-H\\fR, \\fB\\-\\-host\\fR \\fIURL\\fR\na node on another machine: "
         "ssh://[USER@]HOST[:PORT], or tcp://HOST[:PORT] for TLS\n.SH COMMANDS\n",
         out);

@@ -10,12 +10,11 @@
 #include <uv.h>
 
 #include "base/err.h"
+#include "base/version.h"
 #include "node/host/daemon_options.h"
 #include "node/host/host_address.h"
 #include "node/object/generic.h"
 #include "node/object/task_feature.h"
-
-#define ENGINE_VERSION "0.1.0"
 
 static int64_t cpu_count(void)
 {
@@ -49,7 +48,7 @@ static int describe_engine(struct node_description *out)
     } plugins[] = {
         { "Log", "json-file" }, { "Log", "none" }, { "Network", "overlay" }, { "Volume", "local" }
     };
-    int rc = str_set(&out->engine.version, ENGINE_VERSION);
+    int rc = str_set(&out->engine.version, shoal_version);
 
     for (size_t i = 0; i < ARRAY_LEN(plugins) && rc == 0; i++) {
         struct engine_plugin *p = LIST_ADD(&out->engine.plugins);

@@ -293,7 +293,7 @@ void world_open_api(struct world *w)
         .loop = &w->loop,
         .socket = w->socket,
         .state_dir = "/var/lib/shoal",
-        .version = "0.1.0",
+        .commit = "0123abc",
         .runtime = w->rt,
         .backend = { .ctx = w,
                      .status = fake_status,

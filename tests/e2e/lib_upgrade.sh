@@ -1,0 +1,237 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2016 # the shells inside expand
+# Upgrades from a released program: upgrade_cluster COMMIT, upgrade_state COMMIT. Source it after
+# lib_cluster.sh.
+
+CURRENT=$SHOAL
+
+need_released() { # COMMIT: its program is $RELEASED
+    need jq git cmake ninja
+    RELEASE=$1
+    run_command bash lib_build_released.sh "$RELEASE"
+    [ "$CODE" != 77 ] || skip "$ERR"
+    [ "$CODE" = 0 ] || fail "$ERR"
+    RELEASED=$OUT
+    VERSION=$("$CURRENT" --version | cut -d ' ' -f 2)
+}
+
+is_early() { [ "$RELEASE" = 4af5701 ]; } # the early build of 0.1.0
+
+daemon_stop() { # HOST: as an administrator does before an upgrade
+    kill -TERM "$(cat "$WORK/$1/pid")"
+    within 20 ended "$(cat "$WORK/$1/pid")" || fail "the daemon of host $1 does not stop"
+}
+
+# --- A cluster
+
+# Each manager, of whichever version, takes a change that all nodes carry out, and reaches tasks of all.
+works_together() { # STEP
+    local i id
+    for i in 1 2 3; do
+        shoal "$i" service create -d --name "step$1-$i" --mode global --network back --secret word \
+            --stop-grace-period 0s web:1 sh -c 'cat /run/secrets/word; exec sleep 1d' >/dev/null ||
+            fail "step $1: host $i takes no service"
+        expect_running "$i" "step$1-$i" 4
+        for id in $(rows "$i" "step$1-$i" | cut -d ' ' -f 1); do
+            expect_exit 0 shoal "$i" exec "$id" sh -c 'wget -q -O - http://web/'
+            expect_match '^web '
+        done
+        has_logs() { [ "$(shoal "$i" service logs "step$1-$i" 2>/dev/null | grep -c 'kept')" = 4 ]; }
+        within 20 has_logs "$1" || fail "step $1: host $i does not have the logs of all tasks"
+        shoal "$i" service rm "step$1-$i" >/dev/null
+    done
+}
+
+versions_are() { # MANAGER TEXT: the versions of hosts 1 to 4
+    [ "$(shoal "$1" node ls --format json | jq -rs 'sort_by(.HOSTNAME) | map(.VERSION) | join(" ")')" = "$2" ]
+}
+doctor_says() { [ "$(shoal "$1" doctor | grep -cE "$3")" = "$2" ]; } # MANAGER COUNT PATTERN
+
+# Managers of both versions show that the worker and one manager are upgraded.
+expect_mixed() { # UPGRADED_MANAGER RELEASED_MANAGER
+    local i versions=(0.1.0 0.1.0 0.1.0 "$VERSION") early=0
+    versions[$1 - 1]=$VERSION
+    for i in "$@"; do
+        within 30 versions_are "$i" "${versions[*]}" || fail "node ls on host $i: $(shoal "$i" node ls)"
+        expect_exit 0 shoal "$i" node ls
+        expect_match ' ADDRESS +PROBLEMS +VERSION$'
+        expect_match " h$1 .* $VERSION\$"
+        expect_match " h$2 .* 0.1.0\$"
+    done
+    within 30 doctor_says "$1" 1 "runs version (0.1.0, .* $VERSION|$VERSION, .* 0.1.0)" ||
+        fail "doctor does not name both versions: $(shoal "$1" doctor)"
+    ! is_early || early=2
+    within 30 doctor_says "$1" $early 'runs an early build of 0.1.0' ||
+        fail "doctor does not name $early early builds: $(shoal "$1" doctor)"
+    expect_exit 0 "$RELEASED" --socket "$WORK/$1/run/shoal.sock" version
+    expect_match "^shoal $VERSION "
+    expect_exit 0 shoal "$2" version
+    expect_match '^shoal 0.1.0 '
+}
+
+expect_upgraded() {
+    within 30 versions_are 1 "$VERSION $VERSION $VERSION $VERSION" || fail "node ls: $(shoal 1 node ls)"
+    expect_exit 0 shoal 1 node ls
+    expect_match ' ADDRESS +PROBLEMS$'
+    run_command shoal 1 doctor --format json
+    expect_json '.Nodes == 4 and all(.Findings[]; .Code != "versions_differ")'
+}
+
+# A cluster of released nodes is upgraded host by host, the leader last, while its services run: no request
+# fails and no container is touched, and between the steps nodes of both versions do all kinds of work for
+# each other.
+upgrade_cluster() { # COMMIT
+    local i lead order before step other lost good bad
+    need_released "$1"
+    export SHOAL=$RELEASED
+    cluster_up 4
+    cluster_join 3
+    make_image
+    shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
+    shoal 1 network create back >/dev/null
+    echo kept | shoal 1 secret create word - >/dev/null
+    shoal 1 service create -d --name web --mode global --network back --secret word -p 8080:80 \
+        --stop-grace-period 1s web:1 sh -c "$(web_server web)" >/dev/null
+    expect_running 1 web 4
+    for i in 1 2 3 4; do within 20 ask "$i" || fail "host $i does not answer"; done
+    for i in 1 2 3 4; do LOAD_PAUSE=0.1 load_start "host$i" ask "$i"; done
+
+    lead=$(leader 1)
+    order="4 $(for i in 1 2 3; do [ "$i" = "$lead" ] || printf '%s ' "$i"; done)$lead"
+    before=$(for i in 1 2 3 4; do containers "$i"; done)
+
+    step=0
+    for i in $order; do
+        step=$((step + 1))
+        export SHOAL=$RELEASED
+        daemon_stop "$i"
+        export SHOAL=$CURRENT
+        daemon_start "$i"
+        for other in 1 2 3; do expect_ready "$other" "$i"; done
+        say "-- host $i is upgraded"
+        [ $step != 2 ] || expect_mixed "$i" "$lead"
+        works_together $step
+    done
+
+    expect_upgraded
+    lost=$(comm -23 <(sort <<<"$before") <(for i in 1 2 3 4; do containers "$i"; done | sort))
+    [ -z "$lost" ] || fail "containers were replaced: $lost"
+    for i in 1 2 3 4; do
+        read -r good bad <<<"$(load_stop "host$i")"
+        say "host $i: $good requests answered, $bad failed"
+        [ "$good" -gt 20 ] || fail "too few requests to host $i to judge by"
+        [ "$bad" = 0 ] || fail "requests to host $i failed"
+    done
+    say "upgraded host by host"
+}
+
+# --- Stored state
+
+expect_kept() { # WHAT CONDITION COMMAND..: of the object that it prints, alone or in a list
+    expect_exit 0 "${@:3}"
+    expect_json "(if type == \"array\" then .[0] else . end) | $2"
+    say "kept: $1"
+}
+
+deploy_shop() { # VALUE
+    shoal 1 stack deploy -c - shop >/dev/null <<EOF
+services:
+  app:
+    image: web:1
+    command: [sleep, 1d]
+    stop_grace_period: 0s
+    environment: { V: "$1" }
+EOF
+}
+
+# What the early build could not store.
+store_later_formats() {
+    deploy_shop 1
+    deploy_shop 2
+    shoal 1 service create -d --name nightly --schedule '0 3 1 1 *' web:1 echo >/dev/null
+    shoal 1 service create -d --name paired --stop-grace-period 0s \
+        --autoscale-min 1 --autoscale-max 2 --autoscale-cpu 0.9 \
+        --sidecar 'name=side,image=web:1,args=sleep 1d,stop-grace-period=0s' web:1 sleep 1d >/dev/null
+    echo first | shoal 1 secret create rotated - >/dev/null
+    echo second | shoal 1 secret update rotated - >/dev/null
+    shoal 1 container run -d --name always --restart always -p 9090:80 web:1 \
+        sh -c 'mkdir -p /www; echo start >>/www/index.html; exec httpd -f -p 80 -h /www' >/dev/null
+    within 20 ask 1 9090 || fail "the standalone container does not answer"
+    expect_running 1 paired 1
+    shoal 1 backup-key >"$WORK/backup.key"
+    shoal 1 backup "$WORK/cluster.backup" >/dev/null
+    shoal 1 service inspect shop_app nightly paired | jq 'map(.Spec)' >"$WORK/specs.json"
+}
+
+expect_later_formats() {
+    expect_exit 0 shoal 1 service inspect shop_app nightly paired
+    expect_json "length == 3 and (map(.Spec) | contains($(cat "$WORK/specs.json")))"
+    expect_exit 0 shoal 1 stack rollback --dry-run shop
+    expect_match '\+ Env: "V=1"'
+    expect_exit 0 shoal 1 service why nightly
+    expect_match 'next'
+    expect_running 1 paired 1
+    within 30 shoal 1 exec paired.1.side echo || fail "the sidecar does not run again"
+    expect_kept "the rotated secret" '.Spec.Name == "rotated"' shoal 1 secret inspect rotated
+    within 20 ask 1 9090 || fail "the standalone container is not restarted with its port"
+    expect_exit 0 ask 1 9090
+    expect_output $'start\nstart'
+    expect_exit 0 shoal 1 restore --check "$WORK/cluster.backup" <"$WORK/backup.key"
+}
+
+# What a released node stored opens whole. The node loses its power in the middle of an update of a
+# service; the current program then finds every object, finishes the update and takes new work.
+upgrade_state() { # COMMIT
+    need_released "$1"
+    export SHOAL=$RELEASED
+    cluster_up 1
+    cluster_join 1
+    make_image
+    shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
+    shoal 1 node update --label-add zone=a h1 >/dev/null
+    shoal 1 network create --subnet 10.77.0.0/24 back >/dev/null
+    echo secret | shoal 1 secret create word - >/dev/null
+    echo config | shoal 1 config create settings - >/dev/null
+    shoal 1 volume create keep >/dev/null
+    # The new task that is lost with the power counts as a failed one, which pauses an update by default.
+    shoal 1 service create -d --name web --replicas 2 --network back -p 8080:80 --secret word --config settings \
+        --mount type=volume,source=keep,target=/keep --stop-grace-period 0s --env VERSION=1 \
+        --update-delay 5s --update-failure-action continue web:1 \
+        sh -c 'echo "$VERSION" >>/keep/versions; mkdir -p /www; cat /run/secrets/word /settings >/www/index.html
+            exec httpd -f -p 80 -h /www' >/dev/null
+    expect_running 1 web 2
+    shoal 1 container run -d --name alone web:1 sleep 1d >/dev/null
+    is_early || store_later_formats
+    shoal 1 service update -d --env-add VERSION=2 web >/dev/null
+    has_version_2() { grep -qx 2 "$WORK/1/state/runtime/volumes/keep/_data/versions"; }
+    within 20 has_version_2 || fail "the update does not begin"
+    host_kill 1
+    within 10 group_gone "/$GROUP/h1" || fail "containers survive the loss of power"
+    kill -9 "$(cat "$WORK/1/mounts.pid")"
+    rm -rf "$WORK/1/mounts.pid" "$WORK/1/run"
+
+    say "-- the current program on that state"
+    ip -n "$CLUSTER-1" link set eth0 up
+    ip -n "$CLUSTER-1" route replace default via 10.99.0.254
+    export SHOAL=$CURRENT
+    daemon_start 1
+    expect_ready 1 1
+    expect_kept "the node's label" '.Spec.Labels.zone == "a"' shoal 1 node inspect h1
+    expect_kept "the network" '.IPAM.Config[0].Subnet == "10.77.0.0/24"' shoal 1 network inspect back
+    expect_kept "the secret" '.Spec.Name == "word"' shoal 1 secret inspect word
+    expect_kept "the config" '.Spec.Data | @base64d == "config\n"' shoal 1 config inspect settings
+    expect_kept "the image" '.RepoTags | index("web:1") != null' shoal 1 image inspect web:1
+    expect_kept "the volume" '.Name == "keep"' shoal 1 volume inspect keep
+    expect_kept "the standalone container" '.Name == "/alone"' shoal 1 container inspect alone
+    expect_kept "the service and its update" \
+        '.Spec.TaskTemplate.ContainerSpec.Env | index("VERSION=2") != null' shoal 1 service inspect web
+    updated() { running 1 web 2 && [ "$(shoal 1 service inspect web | jq -r '.[0].UpdateStatus.State')" = completed ]; }
+    within 60 updated || { shoal 1 service ps web; fail "the update is not finished"; }
+    [ "$(head -n 1 "$WORK/1/state/runtime/volumes/keep/_data/versions")" = 1 ] || fail "the volume's content is lost"
+    within 20 ask 1 || fail "the service does not answer"
+    [ "$(ask 1)" = $'secret\nconfig' ] || fail "the service answers: $(ask 1)"
+    is_early || expect_later_formats
+    shoal 1 service create -d --name more --network back web:1 sleep 1d >/dev/null
+    expect_running 1 more 1
+    say "the state opens whole"
+}

@@ -70,7 +70,7 @@ endif()
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_C_COMPILER_LAUNCHER "${CCACHE}")
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1 "${CCACHE}") # no second run of the preprocessor
 endif()
 
 # Each test is a program of its own: mold links them several times as fast. Releases use the system's linker.

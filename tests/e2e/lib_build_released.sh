@@ -10,13 +10,13 @@ RELEASES="4af57013a51864d6f37c9a88b28bb1728a0a4a51 4490a00e0274e6c726b9b037a1894
 SOURCE=${SHOAL_SOURCE:-$(dirname "$0")/../..}
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/shoal-released
 
-# The build type None adds no flags, so there is no optimisation and no debug information. The paths are the
-# same each time, so ccache completes an interrupted build quickly.
+# The build type None adds no flags, so there is no optimisation and no debug information. Each is built
+# once, so ccache would only add its own cost.
 build() { # COMMIT DIRECTORY
     rm -rf "$2/source" "$2/build" && mkdir "$2/source" &&
         git -C "$SOURCE" archive "$1" | tar -C "$2/source" -x &&
-        CCACHE_BASEDIR=$2 cmake -G Ninja -S "$2/source" -B "$2/build" -DCMAKE_BUILD_TYPE=None -DCMAKE_C_FLAGS=-O0 &&
-        CCACHE_BASEDIR=$2 cmake --build "$2/build" --target shoal --parallel "$(nproc)" &&
+        cmake -G Ninja -S "$2/source" -B "$2/build" -DCMAKE_BUILD_TYPE=None -DCMAKE_C_FLAGS=-pipe &&
+        CCACHE_DISABLE=1 cmake --build "$2/build" --target shoal --parallel "$(nproc)" &&
         mv "$2/build/shoal" "$2/shoal" && rm -rf "$2/source" "$2/build"
 }
 

@@ -1,5 +1,5 @@
 # A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
-# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, clients, lint.
+# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, clients, lint, mutation.
 enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
@@ -165,3 +165,6 @@ foreach(script ${scripts})
     shoal_add_test(clients/e2e/${stem} 600 bash ${script})
   endif()
 endforeach()
+
+# Of the scripts that plant bugs, only this one is quick enough for every change.
+shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Puts known bugs of gossip systems into a copy of the core, one at a time: a unit test must fail each
 # time. A mutation also fails if its original line has changed, so the list stays valid. Usage:
-# gossip_mutations.sh [NAME..]
+# gossip.sh [NAME..]
 set -euo pipefail
 : "${SHOAL_SOURCE:=$(cd "$(dirname "$0")/../.." && pwd)}"
 work=$(mktemp -d)

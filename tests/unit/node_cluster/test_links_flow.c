@@ -52,56 +52,38 @@ static void stop(struct fixture *f)
     cluster_deinit(&f->cluster);
 }
 
-/* Runs a's loop until it has given b up. Returns for how long at most that loop itself was not run:
- * on a busy machine this process may have to wait, too. */
-static uint64_t run_until_down(struct fixture *f)
+/* Runs a's loop until it has given b up. A node that was held up gives its peers more time, and a
+ * busy machine may hold this process up: the limit counts from the last time that it did. */
+static void run_until_down(struct fixture *f, uint64_t limit)
 {
-    uint64_t end = uv_hrtime() + 20 * NS_PER_S, longest = 0;
+    uint64_t last = uv_hrtime(), running_since = last, end = last + 60 * NS_PER_S;
 
     while (f->a.down_count == 0) {
-        uint64_t begin = uv_hrtime();
+        uint64_t now = uv_hrtime();
 
-        assert_true(begin < end);
+        if (now - last >= 200 * NS_PER_MS)
+            running_since = now;
+        last = now;
+        assert_true(now - running_since < limit);
+        assert_true(now < end);
         loop_turn(&f->cluster.loop);
-        longest = MAX(longest, uv_hrtime() - begin);
     }
-    return longest;
 }
 
-/* Returns whether this process ran all the time, without which nothing follows from how long it
- * took. */
-static bool has_found_silent_peer_dead(void)
+TEST(test_a_silent_peer_is_dead_within_three_and_a_half_seconds)
 {
     struct fixture f;
-    uint64_t stopped, down, longest;
 
     start(&f, true);
     link_up(&f);
     assert_int_equal(link_send(f.b.links, node_id(&f.a), LINK_RAFT, slice_of_str("alive")), 0);
     while (f.a.message_count == 0)
         both_turn(&f);
-    stopped = uv_hrtime(); /* b's kernel still acknowledges; b does not run */
-    longest = run_until_down(&f);
-    down = uv_hrtime();
-    print_message("  down after %u ms\n", (unsigned)((down - stopped) / NS_PER_MS));
+    run_until_down(&f, 3500 * NS_PER_MS); /* b's kernel still acknowledges; b does not run */
     assert_int_equal(f.a.last_down, ERR_TIMEOUT);
     assert_int_equal(links_counters(f.a.links)->died_silent, 1);
-    assert_true(down - f.a.message_at >= 3 * NS_PER_S); /* b was heard then, or later */
-    assert_true(longest >= 200 * NS_PER_MS || down - stopped < 3500 * NS_PER_MS);
+    assert_true(uv_hrtime() - f.a.message_at >= 3 * NS_PER_S); /* b was heard then, or later */
     stop(&f);
-    return longest < 200 * NS_PER_MS;
-}
-
-TEST(test_a_silent_peer_is_dead_within_three_and_a_half_seconds)
-{
-    bool ok = false;
-
-    for (int attempt = 0; attempt < 8 && !ok; attempt++)
-        ok = has_found_silent_peer_dead();
-    if (!ok) {
-        print_message("skipped: this machine is too busy to tell\n");
-        skip();
-    }
 }
 
 TEST(test_an_idle_link_stays_up)

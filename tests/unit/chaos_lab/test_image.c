@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 enum {
@@ -41,8 +42,7 @@ TEST(test_every_entry_can_be_read)
     if (rc == ERR_UNSUPPORTED) { /* no busybox here: the reason says what to install */
         assert_non_null(strstr(why.text, "busybox-static"));
         buf_deinit(&tar);
-        print_message("skipped: %s\n", why.text);
-        skip();
+        SKIP("%s", why.text);
     }
     assert_int_equal(rc, 0);
     assert_int_equal(tar.len % BLOCK, 0);

@@ -7,6 +7,7 @@
 
 #include "node/api/api.h"
 #include "node/control/admit.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 struct world {
@@ -56,14 +57,12 @@ struct id world_start_task(struct world *w, const char *service, const char *com
 char *run_script(struct world *w, const char *script);
 void assert_says(struct world *w, const char *script, const char *part); /* what it prints */
 
-#define NEEDS_HOST()                                                  \
-    do {                                                              \
-        const char *missing = world_host_missing();                   \
-                                                                      \
-        if (missing != NULL) {                                        \
-            print_message("skipped: this host has no %s\n", missing); \
-            skip();                                                   \
-        }                                                             \
+#define NEEDS_HOST()                                \
+    do {                                            \
+        const char *missing = world_host_missing(); \
+                                                    \
+        if (missing != NULL)                        \
+            SKIP("needs %s", missing);              \
     } while (0)
 
 /* Between the support files. */

@@ -10,16 +10,15 @@
 
 const char *world_host_missing(void)
 {
-    static const char *const programs[] = { "/usr/bin/crun", "/usr/bin/conmon", "/bin/busybox",
-                                            "/usr/local/bin/docker" };
+    static const char *const programs[] = { "/usr/bin/crun", "/usr/bin/conmon", "/bin/busybox" };
 
     if (geteuid() != 0)
-        return "needs root";
+        return "root";
     for (size_t i = 0; i < ARRAY_LEN(programs); i++) {
         if (access(programs[i], X_OK) < 0)
             return programs[i];
     }
-    return NULL;
+    return system("command -v docker >/dev/null") == 0 ? NULL : "docker";
 }
 
 static void on_runtime_ready(void *owner, int err, const char *message)
@@ -219,10 +218,9 @@ static void on_script_closed(uv_handle_t *h)
 char *run_script(struct world *w, const char *script)
 {
     struct script s = { .open = 2 };
-    char host[128], dir[80];
+    char host[128], dir[80], path[4096];
     char *args[] = { (char[]){ "/bin/sh" }, (char[]){ "-ec" }, (char *)(uintptr_t)script, NULL };
-    char *env[] = { host, dir, (char[]){ "PATH=/usr/local/bin:/usr/bin:/bin" },
-                    (char[]){ "HOME=/nonexistent" }, NULL };
+    char *env[] = { host, dir, path, (char[]){ "HOME=/nonexistent" }, NULL };
     uv_stdio_container_t stdio[3] = { { .flags = UV_IGNORE },
                                       { .flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE,
                                         .data.stream = (uv_stream_t *)&s.pipe },
@@ -237,6 +235,7 @@ char *run_script(struct world *w, const char *script)
 
     (void)snprintf(host, sizeof(host), "DOCKER_HOST=unix://%s", w->socket);
     (void)snprintf(dir, sizeof(dir), "DIR=%s", w->dir);
+    assert_in_range(snprintf(path, sizeof(path), "PATH=%s", getenv("PATH")), 0, sizeof(path) - 1);
     buf_init(&s.out, OUTPUT_MAX);
     assert_int_equal(uv_pipe_init(&w->loop, &s.pipe, 0), 0);
     s.pipe.data = s.process.data = &s;

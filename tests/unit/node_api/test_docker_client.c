@@ -180,9 +180,16 @@ TEST(test_prune_commands)
                 "docker run -d --name runs busybox sh -c 'sleep 1d' && docker container prune -f",
                 "Deleted Containers");
     assert_says(&w, "docker ps -a --format '{{.Names}}' | tr '\\n' .", "runs.");
-    assert_says(&w, "docker volume create kept && docker volume prune -f && docker volume ls -q",
+    /* Not by the client: before API 1.42, which Debian 12's speaks, a prune takes named volumes. */
+    assert_says(&w,
+                "docker volume create kept >/dev/null && curl -sf -X POST --unix-socket "
+                "${DOCKER_HOST#unix://} http://x/volumes/prune >/dev/null && docker volume ls -q",
                 "kept");
-    assert_says(&w, "docker volume prune -a -f && docker volume ls -q | wc -l", "0");
+    assert_says(&w,
+                "curl -gsf -X POST --unix-socket ${DOCKER_HOST#unix://} "
+                "'http://x/volumes/prune?filters={\"all\":[\"true\"]}' >/dev/null && "
+                "left=$(docker volume ls -q) && echo \"[$left]\"",
+                "[]");
     assert_says(&w, "docker network create -d overlay idle && docker system prune -f --volumes",
                 "Deleted Networks:\nidle");
     world_close(&w);

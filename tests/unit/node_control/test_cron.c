@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/time_text.h"
 #include "node/control/cron.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 
@@ -35,8 +36,7 @@ static struct time_zone load(const char *name)
     (void)snprintf(path, sizeof(path), "/usr/share/zoneinfo/%s", name);
     f = fopen(path, "re");
     if (f == NULL) {
-        print_message("  the package tzdata is not installed\n");
-        skip();
+        SKIP("the package tzdata is not installed");
         return z;
     }
     len = fread(bytes, 1, sizeof(bytes), f);

@@ -21,6 +21,7 @@
 #include "base/slice.h"
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/kernel/netns.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 struct sandboxes sandboxes = { .dir = "/tmp/shoal-services-XXXXXX" };
@@ -107,11 +108,17 @@ static void use_resolver_of_the_test(void)
     assert_int_equal(mount(path, "/etc/resolv.conf", NULL, MS_BIND, NULL), 0);
 }
 
+void sandboxes_need(void)
+{
+    if (!sandboxes.is_ready)
+        SKIP("network namespaces cannot be made here");
+}
+
 int sandboxes_set_up(UNUSED void **state)
 {
     if (geteuid() != 0 || unshare(CLONE_NEWNET | CLONE_NEWNS) < 0 ||
         mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
-        print_message("skipped: network namespaces cannot be made here: %s\n", strerror(errno));
+        print_message("unshare or mount: %s\n", strerror(errno));
         return 0;
     }
     sandboxes.is_ready = true;

@@ -24,6 +24,8 @@ struct sandboxes {
 };
 extern struct sandboxes sandboxes;
 
+void sandboxes_need(void); /* skips the test unless they are ready */
+
 int sandboxes_set_up(void **state); /* of a group of tests */
 int sandboxes_tear_down(void **state);
 

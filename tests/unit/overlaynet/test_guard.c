@@ -14,6 +14,7 @@
 #include "overlaynet/kernel/guard_bpf.h"
 #include "overlaynet/wire/neigh.h"
 #include "support_frames.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 static uint8_t frame[FRAME_LEN_MAX];
@@ -213,8 +214,10 @@ TEST(test_the_kernel_program_is_its_twin)
     for (size_t k = 0; k < ARRAY_LEN(identities); k++) {
         int program = guard_bpf_load(&identities[k], 0);
 
-        if (program == -EPERM || program == -EACCES || program == -ENOSYS)
-            skip(); /* needs CAP_BPF */
+        if (program == -EPERM || program == -EACCES)
+            SKIP("needs CAP_BPF");
+        if (program == -ENOSYS)
+            SKIP("the kernel lacks BPF");
         assert_true(program >= 0);
         for (int i = 0; i < 20000; i++) {
             size_t len = make_any(&p);
@@ -227,7 +230,7 @@ TEST(test_the_kernel_program_is_its_twin)
                 continue; /* lengths that lie: the receiver's parser drops what they hide */
             expect = guard_check(frame, &v, &identities[k]);
             if (!run_in_kernel(program, len, &verdict))
-                skip(); /* a kernel without test runs */
+                SKIP("the kernel lacks test runs of BPF programs");
             if ((verdict == TC_ACT_SHOT) != (expect > GUARD_RESOLVE))
                 print_error("identity %zu, frame %d: %d in the kernel, %d here\n", k, i, verdict,
                             (int)expect);

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "support_lane.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 TEST(test_packets_of_one_frame_arrive_as_one)
@@ -82,7 +83,7 @@ TEST(test_flows_that_alternate_are_joined_each)
     bool seen[FLOWS] = { false };
 
     if (!bench->fabric.udp_gro || !atomic_load(&bench->fabric.udp_gso))
-        skip(); /* the kernel would hand over one packet at a time */
+        SKIP("the kernel lacks UDP_GRO or UDP_SEGMENT");
     send_alternating(FLOWS, EACH, PAYLOAD);
     for (int f = 0; f < FLOWS; f++) {
         struct vnet_header h;
@@ -110,7 +111,7 @@ TEST(test_more_flows_than_joins_lose_nothing)
     unsigned next[FLOWS] = { 0 }, count = 0;
 
     if (!bench->fabric.udp_gro || !atomic_load(&bench->fabric.udp_gso))
-        skip();
+        SKIP("the kernel lacks UDP_GRO or UDP_SEGMENT");
     send_alternating(FLOWS, ROUNDS, PAYLOAD);
     while (count < FLOWS * ROUNDS) {
         const uint8_t *in = got + sizeof(struct vnet_header);

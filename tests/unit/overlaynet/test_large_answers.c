@@ -133,8 +133,7 @@ TEST(test_a_large_datagram_reaches_a_client_that_takes_it)
     uint8_t reply[4096];
     int fd;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     fd = connect_in_sandbox(SOCK_DGRAM);
     assert_int_equal(ask(fd, sizeof(query), serve_all, reply), PLAIN_LEN + RECORDS * 16);
     assert_int_equal(reply[0] << 8 | reply[1], 0x1234);
@@ -147,8 +146,7 @@ TEST(test_a_client_is_told_that_records_are_missing_and_gets_the_others)
     uint8_t reply[4096];
     int fd;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     fd = connect_in_sandbox(SOCK_DGRAM);
     assert_int_equal(ask(fd, sizeof(query), serve_a_part, reply), PLAIN_LEN + 2 * 16);
     assert_int_equal(reply[2] & FLAG_TC, FLAG_TC);
@@ -162,8 +160,7 @@ TEST(test_over_tcp_a_client_gets_all_records)
     size_t got = 0;
     int fd;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     memcpy(message + 2, query, sizeof(query));
     fd = connect_in_sandbox(SOCK_STREAM);
     await(fd, POLLOUT);

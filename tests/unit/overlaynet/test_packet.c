@@ -11,6 +11,7 @@
 #include "overlaynet/wire/packet.h"
 #include "overlaynet/wire/replay.h"
 #include "overlaynet/wire/session.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 static const uint8_t vector_key[32] = { 0,  1,  2,  3,  4,  5,  6,  7,  8,  9,  10,
@@ -70,7 +71,7 @@ TEST(test_engines_agree_on_every_length)
     struct prng p;
 
     if ((aead_suites() & AEAD_AES256GCM) == 0)
-        skip();
+        SKIP("this processor has no AES instructions");
     prng_init(&p, 1);
     prng_bytes(&p, plain, sizeof(plain));
     prng_bytes(&p, ad, sizeof(ad));

@@ -207,8 +207,7 @@ TEST(test_published_port_leads_to_a_backend_that_sees_the_client)
 {
     struct server server;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     publish(IPPROTO_TCP);
     sandboxes_serve(&server, &sandboxes.carol_id, SOCK_STREAM);
     check_all(false);
@@ -221,8 +220,7 @@ TEST(test_the_interface_is_no_way_into_the_host)
     static const char *const to[] = { GATEWAY4, GATEWAY6 };
     struct server server;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     publish(IPPROTO_TCP);
     sandboxes_serve(&server, &sandboxes.carol_id, SOCK_STREAM);
     for (size_t i = 0; i < 2; i++) {
@@ -239,8 +237,7 @@ TEST(test_published_udp_port_keeps_the_client_s_address_too)
 {
     struct server server;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     publish(IPPROTO_UDP);
     sandboxes_serve(&server, &sandboxes.carol_id, SOCK_DGRAM);
     check_all(true);
@@ -266,8 +263,7 @@ TEST(test_a_change_keeps_the_table_and_restores_a_missing_one)
 {
     struct server server;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     sandboxes_serve(&server, &sandboxes.carol_id, SOCK_STREAM);
     publish(IPPROTO_UDP);
     assert_int_equal(change_table(nft_chain_declare, "marker"), 0);

@@ -72,8 +72,7 @@ TEST(test_name_leads_through_the_virtual_ip_to_a_ready_backend)
     struct client over_tcp = { .name = "web", .over_tcp = true }, refused = { .name = "web" };
     struct server server;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     web.vip = sandboxes_ip("10.77.0.100");
     attach(&sandboxes.alice_id, "10.77.0.2", true);
     attach(&sandboxes.bob_id, "10.77.0.3", true);
@@ -158,8 +157,7 @@ TEST(test_changes_reach_rules_that_are_there_and_repair_those_that_are_not)
 {
     struct server server;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     sandboxes_serve(&server, &sandboxes.bob_id, SOCK_STREAM);
     state_bob(true);
     assert_int_equal(connect_until(0), 0);
@@ -179,8 +177,7 @@ TEST(test_many_changes_are_few_transactions)
     uint32_t before, after;
     uint64_t end;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     assert_int_equal(connect_until(ECONNREFUSED), ECONNREFUSED);
     before = generation_in(&sandboxes.alice_id);
     end = uv_hrtime() + NS_PER_S / 2;
@@ -199,8 +196,7 @@ TEST(test_other_names_are_asked_of_the_host_s_resolver)
     struct client found = { .name = "example" }, silence = { .name = "example" };
     uv_thread_t upstream;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     (void)inet_pton(AF_INET, "127.0.0.1", &addr.sin_addr);
     upstream_fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(upstream_fd, (const struct sockaddr *)&addr, sizeof(addr)), 0);
@@ -247,8 +243,7 @@ TEST(test_name_servers_of_a_container_are_asked_from_inside)
     struct outcome made = { 0 }, attached = { 0 };
     uv_thread_t upstream;
 
-    if (!sandboxes.is_ready)
-        skip();
+    sandboxes_need();
     (void)inet_pton(AF_INET, "10.77.0.3", &addr.sin_addr);
     open_upstream_in(&sandboxes.bob_id, &addr);
     assert_int_equal(uv_thread_create(&upstream, be_upstream, NULL), 0);

@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "runtime/runtime.h"
+#include "tests/support/skip.h"
 
 #define EVENTS_MAX 4096
 
@@ -36,13 +37,11 @@ struct fixture {
                  const struct container_info *info); /* within each event; or NULL */
 };
 
-#define NEED_CONTAINERS()                                      \
-    do {                                                       \
-        (void)state;                                           \
-        if (fixture_missing() != NULL) {                       \
-            print_message("skipped: %s\n", fixture_missing()); \
-            skip();                                            \
-        }                                                      \
+#define NEED_CONTAINERS()                  \
+    do {                                   \
+        (void)state;                       \
+        if (fixture_missing() != NULL)     \
+            SKIP("%s", fixture_missing()); \
     } while (0)
 
 /* Why tests that start containers cannot run here; NULL when they can. */

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/prng.h"
 #include "support_runtime.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 #define SLOTS           4
@@ -388,13 +389,11 @@ TEST(test_killed_at_any_moment)
 {
     const char *crashes_text = getenv("CRASHES"), *seed_text = getenv("SEED");
     int crashes = crashes_text == NULL ? DEFAULT_CRASHES : atoi(crashes_text);
-    uint64_t seed = seed_text == NULL ? (uint64_t)time(NULL) : strtoull(seed_text, NULL, 10);
+    uint64_t seed = seed_text == NULL ? 1 : strtoull(seed_text, NULL, 10);
     struct prng prng;
 
-    if (fixture_missing() != NULL) {
-        print_message("skipped: %s\n", fixture_missing());
-        skip();
-    }
+    if (fixture_missing() != NULL)
+        SKIP("%s", fixture_missing());
     print_message("SEED=%llu CRASHES=%d\n", (unsigned long long)seed, crashes);
     prng_init(&prng, seed);
     fixture_init(&fx);

@@ -10,19 +10,18 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "support_runtime.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 static struct fixture fx;
 static char registry_host[32];
 static pid_t registry_pid;
 
-#define NEED_RUNTIME()                                         \
-    do {                                                       \
-        (void)state;                                           \
-        if (fixture_missing() != NULL) {                       \
-            print_message("skipped: %s\n", fixture_missing()); \
-            skip();                                            \
-        }                                                      \
+#define NEED_RUNTIME()                     \
+    do {                                   \
+        (void)state;                       \
+        if (fixture_missing() != NULL)     \
+            SKIP("%s", fixture_missing()); \
     } while (0)
 
 static int set_up(UNUSED void **state)
@@ -188,10 +187,8 @@ TEST(test_foreign_archives_load)
     char message[1024], path[160];
 
     NEED_RUNTIME();
-    if (run("command -v skopeo >/dev/null") != 0) {
-        print_message("skipped: needs skopeo\n");
-        skip();
-    }
+    if (run("command -v skopeo >/dev/null") != 0)
+        SKIP("needs skopeo");
     before = inspect("busybox");
     (void)snprintf(path, sizeof(path), "%s/layout", fx.dir);
     assert_int_equal(run("mkdir %s && tar -C %s -xf %s/saved.tar && rm %s/manifest.json", path,
@@ -251,7 +248,7 @@ TEST(test_broken_archives_are_refused_with_a_reason)
 
 /* --- Registry */
 
-static bool start_registry(const char *auth)
+static void start_registry(const char *auth)
 {
     char config[160];
 
@@ -261,7 +258,7 @@ static bool start_registry(const char *auth)
         registry_pid = 0;
     }
     if (run("command -v docker-registry >/dev/null") != 0)
-        return false;
+        SKIP("needs docker-registry");
     (void)snprintf(registry_host, sizeof(registry_host), "127.0.0.1:%d",
                    20000 + (int)(getpid() % 20000));
     (void)snprintf(config, sizeof(config), "%s/registry.yml", fx.dir);
@@ -277,12 +274,12 @@ static bool start_registry(const char *auth)
         execlp("docker-registry", "docker-registry", "serve", config, (char *)NULL);
         _exit(127);
     }
-    for (int i = 0; i < 500; i++) {
+    for (int i = 0; i < 3000; i++) {
         if (run("curl -s -o /dev/null http://%s/v2/", registry_host) == 0)
-            return true;
+            return;
         usleep(10000);
     }
-    return false;
+    fail_msg("docker-registry does not answer at %s", registry_host);
 }
 
 TEST(test_pull_from_a_registry)
@@ -291,10 +288,7 @@ TEST(test_pull_from_a_registry)
     char name[128], message[256];
 
     NEED_RUNTIME();
-    if (!start_registry("")) {
-        print_message("skipped: needs docker-registry\n");
-        skip();
-    }
+    start_registry("");
     before = inspect("busybox");
     assert_int_equal(run("skopeo --insecure-policy copy -q --dest-tls-verify=false oci:%s/layout "
                          "docker://%s/team/web:1",
@@ -334,10 +328,7 @@ TEST(test_a_registry_that_wants_a_login)
                      0);
     (void)snprintf(auth, sizeof(auth), "auth:\n  htpasswd:\n    realm: here\n    path: %s/htpasswd",
                    fx.dir);
-    if (!start_registry(auth)) {
-        print_message("skipped: needs docker-registry\n");
-        skip();
-    }
+    start_registry(auth);
     (void)snprintf(name, sizeof(name), "%s/team/web:1", registry_host);
     f = pull(name, NULL);
     assert_int_equal(f.waited.err, ERR_UNAUTHENTICATED);

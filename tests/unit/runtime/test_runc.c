@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "support_runtime.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 static struct fixture fx;
@@ -16,13 +17,11 @@ static const char *missing(void)
     return fixture_missing();
 }
 
-#define NEED_RUNC()                                    \
-    do {                                               \
-        (void)state;                                   \
-        if (missing() != NULL) {                       \
-            print_message("skipped: %s\n", missing()); \
-            skip();                                    \
-        }                                              \
+#define NEED_RUNC()                \
+    do {                           \
+        (void)state;               \
+        if (missing() != NULL)     \
+            SKIP("%s", missing()); \
     } while (0)
 
 static int set_up(UNUSED void **state)

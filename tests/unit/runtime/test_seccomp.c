@@ -24,6 +24,7 @@
 #include "runtime/host/seccomp_bpf.h"
 #include "runtime/spec/seccomp.h"
 #include "support_runtime.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 #define CAP(name) (UINT64_C(1) << CAP_BIT_##name)
@@ -508,10 +509,8 @@ TEST(test_an_unconfined_container_has_no_filter)
 TEST(test_runc_applies_the_profile)
 {
     NEED_CONTAINERS();
-    if (access("/usr/sbin/runc", X_OK) < 0 && access("/usr/bin/runc", X_OK) < 0) {
-        print_message("skipped: needs runc\n");
-        skip();
-    }
+    if (access("/usr/sbin/runc", X_OK) < 0 && access("/usr/bin/runc", X_OK) < 0)
+        SKIP("needs runc");
     check_filter_holds("runc", CONTAINER_SECCOMP_DEFAULT);
 }
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "runtime/host/tcp_sockets.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 #define PORT 80
@@ -18,10 +19,8 @@ static void enter_namespace(void)
     struct ifreq up = { .ifr_name = "lo", .ifr_flags = IFF_UP };
     int fd;
 
-    if (unshare(CLONE_NEWNET) < 0) {
-        print_message("skipped: no privilege to create a network namespace\n");
-        skip();
-    }
+    if (unshare(CLONE_NEWNET) < 0)
+        SKIP("no privilege to create a network namespace");
     fd = socket(AF_INET, SOCK_DGRAM, 0);
     assert_int_equal(ioctl(fd, SIOCSIFFLAGS, &up), 0);
     (void)close(fd);

@@ -11,6 +11,7 @@
 
 #include "base/attr.h"
 #include "runtime/host/file.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 #define LEVELS 100000
@@ -105,7 +106,7 @@ TEST(test_a_mount_is_not_emptied)
     struct path point = path_of("%s/a/point", top.text), file = path_of("%s/file", data.text);
 
     if (geteuid() != 0)
-        skip();
+        SKIP("needs root");
     assert_int_equal(dir_make(point.text, 0755), 0);
     assert_int_equal(dir_make(data.text, 0755), 0);
     assert_int_equal(file_write(file.text, slice_of_str("kept"), 0644), 0);

@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "runtime/image/unpack.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 struct entry {
@@ -40,12 +41,16 @@ static int remove_path(const char *path, const struct stat *st, int flag, struct
     return remove(path);
 }
 
-static bool need_root(void)
+static void need_root(void)
 {
-    if (geteuid() == 0)
-        return true;
-    print_message("skipped: needs root\n");
-    return false;
+    if (geteuid() != 0)
+        SKIP("needs root");
+}
+
+static void need_zstd(void)
+{
+    if (system("command -v zstd >/dev/null") != 0)
+        SKIP("needs zstd");
 }
 
 static void write_tar(const char *path, const struct entry *entries, size_t count)
@@ -135,8 +140,7 @@ TEST(test_metadata_is_kept)
     struct fixture b;
     char path[160], value[8];
 
-    if (!need_root())
-        skip();
+    need_root();
     if (unpack_entries(&b, entries, 6) < 0)
         fail_msg("%s", b.fault.text);
     assert_int_equal(stat_in(&b, ".").st_mode & 07777, 0751);
@@ -168,8 +172,7 @@ TEST(test_whiteouts_become_overlayfs)
     struct fixture b;
     char path[160], value[8];
 
-    if (!need_root())
-        skip();
+    need_root();
     if (unpack_entries(&b, entries, 8) < 0)
         fail_msg("%s", b.fault.text);
     assert_true(S_ISCHR(stat_in(&b, "dir/gone").st_mode));
@@ -242,8 +245,7 @@ TEST(test_nothing_leaves_the_directory)
           ERR_MALFORMED },
     };
 
-    if (!need_root())
-        skip();
+    need_root();
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct fixture b;
         int rc = unpack_entries(&b, cases[i].entries, cases[i].count);
@@ -261,8 +263,7 @@ TEST(test_implicit_directories_take_the_lower_ones_attributes)
     const struct entry above[] = { { .name = "tmp/x", .type = AE_IFREG, .mode = 0644 } };
     struct fixture lower, upper;
 
-    if (!need_root())
-        skip();
+    need_root();
     assert_int_equal(unpack_entries(&lower, below, 1), 0);
     assert_int_equal(unpack_entries(&upper, above, 1), 0);
     assert_int_equal(stat_in(&upper, "tmp").st_mode & 07777, 0755);
@@ -282,8 +283,7 @@ TEST(test_directories_on_the_way_count_as_entries)
                                      { "d/d/e/f", AE_IFREG, NULL, 0644, "x", NULL } };
     struct fixture b;
 
-    if (!need_root())
-        skip();
+    need_root();
     for (size_t i = 0; i < LEVELS; i++)
         memcpy(name + 2 * i, "d/", 2);
     memcpy(name + sizeof(name) - 2, "f", 2);
@@ -300,16 +300,13 @@ TEST(test_a_bomb_is_refused)
     char command[512];
     int fd, rc;
 
-    if (!need_root())
-        skip();
+    need_root();
+    need_zstd();
     assert_int_equal(unpack_entries(&b, NULL, 0), 0);
     (void)snprintf(command, sizeof(command),
                    "yes | head -c 1G >%s/same && tar -C %s -c same | zstd -q -19 -f -o %s", b.dir,
                    b.dir, b.tar);
-    if (system("command -v zstd >/dev/null") != 0 || system(command) != 0) {
-        box_deinit(&b);
-        skip();
-    }
+    assert_int_equal(system(command), 0);
     unpack_deinit(&b.unpack);
     fd = open(b.tar, O_RDONLY);
     rc = unpack_tar(&b.unpack, fd, &b.fault);
@@ -327,16 +324,13 @@ TEST(test_zeros_are_no_bomb_and_need_no_room)
     struct stat st;
     int fd;
 
-    if (!need_root())
-        skip();
+    need_root();
+    need_zstd();
     assert_int_equal(unpack_entries(&b, NULL, 0), 0);
     (void)snprintf(command, sizeof(command),
                    "truncate -s 1G %s/zeros && tar -C %s -c zeros | zstd -q -f -o %s", b.dir, b.dir,
                    b.tar);
-    if (system("command -v zstd >/dev/null") != 0 || system(command) != 0) {
-        box_deinit(&b);
-        skip();
-    }
+    assert_int_equal(system(command), 0);
     unpack_deinit(&b.unpack);
     fd = open(b.tar, O_RDONLY);
     assert_int_equal(unpack_tar(&b.unpack, fd, &b.fault), 0);
@@ -355,8 +349,7 @@ TEST(test_a_deep_path_is_made_at_once)
                                      { name, AE_IFREG, NULL, 0644, "deep", NULL } };
     struct fixture b;
 
-    if (!need_root())
-        skip();
+    need_root();
     for (size_t i = 0; i < 1900; i++)
         memcpy(name + 2 * i, "d/", 2);
     name[2 * 1900] = 'f';

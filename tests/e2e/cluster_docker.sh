@@ -6,10 +6,6 @@ cd "$(dirname "$0")"
 . ./lib_cluster.sh
 
 need jq docker
-case $(docker version --format '{{.Client.Version}}' 2>/dev/null) in
-28.* | 29.*) ;;
-*) skip "the docker client here is $(docker version --format '{{.Client.Version}}' 2>/dev/null), not 28 or later" ;;
-esac
 export DOCKER_CONFIG=$WORK/docker-config
 docker_on() { local i=$1; shift; DOCKER_HOST="unix://$WORK/$i/run/shoal.sock" docker "$@"; }
 d() { docker_on 1 "$@"; }
@@ -52,7 +48,8 @@ says 'Swarm updated' d swarm update --cert-expiry 48h
 says 'BEGIN PUBLIC KEY' d swarm ca
 old_root=$(d swarm ca)
 says 'BEGIN PUBLIC KEY' d swarm ca --rotate
-[ "$(d swarm ca)" != "$old_root" ] || fail "the root is the old one"
+expect_exit 0 d swarm ca
+[ "$OUT" != "$old_root" ] || fail "the root is the old one"
 [ "$(d node ls --format '{{.TLSStatus}}' | sort -u)" = Ready ] || fail "nodes need rotation: $(d node ls --format '{{.Hostname}} {{.TLSStatus}}')"
 says 'Issuer Public Key' d node inspect --pretty self
 for i in 1 2 3; do within 10 sh -c "DOCKER_HOST=unix://$WORK/1/run/shoal.sock docker node ls --format '{{.Hostname}} {{.Status}}' | grep -qx 'h$i Ready'" || fail "h$i is not ready"; done
@@ -67,7 +64,7 @@ says 'Hostname:.*h3' d node inspect --pretty h3
 say "-- images, networks, secrets, configs"
 says 'sha256:' d import "$WORK/image.tar" web:1
 says '' d tag web:1 web:2
-says '^web +2 ' d images
+says '^web( +|:)2 ' d images
 says '[a-z0-9]{25}' d network create -d overlay --subnet 10.44.0.0/24 --attachable back
 says 'back +overlay +swarm' d network ls
 says '10.44.0.0/24' d network inspect back
@@ -77,11 +74,12 @@ says '[a-z0-9]{25}' d secret create password "$WORK/secret"
 says '^[a-z0-9]{25} +password ' d secret ls
 says '[a-z0-9]{25}' d config create page "$WORK/secret"
 says '^swordfish' d config inspect --pretty page
-[ -z "$(d secret inspect password | jq -r '.[0].Spec.Data // empty')" ] || fail "a secret can be read back"
+expect_exit 0 d secret inspect password
+expect_json '.[0].Spec | .Name == "password" and (.Data // "") == ""'
 
 say "-- services"
 web="mkdir -p /www; cat /run/secrets/password /page >/www/index.html; exec httpd -f -v -p 80 -h /www"
-says 'verify: Service [a-z0-9]{25} converged' d service create --no-resolve-image --name web --replicas 3 \
+says 'verify: Service ([a-z0-9]{25} )?converged' d service create --no-resolve-image --name web --replicas 3 \
     --network back -p 8080:80 --secret password --config page --update-order start-first \
     --update-monitor 1s --rollback-monitor 1s --stop-grace-period 1s web:1 sh -c "$web"
 says '^[a-z0-9]{12} +web +replicated +3/3 +web:1 +\*:8080->80/tcp' d service ls
@@ -114,7 +112,7 @@ says '^[a-z0-9]{12} +all +global +3/3' d service ls
 say "-- nodes"
 says '^h3$' d node update --availability drain --label-add disk=ssd h3
 says 'h3 +Ready +Drain' d node ls
-moved() { [ -z "$(d node ps --filter desired-state=running --format '{{.Name}} {{.CurrentState}}' h3 | grep Running)" ]; }
+moved() { prints_no Running d node ps --filter desired-state=running --format '{{.Name}} {{.CurrentState}}' h3; }
 within 20 moved || { d node ps h3; fail "h3 does not become empty"; }
 settled web 5/5
 settled all 2/2
@@ -151,15 +149,15 @@ networks: {inner: {}}
 volumes: {data: {}}
 secrets: {word: {file: ./word}}
 STACK
-says 'Creating service pile_one' d stack deploy --detach=true -c "$WORK/stack.yml" pile
+says 'Creating service pile_one' d stack deploy -c "$WORK/stack.yml" pile
 settled pile_one 2/2
 says '^pile +1' d stack ls
 says 'pile_one\.2 +web:1 .*Running' d stack ps pile
 sed -i 's/replicas: 2/replicas: 1/' "$WORK/stack.yml"
-says 'Updating service pile_one' d stack deploy --detach=true -c "$WORK/stack.yml" pile
+says 'Updating service pile_one' d stack deploy -c "$WORK/stack.yml" pile
 settled pile_one 1/1
 says '' within 20 d stack rm pile # its network is in use until the last task has ended
-unstacked() { [ -z "$(d stack ls --format '{{.Name}}')$(d network ls -qf name=pile_)$(d secret ls -qf name=pile_)" ]; }
+unstacked() { prints_no . d stack ls --format '{{.Name}}' && prints_no . d network ls -qf name=pile_ && prints_no . d secret ls -qf name=pile_; }
 within 20 unstacked || fail "something of the stack is left"
 
 say "-- away with it"
@@ -168,7 +166,7 @@ says '^all$' d service rm all
 says '' within 20 d network rm back
 says '^password$' d secret rm password
 says '^page$' d config rm page
-for kind in service secret config; do [ -z "$(d $kind ls -q)" ] || fail "a $kind is left"; done
+for kind in service secret config; do expect_absent . d $kind ls -q; done
 gone() { [ -z "$(containers 1)$(containers 2)" ]; }
 within 20 gone || fail "containers are left: $(containers 1) $(containers 2)"
 refuses 'You are attempting to leave the swarm on a node that is participating as a manager' docker_on 2 swarm leave

@@ -74,25 +74,6 @@ ok compose up -d
 eventually host_reaches client "$(address 1):8080" welcome
 prints "$db" compose ps -q db
 
-if compose watch --help >/dev/null 2>&1; then
-    say "-- cp and watch"
-    ok compose cp "$WORK/index.html" web:/tmp/copied
-    ok compose cp web:/tmp/copied "$WORK/copied"
-    prints 'db ready' cat "$WORK/copied"
-    mkdir "$WORK/src"
-    echo 'services: {web: {build: src, develop: {watch: [{action: sync, path: src, target: /tmp}]}}}' >"$WORK/watch.yml"
-    compose -f "$WORK/watch.yml" watch --no-up &
-    watcher=$!
-    is_synced() { # writes again, because the watch may not have begun
-        echo 'watched page' >"$WORK/src/index.html"
-        within 3 host_reaches client "$(address 1):8080" watched
-    }
-    eventually is_synced
-    tree_kill $watcher || true
-else
-    say "skipped cp and watch: $COMPOSE does not have them"
-fi
-
 say "-- down"
 ok compose down -v
 prints '' docker ps -aq

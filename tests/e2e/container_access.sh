@@ -5,9 +5,8 @@ set -eu
 cd "$(dirname "$0")"
 . ./lib_container.sh
 
-[ -c /dev/loop-control ] || skip "needs /dev/loop-control, a device that containers do not have"
+[ -c /dev/loop-control ] || skip "the kernel lacks loop devices" # a device that containers do not have
 host_up
-client_is_recent || skip "this docker client does not know CDI names"
 on_host sh -ec 'mount -t tmpfs none /run; mkdir /run/cdi; mount -t tmpfs none /dev/shm; echo host >/dev/shm/note'
 daemon_restart TERM
 mkdir -p "$WORK/devices/sub"
@@ -42,7 +41,7 @@ story() {
 
     say "-- CDI"
     rm -f "$WORK/hook"
-    start gpu --gpus 1 --device nvidia.com/gpu=all
+    start gpu --gpus '"device=0,all"' # --device with a name: tests/clients/containers.sh
     prints 'yes library 0 44' docker exec gpu sh -c ': </dev/gpu0 </dev/gpus; echo $GPU $(cat /opt/library) $(busybox id -G)'
     prints ran cat "$WORK/hook"
     inspected gpu '.HostConfig.DeviceRequests[0].DeviceIDs | sort == ["nvidia.com/gpu=0", "nvidia.com/gpu=all"]'

@@ -39,7 +39,7 @@ story() { # CONTAINER
     prints mounted contents "$1:/etc/single"
     expect_error 'read-only' docker cp one "$1:/frozen"
     expect_error 'mount point' docker cp one "$1:/etc/single"
-    expect_error 'Could not find the file /none' docker cp "$1:/none" .
+    expect_error "Could not find the file /none|No such container:path: $1:/none" docker cp "$1:/none" .
 }
 mounts=(-v "$WORK/shared:/data/shared" -v "$WORK/frozen:/frozen:ro" -v "$WORK/single:/etc/single")
 

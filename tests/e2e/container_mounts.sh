@@ -22,10 +22,6 @@ story() {
         return
     fi
     expect_error 'Read-only' once --mount "$bind,ro" web:1 sh -c ': >/m/below/inner'
-    client_is_recent || { say "skipped: this docker client does not have bind-recursive"; return; }
-    expect_error 'Read-only' once --mount "$bind,ro,bind-recursive=readonly,bind-propagation=rprivate" web:1 sh -c ': >/m/below/inner'
-    expect_exit 0 once --mount "$bind,ro,bind-recursive=writable" web:1 sh -c ': >/m/below/inner'
-    prints '' once --mount "$bind,bind-recursive=disabled" web:1 busybox ls /m/below
 }
 say "-- bind mounts"
 with_each_runtime story

@@ -17,6 +17,15 @@ cd "$WORK"
 returns() { run_command timeout 90 "$@"; [ "$CODE" = 0 ] || unexpected "did not succeed"; }
 answers() { within 20 answer "$@" || fail "port $1 answers '$(ask 1 "$1")', not '$2'"; }
 answer() { [[ "$(ask 1 "$1")" == "$2"* ]]; } # PORT START
+converged() { [ "$(docker stack services --format '{{.Replicas}}' shop | xargs)" = '1/1 1/1 1/1' ]; }
+deploy() { # [OPTION..]: clients before 26 cannot wait for a stack
+    if docker stack deploy --help | grep -q -- --detach; then
+        returns docker stack deploy --detach=false "$@" -c stack.yml shop
+    else
+        returns docker stack deploy "$@" -c stack.yml shop
+        within 90 converged || fail "the stack does not converge: $(docker stack ps shop)"
+    fi
+}
 
 say "-- services on two networks, a volume, an external secret and network, a config with a template"
 cat >page <<'PAGE'
@@ -58,7 +67,7 @@ STACK
 returns docker network create -d overlay --attachable edge
 printf swordfish >word
 returns docker secret create shop_word word
-returns docker stack deploy --detach=false -c stack.yml shop
+deploy
 answers 8080 "shop_web blue swordfish first"
 returns docker stack ls
 expect_match '^shop +3'
@@ -90,15 +99,16 @@ returns docker service update --env-add COLOUR=red --image web:2 shop_web
 answers 8080 "shop_web red swordfish"
 returns docker service rollback shop_web
 answers 8080 "shop_web blue swordfish"
-returns docker stack deploy --detach=false --prune -c stack.yml shop # back to one task
-returns docker stack deploy --detach=false -c stack.yml shop         # unchanged
+deploy --prune # back to one task
+deploy         # unchanged
 
 say "-- gone, and deployed again"
 for _ in 1 2; do
     returns docker stack rm shop
-    [ -z "$(docker stack ls --format '{{.Name}}')$(docker network ls -qf name=^shop_)$(docker config ls -qf name=shop_)" ] ||
-        fail "docker stack rm left something"
-    returns docker stack deploy --detach=false -c stack.yml shop
+    expect_absent . docker stack ls --format '{{.Name}}'
+    expect_absent . docker network ls -qf name=^shop_
+    expect_absent . docker config ls -qf name=shop_
+    deploy
     answers 8080 "shop_web blue swordfish first"
 done
 returns docker stack rm shop

@@ -67,7 +67,7 @@ services:
     command: sh -c 'echo blog >/tmp/index.html; exec httpd -f -p 81 -h /tmp'
     deploy: {labels: {shoal.https.hosts: "blog.own.test:81"}}
 STACK
-expect_exit 0 docker stack deploy -d -c stack.yml blog
+expect_exit 0 docker stack deploy -c stack.yml blog
 expect_served blog.own.test blog
 expect_exit 0 shoal 1 stack diff --exit-code -c stack.yml blog
 expect_exit 0 shoal 1 https ls

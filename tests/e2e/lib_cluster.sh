@@ -86,6 +86,13 @@ expect_match() { # PATTERN: an extended regular expression, in the output or the
     grep -qE -- "$1" <<<"$OUT"$'\n'"$ERR" || unexpected "printed nothing that matches /$1/"
 }
 expect_json() { jq -e "$1" <<<"$OUT" >/dev/null || unexpected "printed JSON without: $1"; } # CONDITION of jq
+expect_absent() { # PATTERN COMMAND..: it succeeds, and no line of its output matches
+    expect_exit 0 "${@:2}"
+    ! grep -qE -- "$1" <<<"$OUT" || unexpected "printed something that matches /$1/"
+}
+# The same as expect_absent and expect_error, as conditions for `within`: PATTERN COMMAND..
+prints_no() { local text; text=$("${@:2}") && ! grep -qE -- "$1" <<<"$text"; }
+fails_with() { local text; ! text=$("${@:2}" 2>&1) && grep -qE -- "$1" <<<"$text"; }
 expect_running() { # MANAGER SERVICE COUNT
     within 25 running "$@" && return
     shoal "$1" service ps "$2" >&2

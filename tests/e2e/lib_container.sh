@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # One host with an image, for tests of single containers with the stock client. Source it, then: host_up.
-. ./lib_cluster.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib_cluster.sh"
 
 host_up() { # [PROGRAM..]: what else the test needs
     type -P docker >/dev/null || skip "docker is not installed"
@@ -11,7 +11,6 @@ host_up() { # [PROGRAM..]: what else the test needs
 }
 
 docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
-client_is_recent() { [ "$(docker version -f '{{.Client.Version}}' | cut -d . -f 1)" -ge 25 ]; }
 on_host() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; } # with its mounts
 once() { docker run --rm --pull never --network none "$@"; }
 start() { expect_exit 0 docker run -d --pull never --network none --name "$@" web:1 sleep 1000; } # NAME [OPTION..]
@@ -32,7 +31,7 @@ daemon_restart() { # SIGNAL [OPTION..]
 
 with_each_runtime() { # FUNCTION: gets the daemon's options, and leaves no container running
     "$1"
-    command -v runc >/dev/null || { say "skipped with runc: it is not installed"; return; }
+    command -v runc >/dev/null || { say "skipped: runc is not installed"; return; }
     say "-- the same with runc"
     daemon_restart TERM --oci-runtime runc
     "$1" --oci-runtime runc

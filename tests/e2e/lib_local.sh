@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Standalone containers with networks, through the stock client. Source it, then: local_up.
-. ./lib_cluster.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib_cluster.sh"
 
 local_up() { # HOSTS [PROGRAM..]: the programs are also in the image
     local i
@@ -24,7 +24,7 @@ serve() { # NAME [OPTION..]
 }
 reaches() { docker exec "$1" curl -gsf -m 5 "http://$2/" | grep -q "^$3 "; } # FROM ADDRESS NAME
 host_reaches() { host "$1" curl -gsf -m 5 "http://$2/" | grep -q "^$3 "; }    # HOST ADDRESS NAME
-unknown() { ! docker exec "$1" nslookup -type=a "$2" | grep -q '^Name:'; }   # FROM NAME
+unknown() { fails_with "can't find|no servers could be reached" docker exec "$1" nslookup -type=a "$2"; } # FROM NAME
 blocked() { expect_error '\((7|28)\)' "${@:2}" curl -gsS -m 0.5 "http://$1/"; } # ADDRESS COMMAND..
 
 address_of() { docker inspect "$1" | jq -r ".[0].NetworkSettings.Networks[\"$2\"].${3:-IPAddress}"; }

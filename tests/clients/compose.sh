@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Compose 5 as a plugin of the client: what Debian's docker-compose does not have.
+set -eu
+cd "$(dirname "$0")"
+. ../e2e/lib_local.sh
+. ./lib_clients.sh
+
+need_compose
+local_up 1
+compose() { docker compose -p shop -f "$WORK/compose.yml" "$@" </dev/null; }
+echo 'db ready' >"$WORK/index.html"
+cat >"$WORK/compose.yml" <<'END'
+services:
+  web:
+    image: web:1
+    stop_signal: SIGKILL
+    command: sh -c 'cat /page >/tmp/index.html; exec httpd -f -p 80 -h /tmp'
+    configs: [page]
+    ports: ["8080:80"]
+    healthcheck: {test: curl -sf http://127.0.0.1/, interval: 200ms, retries: 200}
+configs:
+  page: {content: inline page}
+END
+
+say "-- up --wait, with an inline config"
+ok compose up --wait
+prints 'inline page' ask 1
+ok compose ps --format json
+expect_json '.Service == "web" and .Health == "healthy"'
+ok docker compose ls
+expect_match '^shop +running\(1\)'
+
+say "-- cp and watch"
+ok compose cp "$WORK/index.html" web:/tmp/copied
+ok compose cp web:/tmp/copied "$WORK/copied"
+prints 'db ready' cat "$WORK/copied"
+mkdir "$WORK/src"
+echo 'services: {web: {build: src, develop: {watch: [{action: sync, path: src, target: /tmp}]}}}' >"$WORK/watch.yml"
+compose -f "$WORK/watch.yml" watch --no-up &
+watcher=$!
+is_synced() { # writes again, because the watch may not have begun
+    echo 'watched page' >"$WORK/src/index.html"
+    within 3 host_reaches client "$(address 1):8080" watched
+}
+eventually is_synced
+tree_kill $watcher || true
+
+ok compose down
+prints '' docker ps -aq

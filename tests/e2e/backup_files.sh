@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 
 need jq
 mkdir "$WORK/backups" "$WORK/small"
-mount -t tmpfs -o size=64k tmpfs "$WORK/small" || skip "cannot mount a tmpfs"
+mount -t tmpfs -o size=64k tmpfs "$WORK/small" || fail "cannot mount a tmpfs"
 cluster_up 2
 check() { shoal 9 restore --check "$1" <"$WORK/key"; } # host 9 has no daemon
 restart() { # HOST [OPTION..]

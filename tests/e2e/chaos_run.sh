@@ -15,8 +15,8 @@ within 20 running 1 web 2 || { shoal 1 service ps web; fail "two replicas"; }
 
 chaos() { host 1 "$SHOAL" --socket "$WORK/1/run/shoal.sock" chaos run "$@"; }
 cut_off() { host 1 nft list tables | grep -q chaos_; }
-whole() { ! cut_off; }
-active() { [ "$(shoal 2 node ls --format json | grep -ci drain)" = 0 ]; }
+whole() { prints_no chaos_ host 1 nft list tables; }
+active() { prints_no '[Dd]rain' shoal 2 node ls --format json; }
 
 cat >"$WORK/plan.txt" <<'EOT'
 probe http web port=8080
@@ -35,7 +35,7 @@ jq -e '.faults[3].failure | test("managers would be away")' "$WORK/report.json" 
 whole || fail "rules are left"
 active || fail "a node is still drained"
 within 10 running 1 web 2 || fail "the number of replicas is another"
-[ "$(shoal 1 config ls --format json | grep -c chaos)" = 0 ] || fail "configs are left"
+expect_absent chaos shoal 1 config ls --format json
 
 printf 'at 0s cut h1 from others for 60s\nat 0s drain h2 for 60s\n' >"$WORK/long.txt"
 for signal in INT KILL; do

@@ -46,6 +46,7 @@ old_root=$(shoal 1 ca)
 shoal 1 ca --rotate --detach || fail "the rotation does not begin"
 # rotates HOST: as that manager sees it
 rotates() { api "$1" GET /swarm 2>/dev/null | jq -e .RootRotationInProgress >/dev/null; }
+rests() { api "$1" GET /swarm 2>/dev/null | jq -en 'input | .RootRotationInProgress == false' >/dev/null; }
 behind() { # the nodes without a certificate of the new root
     local root
     root=$(api 1 GET /swarm 2>/dev/null | jq .TLSInfo.TrustRoot)
@@ -58,7 +59,7 @@ within 30 waits_for_3 || { shoal 1 ca; fail "the rotation does not wait for host
 leads 1 1 && daemon_kill 1 && daemon_start 1 # and a new leader continues it
 within 30 waits_for_3 || { shoal 1 ca; fail "the next leader does not continue the rotation"; }
 daemon_start 3
-over() { [ "$(shoal "$1" ca)" != "$old_root" ] && ! rotates "$1"; }
+over() { local root; root=$(shoal "$1" ca) && [ "$root" != "$old_root" ] && rests "$1"; }
 for i in 1 2 3; do within 30 over "$i" || { shoal "$i" ca; fail "the rotation does not end on host $i"; }; done
 expect_ready 1 1 2 3
 [ "$(shoal 1 token worker -q)" != "$old_token" ] || fail "the join token still names the old root"
@@ -75,7 +76,7 @@ expect_error "token|cluster" shoal 5 join --token "$old_token" --advertise-addr 
 expect_exit 0 shoal 5 join --token "$(shoal 1 token worker -q)" --advertise-addr "$(address 5)" "$(address 1):2377"
 expect_ready 1 5
 expect_exit 0 shoal 1 ca --rotate # again, and it waits until it is done
-! rotates 1 || fail "ca --rotate returns before the rotation is done"
+rests 1 || fail "ca --rotate returns before the rotation is done"
 
 for i in 1 2 3; do
     read -r good bad <<<"$(load_stop "host$i")"

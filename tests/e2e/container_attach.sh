@@ -11,7 +11,7 @@ cluster_up 1
 make_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 
-none_left() { [ -z "$(shoal 1 container ps -aq)" ]; }
+none_left() { prints_no . shoal 1 container ps -aq; }
 # pty COMMAND: at a terminal, where nobody types
 pty() { script -qec "$*" /dev/null </dev/null | tr -d '\r'; }
 # typed COMMAND: at a terminal, where standard input is typed. Keys follow each other slowly enough to

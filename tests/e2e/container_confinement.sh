@@ -45,7 +45,7 @@ daemon_restart TERM
 say "-- the default AppArmor profile"
 parser=$(command -v apparmor_parser) || { say "skipped: apparmor is not installed"; exit 0; }
 if ! grep -qs Y /sys/module/apparmor/parameters/enabled; then
-    say "this kernel has no AppArmor: the profile is compiled, not loaded"
+    say "skipped: the kernel lacks AppArmor: the profile is compiled, not loaded"
     on_host sh -ec 'mount -t tmpfs none /sys/module; mkdir -p /sys/module/apparmor/parameters
         echo Y >/sys/module/apparmor/parameters/enabled'
     mkdir "$WORK/bin"

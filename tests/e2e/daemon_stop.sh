@@ -59,7 +59,7 @@ say "-- members of the group docker may use the socket, others may not"
 chmod 711 "$WORK" "$WORK/1"
 for socket in "$WORK/1/run/shoal.sock" "$WORK/1/docker.sock"; do
     [ "$(as_nobody 64999 curl -s --unix-socket "$socket" http://d/_ping)" = OK ] || fail "$socket refuses the group docker"
-    ! as_nobody 65534 curl -s --unix-socket "$socket" http://d/_ping || fail "$socket is open to everybody"
+    expect_exit 7 as_nobody 65534 curl -s --unix-socket "$socket" http://d/_ping # cannot connect
 done
 
 say "-- a container that has the socket reaches the API after a restart"

@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need jq fallocate
 DISK=$WORK/3/state
 mkdir -p "$DISK"
-mount -t tmpfs -o size=150m tmpfs "$DISK" || skip "cannot mount a tmpfs"
+mount -t tmpfs -o size=150m tmpfs "$DISK" || fail "cannot mount a tmpfs"
 leave_free() { # KIB
     rm -f "$DISK/filler"
     fallocate -l "$(($(df -k --output=avail "$DISK" | tail -n 1) - $1))k" "$DISK/filler"
@@ -34,7 +34,7 @@ expect_exit 0 grep 'ERROR disk: the disk of .* is full' "$WORK/3/log"
 create web --replicas 3
 create each --mode global
 expect_running 1 web 3
-! shoal 1 service ps web | grep -w h3 || fail "the full node got a task"
+expect_absent '\<h3\>' shoal 1 service ps web
 within 30 explains each 'the disk is full on .*h3' || fail "$(shoal 1 service why each)"
 
 say "-- No space for the log: the others continue"

@@ -10,7 +10,7 @@ jq -n --arg r "$REGISTRY" '{"insecure-registries": [$r]}' >"$WORK/registries.jso
 # shellcheck disable=SC2034 # lib_cluster.sh uses it
 DAEMON_OPTIONS=(--registries "$WORK/registries.json" --image-min-age 1s --log-level debug)
 mkdir -p "$WORK/3/state" "$WORK/root/bin"
-mount -t tmpfs -o size=100m tmpfs "$WORK/3/state" || skip "cannot mount a tmpfs"
+mount -t tmpfs -o size=100m tmpfs "$WORK/3/state" || fail "cannot mount a tmpfs"
 cluster_up 3
 cluster_join 1
 printf 'version: 0.1\nstorage:\n  filesystem:\n    rootdirectory: %s\nhttp:\n  addr: %s\n' \
@@ -35,7 +35,7 @@ pull() { expect_exit 0 shoal "$1" image pull "$REGISTRY/$2"; }
 has() { shoal "$1" image inspect "${ID[$2]}" >/dev/null 2>&1; } # HOST NAME
 lacks() { shoal "$1" image inspect "${ID[$2]}" 2>&1 | grep -qi 'no such image'; }
 expect_removed() { within 60 lacks "$@" || fail "host $1 keeps the image $2"; }
-is_idle() { [ -z "$(shoal "$1" ps -aq)" ]; }
+is_idle() { prints_no . shoal "$1" ps -aq; }
 restart() { # HOST [OPTION..]
     kill "$(cat "$WORK/$1/pid")"
     within 20 ended "$(cat "$WORK/$1/pid")" || fail "the daemon does not stop"

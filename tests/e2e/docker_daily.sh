@@ -88,7 +88,7 @@ inspect_tells() {
     expect_exit 0 docker rm told
 }
 inspect_finds_all_kinds() {
-    expect_error 'No such object' docker inspect typo
+    expect_error '[Nn]o such object' docker inspect typo
     echo word >"$WORK/word"
     expect_exit 0 docker swarm init --advertise-addr "$(address 1)"
     expect_exit 0 docker secret create word "$WORK/word"
@@ -211,7 +211,7 @@ name_filters() {
     [ "$(docker ps -a -f name=^/web$ --format '{{.Names}}')" = web ]
     [ "$(docker ps -aq -f name=^web | wc -l)" = 2 ]
     [ "$(docker ps -aq -f since=web | wc -l)" = 1 ]
-    [ "$(docker ps -aq -f network=host | wc -l)" = 0 ]
+    expect_absent . docker ps -aq -f network=host
     expect_exit 0 docker ps -aq -f volume=x -f publish=80 -f expose=80 -f exited=0 -f before=webber -f is-task=false
     expect_exit 0 docker rm web webber
 }
@@ -246,7 +246,7 @@ anonymous_volumes() {
     expect_exit 0 docker run --name anon -v /data web:1 busybox true
     [ "$(docker volume ls -q | wc -l)" = 1 ]
     expect_exit 0 docker rm -v anon
-    [ "$(docker volume ls -q | wc -l)" = 0 ]
+    expect_absent . docker volume ls -q
 }
 absent_volume() { expect_exit 0 docker volume rm -f absent; }
 kill_and_remove() {
@@ -332,21 +332,22 @@ store_is_not_inherited() {
     local conmon
     expect_exit 0 docker run -d --name heir web:1 sleep 1d
     conmon=$(ps -o ppid= -p "$(shown heir .State.Pid)" | tr -d ' ')
-    [ -z "$(find "/proc/$conmon/fd" -lname '*.mdb')" ] || fail "conmon has the store open"
+    expect_absent . find "/proc/$conmon/fd" -lname '*.mdb'
     expect_exit 0 docker rm -f heir
 }
 many_names() {
     local i names=()
     for i in $(seq 70); do names+=("v$i") && shoal 1 volume create "v$i"; done
     expect_exit 0 shoal 1 volume rm "${names[@]}"
-    [ -z "$(docker volume ls -qf 'name=^v[0-9]')" ]
+    expect_absent . docker volume ls -qf 'name=^v[0-9]'
 }
 pool_of_addresses() {
     [ "$(docker info -f '{{json .Swarm.Cluster.DefaultAddrPool}}')" = '["10.0.0.0/8"]' ]
 }
 privileges() { # the user asked for more protection: it works or is refused
     local spec='{"Name":"safe","TaskTemplate":{"ContainerSpec":{"Image":"web:1","Privileges":{"SELinuxContext":{"Type":"t"}}}}}'
-    [ "$(status_of POST /services/create "$spec")" != 201 ]
+    expect_exit 0 api 1 POST /services/create "$spec"
+    expect_json '.message | test("SELinux")'
 }
 login_asks_the_registry() { expect_error "Couldn't connect" docker login -u a -p b localhost:9; }
 dropped_members() { # taken without effect before

@@ -88,7 +88,7 @@ expect_running 1 web 1
 expect_exit 0 has_image 2 "$REGISTRY/team/web:1@$(d service inspect web | jq -r '.[0].Spec.TaskTemplate.ContainerSpec.Image | split("@")[1]')"
 expect_exit 0 d service inspect web
 ! grep -qiE 'secret|ann|auth' <<<"$OUT" || fail "the service shows its credentials: $OUT"
-! grep -rqsa 'secret' "$WORK/2/state/agent" || fail "the worker has the password on its disk"
+expect_exit 1 grep -rla secret "$WORK/2/state/agent" # the password is not on the worker's disk
 
 say "-- an update without credentials keeps them"
 push --dest-creds ann:secret "$ARCHIVE" "docker://$REGISTRY/team/other:1"

@@ -11,7 +11,7 @@ limit_link() { # HOST MBIT/S: with a short queue, which does not delay gossip
     host "$1" tc qdisc replace dev eth0 root tbf rate "$2mbit" burst "$((3 * $2))k" latency 50ms
 }
 blob_on() { echo "$WORK/$1/state/runtime/blobs/sha256/${2#sha256:}"; } # HOST DIGEST
-nothing_arrives() { [ -z "$(ls "$WORK/$1/state/runtime/blobs/tmp")" ]; } # HOST
+nothing_arrives() { prints_no . ls "$WORK/$1/state/runtime/blobs/tmp"; } # HOST
 
 tasks_print() { # SERVICE COUNT TEXT COMMAND..
     local task

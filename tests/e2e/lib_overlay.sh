@@ -148,5 +148,7 @@ sandbox() {
 }
 
 pings() { in_sandbox "$1" "$2" ping -q -c 2 -i 0.05 -W 1 "$3"; }
+# COMMAND..: a ping that ran and got no reply; one that could not be run does not count
+no_reply() { local text; ! text=$("$@" 2>&1) && grep -qE ' 0 received|Network is unreachable' <<<"$text"; }
 is_listening() { in_sandbox "$1" "$2" ss -ltn | grep -q ":$3 "; }
 is_up() { say "$1" peerstat "$2" | grep -q up=1; }

@@ -6,14 +6,14 @@
 DEBS=$SHOAL_BUILD/debs # packages are fetched once for each build directory
 mkdir -p "$DEBS"
 
-# packages_fetch NAME..: skips the test when they cannot be had
+# packages_fetch NAME..
 packages_fetch() {
     local name
     command -v apt-get >/dev/null && command -v dpkg-deb >/dev/null || skip "needs Debian's packages"
     for name in "$@"; do
         compgen -G "$DEBS/${name}_*.deb" >/dev/null && continue
         (cd "$DEBS" && { apt-get download -qq "$name" || { apt-get update -qq && apt-get download -qq "$name"; }; }) \
-            >"$WORK/apt.log" 2>&1 || skip "package $name cannot be fetched: $(tail -n 1 "$WORK/apt.log")"
+            >"$WORK/apt.log" 2>&1 || fail "package $name cannot be fetched: $(tail -n 1 "$WORK/apt.log")"
     done
 }
 

@@ -36,5 +36,5 @@ expect_remote_works() { # CLIENT: a command like docker or shoal, for host 1. Ne
 }
 
 has_no_connections() {
-    [ -z "$(host 1 ss -Ht state established state close-wait)" ] && ! host 1 ss -Hx | grep -q shoal.sock
+    prints_no . host 1 ss -Ht state established state close-wait && prints_no shoal.sock host 1 ss -Hx
 }

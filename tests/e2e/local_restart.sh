@@ -49,7 +49,7 @@ kill -9 "${pids[@]}"
 daemon_return 1
 works
 eventually sandboxes 2
-is_gone() { ! docker inspect "$1"; }
+is_gone() { fails_with '[Nn]o such object' docker inspect "$1"; }
 eventually is_gone brief
 expect_error 'Address already in use' docker run --rm --network net --ip "$(address_of app net)" web:1 echo
 

@@ -53,7 +53,8 @@ hex "ffffffffffff $evil 0800 4500 001c 0001 0000 4011 0000 0a000942 ffffffff 004
 pings a evil 10.0.9.11 >/dev/null || fail "an honest packet of the same container"
 unheard "is-at|router advertisement|10.0.9.21.1000|BOOTP|20202" "a forged packet reached a neighbour" \
     "10.0.9.66 > 10.0.9.11"
-[ "$(in_sandbox a good ip neigh show 10.0.9.21 | grep -c "$evil")" = 0 ] || fail "poisoned"
+neighbour=$(in_sandbox a good ip neigh show 10.0.9.21)
+[[ $neighbour != *"$evil"* ]] || fail "poisoned"
 
 # .. and to another host.
 listen b peer
@@ -64,14 +65,14 @@ unheard "\.1000 >" "a forged packet left the host" "10.0.9.66 > 10.0.9.21"
 
 # Changing the interface gets nothing through: the port is locked to its MAC and address.
 in_sandbox a evil ip link set eth0 address 02:02:02:02:02:02
-! pings a evil 10.0.9.11 >/dev/null || fail "another MAC talks"
+no_reply pings a evil 10.0.9.11 || fail "another MAC talks"
 in_sandbox a evil ip link set eth0 address "$evil"
 in_sandbox a evil ip addr add 10.0.9.77/24 dev eth0
-! in_sandbox a evil ping -q -c 1 -W 1 -I 10.0.9.77 10.0.9.11 >/dev/null || fail "another address talks"
+no_reply in_sandbox a evil ping -q -c 1 -W 1 -I 10.0.9.77 10.0.9.11 || fail "another address talks"
 in_sandbox a evil ip addr del 10.0.9.77/24 dev eth0
 
 # Another network is out of reach.
-! pings a evil 10.0.8.31 >/dev/null 2>&1 || fail "networks are not separate"
+no_reply pings a evil 10.0.8.31 || fail "networks are not separate"
 
 # Cleartext VXLAN and noise to the data port, also of a network with a single endpoint.
 vxlan="0800 0000 0010 0100"
@@ -90,14 +91,14 @@ EXEC="exec" on_host c tcpdump -n -l -i w0 udp or arp >"$LAB_DIR/wire" 2>"$LAB_DI
 echo $! >"$LAB_DIR/pids/wire"
 wait_for "tcpdump" grep -q "listening on" "$LAB_DIR/tcpdump.err"
 say c ep front ghost d 10.0.8.99 - >/dev/null
-! pings c other 10.0.8.99 >/dev/null || fail "an endpoint without a node answers"
+no_reply pings c other 10.0.8.99 || fail "an endpoint without a node answers"
 wait_for "the count without keys" counter_is_at_least c tx_no_session 1 front
 kill "$(cat "$LAB_DIR/pids/wire")"
 ! grep -q "10.0.8.99" "$LAB_DIR/wire" || fail "sent unencrypted"
 
 # A removed node is an unknown peer at once.
 say a nopeer b >/dev/null
-! pings b peer 10.0.9.11 >/dev/null || fail "a removed node still gets through"
+no_reply pings b peer 10.0.9.11 || fail "a removed node still gets through"
 was_refused() { [ $(($(counter a rx_unknown_session) + $(counter a handshake_unknown_peer))) -gt 0 ]; }
 wait_for "the count of refused packets" was_refused
 say a peer b "$(host_ip b)" >/dev/null

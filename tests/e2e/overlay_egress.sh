@@ -20,15 +20,15 @@ wait_for "tcpdump" grep -q "listening on" "$LAB_DIR/tcpdump.err"
 pings a web 10.200.0.2 >/dev/null || fail "no external connectivity"
 wait_for "the record" grep -q "10.200.0.1 > 10.200.0.2" "$LAB_DIR/seen"
 ! grep -q "172.31" "$LAB_DIR/seen" || fail "an inner address got out"
-! pings a shut 10.200.0.2 >/dev/null 2>&1 || fail "an internal network has external connectivity"
+no_reply pings a shut 10.200.0.2 || fail "an internal network has external connectivity"
 say a sandbox bad egress hidden 10.0.8.12 - eth0 >"$LAB_DIR/bad" && fail "egress of an internal network"
 grep -q "internal" "$LAB_DIR/bad" || fail "the reason is not told: $(cat "$LAB_DIR/bad")"
 
 # Sandboxes do not reach each other this way, nor with another's address.
 app=$(in_sandbox a app ip -o -4 addr show egress0 | awk '{ sub("/.*", "", $4); print $4 }')
-! in_sandbox a web ping -q -c 1 -W 1 "$app" >/dev/null || fail "sandboxes reach each other over the bridge"
+no_reply in_sandbox a web ping -q -c 1 -W 1 "$app" || fail "sandboxes reach each other over the bridge"
 in_sandbox a web ip addr add "$app/18" dev egress0
-! in_sandbox a web ping -q -c 1 -W 1 -I "$app" 10.200.0.2 >/dev/null || fail "a forged address gets out"
+no_reply in_sandbox a web ping -q -c 1 -W 1 -I "$app" 10.200.0.2 || fail "a forged address gets out"
 in_sandbox a web ip addr del "$app/18" dev egress0
 
 # The gateway's MAC, which sandboxes remember, stays when ports come and go: a bridge left to itself

@@ -12,7 +12,7 @@ packages_fetch ufw firewalld python3-firewall python3-nftables python3-cap-ng li
 task() { rows "$1" out | head -n 1 | cut -d ' ' -f 1; }
 goes_out() { shoal "$1" exec "$(task "$1")" curl -sf -m 2 "http://10.99.0.100:9000/"; }
 answers() { ask "$1" 8080 && ask "$1" 8081; }
-is_closed() { ! ask "$1" 8080; }
+is_closed() { run_command ask "$1" 8080; [[ $CODE =~ ^(7|28)$ ]]; } # curl: refused, or no reply in time
 works() { # HOST WHEN
     within 10 goes_out "$1" || fail "$2: containers do not reach the outside"
     within 10 answers "$1" || fail "$2: published ports do not answer"

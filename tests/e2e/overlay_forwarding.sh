@@ -21,8 +21,8 @@ on_host lan ip -6 route add default via fd98::1
 on_host world ip route add 10.201.0.0/24 via 10.200.0.1
 on_host world ip -6 route add fd98::/64 via fd99::1
 
-passes() { on_host world ping -q -c 1 -W 1 "$1" >/dev/null; }
-is_dropped() { ! passes "$1"; }
+passes() { on_host world ping -q -c 1 -W 1 "$1"; }
+is_dropped() { no_reply passes "$1"; }
 node_up() { # HOST
     node_start "$1" egress=auto
     say "$1" net back 4096 10.0.9.0/24 - >/dev/null

@@ -27,11 +27,14 @@ for name in db far blog mate; do within 20 running 1 $name 1 || fail "$name does
 for port in 8081 8082 8083 8084; do
     for i in 1 2; do within 10 ask $i $port || fail "port $port of host $i does not answer"; done
 done
-! inside blog nslookup db >/dev/null 2>&1 || fail "blog resolves db, which is on another network"
+fails_with "can't find|no servers could be reached" inside blog nslookup db || fail "blog resolves db, which is on another network"
 for name in db far; do
-    for address in $(addresses $name); do
+    expect_exit 0 addresses $name
+    expect_match '^10\.'
+    for address in $OUT; do
         [ "$address" != 127.0.0.1 ] || continue
-        ! inside blog curl -s -m 1 "http://$address:6379/" >/dev/null || fail "blog reaches $name at $address:6379"
+        fails_with '\((7|28)\)' inside blog curl -sS -m 1 "http://$address:6379/" ||
+            fail "blog reaches $name at $address:6379"
     done
 done
 [ "$(inside blog curl -s -m 2 http://mate:6379/)" = inner ] || fail "blog does not reach mate, on their common network"

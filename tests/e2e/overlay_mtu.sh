@@ -23,7 +23,7 @@ in_sandbox a web ping -c 1 -W 1 -M "do" -s 1398 10.0.9.21 | grep -q "mtu = 1326"
     in_sandbox a web ping -c 1 -W 1 -M "do" -s 1398 10.0.9.21 2>&1 | grep -q "mtu=1326" ||
     fail "no word about a packet that is too big"
 in_sandbox a web ip route get 10.0.9.21 | grep -q "mtu 1326" || fail "the container did not learn"
-! in_sandbox a web ping -q -c 1 -W 1 -M "do" -s 1378 fd00:9::21 >/dev/null 2>&1 || fail "too big, IPv6"
+no_reply in_sandbox a web ping -q -c 1 -W 1 -M "do" -s 1378 fd00:9::21 || fail "too big, IPv6"
 in_sandbox a web ip -6 route get fd00:9::21 | grep -q "mtu 1326" || fail "the container did not learn, IPv6"
 
 # TCP in both directions, also with segments made before anybody knew.

@@ -55,7 +55,7 @@ for net in "$LAB_DIR"/a/run/netns/net-*; do
     nsenter --net="$net" ip link set "$port" nomaster
     nsenter --net="$net" ip link set br0 down
 done
-! pings a web 10.0.9.21 >/dev/null || ! pings a app 10.0.9.21 >/dev/null || fail "nothing was broken"
+no_reply pings a web 10.0.9.21 || no_reply pings a app 10.0.9.21 || fail "nothing was broken"
 say a reconcile >/dev/null
 are_back() { pings a web 10.0.9.21 && pings a app 10.0.9.21; }
 wait_for "repair" are_back
@@ -65,7 +65,7 @@ wait_for "repair" are_back
 in_sandbox a web ip neigh replace 10.0.9.77 lladdr 02:00:00:00:00:77 nud permanent dev eth0
 in_sandbox a web ip link set eth0 mtu 1280
 say a reconcile >/dev/null
-has_old_mtu() { ! in_sandbox a web ip -o link show eth0 | grep -q " mtu 1280 "; }
+has_old_mtu() { in_sandbox a web ip -o link show eth0 | grep -qv " mtu 1280 "; }
 wait_for "repair of the MTU" has_old_mtu
 in_sandbox a web ip neigh show 10.0.9.77 | grep -q PERMANENT || fail "a repair made neighbours forgotten"
 echo "ok: back after $took s"

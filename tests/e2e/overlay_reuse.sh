@@ -10,7 +10,7 @@ task() { rows 1 "$1" | head -n 1 | cut -d ' ' -f 1; }
 inside() { local name=$1; shift; shoal 1 exec "$(task "$name")" "$@"; }
 address_of() { inside "$1" ip -o -4 addr show eth0 | awk '{ sub("/.*", "", $4); print $4 }'; }
 answers() { inside client curl -sf -m 1 "http://$1/" >/dev/null; }
-is_gone() { [ -z "$(shoal 1 service ps "$1" --format json 2>/dev/null)" ]; }
+is_gone() { prints_no "\"$1\"" shoal 1 service ls --format json; }
 
 cluster_up 2
 make_image

@@ -22,7 +22,7 @@ pings a web fd00:9::12 >/dev/null || fail "IPv6 on the host"
 in_sandbox a web ping -q -c 1 -W 1 -M "do" -s 1398 10.0.9.21 >/dev/null || fail "a full packet"
 
 # Nothing is unencrypted: a marker goes over TCP and UDP while the wire is recorded.
-marker="CLEAR-$RANDOM-MARKER"
+marker="CLEAR-TEXT-MARKER"
 EXEC="exec" on_host b tcpdump -i w0 -w "$LAB_DIR/wire.pcap" -s 0 -U >/dev/null 2>"$LAB_DIR/tcpdump.err" &
 echo $! >"$LAB_DIR/pids/tcpdump"
 wait_for "tcpdump" grep -q "listening on" "$LAB_DIR/tcpdump.err"
@@ -35,6 +35,7 @@ wait_for "the marker's arrival" all_arrived
 is_recorded() { [ "$(stat -c %s "$LAB_DIR/wire.pcap")" -gt 9000 ]; }
 wait_for "packets in the record" is_recorded
 kill "$(cat "$LAB_DIR/pids/tcpdump")"
+[ -s "$LAB_DIR/wire.pcap" ] || fail "nothing was recorded on the wire"
 ! grep -qa "$marker" "$LAB_DIR/wire.pcap" || fail "the marker is readable on the wire"
 
 # Streams in both directions, IPv4 and IPv6; UDP.

@@ -35,7 +35,7 @@ LC_ALL=C grep -qaP '\x0b\xe0\x0b\xe0\x0b\xe0' "$LAB_DIR/wire.pcap" || fail "the 
 # Endpoints come and go.
 say b nosandbox pub_b >/dev/null
 say a noep open pub_b/open >/dev/null
-is_gone() { ! pings a pub_a 10.0.5.2; }
+is_gone() { no_reply pings a pub_a 10.0.5.2; }
 wait_for "removal" is_gone
 sandbox b pub_c open 10.0.5.3 fd00:5::3
 wait_for "a new endpoint" pings a pub_a 10.0.5.3

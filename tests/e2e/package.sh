@@ -98,9 +98,10 @@ say "-- remove: containers stop, the state stays"
 expect_exit 0 debian dpkg --no-triggers -r shoal
 ended "$(cat "$WORK/1/pid")" || fail "the daemon still runs"
 ended "$pid" || fail "the container still runs"
-! debian test -e /run/shoal || fail "/run/shoal is still there"
-[ "$(inside ip -br link | grep -vcE '^(lo|eth0@)')" = 0 ] || fail "interfaces are left: $(inside ip -br link)"
-[ -z "$(inside nft list tables)" ] || fail "rules are left: $(inside nft list tables)"
+debian test ! -e /run/shoal || fail "/run/shoal is still there"
+expect_exit 0 inside ip -br link
+! grep -vE '^(lo|eth0@)' <<<"$OUT" || fail "interfaces are left"
+expect_absent . inside nft list tables
 expect_exit 0 debian dpkg --no-triggers -i /tmp/shoal_2.deb
 start_daemon
 [ "$(state_of ExitCode)" = 3 ] || fail "the container did not stop by its signal, or was forgotten"
@@ -108,7 +109,7 @@ within 20 ask 1 || fail "the node does not return to its cluster"
 
 say "-- purge: nothing is left"
 expect_exit 0 debian dpkg --no-triggers --purge shoal
-[ -z "$(debian ls /var/lib/shoal)" ] || fail "the state is still there"
+expect_absent . debian sh -c '[ ! -e /var/lib/shoal ] || ls /var/lib/shoal'
 left=$(comm -13 <(echo "$before") <(written) | grep -vE '^/var/(lib/(dpkg|systemd)|log|cache)/' || true)
 [ -z "$left" ] || fail "files are left: $left"
 say "the package comes and goes"

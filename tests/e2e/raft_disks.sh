@@ -13,6 +13,7 @@ fail() { echo "FAILED: $*" >&2; exit 1; }
 
 [ "$(id -u)" = 0 ] || skip "needs root: mounts"
 [ -x "$bench" ] || skip "$bench is not built"
+[ -c /dev/loop-control ] || skip "the kernel lacks loop devices"
 for tool in mkfs.ext4 fsfreeze losetup; do command -v $tool >/dev/null || skip "needs $tool"; done
 
 cleanup() {
@@ -32,7 +33,7 @@ mount_disk() { # mount_disk MEGABYTES
     truncate -s "$1M" "$work/image$1"
     mkfs.ext4 -q -F -m 0 "$work/image$1"
     mkdir -p "$work/disk"
-    mount -o loop "$work/image$1" "$work/disk" || skip "cannot mount an image"
+    mount -o loop "$work/image$1" "$work/disk" || { echo "FAILED: cannot mount an image" >&2; exit 1; }
 }
 
 member() { # member ID DIR

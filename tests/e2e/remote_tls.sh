@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 . ./lib_remote.sh
 need jq ss openssl
 cluster_up 1
-[ -z "$(host 1 ss -Hlt)" ] || fail "a daemon without options listens on TCP"
+prints_no . host 1 ss -Hlt || fail "a daemon without options listens on TCP"
 cluster_join 1
 make_image
 

@@ -127,10 +127,12 @@ if command -v docker >/dev/null; then
     gives 0 docker stop stock
     gives 0 docker rm stock
     gives 0 docker run -d --rm web:1 echo
-    within 10 sh -c 'test -z "$(docker ps -aq)"' || fail "--rm leaves a container"
+    within 10 prints_no . docker ps -aq || fail "--rm leaves a container"
     gives 125 docker run -d -p 80:80/sctp web:1 echo
     says "tcp or udp"
     gives 125 docker run -d --blkio-weight 100 web:1 echo
     says BlkioWeight
+else
+    say "skipped: docker is not installed"
 fi
 say "ok"

@@ -41,7 +41,7 @@ expect_error 'has no node yet' docker cp nowhere.1:/tmp .
 
 say "-- a client that disconnects stops the copy"
 ok docker exec app.1 busybox truncate -s 1000G /endless
-is_idle() { [ -z "$(find "/proc/$(cat 2/pid)/fd" -lname '*endless')" ]; }
+is_idle() { prints_no . find "/proc/$(cat 2/pid)/fd" -lname '*endless'; }
 docker cp app.1:/endless - | head -c 1000000 >/dev/null
 eventually is_idle
 

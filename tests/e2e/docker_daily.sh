@@ -197,7 +197,8 @@ events_of_commands() {
     expect_output 'exec_start: echo hello'
 }
 other_versions() {
-    expect_error 'client version 1.99 is too new. Maximum supported API version is 1.47' env DOCKER_API_VERSION=1.99 docker ps
+    run_command curl -s --unix-socket "$WORK/1/run/shoal.sock" http://shoal/v1.99/containers/json
+    expect_match 'client version 1.99 is too new. Maximum supported API version is 1.47'
     run_command curl -s --unix-socket "$WORK/1/run/shoal.sock" http://shoal/v1.9/info
     expect_match 'client version 1.9 is too old. Minimum supported API version is 1.24'
 }

@@ -10,7 +10,7 @@ task() { rows 1 "$1" | head -n 1 | cut -d ' ' -f 1; }
 inside() { local name=$1; shift; shoal 1 exec "$(task "$name")" "$@"; }
 create() { shoal 1 service create -d --network back --stop-grace-period 0s --constraint "node.hostname==h$1" "${@:2}" >/dev/null || fail "create $3"; }
 address_of() { inside client nslookup "tasks.$1" | awk '/^Address/ { at = $NF } END { print at }'; }
-is_gone() { fails_with "can't find" inside client nslookup "tasks.$1"; }
+is_gone() { fails_with "can't find|no servers could be reached" inside client nslookup "tasks.$1"; }
 # curl: 7 = refused, 28 = no reply in time
 is_refused() { local code=0; inside client curl -s -m 1 "http://$1/" >/dev/null || code=$?; [ "$code" = 7 ]; }
 

@@ -25,7 +25,7 @@ printf 'QUOTED="as is"\nB=file\n' >app.env
 # The stock client sends the image's platforms; ours leaves them to the manager, which does not show them.
 specs() { docker service inspect old_all old_agent old_job | jq -S '.[].Spec | del(.. | .SecretID?, .ConfigID?) |
     del(.TaskTemplate | .Networks[].Target, .Placement.Platforms) | walk(if type == "object" then map_values(select(. != {})) else . end)'; }
-expect_exit 0 docker stack deploy -d -c docker.yaml old
+expect_exit 0 docker stack deploy -c docker.yaml old
 specs >by-docker
 expect_exit 0 docker service update -d old_all # sends the defaults back
 expect_exit 0 stack deploy -d -c docker.yaml old

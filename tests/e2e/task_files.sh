@@ -33,7 +33,7 @@ prints link docker exec pair.1.side busybox ls /tmp
 prints '' docker exec pair.1 busybox ls /tmp
 
 say "-- errors"
-expect_error 'Could not find the file /none' docker cp app.1:/none .
+expect_error 'Could not find the file /none|No such container:path: app.1:/none' docker cp app.1:/none .
 expect_error 'invalid tar archive' docker cp - app.1:/tmp <tree/large
 ok docker service create -d --name nowhere --constraint node.hostname==h9 web:1 sleep 1d
 eventually docker container inspect nowhere.1

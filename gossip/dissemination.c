@@ -131,8 +131,7 @@ static void fill_from_queue(struct gossip *g, struct writer *w, enum priority pr
     for (size_t i = 0; i < TRANSMITS_MAX && misfits < MISFITS_MAX; i++) {
         struct list *bucket = &g->queue.by_transmits[priority][i];
 
-        LIST_EACH_SAFE(it, bucket)
-        {
+        LIST_EACH_SAFE (it, bucket) {
             struct queued *item = CONTAINER_OF(it, struct queued, link);
 
             if (to != NULL && item == &to->queued)

@@ -37,14 +37,14 @@ static void status(void *ctx, struct api_status *out)
         out->remote_count = member_remotes(m, out->remotes, API_REMOTES_MAX);
         return;
     }
-    STORE_EACH(&it, manager_store(manager), OBJECT_NODE, struct node, n)
-    if (n->spec.role == ROLE_MANAGER && n->description.link_addrs.count > 0 &&
-        out->remote_count < API_REMOTES_MAX) {
-        struct api_remote *r = &out->remotes[out->remote_count++];
+    STORE_EACH (&it, manager_store(manager), OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_MANAGER && n->description.link_addrs.count > 0 &&
+            out->remote_count < API_REMOTES_MAX) {
+            struct api_remote *r = &out->remotes[out->remote_count++];
 
-        r->node_id = n->id;
-        (void)snprintf(r->addr, sizeof(r->addr), "%s", n->description.link_addrs.items[0]);
-    }
+            r->node_id = n->id;
+            (void)snprintf(r->addr, sizeof(r->addr), "%s", n->description.link_addrs.items[0]);
+        }
 }
 
 static const struct node_description *description(void *ctx)

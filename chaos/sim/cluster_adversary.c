@@ -150,8 +150,7 @@ static void end_container(struct world *w)
     struct sim_container *victim = NULL;
     uint64_t running = 0;
 
-    LIST_EACH(link, &c->containers)
-    {
+    LIST_EACH (link, &c->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 
         if (k->state == CONTAINER_RUNNING && prng_below(&w->adversary, ++running) == 0)
@@ -338,8 +337,7 @@ static void activate_one(struct world *w)
 
     if (at == NULL || at->stopping || at->closing_manager)
         return;
-    STORE_EACH(&it, manager_store(at->manager), OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, manager_store(at->manager), OBJECT_NODE, struct node, n) {
         if (n->spec.availability == AVAILABILITY_ACTIVE)
             return;
         drained = n;

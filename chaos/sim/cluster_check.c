@@ -254,8 +254,7 @@ static void check_address(struct world *w, const struct store *s, const struct t
 {
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_TASK, struct task, other)
-    {
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, other) {
         if (id_cmp(&other->id, &t->id) <= 0 || task_state_is_terminal(other->status.state))
             continue;
         for (size_t i = 0; i < other->attachments.count; i++) {
@@ -282,7 +281,8 @@ void check_periodically(struct world *w)
     if (w->checks->addresses_at == store_applied(s))
         return;
     w->checks->addresses_at = store_applied(s);
-    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
-    for (size_t i = 0; i < t->attachments.count && !task_state_is_terminal(t->status.state); i++)
-        check_address(w, s, t, &t->attachments.items[i]);
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+        for (size_t i = 0; i < t->attachments.count && !task_state_is_terminal(t->status.state);
+             i++)
+            check_address(w, s, t, &t->attachments.items[i]);
 }

@@ -80,8 +80,8 @@ void daemon_kill(struct computer *c, enum disk_mem_crash_mode mode)
     sockets_on_process_gone(c, mode == DISK_MEM_KEEP);
     bury(d);
     disk_mem_crash(c->raft_disk, mode, draw, &c->prng);
-    LIST_EACH(link, &c->containers)
-    CONTAINER_OF(link, struct sim_container, link)->exit_untold = false;
+    LIST_EACH (link, &c->containers)
+        CONTAINER_OF(link, struct sim_container, link)->exit_untold = false;
 }
 
 static void on_stopped(void *ctx, uint64_t arg)
@@ -149,8 +149,7 @@ void power_off(struct computer *c, enum disk_mem_crash_mode mode)
         return;
     daemon_kill(c, mode);
     c->powered = false;
-    LIST_EACH(link, &c->containers)
-    {
+    LIST_EACH (link, &c->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 
         if (k->state == CONTAINER_RUNNING)

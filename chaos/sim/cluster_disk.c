@@ -348,8 +348,7 @@ int store_disk_commit(struct store_disk *d, const struct store_batch *b)
         return -EIO;
     if (b->replaces)
         free_stored(c);
-    LIST_EACH(link, &b->rows)
-    {
+    LIST_EACH (link, &b->rows) {
         const struct batch_row *row = CONTAINER_OF(link, struct batch_row, link);
         char text[ROW_KEY_LEN];
         struct slice key = row_key(row->kind, &row->id, text);

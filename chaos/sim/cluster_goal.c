@@ -34,8 +34,7 @@ static void check_slot(struct world *w, const struct sim_container *k, const str
     if (may_overlap(s) || k->slot == 0)
         return;
     for (unsigned i = 0; i < w->computer_count; i++)
-        LIST_EACH(link, &w->computers[i].containers)
-        {
+        LIST_EACH (link, &w->computers[i].containers) {
             const struct sim_container *other = CONTAINER_OF(link, struct sim_container, link);
 
             if (other != k && other->state == CONTAINER_RUNNING && other->slot == k->slot &&
@@ -118,9 +117,9 @@ static bool has_active_node(const struct store *s)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    if (n->status.state == NODE_READY && n->spec.availability == AVAILABILITY_ACTIVE)
-        return true;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->status.state == NODE_READY && n->spec.availability == AVAILABILITY_ACTIVE)
+            return true;
     return false;
 }
 
@@ -153,8 +152,7 @@ void check_requests(struct computer *c)
 
     if (leader == NULL || w->over || is_new(c))
         return;
-    STORE_EACH(&it, manager_store(leader->manager), OBJECT_SERVICE, struct service, s)
-    {
+    STORE_EACH (&it, manager_store(leader->manager), OBJECT_SERVICE, struct service, s) {
         watch_service(w, manager_store(leader->manager), s, &since);
         if (w->clock.now > *since + SERVED_NS && !is_served(w, c, &s->id))
             world_fail(w, "%u: a request to %s finds no backend", c->index, s->spec.name);
@@ -176,8 +174,8 @@ static uint64_t wanted_replicas(const struct store *s, const struct service *ser
 
     if (service->spec.mode.global == NULL)
         return r == NULL || r->replicas == NULL ? 1 : *r->replicas;
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    count += node_may_run(n);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        count += node_may_run(n);
     return count;
 }
 
@@ -194,8 +192,7 @@ static const char *service_is_off(const struct world *w, const struct store *s,
         (void)snprintf(why, sizeof(why), "the update of %s does not end", service->spec.name);
         return why;
     }
-    STORE_EACH_OF_SERVICE(&it, s, &service->id, t)
-    {
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, t) {
         const struct sim_container *k = container_of_task(w, t);
         bool runs = k != NULL && k->state == CONTAINER_RUNNING;
 
@@ -250,8 +247,7 @@ static const char *computer_is_off(const struct computer *c, const struct store 
         (void)snprintf(why, sizeof(why), "node %u is not ready", c->index);
         return why;
     }
-    LIST_EACH(link, &c->containers)
-    {
+    LIST_EACH (link, &c->containers) {
         const struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
         const struct task *t = store_task(s, &k->task);
 
@@ -274,8 +270,7 @@ static const char *managers_are_off(const struct world *w, const struct daemon *
     const struct store *s = manager_store(leader->manager);
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         struct computer *c = computer_by_id(w, &n->id);
         struct daemon *d = c == NULL ? NULL : c->daemon;
         bool manages = d != NULL && d->manager != NULL && !d->closing_manager;
@@ -307,9 +302,9 @@ const char *check_unsettled(struct world *w)
     for (unsigned i = 0; i < w->computer_count && off == NULL; i++)
         if (!w->computers[i].is_outside)
             off = computer_is_off(&w->computers[i], s);
-    STORE_EACH(&it, s, OBJECT_SERVICE, struct service, service)
-    if (off == NULL)
-        off = service_is_off(w, s, service);
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (off == NULL)
+            off = service_is_off(w, s, service);
     if (off == NULL)
         off = managers_are_off(w, leader);
     return off;

@@ -98,10 +98,10 @@ void joins_on_node(struct world *w, const struct store *s, const struct node *ad
     }
     if (added->spec.role != j->role)
         world_fail(w, "%u: its node has not the role of its token", j->computer->index);
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    if (!id_equal(&n->id, &added->id) &&
-        memcmp(n->identity_key, added->identity_key, CLUSTER_KEY_LEN) == 0)
-        world_fail(w, "%u: a repeated request adds a second node", j->computer->index);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (!id_equal(&n->id, &added->id) &&
+            memcmp(n->identity_key, added->identity_key, CLUSTER_KEY_LEN) == 0)
+            world_fail(w, "%u: a repeated request adds a second node", j->computer->index);
     if (j->was_heard && joiner_with_key(w, added->identity_key) == j)
         j->has_added_node = true;
 }
@@ -135,9 +135,9 @@ static const struct node *abandoned_node(const struct world *w, const struct sto
 {
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    if (computer_by_id(w, &n->id) == NULL && joiner_with_key(w, n->identity_key) == NULL)
-        return n;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (computer_by_id(w, &n->id) == NULL && joiner_with_key(w, n->identity_key) == NULL)
+            return n;
     return NULL;
 }
 

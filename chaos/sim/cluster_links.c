@@ -151,8 +151,7 @@ static void end_streams(struct links *l, struct peer_link *p, int reason)
     struct list gone;
 
     list_init(&gone);
-    LIST_EACH_SAFE(link, &l->streams)
-    {
+    LIST_EACH_SAFE (link, &l->streams) {
         struct link_stream *s = CONTAINER_OF(link, struct link_stream, link);
 
         if (p != NULL && s->peer != p)
@@ -430,8 +429,7 @@ void links_drop(struct links *l)
 
 void links_on_process_gone(struct computer *c, bool kernel_lives)
 {
-    LIST_EACH(link, &c->world->conns)
-    {
+    LIST_EACH (link, &c->world->conns) {
         struct conn *conn = CONTAINER_OF(link, struct conn, link);
 
         for (unsigned side = 0; side < 2; side++) {

@@ -9,8 +9,7 @@
 
 static struct link_stream *find_stream(struct links *l, uint64_t id)
 {
-    LIST_EACH(link, &l->streams)
-    {
+    LIST_EACH (link, &l->streams) {
         struct link_stream *s = CONTAINER_OF(link, struct link_stream, link);
 
         if (s->id == id)

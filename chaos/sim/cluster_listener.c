@@ -128,8 +128,8 @@ void listener_close(struct links *l)
 {
     bool closed = false;
 
-    LIST_EACH(link, &l->handshakes)
-    conn_close(CONTAINER_OF(link, struct conn, link));
+    LIST_EACH (link, &l->handshakes)
+        conn_close(CONTAINER_OF(link, struct conn, link));
     l->timer.data = &closed;
     uv_close((uv_handle_t *)&l->timer, on_closed);
     CHECK(loop_run_dead(CONTAINER_OF(l->loop, struct sim_loop, uv), &closed));

@@ -39,8 +39,7 @@ struct op {
 
 struct sim_container *container_find(const struct computer *c, const char *id)
 {
-    LIST_EACH(link, &c->containers)
-    {
+    LIST_EACH (link, &c->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 
         if (strcmp(k->spec.id, id) == 0)
@@ -81,8 +80,7 @@ static void tell_exits(void *ctx, uint64_t arg)
     struct daemon *d = ctx;
 
     (void)arg;
-    LIST_EACH(link, &d->computer->containers)
-    {
+    LIST_EACH (link, &d->computer->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 
         if (!k->exit_untold)
@@ -391,8 +389,7 @@ void runtime_container_list(struct runtime *rt,
                             void (*each)(void *owner, const struct container_info *info),
                             void *owner)
 {
-    LIST_EACH(link, &rt->computer->containers)
-    {
+    LIST_EACH (link, &rt->computer->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 
         k->exit_untold = false; /* now it is told */

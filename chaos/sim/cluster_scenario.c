@@ -87,8 +87,7 @@ static void on_awake(void *ctx, uint64_t arg)
 
 static void end_container(struct computer *c)
 {
-    LIST_EACH(link, &c->containers)
-    {
+    LIST_EACH (link, &c->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 
         if (k->state == CONTAINER_RUNNING) {

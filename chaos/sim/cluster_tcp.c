@@ -184,8 +184,7 @@ int uv_tcp_connect(uv_connect_t *req, uv_tcp_t *handle, const struct sockaddr *a
 
 void sockets_on_process_gone(struct computer *c, bool kernel_lives)
 {
-    LIST_EACH(link, &c->world->sockets)
-    {
+    LIST_EACH (link, &c->world->sockets) {
         struct sim_socket *s = CONTAINER_OF(link, struct sim_socket, link);
 
         if (s->here == c && s->handle != NULL)

@@ -117,8 +117,7 @@ void loop_after(struct sim_loop *l, mono_ns delay, sim_action *action, void *ctx
 
 static bool is_idle_active(const struct sim_loop *l)
 {
-    LIST_EACH(link, &l->handles)
-    {
+    LIST_EACH (link, &l->handles) {
         const struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
 
         if (h->active && h->on_idle != NULL)
@@ -131,8 +130,7 @@ static struct sim_handle *due_timer(const struct sim_loop *l, mono_ns now)
 {
     struct sim_handle *first = NULL;
 
-    LIST_EACH(link, &l->handles)
-    {
+    LIST_EACH (link, &l->handles) {
         struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
 
         if (h->active && h->on_timer != NULL && h->due <= now &&
@@ -160,8 +158,7 @@ static void run_prepares(struct sim_loop *l)
     struct sim_handle *calls[CALLS_MAX];
     size_t count = 0;
 
-    LIST_EACH(link, &l->handles)
-    {
+    LIST_EACH (link, &l->handles) {
         struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
 
         CHECK(count < CALLS_MAX);
@@ -175,8 +172,7 @@ static void run_prepares(struct sim_loop *l)
 
 static void run_closes(struct sim_loop *l)
 {
-    LIST_EACH_SAFE(link, &l->handles)
-    {
+    LIST_EACH_SAFE (link, &l->handles) {
         struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
         uv_handle_t *handle = h->handle;
         uv_close_cb on_close = h->on_close;
@@ -194,8 +190,7 @@ static mono_ns next_timer(const struct sim_loop *l)
 {
     mono_ns at = MONO_NEVER;
 
-    LIST_EACH(link, &l->handles)
-    {
+    LIST_EACH (link, &l->handles) {
         const struct sim_handle *h = CONTAINER_OF(link, struct sim_handle, link);
 
         if (h->active && h->on_timer != NULL)

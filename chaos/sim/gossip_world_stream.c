@@ -17,8 +17,7 @@ static struct list *streams(struct world *w)
 
 static struct world_stream *find(struct world *w, unsigned node, uint64_t stream, int *out_side)
 {
-    LIST_EACH(it, streams(w))
-    {
+    LIST_EACH (it, streams(w)) {
         struct world_stream *s = CONTAINER_OF(it, struct world_stream, link);
 
         for (int side = 0; side < 2; side++) {
@@ -127,8 +126,7 @@ void world_stream_deliver(struct world *w, struct world_event *e)
 
 void world_streams_break(struct world *w, unsigned index)
 {
-    LIST_EACH_SAFE(it, streams(w))
-    {
+    LIST_EACH_SAFE (it, streams(w)) {
         struct world_stream *s = CONTAINER_OF(it, struct world_stream, link);
 
         for (int side = 0; side < 2; side++) {
@@ -144,8 +142,7 @@ void world_streams_break(struct world *w, unsigned index)
 
 void world_streams_free(struct world *w)
 {
-    LIST_EACH_SAFE(it, streams(w))
-    {
+    LIST_EACH_SAFE (it, streams(w)) {
         list_remove(it);
         free(CONTAINER_OF(it, struct world_stream, link));
     }

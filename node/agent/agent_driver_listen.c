@@ -68,8 +68,7 @@ mono_ns listen_turn(struct agent_driver *d, mono_ns now)
 {
     mono_ns next = MONO_NEVER;
 
-    LIST_EACH_SAFE(link, &d->listen_waits)
-    {
+    LIST_EACH_SAFE (link, &d->listen_waits) {
         struct listen_wait *w = CONTAINER_OF(link, struct listen_wait, link);
         struct agent_event e = { .kind = AGENT_HEALTHY,
                                  .task_id = w->task_id,

@@ -45,8 +45,7 @@ mono_ns stop_turn(struct agent_driver *d, mono_ns now)
 {
     mono_ns next = MONO_NEVER;
 
-    LIST_EACH_SAFE(link, &d->operations)
-    {
+    LIST_EACH_SAFE (link, &d->operations) {
         struct driver_operation *op = CONTAINER_OF(link, struct driver_operation, link);
         mono_ns at = op->signal_by == 0 ? MONO_NEVER : advance(op, now);
 

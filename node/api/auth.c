@@ -67,8 +67,7 @@ json_t *auth_parse_config(const char *header, const char *name, struct registry_
     *out = auth_of(NULL);
     if (reference_parse(name, &ref, &ignored) < 0)
         return json;
-    json_object_foreach(json, server, entry)
-    {
+    json_object_foreach (json, server, entry) {
         if (reference_is_registry(server, ref.registry))
             *out = auth_of(entry);
     }

@@ -46,8 +46,7 @@ static bool has_variable(const json_t *env, const char *variable)
     size_t len = name_len(variable), i;
     const json_t *item;
 
-    json_array_foreach(env, i, item)
-    {
+    json_array_foreach (env, i, item) {
         const char *own = json_string_value(item);
 
         if (name_len(own) == len && memcmp(own, variable, len) == 0)
@@ -63,15 +62,13 @@ static json_t *merge_env(const json_t *image, const json_t *own)
     const json_t *item;
     size_t i;
 
-    json_array_foreach(image, i, item)
-    {
+    json_array_foreach (image, i, item) {
         const char *variable = json_string_value(item);
 
         if (variable != NULL && !has_variable(own, variable))
             list_json_add(&merged, json_string(variable));
     }
-    json_array_foreach(own, i, item)
-    {
+    json_array_foreach (own, i, item) {
         list_json_add(&merged, json_string(json_string_value(item)));
     }
     return merged;

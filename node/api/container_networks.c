@@ -155,8 +155,7 @@ static bool has_network(const struct filters *f, const json_t *summary)
     const json_t *endpoint;
     const char *name;
 
-    json_object_foreach(networks, name, endpoint)
-    {
+    json_object_foreach (networks, name, endpoint) {
         const char *id = json_string_value(json_object_get(endpoint, "NetworkID"));
 
         if (filters_exact(f, "network", name) || (id != NULL && filters_prefix(f, "network", id)))

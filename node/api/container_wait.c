@@ -80,8 +80,7 @@ static void tell(struct request *r, enum container_event_kind kind,
 void waits_on_container(struct api *api, enum container_event_kind kind,
                         const struct container_info *info)
 {
-    LIST_EACH_SAFE(it, &api->requests)
-    {
+    LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
         const struct wait *w = r->state;
 

@@ -299,8 +299,7 @@ struct restart {
 
 static bool has_restart_request(struct api *api, const char *id)
 {
-    LIST_EACH(it, &api->requests)
-    {
+    LIST_EACH (it, &api->requests) {
         const struct request *r = CONTAINER_OF(it, struct request, link);
         const struct restart *restart = r->state;
 

@@ -90,8 +90,7 @@ static int check_host(struct request *r, struct runtime *rt, const struct create
 /* Other requests count too: the runtime gets their containers only after the record has been saved. */
 static bool is_name_taken(const struct request *r, const char *name)
 {
-    LIST_EACH(it, &r->api->requests)
-    {
+    LIST_EACH (it, &r->api->requests) {
         const struct request *other = CONTAINER_OF(it, struct request, link);
         const struct creation *c = other->state;
 

@@ -153,8 +153,7 @@ static void publish(struct api *api, const char *type, const char *action, const
     json_decref(api->events.kept[api->events.next]);
     api->events.kept[api->events.next] = event;
     api->events.next = (api->events.next + 1) % API_EVENTS_KEPT;
-    LIST_EACH_SAFE(it, &api->requests)
-    {
+    LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
 
         if (r->stream.open && r->route->handle == handle_events)
@@ -348,8 +347,7 @@ void events_removed_images(struct api *api, const json_t *removed)
     const json_t *entry;
     size_t i;
 
-    json_array_foreach(removed, i, entry)
-    {
+    json_array_foreach (removed, i, entry) {
         const char *untagged = json_string_value(json_object_get(entry, "Untagged"));
         const char *deleted = json_string_value(json_object_get(entry, "Deleted"));
 

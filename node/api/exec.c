@@ -30,8 +30,7 @@ struct exec {
 
 static struct exec *find(const struct api *api, const char *id)
 {
-    LIST_EACH(it, &api->execs)
-    {
+    LIST_EACH (it, &api->execs) {
         struct exec *e = CONTAINER_OF(it, struct exec, link);
 
         if (strcmp(e->id, id) == 0)
@@ -180,8 +179,7 @@ static bool make_room(struct api *api)
 {
     if (api->exec_count < EXECS_MAX)
         return true;
-    LIST_EACH_SAFE(it, &api->execs)
-    {
+    LIST_EACH_SAFE (it, &api->execs) {
         struct exec *e = CONTAINER_OF(it, struct exec, link);
 
         if (!e->upgraded.listed) {
@@ -336,6 +334,6 @@ void handle_exec_resize(struct request *r)
 
 void execs_free(struct api *api)
 {
-    LIST_EACH_SAFE(it, &api->execs)
-    free_exec(api, CONTAINER_OF(it, struct exec, link));
+    LIST_EACH_SAFE (it, &api->execs)
+        free_exec(api, CONTAINER_OF(it, struct exec, link));
 }

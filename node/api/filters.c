@@ -27,16 +27,14 @@ static json_t *values_of(json_t *given, int *rc)
 
     *rc = list == NULL ? -ENOMEM : 0;
     if (json_is_object(given)) {
-        json_object_foreach(given, name, value)
-        {
+        json_object_foreach (given, name, value) {
             if (!json_is_boolean(value))
                 *rc = ERR_INVALID;
             else if (json_is_true(value) && json_array_append_new(list, json_string(name)) < 0)
                 *rc = -ENOMEM;
         }
     } else if (json_is_array(given)) {
-        json_array_foreach(given, i, value)
-        {
+        json_array_foreach (given, i, value) {
             if (!json_is_string(value))
                 *rc = ERR_INVALID;
             else if (json_array_append(list, value) < 0)
@@ -76,8 +74,7 @@ int filters_parse(const char *text, const char *const *known, struct filters *ou
     out->map = json_object();
     if (out->map == NULL)
         rc = -ENOMEM;
-    json_object_foreach(given, key, value)
-    {
+    json_object_foreach (given, key, value) {
         json_t *list;
 
         if (rc < 0)

@@ -254,8 +254,7 @@ static bool read_map(struct request *r, const char *parameter, struct str_map *o
                                                           : json_loads(text, JSON_DECODE_ANY, NULL);
     int rc = json_is_object(map) || json_is_null(map) ? 0 : ERR_INVALID;
 
-    json_object_foreach(map, key, value)
-    {
+    json_object_foreach (map, key, value) {
         if (rc == 0 && !json_is_null(value))
             rc = json_is_string(value) ? str_map_set(out, key, json_string_value(value))
                                        : ERR_INVALID;

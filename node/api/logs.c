@@ -192,8 +192,7 @@ static void describe_container(const struct container_info *info, char out[LOG_D
 
 static bool is_open(const struct log_request *l, const struct id *container)
 {
-    LIST_EACH(it, &l->sources)
-    {
+    LIST_EACH (it, &l->sources) {
         if (id_equal(&CONTAINER_OF(it, struct source, link)->task, container))
             return true;
     }
@@ -239,8 +238,7 @@ static void each_source(struct request *r, void (*of_program)(void *handle),
 {
     struct log_request *l = r->state;
 
-    LIST_EACH_SAFE(it, &l->sources)
-    {
+    LIST_EACH_SAFE (it, &l->sources) {
         struct source *s = CONTAINER_OF(it, struct source, link);
 
         if (s->handle == NULL)
@@ -349,8 +347,7 @@ void handle_service_logs(struct request *r)
         return;
     l->service = s->id;
     request_hold(r); /* sources may end at once */
-    STORE_EACH_OF_SERVICE(&it, request_store(r), &l->service, t)
-    {
+    STORE_EACH_OF_SERVICE (&it, request_store(r), &l->service, t) {
         if (has_logs(t))
             open_task(r, t);
     }
@@ -385,8 +382,7 @@ void logs_on_task(struct api *api, const struct task *task)
 {
     if (!has_logs(task) || task_state_is_terminal(task->status.state) || is_stopping(task))
         return;
-    LIST_EACH_SAFE(it, &api->requests)
-    {
+    LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
         struct log_request *l = r->state;
 

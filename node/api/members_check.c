@@ -142,15 +142,13 @@ static bool is_default(const struct api_member *m, json_t *value)
     case JSON_ARRAY:
         if (m->presence_counts)
             return false;
-        json_array_foreach(value, i, item)
-        {
+        json_array_foreach (value, i, item) {
             if (!is_default(m, item))
                 return false;
         }
         return true;
     case JSON_OBJECT:
-        json_object_foreach(value, key, item)
-        {
+        json_object_foreach (value, key, item) {
             if (m->presence_counts || !is_default(m, item))
                 return false;
         }
@@ -200,8 +198,7 @@ static int walk_object(const struct check *c, const struct place *at, json_t *ob
 
     enter(at, "*", /*is_map=*/true, &below);
     is_map = has_rows_below(c->table, below.path);
-    json_object_foreach(object, key, value)
-    {
+    json_object_foreach (object, key, value) {
         enter(at, key, is_map, &below);
         rc = walk(c, &below, value);
         if (rc < 0)
@@ -221,8 +218,7 @@ static int walk(const struct check *c, const struct place *at, json_t *value)
         return m == NULL ? 0 : judge(c, m, at->name, value);
     if (json_is_object(value))
         return walk_object(c, at, value);
-    json_array_foreach(value, i, item)
-    {
+    json_array_foreach (value, i, item) {
         rc = walk(c, at, item);
         if (rc < 0)
             break;

@@ -163,8 +163,7 @@ static void print_services(struct metrics *m, const struct store *s)
 
     for (size_t i = 0; i < ARRAY_LEN(columns); i++) {
         describe(m, columns[i].name, "gauge", columns[i].help);
-        STORE_EACH(&it, s, OBJECT_SERVICE, struct service, service)
-        {
+        STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
             if (service->pending_delete)
                 continue; /* a new one may have its name */
             health_count_tasks(s, service, &count);

@@ -101,8 +101,7 @@ static bool is_used(const struct store *store, const struct network *n)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, store, OBJECT_SERVICE, struct service, s)
-    {
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
         for (size_t i = 0; i < s->endpoint.virtual_ips.count; i++) {
             if (id_equal(&s->endpoint.virtual_ips.items[i].network_id, &n->id))
                 return true;
@@ -114,8 +113,7 @@ static bool is_used(const struct store *store, const struct network *n)
                 return true;
         }
     }
-    STORE_EACH(&it, store, OBJECT_TASK, struct task, t)
-    {
+    STORE_EACH (&it, store, OBJECT_TASK, struct task, t) {
         for (size_t i = 0; i < t->attachments.count; i++) {
             if (id_equal(&t->attachments.items[i].network_id, &n->id))
                 return true;
@@ -329,8 +327,7 @@ void handle_network_prune(struct request *r)
         return;
     }
     request_admit(r, &a);
-    STORE_EACH(&it, store, OBJECT_NETWORK, struct network, n)
-    {
+    STORE_EACH (&it, store, OBJECT_NETWORK, struct network, n) {
         if (rc < 0 || n->created_at > until || is_used(store, n) ||
             !filters_labels(&f, "label", &n->spec.labels))
             continue;

@@ -66,8 +66,7 @@ void handle_node_list(struct request *r)
         return;
     request_status(r, &st);
     list = json_array();
-    STORE_EACH(&it, request_store(r), OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, request_store(r), OBJECT_NODE, struct node, n) {
         if (is_wanted(&f, n))
             list_json_add(&list, node_json_with(r, n, &st.leader));
     }

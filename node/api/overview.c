@@ -109,8 +109,7 @@ static json_t *task_rows(const struct store *store, json_int_t *left_out)
     struct store_iter it;
 
     for (int pass = 0; pass < 2; pass++) {
-        STORE_EACH(&it, store, OBJECT_TASK, struct task, t)
-        {
+        STORE_EACH (&it, store, OBJECT_TASK, struct task, t) {
             const struct service *s = store_service(store, &t->service_id);
 
             if (s == NULL || s->pending_delete || is_current(t) != (pass == 0))
@@ -138,12 +137,12 @@ json_t *overview_json(const struct request *r, json_t *health)
     }
     request_status(r, &status);
     nodes = json_array();
-    STORE_EACH(&it, store, OBJECT_NODE, struct node, n)
-    list_json_add(&nodes, node_row(n, &status.leader));
+    STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
+        list_json_add(&nodes, node_row(n, &status.leader));
     services = json_array();
-    STORE_EACH(&it, store, OBJECT_SERVICE, struct service, s)
-    if (!s->pending_delete)
-        list_json_add(&services, service_row(store, s));
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        if (!s->pending_delete)
+            list_json_add(&services, service_row(store, s));
     tasks = task_rows(store, &left_out);
     return json_pack("{s:I, s:s, s:o, s:o, s:o, s:o, s:I}", "Now", milliseconds(clock_wall()),
                      "NodeID", status.node_id.text, "Health", health, "Nodes", nodes, "Services",

@@ -8,9 +8,10 @@ static json_t *names_of_managers(const struct store *s)
     json_t *names = json_array();
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    if (n->spec.role == ROLE_MANAGER)
-        (void)json_array_append_new(names, json_string(n->description.hostname)); /* NULL: none */
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_MANAGER)
+            (void)json_array_append_new(names,
+                                        json_string(n->description.hostname)); /* NULL: none */
     return names;
 }
 

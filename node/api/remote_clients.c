@@ -14,8 +14,7 @@ _Static_assert(LISTENER_SESSIONS_MAX + 2 * ANONYMOUS_CLIENTS_MAX < API_CONNECTIO
 
 static struct remote_client *find(struct api *api, int fd)
 {
-    LIST_EACH_SAFE(it, &api->remote.all)
-    {
+    LIST_EACH_SAFE (it, &api->remote.all) {
         struct remote_client *c = CONTAINER_OF(it, struct remote_client, link);
 
         if (c->fd == fd)
@@ -37,8 +36,7 @@ static bool make_anonymous_room(struct api *api)
     struct remote_client *oldest = NULL;
     size_t open = 0, replaced = 0;
 
-    LIST_EACH_SAFE(it, &api->remote.all)
-    {
+    LIST_EACH_SAFE (it, &api->remote.all) {
         struct remote_client *c = CONTAINER_OF(it, struct remote_client, link);
 
         replaced += c->is_replaced;
@@ -132,6 +130,6 @@ void remote_clients_close(struct api *api)
 {
     listener_close(api->remote.tls);
     listener_close(api->remote.metrics);
-    LIST_EACH_SAFE(it, &api->remote.all)
-    forget(CONTAINER_OF(it, struct remote_client, link));
+    LIST_EACH_SAFE (it, &api->remote.all)
+        forget(CONTAINER_OF(it, struct remote_client, link));
 }

@@ -190,8 +190,7 @@ static void on_sweep(uv_timer_t *timer)
 {
     struct api *api = timer->data;
 
-    LIST_EACH_SAFE(it, &api->requests)
-    {
+    LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
         const union MHD_ConnectionInfo *info;
         struct pollfd p = { .events = POLLRDHUP };
@@ -411,8 +410,7 @@ static bool has_progress(const struct request *r)
 /* Answers waiting requests with an error and ends streams. */
 static void end_requests(struct api *api)
 {
-    LIST_EACH_SAFE(it, &api->requests)
-    {
+    LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
 
         if (r->stream.open && has_progress(r))

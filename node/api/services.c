@@ -60,8 +60,7 @@ void handle_service_list(struct request *r)
     if (!request_filters(r, &f, known))
         return;
     list = json_array();
-    STORE_EACH(&it, store, OBJECT_SERVICE, struct service, s)
-    {
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
         json_t *json;
 
         if (!is_wanted(&f, s))

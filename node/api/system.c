@@ -131,8 +131,8 @@ static json_t *swarm_info_json(const struct request *r, const struct api_status 
 
     if (cluster == NULL)
         return json;
-    STORE_EACH(&it, store, OBJECT_NODE, struct node, n)
-    managers += n->spec.role == ROLE_MANAGER;
+    STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
+        managers += n->spec.role == ROLE_MANAGER;
     if (json_object_set_new(json, "Nodes",
                             json_integer((json_int_t)store_count(store, OBJECT_NODE))) < 0 ||
         json_object_set_new(json, "Managers", json_integer(managers)) < 0 ||

@@ -80,8 +80,7 @@ const struct task *target_find_task(const struct store *s, const char *name, str
     fault_set(why, ERR_NOT_FOUND, "No such container: %s", name);
     if (name[0] == '\0')
         return NULL;
-    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
-    {
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t) {
         switch (naming_of(t, name)) {
         case NAMED_WHOLLY:
             return t;

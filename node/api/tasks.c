@@ -150,11 +150,11 @@ void handle_task_list(struct request *r)
     list = json_array();
     only = only_service(&f, store);
     if (only != NULL) {
-        STORE_EACH_OF_SERVICE(&it, store, &only->id, t)
-        append(&list, &f, store, t);
+        STORE_EACH_OF_SERVICE (&it, store, &only->id, t)
+            append(&list, &f, store, t);
     } else {
-        STORE_EACH(&it, store, OBJECT_TASK, struct task, t)
-        append(&list, &f, store, t);
+        STORE_EACH (&it, store, OBJECT_TASK, struct task, t)
+            append(&list, &f, store, t);
     }
     filters_deinit(&f);
     reply_json(r, MHD_HTTP_OK, list);

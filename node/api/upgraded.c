@@ -496,8 +496,7 @@ void upgraded_lost(struct upgraded *s)
 
 void upgraded_sweep(struct api *api)
 {
-    LIST_EACH_SAFE(it, &api->upgraded)
-    {
+    LIST_EACH_SAFE (it, &api->upgraded) {
         struct upgraded *s = CONTAINER_OF(it, struct upgraded, link);
         struct pollfd p = { .fd = s->conn != NULL && !s->conn->closing ? s->conn->fd : -1 };
 
@@ -509,8 +508,7 @@ void upgraded_sweep(struct api *api)
 
 void upgraded_close(struct api *api)
 {
-    LIST_EACH_SAFE(it, &api->upgraded)
-    {
+    LIST_EACH_SAFE (it, &api->upgraded) {
         struct upgraded *s = CONTAINER_OF(it, struct upgraded, link);
 
         if (s->conn != NULL)

@@ -35,8 +35,7 @@ int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wa
     struct store_iter it;
     int rc = 0;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         if (id_equal(&n->id, self))
             rc = make_only_manager(&t, n, raft_id);
         else if (n->spec.role == ROLE_MANAGER)

@@ -204,7 +204,8 @@ int prune(struct invocation *in, const char *path, const char *list, const char 
     int result =
         exit_of(call(in, "POST", NULL, &answer, "%s?filters=%s", path, query == NULL ? "" : query));
 
-    json_array_foreach(at(answer, list), i, gone)(void) puts(json_string_value(gone));
+    json_array_foreach (at(answer, list), i, gone)
+        (void)puts(json_string_value(gone));
     json_decref(answer);
     json_decref(filters);
     free(text);

@@ -27,8 +27,7 @@ static void redraw(struct progress_display *d, const char *headline, json_t *rea
         (void)fprintf(d->out, "\033[%zuA\033[J", d->rows); /* cursor up, erase below */
     d->rows = 0;
     put_line(d, "", headline);
-    json_object_foreach(reasons, key, line)
-    {
+    json_object_foreach (reasons, key, line) {
         put_line(d, INDENT, json_string_value(line));
     }
 }
@@ -42,8 +41,7 @@ static void append(struct progress_display *d, const char *headline, json_t *rea
     if (strcmp(headline, d->headline) != 0)
         put_line(d, "", headline);
     (void)snprintf(d->headline, sizeof(d->headline), "%s", headline);
-    json_object_foreach(reasons, key, line)
-    {
+    json_object_foreach (reasons, key, line) {
         json_t *last = json_object_get(d->reasons, key);
 
         if (last == NULL || (is_due && !json_equal(last, line))) {

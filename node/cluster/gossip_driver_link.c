@@ -115,8 +115,7 @@ static void pipe_free(struct pipe *p)
 
 static struct pipe *find(struct gossip_link *gl, uint64_t number)
 {
-    LIST_EACH(it, &gl->pipes)
-    {
+    LIST_EACH (it, &gl->pipes) {
         struct pipe *p = CONTAINER_OF(it, struct pipe, link);
 
         if (p->number == number)

@@ -116,8 +116,7 @@ static struct conn *conn_new(struct gossip_tcp *tcp)
 
 static struct conn *find(struct gossip_tcp *tcp, uint64_t stream)
 {
-    LIST_EACH(it, &tcp->conns)
-    {
+    LIST_EACH (it, &tcp->conns) {
         struct conn *c = CONTAINER_OF(it, struct conn, link);
 
         if (c->stream == stream)
@@ -296,8 +295,8 @@ void gossip_tcp_close(struct gossip_tcp *tcp, void (*on_closed)(void *ctx), void
     tcp->closing = true;
     tcp->on_closed = on_closed;
     tcp->on_closed_ctx = ctx;
-    LIST_EACH(it, &tcp->conns)
-    cut(CONTAINER_OF(it, struct conn, link));
+    LIST_EACH (it, &tcp->conns)
+        cut(CONTAINER_OF(it, struct conn, link));
     if (!tcp->has_listener) {
         /* Never attached: a handle is made only to be called back from the loop. */
         if (uv_tcp_init(tcp->loop, &tcp->listener) < 0)

@@ -121,8 +121,7 @@ int enrollment_frame(struct links *l, struct conn *c, const struct frame *f)
 
 static struct enrollment *find_ticket(const struct links *l, uint64_t ticket)
 {
-    LIST_EACH(it, &l->enrollments)
-    {
+    LIST_EACH (it, &l->enrollments) {
         struct enrollment *e = CONTAINER_OF(it, struct enrollment, link);
 
         if (e->ticket == ticket && ticket != 0 && e->answer.len == 0)
@@ -239,8 +238,7 @@ void enrollments_pump(struct links *l)
     if (!l->has_answers)
         return;
     l->has_answers = false;
-    LIST_EACH_SAFE(it, &l->enrollments)
-    {
+    LIST_EACH_SAFE (it, &l->enrollments) {
         struct enrollment *e = CONTAINER_OF(it, struct enrollment, link);
 
         if (e->answer.len > 0)

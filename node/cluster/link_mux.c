@@ -68,8 +68,7 @@ void link_mux_abort(struct link_mux *m, int reason)
 
 static struct link_stream *next_revoked(struct link_mux *m, enum link_channel channel)
 {
-    LIST_EACH(it, &m->streams)
-    {
+    LIST_EACH (it, &m->streams) {
         struct link_stream *s = CONTAINER_OF(it, struct link_stream, all);
 
         if (!s->is_opened_here && !s->is_gone && s->channel == channel)
@@ -314,8 +313,8 @@ size_t link_mux_queued(const struct link_mux *m)
 
     for (size_t c = 1; c <= LINK_CHANNEL_MAX; c++)
         len += m->channels[c].messages.len;
-    LIST_EACH(it, &m->streams)
-    len += CONTAINER_OF(it, struct link_stream, all)->queue.len;
+    LIST_EACH (it, &m->streams)
+        len += CONTAINER_OF(it, struct link_stream, all)->queue.len;
     return len;
 }
 

@@ -26,8 +26,7 @@ static void drop_notice(struct raft_driver *d, const struct raft_message *m)
 {
     if (m->type != RAFT_APPEND && m->type != RAFT_HEARTBEAT)
         return;
-    LIST_EACH_SAFE(link, &d->notices)
-    {
+    LIST_EACH_SAFE (link, &d->notices) {
         struct outbound *o = CONTAINER_OF(link, struct outbound, link);
 
         if (o->to != m->to)
@@ -73,8 +72,7 @@ void raft_outbox_send(struct raft_driver *d)
 
     while (raft_outbox_deadline(d) <= uv_hrtime() && (due = list_pop_front(&d->notices)) != NULL)
         list_push_back(&d->outbound, due);
-    LIST_EACH_SAFE(link, &d->outbound)
-    {
+    LIST_EACH_SAFE (link, &d->outbound) {
         struct outbound *o = CONTAINER_OF(link, struct outbound, link);
 
         if (o->after > durable)

@@ -209,8 +209,7 @@ static size_t gather_proposals(struct raft_driver *d)
     size_t room = wal_room(d->wal);
     size_t count = 0;
 
-    LIST_EACH(link, &d->requests)
-    {
+    LIST_EACH (link, &d->requests) {
         struct request *r = CONTAINER_OF(link, struct request, link);
         size_t bytes = r->len + WAL_ENTRY_OVERHEAD;
 

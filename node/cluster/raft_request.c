@@ -93,8 +93,7 @@ static void expire(struct raft_driver *d, struct list *from, mono_ns now)
 {
     bool is_stepped = from == &d->open;
 
-    LIST_EACH_SAFE(link, from)
-    {
+    LIST_EACH_SAFE (link, from) {
         struct request *r = CONTAINER_OF(link, struct request, link);
 
         if (r->deadline > now) {
@@ -226,8 +225,7 @@ void raft_request_orphan(struct raft_driver *d)
 {
     if (list_is_empty(&d->orphans))
         d->orphan_deadline = mono_after(uv_hrtime(), ORPHAN_WAIT_NS);
-    LIST_EACH_SAFE(link, &d->open)
-    {
+    LIST_EACH_SAFE (link, &d->open) {
         struct request *r = CONTAINER_OF(link, struct request, link);
 
         if (r->kind == REQUEST_READ)
@@ -244,8 +242,7 @@ void raft_request_orphan(struct raft_driver *d)
  * leader. */
 static struct request *find_orphan(struct raft_driver *d, struct raft_entry_id applied)
 {
-    LIST_EACH_SAFE(link, &d->orphans)
-    {
+    LIST_EACH_SAFE (link, &d->orphans) {
         struct request *r = CONTAINER_OF(link, struct request, link);
 
         if (r->entry.index == applied.index && r->entry.term == applied.term)

@@ -96,8 +96,7 @@ static const struct object *find_hostname(const struct store *s, const char *nam
     const struct node *found = NULL;
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         if (n->description.hostname == NULL || strcmp(n->description.hostname, name) != 0)
             continue;
         *ambiguous = *ambiguous || found != NULL;
@@ -199,8 +198,7 @@ int admit_node_remove(struct admit *a, const struct id *id, enum admit_force for
     if (force == ADMIT_CAREFUL && n->status.state == NODE_READY)
         return refuse(a, ERR_INVALID, "node %s is not down and can't be removed", id->text);
     rc = transaction_remove(a->out, OBJECT_NODE, node_object(n));
-    STORE_EACH_OF_NODE(&it, a->store, id, t)
-    {
+    STORE_EACH_OF_NODE (&it, a->store, id, t) {
         struct task copy;
 
         if (rc < 0 || task_state_is_terminal(t->status.state))

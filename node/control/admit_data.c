@@ -263,9 +263,9 @@ int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id, struc
         rc = retire(a, kind, old);
     if (rc == 0)
         rc = create_next(a, kind, old, data, &out->id);
-    STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
-    if (rc == 0)
-        rc = follow(a, kind, s, old->spec.name, data, out);
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (rc == 0)
+            rc = follow(a, kind, s, old->spec.name, data, out);
     if (rc == ERR_FULL || (rc == 0 && !fits_entry(a->out)))
         return refuse(a, ERR_INVALID,
                       "%s %s is used by too many services to change them at once; create "
@@ -284,9 +284,9 @@ int admit_data_remove(struct admit *a, unsigned kind, const struct id *id)
 
     if (stored == NULL)
         return refuse(a, ERR_NOT_FOUND, "%s %s not found", what, id->text);
-    STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
-    if (data_is_used_by(&s->spec.task, kind, id))
-        return refuse(a, ERR_INVALID, "%s '%s' is in use by the following service: %s", what,
-                      stored->spec.name, s->spec.name);
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (data_is_used_by(&s->spec.task, kind, id))
+            return refuse(a, ERR_INVALID, "%s '%s' is in use by the following service: %s", what,
+                          stored->spec.name, s->spec.name);
     return transaction_remove(a->out, kind, &stored->head);
 }

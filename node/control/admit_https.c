@@ -54,8 +54,7 @@ static int collect_routes(const struct store *store, const struct id *except,
     struct store_iter it;
     struct fault ignored;
 
-    STORE_EACH(&it, store, OBJECT_SERVICE, struct service, s)
-    {
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
         if (!id_equal(&s->id, except) && add_routes(&s->spec, routes, &ignored) == -ENOMEM)
             return -ENOMEM;
     }

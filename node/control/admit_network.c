@@ -22,16 +22,16 @@ static int check_subnets(struct admit *a, const struct network_spec *spec)
         if (ip_prefix_parse(slice_of_str(c->subnet), &wanted) < 0)
             return refuse(a, ERR_INVALID, "subnet %.60s: must be a network such as 10.1.0.0/24",
                           c->subnet);
-        STORE_EACH(&it, a->store, OBJECT_NETWORK, struct network, n)
-        for (size_t j = 0; !n->pending_delete && j < n->subnets.count; j++) {
-            struct ip_prefix other;
+        STORE_EACH (&it, a->store, OBJECT_NETWORK, struct network, n)
+            for (size_t j = 0; !n->pending_delete && j < n->subnets.count; j++) {
+                struct ip_prefix other;
 
-            if (n->subnets.items[j].subnet != NULL &&
-                ip_prefix_parse(slice_of_str(n->subnets.items[j].subnet), &other) == 0 &&
-                ip_prefix_overlap(&wanted, &other))
-                return refuse(a, ERR_CONFLICT, "subnet %.60s overlaps %s of network %s", c->subnet,
-                              n->subnets.items[j].subnet, n->spec.name);
-        }
+                if (n->subnets.items[j].subnet != NULL &&
+                    ip_prefix_parse(slice_of_str(n->subnets.items[j].subnet), &other) == 0 &&
+                    ip_prefix_overlap(&wanted, &other))
+                    return refuse(a, ERR_CONFLICT, "subnet %.60s overlaps %s of network %s",
+                                  c->subnet, n->subnets.items[j].subnet, n->spec.name);
+            }
     }
     return 0;
 }
@@ -120,12 +120,11 @@ int admit_network_remove(struct admit *a, const struct id *id)
     if (holder != NULL)
         return refuse(a, ERR_IN_USE, "network %s is in use by a container on node %s", n->spec.name,
                       holder->id.text);
-    STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
-    if (targets_have(&s->spec.task.networks, id) || targets_have(&s->spec.networks, id))
-        return refuse(a, ERR_IN_USE, "network %s is in use by service %s", n->spec.name,
-                      s->spec.name);
-    STORE_EACH(&it, a->store, OBJECT_TASK, struct task, t)
-    {
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (targets_have(&s->spec.task.networks, id) || targets_have(&s->spec.networks, id))
+            return refuse(a, ERR_IN_USE, "network %s is in use by service %s", n->spec.name,
+                          s->spec.name);
+    STORE_EACH (&it, a->store, OBJECT_TASK, struct task, t) {
         if (is_wanted_on(a, t, id))
             return refuse(a, ERR_IN_USE, "network %s is in use by task %s", n->spec.name,
                           t->id.text);

@@ -15,13 +15,13 @@ int check_managers_support(struct admit *a, const char *feature)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, a->store, OBJECT_NODE, struct node, n)
-    if (n->spec.role == ROLE_MANAGER && node_lacks_policies(n))
-        return refuse(
-            a, ERR_CONFLICT,
-            "%s is not supported by the early build of 0.1.0 that manager %s or the leader "
-            "runs; upgrade all managers first",
-            feature, node_name(n));
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_MANAGER && node_lacks_policies(n))
+            return refuse(
+                a, ERR_CONFLICT,
+                "%s is not supported by the early build of 0.1.0 that manager %s or the leader "
+                "runs; upgrade all managers first",
+                feature, node_name(n));
     return 0;
 }
 
@@ -43,12 +43,12 @@ int check_may_promote(struct admit *a, const struct node *n)
 
     if (!node_lacks_policies(n))
         return 0;
-    STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
-    if (unsupported(s, n) != NULL)
-        return refuse(a, ERR_CONFLICT,
-                      "the version of Shoal on %s does not support the %s of service %s; "
-                      "upgrade the node first",
-                      node_name(n), unsupported(s, n), s->spec.name);
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (unsupported(s, n) != NULL)
+            return refuse(a, ERR_CONFLICT,
+                          "the version of Shoal on %s does not support the %s of service %s; "
+                          "upgrade the node first",
+                          node_name(n), unsupported(s, n), s->spec.name);
     return 0;
 }
 

@@ -149,8 +149,7 @@ static int check_port_conflicts(struct admit *a, const struct endpoint_spec *e,
 {
     struct store_iter it;
 
-    STORE_EACH(&it, a->store, OBJECT_SERVICE, struct service, s)
-    {
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s) {
         if (id_equal(&s->id, self))
             continue;
         for (size_t i = 0; i < e->ports.count; i++)

@@ -98,8 +98,7 @@ static int check_managers(struct admit *a, const struct task_spec *task)
 
     if (task_feature_missing(task, &oldest) == NULL)
         return 0;
-    STORE_EACH(&it, a->store, OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n) {
         const char *missing = n->spec.role == ROLE_MANAGER
                                   ? task_feature_missing(task, &n->description.engine)
                                   : NULL;

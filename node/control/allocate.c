@@ -119,27 +119,29 @@ static void rebuild_leases(struct ipam *ipam, const struct store *s)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_SERVICE, struct service, v)
-    for (size_t i = 0; i < v->endpoint.virtual_ips.count; i++)
-        reserve(ipam, &v->endpoint.virtual_ips.items[i].network_id, &v->id,
-                v->endpoint.virtual_ips.items[i].addr);
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    for (size_t i = 0; i < n->gateways.count; i++) {
-        reserve(ipam, &n->gateways.items[i].network_id, &n->id, n->gateways.items[i].addr);
-        reserve(ipam, &n->gateways.items[i].network_id, &n->id, n->gateways.items[i].addr6);
-    }
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    for (size_t i = 0; i < n->claims.count; i++) {
-        const struct claim *c = &n->claims.items[i];
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, v)
+        for (size_t i = 0; i < v->endpoint.virtual_ips.count; i++)
+            reserve(ipam, &v->endpoint.virtual_ips.items[i].network_id, &v->id,
+                    v->endpoint.virtual_ips.items[i].addr);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        for (size_t i = 0; i < n->gateways.count; i++) {
+            reserve(ipam, &n->gateways.items[i].network_id, &n->id, n->gateways.items[i].addr);
+            reserve(ipam, &n->gateways.items[i].network_id, &n->id, n->gateways.items[i].addr6);
+        }
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        for (size_t i = 0; i < n->claims.count; i++) {
+            const struct claim *c = &n->claims.items[i];
 
-        reserve(ipam, &c->network_id, &c->id, c->addr);
-        reserve(ipam, &c->network_id, &c->id, c->addr6);
-    }
-    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
-    for (size_t i = 0; holds_addresses(t) && i < t->attachments.count; i++) {
-        reserve(ipam, &t->attachments.items[i].network_id, &t->id, t->attachments.items[i].addr);
-        reserve(ipam, &t->attachments.items[i].network_id, &t->id, t->attachments.items[i].addr6);
-    }
+            reserve(ipam, &c->network_id, &c->id, c->addr);
+            reserve(ipam, &c->network_id, &c->id, c->addr6);
+        }
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+        for (size_t i = 0; holds_addresses(t) && i < t->attachments.count; i++) {
+            reserve(ipam, &t->attachments.items[i].network_id, &t->id,
+                    t->attachments.items[i].addr);
+            reserve(ipam, &t->attachments.items[i].network_id, &t->id,
+                    t->attachments.items[i].addr6);
+        }
 }
 
 /* Another leader may have released any address lately: one that has just taken over starts somewhere
@@ -185,17 +187,17 @@ static int rebuild(struct allocator *a, const struct store *s)
 
     if (rc < 0)
         return rc;
-    STORE_EACH(&it, s, OBJECT_NETWORK, struct network, n)
-    if (rc == 0)
-        rc = restore_network(ipam, n);
+    STORE_EACH (&it, s, OBJECT_NETWORK, struct network, n)
+        if (rc == 0)
+            rc = restore_network(ipam, n);
     if (rc < 0) {
         ipam_free(ipam);
         return rc;
     }
     rebuild_leases(ipam, s);
-    STORE_EACH(&it, s, OBJECT_NETWORK, struct network, n)
-    if (n->vni != 0)
-        ipam_set_position(ipam, id_slice(&n->id), next_position(a, &n->id));
+    STORE_EACH (&it, s, OBJECT_NETWORK, struct network, n)
+        if (n->vni != 0)
+            ipam_set_position(ipam, id_slice(&n->id), next_position(a, &n->id));
     ipam_free(a->ipam);
     a->ipam = ipam;
     a->fresh = true;

@@ -144,8 +144,7 @@ static struct autoscale_load sum_load(const struct autoscaler *a, const struct p
     struct store_iter it;
     bool complete = true;
 
-    STORE_EACH_OF_SERVICE(&it, p->store, &s->id, t)
-    {
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t) {
         const struct sample *sample = omap_get(&a->samples, id_slice(&t->id));
 
         if (!task_is_live(t) || t->status.state != TASK_RUNNING)

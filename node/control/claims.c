@@ -8,10 +8,10 @@ const struct node *claims_holder(const struct store *s, const struct id *network
 {
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    for (size_t i = 0; n->status.state == NODE_READY && i < n->claims.count; i++)
-        if (id_equal(&n->claims.items[i].network_id, network_id))
-            return n;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        for (size_t i = 0; n->status.state == NODE_READY && i < n->claims.count; i++)
+            if (id_equal(&n->claims.items[i].network_id, network_id))
+                return n;
     return NULL;
 }
 

@@ -402,10 +402,10 @@ static void complete_agenda(struct control *c, const struct store *s)
     struct store_iter it;
 
     c->is_agenda_complete = true;
-    STORE_EACH(&it, s, OBJECT_SERVICE, struct service, service)
-    mark_dirty(c, &service->id);
-    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
-    mark_dirty(c, &t->service_id);
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        mark_dirty(c, &service->id);
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+        mark_dirty(c, &t->service_id);
 }
 
 /* Returns the number of its tasks. */
@@ -463,9 +463,9 @@ static void remove_unused_networks(struct plan *p)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, p->store, OBJECT_NETWORK, struct network, n)
-    if (n->pending_delete && !has_tasks_on(p, &n->id))
-        plan_remove(p, OBJECT_NETWORK, &n->id);
+    STORE_EACH (&it, p->store, OBJECT_NETWORK, struct network, n)
+        if (n->pending_delete && !has_tasks_on(p, &n->id))
+            plan_remove(p, OBJECT_NETWORK, &n->id);
 }
 
 static void decide(struct control *c, struct plan *p)

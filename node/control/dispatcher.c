@@ -185,8 +185,7 @@ uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s)
     uint64_t least = d->derived;
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         const struct agent_conn *c = omap_get(&d->conns, id_slice(&n->id));
 
         if (n->status.state != NODE_READY)
@@ -486,9 +485,9 @@ static void note_endpoints_of_changed_nodes(struct dispatcher *d, const struct s
         struct store_iter it;
 
         note_node(d, store_node(s, &node));
-        STORE_EACH_OF_NODE(&it, s, &node, t)
-        if (t->attachments.count > 0)
-            note(d, &d->changed_attached, &t->id);
+        STORE_EACH_OF_NODE (&it, s, &node, t)
+            if (t->attachments.count > 0)
+                note(d, &d->changed_attached, &t->id);
     }
 }
 

@@ -95,8 +95,8 @@ int member_rows_update(struct member_rows *m, const struct store *s, const struc
     m->pass++;
     m->err = 0;
     if (nodes == NULL) {
-        STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-        dispatcher_member_rows(&rows, n);
+        STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+            dispatcher_member_rows(&rows, n);
         withdraw(m, "", "");
         return m->err;
     }

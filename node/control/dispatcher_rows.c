@@ -178,14 +178,14 @@ int endpoint_index_build(const struct store *s, struct endpoint_index *out)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
-    count += endpoint_count(t);
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+        count += endpoint_count(t);
     *out = (struct endpoint_index){ .items = calloc(count + 1, sizeof(*out->items)) };
     if (out->items == NULL)
         return -ENOMEM;
-    STORE_EACH(&it, s, OBJECT_TASK, struct task, t)
-    for (size_t i = 0; i < endpoint_count(t); i++)
-        out->items[out->count++] = (struct indexed_endpoint){ t, &t->attachments.items[i] };
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+        for (size_t i = 0; i < endpoint_count(t); i++)
+            out->items[out->count++] = (struct indexed_endpoint){ t, &t->attachments.items[i] };
     qsort(out->items, out->count, sizeof(*out->items), compare_endpoints);
     return 0;
 }
@@ -325,19 +325,18 @@ static void offer_networks(const struct derivation *d, const struct endpoint_ind
 {
     struct store_iter it, services;
 
-    STORE_EACH(&it, d->store, OBJECT_NETWORK, struct network, n)
-    {
+    STORE_EACH (&it, d->store, OBJECT_NETWORK, struct network, n) {
         if (omap_get(d->networks, id_slice(&n->id)) == NULL || n->vni == 0)
             continue;
         offer_network(d, n);
-        STORE_EACH(&services, d->store, OBJECT_SERVICE, struct service, s)
-        if (is_on(s, n))
-            offer_service(d, s, n);
+        STORE_EACH (&services, d->store, OBJECT_SERVICE, struct service, s)
+            if (is_on(s, n))
+                offer_service(d, s, n);
     }
     for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e))
         offer_endpoints_on(d, endpoints, id_at(e));
-    STORE_EACH(&it, d->store, OBJECT_NODE, struct node, n)
-    offer_claims(d, n);
+    STORE_EACH (&it, d->store, OBJECT_NODE, struct node, n)
+        offer_claims(d, n);
 }
 
 static bool has_networks(const struct service *s)
@@ -438,13 +437,13 @@ int dispatcher_networks(const struct store *s, const struct id *node, struct oma
     for (size_t i = 0; self != NULL && i < self->claims.count && rc == 0; i++)
         if (self->claims.items[i].refusal == NULL)
             rc = omap_set(networks, id_slice(&self->claims.items[i].network_id), networks);
-    STORE_EACH(&it, s, OBJECT_NETWORK, struct network, n)
-    if (n->spec.ingress && rc == 0) /* every node takes part in ingress */
-        rc = omap_set(networks, id_slice(&n->id), networks);
-    STORE_EACH_OF_NODE(&it, s, node, t)
-    for (size_t i = 0; i < t->attachments.count && rc == 0; i++)
-        if (concerns_node(t) && !task_state_is_terminal(t->status.state))
-            rc = omap_set(networks, id_slice(&t->attachments.items[i].network_id), networks);
+    STORE_EACH (&it, s, OBJECT_NETWORK, struct network, n)
+        if (n->spec.ingress && rc == 0) /* every node takes part in ingress */
+            rc = omap_set(networks, id_slice(&n->id), networks);
+    STORE_EACH_OF_NODE (&it, s, node, t)
+        for (size_t i = 0; i < t->attachments.count && rc == 0; i++)
+            if (concerns_node(t) && !task_state_is_terminal(t->status.state))
+                rc = omap_set(networks, id_slice(&t->attachments.items[i].network_id), networks);
     return rc;
 }
 
@@ -453,13 +452,13 @@ static void offer_tasks(const struct derivation *d, const struct omap *which)
 {
     struct store_iter it;
 
-    STORE_EACH_OF_NODE(&it, d->store, d->node, t)
-    if (concerns_node(t)) {
-        offer_references(d, t);
-        offer_image_login(d, t);
-        if (which == NULL || omap_get(which, id_slice(&t->id)) != NULL)
-            offer_task(d, t);
-    }
+    STORE_EACH_OF_NODE (&it, d->store, d->node, t)
+        if (concerns_node(t)) {
+            offer_references(d, t);
+            offer_image_login(d, t);
+            if (which == NULL || omap_get(which, id_slice(&t->id)) != NULL)
+                offer_task(d, t);
+        }
 }
 
 void dispatcher_rows(const struct derivation *d, const struct endpoint_index *endpoints)

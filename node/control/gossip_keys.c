@@ -48,9 +48,9 @@ static bool is_compromised(const struct plan *p, const struct cluster *c)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, p->store, OBJECT_REMOVAL, struct removal, r)
-    if (r->version.index > c->gossip_key_index)
-        return true;
+    STORE_EACH (&it, p->store, OBJECT_REMOVAL, struct removal, r)
+        if (r->version.index > c->gossip_key_index)
+            return true;
     return false;
 }
 

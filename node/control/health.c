@@ -42,8 +42,7 @@ void health_count_tasks(const struct store *s, const struct service *service,
     struct store_iter it;
 
     *out = (struct service_counts){ 0 };
-    STORE_EACH_OF_SERVICE(&it, s, &service->id, t)
-    {
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, t) {
         bool is_current =
             t->job_iteration == NULL || t->job_iteration->index == service_iteration(service);
         bool is_wanted = t->desired_state <= TASK_COMPLETE;
@@ -206,8 +205,7 @@ static void check_versions(struct checkup *c)
     const struct node *first = NULL;
     struct store_iter it;
 
-    STORE_EACH(&it, c->s, OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, c->s, OBJECT_NODE, struct node, n) {
         const char *version = n->description.engine.version;
 
         if (version == NULL)
@@ -254,13 +252,13 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     struct checkup c = { .s = s, .view = view, .now = now, .out = &health };
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    check_node(&c, n);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        check_node(&c, n);
     check_managers(&c);
     check_versions(&c);
-    STORE_EACH(&it, s, OBJECT_SERVICE, struct service, service)
-    if (!service->pending_delete)
-        check_service(&c, service);
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (!service->pending_delete)
+            check_service(&c, service);
     if (c.rc < 0)
         fields_deinit(&cluster_health_type, &health);
     else

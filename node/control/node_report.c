@@ -21,8 +21,7 @@ int survey_plan(const struct store *s, const struct id *self, struct survey *out
 {
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         struct node_probe *p;
 
         if (n->status.state != NODE_READY || id_equal(&n->id, self) ||

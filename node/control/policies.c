@@ -40,9 +40,9 @@ static void find_replaced(struct timers *replaced, struct plan *p, unsigned kind
 {
     struct store_iter it;
 
-    STORE_EACH(&it, p->store, kind, struct object, o)
-    if (p->err == 0 && rotation_of(kind, o)->replaced_by != NULL)
-        p->err = timers_set(replaced, &o->id, 0);
+    STORE_EACH (&it, p->store, kind, struct object, o)
+        if (p->err == 0 && rotation_of(kind, o)->replaced_by != NULL)
+            p->err = timers_set(replaced, &o->id, 0);
 }
 
 /* A timer outlives its object: the plan may be refused. */

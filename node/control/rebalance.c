@@ -179,8 +179,8 @@ static bool is_crowded(const struct plan *p, const struct id *node)
     struct store_iter it;
     size_t arriving = 0;
 
-    STORE_EACH_OF_NODE(&it, p->store, node, t)
-    arriving += t->rebalanced && task_is_live(t) && t->status.state < TASK_RUNNING;
+    STORE_EACH_OF_NODE (&it, p->store, node, t)
+        arriving += t->rebalanced && task_is_live(t) && t->status.state < TASK_RUNNING;
     return arriving >= ARRIVING_MAX;
 }
 
@@ -293,9 +293,9 @@ static void queue_all(struct rebalancer *r, struct plan *p)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, p->store, OBJECT_SERVICE, struct service, s)
-    if (p->err == 0 && may_move(s) && !timers_has(&r->queue, &s->id))
-        p->err = timers_set(&r->queue, &s->id, p->now.mono);
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+        if (p->err == 0 && may_move(s) && !timers_has(&r->queue, &s->id))
+            p->err = timers_set(&r->queue, &s->id, p->now.mono);
     r->has_queued_all = p->err == 0;
 }
 

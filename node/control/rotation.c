@@ -40,8 +40,7 @@ bool data_is_needed(struct plan *p, unsigned kind, const struct id *id)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, p->store, OBJECT_SERVICE, struct service, stored)
-    {
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, stored) {
         const struct service *s =
             object_service(plan_current(p, OBJECT_SERVICE, service_object(stored)));
 
@@ -51,8 +50,7 @@ bool data_is_needed(struct plan *p, unsigned kind, const struct id *id)
               update_is_unfinished(p, s))))
             return true;
     }
-    STORE_EACH(&it, p->store, OBJECT_TASK, struct task, t)
-    {
+    STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t) {
         bool may_run =
             data_is_used_by(&t->spec, kind, id) && !task_state_is_terminal(t->status.state);
 

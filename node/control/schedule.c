@@ -123,8 +123,7 @@ static void count_candidate(struct plan *p, struct candidate *c)
     c->cpus_left = c->node->description.resources.nano_cpus;
     c->memory_left = c->node->description.resources.memory_bytes;
     generic_pool_init(&c->generic, p, c->node);
-    STORE_EACH_OF_NODE(&it, p->store, &c->node->id, stored)
-    {
+    STORE_EACH_OF_NODE (&it, p->store, &c->node->id, stored) {
         const struct task *t = holds_resources(stored)
                                    ? object_task(plan_current(p, OBJECT_TASK, task_object(stored)))
                                    : NULL;

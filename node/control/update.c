@@ -166,9 +166,9 @@ bool update_is_unfinished(const struct plan *p, const struct service *s)
 
     if (state != UPDATE_NONE)
         return state != UPDATE_COMPLETED && state != UPDATE_ROLLBACK_COMPLETED;
-    STORE_EACH_OF_SERVICE(&it, p->store, &s->id, t)
-    if (task_is_live(t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
-        return !service_is_job(&s->spec);
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
+        if (task_is_live(t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
+            return !service_is_job(&s->spec);
     return false;
 }
 

@@ -86,8 +86,7 @@ static void on_written(uv_work_t *work, int status)
         (void)fault_system(&why, w->err, "cannot save %s/" FILE_NAME, l->cfg.state_dir);
         log_error("local", "%s", why.text);
     }
-    LIST_EACH_SAFE(it, &w->current)
-    {
+    LIST_EACH_SAFE (it, &w->current) {
         struct waiter *waiter = CONTAINER_OF(it, struct waiter, link);
 
         waiter->done(waiter->owner, w->err, why.text);

@@ -61,8 +61,7 @@ struct log_forwarder {
 static int gather(const struct log_forwarder *f, struct log_positions *out)
 {
     *out = (struct log_positions){ 0 };
-    LIST_EACH(it, &f->forwards)
-    {
+    LIST_EACH (it, &f->forwards) {
         const struct forward *w = CONTAINER_OF(it, struct forward, link);
         struct log_position *p = w->is_removed ? NULL : LIST_ADD(&out->items);
 
@@ -293,8 +292,7 @@ static void read_logs(struct forward *w)
 
 static struct forward *find(const struct log_forwarder *f, const char *id)
 {
-    LIST_EACH(it, &f->forwards)
-    {
+    LIST_EACH (it, &f->forwards) {
         struct forward *w = CONTAINER_OF(it, struct forward, link);
 
         if (!w->is_removed && strcmp(w->origin.id, id) == 0)
@@ -397,8 +395,7 @@ static void on_tick(uv_timer_t *timer)
 {
     struct log_forwarder *f = timer->data;
 
-    LIST_EACH_SAFE(it, &f->forwards)
-    {
+    LIST_EACH_SAFE (it, &f->forwards) {
         struct forward *w = CONTAINER_OF(it, struct forward, link);
 
         look_at(w);
@@ -449,8 +446,7 @@ static void on_timer_closed(uv_handle_t *handle)
 
 void log_forwarder_close(struct log_forwarder *f, void (*on_closed)(void *owner), void *owner)
 {
-    LIST_EACH(it, &f->forwards)
-    {
+    LIST_EACH (it, &f->forwards) {
         look_at(CONTAINER_OF(it, struct forward, link));
     }
     /* Unchanged, it may lack containers that the runtime has not reported yet. */
@@ -460,8 +456,7 @@ void log_forwarder_close(struct log_forwarder *f, void (*on_closed)(void *owner)
     f->closing = true;
     f->on_closed = on_closed;
     f->owner = owner;
-    LIST_EACH_SAFE(it, &f->forwards)
-    {
+    LIST_EACH_SAFE (it, &f->forwards) {
         struct forward *w = CONTAINER_OF(it, struct forward, link);
 
         if (w->logs == NULL && w->sender == NULL) {

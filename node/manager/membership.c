@@ -16,9 +16,9 @@ const struct node *membership_node(const struct store *s, raft_node_id raft_id)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    if (n->manager != NULL && n->manager->raft_id == raft_id)
-        return n;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->manager != NULL && n->manager->raft_id == raft_id)
+            return n;
     return NULL;
 }
 
@@ -26,10 +26,10 @@ static const struct node *find_missing(const struct store *s, const struct raft_
 {
     struct store_iter it;
 
-    STORE_EACH(&it, s, OBJECT_NODE, struct node, n)
-    if (wants_to_manage(n) && raft_conf_find(conf, n->manager->raft_id) == NULL &&
-        !raft_conf_is_removed(conf, n->manager->raft_id))
-        return n;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (wants_to_manage(n) && raft_conf_find(conf, n->manager->raft_id) == NULL &&
+            !raft_conf_is_removed(conf, n->manager->raft_id))
+            return n;
     return NULL;
 }
 

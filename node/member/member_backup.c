@@ -121,8 +121,7 @@ void restore_call_workers(struct member *m)
 
     if (manager == NULL || clock_wall() - m->file.restored_at > CALL_WORKERS_NS)
         return;
-    STORE_EACH(&it, manager_store(manager), OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, manager_store(manager), OBJECT_NODE, struct node, n) {
         /* Ready nodes have a link to the leader only. Followers pass the others on to it. */
         bool is_missing = manager_is_leader(manager) || n->status.state != NODE_READY;
 

@@ -40,8 +40,7 @@ static void list_managers(const struct member *m, struct enroll_grant *grant)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, manager_store(member_manager(m)), OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, manager_store(member_manager(m)), OBJECT_NODE, struct node, n) {
         struct enroll_manager *out = &grant->managers[grant->manager_count];
         bool manages = n->spec.role == ROLE_MANAGER || id_equal(&n->id, &m->identity.cert.node);
 

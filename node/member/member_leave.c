@@ -69,9 +69,9 @@ static bool is_last_manager(const struct member *m)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, manager_store(m->manager), OBJECT_NODE, struct node, n)
-    if (n->spec.role == ROLE_MANAGER && !id_equal(&n->id, &m->identity.cert.node))
-        return false;
+    STORE_EACH (&it, manager_store(m->manager), OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_MANAGER && !id_equal(&n->id, &m->identity.cert.node))
+            return false;
     return true;
 }
 

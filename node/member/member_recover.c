@@ -99,8 +99,7 @@ static int demote_others(struct member *m, struct transaction *t)
     struct store_iter it;
     int rc = 0;
 
-    STORE_EACH(&it, manager_store(m->manager), OBJECT_NODE, struct node, n)
-    {
+    STORE_EACH (&it, manager_store(m->manager), OBJECT_NODE, struct node, n) {
         struct node copy;
 
         if (rc < 0 || n->spec.role != ROLE_MANAGER || id_equal(&n->id, &m->identity.cert.node))

@@ -114,9 +114,9 @@ static void redirect_agents_here(struct member *m)
     const struct dispatch frame = { .kind = DISPATCH_REDIRECT, .redirect = &r };
     struct store_iter it;
 
-    STORE_EACH(&it, manager_store(m->manager), OBJECT_NODE, struct node, n)
-    if (!id_equal(&n->id, &m->identity.cert.node) && link_is_up(m->links, &n->id))
-        traffic_dispatch_to(m, &n->id, &frame);
+    STORE_EACH (&it, manager_store(m->manager), OBJECT_NODE, struct node, n)
+        if (!id_equal(&n->id, &m->identity.cert.node) && link_is_up(m->links, &n->id))
+            traffic_dispatch_to(m, &n->id, &frame);
 }
 
 void traffic_on_leader(void *ctx, const struct id *leader)

@@ -59,8 +59,7 @@ static void update_follower(const struct blob_flow *f, struct blob_follower *fol
 
 static void update_followers(struct blob_flow *f)
 {
-    LIST_EACH_SAFE(link, &f->followers)
-    {
+    LIST_EACH_SAFE (link, &f->followers) {
         update_follower(f, CONTAINER_OF(link, struct blob_follower, link));
     }
 }
@@ -68,8 +67,7 @@ static void update_followers(struct blob_flow *f)
 bool blob_follow(struct images *im, const char *digest, const struct id *reader,
                  struct blob_follower *follower)
 {
-    LIST_EACH(link, &im->flows)
-    {
+    LIST_EACH (link, &im->flows) {
         struct blob_flow *f = CONTAINER_OF(link, struct blob_flow, link);
 
         if (f->size >= RELAY_BYTES_MIN && strcmp(f->digest, digest) == 0 &&

@@ -175,8 +175,7 @@ static void report_progress(void *owner, const struct pull_progress *progress)
 {
     struct fetch *f = owner;
 
-    LIST_EACH(link, &f->waiting)
-    {
+    LIST_EACH (link, &f->waiting) {
         const struct waiting *w = CONTAINER_OF(link, struct waiting, link);
 
         if (w->on_progress != NULL)
@@ -305,8 +304,7 @@ static bool can_send(const struct fetch *f, const struct question *q)
 /* The nearest node that has the same image as the present source and is sending nothing; or NULL. */
 static struct question *idle_source(struct fetch *f)
 {
-    LIST_EACH(link, &f->questions)
-    {
+    LIST_EACH (link, &f->questions) {
         struct question *q = CONTAINER_OF(link, struct question, link);
 
         if (can_send(f, q))
@@ -374,8 +372,7 @@ static void ask_missing(struct fetch *f)
 
 static void fetch_from(struct fetch *f, const struct id *node)
 {
-    LIST_EACH(link, &f->questions)
-    {
+    LIST_EACH (link, &f->questions) {
         struct question *q = CONTAINER_OF(link, struct question, link);
 
         if (id_equal(&q->node, node))
@@ -504,8 +501,7 @@ static void search(struct fetch *f)
 
 void images_fetch_tick(struct images *im)
 {
-    LIST_EACH_SAFE(link, &im->fetches)
-    {
+    LIST_EACH_SAFE (link, &im->fetches) {
         struct fetch *f = CONTAINER_OF(link, struct fetch, link);
 
         for (size_t i = 0; i < SOURCES_MAX; i++)
@@ -518,8 +514,7 @@ void images_fetch_tick(struct images *im)
 
 static struct fetch *find_fetch(struct images *im, const char *reference)
 {
-    LIST_EACH(link, &im->fetches)
-    {
+    LIST_EACH (link, &im->fetches) {
         struct fetch *f = CONTAINER_OF(link, struct fetch, link);
 
         if (strcmp(f->reference, reference) == 0)

@@ -341,8 +341,8 @@ static void advance(struct resolution *r)
 
 void images_resolve_tick(struct images *im)
 {
-    LIST_EACH_SAFE(link, &im->resolutions)
-    advance(CONTAINER_OF(link, struct resolution, link));
+    LIST_EACH_SAFE (link, &im->resolutions)
+        advance(CONTAINER_OF(link, struct resolution, link));
 }
 
 void images_resolve_close(struct images *im)

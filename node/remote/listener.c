@@ -41,8 +41,8 @@ static size_t count_of(struct list *conns)
 {
     size_t count = 0;
 
-    LIST_EACH_SAFE(it, conns)
-    count++;
+    LIST_EACH_SAFE (it, conns)
+        count++;
     return count;
 }
 
@@ -275,10 +275,9 @@ void listener_close(struct tcp_listener *l)
 {
     if (l == NULL)
         return;
-    LIST_EACH_SAFE(it, &l->handshakes)
-    close_conn(CONTAINER_OF(it, struct tls_conn, link));
-    LIST_EACH_SAFE(it, &l->established)
-    {
+    LIST_EACH_SAFE (it, &l->handshakes)
+        close_conn(CONTAINER_OF(it, struct tls_conn, link));
+    LIST_EACH_SAFE (it, &l->established) {
         struct tls_conn *c = CONTAINER_OF(it, struct tls_conn, link);
 
         IGNORE(relay_step(&c->relay)); /* the owner's last answer */

@@ -74,8 +74,8 @@ void plumb_free(struct plumb *p)
 {
     if (p == NULL)
         return;
-    LIST_EACH_SAFE(it, &p->networks)
-    plumb_forget_network(CONTAINER_OF(it, struct wired_network, link));
+    LIST_EACH_SAFE (it, &p->networks)
+        plumb_forget_network(CONTAINER_OF(it, struct wired_network, link));
     uplink_free(p->uplink);
     netlink_close(p->host);
     free(p);

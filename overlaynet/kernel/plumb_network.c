@@ -25,8 +25,7 @@ void plumb_forget_network(struct wired_network *n)
 
 struct wired_network *plumb_find_network(struct plumb *p, const struct id *id)
 {
-    LIST_EACH(it, &p->networks)
-    {
+    LIST_EACH (it, &p->networks) {
         struct wired_network *n = CONTAINER_OF(it, struct wired_network, link);
 
         if (id_equal(&n->id, id))

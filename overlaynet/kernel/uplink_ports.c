@@ -40,10 +40,10 @@ int uplink_load_ports(struct uplink *u, struct fault *why)
 
     nft_batch_begin(&b, EGRESS_TABLE, BATCH_MAX);
     egress_flush_ports(&b);
-    LIST_EACH(it, &u->published)
-    add_ports(u, CONTAINER_OF(it, struct published, link), IP4_LEN, &b);
-    LIST_EACH(it, &u->published)
-    add_ports(u, CONTAINER_OF(it, struct published, link), IP6_LEN, &b);
+    LIST_EACH (it, &u->published)
+        add_ports(u, CONTAINER_OF(it, struct published, link), IP4_LEN, &b);
+    LIST_EACH (it, &u->published)
+        add_ports(u, CONTAINER_OF(it, struct published, link), IP6_LEN, &b);
     rc = send_batch(&b);
     u->is_stale = rc < 0;
     return rc < 0 ? fault_system(why, rc, "rules of published ports") : 0;
@@ -98,8 +98,7 @@ static void forget_flows(const struct uplink *u, const struct published *p, enum
 
 static struct published *find_published(const struct uplink *u, const struct id *sandbox_id)
 {
-    LIST_EACH(it, &u->published)
-    {
+    LIST_EACH (it, &u->published) {
         struct published *p = CONTAINER_OF(it, struct published, link);
 
         if (id_equal(&p->sandbox_id, sandbox_id))
@@ -123,8 +122,8 @@ void uplink_close_ports(struct uplink *u, const struct id *sandbox_id)
 
 void uplink_free_ports(struct uplink *u)
 {
-    LIST_EACH_SAFE(it, &u->published)
-    free(CONTAINER_OF(it, struct published, link));
+    LIST_EACH_SAFE (it, &u->published)
+        free(CONTAINER_OF(it, struct published, link));
 }
 
 /* --- Conflicts ------------------------------------------------------------------------------- */
@@ -145,8 +144,7 @@ static int check_conflicts(const struct uplink *u, const struct published *wante
         const struct overlay_publish *port = &wanted->ports[i];
         bool is_taken = overlaps(port, wanted->ports, i);
 
-        LIST_EACH(it, &u->published)
-        {
+        LIST_EACH (it, &u->published) {
             const struct published *p = CONTAINER_OF(it, struct published, link);
 
             if (!id_equal(&p->sandbox_id, &wanted->sandbox_id))

@@ -11,8 +11,8 @@ void backlog_init(struct backlog *b)
 
 void backlog_deinit(struct backlog *b)
 {
-    LIST_EACH_SAFE(link, &b->frames)
-    free(CONTAINER_OF(link, struct waiting_frame, link));
+    LIST_EACH_SAFE (link, &b->frames)
+        free(CONTAINER_OF(link, struct waiting_frame, link));
     backlog_init(b);
 }
 

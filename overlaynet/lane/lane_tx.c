@@ -407,8 +407,7 @@ void lane_trim_backlog(struct lane *l)
 /* They are checked again: their endpoints may have changed. */
 void lane_send_backlog(struct lane *l)
 {
-    LIST_EACH_SAFE(link, &l->backlog.frames)
-    {
+    LIST_EACH_SAFE (link, &l->backlog.frames) {
         struct waiting_frame *f = CONTAINER_OF(link, struct waiting_frame, link);
         struct fabric_port *port = port_of(l, f);
 

@@ -44,8 +44,7 @@ static void free_item(struct reclaim *r, struct list *link)
 
 void reclaim_poll(struct reclaim *r)
 {
-    LIST_EACH_SAFE(it, &r->waiting)
-    {
+    LIST_EACH_SAFE (it, &r->waiting) {
         if (!is_unused(r, CONTAINER_OF(it, struct reclaim_item, link)->epoch))
             break;
         free_item(r, it);
@@ -54,8 +53,8 @@ void reclaim_poll(struct reclaim *r)
 
 void reclaim_deinit(struct reclaim *r)
 {
-    LIST_EACH_SAFE(it, &r->waiting)
-    free_item(r, it);
+    LIST_EACH_SAFE (it, &r->waiting)
+        free_item(r, it);
 }
 
 void reclaim_later(struct reclaim *r, void *object, void (*free_fn)(void *))

@@ -35,8 +35,8 @@ static void choose(struct choice *c, const struct backend *b)
 
 static void choose_group(struct choice *c, const struct service_group *g)
 {
-    LIST_EACH(it, &g->backends)
-    choose(c, CONTAINER_OF(it, struct backend, link));
+    LIST_EACH (it, &g->backends)
+        choose(c, CONTAINER_OF(it, struct backend, link));
 }
 
 /* The service that has a name; NULL = none. */
@@ -46,8 +46,7 @@ static const struct service_group *find_group(const struct service_net *net, str
 
     if (e == NULL)
         return NULL;
-    LIST_EACH(it, &e->owners)
-    {
+    LIST_EACH (it, &e->owners) {
         const struct name_owner *o = CONTAINER_OF(it, struct name_owner, link);
 
         if (o->group != NULL)
@@ -91,8 +90,8 @@ static bool choose_owners(struct choice *c, const struct service_net *net, struc
     if (e == NULL)
         return false;
     if (g == NULL) {
-        LIST_EACH(it, &e->owners)
-        choose(c, CONTAINER_OF(it, struct name_owner, link)->backend);
+        LIST_EACH (it, &e->owners)
+            choose(c, CONTAINER_OF(it, struct name_owner, link)->backend);
     } else if (g->mode == OVERLAY_VIP && !ip_is_none(&g->vip)) {
         if (g->vip.len == c->family)
             c->vip = g->vip;
@@ -126,8 +125,7 @@ static bool choose_slot(struct choice *c, const struct service_net *net, struct 
     if (g == NULL)
         return false;
     *is_ours = true;
-    LIST_EACH(it, &g->backends)
-    {
+    LIST_EACH (it, &g->backends) {
         const struct backend *b = CONTAINER_OF(it, struct backend, link);
 
         if (b->slot == slot) {

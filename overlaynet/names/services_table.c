@@ -487,8 +487,7 @@ bool services_table_prefers(const struct services_table *t, const struct backend
 {
     if (!is_suspect(t, b))
         return services_table_takes(t, b);
-    LIST_EACH(link, &b->group->backends)
-    {
+    LIST_EACH (link, &b->group->backends) {
         const struct backend *other = CONTAINER_OF(link, struct backend, link);
 
         if (services_table_takes(t, other) && !is_suspect(t, other))

@@ -58,8 +58,8 @@ static size_t count_backends(const struct ports *p, const struct service_group *
 {
     size_t n = 0;
 
-    LIST_EACH(it, &g->backends)
-    n += takes(p, CONTAINER_OF(it, struct backend, link), only_here);
+    LIST_EACH (it, &g->backends)
+        n += takes(p, CONTAINER_OF(it, struct backend, link), only_here);
     return n;
 }
 
@@ -105,8 +105,7 @@ static int write_port(struct ports *p, const struct service_group *g,
     size_t n = count_backends(p, g, only_here), i = 0;
     int rc = 0;
 
-    LIST_EACH(it, &g->backends)
-    {
+    LIST_EACH (it, &g->backends) {
         const struct backend *b = CONTAINER_OF(it, struct backend, link);
 
         if (!takes(p, b, only_here))
@@ -132,8 +131,7 @@ static int write_port_rule(const struct ports *p, const struct service_group *g,
         buf_printf(p->out, "    meta nfproto %s %s dport %u dnat %s to numgen random mod %zu map {",
                    is_ip4 ? "ipv4" : "ipv6", port->protocol == PROTOCOL_TCP ? "tcp" : "udp",
                    port->published_port, is_ip4 ? "ip" : "ip6", n);
-    LIST_EACH(it, &g->backends)
-    {
+    LIST_EACH (it, &g->backends) {
         const struct backend *b = CONTAINER_OF(it, struct backend, link);
 
         if (rc == 0 && i < n && takes(p, b, only_here))
@@ -293,8 +291,7 @@ static size_t each_neighbour(const struct services_table *table, const struct se
 
         if (g->port_count == 0)
             continue;
-        LIST_EACH(link, &g->backends)
-        {
+        LIST_EACH (link, &g->backends) {
             const struct backend *b = CONTAINER_OF(link, struct backend, link);
 
             if (!is_neighbour(table, b))
@@ -363,8 +360,7 @@ static size_t each_udp_target(const struct services_table *table, const struct s
         for (size_t i = 0; i < g->port_count; i++) {
             if (g->ports[i].protocol == PROTOCOL_TCP)
                 continue;
-            LIST_EACH(link, &g->backends)
-            {
+            LIST_EACH (link, &g->backends) {
                 const struct backend *b = CONTAINER_OF(link, struct backend, link);
                 const struct ip_addr *addrs[] = { &b->ip4, &b->ip6 };
 

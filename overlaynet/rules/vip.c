@@ -41,8 +41,8 @@ static size_t count_takers(const struct services_table *t, const struct service_
 {
     size_t n = 0;
 
-    LIST_EACH(it, &g->backends)
-    n += takes(t, CONTAINER_OF(it, struct backend, link), g->vip.len);
+    LIST_EACH (it, &g->backends)
+        n += takes(t, CONTAINER_OF(it, struct backend, link), g->vip.len);
     return n;
 }
 
@@ -90,8 +90,7 @@ static void fill_slots(const struct services_table *t, const struct service_grou
 {
     size_t n = count_takers(t, g), i = 0;
 
-    LIST_EACH(it, &g->backends)
-    {
+    LIST_EACH (it, &g->backends) {
         const struct backend *b = CONTAINER_OF(it, struct backend, link);
 
         if (!takes(t, b, g->vip.len))

@@ -326,16 +326,15 @@ static void on_sweep(uv_timer_t *timer)
 {
     struct resolver *r = CONTAINER_OF(timer, struct resolver, sweep);
 
-    LIST_EACH(seat, &r->seats)
-    LIST_EACH_SAFE(it, &CONTAINER_OF(seat, struct resolver_seat, link)->connections)
-    {
-        struct connection *c = CONTAINER_OF(it, struct connection, link);
+    LIST_EACH (seat, &r->seats)
+        LIST_EACH_SAFE (it, &CONTAINER_OF(seat, struct resolver_seat, link)->connections) {
+            struct connection *c = CONTAINER_OF(it, struct connection, link);
 
-        if (c->is_idle)
-            connection_close(c);
-        else
-            c->is_idle = true;
-    }
+            if (c->is_idle)
+                connection_close(c);
+            else
+                c->is_idle = true;
+        }
 }
 
 /* --- Seats ----------------------------------------------------------------------------------- */
@@ -463,8 +462,8 @@ void resolver_seat_close(struct resolver_seat *seat)
         return;
     seat->is_closing = true;
     list_remove(&seat->link);
-    LIST_EACH_SAFE(it, &seat->connections)
-    connection_close(CONTAINER_OF(it, struct connection, link));
+    LIST_EACH_SAFE (it, &seat->connections)
+        connection_close(CONTAINER_OF(it, struct connection, link));
     if (seat->upstream != NULL)
         upstream_close(seat->upstream, on_servers_closed, seat);
     uv_close((uv_handle_t *)&seat->udp, on_udp_closed);
@@ -513,8 +512,8 @@ void resolver_close(struct resolver *r, void (*closed)(void *ctx), void *ctx)
 {
     r->closed = closed;
     r->closed_ctx = ctx;
-    LIST_EACH_SAFE(it, &r->seats)
-    resolver_seat_close(CONTAINER_OF(it, struct resolver_seat, link));
+    LIST_EACH_SAFE (it, &r->seats)
+        resolver_seat_close(CONTAINER_OF(it, struct resolver_seat, link));
     upstream_close(r->upstream, on_upstream_closed, r);
     uv_close((uv_handle_t *)&r->sweep, on_sweep_closed);
 }

@@ -101,8 +101,7 @@ static void on_ready(uv_poll_t *handle, int status, int events)
 
 static struct poll *find_poll(struct upstream *u, ares_socket_t fd)
 {
-    LIST_EACH(it, &u->polls)
-    {
+    LIST_EACH (it, &u->polls) {
         struct poll *p = CONTAINER_OF(it, struct poll, link);
 
         if (p->fd == fd)

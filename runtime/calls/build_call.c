@@ -62,8 +62,7 @@ static struct queue read_queue(struct runtime *rt)
 {
     struct queue q = { .next = NULL };
 
-    LIST_EACH(it, &rt->open_calls)
-    {
+    LIST_EACH (it, &rt->open_calls) {
         struct open_call *call = CONTAINER_OF(it, struct open_call, link);
         struct runtime_build *b;
 

@@ -159,8 +159,7 @@ static bool uses(const struct container *c, const struct image_description *d)
 
 void image_count_users(const struct runtime *rt, struct image_description *d)
 {
-    LIST_EACH(it, &rt->containers)
-    {
+    LIST_EACH (it, &rt->containers) {
         d->info.container_count += uses(CONTAINER_OF(it, struct container, link), d);
     }
 }

@@ -32,8 +32,7 @@ static void note_used(struct runtime *rt, struct remove_job *r)
 {
     size_t count = rt->container_count;
 
-    LIST_EACH(it, &rt->containers)
-    {
+    LIST_EACH (it, &rt->containers) {
         count += image_mounts_of(CONTAINER_OF(it, struct container, link))->count;
     }
     r->used = calloc(count + 1, sizeof(*r->used));
@@ -41,8 +40,7 @@ static void note_used(struct runtime *rt, struct remove_job *r)
         r->image.job.err = fault_system(&r->image.job.fault, -ENOMEM, "images");
         return;
     }
-    LIST_EACH(it, &rt->containers)
-    {
+    LIST_EACH (it, &rt->containers) {
         const struct container *c = CONTAINER_OF(it, struct container, link);
         const struct str_map *mounted = image_mounts_of(c);
 

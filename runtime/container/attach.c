@@ -62,14 +62,13 @@ void attach_leave(struct runtime_stream *s)
 void attach_before_start(struct container *c)
 {
     list_splice_back(&c->attaching, &c->attaches);
-    LIST_EACH(it, &c->attaching)
-    CONTAINER_OF(it, struct runtime_stream, waiting)->container = c;
+    LIST_EACH (it, &c->attaching)
+        CONTAINER_OF(it, struct runtime_stream, waiting)->container = c;
 }
 
 void attach_created(struct container *c)
 {
-    LIST_EACH(it, &c->attaching)
-    {
+    LIST_EACH (it, &c->attaching) {
         struct runtime_stream *s = CONTAINER_OF(it, struct runtime_stream, waiting);
 
         for (int i = 0; i < 3; i++)

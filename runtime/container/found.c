@@ -99,8 +99,7 @@ static bool was_found(const struct opening *o, const char *id)
         if (strcmp(o->unreadable.items[i], id) == 0)
             return true;
     }
-    LIST_EACH(it, &o->found)
-    {
+    LIST_EACH (it, &o->found) {
         if (strcmp(CONTAINER_OF(it, struct container, link)->record.spec.id, id) == 0)
             return true;
     }

@@ -215,8 +215,7 @@ void runtime_logs_close(struct runtime_logs *l)
 
 void runtime_logs_poke(struct container *c)
 {
-    LIST_EACH_SAFE(it, &c->rt->logs)
-    {
+    LIST_EACH_SAFE (it, &c->rt->logs) {
         struct runtime_logs *l = CONTAINER_OF(it, struct runtime_logs, link);
 
         if (strcmp(l->id, c->record.spec.id) != 0)
@@ -229,8 +228,7 @@ void runtime_logs_poke(struct container *c)
 
 void runtime_logs_close_all(struct runtime *rt)
 {
-    LIST_EACH_SAFE(it, &rt->logs)
-    {
+    LIST_EACH_SAFE (it, &rt->logs) {
         runtime_logs_close(CONTAINER_OF(it, struct runtime_logs, link));
     }
 }
@@ -270,8 +268,7 @@ void log_rotate_all(struct runtime *rt)
     if (r == NULL)
         return; /* the next round tries again */
     r->count = 0;
-    LIST_EACH(it, &rt->containers)
-    {
+    LIST_EACH (it, &rt->containers) {
         const struct container *c = CONTAINER_OF(it, struct container, link);
         const struct container_spec *spec = &c->record.spec;
         struct rotation_item *item = &r->items[r->count];

@@ -150,8 +150,7 @@ static struct container *take_oldest(struct list *found)
 {
     struct container *oldest = NULL;
 
-    LIST_EACH(it, found)
-    {
+    LIST_EACH (it, found) {
         struct container *c = CONTAINER_OF(it, struct container, link);
 
         if (oldest == NULL || c->record.created < oldest->record.created)

@@ -49,8 +49,7 @@ void runtime_container_list(struct runtime *rt,
                             void (*each)(void *owner, const struct container_info *info),
                             void *owner)
 {
-    LIST_EACH_SAFE(it, &rt->containers)
-    {
+    LIST_EACH_SAFE (it, &rt->containers) {
         each(owner, &CONTAINER_OF(it, struct container, link)->info);
     }
 }
@@ -240,8 +239,7 @@ void runtime_close_rest(struct runtime *rt)
 {
     bool empty = rt->container_count == 0;
 
-    LIST_EACH(it, &rt->containers)
-    {
+    LIST_EACH (it, &rt->containers) {
         /* Those that were queued behind an operation on a thread. */
         container_abort_ops(CONTAINER_OF(it, struct container, link));
     }
@@ -269,14 +267,12 @@ void runtime_close(struct runtime *rt, void (*on_closed)(void *owner), void *own
     (void)uv_timer_stop(&rt->log_timer); /* cannot fail */
     runtime_streams_close_all(rt);
     runtime_logs_close_all(rt);
-    LIST_EACH_SAFE(it, &rt->open_calls)
-    {
+    LIST_EACH_SAFE (it, &rt->open_calls) {
         struct open_call *call = CONTAINER_OF(it, struct open_call, link);
 
         call->abort(call);
     }
-    LIST_EACH_SAFE(it, &rt->containers)
-    {
+    LIST_EACH_SAFE (it, &rt->containers) {
         struct container *c = CONTAINER_OF(it, struct container, link);
 
         health_stop(c);

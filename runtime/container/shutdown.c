@@ -36,8 +36,7 @@ static void on_stopped(void *owner, int err, const char *message)
 static void stop_round(struct runtime *rt)
 {
     rt->shutdown.waiting = 1; /* this function */
-    LIST_EACH_SAFE(it, &rt->containers)
-    {
+    LIST_EACH_SAFE (it, &rt->containers) {
         const struct container *c = CONTAINER_OF(it, struct container, link);
 
         rt->shutdown.last_round = MAX(rt->shutdown.last_round, c->record.spec.stop_round);

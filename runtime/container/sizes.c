@@ -51,8 +51,7 @@ void runtime_container_sizes(struct runtime *rt,
     s->items = calloc(rt->container_count + 1, sizeof(*s->items));
     if (s->items == NULL)
         s->job.err = fault_system(&s->job.fault, -ENOMEM, "sizes of containers");
-    LIST_EACH(it, &rt->containers)
-    {
+    LIST_EACH (it, &rt->containers) {
         const struct container *c = CONTAINER_OF(it, struct container, link);
         struct sized *item = s->items == NULL ? NULL : &s->items[s->count];
 

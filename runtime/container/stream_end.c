@@ -196,8 +196,7 @@ void runtime_stream_close(struct runtime_stream *s)
 
 void runtime_streams_close_all(struct runtime *rt)
 {
-    LIST_EACH_SAFE(it, &rt->streams)
-    {
+    LIST_EACH_SAFE (it, &rt->streams) {
         runtime_stream_close(CONTAINER_OF(it, struct runtime_stream, link));
     }
 }

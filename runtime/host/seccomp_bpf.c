@@ -86,8 +86,7 @@ static int add_architectures(scmp_filter_ctx ctx, const json_t *profile)
     const json_t *name;
     size_t i;
 
-    json_array_foreach(json_object_get(profile, "architectures"), i, name)
-    {
+    json_array_foreach (json_object_get(profile, "architectures"), i, name) {
         uint32_t arch = arch_of(json_string_value(name) == NULL ? "" : json_string_value(name));
         int rc = arch == 0 ? -EINVAL : seccomp_arch_add(ctx, arch);
 
@@ -104,8 +103,7 @@ static int read_arguments(const json_t *rule, struct scmp_arg_cmp *args, unsigne
 
     if (json_array_size(list) > ARGUMENT_COUNT_MAX)
         return ERR_UNSUPPORTED;
-    json_array_foreach(list, i, item)
-    {
+    json_array_foreach (list, i, item) {
         struct scmp_arg_cmp *a = &args[i];
         int rc = compare_of(text_at(item, "op"), &a->op);
 
@@ -132,8 +130,7 @@ static int add_rule(scmp_filter_ctx ctx, const json_t *rule)
         rc = read_arguments(rule, args, &count);
     if (rc < 0)
         return rc;
-    json_array_foreach(json_object_get(rule, "names"), i, name)
-    {
+    json_array_foreach (json_object_get(rule, "names"), i, name) {
         int number = seccomp_syscall_resolve_name(
             json_string_value(name) == NULL ? "" : json_string_value(name));
 
@@ -179,8 +176,7 @@ int seccomp_compile(const json_t *profile, struct buf *out)
     if (ctx == NULL)
         return -ENOMEM;
     rc = add_architectures(ctx, profile);
-    json_array_foreach(json_object_get(profile, "syscalls"), i, rule)
-    {
+    json_array_foreach (json_object_get(profile, "syscalls"), i, rule) {
         if (rc == 0)
             rc = add_rule(ctx, rule);
     }

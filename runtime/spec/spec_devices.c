@@ -18,8 +18,7 @@ json_t *spec_device_nodes(struct spec_builder *b)
                            (json_int_t)(n->mode & 0777), "uid", (json_int_t)n->uid, "gid",
                            (json_int_t)n->gid));
     }
-    json_object_foreach(by_path, path, node)
-    {
+    json_object_foreach (by_path, path, node) {
         spec_append(b, list, json_incref(node));
     }
     json_decref(by_path);

@@ -29,8 +29,7 @@ void spec_set_env(struct spec_builder *b, json_t *env, const char *assignment)
     size_t len = key_len(assignment), i;
     const json_t *item;
 
-    json_array_foreach(env, i, item)
-    {
+    json_array_foreach (env, i, item) {
         const char *have = json_string_value(item);
 
         if (key_len(have) != len || memcmp(have, assignment, len) != 0)
@@ -58,8 +57,7 @@ static bool has_env(const json_t *env, const char *key)
     const json_t *item;
     size_t i;
 
-    json_array_foreach(env, i, item)
-    {
+    json_array_foreach (env, i, item) {
         const char *have = json_string_value(item);
 
         if (key_len(have) == strlen(key) && memcmp(have, key, strlen(key)) == 0)

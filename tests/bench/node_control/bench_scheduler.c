@@ -77,8 +77,7 @@ static bool report(const struct id *service)
     struct store_iter it;
     bool any = false;
 
-    STORE_EACH_OF_SERVICE(&it, w.store, service, t)
-    {
+    STORE_EACH_OF_SERVICE (&it, w.store, service, t) {
         enum task_state to = MIN(t->desired_state, TASK_SHUTDOWN);
 
         if (t->status.state >= TASK_ASSIGNED && t->status.state < to &&

@@ -20,8 +20,7 @@ static void assert_same(const struct list *head, const int *twin, size_t count)
 {
     size_t i = 0;
 
-    LIST_EACH(it, head)
-    {
+    LIST_EACH (it, head) {
         assert_true(i < count);
         assert_int_equal(number_of(it), twin[i++]);
         assert_ptr_equal(it->prev->next, it);
@@ -106,8 +105,7 @@ TEST(test_items_may_be_removed_during_a_safe_walk)
         items[i].number = i;
         list_push_back(&head, &items[i].link);
     }
-    LIST_EACH_SAFE(it, &head)
-    {
+    LIST_EACH_SAFE (it, &head) {
         if (number_of(it) % 2 == 0)
             list_remove(it);
     }

@@ -364,7 +364,7 @@ size_t host_count_managers(const struct host_node *n)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH(&it, manager_store(host_manager(n)), OBJECT_NODE, struct node, node)
-    count += node->spec.role == ROLE_MANAGER;
+    STORE_EACH (&it, manager_store(host_manager(n)), OBJECT_NODE, struct node, node)
+        count += node->spec.role == ROLE_MANAGER;
     return count;
 }

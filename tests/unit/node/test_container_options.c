@@ -98,7 +98,8 @@ static json_t *body_of(const char *line)
     size_t i;
 
     assert_true(json_array_size(words) <= WORDS_MAX);
-    json_array_foreach(words, i, word) argv[i] = strdup(json_string_value(word));
+    json_array_foreach (words, i, word)
+        argv[i] = strdup(json_string_value(word));
     if (args_parse(&args, container_run_options, (int)json_array_size(words), argv, true, &err) < 0)
         fail_msg("%s: %s", line, err.text);
     body = container_spec_of(&args);

@@ -33,7 +33,8 @@ json_t *support_spec(const char *before, const char *line, bool update)
     assert_non_null(spec);
     assert_non_null(words);
     assert_true(json_array_size(words) <= WORDS_MAX);
-    json_array_foreach(words, i, word) argv[i] = strdup(json_string_value(word));
+    json_array_foreach (words, i, word)
+        argv[i] = strdup(json_string_value(word));
     if (args_parse(&args, update ? service_update_options : service_create_options,
                    (int)json_array_size(words), argv, false, &err) < 0)
         fail_msg("%s: %s", line, err.text);

@@ -162,8 +162,7 @@ void world_agents(struct world *w)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, w->store, OBJECT_TASK, struct task, t)
-    {
+    STORE_EACH (&it, w->store, OBJECT_TASK, struct task, t) {
         enum task_state to = t->desired_state >= TASK_SHUTDOWN ? TASK_SHUTDOWN : t->desired_state;
 
         if (t->status.state < TASK_ASSIGNED || t->status.state >= to ||
@@ -195,8 +194,8 @@ size_t world_count(struct world *w, const struct id *service, enum task_state st
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    count += t->status.state == state;
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        count += t->status.state == state;
     return count;
 }
 
@@ -205,8 +204,8 @@ size_t world_live(struct world *w, const struct id *service)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    count += t->desired_state <= TASK_RUNNING;
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        count += t->desired_state <= TASK_RUNNING;
     return count;
 }
 
@@ -214,9 +213,9 @@ const struct task *world_task(struct world *w, const struct id *service, uint64_
 {
     struct store_iter it;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    if (t->slot == slot && t->desired_state <= TASK_RUNNING)
-        return t;
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        if (t->slot == slot && t->desired_state <= TASK_RUNNING)
+            return t;
     return NULL;
 }
 

@@ -53,8 +53,7 @@ static uint64_t serve(struct world *w, const struct id *id, size_t node, uint64_
 
         pass(w, 1);
         connections += rate / world_live(w, id);
-        STORE_EACH_OF_SERVICE(&it, w->store, id, t)
-        {
+        STORE_EACH_OF_SERVICE (&it, w->store, id, t) {
             struct task_load load = { t->id, w->now.mono, 0, connections };
 
             control_measured(w->control, w->store, &w->nodes[node],

@@ -19,8 +19,8 @@ TEST(test_one_plan_assigns_all_replicas)
         struct store_iter it;
         size_t on_node = 0;
 
-        STORE_EACH_OF_NODE(&it, w.store, &w.nodes[i], t)
-        on_node++;
+        STORE_EACH_OF_NODE (&it, w.store, &w.nodes[i], t)
+            on_node++;
         assert_int_equal(on_node, 2);
     }
     world_agents(&w);
@@ -158,9 +158,9 @@ static size_t count_image(struct world *w, const struct id *service, const char 
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    count += t->desired_state <= TASK_RUNNING && t->status.state == TASK_RUNNING &&
-             strcmp(t->spec.container->image, image) == 0;
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        count += t->desired_state <= TASK_RUNNING && t->status.state == TASK_RUNNING &&
+                 strcmp(t->spec.container->image, image) == 0;
     return count;
 }
 
@@ -200,10 +200,11 @@ TEST(test_a_failing_update_rolls_back)
     for (int round = 0; round < 60; round++) {
         struct store_iter it;
 
-        STORE_EACH_OF_SERVICE(&it, w.store, &web, t)
-        if (strcmp(t->spec.container->image, "broken:1") == 0 && t->status.state >= TASK_ASSIGNED &&
-            t->status.state < TASK_FAILED && t->desired_state == TASK_RUNNING)
-            world_report(&w, t, TASK_FAILED, 1);
+        STORE_EACH_OF_SERVICE (&it, w.store, &web, t)
+            if (strcmp(t->spec.container->image, "broken:1") == 0 &&
+                t->status.state >= TASK_ASSIGNED && t->status.state < TASK_FAILED &&
+                t->desired_state == TASK_RUNNING)
+                world_report(&w, t, TASK_FAILED, 1);
         (void)world_settle(&w);
         world_agents(&w);
         world_advance(&w, SECOND);
@@ -361,8 +362,7 @@ TEST(test_a_report_that_does_not_fit_is_not_acknowledged)
     world_init(&w, 1);
     many = world_service(&w, "many", CHANGES_MAX);
     (void)world_settle(&w);
-    STORE_EACH_OF_SERVICE(&it, w.store, &many, t)
-    {
+    STORE_EACH_OF_SERVICE (&it, w.store, &many, t) {
         struct reported *row = LIST_ADD(&rows);
 
         assert_non_null(row);

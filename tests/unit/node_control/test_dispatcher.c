@@ -62,8 +62,8 @@ static const struct task *task_on(const struct bench *b, size_t node)
 {
     struct store_iter it;
 
-    STORE_EACH_OF_NODE(&it, b->w.store, &b->w.nodes[node], t)
-    return t;
+    STORE_EACH_OF_NODE (&it, b->w.store, &b->w.nodes[node], t)
+        return t;
     fail_msg("node %zu has no task", node);
     return NULL;
 }
@@ -375,10 +375,11 @@ static void report_at_random(struct world *w, struct prng *rng)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, w->store, OBJECT_TASK, struct task, t)
-    if (t->status.state >= TASK_ASSIGNED && prng_chance(rng, 0.3))
-        world_report(w, t,
-                     prng_chance(rng, 0.3) ? TASK_FAILED : MIN(t->desired_state, TASK_SHUTDOWN), 0);
+    STORE_EACH (&it, w->store, OBJECT_TASK, struct task, t)
+        if (t->status.state >= TASK_ASSIGNED && prng_chance(rng, 0.3))
+            world_report(w, t,
+                         prng_chance(rng, 0.3) ? TASK_FAILED : MIN(t->desired_state, TASK_SHUTDOWN),
+                         0);
 }
 
 static void change_node_at_random(struct world *w, struct prng *rng)

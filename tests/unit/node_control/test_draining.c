@@ -25,11 +25,11 @@ static size_t count_leaving(struct world *w, const struct id *service)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    if (t->leaving != 0) {
-        assert_int_equal(t->desired_state, TASK_RUNNING);
-        count++;
-    }
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        if (t->leaving != 0) {
+            assert_int_equal(t->desired_state, TASK_RUNNING);
+            count++;
+        }
     return count;
 }
 
@@ -38,8 +38,8 @@ static size_t count_stopping(struct world *w, const struct id *service)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    count += t->desired_state >= TASK_SHUTDOWN && t->status.state == TASK_RUNNING;
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        count += t->desired_state >= TASK_SHUTDOWN && t->status.state == TASK_RUNNING;
     return count;
 }
 

@@ -62,12 +62,13 @@ static void fail_update(struct world *w, const struct id *web, enum failure_acti
     for (int round = 0; round < 30; round++) {
         struct store_iter it;
 
-        STORE_EACH_OF_SERVICE(&it, w->store, web, t)
-        if (strcmp(t->spec.container->image, "broken:1") == 0 && t->status.state >= TASK_ASSIGNED &&
-            t->status.state < TASK_FAILED && t->desired_state == TASK_RUNNING) {
-            report(w, t, TASK_FAILED, "it is broken");
-            break;
-        }
+        STORE_EACH_OF_SERVICE (&it, w->store, web, t)
+            if (strcmp(t->spec.container->image, "broken:1") == 0 &&
+                t->status.state >= TASK_ASSIGNED && t->status.state < TASK_FAILED &&
+                t->desired_state == TASK_RUNNING) {
+                report(w, t, TASK_FAILED, "it is broken");
+                break;
+            }
         world_agents(w);
         world_advance(w, SECOND);
         (void)world_settle(w);

@@ -11,9 +11,9 @@ static const struct network *ingress(const struct world *w)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, w->store, OBJECT_NETWORK, struct network, n)
-    if (n->spec.ingress)
-        return n;
+    STORE_EACH (&it, w->store, OBJECT_NETWORK, struct network, n)
+        if (n->spec.ingress)
+            return n;
     fail_msg("there is no ingress network");
     return NULL;
 }

@@ -44,12 +44,12 @@ static size_t report_all(struct world *w, const struct id *job, enum task_state 
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, job, t)
-    if (t->desired_state == TASK_COMPLETE && t->status.state >= TASK_ASSIGNED &&
-        t->status.state < state && !task_state_is_terminal(t->status.state)) {
-        world_report(w, t, state, state == TASK_FAILED);
-        count++;
-    }
+    STORE_EACH_OF_SERVICE (&it, w->store, job, t)
+        if (t->desired_state == TASK_COMPLETE && t->status.state >= TASK_ASSIGNED &&
+            t->status.state < state && !task_state_is_terminal(t->status.state)) {
+            world_report(w, t, state, state == TASK_FAILED);
+            count++;
+        }
     (void)world_settle(w);
     return count;
 }
@@ -59,8 +59,8 @@ static size_t count_open(struct world *w, const struct id *job)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, job, t)
-    count += t->desired_state <= TASK_COMPLETE && !task_state_is_terminal(t->status.state);
+    STORE_EACH_OF_SERVICE (&it, w->store, job, t)
+        count += t->desired_state <= TASK_COMPLETE && !task_state_is_terminal(t->status.state);
     return count;
 }
 
@@ -109,8 +109,7 @@ TEST(test_each_slot_completes_once)
     job = start_job(&w, 5, 2, NULL);
     while (report_all(&w, &job, TASK_COMPLETE) > 0)
         continue;
-    STORE_EACH_OF_SERVICE(&it, w.store, &job, t)
-    {
+    STORE_EACH_OF_SERVICE (&it, w.store, &job, t) {
         assert_true(t->slot >= 1 && t->slot <= 5);
         assert_false(seen[t->slot]);
         seen[t->slot] = true;
@@ -158,10 +157,10 @@ TEST(test_a_slot_that_is_given_up_holds_no_other_back)
         for (int round = 0; round < 20; round++) {
             const struct task *fails = NULL;
 
-            STORE_EACH_OF_SERVICE(&it, w.store, &job, t)
-            if (t->slot == 1 && t->desired_state == TASK_COMPLETE &&
-                t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state))
-                fails = t;
+            STORE_EACH_OF_SERVICE (&it, w.store, &job, t)
+                if (t->slot == 1 && t->desired_state == TASK_COMPLETE &&
+                    t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state))
+                    fails = t;
             if (fails != NULL)
                 world_report(&w, fails, TASK_FAILED, 1);
             (void)world_settle(&w);
@@ -194,10 +193,10 @@ TEST(test_an_update_runs_it_once_more)
     update_job(&w, &job);
     assert_int_equal(store_service(w.store, &job)->job_status->iteration.index, 1);
     assert_null(store_service(w.store, &job)->update_status);
-    STORE_EACH_OF_SERVICE(&it, w.store, &job, t)
-    if (t->job_iteration->index == 0)
-        assert_int_equal(t->desired_state,
-                         t->status.state == TASK_COMPLETE ? TASK_SHUTDOWN : TASK_REMOVE);
+    STORE_EACH_OF_SERVICE (&it, w.store, &job, t)
+        if (t->job_iteration->index == 0)
+            assert_int_equal(t->desired_state,
+                             t->status.state == TASK_COMPLETE ? TASK_SHUTDOWN : TASK_REMOVE);
     for (int i = 0; i < 4; i++) /* the slot of the running one starts after it has stopped */
         world_agents(&w);
     assert_int_equal(world_count(&w, &job, TASK_COMPLETE), 3); /* one is history */
@@ -267,8 +266,8 @@ TEST(test_work_of_a_lost_node_is_done_elsewhere)
     world_init(&w, 3);
     job = start_job(&w, 1, 1, NULL);
     (void)report_all(&w, &job, TASK_RUNNING);
-    STORE_EACH_OF_SERVICE(&it, w.store, &job, t)
-    lost = t->node_id;
+    STORE_EACH_OF_SERVICE (&it, w.store, &job, t)
+        lost = t->node_id;
     while (!id_equal(&w.nodes[i], &lost))
         i++;
     control_heard(w.control, &lost, CONTROL_UNREACHABLE, w.now);
@@ -290,8 +289,8 @@ TEST(test_a_drain_moves_work_that_is_under_way)
     world_init(&w, 2);
     job = start_job(&w, 1, 1, NULL);
     (void)report_all(&w, &job, TASK_RUNNING);
-    STORE_EACH_OF_SERVICE(&it, w.store, &job, t)
-    first = t;
+    STORE_EACH_OF_SERVICE (&it, w.store, &job, t)
+        first = t;
     while (!id_equal(&w.nodes[i], &first->node_id))
         i++;
     set_availability(&w, i, AVAILABILITY_DRAIN);

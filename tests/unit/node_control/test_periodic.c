@@ -20,8 +20,7 @@ static void work(struct world *w, struct prng *p, double chance, enum task_state
     const struct task *first = NULL;
     struct store_iter it;
 
-    STORE_EACH(&it, w->store, OBJECT_TASK, struct task, t)
-    {
+    STORE_EACH (&it, w->store, OBJECT_TASK, struct task, t) {
         if (t->desired_state == TASK_READY || task_state_is_terminal(t->status.state))
             continue;
         if (t->status.state < TASK_RUNNING) {

@@ -80,8 +80,8 @@ static size_t live_on(const struct world *w, size_t node)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_NODE(&it, w->store, &w->nodes[node], t)
-    count += task_is_live(t);
+    STORE_EACH_OF_NODE (&it, w->store, &w->nodes[node], t)
+        count += task_is_live(t);
     return count;
 }
 
@@ -176,8 +176,8 @@ TEST(test_an_update_cancels_a_move_and_none_starts_during_it)
     assert_int_equal(world_live(&w, &id), 5);
     for (int i = 0; store_service(w.store, &id)->update_status->state == UPDATE_UPDATING; i++) {
         assert_true(i < 600);
-        STORE_EACH_OF_SERVICE(&it, w.store, &id, t)
-        assert_false(t->rebalanced && task_is_live(t));
+        STORE_EACH_OF_SERVICE (&it, w.store, &id, t)
+            assert_false(t->rebalanced && task_is_live(t));
         pass(&w, 1);
     }
     world_deinit(&w);

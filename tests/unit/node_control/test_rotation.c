@@ -49,14 +49,14 @@ static void check_and_fail_some(struct world *w, struct prng *p)
 {
     struct store_iter it;
 
-    STORE_EACH(&it, w->store, OBJECT_SERVICE, struct service, s)
-    assert_secret_exists(w, &s->spec.task);
-    STORE_EACH(&it, w->store, OBJECT_TASK, struct task, t)
-    if (t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state)) {
-        assert_secret_exists(w, &t->spec);
-        if (prng_chance(p, 0.01))
-            world_report(w, t, TASK_FAILED, 1);
-    }
+    STORE_EACH (&it, w->store, OBJECT_SERVICE, struct service, s)
+        assert_secret_exists(w, &s->spec.task);
+    STORE_EACH (&it, w->store, OBJECT_TASK, struct task, t)
+        if (t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state)) {
+            assert_secret_exists(w, &t->spec);
+            if (prng_chance(p, 0.01))
+                world_report(w, t, TASK_FAILED, 1);
+        }
 }
 
 TEST(test_no_task_loses_its_version_and_one_version_remains)
@@ -82,8 +82,8 @@ TEST(test_no_task_loses_its_version_and_one_version_remains)
         change_leader(&w);
         pass(&w, 60);
         assert_int_equal(store_count(w.store, OBJECT_SECRET), 1);
-        STORE_EACH(&it, w.store, OBJECT_TASK, struct task, t)
-        assert_true(!task_is_live(t) || data_is_used_by(&t->spec, OBJECT_SECRET, current(&w)));
+        STORE_EACH (&it, w.store, OBJECT_TASK, struct task, t)
+            assert_true(!task_is_live(t) || data_is_used_by(&t->spec, OBJECT_SECRET, current(&w)));
         world_deinit(&w);
     }
 }

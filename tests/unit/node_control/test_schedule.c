@@ -31,11 +31,11 @@ static const char *reason(struct world *w, const struct id *service)
     struct store_iter it;
 
     assert_int_equal(world_count(w, service, TASK_PENDING), 1);
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    if (t->status.state == TASK_PENDING) {
-        assert_string_equal(t->status.message, "pending task scheduling");
-        text = t->status.err;
-    }
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        if (t->status.state == TASK_PENDING) {
+            assert_string_equal(t->status.message, "pending task scheduling");
+            text = t->status.err;
+        }
     return text;
 }
 
@@ -158,8 +158,8 @@ static size_t running_on(struct world *w, const struct id *service, const struct
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    count += t->desired_state == TASK_RUNNING && id_equal(&t->node_id, node);
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        count += t->desired_state == TASK_RUNNING && id_equal(&t->node_id, node);
     return count;
 }
 
@@ -311,8 +311,8 @@ TEST(test_preferences_spread_level_by_level)
         struct store_iter it;
         size_t count = 0;
 
-        STORE_EACH_OF_NODE(&it, w.store, &w.nodes[i], t)
-        count++;
+        STORE_EACH_OF_NODE (&it, w.store, &w.nodes[i], t)
+            count++;
         assert_int_equal(count, nodes[i].tasks);
     }
     world_deinit(&w);

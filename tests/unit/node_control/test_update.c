@@ -185,9 +185,9 @@ static size_t count_on(struct world *w, const struct id *service, size_t node, c
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, w->store, service, t)
-    count += id_equal(&t->node_id, &w->nodes[node]) && t->status.state == TASK_RUNNING &&
-             t->desired_state == TASK_RUNNING && strcmp(t->spec.container->image, image) == 0;
+    STORE_EACH_OF_SERVICE (&it, w->store, service, t)
+        count += id_equal(&t->node_id, &w->nodes[node]) && t->status.state == TASK_RUNNING &&
+                 t->desired_state == TASK_RUNNING && strcmp(t->spec.container->image, image) == 0;
     return count;
 }
 
@@ -240,10 +240,10 @@ TEST(test_a_rollback_keeps_the_old_task_of_a_start_first_update)
     for (int round = 0; round < 10 && state_of(&w, &web) != UPDATE_ROLLBACK_COMPLETED; round++) {
         struct store_iter it;
 
-        STORE_EACH_OF_SERVICE(&it, w.store, &web, t)
-        if (strcmp(t->spec.container->image, "broken:1") == 0 && t->status.state >= TASK_ASSIGNED &&
-            t->status.state < TASK_FAILED)
-            world_report(&w, t, TASK_FAILED, 1);
+        STORE_EACH_OF_SERVICE (&it, w.store, &web, t)
+            if (strcmp(t->spec.container->image, "broken:1") == 0 &&
+                t->status.state >= TASK_ASSIGNED && t->status.state < TASK_FAILED)
+                world_report(&w, t, TASK_FAILED, 1);
         (void)world_settle(&w);
         world_advance(&w, 6 * SECOND);
         (void)world_settle(&w);
@@ -316,12 +316,12 @@ TEST(test_a_new_grace_period_applies_to_tasks_that_the_update_stops)
     *spec.task.container->stop_grace_period = 30 * SECOND;
     *spec.mode.replicated->replicas = 1;
     update_service(&w, &web, &spec);
-    STORE_EACH_OF_SERVICE(&it, w.store, &web, t)
-    if (t->desired_state > TASK_RUNNING) {
-        assert_non_null(t->stop_grace);
-        assert_int_equal(*t->stop_grace, 30 * SECOND);
-        stopping++;
-    }
+    STORE_EACH_OF_SERVICE (&it, w.store, &web, t)
+        if (t->desired_state > TASK_RUNNING) {
+            assert_non_null(t->stop_grace);
+            assert_int_equal(*t->stop_grace, 30 * SECOND);
+            stopping++;
+        }
     assert_true(stopping > 0);
     world_deinit(&w);
 }

@@ -76,8 +76,7 @@ static size_t tasks_of_node(const struct store *s, unsigned node)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_NODE(&it, s, &id, t)
-    {
+    STORE_EACH_OF_NODE (&it, s, &id, t) {
         assert_true(id_equal(&t->node_id, &id));
         count++;
     }
@@ -90,8 +89,7 @@ static size_t tasks_of_service(const struct store *s, unsigned service)
     struct store_iter it;
     size_t count = 0;
 
-    STORE_EACH_OF_SERVICE(&it, s, &id, t)
-    {
+    STORE_EACH_OF_SERVICE (&it, s, &id, t) {
         assert_true(id_equal(&t->service_id, &id));
         count++;
     }

@@ -91,8 +91,7 @@ static bool names_call(const json_t *rule, const char *call)
     const json_t *name;
     size_t i;
 
-    json_array_foreach(json_object_get(rule, "names"), i, name)
-    {
+    json_array_foreach (json_object_get(rule, "names"), i, name) {
         if (strcmp(json_string_value(name), call) == 0)
             return true;
     }
@@ -104,8 +103,7 @@ static bool arguments_match(const json_t *rule, const struct seccomp_data *data)
     const json_t *item;
     size_t i;
 
-    json_array_foreach(json_object_get(rule, "args"), i, item)
-    {
+    json_array_foreach (json_object_get(rule, "args"), i, item) {
         uint64_t have = data->args[json_integer_value(json_object_get(item, "index"))];
         uint64_t value = (uint64_t)json_integer_value(json_object_get(item, "value"));
         uint64_t two = (uint64_t)json_integer_value(json_object_get(item, "valueTwo"));
@@ -132,8 +130,7 @@ static uint32_t decide(const json_t *profile, const char *call, const struct sec
     const json_t *rule;
     size_t i;
 
-    json_array_foreach(json_object_get(profile, "syscalls"), i, rule)
-    {
+    json_array_foreach (json_object_get(profile, "syscalls"), i, rule) {
         if (names_call(rule, call) && arguments_match(rule, data))
             return action_of(rule, "action", "errnoRet");
     }

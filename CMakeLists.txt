@@ -241,8 +241,8 @@ shoal_library(node_local DIR node/local
   USES base node_clock node_object node_disk runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)
 shoal_library(node_api DIR node/api
-  USES base node_clock node_object node_store node_control node_identity node_cluster node_agent runtime
-       runtime_spec runtime_image runtime_build node_backup node_local node_remote
+  USES base runtime_spec runtime_image runtime_build runtime node_object node_clock node_remote node_store
+       node_control node_identity node_backup node_cluster node_agent node_local node_peer
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_compose DIR node/compose PURE USES base LIBS PkgConfig::YAML)
 shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
@@ -254,11 +254,11 @@ shoal_library(node_space DIR node/space USES base node_clock node_disk runtime L
   PURE_FILES space_rules.c)
 shoal_library(node_host DIR node/host USES base overlaynet_rules node_object node_disk node_space)
 shoal_library(node_peer DIR node/peer
-  USES base node_clock runtime node_object node_control node_cluster node_agent node_api LIBS PkgConfig::UV
+  USES base runtime node_object node_clock node_control node_cluster node_agent LIBS PkgConfig::UV
   PURE_FILES image_relay.c image_search.c)
 shoal_library(node_member DIR node/member
-  USES base node_clock gossip overlaynet runtime node_object node_disk node_store node_control node_identity
-       node_cluster node_manager node_agent node_api node_host node_peer node_backup LIBS PkgConfig::UV
+  USES base gossip overlaynet runtime node_object node_clock node_disk node_store node_control node_identity
+       node_backup node_cluster node_manager node_agent node_host node_peer LIBS PkgConfig::UV
   PURE_FILES member_list.c)
 shoal_library(node DIR node
   USES base node_clock overlaynet_address runtime node_object node_disk node_cluster node_manager node_agent node_api
@@ -266,8 +266,8 @@ shoal_library(node DIR node
   LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim
-  USES node_host base chaos_scenario raft gossip overlaynet runtime node_object node_store node_control node_identity
-       node_cluster node_manager node_agent node_peer node_api node_clock node_member node)
+  USES base raft gossip overlaynet runtime chaos_scenario node_object node_clock node_store node_control
+       node_identity node_cluster node_manager node_agent node_host node_peer node_member node)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 
 if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)

@@ -40,7 +40,7 @@ static void status(void *ctx, struct api_status *out)
     STORE_EACH (&it, manager_store(manager), OBJECT_NODE, struct node, n)
         if (n->spec.role == ROLE_MANAGER && n->description.link_addrs.count > 0 &&
             out->remote_count < API_REMOTES_MAX) {
-            struct api_remote *r = &out->remotes[out->remote_count++];
+            struct remote_manager *r = &out->remotes[out->remote_count++];
 
             r->node_id = n->id;
             (void)snprintf(r->addr, sizeof(r->addr), "%s", n->description.link_addrs.items[0]);
@@ -115,12 +115,12 @@ static void propose(void *ctx, struct transaction *t, api_proposed done, void *o
     }
 }
 
-static void init(void *ctx, const struct api_init *request, api_done done, void *owner)
+static void init(void *ctx, const struct init_params *request, api_done done, void *owner)
 {
     member_init(ctx, request, done, owner);
 }
 
-static void join(void *ctx, const struct api_join *request, api_done done, void *owner)
+static void join(void *ctx, const struct join_params *request, api_done done, void *owner)
 {
     member_join(ctx, request, done, owner);
 }
@@ -147,14 +147,14 @@ static void restore(void *ctx, struct backup *backup, const char *advertise, api
 }
 
 static void *logs_open(void *ctx, const struct task *task, const struct logs_options *options,
-                       const struct api_log_callbacks *callbacks)
+                       const struct task_log_callbacks *callbacks)
 {
     struct links *links = member_links(ctx);
 
     return links == NULL ? NULL : task_logs_open(links, task, options, callbacks);
 }
 
-static int exec_open(void *ctx, const struct api_exec *exec,
+static int exec_open(void *ctx, const struct task_command *exec,
                      const struct stream_callbacks *callbacks, void **out)
 {
     struct links *links = member_links(ctx);

@@ -10,9 +10,9 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "chaos/sim/cluster_sim.h"
-#include "node/api/api.h"
 #include "node/identity/token.h"
 #include "node/member/member.h"
+#include "node/object/membership.h"
 
 #define PATIENCE_NS (60 * NS_PER_S) /* of the command */
 
@@ -226,7 +226,7 @@ static void run_command(struct joiner *j, enum token_kind kind)
     struct daemon *d = j->computer->daemon;
     const char *remotes[REMOTES_MAX];
     char token[TOKEN_LEN + 1];
-    struct api_join join = { .remotes = remotes, .token = token };
+    struct join_params join = { .remotes = remotes, .token = token };
     struct sim_loop *before;
     struct member *m;
 

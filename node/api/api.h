@@ -19,9 +19,11 @@
 
 #include <uv.h>
 
+#include "node/object/membership.h"
 #include "node/object/network.h"
 #include "node/object/node.h"
 #include "node/object/task.h"
+#include "node/peer/process.h"
 #include "runtime/runtime.h"
 
 #define API_VERSION     "1.47" /* offered, and ... */
@@ -37,7 +39,6 @@ struct admit;
 struct api;
 struct files_call;
 struct local;
-struct cluster_spec;
 struct node_report;
 struct store;
 struct store_changes;
@@ -56,70 +57,18 @@ typedef void (*api_image_resolved)(void *owner, int err, const char *why,
 
 enum api_membership { API_INACTIVE, API_PENDING, API_ACTIVE, API_LOCKED, API_ERROR };
 
-struct api_remote {
-    struct id node_id;
-    char addr[64]; /* "10.0.0.1:2377" */
-};
-
 struct api_status {
     enum api_membership membership;
     bool is_manager;
-    struct id node_id;                          /* none while inactive */
-    char addr[64];                              /* advertised, without port; "" while inactive */
-    struct id leader;                           /* none: unknown. Managers only */
-    struct api_remote remotes[API_REMOTES_MAX]; /* managers to ask, also known to workers */
+    struct id node_id; /* none while inactive */
+    char addr[64];     /* advertised, without port; "" while inactive */
+    struct id leader;  /* none: unknown. Managers only */
+    struct remote_manager remotes[API_REMOTES_MAX]; /* managers to ask, also known to workers */
     size_t remote_count;
     char error[512]; /* API_ERROR: why, else "" */
 };
 
-struct api_init {
-    const char *listen;    /* "0.0.0.0:2377", or NULL: as configured */
-    const char *advertise; /* NULL: chosen */
-    const char *data_addr; /* for container traffic; NULL: as advertise */
-    const struct cluster_spec *spec;
-    const char *const *address_pools; /* CIDR */
-    size_t address_pool_count;
-    unsigned subnet_size; /* 0: default */
-    unsigned data_port;   /* 0: as configured */
-    enum availability availability;
-    bool force_new_cluster; /* recover the cluster from this manager */
-};
-
-struct api_join {
-    const char *listen, *advertise, *data_addr; /* as above */
-    const char *const *remotes;                 /* "host:2377" */
-    size_t remote_count;
-    const char *token;
-    enum availability availability;
-};
-
 enum api_leave { API_LEAVE, API_LEAVE_FORCED };
-
-/* Records of a task's log, wherever the task runs. */
-struct api_log_callbacks {
-    void *owner;
-    void (*on_record)(void *owner, enum stream_source source, wall_ns time, struct slice text,
-                      bool partial);
-    void (*on_end)(void *owner, int err, const char *why); /* the last call */
-};
-
-/* A process that reads and writes, here or on another node: calls as runtime_stream_*. One whose
- * input there is no memory for is ended: on_end may come out of each of them. */
-struct api_process_ops {
-    int (*write)(void *process, struct slice bytes); /* ERR_FULL: again in a while; ERR_CLOSED */
-    void (*shut_input)(void *process);
-    void (*resize)(void *process, uint16_t rows, uint16_t columns);
-    void (*hold)(void *process);
-    void (*resume)(void *process);
-    void (*close)(void *process); /* ends it; on_end follows, perhaps at once */
-};
-
-/* A command in the container of a task. */
-struct api_exec {
-    struct id task, node; /* where it runs */
-    struct exec_spec spec;
-    bool detach; /* it keeps running without a connection, and its output is discarded */
-};
 
 /* Arguments are borrowed for the call. Functions marked `manager` are called only while status says
  * that this node is an active manager, or when store() gave something since control came from the
@@ -150,8 +99,8 @@ struct api_backend {
     int (*survey)(void *ctx, struct survey *survey, void (*done)(void *owner), void *owner);
 
     /* --- membership */
-    void (*init)(void *ctx, const struct api_init *init, api_done done, void *owner);
-    void (*join)(void *ctx, const struct api_join *join, api_done done, void *owner);
+    void (*init)(void *ctx, const struct init_params *init, api_done done, void *owner);
+    void (*join)(void *ctx, const struct join_params *join, api_done done, void *owner);
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
@@ -163,14 +112,14 @@ struct api_backend {
     /* --- logs of a task of any node (manager). NULL: could not be opened at all, and no call
      * comes. Otherwise valid until on_end. close: on_end follows, perhaps at once. */
     void *(*logs_open)(void *ctx, const struct task *task, const struct logs_options *options,
-                       const struct api_log_callbacks *callbacks);
-    const struct api_process_ops *logs_ops; /* hold, resume and close */
+                       const struct task_log_callbacks *callbacks);
+    const struct process_ops *logs_ops; /* hold, resume and close */
 
     /* --- a command in a task of another node (manager). On success `*out` is valid until on_end,
      * which does not come before this returns; on error no call comes. NULL: there is no way. */
-    int (*exec_open)(void *ctx, const struct api_exec *exec,
+    int (*exec_open)(void *ctx, const struct task_command *exec,
                      const struct stream_callbacks *callbacks, void **out);
-    const struct api_process_ops *exec_ops;
+    const struct process_ops *exec_ops;
 
     /* Files of a task of another node (manager), as files_call_run(). On error no call comes, and the
      * socket stays the caller's. NULL: there is no way. */

@@ -97,12 +97,12 @@ static void logs_close(void *process)
     runtime_logs_close(a->logs);
 }
 
-static const struct api_process_ops logs_ops = { .write = logs_write,
-                                                 .shut_input = logs_ignore,
-                                                 .resize = logs_resize,
-                                                 .hold = logs_hold,
-                                                 .resume = logs_resume,
-                                                 .close = logs_close };
+static const struct process_ops logs_ops = { .write = logs_write,
+                                             .shut_input = logs_ignore,
+                                             .resize = logs_resize,
+                                             .hold = logs_hold,
+                                             .resume = logs_resume,
+                                             .close = logs_close };
 
 static void on_record(void *owner, enum stream_source source, wall_ns time, struct slice text,
                       bool partial)

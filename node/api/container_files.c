@@ -9,9 +9,9 @@
 #include "base/time_text.h"
 #include "base/utf8.h"
 #include "node/api/download.h"
-#include "node/api/files_call.h"
 #include "node/api/list_json.h"
 #include "node/api/target.h"
+#include "node/peer/files_call.h"
 
 /* Names of files can be in any encoding. */
 static json_t *name_json(const char *name)

@@ -95,7 +95,7 @@ static int open_process(struct exec *e, const struct exec_spec *spec, void **out
         return ERR_UNSUPPORTED;
     return b->exec_open(
         b->ctx,
-        &(struct api_exec){
+        &(struct task_command){
             .task = e->task, .node = e->node, .spec = *spec, .detach = e->detached },
         &callbacks, out);
 }

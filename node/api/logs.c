@@ -217,7 +217,7 @@ static void open_container(struct request *r, const struct task *t,
     describe_task(t, s->details);
     s->handle = b->logs_open(
         b->ctx, &where, &l->options,
-        &(struct api_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
+        &(struct task_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
     if (s->handle == NULL)
         drop_source(s);
 }

@@ -106,7 +106,7 @@ void handle_swarm_init(struct request *r)
     }
     request_hold(r);
     b->init(b->ctx,
-            &(struct api_init){
+            &(struct init_params){
                 .listen = or_null(msg.listen_addr),
                 .advertise = without_port(msg.advertise_addr),
                 .data_addr = or_null(msg.data_addr),
@@ -135,7 +135,7 @@ void handle_swarm_join(struct request *r)
     }
     request_hold(r);
     b->join(b->ctx,
-            &(struct api_join){
+            &(struct join_params){
                 .listen = or_null(msg.listen_addr),
                 .advertise = without_port(msg.advertise_addr),
                 .data_addr = or_null(msg.data_addr),

@@ -61,12 +61,12 @@ static void local_close(void *process)
     runtime_stream_close(process);
 }
 
-const struct api_process_ops upgraded_local_ops = { .write = local_write,
-                                                    .shut_input = local_shut_input,
-                                                    .resize = local_resize,
-                                                    .hold = local_hold,
-                                                    .resume = local_resume,
-                                                    .close = local_close };
+const struct process_ops upgraded_local_ops = { .write = local_write,
+                                                .shut_input = local_shut_input,
+                                                .resize = local_resize,
+                                                .hold = local_hold,
+                                                .resume = local_resume,
+                                                .close = local_close };
 
 /* --- Start and end ---------------------------------------------------------------------- */
 
@@ -89,7 +89,7 @@ void upgraded_begin(struct upgraded *s, struct api *api)
     api->pending++; /* until its end */
 }
 
-void upgraded_begun(struct upgraded *s, const struct api_process_ops *ops, void *process)
+void upgraded_begun(struct upgraded *s, const struct process_ops *ops, void *process)
 {
     s->ops = ops;
     s->process = process;

@@ -24,7 +24,7 @@ struct upgraded_conn;
 struct upgraded {
     struct list link; /* of api->upgraded, from begin until idle */
     struct api *api;
-    const struct api_process_ops *ops;
+    const struct process_ops *ops;
     void *process;              /* NULL: not begun, or ended */
     struct upgraded_conn *conn; /* NULL: no client is connected */
     struct request *plain;      /* of a client without an upgrade, instead of `conn` */
@@ -41,12 +41,12 @@ struct upgraded {
 };
 
 /* The kind of process that the runtime runs: struct runtime_stream. */
-extern const struct api_process_ops upgraded_local_ops;
+extern const struct process_ops upgraded_local_ops;
 
 /* Call upgraded_begin before the call that creates the process, whose callbacks are the two below
  * with `s` as owner, and after it upgraded_begun with the result or upgraded_not_begun. */
 void upgraded_begin(struct upgraded *s, struct api *api);
-void upgraded_begun(struct upgraded *s, const struct api_process_ops *ops, void *process);
+void upgraded_begun(struct upgraded *s, const struct process_ops *ops, void *process);
 void upgraded_not_begun(struct upgraded *s, int err, const char *why);
 void upgraded_on_output(void *owner, enum stream_source source, struct slice bytes);
 void upgraded_on_end(void *owner, int err, const char *message, int exit_code);

@@ -271,7 +271,7 @@ const struct node_description *member_description(const struct member *m)
     return &m->description;
 }
 
-size_t member_remotes(const struct member *m, struct api_remote *out, size_t max)
+size_t member_remotes(const struct member *m, struct remote_manager *out, size_t max)
 {
     size_t count = 0;
 

@@ -23,9 +23,9 @@
 #include "runtime/runtime.h"
 
 struct agent_driver;
-struct api_init;
-struct api_join;
-struct api_remote;
+struct init_params;
+struct join_params;
+struct remote_manager;
 struct backup;
 struct backup_draft;
 struct claim_list;
@@ -93,12 +93,13 @@ NODISCARD int traffic_leave(struct overlay_services *traffic, const char *state_
 
 /* Done when the cluster's first entry is committed. With force_new_cluster, member_recover() for a node
  * that is in a cluster.  ERR_EXISTS: already in a cluster */
-void member_init(struct member *m, const struct api_init *init, member_done done, void *owner);
+void member_init(struct member *m, const struct init_params *init, member_done done, void *owner);
 
 /* Makes this manager the only one, with all of the cluster's objects: for when a majority of the
  * managers is lost for good. Done when it accepts changes. Of `init` only the addresses count.
  *   ERR_FORBIDDEN: not a manager */
-void member_recover(struct member *m, const struct api_init *init, member_done done, void *owner);
+void member_recover(struct member *m, const struct init_params *init, member_done done,
+                    void *owner);
 
 /* As backup_draft_init(), of this manager's store as it is now.  ERR_UNAVAILABLE: not a manager */
 NODISCARD int member_draft_backup(const struct member *m, struct backup_draft *out,
@@ -111,7 +112,7 @@ void member_restore(struct member *m, struct backup *b, const char *advertise, m
 
 /* Done when the node has the role of its token; a manager also knows a leader.
  *   ERR_TIMEOUT: it joined, and becomes a manager as soon as the other managers agree */
-void member_join(struct member *m, const struct api_join *join, member_done done, void *owner);
+void member_join(struct member *m, const struct join_params *join, member_done done, void *owner);
 
 enum member_leave_how { LEAVE_CAREFULLY, LEAVE_FORCED };
 /* ERR_FORBIDDEN: a manager, and not forced; the message is Docker's. */
@@ -138,7 +139,7 @@ struct manager *member_manager(const struct member *m);    /* NULL: not a manage
 struct links *member_links(const struct member *m);        /* NULL: not active */
 struct agent_driver *member_agent(const struct member *m); /* NULL: not active */
 /* Managers that this node knows, for clients that need one. Returns how many were written. */
-size_t member_remotes(const struct member *m, struct api_remote *out, size_t max);
+size_t member_remotes(const struct member *m, struct remote_manager *out, size_t max);
 const struct node_description *member_description(const struct member *m);
 
 /* From another node or a registry, as for tasks. */

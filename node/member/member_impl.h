@@ -3,7 +3,6 @@
 #define NODE_MEMBER_MEMBER_IMPL_H
 
 #include "node/agent/agent_driver.h"
-#include "node/api/api.h"
 #include "node/cluster/enroll.h"
 #include "node/cluster/gossip_driver.h"
 #include "node/cluster/gossip_driver_link.h"
@@ -15,6 +14,7 @@
 #include "node/manager/manager.h"
 #include "node/member/member.h"
 #include "node/member/member_list.h"
+#include "node/object/membership.h"
 #include "node/peer/finder.h"
 #include "node/peer/images.h"
 #include "node/peer/task_exec.h"

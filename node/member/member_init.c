@@ -61,7 +61,7 @@ static int make_ca(struct member *m, struct cluster *c)
     return rc;
 }
 
-static int make_cluster(struct member *m, const struct api_init *init, struct cluster *c)
+static int make_cluster(struct member *m, const struct init_params *init, struct cluster *c)
 {
     struct gossip_secret *gossip;
     int rc;
@@ -164,7 +164,7 @@ void init_on_leading(struct member *m)
     manager_propose(m->manager, &t, on_cluster_made, m);
 }
 
-void member_init(struct member *m, const struct api_init *init, member_done done, void *owner)
+void member_init(struct member *m, const struct init_params *init, member_done done, void *owner)
 {
     int rc;
 

@@ -83,7 +83,7 @@ void join_is_late(struct member *m)
                       "progress with `shoal info`.");
 }
 
-static int start_join(struct member *m, const struct api_join *join)
+static int start_join(struct member *m, const struct join_params *join)
 {
     struct node_description description;
     struct join_token token;
@@ -117,7 +117,7 @@ static int start_join(struct member *m, const struct api_join *join)
     return rc;
 }
 
-void member_join(struct member *m, const struct api_join *join, member_done done, void *owner)
+void member_join(struct member *m, const struct join_params *join, member_done done, void *owner)
 {
     int rc;
 

@@ -13,7 +13,7 @@
 
 /* Where the other managers were is forgotten, and this node may have moved too. An address to listen on
  * and one for container traffic apply from the next start. */
-static int take_addresses(struct member *m, const struct api_init *init)
+static int take_addresses(struct member *m, const struct init_params *init)
 {
     struct node_description old = m->description;
     int rc = 0;
@@ -43,7 +43,7 @@ static int take_addresses(struct member *m, const struct api_init *init)
     return 0;
 }
 
-void member_recover(struct member *m, const struct api_init *init, member_done done, void *owner)
+void member_recover(struct member *m, const struct init_params *init, member_done done, void *owner)
 {
     int rc;
 

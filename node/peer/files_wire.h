@@ -1,6 +1,6 @@
 /* node/peer/files_wire.h - Files of tasks on other nodes, as bytes on the EXEC channel. Pure.
  *
- * A stream is one call of node/api/files_call.h. Its header is a FILES_REQUEST, which is no valid
+ * A stream is one call of node/peer/files_call.h. Its header is a FILES_REQUEST, which is no valid
  * EXEC_REQUEST, so older nodes reset the stream. The frames are those of exec_wire.h:
  *
  *     client -> node   INPUT, INPUT_END   the archive to extract

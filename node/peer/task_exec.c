@@ -188,7 +188,7 @@ static void on_closed(void *ctx, struct link_stream *s, int reason)
 
 /* --- The request */
 
-static int encode_request(const struct api_exec *exec, struct buf *out)
+static int encode_request(const struct task_command *exec, struct buf *out)
 {
     struct exec_request r = { .task_id = exec->task,
                               .tty = exec->spec.tty,
@@ -210,7 +210,7 @@ static int encode_request(const struct api_exec *exec, struct buf *out)
     return rc;
 }
 
-int task_exec_open(struct links *links, const struct api_exec *exec,
+int task_exec_open(struct links *links, const struct task_command *exec,
                    const struct stream_callbacks *callbacks, struct task_exec **out)
 {
     static const struct link_stream_callbacks stream = { .on_data = on_data,
@@ -325,9 +325,9 @@ static void close_exec(void *process)
     take_frames(t);
 }
 
-const struct api_process_ops task_exec_ops = { .write = send_input,
-                                               .shut_input = shut_input,
-                                               .resize = resize,
-                                               .hold = hold,
-                                               .resume = resume,
-                                               .close = close_exec };
+const struct process_ops task_exec_ops = { .write = send_input,
+                                           .shut_input = shut_input,
+                                           .resize = resize,
+                                           .hold = hold,
+                                           .resume = resume,
+                                           .close = close_exec };

@@ -1,14 +1,15 @@
 /* node/peer/task_exec.h - Commands in tasks of any node. Wire format: exec_wire.h.
  *
- * Two ends of one stream on the EXEC channel. The client's end is an api_process of the API; the
+ * Two ends of one stream on the EXEC channel. The client's end is a process of the API; the
  * serving end runs the command in this node's runtime. Both pass back-pressure on: a terminal that
  * is read slowly holds its command, and nothing else. Only managers may run commands, which the
  * links check, and only in containers of tasks. */
 #ifndef NODE_PEER_TASK_EXEC_H
 #define NODE_PEER_TASK_EXEC_H
 
-#include "node/api/api.h"
 #include "node/cluster/link.h"
+#include "node/object/task.h"
+#include "node/peer/process.h"
 
 /* Remote commands at a time on one node: half of the runtime's limit. */
 #define TASK_EXEC_SERVED_MAX 128
@@ -17,9 +18,9 @@
 struct task_exec;
 
 /*   ERR_TOO_LARGE (the request does not fit into a stream's header), as link_stream_open() */
-NODISCARD int task_exec_open(struct links *links, const struct api_exec *exec,
+NODISCARD int task_exec_open(struct links *links, const struct task_command *exec,
                              const struct stream_callbacks *callbacks, struct task_exec **out);
-extern const struct api_process_ops task_exec_ops;
+extern const struct process_ops task_exec_ops;
 
 /* --- The serving end */
 struct task_exec_server {

@@ -4,7 +4,7 @@
 #ifndef NODE_PEER_TASK_FILES_H
 #define NODE_PEER_TASK_FILES_H
 
-#include "node/api/files_call.h"
+#include "node/peer/files_call.h"
 #include "node/peer/task_exec.h"
 
 /* The client's end: api_backend.task_files.  Errors of link_stream_open() and socket(2) */

@@ -39,7 +39,7 @@ static uint64_t get_number(const uint8_t *p, size_t len)
 /* --- Reading */
 
 struct task_logs {
-    struct api_log_callbacks callbacks;
+    struct task_log_callbacks callbacks;
     struct link_stream *stream; /* NULL: over */
     struct buf in;
     size_t owed; /* bytes of the window that are kept back while held */
@@ -119,7 +119,7 @@ static void on_closed(void *ctx, struct link_stream *s, int reason)
 
 struct task_logs *task_logs_open(struct links *links, const struct task *task,
                                  const struct logs_options *options,
-                                 const struct api_log_callbacks *callbacks)
+                                 const struct task_log_callbacks *callbacks)
 {
     static const struct link_stream_callbacks stream = { .on_data = on_data,
                                                          .on_finish = on_finish,
@@ -181,9 +181,9 @@ static void close_logs(void *logs)
     end(l, ERR_CLOSED);
 }
 
-const struct api_process_ops task_logs_ops = { .hold = hold_logs,
-                                               .resume = resume_logs,
-                                               .close = close_logs };
+const struct process_ops task_logs_ops = { .hold = hold_logs,
+                                           .resume = resume_logs,
+                                           .close = close_logs };
 
 /* --- Serving */
 

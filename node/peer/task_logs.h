@@ -6,8 +6,9 @@
 #ifndef NODE_PEER_TASK_LOGS_H
 #define NODE_PEER_TASK_LOGS_H
 
-#include "node/api/api.h"
 #include "node/cluster/link.h"
+#include "node/object/task.h"
+#include "node/peer/process.h"
 #include "node/peer/reports.h"
 
 #define LOG_REQUEST_FIELDS(X, S)               \
@@ -30,7 +31,7 @@ void task_logs_serve(struct links *links, struct runtime *runtime,
 /* As api_backend.logs_*. */
 struct task_logs *task_logs_open(struct links *links, const struct task *task,
                                  const struct logs_options *options,
-                                 const struct api_log_callbacks *callbacks);
-extern const struct api_process_ops task_logs_ops;
+                                 const struct task_log_callbacks *callbacks);
+extern const struct process_ops task_logs_ops;
 
 #endif /* NODE_PEER_TASK_LOGS_H */

@@ -230,7 +230,7 @@ static int wait_done(struct host_node *n)
 int host_init_as(struct host_node *n, const struct cluster_spec *spec)
 {
     n->is_done = false;
-    member_init(n->member, &(struct api_init){ .spec = spec }, on_done, n);
+    member_init(n->member, &(struct init_params){ .spec = spec }, on_done, n);
     return wait_done(n);
 }
 
@@ -253,8 +253,8 @@ int host_join(struct host_node *n, struct host_node *to, enum node_role role)
     token_format(&token, text);
     n->is_done = false;
     member_join(n->member,
-                &(struct api_join){ .remotes = &remote, .remote_count = 1, .token = text }, on_done,
-                n);
+                &(struct join_params){ .remotes = &remote, .remote_count = 1, .token = text },
+                on_done, n);
     return wait_done(n);
 }
 

@@ -172,7 +172,7 @@ TEST(test_a_recovery_is_done_only_when_the_lost_managers_are_demoted)
     size_t managers = 0;
 
     host_node_stop(&hosts.nodes[1]);
-    member_recover(hosts.nodes[0].member, &(struct api_init){ 0 }, count_managers, &managers);
+    member_recover(hosts.nodes[0].member, &(struct init_params){ 0 }, count_managers, &managers);
     HOSTS_UNTIL(&hosts, managers > 0);
     assert_int_equal(managers, 1);
 }

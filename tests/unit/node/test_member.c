@@ -141,11 +141,11 @@ TEST(test_addresses_given_at_init_are_kept)
     host_node_start(n);
     n->is_done = false;
     member_init(n->member,
-                &(struct api_init){ .spec = &spec,
-                                    .listen = "lo:2399",
-                                    .advertise = "lo",
-                                    .data_addr = "127.0.0.9",
-                                    .data_port = 17999 },
+                &(struct init_params){ .spec = &spec,
+                                       .listen = "lo:2399",
+                                       .advertise = "lo",
+                                       .data_addr = "127.0.0.9",
+                                       .data_port = 17999 },
                 on_init, n);
     HOSTS_UNTIL(&hosts, n->is_done);
     assert_addresses(n, "127.0.0.1:2399", "127.0.0.9:17999");

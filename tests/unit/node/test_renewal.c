@@ -127,7 +127,7 @@ TEST(test_an_expired_node_that_was_removed_stays_out)
 TEST(test_a_worker_learns_who_the_managers_are)
 {
     struct host_node *a = &hosts.nodes[0], *b = &hosts.nodes[1], *c = &hosts.nodes[2];
-    struct api_remote remotes[4];
+    struct remote_manager remotes[4];
 
     hosts_open(&hosts, 3);
     make_cluster(ROLE_WORKER);

@@ -42,9 +42,9 @@ static int try_ask(struct host_node *from, const struct host_node *to, struct as
                    struct task_exec **out)
 {
     const char *argv[] = { "true", NULL };
-    const struct api_exec exec = { .task = { "0123456789abcdefghijklmno" },
-                                   .node = *host_id(to),
-                                   .spec = { .argv = argv } };
+    const struct task_command exec = { .task = { "0123456789abcdefghijklmno" },
+                                       .node = *host_id(to),
+                                       .spec = { .argv = argv } };
     const struct stream_callbacks callbacks = { .owner = a,
                                                 .on_output = on_output,
                                                 .on_end = on_end };

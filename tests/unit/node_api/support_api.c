@@ -192,7 +192,7 @@ void world_make_cluster(struct world *w, const struct cluster_spec *spec)
     w->membership = API_ACTIVE;
 }
 
-static void fake_init(void *ctx, const struct api_init *init, api_done done, void *owner)
+static void fake_init(void *ctx, const struct init_params *init, api_done done, void *owner)
 {
     struct world *w = ctx;
 
@@ -203,7 +203,7 @@ static void fake_init(void *ctx, const struct api_init *init, api_done done, voi
     later(w, 0, NULL, done, owner);
 }
 
-static void fake_join(void *ctx, const struct api_join *join, api_done done, void *owner)
+static void fake_join(void *ctx, const struct join_params *join, api_done done, void *owner)
 {
     struct world *w = ctx;
 
@@ -239,7 +239,7 @@ static void fake_unlock(void *ctx, const char *key, api_done done, void *owner)
 }
 
 static void *fake_logs_open(void *ctx, const struct task *task, const struct logs_options *options,
-                            const struct api_log_callbacks *callbacks)
+                            const struct task_log_callbacks *callbacks)
 {
     struct world *w = ctx;
 
@@ -262,9 +262,9 @@ static void fake_logs_close(void *logs)
     runtime_logs_close(logs);
 }
 
-static const struct api_process_ops fake_logs_ops = { .hold = fake_logs_hold,
-                                                      .resume = fake_logs_resume,
-                                                      .close = fake_logs_close };
+static const struct process_ops fake_logs_ops = { .hold = fake_logs_hold,
+                                                  .resume = fake_logs_resume,
+                                                  .close = fake_logs_close };
 
 /* There is no registry, and no other node. */
 static void fake_resolve_image(void *ctx, const char *reference, const struct registry_auth *auth,

@@ -1,6 +1,6 @@
-/* node/api/files_call.h - A call of runtime/files.h as a value, so that it can be made on any node. */
-#ifndef NODE_API_FILES_CALL_H
-#define NODE_API_FILES_CALL_H
+/* node/peer/files_call.h - A call of runtime/files.h as a value, so that it can be made on any node. */
+#ifndef NODE_PEER_FILES_CALL_H
+#define NODE_PEER_FILES_CALL_H
 
 #include "runtime/files.h"
 
@@ -22,4 +22,4 @@ struct files_call {
 /* For a container of this host. Takes the socket. */
 void files_call_run(struct runtime *rt, const char *id, const struct files_call *call);
 
-#endif /* NODE_API_FILES_CALL_H */
+#endif /* NODE_PEER_FILES_CALL_H */

@@ -1,4 +1,4 @@
-#include "node/api/files_call.h"
+#include "node/peer/files_call.h"
 
 void files_call_run(struct runtime *rt, const char *id, const struct files_call *call)
 {

@@ -1,0 +1,34 @@
+/* node/peer/process.h - Logs of tasks and commands in them, as their clients see them. */
+#ifndef NODE_PEER_PROCESS_H
+#define NODE_PEER_PROCESS_H
+
+#include "base/id.h"
+#include "runtime/runtime.h"
+
+/* Records of a task's log, wherever the task runs. */
+struct task_log_callbacks {
+    void *owner;
+    void (*on_record)(void *owner, enum stream_source source, wall_ns time, struct slice text,
+                      bool partial);
+    void (*on_end)(void *owner, int err, const char *why); /* the last call */
+};
+
+/* A process that reads and writes, here or on another node: calls as runtime_stream_*. One whose
+ * input there is no memory for is ended: on_end may come out of each of them. */
+struct process_ops {
+    int (*write)(void *process, struct slice bytes); /* ERR_FULL: again in a while; ERR_CLOSED */
+    void (*shut_input)(void *process);
+    void (*resize)(void *process, uint16_t rows, uint16_t columns);
+    void (*hold)(void *process);
+    void (*resume)(void *process);
+    void (*close)(void *process); /* ends it; on_end follows, perhaps at once */
+};
+
+/* A command in the container of a task. */
+struct task_command {
+    struct id task, node; /* where it runs */
+    struct exec_spec spec;
+    bool detach; /* it keeps running without a connection, and its output is discarded */
+};
+
+#endif /* NODE_PEER_PROCESS_H */

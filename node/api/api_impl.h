@@ -22,9 +22,10 @@
 #include "node/api/api.h"
 #include "node/api/events.h"
 #include "node/api/filters.h"
+#include "node/api/handlers.h"
 #include "node/api/members.h"
 #include "node/api/remote_clients.h"
-#include "node/api/route.h"
+#include "node/api/route_def.h"
 #include "node/control/admit.h"
 #include "node/store/store.h"
 
@@ -37,6 +38,7 @@
 
 struct api {
     struct api_config cfg;
+    const struct router *router;
     struct MHD_Daemon *daemon;
     int listen_fd;
     struct remote_clients remote;
@@ -201,6 +203,9 @@ bool stream_json(struct request *r, json_t *line); /* steals */
 void stream_end(struct request *r);
 
 /* --- server.c */
+/* As api_open(); borrows `router`. */
+NODISCARD int server_open(const struct api_config *cfg, const struct router *router,
+                          struct api **out, struct fault *why);
 void api_kick(struct api *api);
 void request_suspend(struct request *r);
 void request_resume(struct request *r);

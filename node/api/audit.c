@@ -20,8 +20,7 @@ static bool is_audited(const struct route *route)
 {
     if (strcmp(route->method, "GET") == 0 || strcmp(route->method, "HEAD") == 0)
         return strncmp(route->pattern, "swarm/", 6) == 0; /* they hand out keys or state */
-    return route->handle != handle_container_wait && route->handle != handle_container_resize &&
-           route->handle != handle_exec_resize;
+    return (route->flags & ROUTE_UNAUDITED) == 0;
 }
 
 /* The user who logged in, whom sudo and su do not change; "" if there is none. */

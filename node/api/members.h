@@ -40,9 +40,6 @@ struct members {
 
 extern const struct members members_table[]; /* ends with a NULL route */
 
-/* `method` and `pattern` of a row of route.c: "POST", "containers/create". NULL: not Docker's */
-const struct members *members_find(const char *method, const char *pattern);
-
 /* The row that covers `path`, or NULL. */
 const struct api_member *members_row(const struct api_member *table, const char *path);
 

@@ -5,7 +5,6 @@
 #include "base/err.h"
 #include "node/api/api_impl.h"
 #include "node/api/container_sizes.h"
-#include "node/clock/clock.h"
 #include "node/local/local.h"
 
 struct pruning {
@@ -74,19 +73,6 @@ static void on_removed(void *owner, int err, const char *message)
     }
     p->next++;
     remove_next(r);
-}
-
-bool prune_until(struct request *r, struct filters *f, wall_ns *out)
-{
-    const char *text = filters_value(f, "until", 0);
-
-    *out = clock_wall();
-    if (text == NULL || moment_parse(text, out))
-        return true;
-    reply_status(r, MHD_HTTP_BAD_REQUEST,
-                 "filter until=%.64s: must be a time, or an age such as 24h", text);
-    filters_deinit(f);
-    return false;
 }
 
 /* NULL: answered. */

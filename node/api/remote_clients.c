@@ -101,7 +101,7 @@ const struct remote_client *remote_client_of(struct MHD_Connection *conn)
 
 bool route_is_public(const struct route *route)
 {
-    return route != NULL && (route->handle == handle_metrics || route->handle == handle_health);
+    return route != NULL && (route->flags & ROUTE_PUBLIC) != 0;
 }
 
 static int listen_at(struct api *api, const char *address, const char *tls_dir,

@@ -55,7 +55,7 @@ static void refuse_version(struct request *r)
 static void find_route(struct request *r, const char *method)
 {
     const char *path = r->path;
-    int rc = route_version(&path, &r->minor);
+    int rc = r->api->router->version(&path, &r->minor);
     bool other_method = false;
     const char *unserved;
     size_t len;
@@ -73,14 +73,14 @@ static void find_route(struct request *r, const char *method)
         len--;
     memmove(r->path, path, len);
     r->path[len] = '\0';
-    r->route = route_find(method, r->path, r->args, &other_method);
+    r->route = r->api->router->find(method, r->path, r->args, &other_method);
     if (r->route != NULL) {
-        r->members = members_find(r->route->method, r->route->pattern);
+        r->members = r->api->router->members(r->route->method, r->route->pattern);
         if ((r->route->flags & ROUTE_BACKUP) != 0)
             buf_init(&r->body, BACKUP_LEN_MAX);
         return;
     }
-    unserved = route_unserved(method, r->path);
+    unserved = r->api->router->unserved(method, r->path);
     if (unserved != NULL)
         refuse(r, MHD_HTTP_NOT_IMPLEMENTED, unserved);
     else if (other_method)
@@ -503,4 +503,17 @@ void request_commit(struct request *r, int rc, unsigned status, json_t *body)
     r->commit_body = body;
     request_hold(r);
     b->propose(b->ctx, &r->txn, on_proposed, r);
+}
+
+bool prune_until(struct request *r, struct filters *f, wall_ns *out)
+{
+    const char *text = filters_value(f, "until", 0);
+
+    *out = clock_wall();
+    if (text == NULL || moment_parse(text, out))
+        return true;
+    reply_status(r, MHD_HTTP_BAD_REQUEST,
+                 "filter until=%.64s: must be a time, or an age such as 24h", text);
+    filters_deinit(f);
+    return false;
 }

@@ -8,6 +8,10 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "node/api/api_impl.h"
+#include "node/api/exec.h"
+#include "node/api/image_pull.h"
+#include "node/api/members_table.h"
 
 #define MINOR_MAX 47 /* API_VERSION */
 #define MINOR_MIN 24 /* API_VERSION_MIN */
@@ -18,10 +22,10 @@ static const struct route routes[] = {
     { "GET", "version", ROUTE_LOCAL, handle_version },
     { "GET", "info", ROUTE_LOCAL, handle_info },
     { "GET", "events", ROUTE_LOCAL, handle_events },
-    { "GET", "health", ROUTE_LOCAL, handle_health },
+    { "GET", "health", ROUTE_PUBLIC, handle_health },
     { "GET", "health/cluster", ROUTE_LOCAL, handle_cluster_health },
     { "GET", "overview", ROUTE_LOCAL, handle_overview },
-    { "GET", "metrics", ROUTE_LOCAL, handle_metrics },
+    { "GET", "metrics", ROUTE_PUBLIC, handle_metrics },
     { "GET", "log-level", ROUTE_LOCAL, handle_log_level },
     { "POST", "log-level", ROUTE_LOCAL, handle_log_level_set },
     { "POST", "auth", ROUTE_LOCAL, handle_auth },
@@ -87,7 +91,7 @@ static const struct route routes[] = {
     { "GET", "images/**/history", ROUTE_LOCAL, handle_image_history },
     { "GET", "images/**/get", ROUTE_LOCAL, handle_image_save },
     { "POST", "images/**/tag", ROUTE_LOCAL, handle_image_tag },
-    { "POST", "images/**/push", ROUTE_LOCAL, handle_image_push },
+    { "POST", "images/**/push", ROUTE_PROGRESS, handle_image_push },
     { "DELETE", "images/**", ROUTE_LOCAL, handle_image_remove },
     { "GET", "distribution/**/json", ROUTE_LOCAL, handle_distribution },
 
@@ -109,16 +113,16 @@ static const struct route routes[] = {
     { "POST", "containers/*/kill", ROUTE_LOCAL, handle_container_kill },
     { "POST", "containers/*/pause", ROUTE_LOCAL, handle_container_pause },
     { "POST", "containers/*/unpause", ROUTE_LOCAL, handle_container_unpause },
-    { "POST", "containers/*/wait", ROUTE_LOCAL, handle_container_wait },
+    { "POST", "containers/*/wait", ROUTE_UNAUDITED, handle_container_wait },
     { "POST", "containers/*/attach", ROUTE_LOCAL, handle_container_attach },
-    { "POST", "containers/*/resize", ROUTE_LOCAL, handle_container_resize },
+    { "POST", "containers/*/resize", ROUTE_UNAUDITED, handle_container_resize },
     { "POST", "containers/*/rename", ROUTE_LOCAL, handle_container_rename },
     { "POST", "containers/*/update", ROUTE_LOCAL, handle_container_update },
     { "POST", "containers/*/exec", ROUTE_LOCAL, handle_exec_create },
     { "DELETE", "containers/*", ROUTE_LOCAL, handle_container_remove },
     { "POST", "exec/*/start", ROUTE_LOCAL, handle_exec_start },
     { "GET", "exec/*/json", ROUTE_LOCAL, handle_exec_inspect },
-    { "POST", "exec/*/resize", ROUTE_LOCAL, handle_exec_resize },
+    { "POST", "exec/*/resize", ROUTE_UNAUDITED, handle_exec_resize },
 
     { "GET", "volumes", ROUTE_LOCAL, handle_volume_list },
     { "POST", "volumes/create", ROUTE_LOCAL, handle_volume_create },
@@ -260,4 +264,18 @@ const char *route_unserved(const char *method, char *path)
             return unserved[i].why;
     }
     return NULL;
+}
+
+int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
+{
+    static const struct router router = {
+        .version = route_version,
+        .find = route_find,
+        .unserved = route_unserved,
+        .members = members_find,
+        .fail_progress = progress_fail,
+        .on_closed = execs_free,
+    };
+
+    return server_open(cfg, &router, out, why);
 }

@@ -24,8 +24,6 @@
 #include "base/utf8.h"
 #include "node/api/api_impl.h"
 #include "node/api/audit.h"
-#include "node/api/exec.h"
-#include "node/api/image_pull.h"
 #include "node/api/upgraded.h"
 
 #define SWEEP_INTERVAL_MS 1000
@@ -305,7 +303,7 @@ static void finish_close(struct api *api)
     if (api->open_handles > 0 || api->pending > 0 || !api->closing)
         return;
     events_deinit(&api->events);
-    execs_free(api);
+    api->router->on_closed(api);
     if (api->on_closed != NULL)
         api->on_closed(api->closed_ctx);
     free(api);
@@ -362,7 +360,8 @@ void api_start(struct api *api)
     (void)uv_poll_start(&api->poll, UV_READABLE, on_poll); /* the descriptor has no other handle */
 }
 
-int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
+int server_open(const struct api_config *cfg, const struct router *router, struct api **out,
+                struct fault *why)
 {
     struct api *api = calloc(1, sizeof(*api));
     uint64_t seed;
@@ -372,6 +371,7 @@ int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
     if (api == NULL)
         return -ENOMEM;
     api->cfg = *cfg;
+    api->router = router;
     list_init(&api->requests);
     list_init(&api->execs);
     list_init(&api->upgraded);
@@ -404,7 +404,7 @@ int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
 /* Build, pull and push: clients take the end of the stream for success. */
 static bool has_progress(const struct request *r)
 {
-    return (r->route->flags & ROUTE_UPLOAD) != 0 || r->route->handle == handle_image_push;
+    return (r->route->flags & (ROUTE_UPLOAD | ROUTE_PROGRESS)) != 0;
 }
 
 /* Answers waiting requests with an error and ends streams. */
@@ -414,7 +414,7 @@ static void end_requests(struct api *api)
         struct request *r = CONTAINER_OF(it, struct request, link);
 
         if (r->stream.open && has_progress(r))
-            progress_fail(r, ERR_CLOSED, "the daemon is stopping");
+            api->router->fail_progress(r, ERR_CLOSED, "the daemon is stopping");
         else if (r->stream.open)
             stream_end(r);
         else if (r->conn != NULL && r->response == NULL)

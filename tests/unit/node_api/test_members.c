@@ -8,6 +8,7 @@
 #include "node/api/container_change.h"
 #include "node/api/container_create.h"
 #include "node/api/members.h"
+#include "node/api/members_table.h"
 #include "node/api/messages.h"
 #include "node/api/route.h"
 #include "node/api/standalone.h"

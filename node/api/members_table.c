@@ -1,7 +1,8 @@
-/* node/api/members.c - The tables: every member of every request of Docker's API 1.51.
+/* node/api/members_table.c - The tables: every member of every request of Docker's API 1.51.
  *
  * A refusal is read after the member's name: "HostConfig.Devices: device mappings are not supported".
  * Routes that are not here have no members, or are refused as a whole (route_unserved). */
+#include "node/api/members_table.h"
 #include "node/api/members_rows.h"
 
 #include <string.h>

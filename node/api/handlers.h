@@ -1,0 +1,138 @@
+/* node/api/handlers.h - The functions that serve requests; route.c says which serves which path. */
+#ifndef NODE_API_HANDLERS_H
+#define NODE_API_HANDLERS_H
+
+struct request;
+
+/* system.c */
+void handle_ping(struct request *r);
+void handle_version(struct request *r);
+void handle_info(struct request *r);
+void handle_auth(struct request *r);
+void handle_plugin_list(struct request *r);
+void handle_plugin_inspect(struct request *r);
+/* events.c, health.c, metrics.c */
+void handle_events(struct request *r);
+void handle_health(struct request *r);
+void handle_cluster_health(struct request *r);
+void handle_overview(struct request *r);
+void handle_metrics(struct request *r);
+/* log_level.c */
+void handle_log_level(struct request *r);
+void handle_log_level_set(struct request *r);
+/* backups.c */
+void handle_swarm_backup(struct request *r);
+void handle_swarm_backup_key(struct request *r);
+void handle_swarm_backup_key_rotate(struct request *r);
+void handle_swarm_restore(struct request *r);
+/* swarm.c */
+void handle_swarm_init(struct request *r);
+void handle_swarm_join(struct request *r);
+void handle_swarm_leave(struct request *r);
+void handle_swarm_inspect(struct request *r);
+void handle_swarm_update(struct request *r);
+void handle_swarm_unlock(struct request *r);
+void handle_swarm_recovery(struct request *r); /* recovery.c */
+void handle_swarm_unlock_key(struct request *r);
+/* nodes.c */
+void handle_node_list(struct request *r);
+void handle_node_inspect(struct request *r);
+void handle_node_update(struct request *r);
+void handle_node_remove(struct request *r);
+/* services.c */
+void handle_service_list(struct request *r);
+void handle_service_create(struct request *r);
+void handle_service_inspect(struct request *r);
+void handle_service_update(struct request *r);
+void handle_service_remove(struct request *r);
+void handle_service_why(struct request *r);
+/* tasks.c */
+void handle_task_list(struct request *r);
+void handle_task_inspect(struct request *r);
+/* logs.c */
+void handle_service_logs(struct request *r);
+void handle_task_logs(struct request *r);
+void handle_container_logs(struct request *r);
+/* networks.c */
+void handle_network_list(struct request *r);
+void handle_network_create(struct request *r);
+void handle_network_inspect(struct request *r);
+void handle_network_remove(struct request *r);
+void handle_network_prune(struct request *r);
+
+/* networks_local.c */
+void handle_network_connect(struct request *r);
+void handle_network_disconnect(struct request *r);
+/* secrets.c */
+void handle_secret_list(struct request *r);
+void handle_secret_create(struct request *r);
+void handle_secret_inspect(struct request *r);
+void handle_secret_update(struct request *r);
+void handle_secret_rotate(struct request *r);
+void handle_secret_remove(struct request *r);
+void handle_config_list(struct request *r);
+void handle_config_create(struct request *r);
+void handle_config_inspect(struct request *r);
+void handle_config_update(struct request *r);
+void handle_config_rotate(struct request *r);
+void handle_config_remove(struct request *r);
+/* images.c, image_transfer.c */
+void handle_image_list(struct request *r);
+void handle_image_inspect(struct request *r);
+void handle_image_history(struct request *r);
+void handle_image_tag(struct request *r);
+void handle_image_push(struct request *r);
+void handle_image_remove(struct request *r);
+void handle_image_prune(struct request *r);
+void handle_build(struct request *r);
+void handle_build_prune(struct request *r);
+void handle_commit(struct request *r);
+void handle_image_load(struct request *r);
+void handle_image_create(struct request *r);
+void handle_image_save(struct request *r);
+void handle_image_save_many(struct request *r);
+void handle_distribution(struct request *r);
+/* containers.c */
+void handle_container_list(struct request *r);
+void handle_container_inspect(struct request *r);
+void handle_container_stop(struct request *r);
+void handle_container_start(struct request *r);
+void handle_container_restart(struct request *r);
+void handle_container_kill(struct request *r);
+void handle_container_pause(struct request *r);
+void handle_container_unpause(struct request *r);
+void handle_container_resize(struct request *r);
+void handle_container_create(struct request *r);
+void handle_container_remove(struct request *r);
+/* container_change.c */
+void handle_container_rename(struct request *r);
+void handle_container_update(struct request *r);
+/* container_files.c */
+void handle_container_path(struct request *r);
+void handle_container_copy_out(struct request *r);
+void handle_container_copy_in(struct request *r);
+void handle_container_export(struct request *r);
+void handle_container_changes(struct request *r);
+/* container_wait.c */
+void handle_container_wait(struct request *r);
+/* attach.c */
+void handle_container_attach(struct request *r);
+/* exec.c */
+void handle_exec_create(struct request *r);
+void handle_exec_start(struct request *r);
+void handle_exec_inspect(struct request *r);
+void handle_exec_resize(struct request *r);
+/* volumes.c */
+void handle_volume_list(struct request *r);
+void handle_volume_create(struct request *r);
+void handle_volume_inspect(struct request *r);
+void handle_volume_remove(struct request *r);
+void handle_df(struct request *r);
+/* stats.c */
+void handle_container_stats(struct request *r);
+void handle_container_top(struct request *r);
+/* prune.c */
+void handle_container_prune(struct request *r);
+void handle_volume_prune(struct request *r);
+
+#endif /* NODE_API_HANDLERS_H */

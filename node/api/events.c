@@ -8,11 +8,7 @@
 
 #include "base/err.h"
 #include "node/api/api_impl.h"
-#include "node/api/container_wait.h"
-#include "node/api/containers.h"
 #include "node/api/image_json.h"
-#include "node/api/logs.h"
-#include "node/api/mounts_json.h"
 #include "node/clock/clock.h"
 
 #define REPOSITORY_MAX 512
@@ -231,54 +227,19 @@ static bool describe(json_t *attributes, const struct store_change *c)
     return true;
 }
 
-void api_on_changed(struct api *api, const struct store_changes *changes)
+void events_object(struct api *api, const struct store_change *c)
 {
-    for (size_t i = 0; i < changes->count; i++) {
-        const struct store_change *c = &changes->items[i];
-        const struct object *o = c->after != NULL ? c->after : c->before;
-        const char *action = c->before == NULL ? "create" : c->after == NULL ? "remove" : "update";
-        json_t *attributes;
+    const struct object *o = c->after != NULL ? c->after : c->before;
+    const char *action = c->before == NULL ? "create" : c->after == NULL ? "remove" : "update";
+    json_t *attributes;
 
-        if (c->kind == OBJECT_TASK && c->after != NULL)
-            logs_on_task(api, object_task(c->after));
-        if (c->kind == OBJECT_TASK || c->kind == OBJECT_CLUSTER || c->kind == OBJECT_REMOVAL)
-            continue;
-        attributes = json_object();
-        if (describe(attributes, c))
-            publish(api, object_kind_text(c->kind), action, o->id.text, "swarm", attributes);
-        else
-            json_decref(attributes);
-    }
-}
-
-static const char *container_action(enum container_event_kind kind,
-                                    const struct container_info *info)
-{
-    switch (kind) {
-    case CONTAINER_EVENT_FOUND:
-        return NULL; /* nothing happened */
-    case CONTAINER_EVENT_CREATED:
-        return "create";
-    case CONTAINER_EVENT_STARTED:
-        return "start";
-    case CONTAINER_EVENT_EXITED:
-        return "die";
-    case CONTAINER_EVENT_PAUSED:
-        return "pause";
-    case CONTAINER_EVENT_UNPAUSED:
-        return "unpause";
-    case CONTAINER_EVENT_REMOVED:
-        return "destroy";
-    case CONTAINER_EVENT_READINESS:
-        return info->readiness == HEALTH_HEALTHY     ? "readiness: ready"
-               : info->readiness == HEALTH_UNHEALTHY ? "readiness: not ready"
-                                                     : NULL;
-    case CONTAINER_EVENT_HEALTH:
-        return info->health == HEALTH_HEALTHY     ? "health_status: healthy"
-               : info->health == HEALTH_UNHEALTHY ? "health_status: unhealthy"
-                                                  : NULL;
-    }
-    return NULL;
+    if (c->kind == OBJECT_TASK || c->kind == OBJECT_CLUSTER || c->kind == OBJECT_REMOVAL)
+        return;
+    attributes = json_object();
+    if (describe(attributes, c))
+        publish(api, object_kind_text(c->kind), action, o->id.text, "swarm", attributes);
+    else
+        json_decref(attributes);
 }
 
 /* Takes `attributes`. */
@@ -372,10 +333,9 @@ void events_daemon_reload(struct api *api, const char *setting, const char *valu
             json_pack("{s:s*,s:s}", "name", name, setting, value));
 }
 
-static void publish_mounts(struct api *api, const char *action, const struct container_info *info)
+void events_mounts(struct api *api, const char *action, const struct container_info *info,
+                   json_t *mounts)
 {
-    json_t *mounts = mounts_json(info);
-
     for (size_t i = 0; i < json_array_size(mounts); i++) {
         const json_t *m = json_array_get(mounts, i);
 
@@ -386,35 +346,6 @@ static void publish_mounts(struct api *api, const char *action, const struct con
                               json_is_true(json_object_get(m, "RW")) ? "true" : "false"));
     }
     json_decref(mounts);
-}
-
-static void publish_volumes(struct api *api, enum container_event_kind kind,
-                            const struct container_info *info)
-{
-    for (size_t i = 0; info->event_volumes != NULL && i < info->event_volumes->count; i++)
-        events_volume(api, container_action(kind, info), info->event_volumes->items[i]);
-    if (kind == CONTAINER_EVENT_STARTED)
-        publish_mounts(api, "mount", info);
-    else if (kind == CONTAINER_EVENT_EXITED)
-        publish_mounts(api, "unmount", info);
-}
-
-void api_on_container(struct api *api, enum container_event_kind kind,
-                      const struct container_info *info)
-{
-    const char *action = container_action(kind, info);
-    char code[16];
-
-    publish_volumes(api, kind, info);
-    if (kind == CONTAINER_EVENT_EXITED)
-        containers_auto_remove(api, info);
-    waits_on_container(api, kind, info);
-    (void)snprintf(code, sizeof(code), "%d", info->exit_code);
-    if (kind == CONTAINER_EVENT_EXITED && info->oom_killed)
-        events_container(api, "oom", info, NULL, NULL);
-    if (action != NULL)
-        events_container(api, action, info, kind == CONTAINER_EVENT_EXITED ? "exitCode" : NULL,
-                         code);
 }
 
 /* --- The request ---------------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/version.h"
+#include "node/cli/commands.h"
 #include "node/cli/complete.h"
 #include "node/cli/help.h"
 

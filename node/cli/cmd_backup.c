@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/time_text.h"
 #include "node/backup/backup_file.h"
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/printable.h"
 #include "node/cli/prompt.h"
 

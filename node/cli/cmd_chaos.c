@@ -12,7 +12,7 @@
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
 #include "chaos/scenario/report.h"
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 
 static const struct option_def lab_options[] = {
     { .name = "seed",

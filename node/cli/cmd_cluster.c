@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/time_text.h"
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/prompt.h"
 #include "node/cli/spec_policy.h"
 

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/container_copy.h"
 #include "node/cli/container_options.h"
 #include "node/cli/container_tar.h"

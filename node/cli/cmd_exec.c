@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/attr.h"
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/upgrade.h"
 
 static const struct option_def exec_options[] = {

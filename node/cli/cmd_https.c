@@ -2,6 +2,7 @@
  * label; the managers keep its routes up to date. */
 #include <string.h>
 
+#include "node/cli/commands.h"
 #include "node/cli/spec_list.h"
 #include "node/cli/stack_apply.h"
 #include "node/https/hosts.h"

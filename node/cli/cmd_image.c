@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/image_build.h"
 
 static const struct option_def load_options[] = {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/container_network.h"
 #include "node/cli/spec_value.h"
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 
 static const struct option_def remove_options[] = {
     { .name = "force",

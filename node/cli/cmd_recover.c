@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/prompt.h"
 
 static const struct option_def recover_options[] = {

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/container_spec.h"
 #include "node/cli/exit_wait.h"
 #include "node/cli/upgrade.h"

@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/units.h"
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/service_progress.h"
 
 #define DATA_LEN_MAX (1 * MIB)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/logs.h"
 #include "node/cli/printable.h"
 #include "node/cli/service_listing.h"

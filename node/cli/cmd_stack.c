@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/time_text.h"
+#include "node/cli/commands.h"
 #include "node/cli/service_listing.h"
 #include "node/cli/stack_apply.h"
 #include "node/cli/stack_file.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/cli/cli.h"
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 #include "node/cli/dial_stdio.h"
 #include "node/cli/doctor.h"
 #include "node/cli/logs.h"

@@ -1,7 +1,7 @@
 /* Volumes of this node. */
 #include <stdio.h>
 
-#include "node/cli/command.h"
+#include "node/cli/commands.h"
 
 static const struct option_def create_options[] = {
     { .name = "label",

@@ -1,47 +1,14 @@
-/* node/cli/command.h - What a command is, and what all of them use. Private to node/cli. */
+/* node/cli/command.h - What commands have in common: requests, and reading and printing answers. */
 #ifndef NODE_CLI_COMMAND_H
 #define NODE_CLI_COMMAND_H
 
 #include <jansson.h>
 
-#include "node/cli/args.h"
 #include "node/cli/client.h"
+#include "node/cli/command_def.h"
 #include "node/cli/listing.h"
 
-#define EXIT_OK      0
-#define EXIT_ERROR   1
-#define EXIT_USAGE   2
 #define PATH_MAX_LEN 4096
-
-struct invocation {
-    const struct command *command;
-    struct client *client;
-    struct args args;
-    const char *commit; /* of this program; "" if unknown */
-};
-
-/* Rows of the tables below are written with the names of these members. */
-struct command {
-    const char *name;  /* "service create"; NULL ends the list */
-    const char *usage; /* of its arguments; NULL: it takes none */
-    const char *help;
-    const struct option_def *options; /* NULL: none but --help */
-    size_t min_args, max_args;        /* ARGS_ANY: no limit */
-    bool stop_at_first;               /* what follows the first argument is a command's own */
-    int (*run)(struct invocation *in);
-};
-
-#define ARGS_ANY SIZE_MAX
-#define COMMANDS_END \
-    {                \
-        .name = NULL \
-    }
-
-/* Each file's commands. */
-extern const struct command cluster_commands[], node_commands[], service_commands[],
-    network_commands[], secret_commands[], image_commands[], container_commands[],
-    volume_commands[], exec_commands[], run_commands[], system_commands[], chaos_commands[],
-    stack_commands[], https_commands[], backup_commands[], recover_commands[];
 
 /* EXIT_OK for a status below 400, else EXIT_ERROR: the client has printed the error. */
 int exit_of(int status);
@@ -78,9 +45,5 @@ int inspect_each(struct invocation *in, const char *path_prefix);
 /* POST to a path that prunes, with one filter (NULL: none); prints the removed names. */
 int prune(struct invocation *in, const char *path, const char *list, const char *filter,
           const char *value);
-
-/* The containers of this node: `ps`, also as `container ps`. */
-extern const struct option_def ps_options[];
-int run_ps(struct invocation *in);
 
 #endif /* NODE_CLI_COMMAND_H */

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "node/cli/command.h"
+#include "node/cli/command_def.h"
 
 /* Groups of commands in the order in which they are shown; each ends with a NULL name. */
 struct command_groups {

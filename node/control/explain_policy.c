@@ -4,6 +4,7 @@
 
 #include "node/control/autoscale.h"
 #include "node/control/explain_impl.h"
+#include "node/control/moves.h"
 #include "node/control/periodic.h"
 #include "node/control/rebalance.h"
 

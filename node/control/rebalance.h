@@ -39,10 +39,4 @@ void rebalancer_changed(struct rebalancer *r, const struct store_change *c);
 mono_ns rebalancer_turn(struct rebalancer *r, struct plan *p, struct allocator *a,
                         struct schedule **schedule);
 
-/* Gives up moves that have failed, lost their node or meet an update: the old task continues. */
-void rebalance_cancel(struct plan *p, const struct service *s, struct slots *slots);
-
-/* Whether the slot's task is being moved. */
-bool rebalance_is_moving(const struct plan *p, const struct slot *slot);
-
 #endif /* NODE_CONTROL_REBALANCE_H */

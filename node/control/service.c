@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "node/control/constraint.h"
+#include "node/control/moves.h"
 #include "node/control/periodic.h"
-#include "node/control/rebalance.h"
 
 uint64_t service_replicas(const struct service_spec *spec)
 {

@@ -107,17 +107,21 @@ if(NOT IPSEC_MB)
   set(IPSEC_MB "")
 endif()
 
-# --- Folders. shoal_library(NAME DIR d USES .. LIBS .. [PURE] [PURE_FILES ..])
+# --- Folders. shoal_library(NAME DIR d [ROOMS ..] USES .. LIBS .. [PURE] [PURE_FILES ..])
+#   ROOMS       subfolders that belong to the same library
 #   USES        our own libraries that this folder may include: the architecture, checked by tests/lint
 #   LIBS        outside libraries
 #   PURE        strict C17 without _GNU_SOURCE; undefined symbols are checked against an allow-list
 #   PURE_FILES  the same for single files of a folder that also has drivers
-# A folder without .c files holds the headers that its subfolders implement: overlaynet, runtime.
+# A folder without .c files holds the headers that its subfolders implement, as runtime/ does.
 set(SHOAL_INCLUDE_TABLE "")
 function(shoal_library name)
-  cmake_parse_arguments(L "PURE" "DIR" "USES;LIBS;PURE_FILES" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${L_DIR}/*.c)
-  list(FILTER sources EXCLUDE REGEX "/main\\.c$|\\.bpf\\.c$|/chaos/sim/cluster_")
+  cmake_parse_arguments(L "PURE" "DIR" "ROOMS;USES;LIBS;PURE_FILES" ${ARGN})
+  list(TRANSFORM L_ROOMS PREPEND ${L_DIR}/)
+  set(dirs ${L_ROOMS} ${L_DIR})
+  list(TRANSFORM dirs APPEND /*.c OUTPUT_VARIABLE patterns)
+  file(GLOB sources CONFIGURE_DEPENDS ${patterns})
+  list(FILTER sources EXCLUDE REGEX "/main\\.c$|\\.bpf\\.c$|/chaos/sim/cluster/")
   set(uses "")
   foreach(u ${L_USES})
     list(APPEND uses shoal_${u})
@@ -146,10 +150,14 @@ function(shoal_library name)
   endif()
   list(JOIN L_USES "," uses_text)
   list(JOIN pure_files "," pure_text)
-  set(SHOAL_INCLUDE_TABLE "${SHOAL_INCLUDE_TABLE}${name}|${L_DIR}|${uses_text}|${pure_text}\n" PARENT_SCOPE)
+  foreach(dir ${dirs})
+    string(APPEND SHOAL_INCLUDE_TABLE "${name}|${dir}|${uses_text}|${pure_text}\n")
+  endforeach()
+  set(SHOAL_INCLUDE_TABLE "${SHOAL_INCLUDE_TABLE}" PARENT_SCOPE)
 endfunction()
 
-shoal_library(base DIR base PURE LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
+shoal_library(base DIR base ROOMS collections fields time PURE
+  LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
 set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
 shoal_library(raft DIR raft PURE USES base)
 shoal_library(gossip DIR gossip PURE USES base)
@@ -184,7 +192,7 @@ shoal_library(runtime_serve DIR runtime/serve USES base runtime_spec runtime_hos
 shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base runtime_host)
 shoal_library(runtime_copy DIR runtime/copy USES base runtime_spec runtime_host LIBS PkgConfig::ARCHIVE)
-shoal_library(runtime_container DIR runtime/container
+shoal_library(runtime_container DIR runtime/container ROOMS bundle stream
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_calls DIR runtime/calls
@@ -221,18 +229,40 @@ set_source_files_properties(node/ui/server.c PROPERTIES
   OBJECT_DEPENDS ${CMAKE_SOURCE_DIR}/node/ui/page.html)
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
 shoal_library(node_https DIR node/https PURE USES base node_object)
+
+shoal_library(node_control_plan DIR node/control/plan PURE USES base node_object node_store)
+shoal_library(node_control_allocate DIR node/control/allocate PURE
+  USES base overlaynet_address node_store node_control_plan)
+shoal_library(node_control_schedule DIR node/control/schedule PURE
+  USES base overlaynet_address node_object node_control_plan node_control_tasks)
+shoal_library(node_control_tasks DIR node/control/tasks PURE
+  USES base node_object node_control_plan node_control_allocate node_control_schedule)
+shoal_library(node_control_policy DIR node/control/policy PURE
+  USES base node_object node_control_plan node_control_tasks)
+shoal_library(node_control_keys DIR node/control/keys PURE USES node_control_plan)
+shoal_library(node_control_admit DIR node/control/admit PURE
+  USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
+       node_control_schedule node_control_tasks node_control_policy node_control_keys node_identity)
+shoal_library(node_control_explain DIR node/control/explain PURE
+  USES base node_object node_store node_control_plan node_control_schedule node_control_tasks
+       node_control_policy)
+shoal_library(node_control_dispatch DIR node/control/dispatch PURE USES base node_object node_store)
+shoal_library(node_control_turn DIR node/control/turn PURE
+  USES base node_control_plan node_control_allocate node_control_tasks node_control_policy node_control_keys)
 shoal_library(node_control DIR node/control PURE
-  USES base overlaynet_address node_object node_store node_https node_identity)
+  USES node_object node_store node_control_plan node_control_allocate node_control_schedule
+       node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
+       node_control_dispatch node_control_turn)
+
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base node_object node_disk node_store node_identity
   LIBS PkgConfig::UV PkgConfig::ZSTD PURE_FILES restore.c)
-shoal_library(node_cluster DIR node/cluster
-  USES base node_clock raft gossip node_object node_disk node_identity LIBS PkgConfig::UV
-  PURE_FILES link_attempts.c link_frame.c link_hello.c link_msg.c link_mux.c link_queue.c
-             link_sched.c link_stream.c)
+shoal_library(node_driver DIR node/driver USES base raft gossip LIBS PkgConfig::UV)
+shoal_library(node_link DIR node/link USES base node_clock node_disk node_identity node_driver
+  LIBS PkgConfig::UV PURE_FILES attempts.c frame.c hello.c msg.c mux.c queue.c sched.c stream.c)
 shoal_library(node_manager DIR node/manager
-  USES base node_clock raft node_object node_disk node_store node_control node_identity node_cluster
-  LIBS PkgConfig::UV)
+  USES base raft node_object node_clock node_disk node_store node_control_plan node_control_admit
+       node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)
 shoal_library(node_agent DIR node/agent
   USES base node_clock node_object node_disk runtime_spec runtime_image runtime overlaynet LIBS PkgConfig::UV
   PURE_FILES agent.c rows.c unit.c unit_status.c template.c template_value.c
@@ -240,34 +270,68 @@ shoal_library(node_agent DIR node/agent
 shoal_library(node_local DIR node/local
   USES base node_clock node_object node_disk runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)
-shoal_library(node_api DIR node/api
-  USES base runtime_spec runtime_image runtime_build runtime node_object node_clock node_remote node_store
-       node_control node_identity node_backup node_cluster node_agent node_local node_peer
+
+shoal_library(node_api_json DIR node/api/json USES base runtime LIBS PkgConfig::UV)
+shoal_library(node_api_http DIR node/api/http
+  USES base node_object node_clock node_remote node_store node_control_admit node_backup node_api_json
   LIBS PkgConfig::UV PkgConfig::MHD)
-shoal_library(node_compose DIR node/compose PURE USES base LIBS PkgConfig::YAML)
-shoal_library(node_cli DIR node/cli USES base node_clock runtime node_object chaos_scenario chaos_lab
-       node_backup node_compose node_https node_remote node_ui runtime_image runtime_copy runtime_host
-  LIBS PkgConfig::CURL)
+shoal_library(node_api_images DIR node/api/images
+  USES base runtime_image runtime_build runtime node_object node_control_tasks node_agent node_api_json
+       node_api_http)
+shoal_library(node_api_containers DIR node/api/containers
+  USES base runtime_spec runtime node_object node_clock node_control_plan node_local node_api_json
+       node_api_http node_api_images node_peer)
+shoal_library(node_api_cluster DIR node/api/cluster
+  USES base node_object node_clock node_control_allocate node_control_tasks node_control_explain
+       node_identity node_backup node_link node_agent node_local node_api_json node_api_http node_api_images
+       node_api_containers)
+shoal_library(node_api_system DIR node/api/system
+  USES base node_clock node_control_tasks node_control_explain node_api_json node_api_http
+       node_api_containers node_api_cluster)
+shoal_library(node_api_routes DIR node/api/routes
+  USES base node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
+shoal_library(node_api DIR node/api
+  USES runtime node_object node_api_json node_api_http node_api_images node_api_containers node_api_cluster
+       node_api_system node_api_routes node_peer)
+
+shoal_library(node_cli_options DIR node/cli/options USES base)
+shoal_library(node_cli_output DIR node/cli/output USES base)
+shoal_library(node_cli_client DIR node/cli/client
+  USES base runtime_image node_clock node_remote node_cli_options node_cli_output LIBS PkgConfig::CURL)
+shoal_library(node_cli_spec DIR node/cli/spec
+  USES base node_object node_https node_cli_options node_cli_output)
+shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgConfig::YAML)
+shoal_library(node_stack_file DIR node/stack/file
+  USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)
+shoal_library(node_stack_plan DIR node/stack/plan
+  USES base node_object node_https node_cli_output node_cli_client node_stack_file)
+shoal_library(node_cli DIR node/cli
+  USES base runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
+       node_cli_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan)
+
 shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
 shoal_library(node_space DIR node/space USES base node_clock node_disk runtime LIBS PkgConfig::UV
   PURE_FILES space_rules.c)
 shoal_library(node_host DIR node/host USES base overlaynet_rules node_object node_disk node_space)
 shoal_library(node_peer DIR node/peer
-  USES base runtime node_object node_clock node_control node_cluster node_agent LIBS PkgConfig::UV
+  USES base runtime node_object node_clock node_control_explain node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_relay.c image_search.c)
 shoal_library(node_member DIR node/member
-  USES base gossip overlaynet runtime node_object node_clock node_disk node_store node_control node_identity
-       node_backup node_cluster node_manager node_agent node_host node_peer LIBS PkgConfig::UV
-  PURE_FILES member_list.c)
+  USES base gossip overlaynet runtime node_object node_clock node_disk node_store node_control_explain
+       node_identity node_backup node_driver node_link node_manager node_agent node_host node_peer
+  LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node DIR node
-  USES base node_clock overlaynet_address runtime node_object node_disk node_cluster node_manager node_agent node_api
-       node_cli node_control node_host node_local node_logs node_peer node_member node_backup node_space
-  LIBS PkgConfig::UV)
+  USES base overlaynet_address runtime node_object node_clock node_disk node_control_allocate
+       node_control_admit node_backup node_manager node_agent node_local node_api node_cli_options node_cli
+       node_logs node_space node_host node_peer node_member LIBS PkgConfig::UV)
 
-shoal_library(sim DIR chaos/sim
-  USES base raft gossip overlaynet runtime chaos_scenario node_object node_clock node_store node_control
-       node_identity node_cluster node_manager node_agent node_host node_peer node_member node)
+shoal_library(sim DIR chaos/sim USES base raft)
+shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)
+shoal_library(sim_gossip DIR chaos/sim/gossip USES base gossip)
+shoal_library(sim_cluster DIR chaos/sim/cluster
+  USES base raft gossip overlaynet runtime chaos_scenario node_object node_clock node_store node_identity
+       node_driver node_link node_manager node_agent node_host node_peer node_member sim)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 
 if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
@@ -299,23 +363,23 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
 endif()
 
 # The simulator as a program; some of its seeds are tests.
-add_executable(sim_raft chaos/sim/main.c)
+add_executable(sim_raft chaos/sim/raft/main.c)
 target_compile_definitions(sim_raft PRIVATE _GNU_SOURCE)
-target_link_libraries(sim_raft PRIVATE shoal_sim)
+target_link_libraries(sim_raft PRIVATE shoal_sim_raft)
 
 # Whole clusters: its own definitions of libuv, links, disks, runtime and overlay come first, so that
 # the linker takes nothing of the real ones.
-file(GLOB sim_cluster_sources CONFIGURE_DEPENDS chaos/sim/cluster_*.c)
-list(FILTER sim_cluster_sources EXCLUDE REGEX "/cluster_memory\\.c$")
+file(GLOB sim_cluster_sources CONFIGURE_DEPENDS chaos/sim/cluster/*.c)
+list(FILTER sim_cluster_sources EXCLUDE REGEX "/memory\\.c$")
 add_executable(sim_cluster ${sim_cluster_sources}
   chaos/sim/clock.c chaos/sim/net.c chaos/sim/program.c chaos/sim/trace.c)
 target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_chaos_scenario)
-target_link_options(sim_cluster PRIVATE -Wl,--wrap=wal_config_defaults) # chaos/sim/cluster_disk.c
-target_link_options(sim_cluster PRIVATE -Wl,--wrap=setsockopt) # chaos/sim/cluster_tcp.c
-target_link_options(sim_cluster PRIVATE -Wl,--wrap=rows_assign) # chaos/sim/cluster_assignment.c
+target_link_options(sim_cluster PRIVATE -Wl,--wrap=wal_config_defaults) # chaos/sim/cluster/disk.c
+target_link_options(sim_cluster PRIVATE -Wl,--wrap=setsockopt) # chaos/sim/cluster/tcp.c
+target_link_options(sim_cluster PRIVATE -Wl,--wrap=rows_assign) # chaos/sim/cluster/assignment.c
 if(NOT SHOAL_SANITIZE)
-  target_sources(sim_cluster PRIVATE chaos/sim/cluster_memory.c)
+  target_sources(sim_cluster PRIVATE chaos/sim/cluster/memory.c)
   target_link_options(sim_cluster PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free)
 endif()
 install(TARGETS sim_cluster RUNTIME DESTINATION lib/shoal OPTIONAL) # for `shoal chaos sim`

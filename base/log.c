@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "base/utf8.h"
 
 #define LINE_TAIL   80 /* suppressed=18446744073709551615 truncated=true, quotes, newline */

@@ -6,8 +6,8 @@
 #ifndef GOSSIP_MEMBER_H
 #define GOSSIP_MEMBER_H
 
-#include "base/heap.h"
-#include "base/list.h"
+#include "base/collections/heap.h"
+#include "base/collections/list.h"
 #include "base/prng.h"
 #include "gossip/blob.h"
 #include "gossip/gossip.h"

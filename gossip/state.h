@@ -5,7 +5,7 @@
 #ifndef GOSSIP_STATE_H
 #define GOSSIP_STATE_H
 
-#include "base/heap.h"
+#include "base/collections/heap.h"
 #include "base/prng.h"
 #include "gossip/gossip.h"
 #include "gossip/member.h"

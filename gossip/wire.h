@@ -1,6 +1,6 @@
 /* gossip/wire.h - The compact codec of gossip packets, and its messages.
  *
- * Why not the tagged maps of base/fields.h: a record must be sent as exactly the bytes that were
+ * Why not the tagged maps of base/fields/fields.h: a record must be sent as exactly the bytes that were
  * signed, each of thousands of nodes sends a probe more than twice a second, and a packet must fit
  * one datagram. Integers are big-endian and of fixed width. In a packet every message is preceded
  * by its type and length, so that unknown types are skipped and known ones can get more fields at

@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 #include "node/agent/agent_driver.h"
-#include "node/control/claims.h"
+#include "node/control/allocate/claims.h"
 #include "node/local/local.h"
 #include "node/manager/manager.h"
 #include "node/member/member_report.h"

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/cli/help.h"
+#include "node/cli/options/help.h"
 #include "node/host/journal.h"
 #include "node/object/generic.h"
 #include "node/upkeep_options.h"

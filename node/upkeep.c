@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "node/backup/backup_timer.h"
-#include "node/control/admit_https.h"
+#include "node/control/admit/https.h"
 #include "node/host/memory.h"
 #include "node/manager/manager.h"
 #include "node/space/image_gc.h"

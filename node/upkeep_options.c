@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 
 #define BACKUP_INTERVAL "1h"
 #define BACKUP_KEEP     "168"

@@ -2,7 +2,7 @@
 #ifndef NODE_UPKEEP_OPTIONS_H
 #define NODE_UPKEEP_OPTIONS_H
 
-#include "node/cli/args.h"
+#include "node/cli/options/args.h"
 #include "node/host/daemon_options.h"
 
 extern const struct option_def upkeep_options[];

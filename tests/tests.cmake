@@ -57,7 +57,7 @@ function(shoal_test_executable name library) # NAME LIBRARY SOURCE..
   shoal_test_settings(${name} ${library})
   file(GLOB fixtures CONFIGURE_DEPENDS tests/unit/${library}/support_*.c)
   if(library STREQUAL "gossip")
-    file(GLOB world CONFIGURE_DEPENDS chaos/sim/gossip_world*.c chaos/sim/gossip_model*.c)
+    file(GLOB world CONFIGURE_DEPENDS chaos/sim/gossip/*.c)
     list(APPEND fixtures ${world})
   endif()
   if(fixtures AND NOT TARGET fixtures_${library})

@@ -18,7 +18,7 @@
 #include <linux/if_tun.h>
 
 #include "base/err.h"
-#include "base/heap.h"
+#include "base/collections/heap.h"
 #include "chaos/lab/guard.h"
 #include "chaos/scenario/shaper.h"
 #include "overlaynet/kernel/netlink.h"

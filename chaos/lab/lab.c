@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
 #include "chaos/scenario/judge.h"

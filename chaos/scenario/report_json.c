@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report.h"
 #include "chaos/scenario/report_impl.h"

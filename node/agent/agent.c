@@ -13,8 +13,8 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/list.h"
-#include "base/map.h"
+#include "base/collections/list.h"
+#include "base/collections/map.h"
 #include "node/agent/rows.h"
 #include "node/agent/unit.h"
 #include "node/agent/unit_status.h"

@@ -2,7 +2,7 @@
 #ifndef NODE_AGENT_AGENT_DRIVER_IMPL_H
 #define NODE_AGENT_AGENT_DRIVER_IMPL_H
 
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "node/agent/agent_driver.h"
 #include "node/object/sidecar.h"
 

@@ -6,7 +6,7 @@
 #ifndef NODE_AGENT_ROWS_H
 #define NODE_AGENT_ROWS_H
 
-#include "base/omap.h"
+#include "base/collections/omap.h"
 #include "node/object/dispatch.h"
 
 #define ROWS_MAX (UINT64_C(2) * 1000 * 1000)

@@ -1,4 +1,4 @@
-/* node/api/handlers.h - The functions that serve requests; route.c says which serves which path. */
+/* node/api/handlers.h - The functions that serve requests; routes/routes.c says which serves which path. */
 #ifndef NODE_API_HANDLERS_H
 #define NODE_API_HANDLERS_H
 
@@ -76,7 +76,7 @@ void handle_config_inspect(struct request *r);
 void handle_config_update(struct request *r);
 void handle_config_rotate(struct request *r);
 void handle_config_remove(struct request *r);
-/* images.c, image_transfer.c */
+/* images.c, images/transfer.c */
 void handle_image_list(struct request *r);
 void handle_image_inspect(struct request *r);
 void handle_image_history(struct request *r);
@@ -104,16 +104,16 @@ void handle_container_unpause(struct request *r);
 void handle_container_resize(struct request *r);
 void handle_container_create(struct request *r);
 void handle_container_remove(struct request *r);
-/* container_change.c */
+/* containers/change.c */
 void handle_container_rename(struct request *r);
 void handle_container_update(struct request *r);
-/* container_files.c */
+/* containers/files.c */
 void handle_container_path(struct request *r);
 void handle_container_copy_out(struct request *r);
 void handle_container_copy_in(struct request *r);
 void handle_container_export(struct request *r);
 void handle_container_changes(struct request *r);
-/* container_wait.c */
+/* containers/wait.c */
 void handle_container_wait(struct request *r);
 /* attach.c */
 void handle_container_attach(struct request *r);

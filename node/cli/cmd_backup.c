@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "node/backup/backup_file.h"
 #include "node/cli/commands.h"
-#include "node/cli/printable.h"
+#include "node/cli/output/printable.h"
 #include "node/cli/prompt.h"
 
 static const struct option_def backup_options[] = {

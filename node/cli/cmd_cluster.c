@@ -5,10 +5,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "node/cli/commands.h"
 #include "node/cli/prompt.h"
-#include "node/cli/spec_policy.h"
+#include "node/cli/spec/policy.h"
 
 static const struct option_def init_options[] = {
     { .name = "advertise-addr",

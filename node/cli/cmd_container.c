@@ -9,12 +9,12 @@
 
 #include "node/cli/commands.h"
 #include "node/cli/container_copy.h"
-#include "node/cli/container_options.h"
+#include "node/cli/spec/container_options.h"
 #include "node/cli/container_tar.h"
-#include "node/cli/logs.h"
-#include "node/cli/printable.h"
-#include "node/cli/spec_list.h"
-#include "node/cli/spec_value.h"
+#include "node/cli/client/logs.h"
+#include "node/cli/output/printable.h"
+#include "node/cli/spec/list.h"
+#include "node/cli/spec/value.h"
 #include "runtime/runtime.h"
 
 #define STATE_DIR_DEFAULT "/var/lib/shoal"

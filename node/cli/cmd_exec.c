@@ -4,7 +4,7 @@
 
 #include "base/attr.h"
 #include "node/cli/commands.h"
-#include "node/cli/upgrade.h"
+#include "node/cli/client/upgrade.h"
 
 static const struct option_def exec_options[] = {
     { .name = "interactive",

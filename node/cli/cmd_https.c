@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "node/cli/commands.h"
-#include "node/cli/spec_list.h"
-#include "node/cli/stack_apply.h"
+#include "node/cli/spec/list.h"
+#include "node/stack/plan/apply.h"
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "node/cli/commands.h"
-#include "node/cli/container_network.h"
-#include "node/cli/spec_value.h"
+#include "node/cli/spec/container_network.h"
+#include "node/cli/spec/value.h"
 
 static const struct option_def create_options[] = {
     { .name = "driver",

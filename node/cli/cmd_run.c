@@ -7,9 +7,9 @@
 
 #include "base/err.h"
 #include "node/cli/commands.h"
-#include "node/cli/container_spec.h"
-#include "node/cli/exit_wait.h"
-#include "node/cli/upgrade.h"
+#include "node/cli/spec/container.h"
+#include "node/cli/client/exit_wait.h"
+#include "node/cli/client/upgrade.h"
 
 #define EXIT_NOT_STARTED 125 /* as Docker's: not an exit code of the command */
 #define DETACH_GRACE_MS  500 /* between the end of the output and the exit of the container */

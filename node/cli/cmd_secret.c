@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/units.h"
 #include "node/cli/commands.h"
-#include "node/cli/service_progress.h"
+#include "node/cli/client/service_progress.h"
 
 #define DATA_LEN_MAX (1 * MIB)
 

@@ -5,11 +5,11 @@
 
 #include "base/err.h"
 #include "node/cli/commands.h"
-#include "node/cli/logs.h"
-#include "node/cli/printable.h"
+#include "node/cli/client/logs.h"
+#include "node/cli/output/printable.h"
 #include "node/cli/service_listing.h"
-#include "node/cli/service_progress.h"
-#include "node/cli/service_spec.h"
+#include "node/cli/client/service_progress.h"
+#include "node/cli/spec/service.h"
 #include "node/cli/service_why.h"
 
 static const struct option_def why_options[] = {
@@ -38,7 +38,7 @@ static json_t *find_named(void *ctx, const char *collection, const char *name)
     return object;
 }
 
-/* The exit status for an error of service_spec.h. */
+/* The exit status for an error of spec/service.h. */
 static int exit_of_spec(int rc)
 {
     return rc == 0 ? EXIT_OK : rc == ERR_INVALID ? EXIT_USAGE : EXIT_ERROR;

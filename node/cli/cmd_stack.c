@@ -3,13 +3,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "node/cli/commands.h"
 #include "node/cli/service_listing.h"
-#include "node/cli/stack_apply.h"
-#include "node/cli/stack_file.h"
-#include "node/cli/stack_record.h"
-#include "node/cli/text_file.h"
+#include "node/stack/plan/apply.h"
+#include "node/stack/file/file.h"
+#include "node/stack/plan/record.h"
+#include "node/cli/spec/text_file.h"
 
 #define EXIT_DIFFERENT 3
 

@@ -2,7 +2,7 @@
 #ifndef NODE_CLI_COMMANDS_H
 #define NODE_CLI_COMMANDS_H
 
-#include "node/cli/command.h"
+#include "node/cli/client/calls.h"
 
 /* Each file's commands. */
 extern const struct command cluster_commands[], node_commands[], service_commands[],

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/cli/command.h"
-#include "node/cli/printable.h"
+#include "node/cli/client/calls.h"
+#include "node/cli/output/printable.h"
 #include "runtime/host/file.h"
 
 struct job {

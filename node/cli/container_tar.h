@@ -3,7 +3,7 @@
 #ifndef NODE_CLI_CONTAINER_TAR_H
 #define NODE_CLI_CONTAINER_TAR_H
 
-#include "node/cli/client.h"
+#include "node/cli/client/client.h"
 #include "runtime/copy/tar.h"
 
 #define CONTAINER_TAR_TYPE "Content-Type: application/x-tar"

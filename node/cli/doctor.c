@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/units.h"
-#include "node/cli/printable.h"
+#include "node/cli/output/printable.h"
 
 static void print_severity(const json_t *findings, const char *severity)
 {

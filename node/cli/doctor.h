@@ -2,7 +2,7 @@
 #ifndef NODE_CLI_DOCTOR_H
 #define NODE_CLI_DOCTOR_H
 
-#include "node/cli/command.h"
+#include "node/cli/client/calls.h"
 
 /* Exit status 1 if there is an error, not only warnings. */
 int doctor_run(struct invocation *in);

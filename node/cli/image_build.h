@@ -2,7 +2,7 @@
 #ifndef NODE_CLI_IMAGE_BUILD_H
 #define NODE_CLI_IMAGE_BUILD_H
 
-#include "node/cli/command.h"
+#include "node/cli/client/calls.h"
 
 extern const struct option_def image_build_options[];
 int run_image_build(struct invocation *in);

@@ -2,7 +2,7 @@
 #ifndef NODE_CLI_PROMPT_H
 #define NODE_CLI_PROMPT_H
 
-#include "node/cli/command.h"
+#include "node/cli/client/calls.h"
 
 /* True with the option --yes, or if the user agrees at a terminal. */
 bool prompt_confirm(const struct invocation *in, const char *question);

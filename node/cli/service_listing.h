@@ -2,7 +2,7 @@
 #ifndef NODE_CLI_SERVICE_LISTING_H
 #define NODE_CLI_SERVICE_LISTING_H
 
-#include "node/cli/command.h"
+#include "node/cli/client/calls.h"
 
 int service_listing_run_list(struct invocation *in);  /* service ls */
 int service_listing_run_tasks(struct invocation *in); /* service ps SERVICE.. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/cli/printable.h"
+#include "node/cli/output/printable.h"
 
 static void add_reason(struct listing *t, const char *place, const json_t *reason)
 {

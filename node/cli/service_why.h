@@ -2,7 +2,7 @@
 #ifndef NODE_CLI_SERVICE_WHY_H
 #define NODE_CLI_SERVICE_WHY_H
 
-#include "node/cli/command.h"
+#include "node/cli/client/calls.h"
 
 int service_why_run(struct invocation *in); /* service why SERVICE */
 

@@ -2,7 +2,7 @@
 #ifndef NODE_CLI_UI_H
 #define NODE_CLI_UI_H
 
-#include "node/cli/command.h"
+#include "node/cli/client/calls.h"
 
 extern const struct option_def ui_options[];
 int ui_run(struct invocation *in);

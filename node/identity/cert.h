@@ -7,7 +7,7 @@
  *
  * The role in a certificate is the one at the time of signing. A manager that was demoted since
  * still holds the old one, so every node also checks the cluster's list of members:
- * link_events.admit in node/cluster/link.h. */
+ * link_events.admit in node/link/link.h. */
 #ifndef NODE_IDENTITY_CERT_H
 #define NODE_IDENTITY_CERT_H
 
@@ -17,7 +17,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "base/id.h"
 #include "base/slice.h"
 #include "base/units.h"

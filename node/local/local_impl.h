@@ -2,8 +2,8 @@
 #ifndef NODE_LOCAL_LOCAL_IMPL_H
 #define NODE_LOCAL_LOCAL_IMPL_H
 
-#include "base/list.h"
-#include "base/map.h"
+#include "base/collections/list.h"
+#include "base/collections/map.h"
 #include "node/local/local.h"
 #include "node/local/ports.h"
 #include "node/local/subnets.h"

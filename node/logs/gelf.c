@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "node/logs/message.h"
 

@@ -4,7 +4,7 @@
 
 #include <uv.h>
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 /* On disk: docs/formats/runtime.md. */
 #define LOG_POSITION_FIELDS(X, S)                       \

@@ -4,7 +4,7 @@
 #ifndef NODE_LOGS_QUEUE_H
 #define NODE_LOGS_QUEUE_H
 
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "base/slice.h"
 #include "base/units.h"
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "node/logs/message.h"
 
 #define SEVERITY_ERR  3

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/list.h"
+#include "base/collections/list.h"
 
 #define REQUEST_LEN_MAX (8 * MIB)
 #define REPLY_LEN_MAX   1024

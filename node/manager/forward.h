@@ -8,8 +8,8 @@
 #ifndef NODE_MANAGER_FORWARD_H
 #define NODE_MANAGER_FORWARD_H
 
-#include "base/fields.h"
-#include "node/cluster/link.h"
+#include "base/fields/fields.h"
+#include "node/link/link.h"
 
 #define WHY_LEN_MAX 320
 

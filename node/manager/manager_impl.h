@@ -2,9 +2,9 @@
 #ifndef NODE_MANAGER_MANAGER_IMPL_H
 #define NODE_MANAGER_MANAGER_IMPL_H
 
-#include "base/list.h"
-#include "base/map.h"
-#include "node/control/dispatcher_pace.h"
+#include "base/collections/list.h"
+#include "base/collections/map.h"
+#include "node/control/dispatch/pace.h"
 #include "node/manager/forward.h"
 #include "node/manager/manager.h"
 #include "node/store/store_disk.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/control/nodes.h"
+#include "node/control/plan/nodes.h"
 
 static bool wants_to_manage(const struct node *n)
 {

@@ -3,9 +3,9 @@
 #define NODE_MEMBER_MEMBER_IMPL_H
 
 #include "node/agent/agent_driver.h"
-#include "node/cluster/enroll.h"
-#include "node/cluster/gossip_driver.h"
-#include "node/cluster/gossip_driver_link.h"
+#include "node/link/enroll.h"
+#include "node/driver/gossip_driver.h"
+#include "node/link/gossip_streams.h"
 #include "node/host/daemon_options.h"
 #include "node/host/host_address.h"
 #include "node/identity/identity.h"

@@ -15,7 +15,7 @@
 
 #include "base/attr.h"
 #include "base/id.h"
-#include "base/omap.h"
+#include "base/collections/omap.h"
 #include "node/object/node.h"
 
 #define MEMBER_LIST_REMOVED_MAX 64

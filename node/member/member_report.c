@@ -1,4 +1,4 @@
-/* Only facts are collected here; node/control/node_report.c decides what they mean. */
+/* Only facts are collected here; node/control/explain/node_report.c decides what they mean. */
 #include "node/member/member_report.h"
 
 #include <ifaddrs.h>
@@ -10,7 +10,7 @@
 
 #include "base/err.h"
 #include "node/clock/clock.h"
-#include "node/cluster/link_address.h"
+#include "node/link/address.h"
 #include "node/member/member_impl.h"
 #include "node/peer/reports.h"
 

@@ -5,7 +5,7 @@
 #ifndef NODE_OBJECT_COMMON_H
 #define NODE_OBJECT_COMMON_H
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 /* Bounds of one object. No object holds an unbounded list. */
 #define OBJECT_NAME_LEN_MAX 63

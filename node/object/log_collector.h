@@ -4,7 +4,7 @@
 
 #include "base/attr.h"
 #include "base/fault.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 enum log_driver { LOG_SYSLOG, LOG_JOURNALD, LOG_GELF, LOG_FLUENTD };
 enum log_transport { LOG_UDP, LOG_TCP, LOG_UNIX_DATAGRAM, LOG_UNIX_STREAM };

@@ -3,7 +3,7 @@
 #define NODE_OBJECT_LOG_OPTIONS_H
 
 #include "base/attr.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 struct log_options {
     bool none;               /* keep no logs */

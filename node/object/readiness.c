@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 
 #define TIME_DEFAULT_NS ((int64_t)(2 * NS_PER_S)) /* of interval and timeout */
 #define TIME_MIN_NS     ((int64_t)(10 * NS_PER_MS))

@@ -1,7 +1,7 @@
 #include "node/peer/exec_wire.h"
 
 #include "base/err.h"
-#include "base/fields_impl.h"
+#include "base/fields/impl.h"
 
 FIELDS_DEFINE(exec_request, EXEC_REQUEST_FIELDS);
 FIELDS_DEFINE(exec_window, EXEC_WINDOW_FIELDS);

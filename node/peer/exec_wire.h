@@ -17,7 +17,7 @@
 #define NODE_PEER_EXEC_WIRE_H
 
 #include "base/buf.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "base/slice.h"
 #include "base/units.h"
 

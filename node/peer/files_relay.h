@@ -7,7 +7,7 @@
 
 #include <uv.h>
 
-#include "node/cluster/link.h"
+#include "node/link/link.h"
 #include "node/peer/files_wire.h"
 
 #define FILES_NOTES_BYTES_MAX (64 * MIB) /* of one stream */

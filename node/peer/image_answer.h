@@ -2,7 +2,7 @@
 #ifndef NODE_PEER_IMAGE_ANSWER_H
 #define NODE_PEER_IMAGE_ANSWER_H
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "runtime/runtime.h"
 
 #define IMAGE_ANSWER_LEN_MAX (64 * KIB) /* encoded */

@@ -17,7 +17,7 @@
 #include <uv.h>
 
 #include "node/agent/agent_driver.h"
-#include "node/cluster/link.h"
+#include "node/link/link.h"
 
 #define IMAGES_FETCHES_MAX 64
 

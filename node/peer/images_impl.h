@@ -2,7 +2,7 @@
 #ifndef NODE_PEER_IMAGES_IMPL_H
 #define NODE_PEER_IMAGES_IMPL_H
 
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "node/peer/image_relay.h"
 #include "node/peer/image_search.h"
 #include "node/peer/images.h"

@@ -7,7 +7,7 @@
 #ifndef NODE_PEER_TASK_EXEC_H
 #define NODE_PEER_TASK_EXEC_H
 
-#include "node/cluster/link.h"
+#include "node/link/link.h"
 #include "node/object/task.h"
 #include "node/peer/process.h"
 

@@ -6,7 +6,7 @@
 #ifndef NODE_PEER_TASK_LOGS_H
 #define NODE_PEER_TASK_LOGS_H
 
-#include "node/cluster/link.h"
+#include "node/link/link.h"
 #include "node/object/task.h"
 #include "node/peer/process.h"
 #include "node/peer/reports.h"

@@ -3,7 +3,7 @@
 #define NODE_PEER_TASK_STREAM_H
 
 #include "base/buf.h"
-#include "node/cluster/link.h"
+#include "node/link/link.h"
 
 /* Writes what there is room for and takes it out of `waiting`. When something is left, the stream's
  * on_writable comes. False: the stream takes no more at all. */

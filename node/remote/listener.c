@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "base/log.h"
 #include "node/remote/relay.h"
 #include "node/remote/tcp.h"

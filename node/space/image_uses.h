@@ -2,7 +2,7 @@
 #ifndef NODE_SPACE_IMAGE_USES_H
 #define NODE_SPACE_IMAGE_USES_H
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 #define IMAGE_USES_MAX 65536
 

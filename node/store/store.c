@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/omap.h"
+#include "base/collections/omap.h"
 #include "base/unconst.h"
 
 #define SNAPSHOT_FORMAT 1

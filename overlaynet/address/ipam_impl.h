@@ -5,7 +5,7 @@
 #ifndef OVERLAYNET_ADDRESS_IPAM_IMPL_H
 #define OVERLAYNET_ADDRESS_IPAM_IMPL_H
 
-#include "base/map.h"
+#include "base/collections/map.h"
 #include "overlaynet/address/ip_range.h"
 #include "overlaynet/address/ipam.h"
 

@@ -5,9 +5,9 @@
 
 #include <uv.h>
 
-#include "base/heap.h"
-#include "base/list.h"
-#include "base/map.h"
+#include "base/collections/heap.h"
+#include "base/collections/list.h"
+#include "base/collections/map.h"
 #include "overlaynet/kernel/host_watch.h"
 #include "overlaynet/kernel/plumb.h"
 #include "overlaynet/kernel/worker.h"

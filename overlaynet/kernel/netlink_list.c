@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 
 #include "base/err.h"
-#include "base/list.h"
+#include "base/collections/list.h"
 
 struct link_dump {
     void (*each)(void *ctx, const struct netlink_found *found);

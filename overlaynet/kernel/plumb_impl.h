@@ -2,7 +2,7 @@
 #ifndef OVERLAYNET_KERNEL_PLUMB_IMPL_H
 #define OVERLAYNET_KERNEL_PLUMB_IMPL_H
 
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/kernel/plumb.h"
 #include "overlaynet/kernel/uplink.h"

@@ -3,7 +3,7 @@
 #define OVERLAYNET_KERNEL_UPLINK_IMPL_H
 
 #include "base/buf.h"
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "overlaynet/address/ipam.h"
 #include "overlaynet/kernel/firewalls.h"
 #include "overlaynet/kernel/uplink.h"

@@ -10,7 +10,7 @@
 #include <uv.h>
 
 #include "base/attr.h"
-#include "base/list.h"
+#include "base/collections/list.h"
 
 struct worker;
 

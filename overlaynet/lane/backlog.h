@@ -5,7 +5,7 @@
 #ifndef OVERLAYNET_LANE_BACKLOG_H
 #define OVERLAYNET_LANE_BACKLOG_H
 
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "base/slice.h"
 #include "base/units.h"
 #include "overlaynet/wire/segment.h"

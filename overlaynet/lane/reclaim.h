@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/list.h"
+#include "base/collections/list.h"
 
 #define RECLAIM_READERS_MAX 8
 

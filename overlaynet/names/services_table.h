@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "base/list.h"
-#include "base/map.h"
+#include "base/collections/list.h"
+#include "base/collections/map.h"
 #include "overlaynet/services.h"
 
 #define SERVICES_NAME_MAX     253   /* of a name in the DNS, as text */

@@ -18,7 +18,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "base/log.h"
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/names/dns_message.h"

@@ -10,7 +10,7 @@
 #include <uv.h>
 
 #include "base/buf.h"
-#include "base/map.h"
+#include "base/collections/map.h"
 #include "overlaynet/kernel/host_watch.h"
 #include "overlaynet/kernel/plumb.h"
 #include "overlaynet/kernel/worker.h"

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/fault.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 #define BASES_MAX 256 /* uses of images; also stages, and arguments before the first stage */
 

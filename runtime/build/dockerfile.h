@@ -8,7 +8,7 @@
 #ifndef RUNTIME_BUILD_DOCKERFILE_H
 #define RUNTIME_BUILD_DOCKERFILE_H
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 #define DOCKERFILE_BYTES_MAX MIB
 #define DOCKERFILE_WORD_MAX  (32 * KIB) /* expanded */

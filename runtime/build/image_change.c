@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "runtime/build/dockerfile.h"
 

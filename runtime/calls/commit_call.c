@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "runtime/build.h"
 #include "runtime/build/layer_pack.h"
 #include "runtime/container/job.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
-#include "runtime/container/image_mount.h"
+#include "base/time/time_text.h"
+#include "runtime/container/bundle/image_mount.h"
 #include "runtime/limits.h"
 
 void image_description_free(struct image_description *d)

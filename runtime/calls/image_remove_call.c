@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "runtime/calls/image_job.h"
-#include "runtime/container/image_mount.h"
+#include "runtime/container/bundle/image_mount.h"
 
 /* --- Remove */
 

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "runtime/container/confinement.h"
+#include "runtime/container/bundle/confinement.h"
 #include "runtime/container/container.h"
 
 static const char *text_of(const char *s)

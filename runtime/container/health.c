@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "runtime/container/stream.h"
+#include "runtime/container/stream/stream.h"
 
 /* Where the results of a check go. Points into the container. */
 struct results {

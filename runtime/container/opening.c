@@ -17,8 +17,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "runtime/container/confinement.h"
-#include "runtime/container/rootfs.h"
+#include "runtime/container/bundle/confinement.h"
+#include "runtime/container/bundle/rootfs.h"
 #include "runtime/host/facts.h"
 
 #define LOG_CHECK_MS    500 /* a log exceeds its limit by what is written in this time */

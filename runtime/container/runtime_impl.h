@@ -6,8 +6,8 @@
 #define RUNTIME_CONTAINER_RUNTIME_IMPL_H
 
 #include "base/fault.h"
-#include "base/list.h"
-#include "base/omap.h"
+#include "base/collections/list.h"
+#include "base/collections/omap.h"
 #include "runtime/container/record.h"
 #include "runtime/host/cgroup.h"
 #include "runtime/host/clock.h"
@@ -234,7 +234,7 @@ void attach_created(struct container *c);              /* thread, between create
 void attach_after_start(struct container *c, int err); /* loop */
 void attach_forget(struct container *c);               /* loop: it was removed */
 
-/* logs.c, stream_end.c: when the runtime closes */
+/* logs.c, stream/end.c: when the runtime closes */
 void runtime_logs_close_all(struct runtime *rt);
 void runtime_streams_close_all(struct runtime *rt);
 void runtime_logs_poke(struct container *c); /* it has exited: followers read the rest */

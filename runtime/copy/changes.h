@@ -3,7 +3,7 @@
 #define RUNTIME_COPY_CHANGES_H
 
 #include "base/fault.h"
-#include "base/omap.h"
+#include "base/collections/omap.h"
 
 struct changes_trees {
     int upper_fd;  /* the writable layer */

@@ -12,7 +12,7 @@
 #include <uv.h>
 
 #include "base/attr.h"
-#include "base/list.h"
+#include "base/collections/list.h"
 
 enum work_pool { POOL_QUICK, POOL_SLOW, POOL_COUNT };
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 #include "runtime/image/archive_in.h"
 #include "runtime/image/archive_members.h"
 #include "runtime/limits.h"

@@ -3,7 +3,7 @@
 #ifndef RUNTIME_IMAGE_ARCHIVE_MEMBERS_H
 #define RUNTIME_IMAGE_ARCHIVE_MEMBERS_H
 
-#include "base/map.h"
+#include "base/collections/map.h"
 #include "runtime/image/image.h"
 
 struct archive_member {

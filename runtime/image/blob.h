@@ -16,7 +16,7 @@
 
 #include "base/buf.h"
 #include "base/fault.h"
-#include "base/list.h"
+#include "base/collections/list.h"
 #include "base/units.h"
 #include "runtime/host/digest.h"
 #include "runtime/host/file.h"

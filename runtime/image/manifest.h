@@ -9,7 +9,7 @@
 
 #include "base/buf.h"
 #include "base/fault.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "runtime/host/digest.h"
 #include "runtime/limits.h"
 #include "runtime/spec/image_config.h"

@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 #include "base/fault.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 #define REGISTRY_MIRRORS_MAX 8
 

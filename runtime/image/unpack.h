@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 
 #include "base/fault.h"
-#include "base/omap.h"
+#include "base/collections/omap.h"
 #include "runtime/host/digest.h"
 
 struct unpack {

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 typedef uint64_t cap_set; /* bit n: capability number n of capability.h */
 

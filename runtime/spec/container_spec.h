@@ -6,7 +6,7 @@
 #ifndef RUNTIME_SPEC_CONTAINER_SPEC_H
 #define RUNTIME_SPEC_CONTAINER_SPEC_H
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 #define CONTAINER_ID_LEN_MAX     64  /* a task's 25 base-36 characters, or 64 hex digits */
 #define CONTAINER_NAME_LEN_MAX   253 /* [a-zA-Z0-9][a-zA-Z0-9_.-]* */

@@ -2,7 +2,7 @@
 #ifndef RUNTIME_SPEC_IMAGE_CONFIG_H
 #define RUNTIME_SPEC_IMAGE_CONFIG_H
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "runtime/limits.h"
 #include "runtime/spec/container_spec.h"
 

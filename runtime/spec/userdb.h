@@ -3,7 +3,7 @@
 #define RUNTIME_SPEC_USERDB_H
 
 #include "base/fault.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "base/slice.h"
 
 #define USER_GROUP_COUNT_MAX 1024

@@ -13,7 +13,7 @@
 #include <uv.h>
 
 #include "base/fault.h"
-#include "base/omap.h"
+#include "base/collections/omap.h"
 #include "runtime/host/file.h"
 #include "runtime/runtime.h"
 

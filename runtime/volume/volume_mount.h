@@ -6,7 +6,7 @@
 #ifndef RUNTIME_VOLUME_VOLUME_MOUNT_H
 #define RUNTIME_VOLUME_VOLUME_MOUNT_H
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 /*   ERR_INVALID: there is another option */
 NODISCARD int volume_mount_check(const struct str_map *options, struct fault *f);

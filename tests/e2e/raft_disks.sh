@@ -1,9 +1,9 @@
 #!/bin/bash
 # A Raft member whose disk hangs hands leadership over; one whose disk is full refuses writes, stays
-# up, and takes them again when there is room. Real members (tests/bench/node_cluster) on file
+# up, and takes them again when there is room. Real members (tests/bench/node_driver) on file
 # systems of their own.
 set -eu
-bench=${SHOAL_BUILD:?}/bench_node_cluster_raft
+bench=${SHOAL_BUILD:?}/bench_node_driver_raft
 port=$((10000 + $$ % 10000))
 work=''
 pids=''

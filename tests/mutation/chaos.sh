@@ -67,7 +67,7 @@ mutate raft-reads-before-it-has-applied raft/read.c \
     'read->index <= r->applied_index' 'read->index != 0' disk-slow
 mutate gossip-forgets-who-returned gossip/view.c \
     'else if (!r.left && before != GOSSIP_ALIVE)' 'else if (!r.left && before == GOSSIP_SUSPECT)' worker-cut-off
-mutate control-keeps-tasks-of-dead-nodes node/control/service_slots.c \
+mutate control-keeps-tasks-of-dead-nodes node/control/tasks/slots.c \
     'n == NULL || n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED' 'n == NULL' worker-without-power
 mutate agent-misses-exits-while-away node/agent/unit.c \
     'if (o->started && !o->running) {' 'if (o->started && !o->running && o->exit_code == 0) {' nodes-without-power

@@ -11,20 +11,20 @@ flags=(-std=c17 -O1 -g0 -w -D_GNU_SOURCE -I"$work" -I"$work/tests/unit/gossip")
 libs=(-lsodium -lcmocka -lm)
 mkdir -p "$work/tests/unit"
 cp -r "$SHOAL_SOURCE/gossip" "$SHOAL_SOURCE/base" "$work/"
-mkdir -p "$work/chaos/sim"
-cp "$SHOAL_SOURCE"/chaos/sim/gossip_world* "$work/chaos/sim/"
+mkdir -p "$work/chaos/sim/gossip"
+cp "$SHOAL_SOURCE"/chaos/sim/gossip/world* "$work/chaos/sim/gossip"
 cp -r "$SHOAL_SOURCE/tests/unit/gossip" "$work/tests/unit/"
 cp -r "$SHOAL_SOURCE/tests/support" "$work/tests/"
 
 base=()
-for b in check err heap prng id buf hash; do base+=("$work/base/$b.c"); done
+for b in check err collections/heap prng id buf hash; do base+=("$work/base/$b.c"); done
 objects() { # objects OUT SOURCE..: compiles what does not change once
     local out=$1
     shift
     mkdir -p "$out"
     for s in "$@"; do cc "${flags[@]}" -c "$s" -o "$out/$(basename "$s" .c).o"; done
 }
-objects "$work/fixed" "${base[@]}" "$work"/chaos/sim/gossip_world*.c "$work"/tests/unit/gossip/support_*.c
+objects "$work/fixed" "${base[@]}" "$work"/chaos/sim/gossip/world*.c "$work"/tests/unit/gossip/support_*.c
 for t in $tests; do objects "$work/test_$t" "$work/tests/unit/gossip/test_$t.c"; done
 objects "$work/core" "$work"/gossip/*.c
 

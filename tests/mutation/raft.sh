@@ -17,12 +17,11 @@ cc="${CC:-cc} -std=c17 -D_GNU_SOURCE -DSHOAL_DCHECK=1 -O1 -fno-strict-aliasing -
 command -v ccache >/dev/null && cc="ccache $cc"
 units="conf log node progress quorum recall session"
 
-base_files="check err heap prng buf hash"
+base_files="check err collections/heap prng buf hash"
 mkdir -p "$work/tree" "$work/o"
 cp -r base raft chaos tests "$work/tree/"
 cd "$work/tree"
-rm -f chaos/sim/gossip* chaos/sim/control* chaos/sim/cluster*
-sim_files=$(ls chaos/scenario/linear.c chaos/sim/{clock,net,disk,process,trace,raft_*,program,main}.c)
+sim_files=$(ls chaos/scenario/linear.c chaos/sim/{clock,net,disk,process,trace,program,raft/*}.c)
 
 compile() { # sources -> $work/o/*.o
     for f in "$@"; do

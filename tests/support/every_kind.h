@@ -3,7 +3,7 @@
 #ifndef TESTS_SUPPORT_EVERY_KIND_H
 #define TESTS_SUPPORT_EVERY_KIND_H
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 #define COLOUR_ENUM(X)          \
     X(COLOUR_RED, 0, "red")     \

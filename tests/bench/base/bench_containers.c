@@ -4,10 +4,10 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "base/heap.h"
+#include "base/collections/heap.h"
 #include "base/id.h"
-#include "base/map.h"
-#include "base/omap.h"
+#include "base/collections/map.h"
+#include "base/collections/omap.h"
 #include "base/prng.h"
 
 #define OPERATIONS 1000000

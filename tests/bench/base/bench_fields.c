@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 
 #define STATE_ENUM(X) \
     X(STATE_NEW, 0, "new") X(STATE_READY, 5, "ready") X(STATE_RUNNING, 7, "running")

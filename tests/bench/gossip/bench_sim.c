@@ -11,8 +11,8 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "chaos/sim/gossip_model.h"
-#include "chaos/sim/gossip_world.h"
+#include "chaos/sim/gossip/model.h"
+#include "chaos/sim/gossip/world.h"
 
 #define SETTLE_S      3 /* after the join */
 #define LARGE_CRASHES 3 /* for each loss, with 10 000 members; more with fewer members */

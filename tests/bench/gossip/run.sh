@@ -12,7 +12,7 @@ for a in "$@"; do
 done
 if [ -n "$peers" ]; then
     exec python3 "$SHOAL_SOURCE/tests/bench/gossip/peers.py" "${NODES:-60}" \
-        "$SHOAL_BUILD/bench_node_cluster_gossip_node"
+        "$SHOAL_BUILD/bench_node_driver_gossip_node"
 fi
 # shellcheck disable=SC2086
 exec "$SHOAL_BUILD/bench_gossip_sim" $args

@@ -119,8 +119,8 @@ if [ -n "$peers" ]; then
 fi
 echo "machine: $(nproc) cores, load $(cut -d' ' -f1 /proc/loadavg)"
 for ((round = 1; round <= rounds; round++)); do
-    "$SHOAL_BUILD/bench_node_cluster_raft_floor" --dir "$work/floor"
-    "$SHOAL_BUILD/bench_node_cluster_raft" --dir "$work/shoal" --port "$port" --seconds "$seconds" \
+    "$SHOAL_BUILD/bench_node_driver_raft_floor" --dir "$work/floor"
+    "$SHOAL_BUILD/bench_node_driver_raft" --dir "$work/shoal" --port "$port" --seconds "$seconds" \
         --kills "$kills"
     if [ -n "$peers" ]; then bench_etcd; fi
 done

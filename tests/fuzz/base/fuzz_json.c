@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "tests/support/every_kind.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);

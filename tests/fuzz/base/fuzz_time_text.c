@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/api/filters.h"
+#include "node/api/http/filters.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

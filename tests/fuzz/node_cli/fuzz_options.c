@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "node/cli/service_spec.h"
+#include "node/cli/spec/service.h"
 #include "node/object/service.h"
 
 #define LINES_MAX 16

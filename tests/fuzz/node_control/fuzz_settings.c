@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/control/settings.h"
+#include "node/control/plan/settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

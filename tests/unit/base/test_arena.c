@@ -1,5 +1,5 @@
 /* The arena: allocations are zeroed, aligned and do not overlap; limit and overflow are checked. */
-#include "base/arena.h"
+#include "base/collections/arena.h"
 
 #include <stdalign.h>
 #include <stdint.h>

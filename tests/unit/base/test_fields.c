@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/fields.h"
-#include "base/fields_random.h"
+#include "base/fields/fields.h"
+#include "tests/unit/base/support_fields_random.h"
 #include "tests/support/every_kind.h"
 #include "tests/support/oom.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "tests/support/every_kind.h"
 
 #define ID_A "aaaaaaaaaaaaaaaaaaaaaaaaa" /* 25 characters */

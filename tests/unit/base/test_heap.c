@@ -1,5 +1,5 @@
 /* The heap of deadlines against a linear search. */
-#include "base/heap.h"
+#include "base/collections/heap.h"
 
 #include "base/prng.h"
 #include "tests/support/unit.h"

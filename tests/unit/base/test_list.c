@@ -1,5 +1,5 @@
 /* The intrusive list against an array of numbers. */
-#include "base/list.h"
+#include "base/collections/list.h"
 
 #include "base/prng.h"
 #include "tests/support/unit.h"

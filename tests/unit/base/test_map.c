@@ -1,5 +1,5 @@
 /* The hash map against an array searched from the front; order of iteration; limits. */
-#include "base/map.h"
+#include "base/collections/map.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* The ordered map against a sorted array. */
-#include "base/omap.h"
+#include "base/collections/omap.h"
 
 #include <errno.h>
 #include <stdlib.h>

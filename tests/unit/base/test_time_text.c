@@ -1,5 +1,5 @@
 /* Durations and times as text: Go's forms, exact, and an error if out of range. */
-#include "base/time_text.h"
+#include "base/time/time_text.h"
 
 #include <time.h>
 

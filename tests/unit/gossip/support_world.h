@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_GOSSIP_SUPPORT_WORLD_H
 #define TESTS_UNIT_GOSSIP_SUPPORT_WORLD_H
 
-#include "chaos/sim/gossip_world.h"
+#include "chaos/sim/gossip/world.h"
 #include "tests/support/unit.h"
 
 /* A group of n on a good network, all up and converged. */

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/api/container_create.h"
-#include "node/api/standalone.h"
-#include "node/cli/container_spec.h"
-#include "node/cli/spec_words.h"
+#include "node/api/containers/create.h"
+#include "node/api/containers/standalone.h"
+#include "node/cli/spec/container.h"
+#include "node/cli/spec/words.h"
 #include "tests/support/unit.h"
 
 #define WORDS_MAX 32

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/cli/help.h"
+#include "node/cli/options/help.h"
 #include "node/daemon_options.h"
 #include "tests/support/unit.h"
 

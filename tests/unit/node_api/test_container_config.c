@@ -1,7 +1,7 @@
 /* What an inspection says about a container's configuration. */
 #include <jansson.h>
 
-#include "node/api/container_json.h"
+#include "node/api/containers/json.h"
 #include "tests/support/unit.h"
 
 static const char image_config[] =

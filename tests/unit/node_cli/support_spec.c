@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "node/cli/spec_words.h"
+#include "node/cli/spec/words.h"
 #include "tests/support/unit.h"
 
 #define WORDS_MAX 32

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/cli/docker_login.h"
-#include "node/cli/stack_apply.h"
-#include "node/cli/stack_diff.h"
-#include "node/cli/stack_file.h"
+#include "node/cli/client/docker_login.h"
+#include "node/stack/plan/apply.h"
+#include "node/stack/plan/diff.h"
+#include "node/stack/file/file.h"
 #include "tests/support/unit.h"
 
 #define WEB(keys) "services:\n  web:\n    image: web\n    " keys "\n"

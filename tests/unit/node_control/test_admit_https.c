@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/control/admit_https.h"
+#include "node/control/admit/https.h"
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
 #include "tests/support/unit.h"

@@ -1,7 +1,7 @@
 /* What `shoal doctor` reports, case by case. */
 #include <string.h>
 
-#include "node/control/health.h"
+#include "node/control/explain/health.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_explain.h"
 

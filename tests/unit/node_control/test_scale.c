@@ -1,7 +1,7 @@
 /* Turns stay short in large clusters, and nothing is left undone for it. */
 #include <stdio.h>
 
-#include "node/control/dispatcher_pace.h"
+#include "node/control/dispatch/pace.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "runtime/container/stream.h"
+#include "runtime/container/stream/stream.h"
 #include "support_group.h"
 #include "tests/support/unit.h"
 

@@ -1,7 +1,7 @@
 /* A container's /etc/resolv.conf: from its spec and the host's file. */
 #include <string.h>
 
-#include "base/fields.h"
+#include "base/fields/fields.h"
 #include "runtime/spec/spec.h"
 #include "tests/support/unit.h"
 

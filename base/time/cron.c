@@ -1,0 +1,197 @@
+#include "base/time/cron.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/time/calendar.h"
+#include "base/err.h"
+#include "base/time/time_text.h"
+
+#define SPACE     " \t"
+#define EVERY     "@every "
+#define SECOND    ((int64_t)NS_PER_S)
+#define YEAR_S    (INT64_C(366) * DAY_S)
+#define HORIZON_S (8 * YEAR_S) /* from one 29 February to the next, at most */
+#define ALL_HOURS ((UINT64_C(1) << 24) - 1)
+
+static const struct range {
+    const char *what;
+    unsigned long low, high;
+    const char *names; /* three letters each, from `low` on */
+} ranges[CRON_FIELDS] = {
+    { "minute", 0, 59, "" },
+    { "hour", 0, 23, "" },
+    { "day of the month", 1, 31, "" },
+    { "month", 1, 12, "janfebmaraprmayjunjulaugsepoctnovdec" },
+    { "day of the week", 0, 7, "sunmontuewedthufrisat" },
+};
+
+/* --- Text */
+
+static bool skip(const char **at, char c)
+{
+    bool found = **at == c;
+
+    *at += found;
+    return found;
+}
+
+static bool take_value(const char **at, const struct range *r, unsigned long *out)
+{
+    char *end;
+
+    for (size_t i = 0; r->names[3 * i] != '\0'; i++)
+        if (strncasecmp(*at, r->names + 3 * i, 3) == 0) {
+            *at += 3;
+            *out = r->low + i;
+            return true;
+        }
+    if (!isdigit((unsigned char)**at))
+        return false;
+    *out = strtoul(*at, &end, 10);
+    *at = end;
+    return *out >= r->low && *out <= r->high;
+}
+
+/* A star, "5" or "1-5", with or without "/2". */
+static bool take_item(const char **at, const struct range *r, uint64_t *values)
+{
+    const struct range steps = { "step", 1, r->high + 1, "" };
+    unsigned long first = r->low, last = r->high, step = 1;
+
+    if (!skip(at, '*')) {
+        if (!take_value(at, r, &first))
+            return false;
+        last = **at == '/' ? r->high : first;
+        if (skip(at, '-') && !take_value(at, r, &last))
+            return false;
+    }
+    if (r == &ranges[CRON_WEEKDAY] && first > 0 && last == 0)
+        last = 7; /* "sat-sun" */
+    if (first > last || (skip(at, '/') && !take_value(at, &steps, &step)))
+        return false;
+    for (unsigned long v = first; v <= last; v += step)
+        *values |= UINT64_C(1) << v;
+    return true;
+}
+
+static bool take_field(const char **at, const struct range *r, uint64_t *values)
+{
+    do {
+        if (!take_item(at, r, values))
+            return false;
+    } while (skip(at, ','));
+    return strcspn(*at, SPACE) == 0;
+}
+
+static const char *expand(const char *text)
+{
+    static const char *const forms[][2] = {
+        { "@hourly", "0 * * * *" },   { "@daily", "0 0 * * *" },   { "@midnight", "0 0 * * *" },
+        { "@weekly", "0 0 * * 0" },   { "@monthly", "0 0 1 * *" }, { "@yearly", "0 0 1 1 *" },
+        { "@annually", "0 0 1 1 *" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(forms); i++)
+        if (strcmp(text, forms[i][0]) == 0)
+            return forms[i][1];
+    return text;
+}
+
+static int parse_interval(const char *text, struct cron *out, struct fault *why)
+{
+    int64_t ns;
+
+    if (duration_parse(slice_of_str(text), &ns) < 0 || ns < SECOND || ns > YEAR_S * SECOND)
+        return fault_set(why, ERR_INVALID, "the interval must be 1s to a year, such as @every 90m");
+    *out = (struct cron){ .every_ns = ns };
+    return 0;
+}
+
+int cron_parse(const char *text, struct cron *out, struct fault *why)
+{
+    const char *at = expand(text + strspn(text, SPACE));
+    struct cron c = { .either_day = true };
+    size_t i = 0;
+
+    if (strncmp(at, EVERY, strlen(EVERY)) == 0)
+        return parse_interval(at + strlen(EVERY), out, why);
+    for (; i < CRON_FIELDS && *at != '\0' && *at != '@'; i++, at += strspn(at, SPACE)) {
+        if ((i == CRON_DAY || i == CRON_WEEKDAY) && *at == '*')
+            c.either_day = false;
+        if (!take_field(&at, &ranges[i], &c.values[i]))
+            return fault_set(why, ERR_INVALID,
+                             "the %s must be %lu to %lu, *, or a form such as 1,3 or 1-5 or */2",
+                             ranges[i].what, ranges[i].low, ranges[i].high);
+    }
+    if (i < CRON_FIELDS || *at != '\0')
+        return fault_set(why, ERR_INVALID,
+                         "must be minute, hour, day, month and weekday, such as \"0 3 * * *\", or "
+                         "@hourly, @daily, @weekly, @monthly, @yearly or @every TIME");
+    c.values[CRON_WEEKDAY] |= c.values[CRON_WEEKDAY] >> 7; /* Sunday is 0 and 7 */
+    *out = c;
+    return 0;
+}
+
+/* --- Times, in seconds */
+
+static bool has(const struct cron *c, enum cron_field field, int64_t value)
+{
+    return (c->values[field] >> value & 1) != 0;
+}
+
+/* The length of the day, hour or minute around a local time that does not match; 0: it matches. */
+static int64_t mismatch(const struct cron *c, int64_t local)
+{
+    struct civil date = civil_from_days(local / DAY_S);
+    bool day = has(c, CRON_DAY, date.day);
+    bool weekday = has(c, CRON_WEEKDAY, weekday_from_days(local / DAY_S));
+
+    if (!has(c, CRON_MONTH, date.month) || !(c->either_day ? day || weekday : day && weekday))
+        return DAY_S;
+    if (!has(c, CRON_HOUR, local % DAY_S / HOUR_S))
+        return HOUR_S;
+    return has(c, CRON_MINUTE, local % HOUR_S / MINUTE_S) ? 0 : MINUTE_S;
+}
+
+static bool fires(const struct cron *c, const struct time_zone *z, int64_t at)
+{
+    int64_t offset = time_zone_offset(z, at), back = time_zone_offset(z, at - DAY_S) - offset;
+
+    if (c->values[CRON_HOUR] == ALL_HOURS)
+        return mismatch(c, at + offset) == 0;
+    if (back > 0 && time_zone_offset(z, at - back) != offset)
+        return false; /* the clock shows this time again */
+    for (int64_t o = time_zone_offset(z, at - MINUTE_S); o <= offset; o += MINUTE_S)
+        if (mismatch(c, at + o) == 0)
+            return true;
+    return false;
+}
+
+/* To the next minute that may fire; never across a change of the offset. */
+static int64_t stride(const struct cron *c, const struct time_zone *z, int64_t at)
+{
+    int64_t offset = time_zone_offset(z, at), unit = mismatch(c, at + offset);
+    int64_t minutes = unit == 0 ? 1 : (unit - (at + offset) % unit) / MINUTE_S;
+
+    while (minutes > 1 && time_zone_offset(z, at + minutes * MINUTE_S) != offset)
+        minutes /= 2;
+    return MAX(minutes, 1) * MINUTE_S;
+}
+
+wall_ns cron_next(const struct cron *c, const struct time_zone *z, wall_ns after)
+{
+    /* Local times must not be negative, also on a machine whose clock is not set. */
+    int64_t first = (MAX(after / SECOND, INT64_C(2) * DAY_S) / MINUTE_S + 1) * MINUTE_S;
+
+    if (first > INT64_MAX / SECOND - HORIZON_S)
+        return 0;
+    if (c->every_ns != 0)
+        return after + c->every_ns;
+    for (int64_t at = first; at < first + HORIZON_S; at += stride(c, z, at))
+        if (fires(c, z, at))
+            return at * SECOND;
+    return 0;
+}

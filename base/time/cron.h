@@ -1,0 +1,25 @@
+/* base/time/cron.h - Schedules as in crontab(5), and "@every 90s". Pure.
+ *
+ * When summer time begins, a time that is left out runs at the moment of the change; when it ends, a
+ * time that is repeated runs once. A schedule for every hour follows the clock as it is. */
+#ifndef BASE_TIME_CRON_H
+#define BASE_TIME_CRON_H
+
+#include "base/fault.h"
+#include "base/units.h"
+#include "base/time/time_zone.h"
+
+enum cron_field { CRON_MINUTE, CRON_HOUR, CRON_DAY, CRON_MONTH, CRON_WEEKDAY, CRON_FIELDS };
+
+struct cron {
+    int64_t every_ns;             /* not 0: an interval; the rest is not used */
+    uint64_t values[CRON_FIELDS]; /* a bit for each */
+    bool either_day;              /* both day and weekday are restricted: one of them suffices */
+};
+
+NODISCARD int cron_parse(const char *text, struct cron *out, struct fault *why); /* ERR_INVALID */
+
+/* The first time later than `after`; 0: none, as for 30 February. */
+wall_ns cron_next(const struct cron *c, const struct time_zone *z, wall_ns after);
+
+#endif /* BASE_TIME_CRON_H */

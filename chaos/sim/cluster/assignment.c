@@ -1,0 +1,118 @@
+/* chaos/sim/cluster/assignment.c - The agent's saved assignment.
+ *
+ * It is saved after every change and read only at a start. So a daemon appends each row that changes
+ * to a journal, and the file is a position in one. It changes in one step, as a renamed file does.
+ * An entry is the key with its NUL, a size_t, and that many bytes of the row; none: it is gone. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "chaos/sim/cluster/sim.h"
+#include "node/agent/agent_driver_impl.h"
+#include "node/agent/rows.h"
+
+/* --- The journal */
+
+struct observer {
+    rows_on_change on_change;
+    void *ctx;
+};
+
+static int on_row(void *ctx, const struct assigned *before, const struct assigned *row)
+{
+    const struct observer *agent = ctx;
+    struct buf *journal = &running_daemon()->journal;
+    const char *key = row != NULL ? row->key : before->key;
+    size_t len = 0, start;
+    int rc = agent->on_change(agent->ctx, before, row);
+
+    if (rc < 0)
+        return rc;
+    CHECK(buf_append(journal, key, strlen(key) + 1) == 0);
+    CHECK(buf_append(journal, &len, sizeof(len)) == 0);
+    start = journal->len;
+    if (row != NULL && row->secret == NULL)
+        CHECK(fields_encode(&assigned_type, row, journal, NULL) == 0);
+    len = journal->len - start;
+    memcpy(journal->ptr + start - sizeof(len), &len, sizeof(len));
+    return 0;
+}
+
+int __real_rows_assign(struct rows *r, const struct assign *a, rows_on_change on_change, void *ctx);
+int __wrap_rows_assign(struct rows *r, const struct assign *a, rows_on_change on_change, void *ctx);
+
+int __wrap_rows_assign(struct rows *r, const struct assign *a, rows_on_change on_change, void *ctx)
+{
+    return __real_rows_assign(r, a, on_row, &(struct observer){ on_change, ctx });
+}
+
+static struct slice row_of(const char *entry)
+{
+    const char *at = entry + strlen(entry) + 1;
+    size_t len;
+
+    memcpy(&len, at, sizeof(len));
+    return slice_of(at + sizeof(len), len);
+}
+
+/* Key -> its last entry. */
+static void replay(const struct saved_rows *file, struct omap *out)
+{
+    for (size_t at = 0; at < file->len;) {
+        char *entry = (char *)file->journal->ptr + at;
+        struct slice row = row_of(entry);
+
+        if (row.len == 0)
+            (void)omap_remove(out, slice_of_str(entry));
+        else
+            CHECK(omap_set(out, slice_of_str(entry), entry) == 0);
+        at = (size_t)(row.ptr + row.len - file->journal->ptr);
+    }
+}
+
+/* --- What the agent calls */
+
+int assignment_load(const struct agent_driver *d, struct assign *out)
+{
+    const struct saved_rows *file = &computer_of_loop(d->cfg.loop)->assignment;
+    struct omap entries;
+
+    if (file->journal == NULL)
+        return -ENOENT;
+    omap_init(&entries);
+    replay(file, &entries);
+    *out = (struct assign){ .version = file->version };
+    for (const struct omap_node *n = omap_first(&entries); n != NULL; n = omap_next(n)) {
+        struct assigned *row = LIST_ADD(&out->rows);
+
+        CHECK(row != NULL && fields_decode(&assigned_type, row_of(omap_value(n)), row, NULL) == 0);
+    }
+    omap_deinit(&entries);
+    return 0;
+}
+
+int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_len)
+{
+    const struct buf *journal = &running_daemon()->journal;
+    struct saved_rows *file = malloc(sizeof(*file));
+
+    CHECK(file != NULL);
+    *file = (struct saved_rows){ journal, journal->len, agent_version(d->agent) };
+    *out = (uint8_t *)file;
+    *out_len = sizeof(*file);
+    return 0;
+}
+
+int assignment_write(const char *state_dir, const uint8_t *bytes, size_t len)
+{
+    const struct daemon *d = running_daemon();
+
+    (void)state_dir;
+    if (d->loop.dead)
+        return 0;
+    if (disk_fails(d->computer))
+        return -EIO;
+    memcpy(&d->computer->assignment, bytes, len);
+    return 0;
+}

@@ -1,0 +1,134 @@
+/* chaos/sim/cluster/main.c - sim_cluster: runs seeds of whole clusters. Arguments:
+ * chaos/sim/program.h. */
+#include <inttypes.h>
+
+#include "base/attr.h"
+#include "chaos/scenario/scenario.h"
+#include "chaos/sim/cluster/sim.h"
+#include "chaos/sim/program.h"
+
+static struct cluster_options options;
+static struct cluster_result result;
+static struct {
+    uint64_t events, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
+    uint64_t joins, failed_joins;
+    mono_ns slowest;
+} sum;
+
+static struct scenario scenario;
+static bool has_scenario;
+
+static void draw(uint64_t seed)
+{
+    cluster_options_draw(&options, seed);
+    if (!has_scenario)
+        return;
+    options.scenario = &scenario;
+    options.joiners = 0;
+    options.managers = scenario.managers;
+    options.computers = scenario.managers + scenario.workers;
+    options.duration_ms = scenario_length(&scenario, seed) / NS_PER_MS;
+}
+
+static bool read_scenario(const char *path)
+{
+    static char text[SCENARIO_TEXT_MAX + 1];
+    FILE *f = fopen(path, "re");
+    size_t len = f == NULL ? 0 : fread(text, 1, sizeof(text), f);
+    struct fault why = { "" };
+    const char *unsupported;
+
+    if (f == NULL)
+        (void)fprintf(stderr, "sim_cluster: cannot read %s\n", path);
+    if (f == NULL || fclose(f) != 0)
+        return false;
+    if (scenario_parse(slice_of(text, len), &scenario, &why) < 0) {
+        (void)fprintf(stderr, "sim_cluster: %s: %s\n", path, why.text);
+        return false;
+    }
+    unsupported = scenario_unsupported(&scenario);
+    if (unsupported != NULL || scenario.managers + scenario.workers > COMPUTERS_MAX) {
+        (void)fprintf(stderr, "sim_cluster: %s: %s: only a lab can do this\n", path,
+                      unsupported != NULL ? unsupported : "more than 16 nodes");
+        return false;
+    }
+    has_scenario = true;
+    return true;
+}
+
+static bool set(const char *column, uint64_t value)
+{
+    return cluster_options_set(&options, column, value);
+}
+
+static void print(FILE *f)
+{
+    cluster_options_print(&options, f);
+}
+
+static void tell(struct sim_outcome *out)
+{
+    *out = (struct sim_outcome){ .failed = result.failed,
+                                 .violation = result.violation,
+                                 .failed_at = result.failed_at,
+                                 .simulated = result.simulated,
+                                 .hash = result.hash };
+}
+
+static void run(FILE *text, struct sim_outcome *out)
+{
+    options.text = text;
+    cluster_world_run(&options, &result);
+    tell(out);
+}
+
+static void minimise(unsigned runs, struct sim_outcome *out)
+{
+    options.text = NULL;
+    cluster_minimise(&options, &result, runs);
+    tell(out);
+}
+
+static void count(void)
+{
+    sum.events += result.events;
+    sum.entries += result.entries;
+    sum.acknowledged += result.acknowledged;
+    sum.refused += result.refused;
+    sum.unknown += result.unknown;
+    sum.starts += result.starts;
+    sum.moves += result.moves;
+    sum.kills += result.kills;
+    sum.elections += result.elections;
+    sum.joins += result.joins;
+    sum.failed_joins += result.failed_joins;
+    sum.slowest = MAX(sum.slowest, result.healed_in);
+}
+
+static void totals(void)
+{
+    printf("%" PRIu64 " events; %" PRIu64 " entries applied, %" PRIu64
+           " requests acknowledged, %" PRIu64 " refused, %" PRIu64 " of unknown outcome, %" PRIu64
+           " containers started, %" PRIu64 " rebalanced, %" PRIu64 " kills, %" PRIu64
+           " elections, %" PRIu64 " joins, %" PRIu64 " failed joins; healed within %" PRIu64 " s\n",
+           sum.events, sum.entries, sum.acknowledged, sum.refused, sum.unknown, sum.starts,
+           sum.moves, sum.kills, sum.elections, sum.joins, sum.failed_joins,
+           sum.slowest / NS_PER_S);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct sim_program program = {
+        .name = "sim_cluster",
+        .draw = draw,
+        .set = set,
+        .scenario = read_scenario,
+        .print = print,
+        .run = run,
+        .minimise = minimise,
+        .count = count,
+        .totals = totals,
+    };
+
+    return sim_main(&program, argc, argv);
+}

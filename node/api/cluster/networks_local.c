@@ -1,0 +1,136 @@
+/* Creating and removing local networks; connecting and disconnecting containers. */
+#include "node/api/cluster/networks_local.h"
+
+#include <stdio.h>
+
+#include "base/err.h"
+#include "node/api/containers/standalone.h"
+#include "node/local/local.h"
+
+/* --- Networks */
+
+static void on_created(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    const struct id *id = r->state;
+    const struct network *n = local_network(r->api->cfg.local, id->text);
+
+    if (err == 0 && n != NULL)
+        events_network(r->api, "create", id, n->spec.name, NULL);
+    reply_result_json(r, err, message, MHD_HTTP_CREATED,
+                      err < 0 ? NULL : json_pack("{s:s,s:s}", "Id", id->text, "Warning", ""));
+}
+
+void networks_local_create(struct request *r, const struct network_spec *spec)
+{
+    struct id *id;
+
+    if (r->api->cfg.local == NULL) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "this daemon has no local networks; use --driver overlay");
+        return;
+    }
+    id = request_state(r, sizeof(*id));
+    if (id == NULL)
+        return;
+    request_hold(r);
+    local_network_create(r->api->cfg.local, spec, id, on_created, r);
+}
+
+/* `names` may be NULL. */
+static int remove_network(struct request *r, const struct network *n, json_t *names)
+{
+    char name[OBJECT_NAME_LEN_MAX + 1];
+    struct id id = n->id;
+    int rc;
+
+    (void)snprintf(name, sizeof(name), "%s", n->spec.name);
+    rc = local_network_remove(r->api->cfg.local, n, &r->err);
+    if (rc < 0)
+        return rc;
+    events_network(r->api, "destroy", &id, name, NULL);
+    (void)json_array_append_new(names, json_string(name));
+    return 0;
+}
+
+static void on_removed(void *owner, int err, const char *message)
+{
+    reply_result_empty(owner, err, message, MHD_HTTP_NO_CONTENT);
+}
+
+void networks_local_remove(struct request *r, const struct network *n)
+{
+    int rc = remove_network(r, n, NULL);
+
+    if (rc < 0) {
+        reply_error(r, rc, r->err.text);
+        return;
+    }
+    request_hold(r);
+    local_save(r->api->cfg.local, on_removed, r);
+}
+
+void networks_local_prune(struct request *r, const struct filters *f, wall_ns until, json_t *names)
+{
+    const struct network_list *all = local_networks(r->api->cfg.local);
+
+    for (size_t i = all->count; i-- > 0;) {
+        const struct network *n = &all->items[i];
+
+        if (n->created_at <= until && filters_labels(f, "label", &n->spec.labels))
+            (void)remove_network(r, n, names); /* refused if it is in use */
+    }
+}
+
+/* --- Containers on them */
+
+struct connection {
+    const char *action;
+    char container[CONTAINER_ID_LEN_MAX + 1];
+};
+
+static void on_changed(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    const struct connection *c = r->state;
+    const struct network *n = local_network(r->api->cfg.local, r->args[0]);
+
+    if (err == 0 && n != NULL)
+        events_network(r->api, c->action, &n->id, n->spec.name, c->container);
+    reply_result_empty(r, err, message, MHD_HTTP_OK);
+}
+
+static void change(struct request *r, const char *action,
+                   void (*call)(struct local *, const char *, struct local_endpoint *, runtime_done,
+                                void *))
+{
+    struct runtime *rt = request_runtime(r);
+    struct connection *c = rt == NULL ? NULL : request_state(r, sizeof(*c));
+    const struct container_info *info;
+    struct network_connect msg;
+
+    if (c == NULL || !request_parse(r, &network_connect_type, &msg))
+        return;
+    info = runtime_container_inspect(rt, msg.container);
+    if (info == NULL) {
+        reply_status(r, MHD_HTTP_NOT_FOUND, "No such container: %s", msg.container);
+    } else if (str_set(&msg.endpoint.network, r->args[0]) < 0 || msg.endpoint.network == NULL) {
+        reply_error(r, -ENOMEM, NULL);
+    } else {
+        c->action = action;
+        (void)snprintf(c->container, sizeof(c->container), "%s", info->spec->id);
+        request_hold(r);
+        call(r->api->cfg.local, c->container, &msg.endpoint, on_changed, r);
+    }
+    fields_deinit(&network_connect_type, &msg);
+}
+
+void handle_network_connect(struct request *r)
+{
+    change(r, "connect", local_connect);
+}
+
+void handle_network_disconnect(struct request *r)
+{
+    change(r, "disconnect", local_disconnect);
+}

@@ -1,0 +1,14 @@
+/* node/api/cluster/networks_local.h - Changes of this host's own networks, for networks.c. */
+#ifndef NODE_API_CLUSTER_NETWORKS_LOCAL_H
+#define NODE_API_CLUSTER_NETWORKS_LOCAL_H
+
+#include "node/api/http/server.h"
+
+/* Both answer the request. */
+void networks_local_create(struct request *r, const struct network_spec *spec);
+void networks_local_remove(struct request *r, const struct network *n);
+
+/* Removes the unused ones that match, and appends their names. Does not answer. */
+void networks_local_prune(struct request *r, const struct filters *f, wall_ns until, json_t *names);
+
+#endif /* NODE_API_CLUSTER_NETWORKS_LOCAL_H */

@@ -1,0 +1,65 @@
+/* node/api/cluster/placeholders.c - The members that node/agent/translate.c expands. */
+#include "node/api/cluster/placeholders.h"
+
+#include <stdio.h>
+
+#include "base/err.h"
+#include "node/agent/template.h"
+#include "node/object/sidecar.h"
+
+static int check(const char *member, const char *text, struct fault *err)
+{
+    struct fault why = { "" };
+    int rc = text == NULL ? 0 : template_check(slice_of_str(text), TEMPLATE_OF_SPEC, &why);
+
+    return rc == ERR_INVALID ? fault_set(err, rc, "ContainerSpec.%s: %.200s", member, why.text)
+                             : rc;
+}
+
+static int check_map(const char *member, const struct str_map *map, struct fault *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < map->count && rc == 0; i++)
+        rc = check(member, map->items[i].value, err);
+    return rc;
+}
+
+static int check_mount(const struct mount *m, struct fault *err)
+{
+    int rc = check("Mounts.Source", m->source, err);
+
+    if (rc == 0)
+        rc = check("Mounts.Target", m->target, err);
+    if (rc == 0 && m->volume_options != NULL)
+        rc = check_map("Mounts.VolumeOptions.Labels", &m->volume_options->labels, err);
+    if (rc == 0 && m->volume_options != NULL && m->volume_options->driver_config != NULL)
+        rc = check_map("Mounts.VolumeOptions.DriverConfig.Options",
+                       &m->volume_options->driver_config->options, err);
+    return rc;
+}
+
+static int check_container(const struct task_container *c, struct fault *err)
+{
+    int rc = c == NULL ? 0 : check("Hostname", c->hostname, err);
+
+    for (size_t i = 0; c != NULL && i < c->env.count && rc == 0; i++)
+        rc = check("Env", c->env.items[i], err);
+    for (size_t i = 0; c != NULL && i < c->mounts.count && rc == 0; i++)
+        rc = check_mount(&c->mounts.items[i], err);
+    return rc;
+}
+
+int placeholders_check(const struct service_spec *spec, struct fault *err)
+{
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, err);
+
+    for (size_t i = 0; i < sidecars.count && rc == 0; i++) {
+        rc = check_container(&sidecars.items[i].container, err);
+        if (rc == ERR_INVALID)
+            fault_prefix(err, rc, "sidecar %s", sidecars.items[i].name);
+    }
+    sidecars_clear(&sidecars);
+    return rc < 0 ? rc : check_container(spec->task.container, err);
+}

@@ -1,0 +1,11 @@
+/* node/api/cluster/zone_file.h - The rules of a schedule's time zone, from this machine's tzdata. */
+#ifndef NODE_API_CLUSTER_ZONE_FILE_H
+#define NODE_API_CLUSTER_ZONE_FILE_H
+
+#include "node/object/service.h"
+
+/* Copies the file of the zone that the labels name into the spec, so that all managers compute the
+ * same times. Without such a file the spec gets none, and admission refuses it.  -ENOMEM */
+NODISCARD int zone_file_attach(struct service_spec *spec);
+
+#endif /* NODE_API_CLUSTER_ZONE_FILE_H */

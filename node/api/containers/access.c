@@ -1,0 +1,88 @@
+/* node/api/containers/access.c - Devices and namespaces of a new container. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/api/containers/create.h"
+#include "runtime/spec/access.h"
+
+/* What makes a driver's device ids CDI names; NULL: unknown. */
+static const char *cdi_prefix(const char *driver)
+{
+    if (driver == NULL || strcmp(driver, "nvidia") == 0)
+        return "nvidia.com/gpu=";
+    if (strcmp(driver, "amd") == 0)
+        return "amd.com/gpu=";
+    return strcmp(driver, "cdi") == 0 ? "" : NULL;
+}
+
+static int add_name(struct str_list *names, const char *prefix, const char *id)
+{
+    char name[256];
+
+    (void)snprintf(name, sizeof(name), "%s%s", prefix, id);
+    return str_list_append(names, name);
+}
+
+static int add_request(struct str_list *names, const struct create_devices *request,
+                       struct fault *err)
+{
+    const char *prefix = cdi_prefix(request->driver);
+    int rc = 0;
+
+    if (prefix == NULL)
+        return fault_set(err, ERR_INVALID,
+                         "could not select device driver \"%s\": must be cdi, nvidia or amd",
+                         request->driver);
+    if (request->ids.count > 0 && request->count != 0)
+        return fault_set(err, ERR_INVALID, "cannot set both Count and DeviceIDs on device request");
+    if (request->ids.count == 0 && request->count <= 0) /* Compose omits the count for all */
+        return add_name(names, prefix, "all");
+    for (size_t i = 0; rc == 0 && i < request->ids.count; i++)
+        rc = add_name(names, prefix, request->ids.items[i]);
+    for (int i = 0; rc == 0 && i < request->count; i++) {
+        char index[16];
+
+        (void)snprintf(index, sizeof(index), "%d", i);
+        rc = add_name(names, prefix, index);
+    }
+    return rc;
+}
+
+/* A name can change, so the id is kept. */
+static int resolve_joined(struct runtime *rt, char **mode, struct fault *err)
+{
+    const char *name = access_joined(*mode);
+    const struct container_info *info;
+    char text[sizeof(ACCESS_JOIN_PREFIX) + CONTAINER_ID_LEN_MAX];
+
+    if (name == NULL)
+        return 0;
+    info = runtime_container_inspect(rt, name);
+    if (info == NULL) /* not 404, at which clients pull the image */
+        return fault_set(err, ERR_INVALID, "No such container: %s", name);
+    (void)snprintf(text, sizeof(text), ACCESS_JOIN_PREFIX "%s", info->spec->id);
+    return str_set(mode, text);
+}
+
+int container_create_access(struct runtime *rt, const struct create_host *host,
+                            struct container_access *out, struct fault *err)
+{
+    const struct container_access given = { .privileged = host->privileged,
+                                            .devices = host->devices,
+                                            .device_rules = host->device_rules,
+                                            .pid_mode = host->pid_mode,
+                                            .ipc_mode = host->ipc_mode,
+                                            .uts_mode = host->uts_mode,
+                                            .cgroup_mode = host->cgroup_mode };
+    int rc = fields_copy(&container_access_type, &given, out);
+
+    if (rc == 0)
+        rc = resolve_joined(rt, &out->pid_mode, err);
+    if (rc == 0)
+        rc = resolve_joined(rt, &out->ipc_mode, err);
+    for (size_t i = 0; rc == 0 && i < host->device_requests.count; i++)
+        rc = add_request(&out->cdi_devices, &host->device_requests.items[i], err);
+    return rc == -ENOMEM ? fault_set(err, rc, "out of memory") : rc;
+}

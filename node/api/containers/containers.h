@@ -1,0 +1,11 @@
+/* node/api/containers/containers.h - What happens to a container of this host without a request. */
+#ifndef NODE_API_CONTAINERS_CONTAINERS_H
+#define NODE_API_CONTAINERS_CONTAINERS_H
+
+#include "node/api/api.h"
+
+/* After an exit or a failed start: removes a container with AutoRemove and its anonymous volumes,
+ * unless it runs or a request is restarting it. */
+void containers_auto_remove(struct api *api, const struct container_info *info);
+
+#endif /* NODE_API_CONTAINERS_CONTAINERS_H */

@@ -1,0 +1,232 @@
+/* node/api/containers/create.c - From the message to the runtime's spec. Pure. */
+#include "node/api/containers/create.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "base/err.h"
+#include "base/fields/impl.h"
+#include "node/api/http/server.h"
+#include "node/object/log_options.h"
+
+FIELDS_DEFINE(create_bind, CREATE_BIND_FIELDS);
+FIELDS_DEFINE(create_volume_driver, CREATE_VOLUME_DRIVER_FIELDS);
+FIELDS_DEFINE(create_volume, CREATE_VOLUME_FIELDS);
+FIELDS_DEFINE(create_tmpfs, CREATE_TMPFS_FIELDS);
+FIELDS_DEFINE(create_image, CREATE_IMAGE_FIELDS);
+FIELDS_DEFINE(create_mount, CREATE_MOUNT_FIELDS);
+FIELDS_DEFINE(create_devices, CREATE_DEVICES_FIELDS);
+FIELDS_DEFINE(create_log, CREATE_LOG_FIELDS);
+FIELDS_DEFINE(create_empty, CREATE_EMPTY_FIELDS);
+FIELDS_DEFINE(create_host, CREATE_HOST_FIELDS);
+FIELDS_DEFINE(container_create, CONTAINER_CREATE_FIELDS);
+
+static const char *text_of(const char *s)
+{
+    return s == NULL ? "" : s;
+}
+
+/* Moves what has the same type on both sides. */
+#define MOVE(to, from)                                     \
+    do {                                                   \
+        (to) = (from);                                     \
+        memset(&(from), 0, sizeof(from)); /* owned once */ \
+    } while (0)
+
+/* --- Logs */
+
+static int take_log(const struct create_log *log, struct container_spec *spec, struct fault *err)
+{
+    struct log_options o;
+    int rc = log_options_read(log->type, &log->config, &o, err);
+
+    spec->log_none = o.none;
+    spec->log_file_bytes_max = o.file_bytes_max;
+    spec->log_file_count_max = o.file_count_max;
+    return rc < 0 ? rc
+                  : log_options_keep(&o, log->type, &log->config, &spec->log_driver,
+                                     &spec->log_options);
+}
+
+/* --- Rights and limits */
+
+/* The value of "NAME=value" or "NAME:value"; "" when the option has another name. */
+static const char *value_of(const char *option, const char *name)
+{
+    size_t len = strlen(name);
+
+    return strncmp(option, name, len) == 0 && strspn(option + len, "=:") > 0 ? option + len + 1
+                                                                             : "";
+}
+
+static int take_security_option(const char *option, struct container_spec *spec, struct fault *err)
+{
+    const char *seccomp = value_of(option, "seccomp"), *apparmor = value_of(option, "apparmor");
+    const char *no_new = value_of(option, "no-new-privileges");
+
+    if (apparmor[0] != '\0')
+        return str_set(&spec->apparmor, apparmor);
+    if (seccomp[0] == '{') {
+        spec->seccomp = CONTAINER_SECCOMP_CUSTOM;
+        return str_set(&spec->seccomp_profile, seccomp);
+    }
+    if (strcmp(seccomp, "unconfined") == 0)
+        spec->seccomp = CONTAINER_SECCOMP_UNCONFINED;
+    else if (strcmp(seccomp, "builtin") == 0)
+        spec->seccomp = CONTAINER_SECCOMP_DEFAULT;
+    else if (strcmp(option, "no-new-privileges") == 0 || strcmp(no_new, "true") == 0)
+        spec->no_new_privileges = true;
+    else if (strcmp(no_new, "false") == 0)
+        spec->no_new_privileges = false;
+    else if (strcmp(value_of(option, "label"), "disable") != 0) /* there are no SELinux labels */
+        return fault_set(
+            err, ERR_UNSUPPORTED,
+            "HostConfig.SecurityOpt: '%.64s': must be no-new-privileges, seccomp or apparmor",
+            option);
+    return 0;
+}
+
+static int take_security(const struct create_host *h, struct container_spec *spec,
+                         struct fault *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < h->security.count; i++)
+        rc = take_security_option(h->security.items[i], spec, err);
+    return rc;
+}
+
+static int take_network(const struct create_host *h, struct container_spec *spec, struct fault *err)
+{
+    const char *mode = text_of(h->network_mode);
+
+    if (strcmp(mode, "host") == 0)
+        return str_set(&spec->netns_path, "host");
+    if (mode[0] == '\0' || strcmp(mode, "default") == 0 || strcmp(mode, "none") == 0)
+        return 0;
+    return fault_set(err, ERR_UNSUPPORTED,
+                     "HostConfig.NetworkMode: '%.64s': standalone containers support only none and "
+                     "host; use a service to join a network",
+                     mode);
+}
+
+/* "name:address" to a line of /etc/hosts. */
+static int take_hosts(const struct create_host *h, struct container_spec *spec, struct fault *err)
+{
+    for (size_t i = 0; i < h->extra_hosts.count; i++) {
+        const char *item = h->extra_hosts.items[i], *colon = strpbrk(item, ":=");
+        char line[512];
+        int rc;
+
+        if (colon == NULL)
+            return fault_set(err, ERR_INVALID,
+                             "HostConfig.ExtraHosts: '%.64s': must be NAME:ADDRESS", item);
+        (void)snprintf(line, sizeof(line), "%.200s %.*s", colon + 1, (int)MIN(colon - item, 255),
+                       item);
+        rc = str_list_append(&spec->hosts, line);
+        if (rc < 0)
+            return rc;
+    }
+    return 0;
+}
+
+static void take_limits(struct create_host *h, struct container_spec *spec)
+{
+    spec->limits.memory_bytes = h->memory;
+    spec->limits.memory_reservation_bytes = h->reservation;
+    spec->limits.memory_swap_bytes = h->memory > 0 ? h->memory_swap : 0;
+    spec->limits.nano_cpus = h->nano_cpus;
+    spec->limits.cpu_quota_us = h->nano_cpus > 0 ? 0 : MAX(h->cpu_quota_us, 0);
+    spec->limits.cpu_period_us = h->cpu_period_us;
+    MOVE(spec->limits.cpuset_cpus, h->cpuset_cpus);
+    MOVE(spec->limits.cpuset_mems, h->cpuset_mems);
+    spec->limits.cpu_shares = (uint64_t)h->cpu_shares;
+    spec->limits.pids = MAX(h->pids, 0);
+    spec->oom_score_adj = h->oom_score_adj;
+    spec->shm_bytes = (uint64_t)h->shm_bytes;
+    spec->read_only = h->read_only;
+    spec->init = h->init != NULL && *h->init;
+}
+
+/* Entrypoint [""] means none at all: then Cmd is the whole command, without the image's. */
+static int take_command(struct container_create *msg, struct container_spec *out, struct fault *err)
+{
+    bool is_reset = msg->command.count == 1 && msg->command.items[0][0] == '\0';
+
+    if (is_reset && msg->args.count == 0)
+        return fault_set(err, ERR_INVALID, "no command specified");
+    if (is_reset) {
+        MOVE(out->command, msg->args);
+    } else {
+        MOVE(out->command, msg->command);
+        MOVE(out->args, msg->args);
+    }
+    return 0;
+}
+
+static int take_process(struct container_create *msg, struct container_spec *out)
+{
+    MOVE(out->image, msg->image);
+    MOVE(out->env, msg->env);
+    MOVE(out->dir, msg->dir);
+    MOVE(out->user, msg->user);
+    MOVE(out->stop_signal, msg->stop_signal);
+    MOVE(out->health_check, msg->health_check);
+    MOVE(out->labels, msg->labels);
+    MOVE(out->hostname, msg->hostname);
+    MOVE(out->domainname, msg->domainname);
+    MOVE(out->groups, msg->host.groups);
+    MOVE(out->cap_add, msg->host.cap_add);
+    MOVE(out->cap_drop, msg->host.cap_drop);
+    MOVE(out->dns_servers, msg->host.dns);
+    MOVE(out->dns_options, msg->host.dns_options);
+    MOVE(out->dns_search, msg->host.dns_search);
+    MOVE(out->sysctls, msg->host.sysctls);
+    MOVE(out->ulimits, msg->host.ulimits);
+    out->tty = msg->tty;
+    out->open_stdin = msg->open_stdin;
+    out->stdin_once = msg->open_stdin && msg->stdin_once;
+    if (msg->stop_seconds != NULL) {
+        out->stop_grace = malloc(sizeof(*out->stop_grace));
+        if (out->stop_grace == NULL)
+            return -ENOMEM;
+        *out->stop_grace = (int64_t)*msg->stop_seconds * (int64_t)NS_PER_S;
+    }
+    return msg->host.auto_remove ? str_map_set(&out->labels, CONTAINER_LABEL_AUTO_REMOVE, "true")
+                                 : 0;
+}
+
+int container_create_spec(struct container_create *msg, const char *id, const char *name,
+                          struct container_spec *out, struct fault *err)
+{
+    int rc;
+
+    *out = (struct container_spec){ 0 };
+    rc = str_set(&out->id, id);
+    if (rc == 0)
+        rc = str_set(&out->name, name);
+    if (rc == 0)
+        rc = take_command(msg, out, err);
+    if (rc == 0)
+        rc = take_process(msg, out);
+    if (rc == 0)
+        rc = container_create_mounts(msg, out, err);
+    if (rc == 0)
+        rc = take_log(&msg->host.log, out, err);
+    if (rc == 0)
+        rc = take_security(&msg->host, out, err);
+    if (rc == 0)
+        rc = take_network(&msg->host, out, err);
+    if (rc == 0)
+        rc = take_hosts(&msg->host, out, err);
+    if (rc == 0)
+        take_limits(&msg->host, out);
+    else
+        fields_deinit(&container_spec_type, out);
+    return rc == -ENOMEM ? fault_set(err, rc, "out of memory") : rc;
+}

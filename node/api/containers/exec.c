@@ -1,0 +1,339 @@
+/* node/api/containers/exec.c - /exec and /containers/ID/exec.
+ *
+ * The connection that starts a command is taken over (upgraded.h). The exit code is there for GET
+ * /exec/ID/json before that connection closes. A command in a task of another node goes through the
+ * program (api_backend.exec_open) and looks the same from here on. */
+#include "node/api/containers/exec.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <sodium.h>
+
+#include "base/err.h"
+#include "node/api/json/list.h"
+#include "node/api/http/messages.h"
+#include "node/api/containers/target.h"
+#include "node/api/http/upgraded.h"
+
+#define EXEC_ID_LEN 64
+
+struct exec {
+    struct list link;
+    struct upgraded upgraded;
+    char id[EXEC_ID_LEN + 1];
+    char *container;
+    struct id task, node; /* none: of this host */
+    struct exec_create spec;
+    bool started, detached;
+};
+
+static struct exec *find(const struct api *api, const char *id)
+{
+    LIST_EACH (it, &api->execs) {
+        struct exec *e = CONTAINER_OF(it, struct exec, link);
+
+        if (strcmp(e->id, id) == 0)
+            return e;
+    }
+    return NULL;
+}
+
+static void free_exec(struct api *api, struct exec *e)
+{
+    list_remove(&e->link);
+    api->exec_count--;
+    fields_deinit(&exec_create_type, &e->spec);
+    free(e->container);
+    free(e);
+}
+
+/* --- The command ---------------------------------------------------------------------------- */
+
+/* Publishes "KIND: command". Commands in tasks of other nodes have no events here. */
+static void announce(const struct exec *e, const char *kind)
+{
+    char action[256];
+    size_t len = (size_t)snprintf(action, sizeof(action), "%s:", kind);
+
+    for (size_t i = 0;
+         i < e->spec.argv.count && len + 1 + strlen(e->spec.argv.items[i]) < sizeof(action); i++)
+        len += (size_t)snprintf(action + len, sizeof(action) - len, " %s", e->spec.argv.items[i]);
+    events_exec(e->upgraded.api, action, e->container, json_pack("{s:s}", "execID", e->id));
+}
+
+static void on_end(void *owner, int err, const char *message, int exit_code)
+{
+    const struct exec *e = CONTAINER_OF(owner, struct exec, upgraded);
+
+    events_exec(e->upgraded.api, "exec_die", e->container,
+                json_pack("{s:s,s:o}", "execID", e->id, "exitCode", json_sprintf("%d", exit_code)));
+    upgraded_on_end(owner, err, message, exit_code);
+}
+
+/* 0: it does not run on this host. */
+static int pid_of(const struct exec *e)
+{
+    return id_is_none(&e->task) && e->upgraded.process != NULL
+               ? runtime_stream_pid(e->upgraded.process)
+               : 0;
+}
+
+static int open_process(struct exec *e, const struct exec_spec *spec, void **out)
+{
+    const struct api *api = e->upgraded.api;
+    const struct api_backend *b = &api->cfg.backend;
+    const struct stream_callbacks callbacks = { .owner = &e->upgraded,
+                                                .on_output = upgraded_on_output,
+                                                .on_end = on_end };
+
+    if (id_is_none(&e->task)) {
+        *out = runtime_exec(api->cfg.runtime, e->container, spec, &callbacks);
+        return 0;
+    }
+    if (b->exec_open == NULL)
+        return ERR_UNSUPPORTED;
+    return b->exec_open(
+        b->ctx,
+        &(struct task_command){
+            .task = e->task, .node = e->node, .spec = *spec, .detach = e->detached },
+        &callbacks, out);
+}
+
+/* Of [rows, columns]; 0: not given, or no such size. */
+static uint16_t size_at(const struct u64_list *size, size_t i)
+{
+    return size->count == 2 && size->items[i] <= UINT16_MAX ? (uint16_t)size->items[i] : 0;
+}
+
+static void run_argv(struct exec *e, const char **argv, const char **env)
+{
+    const struct exec_create *s = &e->spec;
+    char why[256];
+    void *process;
+    int rc;
+
+    for (size_t i = 0; i < s->argv.count; i++)
+        argv[i] = s->argv.items[i];
+    for (size_t i = 0; i < s->env.count; i++)
+        env[i] = s->env.items[i];
+    rc = open_process(e,
+                      &(struct exec_spec){ .argv = argv,
+                                           .env = env,
+                                           .dir = s->dir,
+                                           .user = s->user,
+                                           .tty = s->tty,
+                                           .open_stdin = s->attach_stdin,
+                                           .rows = size_at(&s->console_size, 0),
+                                           .columns = size_at(&s->console_size, 1) },
+                      &process);
+    if (rc == ERR_TOO_LARGE)
+        (void)snprintf(
+            why, sizeof(why),
+            "command and environment are too long to send to node %s; put the command in "
+            "a script in the image",
+            e->node.text);
+    else
+        (void)snprintf(why, sizeof(why), "cannot reach node %s: %s", e->node.text, err_text(rc));
+    if (rc == 0)
+        upgraded_begun(&e->upgraded,
+                       id_is_none(&e->task) ? &upgraded_local_ops
+                                            : e->upgraded.api->cfg.backend.exec_ops,
+                       process);
+    else
+        upgraded_not_begun(&e->upgraded, rc, why);
+}
+
+/* Runs it. It may end only later than this returns. */
+static void run(struct upgraded *upgraded)
+{
+    struct exec *e = CONTAINER_OF(upgraded, struct exec, upgraded);
+    const char **argv = calloc(e->spec.argv.count + 1, sizeof(*argv));
+    const char **env = calloc(e->spec.env.count + 1, sizeof(*env));
+
+    upgraded_begin(upgraded, upgraded->api);
+    announce(e, "exec_start");
+    if (argv != NULL && env != NULL)
+        run_argv(e, argv, env);
+    else
+        upgraded_not_begun(upgraded, -ENOMEM, NULL);
+    free(argv);
+    free(env);
+    if (!e->spec.attach_stdin && upgraded->process != NULL)
+        upgraded->ops->shut_input(upgraded->process);
+}
+
+/* --- Requests ------------------------------------------------------------------------------- */
+
+static struct exec *find_exec(struct request *r)
+{
+    struct exec *e = find(r->api, r->args[0]);
+
+    if (e == NULL)
+        reply_status(r, MHD_HTTP_NOT_FOUND, "No such exec instance: %s", r->args[0]);
+    return e;
+}
+
+/* Makes room for one more. False: all are running. */
+static bool make_room(struct api *api)
+{
+    if (api->exec_count < EXECS_MAX)
+        return true;
+    LIST_EACH_SAFE (it, &api->execs) {
+        struct exec *e = CONTAINER_OF(it, struct exec, link);
+
+        if (!e->upgraded.listed) {
+            free_exec(api, e);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Takes the contents of `spec`. NULL: no memory. */
+static struct exec *new_exec(struct api *api, const struct target *at, struct exec_create *spec)
+{
+    struct exec *e = calloc(1, sizeof(*e));
+    uint8_t random[EXEC_ID_LEN / 2];
+
+    if (e != NULL)
+        e->container = strdup(at->local != NULL ? at->local->spec->id : at->container.text);
+    if (e == NULL || e->container == NULL) {
+        free(e);
+        return NULL;
+    }
+    if (at->local == NULL) {
+        e->task = at->container;
+        e->node = at->task->node_id;
+    }
+    randombytes_buf(random, sizeof(random));
+    (void)sodium_bin2hex(e->id, sizeof(e->id), random, sizeof(random));
+    e->spec = *spec;
+    *spec = (struct exec_create){ 0 };
+    e->upgraded = (struct upgraded){
+        .api = api, .tty = e->spec.tty, .input = e->spec.attach_stdin, .outlives_detach = true
+    };
+    list_push_back(&api->execs, &e->link);
+    api->exec_count++;
+    return e;
+}
+
+/* A task that has never been ready is still starting, although its containers run. */
+static bool is_running(const struct target *at)
+{
+    return at->local != NULL
+               ? at->local->state == CONTAINER_RUNNING
+               : at->task->status.state == TASK_RUNNING || at->task->status.state == TASK_STARTING;
+}
+
+static void create(struct request *r, const struct target *at, struct exec_create *spec)
+{
+    struct detach_keys keys;
+    struct exec *e;
+
+    if (spec->argv.count == 0) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "No exec command specified");
+    } else if (detach_keys_parse(spec->detach_keys, &keys) < 0) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "invalid DetachKeys '%.64s': must be keys such as ctrl-p,ctrl-q or a",
+                     spec->detach_keys);
+    } else if (!is_running(at)) {
+        reply_status(r, MHD_HTTP_CONFLICT, "container %s is not running", r->args[0]);
+    } else if (!make_room(r->api)) {
+        reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE,
+                     "%d commands are already running in containers, which is the maximum",
+                     EXECS_MAX);
+    } else {
+        e = new_exec(r->api, at, spec);
+        if (e == NULL) {
+            reply_error(r, -ENOMEM, NULL);
+        } else {
+            e->upgraded.keys = keys;
+            announce(e, "exec_create");
+            reply_json(r, MHD_HTTP_CREATED, json_pack("{s:s}", "Id", e->id));
+        }
+    }
+}
+
+void handle_exec_create(struct request *r)
+{
+    struct exec_create spec = { 0 };
+    struct target at;
+
+    if (target_find(r, &at) && request_parse(r, &exec_create_type, &spec)) {
+        create(r, &at, &spec);
+        fields_deinit(&exec_create_type, &spec);
+    }
+}
+
+void handle_exec_start(struct request *r)
+{
+    struct exec *e = find_exec(r);
+    struct exec_start msg = { 0 };
+
+    if (e == NULL || !request_parse(r, &exec_start_type, &msg))
+        return;
+    if (e->started) {
+        reply_status(r, MHD_HTTP_CONFLICT, "exec %s has been started already", e->id);
+        fields_deinit(&exec_start_type, &msg);
+        return;
+    }
+    e->started = true;
+    e->detached = msg.detach;
+    e->upgraded.tty = msg.tty; /* how this client reads the output; the command has spec.tty */
+    if (msg.console_size.count > 0) { /* newer than that of the creation */
+        struct u64_list older = e->spec.console_size;
+
+        e->spec.console_size = msg.console_size;
+        msg.console_size = older;
+    }
+    if (msg.detach) {
+        run(&e->upgraded);
+        reply_empty(r, MHD_HTTP_OK);
+    } else {
+        upgraded_take(r, &e->upgraded, run);
+    }
+    fields_deinit(&exec_start_type, &msg);
+}
+
+void handle_exec_inspect(struct request *r)
+{
+    const struct exec *e = find_exec(r);
+    json_t *arguments;
+
+    if (e == NULL)
+        return;
+    arguments = json_array();
+    for (size_t i = 1; i < e->spec.argv.count; i++)
+        list_json_add(&arguments, json_string(e->spec.argv.items[i]));
+    reply_json(r, MHD_HTTP_OK,
+               json_pack("{s:s,s:b,s:o,s:{s:b,s:s,s:o,s:b,s:s},s:b,s:b,s:b,s:b,s:s,s:s,s:i}", "ID",
+                         e->id, "Running", e->upgraded.process != NULL, "ExitCode",
+                         e->upgraded.ended ? json_integer(e->upgraded.exit_code) : json_null(),
+                         "ProcessConfig", "tty", e->spec.tty, "entrypoint", e->spec.argv.items[0],
+                         "arguments", arguments, "privileged", e->spec.privileged, "user",
+                         e->spec.user != NULL ? e->spec.user : "", "OpenStdin",
+                         e->spec.attach_stdin, "OpenStderr", e->spec.attach_stderr, "OpenStdout",
+                         e->spec.attach_stdout, "CanRemove", 0, "ContainerID", e->container,
+                         "DetachKeys", "", "Pid", pid_of(e)));
+}
+
+void handle_exec_resize(struct request *r)
+{
+    const struct exec *e = find_exec(r);
+    uint16_t rows, columns;
+
+    if (e == NULL || !request_window(r, &rows, &columns))
+        return;
+    if (e->upgraded.process != NULL)
+        e->upgraded.ops->resize(e->upgraded.process, rows, columns);
+    reply_empty(r, MHD_HTTP_OK);
+}
+
+/* --- Of the server -------------------------------------------------------------------------- */
+
+void execs_free(struct api *api)
+{
+    LIST_EACH_SAFE (it, &api->execs)
+        free_exec(api, CONTAINER_OF(it, struct exec, link));
+}

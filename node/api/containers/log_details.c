@@ -1,0 +1,83 @@
+#include "node/api/containers/log_details.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/api/http/filters.h"
+
+#define NAME_LEN_MAX 256
+
+static int put_escaped(struct buf *b, struct slice text)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < text.len && rc == 0; i++) {
+        uint8_t c = text.ptr[i];
+
+        if (isalnum(c) || c == '-' || c == '_' || c == '.' || c == '~')
+            rc = buf_append_byte(b, c);
+        else
+            rc = c == ' ' ? buf_append_byte(b, '+') : buf_printf(b, "%%%02X", c);
+    }
+    return rc;
+}
+
+static void add_pair(char out[LOG_DETAILS_MAX], const char *name, struct slice value)
+{
+    size_t len = strlen(out);
+    struct buf pair;
+
+    buf_init(&pair, LOG_DETAILS_MAX - len);
+    if (buf_append_str(&pair, len > 0 ? "," : "") == 0 &&
+        put_escaped(&pair, slice_of_str(name)) == 0 && buf_append_byte(&pair, '=') == 0 &&
+        put_escaped(&pair, value) == 0 && buf_append_byte(&pair, '\0') == 0)
+        memcpy(out + len, pair.ptr, pair.len);
+    buf_deinit(&pair);
+}
+
+/* `names` is "a,b". Either may be NULL. */
+static bool is_selected(const char *name, const char *names, const char *pattern)
+{
+    for (size_t len; names != NULL && *names != '\0'; names += len + (names[len] == ',')) {
+        len = strcspn(names, ",");
+        if (strncmp(name, names, len) == 0 && name[len] == '\0')
+            return true;
+    }
+    return pattern != NULL && pattern[0] != '\0' && pattern_matches(pattern, name);
+}
+
+static void add_tag(char out[LOG_DETAILS_MAX], const struct log_subject *of)
+{
+    const char *tag = str_map_get(of->options, "tag");
+    struct fault ignored;
+    struct buf text;
+
+    buf_init(&text, LOG_DETAILS_MAX);
+    if (tag != NULL && of->tag != NULL && log_tag_expand(tag, of->tag, &text, &ignored) == 0)
+        add_pair(out, "tag", buf_slice(&text));
+    buf_deinit(&text);
+}
+
+void log_details_append(char out[LOG_DETAILS_MAX], const struct log_subject *of)
+{
+    const struct str_map *o = of->options;
+
+    for (size_t i = 0; i < of->env->count; i++) {
+        const char *entry = of->env->items[i];
+        size_t len = strcspn(entry, "=");
+        char name[NAME_LEN_MAX];
+
+        (void)snprintf(name, sizeof(name), "%.*s", (int)len, entry);
+        if (entry[len] == '=' &&
+            is_selected(name, str_map_get(o, "env"), str_map_get(o, "env-regex")))
+            add_pair(out, name, slice_of_str(entry + len + 1));
+    }
+    for (size_t i = 0; i < of->labels->count; i++) {
+        const struct str_map_item *label = &of->labels->items[i];
+
+        if (is_selected(label->key, str_map_get(o, "labels"), str_map_get(o, "labels-regex")))
+            add_pair(out, label->key, slice_of_str(label->value));
+    }
+    add_tag(out, of);
+}

@@ -1,0 +1,422 @@
+/* node/api/containers/logs.c - GET /services/ID/logs, /tasks/ID/logs, /containers/ID/logs.
+ *
+ * One stream to the client, fed by one source per task (the program brings them from whatever
+ * node they run on) or by the runtime for a container of this host. When the client is slow all
+ * sources are held. The stream ends with the last source, except when a
+ * service is followed: then it waits for the next tasks. */
+#include "node/api/containers/logs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/err.h"
+#include "base/time/time_text.h"
+#include "node/api/http/server.h"
+#include "node/api/containers/log_details.h"
+#include "node/clock/clock.h"
+#include "node/object/sidecar.h"
+#include "runtime/log_lines.h"
+
+#define SOURCES_MAX   256 /* tasks of one service whose logs are shown at once */
+#define TIMESTAMP_MAX 40
+
+struct source {
+    struct list link;
+    struct request *r;
+    struct id task; /* or its sidecar; none: a container of this host */
+    void *handle;   /* of the program or of the runtime; NULL once it has ended */
+    char details[LOG_DETAILS_MAX];
+    char prefix[SIDECAR_NAME_LEN_MAX + sizeof("[] ")]; /* of a sidecar's lines */
+    bool is_optional; /* one of several containers: it is removed if it never starts */
+    bool mid_line[STREAM_STDERR + 1]; /* the last record of the stream was only a piece */
+    struct log_lines lines;           /* of a task */
+};
+
+struct log_request {
+    struct logs_options options;
+    bool timestamps, details, framed;
+    bool closing; /* the client has disconnected */
+    struct list sources;
+    size_t count;
+    struct id service; /* none: not of a service */
+};
+
+/* --- Records to bytes ----------------------------------------------------------------------- */
+
+/* RFC 3339 with all nine decimals, so that lines align. */
+static void format_time(wall_ns t, char out[TIMESTAMP_MAX])
+{
+    time_t seconds = (time_t)(t / (wall_ns)NS_PER_S);
+    struct tm tm;
+    size_t len = 0;
+
+    if (gmtime_r(&seconds, &tm) != NULL)
+        len = strftime(out, TIMESTAMP_MAX, "%Y-%m-%dT%H:%M:%S", &tm);
+    (void)snprintf(out + len, TIMESTAMP_MAX - len, ".%09lldZ ", (long long)(t % (wall_ns)NS_PER_S));
+}
+
+static void send_text(struct source *s, enum stream_source stream, wall_ns time, struct slice text,
+                      bool line_start)
+{
+    struct log_request *l = s->r->state;
+    uint8_t frame[8] = { (uint8_t)stream };
+    char head[sizeof(frame) + TIMESTAMP_MAX + sizeof(s->details) + sizeof(s->prefix)];
+    char stamp[TIMESTAMP_MAX] = "";
+    const char *details = l->details && line_start ? s->details : "";
+    size_t head_len, frame_len = l->framed ? sizeof(frame) : 0, len;
+
+    if (l->timestamps && line_start)
+        format_time(time, stamp);
+    head_len =
+        (size_t)snprintf(head + frame_len, sizeof(head) - frame_len, "%s%s%s%s", stamp, details,
+                         details[0] != '\0' ? " " : "", line_start ? s->prefix : "");
+    len = head_len + text.len;
+    for (size_t i = 0; i < 4; i++)
+        frame[4 + i] = (uint8_t)(len >> (8 * (3 - i)));
+    memcpy(head, frame, frame_len);
+    (void)stream_write(s->r, slice_of(head, frame_len + head_len), text); /* false: cut off */
+}
+
+/* Docker's client expects the details of the task at the start of each frame and prints its name there. */
+static void on_line(void *owner, enum stream_source stream, wall_ns time, struct slice text)
+{
+    send_text(owner, stream, time, text, /*line_start=*/true);
+}
+
+static void on_record(void *owner, enum stream_source stream, wall_ns time, struct slice text,
+                      bool partial)
+{
+    struct source *s = owner;
+    const struct log_request *l = s->r->state;
+
+    if (l->closing)
+        return;
+    if (l->framed && !id_is_none(&s->task)) {
+        log_lines_add(&s->lines, stream, time, text, partial);
+    } else {
+        send_text(s, stream, time, text, !s->mid_line[stream]);
+        s->mid_line[stream] = partial;
+    }
+}
+
+/* --- Sources -------------------------------------------------------------------------------- */
+
+static bool is_done(const struct log_request *l)
+{
+    return l->count == 0 && !(l->options.follow && !id_is_none(&l->service));
+}
+
+static void free_source(struct source *s)
+{
+    log_lines_deinit(&s->lines);
+    list_remove(&s->link);
+    free(s);
+}
+
+static void on_end(void *owner, int err, const char *why)
+{
+    struct source *s = owner;
+    struct request *r = s->r;
+    struct log_request *l = r->state;
+
+    s->handle = NULL;
+    if (!l->closing)
+        log_lines_finish(&s->lines);
+    if (err < 0 && !l->closing && !(err == ERR_NOT_FOUND && s->is_optional)) {
+        char text[512];
+        int n = snprintf(text, sizeof(text), "error from daemon: %s: %s\n",
+                         id_is_none(&s->task) ? r->args[0] : s->task.text,
+                         why != NULL && why[0] != '\0' ? why : err_text(err));
+
+        memset(s->mid_line, 0, sizeof(s->mid_line));
+        on_record(s, STREAM_STDERR, clock_wall(), slice_of(text, MIN((size_t)n, sizeof(text) - 1)),
+                  /*partial=*/false);
+    }
+    free_source(s);
+    l->count--;
+    if (is_done(l))
+        stream_end(r);
+    request_release(r);
+}
+
+static struct source *add_source(struct request *r)
+{
+    struct log_request *l = r->state;
+    struct source *s = l->count < SOURCES_MAX ? calloc(1, sizeof(*s)) : NULL;
+
+    if (s == NULL)
+        return NULL;
+    s->r = r;
+    log_lines_init(&s->lines, on_line, s);
+    list_push_back(&l->sources, &s->link);
+    l->count++;
+    request_hold(r);
+    return s;
+}
+
+static void drop_source(struct source *s)
+{
+    struct request *r = s->r;
+
+    ((struct log_request *)r->state)->count--;
+    free_source(s);
+    request_release(r);
+}
+
+static void describe_task(const struct task *t, char out[LOG_DETAILS_MAX])
+{
+    (void)snprintf(out, LOG_DETAILS_MAX,
+                   "com.docker.swarm.node.id=%s,com.docker.swarm.service.id=%s,"
+                   "com.docker.swarm.task.id=%s",
+                   t->node_id.text, t->service_id.text, t->id.text);
+    if (t->spec.log_driver != NULL && t->spec.container != NULL)
+        log_details_append(out, &(struct log_subject){ .options = &t->spec.log_driver->options,
+                                                       .labels = &t->spec.container->labels,
+                                                       .env = &t->spec.container->env });
+}
+
+static void describe_container(const struct container_info *info, char out[LOG_DETAILS_MAX])
+{
+    const struct container_spec *spec = info->spec;
+    const struct log_tag_values tag = { .id = spec->id,
+                                        .name = spec->name != NULL ? spec->name : spec->id,
+                                        .image_id = info->image_id,
+                                        .image_name = spec->image };
+
+    log_details_append(out, &(struct log_subject){ .options = &spec->log_options,
+                                                   .labels = &spec->labels,
+                                                   .env = &spec->env,
+                                                   .tag = &tag });
+}
+
+static bool is_open(const struct log_request *l, const struct id *container)
+{
+    LIST_EACH (it, &l->sources) {
+        if (id_equal(&CONTAINER_OF(it, struct source, link)->task, container))
+            return true;
+    }
+    return false;
+}
+
+static void open_container(struct request *r, const struct task *t,
+                           const struct sidecar_list *sidecars, unsigned number)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    const struct sidecar *sidecar = sidecars_get(sidecars, number);
+    const struct task where = { .id = task_container_id(&t->id, number), .node_id = t->node_id };
+    struct log_request *l = r->state;
+    struct source *s = is_open(l, &where.id) ? NULL : add_source(r);
+
+    if (s == NULL)
+        return;
+    s->task = where.id;
+    s->is_optional = sidecars->count > 0;
+    if (sidecar != NULL)
+        (void)snprintf(s->prefix, sizeof(s->prefix), "[%s] ", sidecar->name);
+    describe_task(t, s->details);
+    s->handle = b->logs_open(
+        b->ctx, &where, &l->options,
+        &(struct task_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
+    if (s->handle == NULL)
+        drop_source(s);
+}
+
+/* Opens those of its containers that are not open yet. */
+static void open_task(struct request *r, const struct task *t)
+{
+    struct sidecar_list sidecars;
+
+    IGNORE(sidecars_read(&t->spec, &sidecars, &(struct fault){ "" })); /* then the main one only */
+    for (unsigned number = 0; number <= sidecars.count; number++)
+        open_container(r, t, &sidecars, number);
+    sidecars_clear(&sidecars);
+}
+
+static void each_source(struct request *r, void (*of_program)(void *handle),
+                        void (*of_runtime)(struct runtime_logs *logs))
+{
+    struct log_request *l = r->state;
+
+    LIST_EACH_SAFE (it, &l->sources) {
+        struct source *s = CONTAINER_OF(it, struct source, link);
+
+        if (s->handle == NULL)
+            continue;
+        if (id_is_none(&s->task))
+            of_runtime(s->handle);
+        else
+            of_program(s->handle);
+    }
+}
+
+static void hold(struct request *r)
+{
+    each_source(r, r->api->cfg.backend.logs_ops->hold, runtime_logs_hold);
+}
+
+static void resume(struct request *r)
+{
+    each_source(r, r->api->cfg.backend.logs_ops->resume, runtime_logs_resume);
+}
+
+static void let_go(struct request *r)
+{
+    struct log_request *l = r->state;
+
+    l->closing = true;
+    request_hold(r); /* the last source may end at once */
+    each_source(r, r->api->cfg.backend.logs_ops->close, runtime_logs_close);
+    request_release(r);
+}
+
+/* --- Requests ------------------------------------------------------------------------------- */
+
+/* "all", "" or a number. False: neither. */
+static bool parse_tail(const char *text, uint64_t *out)
+{
+    char *end;
+
+    *out = LOGS_TAIL_ALL;
+    if (text == NULL || text[0] == '\0' || strcmp(text, "all") == 0)
+        return true;
+    if (text[0] == '-')
+        return true; /* Docker: negative is all */
+    errno = 0;
+    *out = strtoull(text, &end, 10);
+    return *end == '\0' && errno == 0;
+}
+
+/* Opens the stream. NULL: answered. */
+static struct log_request *begin(struct request *r, bool tty)
+{
+    struct log_request *l = request_state(r, sizeof(*l));
+
+    if (l == NULL)
+        return NULL;
+    list_init(&l->sources);
+    l->options.out = request_flag(r, "stdout");
+    l->options.err = request_flag(r, "stderr");
+    l->options.follow = request_flag(r, "follow");
+    l->timestamps = request_flag(r, "timestamps");
+    l->details = request_flag(r, "details");
+    l->framed = !tty;
+    if (!l->options.out && !l->options.err) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "Bad parameters: you must choose at least one stream");
+        return NULL;
+    }
+    if (!parse_tail(request_query(r, "tail"), &l->options.tail) ||
+        !request_moment(r, "since", &l->options.since) ||
+        !request_moment(r, "until", &l->options.until)) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "invalid tail, since or until: tail must be a number of lines, the others "
+                     "seconds, a time such as 2026-11-23T10:00:00Z, or an age such as 10m");
+        return NULL;
+    }
+    r->stream.on_hold = hold;
+    r->stream.on_resume = resume;
+    r->stream.on_gone = let_go;
+    if (!stream_open(r, tty || r->minor < 42 ? "application/vnd.docker.raw-stream"
+                                             : "application/vnd.docker.multiplexed-stream"))
+        return NULL;
+    return l;
+}
+
+/* Whether its node has a container with logs. */
+static bool has_logs(const struct task *t)
+{
+    return !id_is_none(&t->node_id) && t->status.state >= TASK_STARTING &&
+           t->status.state != TASK_REJECTED && t->status.state != TASK_ORPHANED;
+}
+
+static bool is_tty(const struct task_spec *spec)
+{
+    return spec->container != NULL && spec->container->tty;
+}
+
+void handle_service_logs(struct request *r)
+{
+    const struct object *o = request_object(r, OBJECT_SERVICE);
+    const struct service *s = object_service(o);
+    struct log_request *l;
+    struct store_iter it;
+
+    l = s != NULL ? begin(r, is_tty(&s->spec.task)) : NULL;
+    if (l == NULL)
+        return;
+    l->service = s->id;
+    request_hold(r); /* sources may end at once */
+    STORE_EACH_OF_SERVICE (&it, request_store(r), &l->service, t) {
+        if (has_logs(t))
+            open_task(r, t);
+    }
+    if (is_done(l))
+        stream_end(r);
+    request_release(r);
+}
+
+void handle_task_logs(struct request *r)
+{
+    const struct object *o = request_object(r, OBJECT_TASK);
+    const struct task *t = object_task(o);
+    struct log_request *l = t != NULL ? begin(r, is_tty(&t->spec)) : NULL;
+
+    if (l == NULL)
+        return;
+    request_hold(r); /* the source may end at once */
+    if (has_logs(t))
+        open_task(r, t);
+    if (is_done(l))
+        stream_end(r);
+    request_release(r);
+}
+
+/* Its containers stop one by one. The log of one that has exited must not be sent again. */
+static bool is_stopping(const struct task *t)
+{
+    return t->status.cause == TASK_CAUSE_STOPPING;
+}
+
+void logs_on_task(struct api *api, const struct task *task)
+{
+    if (!has_logs(task) || task_state_is_terminal(task->status.state) || is_stopping(task))
+        return;
+    LIST_EACH_SAFE (it, &api->requests) {
+        struct request *r = CONTAINER_OF(it, struct request, link);
+        struct log_request *l = r->state;
+
+        if (r->route == NULL || r->route->handle != handle_service_logs || !r->stream.open ||
+            r->stream.ended || !l->options.follow || !id_equal(&l->service, &task->service_id))
+            continue;
+        open_task(r, task);
+    }
+}
+
+void handle_container_logs(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+    const struct container_info *info = rt != NULL ? request_container(r) : NULL;
+    struct log_request *l;
+    struct source *s;
+
+    if (info != NULL && info->spec->log_none) {
+        reply_status(r, MHD_HTTP_NOT_IMPLEMENTED,
+                     "configured logging driver does not support reading: container %s was created "
+                     "with the log driver none",
+                     r->args[0]);
+        return;
+    }
+    l = info != NULL ? begin(r, info->spec->tty) : NULL;
+    if (l == NULL)
+        return;
+    s = add_source(r);
+    if (s != NULL) {
+        describe_container(info, s->details);
+        s->handle = runtime_logs_open(rt, info->spec->id, &l->options, on_record, on_end, s);
+    }
+    if (s != NULL && s->handle == NULL)
+        drop_source(s);
+    if (l->count == 0)
+        stream_end(r);
+}

@@ -1,0 +1,12 @@
+/* node/api/containers/logs.h - Logs of containers, tasks and services as one stream. */
+#ifndef NODE_API_CONTAINERS_LOGS_H
+#define NODE_API_CONTAINERS_LOGS_H
+
+#include "node/object/task.h"
+
+struct api;
+
+/* Adds a task that has started to the requests that follow its service. */
+void logs_on_task(struct api *api, const struct task *task);
+
+#endif /* NODE_API_CONTAINERS_LOGS_H */

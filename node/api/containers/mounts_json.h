@@ -1,0 +1,15 @@
+/* node/api/containers/mounts_json.h - The mounts of a container in inspections and lists. NULL: no memory. */
+#ifndef NODE_API_CONTAINERS_MOUNTS_JSON_H
+#define NODE_API_CONTAINERS_MOUNTS_JSON_H
+
+#include <jansson.h>
+
+#include "runtime/runtime.h"
+
+/* "Mounts": what is mounted, with the names of anonymous volumes and the paths on this host. */
+json_t *mounts_json(const struct container_info *info);
+
+/* The members Binds, Mounts and Tmpfs of HostConfig: what was asked for. */
+json_t *mounts_requested_json(const struct container_spec *spec);
+
+#endif /* NODE_API_CONTAINERS_MOUNTS_JSON_H */

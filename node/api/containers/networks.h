@@ -1,0 +1,19 @@
+/* node/api/containers/networks.h - Networks, addresses and ports of containers, which their tasks know. */
+#ifndef NODE_API_CONTAINERS_NETWORKS_H
+#define NODE_API_CONTAINERS_NETWORKS_H
+
+#include <jansson.h>
+
+#include "node/api/api.h"
+#include "node/api/http/filters.h"
+
+/* To the entry of a list, and to the details of one container. What memory lacks for is missing. */
+void networks_add_summary(json_t *container, const struct api_backend *b,
+                          const struct container_info *info);
+void networks_add_details(json_t *container, const struct api_backend *b,
+                          const struct container_info *info);
+
+/* The filters "network" (a name or an id), "publish" and "expose" ("80", "80/udp", "8000-8010"). */
+bool networks_match(const struct filters *f, const json_t *summary);
+
+#endif /* NODE_API_CONTAINERS_NETWORKS_H */

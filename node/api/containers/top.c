@@ -1,0 +1,72 @@
+/* node/api/containers/top.c - /containers/ID/top: the table of ps, cut into cells. */
+#include <string.h>
+
+#include "base/utf8.h"
+#include "node/api/http/server.h"
+#include "node/api/json/list.h"
+
+#define BLANK " \t"
+
+/* Programs can give themselves names in any encoding. */
+static json_t *cell(struct slice text)
+{
+    json_t *json = NULL;
+    struct buf clean;
+
+    buf_init(&clean, 3 * text.len);
+    if (utf8_clean(text, &clean) == 0)
+        json = json_stringn((const char *)clean.ptr, clean.len);
+    buf_deinit(&clean);
+    return json;
+}
+
+/* The last column has the rest of the line. `max` = 0: as many as there are. */
+static json_t *cells(const char *line, size_t len, size_t max)
+{
+    const char *end = line + len;
+    json_t *list = json_array();
+
+    for (size_t count = 1;; count++) {
+        size_t word;
+
+        line += MIN(strspn(line, BLANK), (size_t)(end - line));
+        if (line == end)
+            return list;
+        word =
+            count == max ? (size_t)(end - line) : MIN(strcspn(line, BLANK), (size_t)(end - line));
+        list_json_add(&list, cell(slice_of(line, word)));
+        line += word;
+    }
+}
+
+static json_t *table_json(const char *table)
+{
+    size_t len = strcspn(table, "\n");
+    json_t *titles = cells(table, len, 0), *processes = json_array();
+    size_t columns = json_array_size(titles);
+
+    for (table += len; *table == '\n'; table += len) {
+        len = strcspn(++table, "\n");
+        list_json_add(&processes, cells(table, len, columns));
+    }
+    return json_pack("{s:o,s:o}", "Titles", titles, "Processes", processes);
+}
+
+static void on_listed(void *owner, int err, const char *message, const char *table)
+{
+    reply_result_json(owner, err, message, MHD_HTTP_OK, err < 0 ? NULL : table_json(table));
+}
+
+void handle_container_top(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+    const struct container_info *info = rt != NULL ? request_container(r) : NULL;
+    const char *arguments = request_query(r, "ps_args");
+
+    if (info == NULL)
+        return;
+    request_hold(r);
+    runtime_container_processes(rt, info->spec->id,
+                                arguments == NULL || arguments[0] == '\0' ? "-ef" : arguments,
+                                on_listed, r);
+}

@@ -1,0 +1,115 @@
+#include "node/api/http/audit.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/log.h"
+#include "node/api/http/server.h"
+
+#define NO_LOGIN "4294967295"
+
+struct audit {
+    char user[288]; /* "uid:0", "uid:0,login:1000", "cert:/CN=alice" */
+    char from[80];  /* "pid:4711", "10.0.0.9:50312" */
+    char name[256]; /* from the query */
+};
+
+static bool is_audited(const struct route *route)
+{
+    if (strcmp(route->method, "GET") == 0 || strcmp(route->method, "HEAD") == 0)
+        return strncmp(route->pattern, "swarm/", 6) == 0; /* they hand out keys or state */
+    return (route->flags & ROUTE_UNAUDITED) == 0;
+}
+
+/* The user who logged in, whom sudo and su do not change; "" if there is none. */
+static void read_login(pid_t pid, char *out, int cap)
+{
+    char path[64];
+    FILE *f;
+
+    (void)snprintf(path, sizeof(path), "/proc/%d/loginuid", pid);
+    f = fopen(path, "re");
+    if (f == NULL || fgets(out, cap, f) == NULL || strcmp(out, NO_LOGIN) == 0)
+        out[0] = '\0';
+    if (f != NULL)
+        (void)fclose(f); /* was only read */
+}
+
+static void note_local_client(struct audit *a, struct MHD_Connection *conn)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CONNECTION_FD);
+    struct ucred peer;
+    socklen_t len = sizeof(peer);
+    char login[16];
+
+    if (info == NULL || getsockopt(info->connect_fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0)
+        return;
+    read_login(peer.pid, login, sizeof(login));
+    (void)snprintf(a->user, sizeof(a->user), "uid:%u%s%s", peer.uid,
+                   login[0] == '\0' ? "" : ",login:", login);
+    (void)snprintf(a->from, sizeof(a->from), "pid:%d", peer.pid);
+}
+
+int audit_begin(struct request *r)
+{
+    static const char *const names[] = { "name", "fromImage", "repo", "level" };
+    const struct remote_client *remote = remote_client_of(r->conn);
+    struct audit *a;
+
+    if (!is_audited(r->route))
+        return 0;
+    r->audit = a = calloc(1, sizeof(*a));
+    if (a == NULL)
+        return -ENOMEM;
+    if (remote == NULL) {
+        note_local_client(a, r->conn);
+    } else {
+        (void)snprintf(a->user, sizeof(a->user), "cert:%s", remote->subject);
+        (void)snprintf(a->from, sizeof(a->from), "%s", remote->address);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(names) && a->name[0] == '\0'; i++) {
+        const char *name = request_query(r, names[i]);
+
+        (void)snprintf(a->name, sizeof(a->name), "%s", name == NULL ? "" : name);
+    }
+    return 0;
+}
+
+/* "POST /services/web/update": the router has cut the path into pieces. */
+static void format_action(const struct request *r, char *out, size_t cap)
+{
+    const char *pattern = r->route->pattern;
+    size_t before = strcspn(pattern, "*");
+
+    (void)snprintf(out, cap, "%s /%.*s%.256s%s", r->route->method, (int)before, pattern,
+                   pattern[before] == '\0' ? "" : r->args[0],
+                   pattern + before + strspn(pattern + before, "*"));
+}
+
+static void write_line(const struct request *r, const struct audit *a)
+{
+    const char *in_body = json_string_value(json_object_get(r->json, "Name"));
+    const char *name = in_body != NULL ? in_body : a->name;
+    const struct log_field fields[] = {
+        LOG_STR("user", a->user),
+        LOG_STR("from", a->from),
+        LOG_U64("status", r->status),
+        LOG_STR("name", name),
+    };
+    char action[384];
+
+    format_action(r, action, sizeof(action));
+    log_fields(LOG_SITE(LOG_LEVEL_INFO, "audit", NULL), action, fields,
+               ARRAY_LEN(fields) - (name[0] == '\0'));
+}
+
+void audit_end(struct request *r)
+{
+    if (r->audit != NULL && log_is_enabled(LOG_LEVEL_ERROR))
+        write_line(r, r->audit);
+    free(r->audit);
+    r->audit = NULL;
+}

@@ -1,0 +1,127 @@
+/* node/api/http/download.c - The runtime writes to one end of a socket pair, and the client gets what comes
+ * out of the other. The answer ends when the socket is drained and the runtime has reported. */
+#include "node/api/http/download.h"
+
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+
+#define READ_BYTES (64 * KIB)
+
+/* The request's stream.source, until it is drained. */
+struct download {
+    uv_poll_t poll;
+    struct request *r;
+    int fd;
+    bool is_reported;
+};
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct download *d = handle->data;
+
+    (void)close(d->fd); /* was only read */
+    request_release(d->r);
+    free(d);
+}
+
+static void stop_reading(struct request *r)
+{
+    struct download *d = r->stream.source;
+
+    if (d == NULL)
+        return;
+    r->stream.source = NULL;
+    uv_close((uv_handle_t *)&d->poll, on_closed);
+    if (d->is_reported)
+        stream_end(r);
+}
+
+static void on_readable(uv_poll_t *poll, int status, int events)
+{
+    const struct download *d = poll->data;
+    struct request *r = d->r;
+    uint8_t bytes[READ_BYTES];
+    ssize_t n = read(d->fd, bytes, sizeof(bytes));
+
+    (void)status; /* shows at the read */
+    (void)events;
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    if (n > 0 && !r->stream.open && !request_is_over(r))
+        (void)stream_open(r, DOWNLOAD_TYPE); /* shows at the write */
+    if (n > 0 && stream_write(r, slice_of(bytes, (size_t)n), slice_of("", 0)))
+        return;
+    r->stream.failed |= n != 0;
+    stop_reading(r);
+}
+
+static void hold(struct request *r)
+{
+    struct download *d = r->stream.source;
+
+    if (d != NULL)
+        (void)uv_poll_stop(&d->poll); /* cannot fail */
+}
+
+static void resume(struct request *r)
+{
+    struct download *d = r->stream.source;
+
+    if (d != NULL && uv_poll_start(&d->poll, UV_READABLE, on_readable) < 0) {
+        r->stream.failed = true;
+        stop_reading(r);
+    }
+}
+
+int download_open(struct request *r)
+{
+    struct download *d = calloc(1, sizeof(*d));
+    int fds[2] = { -1, -1 };
+    int rc = d == NULL ? -ENOMEM : 0;
+
+    if (rc == 0)
+        rc = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0
+                 ? err_errno()
+                 : uv_poll_init(r->api->cfg.loop, &d->poll, fds[0]);
+    if (rc != 0) {
+        if (fds[0] >= 0) {
+            (void)close(fds[0]); /* nothing was written */
+            (void)close(fds[1]);
+        }
+        free(d);
+        reply_error(r, rc, NULL);
+        return -1;
+    }
+    d->r = r;
+    d->fd = fds[0];
+    d->poll.data = d;
+    r->stream.source = d;
+    r->stream.on_hold = hold;
+    r->stream.on_resume = resume;
+    r->stream.on_gone = stop_reading;
+    request_hold(r); /* until on_closed */
+    request_hold(r); /* until download_done */
+    resume(r);
+    return fds[1];
+}
+
+void download_done(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    struct download *d = r->stream.source;
+
+    r->stream.failed |= err < 0;
+    if (err < 0 && !request_is_over(r))
+        reply_error(r, err, message);
+    else if (err < 0 && r->stream.open)
+        log_warn("api", "cannot complete an archive: %s", message);
+    if (d != NULL)
+        d->is_reported = true;
+    else
+        stream_end(r);
+    request_release(r);
+}

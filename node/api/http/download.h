@@ -1,0 +1,18 @@
+/* node/api/http/download.h - Answers that are tar archives of any size, written by a thread of the runtime.
+ *
+ * The answer begins with the first byte, so an error before it has its status and message. A later
+ * error breaks the connection: an incomplete archive never looks complete. */
+#ifndef NODE_API_HTTP_DOWNLOAD_H
+#define NODE_API_HTTP_DOWNLOAD_H
+
+#include "node/api/http/server.h"
+
+#define DOWNLOAD_TYPE "application/x-tar"
+
+/* The socket to write to, the caller's to hand on; holds the request.  -1: answered */
+int download_open(struct request *r);
+
+/* The runtime_done of the call that got the socket; `owner` is the request. Releases it. */
+void download_done(void *owner, int err, const char *message);
+
+#endif /* NODE_API_HTTP_DOWNLOAD_H */

@@ -1,0 +1,44 @@
+/* node/api/http/events.h - The latest events. */
+#ifndef NODE_API_HTTP_EVENTS_H
+#define NODE_API_HTTP_EVENTS_H
+
+#include <jansson.h>
+
+#include "base/collections/list.h"
+#include "node/api/api.h"
+
+struct store_change;
+
+struct events {
+    json_t *kept[API_EVENTS_KEPT]; /* a ring; the oldest is dropped */
+    size_t next;                   /* where the next goes */
+};
+
+void events_deinit(struct events *e);
+
+/* Of an object of the cluster, unless Docker has no event for this change. */
+void events_object(struct api *api, const struct store_change *c);
+
+/* Sends what a request did to a container or a volume of this host; api_on_container() sends what happens by
+ * itself. `name` and `value` are one more attribute, or NULL. */
+void events_container(struct api *api, const char *action, const struct container_info *info,
+                      const char *name, const char *value);
+void events_network(struct api *api, const char *action, const struct id *id, const char *name,
+                    const char *container);
+void events_volume(struct api *api, const char *action, const char *volume);
+/* One event for each volume in `mounts`, as mounts_json() makes them. Takes `mounts`. */
+void events_mounts(struct api *api, const char *action, const struct container_info *info,
+                   json_t *mounts);
+/* A setting of the running daemon has changed. */
+void events_daemon_reload(struct api *api, const char *setting, const char *value);
+/* Of a command, if its container is on this host. Takes `attributes`. */
+void events_exec(struct api *api, const char *action, const char *container, json_t *attributes);
+
+/* Of an image in this host's store; `name` is its new name or its id. */
+void events_image(struct api *api, const char *action, const char *id, const char *name);
+/* Of an image that went to or came from a registry. */
+void events_repository(struct api *api, const char *action, const char *reference);
+/* `removed` is the answer to the request: {"Untagged": NAME} and {"Deleted": ID}. */
+void events_removed_images(struct api *api, const json_t *removed);
+
+#endif /* NODE_API_HTTP_EVENTS_H */

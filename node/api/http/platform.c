@@ -1,0 +1,57 @@
+#include "node/api/http/platform.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/utsname.h>
+
+#include "base/err.h"
+
+const char *platform_architecture(const char *machine)
+{
+    return strcmp(machine, "x86_64") == 0    ? "amd64"
+           : strcmp(machine, "aarch64") == 0 ? "arm64"
+                                             : machine;
+}
+
+static const char *text_at(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+
+    return text == NULL ? "" : text;
+}
+
+/* {"os":"linux","architecture":"amd64"} to "linux/amd64". */
+static int read_json(const char *text, char *out, size_t len)
+{
+    json_t *json = json_loads(text, 0, NULL);
+
+    if (json == NULL)
+        return ERR_INVALID;
+    (void)snprintf(out, len, "%.30s/%.30s", text_at(json, "os"), text_at(json, "architecture"));
+    json_decref(json);
+    return 0;
+}
+
+int platform_check(const char *text, struct fault *err)
+{
+    char copy[64], *save = NULL;
+    struct utsname u;
+    const char *ours;
+
+    if (text == NULL || text[0] == '\0' || uname(&u) < 0)
+        return 0;
+    ours = platform_architecture(u.machine);
+    (void)snprintf(copy, sizeof(copy), "%s", text);
+    if (text[0] == '{' && read_json(text, copy, sizeof(copy)) < 0)
+        return fault_set(err, ERR_INVALID, "platform: must be JSON or OS/ARCHITECTURE");
+    for (char *part = strtok_r(copy, "/", &save); part != NULL; part = strtok_r(NULL, "/", &save)) {
+        bool is_variant = part[0] == 'v' && part[1] >= '0' && part[1] <= '9';
+
+        if (!is_variant && strcmp(part, "linux") != 0 && strcmp(part, ours) != 0)
+            return fault_set(err, ERR_UNSUPPORTED,
+                             "platform %.64s: this host supports only linux/%s", text, ours);
+    }
+    return 0;
+}

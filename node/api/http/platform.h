@@ -1,0 +1,14 @@
+/* node/api/http/platform.h - The platform of this host, and whether a request asks for another one. */
+#ifndef NODE_API_HTTP_PLATFORM_H
+#define NODE_API_HTTP_PLATFORM_H
+
+#include "base/fault.h"
+
+/* Docker's name of an architecture of uname(2): "x86_64" is "amd64". */
+const char *platform_architecture(const char *machine);
+
+/* "linux/amd64", "amd64", or the same as JSON; NULL and "" are this host's.  ERR_INVALID,
+ * ERR_UNSUPPORTED: another platform */
+NODISCARD int platform_check(const char *text, struct fault *err);
+
+#endif /* NODE_API_HTTP_PLATFORM_H */

@@ -1,0 +1,135 @@
+#include "node/api/http/remote_clients.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "node/api/http/server.h"
+#include "node/remote/listener.h"
+
+_Static_assert(LISTENER_SESSIONS_MAX + 2 * ANONYMOUS_CLIENTS_MAX < API_CONNECTIONS_MAX,
+               "the socket stays usable");
+
+static struct remote_client *find(struct api *api, int fd)
+{
+    LIST_EACH_SAFE (it, &api->remote.all) {
+        struct remote_client *c = CONTAINER_OF(it, struct remote_client, link);
+
+        if (c->fd == fd)
+            return c;
+    }
+    return NULL;
+}
+
+static void forget(struct remote_client *c)
+{
+    if (c != NULL)
+        list_remove(&c->link);
+    free(c);
+}
+
+/* False: too many replaced connections still wait for their request to finish. */
+static bool make_anonymous_room(struct api *api)
+{
+    struct remote_client *oldest = NULL;
+    size_t open = 0, replaced = 0;
+
+    LIST_EACH_SAFE (it, &api->remote.all) {
+        struct remote_client *c = CONTAINER_OF(it, struct remote_client, link);
+
+        replaced += c->is_replaced;
+        if (c->is_anonymous && !c->is_replaced && open++ == 0)
+            oldest = c;
+    }
+    if (replaced >= ANONYMOUS_CLIENTS_MAX)
+        return false;
+    if (oldest != NULL && open >= ANONYMOUS_CLIENTS_MAX) {
+        oldest->is_replaced = true;
+        (void)shutdown(oldest->fd, SHUT_RDWR); /* fails if the client has gone already */
+    }
+    return true;
+}
+
+static void on_connection(void *ctx, int fd, const char *address, const char *subject)
+{
+    struct api *api = ctx;
+    struct sockaddr_storage peer;
+    socklen_t len = sizeof(peer);
+    struct remote_client *c = NULL;
+
+    if (getpeername(fd, (struct sockaddr *)&peer, &len) == 0 &&
+        (subject != NULL || make_anonymous_room(api)))
+        c = calloc(1, sizeof(*c));
+    if (c == NULL) {
+        (void)close(fd); /* nothing was written */
+        return;
+    }
+    c->fd = fd;
+    c->is_anonymous = subject == NULL;
+    (void)snprintf(c->address, sizeof(c->address), "%s", address);
+    (void)snprintf(c->subject, sizeof(c->subject), "%s", subject == NULL ? "" : subject);
+    forget(find(api, fd)); /* of a connection that libmicrohttpd dropped before it started */
+    list_push_back(&api->remote.all, &c->link);
+    if (MHD_add_connection(api->daemon, fd, (struct sockaddr *)&peer, len) != MHD_YES)
+        forget(find(api, fd)); /* it has closed the socket, and may have notified */
+    api_kick(api);
+}
+
+void remote_clients_notify(void *cls, struct MHD_Connection *conn, void **context,
+                           enum MHD_ConnectionNotificationCode code)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CONNECTION_FD);
+
+    CHECK(info != NULL);
+    if (code == MHD_CONNECTION_NOTIFY_STARTED)
+        *context = find(cls, info->connect_fd);
+    else
+        forget(*context);
+}
+
+const struct remote_client *remote_client_of(struct MHD_Connection *conn)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(conn, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
+
+    CHECK(info != NULL);
+    return info->socket_context;
+}
+
+bool route_is_public(const struct route *route)
+{
+    return route != NULL && (route->flags & ROUTE_PUBLIC) != 0;
+}
+
+static int listen_at(struct api *api, const char *address, const char *tls_dir,
+                     struct tcp_listener **out, struct fault *why)
+{
+    const struct listener_config cfg = { .loop = api->cfg.loop,
+                                         .address = address,
+                                         .tls_dir = tls_dir,
+                                         .ctx = api,
+                                         .on_connection = on_connection };
+
+    return address == NULL ? 0 : listener_open(&cfg, out, why);
+}
+
+int remote_clients_listen(struct api *api, struct fault *why)
+{
+    int rc = listen_at(api, api->cfg.tls_listen, api->cfg.tls_dir, &api->remote.tls, why);
+
+    if (rc < 0)
+        return fault_prefix(why, rc, "--tls-listen");
+    rc = listen_at(api, api->cfg.metrics_listen, NULL, &api->remote.metrics, why);
+    return rc < 0 ? fault_prefix(why, rc, "--metrics-listen") : 0;
+}
+
+void remote_clients_close(struct api *api)
+{
+    listener_close(api->remote.tls);
+    listener_close(api->remote.metrics);
+    LIST_EACH_SAFE (it, &api->remote.all)
+        forget(CONTAINER_OF(it, struct remote_client, link));
+}

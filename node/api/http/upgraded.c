@@ -1,0 +1,519 @@
+#include "node/api/http/upgraded.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "node/api/http/server.h"
+
+#define OUT_MAX    (4 * MIB)
+#define OUT_HIGH   (256 * KIB)
+#define OUT_LOW    (64 * KIB)
+#define READ_BYTES (32 * KIB)
+#define RETRY_MS   10 /* while the process does not read its input */
+
+struct upgraded_conn {
+    struct upgraded *upgraded;
+    struct MHD_UpgradeResponseHandle *urh;
+    int fd;
+    uv_poll_t poll;
+    uv_timer_t retry;
+    unsigned open_handles;
+    struct buf in, out;
+    bool starting; /* inside a callback of libmicrohttpd, which does not allow closing */
+    bool input_ended, held, closing;
+};
+
+static void pump(struct upgraded_conn *c);
+
+/* --- Processes of this host ----------------------------------------------------------------- */
+
+static int local_write(void *process, struct slice bytes)
+{
+    return runtime_stream_write(process, bytes);
+}
+
+static void local_shut_input(void *process)
+{
+    runtime_stream_shut_input(process);
+}
+
+static void local_resize(void *process, uint16_t rows, uint16_t columns)
+{
+    runtime_stream_resize(process, rows, columns);
+}
+
+static void local_hold(void *process)
+{
+    runtime_stream_hold(process);
+}
+
+static void local_resume(void *process)
+{
+    runtime_stream_resume(process);
+}
+
+static void local_close(void *process)
+{
+    runtime_stream_close(process);
+}
+
+const struct process_ops upgraded_local_ops = { .write = local_write,
+                                                .shut_input = local_shut_input,
+                                                .resize = local_resize,
+                                                .hold = local_hold,
+                                                .resume = local_resume,
+                                                .close = local_close };
+
+/* --- Start and end ---------------------------------------------------------------------- */
+
+static void end_if_idle(struct upgraded *s)
+{
+    if (s->process != NULL || s->conn != NULL || s->plain != NULL || s->awaited || !s->listed)
+        return;
+    s->listed = false;
+    list_remove(&s->link);
+    if (s->on_idle != NULL)
+        s->on_idle(s);
+}
+
+void upgraded_begin(struct upgraded *s, struct api *api)
+{
+    s->api = api;
+    if (!s->listed)
+        list_push_back(&api->upgraded, &s->link);
+    s->listed = true;
+    api->pending++; /* until its end */
+}
+
+void upgraded_begun(struct upgraded *s, const struct process_ops *ops, void *process)
+{
+    s->ops = ops;
+    s->process = process;
+    if (s->conn == NULL)
+        return;
+    if (s->conn->held) /* one process after another */
+        ops->hold(process);
+    if (s->conn->input_ended && s->input)
+        ops->shut_input(process);
+}
+
+void upgraded_not_begun(struct upgraded *s, int err, const char *why)
+{
+    upgraded_on_end(s, err, why, 0);
+}
+
+/* --- The connection ------------------------------------------------------------------------- */
+
+static void on_handle_closed(uv_handle_t *handle)
+{
+    struct upgraded_conn *c = handle->data;
+    struct upgraded *s = c->upgraded;
+    struct api *api = s->api;
+
+    if (--c->open_handles > 0)
+        return;
+    buf_deinit(&c->in);
+    buf_deinit(&c->out);
+    free(c);
+    s->conn = NULL;
+    end_if_idle(s);
+    api_forget(api);
+}
+
+static void close_conn(struct upgraded_conn *c, bool close_process)
+{
+    struct upgraded *s = c->upgraded;
+
+    CHECK(!c->starting);
+    if (c->closing)
+        return;
+    c->closing = true;
+    (void)uv_poll_stop(&c->poll);                               /* cannot fail */
+    (void)MHD_upgrade_action(c->urh, MHD_UPGRADE_ACTION_CLOSE); /* frees the descriptor */
+    api_kick(s->api);
+    uv_close((uv_handle_t *)&c->poll, on_handle_closed);
+    uv_close((uv_handle_t *)&c->retry, on_handle_closed);
+    if (s->process != NULL && close_process)
+        s->ops->close(s->process);
+    else if (s->process != NULL && c->held)
+        s->ops->resume(s->process); /* its output is discarded */
+}
+
+static void on_poll(uv_poll_t *poll, int status, int events)
+{
+    (void)events;
+    if (status < 0)
+        close_conn(poll->data, /*close_process=*/true);
+    else
+        pump(poll->data);
+}
+
+static void on_retry(uv_timer_t *timer)
+{
+    pump(timer->data);
+}
+
+/* Passes input on. False: the process accepts no more now. */
+static bool give_input(struct upgraded_conn *c)
+{
+    struct upgraded *s = c->upgraded;
+    int rc;
+
+    if (c->in.len == 0 || s->process == NULL || !s->input) {
+        buf_clear(&c->in);
+        return true;
+    }
+    rc = s->ops->write(s->process, buf_slice(&c->in));
+    if (rc == ERR_FULL)
+        return false;
+    buf_clear(&c->in); /* also when its input is closed */
+    return true;
+}
+
+static void end_input(struct upgraded_conn *c)
+{
+    struct upgraded *s = c->upgraded;
+
+    c->input_ended = true;
+    if (s->process != NULL && s->input)
+        s->ops->shut_input(s->process);
+}
+
+/* False: the client has detached, or there is no memory. */
+static bool keep_input(struct upgraded_conn *c, struct slice bytes)
+{
+    struct upgraded *s = c->upgraded;
+    bool detached;
+    int rc = 0;
+
+    if (!s->tty || !s->input)
+        return buf_append_slice(&c->in, bytes) == 0;
+    detached = detach_keys_filter(&s->keys, bytes, &c->in, &rc);
+    if (!detached)
+        return rc == 0;
+    (void)give_input(c); /* input typed before the keys, as far as it fits */
+    close_conn(c, !s->outlives_detach);
+    return false;
+}
+
+/* False: nothing more can be read now. */
+static bool take_input(struct upgraded_conn *c)
+{
+    uint8_t bytes[READ_BYTES];
+    ssize_t n = recv(c->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+
+    if (n < 0 && errno == EINTR)
+        return true;
+    if (n < 0)
+        return false;
+    if (n == 0) {
+        end_input(c);
+        return false;
+    }
+    if (!keep_input(c, slice_of(bytes, (size_t)n))) {
+        if (!c->closing)
+            end_input(c); /* no memory: the process sees the end of its input */
+        return false;
+    }
+    return give_input(c);
+}
+
+/* False: the client has disconnected. */
+static bool give_output(struct upgraded_conn *c)
+{
+    while (c->out.len > 0) {
+        ssize_t n = send(c->fd, c->out.ptr, c->out.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+
+        if (n > 0)
+            buf_consume(&c->out, (size_t)n);
+        else if (n < 0 && errno == EINTR)
+            continue;
+        else
+            return n < 0 && errno == EAGAIN;
+    }
+    return true;
+}
+
+static void wait_for_more(struct upgraded_conn *c, bool full)
+{
+    int events = 0;
+
+    if (full)
+        (void)uv_timer_start(&c->retry, on_retry, RETRY_MS, 0); /* not closing, callback set */
+    else if (!c->input_ended)
+        events |= UV_READABLE;
+    if (c->out.len > 0)
+        events |= UV_WRITABLE;
+    if (events == 0)
+        (void)uv_poll_stop(&c->poll); /* cannot fail */
+    else if (uv_poll_start(&c->poll, events, on_poll) < 0)
+        close_conn(c, /*close_process=*/true);
+}
+
+static void pump(struct upgraded_conn *c)
+{
+    struct upgraded *s = c->upgraded;
+    bool full;
+
+    if (c->closing || c->starting)
+        return;
+    full = !give_input(c);
+    if (!full && !c->input_ended)
+        full = !take_input(c) && c->in.len > 0;
+    if (c->closing)
+        return;
+    if (!give_output(c) || (s->ended && c->out.len == 0)) {
+        close_conn(c, /*close_process=*/true);
+        return;
+    }
+    if (c->held && c->out.len < OUT_LOW && s->process != NULL) {
+        c->held = false;
+        s->ops->resume(s->process);
+    }
+    if (!c->closing)
+        wait_for_more(c, full);
+}
+
+/* --- The process ---------------------------------------------------------------------------- */
+
+void upgraded_on_output(void *owner, enum stream_source source, struct slice bytes)
+{
+    struct upgraded *s = owner;
+    struct upgraded_conn *c = s->conn;
+    uint8_t frame[8] = { (uint8_t)source };
+    size_t frame_len = s->tty ? 0 : sizeof(frame);
+
+    for (size_t i = 0; i < 4; i++)
+        frame[4 + i] = (uint8_t)(bytes.len >> (8 * (3 - i)));
+    if (s->plain != NULL)
+        (void)stream_write(s->plain, slice_of(frame, frame_len), bytes); /* false: it was cut off */
+    if (c == NULL || c->closing)
+        return;
+    if (buf_reserve(&c->out, frame_len + bytes.len) < 0 ||
+        buf_append(&c->out, frame, frame_len) < 0 || buf_append_slice(&c->out, bytes) < 0) {
+        if (!c->starting)
+            close_conn(c, /*close_process=*/true); /* nothing may be missing in the middle */
+        return;
+    }
+    if (!c->held && c->out.len > OUT_HIGH && s->process != NULL) {
+        c->held = true;
+        s->ops->hold(s->process);
+    }
+    pump(c);
+}
+
+static void send_message(struct upgraded *s)
+{
+    if (s->message[0] == '\0')
+        return;
+    upgraded_on_output(s, STREAM_STDERR, slice_of_str(s->message));
+    upgraded_on_output(s, STREAM_STDERR, slice_of_str(s->tty ? "\r\n" : "\n"));
+    if (s->conn != NULL || s->plain != NULL)
+        s->message[0] = '\0'; /* sent */
+}
+
+static void end_plain(struct upgraded *s)
+{
+    struct request *r = s->plain;
+
+    if (r == NULL)
+        return;
+    s->plain = NULL;
+    r->stream.source = NULL;
+    stream_end(r);
+    request_release(r);
+}
+
+void upgraded_on_end(void *owner, int err, const char *message, int exit_code)
+{
+    struct upgraded *s = owner;
+    struct api *api = s->api;
+
+    s->process = NULL;
+    if (err < 0)
+        (void)snprintf(s->message, sizeof(s->message), "%s",
+                       message != NULL && message[0] != '\0' ? message : err_text(err));
+    send_message(s);
+    s->exit_code = err < 0 && exit_code == 0 ? 126 : exit_code;
+    s->ended = true;
+    if (s->conn != NULL)
+        pump(s->conn);
+    end_plain(s);
+    end_if_idle(s);
+    api_forget(api);
+}
+
+/* --- The upgrade --------------------------------------------------------------- */
+
+static void on_start(uv_timer_t *timer)
+{
+    struct upgraded_conn *c = timer->data;
+
+    c->starting = false;
+    pump(c);
+}
+
+static bool open_conn(struct upgraded *s, struct MHD_UpgradeResponseHandle *urh, int fd,
+                      struct slice extra)
+{
+    struct upgraded_conn *c = calloc(1, sizeof(*c));
+
+    if (c == NULL || uv_timer_init(s->api->cfg.loop, &c->retry) < 0) {
+        free(c);
+        return false;
+    }
+    c->upgraded = s;
+    c->urh = urh;
+    c->fd = fd;
+    c->retry.data = c;
+    c->poll.data = c;
+    c->open_handles = 2;
+    buf_init(&c->in, 2 * READ_BYTES + extra.len);
+    buf_init(&c->out, OUT_MAX);
+    s->conn = c;
+    s->api->pending++; /* until the handles are closed */
+    if (uv_poll_init(s->api->cfg.loop, &c->poll, fd) < 0) {
+        c->open_handles = 1;
+        c->closing = true;
+        uv_close((uv_handle_t *)&c->retry, on_handle_closed);
+        return false;
+    }
+    c->starting = true;
+    if (buf_append_slice(&c->in, extra) < 0)
+        c->input_ended = true; /* no memory: the process sees the end of its input */
+    (void)uv_timer_start(&c->retry, on_start, 0, 0); /* not closing, callback set */
+    return true;
+}
+
+static void on_upgrade(void *cls, struct MHD_Connection *connection, void *state, const char *extra,
+                       size_t extra_len, MHD_socket fd, struct MHD_UpgradeResponseHandle *urh)
+{
+    struct request *r = cls;
+    struct upgraded *s = r->upgraded;
+
+    (void)connection;
+    (void)state;
+    CHECK(s != NULL && s->conn == NULL);
+    r->upgraded = NULL;
+    s->awaited = false;
+    if (!open_conn(s, urh, fd, slice_of(extra, extra_len))) {
+        (void)MHD_upgrade_action(urh, MHD_UPGRADE_ACTION_CLOSE);
+        upgraded_lost(s);
+        return;
+    }
+    if (r->on_taken != NULL)
+        r->on_taken(s);
+    send_message(s);
+}
+
+/* --- Without an upgrade --------------------------------------------------------------------- */
+
+static void hold_plain(struct request *r)
+{
+    struct upgraded *s = r->stream.source;
+
+    if (s != NULL && s->process != NULL)
+        s->ops->hold(s->process);
+}
+
+static void resume_plain(struct request *r)
+{
+    struct upgraded *s = r->stream.source;
+
+    if (s != NULL && s->process != NULL)
+        s->ops->resume(s->process);
+}
+
+static void lose_plain(struct request *r)
+{
+    struct upgraded *s = r->stream.source;
+
+    if (s == NULL)
+        return; /* all was sent */
+    end_plain(s);
+    upgraded_lost(s);
+}
+
+static void take_plain(struct request *r, struct upgraded *s, const char *content_type,
+                       void (*on_taken)(struct upgraded *s))
+{
+    r->stream.source = s;
+    r->stream.on_hold = hold_plain;
+    r->stream.on_resume = resume_plain;
+    r->stream.on_gone = lose_plain;
+    if (!stream_open(r, content_type)) {
+        r->stream.source = NULL;
+        upgraded_lost(s);
+        return;
+    }
+    /* Docker's clients read such a stream up to the end of the connection. */
+    (void)MHD_set_response_options(r->response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
+    request_hold(r);
+    s->plain = r;
+    if (on_taken != NULL)
+        on_taken(s);
+    send_message(s);
+    if (s->ended)
+        end_plain(s);
+    s->awaited = false;
+    end_if_idle(s);
+}
+
+void upgraded_take(struct request *r, struct upgraded *s, void (*on_taken)(struct upgraded *s))
+{
+    const char *content_type = s->tty || r->minor < 42
+                                   ? "application/vnd.docker.raw-stream"
+                                   : "application/vnd.docker.multiplexed-stream";
+
+    s->api = r->api;
+    if (!s->listed)
+        list_push_back(&r->api->upgraded, &s->link);
+    s->listed = true;
+    s->awaited = true;
+    if (request_header(r, "Upgrade") == NULL) {
+        take_plain(r, s, content_type, on_taken);
+        return;
+    }
+    r->upgraded = s;
+    r->on_taken = on_taken;
+    reply_upgrade(r, on_upgrade, content_type);
+}
+
+void upgraded_lost(struct upgraded *s)
+{
+    s->awaited = false;
+    if (s->process != NULL)
+        s->ops->close(s->process);
+    else
+        end_if_idle(s);
+}
+
+/* --- Of the server -------------------------------------------------------------------------- */
+
+void upgraded_sweep(struct api *api)
+{
+    LIST_EACH_SAFE (it, &api->upgraded) {
+        struct upgraded *s = CONTAINER_OF(it, struct upgraded, link);
+        struct pollfd p = { .fd = s->conn != NULL && !s->conn->closing ? s->conn->fd : -1 };
+
+        /* Only both directions closed is gone: one alone is the end of the process's input. */
+        if (p.fd >= 0 && poll(&p, 1, 0) == 1 && (p.revents & (POLLHUP | POLLERR)) != 0)
+            close_conn(s->conn, /*close_process=*/true);
+    }
+}
+
+void upgraded_close(struct api *api)
+{
+    LIST_EACH_SAFE (it, &api->upgraded) {
+        struct upgraded *s = CONTAINER_OF(it, struct upgraded, link);
+
+        if (s->conn != NULL)
+            close_conn(s->conn, /*close_process=*/true);
+        else if (s->process != NULL)
+            s->ops->close(s->process);
+    }
+}

@@ -1,0 +1,219 @@
+#include "node/api/images/pin.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/attr.h"
+#include "base/err.h"
+#include "node/agent/login.h"
+#include "node/api/images/auth.h"
+#include "node/api/images/platforms.h"
+#include "node/control/tasks/update.h"
+#include "node/object/sidecar.h"
+
+#define DIGEST_TEXT_MAX 160
+#define PLATFORMS_MAX   32
+
+/* Kept by the request: a change that lost a race is decided again, with the same digest. */
+struct pin {
+    unsigned next; /* number of the container to resolve; those before it are done */
+    char digests[TASK_CONTAINERS_MAX][DIGEST_TEXT_MAX]; /* "": not found, or not needed */
+    struct platform platforms[PLATFORMS_MAX];           /* of the main container's image */
+    size_t platform_count;
+    char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
+};
+
+static void note_platforms(struct pin *p, const char *const *platforms)
+{
+    for (; *platforms != NULL && p->platform_count < PLATFORMS_MAX; platforms++) {
+        const char *os = *platforms, *architecture = strchr(os, '/');
+        char(*names)[33] = p->names[p->platform_count];
+
+        if (architecture == NULL || strncmp(os, "unknown/", 8) == 0)
+            continue; /* an attestation */
+        architecture++;
+        (void)snprintf(names[0], sizeof(names[0]), "%.*s", (int)strcspn(architecture, "/"),
+                       architecture);
+        (void)snprintf(names[1], sizeof(names[1]), "%.*s", (int)strcspn(os, "/"), os);
+        p->platforms[p->platform_count++] =
+            (struct platform){ .architecture = names[0], .os = names[1] };
+    }
+}
+
+static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
+{
+    struct request *r = owner;
+    struct pin *p = r->state;
+    char warning[MESSAGE_MAX];
+
+    if (request_is_over(r)) {
+        request_release(r);
+        return;
+    }
+    if (err == ERR_INVALID) {
+        reply_error(r, err, why);
+        request_release(r);
+        return;
+    }
+    if (err == 0) {
+        (void)snprintf(p->digests[p->next], DIGEST_TEXT_MAX, "%s", info->digest);
+        if (p->next == MAIN_CONTAINER)
+            note_platforms(p, info->platforms);
+        (void)snprintf(warning, sizeof(warning), "%s", why);
+    } else {
+        (void)snprintf(warning, sizeof(warning),
+                       "the image's digest is unknown, so that nodes may use different ones: %s",
+                       why);
+    }
+    p->next++;
+    if (warning[0] == '\0' || request_warn(r, warning))
+        request_ready(r);
+    request_release(r);
+}
+
+static int write_digest(const char *digest, char **image)
+{
+    char pinned[OBJECT_TEXT_LEN_MAX + 1];
+    int len = snprintf(pinned, sizeof(pinned), "%s@%s", *image, digest);
+
+    if (digest[0] == '\0')
+        return 0;
+    if (len >= (int)sizeof(pinned))
+        return ERR_TOO_LARGE;
+    return str_set(image, pinned);
+}
+
+static int encode_login(const struct registry_auth *auth, struct bytes *out)
+{
+    struct image_login login = { 0 };
+    struct buf bytes;
+    int rc = login_set(&login, auth);
+
+    buf_init(&bytes, IMAGE_LOGIN_LEN_MAX);
+    if (rc == 0)
+        rc = fields_encode(&image_login_type, &login, &bytes, NULL);
+    if (rc == 0)
+        rc = bytes_set(out, buf_slice(&bytes));
+    if (bytes.ptr != NULL)
+        sodium_memzero(bytes.ptr, bytes.len);
+    buf_deinit(&bytes);
+    fields_deinit(&image_login_type, &login);
+    return rc;
+}
+
+static bool is_anonymous(const struct registry_auth *auth)
+{
+    return auth->username == NULL && auth->identity_token == NULL && auth->registry_token == NULL;
+}
+
+static int keep_login(struct request *r, const struct service *now, struct service_spec *spec)
+{
+    const char *header = request_header(r, "X-Registry-Auth");
+    const char *from = request_query(r, "registryAuthFrom");
+    bool previous = from != NULL && strcmp(from, "previous-spec") == 0;
+    const struct service_spec *old = now == NULL ? NULL
+                                     : previous  ? now->previous_spec
+                                                 : &now->spec;
+    struct registry_auth auth;
+    json_t *held;
+    int rc = 0;
+
+    if (header == NULL || header[0] == '\0')
+        return old == NULL ? 0 : bytes_set(&spec->image_login, bytes_slice(&old->image_login));
+    held = auth_parse(header, &auth);
+    if (!is_anonymous(&auth))
+        rc = encode_login(&auth, &spec->image_login);
+    json_decref(held);
+    return rc;
+}
+
+bool images_keep_login(struct request *r, const struct service *now, struct service_spec *spec)
+{
+    int rc = keep_login(r, now, spec);
+
+    if (rc == 0)
+        return true;
+    fields_deinit(&service_spec_type, spec);
+    reply_error(r, rc,
+                rc == ERR_TOO_LARGE ? "X-Registry-Auth: the credentials are too long" : NULL);
+    return false;
+}
+
+static void resolve(struct request *r, const struct service_spec *spec, const char *image)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    struct image_login login = { 0 };
+    struct registry_auth auth;
+
+    if (spec->image_login.len > 0 && login_applies(&spec->task, image))
+        IGNORE(fields_decode(&image_login_type, bytes_slice(&spec->image_login), &login,
+                             NULL)); /* on an error the registry decides without a login */
+    auth = login_auth(&login);
+    request_hold(r);
+    b->resolve_image(b->ctx, image, &auth, on_resolved, r);
+    fields_deinit(&image_login_type, &login);
+}
+
+/* The next image without a digest; NULL: none. */
+static const char *next_image(struct pin *p, const struct task_spec *task,
+                              const struct sidecar_list *sidecars)
+{
+    for (; p->next <= sidecars->count; p->next++) {
+        const struct sidecar *s = sidecars_get(sidecars, p->next);
+        const char *image = s == NULL ? task->container->image : s->container.image;
+
+        if (strchr(image, '@') == NULL)
+            return image;
+    }
+    return NULL;
+}
+
+static int write_pin(const struct pin *p, struct sidecar_list *sidecars, struct task_spec *task)
+{
+    int rc = write_digest(p->digests[MAIN_CONTAINER], &task->container->image);
+
+    for (size_t i = 0; i < sidecars->count && rc == 0; i++)
+        rc = write_digest(p->digests[i + 1], &sidecars->items[i].container.image);
+    if (rc == 0 && sidecars->count > 0)
+        rc = sidecars_write(sidecars, task);
+    return rc;
+}
+
+/* False: answered, or the handler is called again when one more image is resolved. */
+static bool advance(struct request *r, struct pin *p, const struct service *now,
+                    struct service_spec *spec)
+{
+    const struct platform_list found = { p->platforms, p->platform_count };
+    struct fault why = { "" };
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, &why);
+    bool keeps_tasks = now != NULL && !update_specs_differ(&now->spec.task, &spec->task);
+    const char *image = rc < 0 || keeps_tasks ? NULL : next_image(p, &spec->task, &sidecars);
+
+    if (image != NULL)
+        resolve(r, spec, image);
+    else if (rc == 0 && !keeps_tasks)
+        rc = write_pin(p, &sidecars, &spec->task);
+    if (rc == 0 && image == NULL)
+        rc = image_platforms_write(&found, now, &spec->task);
+    if (rc < 0)
+        reply_error(r, rc, why.text[0] != '\0' ? why.text : NULL);
+    sidecars_clear(&sidecars);
+    return rc == 0 && image == NULL;
+}
+
+bool images_pin(struct request *r, const struct service *now, struct service_spec *spec)
+{
+    const char *image = spec->task.container == NULL ? NULL : spec->task.container->image;
+    struct pin *p;
+
+    if (image == NULL || image[0] == '\0' || r->api->cfg.backend.resolve_image == NULL)
+        return true;
+    p = r->state != NULL ? r->state : request_state(r, sizeof(*p));
+    if (p != NULL && advance(r, p, now, spec))
+        return true;
+    fields_deinit(&service_spec_type, spec);
+    return false;
+}

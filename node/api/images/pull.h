@@ -1,0 +1,19 @@
+/* node/api/images/pull.h - A pull for a request whose answer is a stream of progress. */
+#ifndef NODE_API_IMAGES_PULL_H
+#define NODE_API_IMAGES_PULL_H
+
+#include "node/api/http/server.h"
+
+enum pull_policy { PULL_ALWAYS, PULL_IF_MISSING };
+
+/* Looks the tag up again and fetches the image, with the request's credentials. The stream is opened by
+ * the first progress. `done` gets `r`, which the caller holds until then. */
+void image_pull(struct request *r, const char *name, enum pull_policy policy, api_done done);
+
+/* Ends the answer with an error: a plain one, or the last line if the stream is open. */
+void progress_fail(struct request *r, int err, const char *message);
+
+/* A JSON string of any bytes; what is not UTF-8 is replaced. NULL: out of memory */
+json_t *progress_text(struct slice bytes);
+
+#endif /* NODE_API_IMAGES_PULL_H */

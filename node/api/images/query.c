@@ -1,0 +1,82 @@
+#include "node/api/images/query.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "runtime/build/image_change.h"
+
+static const char *text_of(const struct request *r, const char *parameter)
+{
+    const char *text = request_query(r, parameter);
+
+    return text != NULL ? text : "";
+}
+
+bool query_image_name(struct request *r, const char *parameter, char out[IMAGE_NAME_MAX])
+{
+    const char *repo = text_of(r, parameter), *tag = repo[0] != '\0' ? text_of(r, "tag") : "";
+    const char *mark = tag[0] == '\0' ? "" : strncmp(tag, "sha256:", 7) == 0 ? "@" : ":";
+
+    if (snprintf(out, IMAGE_NAME_MAX, "%s%s%s", repo, mark, tag) < IMAGE_NAME_MAX)
+        return true;
+    reply_status(r, MHD_HTTP_BAD_REQUEST, "image name is longer than %d bytes", IMAGE_NAME_MAX);
+    return false;
+}
+
+struct collection {
+    const char *parameter;
+    struct str_list *values;
+    int err;
+};
+
+static enum MHD_Result collect(void *cls, enum MHD_ValueKind kind, const char *key,
+                               const char *value)
+{
+    struct collection *c = cls;
+
+    (void)kind;
+    if (strcmp(key, c->parameter) == 0 && value != NULL && value[0] != '\0')
+        c->err = str_list_append(c->values, value);
+    return c->err == 0 ? MHD_YES : MHD_NO;
+}
+
+bool query_values(struct request *r, const char *parameter, struct str_list *out)
+{
+    struct collection c = { .parameter = parameter, .values = out };
+
+    (void)MHD_get_connection_values(r->conn, MHD_GET_ARGUMENT_KIND, collect, &c);
+    if (c.err < 0)
+        reply_error(r, c.err, NULL);
+    return c.err == 0;
+}
+
+bool query_number(struct request *r, const char *parameter, uint64_t *out)
+{
+    const char *text = text_of(r, parameter);
+
+    *out = strtoull(text, NULL, 10);
+    if (text[strspn(text, "0123456789")] == '\0' && *out <= INT64_MAX)
+        return true;
+    reply_status(r, MHD_HTTP_BAD_REQUEST, "%s=%.64s: must be a number from 0", parameter, text);
+    return false;
+}
+
+char *query_changed_config(struct request *r, json_t *config)
+{
+    struct str_list changes = { 0 };
+    char *text = NULL;
+    int rc = 0;
+
+    if (query_values(r, "changes", &changes)) {
+        for (size_t i = 0; rc == 0 && i < changes.count; i++)
+            rc = image_config_change(config, changes.items[i], &r->err);
+        if (rc == 0)
+            text = json_dumps(config, JSON_COMPACT);
+        if (text == NULL)
+            reply_error(r, rc < 0 ? rc : -ENOMEM, r->err.text);
+    }
+    str_list_clear(&changes);
+    json_decref(config);
+    return text;
+}

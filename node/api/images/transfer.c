@@ -1,0 +1,174 @@
+/* node/api/images/transfer.c - Images in and out: load, import, pull, save.
+ *
+ * Archives stream through a socket pair between the connection and the runtime's own threads:
+ * upload.c on the way in, download.c on the way out. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/attr.h"
+#include "base/err.h"
+#include "node/api/http/server.h"
+#include "node/api/http/download.h"
+#include "node/api/json/image.h"
+#include "node/api/images/pull.h"
+#include "node/api/images/query.h"
+
+#define NAMES_MAX 128 /* of one save */
+
+/* --- Load ----------------------------------------------------------------------------------- */
+
+static void on_image(void *owner, const char *image_id, const char *name)
+{
+    struct request *r = owner;
+    json_t *line = name != NULL && name[0] != '\0'
+                       ? json_sprintf("Loaded image: %s\n", image_familiar_name(name))
+                       : json_sprintf("Loaded image ID: %s\n", image_id);
+    json_t *object = json_pack("{s:o}", "stream", line);
+    char *text = object != NULL ? json_dumps(object, JSON_COMPACT) : NULL;
+
+    events_image(r->api, "load", image_id, name != NULL && name[0] != '\0' ? name : image_id);
+    if (text != NULL && buf_append_str(&r->body, text) == 0)
+        IGNORE(buf_append_str(&r->body, "\r\n")); /* too many images to name are not named */
+    free(text);
+    json_decref(object);
+}
+
+static void on_loaded(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+
+    if (!request_is_over(r) && err < 0) {
+        reply_error(r, err, message);
+    } else if (!request_is_over(r)) {
+        if (buf_append_byte(&r->body, 0) < 0)
+            reply_error(r, -ENOMEM, NULL);
+        else
+            reply_text(r, MHD_HTTP_OK, "application/json", (const char *)r->body.ptr);
+    }
+    request_release(r);
+}
+
+void handle_image_load(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+    int fd = rt != NULL ? upload_open(r) : -1;
+
+    if (fd < 0)
+        return;
+    request_hold(r);
+    runtime_image_load(rt, NULL, fd, NULL, on_image, on_loaded, r);
+}
+
+/* --- Import --------------------------------------------------------------------------------- */
+
+static void on_imported(void *owner, int err, const char *message, const struct image_info *image)
+{
+    struct request *r = owner;
+
+    if (err == 0)
+        events_image(r->api, "import", image->id,
+                     image->names[0] != NULL ? image->names[0] : image->id);
+    reply_result_json(r, err, message, MHD_HTTP_OK,
+                      err < 0 ? NULL : json_pack("{s:s}", "status", image->id));
+}
+
+static void import(struct request *r, struct runtime *rt, const char *source)
+{
+    char name[IMAGE_NAME_MAX], *config;
+    int fd;
+
+    if (strcmp(source, "-") != 0) {
+        reply_status(r, MHD_HTTP_NOT_IMPLEMENTED,
+                     "import from %.200s: importing from a URL is not supported; download the "
+                     "archive and use fromSrc=-",
+                     source);
+        return;
+    }
+    if (!query_image_name(r, "repo", name))
+        return;
+    config = query_changed_config(r, json_object());
+    fd = config != NULL ? upload_open(r) : -1;
+    if (fd >= 0) {
+        request_hold(r);
+        runtime_image_import(rt, NULL, fd, name[0] != '\0' ? name : NULL, config, on_imported, r);
+    }
+    free(config);
+}
+
+/* --- Pull ----------------------------------------------------------------------------------- */
+
+static void on_pulled(void *owner, int err, const char *message)
+{
+    if (err < 0)
+        progress_fail(owner, err, message);
+    stream_end(owner);
+    request_release(owner);
+}
+
+static void pull(struct request *r)
+{
+    char name[IMAGE_NAME_MAX];
+
+    if (!query_image_name(r, "fromImage", name))
+        return;
+    request_hold(r);
+    image_pull(r, name, PULL_ALWAYS, on_pulled);
+}
+
+void handle_image_create(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+    const char *source = request_query(r, "fromSrc"), *image = request_query(r, "fromImage");
+
+    if (rt == NULL)
+        return;
+    if (source != NULL && source[0] != '\0')
+        import(r, rt, source);
+    else if (image != NULL && image[0] != '\0')
+        pull(r);
+    else
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "fromImage=NAME or fromSrc=- is required");
+}
+
+/* --- Save ----------------------------------------------------------------------------------- */
+
+static void save(struct request *r, const char *const *names)
+{
+    struct runtime *rt = request_runtime(r);
+    int fd = rt != NULL ? download_open(r) : -1;
+
+    if (fd >= 0)
+        runtime_image_save(rt, names, fd, download_done, r);
+}
+
+void handle_image_save(struct request *r)
+{
+    save(r, (const char *const[]){ r->args[0], NULL });
+}
+
+struct names {
+    const char *items[NAMES_MAX + 1];
+    size_t count;
+};
+
+static enum MHD_Result add_name(void *cls, enum MHD_ValueKind kind, const char *key,
+                                const char *value)
+{
+    struct names *n = cls;
+
+    (void)kind;
+    if (strcmp(key, "names") == 0 && value != NULL && n->count < NAMES_MAX)
+        n->items[n->count++] = value;
+    return MHD_YES;
+}
+
+void handle_image_save_many(struct request *r)
+{
+    struct names n = { 0 };
+
+    (void)MHD_get_connection_values(r->conn, MHD_GET_ARGUMENT_KIND, add_name, &n);
+    if (n.count == 0)
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "names is required: at least one image");
+    else
+        save(r, n.items);
+}

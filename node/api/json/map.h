@@ -1,0 +1,12 @@
+/* node/api/json/map.h - A map of texts as a JSON object: labels, options. */
+#ifndef NODE_API_JSON_MAP_H
+#define NODE_API_JSON_MAP_H
+
+#include <jansson.h>
+
+#include "base/fields/fields.h"
+
+/* A new value, or NULL: out of memory. */
+json_t *map_json(const struct str_map *map);
+
+#endif /* NODE_API_JSON_MAP_H */

@@ -1,0 +1,223 @@
+/* node/api/routes/members_container.c - Members of requests about containers and commands in them. */
+#include "node/api/routes/members_rows.h"
+
+#define USE_CPUS          "is not supported; limit CPU time with NanoCpus, CpuQuota or CpuShares"
+#define FIXED_AT_CREATION "cannot be changed; create another container"
+#define NO_BLOCK_LIMITS   "limits of block devices are not supported"
+
+const struct api_member members_mount[] = {
+    SERVED("Type"),
+    SERVED("Source"),
+    SERVED("Target"),
+    SERVED("ReadOnly"),
+    HARMLESS("Consistency", "an option of Docker Desktop for macOS"),
+    SERVED("BindOptions"),
+    SERVED("VolumeOptions"),
+    SERVED("ImageOptions"),
+    SERVED("TmpfsOptions"),
+    REFUSED("TmpfsOptions.Options", "is not supported; use SizeBytes and Mode"),
+    END,
+};
+
+#define ONLY_REPORTED "only an inspection reports it"
+
+const struct api_member members_endpoint[] = {
+    SERVED("IPAMConfig"),
+    REFUSED("IPAMConfig.LinkLocalIPs", "link-local addresses are not supported"),
+    SERVED("Links"),
+    SERVED("Aliases"),
+    REFUSED("MacAddress", "MAC addresses are not configurable"),
+    REFUSED("DriverOpts", "options of an endpoint are not supported"),
+    HARMLESS("GwPriority", "the default route does not lead through any of the networks"),
+    HARMLESS("NetworkID", ONLY_REPORTED),
+    HARMLESS("EndpointID", ONLY_REPORTED),
+    HARMLESS("Gateway", ONLY_REPORTED),
+    HARMLESS("IPAddress", ONLY_REPORTED),
+    HARMLESS("IPPrefixLen", ONLY_REPORTED),
+    HARMLESS("IPv6Gateway", ONLY_REPORTED),
+    HARMLESS("GlobalIPv6Address", ONLY_REPORTED),
+    HARMLESS("GlobalIPv6PrefixLen", ONLY_REPORTED),
+    HARMLESS("DNSNames", ONLY_REPORTED),
+    END,
+};
+
+/* --- Containers */
+
+const struct api_member members_container_list_query[] = {
+    SERVED("all"), SERVED("limit"), SERVED("size"), SERVED("filters"), END,
+};
+const struct api_member members_container_inspect_query[] = {
+    SERVED("size"),
+    END,
+};
+const struct api_member members_stats_query[] = { SERVED("stream"), SERVED("one-shot"), END };
+const struct api_member members_start_query[] = {
+    HARMLESS("detachKeys", "the keys count for attach, which has its own parameter"),
+    REFUSED("checkpoint", "checkpoints are not supported"),
+    REFUSED("checkpoint-dir", "checkpoints are not supported"),
+    END,
+};
+const struct api_member members_kill_query[] = { SERVED("signal"), END };
+const struct api_member members_attach_query[] = {
+    SERVED("detachKeys"),
+    SERVED("logs"),
+    SERVED("stream"),
+    SERVED("stdin"),
+    SERVED("stdout"),
+    SERVED("stderr"),
+    END,
+};
+const struct api_member members_wait_query[] = { SERVED("condition"), END };
+const struct api_member members_remove_query[] = {
+    SERVED("v"),
+    SERVED("force"),
+    REFUSED("link", "removing a link is not supported; create the container again"),
+    END,
+};
+const struct api_member members_create_query[] = { SERVED("name"), SERVED("platform"), END };
+
+static const struct api_member resource_rows[] = {
+    SERVED("CpuShares"),
+    SERVED("Memory"),
+    REFUSED("CgroupParent", "is not configurable; limit the container with Memory and NanoCpus"),
+    REFUSED("BlkioWeight", NO_BLOCK_LIMITS),
+    REFUSED("BlkioWeightDevice", NO_BLOCK_LIMITS),
+    REFUSED("BlkioDeviceReadBps", NO_BLOCK_LIMITS),
+    REFUSED("BlkioDeviceWriteBps", NO_BLOCK_LIMITS),
+    REFUSED("BlkioDeviceReadIOps", NO_BLOCK_LIMITS),
+    REFUSED("BlkioDeviceWriteIOps", NO_BLOCK_LIMITS),
+    SERVED("CpuPeriod"),
+    SERVED("CpuQuota"),
+    REFUSED("CpuRealtimePeriod", USE_CPUS),
+    REFUSED("CpuRealtimeRuntime", USE_CPUS),
+    SERVED("CpusetCpus"),
+    SERVED("CpusetMems"),
+    REFUSED("KernelMemory", "is not supported; limit all memory with Memory"),
+    REFUSED("KernelMemoryTCP", "is not supported; limit all memory with Memory"),
+    SERVED("MemoryReservation"),
+    SERVED("MemorySwap"),
+    REFUSED_UNLESS("MemorySwappiness", "-1", "is not supported; limit swap with MemorySwap"),
+    SERVED("NanoCpus"),
+    REFUSED("OomKillDisable", "is not supported; lower OomScoreAdj instead"),
+    SERVED("PidsLimit"),
+    HARMLESS("CpuCount", "Windows only"),
+    HARMLESS("CpuPercent", "Windows only"),
+    HARMLESS("IOMaximumIOps", "Windows only"),
+    HARMLESS("IOMaximumBandwidth", "Windows only"),
+    END,
+};
+
+const struct api_member members_container_update_body[] = {
+    INCLUDE("", resource_rows),
+    REFUSED("Devices", FIXED_AT_CREATION),
+    REFUSED("DeviceCgroupRules", FIXED_AT_CREATION),
+    REFUSED("DeviceRequests", FIXED_AT_CREATION),
+    REFUSED("Init", FIXED_AT_CREATION),
+    REFUSED("Ulimits", FIXED_AT_CREATION),
+    SERVED("RestartPolicy"),
+    END,
+};
+
+static const struct api_member host_config_rows[] = {
+    INCLUDE("", resource_rows),
+    SERVED("Devices"),
+    SERVED("DeviceCgroupRules"),
+    SERVED("DeviceRequests"),
+    HARMLESS("DeviceRequests.Capabilities", "a device comes with all that its CDI file lists"),
+    REFUSED("DeviceRequests.Options", "is not supported; change the CDI file of the device"),
+    SERVED("Init"),
+    SERVED("Ulimits"),
+    SERVED("Binds"),
+    HARMLESS("ContainerIDFile", "the client writes this file"),
+    SERVED("LogConfig"),
+    SERVED("NetworkMode"),
+    SERVED("PortBindings"),
+    SERVED("RestartPolicy"),
+    SERVED("AutoRemove"),
+    REFUSED_UNLESS("VolumeDriver", "local", "volume drivers other than local are not supported"),
+    SERVED("VolumesFrom"),
+    INCLUDE("Mounts", members_mount),
+    HARMLESS("ConsoleSize", "clients set the size of the terminal after the start"),
+    REFUSED("Annotations", "is not supported; use Labels"),
+    SERVED("CapAdd"),
+    SERVED("CapDrop"),
+    SERVED("CgroupnsMode"),
+    SERVED("Dns"),
+    SERVED("DnsOptions"),
+    SERVED("DnsSearch"),
+    SERVED("ExtraHosts"),
+    SERVED("GroupAdd"),
+    SERVED("IpcMode"),
+    REFUSED("Cgroup", "sharing a cgroup is not supported"),
+    SERVED("Links"),
+    SERVED("OomScoreAdj"),
+    SERVED("PidMode"),
+    SERVED("Privileged"),
+    SERVED("PublishAllPorts"),
+    SERVED("ReadonlyRootfs"),
+    SERVED("SecurityOpt"),
+    REFUSED("StorageOpt", "limits of the writable layer are not supported; use a volume"),
+    SERVED("Tmpfs"),
+    SERVED("UTSMode"),
+    REFUSED_UNLESS("UsernsMode", "host", "user namespaces are not supported"),
+    SERVED("ShmSize"),
+    SERVED("Sysctls"),
+    SERVED("Runtime"),
+    REFUSED_UNLESS("Isolation", "default", "is supported only on Windows"),
+    REFUSED_IF_PRESENT("MaskedPaths", "masked paths are not configurable"),
+    REFUSED_IF_PRESENT("ReadonlyPaths", "read-only paths are not configurable"),
+    END,
+};
+
+const struct api_member members_container_create_body[] = {
+    SERVED("Hostname"),
+    SERVED("Domainname"),
+    SERVED("User"),
+    HARMLESS("AttachStdin", "clients attach with a request of its own"),
+    HARMLESS("AttachStdout", "clients attach with a request of its own"),
+    HARMLESS("AttachStderr", "clients attach with a request of its own"),
+    SERVED("ExposedPorts"),
+    SERVED("Tty"),
+    SERVED("OpenStdin"),
+    SERVED("StdinOnce"),
+    SERVED("Env"),
+    SERVED("Cmd"),
+    SERVED("Healthcheck"),
+    HARMLESS("ArgsEscaped", "Windows only"),
+    SERVED("Image"),
+    SERVED("Volumes"),
+    SERVED("WorkingDir"),
+    SERVED("Entrypoint"),
+    SERVED("NetworkDisabled"),
+    REFUSED("MacAddress", "MAC addresses are not configurable"),
+    HARMLESS("OnBuild", "only builds use it"),
+    SERVED("Labels"),
+    SERVED("StopSignal"),
+    SERVED("StopTimeout"),
+    REFUSED("Shell", "is not supported; name the shell in the health check: CMD, then the shell"),
+    INCLUDE("HostConfig", host_config_rows),
+    INCLUDE("NetworkingConfig.EndpointsConfig.*", members_endpoint),
+    END,
+};
+
+const struct api_member members_exec_create_body[] = {
+    SERVED("AttachStdin"),
+    SERVED("AttachStdout"),
+    SERVED("AttachStderr"),
+    SERVED("ConsoleSize"),
+    SERVED("DetachKeys"),
+    SERVED("Tty"),
+    SERVED("Env"),
+    SERVED("Cmd"),
+    REFUSED("Privileged", "is not supported; give the container the capability with CapAdd"),
+    SERVED("User"),
+    SERVED("WorkingDir"),
+    HARMLESS("Detach", "the request that starts the command decides"),
+    END,
+};
+const struct api_member members_exec_start_body[] = {
+    SERVED("Detach"),
+    SERVED("Tty"),
+    SERVED("ConsoleSize"),
+    END,
+};

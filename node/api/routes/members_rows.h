@@ -1,0 +1,65 @@
+/* node/api/routes/members_rows.h - How rows of members.h are written, and tables that other files include. */
+#ifndef NODE_API_ROUTES_MEMBERS_ROWS_H
+#define NODE_API_ROUTES_MEMBERS_ROWS_H
+
+#include "node/api/http/members.h"
+
+#define SERVED(name)                           \
+    {                                          \
+        .path = (name), .class = MEMBER_SERVED \
+    }
+#define REFUSED(name, way_out)                                     \
+    {                                                              \
+        .path = (name), .class = MEMBER_REFUSED, .text = (way_out) \
+    }
+#define WARNED(name, way_out)                                     \
+    {                                                             \
+        .path = (name), .class = MEMBER_WARNED, .text = (way_out) \
+    }
+#define HARMLESS(name, reason)                                     \
+    {                                                              \
+        .path = (name), .class = MEMBER_HARMLESS, .text = (reason) \
+    }
+#define REFUSED_UNLESS(name, words, way_out)                                            \
+    {                                                                                   \
+        .path = (name), .class = MEMBER_REFUSED, .text = (way_out), .defaults = (words) \
+    }
+#define REFUSED_IF_PRESENT(name, way_out)                                                   \
+    {                                                                                       \
+        .path = (name), .class = MEMBER_REFUSED, .text = (way_out), .presence_counts = true \
+    }
+#define INCLUDE(name, table)               \
+    {                                      \
+        .path = (name), .include = (table) \
+    }
+#define END          \
+    {                \
+        .path = NULL \
+    }
+
+/* --- members_build.c */
+
+extern const struct api_member members_build_query[];
+extern const struct api_member members_build_prune_query[];
+extern const struct api_member members_commit_query[];
+extern const struct api_member members_commit_body[];
+
+/* --- members_container.c */
+
+extern const struct api_member members_mount[];
+extern const struct api_member members_endpoint[];
+extern const struct api_member members_container_list_query[];
+extern const struct api_member members_container_inspect_query[];
+extern const struct api_member members_stats_query[];
+extern const struct api_member members_start_query[];
+extern const struct api_member members_kill_query[];
+extern const struct api_member members_attach_query[];
+extern const struct api_member members_wait_query[];
+extern const struct api_member members_remove_query[];
+extern const struct api_member members_create_query[];
+extern const struct api_member members_container_create_body[];
+extern const struct api_member members_container_update_body[];
+extern const struct api_member members_exec_create_body[];
+extern const struct api_member members_exec_start_body[];
+
+#endif /* NODE_API_ROUTES_MEMBERS_ROWS_H */

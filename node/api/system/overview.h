@@ -1,0 +1,17 @@
+/* node/api/system/overview.h - What the web page shows of the cluster, as one JSON object.
+ *
+ * Every member is chosen by name. Environment, commands, labels, mounts, secrets and configs are
+ * not among them, and a new field of a spec does not appear by itself. */
+#ifndef NODE_API_SYSTEM_OVERVIEW_H
+#define NODE_API_SYSTEM_OVERVIEW_H
+
+#include <jansson.h>
+
+#define OVERVIEW_TASKS_MAX 5000 /* further ones are only counted */
+
+struct request;
+
+/* Takes `health`. Returns owned; NULL: no memory, or this node is no longer a manager. */
+json_t *overview_json(const struct request *r, json_t *health);
+
+#endif /* NODE_API_SYSTEM_OVERVIEW_H */

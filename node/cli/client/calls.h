@@ -1,0 +1,49 @@
+/* node/cli/client/calls.h - What commands have in common: requests, and reading and printing answers. */
+#ifndef NODE_CLI_CLIENT_CALLS_H
+#define NODE_CLI_CLIENT_CALLS_H
+
+#include <jansson.h>
+
+#include "node/cli/client/client.h"
+#include "node/cli/options/command.h"
+#include "node/cli/output/listing.h"
+
+#define PATH_MAX_LEN 4096
+
+/* EXIT_OK for a status below 400, else EXIT_ERROR: the client has printed the error. */
+int exit_of(int status);
+
+/* GET; NULL after an error, which has been printed. The caller owns the result. */
+json_t *get_json(struct invocation *in, const char *format, ...) PRINTF_LIKE(2, 3);
+int call(struct invocation *in, const char *method, const json_t *body, json_t **out,
+         const char *format, ...) PRINTF_LIKE(5, 6);
+
+/* Texts and numbers inside objects; "" and 0 when absent. `path` is dotted: "Spec.Name". */
+const char *text_at(const json_t *object, const char *path);
+json_int_t number_at(const json_t *object, const char *path);
+const json_t *at(const json_t *object, const char *path);
+
+/* Adds "KEY=VALUE" texts as an object of texts: labels, options. */
+json_t *pairs_of(const struct str_list *list);
+json_t *texts_of(const struct str_list *list);
+
+/* A string; returns owned. NULL: no memory. */
+json_t *base64_of(struct slice data);
+
+enum listing_format format_of(const struct invocation *in); /* needs list_options */
+extern const struct option_def list_options[];
+
+/* Prints JSON for people. */
+int print_inspected(json_t *object);
+
+/* "3 minutes ago" for an RFC 3339 time. */
+const char *ago(const char *time, char *out, size_t len);
+
+/* DELETE of each argument; prints what was removed. */
+int remove_each(struct invocation *in, const char *path_prefix, const char *suffix);
+int inspect_each(struct invocation *in, const char *path_prefix);
+/* POST to a path that prunes, with one filter (NULL: none); prints the removed names. */
+int prune(struct invocation *in, const char *path, const char *list, const char *filter,
+          const char *value);
+
+#endif /* NODE_CLI_CLIENT_CALLS_H */

@@ -1,0 +1,388 @@
+/* HTTP by libcurl; the socket, JSON and error messages are handled here. */
+#include "node/cli/client/client.h"
+
+#include <curl/curl.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/units.h"
+#include "node/cli/client/remote.h"
+#include "node/cli/output/printable.h"
+#include "node/remote/api_url.h"
+
+#define ANSWER_LEN_MAX (256 * MIB)
+#define HOST           "http://shoal"
+
+struct client {
+    CURL *curl;
+    enum api_scheme scheme;
+    char socket[API_URL_MAX];
+    struct client_remote remote;
+    const char *header;
+};
+
+int client_open(const char *socket, struct client **out)
+{
+    struct api_url url;
+    struct fault why;
+    struct client *c;
+
+    if (api_url_parse(socket, &url, &why) < 0) {
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
+        return ERR_UNSUPPORTED;
+    }
+    c = calloc(1, sizeof(*c));
+    if (c == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != 0 ||
+        (c->curl = curl_easy_init()) == NULL) {
+        free(c);
+        return -ENOMEM;
+    }
+    (void)snprintf(c->socket, sizeof(c->socket), "%s",
+                   url.scheme == API_UNIX ? url.socket : socket);
+    c->scheme = url.scheme;
+    *out = c;
+    return 0;
+}
+
+void client_close(struct client *c)
+{
+    if (c == NULL)
+        return;
+    curl_easy_cleanup(c->curl);
+    free(c);
+}
+
+const char *client_socket(const struct client *c)
+{
+    return c->socket;
+}
+
+char *client_escape(struct client *c, const char *text)
+{
+    char *escaped = curl_easy_escape(c->curl, text, 0), *copy = NULL;
+
+    if (escaped != NULL)
+        copy = strdup(escaped);
+    curl_free(escaped);
+    return copy;
+}
+
+/* --- One transfer */
+
+static size_t on_answer(char *bytes, size_t size, size_t count, void *ctx)
+{
+    struct buf *answer = ctx;
+
+    return buf_append(answer, bytes, size * count) < 0 ? 0 : size * count;
+}
+
+static void prepare(struct client *c, const char *method, const char *path)
+{
+    char url[8192];
+
+    (void)snprintf(url, sizeof(url), HOST "%s", path);
+    curl_easy_reset(c->curl); /* options of curl_easy_setopt below cannot fail but for memory */
+    if (c->scheme == API_UNIX)
+        (void)curl_easy_setopt(c->curl, CURLOPT_UNIX_SOCKET_PATH, c->socket);
+    else
+        client_remote_prepare(&c->remote, c->curl, c->socket);
+    (void)curl_easy_setopt(c->curl, CURLOPT_URL, url);
+    (void)curl_easy_setopt(c->curl, CURLOPT_CUSTOMREQUEST, method);
+    (void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
+}
+
+static int report(const struct client *c, CURLcode code)
+{
+    if (c->remote.error.text[0] != '\0')
+        (void)fprintf(stderr, "shoal: %s\n", c->remote.error.text);
+    else if (code == CURLE_COULDNT_CONNECT)
+        (void)fprintf(
+            stderr,
+            "shoal: cannot connect to %s: is `shoal daemon` running, and do you have permission to "
+            "use the socket?\n",
+            c->socket);
+    else if (c->scheme == API_SSH) /* ssh has printed the cause */
+        (void)fprintf(
+            stderr,
+            "shoal: no answer from %s: check that ssh can log in and run `shoal version` there\n",
+            c->socket);
+    else /* also when the daemon is killed during the request */
+        (void)fprintf(stderr, "shoal: lost connection to %s: %s; see the daemon's log\n", c->socket,
+                      curl_easy_strerror(code));
+    return ERR_UNAVAILABLE;
+}
+
+static int perform(struct client *c, long *status)
+{
+    CURLcode code = curl_easy_perform(c->curl);
+
+    if (code != CURLE_OK)
+        return report(c, code);
+    (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, status);
+    return 0;
+}
+
+static void take_why(const struct buf *answer, long status, char *why, size_t why_len)
+{
+    json_t *json = json_loadb((const char *)answer->ptr, answer->len, 0, NULL);
+    const char *message = json_string_value(json_object_get(json, "message"));
+
+    if (message != NULL)
+        (void)snprintf(why, why_len, "%s", message);
+    else
+        (void)snprintf(why, why_len, "the node replied with HTTP status %ld", status);
+    json_decref(json);
+}
+
+void client_set_header(struct client *c, const char *line)
+{
+    c->header = line;
+}
+
+static int exchange(struct client *c, const char *body, struct buf *answer, long *status)
+{
+    struct curl_slist *headers = c->header == NULL ? NULL : curl_slist_append(NULL, c->header);
+    int rc;
+
+    if (body != NULL) {
+        headers = curl_slist_append(headers, "Content-Type: application/json");
+        (void)curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, body);
+    }
+    (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_answer);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, answer);
+    rc = perform(c, status);
+    curl_slist_free_all(headers);
+    return rc;
+}
+
+int client_get(struct client *c, const char *path, long timeout_s, struct buf *out)
+{
+    long status = 0;
+    int rc;
+
+    prepare(c, "GET", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, timeout_s);
+    rc = exchange(c, NULL, out, &status);
+    return rc < 0 ? rc : (int)status;
+}
+
+struct wanted_header {
+    const char *name;
+    struct buf *value;
+};
+
+/* curl_easy_header() would need libcurl 7.83. */
+static size_t on_header(char *line, size_t size, size_t count, void *ctx)
+{
+    const struct wanted_header *h = ctx;
+    size_t len = size * count, colon = strlen(h->name);
+
+    if (len <= colon || line[colon] != ':' || strncasecmp(line, h->name, colon) != 0)
+        return len;
+    return buf_append(h->value, line + colon + 1, len - colon - 1) < 0 ? 0 : len;
+}
+
+int client_head(struct client *c, const char *path, const char *name, struct buf *out)
+{
+    struct wanted_header header = { name, out };
+    long status = 0;
+    int rc;
+
+    prepare(c, "HEAD", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_NOBODY, 1L);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERDATA, &header);
+    rc = perform(c, &status);
+    return rc < 0 ? rc : (int)status;
+}
+
+int client_try(struct client *c, const char *method, const char *path, const json_t *body,
+               json_t **out, char *why, size_t why_len)
+{
+    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
+    struct buf answer;
+    long status = 0;
+    int rc;
+
+    buf_init(&answer, ANSWER_LEN_MAX);
+    prepare(c, method, path);
+    if (body == NULL && strcmp(method, "POST") == 0)
+        text = strdup("");
+    why[0] = '\0';
+    rc = exchange(c, text, &answer, &status);
+    if (rc == 0 && status >= 400)
+        take_why(&answer, status, why, why_len);
+    if (rc == 0 && status < 400 && out != NULL)
+        *out = answer.len == 0
+                   ? NULL
+                   : json_loadb((const char *)answer.ptr, answer.len, JSON_DECODE_ANY, NULL);
+    buf_deinit(&answer);
+    free(text);
+    return rc < 0 ? rc : (int)status;
+}
+
+int client_call(struct client *c, const char *method, const char *path, const json_t *body,
+                json_t **out)
+{
+    char why[2048];
+    int status = client_try(c, method, path, body, out, why, sizeof(why));
+
+    if (status >= 400) {
+        (void)fputs("shoal: ", stderr);
+        printable_put(why, stderr);
+        (void)fputc('\n', stderr);
+    }
+    return status;
+}
+
+/* --- Uploads */
+
+static size_t on_read(char *bytes, size_t size, size_t count, void *ctx)
+{
+    ssize_t n = read(*(int *)ctx, bytes, size * count);
+
+    return n < 0 ? CURL_READFUNC_ABORT : (size_t)n;
+}
+
+/* One JSON object a line; returns false for an error among them. */
+static bool print_progress(struct slice lines)
+{
+    const char *at = (const char *)lines.ptr, *end = at + lines.len;
+    bool good = true;
+
+    while (at < end) {
+        const char *line_end = memchr(at, '\n', (size_t)(end - at));
+        size_t len = line_end == NULL ? (size_t)(end - at) : (size_t)(line_end - at);
+        json_t *line = json_loadb(at, len, JSON_ALLOW_NUL, NULL);
+        const char *stream = json_string_value(json_object_get(line, "stream"));
+        const char *status = json_string_value(json_object_get(line, "status"));
+        const char *error = json_string_value(json_object_get(line, "error"));
+
+        if (stream != NULL)
+            (void)fwrite(stream, 1, json_string_length(json_object_get(line, "stream")), stdout);
+        if (status != NULL)
+            (void)puts(status);
+        (void)fflush(stdout);
+        if (error != NULL) {
+            (void)fprintf(stderr, "shoal: %s\n", error);
+            good = false;
+        }
+        json_decref(line);
+        at += len + 1;
+    }
+    return good;
+}
+
+struct progress {
+    CURL *curl;
+    struct buf *answer; /* what has not been printed */
+    bool has_failed;
+};
+
+static size_t on_progress(char *bytes, size_t size, size_t count, void *ctx)
+{
+    struct progress *p = ctx;
+    size_t taken = on_answer(bytes, size, count, p->answer), len = p->answer->len;
+    long status = 0;
+
+    (void)curl_easy_getinfo(p->curl, CURLINFO_RESPONSE_CODE, &status);
+    while (len > 0 && p->answer->ptr[len - 1] != '\n')
+        len--;
+    if (status < 400 && len > 0) {
+        p->has_failed |= !print_progress(slice_of(p->answer->ptr, len));
+        buf_consume(p->answer, len);
+    }
+    return taken;
+}
+
+static int upload(struct client *c, const char *method, const char *path, int fd, const char *type)
+{
+    struct curl_slist *headers = curl_slist_append(NULL, type);
+    struct buf answer;
+    struct progress progress = { .curl = c->curl, .answer = &answer };
+    long status = 0;
+    char why[1024];
+    int rc;
+
+    headers = curl_slist_append(headers, "Transfer-Encoding: chunked");
+    headers = curl_slist_append(headers, "Expect:");
+    buf_init(&answer, ANSWER_LEN_MAX);
+    prepare(c, method, path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_POST, 1L);
+    (void)curl_easy_setopt(c->curl, CURLOPT_READFUNCTION, on_read);
+    (void)curl_easy_setopt(c->curl, CURLOPT_READDATA, &fd);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_progress);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &progress);
+    rc = perform(c, &status);
+    if (rc == 0 && status >= 400) {
+        take_why(&answer, status, why, sizeof(why));
+        (void)fprintf(stderr, "shoal: %s\n", why);
+    } else if (rc == 0 && (!print_progress(buf_slice(&answer)) || progress.has_failed)) {
+        rc = ERR_INVALID;
+    }
+    buf_deinit(&answer);
+    curl_slist_free_all(headers);
+    return rc < 0 ? rc : (int)status;
+}
+
+int client_upload(struct client *c, const char *path, int fd, const char *type)
+{
+    return upload(c, "POST", path, fd, type);
+}
+
+int client_put(struct client *c, const char *path, int fd, const char *type)
+{
+    return upload(c, "PUT", path, fd, type);
+}
+
+/* --- Streams */
+
+struct streaming {
+    CURL *curl;
+    bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len);
+    void *ctx;
+    struct buf error;
+};
+
+static size_t on_piece(char *bytes, size_t size, size_t count, void *ctx)
+{
+    struct streaming *s = ctx;
+    size_t len = size * count;
+    long status = 0;
+
+    (void)curl_easy_getinfo(s->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (status >= 400)
+        return buf_append(&s->error, bytes, len) < 0 ? 0 : len;
+    return s->on_data(s->ctx, (const uint8_t *)bytes, len) ? len : 0;
+}
+
+int client_stream(struct client *c, const char *path,
+                  bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len), void *ctx)
+{
+    struct streaming s = { .curl = c->curl, .on_data = on_data, .ctx = ctx };
+    long status = 0;
+    CURLcode code;
+    char why[1024];
+
+    buf_init(&s.error, MIB);
+    prepare(c, "GET", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_piece);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &s);
+    code = curl_easy_perform(c->curl);
+    (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (status >= 400) {
+        take_why(&s.error, status, why, sizeof(why));
+        (void)fprintf(stderr, "shoal: %s\n", why);
+    }
+    buf_deinit(&s.error);
+    if (code != CURLE_OK && code != CURLE_WRITE_ERROR)
+        return report(c, code);
+    return (int)status;
+}

@@ -1,0 +1,53 @@
+/* node/cli/client/client.h - Requests to a node's API: over its unix socket, SSH or TLS. */
+#ifndef NODE_CLI_CLIENT_CLIENT_H
+#define NODE_CLI_CLIENT_CLIENT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/attr.h"
+
+struct buf;
+struct client;
+
+/* `socket` is a URL of node/remote/api_url.h.  ERR_UNSUPPORTED: it is not.  -ENOMEM */
+NODISCARD int client_open(const char *socket, struct client **out);
+void client_close(struct client *c);
+const char *client_socket(const struct client *c); /* where it calls; borrowed */
+
+/* One more header line for the following requests of client_call and client_try. Borrows; NULL: none. */
+void client_set_header(struct client *c, const char *line);
+
+/* One request with a JSON body (borrowed; NULL: none). `*out` (may be NULL) is the decoded answer,
+ * owned by the caller, NULL when it was empty. Errors are printed as "shoal: ..": the API's message if it sent one. Returns the HTTP status, or a negative code. */
+NODISCARD int client_call(struct client *c, const char *method, const char *path,
+                          const json_t *body, json_t **out);
+
+/* As client_call, without printing an error; `why` gets the API's message. */
+NODISCARD int client_try(struct client *c, const char *method, const char *path, const json_t *body,
+                         json_t **out, char *why, size_t why_len);
+
+/* Appends the answer to a GET as it is, whatever its status. */
+NODISCARD int client_get(struct client *c, const char *path, long timeout_s, struct buf *out);
+
+/* Sends a file as the body, and prints "stream" and "error" lines of the answer as they come. */
+NODISCARD int client_upload(struct client *c, const char *path, int fd, const char *type);
+
+/* The same with PUT instead of POST. */
+NODISCARD int client_put(struct client *c, const char *path, int fd, const char *type);
+
+/* Appends the value of a header of the answer to HEAD, if it is there, with the white space around it.
+ * Prints only errors of the connection. */
+NODISCARD int client_head(struct client *c, const char *path, const char *name, struct buf *out);
+
+/* Passes the answer on as it arrives; on_data returns false to stop. */
+NODISCARD int client_stream(struct client *c, const char *path,
+                            bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len),
+                            void *ctx);
+
+/* Percent-encoded, appended to a fixed path; returns owned memory (free) or NULL. */
+char *client_escape(struct client *c, const char *text);
+
+#endif /* NODE_CLI_CLIENT_CLIENT_H */

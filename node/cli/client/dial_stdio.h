@@ -1,0 +1,9 @@
+/* node/cli/client/dial_stdio.h - The API on standard input and output: what clients run over SSH. */
+#ifndef NODE_CLI_CLIENT_DIAL_STDIO_H
+#define NODE_CLI_CLIENT_DIAL_STDIO_H
+
+#include "node/cli/client/calls.h"
+
+int dial_stdio_run(struct invocation *in);
+
+#endif /* NODE_CLI_CLIENT_DIAL_STDIO_H */

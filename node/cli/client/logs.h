@@ -1,0 +1,20 @@
+/* node/cli/client/logs.h - Printing Docker's framed log streams: 8 bytes of header, then text. */
+#ifndef NODE_CLI_CLIENT_LOGS_H
+#define NODE_CLI_CLIENT_LOGS_H
+
+#include "base/buf.h"
+#include "node/cli/client/calls.h"
+
+extern const struct option_def logs_options[];
+
+/* Prints the whole frames of a stream that comes in pieces; keeps the rest in `rest` for the next
+ * one. False: out of memory. */
+bool logs_print(struct buf *rest, const uint8_t *bytes, size_t len);
+
+/* Follows a container's logs until it stops. */
+int logs_follow(struct invocation *in, const char *id);
+
+/* GET <prefix>/<argument>/logs with the options above. */
+int logs_run(struct invocation *in, const char *prefix);
+
+#endif /* NODE_CLI_CLIENT_LOGS_H */

@@ -1,0 +1,23 @@
+/* node/cli/client/service_progress.h - Waiting until a service has converged or a job has completed. */
+#ifndef NODE_CLI_CLIENT_SERVICE_PROGRESS_H
+#define NODE_CLI_CLIENT_SERVICE_PROGRESS_H
+
+#include "node/cli/client/calls.h"
+
+/* Progress of the current spec. Pure. */
+struct service_progress {
+    size_t done, wanted;
+    const char *reached; /* "running", of jobs "completed" */
+    bool is_over;        /* the service has converged, or the job has completed */
+    char next_run[40];   /* of a scheduled job, which is not waited for; else "" */
+};
+struct service_progress service_progress_of(const json_t *service, const json_t *tasks);
+
+/* From the answer to /services/ID/why, one line for all tasks with the same reason, as progress_display.h
+ * takes them. Pure; returns owned. */
+json_t *service_progress_reasons(const json_t *why);
+
+/* Waits until then and prints the progress. Returns the exit status. */
+int service_progress_wait(struct invocation *in, const char *id);
+
+#endif /* NODE_CLI_CLIENT_SERVICE_PROGRESS_H */

@@ -1,9 +1,0 @@
-/* node/cli/dial_stdio.h - The API on standard input and output: what clients run over SSH. */
-#ifndef NODE_CLI_DIAL_STDIO_H
-#define NODE_CLI_DIAL_STDIO_H
-
-#include "node/cli/command.h"
-
-int dial_stdio_run(struct invocation *in);
-
-#endif /* NODE_CLI_DIAL_STDIO_H */

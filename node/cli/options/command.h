@@ -1,0 +1,39 @@
+/* node/cli/options/command.h - What a command is. */
+#ifndef NODE_CLI_OPTIONS_COMMAND_H
+#define NODE_CLI_OPTIONS_COMMAND_H
+
+#include <stdint.h>
+
+#include "node/cli/options/args.h"
+
+struct client;
+
+#define EXIT_OK    0
+#define EXIT_ERROR 1
+#define EXIT_USAGE 2
+
+struct invocation {
+    const struct command *command;
+    struct client *client;
+    struct args args;
+    const char *commit; /* of this program; "" if unknown */
+};
+
+/* Rows of the tables below are written with the names of these members. */
+struct command {
+    const char *name;  /* "service create"; NULL ends the list */
+    const char *usage; /* of its arguments; NULL: it takes none */
+    const char *help;
+    const struct option_def *options; /* NULL: none but --help */
+    size_t min_args, max_args;        /* ARGS_ANY: no limit */
+    bool stop_at_first;               /* what follows the first argument is a command's own */
+    int (*run)(struct invocation *in);
+};
+
+#define ARGS_ANY SIZE_MAX
+#define COMMANDS_END \
+    {                \
+        .name = NULL \
+    }
+
+#endif /* NODE_CLI_OPTIONS_COMMAND_H */

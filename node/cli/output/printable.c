@@ -1,0 +1,51 @@
+#include "node/cli/output/printable.h"
+
+#include <string.h>
+
+#define ESCAPE_MAX 8
+
+/* The bytes of a control character at `text`, and its escape; 0: it is none. */
+static size_t escape(const char *text, char out[ESCAPE_MAX])
+{
+    unsigned char c = (unsigned char)text[0], next = c == '\0' ? 0 : (unsigned char)text[1];
+    const char *name = strchr("\nn\tt\rr", c);
+
+    if (c == '\n' || c == '\t' || c == '\r')
+        (void)snprintf(out, ESCAPE_MAX, "\\%c", name[1]);
+    else if (c < 0x20 || c == 0x7f)
+        (void)snprintf(out, ESCAPE_MAX, "\\x%02x", c);
+    else if (c == 0xc2 && next >= 0x80 && next < 0xa0) /* U+0080 to U+009F */
+        (void)snprintf(out, ESCAPE_MAX, "\\u%04x", next);
+    else
+        return 0;
+    return c == 0xc2 ? 2 : 1;
+}
+
+void printable_put(const char *text, FILE *out)
+{
+    char escaped[ESCAPE_MAX];
+
+    while (*text != '\0') {
+        size_t len = escape(text, escaped);
+
+        if (len > 0)
+            (void)fputs(escaped, out);
+        else
+            (void)fputc(*text, out);
+        text += len > 0 ? len : 1;
+    }
+}
+
+size_t printable_width(const char *text)
+{
+    char escaped[ESCAPE_MAX];
+    size_t width = 0;
+
+    while (*text != '\0') {
+        size_t len = escape(text, escaped);
+
+        width += len > 0 ? strlen(escaped) : ((unsigned char)*text & 0xc0) != 0x80;
+        text += len > 0 ? len : 1;
+    }
+    return width;
+}

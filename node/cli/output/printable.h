@@ -1,0 +1,15 @@
+/* node/cli/output/printable.h - Text that may come from another node, for a terminal. Pure but for the output. */
+#ifndef NODE_CLI_OUTPUT_PRINTABLE_H
+#define NODE_CLI_OUTPUT_PRINTABLE_H
+
+#include <stddef.h>
+#include <stdio.h>
+
+/* Prints control characters as \n, \t and \x1b, so that they neither break a table nor control the
+ * terminal. */
+void printable_put(const char *text, FILE *out);
+
+/* How many characters that prints. */
+size_t printable_width(const char *text);
+
+#endif /* NODE_CLI_OUTPUT_PRINTABLE_H */

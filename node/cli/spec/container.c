@@ -1,0 +1,234 @@
+#include "node/cli/spec/container.h"
+
+#include <string.h>
+
+#include "base/err.h"
+#include "base/fields/jansson_compat.h"
+#include "node/cli/spec/container_network.h"
+#include "node/cli/spec/container_options.h"
+#include "node/cli/spec/env.h"
+#include "node/cli/spec/health.h"
+#include "node/cli/spec/list.h"
+
+const struct option_def container_run_options[] = {
+    { .name = "name", .placeholder = "NAME", .help = "name of the container" },
+    { .name = "detach",
+      .letter = 'd',
+      .kind = OPTION_FLAG,
+      .help = "run in the background and print the container ID" },
+    { .name = "detach-keys",
+      .placeholder = "KEYS",
+      .help = "key sequence that detaches from a terminal (default ctrl-p,ctrl-q)" },
+    { .name = "rm",
+      .kind = OPTION_FLAG,
+      .path = "HostConfig.AutoRemove",
+      .help = "remove the container when it stops" },
+    { .name = "workdir",
+      .letter = 'w',
+      .placeholder = "DIR",
+      .path = "WorkingDir",
+      .help = "working directory of the command" },
+    { .name = "user",
+      .letter = 'u',
+      .placeholder = "USER",
+      .path = "User",
+      .help = "user that runs the command" },
+    { .name = "entrypoint",
+      .kind = OPTION_MEMBER,
+      .placeholder = "PROGRAM",
+      .path = "Entrypoint",
+      .help = "program to run instead of the image's entrypoint" },
+    { .name = "hostname",
+      .placeholder = "NAME",
+      .path = "Hostname",
+      .help = "host name inside the container" },
+    { .name = "domainname",
+      .placeholder = "NAME",
+      .path = "Domainname",
+      .help = "domain name inside the container" },
+    { .include = container_network_options },
+    { .include = container_limit_options },
+    { .include = container_access_options },
+    { .name = "shm-size",
+      .kind = OPTION_BYTES,
+      .placeholder = "BYTES",
+      .path = "HostConfig.ShmSize",
+      .help = "size of /dev/shm" },
+    { .name = "oom-score-adj",
+      .kind = OPTION_INTEGER,
+      .placeholder = "N",
+      .path = "HostConfig.OomScoreAdj",
+      .help = "out-of-memory preference, -1000 to 1000; higher values are killed first" },
+    { .name = "read-only",
+      .kind = OPTION_FLAG,
+      .path = "HostConfig.ReadonlyRootfs",
+      .help = "mount the root file system read-only" },
+    { .name = "init",
+      .kind = OPTION_FLAG,
+      .path = "HostConfig.Init",
+      .help = "run an init process that reaps zombies and forwards signals" },
+    { .name = "tty",
+      .letter = 't',
+      .kind = OPTION_FLAG,
+      .path = "Tty",
+      .help = "allocate a terminal" },
+    { .name = "interactive",
+      .letter = 'i',
+      .kind = OPTION_FLAG,
+      .path = "OpenStdin",
+      .help = "connect standard input to the container" },
+    { .name = "stop-signal",
+      .placeholder = "SIGNAL",
+      .path = "StopSignal",
+      .help = "signal that stops the container" },
+    { .name = "stop-timeout",
+      .kind = OPTION_COUNT,
+      .placeholder = "SECONDS",
+      .path = "StopTimeout",
+      .help = "seconds to wait after the stop signal before the container is killed" },
+    { .name = "log-driver",
+      .placeholder = "DRIVER",
+      .path = "HostConfig.LogConfig.Type",
+      .help = "log driver: json-file, local, none, syslog, journald, gelf or fluentd" },
+    { .name = "env-file",
+      .kind = OPTION_LIST,
+      .placeholder = "FILE",
+      .help = "read environment variables from a file, one KEY=VALUE per line" },
+    { .name = "env",
+      .letter = 'e',
+      .kind = OPTION_LIST,
+      .placeholder = "KEY=VALUE",
+      .path = "Env",
+      .entry = &spec_env_entry,
+      .help = "set an environment variable; KEY alone copies its current value" },
+    { .name = "label",
+      .letter = 'l',
+      .kind = OPTION_PAIR,
+      .placeholder = "KEY=VALUE",
+      .path = "Labels",
+      .help = "label of the container" },
+    { .name = "volume",
+      .letter = 'v',
+      .kind = OPTION_LIST,
+      .placeholder = "SOURCE:TARGET[:ro]",
+      .path = "HostConfig.Binds",
+      .entry = &spec_text_entry,
+      .help = "mount a volume or a directory of this host" },
+    { .name = "mount",
+      .kind = OPTION_LIST,
+      .placeholder = "type=..,source=..,target=..",
+      .path = "HostConfig.Mounts",
+      .entry = &spec_mount_entry,
+      .help = "mount a volume, bind, tmpfs or image; also takes readonly, bind-propagation=, "
+              "volume-nocopy, volume-label=, tmpfs-size= and others" },
+    { .name = "tmpfs",
+      .kind = OPTION_LIST,
+      .placeholder = "TARGET[:OPTIONS]",
+      .help = "mount a file system that is kept in memory" },
+    { .name = "group-add",
+      .kind = OPTION_LIST,
+      .placeholder = "GROUP",
+      .path = "HostConfig.GroupAdd",
+      .entry = &spec_text_entry,
+      .help = "add a supplementary group" },
+    { .name = "add-host",
+      .kind = OPTION_LIST,
+      .placeholder = "NAME:ADDRESS",
+      .path = "HostConfig.ExtraHosts",
+      .entry = &spec_text_entry,
+      .help = "add an entry to /etc/hosts" },
+    { .name = "dns",
+      .kind = OPTION_LIST,
+      .placeholder = "ADDRESS",
+      .path = "HostConfig.Dns",
+      .entry = &spec_address_entry,
+      .help = "DNS server to use instead of the host's" },
+    { .name = "dns-option",
+      .kind = OPTION_LIST,
+      .placeholder = "OPTION",
+      .path = "HostConfig.DnsOptions",
+      .entry = &spec_text_entry,
+      .help = "DNS resolver option, such as ndots:1" },
+    { .name = "dns-search",
+      .kind = OPTION_LIST,
+      .placeholder = "DOMAIN",
+      .path = "HostConfig.DnsSearch",
+      .entry = &spec_text_entry,
+      .help = "DNS search domain" },
+    { .name = "cap-add",
+      .kind = OPTION_LIST,
+      .placeholder = "CAPABILITY",
+      .path = "HostConfig.CapAdd",
+      .entry = &spec_text_entry,
+      .help = "add a Linux capability" },
+    { .name = "cap-drop",
+      .kind = OPTION_LIST,
+      .placeholder = "CAPABILITY",
+      .path = "HostConfig.CapDrop",
+      .entry = &spec_text_entry,
+      .help = "drop a Linux capability" },
+    { .name = "security-opt",
+      .kind = OPTION_LIST,
+      .placeholder = "OPTION",
+      .path = "HostConfig.SecurityOpt",
+      .entry = &spec_text_entry,
+      .help = "security option: no-new-privileges, seccomp=unconfined or apparmor=PROFILE" },
+    { .name = "sysctl",
+      .kind = OPTION_PAIR,
+      .placeholder = "KEY=VALUE",
+      .path = "HostConfig.Sysctls",
+      .help = "kernel parameter inside the container" },
+    { .name = "ulimit",
+      .kind = OPTION_LIST,
+      .placeholder = "NAME=SOFT[:HARD]",
+      .path = "HostConfig.Ulimits",
+      .entry = &spec_ulimit_entry,
+      .help = "resource limit of processes, such as nofile=1024:2048 (-1 = unlimited)" },
+    { .name = "log-opt",
+      .kind = OPTION_PAIR,
+      .placeholder = "KEY=VALUE",
+      .path = "HostConfig.LogConfig.Config",
+      .help = "log driver option, such as max-size=10m or max-file=3" },
+    { .include = spec_health_options },
+    OPTIONS_END,
+};
+
+static void set_tmpfs(const struct str_list *given, json_t *body)
+{
+    for (size_t i = 0; i < given->count; i++) {
+        const char *text = given->items[i];
+        size_t len = strcspn(text, ":");
+
+        (void)json_object_setn_new(spec_object(body, "HostConfig.Tmpfs"), text, len,
+                                   json_string(text[len] == ':' ? text + len + 1 : ""));
+    }
+}
+
+static int apply(const struct args *a, json_t *body)
+{
+    int rc = spec_env_files(a, "Env", body);
+
+    if (rc == 0)
+        rc = spec_options_apply(NULL, a, body);
+    if (rc == 0)
+        rc = container_network_apply(a, body);
+    if (rc == 0)
+        rc = spec_health_apply(a, body);
+    set_tmpfs(args_list(a, "tmpfs"), body);
+    container_devices_apply(a, body);
+    return rc;
+}
+
+json_t *container_spec_of(const struct args *a)
+{
+    json_t *body = json_pack("{s:s, s:[]}", "Image", a->positional[0], "Cmd");
+
+    for (size_t i = 1; i < a->count; i++)
+        (void)json_array_append_new(spec_array(body, "Cmd"), json_string(a->positional[i]));
+    spec_put(body, "StdinOnce",
+             json_boolean(args_flag(a, "interactive") && !args_flag(a, "detach")));
+    if (apply(a, body) == 0)
+        return body;
+    json_decref(body);
+    return NULL;
+}

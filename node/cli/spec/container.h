@@ -1,0 +1,14 @@
+/* node/cli/spec/container.h - A container of its own, from options: the body of a creation. */
+#ifndef NODE_CLI_SPEC_CONTAINER_H
+#define NODE_CLI_SPEC_CONTAINER_H
+
+#include <jansson.h>
+
+#include "node/cli/options/args.h"
+
+extern const struct option_def container_run_options[];
+
+/* The first argument is the image, the others its command. NULL: the reason has been printed. */
+json_t *container_spec_of(const struct args *a);
+
+#endif /* NODE_CLI_SPEC_CONTAINER_H */

@@ -1,0 +1,13 @@
+/* node/cli/spec/health.h - The health check of services and standalone containers. */
+#ifndef NODE_CLI_SPEC_HEALTH_H
+#define NODE_CLI_SPEC_HEALTH_H
+
+#include "node/cli/spec/value.h"
+
+/* For tables of options to include. */
+extern const struct option_def spec_health_options[];
+
+/* Changes "Healthcheck" of `container`.  ERR_INVALID: the reason has been printed */
+NODISCARD int spec_health_apply(const struct args *a, json_t *container);
+
+#endif /* NODE_CLI_SPEC_HEALTH_H */

@@ -1,0 +1,12 @@
+/* node/cli/spec/sidecars.h - The option --sidecar. Its entries are JSON in a label of the container. */
+#ifndef NODE_CLI_SPEC_SIDECARS_H
+#define NODE_CLI_SPEC_SIDECARS_H
+
+#include "node/cli/spec/list.h"
+
+/* Applies the options that `add` and `remove` name; `remove` may be NULL.
+ *   ERR_INVALID: the reason has been printed; -ENOMEM */
+NODISCARD int spec_sidecars_apply(const struct args *a, const char *add, const char *remove,
+                                  json_t *spec);
+
+#endif /* NODE_CLI_SPEC_SIDECARS_H */

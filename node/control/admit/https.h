@@ -1,0 +1,17 @@
+/* node/control/admit/https.h - Services that are published under host names, and their proxy. */
+#ifndef NODE_CONTROL_ADMIT_HTTPS_H
+#define NODE_CONTROL_ADMIT_HTTPS_H
+
+#include "node/control/admit/admit.h"
+
+/* For a service with a new spec, whose networks are IDs. With host names: checks them and attaches it
+ * to the proxy's network; without them any more: detaches it. The proxy gets its configuration. */
+NODISCARD int admit_https(struct admit *a, struct service *s);
+
+/* Checks the data of a secret that the proxy uses.  ERR_INVALID */
+NODISCARD int admit_https_certificate(struct admit *a, const char *secret, struct slice data);
+
+/* Updates the proxy if its configuration is outdated; otherwise a->out stays empty. */
+NODISCARD int admit_https_refresh(struct admit *a);
+
+#endif /* NODE_CONTROL_ADMIT_HTTPS_H */

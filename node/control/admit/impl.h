@@ -1,0 +1,46 @@
+/* node/control/admit/impl.h - Private to admit*.c. */
+#ifndef NODE_CONTROL_ADMIT_IMPL_H
+#define NODE_CONTROL_ADMIT_IMPL_H
+
+#include "node/control/admit/admit.h"
+
+/* Fills err and returns `code`. */
+int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4);
+
+struct id admit_fresh_id(struct admit *a);
+
+/* "update out of sequence": the version given is not the stored one. */
+NODISCARD int check_version(struct admit *a, const struct version *stored, uint64_t version);
+/* The same for an object whose spec is unchanged since a version: what the managers have changed besides
+ * does not count. `since` is 0 for objects that the first release stored: there any change counts. */
+NODISCARD int check_spec_version(struct admit *a, const struct version *stored, uint64_t since,
+                                 uint64_t version);
+
+/* Letters, digits, '-', '_', '.', beginning and ending with a letter or digit. */
+NODISCARD int check_name(struct admit *a, const char *what, const char *name);
+NODISCARD int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max);
+
+/* service.c */
+NODISCARD int check_container(struct admit *a, const struct task_container *c);
+NODISCARD int check_limits(struct admit *a, int64_t cpus, int64_t memory, const char *what);
+
+/* task.c: sidecars, readiness and generic resources of a spec that has a container. */
+NODISCARD int check_task_features(struct admit *a, const struct service_spec *spec);
+
+/* No other object of that kind has the name. */
+NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
+
+/* service.c: an update to `spec` that is not checked and does not run a job again. */
+NODISCARD int admit_service_follow(struct admit *a, const struct service *s,
+                                   const struct service_spec *spec);
+
+/* policy.c: checks the labels of node/object/policy.h and sets what follows from them. `s` has
+ * its new spec, which is `asked` with defaults. */
+NODISCARD int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s);
+NODISCARD int check_cluster_policies(struct admit *a, const struct cluster_spec *spec);
+
+/* Any manager may become the leader, so all must have the feature. */
+NODISCARD int check_managers_support(struct admit *a, const char *feature);
+NODISCARD int check_may_promote(struct admit *a, const struct node *n);
+
+#endif /* NODE_CONTROL_ADMIT_IMPL_H */

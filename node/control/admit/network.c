@@ -1,0 +1,135 @@
+/* Requests about networks. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/control/admit/impl.h"
+#include "node/control/allocate/claims.h"
+#include "overlaynet/address/ip.h"
+
+/* --- Creation */
+
+/* A network that is about to be removed does not count: the new one gets its subnet afterwards. */
+static int check_subnets(struct admit *a, const struct network_spec *spec)
+{
+    for (size_t i = 0; spec->ipam != NULL && i < spec->ipam->configs.count; i++) {
+        const struct subnet_config *c = &spec->ipam->configs.items[i];
+        struct ip_prefix wanted;
+        struct store_iter it;
+
+        if (c->subnet == NULL)
+            continue;
+        if (ip_prefix_parse(slice_of_str(c->subnet), &wanted) < 0)
+            return refuse(a, ERR_INVALID, "subnet %.60s: must be a network such as 10.1.0.0/24",
+                          c->subnet);
+        STORE_EACH (&it, a->store, OBJECT_NETWORK, struct network, n)
+            for (size_t j = 0; !n->pending_delete && j < n->subnets.count; j++) {
+                struct ip_prefix other;
+
+                if (n->subnets.items[j].subnet != NULL &&
+                    ip_prefix_parse(slice_of_str(n->subnets.items[j].subnet), &other) == 0 &&
+                    ip_prefix_overlap(&wanted, &other))
+                    return refuse(a, ERR_CONFLICT, "subnet %.60s overlaps %s of network %s",
+                                  c->subnet, n->subnets.items[j].subnet, n->spec.name);
+            }
+    }
+    return 0;
+}
+
+static bool is_switched_off(const struct network_spec *spec)
+{
+    const char *value = str_map_get(&spec->options, "encrypted");
+
+    return value != NULL && (strcmp(value, "false") == 0 || strcmp(value, "0") == 0);
+}
+
+int admit_network_create(struct admit *a, const struct network_spec *spec, struct id *out_id)
+{
+    struct network n = { .id = admit_fresh_id(a), .encrypted = !is_switched_off(spec) };
+    const char *mtu = str_map_get(&spec->options, "com.docker.network.driver.mtu");
+    int rc = check_name(a, "network", spec->name);
+
+    if (rc == 0)
+        rc = check_free_name(a, OBJECT_NETWORK, spec->name);
+    if (rc == 0 && spec->driver != NULL && strcmp(spec->driver, "overlay") != 0)
+        rc = refuse(a, ERR_INVALID,
+                    "network driver %.60s is not supported: a network of the cluster must be an "
+                    "overlay network",
+                    spec->driver);
+    if (rc == 0)
+        rc = check_subnets(a, spec);
+    if (rc < 0)
+        return rc;
+    if (mtu != NULL)
+        n.mtu = (uint32_t)MIN(strtoul(mtu, NULL, 10), 65535ul);
+    rc = fields_copy(&network_spec_type, spec, &n.spec);
+    n.spec.enable_ipv6 = n.spec.enable_ipv6 || n.spec.ingress; /* as create_ingress() */
+    if (rc == 0 && n.spec.driver == NULL)
+        rc = str_set(&n.spec.driver, "overlay");
+    if (rc == 0)
+        rc = str_set(&n.spec.scope, "swarm");
+    if (rc == 0)
+        rc = transaction_create(a->out, OBJECT_NETWORK, network_object(&n));
+    *out_id = n.id;
+    fields_deinit(&network_type, &n);
+    return rc;
+}
+
+/* --- Removal */
+
+static bool targets_have(const struct network_target_list *targets, const struct id *id)
+{
+    for (size_t i = 0; i < targets->count; i++)
+        if (strcmp(targets->items[i].target, id->text) == 0)
+            return true;
+    return false;
+}
+
+/* Its service may have left the network, but the update has not reached this task yet. */
+static bool is_wanted_on(const struct admit *a, const struct task *t, const struct id *network)
+{
+    return task_is_live(t) && store_service(a->store, &t->service_id) != NULL &&
+           task_is_attached(t, network);
+}
+
+/* The name becomes free at once: it is replaced by the id. */
+static int mark_removed(struct admit *a, const struct network *n)
+{
+    struct network copy;
+    int rc = fields_copy(&network_type, n, &copy);
+
+    if (rc < 0)
+        return rc;
+    copy.pending_delete = true;
+    rc = str_set(&copy.spec.name, n->id.text);
+    if (rc == 0)
+        rc = transaction_update(a->out, OBJECT_NETWORK, network_object(&copy));
+    fields_deinit(&network_type, &copy);
+    return rc;
+}
+
+int admit_network_remove(struct admit *a, const struct id *id)
+{
+    const struct network *n = store_network(a->store, id);
+    const struct node *holder = claims_holder(a->store, id);
+    bool has_tasks = false;
+    struct store_iter it;
+
+    if (n == NULL || n->pending_delete)
+        return refuse(a, ERR_NOT_FOUND, "network %s not found", id->text);
+    if (holder != NULL)
+        return refuse(a, ERR_IN_USE, "network %s is in use by a container on node %s", n->spec.name,
+                      holder->id.text);
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (targets_have(&s->spec.task.networks, id) || targets_have(&s->spec.networks, id))
+            return refuse(a, ERR_IN_USE, "network %s is in use by service %s", n->spec.name,
+                          s->spec.name);
+    STORE_EACH (&it, a->store, OBJECT_TASK, struct task, t) {
+        if (is_wanted_on(a, t, id))
+            return refuse(a, ERR_IN_USE, "network %s is in use by task %s", n->spec.name,
+                          t->id.text);
+        has_tasks = has_tasks || task_is_attached(t, id);
+    }
+    return has_tasks ? mark_removed(a, n)
+                     : transaction_remove(a->out, OBJECT_NETWORK, network_object(n));
+}

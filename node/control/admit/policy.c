@@ -1,0 +1,150 @@
+/* Requests for rebalancing, schedules and autoscaling. */
+#include <inttypes.h>
+
+#include "base/err.h"
+#include "node/control/admit/impl.h"
+#include "node/control/tasks/replica_count.h"
+#include "node/control/plan/nodes.h"
+#include "node/control/tasks/periodic.h"
+#include "node/control/policy/rebalance.h"
+#include "node/control/plan/settings.h"
+#include "node/https/proxy.h"
+#include "node/object/task_feature.h"
+
+int check_managers_support(struct admit *a, const char *feature)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_MANAGER && node_lacks_policies(n))
+            return refuse(
+                a, ERR_CONFLICT,
+                "%s is not supported by the early build of 0.1.0 that manager %s or the leader "
+                "runs; upgrade all managers first",
+                feature, node_name(n));
+    return 0;
+}
+
+/* What the older node would ignore as the leader; NULL: nothing. */
+static const char *unsupported(const struct service *s, const struct node *older)
+{
+    if (s->schedule != NULL)
+        return "schedule";
+    if (s->autoscale != NULL)
+        return "autoscaling";
+    if (https_is_proxy(&s->spec))
+        return "HTTPS proxy";
+    return task_feature_missing(&s->spec.task, &older->description.engine);
+}
+
+int check_may_promote(struct admit *a, const struct node *n)
+{
+    struct store_iter it;
+
+    if (!node_lacks_policies(n))
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (unsupported(s, n) != NULL)
+            return refuse(a, ERR_CONFLICT,
+                          "the version of Shoal on %s does not support the %s of service %s; "
+                          "upgrade the node first",
+                          node_name(n), unsupported(s, n), s->spec.name);
+    return 0;
+}
+
+/* A misspelled setting would have no effect. */
+static int check_keys(struct admit *a, const struct str_map *labels, const char *const *known)
+{
+    static const char *const families[] = { LABEL_REBALANCE, LABEL_SCHEDULE, LABEL_AUTOSCALE };
+
+    for (size_t i = 0; i < ARRAY_LEN(families); i++) {
+        const char *key = setting_other(labels, families[i], known);
+
+        if (key != NULL)
+            return refuse(a, ERR_INVALID, "label %s: unknown setting; docs/policies.md lists them",
+                          key);
+    }
+    return 0;
+}
+
+int check_cluster_policies(struct admit *a, const struct cluster_spec *spec)
+{
+    static const char *const known[] = { LABEL_REBALANCE, LABEL_REBALANCE_DELAY, NULL };
+    struct rebalance_settings settings;
+    int rc = check_keys(a, &spec->labels, known);
+
+    return rc < 0 ? rc : rebalance_settings_read(&spec->labels, &settings, a->err);
+}
+
+static int check_rebalance(struct admit *a, const struct service_spec *spec)
+{
+    const char *obstacle = rebalance_obstacle(spec);
+    bool asked = false;
+    int rc = setting_flag(&spec->labels, LABEL_REBALANCE, &asked, a->err);
+
+    if (asked && obstacle != NULL)
+        return refuse(a, ERR_INVALID,
+                      "cannot rebalance this service: %s; remove the label " LABEL_REBALANCE,
+                      obstacle);
+    return rc;
+}
+
+static int admit_schedule(struct admit *a, struct service *s)
+{
+    struct periodic when;
+    int rc;
+
+    if (str_map_get(&s->spec.labels, LABEL_SCHEDULE) == NULL)
+        return str_map_get(&s->spec.labels, LABEL_TIME_ZONE) == NULL
+                   ? 0
+                   : refuse(a, ERR_INVALID, "label " LABEL_TIME_ZONE ": needs a schedule");
+    if (!service_is_job(&s->spec))
+        return refuse(a, ERR_INVALID, "a schedule needs the mode replicated-job or global-job");
+    rc = periodic_read(&s->spec, &when, a->err);
+    if (rc == 0 && s->schedule->next_run == 0)
+        rc = refuse(a, ERR_INVALID,
+                    "label " LABEL_SCHEDULE ": no date matches; check the day and the month");
+    if (rc == 0)
+        rc = check_managers_support(a, "a schedule");
+    if (rc == 0 && s->previous_spec != NULL &&
+        s->spec.task.force_update > s->previous_spec->task.force_update)
+        rc = periodic_force(s, a->wall);
+    return rc;
+}
+
+/* A request that names no number, or sends back the present one, leaves it to the autoscaler. */
+static int admit_autoscale(struct admit *a, const struct service_spec *asked, struct service *s)
+{
+    const struct service_spec *old = s->previous_spec;
+    uint64_t replicas = service_replicas(asked);
+    struct autoscale_rule rule;
+    int rc = autoscale_read(&s->spec, &rule, a->err);
+
+    if (rc < 0)
+        return rc;
+    if (asked->mode.replicated == NULL || asked->mode.replicated->replicas == NULL ||
+        (old != NULL && replicas == service_replicas(old)))
+        autoscale_keep_replicas(old != NULL ? old : asked, &s->spec);
+    else if (replicas < rule.min || replicas > rule.max)
+        return refuse(a, ERR_INVALID,
+                      "replicas must be %" PRIu64 " to %" PRIu64 " while the service is "
+                      "autoscaled; change these bounds, or use --no-autoscale",
+                      rule.min, rule.max);
+    return check_managers_support(a, "autoscaling");
+}
+
+int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s)
+{
+    static const char *const known[] = {
+        LABEL_REBALANCE,          LABEL_SCHEDULE,        LABEL_TIME_ZONE,
+        LABEL_AUTOSCALE_MIN,      LABEL_AUTOSCALE_MAX,   LABEL_AUTOSCALE_CPU,
+        LABEL_AUTOSCALE_REQUESTS, LABEL_AUTOSCALE_DELAY, NULL,
+    };
+    int rc = check_keys(a, &s->spec.labels, known);
+
+    if (rc == 0)
+        rc = check_rebalance(a, &s->spec);
+    if (rc == 0)
+        rc = admit_schedule(a, s);
+    return rc == 0 && autoscale_is_wanted(&s->spec) ? admit_autoscale(a, asked, s) : rc;
+}

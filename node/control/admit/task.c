@@ -1,0 +1,127 @@
+/* Checks of a service's sidecars, readiness check and generic resources. */
+#include <string.h>
+
+#include "base/err.h"
+#include "node/control/admit/impl.h"
+#include "node/control/plan/nodes.h"
+#include "node/object/generic.h"
+#include "node/object/readiness.h"
+#include "node/object/sidecar.h"
+#include "node/object/task_feature.h"
+
+/* For labels where ours would have no effect. */
+static int check_misplaced(struct admit *a, const struct str_map *labels)
+{
+    for (size_t i = 0; i < labels->count; i++) {
+        const char *key = labels->items[i].key;
+
+        if (strcmp(key, SIDECARS_LABEL) == 0 ||
+            strncmp(key, READINESS_LABEL_PREFIX, strlen(READINESS_LABEL_PREFIX)) == 0)
+            return refuse(a, ERR_INVALID,
+                          "label %.100s: must be a label of the main container: use "
+                          "--container-label, or `labels` outside `deploy` in a stack file",
+                          key);
+    }
+    return 0;
+}
+
+/* --- Sidecars */
+
+static int check_sidecar(struct admit *a, const struct sidecar *s)
+{
+    const struct task_container *c = &s->container;
+    int rc = check_misplaced(a, &c->labels);
+
+    if (rc == 0 && c->secrets.count + c->configs.count > 0)
+        rc = refuse(
+            a, ERR_INVALID,
+            "Secrets and Configs must be given to the service, with the target sidecar:%s:PATH",
+            s->name);
+    if (rc == 0 && c->isolation != NULL && strcmp(c->isolation, "default") != 0)
+        rc = refuse(a, ERR_INVALID, "Isolation: is supported only on Windows");
+    if (rc == 0)
+        rc = check_container(a, c);
+    if (rc == 0)
+        rc = check_limits(a, s->limits.nano_cpus, s->limits.memory_bytes, "limits");
+    return rc < 0 ? fault_prefix(a->err, rc, "sidecar %s", s->name) : 0;
+}
+
+static int check_file(struct admit *a, const struct sidecar_list *sidecars,
+                      const struct file_target *file)
+{
+    const char *path;
+    struct slice name;
+
+    if (file == NULL || file->name == NULL)
+        return 0;
+    name = sidecar_of_file(file->name, &path);
+    if (name.len == 0 || (sidecars_find(sidecars, name) != MAIN_CONTAINER && path[0] != '\0'))
+        return 0;
+    return refuse(
+        a, ERR_INVALID,
+        "target %.200s of a secret or config: must name a sidecar of the service and a path",
+        file->name);
+}
+
+static int check_sidecars(struct admit *a, const struct task_spec *task)
+{
+    const struct task_container *c = task->container;
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(task, &sidecars, a->err);
+
+    for (size_t i = 0; i < sidecars.count && rc == 0; i++)
+        rc = check_sidecar(a, &sidecars.items[i]);
+    for (size_t i = 0; i < c->secrets.count && rc == 0; i++)
+        rc = check_file(a, &sidecars, c->secrets.items[i].file);
+    for (size_t i = 0; i < c->configs.count && rc == 0; i++)
+        rc = check_file(a, &sidecars, c->configs.items[i].file);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
+/* --- The others */
+
+static int check_readiness(struct admit *a, const struct task_container *c)
+{
+    struct health_config check;
+    int rc = readiness_read(&c->labels, &check, a->err);
+
+    fields_deinit(&health_config_type, &check);
+    return rc;
+}
+
+/* Any manager may become the leader, and an older one would place the tasks on any node. */
+static int check_managers(struct admit *a, const struct task_spec *task)
+{
+    static const struct engine oldest;
+    struct store_iter it;
+
+    if (task_feature_missing(task, &oldest) == NULL)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n) {
+        const char *missing = n->spec.role == ROLE_MANAGER
+                                  ? task_feature_missing(task, &n->description.engine)
+                                  : NULL;
+
+        if (missing != NULL)
+            return refuse(
+                a, ERR_INVALID,
+                "manager %s runs a version that does not support %s; upgrade all managers first",
+                node_name(n), missing);
+    }
+    return 0;
+}
+
+int check_task_features(struct admit *a, const struct service_spec *spec)
+{
+    struct generic_resource_list reserved = generic_reserved(&spec->task);
+    int rc = generic_check_reserved(&reserved, a->err);
+
+    if (rc == 0)
+        rc = check_misplaced(a, &spec->labels);
+    if (rc == 0)
+        rc = check_readiness(a, spec->task.container);
+    if (rc == 0)
+        rc = check_sidecars(a, &spec->task);
+    return rc < 0 ? rc : check_managers(a, &spec->task);
+}

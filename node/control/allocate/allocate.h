@@ -1,0 +1,42 @@
+/* node/control/allocate/allocate.h - Addresses, networks' VNIs and subnets, published ports. Pure.
+ *
+ * Leases are not stored: they follow from the addresses of services, tasks and nodes in the store. A
+ * new leader rebuilds them, then keeps them up to date. */
+#ifndef NODE_CONTROL_ALLOCATE_ALLOCATE_H
+#define NODE_CONTROL_ALLOCATE_ALLOCATE_H
+
+#include "node/control/plan/plan.h"
+
+struct allocator;
+
+NODISCARD int allocator_new(uint64_t seed, struct allocator **out); /* -ENOMEM */
+void allocator_free(struct allocator *a);
+
+/* Leadership begins. */
+void allocator_start(struct allocator *a);
+/* The next turn rebuilds the leases from the store. Addresses released lately stay last in line. */
+void allocator_reset(struct allocator *a);
+/* Releases the addresses of what has stopped or is gone. */
+void allocator_changed(struct allocator *a, const struct store_changes *changes);
+/* Before the other functions, each turn. */
+void allocator_begin(struct allocator *a, struct plan *p);
+
+/* Gives networks their VNI and subnets, and nodes their addresses on ingress networks. */
+void allocate_networks(struct allocator *a, struct plan *p);
+
+/* Published ports and virtual IPs. False: there is none free; `why` says so. */
+bool allocate_service(struct allocator *a, struct plan *p, const struct id *service_id,
+                      struct fault *why);
+
+/* Gives a NEW task its addresses and makes it PENDING, or sets status.err. */
+void allocate_task(struct allocator *a, struct plan *p, const struct id *task_id);
+
+/* The networks that tasks of this service join: its own, and the ingress network when it
+ * publishes ports there. Ids; borrowed from the arena. */
+struct network_wish {
+    struct id network_id;
+    const struct str_list *aliases; /* NULL: none */
+};
+size_t allocate_wishes(struct plan *p, const struct service *s, struct network_wish **out);
+
+#endif /* NODE_CONTROL_ALLOCATE_ALLOCATE_H */

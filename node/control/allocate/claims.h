@@ -1,0 +1,20 @@
+/* node/control/allocate/claims.h - Answers the nodes' claims for addresses (node/object/claim.h). Pure. */
+#ifndef NODE_CONTROL_ALLOCATE_CLAIMS_H
+#define NODE_CONTROL_ALLOCATE_CLAIMS_H
+
+#include "node/store/store.h"
+
+struct ipam;
+struct plan;
+
+/* Frees the addresses of withdrawn claims, and answers new ones. */
+void claims_reconcile(struct ipam *ipam, struct plan *p, const struct id *node_id);
+
+/* A node that is not down and has a container on the network; NULL = none. */
+const struct node *claims_holder(const struct store *s, const struct id *network_id);
+
+/* The network of that name or id, if containers may be attached to it.  ERR_NOT_FOUND, ERR_FORBIDDEN */
+NODISCARD int claims_network(const struct store *s, const char *key, const struct network **out,
+                             struct fault *why);
+
+#endif /* NODE_CONTROL_ALLOCATE_CLAIMS_H */

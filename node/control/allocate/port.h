@@ -1,0 +1,17 @@
+/* node/control/allocate/port.h - The published ports of services. Pure.
+ *
+ * A port that the user left open is chosen here for ingress mode, by the task's node for host mode.
+ * A port is in use while a service in the store has it. */
+#ifndef NODE_CONTROL_ALLOCATE_PORT_H
+#define NODE_CONTROL_ALLOCATE_PORT_H
+
+#include "node/control/plan/plan.h"
+
+#define PORT_FIRST 30000 /* published ports that the user left open */
+#define PORT_LAST  32767
+
+/* Gives the service the ports of its spec; ports that it had are kept. False: none is free, as `why`
+ * says. Out of memory: p->err */
+bool allocate_ports(struct plan *p, struct service *s, struct fault *why);
+
+#endif /* NODE_CONTROL_ALLOCATE_PORT_H */

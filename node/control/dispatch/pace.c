@@ -1,0 +1,17 @@
+#include "node/control/dispatch/pace.h"
+
+#include "base/attr.h"
+
+void dispatcher_pace_sent(struct dispatcher_pace *p, size_t nodes_asked, mono_ns now)
+{
+    if (nodes_asked >= PACE_NODES_MIN)
+        *p = (struct dispatcher_pace){ .next_turn = mono_after(now, PACE_WAIT_MAX_NS),
+                                       .sent_at = now,
+                                       .missing = nodes_asked * 3 / 4 };
+}
+
+void dispatcher_pace_confirmed(struct dispatcher_pace *p, mono_ns now)
+{
+    if (p->missing > 0 && --p->missing == 0)
+        p->next_turn = MIN(p->next_turn, mono_after(now, 3 * (now - p->sent_at)));
+}

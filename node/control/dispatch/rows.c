@@ -1,0 +1,512 @@
+#include "node/control/dispatch/rows.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+
+static void offer(const struct derivation *d, const struct assigned *row)
+{
+    d->on_row(d->ctx, row);
+}
+
+struct id id_at(const struct omap_node *entry)
+{
+    struct id id;
+    int rc = id_parse(omap_key(entry), &id);
+
+    CHECK(rc == 0); /* keys are ids */
+    return id;
+}
+
+/* --- Of tasks: itself, what it refers to, the networks it is on */
+
+/* Nodes keep secrets only as long as a task needs them. */
+static bool needs_secrets(const struct task *t)
+{
+    return !task_state_is_terminal(t->status.state) && t->desired_state < TASK_SHUTDOWN;
+}
+
+static const struct bytes *image_login_for(const struct derivation *d, const struct task *t)
+{
+    const struct service *s = store_service(d->store, &t->service_id);
+
+    return s == NULL || s->spec.image_login.len == 0 || !needs_secrets(t) ? NULL
+                                                                          : &s->spec.image_login;
+}
+
+static void offer_task(const struct derivation *d, const struct task *t)
+{
+    char key[DISPATCHER_KEY_MAX];
+
+    (void)snprintf(key, sizeof(key), "task/%s", t->id.text);
+    offer(d, &(struct assigned){ .key = key,
+                                 .task = task_borrowed(t),
+                                 .has_image_login = image_login_for(d, t) != NULL });
+}
+
+static void offer_image_login(const struct derivation *d, const struct task *t)
+{
+    static char name[] = "registry";
+    const struct bytes *login = image_login_for(d, t);
+    char key[DISPATCHER_KEY_MAX];
+    struct secret row = { .id = t->service_id };
+
+    if (login == NULL)
+        return;
+    row.spec.name = name;
+    row.spec.data = *login;
+    (void)snprintf(key, sizeof(key), "secret/%s", t->service_id.text);
+    offer(d, &(struct assigned){ .key = key, .secret = &row });
+}
+
+static void offer_secret(const struct derivation *d, const char *id_text)
+{
+    char key[DISPATCHER_KEY_MAX];
+    struct id id;
+    const struct secret *secret;
+
+    if (id_parse(slice_of_str(id_text), &id) < 0)
+        return;
+    secret = store_secret(d->store, &id);
+    (void)snprintf(key, sizeof(key), "secret/%s", id.text);
+    if (secret != NULL)
+        offer(d, &(struct assigned){ .key = key, .secret = secret_borrowed(secret) });
+}
+
+static void offer_config(const struct derivation *d, const char *id_text)
+{
+    char key[DISPATCHER_KEY_MAX];
+    struct id id;
+    const struct config *config;
+
+    if (id_parse(slice_of_str(id_text), &id) < 0)
+        return;
+    config = store_config(d->store, &id);
+    (void)snprintf(key, sizeof(key), "config/%s", id.text);
+    if (config != NULL)
+        offer(d, &(struct assigned){ .key = key, .config = config_borrowed(config) });
+}
+
+static void offer_references(const struct derivation *d, const struct task *t)
+{
+    const struct task_container *c = t->spec.container;
+
+    for (size_t i = 0; c != NULL && needs_secrets(t) && i < c->secrets.count; i++)
+        offer_secret(d, c->secrets.items[i].secret_id);
+    for (size_t i = 0; c != NULL && i < c->configs.count; i++)
+        offer_config(d, c->configs.items[i].config_id);
+}
+
+/* --- Of networks: itself, every endpoint, every service on it */
+
+/* While a daemon is stopped for a moment, gossip does not reach it, but its containers' traffic continues. */
+static bool is_up(const struct derivation *d, const struct id *node)
+{
+    const struct node *n = store_node(d->store, node);
+
+    return n != NULL && n->status.state == NODE_READY &&
+           (n->description.stopped || omap_get(d->unreachable, id_slice(node)) == NULL);
+}
+
+/* A node that may be down gets no connections from others, but its own clients still reach its own
+ * tasks: a node that receives this row is up. */
+static bool is_ready(const struct derivation *d, const struct task *t)
+{
+    return t->status.state == TASK_RUNNING && t->status.healthy && task_is_live(t) &&
+           (id_equal(&t->node_id, d->node) || is_up(d, &t->node_id));
+}
+
+static void offer_endpoint(const struct derivation *d, const struct task *t,
+                           const struct attachment *at)
+{
+    char key[DISPATCHER_KEY_MAX], name[256];
+    struct endpoint e = { .id = t->id,
+                          .network_id = at->network_id,
+                          .node_id = t->node_id,
+                          .addr = at->addr,
+                          .addr6 = at->addr6,
+                          .generation = at->generation,
+                          .service_id = t->service_id,
+                          .slot = t->slot,
+                          .task_name = name,
+                          .ready = is_ready(d, t),
+                          .aliases = at->aliases };
+
+    if (t->slot != 0)
+        (void)snprintf(name, sizeof(name), "%s.%llu.%s",
+                       t->service_name == NULL ? "" : t->service_name, (unsigned long long)t->slot,
+                       t->id.text);
+    else
+        (void)snprintf(name, sizeof(name), "%s.%s.%s",
+                       t->service_name == NULL ? "" : t->service_name, t->node_id.text, t->id.text);
+    (void)snprintf(key, sizeof(key), "port/%s/%s", t->id.text, at->network_id.text);
+    offer(d, &(struct assigned){ .key = key, .endpoint = &e });
+}
+
+static size_t endpoint_count(const struct task *t)
+{
+    return task_state_is_terminal(t->status.state) || t->status.state < TASK_ASSIGNED
+               ? 0
+               : t->attachments.count;
+}
+
+static void offer_endpoints(const struct derivation *d, const struct task *t)
+{
+    for (size_t i = 0; i < endpoint_count(t); i++)
+        if (omap_get(d->networks, id_slice(&t->attachments.items[i].network_id)) != NULL)
+            offer_endpoint(d, t, &t->attachments.items[i]);
+}
+
+struct indexed_endpoint {
+    const struct task *task;
+    const struct attachment *at;
+};
+
+static int compare_endpoints(const void *a, const void *b)
+{
+    const struct indexed_endpoint *x = a, *y = b;
+    int order = id_cmp(&x->at->network_id, &y->at->network_id);
+
+    return order != 0 ? order : id_cmp(&x->task->id, &y->task->id);
+}
+
+int endpoint_index_build(const struct store *s, struct endpoint_index *out)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+        count += endpoint_count(t);
+    *out = (struct endpoint_index){ .items = calloc(count + 1, sizeof(*out->items)) };
+    if (out->items == NULL)
+        return -ENOMEM;
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+        for (size_t i = 0; i < endpoint_count(t); i++)
+            out->items[out->count++] = (struct indexed_endpoint){ t, &t->attachments.items[i] };
+    qsort(out->items, out->count, sizeof(*out->items), compare_endpoints);
+    return 0;
+}
+
+void endpoint_index_deinit(struct endpoint_index *index)
+{
+    free(index->items);
+    *index = (struct endpoint_index){ 0 };
+}
+
+static void offer_endpoints_on(const struct derivation *d, const struct endpoint_index *all,
+                               struct id network)
+{
+    size_t i = 0, end = all->count;
+
+    while (i < end) {
+        size_t middle = i + (end - i) / 2;
+
+        if (id_cmp(&all->items[middle].at->network_id, &network) < 0)
+            i = middle + 1;
+        else
+            end = middle;
+    }
+    for (; i < all->count && id_equal(&all->items[i].at->network_id, &network); i++)
+        offer_endpoint(d, all->items[i].task, all->items[i].at);
+}
+
+static void offer_gateways(const struct derivation *d, const struct node *n)
+{
+    for (size_t i = 0; i < n->gateways.count; i++) {
+        const struct attachment_ref *g = &n->gateways.items[i];
+        struct endpoint e = { .id = n->id,
+                              .network_id = g->network_id,
+                              .node_id = n->id,
+                              .addr = g->addr,
+                              .addr6 = g->addr6,
+                              .generation = g->generation,
+                              .gateway = true };
+        char key[DISPATCHER_KEY_MAX];
+
+        if (store_network(d->store, &g->network_id) == NULL) /* an ingress network: all are on it */
+            continue;
+        (void)snprintf(key, sizeof(key), "port/%s/%s", n->id.text, g->network_id.text);
+        offer(d, &(struct assigned){ .key = key, .endpoint = &e });
+    }
+}
+
+/* Their keys begin with the node: they change with it. The other ids are
+ * cut, because a key has at most 64 characters. */
+static void offer_claims(const struct derivation *d, const struct node *n)
+{
+    for (size_t i = 0; i < n->claims.count; i++) {
+        const struct claim *c = &n->claims.items[i], *asked;
+        struct endpoint e = { .id = c->id,
+                              .network_id = c->network_id,
+                              .node_id = n->id,
+                              .addr = c->addr,
+                              .addr6 = c->addr6,
+                              .generation = c->generation };
+        char key[DISPATCHER_KEY_MAX];
+
+        if (c->refusal != NULL || omap_get(d->networks, id_slice(&c->network_id)) == NULL)
+            continue;
+        asked = claim_find(&n->description.claims, &c->id, c->generation);
+        if (asked == NULL || store_network(d->store, &c->network_id) == NULL)
+            continue;
+        e.aliases = asked->names;
+        e.ready = id_equal(&n->id, d->node) || is_up(d, &n->id);
+        (void)snprintf(key, sizeof(key), "port/%s/%.16s/%.16s", n->id.text, c->id.text,
+                       c->network_id.text);
+        offer(d, &(struct assigned){ .key = key, .endpoint = &e });
+    }
+}
+
+static void offer_network(const struct derivation *d, const struct network *n)
+{
+    char key[DISPATCHER_KEY_MAX];
+
+    (void)snprintf(key, sizeof(key), "network/%s", n->id.text);
+    offer(d, &(struct assigned){ .key = key, .network = network_borrowed(n) });
+}
+
+/* Aliases that the service's spec gives on that network. */
+static struct str_list aliases_on(const struct service *s, const struct id *network)
+{
+    const struct network_target_list *targets =
+        s->spec.task.networks.count > 0 ? &s->spec.task.networks : &s->spec.networks;
+
+    for (size_t i = 0; i < targets->count; i++)
+        if (strcmp(targets->items[i].target, network->text) == 0)
+            return targets->items[i].aliases;
+    return (struct str_list){ 0 };
+}
+
+static bool is_on(const struct service *s, const struct network *n)
+{
+    const struct network_target_list *targets =
+        s->spec.task.networks.count > 0 ? &s->spec.task.networks : &s->spec.networks;
+
+    if (n->spec.ingress) {
+        for (size_t i = 0; i < s->endpoint.ports.count; i++)
+            if (s->endpoint.ports.items[i].publish_mode == PUBLISH_INGRESS)
+                return true;
+        return false;
+    }
+    for (size_t i = 0; i < targets->count; i++)
+        if (strcmp(targets->items[i].target, n->id.text) == 0)
+            return true;
+    return false;
+}
+
+static void offer_service(const struct derivation *d, const struct service *s,
+                          const struct network *n)
+{
+    char key[DISPATCHER_KEY_MAX], vip[64] = "";
+    struct service_record r = { .service_id = s->id,
+                                .network_id = n->id,
+                                .name = s->spec.name,
+                                .aliases = aliases_on(s, &n->id),
+                                .mode = s->endpoint.spec.mode };
+
+    for (size_t i = 0; i < s->endpoint.virtual_ips.count; i++) {
+        const struct virtual_ip *v = &s->endpoint.virtual_ips.items[i];
+
+        if (id_equal(&v->network_id, &n->id) && v->addr != NULL) {
+            (void)snprintf(vip, sizeof(vip), "%.*s", (int)strcspn(v->addr, "/"), v->addr);
+            r.vip = vip;
+        }
+    }
+    if (n->spec.ingress)
+        r.ports = s->endpoint.ports;
+    (void)snprintf(key, sizeof(key), "service/%s/%s", s->id.text, n->id.text);
+    offer(d, &(struct assigned){ .key = key, .service = &r });
+}
+
+static void offer_networks(const struct derivation *d, const struct endpoint_index *endpoints)
+{
+    struct store_iter it, services;
+
+    STORE_EACH (&it, d->store, OBJECT_NETWORK, struct network, n) {
+        if (omap_get(d->networks, id_slice(&n->id)) == NULL || n->vni == 0)
+            continue;
+        offer_network(d, n);
+        STORE_EACH (&services, d->store, OBJECT_SERVICE, struct service, s)
+            if (is_on(s, n))
+                offer_service(d, s, n);
+    }
+    for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e))
+        offer_endpoints_on(d, endpoints, id_at(e));
+    STORE_EACH (&it, d->store, OBJECT_NODE, struct node, n)
+        offer_claims(d, n);
+}
+
+static bool has_networks(const struct service *s)
+{
+    return s != NULL &&
+           s->spec.task.networks.count + s->spec.networks.count + s->endpoint.ports.count > 0;
+}
+
+/* What rows have of the spec; borrowed. */
+static struct service_spec dispatched_part(const struct service *s)
+{
+    return (struct service_spec){ .name = s->spec.name,
+                                  .networks = s->spec.networks,
+                                  .task.networks = s->spec.task.networks,
+                                  .image_login = s->spec.image_login };
+}
+
+bool dispatcher_service_differs(const struct service *before, const struct service *after)
+{
+    struct service_spec a, b;
+
+    if (before == NULL || after == NULL)
+        return has_networks(before) || has_networks(after) ||
+               (before != NULL && before->spec.image_login.len > 0);
+    a = dispatched_part(before);
+    b = dispatched_part(after);
+    return !fields_equal(&service_spec_type, &a, &b) ||
+           !fields_equal(&service_endpoint_type, &before->endpoint, &after->endpoint);
+}
+
+/* --- Of the cluster */
+
+static void offer_cluster(const struct derivation *d)
+{
+    const struct cluster *c = store_the_cluster(d->store);
+    const struct node *n = store_node(d->store, d->node);
+    struct ca_root roots[4];
+    struct cluster_record r;
+    char key[DISPATCHER_KEY_MAX];
+
+    if (c == NULL || n == NULL)
+        return;
+    r = (struct cluster_record){ .id = c->id,
+                                 .gossip_keys = c->gossip_keys,
+                                 .role = n->spec.role,
+                                 .data_port = c->data_port,
+                                 .claims = n->claims,
+                                 .raft_id = n->manager == NULL ? 0 : n->manager->raft_id,
+                                 .stopped = n->description.stopped };
+    r.roots.items = roots;
+    for (size_t i = 0; i < c->roots.count && i < ARRAY_LEN(roots); i++) {
+        roots[i] = c->roots.items[i];
+        roots[i].secret_key = (struct bytes){ 0 }; /* managers have it from the log */
+        r.roots.count++;
+    }
+    (void)snprintf(key, sizeof(key), "cluster/%s", c->id.text);
+    offer(d, &(struct assigned){ .key = key, .cluster = &r });
+}
+
+static void offer_peer(const struct derivation *d, const struct node *n)
+{
+    struct peer r = { .id = n->id,
+                      .hostname = n->description.hostname,
+                      .link_addrs = n->description.link_addrs,
+                      .gossip_addr = n->description.gossip_addr,
+                      .data_addrs = n->description.data_addrs,
+                      .role = n->spec.role,
+                      .reachable = is_up(d, &n->id),
+                      .stopped = n->description.stopped };
+    char key[DISPATCHER_KEY_MAX];
+
+    memcpy(r.identity_key, n->identity_key, sizeof(r.identity_key));
+    memcpy(r.static_key, n->static_key, sizeof(r.static_key));
+    (void)snprintf(key, sizeof(key), "peer/%s", n->id.text);
+    offer(d, &(struct assigned){ .key = key, .peer = &r });
+}
+
+void dispatcher_member_rows(const struct derivation *d, const struct node *n)
+{
+    offer_peer(d, n);
+    offer_gateways(d, n);
+}
+
+/* --- All of a node */
+
+/* A task is the node's until it has stopped and the managers have forgotten it. */
+static bool concerns_node(const struct task *t)
+{
+    return t->status.state >= TASK_ASSIGNED;
+}
+
+int dispatcher_networks(const struct store *s, const struct id *node, struct omap *networks)
+{
+    const struct node *self = store_node(s, node);
+    struct store_iter it;
+    int rc = 0;
+
+    for (size_t i = 0; self != NULL && i < self->claims.count && rc == 0; i++)
+        if (self->claims.items[i].refusal == NULL)
+            rc = omap_set(networks, id_slice(&self->claims.items[i].network_id), networks);
+    STORE_EACH (&it, s, OBJECT_NETWORK, struct network, n)
+        if (n->spec.ingress && rc == 0) /* every node takes part in ingress */
+            rc = omap_set(networks, id_slice(&n->id), networks);
+    STORE_EACH_OF_NODE (&it, s, node, t)
+        for (size_t i = 0; i < t->attachments.count && rc == 0; i++)
+            if (concerns_node(t) && !task_state_is_terminal(t->status.state))
+                rc = omap_set(networks, id_slice(&t->attachments.items[i].network_id), networks);
+    return rc;
+}
+
+/* What all tasks of the node refer to, and those of them that are in `which`; NULL: all. */
+static void offer_tasks(const struct derivation *d, const struct omap *which)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, d->store, d->node, t)
+        if (concerns_node(t)) {
+            offer_references(d, t);
+            offer_image_login(d, t);
+            if (which == NULL || omap_get(which, id_slice(&t->id)) != NULL)
+                offer_task(d, t);
+        }
+}
+
+void dispatcher_rows(const struct derivation *d, const struct endpoint_index *endpoints)
+{
+    offer_cluster(d);
+    offer_networks(d, endpoints);
+    offer_tasks(d, NULL);
+    d->on_complete(d->ctx, "");
+}
+
+/* --- What some changes concern */
+
+static void complete_each(const struct derivation *d, const char *kind, const struct omap *ids)
+{
+    char prefix[DISPATCHER_KEY_MAX];
+
+    for (const struct omap_node *e = omap_first(ids); e != NULL; e = omap_next(e)) {
+        struct id id = id_at(e);
+
+        (void)snprintf(prefix, sizeof(prefix), "%s/%s", kind, id.text);
+        d->on_complete(d->ctx, prefix);
+    }
+}
+
+static void offer_attached(const struct derivation *d, struct id id)
+{
+    const struct task *t = store_task(d->store, &id);
+    const struct node *n = t == NULL ? store_node(d->store, &id) : NULL;
+
+    if (t != NULL)
+        offer_endpoints(d, t);
+    if (n != NULL)
+        offer_claims(d, n);
+}
+
+void dispatcher_changed_rows(const struct derivation *d, const struct derivation_changes *changes)
+{
+    if (omap_get(changes->nodes, id_slice(d->node)) != NULL) {
+        offer_cluster(d);
+        d->on_complete(d->ctx, "cluster/");
+    }
+    for (const struct omap_node *e = omap_first(changes->attached); e != NULL; e = omap_next(e))
+        offer_attached(d, id_at(e));
+    if (changes->own_tasks->count > 0) {
+        offer_tasks(d, changes->own_tasks);
+        d->on_complete(d->ctx, "config/");
+        d->on_complete(d->ctx, "secret/");
+    }
+    complete_each(d, "port", changes->attached);
+    complete_each(d, "task", changes->own_tasks);
+}

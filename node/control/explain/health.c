@@ -1,0 +1,267 @@
+/* A service whose tasks all run can still be in the middle of an update, so its state comes from
+ * explain_service(). That costs a pass over its tasks, as counting them does. */
+#include "node/control/explain/health.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/fields/fields.h"
+#include "base/utf8.h"
+#include "node/control/explain/explain.h"
+#include "node/control/plan/nodes.h"
+#include "node/control/tasks/service.h"
+
+FIELDS_ENUM_DEFINE(finding_code, FINDING_CODE_LIST);
+FIELDS_ENUM_DEFINE(finding_severity, FINDING_SEVERITY_LIST);
+FIELDS_DEFINE(finding, FINDING_FIELDS);
+FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
+
+struct checkup {
+    const struct store *s;
+    const struct health_view *view;
+    wall_ns now;
+    struct cluster_health *out;
+    int rc;
+};
+
+static bool is_on_lost_node(const struct store *s, const struct task *t)
+{
+    const struct node *n = store_node(s, &t->node_id);
+
+    return n != NULL && n->status.state == NODE_DOWN;
+}
+
+void health_count_tasks(const struct store *s, const struct service *service,
+                        struct service_counts *out)
+{
+    const struct service_mode *m = &service->spec.mode;
+    struct store_iter it;
+
+    *out = (struct service_counts){ 0 };
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, t) {
+        bool is_current =
+            t->job_iteration == NULL || t->job_iteration->index == service_iteration(service);
+        bool is_wanted = t->desired_state <= TASK_COMPLETE;
+
+        if (t->status.state == TASK_RUNNING && is_on_lost_node(s, t))
+            continue;
+        out->running += is_wanted && t->status.state == TASK_RUNNING;
+        /* of a global service, what runs; of a global job, what has not completed */
+        out->desired +=
+            t->desired_state == TASK_RUNNING && !task_state_is_terminal(t->status.state);
+        out->desired +=
+            m->global_job != NULL && is_wanted && is_current && t->status.state != TASK_COMPLETE;
+        out->completed += is_current && t->status.state == TASK_COMPLETE;
+    }
+    if (m->replicated_job != NULL) {
+        const struct replicated_job *j = m->replicated_job;
+        const uint64_t *limit = j->max_concurrent;
+
+        out->desired = limit != NULL                  ? *limit
+                       : j->total_completions != NULL ? *j->total_completions
+                                                      : 1;
+    } else if (m->global == NULL && m->global_job == NULL) {
+        out->desired =
+            m->replicated != NULL && m->replicated->replicas != NULL ? *m->replicated->replicas : 1;
+    }
+}
+
+/* --- Findings */
+
+static int append(struct cluster_health *out, struct finding *f)
+{
+    struct finding *items = realloc(out->findings.items, (out->findings.count + 1) * sizeof(*f));
+
+    if (items == NULL)
+        return -ENOMEM;
+    out->findings.items = items;
+    items[out->findings.count++] = *f;
+    return 0;
+}
+
+/* Removes the last finding that is less severe. False: there is none. */
+static bool displace(struct cluster_health *out, enum finding_severity severity)
+{
+    struct finding *items = out->findings.items;
+
+    for (size_t i = out->findings.count; i-- > 0;)
+        if (items[i].severity < severity) {
+            fields_deinit(&finding_type, &items[i]);
+            items[i] = items[--out->findings.count];
+            return true;
+        }
+    return false;
+}
+
+int finding_add(struct cluster_health *out, enum finding_code code, enum finding_severity severity,
+                const struct id *subject, const char *message, const char *remedy)
+{
+    struct finding f = { .code = code, .severity = severity };
+    int rc;
+
+    out->is_healthy = out->is_healthy && severity != SEVERITY_ERROR;
+    if (out->findings.count == HEALTH_FINDINGS_MAX) {
+        out->findings_left_out++;
+        if (!displace(out, severity))
+            return 0;
+    }
+    if (subject != NULL)
+        f.subject = *subject;
+    rc = str_set(&f.message, message);
+    if (rc == 0)
+        rc = str_set(&f.remedy, remedy);
+    if (rc == 0)
+        rc = append(out, &f);
+    if (rc < 0)
+        fields_deinit(&finding_type, &f);
+    return rc;
+}
+
+const struct finding *finding_find(const struct cluster_health *health, enum finding_code code,
+                                   const struct id *subject)
+{
+    for (size_t i = 0; i < health->findings.count; i++) {
+        const struct finding *f = &health->findings.items[i];
+
+        if (f->code == code && (subject == NULL || id_equal(&f->subject, subject)))
+            return f;
+    }
+    return NULL;
+}
+
+static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
+                   const struct id *subject, const char *remedy, const char *format, ...)
+    PRINTF_LIKE(6, 7);
+
+static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
+                   const struct id *subject, const char *remedy, const char *format, ...)
+{
+    char message[OBJECT_TEXT_LEN_MAX];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(message, sizeof(message), format, args);
+    va_end(args);
+    while (!utf8_is_valid(slice_of_str(message))) /* it was cut inside a character */
+        message[strlen(message) - 1] = '\0';
+    if (c->rc == 0)
+        c->rc = finding_add(c->out, code, severity, subject, message, remedy);
+}
+
+static void check_node(struct checkup *c, const struct node *n)
+{
+    bool is_manager = n->spec.role == ROLE_MANAGER;
+    bool is_reachable = true;
+
+    c->out->nodes++;
+    c->out->nodes_ready += n->status.state == NODE_READY;
+    if (is_manager) {
+        is_reachable = c->view->reachability(c->view->ctx, &n->id) != REACHABILITY_UNREACHABLE;
+        c->out->managers++;
+        c->out->managers_reachable += is_reachable;
+    }
+    if (!is_reachable)
+        report(
+            c, FINDING_MANAGER_UNREACHABLE, SEVERITY_WARNING, &n->id,
+            "start its daemon, or check the network to it; if it is lost for good, run `shoal node "
+            "demote` and `shoal node rm`",
+            "manager %s is unreachable", node_name(n));
+    else if (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED)
+        report(c, FINDING_NODE_DOWN, SEVERITY_WARNING, &n->id,
+               "start its daemon, or check the network to it; if it is lost for good, run `shoal "
+               "node rm`",
+               "node %s is down; its tasks run elsewhere", node_name(n));
+}
+
+static void check_managers(struct checkup *c)
+{
+    uint64_t count = c->out->managers, reachable = c->out->managers_reachable;
+    uint64_t majority = count / 2 + 1;
+
+    if (count > 0 && reachable < majority) {
+        report(c, FINDING_NO_SPARE_MANAGER, SEVERITY_ERROR, NULL,
+               "bring the unreachable managers back",
+               "%" PRIu64 " of %" PRIu64 " managers are reachable; changes need %" PRIu64,
+               reachable, count, majority);
+        return;
+    }
+    if (count > 1 && reachable == majority && reachable < count)
+        report(c, FINDING_NO_SPARE_MANAGER, SEVERITY_ERROR, NULL,
+               "bring the unreachable managers back, or replace them",
+               "%" PRIu64 " of %" PRIu64 " managers are reachable: if one more fails, the cluster "
+               "accepts no changes",
+               reachable, count);
+    else if (count > 0 && count % 2 == 0)
+        report(c, FINDING_EVEN_MANAGERS, SEVERITY_NOTE, NULL, "promote one node, or demote one",
+               "%" PRIu64 " managers tolerate no more failures than %" PRIu64, count, count - 1);
+}
+
+static void check_versions(struct checkup *c)
+{
+    const struct node *first = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, c->s, OBJECT_NODE, struct node, n) {
+        const char *version = n->description.engine.version;
+
+        if (version == NULL)
+            continue;
+        if (first == NULL)
+            first = n;
+        if (strcmp(version, first->description.engine.version) == 0)
+            continue;
+        report(c, FINDING_VERSIONS_DIFFER, SEVERITY_NOTE, &n->id,
+               "finish the upgrade; `shoal node ls` shows the version of each node",
+               "%s runs version %s, %s runs version %s", node_name(first),
+               first->description.engine.version, node_name(n), version);
+        return;
+    }
+}
+
+static void check_service(struct checkup *c, const struct service *s)
+{
+    struct service_why why = { 0 };
+    const char *first = NULL;
+    int rc = c->rc < 0 ? c->rc : explain_service(c->s, c->now, &s->id, &why);
+
+    c->out->services++;
+    if (rc < 0) {
+        c->rc = rc;
+        return;
+    }
+    c->out->services_converged += why.as_desired;
+    if (!why.as_desired) {
+        first = why.slots.count > 0     ? why.slots.items[0].message
+                : why.reasons.count > 0 ? why.reasons.items[0].message
+                                        : NULL;
+        report(c, FINDING_SERVICE_NOT_CONVERGED, SEVERITY_WARNING, &s->id,
+               "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
+               first == NULL ? "" : ": ", first == NULL ? "" : first);
+    }
+    fields_deinit(&service_why_type, &why);
+}
+
+int health_check(const struct store *s, const struct health_view *view, wall_ns now,
+                 struct cluster_health *out)
+{
+    struct cluster_health health = { .is_healthy = true };
+    struct checkup c = { .s = s, .view = view, .now = now, .out = &health };
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        check_node(&c, n);
+    check_managers(&c);
+    check_versions(&c);
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (!service->pending_delete)
+            check_service(&c, service);
+    if (c.rc < 0)
+        fields_deinit(&cluster_health_type, &health);
+    else
+        *out = health;
+    return c.rc;
+}

@@ -1,0 +1,42 @@
+/* node/control/explain/impl.h - Private to explain*.c. */
+#ifndef NODE_CONTROL_EXPLAIN_IMPL_H
+#define NODE_CONTROL_EXPLAIN_IMPL_H
+
+#include "base/time/time_text.h"
+#include "node/control/explain/explain.h"
+#include "node/control/tasks/service.h"
+
+struct explainer {
+    struct plan p; /* only read; p.err: out of memory */
+    const struct service *s;
+    struct schedule *schedule; /* made when first needed */
+    struct tasks_view tasks;   /* of the service, by slot */
+    struct service_why *out;
+    size_t misplaced; /* 1 + index in out->slots of the last without a suitable node; 0: none */
+};
+
+/* Sets a text, formatted and cut at a limit; p.err when out of memory. */
+void explain_text(struct explainer *e, char **out, const char *format, ...) PRINTF_LIKE(3, 4);
+
+/* How many bytes of a text from outside fit into a sentence, in whole characters. */
+int explain_len(const char *text);
+#define EXPLAIN_ERR(text) explain_len(text), (text) /* for "%.*s" */
+
+/* In whole seconds, at least one: "1m30s". */
+void explain_duration(int64_t ns, char out[DURATION_TEXT_MAX]);
+
+const char *explain_node_name(const struct node *n);
+
+/* placement.c: what each filter excludes. `t` need not be stored. */
+void explain_placement(struct explainer *e, struct why_reason *r, const struct task *t);
+
+/* update.c: the progress of an update or a rollback. */
+void explain_update(struct explainer *e, const struct slots *slots);
+
+/* policy.c: rebalancing, the schedule, autoscaling. */
+void explain_policies(struct explainer *e, const struct slots *slots);
+
+/* Adds a reason that concerns the service; NULL: out of memory. */
+struct why_reason *explain_service_reason(struct explainer *e, enum why_code code);
+
+#endif /* NODE_CONTROL_EXPLAIN_IMPL_H */

@@ -1,0 +1,221 @@
+#include "node/control/explain/node_report.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/time/time_text.h"
+
+#define CLOCK_OFFSET_MAX_S 2
+#define DISK_FREE_MIN      (256 * MIB) /* the log, assignments and containers' files need some */
+#define LOG_LAG_MAX        100         /* entries */
+
+FIELDS_DEFINE(node_report, NODE_REPORT_FIELDS);
+FIELDS_ENUM_DEFINE(probe_result, PROBE_RESULT_LIST);
+FIELDS_DEFINE(node_probe, NODE_PROBE_FIELDS);
+FIELDS_DEFINE(survey, SURVEY_FIELDS);
+
+int survey_plan(const struct store *s, const struct id *self, struct survey *out)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        struct node_probe *p;
+
+        if (n->status.state != NODE_READY || id_equal(&n->id, self) ||
+            out->probes.count == SURVEY_NODES_MAX)
+            continue;
+        p = LIST_ADD(&out->probes);
+        if (p == NULL || str_set(&p->name, n->description.hostname) < 0)
+            return -ENOMEM;
+        p->node = n->id;
+        p->applied = store_applied(s);
+    }
+    return 0;
+}
+
+struct checkup {
+    const struct survey *survey;
+    const struct node_probe *probe;
+    struct cluster_health *out;
+    bool has_leader; /* if not, that is the finding, and not what follows from it */
+    int rc;
+};
+
+static const char *name_of(const struct node_probe *p)
+{
+    return p->name == NULL ? p->node.text : p->name;
+}
+
+static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
+                   const char *remedy, const char *format, ...) PRINTF_LIKE(5, 6);
+
+static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
+                   const char *remedy, const char *format, ...)
+{
+    char message[2048]; /* fits the longest name and text of a report */
+    size_t len = (size_t)snprintf(message, sizeof(message), "node %.256s: ", name_of(c->probe));
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(message + len, sizeof(message) - len, format, args);
+    va_end(args);
+    if (c->rc == 0)
+        c->rc = finding_add(c->out, code, severity, &c->probe->node, message, remedy);
+}
+
+/* Differences of these cannot overflow. */
+static int64_t seconds(wall_ns t)
+{
+    return t / (wall_ns)NS_PER_S;
+}
+
+/* The node read its clock between request and answer, so a slow answer is not a wrong clock. */
+static void check_clock(struct checkup *c, const struct node_probe *p)
+{
+    int64_t ahead = seconds(p->report.time) - seconds(p->answered_at);
+    int64_t behind = seconds(p->asked_at) - seconds(p->report.time);
+
+    if (MAX(ahead, behind) > CLOCK_OFFSET_MAX_S)
+        report(c, FINDING_CLOCK_DIFFERS, SEVERITY_WARNING,
+               "synchronize the clocks of all hosts: `timedatectl set-ntp true`",
+               "its clock is %" PRId64 " s %s this manager's", MAX(ahead, behind),
+               ahead > 0 ? "ahead of" : "behind");
+}
+
+static void check_disk(struct checkup *c, const struct node_report *r)
+{
+    static const char remedy[] = "free space there, for example with `shoal image prune --all`";
+
+    if (r->disk > 0 && r->disk_free < DISK_FREE_MIN)
+        report(c, FINDING_DISK_FULL, SEVERITY_ERROR, remedy,
+               "the disk of its state directory has only %" PRIu64 " MiB left",
+               (uint64_t)(r->disk_free / MIB));
+    else if (r->lacks_inodes)
+        report(c, FINDING_DISK_FULL, SEVERITY_ERROR, remedy,
+               "the disk of its state directory has almost no inodes left");
+}
+
+/* Nodes renew their certificate when half of its time is over. */
+static void check_identity(struct checkup *c, const struct node_report *r)
+{
+    int64_t end = seconds(r->cert_end), left = end - seconds(r->time);
+    char text[TIME_TEXT_MAX];
+
+    time_format(end * (wall_ns)NS_PER_S, text);
+    if (end != 0 && left < (end - seconds(r->cert_start)) / 8)
+        report(c, FINDING_CERTIFICATE_EXPIRES, left > 0 ? SEVERITY_WARNING : SEVERITY_ERROR,
+               "check its clock and its connection to the managers; its log has the cause",
+               "its certificate was not renewed and %s at %s", left > 0 ? "expires" : "expired",
+               text);
+    if (r->duplicate != NULL)
+        report(c, FINDING_DUPLICATE_IDENTITY, SEVERITY_ERROR,
+               "on the copy, stop the daemon and move its state directory away, then join it as a "
+               "new node",
+               "another daemon at %s has the same identity, as on a cloned machine", r->duplicate);
+}
+
+static void check_host(struct checkup *c, const struct node_report *r)
+{
+    if (r->foreign_addr != NULL)
+        report(
+            c, FINDING_FOREIGN_ADDRESS, SEVERITY_NOTE,
+            "unless it is behind NAT, restart its daemon with --advertise and its current address",
+            "it advertises %s, which none of its interfaces has", r->foreign_addr);
+    if (r->firewall_error != NULL)
+        report(c, FINDING_FIREWALL, SEVERITY_ERROR,
+               "correct the host's firewall; the daemon keeps retrying",
+               "cannot set the rules for containers' traffic: %s", r->firewall_error);
+    if (r->lacks_manager && c->has_leader)
+        report(
+            c, FINDING_NO_MANAGER, SEVERITY_ERROR,
+            "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377)",
+            "it has no connection to a leader, so its tasks are not updated");
+}
+
+/* NULL: that node has not answered. */
+static const struct node_probe *answer_of(const struct survey *s, const char *id)
+{
+    for (size_t i = 0; id != NULL && i < s->probes.count; i++) {
+        const struct node_probe *p = &s->probes.items[i];
+
+        if (p->result != PROBE_NO_ANSWER && strcmp(p->node.text, id) == 0)
+            return p;
+    }
+    return NULL;
+}
+
+/* Silence on UDP means a blocked port only if the other nodes are known to run. */
+static void check_ports(struct checkup *c, const struct node_report *r)
+{
+    const struct node_probe *peer = NULL;
+
+    if (r->silent_addr != NULL)
+        report(c, FINDING_GOSSIP_BLOCKED, SEVERITY_WARNING,
+               "allow that UDP port between all nodes, and check that no other program uses it",
+               "no packets for failure detection arrive at %s", r->silent_addr);
+    for (size_t i = 0; i < r->peers_down.count && peer == NULL; i++)
+        peer = answer_of(c->survey, r->peers_down.items[i]);
+    if (peer != NULL)
+        report(c, FINDING_TRAFFIC_BLOCKED, SEVERITY_WARNING,
+               "allow that UDP port between all nodes",
+               "its containers cannot reach those of %s over port %" PRIu32, name_of(peer),
+               r->data_port);
+}
+
+static void check_answer(struct checkup *c, const struct node_probe *p)
+{
+    const struct node_report *r = &p->report;
+
+    check_clock(c, p);
+    check_disk(c, r);
+    check_identity(c, r);
+    check_host(c, r);
+    if (r->applied > 0 && p->applied > r->applied && p->applied - r->applied > LOG_LAG_MAX)
+        report(c, FINDING_LOG_LAGS, SEVERITY_WARNING,
+               "if this lasts, check its disk and its connection to the leader",
+               "its copy of the cluster's log is %" PRIu64 " entries behind",
+               p->applied - r->applied);
+}
+
+static void check_silence(struct checkup *c, const struct node_probe *p)
+{
+    if (!c->has_leader && c->out->nodes_ready > 0)
+        c->out->nodes_ready--; /* only a leader marks nodes as down */
+    if (finding_find(c->out, FINDING_MANAGER_UNREACHABLE, &p->node) == NULL)
+        report(
+            c, FINDING_NO_REPORT, SEVERITY_WARNING,
+            "check that its daemon runs, and allow TCP to its port (default 2377) from all nodes",
+            "it does not answer this manager");
+}
+
+int survey_check(const struct survey *survey, struct cluster_health *out)
+{
+    struct checkup c = { .survey = survey,
+                         .out = out,
+                         .has_leader = finding_find(out, FINDING_NO_LEADER, NULL) == NULL };
+    size_t running = 0;
+
+    for (size_t i = 0; i < survey->probes.count; i++)
+        running += survey->probes.items[i].result != PROBE_NO_ANSWER;
+    for (size_t i = 0; i < survey->probes.count; i++) {
+        c.probe = &survey->probes.items[i];
+        switch (c.probe->result) {
+        case PROBE_NO_ANSWER:
+            check_silence(&c, c.probe);
+            break;
+        case PROBE_UNSUPPORTED:
+            report(&c, FINDING_VERSIONS_DIFFER, SEVERITY_NOTE, "finish the upgrade",
+                   "it runs an early build of 0.1.0, which does not report its health");
+            break;
+        case PROBE_ANSWERED:
+            check_answer(&c, c.probe);
+            if (running > 1)
+                check_ports(&c, &c.probe->report);
+            break;
+        }
+    }
+    return c.rc;
+}

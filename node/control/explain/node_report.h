@@ -1,0 +1,60 @@
+/* node/control/explain/node_report.h - What only a node knows of its health, and the findings from it. Pure.
+ *
+ * Reports are made on request and never stored, so they cost an idle cluster nothing. They come
+ * from other nodes: any value is possible. */
+#ifndef NODE_CONTROL_EXPLAIN_NODE_REPORT_H
+#define NODE_CONTROL_EXPLAIN_NODE_REPORT_H
+
+#include "node/control/explain/health.h"
+
+#define REPORT_PEERS_MAX 16
+#define SURVEY_NODES_MAX 16384
+
+#define NODE_REPORT_FIELDS(X, S)                                                                 \
+    X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                   \
+    X(S, 2, U64, ANY, load, "LoadPercent", OPTIONAL) /* of one minute, per CPU */                \
+    X(S, 3, U64, ANY, memory, "MemoryBytes", OPTIONAL)                                           \
+    X(S, 4, U64, ANY, memory_free, "MemoryFreeBytes", OPTIONAL)                                  \
+    X(S, 5, U64, ANY, disk, "DiskBytes", OPTIONAL) /* of the state directory; 0: unknown */      \
+    X(S, 6, U64, ANY, disk_free, "DiskFreeBytes", OPTIONAL)                                      \
+    X(S, 7, BOOL, ANY, lacks_inodes, "LacksInodes", OPTIONAL)                                    \
+    X(S, 8, TIME, ANY, cert_start, "CertificateStart", OPTIONAL)                                 \
+    X(S, 9, TIME, ANY, cert_end, "CertificateEnd", OPTIONAL)                                     \
+    X(S, 10, U64, ANY, applied, "AppliedIndex", OPTIONAL) /* of a manager's log */               \
+    X(S, 11, BOOL, ANY, lacks_manager, "LacksManager", OPTIONAL)                                 \
+    X(S, 12, STR, LEN(64), duplicate, "DuplicateAt", OPTIONAL)       /* has the same identity */ \
+    X(S, 13, STR, LEN(64), foreign_addr, "ForeignAddress", OPTIONAL) /* on no interface */       \
+    X(S, 14, STR, LEN(64), silent_addr, "SilentAddress", OPTIONAL)   /* gets no gossip */        \
+    X(S, 15, LIST_STR, COUNT(REPORT_PEERS_MAX), peers_down, "PeersDown", OPTIONAL) /* ids */     \
+    X(S, 16, U32, ANY, data_port, "DataPort", OPTIONAL)                                          \
+    X(S, 17, STR, LEN(1024), firewall_error, "FirewallError", OPTIONAL)
+FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
+
+#define PROBE_RESULT_LIST(E)           \
+    E(PROBE_NO_ANSWER, 0, "no_answer") \
+    E(PROBE_ANSWERED, 1, "answered")   \
+    E(PROBE_UNSUPPORTED, 2, "unsupported") /* a node of the first release */
+FIELDS_ENUM(probe_result, PROBE_RESULT_LIST);
+
+/* One request for a report. Times and index are those of the node that asked. */
+#define NODE_PROBE_FIELDS(X, S)                            \
+    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)             \
+    X(S, 2, STR, ANY, name, "Hostname", ALWAYS)            \
+    X(S, 3, ENUM, probe_result, result, "Result", ALWAYS)  \
+    X(S, 4, STRUCT, node_report, report, "Report", ALWAYS) \
+    X(S, 5, TIME, ANY, asked_at, NULL, OPTIONAL)           \
+    X(S, 6, TIME, ANY, answered_at, NULL, OPTIONAL)        \
+    X(S, 7, U64, ANY, applied, NULL, OPTIONAL)
+FIELDS_STRUCT(node_probe, NODE_PROBE_FIELDS);
+
+#define SURVEY_FIELDS(X, S) \
+    X(S, 1, LIST, OF(node_probe, SURVEY_NODES_MAX), probes, "NodeReports", ALWAYS)
+FIELDS_STRUCT(survey, SURVEY_FIELDS);
+
+/* Adds an unanswered probe for each node that is ready, except `self`.  -ENOMEM */
+NODISCARD int survey_plan(const struct store *s, const struct id *self, struct survey *out);
+
+/* Adds the findings that those in `out` do not explain.  -ENOMEM */
+NODISCARD int survey_check(const struct survey *survey, struct cluster_health *out);
+
+#endif /* NODE_CONTROL_EXPLAIN_NODE_REPORT_H */

@@ -1,0 +1,124 @@
+/* What the leader does to a service by itself, and why. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "node/control/tasks/replica_count.h"
+#include "node/control/explain/impl.h"
+#include "node/control/tasks/moves.h"
+#include "node/control/tasks/periodic.h"
+#include "node/control/policy/rebalance.h"
+
+#define RUNS_SHOWN 5 /* `service inspect` has more */
+
+/* Only an older manager stores such labels. */
+static void explain_invalid(struct explainer *e, const struct fault *why)
+{
+    struct why_reason *r = explain_service_reason(e, WHY_OTHER);
+
+    if (r != NULL)
+        explain_text(e, &r->message, "%s; update the service", why->text);
+}
+
+static const char *node_of(const struct explainer *e, const struct id *task)
+{
+    return explain_node_name(plan_get_node(&e->p, &plan_get_task(&e->p, task)->node_id));
+}
+
+static void explain_moves(struct explainer *e, const struct slots *slots)
+{
+    wall_ns resumes = e->s->move_failed_at + REBALANCE_PAUSE_NS;
+    char left[DURATION_TEXT_MAX];
+    struct why_reason *r;
+
+    for (size_t i = 0; i < slots->count; i++) {
+        const struct slot *slot = &slots->items[i];
+
+        r = rebalance_is_moving(&e->p, slot) ? explain_service_reason(e, WHY_REBALANCING) : NULL;
+        if (r != NULL)
+            explain_text(e, &r->message,
+                         "moving task %" PRIu64 " from %s to %s to even out the spread",
+                         slot->number, node_of(e, &slot->older), node_of(e, &slot->live));
+    }
+    r = resumes > e->p.now.wall ? explain_service_reason(e, WHY_REBALANCING) : NULL;
+    if (r == NULL)
+        return;
+    r->since = e->s->move_failed_at;
+    r->until = resumes;
+    explain_duration(resumes - e->p.now.wall, left);
+    explain_text(e, &r->message,
+                 "a moved task did not start (see `service ps`); rebalancing pauses for %s", left);
+}
+
+static void explain_run(struct explainer *e, const struct job_run *run)
+{
+    struct why_reason *r = explain_service_reason(e, WHY_RUN);
+    bool active = run->state == RUN_ACTIVE;
+    char took[DURATION_TEXT_MAX], skipped[80] = "";
+
+    if (r == NULL)
+        return;
+    r->since = run->started_at;
+    explain_duration((active ? e->p.now.wall : run->finished_at) - run->started_at, took);
+    if (run->skipped > 0)
+        (void)snprintf(skipped, sizeof(skipped), "; %" PRIu64 " later run%s skipped meanwhile",
+                       run->skipped, run->skipped == 1 ? "" : "s");
+    explain_text(e, &r->message, "%s %s %s%s", enum_text(&run_state_names, (int)run->state),
+                 active ? "for" : "after", took, skipped);
+}
+
+static void explain_schedule(struct explainer *e, const struct schedule_status *status)
+{
+    const char *zone = str_map_get(&e->s->spec.labels, LABEL_TIME_ZONE);
+    char left[DURATION_TEXT_MAX], local[TIME_TEXT_MAX];
+    const int64_t second = (int64_t)NS_PER_S;
+    struct periodic when;
+    struct why_reason *r;
+    struct fault why;
+
+    if (periodic_read(&e->s->spec, &when, &why) < 0) {
+        explain_invalid(e, &why);
+        return;
+    }
+    r = status->next_run == 0 ? NULL : explain_service_reason(e, WHY_SCHEDULED);
+    if (r == NULL)
+        return;
+    r->until = status->next_run;
+    explain_duration(r->until - e->p.now.wall, left);
+    time_format(r->until + time_zone_offset(&when.zone, r->until / second) * second, local);
+    explain_text(e, &r->message, "next run in %s, at %.10s %.8s %s", left, local, local + 11,
+                 zone == NULL ? "UTC" : zone);
+    for (size_t i = 0; i < status->runs.count && i < RUNS_SHOWN; i++)
+        explain_run(e, &status->runs.items[i]);
+}
+
+static void explain_autoscale(struct explainer *e, const struct autoscale_status *status)
+{
+    struct autoscale_rule rule;
+    struct why_reason *r;
+    struct fault why;
+
+    if (autoscale_read(&e->s->spec, &rule, &why) < 0) {
+        explain_invalid(e, &why);
+        return;
+    }
+    r = explain_service_reason(e, WHY_AUTOSCALED);
+    if (r == NULL)
+        return;
+    r->since = status->scaled_at;
+    explain_text(
+        e, &r->message, "%s; minimum %" PRIu64 ", maximum %" PRIu64 "%s%s",
+        status->message != NULL ? status->message : "not scaled yet", rule.min, rule.max,
+        status->limited ? "; the load needs more than the maximum" : "",
+        status->unmeasured
+            ? "; some tasks report no load: check that their nodes are reachable and upgraded"
+            : "");
+}
+
+void explain_policies(struct explainer *e, const struct slots *slots)
+{
+    explain_moves(e, slots);
+    if (e->s->schedule != NULL && periodic_is_wanted(&e->s->spec))
+        explain_schedule(e, e->s->schedule);
+    if (e->s->autoscale != NULL && autoscale_is_wanted(&e->s->spec))
+        explain_autoscale(e, e->s->autoscale);
+}

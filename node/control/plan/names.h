@@ -1,0 +1,13 @@
+/* node/control/plan/names.h - Names for services and containers that users did not name: "brave_otter". Pure. */
+#ifndef NODE_CONTROL_PLAN_NAMES_H
+#define NODE_CONTROL_PLAN_NAMES_H
+
+#include "base/prng.h"
+#include "node/object/common.h"
+
+#define NAMES_TRIES 64 /* to find a free name before a number is appended */
+
+/* Attempt number `attempt`, from 0. */
+void name_make(struct prng *random, unsigned attempt, char out[OBJECT_NAME_LEN_MAX + 1]);
+
+#endif /* NODE_CONTROL_PLAN_NAMES_H */

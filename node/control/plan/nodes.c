@@ -1,0 +1,194 @@
+#include "node/control/plan/nodes.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+struct heard {
+    enum control_hearing what;
+    mono_ns since;
+};
+
+struct liveness {
+    mono_ns unreachable_grace, stopped_grace, unknown_grace, started;
+    struct omap by_node; /* id -> struct heard *, owned */
+};
+
+int liveness_new(const struct control_config *cfg, struct liveness **out)
+{
+    struct liveness *l = calloc(1, sizeof(*l));
+
+    if (l == NULL)
+        return -ENOMEM;
+    l->unreachable_grace = cfg->unreachable_grace_ns;
+    l->stopped_grace = cfg->stopped_grace_ns;
+    l->unknown_grace = cfg->unknown_grace_ns;
+    omap_init(&l->by_node);
+    *out = l;
+    return 0;
+}
+
+static void forget_all(struct liveness *l)
+{
+    for (const struct omap_node *n = omap_first(&l->by_node); n != NULL; n = omap_next(n))
+        free(omap_value(n));
+    omap_deinit(&l->by_node);
+    omap_init(&l->by_node);
+}
+
+void liveness_free(struct liveness *l)
+{
+    if (l == NULL)
+        return;
+    forget_all(l);
+    free(l);
+}
+
+void liveness_start(struct liveness *l, mono_ns now)
+{
+    forget_all(l);
+    l->started = now;
+}
+
+void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what, mono_ns now)
+{
+    struct heard *heard = omap_get(&l->by_node, id_slice(node));
+
+    if (heard == NULL) {
+        heard = calloc(1, sizeof(*heard));
+        if (heard == NULL || omap_set(&l->by_node, id_slice(node), heard) < 0) {
+            free(heard);
+            return; /* it will be reported again */
+        }
+    } else if (heard->what == what) {
+        return;
+    }
+    *heard = (struct heard){ .what = what, .since = now };
+}
+
+/* The state that follows from the node's liveness; `*at`: when it may change by itself. */
+static enum node_state state_of(const struct liveness *l, const struct node *n, mono_ns now,
+                                mono_ns *at)
+{
+    const struct heard *heard = omap_get(&l->by_node, id_slice(&n->id));
+    mono_ns grace = n->description.stopped ? l->stopped_grace : 0;
+
+    *at = MONO_NEVER;
+    if (heard == NULL) {
+        if (n->status.state != NODE_READY)
+            return n->status.state;
+        *at = mono_after(l->started, MAX(grace, l->unknown_grace));
+        return now >= *at ? NODE_DOWN : NODE_READY;
+    }
+    switch (heard->what) {
+    case CONTROL_ALIVE:
+        return NODE_READY;
+    case CONTROL_LEFT:
+        return NODE_DOWN;
+    case CONTROL_UNREACHABLE:
+        *at = mono_after(heard->since, MAX(grace, l->unreachable_grace));
+        return now >= *at ? NODE_DOWN : n->status.state;
+    }
+    return n->status.state;
+}
+
+static const char *message_of(const struct liveness *l, const struct node *n, enum node_state state)
+{
+    const struct heard *heard = omap_get(&l->by_node, id_slice(&n->id));
+
+    if (state == NODE_READY)
+        return "";
+    if (heard != NULL && heard->what == CONTROL_LEFT)
+        return "the node left or was stopped";
+    return "the node does not respond";
+}
+
+static void set_state(struct plan *p, const struct id *id, enum node_state state,
+                      const char *message)
+{
+    struct node *n = plan_edit_node(p, id);
+
+    if (n == NULL)
+        return;
+    n->status.state = state;
+    n->status.since = p->now.wall;
+    if (n->manager != NULL)
+        n->manager->reachability =
+            state == NODE_READY ? REACHABILITY_REACHABLE : REACHABILITY_UNREACHABLE;
+    if (str_set(&n->status.message, message) < 0)
+        p->err = -ENOMEM;
+}
+
+/* A node whose desired role is manager gets a Raft id; one that is demoted loses it. One that lost its
+ * log gets another: the old member may have voted, and must not vote again. */
+static void assign_raft_id(struct plan *p, const struct node *seen)
+{
+    bool wanted = seen->spec.role == ROLE_MANAGER;
+    bool has = seen->manager != NULL && seen->manager->raft_id != 0 &&
+               (!wanted || seen->manager->raft_id != seen->description.lost_raft_id);
+    struct node *n;
+
+    if (wanted == has)
+        return;
+    n = plan_edit_node(p, &seen->id);
+    if (n == NULL)
+        return;
+    if (!wanted) {
+        fields_deinit(&manager_status_type, n->manager);
+        free(n->manager);
+        n->manager = NULL;
+        return;
+    }
+    if (n->manager == NULL)
+        n->manager = calloc(1, sizeof(*n->manager));
+    if (n->manager == NULL) {
+        p->err = -ENOMEM;
+        return;
+    }
+    n->manager->raft_id = prng_u64(p->rng) | 1;
+    n->manager->reachability = REACHABILITY_REACHABLE;
+    if (n->description.link_addrs.count > 0 &&
+        str_set(&n->manager->addr, n->description.link_addrs.items[0]) < 0)
+        p->err = -ENOMEM;
+}
+
+bool nodes_reconcile(struct liveness *l, struct plan *p)
+{
+    struct objects_view nodes = plan_all(p, OBJECT_NODE);
+    bool changed = false;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct node *n = object_node(nodes.items[i]);
+        mono_ns at;
+        enum node_state state = state_of(l, n, p->now.mono, &at);
+        struct id id = n->id;
+
+        if (at != MONO_NEVER && at > p->now.mono)
+            p->deadline = MIN(p->deadline, at);
+        assign_raft_id(p, n);
+        if (state != n->status.state) {
+            set_state(p, &id, state, message_of(l, n, state));
+            changed = true;
+        }
+    }
+    return changed;
+}
+
+size_t nodes_count_managers(const struct store *s)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        count += n->spec.role == ROLE_MANAGER;
+    return count;
+}
+
+const char *node_name(const struct node *n)
+{
+    return n->description.hostname != NULL ? n->description.hostname : n->id.text;
+}
+
+bool node_lacks_policies(const struct node *n)
+{
+    return n->description.engine.version != NULL && !n->description.has_policies;
+}

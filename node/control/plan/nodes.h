@@ -1,0 +1,29 @@
+/* node/control/plan/nodes.h - Liveness of nodes, from links and gossip, and the state that follows. Pure. */
+#ifndef NODE_CONTROL_PLAN_NODES_H
+#define NODE_CONTROL_PLAN_NODES_H
+
+#include "node/control/plan/plan.h"
+
+struct liveness;
+
+NODISCARD int liveness_new(const struct control_config *cfg, struct liveness **out); /* -ENOMEM */
+void liveness_free(struct liveness *l);
+
+/* A new leader knows the liveness of no node: READY nodes stay READY for the grace time. */
+void liveness_start(struct liveness *l, mono_ns now);
+void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what,
+                  mono_ns now);
+
+/* Writes the states that have changed. True: there are some, so any service may be affected. */
+bool nodes_reconcile(struct liveness *l, struct plan *p);
+
+/* Nodes whose desired role is manager. */
+size_t nodes_count_managers(const struct store *s);
+
+/* Its host name, or else its id. Borrowed. */
+const char *node_name(const struct node *n);
+
+/* Its version does not know node/object/policy.h. False until a node has described itself. */
+bool node_lacks_policies(const struct node *n);
+
+#endif /* NODE_CONTROL_PLAN_NODES_H */

@@ -1,0 +1,87 @@
+/* node/control/plan/plan.h - The working view of one turn.
+ *
+ * The store, overlaid with the changes of this turn: all reconcilers of a turn see each other's
+ * changes, and the result is one transaction with one change per object. Private to control. */
+#ifndef NODE_CONTROL_PLAN_PLAN_H
+#define NODE_CONTROL_PLAN_PLAN_H
+
+#include "base/collections/arena.h"
+#include "base/collections/omap.h"
+#include "base/prng.h"
+#include "node/control/control.h"
+
+#define PLAN_NEW_TASKS_MAX 2048      /* of one service in one turn; the next turn continues */
+#define PLAN_LEN_MAX       (2 * MIB) /* of the objects in a plan: a log entry holds 4 MiB */
+
+struct plan {
+    const struct store *store;
+    struct control_time now;
+    struct prng *rng;
+    struct plan_cached *cache;                /* NULL: the plan is small */
+    struct arena arena;                       /* lists that live as long as the turn */
+    struct omap changed[OBJECT_KIND_MAX + 1]; /* id -> struct plan_entry * */
+    mono_ns deadline;                         /* of the next turn, if nothing happens before */
+    uint64_t routed;       /* every reachable node routes by this entry, or a later one */
+    struct omap *awaiting; /* ids of services that need a turn when `routed` grows; may be NULL */
+    int err;               /* -ENOMEM: the plan is invalid */
+    bool cut; /* by plan_finish: it does not fit one entry; the next turn decides the rest */
+};
+
+struct tasks_view {
+    const struct task **items;
+    size_t count;
+};
+
+void plan_init(struct plan *p, const struct store *s, struct control_time now, struct prng *rng);
+void plan_deinit(struct plan *p);
+
+/* The object as of this turn: changed, created or stored. NULL: none, or removed. */
+const struct object *plan_get(const struct plan *p, unsigned kind, const struct id *id);
+/* The same for an object of the store, without looking it up again. */
+const struct object *plan_current(const struct plan *p, unsigned kind, const struct object *stored);
+
+/* A copy to change; the same one for the rest of the turn. NULL: no such object, or -ENOMEM. */
+struct object *plan_edit(struct plan *p, unsigned kind, const struct id *id);
+
+/* A new object with a fresh id, all else zero. NULL: no memory. */
+struct object *plan_create(struct plan *p, unsigned kind);
+void plan_remove(struct plan *p, unsigned kind, const struct id *id);
+
+#define PLAN_TYPED(KIND, number, type, text)                                                    \
+    static inline const struct type *plan_get_##type(const struct plan *p, const struct id *id) \
+    {                                                                                           \
+        return (const struct type *)(const void *)plan_get(p, KIND, id);                        \
+    }                                                                                           \
+    static inline struct type *plan_edit_##type(struct plan *p, const struct id *id)            \
+    {                                                                                           \
+        return (struct type *)(void *)plan_edit(p, KIND, id);                                   \
+    }                                                                                           \
+    static inline struct type *plan_create_##type(struct plan *p)                               \
+    {                                                                                           \
+        return (struct type *)(void *)plan_create(p, KIND);                                     \
+    }
+OBJECT_KIND_LIST(PLAN_TYPED)
+#undef PLAN_TYPED
+
+/* All objects of a kind, or all tasks of a service or node, in id order, created ones last.
+ * Borrowed from the arena; an element is outdated after the next plan_edit of it. */
+struct objects_view {
+    const struct object **items;
+    size_t count;
+};
+struct objects_view plan_all(struct plan *p, unsigned kind);
+struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service);
+struct tasks_view plan_tasks_of_node(struct plan *p, const struct id *node);
+
+/* Requests a turn at that time. */
+void plan_wake_at(struct plan *p, wall_ns when);
+
+/* Requests a turn for the service when nodes have confirmed their routing. */
+void plan_await_routing(struct plan *p, const struct id *service_id);
+
+/* The transaction: everything that differs from the store. If one log entry cannot hold it all, the
+ * changes that others depend on come first: networks before services, services before tasks, tasks
+ * that stop before tasks that start. */
+NODISCARD int plan_finish(struct plan *p, struct transaction *out);
+
+#endif /* NODE_CONTROL_PLAN_PLAN_H */

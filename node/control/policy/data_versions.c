@@ -1,0 +1,62 @@
+#include "node/control/policy/data_versions.h"
+
+#include <string.h>
+
+#include "node/control/tasks/service.h"
+
+const struct rotation *rotation_of(unsigned kind, const struct object *o)
+{
+    return kind == OBJECT_SECRET ? &object_secret(o)->rotation : &object_config(o)->rotation;
+}
+
+bool data_reference_at(const struct task_spec *spec, unsigned kind, size_t index,
+                       struct data_reference *out)
+{
+    const struct task_container *c = spec->container;
+
+    if (c == NULL || index >= (kind == OBJECT_SECRET ? c->secrets.count : c->configs.count))
+        return false;
+    if (kind == OBJECT_SECRET)
+        *out = (struct data_reference){ &c->secrets.items[index].secret_id,
+                                        &c->secrets.items[index].secret_name };
+    else
+        *out = (struct data_reference){ &c->configs.items[index].config_id,
+                                        &c->configs.items[index].config_name };
+    return true;
+}
+
+bool data_is_used_by(const struct task_spec *spec, unsigned kind, const struct id *id)
+{
+    struct data_reference ref;
+
+    for (size_t i = 0; data_reference_at(spec, kind, i, &ref); i++)
+        if (strcmp(*ref.id, id->text) == 0)
+            return true;
+    return false;
+}
+
+/* Services come first: while an update lasts, no task is looked at. */
+bool data_is_needed(struct plan *p, unsigned kind, const struct id *id)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, stored) {
+        const struct service *s =
+            object_service(plan_current(p, OBJECT_SERVICE, service_object(stored)));
+
+        if (s != NULL &&
+            (data_is_used_by(&s->spec.task, kind, id) ||
+             (s->previous_spec != NULL && data_is_used_by(&s->previous_spec->task, kind, id) &&
+              update_is_unfinished(p, s))))
+            return true;
+    }
+    STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t) {
+        bool may_run =
+            data_is_used_by(&t->spec, kind, id) && !task_state_is_terminal(t->status.state);
+
+        if (may_run &&
+            (task_is_live(t) || (t->status.state >= TASK_ASSIGNED && !task_is_dead(p, t))))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,28 @@
+/* node/control/policy/policies.h - What the leader does without a request, and when. Private to control.
+ *
+ * Rebalancing, autoscaling and the removal of replaced secrets have timers of their own: they mostly
+ * find nothing to do, and then no service is reconciled. Zeros are the state of a new leader. */
+#ifndef NODE_CONTROL_POLICY_POLICIES_H
+#define NODE_CONTROL_POLICY_POLICIES_H
+
+#include "node/control/policy/autoscaler.h"
+#include "node/control/policy/rebalance.h"
+
+struct policies {
+    struct rebalancer rebalancer;
+    struct autoscaler autoscaler;
+    struct timers replaced; /* secrets and configs */
+    bool knows_replaced;    /* all of them have a timer */
+    mono_ns deadline;
+};
+
+void policies_clear(struct policies *all);
+void policies_changed(struct policies *all, const struct store_change *c);
+
+/* A turn: policies_reconcile follows each service that is reconciled; policies_turn comes last and
+ * sets `deadline`. */
+void policies_reconcile(struct policies *all, struct plan *p, const struct id *service);
+void policies_turn(struct policies *all, struct plan *p, struct allocator *a,
+                   struct schedule **schedule);
+
+#endif /* NODE_CONTROL_POLICY_POLICIES_H */

@@ -1,0 +1,66 @@
+#include "node/control/schedule/reason.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+enum number_place { BEFORE, AFTER, NOWHERE };
+
+static const struct {
+    const char *text;
+    enum number_place number;
+} filter_texts[] = {
+#define FILTER_TEXT(name, text, number) { text, number },
+    FILTER_LIST(FILTER_TEXT)
+#undef FILTER_TEXT
+};
+
+/* The filter that excluded most nodes comes first. */
+static enum filter most_refusing(const size_t *refused)
+{
+    enum filter most = FILTER_READY;
+
+    for (enum filter f = FILTER_READY; f < FILTER_COUNT; f++)
+        if (refused[f] > refused[most])
+            most = f;
+    return most;
+}
+
+static size_t describe(enum filter f, size_t nodes, char *out, size_t len)
+{
+    const char *plural = nodes == 1 ? "" : "s";
+    int written = 0;
+
+    switch (filter_texts[f].number) {
+    case BEFORE:
+        written = snprintf(out, len, "%zu node%s %s", nodes, plural, filter_texts[f].text);
+        break;
+    case AFTER:
+        written = snprintf(out, len, "%s on %zu node%s", filter_texts[f].text, nodes, plural);
+        break;
+    case NOWHERE:
+        written = snprintf(out, len, "%s", filter_texts[f].text);
+        break;
+    }
+    return MIN((size_t)written, len - 1);
+}
+
+void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refused)
+{
+    struct task *t = plan_edit_task(p, task_id);
+    char text[512] = "no suitable node";
+    size_t used = strlen(text);
+    const char *link = " (";
+
+    for (enum filter f = most_refusing(refused); refused[f] > 0; f = most_refusing(refused)) {
+        used += (size_t)snprintf(text + used, sizeof(text) - used, "%s", link);
+        used += describe(f, refused[f], text + used, sizeof(text) - used);
+        refused[f] = 0;
+        link = "; ";
+    }
+    if (link[0] == ';')
+        (void)snprintf(text + used, sizeof(text) - used, ")");
+    if (t != NULL && (str_set(&t->status.err, text) < 0 ||
+                      str_set(&t->status.message, "pending task scheduling") < 0))
+        p->err = -ENOMEM;
+}

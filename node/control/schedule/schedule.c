@@ -1,0 +1,757 @@
+#include "node/control/schedule/schedule.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "node/control/schedule/constraint.h"
+#include "node/control/schedule/reason.h"
+#include "node/control/tasks/service.h"
+#include "node/object/sidecar.h"
+#include "node/object/task_feature.h"
+
+#define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
+#define RECENT_FAILURES_MAX 5
+#define BLOCK_NODES_MAX     32
+#define FULL                1000000 /* tasks that a node with recent failures seems to have */
+
+struct candidate {
+    const struct node *node;
+    int64_t cpus_left, memory_left;
+    struct generic_pool generic;
+    size_t tasks;          /* of all services, without ... */
+    size_t stopping;       /* ... those that only hold resources for a little longer */
+    size_t service_tasks;  /* of the service being placed */
+    size_t service_failed; /* recently */
+    size_t replaced;       /* of service_tasks, those that the task being placed replaces */
+    enum filter
+        misfit; /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
+    /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
+     * node's values up to that preference. Those nodes share the counter. */
+    size_t **spread;
+    struct block *block;
+    struct candidate *next; /* in its block */
+};
+
+/* Some nodes with the same values of all spread preferences. Their order changes only when one of them
+ * changes, so placing a task compares the nodes of one block, and the best of each other. */
+struct block {
+    struct candidate *first;
+    size_t count;
+    bool has_best;          /* `best` is up to date */
+    struct candidate *best; /* NULL: none suits */
+};
+
+/* A task in service_tasks. */
+struct seat {
+    uint64_t slot;
+    struct candidate *candidate;
+};
+
+/* Where a task that has no node yet would like to stay. */
+struct home {
+    uint64_t slot;
+    const struct task *task, *predecessor; /* borrowed during find_homes() */
+    struct candidate *candidate;           /* the predecessor's; NULL: the task goes anywhere */
+    bool has_volume, predecessor_stops;
+    bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
+};
+
+struct schedule {
+    struct candidate *candidates; /* in id order */
+    size_t candidate_count;
+    struct id service;  /* whose counts are in service_tasks */
+    struct seat *seats; /* of that service, by slot */
+    size_t seat_count;
+    struct home *homes; /* of that service, by slot */
+    size_t home_count;
+    bool is_prepared;      /* misfit, spread and blocks are set, for ... */
+    uint64_t spec_version; /* ... tasks with this version of the service's spec */
+    struct block *blocks;
+    size_t block_count;
+    size_t preferences;
+};
+
+/* --- Counting */
+
+static const struct resources *reservations(const struct task *t)
+{
+    return t->spec.resources == NULL ? NULL : t->spec.resources->reservations;
+}
+
+static bool holds_resources(const struct task *t)
+{
+    return !task_state_is_terminal(t->status.state) && t->status.state >= TASK_ASSIGNED;
+}
+
+static void count_task(struct candidate *c, const struct task *t)
+{
+    const struct resources *r = reservations(t);
+
+    c->tasks++;
+    generic_pool_take(&c->generic, t);
+    if (r != NULL) {
+        c->cpus_left -= r->nano_cpus;
+        c->memory_left -= r->memory_bytes;
+    }
+}
+
+static void count_stopping(struct candidate *c)
+{
+    c->tasks -= c->tasks > 0;
+    c->stopping++;
+}
+
+static int compare_with_candidate(const void *id, const void *candidate)
+{
+    return id_cmp(id, &((const struct candidate *)candidate)->node->id);
+}
+
+static struct candidate *find_candidate(struct schedule *s, const struct id *node)
+{
+    return bsearch(node, s->candidates, s->candidate_count, sizeof(*s->candidates),
+                   compare_with_candidate);
+}
+
+/* No task has been placed in this plan yet, so the store's index has all tasks of the node. */
+static void count_candidate(struct plan *p, struct candidate *c)
+{
+    struct store_iter it;
+
+    c->cpus_left = c->node->description.resources.nano_cpus;
+    c->memory_left = c->node->description.resources.memory_bytes;
+    generic_pool_init(&c->generic, p, c->node);
+    STORE_EACH_OF_NODE (&it, p->store, &c->node->id, stored) {
+        const struct task *t = holds_resources(stored)
+                                   ? object_task(plan_current(p, OBJECT_TASK, task_object(stored)))
+                                   : NULL;
+
+        if (t == NULL || !holds_resources(t))
+            continue;
+        count_task(c, t);
+        if (!task_is_live(stored))
+            count_stopping(c);
+    }
+}
+
+struct schedule *schedule_new(struct plan *p)
+{
+    struct objects_view nodes = plan_all(p, OBJECT_NODE);
+    struct schedule *s = arena_alloc(&p->arena, 1, sizeof(*s));
+
+    if (s != NULL) {
+        s->candidates = arena_alloc(&p->arena, nodes.count + 1, sizeof(*s->candidates));
+        s->blocks = arena_alloc(&p->arena, nodes.count + 1, sizeof(*s->blocks));
+    }
+    if (s == NULL || s->candidates == NULL || s->blocks == NULL) {
+        p->err = -ENOMEM;
+        return NULL;
+    }
+    for (size_t i = 0; i < nodes.count; i++) {
+        s->candidates[i].node = object_node(nodes.items[i]);
+        count_candidate(p, &s->candidates[i]);
+    }
+    s->candidate_count = nodes.count;
+    return s;
+}
+
+/* What the task says against its node, up to RECENT_FAILURES_MAX: a program can fail by itself, but a
+ * node rejects what it cannot provide, such as room for the image. */
+static size_t count_failure(const struct plan *p, const struct task *t)
+{
+    if (p->now.wall - t->status.timestamp >= RECENT_FAILURE_NS)
+        return 0;
+    return t->status.state == TASK_REJECTED ? RECENT_FAILURES_MAX : t->status.state == TASK_FAILED;
+}
+
+static int compare_seats(const void *a, const void *b)
+{
+    const struct seat *x = a, *y = b;
+
+    return (x->slot > y->slot) - (x->slot < y->slot);
+}
+
+/* --- Predecessors */
+
+static bool mounts_named_volume(const struct task_container *c)
+{
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+
+        if (m->type == MOUNT_VOLUME && m->source != NULL && m->source[0] != '\0')
+            return true;
+    }
+    return false;
+}
+
+static bool has_named_volume(struct plan *p, const struct task *t)
+{
+    bool found = mounts_named_volume(t->spec.container);
+    struct sidecar_list sidecars;
+
+    if (found)
+        return true;
+    if (sidecars_read(&t->spec, &sidecars, &(struct fault){ "" }) == -ENOMEM)
+        p->err = -ENOMEM;
+    for (size_t i = 0; i < sidecars.count && !found; i++)
+        found = mounts_named_volume(&sidecars.items[i].container);
+    sidecars_clear(&sidecars);
+    return found;
+}
+
+/* Of two tasks of a slot, whether `a` is the likelier to have written its data last. */
+static bool is_later(struct plan *p, const struct task *a, const struct task *b)
+{
+    if ((a->running_since != 0) != (b->running_since != 0))
+        return a->running_since != 0;
+    if (task_is_dead(p, a) != task_is_dead(p, b))
+        return task_is_dead(p, b);
+    return a->created_at != b->created_at ? a->created_at > b->created_at
+                                          : a->spec_version > b->spec_version;
+}
+
+static int compare_homes(const void *a, const void *b)
+{
+    const struct home *x = a, *y = b;
+
+    return (x->slot > y->slot) - (x->slot < y->slot);
+}
+
+static struct home *find_home(const struct schedule *s, uint64_t slot)
+{
+    return s->home_count == 0 ? NULL
+                              : bsearch(&(struct home){ .slot = slot }, s->homes, s->home_count,
+                                        sizeof(*s->homes), compare_homes);
+}
+
+static void settle_home(struct schedule *s, struct plan *p, struct home *h)
+{
+    const struct service *service = plan_get_service(p, &s->service);
+    const struct task *old = h->predecessor;
+    /* A task that never ran left no data, but failures in an update push the one that did out of the
+     * history. */
+    bool may_have_data =
+        old->running_since != 0 || (service != NULL && service->update_status != NULL);
+
+    h->has_volume = may_have_data && has_named_volume(p, h->task) && has_named_volume(p, old);
+    if (h->has_volume || old->spec_version != h->task->spec_version)
+        h->candidate = find_candidate(s, &old->node_id);
+    h->predecessor_stops = !task_is_live(old) && holds_resources(old);
+    h->is_kept = h->candidate != NULL && !(task_is_live(old) && holds_resources(old));
+    if (h->is_kept)
+        h->candidate->service_tasks++;
+}
+
+/* Tasks of jobs continue nothing, and those of global services have their node. */
+static void find_homes(struct schedule *s, struct plan *p, const struct tasks_view *tasks)
+{
+    for (size_t i = 0; i < tasks->count; i++) {
+        const struct task *t = tasks->items[i];
+
+        if (id_is_none(&t->node_id) && task_is_live(t) && t->job_iteration == NULL)
+            s->homes[s->home_count++] = (struct home){ .slot = t->slot, .task = t };
+    }
+    qsort(s->homes, s->home_count, sizeof(*s->homes), compare_homes);
+    for (size_t i = 0; i < tasks->count; i++) {
+        const struct task *t = tasks->items[i];
+        struct home *h = t->status.state < TASK_ASSIGNED ? NULL : find_home(s, t->slot);
+
+        if (h != NULL && (h->predecessor == NULL || is_later(p, t, h->predecessor)))
+            h->predecessor = t;
+    }
+    for (size_t i = 0; i < s->home_count; i++)
+        if (s->homes[i].predecessor != NULL)
+            settle_home(s, p, &s->homes[i]);
+}
+
+/* NULL: the task goes anywhere. */
+static struct home *home_of(const struct schedule *s, const struct task *t)
+{
+    struct home *h = id_is_none(&t->node_id) ? find_home(s, t->slot) : NULL;
+
+    return h != NULL && h->candidate != NULL ? h : NULL;
+}
+
+/* Accepts NULL. */
+static void set_kept(const struct schedule *s, struct home *h, bool is_kept)
+{
+    struct candidate *c;
+
+    if (h == NULL || h->is_kept == is_kept)
+        return;
+    c = h->candidate;
+    c->service_tasks = c->service_tasks + is_kept - h->is_kept;
+    for (size_t d = 0; d < s->preferences; d++)
+        *c->spread[d] = *c->spread[d] + is_kept - h->is_kept;
+    c->block->has_best = false;
+    h->is_kept = is_kept;
+}
+
+/* --- Counting the tasks of a service */
+
+/* The nodes are counted once per turn, perhaps before this task's service had its part in it. */
+static bool stops_in_this_turn(const struct plan *p, const struct task *t)
+{
+    const struct task *stored =
+        holds_resources(t) && !task_is_live(t) ? store_task(p->store, &t->id) : NULL;
+
+    return stored != NULL && task_is_live(stored);
+}
+
+/* Tasks of one service are counted when its first task is placed. */
+static void count_service(struct schedule *s, struct plan *p, const struct id *service)
+{
+    struct tasks_view tasks;
+
+    if (id_equal(&s->service, service))
+        return;
+    s->service = *service;
+    s->is_prepared = false;
+    for (size_t i = 0; i < s->candidate_count; i++)
+        s->candidates[i].service_tasks = s->candidates[i].service_failed = 0;
+    tasks = plan_tasks_of_service(p, service);
+    s->seats = arena_alloc(&p->arena, tasks.count + 1, sizeof(*s->seats));
+    s->homes = arena_alloc(&p->arena, tasks.count + 1, sizeof(*s->homes));
+    s->seat_count = s->home_count = 0;
+    if (s->seats == NULL || s->homes == NULL) {
+        p->err = -ENOMEM;
+        return;
+    }
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+        struct candidate *c = find_candidate(s, &t->node_id);
+
+        if (c == NULL)
+            continue;
+        if (task_is_live(t) && !task_state_is_terminal(t->status.state)) {
+            s->seats[s->seat_count++] = (struct seat){ .slot = t->slot, .candidate = c };
+            c->service_tasks++;
+        }
+        if (stops_in_this_turn(p, t))
+            count_stopping(c);
+        c->service_failed += count_failure(p, t);
+    }
+    qsort(s->seats, s->seat_count, sizeof(*s->seats), compare_seats);
+    find_homes(s, p, &tasks);
+}
+
+static void set_replaced(const struct schedule *s, struct candidate *c, size_t count)
+{
+    for (size_t d = 0; d < s->preferences; d++)
+        *c->spread[d] = *c->spread[d] + c->replaced - count;
+    c->replaced = count;
+    c->block->has_best = false;
+}
+
+enum marking { MARK, UNMARK };
+
+/* Marks the tasks that `t` replaces, so that a start-first update keeps the spread. Tasks of global
+ * services do not move. */
+static void mark_replaced(struct schedule *s, const struct task *t, enum marking how)
+{
+    size_t first = 0, end = s->seat_count;
+
+    if (t->slot == 0)
+        return;
+    while (first < end) {
+        size_t middle = first + (end - first) / 2;
+
+        if (s->seats[middle].slot < t->slot)
+            first = middle + 1;
+        else
+            end = middle;
+    }
+    for (; first < s->seat_count && s->seats[first].slot == t->slot; first++) {
+        struct candidate *c = s->seats[first].candidate;
+
+        set_replaced(s, c, how == MARK ? c->replaced + 1 : 0);
+    }
+}
+
+/* --- Filters */
+
+/* Processors of 64 bits run programs of 32 bits. */
+static bool runs_32_bit(const struct node *n, const char *architecture)
+{
+    struct constraint c = { .key = "node.platform.arch", .equal = true };
+
+    if (strcmp(architecture, "386") != 0 && strcmp(architecture, "arm") != 0)
+        return false;
+    (void)snprintf(c.value, sizeof(c.value), "%s", architecture[0] == 'a' ? "arm64" : "amd64");
+    return constraint_holds(&c, n);
+}
+
+bool node_has_platform(const struct node *n, const struct placement *placement)
+{
+    if (placement == NULL || placement->platforms.count == 0)
+        return true;
+    for (size_t i = 0; i < placement->platforms.count; i++) {
+        const struct platform *wanted = &placement->platforms.items[i];
+        struct constraint c = { .key = "node.platform.arch", .equal = true };
+
+        if (wanted->architecture == NULL || wanted->architecture[0] == '\0')
+            return true;
+        (void)snprintf(c.value, sizeof(c.value), "%s", wanted->architecture);
+        if (constraint_holds(&c, n) || runs_32_bit(n, wanted->architecture))
+            return true;
+    }
+    return false;
+}
+
+static bool has_resources(const struct task *t, const struct candidate *c)
+{
+    const struct resources *r = reservations(t);
+
+    return r == NULL || (r->nano_cpus <= c->cpus_left && r->memory_bytes <= c->memory_left &&
+                         generic_pool_lacks(&c->generic, t) == NULL);
+}
+
+/* The port of `a` that conflicts with one of `b`; NULL: none. */
+static const struct port *clashing_port(const struct task *a, const struct task *b)
+{
+    for (size_t i = 0; i < a->ports.count; i++)
+        for (size_t j = 0; j < b->ports.count; j++)
+            if (a->ports.items[i].publish_mode == PUBLISH_HOST &&
+                b->ports.items[j].publish_mode == PUBLISH_HOST &&
+                a->ports.items[i].published_port == b->ports.items[j].published_port &&
+                a->ports.items[i].protocol == b->ports.items[j].protocol)
+                return &a->ports.items[i];
+    return NULL;
+}
+
+static bool wants_host_ports(const struct task *t)
+{
+    for (size_t i = 0; i < t->ports.count; i++)
+        if (t->ports.items[i].publish_mode == PUBLISH_HOST && t->ports.items[i].published_port != 0)
+            return true;
+    return false;
+}
+
+const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
+                                        const struct port **port)
+{
+    struct tasks_view tasks;
+
+    if (!wants_host_ports(t))
+        return NULL;
+    tasks = plan_tasks_of_node(p, &n->id);
+    for (size_t i = 0; i < tasks.count; i++) {
+        if (!holds_resources(tasks.items[i]) || id_equal(&tasks.items[i]->id, &t->id))
+            continue;
+        *port = clashing_port(t, tasks.items[i]);
+        if (*port != NULL)
+            return tasks.items[i];
+    }
+    return NULL;
+}
+
+/* The first filter that excludes the node; FILTER_COUNT: none. */
+static enum filter refusal(struct plan *p, const struct task *t, const struct candidate *c)
+{
+    const struct placement *placement = t->spec.placement;
+    const struct port *port;
+
+    if (!node_takes_tasks(c->node))
+        return FILTER_READY;
+    if (!has_resources(t, c))
+        return FILTER_RESOURCES;
+    if (c->misfit != FILTER_COUNT)
+        return c->misfit;
+    if (schedule_port_holder(p, t, c->node, &port) != NULL)
+        return FILTER_HOST_PORT;
+    if (placement != NULL && placement->max_replicas != 0 &&
+        c->service_tasks >= placement->max_replicas)
+        return FILTER_MAX_REPLICAS;
+    if (c->node->description.problems.disk_full)
+        return FILTER_DISK;
+    if (task_feature_missing(&t->spec, &c->node->description.engine) != NULL)
+        return FILTER_VERSION;
+    return FILTER_COUNT;
+}
+
+/* A global service's task belongs to one node. */
+static bool may_go_to(const struct task *t, const struct candidate *c)
+{
+    return id_is_none(&t->node_id) || id_equal(&t->node_id, &c->node->id);
+}
+
+/* --- What is the same for all tasks with one placement */
+
+const char *spread_value(const struct placement_preference *preference, const struct node *n)
+{
+    const char *key = preference->spread == NULL ? NULL : preference->spread->descriptor;
+    const char *value = NULL;
+
+    if (key == NULL)
+        return "";
+    if (strncmp(key, "node.labels.", 12) == 0)
+        value = str_map_get(&n->spec.labels, key + 12);
+    else if (strncmp(key, "engine.labels.", 14) == 0)
+        value = str_map_get(&n->description.engine.labels, key + 14);
+    return value == NULL ? "" : value;
+}
+
+struct spread_entry {
+    size_t parent; /* number of its group by the preferences before */
+    const char *value;
+    struct candidate *candidate;
+};
+
+static int compare_spread(const void *a, const void *b)
+{
+    const struct spread_entry *x = a, *y = b;
+
+    return x->parent != y->parent ? (x->parent > y->parent) - (x->parent < y->parent)
+                                  : strcmp(x->value, y->value);
+}
+
+/* Divides the groups of the preferences before `depth`. `loads` has a zero for each node. */
+static void divide_groups(struct spread_entry *entries, size_t count, size_t depth, size_t *loads)
+{
+    size_t group = 0;
+
+    qsort(entries, count, sizeof(*entries), compare_spread);
+    for (size_t i = 0; i < count; i++) {
+        bool is_last = i + 1 == count || compare_spread(&entries[i], &entries[i + 1]) != 0;
+
+        entries[i].candidate->spread[depth] = &loads[group];
+        loads[group] += entries[i].candidate->service_tasks;
+        entries[i].parent = group;
+        group += is_last;
+    }
+}
+
+static void add_to_block(struct schedule *s, struct candidate *c, bool begins_group)
+{
+    if (begins_group || s->blocks[s->block_count - 1].count == BLOCK_NODES_MAX)
+        s->blocks[s->block_count++] = (struct block){ .first = NULL };
+    c->block = &s->blocks[s->block_count - 1];
+    c->next = c->block->first;
+    c->block->first = c;
+    c->block->count++;
+}
+
+static void group_nodes(struct schedule *s, struct plan *p, const struct placement *placement)
+{
+    size_t count = s->candidate_count, depths = placement->preferences.count;
+    struct spread_entry *entries = calloc(count + 1, sizeof(*entries));
+    size_t **counters = arena_alloc(&p->arena, count * depths + 1, sizeof(*counters));
+    size_t *loads = arena_alloc(&p->arena, count * depths + 1, sizeof(*loads));
+
+    if (entries == NULL || counters == NULL || loads == NULL) {
+        free(entries);
+        p->err = -ENOMEM;
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        entries[i].candidate = &s->candidates[i];
+        s->candidates[i].spread = counters + i * depths;
+    }
+    for (size_t d = 0; d < depths; d++) {
+        for (size_t i = 0; i < count; i++)
+            entries[i].value =
+                spread_value(&placement->preferences.items[d], entries[i].candidate->node);
+        divide_groups(entries, count, d, loads + d * count);
+    }
+    s->block_count = 0;
+    for (size_t i = 0; i < count; i++)
+        add_to_block(s, entries[i].candidate, i == 0 || entries[i].parent != entries[i - 1].parent);
+    s->preferences = depths;
+    free(entries);
+}
+
+static enum filter misfit(const struct placement *placement, const struct node *n)
+{
+    if (placement != NULL && !constraints_hold(&placement->constraints, n))
+        return FILTER_CONSTRAINT;
+    return node_has_platform(n, placement) ? FILTER_COUNT : FILTER_PLATFORM;
+}
+
+static void prepare(struct schedule *s, struct plan *p, const struct task *t)
+{
+    const struct placement *placement = t->spec.placement;
+
+    count_service(s, p, &t->service_id);
+    if (s->is_prepared && s->spec_version == t->spec_version)
+        return;
+    s->is_prepared = true;
+    s->spec_version = t->spec_version;
+    s->preferences = s->block_count = 0;
+    for (size_t i = 0; i < s->candidate_count; i++) {
+        s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
+        add_to_block(s, &s->candidates[i], i == 0);
+    }
+    if (placement != NULL && placement->preferences.count > 0)
+        group_nodes(s, p, placement);
+}
+
+struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const struct task *t)
+{
+    struct verdicts v = { .items =
+                              arena_alloc(&p->arena, s->candidate_count + 1, sizeof(*v.items)) };
+
+    if (v.items == NULL) {
+        p->err = -ENOMEM;
+        return v;
+    }
+    prepare(s, p, t);
+    set_kept(s, home_of(s, t), /*is_kept=*/false);
+    for (size_t i = 0; i < s->candidate_count; i++) {
+        const struct candidate *c = &s->candidates[i];
+
+        if (may_go_to(t, c))
+            v.items[v.count++] = (struct verdict){ .node = c->node,
+                                                   .filter = refusal(p, t, c),
+                                                   .generic = c->generic,
+                                                   .cpus_left = c->cpus_left,
+                                                   .memory_left = c->memory_left };
+    }
+    return v;
+}
+
+/* --- Scores */
+
+static size_t service_load(const struct candidate *c)
+{
+    return c->service_tasks - c->replaced + (c->service_failed >= RECENT_FAILURES_MAX ? FULL : 0);
+}
+
+/* Negative: `a` has less to do. */
+static int compare_loads(const struct schedule *s, const struct candidate *a,
+                         const struct candidate *b)
+{
+    size_t x = service_load(a), y = service_load(b);
+
+    for (size_t d = 0; d < s->preferences; d++)
+        if (*a->spread[d] != *b->spread[d])
+            return *a->spread[d] < *b->spread[d] ? -1 : 1;
+    if (x == y) {
+        x = a->tasks - MIN(a->replaced, a->tasks);
+        y = b->tasks - MIN(b->replaced, b->tasks);
+    }
+    return (x > y) - (x < y);
+}
+
+static bool is_better(const struct schedule *s, const struct candidate *a,
+                      const struct candidate *b)
+{
+    int order = compare_loads(s, a, b);
+
+    if (order != 0)
+        return order < 0;
+    return a->memory_left != b->memory_left ? a->memory_left > b->memory_left : a < b; /* by id */
+}
+
+static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
+                                       const struct task *t, struct block *b)
+{
+    if (b->has_best)
+        return b->best;
+    b->has_best = true;
+    b->best = NULL;
+    for (struct candidate *c = b->first; c != NULL; c = c->next)
+        if ((b->best == NULL || is_better(s, c, b->best)) && refusal(p, t, c) == FILTER_COUNT)
+            b->best = c;
+    return b->best;
+}
+
+enum homing { MOVES, STAYS, WAITS };
+
+/* `best` is where the task would go otherwise, or NULL. */
+static enum homing homing(const struct schedule *s, struct plan *p, const struct task *t,
+                          const struct home *h, const struct candidate *best)
+{
+    struct candidate c = *h->candidate;
+    enum filter filter;
+    bool gets_room;
+
+    if (h->has_volume)
+        c.service_tasks -= c.replaced; /* with start-first, the two are one replica */
+    else if (best != NULL && compare_loads(s, best, &c) < 0)
+        return MOVES;
+    filter = refusal(p, t, &c);
+    if (filter == FILTER_COUNT)
+        return STAYS;
+    /* Another replacement may have taken the predecessor's room, and will leave its own. */
+    gets_room = h->predecessor_stops || (h->has_volume && c.stopping > 0);
+    return gets_room && c.misfit == FILTER_COUNT &&
+                   (filter == FILTER_RESOURCES || filter == FILTER_HOST_PORT)
+               ? WAITS
+               : MOVES;
+}
+
+/* NULL: no node suits. *out_waits: the task is not to go there, but to wait for its predecessor's. */
+static struct candidate *choose(struct schedule *s, struct plan *p, const struct task *t,
+                                bool *out_waits)
+{
+    struct home *home = home_of(s, t);
+    bool was_kept = home != NULL && home->is_kept;
+    struct candidate *best = NULL;
+    enum homing how;
+
+    if (!id_is_none(&t->node_id)) {
+        best = find_candidate(s, &t->node_id);
+        return best != NULL && refusal(p, t, best) == FILTER_COUNT ? best : NULL;
+    }
+    set_kept(s, home, /*is_kept=*/false);
+    mark_replaced(s, t, MARK);
+    for (size_t i = 0; i < s->block_count; i++) {
+        struct candidate *c = best_of_block(s, p, t, &s->blocks[i]);
+
+        if (c != NULL && (best == NULL || is_better(s, c, best)))
+            best = c;
+    }
+    how = home == NULL ? MOVES : homing(s, p, t, home, best);
+    mark_replaced(s, t, UNMARK);
+    *out_waits = how == WAITS;
+    set_kept(s, home, was_kept && *out_waits);
+    return how == STAYS ? home->candidate : best;
+}
+
+/* --- Placing */
+
+static void place(const struct schedule *s, struct plan *p, const struct id *task_id,
+                  struct candidate *c)
+{
+    struct task *t = plan_edit_task(p, task_id);
+
+    if (t == NULL)
+        return;
+    CHECK(id_is_none(&t->node_id) || id_equal(&t->node_id, &c->node->id));
+    t->node_id = c->node->id;
+    generic_pool_assign(&c->generic, p, t);
+    t->status.state = TASK_ASSIGNED;
+    t->status.timestamp = p->now.wall;
+    if (str_set(&t->status.message, "scheduler assigned task to node") < 0 ||
+        str_set(&t->status.err, NULL) < 0)
+        p->err = -ENOMEM;
+    c->service_tasks++;
+    for (size_t d = 0; d < s->preferences; d++)
+        ++*c->spread[d];
+    count_task(c, t);
+    c->block->has_best = false;
+}
+
+void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
+{
+    const struct task *t = plan_get_task(p, task_id);
+    size_t refused[FILTER_COUNT + 1] = { 0 };
+    struct candidate *best;
+    bool waits = false;
+
+    if (t == NULL || t->status.state != TASK_PENDING)
+        return;
+    prepare(s, p, t);
+    best = choose(s, p, t, &waits);
+    if (best != NULL) {
+        if (!waits)
+            place(s, p, task_id, best);
+        return;
+    }
+    for (size_t i = 0; i < s->candidate_count; i++)
+        if (may_go_to(t, &s->candidates[i]))
+            refused[refusal(p, t, &s->candidates[i])]++;
+    schedule_set_reason(p, task_id, refused);
+}

@@ -1,0 +1,392 @@
+/* Rolling updates, computed from the store. A slot is dirty while its task has to be replaced, busy
+ * while its new task is monitored, then done. Slots whose node takes no tasks do not count: they are
+ * updated when the node returns. */
+#include "node/control/tasks/update.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/control/tasks/replica_count.h"
+#include "node/control/tasks/service.h"
+
+#define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
+#define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
+
+static const struct update_config defaults = { .parallelism = 1 };
+
+static bool is_rolling_back(const struct service *s)
+{
+    return s->update_status != NULL && (s->update_status->state == UPDATE_ROLLBACK_STARTED ||
+                                        s->update_status->state == UPDATE_ROLLBACK_PAUSED);
+}
+
+static const struct update_config *config_of(const struct service *s)
+{
+    const struct update_config *c = is_rolling_back(s) ? s->spec.rollback : s->spec.update;
+
+    return c == NULL ? &defaults : c;
+}
+
+static int64_t monitor_of(const struct update_config *c)
+{
+    return c->monitor == NULL || *c->monitor == 0 ? MONITOR_DEFAULT : *c->monitor;
+}
+
+int64_t update_pause(const struct service *s)
+{
+    return MAX(config_of(s)->delay, monitor_of(config_of(s)));
+}
+
+/* Two tasks on one node cannot both have its port. */
+static bool starts_first(const struct service *s, const struct update_config *c)
+{
+    for (size_t i = 0; i < s->endpoint.ports.count; i++)
+        if (s->endpoint.ports.items[i].publish_mode == PUBLISH_HOST &&
+            s->endpoint.ports.items[i].published_port != 0)
+            return false;
+    return c->order == ORDER_START_FIRST;
+}
+
+/* --- Slots */
+
+/* A task of a global service waits for its node; one of a replicated service is replaced elsewhere. */
+static bool is_available(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct node *n = plan_get_node(p, &slot->node_id);
+
+    return !service_is_global(&s->spec) ||
+           (n != NULL && node_takes_tasks(n) && !n->description.problems.disk_full);
+}
+
+static bool is_dirty(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    return t != NULL && is_available(p, s, slot) &&
+           update_is_dirty(s, t, plan_get_node(p, &t->node_id));
+}
+
+/* It may still become ready. */
+static bool is_unready(const struct task *t)
+{
+    return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
+}
+
+/* A start-first update that is rolled back still has the old task: it continues, its replacement stops. */
+static void keep_old_tasks(struct plan *p, const struct service *s, struct slots *slots)
+{
+    for (size_t i = 0; i < slots->count; i++) {
+        struct slot *slot = &slots->items[i];
+        const struct task *older = plan_get_task(p, &slot->older);
+
+        if (older == NULL || task_is_dead(p, older) || !is_dirty(p, s, slot) ||
+            update_is_dirty(s, older, plan_get_node(p, &older->node_id)))
+            continue;
+        task_shut(p, &slot->live, TASK_SHUTDOWN);
+        slot->live = older->id;
+        slot->older = (struct id){ "" };
+        slot->live_is_dead = false;
+    }
+}
+
+/* --- Progress */
+
+/* A new task fails the update when it ends within the monitor time. */
+static bool has_failed(const struct task *t, int64_t monitor)
+{
+    return (t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED) &&
+           (t->running_since == 0 || t->status.timestamp - t->running_since <= monitor);
+}
+
+static size_t count_failed(struct plan *p, const struct service *s, int64_t monitor)
+{
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    wall_ns started = s->update_status == NULL ? 0 : s->update_status->started_at;
+    size_t count = 0;
+
+    for (size_t i = 0; i < tasks.count; i++)
+        count += tasks.items[i]->spec_version == s->spec_version &&
+                 tasks.items[i]->created_at >= started && has_failed(tasks.items[i], monitor);
+    return count;
+}
+
+static void measure_slot(struct plan *p, const struct service *s, const struct slot *slot,
+                         const struct update_config *c, struct update_progress *out)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+    wall_ns proven;
+
+    if (t == NULL || !is_available(p, s, slot))
+        return;
+    out->total++;
+    if (is_dirty(p, s, slot)) {
+        out->dirty++;
+        return;
+    }
+    if (t->spec_version != s->spec_version) {
+        /* It stays, but the update before may just have made it. */
+        out->busy += is_unready(t) && t->status.state >= TASK_ASSIGNED;
+        return;
+    }
+    if (is_unready(t) || !id_is_none(&slot->older)) {
+        out->busy++;
+        return;
+    }
+    if (t->status.state != TASK_RUNNING)
+        return;
+    out->unrouted += !task_serves(p, t);
+    proven = t->running_since + c->delay;
+    if (proven > p->now.wall) {
+        out->busy++;
+        plan_wake_at(p, proven);
+    }
+    out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
+}
+
+struct update_progress update_measure(struct plan *p, const struct service *s,
+                                      const struct slots *slots)
+{
+    const struct update_config *c = config_of(s);
+    struct update_progress out = { 0 };
+
+    for (size_t i = 0; i < slots->count; i++)
+        measure_slot(p, s, &slots->items[i], c, &out);
+    out.failed = count_failed(p, s, monitor_of(c));
+    return out;
+}
+
+/* --- Status */
+
+bool update_is_unfinished(const struct plan *p, const struct service *s)
+{
+    enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+    struct store_iter it;
+
+    if (state != UPDATE_NONE)
+        return state != UPDATE_COMPLETED && state != UPDATE_ROLLBACK_COMPLETED;
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
+        if (task_is_live(t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
+            return !service_is_job(&s->spec);
+    return false;
+}
+
+static void set_status(struct plan *p, const struct id *service_id, enum update_state state,
+                       const char *message)
+{
+    struct service *s = plan_edit_service(p, service_id);
+
+    if (s == NULL)
+        return;
+    if (s->update_status == NULL)
+        s->update_status = calloc(1, sizeof(*s->update_status));
+    if (s->update_status == NULL || str_set(&s->update_status->message, message) < 0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    if (state == UPDATE_UPDATING || state == UPDATE_ROLLBACK_STARTED) {
+        s->update_status->started_at = p->now.wall;
+        s->update_status->completed_at = 0;
+        s->update_status->progressed_at = p->now.wall;
+    } else {
+        s->update_status->completed_at = p->now.wall;
+    }
+    s->update_status->state = state;
+}
+
+/* A rollback that fails is not rolled back. */
+static void roll_back(struct plan *p, const struct id *service_id, const char *why)
+{
+    struct service *s = plan_edit_service(p, service_id);
+    struct service_spec *previous;
+
+    if (s == NULL)
+        return;
+    if (s->previous_spec == NULL) {
+        set_status(p, service_id, UPDATE_PAUSED, why);
+        return;
+    }
+    previous = s->previous_spec;
+    s->previous_spec = NULL;
+    autoscale_keep_replicas(&s->spec, previous);
+    fields_deinit(&service_spec_type, &s->spec);
+    s->spec = *previous;
+    free(previous);
+    s->spec_version++;
+    s->spec_since = s->version.index + 1;
+    set_status(p, service_id, UPDATE_ROLLBACK_STARTED, why);
+}
+
+/* `cause` continues Docker's sentence. */
+static void fail_update(struct plan *p, const struct service *s, const char *cause)
+{
+    enum failure_action action = config_of(s)->failure_action;
+    struct id id = s->id;
+    char why[256];
+
+    (void)snprintf(why, sizeof(why), "%s %s",
+                   is_rolling_back(s)           ? "rollback paused"
+                   : action == FAILURE_ROLLBACK ? "update rolled back"
+                                                : "update paused",
+                   cause);
+    if (is_rolling_back(s))
+        set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);
+    else if (action == FAILURE_PAUSE)
+        set_status(p, &id, UPDATE_PAUSED, why);
+    else if (action == FAILURE_ROLLBACK)
+        roll_back(p, &id, why);
+}
+
+/* --- Replacing tasks */
+
+static void update_slot(struct plan *p, const struct service *s, struct slot *slot,
+                        const struct update_config *c)
+{
+    bool start_first = starts_first(s, c) && !slot->live_is_dead;
+    struct slot at = { .number = slot->number, .node_id = slot->node_id };
+    struct task *t;
+
+    if (!start_first)
+        task_shut(p, &slot->live, TASK_SHUTDOWN);
+    t = service_new_task(p, s, &at, start_first ? TASK_RUNNING : TASK_READY, 0, 0);
+    if (t == NULL)
+        return;
+    slot->older = start_first ? slot->live : (struct id){ "" };
+    slot->live = t->id;
+    slot->live_is_dead = false;
+    slot->count++;
+}
+
+/* Tasks that are not ready come first: the others are the ones that serve. */
+static void update_some(struct plan *p, const struct service *s, struct slots *slots,
+                        const struct update_config *c, size_t room)
+{
+    for (int pass = 0; pass < 2; pass++)
+        for (size_t i = 0; i < slots->count && room > 0 && p->err == 0; i++)
+            if ((pass > 0 || is_unready(plan_get_task(p, &slots->items[i].live))) &&
+                is_dirty(p, s, &slots->items[i])) {
+                update_slot(p, s, &slots->items[i], c);
+                room--;
+            }
+}
+
+static void note_progress(struct plan *p, const struct id *id)
+{
+    struct service *s = plan_edit_service(p, id);
+
+    if (s != NULL && s->update_status != NULL)
+        s->update_status->progressed_at = p->now.wall;
+}
+
+static bool is_stuck(struct plan *p, const struct service *s, const struct update_config *c)
+{
+    int64_t deadline = c->progress_deadline == NULL ? DEADLINE_DEFAULT : *c->progress_deadline;
+    wall_ns at = s->update_status->progressed_at + deadline;
+
+    if (deadline == 0)
+        return false;
+    if (p->now.wall >= at)
+        return true;
+    plan_wake_at(p, at);
+    return false;
+}
+
+static void complete(struct plan *p, const struct service *s, const struct update_progress *now)
+{
+    struct id id = s->id;
+
+    if (now->unrouted > 0)
+        return; /* a turn follows when the nodes route to it */
+    if (now->settles_at > p->now.wall) {
+        plan_wake_at(p, now->settles_at);
+        return;
+    }
+    if (is_rolling_back(s))
+        set_status(p, &id, UPDATE_ROLLBACK_COMPLETED, "rollback completed");
+    else
+        set_status(p, &id, UPDATE_COMPLETED, "update completed");
+}
+
+static size_t parallelism_of(const struct update_config *c)
+{
+    return c->parallelism == 0 ? SIZE_MAX : (size_t)c->parallelism;
+}
+
+static void advance(struct plan *p, const struct id *id, struct slots *slots)
+{
+    const struct service *s = plan_get_service(p, id);
+    const struct update_config *c = config_of(s);
+    struct update_progress now = update_measure(p, s, slots);
+    size_t parallelism = parallelism_of(c);
+    char cause[160];
+
+    if (now.failed > 0 && (double)now.failed > c->max_failure_ratio * (double)MAX(now.total, 1u) &&
+        c->failure_action != FAILURE_CONTINUE) {
+        (void)snprintf(cause, sizeof(cause),
+                       "due to failure or early termination of task (%zu of %zu)", now.failed,
+                       now.total);
+        fail_update(p, s, cause);
+        return;
+    }
+    if (now.dirty == 0 && now.busy == 0) {
+        complete(p, s, &now);
+        return;
+    }
+    if (now.dirty > 0 && now.busy < parallelism) {
+        update_some(p, s, slots, c, parallelism - now.busy);
+        note_progress(p, id);
+        return;
+    }
+    if (is_stuck(p, s, c)) {
+        (void)snprintf(cause, sizeof(cause),
+                       "due to no progress within the deadline: %zu of %zu tasks do not run",
+                       now.busy, now.total);
+        fail_update(p, s, cause);
+    }
+}
+
+static bool has_dirty(struct plan *p, const struct service *s, const struct slots *slots)
+{
+    for (size_t i = 0; i < slots->count; i++)
+        if (is_dirty(p, s, &slots->items[i]))
+            return true;
+    return false;
+}
+
+/* After an update: nodes that were away have the old tasks. If the new ones fail there, the restart
+ * policy applies; the other nodes are not rolled back. */
+static void catch_up(struct plan *p, const struct service *s, struct slots *slots)
+{
+    const struct update_config *c = config_of(s);
+    struct update_progress now = update_measure(p, s, slots);
+
+    if (now.dirty > 0 && now.busy < parallelism_of(c))
+        update_some(p, s, slots, c, parallelism_of(c) - now.busy);
+}
+
+void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)
+{
+    const struct service *s = plan_get_service(p, service_id);
+    enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+
+    keep_old_tasks(p, s, slots);
+    switch (state) {
+    case UPDATE_PAUSED:
+    case UPDATE_ROLLBACK_PAUSED:
+        return; /* until the user changes the service */
+    case UPDATE_COMPLETED:
+    case UPDATE_ROLLBACK_COMPLETED:
+        catch_up(p, s, slots);
+        return;
+    case UPDATE_NONE:
+        if (!has_dirty(p, s, slots))
+            return;
+        set_status(p, service_id, UPDATE_UPDATING, "update in progress");
+        break;
+    case UPDATE_UPDATING:
+    case UPDATE_ROLLBACK_STARTED:
+        break;
+    }
+    advance(p, service_id, slots);
+}

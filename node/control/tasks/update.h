@@ -1,0 +1,26 @@
+/* node/control/tasks/update.h - Which tasks an update has to replace. Pure.
+ *
+ * A task runs its service's spec as of its creation. A later change of the service replaces it only
+ * if it makes a difference to the task:
+ *   - the specs are compared with their defaults filled in: clients that write out every default
+ *     replace nothing;
+ *   - a change of the placement concerns only tasks whose node does not suit any more. */
+#ifndef NODE_CONTROL_TASKS_UPDATE_H
+#define NODE_CONTROL_TASKS_UPDATE_H
+
+#include "node/object/node.h"
+#include "node/object/service.h"
+#include "node/object/task.h"
+
+/* Whether tasks of `a` would have to be replaced for `b`, wherever they are placed. */
+bool update_specs_differ(const struct task_spec *a, const struct task_spec *b);
+
+/* How long a new task runs before the next one may be replaced without an update: the longer of the
+ * update delay and the monitor time. */
+int64_t update_pause(const struct service *s);
+
+/* `n` is the task's node; NULL: it has none yet, or it is gone. What GET /tasks shows with the filter
+ * _up-to-date=true are the tasks that are not dirty. */
+bool update_is_dirty(const struct service *s, const struct task *t, const struct node *n);
+
+#endif /* NODE_CONTROL_TASKS_UPDATE_H */

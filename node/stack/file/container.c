@@ -1,0 +1,205 @@
+/* The keys of a compose service that describe one container: all that a sidecar can have. */
+#include <stdio.h>
+#include <string.h>
+
+#include "node/cli/spec/caps.h"
+#include "node/stack/file/reader.h"
+
+static const struct spec_row container_rows[] = {
+    { "image", OPTION_TEXT, "Image" },
+    { "entrypoint", OPTION_WORDS, "Command" },
+    { "command", OPTION_WORDS, "Args" },
+    { "labels", OPTION_PAIR, "Labels" },
+    { "hostname", OPTION_TEXT, "Hostname" },
+    { "working_dir", OPTION_TEXT, "Dir" },
+    { "user", OPTION_TEXT, "User" },
+    { "group_add", OPTION_MEMBER, "Groups" },
+    { "tty", OPTION_FLAG, "TTY" },
+    { "stdin_open", OPTION_FLAG, "OpenStdin" },
+    { "read_only", OPTION_FLAG, "ReadOnly" },
+    { "init", OPTION_FLAG, "Init" },
+    { "isolation", OPTION_TEXT, "Isolation" },
+    { "stop_signal", OPTION_TEXT, "StopSignal" },
+    { "stop_grace_period", OPTION_DURATION, "StopGracePeriod" },
+    { "oom_score_adj", OPTION_INTEGER, "OomScoreAdj" },
+    { "sysctls", OPTION_PAIR, "Sysctls" },
+    { "dns", OPTION_MEMBER, "DNSConfig.Nameservers" },
+    { "dns_search", OPTION_MEMBER, "DNSConfig.Search" },
+    { "dns_opt", OPTION_MEMBER, "DNSConfig.Options" },
+    { "healthcheck.interval", OPTION_DURATION, "Healthcheck.Interval" },
+    { "healthcheck.timeout", OPTION_DURATION, "Healthcheck.Timeout" },
+    { "healthcheck.retries", OPTION_COUNT, "Healthcheck.Retries" },
+    { "healthcheck.start_period", OPTION_DURATION, "Healthcheck.StartPeriod" },
+    { "healthcheck.start_interval", OPTION_DURATION, "Healthcheck.StartInterval" },
+    { NULL, OPTION_TEXT, NULL },
+};
+
+/* Of two rows for one member, the later wins. */
+static const struct spec_row resource_rows[] = {
+    { "cpus", OPTION_CPUS, "Limits.NanoCPUs" },
+    { "mem_limit", OPTION_BYTES, "Limits.MemoryBytes" },
+    { "pids_limit", OPTION_COUNT, "Limits.Pids" },
+    { "mem_reservation", OPTION_BYTES, "Reservations.MemoryBytes" },
+    { "deploy.resources.limits.cpus", OPTION_CPUS, "Limits.NanoCPUs" },
+    { "deploy.resources.limits.memory", OPTION_BYTES, "Limits.MemoryBytes" },
+    { "deploy.resources.limits.pids", OPTION_COUNT, "Limits.Pids" },
+    { "deploy.resources.reservations.cpus", OPTION_CPUS, "Reservations.NanoCPUs" },
+    { "deploy.resources.reservations.memory", OPTION_BYTES, "Reservations.MemoryBytes" },
+    { NULL, OPTION_TEXT, NULL },
+};
+
+static void read_environment(struct stack_reader *r, struct compose_value *service, json_t *list)
+{
+    COMPOSE_EACH (v, reader_take(r, service, "environment", COMPOSE_MAP)) {
+        v->is_used = reader_check(r, compose_expect(r->c, v, COMPOSE_TEXT));
+        if (json_array_append_new(
+                list, json_sprintf("%s%s%s", v->key, v->kind == COMPOSE_NULL ? "" : "=", v->text)) <
+            0)
+            READER_REFUSE(r, v, "must be text in UTF-8");
+    }
+    reader_sort(list, "");
+}
+
+static void read_health_test(struct stack_reader *r, struct compose_value *service,
+                             json_t *container)
+{
+    static const struct spec_row rows[] = {
+        { "healthcheck.test", OPTION_WORDS, "Healthcheck.Test" },
+        { NULL, OPTION_TEXT, NULL },
+    };
+    const struct compose_value *test = reader_any(r, service, "healthcheck.test");
+    const char *form = test == NULL || test->first == NULL ? "NONE" : test->first->text;
+
+    if (reader_flag(r, service, "healthcheck.disable"))
+        spec_put(container, "Healthcheck", json_pack("{s:[s]}", "Test", "NONE"));
+    else if (test != NULL && test->kind == COMPOSE_TEXT)
+        spec_put(container, "Healthcheck.Test", json_pack("[s,s]", "CMD-SHELL", test->text));
+    else if (strcmp(form, "CMD") != 0 && strcmp(form, "CMD-SHELL") != 0 &&
+             strcmp(form, "NONE") != 0)
+        READER_REFUSE(r, test, "a list must start with CMD, CMD-SHELL or NONE");
+    else
+        reader_rows(r, service, rows, container);
+}
+
+static bool contains(const json_t *list, const char *text)
+{
+    EACH_ITEM (item, list) {
+        if (stack_text_is(item.value, "", text))
+            return true;
+    }
+    return false;
+}
+
+static void read_capabilities(struct stack_reader *r, const struct compose_value *names,
+                              const json_t *except, json_t *list)
+{
+    COMPOSE_EACH (v, names) {
+        char name[SPEC_CAP_NAME_MAX];
+
+        if (!spec_caps_name(v->text, name))
+            READER_REFUSE(r, v, "'%.100s' must be a capability, such as NET_ADMIN", v->text);
+        else if (!contains(except, name))
+            reader_replace(list, "", json_string(name));
+    }
+    reader_sort(list, "");
+    while (contains(list, "ALL") && json_array_size(list) > 1)
+        (void)json_array_remove(list, 1);
+}
+
+static void read_ulimits(struct stack_reader *r, struct compose_value *service, json_t *container)
+{
+    COMPOSE_EACH (v, reader_take(r, service, "ulimits", COMPOSE_MAP)) {
+        const struct compose_value *soft = v->kind == COMPOSE_MAP ? reader_any(r, v, "soft") : v;
+        const struct compose_value *hard = v->kind == COMPOSE_MAP ? reader_any(r, v, "hard") : v;
+        char text[256];
+
+        v->is_used = true;
+        if (soft == NULL || hard == NULL) {
+            READER_REFUSE(r, v, "needs both `soft` and `hard`");
+            continue;
+        }
+        (void)snprintf(text, sizeof(text), "%s=%s:%s", v->key, soft->text, hard->text);
+        reader_entry(r, v, &spec_ulimit_entry, text, "Ulimits", container);
+    }
+    reader_sort(spec_at(container, "Ulimits"), "Name");
+}
+
+/* The value of "NAME:VALUE" or "NAME=VALUE"; "true" for NAME alone; "" for another name. */
+static const char *security_value(const char *text, const char *name)
+{
+    size_t len = strlen(name);
+
+    if (strcspn(text, ":=") != len || strncmp(text, name, len) != 0)
+        return "";
+    return text[len] == '\0' ? "true" : text + len + 1;
+}
+
+static void read_security(struct stack_reader *r, struct compose_value *service, json_t *container)
+{
+    static const struct spec_row row = { "no-new-privileges", OPTION_FLAG,
+                                         "Privileges.NoNewPrivileges" };
+
+    COMPOSE_EACH (v, reader_take(r, service, "security_opt", COMPOSE_LIST)) {
+        if (*security_value(v->text, row.option) != '\0')
+            reader_set(r, v, &row, security_value(v->text, row.option), container);
+        else if (strcmp(security_value(v->text, "apparmor"), "unconfined") == 0)
+            spec_put(container, "Privileges.AppArmor.Mode", json_string("disabled"));
+        else
+            reader_ignore(r, v, "services support only no-new-privileges and apparmor=unconfined");
+    }
+}
+
+static void read_references(struct stack_reader *r, struct compose_value *service,
+                            const struct stack_data_kind *kind, json_t *list)
+{
+    static const struct spec_row rows[] = {
+        { "target", OPTION_TEXT, "Name" }, { "uid", OPTION_TEXT, "UID" },
+        { "gid", OPTION_TEXT, "GID" },     { "mode", OPTION_MODE, "Mode" },
+        { NULL, OPTION_TEXT, NULL },
+    };
+
+    COMPOSE_EACH (v, reader_take(r, service, kind->collection, COMPOSE_LIST)) {
+        const struct compose_value *source =
+            v->kind == COMPOSE_MAP ? reader_any(r, v, "source") : v;
+        const char *key = source == NULL ? "" : source->text;
+        const char *name = text_at(reader_defined(r, v, kind->collection, key), "Name");
+        json_t *file =
+            json_pack("{s:s, s:s, s:s, s:i}", "Name", key, "UID", "0", "GID", "0", "Mode", 0444);
+
+        if (v->kind == COMPOSE_MAP)
+            reader_rows(r, v, rows, file);
+        reader_replace(
+            list, "File.Name",
+            json_pack("{s:o, s:s, s:s}", "File", file, kind->id, "unknown", kind->name, name));
+    }
+    reader_sort(list, kind->name);
+}
+
+void stack_file_container(struct stack_reader *r, struct compose_value *service, json_t *spec)
+{
+    json_t *container = spec_object(spec, STACK_CONTAINER);
+    json_t *added = spec_array(container, "CapabilityAdd");
+
+    reader_rows(r, service, container_rows, container);
+    reader_rows(r, service, resource_rows, spec_object(spec, "TaskTemplate.Resources"));
+    if (stack_text_is(container, "Image", ""))
+        READER_REFUSE(r, service, "needs an `image`");
+    if (json_array_size(at(container, "Command")) == 0)
+        reader_ignore(r, reader_any(r, service, "entrypoint"),
+                      "it cannot be empty; put the command here");
+    (void)json_object_set_new(spec_object(container, "Labels"), STACK_LABEL,
+                              json_string(r->project->name));
+    read_environment(r, service, spec_array(container, "Env"));
+    read_health_test(r, service, container);
+    read_capabilities(r, reader_take(r, service, "cap_add", COMPOSE_LIST), NULL, added);
+    read_capabilities(r, reader_take(r, service, "cap_drop", COMPOSE_LIST), added,
+                      spec_array(container, "CapabilityDrop"));
+    read_ulimits(r, service, container);
+    read_security(r, service, container);
+    COMPOSE_EACH (v, reader_take(r, service, "extra_hosts", COMPOSE_LIST))
+        reader_entry(r, v, &spec_host_entry, v->text, "Hosts", container);
+    for (size_t i = 0; i < STACK_DATA_KINDS; i++)
+        read_references(r, service, &stack_data_kinds[i],
+                        spec_array(spec, stack_data_kinds[i].references));
+    stack_file_mounts(r, service, spec);
+}

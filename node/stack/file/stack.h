@@ -1,0 +1,50 @@
+/* node/stack/file/stack.h - A stack as JSON: what its files ask for, what the cluster has, what a rollback
+ * returns to.
+ *
+ *     { "Name": STACK,
+ *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
+ *       "After": { SERVICE: { SERVICE: true } } }      each service's dependencies
+ *
+ * Specs are those of the API, but refer to other objects by name. An object belongs to a stack by
+ * the label that `docker stack deploy` uses. */
+#ifndef NODE_STACK_FILE_STACK_H
+#define NODE_STACK_FILE_STACK_H
+
+#include "node/cli/client/calls.h"
+#include "base/fields/json_each.h"
+#include "node/cli/spec/value.h"
+#include "node/object/sidecar.h"
+
+#define STACK_LABEL       "com.docker.stack.namespace"
+#define STACK_IMAGE_LABEL "com.docker.stack.image"
+#define STACK_CONTAINER   "TaskTemplate.ContainerSpec"
+
+/* What secrets and configs differ in. */
+struct stack_data_kind {
+    const char *collection, *noun;
+    const char *references; /* their path in a service's spec */
+    const char *id, *name;  /* members of a reference */
+};
+#define STACK_DATA_KINDS 2
+extern const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS];
+
+json_t *stack_new(const char *name); /* returns owned */
+
+/* Borrowed; NULL or "" if there is none. */
+json_t *stack_get(const json_t *stack, const char *collection, const char *name);
+const char *stack_label(const json_t *spec, const char *key);
+
+bool stack_text_is(const json_t *object, const char *path, const char *text);
+bool stack_is_job(const json_t *spec);
+
+/* Removes the number of replicas from the spec of an autoscaled service: the managers choose it. */
+void stack_drop_autoscaled(json_t *spec);
+
+/* The array in a service's label. Get returns owned, or NULL; put takes it. */
+json_t *stack_get_sidecars(const json_t *spec);
+void stack_put_sidecars(json_t *spec, json_t *sidecars);
+
+/* Prints "shoal: " and a line to standard error; control characters are escaped. Returns false. */
+bool stack_report(const char *format, ...) PRINTF_LIKE(1, 2);
+
+#endif /* NODE_STACK_FILE_STACK_H */

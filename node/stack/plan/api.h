@@ -1,0 +1,53 @@
+/* node/stack/plan/api.h - Requests about a stack's objects, which outlast the election of a leader.
+ *
+ * `collection` is "services", "networks", "secrets" or "configs". Results are owned by the caller.
+ * False or NULL: the error has been printed. */
+#ifndef NODE_STACK_PLAN_API_H
+#define NODE_STACK_PLAN_API_H
+
+#include "node/stack/file/stack.h"
+
+struct stack_api {
+    struct client *client;
+    json_t *logins;    /* image -> its header X-Registry-Auth; may be NULL; the caller frees it */
+    bool is_manager;   /* a request has succeeded, so "unavailable" will pass */
+    bool was_repeated; /* the last request: an earlier attempt may have been applied */
+    char why[1024];    /* of the last request */
+};
+
+/* METHOD /collection/name+suffix; `name` may be NULL. Returns the status or a negative code, and leaves
+ * the API's message in `why`. */
+int stack_api_try(struct stack_api *api, const char *method, const char *collection,
+                  const char *name, const char *suffix, const json_t *body, json_t **out);
+/* Prints that message if `status` is an error. */
+bool stack_api_check(const struct stack_api *api, int status, const char *subject);
+void stack_api_pause(void); /* between two polls */
+
+json_t *stack_api_get(struct stack_api *api, const char *collection, const char *name,
+                      const char *suffix);
+/* The objects that pass `filters`, which it takes. */
+json_t *stack_api_filter(struct stack_api *api, const char *collection, json_t *filters);
+json_t *stack_api_list(struct stack_api *api, const char *collection, const char *stack);
+
+/* By its exact name; *out is NULL if there is none. */
+bool stack_api_find(struct stack_api *api, const char *collection, const char *name, json_t **out);
+/* "BASE.2", or the next number that no object has. */
+json_t *stack_api_free_name(struct stack_api *api, const char *collection, const char *base);
+bool stack_api_create(struct stack_api *api, const char *collection, const json_t *spec);
+/* Updates `object`, as it was read; returns as stack_api_try(). */
+int stack_api_update(struct stack_api *api, const char *collection, const json_t *object,
+                     const json_t *spec);
+bool stack_api_remove(struct stack_api *api, const char *collection, const char *name);
+
+/* Fills `logins` for the images of a stack, from those of `docker login`. */
+bool stack_api_read_logins(struct stack_api *api, const json_t *stack);
+/* The digest that a tag means now, as a string. NULL: see `why`; nothing has been printed. */
+json_t *stack_api_digest(struct stack_api *api, const char *image);
+
+/* Creates or updates a service, whose spec refers to secrets and configs by name. */
+bool stack_api_put_service(struct stack_api *api, const json_t *spec);
+
+/* The stack as the cluster has it; empty if it does not exist. */
+json_t *stack_api_fetch(struct stack_api *api, const char *name);
+
+#endif /* NODE_STACK_PLAN_API_H */

@@ -1,0 +1,19 @@
+/* node/stack/plan/record.h - What a stack was before its last change, kept in a config of the stack:
+ * docs/formats/stack.md. Results are owned; NULL or false: the error has been printed. */
+#ifndef NODE_STACK_PLAN_RECORD_H
+#define NODE_STACK_PLAN_RECORD_H
+
+#include "node/stack/plan/plan.h"
+
+#define STACK_RECORD_LABEL "shoal.stack.record" /* its value counts the records of a stack */
+
+/* The stack that undoes the plan: services in full, other objects only by name. Pure. */
+json_t *stack_record_of(const struct stack_plan *plan);
+
+/* Stores it, unless the stack has no services yet. Older records stay. */
+bool stack_record_write(struct stack_api *api, const struct stack_plan *plan);
+
+/* The newest record among the configs of `current`. */
+json_t *stack_record_read(const json_t *current);
+
+#endif /* NODE_STACK_PLAN_RECORD_H */

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/time/calendar.h"
 #include "base/err.h"
+#include "base/time/calendar.h"
 #include "base/time/time_text.h"
 
 #define SPACE     " \t"

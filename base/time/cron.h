@@ -6,8 +6,8 @@
 #define BASE_TIME_CRON_H
 
 #include "base/fault.h"
-#include "base/units.h"
 #include "base/time/time_zone.h"
+#include "base/units.h"
 
 enum cron_field { CRON_MINUTE, CRON_HOUR, CRON_DAY, CRON_MONTH, CRON_WEEKDAY, CRON_FIELDS };
 

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/time/calendar.h"
 #include "base/err.h"
+#include "base/time/calendar.h"
 
 #define NS_PER_MINUTE (60 * NS_PER_S)
 #define NS_PER_HOUR   (3600 * NS_PER_S)

@@ -5,8 +5,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/time/calendar.h"
 #include "base/err.h"
+#include "base/time/calendar.h"
 
 enum { HEADER_LEN = 44, TYPE_LEN = 6, RULE_LEN_MAX = 128, OFFSET_MAX = 26 * HOUR_S };
 

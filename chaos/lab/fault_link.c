@@ -17,8 +17,8 @@
 #include <linux/if.h>
 #include <linux/if_tun.h>
 
-#include "base/err.h"
 #include "base/collections/heap.h"
+#include "base/err.h"
 #include "chaos/lab/guard.h"
 #include "chaos/scenario/shaper.h"
 #include "overlaynet/kernel/netlink.h"

@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/collections/list.h"
 #include "base/collections/map.h"
+#include "base/err.h"
 #include "node/agent/rows.h"
 #include "node/agent/unit.h"
 #include "node/agent/unit_status.h"

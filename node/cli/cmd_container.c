@@ -7,12 +7,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/cli/client/logs.h"
 #include "node/cli/commands.h"
 #include "node/cli/container_copy.h"
-#include "node/cli/spec/container_options.h"
 #include "node/cli/container_tar.h"
-#include "node/cli/client/logs.h"
 #include "node/cli/output/printable.h"
+#include "node/cli/spec/container_options.h"
 #include "node/cli/spec/list.h"
 #include "node/cli/spec/value.h"
 #include "runtime/runtime.h"

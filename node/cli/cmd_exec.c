@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/attr.h"
-#include "node/cli/commands.h"
 #include "node/cli/client/upgrade.h"
+#include "node/cli/commands.h"
 
 static const struct option_def exec_options[] = {
     { .name = "interactive",

@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/cli/commands.h"
-#include "node/cli/spec/container.h"
 #include "node/cli/client/exit_wait.h"
 #include "node/cli/client/upgrade.h"
+#include "node/cli/commands.h"
+#include "node/cli/spec/container.h"
 
 #define EXIT_NOT_STARTED 125 /* as Docker's: not an exit code of the command */
 #define DETACH_GRACE_MS  500 /* between the end of the output and the exit of the container */

@@ -10,8 +10,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/units.h"
-#include "node/cli/commands.h"
 #include "node/cli/client/service_progress.h"
+#include "node/cli/commands.h"
 
 #define DATA_LEN_MAX (1 * MIB)
 

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/cli/commands.h"
 #include "node/cli/client/logs.h"
+#include "node/cli/client/service_progress.h"
+#include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/service_listing.h"
-#include "node/cli/client/service_progress.h"
-#include "node/cli/spec/service.h"
 #include "node/cli/service_why.h"
+#include "node/cli/spec/service.h"
 
 static const struct option_def why_options[] = {
     { .name = "format",

@@ -6,10 +6,10 @@
 #include "base/time/time_text.h"
 #include "node/cli/commands.h"
 #include "node/cli/service_listing.h"
-#include "node/stack/plan/apply.h"
-#include "node/stack/file/file.h"
-#include "node/stack/plan/record.h"
 #include "node/cli/spec/text_file.h"
+#include "node/stack/file/file.h"
+#include "node/stack/plan/apply.h"
+#include "node/stack/plan/record.h"
 
 #define EXIT_DIFFERENT 3
 

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "node/cli/cli.h"
-#include "node/cli/commands.h"
 #include "node/cli/client/dial_stdio.h"
-#include "node/cli/doctor.h"
 #include "node/cli/client/logs.h"
+#include "node/cli/commands.h"
+#include "node/cli/doctor.h"
 #include "node/cli/ui.h"
 
 const struct option_def ps_options[] = {

@@ -14,8 +14,8 @@
 #include <uv.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/collections/list.h"
+#include "base/err.h"
 #include "base/units.h"
 #include "node/driver/gossip_addr.h"
 

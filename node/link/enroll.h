@@ -22,9 +22,9 @@
 
 #include "base/attr.h"
 #include "base/slice.h"
-#include "node/link/link.h"
 #include "node/identity/identity.h"
 #include "node/identity/token.h"
+#include "node/link/link.h"
 
 #define ENROLL_DESCRIPTION_LEN_MAX 8192
 #define ENROLL_GOSSIP_KEYS_LEN_MAX 1024

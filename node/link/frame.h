@@ -11,8 +11,8 @@
 
 #include "base/attr.h"
 #include "base/slice.h"
-#include "node/link/link.h"
 #include "node/link/limits.h"
+#include "node/link/link.h"
 
 /* X(name, number, channel and stream that it needs, shortest and longest body). Numbers are
  * forever. */

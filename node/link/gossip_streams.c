@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/collections/list.h"
+#include "base/err.h"
 
 struct pipe {
     struct list link;

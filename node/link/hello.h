@@ -13,9 +13,9 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/slice.h"
-#include "node/link/msg.h"
 #include "node/identity/identity.h"
 #include "node/identity/token.h"
+#include "node/link/msg.h"
 
 NODISCARD int offer_encode(struct buf *out);
 

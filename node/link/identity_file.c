@@ -7,9 +7,9 @@
 
 #include "base/err.h"
 #include "base/fields/fields.h"
-#include "node/link/msg.h"
 #include "node/disk/state_file.h"
 #include "node/identity/identity.h"
+#include "node/link/msg.h"
 
 #define KEYS_NAME       "keys"
 #define MEMBERSHIP_NAME "membership"

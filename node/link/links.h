@@ -9,9 +9,9 @@
 #include "base/collections/list.h"
 #include "base/collections/omap.h"
 #include "base/prng.h"
-#include "node/link/enroll.h"
 #include "node/link/attempts.h"
 #include "node/link/conn.h"
+#include "node/link/enroll.h"
 #include "node/link/mux.h"
 
 /* One other node, or this one. Exists while there is a hint, a link or something to send. */

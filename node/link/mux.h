@@ -25,8 +25,8 @@
 #include "base/collections/list.h"
 #include "base/collections/map.h"
 #include "base/slice.h"
-#include "node/link/link.h"
 #include "node/link/frame.h"
+#include "node/link/link.h"
 #include "node/link/queue.h"
 #include "node/link/sched.h"
 

@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 #include "base/collections/list.h"
-#include "node/link/link.h"
 #include "node/link/frame.h"
+#include "node/link/link.h"
 #include "node/link/queue.h"
 
 struct link_mux;

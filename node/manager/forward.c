@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/err.h"
 #include "base/collections/list.h"
+#include "base/err.h"
 
 #define REQUEST_LEN_MAX (8 * MIB)
 #define REPLY_LEN_MAX   1024

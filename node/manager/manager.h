@@ -16,11 +16,11 @@
 
 #include <uv.h>
 
-#include "node/link/link.h"
-#include "node/driver/raft_driver.h"
 #include "node/control/admit/admit.h"
 #include "node/control/control.h"
 #include "node/control/dispatch/dispatcher.h"
+#include "node/driver/raft_driver.h"
+#include "node/link/link.h"
 #include "node/store/store.h"
 
 #define MANAGER_KEY_LEN 32

@@ -3,14 +3,14 @@
 #define NODE_MEMBER_MEMBER_IMPL_H
 
 #include "node/agent/agent_driver.h"
-#include "node/link/enroll.h"
 #include "node/driver/gossip_driver.h"
-#include "node/link/gossip_streams.h"
 #include "node/host/daemon_options.h"
 #include "node/host/host_address.h"
 #include "node/identity/identity.h"
 #include "node/identity/renewal.h"
 #include "node/identity/unlock_key.h"
+#include "node/link/enroll.h"
+#include "node/link/gossip_streams.h"
 #include "node/manager/manager.h"
 #include "node/member/member.h"
 #include "node/member/member_list.h"

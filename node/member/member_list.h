@@ -14,8 +14,8 @@
 #define NODE_MEMBER_MEMBER_LIST_H
 
 #include "base/attr.h"
-#include "base/id.h"
 #include "base/collections/omap.h"
+#include "base/id.h"
 #include "node/object/node.h"
 
 #define MEMBER_LIST_REMOVED_MAX 64

@@ -5,8 +5,8 @@
 #ifndef NODE_PEER_REPORTS_H
 #define NODE_PEER_REPORTS_H
 
-#include "node/link/link.h"
 #include "node/control/explain/node_report.h"
+#include "node/link/link.h"
 
 #define REPORTS_WAIT_MS 3000
 #define REPORT_LEN_MAX  (16 * KIB)

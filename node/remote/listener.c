@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/collections/list.h"
+#include "base/err.h"
 #include "base/log.h"
 #include "node/remote/relay.h"
 #include "node/remote/tcp.h"

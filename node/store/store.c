@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/collections/omap.h"
+#include "base/err.h"
 #include "base/unconst.h"
 
 #define SNAPSHOT_FORMAT 1

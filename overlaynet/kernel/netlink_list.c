@@ -7,8 +7,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/err.h"
 #include "base/collections/list.h"
+#include "base/err.h"
 
 struct link_dump {
     void (*each)(void *ctx, const struct netlink_found *found);

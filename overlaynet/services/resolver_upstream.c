@@ -17,8 +17,8 @@
 #include <uv.h>
 
 #include "base/buf.h"
-#include "base/err.h"
 #include "base/collections/list.h"
+#include "base/err.h"
 #include "base/log.h"
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/names/dns_message.h"

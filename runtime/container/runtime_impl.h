@@ -5,9 +5,9 @@
 #ifndef RUNTIME_CONTAINER_RUNTIME_IMPL_H
 #define RUNTIME_CONTAINER_RUNTIME_IMPL_H
 
-#include "base/fault.h"
 #include "base/collections/list.h"
 #include "base/collections/omap.h"
+#include "base/fault.h"
 #include "runtime/container/record.h"
 #include "runtime/host/cgroup.h"
 #include "runtime/host/clock.h"

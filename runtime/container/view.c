@@ -13,9 +13,9 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "runtime/container/bundle/rootfs.h"
 #include "runtime/container/container.h"
 #include "runtime/container/launch.h"
-#include "runtime/container/bundle/rootfs.h"
 #include "runtime/host/mount_tree.h"
 #include "runtime/host/process.h"
 

@@ -2,8 +2,8 @@
 #ifndef RUNTIME_COPY_CHANGES_H
 #define RUNTIME_COPY_CHANGES_H
 
-#include "base/fault.h"
 #include "base/collections/omap.h"
+#include "base/fault.h"
 
 struct changes_trees {
     int upper_fd;  /* the writable layer */

@@ -15,8 +15,8 @@
 #include <uv.h>
 
 #include "base/buf.h"
-#include "base/fault.h"
 #include "base/collections/list.h"
+#include "base/fault.h"
 #include "base/units.h"
 #include "runtime/host/digest.h"
 #include "runtime/host/file.h"

@@ -8,8 +8,8 @@
 
 #include <stdatomic.h>
 
-#include "base/fault.h"
 #include "base/collections/omap.h"
+#include "base/fault.h"
 #include "runtime/host/digest.h"
 
 struct unpack {

@@ -12,8 +12,8 @@
 
 #include <uv.h>
 
-#include "base/fault.h"
 #include "base/collections/omap.h"
+#include "base/fault.h"
 #include "runtime/host/file.h"
 #include "runtime/runtime.h"
 

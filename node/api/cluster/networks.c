@@ -5,11 +5,11 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/time/time_text.h"
+#include "node/api/cluster/networks_local.h"
+#include "node/api/containers/standalone_json.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
-#include "node/api/cluster/networks_local.h"
-#include "node/api/containers/standalone_json.h"
 #include "node/control/allocate/claims.h"
 
 #define VNI_OPTION "com.docker.network.driver.overlay.vxlanid_list"

@@ -1,8 +1,8 @@
 /* node/api/cluster/nodes.c - /nodes. */
 #include "base/err.h"
+#include "node/api/cluster/tls_info.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/api/cluster/tls_info.h"
 
 /* The leader and reachability come from raft, not from the store. */
 static json_t *node_json_with(const struct request *r, const struct node *n,

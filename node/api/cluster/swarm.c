@@ -6,9 +6,9 @@
 
 #include "base/err.h"
 #include "base/time/time_text.h"
-#include "node/api/http/server.h"
-#include "node/api/http/messages.h"
 #include "node/api/cluster/tls_info.h"
+#include "node/api/http/messages.h"
+#include "node/api/http/server.h"
 #include "node/identity/ca.h"
 #include "node/identity/token.h"
 #include "node/identity/unlock_key.h"

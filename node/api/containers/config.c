@@ -6,10 +6,10 @@
 #include "base/attr.h"
 #include "node/api/containers/create.h"
 #include "node/api/containers/json.h"
+#include "node/api/containers/mounts_json.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
-#include "node/api/containers/mounts_json.h"
 
 static const char *text_of(const char *text)
 {

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/api/http/server.h"
 #include "node/api/containers/create.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/networks.h"
 #include "node/api/containers/sizes.h"
 #include "node/api/containers/standalone_json.h"
 #include "node/api/containers/target.h"
+#include "node/api/http/server.h"
 #include "node/clock/clock.h"
 
 /* --- Reading -------------------------------------------------------------------------------- */

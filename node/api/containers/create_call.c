@@ -6,10 +6,10 @@
 #include <sodium.h>
 
 #include "base/err.h"
-#include "node/api/http/server.h"
 #include "node/api/containers/change.h"
 #include "node/api/containers/create.h"
 #include "node/api/containers/standalone.h"
+#include "node/api/http/server.h"
 #include "node/control/plan/names.h"
 #include "node/local/local.h"
 #include "node/local/ports.h"

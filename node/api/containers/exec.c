@@ -11,10 +11,10 @@
 #include <sodium.h>
 
 #include "base/err.h"
-#include "node/api/json/list.h"
-#include "node/api/http/messages.h"
 #include "node/api/containers/target.h"
+#include "node/api/http/messages.h"
 #include "node/api/http/upgraded.h"
+#include "node/api/json/list.h"
 
 #define EXEC_ID_LEN 64
 

@@ -8,9 +8,9 @@
 #include "base/err.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
+#include "node/api/containers/target.h"
 #include "node/api/http/download.h"
 #include "node/api/json/list.h"
-#include "node/api/containers/target.h"
 #include "node/peer/files_call.h"
 
 /* Names of files can be in any encoding. */

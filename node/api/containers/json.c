@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "base/time/time_text.h"
+#include "node/api/containers/mounts_json.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
-#include "node/api/containers/mounts_json.h"
 
 #define STACK_MAX 512 /* of a printed command */
 

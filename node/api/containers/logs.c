@@ -12,8 +12,8 @@
 
 #include "base/err.h"
 #include "base/time/time_text.h"
-#include "node/api/http/server.h"
 #include "node/api/containers/log_details.h"
+#include "node/api/http/server.h"
 #include "node/clock/clock.h"
 #include "node/object/sidecar.h"
 #include "runtime/log_lines.h"

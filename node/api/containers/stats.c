@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/api/http/server.h"
 #include "node/api/containers/json.h"
+#include "node/api/http/server.h"
 
 #define PERIOD_MS 1000
 

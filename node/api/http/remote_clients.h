@@ -8,8 +8,8 @@
 #include <microhttpd.h>
 #include <stdbool.h>
 
-#include "base/fault.h"
 #include "base/collections/list.h"
+#include "base/fault.h"
 
 #define ANONYMOUS_CLIENTS_MAX 32 /* another one replaces the oldest */
 

@@ -22,8 +22,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/utf8.h"
-#include "node/api/http/server.h"
 #include "node/api/http/audit.h"
+#include "node/api/http/server.h"
 #include "node/api/http/upgraded.h"
 
 #define SWEEP_INTERVAL_MS 1000

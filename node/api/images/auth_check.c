@@ -1,7 +1,7 @@
 /* node/api/images/auth_check.c - POST /auth: `docker login` stores what this accepts. */
 #include "base/err.h"
-#include "node/api/http/server.h"
 #include "node/api/http/messages.h"
+#include "node/api/http/server.h"
 
 static void on_checked(void *owner, int err, const char *why)
 {

@@ -11,9 +11,9 @@
 
 #include "base/err.h"
 #include "base/utf8.h"
-#include "node/api/json/image.h"
 #include "node/api/images/pull.h"
 #include "node/api/images/query.h"
+#include "node/api/json/image.h"
 #include "runtime/build.h"
 
 #define OUTPUT_PIECE_BYTES (16 * KIB)

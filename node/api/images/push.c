@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/api/http/platform.h"
 #include "node/api/http/server.h"
 #include "node/api/images/auth.h"
-#include "node/api/http/platform.h"
 
 #define NAME_LEN_MAX 512
 

@@ -7,11 +7,11 @@
 
 #include "base/attr.h"
 #include "base/err.h"
-#include "node/api/http/server.h"
 #include "node/api/http/download.h"
-#include "node/api/json/image.h"
+#include "node/api/http/server.h"
 #include "node/api/images/pull.h"
 #include "node/api/images/query.h"
+#include "node/api/json/image.h"
 
 #define NAMES_MAX 128 /* of one save */
 

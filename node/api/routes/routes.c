@@ -8,8 +8,8 @@
 
 #include "base/attr.h"
 #include "base/err.h"
-#include "node/api/http/server.h"
 #include "node/api/containers/exec.h"
+#include "node/api/http/server.h"
 #include "node/api/images/pull.h"
 #include "node/api/routes/members.h"
 

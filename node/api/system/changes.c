@@ -1,11 +1,11 @@
 /* node/api/system/changes.c - Passes changes of the store and of containers on to events, logs and waits. */
 #include <stdio.h>
 
-#include "node/api/http/server.h"
-#include "node/api/containers/wait.h"
 #include "node/api/containers/containers.h"
 #include "node/api/containers/logs.h"
 #include "node/api/containers/mounts_json.h"
+#include "node/api/containers/wait.h"
+#include "node/api/http/server.h"
 
 void api_on_changed(struct api *api, const struct store_changes *changes)
 {

@@ -7,9 +7,9 @@
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "base/version.h"
+#include "node/api/http/platform.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/api/http/platform.h"
 #include "node/clock/clock.h"
 
 static const char *membership_text(enum api_membership m)

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/cli/client/calls.h"
 #include "base/fields/json_each.h"
+#include "node/cli/client/calls.h"
 #include "runtime/image/reference.h"
 
 #define LOGIN_LEN_MAX 8192

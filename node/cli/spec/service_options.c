@@ -1,9 +1,9 @@
 /* Options of service create and update. A row says what --help prints and where the value goes in
  * the service's spec; those without a path are handled by service.c. */
-#include "node/cli/spec/service.h"
 #include "node/cli/spec/health.h"
 #include "node/cli/spec/policy.h"
 #include "node/cli/spec/readiness.h"
+#include "node/cli/spec/service.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec."
 

@@ -3,11 +3,11 @@
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
-#include "node/control/tasks/replica_count.h"
 #include "node/control/plan/nodes.h"
-#include "node/control/tasks/periodic.h"
-#include "node/control/policy/rebalance.h"
 #include "node/control/plan/settings.h"
+#include "node/control/policy/rebalance.h"
+#include "node/control/tasks/periodic.h"
+#include "node/control/tasks/replica_count.h"
 #include "node/https/proxy.h"
 #include "node/object/task_feature.h"
 

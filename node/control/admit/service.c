@@ -6,10 +6,10 @@
 #include "base/err.h"
 #include "node/control/admit/https.h"
 #include "node/control/admit/impl.h"
-#include "node/control/tasks/replica_count.h"
-#include "node/control/schedule/constraint.h"
 #include "node/control/plan/names.h"
+#include "node/control/schedule/constraint.h"
 #include "node/control/tasks/periodic.h"
+#include "node/control/tasks/replica_count.h"
 #include "node/object/log_options.h"
 
 #define MEMORY_MIN (INT64_C(4) * 1024 * 1024)

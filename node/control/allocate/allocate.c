@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/control/allocate/port.h"
 #include "node/control/allocate/claims.h"
+#include "node/control/allocate/port.h"
 #include "overlaynet/address/ipam.h"
 
 struct allocator {

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/collections/omap.h"
+#include "base/err.h"
 #include "node/control/dispatch/members.h"
 #include "node/control/dispatch/rows.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/control/schedule/constraint.h"
 #include "node/control/explain/impl.h"
+#include "node/control/schedule/constraint.h"
 #include "node/object/generic.h"
 #include "node/object/task_feature.h"
 

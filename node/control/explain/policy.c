@@ -2,11 +2,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/control/tasks/replica_count.h"
 #include "node/control/explain/impl.h"
+#include "node/control/policy/rebalance.h"
 #include "node/control/tasks/moves.h"
 #include "node/control/tasks/periodic.h"
-#include "node/control/policy/rebalance.h"
+#include "node/control/tasks/replica_count.h"
 
 #define RUNS_SHOWN 5 /* `service inspect` has more */
 

@@ -3,8 +3,8 @@
 #define NODE_CONTROL_PLAN_TIMERS_H
 
 #include "base/collections/heap.h"
-#include "base/id.h"
 #include "base/collections/omap.h"
+#include "base/id.h"
 #include "base/units.h"
 
 struct timers {

@@ -1,7 +1,7 @@
 #include "node/control/policy/policies.h"
 
-#include "node/control/tasks/periodic.h"
 #include "node/control/policy/data_versions.h"
+#include "node/control/tasks/periodic.h"
 
 #define REPLACED_CHECK_NS (5 * NS_PER_S)
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/control/policy/best_move.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/plan/settings.h"
+#include "node/control/policy/best_move.h"
 #include "node/object/sidecar.h"
 
 #define DELAY_DEFAULT_NS  (120 * NS_PER_S)

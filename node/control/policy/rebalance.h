@@ -6,8 +6,8 @@
 #ifndef NODE_CONTROL_POLICY_REBALANCE_H
 #define NODE_CONTROL_POLICY_REBALANCE_H
 
-#include "node/control/tasks/service.h"
 #include "node/control/plan/timers.h"
+#include "node/control/tasks/service.h"
 
 #define REBALANCE_PAUSE_NS (INT64_C(600) * 1000000000) /* of a service, after a move failed */
 

@@ -12,8 +12,8 @@
 #ifndef NODE_CONTROL_SCHEDULE_SCHEDULE_H
 #define NODE_CONTROL_SCHEDULE_SCHEDULE_H
 
-#include "node/control/schedule/generic_pool.h"
 #include "node/control/plan/plan.h"
+#include "node/control/schedule/generic_pool.h"
 
 struct schedule;
 

@@ -1,8 +1,8 @@
 #include "node/control/tasks/replica_count.h"
 
 #include "base/err.h"
-#include "node/control/tasks/service.h"
 #include "node/control/plan/settings.h"
+#include "node/control/tasks/service.h"
 
 #define DOWN_DELAY_DEFAULT_NS (300 * NS_PER_S)
 #define TOLERANCE             1.1 /* so a load near the target does not go up and down */

@@ -6,9 +6,9 @@
 #define NODE_CONTROL_TURN_AGENDA_H
 
 #include "base/collections/heap.h"
-#include "base/id.h"
 #include "base/collections/list.h"
 #include "base/collections/omap.h"
+#include "base/id.h"
 
 struct agenda {
     struct omap services; /* id -> entry, owned; also removed services that have tasks */

@@ -10,17 +10,17 @@
 #include <sodium.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/collections/list.h"
+#include "base/err.h"
 #include "base/log.h"
-#include "node/control/turn/agenda.h"
 #include "node/control/allocate/allocate.h"
 #include "node/control/keys/gossip_key.h"
+#include "node/control/keys/root_key.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/plan/plan.h"
 #include "node/control/policy/policies.h"
-#include "node/control/keys/root_key.h"
 #include "node/control/tasks/service.h"
+#include "node/control/turn/agenda.h"
 
 #define REPORTS_MAX      65536 /* waiting for a turn */
 #define TURN_CHANGES_MAX 1024  /* tasks changed by reports, and again by services */

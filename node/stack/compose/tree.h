@@ -5,8 +5,8 @@
 #ifndef NODE_STACK_COMPOSE_TREE_H
 #define NODE_STACK_COMPOSE_TREE_H
 
-#include "base/collections/arena.h"
 #include "base/buf.h"
+#include "base/collections/arena.h"
 #include "base/fault.h"
 #include "base/units.h"
 

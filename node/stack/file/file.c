@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/stack/file/reader.h"
 #include "node/object/secret.h"
 #include "node/object/service.h"
+#include "node/stack/file/reader.h"
 
 #define NAME_RULE \
     "must be 1 to 63 letters, digits, '-', '_' and '.', and start and end with a letter or digit"

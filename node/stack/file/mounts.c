@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/stack/file/reader.h"
 #include "node/object/task_spec.h"
+#include "node/stack/file/reader.h"
 
 static const struct spec_row mount_rows[] = {
     { "type", OPTION_TEXT, "Type" },

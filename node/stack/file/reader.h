@@ -7,8 +7,8 @@
 #define NODE_STACK_FILE_READER_H
 
 #include "node/cli/spec/list.h"
-#include "node/stack/file/stack.h"
 #include "node/stack/compose/project.h"
+#include "node/stack/file/stack.h"
 
 struct stack_reader {
     struct compose *c;

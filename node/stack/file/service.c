@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/stack/file/reader.h"
 #include "node/object/service.h"
+#include "node/stack/file/reader.h"
 
 #define RESTART "TaskTemplate.RestartPolicy"
 #define PORTS   "EndpointSpec.Ports"

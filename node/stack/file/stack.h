@@ -10,8 +10,8 @@
 #ifndef NODE_STACK_FILE_STACK_H
 #define NODE_STACK_FILE_STACK_H
 
-#include "node/cli/client/calls.h"
 #include "base/fields/json_each.h"
+#include "node/cli/client/calls.h"
 #include "node/cli/spec/value.h"
 #include "node/object/sidecar.h"
 

@@ -12,10 +12,10 @@
 #include <string.h>
 #include <uv.h>
 
-#include "node/cli/output/printable.h"
 #include "node/cli/client/service_progress.h"
-#include "node/stack/plan/record.h"
+#include "node/cli/output/printable.h"
 #include "node/object/policy.h"
+#include "node/stack/plan/record.h"
 
 #define EXPLAIN_NS (5 * NS_PER_S) /* until the first line about a service; then ever longer */
 #define MONITOR_NS (5 * NS_PER_S) /* as the default of updates */

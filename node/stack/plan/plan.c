@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "node/cli/output/printable.h"
-#include "node/stack/plan/diff.h"
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
+#include "node/stack/plan/diff.h"
 
 #define PLATFORMS "TaskTemplate.Placement.Platforms"
 #define FORCE     "TaskTemplate.ForceUpdate"

@@ -13,9 +13,9 @@
 #include "base/log.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/bundle/image_mount.h"
-#include "runtime/container/launch.h"
 #include "runtime/container/bundle/rootfs.h"
 #include "runtime/container/bundle/sharing.h"
+#include "runtime/container/launch.h"
 
 #define USERDB_BYTES_MAX      (4 * MIB)
 #define RESOLV_BYTES_MAX      (64 * KIB)

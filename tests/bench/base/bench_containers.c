@@ -5,9 +5,9 @@
 
 #include "base/check.h"
 #include "base/collections/heap.h"
-#include "base/id.h"
 #include "base/collections/map.h"
 #include "base/collections/omap.h"
+#include "base/id.h"
 #include "base/prng.h"
 
 #define OPERATIONS 1000000

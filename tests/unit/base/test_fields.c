@@ -7,9 +7,9 @@
 
 #include "base/err.h"
 #include "base/fields/fields.h"
-#include "tests/unit/base/support_fields_random.h"
 #include "tests/support/every_kind.h"
 #include "tests/support/oom.h"
+#include "tests/unit/base/support_fields_random.h"
 
 #define ROUNDS 3000
 

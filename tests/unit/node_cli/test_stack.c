@@ -5,9 +5,9 @@
 
 #include "base/err.h"
 #include "node/cli/client/docker_login.h"
+#include "node/stack/file/file.h"
 #include "node/stack/plan/apply.h"
 #include "node/stack/plan/diff.h"
-#include "node/stack/file/file.h"
 #include "tests/support/unit.h"
 
 #define WEB(keys) "services:\n  web:\n    image: web\n    " keys "\n"

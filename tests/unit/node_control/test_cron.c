@@ -4,8 +4,8 @@
 #include <time.h>
 
 #include "base/err.h"
-#include "base/time/time_text.h"
 #include "base/time/cron.h"
+#include "base/time/time_text.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"

@@ -7,8 +7,8 @@
 #include <uv.h>
 
 #include "node/driver/gossip_driver.h"
-#include "tests/unit/node_driver/support_gossip_tcp.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node_driver/support_gossip_tcp.h"
 
 #define NODES            3
 #define GOSSIP_TEST_PORT 7946u /* and up; below the ports that the system hands out */

@@ -10,8 +10,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "base/collections/list.h"
+#include "base/err.h"
 #include "node/driver/raft_driver.h"
 #include "tests/support/unit.h"
 

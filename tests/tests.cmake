@@ -3,7 +3,8 @@
 enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
-set(contract "e2e/(docker_.*|compose|container_.*)") # run a second time, with Docker's current clients
+# The tests of Docker's contract run a second time, with its current clients.
+set(contract "e2e/(docker_.*|compose|container_.*|cluster_docker|stack_deploy)")
 if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
@@ -16,7 +17,8 @@ elseif(SHOAL_SANITIZE) # of the end-to-end tests: the API, streams and the life 
   string(JOIN "|" wanted
     "(unit|scenario|fuzz)/.*" "${contract}"
     "e2e/(exec|local|remote|task)_.*"
-    "e2e/(cluster_(bad_input|docker)|daemon_stop|image_(build|commit|formats|peers)|log_drivers)")
+    "e2e/(cluster_(bad_input|empty_texts)|daemon_stop|image_(build|commit|formats|peers))"
+    "e2e/(log_drivers|runtime_commands)")
 else()
   set(wanted ".*")
 endif()

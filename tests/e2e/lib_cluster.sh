@@ -189,13 +189,26 @@ host_start() {
 
 daemon_start() { # HOST [OPTION..]
     [ -s "$WORK/$1/mounts.pid" ] || host_start "$1"
+    rm -f "$WORK/$1/pid"
+    daemon_run "$@" </dev/null >/dev/null 2>&1 &
+    disown
+    within 10 test -s "$WORK/$1/pid" && within 20 shoal "$1" version || fail "the daemon of host $1 does not answer"
+}
+
+# Notes a crash for the guard: the script may never ask that daemon again.
+daemon_run() { # HOST [OPTION..]
+    local status=0
     setsid nsenter -t "$(cat "$WORK/$1/mounts.pid")" -m -u -n \
         "$SHOAL" daemon --state-dir "$WORK/$1/state" --run-dir "$WORK/$1/run" \
-        --cgroup-parent "/$GROUP/h$1" "${DAEMON_OPTIONS[@]}" "${@:2}" \
-        </dev/null >>"$WORK/$1/log" 2>&1 &
+        --cgroup-parent "/$GROUP/h$1" "${DAEMON_OPTIONS[@]}" "${@:2}" >>"$WORK/$1/log" 2>&1 &
     echo $! >"$WORK/$1/pid"
-    disown
-    within 10 shoal "$1" version || fail "the daemon of host $1 does not answer"
+    wait $! || status=$?
+    [ "$status" -gt 128 ] || return 0
+    case $(kill -l "$status") in
+    ABRT | BUS | FPE | ILL | SEGV)
+        echo "FAILED: the daemon of host $1 ended by SIG$(kill -l "$status"): $(tail -n 5 "$WORK/$1/log")" >>"$WORK/crashes"
+        ;;
+    esac
 }
 
 daemon_kill() { kill -9 "$(cat "$WORK/$1/pid")" 2>/dev/null || true; }
@@ -343,10 +356,7 @@ guard() { # ARGUMENTS OF THE SCRIPT..
     status=$?
     trap '' INT TERM HUP
     kill -KILL -- "-$CHILD" 2>/dev/null # what it left in the background
-    if grep -s ': check failed: ' "$WORK"/*/log >&2; then # the script may not have asked that daemon again
-        echo "FAILED: a daemon has aborted" >&2
-        status=1
-    fi
+    [ ! -s "$WORK/crashes" ] || { cat "$WORK/crashes" >&2; status=1; }
     [ -z "$INTERRUPTED" ] || status=130
     HOSTS=0
     [ ! -s "$WORK/owner" ] || read -r _ _ HOSTS <"$WORK/owner"

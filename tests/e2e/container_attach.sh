@@ -119,6 +119,6 @@ if command -v docker >/dev/null; then
     export DOCKER_HOST=unix://$WORK/1/run/shoal.sock DOCKER_CONFIG=$WORK/docker-config
     story docker
 else
-    say "no docker client here: its half is left out"
+    say "skipped with the stock client: docker is not installed"
 fi
 say "attached to everything"

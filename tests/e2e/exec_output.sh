@@ -56,5 +56,7 @@ if command -v docker >/dev/null; then
     [ "$(echo piped | docker exec -i "$id" cat)" = piped ] || fail "input of the stock client"
     expect_exit 0 terminal "docker exec -it $id echo terminal"
     expect_match terminal # and perhaps an echo of the end of input
+else
+    say "skipped with the stock client: docker is not installed"
 fi
 say "commands reach every task"

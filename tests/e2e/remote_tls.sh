@@ -71,7 +71,7 @@ say "-- silent connections keep no client out"
 expect_exit 0 host client bash -c "for i in {1..100}; do exec {fd}<>/dev/tcp/$(address 1)/2376; done
     SHOAL_CERT_PATH=$WORK/alice $SHOAL --host tcp://$AT version"
 
-if command -v docker >/dev/null; then expect_remote_works by_docker; else say "docker is not installed: not tried"; fi
+if command -v docker >/dev/null; then expect_remote_works by_docker; else say "skipped with the stock client: docker is not installed"; fi
 ! grep 'WARN api' "$WORK/1/log" | grep -i 'option' || fail "the HTTP server complains about its sockets"
 
 say "-- the daemon stops while clients are connected; the web page connects again"

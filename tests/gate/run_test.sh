@@ -8,14 +8,16 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # What decides the result of a unit or scenario test: its program, the files that its arguments name, and
-# the text files of the unit tests.
+# those that the program names, such as a page whose table it checks.
 key() {
-    local argument
+    local path paths=()
+    for path in "$@"; do [[ $path != /* ]] || paths+=("$path"); done
+    while read -r path; do
+        [[ $path = *.[ch] || ! -f $path ]] || paths+=("$path")
+    done < <(LC_ALL=C grep -aos "$SHOAL_SOURCE/[[:alnum:]_./-]*" "$1")
     {
         printf '%s\n' "$@"
-        for argument in "$@" "$SHOAL_SOURCE"/tests/unit/*/*.txt; do
-            [[ $argument != /* ]] || find "$argument" -type f -exec cksum {} + 2>&1 | sort
-        done
+        find "${paths[@]}" -type f -exec cksum {} + 2>&1 | sort -u
     } | sha256sum | cut -c -64
 }
 

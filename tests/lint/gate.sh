@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # tests/gate/run_test.sh stands between every test and its verdict, so it is tested itself.
 set -euo pipefail
-: "${SHOAL_SOURCE:?}"
+run_test=${SHOAL_SOURCE:?}/tests/gate/run_test.sh
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 unset SHOAL_NO_SKIPS SHOAL_PASSED
 
 expect() { # STATUS WHAT COMMAND..
     local status=0
-    bash "$SHOAL_SOURCE/tests/gate/run_test.sh" "${@:3}" >"$work/out" 2>&1 || status=$?
+    bash "$run_test" "${@:3}" >"$work/out" 2>&1 || status=$?
     [ "$status" = "$1" ] || { echo "$2: status $status, not $1:"; sed 's/^/> /' "$work/out"; exit 1; }
 }
 
@@ -41,4 +41,9 @@ grep -q unchanged "$work/out" || { echo "a test that has passed is run again"; e
 echo wrong >"$work/input"
 expect 1 "a changed input" grep right "$work/input"
 expect 1 "a failure is not remembered" grep right "$work/input"
+printf '#!/bin/sh\ngrep right %s\n' "$work/input" | install /dev/stdin "$work/reader"
+echo right >"$work/input"
+SHOAL_SOURCE=$work expect 0 "a program that names its input" "$work/reader"
+echo wrong >"$work/input"
+SHOAL_SOURCE=$work expect 1 "a change of that input" "$work/reader"
 echo "the gate hides no failure"

@@ -136,6 +136,7 @@ cat >CMakeLists.txt <<'C'
 cmake_minimum_required(VERSION 3.25)
 project(scratch LANGUAGES C)
 include_directories(${CMAKE_SOURCE_DIR})
+add_compile_options(-Wall)
 add_library(shoal_base STATIC base/sum.c)
 C
 build_tree() { cmake -G Ninja -S . -B build -DCMAKE_EXPORT_COMPILE_COMMANDS=ON >/dev/null && ninja -C build >/dev/null; }
@@ -149,5 +150,9 @@ grep -q ' 1 of them' "$scratch/out" || { echo "tidy: does not notice a changed h
 printf '#include <stdlib.h>\nint number(const char *s);\nint number(const char *s)\n{\n    return atoi(s);\n}\n' >>base/sum.c && build_tree
 catches tidy base/sum.c "a conversion that cannot fail"
 catches tidy base/sum.c "it again: a failure is not remembered as clean"
+printf 'int f(void);\nint f(void)\n{\n    int unused;\n\n    return 0;\n}\n' >base/sum.c && build_tree
+SHOAL_ANALYZE=1 catches tidy unused "a warning of clang"
+printf '#include <stdlib.h>\nint f(void);\nint f(void)\n{\n    return malloc(1) != NULL;\n}\n' >base/sum.c && build_tree
+SHOAL_ANALYZE=1 catches tidy leak "a finding of the analyzer"
 
 [ "$failures" = 0 ] || { echo "$failures checks do not check" >&2; exit 1; }

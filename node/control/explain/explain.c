@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "node/control/explain/impl.h"
 #include "node/control/plan/nodes.h"
+#include "node/control/schedule/reason.h"
 #include "node/control/tasks/periodic.h"
 
 #define SENTENCE_LEN_MAX 1536
@@ -209,6 +210,11 @@ static void explain_pending(struct explainer *e, struct why_reason *r, const str
     struct why_reason *like = NULL;
     const struct task *other = NULL;
 
+    if (schedule_is_waiting(t)) {
+        r->code = WHY_WAITS_FOR_PREDECESSOR;
+        explain_text(e, &r->message, "%s", t->status.err);
+        return;
+    }
     if (e->misplaced > 0) {
         like = &e->out->slots.items[e->misplaced - 1];
         other = plan_get_task(&e->p, &like->task_id);

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define WAITING "waiting for a task to stop on "
+
 enum number_place { BEFORE, AFTER, NOWHERE };
 
 static const struct {
@@ -63,4 +65,22 @@ void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refus
     if (t != NULL && (str_set(&t->status.err, text) < 0 ||
                       str_set(&t->status.message, "pending task scheduling") < 0))
         p->err = -ENOMEM;
+}
+
+void schedule_set_waiting(struct plan *p, const struct id *task_id, const struct node *n)
+{
+    const char *name = n->description.hostname;
+    struct task *t = plan_edit_task(p, task_id);
+    char text[512];
+
+    (void)snprintf(text, sizeof(text), WAITING "%s",
+                   name == NULL || name[0] == '\0' ? n->id.text : name);
+    if (t != NULL && str_set(&t->status.err, text) < 0)
+        p->err = -ENOMEM;
+}
+
+bool schedule_is_waiting(const struct task *t)
+{
+    return t->status.state == TASK_PENDING && t->status.err != NULL &&
+           strncmp(t->status.err, WAITING, strlen(WAITING)) == 0;
 }

@@ -1,4 +1,4 @@
-/* node/control/schedule/reason.h - Why no node suits a task, in Docker's words. Pure. */
+/* node/control/schedule/reason.h - Why a task has no node. Pure. */
 #ifndef NODE_CONTROL_SCHEDULE_REASON_H
 #define NODE_CONTROL_SCHEDULE_REASON_H
 
@@ -6,5 +6,11 @@
 
 /* Writes the task's status. `refused` has the number of nodes for each filter, and is zeroed. */
 void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refused);
+
+/* Writes the status of a task that gets room on `n` when tasks there have stopped. */
+void schedule_set_waiting(struct plan *p, const struct id *task_id, const struct node *n);
+
+/* Whether it has that status; status.err then names the node. */
+bool schedule_is_waiting(const struct task *t);
 
 #endif /* NODE_CONTROL_SCHEDULE_REASON_H */

@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "node/control/schedule/constraint.h"
+#include "node/control/schedule/impl.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/service.h"
-#include "node/object/sidecar.h"
 #include "node/object/task_feature.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
@@ -17,73 +17,11 @@
 #define BLOCK_NODES_MAX     32
 #define FULL                1000000 /* tasks that a node with recent failures seems to have */
 
-struct candidate {
-    const struct node *node;
-    int64_t cpus_left, memory_left;
-    struct generic_pool generic;
-    size_t tasks;          /* of all services, without ... */
-    size_t stopping;       /* ... those that only hold resources for a little longer */
-    size_t service_tasks;  /* of the service being placed */
-    size_t service_failed; /* recently */
-    size_t replaced;       /* of service_tasks, those that the task being placed replaces */
-    enum filter
-        misfit; /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
-    /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
-     * node's values up to that preference. Those nodes share the counter. */
-    size_t **spread;
-    struct block *block;
-    struct candidate *next; /* in its block */
-};
-
-/* Some nodes with the same values of all spread preferences. Their order changes only when one of them
- * changes, so placing a task compares the nodes of one block, and the best of each other. */
-struct block {
-    struct candidate *first;
-    size_t count;
-    bool has_best;          /* `best` is up to date */
-    struct candidate *best; /* NULL: none suits */
-};
-
-/* A task in service_tasks. */
-struct seat {
-    uint64_t slot;
-    struct candidate *candidate;
-};
-
-/* Where a task that has no node yet would like to stay. */
-struct home {
-    uint64_t slot;
-    const struct task *task, *predecessor; /* borrowed during find_homes() */
-    struct candidate *candidate;           /* the predecessor's; NULL: the task goes anywhere */
-    bool has_volume, predecessor_stops;
-    bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
-};
-
-struct schedule {
-    struct candidate *candidates; /* in id order */
-    size_t candidate_count;
-    struct id service;  /* whose counts are in service_tasks */
-    struct seat *seats; /* of that service, by slot */
-    size_t seat_count;
-    struct home *homes; /* of that service, by slot */
-    size_t home_count;
-    bool is_prepared;      /* misfit, spread and blocks are set, for ... */
-    uint64_t spec_version; /* ... tasks with this version of the service's spec */
-    struct block *blocks;
-    size_t block_count;
-    size_t preferences;
-};
-
 /* --- Counting */
 
 static const struct resources *reservations(const struct task *t)
 {
     return t->spec.resources == NULL ? NULL : t->spec.resources->reservations;
-}
-
-static bool holds_resources(const struct task *t)
-{
-    return !task_state_is_terminal(t->status.state) && t->status.state >= TASK_ASSIGNED;
 }
 
 static void count_task(struct candidate *c, const struct task *t)
@@ -101,7 +39,6 @@ static void count_task(struct candidate *c, const struct task *t)
 static void count_stopping(struct candidate *c)
 {
     c->tasks -= c->tasks > 0;
-    c->stopping++;
 }
 
 static int compare_with_candidate(const void *id, const void *candidate)
@@ -109,7 +46,7 @@ static int compare_with_candidate(const void *id, const void *candidate)
     return id_cmp(id, &((const struct candidate *)candidate)->node->id);
 }
 
-static struct candidate *find_candidate(struct schedule *s, const struct id *node)
+struct candidate *schedule_candidate(struct schedule *s, const struct id *node)
 {
     return bsearch(node, s->candidates, s->candidate_count, sizeof(*s->candidates),
                    compare_with_candidate);
@@ -173,122 +110,6 @@ static int compare_seats(const void *a, const void *b)
     return (x->slot > y->slot) - (x->slot < y->slot);
 }
 
-/* --- Predecessors */
-
-static bool mounts_named_volume(const struct task_container *c)
-{
-    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
-        const struct mount *m = &c->mounts.items[i];
-
-        if (m->type == MOUNT_VOLUME && m->source != NULL && m->source[0] != '\0')
-            return true;
-    }
-    return false;
-}
-
-static bool has_named_volume(struct plan *p, const struct task *t)
-{
-    bool found = mounts_named_volume(t->spec.container);
-    struct sidecar_list sidecars;
-
-    if (found)
-        return true;
-    if (sidecars_read(&t->spec, &sidecars, &(struct fault){ "" }) == -ENOMEM)
-        p->err = -ENOMEM;
-    for (size_t i = 0; i < sidecars.count && !found; i++)
-        found = mounts_named_volume(&sidecars.items[i].container);
-    sidecars_clear(&sidecars);
-    return found;
-}
-
-/* Of two tasks of a slot, whether `a` is the likelier to have written its data last. */
-static bool is_later(struct plan *p, const struct task *a, const struct task *b)
-{
-    if ((a->running_since != 0) != (b->running_since != 0))
-        return a->running_since != 0;
-    if (task_is_dead(p, a) != task_is_dead(p, b))
-        return task_is_dead(p, b);
-    return a->created_at != b->created_at ? a->created_at > b->created_at
-                                          : a->spec_version > b->spec_version;
-}
-
-static int compare_homes(const void *a, const void *b)
-{
-    const struct home *x = a, *y = b;
-
-    return (x->slot > y->slot) - (x->slot < y->slot);
-}
-
-static struct home *find_home(const struct schedule *s, uint64_t slot)
-{
-    return s->home_count == 0 ? NULL
-                              : bsearch(&(struct home){ .slot = slot }, s->homes, s->home_count,
-                                        sizeof(*s->homes), compare_homes);
-}
-
-static void settle_home(struct schedule *s, struct plan *p, struct home *h)
-{
-    const struct service *service = plan_get_service(p, &s->service);
-    const struct task *old = h->predecessor;
-    /* A task that never ran left no data, but failures in an update push the one that did out of the
-     * history. */
-    bool may_have_data =
-        old->running_since != 0 || (service != NULL && service->update_status != NULL);
-
-    h->has_volume = may_have_data && has_named_volume(p, h->task) && has_named_volume(p, old);
-    if (h->has_volume || old->spec_version != h->task->spec_version)
-        h->candidate = find_candidate(s, &old->node_id);
-    h->predecessor_stops = !task_is_live(old) && holds_resources(old);
-    h->is_kept = h->candidate != NULL && !(task_is_live(old) && holds_resources(old));
-    if (h->is_kept)
-        h->candidate->service_tasks++;
-}
-
-/* Tasks of jobs continue nothing, and those of global services have their node. */
-static void find_homes(struct schedule *s, struct plan *p, const struct tasks_view *tasks)
-{
-    for (size_t i = 0; i < tasks->count; i++) {
-        const struct task *t = tasks->items[i];
-
-        if (id_is_none(&t->node_id) && task_is_live(t) && t->job_iteration == NULL)
-            s->homes[s->home_count++] = (struct home){ .slot = t->slot, .task = t };
-    }
-    qsort(s->homes, s->home_count, sizeof(*s->homes), compare_homes);
-    for (size_t i = 0; i < tasks->count; i++) {
-        const struct task *t = tasks->items[i];
-        struct home *h = t->status.state < TASK_ASSIGNED ? NULL : find_home(s, t->slot);
-
-        if (h != NULL && (h->predecessor == NULL || is_later(p, t, h->predecessor)))
-            h->predecessor = t;
-    }
-    for (size_t i = 0; i < s->home_count; i++)
-        if (s->homes[i].predecessor != NULL)
-            settle_home(s, p, &s->homes[i]);
-}
-
-/* NULL: the task goes anywhere. */
-static struct home *home_of(const struct schedule *s, const struct task *t)
-{
-    struct home *h = id_is_none(&t->node_id) ? find_home(s, t->slot) : NULL;
-
-    return h != NULL && h->candidate != NULL ? h : NULL;
-}
-
-/* Accepts NULL. */
-static void set_kept(const struct schedule *s, struct home *h, bool is_kept)
-{
-    struct candidate *c;
-
-    if (h == NULL || h->is_kept == is_kept)
-        return;
-    c = h->candidate;
-    c->service_tasks = c->service_tasks + is_kept - h->is_kept;
-    for (size_t d = 0; d < s->preferences; d++)
-        *c->spread[d] = *c->spread[d] + is_kept - h->is_kept;
-    c->block->has_best = false;
-    h->is_kept = is_kept;
-}
-
 /* --- Counting the tasks of a service */
 
 /* The nodes are counted once per turn, perhaps before this task's service had its part in it. */
@@ -321,7 +142,7 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
     }
     for (size_t i = 0; i < tasks.count; i++) {
         const struct task *t = tasks.items[i];
-        struct candidate *c = find_candidate(s, &t->node_id);
+        struct candidate *c = schedule_candidate(s, &t->node_id);
 
         if (c == NULL)
             continue;
@@ -334,7 +155,7 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
         c->service_failed += count_failure(p, t);
     }
     qsort(s->seats, s->seat_count, sizeof(*s->seats), compare_seats);
-    find_homes(s, p, &tasks);
+    home_find_all(s, p, &tasks);
 }
 
 static void set_replaced(const struct schedule *s, struct candidate *c, size_t count)
@@ -429,8 +250,10 @@ static bool wants_host_ports(const struct task *t)
     return false;
 }
 
-const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
-                                        const struct port **port)
+enum moment { NOW, AFTER_STOPS };
+
+static const struct task *port_holder(struct plan *p, const struct task *t, const struct node *n,
+                                      enum moment when, const struct port **port)
 {
     struct tasks_view tasks;
 
@@ -438,7 +261,8 @@ const struct task *schedule_port_holder(struct plan *p, const struct task *t, co
         return NULL;
     tasks = plan_tasks_of_node(p, &n->id);
     for (size_t i = 0; i < tasks.count; i++) {
-        if (!holds_resources(tasks.items[i]) || id_equal(&tasks.items[i]->id, &t->id))
+        if (!holds_resources(tasks.items[i]) || id_equal(&tasks.items[i]->id, &t->id) ||
+            (when == AFTER_STOPS && !task_is_live(tasks.items[i])))
             continue;
         *port = clashing_port(t, tasks.items[i]);
         if (*port != NULL)
@@ -447,8 +271,15 @@ const struct task *schedule_port_holder(struct plan *p, const struct task *t, co
     return NULL;
 }
 
+const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
+                                        const struct port **port)
+{
+    return port_holder(p, t, n, NOW, port);
+}
+
 /* The first filter that excludes the node; FILTER_COUNT: none. */
-static enum filter refusal(struct plan *p, const struct task *t, const struct candidate *c)
+static enum filter refusal_at(struct plan *p, const struct task *t, const struct candidate *c,
+                              enum moment when)
 {
     const struct placement *placement = t->spec.placement;
     const struct port *port;
@@ -459,7 +290,7 @@ static enum filter refusal(struct plan *p, const struct task *t, const struct ca
         return FILTER_RESOURCES;
     if (c->misfit != FILTER_COUNT)
         return c->misfit;
-    if (schedule_port_holder(p, t, c->node, &port) != NULL)
+    if (port_holder(p, t, c->node, when, &port) != NULL)
         return FILTER_HOST_PORT;
     if (placement != NULL && placement->max_replicas != 0 &&
         c->service_tasks >= placement->max_replicas)
@@ -469,6 +300,11 @@ static enum filter refusal(struct plan *p, const struct task *t, const struct ca
     if (task_feature_missing(&t->spec, &c->node->description.engine) != NULL)
         return FILTER_VERSION;
     return FILTER_COUNT;
+}
+
+static enum filter refusal(struct plan *p, const struct task *t, const struct candidate *c)
+{
+    return refusal_at(p, t, c, NOW);
 }
 
 /* A global service's task belongs to one node. */
@@ -597,7 +433,7 @@ struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const stru
         return v;
     }
     prepare(s, p, t);
-    set_kept(s, home_of(s, t), /*is_kept=*/false);
+    home_set_kept(s, home_of(s, t), /*is_kept=*/false);
     for (size_t i = 0; i < s->candidate_count; i++) {
         const struct candidate *c = &s->candidates[i];
 
@@ -639,6 +475,8 @@ static bool is_better(const struct schedule *s, const struct candidate *a,
 {
     int order = compare_loads(s, a, b);
 
+    if (a == s->shunned || b == s->shunned)
+        return b == s->shunned;
     if (order != 0)
         return order < 0;
     return a->memory_left != b->memory_left ? a->memory_left > b->memory_left : a < b; /* by id */
@@ -659,30 +497,67 @@ static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
 
 enum homing { MOVES, STAYS, WAITS };
 
+/* Recounts `c` as it will be when its stopping tasks and the home's predecessor have ended. */
+static void count_after_stops(struct plan *p, const struct home *h, struct candidate *c)
+{
+    struct tasks_view tasks = plan_tasks_of_node(p, &c->node->id);
+
+    c->cpus_left = c->node->description.resources.nano_cpus - c->cpus_claimed;
+    c->memory_left = c->node->description.resources.memory_bytes - c->memory_claimed;
+    generic_pool_init(&c->generic, p, c->node);
+    for (size_t i = 0; i < tasks.count; i++)
+        if (holds_resources(tasks.items[i]) && task_is_live(tasks.items[i]) &&
+            !id_equal(&tasks.items[i]->id, &h->predecessor_id))
+            count_task(c, tasks.items[i]);
+}
+
+/* Other tasks get only what `t` will leave over. */
+static void claim_room(struct candidate *c, const struct candidate *after, const struct task *t)
+{
+    const struct resources *r = reservations(t);
+
+    if (r == NULL)
+        return;
+    c->cpus_claimed += r->nano_cpus;
+    c->memory_claimed += r->memory_bytes;
+    c->cpus_left = MIN(c->cpus_left, after->cpus_left - r->nano_cpus);
+    c->memory_left = MIN(c->memory_left, after->memory_left - r->memory_bytes);
+    c->block->has_best = false;
+}
+
 /* `best` is where the task would go otherwise, or NULL. */
 static enum homing homing(const struct schedule *s, struct plan *p, const struct task *t,
                           const struct home *h, const struct candidate *best)
 {
     struct candidate c = *h->candidate;
-    enum filter filter;
-    bool gets_room;
 
     if (h->has_volume)
         c.service_tasks -= c.replaced; /* with start-first, the two are one replica */
     else if (best != NULL && compare_loads(s, best, &c) < 0)
         return MOVES;
-    filter = refusal(p, t, &c);
-    if (filter == FILTER_COUNT)
+    if (refusal(p, t, &c) == FILTER_COUNT)
         return STAYS;
-    /* Another replacement may have taken the predecessor's room, and will leave its own. */
-    gets_room = h->predecessor_stops || (h->has_volume && c.stopping > 0);
-    return gets_room && c.misfit == FILTER_COUNT &&
-                   (filter == FILTER_RESOURCES || filter == FILTER_HOST_PORT)
-               ? WAITS
-               : MOVES;
+    if (!h->has_volume && !h->predecessor_stops)
+        return MOVES;
+    count_after_stops(p, h, &c);
+    if (refusal_at(p, t, &c, AFTER_STOPS) != FILTER_COUNT)
+        return MOVES;
+    if (h->has_volume)
+        claim_room(h->candidate, &c, t);
+    return WAITS;
 }
 
-/* NULL: no node suits. *out_waits: the task is not to go there, but to wait for its predecessor's. */
+/* Accepts NULL. */
+static void set_shunned(struct schedule *s, const struct candidate *c)
+{
+    if (s->shunned != NULL)
+        s->shunned->block->has_best = false;
+    if (c != NULL)
+        c->block->has_best = false;
+    s->shunned = c;
+}
+
+/* NULL: no node suits. *out_waits: the task is to wait for room there. */
 static struct candidate *choose(struct schedule *s, struct plan *p, const struct task *t,
                                 bool *out_waits)
 {
@@ -692,22 +567,24 @@ static struct candidate *choose(struct schedule *s, struct plan *p, const struct
     enum homing how;
 
     if (!id_is_none(&t->node_id)) {
-        best = find_candidate(s, &t->node_id);
+        best = schedule_candidate(s, &t->node_id);
         return best != NULL && refusal(p, t, best) == FILTER_COUNT ? best : NULL;
     }
-    set_kept(s, home, /*is_kept=*/false);
+    home_set_kept(s, home, /*is_kept=*/false);
     mark_replaced(s, t, MARK);
+    set_shunned(s, home == NULL ? NULL : home->shunned);
     for (size_t i = 0; i < s->block_count; i++) {
         struct candidate *c = best_of_block(s, p, t, &s->blocks[i]);
 
         if (c != NULL && (best == NULL || is_better(s, c, best)))
             best = c;
     }
-    how = home == NULL ? MOVES : homing(s, p, t, home, best);
+    set_shunned(s, NULL);
+    how = home == NULL || home->candidate == NULL ? MOVES : homing(s, p, t, home, best);
     mark_replaced(s, t, UNMARK);
     *out_waits = how == WAITS;
-    set_kept(s, home, was_kept && *out_waits);
-    return how == STAYS ? home->candidate : best;
+    home_set_kept(s, home, was_kept && *out_waits);
+    return how == MOVES ? best : home->candidate;
 }
 
 /* --- Placing */
@@ -734,24 +611,76 @@ static void place(const struct schedule *s, struct plan *p, const struct id *tas
     c->block->has_best = false;
 }
 
-void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
+/* Data comes before availability: where both do not fit, start-first becomes stop-first. */
+static void wait_at_home(struct plan *p, const struct task *t, const struct home *h)
 {
-    const struct task *t = plan_get_task(p, task_id);
+    const struct task *old = plan_get_task(p, &h->predecessor_id);
+
+    schedule_set_waiting(p, &t->id, h->candidate->node);
+    if (old != NULL && task_is_live(old))
+        task_shut(p, &h->predecessor_id, TASK_SHUTDOWN);
+}
+
+static void decide(struct schedule *s, struct plan *p, const struct task *t)
+{
     size_t refused[FILTER_COUNT + 1] = { 0 };
     struct candidate *best;
     bool waits = false;
 
-    if (t == NULL || t->status.state != TASK_PENDING)
-        return;
     prepare(s, p, t);
     best = choose(s, p, t, &waits);
     if (best != NULL) {
-        if (!waits)
-            place(s, p, task_id, best);
+        if (waits)
+            wait_at_home(p, t, home_of(s, t));
+        else
+            place(s, p, &t->id, best);
         return;
     }
     for (size_t i = 0; i < s->candidate_count; i++)
         if (may_go_to(t, &s->candidates[i]))
             refused[refusal(p, t, &s->candidates[i])]++;
-    schedule_set_reason(p, task_id, refused);
+    schedule_set_reason(p, &t->id, refused);
+}
+
+static bool waits_for_its_volume(struct plan *p, const struct task *t)
+{
+    return schedule_is_waiting(t) && task_is_live(t) && home_has_named_volume(p, t);
+}
+
+static void serve_waiting_of(struct schedule *s, struct plan *p, const struct id *service)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, p->store, service, stored) {
+        const struct task *t = schedule_is_waiting(stored) ? plan_get_task(p, &stored->id) : NULL;
+
+        if (t != NULL && waits_for_its_volume(p, t))
+            decide(s, p, t);
+    }
+}
+
+/* They take or claim their room before any other task of the turn. `current` is last, because the counts
+ * of a service that has yet to be reconciled must not be kept. */
+static void serve_waiting(struct schedule *s, struct plan *p, const struct id *current)
+{
+    struct store_iter it;
+
+    s->has_served_waiting = true;
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, service)
+        if (!id_equal(&service->id, current))
+            serve_waiting_of(s, p, &service->id);
+    count_service(s, p, current);
+    serve_waiting_of(s, p, current);
+}
+
+void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
+{
+    const struct task *t = plan_get_task(p, task_id);
+
+    if (t != NULL && !s->has_served_waiting) {
+        serve_waiting(s, p, &t->service_id);
+        t = plan_get_task(p, task_id);
+    }
+    if (t != NULL && t->status.state == TASK_PENDING && !waits_for_its_volume(p, t))
+        decide(s, p, t);
 }

@@ -73,6 +73,7 @@ TEST(test_an_update_leaves_each_slot_on_its_node)
         { 1, VOLUME, "", true },
         { 1, VOLUME, START_FIRST, true },
         { 1, VOLUME RESERVES, "", true },
+        { 1, VOLUME RESERVES, START_FIRST, true },
         { 2, VOLUME RESERVES, ALL_AT_ONCE, true },
         { 2, VOLUME, HOST_PORT START_FIRST, true },
         { 2, VOLUME ONE_EACH, ALL_AT_ONCE, true },
@@ -145,6 +146,127 @@ TEST(test_services_that_are_updated_in_one_turn_stay)
     world_deinit(&w);
 }
 
+/* Returns the node that has rejected the task. */
+static struct id reject(struct world *w, const struct id *id)
+{
+    struct id node = world_task(w, id, 1)->node_id;
+
+    world_report(w, world_task(w, id, 1), TASK_REJECTED, 0);
+    (void)world_settle(w);
+    for (int s = 0; s < 600 && world_task(w, id, 1)->status.state == TASK_REJECTED; s++) {
+        world_advance(w, SECOND);
+        (void)world_settle(w);
+    }
+    return node;
+}
+
+TEST(test_a_slot_that_never_ran_leaves_a_node_that_rejects_it)
+{
+    for (int before = 1; before < 16; before += 7) {
+        struct id id, node;
+        struct world w;
+
+        world_init(&w, 2);
+        assert_int_equal(create_from(&w, "'Name':'db','TaskTemplate':{" VOLUME "}", &id), 0);
+        for (int i = 0; i < before; i++)
+            (void)reject(&w, &id);
+        update(&w, &id, 1);
+        world_agents(&w);
+        node = reject(&w, &id);
+        assert_string_not_equal(world_task(&w, &id, 1)->node_id.text, node.text);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_slot_that_ran_stays_on_a_node_that_rejects_it)
+{
+    struct id id, node;
+    struct world w;
+
+    world_init(&w, 2);
+    id = create(&w, 1, VOLUME, "");
+    node = node_of(&w, &id, 1);
+    load_node(&w, &node);
+    for (int i = 0; i < 9; i++)
+        assert_string_equal(reject(&w, &id).text, node.text);
+    world_deinit(&w);
+}
+
+static struct id create_on(struct world *w, const struct id *node, const char *name, int gigabytes)
+{
+    char json[256];
+    struct id id;
+
+    (void)snprintf(json, sizeof(json),
+                   "'Name':'%s','TaskTemplate':{'Placement':{'Constraints':['node.id==%s']},"
+                   "'Resources':{'Reservations':{'MemoryBytes':%d000000000}}}",
+                   name, node->text, gigabytes);
+    assert_int_equal(create_from(w, json, &id), 0);
+    return id;
+}
+
+/* A new leader gives all services a turn, the rivals perhaps first. */
+TEST(test_a_waiting_replacement_keeps_its_room)
+{
+    struct id id, node, old;
+    struct world w;
+
+    world_init(&w, 2);
+    id = create(&w, 1, VOLUME ",'Resources':{'Reservations':{'MemoryBytes':3000000000}}", "");
+    node = node_of(&w, &id, 1);
+    old = world_task(&w, &id, 1)->id;
+    assert_int_equal(update_from(&w, &id, "'TaskTemplate':{" VOLUME RESERVES "}"), 0);
+    for (char name[] = "a"; name[0] < 'i'; name[0]++)
+        (void)create_on(&w, &node, name, 4); /* fits beside the old task only */
+    change_leader(&w);
+    world_report(&w, store_task(w.store, &old), TASK_SHUTDOWN, 0);
+    pass(&w, 15);
+    assert_string_equal(node_of(&w, &id, 1).text, node.text);
+    world_deinit(&w);
+}
+
+TEST(test_a_waiting_replacement_says_why)
+{
+    for (size_t nodes = 1; nodes < 3; nodes++) {
+        struct id id, node;
+        struct service_why why;
+        struct world w;
+        char text[128];
+
+        world_init(&w, nodes);
+        id = create(&w, 1, VOLUME RESERVES, "");
+        node = node_of(&w, &id, 1);
+        (void)snprintf(text, sizeof(text), "waiting for a task to stop on %s",
+                       store_node(w.store, &node)->description.hostname);
+        update(&w, &id, 1);
+        assert_non_null(world_task(&w, &id, 1)->status.err);
+        assert_string_equal(world_task(&w, &id, 1)->status.err, text);
+        why = explain(&w, &id);
+        assert_int_equal(why.slots.count, 1);
+        assert_int_equal(why.slots.items[0].code, WHY_WAITS_FOR_PREDECESSOR);
+        assert_string_equal(why.slots.items[0].message, text);
+        fields_deinit(&service_why_type, &why);
+        pass(&w, 15);
+        assert_null(world_task(&w, &id, 1)->status.err);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_replacement_does_not_wait_for_too_little_room)
+{
+    struct id id, node;
+    struct world w;
+
+    world_init(&w, 2);
+    id = create(&w, 1, VOLUME, "");
+    node = node_of(&w, &id, 1);
+    (void)create_on(&w, &node, "other", 4);
+    assert_int_equal(update_from(&w, &id, "'TaskTemplate':{" VOLUME RESERVES "}"), 0);
+    assert_int_equal(world_task(&w, &id, 1)->status.state, TASK_ASSIGNED);
+    assert_string_not_equal(world_task(&w, &id, 1)->node_id.text, node.text);
+    world_deinit(&w);
+}
+
 /* More failures than the history keeps, and than it takes for a node to count as full. */
 TEST(test_failures_and_the_way_back_stay_with_the_volume)
 {
@@ -174,6 +296,11 @@ int main(void)
         cmocka_unit_test(test_an_update_leaves_each_slot_on_its_node),
         cmocka_unit_test(test_a_replacement_moves_if_it_has_no_volume_or_does_not_fit),
         cmocka_unit_test(test_services_that_are_updated_in_one_turn_stay),
+        cmocka_unit_test(test_a_slot_that_never_ran_leaves_a_node_that_rejects_it),
+        cmocka_unit_test(test_a_slot_that_ran_stays_on_a_node_that_rejects_it),
+        cmocka_unit_test(test_a_waiting_replacement_keeps_its_room),
+        cmocka_unit_test(test_a_waiting_replacement_says_why),
+        cmocka_unit_test(test_a_replacement_does_not_wait_for_too_little_room),
         cmocka_unit_test(test_failures_and_the_way_back_stay_with_the_volume),
     };
 

@@ -1,0 +1,90 @@
+/* node/control/schedule/impl.h - What the files of the scheduler share. */
+#ifndef NODE_CONTROL_SCHEDULE_IMPL_H
+#define NODE_CONTROL_SCHEDULE_IMPL_H
+
+#include "node/control/schedule/schedule.h"
+
+struct candidate {
+    const struct node *node;
+    int64_t cpus_left, memory_left;
+    struct generic_pool generic;
+    int64_t cpus_claimed, memory_claimed; /* by replacements that wait for this node */
+    size_t tasks;                         /* of all services, without those that are stopping */
+    size_t service_tasks;                 /* of the service being placed */
+    size_t service_failed;                /* recently */
+    size_t replaced; /* of service_tasks, those that the task being placed replaces */
+    enum filter
+        misfit; /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
+    /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
+     * node's values up to that preference. Those nodes share the counter. */
+    size_t **spread;
+    struct block *block;
+    struct candidate *next; /* in its block */
+};
+
+/* Some nodes with the same values of all spread preferences. Their order changes only when one of them
+ * changes, so placing a task compares the nodes of one block, and the best of each other. */
+struct block {
+    struct candidate *first;
+    size_t count;
+    bool has_best;          /* `best` is up to date */
+    struct candidate *best; /* NULL: none suits */
+};
+
+/* A task in service_tasks. */
+struct seat {
+    uint64_t slot;
+    struct candidate *candidate;
+};
+
+/* Where a task that has no node yet would like to stay. */
+struct home {
+    uint64_t slot;
+    const struct task *task, *predecessor; /* borrowed during home_find_all() */
+    struct candidate *candidate;           /* the predecessor's; NULL: the task goes anywhere */
+    struct candidate *shunned;             /* the task goes there only if no other node suits */
+    struct id predecessor_id;
+    size_t stored;  /* tasks of the slot before this turn */
+    bool has_moved; /* they were on more than one node */
+    bool has_volume, predecessor_stops;
+    bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
+};
+
+struct schedule {
+    struct candidate *candidates; /* in id order */
+    size_t candidate_count;
+    struct id service;  /* whose counts are in service_tasks */
+    struct seat *seats; /* of that service, by slot */
+    size_t seat_count;
+    struct home *homes; /* of that service, by slot */
+    size_t home_count;
+    bool is_prepared;      /* misfit, spread and blocks are set, for ... */
+    uint64_t spec_version; /* ... tasks with this version of the service's spec */
+    struct block *blocks;
+    size_t block_count;
+    size_t preferences;
+    const struct candidate *shunned; /* by the task being placed */
+    bool has_served_waiting;
+};
+
+static inline bool holds_resources(const struct task *t)
+{
+    return !task_state_is_terminal(t->status.state) && t->status.state >= TASK_ASSIGNED;
+}
+
+/* schedule.c: NULL: no such node. */
+struct candidate *schedule_candidate(struct schedule *s, const struct id *node);
+
+/* home.c: whether the task or one of its sidecars mounts a named volume. */
+bool home_has_named_volume(struct plan *p, const struct task *t);
+
+/* home.c: fills s->homes from the tasks of s->service. */
+void home_find_all(struct schedule *s, struct plan *p, const struct tasks_view *tasks);
+
+/* home.c: NULL: the task has a node, or belongs to a job. */
+struct home *home_of(const struct schedule *s, const struct task *t);
+
+/* home.c: accepts NULL. */
+void home_set_kept(const struct schedule *s, struct home *h, bool is_kept);
+
+#endif /* NODE_CONTROL_SCHEDULE_IMPL_H */

@@ -234,7 +234,7 @@ shoal_library(node_control_plan DIR node/control/plan PURE USES base node_object
 shoal_library(node_control_allocate DIR node/control/allocate PURE
   USES base overlaynet_address node_store node_control_plan)
 shoal_library(node_control_schedule DIR node/control/schedule PURE
-  USES base overlaynet_address node_object node_control_plan node_control_tasks)
+  USES base overlaynet_address node_object node_control_plan)
 shoal_library(node_control_tasks DIR node/control/tasks PURE
   USES base node_object node_control_plan node_control_allocate node_control_schedule)
 shoal_library(node_control_policy DIR node/control/policy PURE

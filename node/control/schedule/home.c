@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "node/control/plan/leave.h"
 #include "node/control/schedule/impl.h"
-#include "node/control/tasks/service.h"
 #include "node/object/sidecar.h"
 
 static bool mounts_named_volume(const struct task_container *c)

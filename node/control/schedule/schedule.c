@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "node/control/plan/leave.h"
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/impl.h"
 #include "node/control/schedule/reason.h"
-#include "node/control/tasks/service.h"
 #include "node/object/task_feature.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)

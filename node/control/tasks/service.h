@@ -13,6 +13,7 @@
 #define NODE_CONTROL_TASKS_SERVICE_H
 
 #include "node/control/allocate/allocate.h"
+#include "node/control/plan/leave.h"
 #include "node/control/plan/plan.h"
 #include "node/control/schedule/schedule.h"
 #include "node/control/tasks/update.h"
@@ -43,17 +44,6 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **s,
 struct tasks_view tasks_by_slot(struct plan *p, const struct id *service_id);
 size_t slot_end(const struct tasks_view *tasks, size_t begin);
 struct slots slots_of(struct plan *p, const struct service *s);
-bool task_is_dead(struct plan *p, const struct task *t); /* terminal, or on a node that is gone */
-
-/* leave.c: stops a task. One that serves on a network leaves the routing first. */
-void task_shut(struct plan *p, const struct id *task_id, enum task_state desired);
-/* leave.c: tasks that no node routes to any more get their desired state. */
-void tasks_leave(struct plan *p, const struct id *service_id);
-/* leave.c: running and healthy. Another task may leave for it: rows arrive in order, so a node that has
- * stopped routing to the other one routes to this one. */
-bool task_is_ready(const struct task *t);
-/* leave.c: ready, and every reachable node routes to it. */
-bool task_serves(struct plan *p, const struct task *t);
 
 /* restart.c: whether and when a slot gets a new task after `dead` has stopped. */
 struct restart {

@@ -3,18 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-bool task_is_dead(struct plan *p, const struct task *t)
-{
-    const struct node *n;
-
-    if (task_state_is_terminal(t->status.state))
-        return true;
-    if (id_is_none(&t->node_id))
-        return false;
-    n = plan_get_node(p, &t->node_id);
-    return n == NULL || n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED;
-}
-
 /* --- Tasks by slot: by slot, or of a global service, which has none, by node */
 
 static int compare_slot(const struct task *a, const struct task *b)

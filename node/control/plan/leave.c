@@ -1,9 +1,9 @@
 /* How tasks stop: docs/decisions/draining.md. A task that serves on a network is marked as leaving, and
  * gets its desired state when every reachable node has stopped routing to it, or at leave_by. */
+#include "node/control/plan/leave.h"
+
 #include <errno.h>
 #include <stdlib.h>
-
-#include "node/control/tasks/service.h"
 
 #define ROUTING_WAIT_NS (INT64_C(5) * 1000000000)
 
@@ -27,6 +27,18 @@ static void set_grace(struct plan *p, struct task *t)
         p->err = -ENOMEM;
     else
         *t->stop_grace = grace_of(&s->spec.task);
+}
+
+bool task_is_dead(struct plan *p, const struct task *t)
+{
+    const struct node *n;
+
+    if (task_state_is_terminal(t->status.state))
+        return true;
+    if (id_is_none(&t->node_id))
+        return false;
+    n = plan_get_node(p, &t->node_id);
+    return n == NULL || n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED;
 }
 
 bool task_is_ready(const struct task *t)

@@ -1,0 +1,19 @@
+/* node/control/plan/leave.h - Whether a task runs and serves, and how it is stopped. Pure. */
+#ifndef NODE_CONTROL_PLAN_LEAVE_H
+#define NODE_CONTROL_PLAN_LEAVE_H
+
+#include "node/control/plan/plan.h"
+
+bool task_is_dead(struct plan *p, const struct task *t); /* terminal, or on a node that is gone */
+
+/* Stops a task. One that serves on a network leaves the routing first. */
+void task_shut(struct plan *p, const struct id *task_id, enum task_state desired);
+/* Tasks that no node routes to any more get their desired state. */
+void tasks_leave(struct plan *p, const struct id *service_id);
+/* Running and healthy. Another task may leave for it: rows arrive in order, so a node that has
+ * stopped routing to the other one routes to this one. */
+bool task_is_ready(const struct task *t);
+/* Ready, and every reachable node routes to it. */
+bool task_serves(struct plan *p, const struct task *t);
+
+#endif /* NODE_CONTROL_PLAN_LEAVE_H */

@@ -105,7 +105,11 @@ endforeach()
 set(sim $<TARGET_FILE:sim_cluster>)
 set(seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim)
 shoal_add_test(scenario/sim/raft 300 $<TARGET_FILE:sim_raft> --seed 1 --count 300)
-shoal_add_test(scenario/sim/cluster 300 ${sim} --seed 1 --count 20)
+set(count 20)
+if(SHOAL_SANITIZE) # four times as slow
+  set(count 5)
+endif()
+shoal_add_test(scenario/sim/cluster 300 ${sim} --seed 1 --count ${count})
 foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
   shoal_add_test(scenario/sim/cluster_seeds_${period} 300 ${sim} --once --set key_period_s=${period}
     --set joiners=0 --seeds ${seeds}/cluster_seeds.txt)

@@ -403,12 +403,12 @@ void driver_world_until(struct driver_world *w, bool (*done)(struct driver_world
     assert_int_equal(uv_timer_init(&w->loop, limit), 0);
     limit->data = w;
     w->late = false;
-    assert_int_equal(uv_timer_start(limit, on_late, 5000, 0), 0);
+    assert_int_equal(uv_timer_start(limit, on_late, 60000, 0), 0);
     while (!done(w) && !w->late)
         (void)uv_run(&w->loop, UV_RUN_ONCE); /* whether handles are left is no matter */
     uv_close((uv_handle_t *)limit, on_timer_closed);
     if (w->late)
-        fail_msg("nothing happened for 5 s");
+        fail_msg("nothing happened for 60 s");
 }
 
 static void on_closed(void *ctx)

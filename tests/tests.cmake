@@ -4,21 +4,21 @@ enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
 # The tests of Docker's contract run a second time, with its current clients.
-set(contract "e2e/(docker_.*|compose|container_.*|cluster_docker|stack_deploy)")
+set(contract "e2e/(docker/.*|container/.*|cluster/docker|stack/deploy)")
 if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
   string(JOIN "|" wanted
     "unit/(node|node_manager|overlaynet|overlaynet_lane|runtime|runtime_host)/.*"
     "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)"
-    "e2e/(backup_files|container_files|exec_streams|image_(build|peers|serve)|local_networks)"
-    "e2e/(log_drivers|overlay_(restart|two_hosts))")
+    "e2e/(recover/backup_files|container/files|exec/streams|image/(build|peers|serve)|local/networks)"
+    "e2e/(daemon/log_drivers|overlay/(restart|two_hosts))")
 elseif(SHOAL_SANITIZE) # of the end-to-end tests: the API, streams and the life cycle of containers
   string(JOIN "|" wanted
     "(unit|scenario|fuzz)/.*" "${contract}"
-    "e2e/(exec|local|remote|task)_.*"
-    "e2e/(cluster_(bad_input|empty_texts)|daemon_stop|image_(build|commit|formats|peers))"
-    "e2e/(log_drivers|runtime_commands)")
+    "e2e/(exec|local|task)/.*"
+    "e2e/(cluster/(bad_input|empty_texts)|image/(build|commit|formats|peers))"
+    "e2e/daemon/(log_drivers|remote_.*|runtime_commands|stop)")
 else()
   set(wanted ".*")
 endif()
@@ -158,17 +158,19 @@ endforeach()
 
 # --- Scripts
 
-file(GLOB scripts CONFIGURE_DEPENDS tests/e2e/*.sh tests/clients/*.sh tests/lint/*.sh)
+# A script's test is named by its path below tests/.
+file(GLOB scripts CONFIGURE_DEPENDS tests/e2e/*.sh tests/e2e/*/*.sh tests/clients/*.sh tests/lint/*.sh)
 list(FILTER scripts EXCLUDE REGEX "/lib[^/]*\\.sh$")
 foreach(script ${scripts})
-  shoal_parts_of(${script})
-  if(folder STREQUAL "lint")
-    shoal_add_test(lint/${stem} 3000 bash ${script})
+  file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR}/tests ${script})
+  string(REGEX REPLACE "\\.sh$" "" name ${name})
+  if(name MATCHES "^lint/")
+    shoal_add_test(${name} 3000 bash ${script})
   else()
-    shoal_add_test(${folder}/${stem} 600 bash ${script})
+    shoal_add_test(${name} 600 bash ${script})
   endif()
-  if("${folder}/${stem}" MATCHES "^${contract}$")
-    shoal_add_test(clients/e2e/${stem} 600 bash ${script})
+  if(name MATCHES "^${contract}$")
+    shoal_add_test(clients/${name} 600 bash ${script})
   endif()
 endforeach()
 

@@ -7,14 +7,14 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 DIR=$PWD/build/distros
 # Those that depend most on the OCI runtime, conmon, nft and the libraries.
-TESTS=${TESTS:-container_attach container_change container_confinement container_files container_mounts
-    local_ports cluster_ports overlay_dns image_registries remote_ssh}
+TESTS=${TESTS:-container/attach container/change container/confinement container/files container/mounts
+    local/ports cluster/ports overlay/dns image/registries daemon/remote_ssh}
 TEST_PACKAGES="busybox-static curl jq iproute2 procps python3 openssl perl socat netcat-openbsd
     docker-registry skopeo musl-tools openssh-server"
 PASSED=0 FAILED=0
 
 step() { # NAME COMMAND..: a test that is skipped has failed
-    local log=$DIR/$PART-$1.log
+    local log=$DIR/$PART-${1//\//-}.log
     if "${@:2}" </dev/null >"$log" 2>&1; then
         PASSED=$((PASSED + 1))
         echo "ok      $PART: $1"

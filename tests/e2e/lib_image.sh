@@ -76,13 +76,14 @@ load_image() { # HOST NAME IMAGE [OTHER DESCRIPTOR..]
     tar -C "$LAYOUT" -c . | shoal "$1" image load >/dev/null
 }
 
-# --- A registry for the layout, outside the cluster: image_registry.py. Daemons need --registries $WORK/registries.json.
+# --- A registry for the layout, outside the cluster: image/registry.py. Daemons need --registries $WORK/registries.json.
 
 start_registry() { # sets REGISTRY and REGISTRY_PID
     REGISTRY=$(address 100):5000
     mkdir -p "$LAYOUT/tags"
     echo "{\"insecure-registries\": [\"$REGISTRY\"]}" >"$WORK/registries.json"
-    ip netns exec "$CLUSTER-client" python3 image_registry.py "$(address 100)" 5000 "$LAYOUT" </dev/null >"$WORK/requests" 2>&1 &
+    ip netns exec "$CLUSTER-client" python3 "$(dirname "${BASH_SOURCE[0]}")/image/registry.py" \
+        "$(address 100)" 5000 "$LAYOUT" </dev/null >"$WORK/requests" 2>&1 &
     # shellcheck disable=SC2034 # for the test
     REGISTRY_PID=$!
     within 30 outside curl -sf "http://$REGISTRY/v2/" || fail "the registry does not start: $(cat "$WORK/requests")"

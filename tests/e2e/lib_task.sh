@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # For the tests of docs/tasks.md: a manager and a worker, and the image web:1 on the manager.
-. ./lib_cluster.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib_cluster.sh"
 
 need jq docker
 

@@ -8,7 +8,7 @@ CURRENT=$SHOAL
 need_released() { # COMMIT: its program is $RELEASED
     need jq git cmake ninja
     RELEASE=$1
-    run_command bash lib_build_released.sh "$RELEASE"
+    run_command bash "$(dirname "${BASH_SOURCE[0]}")/lib_build_released.sh" "$RELEASE"
     [ "$CODE" != 77 ] || skip "$ERR"
     [ "$CODE" = 0 ] || fail "$ERR"
     RELEASED=$OUT

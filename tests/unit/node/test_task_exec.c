@@ -1,5 +1,5 @@
 /* Commands for tasks of other nodes, between whole nodes: who may ask, and what is said when the
- * node knows no such task or is gone. Commands that run are in tests/e2e/cluster_exec.sh. */
+ * node knows no such task or is gone. Commands that run are in tests/e2e/exec/. */
 #include <errno.h>
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-/* Copies that meet other operations of their container. e2e/container_files has what is copied. */
+/* Copies that meet other operations of their container. e2e/container/files has what is copied. */
 #include <sys/socket.h>
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-# The keys that `docker stack deploy` serves; e2e/stack_deploy compares the results. No task is placed.
+# The keys that `docker stack deploy` serves; e2e/stack/deploy compares the results. No task is placed.
 version: "3.13"
 x-nowhere: &nowhere {constraints: [node.labels.none == 1]}
 services:

@@ -1,0 +1,94 @@
+#!/usr/bin/env bash
+# A host shuts down in order: its containers stop by their own signal and within their own grace period,
+# with and without a daemon, and the cluster reschedules their tasks at once.
+# shellcheck disable=SC2016 # the shells inside expand
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+
+expect_ended() { # CONTAINER STATUS: without an error
+    expect_exit 0 shoal 1 container inspect "$1"
+    expect_json ".[0].State | .ExitCode == $2 and (.Error // \"\") == \"\""
+}
+run() { # NAME SIGNAL-NAME STATUS: a container that ends with STATUS when it hears the signal
+    shoal 1 container run -d --name "$1" --stop-signal "$2" web:1 sh -c \
+        "trap 'sleep 0.3; exit $3' $2; echo up; while :; do sleep 0.1; done" >/dev/null
+    within 10 logs_say "$1" up || fail "container $1"
+}
+logs_say() { shoal 1 container logs "$1" 2>&1 | grep -q "$2"; }
+# was_asked HOST COUNT: so often the host's daemon was asked to shut down, by SIGPWR
+was_asked() { [ "$(grep -c 'signal 30:' "$WORK/$1/log")" = "$2" ]; }
+stops_by_itself() { grep -qE "stopping ${2:-[0-9]+} " "$WORK/$1/down"; } # HOST [CONTAINERS]: --shut-down, without a daemon
+tasks() { shoal 1 service ps --format json web | jq -r 'select(.DESIRED == "running" and (.STATE | startswith("running"))) | .NODE'; }
+run_on() { [ "$(tasks | sort | tr '\n' ' ')" = "$1" ]; }
+run_elsewhere() { run_on "h1 h1 h2 " || run_on "h1 h2 h2 "; }
+status_of() { shoal 1 node ls --format json | jq -r "select(.HOSTNAME == \"$1\") | .STATUS"; }
+
+need jq
+cluster_up 3
+make_image
+shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
+
+say "== With a daemon, which stops too"
+run term TERM 3
+run usr1 USR1 4
+pid=$(cat "$WORK/1/pid")
+shut_down 1
+ended "$pid" || fail "the daemon still runs"
+was_asked 1 1 || fail "the daemon does not log why it stopped"
+daemon_start 1
+expect_ended term 3
+expect_ended usr1 4
+
+say "== Without one, as when its unit was stopped before"
+shoal 1 container start term >/dev/null
+within 10 logs_say term 'up.*' || fail "it starts again"
+kill -TERM "$(cat "$WORK/1/pid")"
+within 10 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
+[ -n "$(group_pids "/$GROUP/h1")" ] || fail "containers stopped with the daemon"
+shut_down 1
+stops_by_itself 1 1 || fail "not one container: $(cat "$WORK/1/down")"
+shut_down 1 # once more: there is nothing to do
+daemon_start 1
+expect_ended term 3
+
+say "== With a daemon that is killed while it waits"
+shoal 1 container start usr1 >/dev/null
+shoal 1 container run -d --name slow web:1 sh -c \
+    "trap 'while [ ! -e /go ]; do sleep 0.1; done; exit 5' TERM; echo up; while :; do sleep 0.1; done" >/dev/null
+within 10 logs_say slow up || fail "container slow"
+slow=$(shoal 1 container inspect slow | jq -r '.[0].State.Pid')
+shut_down 1 &
+down=$!
+within 10 was_asked 1 2 || fail "the daemon was not asked"
+daemon_kill 1
+within 10 stops_by_itself 1 || fail "--shut-down does not take over: $(cat "$WORK/1/down")"
+touch "/proc/$slow/root/go"
+wait $down || fail "--shut-down"
+daemon_start 1
+expect_ended slow 5
+shoal 1 container rm term usr1 slow >/dev/null
+
+say "== In a cluster: tasks run elsewhere at once, whatever their exit code"
+cluster_join 1
+shoal 1 service create -d --name web --replicas 3 --restart-condition on-failure web:1 sh -c \
+    'trap "exit 0" TERM; while :; do sleep 0.1; done' >/dev/null
+within 20 run_on "h1 h2 h3 " || { shoal 1 service ps web; fail "one task each"; }
+started=$(milliseconds)
+shut_down 3
+within 20 run_elsewhere || { shoal 1 service ps web; fail "its task is missed"; }
+say "   elsewhere after $(($(milliseconds) - started)) ms"
+[ "$(status_of h3)" = down ] || fail "the node is '$(status_of h3)'"
+[ -z "$(group_pids "/$GROUP/h3")" ] || fail "processes are left on it"
+
+say "== And it comes back"
+daemon_start 3
+expect_ready 1 3
+shoal 1 service scale -d web=6 >/dev/null
+within 20 run_on "h1 h1 h2 h2 h3 h3 " || { shoal 1 service ps web; fail "it takes no tasks"; }
+
+say "== A worker stops its tasks and leaves"
+LIMIT=20
+timeout $LIMIT "$SHOAL" --socket "$WORK/3/run/shoal.sock" leave >/dev/null || fail "it has not left after $LIMIT s"
+[ -z "$(group_pids "/$GROUP/h3")" ] || fail "processes are left on it"
+say "ok"

@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# shoal and docker reach a node through a real sshd. The node has no docker client.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_remote.sh
+. ../lib_ssh.sh
+
+expect_remote_works by_shoal
+say "-- errors name their cause"
+KEY=unknown expect_error 'Permission denied' by_shoal node ls
+expect_match "no answer from $URL"
+URL=$URL/run/absent.sock expect_error 'cannot connect to /run/absent.sock' by_shoal node ls
+URL='ssh://-v' expect_error 'must be .*ssh://\[USER@\]HOST' by_shoal node ls
+
+command -v docker >/dev/null || skip "docker is not installed; the commands of shoal passed"
+say "-- docker needs a key with a forced command, or a link named docker"
+expect_error 'not found' by_docker node ls
+KEY=restricted expect_exit 0 by_docker node ls
+ln -s shoal "$WORK/node-bin/docker"
+expect_remote_works by_docker
+say "the API works over SSH"

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Much input and output between nodes: nothing is lost, and a slow reader holds up its own command
+# only. The same for logs.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_exec.sh
+
+exec_up 2 1
+
+say "-- input, and much of it in both directions"
+[ "$(echo through | execute -i "$task" cat)" = through ] || fail "a line"
+head -c 8000000 /dev/urandom >"$WORK/bytes"
+execute -i "$task" cat <"$WORK/bytes" >"$WORK/back"
+cmp "$WORK/bytes" "$WORK/back" || fail "what comes back differs"
+[ "$(execute "$task" sh -c 'head -c 3000000 /dev/zero' | wc -c)" = 3000000 ] || fail "output is cut"
+# More than any buffer, while the command does not read yet.
+[ "$(execute -i "$task" sh -c 'sleep 0.3; cat' <"$WORK/bytes" | wc -c)" = 8000000 ] || fail "late input is cut"
+
+say "-- a slow reader holds up its own command only"
+mkfifo "$WORK/slow"
+execute_alone "$task" cat /dev/zero >"$WORK/slow" &
+reader=$!
+exec 9<"$WORK/slow"
+for _ in 1 2 3 4 5; do
+    expect_exit 0 timeout 10 "$SHOAL" --socket "$WORK/1/run/shoal.sock" exec "$task" echo quick
+    expect_output quick
+done
+node_is 1 2 ready || fail "the node of a full terminal is lost"
+within 5 runs_command 2 'cat /dev/zero' || fail "the command has gone"
+exec 9<&-
+wait $reader 2>/dev/null || true
+within 10 runs_no_command 2 'cat /dev/zero' || fail "a command outlives its reader"
+
+say "-- logs of another node, more than a window of them"
+shoal 1 service create -d --name talker --constraint node.hostname==h2 --stop-grace-period 0s web:1 \
+    sh -c 'seq 1 60000; exec sleep 1d' >/dev/null
+logged() { [ "$(timeout 10 "$SHOAL" --socket "$WORK/1/run/shoal.sock" service logs talker | wc -l)" = 60000 ]; }
+within 30 logged || fail "logs of another node stop in the middle"
+say "nothing is lost on the way"

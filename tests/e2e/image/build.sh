@@ -1,0 +1,120 @@
+#!/usr/bin/env bash
+# docker build and shoal image build on one host: options, the cache, errors, cancelling.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_image.sh
+
+need jq docker buildah
+APP=$WORK/app STATE=$WORK/1/state/runtime
+run() { d run --rm --network none "$@"; }
+build_text() { printf '%b\n' "$1" | d build "${@:2}" -; } # DOCKERFILE [OPTION..]
+is_clean() {
+    nothing_arrives 1 && [ -z "$(group_dirs "/$GROUP/h1/image-build")" ] &&
+        jq -e 'length == 0' "$STATE/build-cache/overlay-containers/containers.json"
+}
+start_endless_build() {
+    DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker build -t never - <<<$'FROM base:1\nRUN sleep 77777' >/dev/null 2>&1 &
+    CLIENT=$!
+    within 60 runs_command 1 'sleep 77777' || fail "the build does not start"
+}
+
+cluster_up 1
+expect_store 1
+shell_tar | d import - base:1 >/dev/null
+mkdir "$APP"
+echo page >"$APP/page"
+echo private >"$APP/private.key"
+printf '*.key\nDockerfile\n.dockerignore\n' >"$APP/.dockerignore"
+printf '#!/bin/sh\necho "starting as $(id -un)"\nexec "$@"\n' >"$APP/start.sh"
+chmod +x "$APP/start.sh"
+cat >"$APP/Dockerfile" <<'END'
+ARG TAG=1
+FROM base:${TAG} AS base
+ARG WORD=none
+RUN echo "$WORD" >/word && \
+    cat /proc/sys/kernel/random/uuid >/unique
+
+FROM base:1
+COPY --from=base /word /unique /
+COPY --chown=web:web . /app/
+USER web
+HEALTHCHECK --interval=5s CMD cat /word
+ENTRYPOINT ["/app/start.sh"]
+END
+
+say "-- stages, arguments, labels, the ignore file"
+expect_exit 0 d build -t app:1 -t app:also --build-arg WORD='a, b' --build-arg UNSET --label team=x "$APP"
+expect_match 'STEP 3/3: RUN echo'
+expect_match '^Successfully tagged app:also$'
+expect_exit 0 run app:also sh -c 'cat /word; ls -A /app; stat -c %U /app/page'
+expect_output $'starting as web\na, b\npage\nstart.sh\nweb'
+expect_exit 0 d image inspect app:1
+expect_json '.[0].Config | .Labels == {team: "x"} and .Healthcheck.Test == ["CMD-SHELL", "cat /word"]'
+id=$(jq -r '.[0].Id' <<<"$OUT")
+
+say "-- the cache gives the same image, also to our own command"
+WORD='a, b' expect_exit 0 shoal 1 image build -q -f "$APP/Dockerfile" --build-arg WORD --label team=x "$APP"
+expect_output "$id"
+expect_exit 0 shoal 1 image build -t stage --no-cache --target base --build-arg WORD='a, b' "$APP"
+expect_exit 0 run stage sh -c '[ ! -e /app ] && cat /unique'
+[ "$OUT" != "$(run --entrypoint cat app:1 /unique)" ] || fail "--no-cache used the cache"
+
+say "-- RUN reaches what the host reaches, unless it is told not to"
+outside busybox httpd -f -p 80 -h "$APP" </dev/null >/dev/null 2>&1 &
+within 20 host 1 curl -sf "http://$(address 100)/page" || fail "the web server does not start"
+download="FROM base:1\nRUN cat /etc/hosts /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; wget -qO- $(address 100)/page"
+expect_error 'unreachable' build_text "$download" --network none
+expect_exit 0 build_text "$download" --add-host mirror:10.99.0.77 --memory 64m
+expect_match '^page$'
+expect_match '^10.99.0.77\s+mirror'
+expect_match '^67108864$'
+
+say "-- errors"
+expect_error 'last words é' d build -t never - <<'END'
+FROM base:1
+RUN printf 'last words \303'; sleep 0.1; printf '\251 \377'; exit 3
+END
+grep -q 'RUN printf.*exit status 3' <<<"$ERR" || unexpected "did not name the step"
+expect_error 'Unknown instruction: "RUNN"$' build_text 'FROM base:1\nRUNN true' -t never
+expect_error 'base image localhost:1/absent: .*localhost:1' build_text 'FROM localhost:1/absent' -t never
+expect_error 'squash.*not supported' curl -s --fail-with-body --unix-socket "$WORK/1/run/shoal.sock" -d x 'http://shoal/build?squash=1'
+expect_error 'build context: ' curl -s --fail-with-body --unix-socket "$WORK/1/run/shoal.sock" -d 'not a tar' http://shoal/build
+expect_error 'must be \[registry/\]name' shoal 1 image build -t Wrong "$APP"
+mkdir "$WORK/linked"
+ln -s "$APP/Dockerfile" "$WORK/linked/Dockerfile"
+expect_error 'Dockerfile: not a file in the build context' shoal 1 image build "$WORK/linked"
+
+say "-- a cancelled build leaves nothing, and the next one starts"
+start_endless_build
+shoal 1 image build --target base "$APP" >"$WORK/second" 2>&1 &
+second=$!
+within 60 grep -q 'Waiting for another build' "$WORK/second" || fail "second build: $(cat "$WORK/second")"
+expect_exit 0 api 1 POST /build/prune
+expect_json '.SpaceReclaimed == 0'
+kill "$CLIENT"
+within 60 runs_no_command 1 'sleep 77777' || fail "the cancelled build continues"
+wait "$second" || fail "second build: $(cat "$WORK/second")"
+within 30 is_clean || fail "the builds have left something"
+
+for signal in TERM KILL; do
+    say "-- SIG$signal to the daemon stops the build"
+    start_endless_build
+    kill "-$signal" "$(cat "$WORK/1/pid")"
+    within 60 runs_no_command 1 'sleep 77777' || fail "the build outlives the daemon"
+    ! wait "$CLIENT" || fail "the client reports success"
+    within 30 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
+    daemon_start 1
+    expect_store 1
+done
+expect_exit 0 build_text 'FROM base:1\nRUN ls'
+within 30 is_clean || fail "the builds have left something"
+expect_error 'No such image' d image inspect never
+
+say "-- pruning removes the cache and no image"
+expect_exit 0 d builder prune -f --filter until=1h
+[ -d "$STATE/build-cache" ] || fail "a recent cache was removed"
+expect_exit 0 d builder prune -f
+[ ! -d "$STATE/build-cache" ] || fail "the cache is still there"
+expect_exit 0 run app:1 cat /word
+say "ok"

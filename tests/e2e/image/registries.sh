@@ -1,0 +1,123 @@
+#!/usr/bin/env bash
+# Registries as companies run them: plain HTTP with a password, a private CA, a mirror, a rate limit.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+
+need jq docker docker-registry skopeo openssl perl socat
+export DOCKER_CONFIG=$WORK/docker-config
+REGISTRY=$(address 100):5000 PRIVATE=$(address 100):5443 MIRROR=$(address 100):5001 BUSY=$(address 100):5002
+docker_on() { local i=$1; shift; DOCKER_HOST="unix://$WORK/$i/run/shoal.sock" docker "$@"; }
+d() { docker_on 1 "$@"; }
+outside() { ip netns exec "$CLUSTER-client" "$@"; }
+serve() { # NAME ADDRESS [MORE HTTP SETTINGS] [OTHER SETTINGS]
+    mkdir -p "$WORK/$1"
+    printf 'version: 0.1\nstorage:\n  filesystem:\n    rootdirectory: %s\nhttp:\n  addr: %s\n%b%b' \
+        "$WORK/$1" "$2" "${3:-}" "${4:-}" >"$WORK/$1.yml"
+    outside setsid docker-registry serve "$WORK/$1.yml" </dev/null >"$WORK/$1.out" 2>&1 &
+    disown
+    within 10 outside curl -sko /dev/null "http${3:+s}://$2/v2/" || fail "registry $1: $(tail -n 3 "$WORK/$1.out")"
+}
+push() { outside skopeo --insecure-policy copy -q --dest-tls-verify=false "$@"; }
+has_image() { docker_on "$1" image inspect "$2" >/dev/null 2>&1; }
+
+# shellcheck disable=SC2034 # lib_cluster.sh uses it
+DAEMON_OPTIONS=(--registries "$WORK/registries.json")
+cluster_up 2
+make_image
+cluster_join 1
+d import "$WORK/image.tar" made:1 >/dev/null
+d save -o "$WORK/made.tar" made:1
+for i in 1 2; do docker_on "$i" image rm made:1 >/dev/null 2>&1 || true; done
+ARCHIVE=docker-archive:$WORK/made.tar
+
+mkdir -p "$WORK/certs.d/$PRIVATE"
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj "/CN=registry" \
+    -addext "subjectAltName=IP:$(address 100)" -keyout "$WORK/key" -out "$WORK/crt" 2>/dev/null
+perl -e 'print "ann:", crypt("secret", "\$2y\$05\$" . "abcdefghijklmnopqrstuu"), "\n"' >"$WORK/htpasswd"
+serve open "$MIRROR"
+serve tls "$PRIVATE" "  tls:\n    certificate: $WORK/crt\n    key: $WORK/key\n"
+serve login "$REGISTRY" "" "auth:\n  htpasswd:\n    realm: here\n    path: $WORK/htpasswd\n"
+push "$ARCHIVE" "docker://$MIRROR/library/mirrored:1"
+push "$ARCHIVE" "docker://$PRIVATE/team/web:1"
+push --dest-creds ann:secret "$ARCHIVE" "docker://$REGISTRY/team/web:1"
+
+say "-- without configuration: the way out is named"
+expect_error "registry $PRIVATE: its certificate is not trusted; put its CA's certificate into /etc/docker/certs.d/$PRIVATE/ca.crt" \
+    d pull "$PRIVATE/team/web:1"
+
+say "-- a private CA; changes count without a restart"
+cp "$WORK/crt" "$WORK/certs.d/$PRIVATE/ca.crt"
+jq -n --arg c "$WORK/certs.d" --arg r "$REGISTRY" --arg b "$BUSY" --arg m "http://$MIRROR" \
+    '{certificates: $c, "insecure-registries": [$r, $b], "registry-mirrors": [$m]}' >"$WORK/registries.json"
+expect_exit 0 d pull "$PRIVATE/team/web:1"
+expect_match 'Status: Downloaded newer image'
+expect_exit 0 d pull "$PRIVATE/team/web:1"
+expect_match 'Status: Image is up to date'
+
+say "-- TLS on loopback needs no configuration"
+host 1 socat TCP-LISTEN:5000,bind=127.0.0.1,fork "TCP:$PRIVATE" </dev/null >/dev/null 2>&1 &
+within 30 host 1 curl -sk https://127.0.0.1:5000/v2/ || fail "socat does not start"
+expect_exit 0 d pull 127.0.0.1:5000/team/web:1
+
+say "-- a mirror of Docker Hub"
+expect_exit 0 d pull mirrored:1
+
+say "-- a login is verified"
+expect_error 'unauthorized|refuses the credentials' d login -u ann -p wrong "$REGISTRY"
+expect_exit 0 d login -u ann -p secret "$REGISTRY"
+
+say "-- a push needs the login, and sends a layer once"
+expect_exit 0 d tag "$PRIVATE/team/web:1" "$REGISTRY/team/pushed:2"
+expect_exit 0 d push "$REGISTRY/team/pushed:2"
+expect_match '^2: digest: sha256:[0-9a-f]{64} size: [0-9]+$'
+expect_exit 0 outside skopeo --insecure-policy inspect --tls-verify=false --creds ann:secret "docker://$REGISTRY/team/pushed:2"
+expect_exit 0 d tag "$PRIVATE/team/web:1" "$REGISTRY/team/pushed:3"
+expect_exit 0 d push "$REGISTRY/team/pushed:3"
+expect_match 'Layer already exists'
+expect_error 'registry .*: (wants a login|refuses the credentials)' env DOCKER_CONFIG="$WORK/nobody" \
+    DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker push "$REGISTRY/team/pushed:3"
+expect_exit 0 d tag "$PRIVATE/team/web:1" "$PRIVATE/team/pushed:1"
+expect_exit 0 d push "$PRIVATE/team/pushed:1"
+
+say "-- credentials go with the service to the nodes that run it, and nowhere else"
+for i in 1 2; do docker_on "$i" image prune -af >/dev/null; done
+expect_exit 0 d service create -q -d --with-registry-auth --name web --constraint node.hostname==h2 \
+    --stop-grace-period 0s "$REGISTRY/team/web:1" sleep 1d
+expect_running 1 web 1
+expect_exit 0 has_image 2 "$REGISTRY/team/web:1@$(d service inspect web | jq -r '.[0].Spec.TaskTemplate.ContainerSpec.Image | split("@")[1]')"
+expect_exit 0 d service inspect web
+! grep -qiE 'secret|ann|auth' <<<"$OUT" || fail "the service shows its credentials: $OUT"
+expect_exit 1 grep -rla secret "$WORK/2/state/agent" # the password is not on the worker's disk
+
+say "-- an update without credentials keeps them"
+push --dest-creds ann:secret "$ARCHIVE" "docker://$REGISTRY/team/other:1"
+DOCKER_HOST="unix://$WORK/1/run/shoal.sock" expect_exit 0 timeout 60 docker service update -q --image "$REGISTRY/team/other:1" web
+expect_running 1 web 1
+
+say "-- shoal stack deploy sends those of docker login"
+push --dest-creds ann:secret "$ARCHIVE" "docker://$REGISTRY/team/stack:1"
+echo "services: {a: {image: '$REGISTRY/team/stack:1', command: sleep 1d, stop_signal: KILL}}" >"$WORK/stack.yml"
+expect_exit 0 shoal 1 stack deploy --with-registry-auth --timeout 60s -c "$WORK/stack.yml" private
+expect_exit 0 shoal 1 stack diff --with-registry-auth --exit-code -c "$WORK/stack.yml" private
+expect_errors ""
+expect_exit 0 shoal 1 stack rm private
+
+say "-- without credentials: the reason is given"
+expect_exit 0 d service create -q -d --name closed --no-resolve-image "$REGISTRY/team/closed:1" sleep 1d
+expect_match 'wants a login'
+
+say "-- a rate limit, in the registry's own words"
+cat >"$WORK/busy" <<'END'
+#!/usr/bin/env bash
+IFS= read -rn1 first
+[ "$first" = G ] || exit 0 # not HTTP, but an attempt at TLS
+while read -r line && [ "${#line}" -gt 1 ]; do :; done
+printf 'HTTP/1.1 429 Too Many Requests\r\nRetry-After: 3600\r\nConnection: close\r\n\r\n'
+echo '{"errors":[{"code":"TOOMANYREQUESTS","message":"You have reached your pull rate limit."}]}'
+END
+chmod +x "$WORK/busy"
+outside busybox nc -ll -p "${BUSY#*:}" -e "$WORK/busy" </dev/null >/dev/null 2>&1 &
+disown
+expect_error 'too many requests: You have reached your pull rate limit\.' d pull "$BUSY/web:1"
+say "ok"

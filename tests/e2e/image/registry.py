@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+"""A registry for tests: registry.py ADDRESS PORT LAYOUT.
+
+Serves the blobs of an OCI layout, and as tags the digests in LAYOUT/tags/TAG. It also answers as a proxy.
+The repository's name selects a behaviour:
+
+    tokens   wants bearer tokens, and the first one expires after one use
+    closed   refuses every token
+    slow     sends nothing of a large blob for 32 s, like a cache that fetches it first
+    busy     answers its first request with a rate limit that has a date, and refuses clients that return early
+"""
+import email.utils
+import http.server
+import itertools
+import json
+import pathlib
+import sys
+import time
+import urllib.parse
+
+ADDRESS, PORT, LAYOUT = sys.argv[1], int(sys.argv[2]), pathlib.Path(sys.argv[3])
+serials, valid = itertools.count(), set()
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def handle(self):
+        if self.rfile.peek(1)[:1].isalpha():  # not TLS
+            super().handle()
+
+    def answer(self, status, body, headers=()):
+        self.send_response(status)
+        for header in (("Content-Length", len(body)), *headers):
+            self.send_header(*header)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def refuse(self, status, message, *headers):
+        self.answer(status, json.dumps({"errors": [{"message": message}]}).encode(), headers)
+
+    def has_token(self):
+        token = self.headers.get("Authorization", "").removeprefix("Bearer ")
+        accepted = token in valid
+        if token == "0":
+            valid.discard(token)
+        return accepted
+
+    def do_GET(self):
+        path = urllib.parse.urlsplit(self.path).path
+        if path == "/token":
+            token = str(next(serials))
+            valid.add(token)
+            return self.answer(200, json.dumps({"token": token}).encode())
+        if path == "/v2/":
+            return self.answer(200, b"{}")
+        name, _, item = path.split("/")[-3:]
+        if name == "closed" or (name == "tokens" and not self.has_token()):
+            return self.refuse(401, "token expired", ("WWW-Authenticate", f'Bearer realm="http://{ADDRESS}:{PORT}/token"'))
+        if name == "busy" and not self.server.busy_until:
+            self.server.busy_until = time.time() + 9
+            return self.refuse(429, "come back later", ("Retry-After", email.utils.formatdate(self.server.busy_until, usegmt=True)))
+        if name == "busy" and time.time() < self.server.busy_until - 2:  # dates are in whole seconds
+            return self.refuse(403, "too early")
+        try:
+            digest = item if ":" in item else (LAYOUT / "tags" / item).read_text().strip()
+            body = (LAYOUT / "blobs" / digest.replace(":", "/")).read_bytes()
+        except FileNotFoundError:
+            return self.refuse(404, "manifest unknown")
+        if name == "slow" and len(body) > 10000:
+            time.sleep(32)
+        return self.answer(200, body)
+
+
+class Server(http.server.ThreadingHTTPServer):
+    busy_until = 0
+
+    def server_bind(self):  # without looking up its own name
+        self.socket.bind(self.server_address)
+
+
+Server((ADDRESS, PORT), Handler).serve_forever()

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# A tag that gets a new meaning: every node runs the new image after an update, whether the tag is in a
+# registry or only in the store of one node, and the old one until then.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+
+need jq docker
+export DOCKER_CONFIG=$WORK/docker-config
+d() { DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker "$@"; }
+build() { # TEXT NAME: an image whose /version has the text
+    echo "$1" >"$WORK/root/version"
+    tar -C "$WORK/root" -cf "$WORK/image.tar" .
+    d import "$WORK/image.tar" "$2" >/dev/null
+}
+versions() { # SERVICE: what the tasks of both nodes run
+    local task node
+    rows 1 "$1" | while read -r task node; do echo "$node:$(shoal 1 exec "$task" cat /version)"; done |
+        sort | tr '\n' ' '
+}
+has_versions() { [ "$(versions "$1")" = "h1:$2 h2:$2 " ]; }
+expect_versions() { # SERVICE TEXT
+    expect_running 1 "$1" 2
+    within 60 has_versions "$@" || fail "service $1 runs $(versions "$1")instead of $2"
+}
+image_of() { d service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' "$1"; }
+create() { d service create -q --mode global --stop-grace-period 0s --name "$1" "${@:2}" sleep 1d; }
+
+cluster_up 2
+make_image
+cluster_join 1
+
+say "-- an image that one node has loaded"
+build old app:latest
+expect_exit 0 create app app:latest
+expect_versions app old
+expect_exit 0 image_of app
+expect_match '^app:latest@sha256:[0-9a-f]{64}$'
+
+say "-- the old build stays until the service is updated"
+build new app:latest
+expect_exit 0 d service update -q --force app
+expect_versions app old
+expect_exit 0 d service update -q --image app:latest app
+expect_versions app new
+expect_exit 0 d service rollback -q app
+expect_versions app old
+
+say "-- our own command pins as well"
+expect_exit 0 shoal 1 service update --image app:latest app
+expect_versions app new
+expect_exit 0 image_of app
+expect_match '@sha256:'
+
+say "-- an image that nobody has is a warning, a wrong name an error"
+expect_exit 0 d service create -d --no-resolve-image --name none none:1 sleep 1d
+expect_match 'no node of the cluster has it'
+build late none:1
+expect_exit 0 d service scale -d none=2
+expect_exit 0 image_of none
+expect_output none:1 # the tasks stay as they are
+expect_exit 0 d service update -d --no-resolve-image --force none
+expect_exit 0 image_of none
+expect_match '^none:1@sha256:'
+expect_error 'must be \[registry/\]name' d service create -q --no-resolve-image --name wrong Wrong sleep 1d
+say "ok"

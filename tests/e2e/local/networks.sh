@@ -1,0 +1,102 @@
+#!/usr/bin/env bash
+# Local networks on a host in no cluster: addresses, names, isolation, connect and disconnect, bad input.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_local.sh
+
+local_up 1
+mkdir "$WORK/www"
+echo 'outside ' >"$WORK/www/index.html"
+host client busybox httpd -f -p 80 -h "$WORK/www" &
+host 1 busybox httpd -f -p 81 -h "$WORK/www" &
+eventually host_reaches 1 10.99.0.100 outside
+eventually host_reaches 1 127.0.0.1:81 outside
+
+say "-- the default network"
+prints $'bridge\nhost\nnone' docker network ls --format '{{.Name}}'
+expect_error 'does not exist' host 1 ip link show shoal0
+serve plain --add-host here:host-gateway
+expect_has plain '.NetworkSettings | .IPAddress == "172.17.0.2" and .Networks.bridge.Gateway == "172.17.0.1"'
+prints 172.17.0.2 docker exec plain sed -n '$s/\t.*//p' /etc/hosts
+ok host_reaches 1 172.17.0.2 plain
+ok reaches plain 10.99.0.100 outside
+ok reaches plain here:81 outside
+ok unknown plain plain
+serve linked --link plain:other
+ok reaches linked other plain
+prints '' host 1 ss -Hlnu 'sport = 7947'
+
+say "-- names and addresses on a network of the user"
+ok docker network create --subnet 172.25.0.0/24 --gateway 172.25.0.254 --label team=a front
+serve web --network front --network-alias www --ip 172.25.0.10
+serve app --network front --link web:upstream
+for name in web www web.front upstream 172.25.0.10; do ok reaches app $name web; done
+ok reaches app 172.25.0.254:81 outside
+expect_has front '.Scope == "local" and ([.Containers[].IPv4Address] | sort) == ["172.25.0.1/24", "172.25.0.10/24"]'
+prints front docker network ls -f label=team=a --format '{{.Name}}'
+prints $'app\nweb' docker ps -f network=front --format '{{.Names}}'
+ok docker run --rm --network container:app web:1 curl -sf http://127.0.0.1/ http://www/
+expect_match '^app '
+ok docker rename web site
+ok reaches app site web
+ok unknown app web
+ok docker rename site web
+
+say "-- networks are isolated, also on a host that is a router"
+host 1 sysctl -qw net.ipv4.ip_forward=1
+host client ip route add 172.25.0.0/24 via "$(address 1)"
+blocked 172.25.0.10 docker exec plain
+blocked 172.25.0.10 host client
+ok unknown plain web
+ok docker network create --internal back
+serve db --network back
+blocked 10.99.0.100 docker exec db
+
+say "-- connect and disconnect"
+ok docker network connect --alias store front db
+ok reaches app store db
+ok reaches db 10.99.0.100 outside
+expect_error 'already exists in network front' docker network connect front db
+was=$(address_of db front)
+ok docker network disconnect front db
+ok unknown app store
+blocked "$was" docker exec app
+blocked 10.99.0.100 docker exec db
+expect_error 'is not connected to network front' docker network disconnect front db
+expect_error 'Address already in use' docker network connect --ip 172.25.0.10 front db
+expect_has db '.NetworkSettings.Networks | keys == ["back"]'
+
+if [ -d /proc/sys/net/ipv6 ]; then
+    say "-- IPv6"
+    ok docker network create --ipv6 --subnet fd00:6::/64 six
+    ok docker network connect --ip6 fd00:6::66 six db
+    ok docker network connect six plain
+    eventually docker exec plain curl -6 -sf -m 2 http://db/
+    eventually host_reaches 1 '[fd00:6::66]' db
+fi
+
+say "-- bad input creates nothing"
+expect_error 'network nowhere not found' docker run --network nowhere web:1 echo
+expect_error 'no configured subnet' docker run --network front --ip 172.26.0.1 web:1 echo
+expect_error 'user defined networks only' docker run --network bridge --ip 172.17.0.9 web:1 echo
+expect_error 'could not get container for absent' docker run --link absent web:1 echo
+expect_error 'is already in use by container' docker run --name web web:1 echo
+expect_error 'network with name front already exists' docker network create front
+expect_error 'Pool overlaps.*network front' docker network create --subnet 172.25.0.0/16 x
+expect_error 'hide the route 10.99.0.0/24' docker network create --subnet 10.99.0.0/24 x
+expect_error 'must be bridge or overlay' docker network create -d macvlan x
+expect_error 'not a swarm manager' docker network create -d overlay x
+expect_error 'pre-defined' docker network rm bridge
+ok api 1 DELETE /networks/front
+expect_errors 403
+expect_match 'has active endpoints'
+prints $'db\napp\nweb\nlinked\nplain' docker ps -a --format '{{.Names}}'
+
+say "-- nothing is left"
+ok docker rm -f db app web linked plain
+ok docker network rm front
+ok docker network prune -f
+prints $'bridge\nhost\nnone' docker network ls --format '{{.Name}}'
+eventually sandboxes 0
+one_gateway() { [ "$(host 1 ip -o link | grep -c ': sl-')" = 1 ]; }
+eventually one_gateway

@@ -1,0 +1,87 @@
+#!/usr/bin/env bash
+# The web page in a real browser: it shows the cluster, keeps texts as text, and reveals nothing else.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+need jq ss chromium
+cluster_up 4
+cluster_join 3
+make_image
+SCREENSHOTS=${SCREENSHOTS:-$WORK}
+shoal 1 image import "$WORK/image.tar" shop:1 >/dev/null
+shoal 1 secret create password - <<<hunter22 >/dev/null
+create() { expect_exit 0 shoal 1 service create --detach --stop-grace-period 1s --name "$@"; }
+create web --replicas 4 --publish 8080:80 --secret password --env KEY=hunter22 --label key=hunter22 --update-delay 1h \
+    shop:1 sh -c 'echo "GET /<b>bold</b> 200"; echo "cache is cold" >&2; exec sleep 600' hunter22
+create agent --mode global --tty shop:1 sh -c 'echo on a terminal; exec sleep 600'
+create mailer --restart-condition none shop:1 sh -c 'exit 3'
+create search --replicas 2 --constraint node.labels.disk==ssd shop:1 sleep 600
+expect_running 1 web 4
+expect_running 1 agent 4
+expect_exit 0 shoal 1 service update --detach --force web
+
+expect_error 'not a swarm manager' host 4 timeout 30 "$SHOAL" --socket "$WORK/4/run/shoal.sock" ui
+# The browser's host has no network but loopback.
+ip -n "$CLUSTER-client" link set eth0 down
+ui() { host client "$SHOAL" --socket "$WORK/1/run/shoal.sock" ui; }
+ui >"$WORK/url" &
+within 30 test -s "$WORK/url" || fail "shoal ui prints no URL"
+url=$(cat "$WORK/url")
+get() { host client curl -sS -m 60 --noproxy '*' --path-as-is --fail-with-body "$@"; }
+id_of() { get "${url}overview" | jq -r ".Services[], .Nodes[] | select(.Name == \"$1\") | .ID"; }
+overview_has() { get "${url}overview" | jq -e "$1"; }
+logs_have() { get "${url}logs/$(id_of "$1")" | grep -aq "$2"; }
+
+say "-- only on loopback, only with the token, only reading, no secrets"
+[ "$(host client ss -Hltn | awk '{ print $4 }')" = 127.0.0.1:7948 ] || fail "it listens elsewhere"
+expect_error 'already in use.*--listen' ui
+expect_exit 0 get -i -H 'Host: localhost:9000' "$url"
+expect_match "Content-Security-Policy: default-src 'none'"
+for name in shop.example localhost.example 127.0.0.1.example; do
+    expect_error 'must be localhost' get -H "Host: $name" "${url}overview"
+done
+expect_error 403 get http://127.0.0.1:7948/
+expect_error 403 get "${url%??}x/overview"
+expect_error read-only get -X POST "${url}overview"
+for path in services swarm ../swarm 'logs/web%3F'; do expect_error 404 get "$url$path"; done
+within 60 overview_has '[.Tasks[] | select(.Current and .State == "running") | .Outdated] |
+    length == 8 and (map(select(.)) | length == 3)' || fail "the update does not start"
+within 60 overview_has 'any(.Tasks[]; .State == "failed")' || fail "no task has failed"
+within 60 logs_have agent terminal || fail "no logs"
+expect_exit 0 get "${url}overview"
+! grep -o 'hunter22\|SWMTKN' <<<"$OUT" || fail "the page receives a secret"
+
+page() { # NAME FRAGMENT light|dark: prints what the script has drawn
+    host client timeout 120 chromium --headless=new --no-sandbox --disable-gpu --disable-quic --no-first-run \
+        --disable-background-networking --disable-component-update --disable-sync --no-proxy-server \
+        --user-data-dir="$WORK/profile" --hide-scrollbars --window-size="${SIZE:-1280,1200}" --virtual-time-budget=4000 \
+        --blink-settings=preferredColorScheme="$([ "$3" = dark ] && echo 0 || echo 1)" \
+        --screenshot="$SCREENSHOTS/$1.png" --dump-dom "$url#$2" 2>/dev/null | sed -n '/<script>/q; /id="live"/,$p'
+}
+expect_all() { local pattern; for pattern; do expect_match "$pattern"; done; }
+
+say "-- nodes, services, updates, reasons and logs"
+expect_exit 0 page overview / light
+expect_all '>live<' '>h4<' 'leader · 10.99.0' '>Memory<' '1 of 4 tasks updated' '>blocked<' '>failing<' '8080 → 80/tcp'
+expect_exit 0 page service "/services/$(id_of web)" dark
+expect_all 'GET /&lt;b&gt;bold&lt;/b&gt; 200' 'cache is cold' '>web.4<' 'previous version'
+expect_exit 0 page terminal "/services/$(id_of agent)" light
+expect_all '>on a terminal<'
+SIZE=500,1000 expect_exit 0 page reasons "/services/$(id_of search)" light
+expect_all '>Reasons<' 'disk==ssd'
+expect_exit 0 page node "/nodes/$(id_of h1)" light
+expect_all 'certificate valid until' '>agent.h1<'
+
+say "-- without a leader, and without the daemon"
+daemon_kill 2
+daemon_kill 3
+within 60 overview_has 'any(.Health.Findings[]; .Code == "no_leader")' || fail "the loss is not shown"
+expect_exit 0 page outage / dark
+expect_all '>live<' '>shoal recover<' '>web<'
+daemon_kill 1
+for scheme in light dark; do
+    expect_exit 0 page "offline-$scheme" / $scheme
+    expect_all '>offline<' 'The node does not answer'
+done
+! cmp -s "$SCREENSHOTS"/offline-{light,dark}.png || fail "dark and light look the same"
+say "the page shows the cluster"

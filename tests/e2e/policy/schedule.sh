@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# Jobs run on their schedule and not before, in their time zone, and never twice at once.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+
+need jq
+[ -e /usr/share/zoneinfo/Asia/Kathmandu ] || skip "tzdata is not installed"
+
+why_says() { shoal 1 service why "$1" | grep -qE "$2"; }
+expect_why() { within 90 why_says "$@" || fail "not /$2/: $(shoal 1 service why "$1")"; }
+has_ticked_twice() { [ "$(shoal 1 service logs often | grep -c tick)" -ge 2 ]; }
+
+cluster_up 1
+make_image
+cluster_join 1
+expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
+expect_error 'the hour must be 0 to 23' shoal 1 service create --schedule '0 24 * * *' web:1
+expect_error 'no date matches' shoal 1 service create --schedule '0 0 30 2 *' web:1
+expect_error 'needs the mode' shoal 1 service create --schedule @daily --mode global web:1
+expect_error 'unknown setting' shoal 1 service create --label shoal.schedule.zone=UTC web:1
+for zone in Mars/Olympus Europe ../zoneinfo/UTC; do
+    expect_error 'must be a time zone' shoal 1 service create --schedule @daily --schedule-timezone $zone web:1
+done
+
+expect_exit 0 shoal 1 service create --name often --schedule '@every 2s' web:1 echo tick
+expect_exit 0 shoal 1 service create --name slow --schedule '@every 1s' web:1 sleep 300
+expect_exit 0 shoal 1 service create --name rare --schedule '0 3 29 2 *' --schedule-timezone Asia/Kathmandu web:1 echo
+expect_match 'next scheduled run: ....-02-28T21:15:00Z'
+expect_exit 0 shoal 1 service update --env-add A=b rare
+expect_why rare '02-29 03:00:00 Asia/Kathmandu'
+within 60 has_ticked_twice || fail "$(shoal 1 service why often)"
+expect_why often 'completed after'
+expect_why slow 'later runs skipped'
+[ "$(shoal 1 service ps slow --format json | wc -l)" = 1 ] || fail "runs overlap"
+
+expect_exit 0 shoal 1 service ps rare --format json
+expect_output ''
+expect_exit 0 shoal 1 service update --force rare
+expect_why rare 'completed after'
+shoal 1 service why often

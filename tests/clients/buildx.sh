@@ -18,22 +18,22 @@ build() { host 1 env DOCKER_CONFIG="$WORK/docker" DOCKER_HOST="unix://$WORK/1/ru
 mkdir "$WORK/good" "$WORK/bad"
 echo built >"$WORK/good/word"
 printf 'FROM web:1\nCOPY word /word\n' | tee "$WORK/good/Dockerfile" >"$WORK/bad/Dockerfile"
-ok docker buildx version
+expect_exit 0 docker buildx version
 
 say "-- DOCKER_BUILDKIT=0 builds, and reports a step that fails"
-DOCKER_BUILDKIT=0 ok build -t classic:1 "$WORK/good"
-prints built docker run --rm --network none classic:1 cat /word
+DOCKER_BUILDKIT=0 expect_exit 0 build -t classic:1 "$WORK/good"
+expect_prints built docker run --rm --network none classic:1 cat /word
 DOCKER_BUILDKIT=0 expect_error word build -t bad:1 "$WORK/bad"
 
 say "-- through buildx, a build that cannot work fails"
 expect_error ERROR build -t bad:1 "$WORK/bad"
-prints '' docker images -q bad:1
+expect_prints '' docker images -q bad:1
 
 say "-- and one that reports success has made the image"
 run_command build -t buildx:1 "$WORK/good"
 if [ "$CODE" = 0 ]; then
-    prints built docker run --rm --network none buildx:1 cat /word
+    expect_prints built docker run --rm --network none buildx:1 cat /word
 else
     expect_match ERROR
-    prints '' docker images -q buildx:1
+    expect_prints '' docker images -q buildx:1
 fi

@@ -23,17 +23,17 @@ configs:
 END
 
 say "-- up --wait, with an inline config"
-ok compose up --wait
-prints 'inline page' ask 1
-ok compose ps --format json
+expect_exit 0 compose up --wait
+expect_prints 'inline page' ask 1
+expect_exit 0 compose ps --format json
 expect_json '.Service == "web" and .Health == "healthy"'
-ok docker compose ls
+expect_exit 0 docker compose ls
 expect_match '^shop +running\(1\)'
 
 say "-- cp and watch"
-ok compose cp "$WORK/index.html" web:/tmp/copied
-ok compose cp web:/tmp/copied "$WORK/copied"
-prints 'db ready' cat "$WORK/copied"
+expect_exit 0 compose cp "$WORK/index.html" web:/tmp/copied
+expect_exit 0 compose cp web:/tmp/copied "$WORK/copied"
+expect_prints 'db ready' cat "$WORK/copied"
 mkdir "$WORK/src"
 echo 'services: {web: {build: src, develop: {watch: [{action: sync, path: src, target: /tmp}]}}}' >"$WORK/watch.yml"
 compose -f "$WORK/watch.yml" watch --no-up &
@@ -42,8 +42,8 @@ is_synced() { # writes again, because the watch may not have begun
     echo 'watched page' >"$WORK/src/index.html"
     within 3 host_reaches client "$(address 1):8080" watched
 }
-eventually is_synced
+expect_within 30 is_synced
 tree_kill $watcher || true
 
-ok compose down
-prints '' docker ps -aq
+expect_exit 0 compose down
+expect_prints '' docker ps -aq

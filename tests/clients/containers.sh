@@ -33,9 +33,9 @@ story() {
     say "-- CDI names"
     rm -f "$WORK/hook"
     start gpu --gpus 1 --device nvidia.com/gpu=all
-    prints 'yes library 0 44' docker exec gpu sh -c ': </dev/gpu0 </dev/gpus; echo $GPU $(cat /opt/library) $(busybox id -G)'
-    prints ran cat "$WORK/hook"
-    inspected gpu '.HostConfig.DeviceRequests[0].DeviceIDs | sort == ["nvidia.com/gpu=0", "nvidia.com/gpu=all"]'
+    expect_prints 'yes library 0 44' docker exec gpu sh -c ': </dev/gpu0 </dev/gpus; echo $GPU $(cat /opt/library) $(busybox id -G)'
+    expect_prints ran cat "$WORK/hook"
+    expect_has gpu '.HostConfig.DeviceRequests[0].DeviceIDs | sort == ["nvidia.com/gpu=0", "nvidia.com/gpu=all"]'
     expect_exit 0 docker rm -f gpu
 
     say "-- bind-recursive"
@@ -45,13 +45,13 @@ story() {
     fi
     expect_error 'Read-only' once --mount "$bind,ro,bind-recursive=readonly,bind-propagation=rprivate" web:1 sh -c ': >/m/below/inner'
     expect_exit 0 once --mount "$bind,ro,bind-recursive=writable" web:1 sh -c ': >/m/below/inner'
-    prints '' once --mount "$bind,bind-recursive=disabled" web:1 busybox ls /m/below
+    expect_prints '' once --mount "$bind,bind-recursive=disabled" web:1 busybox ls /m/below
 }
 with_each_runtime story
 
 say "-- volume prune takes named volumes only with --all"
 expect_exit 0 docker volume create kept
 expect_exit 0 docker volume prune -f
-prints kept docker volume ls -q
+expect_prints kept docker volume ls -q
 expect_exit 0 docker volume prune -af
-prints '' docker volume ls -q
+expect_prints '' docker volume ls -q

@@ -7,18 +7,18 @@ cd "$(dirname "$0")"
 
 local_up 1
 cluster_join 1
-ok docker tag web:1 web:2
-runs() { prints "$2" docker service ps -f desired-state=running --format '{{.Image}}' "$1"; } # SERVICE IMAGE
+expect_exit 0 docker tag web:1 web:2
+runs() { expect_prints "$2" docker service ps -f desired-state=running --format '{{.Image}}' "$1"; } # SERVICE IMAGE
 
 say "-- update and rollback"
-ok docker service create --name web --no-resolve-image --update-monitor 500ms --rollback-monitor 500ms \
+expect_exit 0 docker service create --name web --no-resolve-image --update-monitor 500ms --rollback-monitor 500ms \
     --stop-signal KILL web:1 sleep 1d
-ok docker service update --no-resolve-image --image web:2 web
+expect_exit 0 docker service update --no-resolve-image --image web:2 web
 runs web web:2
-ok docker service rollback web
+expect_exit 0 docker service rollback web
 runs web web:1
-ok docker service update --no-resolve-image --image web:2 web
-ok docker service update --rollback web
+expect_exit 0 docker service update --no-resolve-image --image web:2 web
+expect_exit 0 docker service update --rollback web
 runs web web:1
 
 say "-- a stack, deployed and changed"
@@ -31,8 +31,8 @@ services:
     deploy: {update_config: {monitor: 500ms}}
 END
 for tag in 1 2; do
-    TAG=$tag ok docker stack deploy --detach=false --resolve-image never -c "$WORK/stack.yml" shop
+    TAG=$tag expect_exit 0 docker stack deploy --detach=false --resolve-image never -c "$WORK/stack.yml" shop
     runs shop_app "web:$tag"
 done
-ok docker stack rm --detach=false shop
-prints web docker service ls --format '{{.Name}}'
+expect_exit 0 docker stack rm --detach=false shop
+expect_prints web docker service ls --format '{{.Name}}'

@@ -8,8 +8,8 @@ cd "$(dirname "$0")"
 need_version traefik 3 version
 local_up 1
 cluster_join 1
-ok docker network create -d overlay edge
-create() { ok docker service create -d --no-resolve-image --network edge --stop-signal KILL --name "$@"; }
+expect_exit 0 docker network create -d overlay edge
+create() { expect_exit 0 docker service create -d --no-resolve-image --network edge --stop-signal KILL --name "$@"; }
 get() { host client curl -s -m 5 -H "Host: $1" "${@:2}" "http://$(address 1):8080/"; } # NAME [OPTION..]
 tasks_answer() { [ "$(for _ in 1 2 3 4 5 6; do get shop.test; done | grep '^shop ' | sort -u | wc -l)" = "$1" ]; }
 has_no_route() { [ "$(get "$1" -o /dev/null -w '%{http_code}')" = 404 ]; }
@@ -24,10 +24,10 @@ create proxy -p 8080:80 --mount "type=bind,ro,src=$(realpath "$(type -P traefik)
 
 say "-- it routes to every task, and only for the service's name"
 within 90 tasks_answer 2 || fail "not two tasks behind Traefik: $(docker service logs proxy 2>&1)"
-ok has_no_route other.test
+expect_exit 0 has_no_route other.test
 
 say "-- it follows a scale and a removal"
-ok docker service scale -d shop=3
-eventually tasks_answer 3
-ok docker service rm shop
-eventually has_no_route shop.test
+expect_exit 0 docker service scale -d shop=3
+expect_within 30 tasks_answer 3
+expect_exit 0 docker service rm shop
+expect_within 30 has_no_route shop.test

@@ -90,7 +90,14 @@ expect_absent() { # PATTERN COMMAND..: it succeeds, and no line of its output ma
     expect_exit 0 "${@:2}"
     ! grep -qE -- "$1" <<<"$OUT" || unexpected "printed something that matches /$1/"
 }
-# The same as expect_absent and expect_error, as conditions for `within`: PATTERN COMMAND..
+expect_prints() { expect_exit 0 "${@:2}"; expect_output "$1"; } # TEXT COMMAND..: it succeeds and prints just that
+expect_success() { expect_exit 0 "${@:2}"; expect_match "$1"; } # PATTERN COMMAND..: it succeeds and prints a match
+expect_within() { within "$@" || fail "never true: ${*:2}"; }   # SECONDS COMMAND..
+expect_match_within() { # SECONDS PATTERN COMMAND..: whether it succeeds or not
+    within "$1" prints_match "${@:2}" || { run_command "${@:3}"; unexpected "never printed /$2/"; }
+}
+# The same as expect_match, expect_absent and expect_error, as conditions for `within`: PATTERN COMMAND..
+prints_match() { "${@:2}" 2>&1 | grep -E -- "$1" >/dev/null; }
 prints_no() { local text; text=$("${@:2}") && ! grep -qE -- "$1" <<<"$text"; }
 fails_with() { local text; ! text=$("${@:2}" 2>&1) && grep -qE -- "$1" <<<"$text"; }
 expect_running() { # MANAGER SERVICE COUNT

@@ -15,11 +15,7 @@ on_host() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; } # with its mount
 once() { docker run --rm --pull never --network none "$@"; }
 start() { expect_exit 0 docker run -d --pull never --network none --name "$@" web:1 sleep 1000; } # NAME [OPTION..]
 
-prints() { # TEXT COMMAND..
-    expect_exit 0 "${@:2}"
-    expect_output "$1"
-}
-inspected() { # CONTAINER CONDITION
+expect_has() { # CONTAINER CONDITION
     expect_exit 0 docker inspect "$1"
     expect_json ".[0] | $2"
 }

@@ -13,14 +13,11 @@ local_up() { # HOSTS [PROGRAM..]: the programs are also in the image
 
 # On host $ON, or the first.
 docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/${ON:-1}/run/shoal.sock" "$@"; }
-ok() { expect_exit 0 "$@"; }
-prints() { ok "${@:2}"; expect_output "$1"; } # TEXT COMMAND..
-eventually() { within 30 "$@" || fail "never true: $*"; }
 
 # A web server that answers with its name. Unknown names fail at once: its name server is a closed port.
 serve() { # NAME [OPTION..]
-    ok docker run -d --stop-timeout 0 --dns 127.0.0.1 --name "$@" web:1 sh -c "$(web_server "$1")"
-    eventually reaches "$1" 127.0.0.1 "$1"
+    expect_exit 0 docker run -d --stop-timeout 0 --dns 127.0.0.1 --name "$@" web:1 sh -c "$(web_server "$1")"
+    expect_within 30 reaches "$1" 127.0.0.1 "$1"
 }
 reaches() { docker exec "$1" curl -gsf -m 5 "http://$2/" | grep -q "^$3 "; } # FROM ADDRESS NAME
 host_reaches() { host "$1" curl -gsf -m 5 "http://$2/" | grep -q "^$3 "; }    # HOST ADDRESS NAME
@@ -28,18 +25,18 @@ unknown() { fails_with "can't find|no servers could be reached" docker exec "$1"
 blocked() { expect_error '\((7|28)\)' "${@:2}" curl -gsS -m 0.5 "http://$1/"; } # ADDRESS COMMAND..
 
 address_of() { docker inspect "$1" | jq -r ".[0].NetworkSettings.Networks[\"$2\"].${3:-IPAddress}"; }
-has() { docker inspect "$1" | jq -e ".[0] | $2"; } # OBJECT CONDITION
-expect_has() { ok docker inspect "$1"; expect_json ".[0] | $2"; }
+object_has() { docker inspect "$1" | jq -e ".[0] | $2"; } # OBJECT CONDITION
+expect_has() { expect_exit 0 docker inspect "$1"; expect_json ".[0] | $2"; }
 sandboxes() { [ "$(find "$WORK/${ON:-1}/run/netns" -mindepth 1 ! -name 'net-*' | wc -l)" = "$1" ]; } # COUNT
 
 daemon_stop() { # HOST SIGNAL
     kill "-$2" "$(cat "$WORK/$1/pid")"
-    eventually ended "$(cat "$WORK/$1/pid")"
+    expect_within 30 ended "$(cat "$WORK/$1/pid")"
 }
 starts_logged() { [ "$(grep -c 'ready: ' "$WORK/$1/log")" -gt "$2" ]; }
 daemon_return() { # HOST: until it has found its containers
     local before
     before=$(grep -c 'ready: ' "$WORK/$1/log")
     daemon_start "$1"
-    eventually starts_logged "$1" "$before"
+    expect_within 30 starts_logged "$1" "$before"
 }

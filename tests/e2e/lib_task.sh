@@ -5,8 +5,6 @@
 need jq docker
 
 docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
-shows() { "${@:2}" 2>&1 | grep -E -- "$1" >/dev/null; } # PATTERN COMMAND..
-await() { within 30 shows "$@" || { run_command "${@:2}"; unexpected "never printed /$1/"; }; }
 
 pair_up() {
     cluster_up 2

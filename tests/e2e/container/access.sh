@@ -37,14 +37,14 @@ story() {
     start device --device /dev/loop-control:/dev/own:r --device "$WORK/devices:/dev/all"
     expect_exit 0 docker exec device sh -c ': </dev/own && [ -c /dev/all/sub/zero ]'
     expect_error 'not permitted' docker exec device sh -c ': >/dev/own'
-    inspected device '.HostConfig.Devices[0] | .PathInContainer == "/dev/own" and .CgroupPermissions == "r"'
+    expect_has device '.HostConfig.Devices[0] | .PathInContainer == "/dev/own" and .CgroupPermissions == "r"'
 
     say "-- CDI"
     rm -f "$WORK/hook"
     start gpu --gpus '"device=0,all"' # --device with a name: tests/clients/containers.sh
-    prints 'yes library 0 44' docker exec gpu sh -c ': </dev/gpu0 </dev/gpus; echo $GPU $(cat /opt/library) $(busybox id -G)'
-    prints ran cat "$WORK/hook"
-    inspected gpu '.HostConfig.DeviceRequests[0].DeviceIDs | sort == ["nvidia.com/gpu=0", "nvidia.com/gpu=all"]'
+    expect_prints 'yes library 0 44' docker exec gpu sh -c ': </dev/gpu0 </dev/gpus; echo $GPU $(cat /opt/library) $(busybox id -G)'
+    expect_prints ran cat "$WORK/hook"
+    expect_has gpu '.HostConfig.DeviceRequests[0].DeviceIDs | sort == ["nvidia.com/gpu=0", "nvidia.com/gpu=all"]'
 
     say "-- privileged"
     start root --privileged -t
@@ -52,15 +52,15 @@ story() {
     expect_match "$(grep CapBnd /proc/self/status | sed s/Bnd/Eff/)"
     expect_match "$(grep Seccomp: /proc/self/status)"
     expect_match ' /sys sysfs rw'
-    inspected root .HostConfig.Privileged
+    expect_has root .HostConfig.Privileged
 
     say "-- namespaces of the host"
     for kind in pid ipc uts cgroupns; do
-        prints "$(readlink "/proc/$(cat "$WORK/1/pid")/ns/${kind%ns}")" namespace "${kind%ns}" "--$kind" host
+        expect_prints "$(readlink "/proc/$(cat "$WORK/1/pid")/ns/${kind%ns}")" namespace "${kind%ns}" "--$kind" host
     done
     expect_exit 0 namespace cgroup --cgroupns private
     [ "$OUT" != "$(readlink /proc/self/ns/cgroup)" ] || fail "the cgroup namespace is not private"
-    prints host once --ipc host web:1 cat /dev/shm/note
+    expect_prints host once --ipc host web:1 cat /dev/shm/note
     expect_exit 0 once --pid host web:1 sh -c 'sleep 4321 & exit 0'
     within 20 runs_no_command 1 'sleep 4321' || fail "a process outlives its container"
 
@@ -69,13 +69,13 @@ story() {
     docker exec donor sh -c 'echo donor >/dev/shm/note'
     start guest --pid container:donor --ipc container:donor
     look='cat /dev/shm/note; busybox readlink /proc/self/ns/pid; busybox readlink /proc/self/ns/ipc'
-    prints "$(docker exec donor sh -c "$look")" docker exec guest sh -c "$look"
-    inspected guest ".HostConfig.PidMode == \"container:$(docker inspect -f '{{.Id}}' donor)\""
+    expect_prints "$(docker exec donor sh -c "$look")" docker exec guest sh -c "$look"
+    expect_has guest ".HostConfig.PidMode == \"container:$(docker inspect -f '{{.Id}}' donor)\""
     expect_error non-shareable once --ipc container:root web:1 echo
     expect_exit 0 docker stop -t 0 guest donor
     expect_error 'not running' docker start guest
     expect_exit 0 docker rm -f device gpu root donor guest
-    prints '' find "$WORK/1/run" -name shm
+    expect_prints '' find "$WORK/1/run" -name shm
 }
 with_each_runtime story
 

@@ -10,7 +10,7 @@ say "-- rename"
 start first
 expect_exit 0 docker create --name other web:1 echo
 expect_exit 0 docker rename first second
-inspected second '.Name == "/second" and .State.Running'
+expect_has second '.Name == "/second" and .State.Running'
 expect_error 'No such container' docker rename first third
 expect_error 'already in use' docker rename second other
 expect_error 'same name' docker rename second second
@@ -19,7 +19,7 @@ expect_exit 0 shoal 1 container rename other first
 expect_exit 0 docker events --since 1 --until "$(($(date +%s) + 1))" --filter event=rename
 expect_match 'name=second, oldName=/first'
 daemon_restart KILL
-prints $'first\nsecond' docker ps -a --format '{{.Names}}'
+expect_prints $'first\nsecond' docker ps -a --format '{{.Names}}'
 
 # As the container sees it, in either version of cgroups: limit V2-FILE V1-FILE
 limit() { docker exec limited sh -c "cd /sys/fs/cgroup; cat $1 2>/dev/null || cat $2" | sed 's/ .*//; s/^-1$/max/'; }
@@ -28,13 +28,13 @@ cpu=$(sed -n 's/^Cpus_allowed_list:\s*\([0-9]*\).*/\1/p' /proc/self/status)
 
 story() {
     start limited -m 32m --cpu-quota 25000 --cpu-period 50000 --pids-limit 50
-    prints '33554432 25000 50' limits
-    inspected limited '.HostConfig | .CpuQuota == 25000 and .CpuPeriod == 50000'
+    expect_prints '33554432 25000 50' limits
+    expect_has limited '.HostConfig | .CpuQuota == 25000 and .CpuPeriod == 50000'
     expect_exit 0 docker update -m 256m --cpus 0.8 --cpuset-cpus "$cpu" limited
-    prints '268435456 40000 50' limits
-    prints "$cpu" docker exec limited sed -n 's/^Cpus_allowed_list:.//p' /proc/1/status
+    expect_prints '268435456 40000 50' limits
+    expect_prints "$cpu" docker exec limited sed -n 's/^Cpus_allowed_list:.//p' /proc/1/status
     expect_exit 0 shoal 1 container update -m 64m --cpu-quota=-1 --pids-limit 0 limited
-    prints '67108864 max max' limits
+    expect_prints '67108864 max max' limits
     expect_error 'CPUs are not available' docker update -m 1g --cpuset-cpus 60000 limited
     expect_error 'must be a list' docker update --cpuset-cpus 1-0 limited
     expect_error 'at least as large' docker update --memory-swap 8m limited
@@ -42,8 +42,8 @@ story() {
     expect_exit 0 docker update --pids-limit 70 limited
     daemon_restart KILL "$@"
     expect_exit 0 docker start limited
-    prints '67108864 max 70' limits
-    inspected limited ".HostConfig | .Memory == 67108864 and .CpusetCpus == \"$cpu\""
+    expect_prints '67108864 max 70' limits
+    expect_has limited ".HostConfig | .Memory == 67108864 and .CpusetCpus == \"$cpu\""
     expect_exit 0 docker rm -f limited
 }
 say "-- update"
@@ -62,4 +62,4 @@ daemon_restart TERM
 start unlimited -m 8m
 expect_match 'memory limits are ignored.*cgroup_enable=memory'
 expect_exit 0 docker exec unlimited busybox dd if=/dev/zero of=/dev/null bs=40M count=1
-prints false docker info -f '{{.MemoryLimit}}'
+expect_prints false docker info -f '{{.MemoryLimit}}'

@@ -14,8 +14,8 @@ cat >"$WORK/profile.json" <<'END'
 END
 
 story() {
-    prints "1024 $hard" once web:1 sh -c 'echo $(ulimit -Sn) $(ulimit -Hn)'
-    prints '2000 unlimited' once --ulimit nofile=2000 --ulimit cpu=-1 web:1 sh -c 'echo $(ulimit -n) $(ulimit -t)'
+    expect_prints "1024 $hard" once web:1 sh -c 'echo $(ulimit -Sn) $(ulimit -Hn)'
+    expect_prints '2000 unlimited' once --ulimit nofile=2000 --ulimit cpu=-1 web:1 sh -c 'echo $(ulimit -n) $(ulimit -t)'
     expect_error 'not permitted' once --security-opt "seccomp=$WORK/profile.json" web:1 mkdir /a
     expect_exit 0 once --security-opt "seccomp=$WORK/profile.json" --cap-add NET_ADMIN web:1 mkdir /a
 }
@@ -32,8 +32,8 @@ cluster_join
 expect_exit 0 api 1 POST /services/create '{"Name": "app", "TaskTemplate": {"ContainerSpec":
     {"Image": "web:1", "Command": ["sleep", "1000"], "Privileges": {"AppArmor": {"Mode": "disabled"}}}}}'
 expect_running 1 app 1
-inspected "$(docker ps -q)" '.HostConfig.SecurityOpt == ["apparmor=unconfined"] and .AppArmorProfile == ""'
-prints '' find "/proc/$(cat "$(find "$WORK/1/run" -name conmon.pid)")/fd" -lname '*.mdb'
+expect_has "$(docker ps -q)" '.HostConfig.SecurityOpt == ["apparmor=unconfined"] and .AppArmorProfile == ""'
+expect_prints '' find "/proc/$(cat "$(find "$WORK/1/run" -name conmon.pid)")/fd" -lname '*.mdb'
 
 say "-- a kernel that is too old is named"
 expect_exit 1 grep 'Linux .* is not supported' "$WORK/1/log"
@@ -53,10 +53,10 @@ if ! grep -qs Y /sys/module/apparmor/parameters/enabled; then
     chmod +x "$WORK/bin/apparmor_parser"
     PATH=$WORK/bin:$PATH daemon_restart TERM
 else
-    prints 'shoal-default (enforce)' once web:1 cat /proc/self/attr/current
+    expect_prints 'shoal-default (enforce)' once web:1 cat /proc/self/attr/current
     expect_error 'denied' once --cap-add SYS_ADMIN web:1 busybox mount -t tmpfs none /tmp
     expect_exit 0 once --cap-add SYS_ADMIN --security-opt apparmor=unconfined web:1 busybox mount -t tmpfs none /tmp
 fi
 expect_exit 0 docker info -f '{{.SecurityOptions}}'
 expect_match name=apparmor
-inspected holder '.AppArmorProfile == "shoal-default"'
+expect_has holder '.AppArmorProfile == "shoal-default"'

@@ -29,24 +29,24 @@ with_each_runtime story
 say "-- a copy leaves the host's shared mounts in place"
 expect_exit 0 docker create --name idle --network none -v "$WORK/dir:/m" web:1 cat /m/below/deep/file
 expect_exit 0 docker cp idle:/m/below/deep/file "$WORK/copied"
-prints deep docker start -a idle
+expect_prints deep docker start -a idle
 
 say "-- inspections, volumes of another container"
 expect_exit 0 docker run --name owner --network none -v /data -v /named -v named:/named/:nocopy --tmpfs /run:exec,size=1m \
     --mount type=tmpfs,dst=/tmp,tmpfs-size=4096 web:1 sh -c 'echo data >/data/file'
-inspected owner '.HostConfig | .Binds == ["named:/named:nocopy"] and .Tmpfs == {"/run": "exec,size=1m"} and
+expect_has owner '.HostConfig | .Binds == ["named:/named:nocopy"] and .Tmpfs == {"/run": "exec,size=1m"} and
     .Mounts == [{Type: "tmpfs", Target: "/tmp", TmpfsOptions: {SizeBytes: 4096}}]'
-prints data cat "$(jq -r '.[0].Mounts[] | select(.Destination == "/data").Source' <<<"$OUT")/file"
+expect_prints data cat "$(jq -r '.[0].Mounts[] | select(.Destination == "/data").Source' <<<"$OUT")/file"
 expect_error 'Read-only' docker run --name heir --network none -v /data/ --volumes-from owner:ro web:1 sh -c 'cat /data/file; : >/data/file'
 expect_output data
-inspected heir '.HostConfig.VolumesFrom == ["owner:ro"] and .HostConfig.Binds == [] and [.Mounts[].RW] == [false, false]'
+expect_has heir '.HostConfig.VolumesFrom == ["owner:ro"] and .HostConfig.Binds == [] and [.Mounts[].RW] == [false, false]'
 
 say "-- images"
 mkdir -p "$WORK/pages/en"
 echo hello >"$WORK/pages/en/index"
 tar -C "$WORK/pages" -c . | docker import - pages:1 >/dev/null
 pages=type=image,src=pages:1,dst=/m
-prints hello shoal 1 run --rm --network none --mount "$pages,image-subpath=en" web:1 cat /m/index
+expect_prints hello shoal 1 run --rm --network none --mount "$pages,image-subpath=en" web:1 cat /m/index
 expect_error 'Read-only' once --mount "$pages" web:1 mkdir /m/de
 expect_error 'subpath de of the image' shoal 1 run --rm --network none --mount "$pages,image-subpath=de" web:1 echo
 expect_error 'absent:1 is not on this node' once --mount type=image,src=absent:1,dst=/m web:1 echo
@@ -55,22 +55,22 @@ daemon_restart TERM
 expect_error 'being used' docker rmi pages:1
 expect_exit 0 docker tag web:1 pages:1
 expect_exit 0 docker image prune -f
-prints en docker start -a reader
+expect_prints en docker start -a reader
 expect_exit 0 docker rm reader
-prints '' find "$WORK/1/run" -name 'image.*'
+expect_prints '' find "$WORK/1/run" -name 'image.*'
 
 say "-- drivers and their options"
 expect_error 'not found' docker volume create -d other odd
 expect_error 'not supported' once --mount dst=/m,src=odd,volume-driver=other web:1 echo
 expect_error 'not supported' once --volume-driver other -v odd:/m web:1 echo
 expect_error 'invalid option "size"' docker volume create -o size=1g odd
-prints '' docker volume ls -q -f name=odd
+expect_prints '' docker volume ls -q -f name=odd
 expect_exit 0 docker volume create -o type=none -o o=bind -o "device=$WORK/kept" kept
 expect_exit 0 docker run --name writer --network none -v kept:/m web:1 sh -c ': >/m/file'
 expect_exit 0 docker cp "$WORK/single" writer:/m
 expect_exit 0 docker rm writer
 expect_exit 0 docker volume rm kept
-prints $'file\nsingle' ls "$WORK/kept"
+expect_prints $'file\nsingle' ls "$WORK/kept"
 
 say "-- NFS and CIFS, with a mount(8) that only prints its arguments"
 printf '#!/bin/sh\necho "$*"\nexit 1\n' >"$WORK/bin/mount"

@@ -51,37 +51,37 @@ volumes:
 END
 
 say "-- up, in the order of the conditions"
-ok compose up -d
-eventually ask 1
-prints 'hello db ready' ask 1
-ok compose ps
+expect_exit 0 compose up -d
+expect_within 30 ask 1
+expect_prints 'hello db ready' ask 1
+expect_exit 0 compose ps
 expect_match 'web.*0.0.0.0:8080->80/tcp'
 expect_match 'db.*healthy'
-ok compose logs web
+expect_exit 0 compose logs web
 expect_match 'serving'
 
 say "-- exec, run, restart"
-prints $'db ready\ndb ready' compose exec -T web curl -sf http://database/ http://172.28.0.50/
-prints 'hello db ready' compose run --rm -T tool curl -sf http://web/
+expect_prints $'db ready\ndb ready' compose exec -T web curl -sf http://database/ http://172.28.0.50/
+expect_prints 'hello db ready' compose run --rm -T tool curl -sf http://web/
 expect_exit 7 compose run --rm -T tool sh -c 'exit 7'
-ok compose restart web
-eventually ask 1
+expect_exit 0 compose restart web
+expect_within 30 ask 1
 
 say "-- a second up replaces only what has changed"
 db=$(compose ps -q db)
 GREETING=welcome
-ok compose up -d
-eventually host_reaches client "$(address 1):8080" welcome
-prints "$db" compose ps -q db
+expect_exit 0 compose up -d
+expect_within 30 host_reaches client "$(address 1):8080" welcome
+expect_prints "$db" compose ps -q db
 
 say "-- down"
-ok compose down -v
-prints '' docker ps -aq
-prints '' docker volume ls -q
-prints '' docker network ls -qf type=custom
-eventually sandboxes 0
+expect_exit 0 compose down -v
+expect_prints '' docker ps -aq
+expect_prints '' docker volume ls -q
+expect_prints '' docker network ls -qf type=custom
+expect_within 30 sandboxes 0
 
 say "-- on a manager its networks are local too"
-ok shoal 1 init --advertise-addr "$(address 1)"
-ok compose up -d db
+expect_exit 0 shoal 1 init --advertise-addr "$(address 1)"
+expect_exit 0 compose up -d db
 expect_has shop_back '.Driver == "bridge"'

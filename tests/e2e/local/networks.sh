@@ -9,57 +9,57 @@ mkdir "$WORK/www"
 echo 'outside ' >"$WORK/www/index.html"
 host client busybox httpd -f -p 80 -h "$WORK/www" &
 host 1 busybox httpd -f -p 81 -h "$WORK/www" &
-eventually host_reaches 1 10.99.0.100 outside
-eventually host_reaches 1 127.0.0.1:81 outside
+expect_within 30 host_reaches 1 10.99.0.100 outside
+expect_within 30 host_reaches 1 127.0.0.1:81 outside
 
 say "-- the default network"
-prints $'bridge\nhost\nnone' docker network ls --format '{{.Name}}'
+expect_prints $'bridge\nhost\nnone' docker network ls --format '{{.Name}}'
 expect_error 'does not exist' host 1 ip link show shoal0
 serve plain --add-host here:host-gateway
 expect_has plain '.NetworkSettings | .IPAddress == "172.17.0.2" and .Networks.bridge.Gateway == "172.17.0.1"'
-prints 172.17.0.2 docker exec plain sed -n '$s/\t.*//p' /etc/hosts
-ok host_reaches 1 172.17.0.2 plain
-ok reaches plain 10.99.0.100 outside
-ok reaches plain here:81 outside
-ok unknown plain plain
+expect_prints 172.17.0.2 docker exec plain sed -n '$s/\t.*//p' /etc/hosts
+expect_exit 0 host_reaches 1 172.17.0.2 plain
+expect_exit 0 reaches plain 10.99.0.100 outside
+expect_exit 0 reaches plain here:81 outside
+expect_exit 0 unknown plain plain
 serve linked --link plain:other
-ok reaches linked other plain
-prints '' host 1 ss -Hlnu 'sport = 7947'
+expect_exit 0 reaches linked other plain
+expect_prints '' host 1 ss -Hlnu 'sport = 7947'
 
 say "-- names and addresses on a network of the user"
-ok docker network create --subnet 172.25.0.0/24 --gateway 172.25.0.254 --label team=a front
+expect_exit 0 docker network create --subnet 172.25.0.0/24 --gateway 172.25.0.254 --label team=a front
 serve web --network front --network-alias www --ip 172.25.0.10
 serve app --network front --link web:upstream
-for name in web www web.front upstream 172.25.0.10; do ok reaches app $name web; done
-ok reaches app 172.25.0.254:81 outside
+for name in web www web.front upstream 172.25.0.10; do expect_exit 0 reaches app $name web; done
+expect_exit 0 reaches app 172.25.0.254:81 outside
 expect_has front '.Scope == "local" and ([.Containers[].IPv4Address] | sort) == ["172.25.0.1/24", "172.25.0.10/24"]'
-prints front docker network ls -f label=team=a --format '{{.Name}}'
-prints $'app\nweb' docker ps -f network=front --format '{{.Names}}'
-ok docker run --rm --network container:app web:1 curl -sf http://127.0.0.1/ http://www/
+expect_prints front docker network ls -f label=team=a --format '{{.Name}}'
+expect_prints $'app\nweb' docker ps -f network=front --format '{{.Names}}'
+expect_exit 0 docker run --rm --network container:app web:1 curl -sf http://127.0.0.1/ http://www/
 expect_match '^app '
-ok docker rename web site
-ok reaches app site web
-ok unknown app web
-ok docker rename site web
+expect_exit 0 docker rename web site
+expect_exit 0 reaches app site web
+expect_exit 0 unknown app web
+expect_exit 0 docker rename site web
 
 say "-- networks are isolated, also on a host that is a router"
 host 1 sysctl -qw net.ipv4.ip_forward=1
 host client ip route add 172.25.0.0/24 via "$(address 1)"
 blocked 172.25.0.10 docker exec plain
 blocked 172.25.0.10 host client
-ok unknown plain web
-ok docker network create --internal back
+expect_exit 0 unknown plain web
+expect_exit 0 docker network create --internal back
 serve db --network back
 blocked 10.99.0.100 docker exec db
 
 say "-- connect and disconnect"
-ok docker network connect --alias store front db
-ok reaches app store db
-ok reaches db 10.99.0.100 outside
+expect_exit 0 docker network connect --alias store front db
+expect_exit 0 reaches app store db
+expect_exit 0 reaches db 10.99.0.100 outside
 expect_error 'already exists in network front' docker network connect front db
 was=$(address_of db front)
-ok docker network disconnect front db
-ok unknown app store
+expect_exit 0 docker network disconnect front db
+expect_exit 0 unknown app store
 blocked "$was" docker exec app
 blocked 10.99.0.100 docker exec db
 expect_error 'is not connected to network front' docker network disconnect front db
@@ -68,11 +68,11 @@ expect_has db '.NetworkSettings.Networks | keys == ["back"]'
 
 if [ -d /proc/sys/net/ipv6 ]; then
     say "-- IPv6"
-    ok docker network create --ipv6 --subnet fd00:6::/64 six
-    ok docker network connect --ip6 fd00:6::66 six db
-    ok docker network connect six plain
-    eventually docker exec plain curl -6 -sf -m 2 http://db/
-    eventually host_reaches 1 '[fd00:6::66]' db
+    expect_exit 0 docker network create --ipv6 --subnet fd00:6::/64 six
+    expect_exit 0 docker network connect --ip6 fd00:6::66 six db
+    expect_exit 0 docker network connect six plain
+    expect_within 30 docker exec plain curl -6 -sf -m 2 http://db/
+    expect_within 30 host_reaches 1 '[fd00:6::66]' db
 fi
 
 say "-- bad input creates nothing"
@@ -87,16 +87,16 @@ expect_error 'hide the route 10.99.0.0/24' docker network create --subnet 10.99.
 expect_error 'must be bridge or overlay' docker network create -d macvlan x
 expect_error 'not a swarm manager' docker network create -d overlay x
 expect_error 'pre-defined' docker network rm bridge
-ok api 1 DELETE /networks/front
+expect_exit 0 api 1 DELETE /networks/front
 expect_errors 403
 expect_match 'has active endpoints'
-prints $'db\napp\nweb\nlinked\nplain' docker ps -a --format '{{.Names}}'
+expect_prints $'db\napp\nweb\nlinked\nplain' docker ps -a --format '{{.Names}}'
 
 say "-- nothing is left"
-ok docker rm -f db app web linked plain
-ok docker network rm front
-ok docker network prune -f
-prints $'bridge\nhost\nnone' docker network ls --format '{{.Name}}'
-eventually sandboxes 0
+expect_exit 0 docker rm -f db app web linked plain
+expect_exit 0 docker network rm front
+expect_exit 0 docker network prune -f
+expect_prints $'bridge\nhost\nnone' docker network ls --format '{{.Name}}'
+expect_within 30 sandboxes 0
 one_gateway() { [ "$(host 1 ip -o link | grep -c ': sl-')" = 1 ]; }
-eventually one_gateway
+expect_within 30 one_gateway

@@ -9,46 +9,46 @@ HERE=$(address 1)
 
 say "-- all addresses, or one"
 serve web -p 8080:80
-ok host_reaches client "$HERE:8080" web
-ok host_reaches 1 localhost:8080 web
-ok host_reaches 1 172.17.0.1:8080 web # where Testcontainers looks
-prints '80/tcp -> 0.0.0.0:8080' docker port web
-prints '0.0.0.0:8080->80/tcp' docker ps -f publish=8080 --format '{{.Ports}}'
+expect_exit 0 host_reaches client "$HERE:8080" web
+expect_exit 0 host_reaches 1 localhost:8080 web
+expect_exit 0 host_reaches 1 172.17.0.1:8080 web # where Testcontainers looks
+expect_prints '80/tcp -> 0.0.0.0:8080' docker port web
+expect_prints '0.0.0.0:8080->80/tcp' docker ps -f publish=8080 --format '{{.Ports}}'
 serve private -p 127.0.0.1:8081:80
-ok host_reaches 1 127.0.0.1:8081 private
+expect_exit 0 host_reaches 1 127.0.0.1:8081 private
 blocked "$HERE:8081" host client
 serve public -p "$HERE:8081:80"
-ok host_reaches client "$HERE:8081" public
-ok host_reaches 1 127.0.0.1:8081 private
+expect_exit 0 host_reaches client "$HERE:8081" public
+expect_exit 0 host_reaches 1 127.0.0.1:8081 private
 if [ -d /proc/sys/net/ipv6 ]; then
     host 1 ip addr add fd00:99::1/64 dev eth0 nodad
     host client ip addr add fd00:99::100/64 dev eth0 nodad
     serve six -p '[fd00:99::1]:8081:80'
-    eventually host_reaches client '[fd00:99::1]:8081' six
-    eventually host_reaches client '[fd00:99::1]:8080' web
+    expect_within 30 host_reaches client '[fd00:99::1]:8081' six
+    expect_within 30 host_reaches client '[fd00:99::1]:8080' web
 fi
 
 say "-- containers reach published ports of their host"
 for from in private web; do
-    ok reaches $from 172.17.0.1:8080 web
-    ok reaches $from "$HERE:8080" web
+    expect_exit 0 reaches $from 172.17.0.1:8080 web
+    expect_exit 0 reaches $from "$HERE:8080" web
 done
 
 say "-- ranges and automatic ports"
 serve range -p 8080-8085:80 -p 9000-9001:79-80
-prints $'0.0.0.0:8082\n0.0.0.0:9001' docker port range 80
-ok host_reaches client "$HERE:9001" range
+expect_prints $'0.0.0.0:8082\n0.0.0.0:9001' docker port range 80
+expect_exit 0 host_reaches client "$HERE:9001" range
 serve all -P --expose 80
 port=$(docker port all 80 | cut -d: -f2)
-ok docker restart all
-eventually host_reaches client "$HERE:$port" all
+expect_exit 0 docker restart all
+expect_within 30 host_reaches client "$HERE:$port" all
 
 say "-- UDP: a sender with a fixed port follows the container"
 answers() { echo | host client socat -t 0.3 - "UDP:$HERE:5300,sourceport=5301" | grep -qx "$1"; }
 for name in first second; do
-    ok docker run -d --name udp -p 5300:53/udp web:1 socat UDP-RECVFROM:53,fork "SYSTEM:read l; echo $name"
-    eventually answers $name
-    ok docker rm -f udp
+    expect_exit 0 docker run -d --name udp -p 5300:53/udp web:1 socat UDP-RECVFROM:53,fork "SYSTEM:read l; echo $name"
+    expect_within 30 answers $name
+    expect_exit 0 docker rm -f udp
 done
 
 say "-- a port in use is named with its owner"
@@ -56,32 +56,32 @@ expect_error 'Bind for 0.0.0.0:8080 failed: port is already allocated by contain
     docker run --name late -p 8080:80 web:1 sh -c "$(web_server late)"
 expect_has late '.State.Status == "created" and (.State.Error | test("allocated")) and .NetworkSettings.IPAddress == ""'
 host 1 busybox httpd -f -p 7000 -h "$WORK" &
-eventually host 1 curl -s http://127.0.0.1:7000/
+expect_within 30 host 1 curl -s http://127.0.0.1:7000/
 expect_error 'address already in use by a program' docker run --rm -p 7000:80 web:1 echo
 expect_error 'cannot assign requested address' docker run --rm -p 10.99.0.77:7001:80 web:1 echo
 expect_error 'tcp or udp' docker run --rm -p 7001:80/sctp web:1 echo
-ok docker run --rm --network host -p 7001:80 web:1 echo
+expect_exit 0 docker run --rm --network host -p 7001:80 web:1 echo
 expect_match 'Published ports are discarded'
-ok docker stop web
-prints '' docker port web
-ok docker start late
-eventually host_reaches client "$HERE:8080" late
+expect_exit 0 docker stop web
+expect_prints '' docker port web
+expect_exit 0 docker start late
+expect_within 30 host_reaches client "$HERE:8080" late
 
 say "-- the same with shoal"
-ok shoal 1 network create -d bridge --subnet 172.25.0.0/24 net
-ok shoal 1 run -d --name own --network net --ip 172.25.0.9 --network-alias mine --restart on-failure:3 \
+expect_exit 0 shoal 1 network create -d bridge --subnet 172.25.0.0/24 net
+expect_exit 0 shoal 1 run -d --name own --network net --ip 172.25.0.9 --network-alias mine --restart on-failure:3 \
     -p "$HERE:9100-9101:79-80" web:1 sh -c "$(web_server own)"
-eventually host_reaches client "$HERE:9101" own
+expect_within 30 host_reaches client "$HERE:9101" own
 expect_has own '.HostConfig.RestartPolicy == {"Name": "on-failure", "MaximumRetryCount": 3}'
-ok shoal 1 network connect --alias other net late
-ok reaches late mine own
-ok reaches late 172.25.0.9 own
-ok reaches own other late
-ok shoal 1 network disconnect net late
+expect_exit 0 shoal 1 network connect --alias other net late
+expect_exit 0 reaches late mine own
+expect_exit 0 reaches late 172.25.0.9 own
+expect_exit 0 reaches own other late
+expect_exit 0 shoal 1 network disconnect net late
 expect_has late '.NetworkSettings.Networks | keys == ["bridge"]'
-ok shoal 1 ps
+expect_exit 0 shoal 1 ps
 expect_match "own .*$HERE:9101->80/tcp"
-ok shoal 1 network ls
+expect_exit 0 shoal 1 network ls
 expect_match 'net +bridge +172.25.0.0/24'
 expect_error 'must be like 80' shoal 1 run -p 1-2:1-3 web:1 echo
 expect_error 'RestartPolicy' shoal 1 run --restart sometimes web:1 echo

@@ -7,40 +7,40 @@ cd "$(dirname "$0")"
 local_up 1
 
 say "-- policies"
-ok docker run -d --name twice --restart on-failure:2 web:1 sh -c 'echo ran; exit 3'
-ok docker run -d --name fine --restart on-failure web:1 echo
-ok docker run -d --name loop --restart unless-stopped web:1 echo
-eventually has twice '.State.Status == "exited" and .RestartCount == 2'
-prints $'ran\nran\nran' docker logs twice
-eventually has fine '.State.Status == "exited" and .RestartCount == 0'
-eventually has loop '.State.Restarting and .RestartCount > 2'
-ok docker stop loop
-eventually has loop '.State.Status == "exited"'
+expect_exit 0 docker run -d --name twice --restart on-failure:2 web:1 sh -c 'echo ran; exit 3'
+expect_exit 0 docker run -d --name fine --restart on-failure web:1 echo
+expect_exit 0 docker run -d --name loop --restart unless-stopped web:1 echo
+expect_within 30 object_has twice '.State.Status == "exited" and .RestartCount == 2'
+expect_prints $'ran\nran\nran' docker logs twice
+expect_within 30 object_has fine '.State.Status == "exited" and .RestartCount == 0'
+expect_within 30 object_has loop '.State.Restarting and .RestartCount > 2'
+expect_exit 0 docker stop loop
+expect_within 30 object_has loop '.State.Status == "exited"'
 
-ok docker network create net
+expect_exit 0 docker network create net
 serve web --network net --restart unless-stopped -p 8080:80
 serve app --network net
-ok docker update --restart always app
-ok docker update --cpu-shares 512 app
+expect_exit 0 docker update --restart always app
+expect_exit 0 docker update --cpu-shares 512 app
 serve once --network net -p 8081:80
 serve brief --network net --rm
 expect_error AutoRemove docker update --restart always brief
 ADDRESS=$(address_of web net)
 works() {
-    eventually reaches app web web
-    eventually host_reaches client "$(address 1):8080" web
-    prints "$ADDRESS" address_of web net
+    expect_within 30 reaches app web web
+    expect_within 30 host_reaches client "$(address 1):8080" web
+    expect_prints "$ADDRESS" address_of web net
 }
 pid_of() { docker inspect -f '{{.State.Pid}}' "$1"; }
 
 say "-- names and ports work while the daemon is stopped"
 app=$(pid_of app)
 daemon_stop 1 TERM
-ok nsenter -t "$app" -n busybox nslookup -type=a web 127.0.0.11
-ok host_reaches client "$(address 1):8080" web
+expect_exit 0 nsenter -t "$app" -n busybox nslookup -type=a web 127.0.0.11
+expect_exit 0 host_reaches client "$(address 1):8080" web
 daemon_return 1
 works
-prints "$app" pid_of app
+expect_prints "$app" pid_of app
 
 say "-- containers exit while no daemon runs"
 pids=("$(pid_of web)" "$(pid_of once)" "$(pid_of brief)")
@@ -48,9 +48,9 @@ daemon_stop 1 KILL
 kill -9 "${pids[@]}"
 daemon_return 1
 works
-eventually sandboxes 2
+expect_within 30 sandboxes 2
 is_gone() { fails_with '[Nn]o such object' docker inspect "$1"; }
-eventually is_gone brief
+expect_within 30 is_gone brief
 expect_error 'Address already in use' docker run --rm --network net --ip "$(address_of app net)" web:1 echo
 
 say "-- the daemon is killed during starts and exits"
@@ -65,14 +65,14 @@ for pause in 0.05 0.1 0.2; do
     wait "${clients[@]}" || true
     daemon_return 1
 done
-eventually sandboxes 2
+expect_within 30 sandboxes 2
 one_port() { [ "$(host 1 nft list map inet shoal_egress ports4 | grep -c 'tcp \.')" = 1 ]; }
-eventually one_port
+expect_within 30 one_port
 
 # The kernel's state and the run directory are lost.
 boot() {
     kill -9 "$(cat "$WORK/1/mounts.pid")"
-    eventually group_gone "/$GROUP/h1"
+    expect_within 30 group_gone "/$GROUP/h1"
     ip -n "$CLUSTER-sw" link del p1
     ip netns del "$CLUSTER-1"
     rm -rf "$WORK/1/run" "$WORK/1/mounts.pid"
@@ -80,10 +80,10 @@ boot() {
     host client ip neigh flush all
     daemon_return 1
     works
-    prints $'app\nweb' docker ps --format '{{.Names}}'
+    expect_prints $'app\nweb' docker ps --format '{{.Names}}'
 }
 say "-- the machine shuts down and boots"
-ok docker stop app
+expect_exit 0 docker stop app
 daemon_stop 1 PWR
 boot
 say "-- the power fails"

@@ -10,37 +10,37 @@ nothing_left() { local left; left=$(docker ps -aq && docker volume ls -q) && [ -
 say "-- it keeps its volume, and a wait for its removal goes on"
 mkdir "$WORK/signs"
 # It stops when the test lets it.
-ok docker run -d --rm --name db -v /data --mount "type=bind,src=$WORK/signs,dst=/signs" web:1 sh -c '
+expect_exit 0 docker run -d --rm --name db -v /data --mount "type=bind,src=$WORK/signs,dst=/signs" web:1 sh -c '
     trap "touch /signs/stopping; until rm /signs/go; do sleep 0.05; done; exit 3" TERM
     echo start >>/data/starts; sleep 1d & wait'
 started() { [ "$(docker exec db cat /data/starts | wc -l)" = "$1" ]; } # TIMES
 post() { exec curl -s --unix-socket "$WORK/1/run/shoal.sock" -X POST "http://shoal/containers/db/$1" "${@:2}"; }
-eventually started 1
+expect_within 30 started 1
 post 'wait?condition=removed' -D "$WORK/wait.head" -o "$WORK/wait.body" &
 waiter=$!
-eventually test -s "$WORK/wait.head"
-ok docker restart -t 0 db
-eventually started 2
+expect_within 30 test -s "$WORK/wait.head"
+expect_exit 0 docker restart -t 0 db
+expect_within 30 started 2
 
 say "-- a client that hangs up does not leave it stopped"
 post 'restart?t=600' &
 client=$!
-eventually test -e "$WORK/signs/stopping"
+expect_within 30 test -e "$WORK/signs/stopping"
 kill "$client"
 wait "$client" || true
 touch "$WORK/signs/go"
-eventually started 3
+expect_within 30 started 3
 
 say "-- the next exit removes it"
 touch "$WORK/signs/go"
-ok docker stop -t 600 db
-eventually nothing_left
+expect_exit 0 docker stop -t 600 db
+expect_within 30 nothing_left
 wait "$waiter"
-prints 3 jq .StatusCode "$WORK/wait.body" # the first exit had 137
+expect_prints 3 jq .StatusCode "$WORK/wait.body" # the first exit had 137
 
 say "-- so does a restart that cannot start it"
 mkdir "$WORK/lost"
-ok docker run -d --rm --name db -v /data --mount "type=bind,src=$WORK/lost,dst=/lost" web:1 sleep 1d
+expect_exit 0 docker run -d --rm --name db -v /data --mount "type=bind,src=$WORK/lost,dst=/lost" web:1 sleep 1d
 rmdir "$WORK/lost"
 expect_error lost docker restart -t 0 db
-eventually nothing_left
+expect_within 30 nothing_left

@@ -12,15 +12,15 @@ printf '#!/bin/sh\n[ "$1" != --version ] || exec echo nftables v1.0.2\nexec %s "
 PATH=$WORK/bin:$PATH local_up 1
 cluster_join 1
 serve alone -p 8081:80 -p "$(address 1):8082:80"
-ok shoal 1 service create -d --name web --replicas 2 -p 8080:80 web:1 sh -c "$(web_server web)"
+expect_exit 0 shoal 1 service create -d --name web --replicas 2 -p 8080:80 web:1 sh -c "$(web_server web)"
 
 both_answer() { [ "$(for _ in $(seq 8); do ask 1; done | sort -u | wc -l)" = 2 ]; }
 has_rule() { host 1 nft list table inet shoal_ingress | grep -q "$1"; }
 ports_answer() { # RULE
-    eventually has_rule "$1"
-    eventually both_answer
-    eventually host_reaches client "$(address 1):8081" alone
-    eventually host_reaches client "$(address 1):8082" alone
+    expect_within 30 has_rule "$1"
+    expect_within 30 both_answer
+    expect_within 30 host_reaches client "$(address 1):8081" alone
+    expect_within 30 host_reaches client "$(address 1):8082" alone
 }
 ports_answer 'tcp dport 8080'
 

@@ -15,19 +15,19 @@ devices:
 END
 worker_restart TERM --node-generic-resource gpu=example.com/gpu=a --node-generic-resource gpu=example.com/gpu=b \
     --node-generic-resource licence=5
-await 'example.com/gpu=b' docker node inspect h2
+expect_match_within 30 'example.com/gpu=b' docker node inspect h2
 program=(--stop-signal KILL web:1 sh -c 'echo $DOCKER_RESOURCE_GPU $DOCKER_RESOURCE_LICENCE /dev/gpu*; exec sleep 1000')
 
 say "-- each task gets its own device"
 expect_exit 0 docker service create -d --name first --replicas 2 --generic-resource gpu=1 --generic-resource licence=2 "${program[@]}"
-await '^example.com/gpu=a 2 /dev/gpu-a$' shoal 1 service logs first
-await '^example.com/gpu=b 2 /dev/gpu-b$' shoal 1 service logs first
+expect_match_within 30 '^example.com/gpu=a 2 /dev/gpu-a$' shoal 1 service logs first
+expect_match_within 30 '^example.com/gpu=b 2 /dev/gpu-b$' shoal 1 service logs first
 
 say "-- another service waits until they are free"
 expect_exit 0 shoal 1 service create -d --name second --generic-resource gpu=2 "${program[@]}"
-await 'not enough gpu on 2 of 2 nodes: each task reserves 2' shoal 1 service why second
+expect_match_within 30 'not enough gpu on 2 of 2 nodes: each task reserves 2' shoal 1 service why second
 expect_exit 0 shoal 1 service update -d --generic-resource-rm gpu first
-await '^example.com/gpu=a,example.com/gpu=b /dev/gpu-a /dev/gpu-b$' shoal 1 service logs second
+expect_match_within 30 '^example.com/gpu=a,example.com/gpu=b /dev/gpu-a /dev/gpu-b$' shoal 1 service logs second
 
 say "-- mistakes"
 expect_error 'must be KIND=COUNT' shoal 1 service create --generic-resource gpu=a web:1

@@ -16,9 +16,9 @@ at_ports() { for i in $(seq 20); do ask $((i % 2 + 1)) || echo lost; done | sort
 at_vip() { shoal 1 exec client.1 sh -c 'for i in $(seq 20); do curl -sf -m 2 http://web/ || echo lost; done' | sort -u | xargs; }
 names() { shoal 1 exec client.1 nslookup -type=a tasks.web | grep -c '^Name:'; }
 expect_serving() { # NAME..
-    await "^$*\$" at_ports
-    await "^$*\$" at_vip
-    await "^$#\$" names
+    expect_match_within 30 "^$*\$" at_ports
+    expect_match_within 30 "^$*\$" at_vip
+    expect_match_within 30 "^$#\$" names
 }
 
 say "-- a task is starting until it is ready"
@@ -27,7 +27,7 @@ expect_exit 0 shoal 1 service create -d --name web --mode global --network back 
     --stop-signal KILL --update-order start-first --update-monitor 100ms \
     --ready-cmd 'cat /ready/$ME' --ready-interval 200ms --ready-timeout 20s \
     web:1 sh -c 'echo $ME >/tmp/index.html; exec httpd -f -h /tmp'
-await 'on h2, but receives no connections: readiness check fails: .*old-h2' shoal 1 service why web
+expect_match_within 30 'on h2, but receives no connections: readiness check fails: .*old-h2' shoal 1 service why web
 expect_running 1 web 1
 touch "$WORK/ready/old-h2"
 expect_serving old-h1 old-h2
@@ -36,7 +36,7 @@ before=$(containers 2)
 say "-- it leaves, stays out over a restart of its daemon, and returns"
 rm "$WORK/ready/old-h2"
 expect_serving old-h1
-await 'Running.*readiness check fails' docker service ps --no-trunc web
+expect_match_within 30 'Running.*readiness check fails' docker service ps --no-trunc web
 worker_restart KILL
 expect_serving old-h1
 touch "$WORK/ready/old-h2"
@@ -45,7 +45,7 @@ expect_serving old-h1 old-h2
 
 say "-- an update by Docker's client keeps the check, and waits for it"
 expect_exit 0 docker service update -d --env-add 'ME=new-{{.Node.Hostname}}' web
-await 'readiness check fails: .*new-h' shoal 1 service why web
+expect_match_within 30 'readiness check fails: .*new-h' shoal 1 service why web
 expect_serving old-h1 old-h2
 touch "$WORK/ready/new-h1" "$WORK/ready/new-h2"
 expect_serving new-h1 new-h2

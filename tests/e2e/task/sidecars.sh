@@ -30,40 +30,40 @@ expect_exit 0 shoal 1 service create --name web --constraint node.hostname==h2 -
     --sidecar "name=late,image=web:1,start=after,args=sh /shared/run late 0.4,$health" \
     --sidecar "name=proxy,image=side:1,env=A={{.Task.Slot}},env=B=b,args=sh -c 'sleep 0.5; httpd -h /www; exec sh /shared/run proxy 0',$health" \
     web:1 sh -c 'echo page >/www/index.html; exec sh /shared/run main 0.2'
-await '^\+proxy \+main \+late$' order
+expect_match_within 30 '^\+proxy \+main \+late$' order
 expect_exit 0 docker service inspect web
 expect_json '.[0].Spec.TaskTemplate.ContainerSpec.Labels["shoal.sidecars"] | fromjson | all(.ContainerSpec.Image | test("@sha256:"))'
 
 say "-- network and volumes are shared, secrets are not"
-await page ask 1
-await page shoal 1 exec web.1 curl -s http://127.0.0.1/
+expect_match_within 30 page ask 1
+expect_match_within 30 page shoal 1 exec web.1 curl -s http://127.0.0.1/
 expect_exit 0 docker exec web.1.proxy sh -c 'echo $A $B $(cat /tmp/up /run/secrets/key; hostname)'
 expect_output "1 b proxy hidden $(shoal 1 exec web.1 hostname)"
-await '^late$' shoal 1 exec web.1.late cat /tmp/up
+expect_match_within 30 '^late$' shoal 1 exec web.1.late cat /tmp/up
 expect_error 'No such file' shoal 1 exec web.1 cat /run/secrets/key
 expect_error 'No such container' shoal 1 exec web.1.other echo
-await '\| \[proxy\] proxy is up' docker service logs web
-await '^main is up' shoal 1 service logs web
+expect_match_within 30 '\| \[proxy\] proxy is up' docker service logs web
+expect_match_within 30 '^main is up' shoal 1 service logs web
 
 say "-- a new daemon takes them over; a change that does not concern them replaces nothing"
 before=$(containers 2)
 worker_restart KILL
 expect_exit 0 docker service update -d --label-add a=b web
-await '^proxy$' shoal 1 exec web.1.proxy cat /tmp/up
-await page ask 1
+expect_match_within 30 '^proxy$' shoal 1 exec web.1.proxy cat /tmp/up
+expect_match_within 30 page ask 1
 [ "$(containers 2)" = "$before" ] || fail "containers have changed from $before to $(containers 2)"
 
 say "-- they survive an update by Docker's client, and stop in reverse order"
 : >"$WORK/shared/order"
 expect_exit 0 docker service update -d --env-add C=c web
-await '^-late -main -proxy \+proxy \+main \+late$' order
-await completed shoal 1 service inspect web
+expect_match_within 30 '^-late -main -proxy \+proxy \+main \+late$' order
+expect_match_within 30 completed shoal 1 service inspect web
 
 say "-- a sidecar that dies fails its task"
 : >"$WORK/shared/order"
 expect_exit 0 shoal 2 container kill "$(api 2 GET /containers/json 2>/dev/null | jq -r '.[] | select(.Labels["shoal.sidecar"] == "proxy") | .Id')"
-await 'sidecar proxy: non-zero exit \(137\)' docker service ps --no-trunc web
-await '^-late -main \+proxy \+main \+late$' order
+expect_match_within 30 'sidecar proxy: non-zero exit \(137\)' docker service ps --no-trunc web
+expect_match_within 30 '^-late -main \+proxy \+main \+late$' order
 
 say "-- a job completes although its sidecar runs; a failed start leaves nothing behind"
 job=(--mode replicated-job --restart-condition none --constraint node.hostname==h1 --mount 'type=volume,target=/v')
@@ -71,10 +71,10 @@ expect_exit 0 shoal 1 service create --name good "${job[@]}" \
     --sidecar 'name=a,image=side:1,args=sleep 1000,stop-signal=KILL' web:1 echo
 expect_exit 0 shoal 1 service create -d --name bad "${job[@]}" \
     --sidecar 'name=a,image=side:1,args=sleep 0.2,health-cmd=exit 1' web:1 echo
-await 'sidecar a: exited \(0\)' shoal 1 service why bad
+expect_match_within 30 'sidecar a: exited \(0\)' shoal 1 service why bad
 expect_exit 0 shoal 1 service rm good bad
-await '^\[\]' api 1 GET '/containers/json?all=1'
-await '"Volumes": ?\[\]' api 1 GET /volumes
+expect_match_within 30 '^\[\]' api 1 GET '/containers/json?all=1'
+expect_match_within 30 '"Volumes": ?\[\]' api 1 GET /volumes
 
 say "-- mistakes"
 expect_error 'must have name= and image=' shoal 1 service create --sidecar name=a web:1
@@ -85,4 +85,4 @@ expect_error 'use --container-label' shoal 1 service create --label 'shoal.sidec
 say "-- a host that shuts down keeps the order"
 : >"$WORK/shared/order"
 kill -PWR "$(cat "$WORK/2/pid")"
-await '^-late -main -proxy$' order
+expect_match_within 30 '^-late -main -proxy$' order

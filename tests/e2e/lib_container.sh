@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # One host with an image, for tests of single containers with the stock client. Source it, then: host_up.
 . "$(dirname "${BASH_SOURCE[0]}")/lib_cluster.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/lib_docker.sh"
 
 host_up() { # [PROGRAM..]: what else the test needs
     type -P docker >/dev/null || skip "docker is not installed"
@@ -10,15 +11,10 @@ host_up() { # [PROGRAM..]: what else the test needs
     shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 }
 
-docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
 on_host() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; } # with its mounts
 once() { docker run --rm --pull never --network none "$@"; }
 start() { expect_exit 0 docker run -d --pull never --network none --name "$@" web:1 sleep 1000; } # NAME [OPTION..]
 
-expect_has() { # CONTAINER CONDITION
-    expect_exit 0 docker inspect "$1"
-    expect_json ".[0] | $2"
-}
 daemon_restart() { # SIGNAL [OPTION..]
     kill "-$1" "$(cat "$WORK/1/pid")"
     within 30 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"

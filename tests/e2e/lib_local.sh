@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Standalone containers with networks, through the stock client. Source it, then: local_up.
 . "$(dirname "${BASH_SOURCE[0]}")/lib_cluster.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/lib_docker.sh"
 
 local_up() { # HOSTS [PROGRAM..]: the programs are also in the image
     local i
@@ -10,9 +11,6 @@ local_up() { # HOSTS [PROGRAM..]: the programs are also in the image
     make_image "${@:2}"
     for i in $(seq 1 "$1"); do shoal "$i" image import "$WORK/image.tar" web:1 >/dev/null; done
 }
-
-# On host $ON, or the first.
-docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/${ON:-1}/run/shoal.sock" "$@"; }
 
 # A web server that answers with its name. Unknown names fail at once: its name server is a closed port.
 serve() { # NAME [OPTION..]
@@ -25,8 +23,6 @@ unknown() { fails_with "can't find|no servers could be reached" docker exec "$1"
 blocked() { expect_error '\((7|28)\)' "${@:2}" curl -gsS -m 0.5 "http://$1/"; } # ADDRESS COMMAND..
 
 address_of() { docker inspect "$1" | jq -r ".[0].NetworkSettings.Networks[\"$2\"].${3:-IPAddress}"; }
-object_has() { docker inspect "$1" | jq -e ".[0] | $2"; } # OBJECT CONDITION
-expect_has() { expect_exit 0 docker inspect "$1"; expect_json ".[0] | $2"; }
 sandboxes() { [ "$(find "$WORK/${ON:-1}/run/netns" -mindepth 1 ! -name 'net-*' | wc -l)" = "$1" ]; } # COUNT
 
 daemon_stop() { # HOST SIGNAL

@@ -7,8 +7,7 @@ LAB=ov$$
 LAB_DIR=
 NODE_OPTIONS=${NODE_OPTIONS:-}
 
-skip() { echo "skipped: $*"; exit 77; }
-fail() { echo "FAILED: $*" >&2; exit 1; }
+. "$(dirname "${BASH_SOURCE[0]}")/lib_verdict.sh"
 
 [ "$(id -u)" = 0 ] || skip "needs root"
 [ -x "$NODE_BIN" ] || skip "$NODE_BIN is not built"

@@ -3,8 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib_cluster.sh"
 
 need jq docker
-
-docker() { DOCKER_CONFIG=$WORK/docker command docker -H "unix://$WORK/1/run/shoal.sock" "$@"; }
+. "$(dirname "${BASH_SOURCE[0]}")/lib_docker.sh"
 
 pair_up() {
     cluster_up 2

@@ -3,8 +3,7 @@
 set -eu
 : "${SHOAL_BUILD:?build directory}"
 shoal=$SHOAL_BUILD/shoal
-skip() { echo "skipped: $*"; exit 77; }
-fail() { echo "FAILED: $*" >&2; exit 1; }
+. "${SHOAL_SOURCE:?}/tests/e2e/lib_verdict.sh"
 browser=$(command -v chromium || command -v google-chrome) || skip "chromium is not installed"
 [ "$(id -u)" = 0 ] || skip "needs root"
 [ -x "$shoal" ] || skip "this build has no $shoal"

@@ -7,8 +7,7 @@ shoal=$SHOAL_BUILD/shoal
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-skip() { echo "skipped: $*"; exit 77; }
-fail() { echo "FAILED: $*" >&2; exit 1; }
+. "${SHOAL_SOURCE:?}/tests/e2e/lib_verdict.sh"
 [ "$(id -u)" = 0 ] || skip "needs root"
 [ -x "$shoal" ] || skip "this build has no $shoal"
 unshare -n true 2>/dev/null || skip "network namespaces cannot be made here"

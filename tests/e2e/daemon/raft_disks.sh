@@ -8,8 +8,7 @@ port=$((10000 + $$ % 10000))
 work=''
 pids=''
 
-skip() { echo "skipped: $*"; exit 77; }
-fail() { echo "FAILED: $*" >&2; exit 1; }
+. "${SHOAL_SOURCE:?}/tests/e2e/lib_verdict.sh"
 
 [ "$(id -u)" = 0 ] || skip "needs root: mounts"
 [ -x "$bench" ] || skip "$bench is not built"

@@ -26,6 +26,7 @@ void buf_deinit(struct buf *b)
 void buf_clear(struct buf *b)
 {
     b->len = 0;
+    b->error = 0;
 }
 
 int buf_reserve(struct buf *b, size_t extra)
@@ -89,18 +90,16 @@ int buf_append_byte(struct buf *b, uint8_t byte)
 
 /* vsnprintf always writes a NUL, for which the limit may leave no room. So the text is formatted
  * outside of the buffer: on the stack if it is short. */
-int buf_printf(struct buf *b, const char *format, ...)
+PRINTF_LIKE(2, 0) static int append_formatted(struct buf *b, const char *format, va_list args)
 {
     char small[256];
     char *text = small;
-    va_list args, again;
+    va_list again;
     size_t len;
     int n, rc;
 
-    va_start(args, format);
     va_copy(again, args);
     n = vsnprintf(small, sizeof(small), format, args);
-    va_end(args);
     if (n < 0) {
         rc = ERR_INVALID;
         goto out;
@@ -123,6 +122,49 @@ int buf_printf(struct buf *b, const char *format, ...)
 out:
     va_end(again);
     return rc;
+}
+
+int buf_printf(struct buf *b, const char *format, ...)
+{
+    va_list args;
+    int rc;
+
+    va_start(args, format);
+    rc = append_formatted(b, format, args);
+    va_end(args);
+    return rc;
+}
+
+void buf_put(struct buf *b, const void *bytes, size_t len)
+{
+    if (b->error == 0)
+        b->error = buf_append(b, bytes, len);
+}
+
+void buf_put_str(struct buf *b, const char *s)
+{
+    buf_put(b, s, strlen(s));
+}
+
+void buf_put_byte(struct buf *b, uint8_t byte)
+{
+    buf_put(b, &byte, 1);
+}
+
+void buf_putf(struct buf *b, const char *format, ...)
+{
+    va_list args;
+
+    if (b->error < 0)
+        return;
+    va_start(args, format);
+    b->error = append_formatted(b, format, args);
+    va_end(args);
+}
+
+int buf_error(const struct buf *b)
+{
+    return b->error;
 }
 
 void buf_consume(struct buf *b, size_t len)

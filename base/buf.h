@@ -17,11 +17,12 @@ struct buf {
     size_t len;
     size_t cap;
     size_t limit; /* len <= cap <= limit */
+    int error;    /* the first failure of a buf_put call, or 0 */
 };
 
 void buf_init(struct buf *b, size_t limit); /* allocates nothing */
 void buf_deinit(struct buf *b);             /* frees; leaves an empty buffer of the same limit */
-void buf_clear(struct buf *b);              /* len = 0, keeps the memory for reuse */
+void buf_clear(struct buf *b);              /* no bytes, no error; keeps the memory for reuse */
 
 /* Makes room for `extra` more bytes, so that the next appends of that many cannot fail.
  *   ERR_TOO_LARGE (over the limit), -ENOMEM */
@@ -33,6 +34,15 @@ NODISCARD int buf_append_slice(struct buf *b, struct slice bytes);
 NODISCARD int buf_append_str(struct buf *b, const char *s);
 NODISCARD int buf_append_byte(struct buf *b, uint8_t byte);
 NODISCARD int buf_printf(struct buf *b, const char *format, ...) PRINTF_LIKE(2, 3);
+
+/* For text of many pieces: these append too, but the buffer keeps the first failure, and after it
+ * they add nothing. Ask buf_error() once, at the end. The calls above neither set nor heed that
+ * error, so their callers may go on after a failure. */
+void buf_put(struct buf *b, const void *bytes, size_t len);
+void buf_put_str(struct buf *b, const char *s);
+void buf_put_byte(struct buf *b, uint8_t byte);
+void buf_putf(struct buf *b, const char *format, ...) PRINTF_LIKE(2, 3);
+NODISCARD int buf_error(const struct buf *b);
 
 /* Appends `len` bytes for the caller to write at *out, borrowed until the next call
  * that may add to the buffer. They are not initialised. Fails as buf_reserve. */

@@ -112,6 +112,36 @@ TEST(test_out_of_memory_changes_nothing)
     buf_deinit(&b);
 }
 
+TEST(test_put_keeps_the_first_error_and_adds_nothing_after_it)
+{
+    struct buf b;
+
+    buf_init(&b, 6);
+    buf_put_str(&b, "ab");
+    buf_putf(&b, "%d", 12);
+    assert_int_equal(buf_error(&b), 0);
+    buf_put_str(&b, "too long");
+    buf_put_byte(&b, 'x');
+    buf_putf(&b, "%c", 'y');
+    assert_int_equal(buf_error(&b), ERR_TOO_LARGE);
+    assert_int_equal(b.len, 4);
+    assert_memory_equal(b.ptr, "ab12", 4);
+    buf_clear(&b);
+    assert_int_equal(buf_error(&b), 0);
+    buf_deinit(&b);
+}
+
+TEST(test_a_failed_append_is_not_kept)
+{
+    struct buf b;
+
+    buf_init(&b, 2);
+    assert_int_equal(buf_append_str(&b, "too long"), ERR_TOO_LARGE);
+    assert_int_equal(buf_append_str(&b, "ab"), 0);
+    assert_int_equal(buf_error(&b), 0);
+    buf_deinit(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -120,6 +150,8 @@ int main(void)
         cmocka_unit_test(test_printf_may_fill_the_buffer_to_its_limit),
         cmocka_unit_test(test_take_hands_the_memory_over),
         cmocka_unit_test(test_out_of_memory_changes_nothing),
+        cmocka_unit_test(test_put_keeps_the_first_error_and_adds_nothing_after_it),
+        cmocka_unit_test(test_a_failed_append_is_not_kept),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

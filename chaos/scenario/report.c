@@ -45,95 +45,83 @@ void summarize_phase(const struct record *r, size_t phase, struct phase_summary 
 
 /* --- Text */
 
-static int put_faults(const struct record *r, struct buf *out)
+static void put_faults(const struct record *r, struct buf *out)
 {
     char nodes[160], detected[24], recovered[24];
-    int rc = 0;
 
     if (r->fault_count > 0)
-        rc = buf_printf(out, "\n  %-54s %-14s %9s %10s\n", "fault", "nodes", "detected",
-                        "recovered");
-    for (size_t i = 0; i < r->fault_count && rc == 0; i++) {
+        buf_putf(out, "\n  %-54s %-14s %9s %10s\n", "fault", "nodes", "detected", "recovered");
+    for (size_t i = 0; i < r->fault_count; i++) {
         const struct record_fault *f = &r->faults[i];
         bool last = i + 1 == r->fault_count || r->faults[i + 1].phase != f->phase;
         struct phase_summary s;
 
         summarize_phase(r, f->phase, &s);
-        rc = buf_printf(out, "  %-54.54s %-14.14s %9s %10s\n", f->text,
-                        nodes_text(f->nodes, nodes, sizeof(nodes)),
-                        last ? time_text(s.detected, detected) : "",
-                        !last      ? ""
-                        : s.lasted ? time_text(s.recovered, recovered)
-                                   : "never");
-        if (rc == 0 && f->failure[0] != '\0')
-            rc = buf_printf(out, "      not done: %s\n", f->failure);
+        buf_putf(out, "  %-54.54s %-14.14s %9s %10s\n", f->text,
+                 nodes_text(f->nodes, nodes, sizeof(nodes)),
+                 last ? time_text(s.detected, detected) : "",
+                 !last      ? ""
+                 : s.lasted ? time_text(s.recovered, recovered)
+                            : "never");
+        if (f->failure[0] != '\0')
+            buf_putf(out, "      not done: %s\n", f->failure);
     }
-    return rc;
 }
 
-static int put_clients(const struct record *r, struct buf *out)
+static void put_clients(const struct record *r, struct buf *out)
 {
     char title[2 * SCENARIO_NAME_MAX], median[24], p99[24], outage[24];
-    int rc = 0;
 
     if (r->scenario->probe_count > 0)
-        rc = buf_printf(out, "\n  %-20s %8s %7s %8s %9s %9s %15s\n", "clients", "sent", "lost",
-                        "unknown", "median", "99%", "longest outage");
-    for (size_t i = 0; i < r->scenario->probe_count && rc == 0; i++) {
+        buf_putf(out, "\n  %-20s %8s %7s %8s %9s %9s %15s\n", "clients", "sent", "lost", "unknown",
+                 "median", "99%", "longest outage");
+    for (size_t i = 0; i < r->scenario->probe_count; i++) {
         struct probe_summary s;
 
         summarize(r, i, record_load_began(r), r->ended, &s);
-        rc = buf_printf(out, "  %-20s %8zu %7zu %8zu %9s %9s %15s\n",
-                        probe_title(r->scenario, i, title, sizeof(title)), s.sent, s.failed,
-                        s.unknown, time_text(s.median, median), time_text(s.p99, p99),
-                        time_text(s.outage, outage));
+        buf_putf(out, "  %-20s %8zu %7zu %8zu %9s %9s %15s\n",
+                 probe_title(r->scenario, i, title, sizeof(title)), s.sent, s.failed, s.unknown,
+                 time_text(s.median, median), time_text(s.p99, p99), time_text(s.outage, outage));
     }
-    return rc;
 }
 
-static int put_rules(const struct record *r, struct buf *out)
+static void put_rules(const struct record *r, struct buf *out)
 {
-    int rc = buf_append_str(out, "\n");
-
-    for (unsigned rule = 0; rule < RULE_COUNT && rc == 0; rule++) {
+    buf_put_str(out, "\n");
+    for (unsigned rule = 0; rule < RULE_COUNT; rule++) {
         size_t found = record_findings_of(r, (enum rule)rule), shown = 0;
 
         if (found == 0 && (r->checked >> rule & 1) == 0)
             continue;
-        rc = buf_printf(out, "  %-7s %s\n", found == 0 ? "ok" : "BROKEN",
-                        rule_text((enum rule)rule));
-        for (size_t i = 0; i < r->finding_count && rc == 0; i++)
+        buf_putf(out, "  %-7s %s\n", found == 0 ? "ok" : "BROKEN", rule_text((enum rule)rule));
+        for (size_t i = 0; i < r->finding_count; i++)
             if (r->findings[i].rule == rule && shown++ < 10)
-                rc = buf_printf(out, "          after %.1f s: %s\n",
-                                (double)(r->findings[i].at - r->began) / (double)NS_PER_S,
-                                r->findings[i].text);
-        if (rc == 0 && found > 10)
-            rc = buf_printf(out, "          .. and %zu more\n", found - 10);
+                buf_putf(out, "          after %.1f s: %s\n",
+                         (double)(r->findings[i].at - r->began) / (double)NS_PER_S,
+                         r->findings[i].text);
+        if (found > 10)
+            buf_putf(out, "          .. and %zu more\n", found - 10);
     }
-    return rc;
 }
 
 int report_text(const struct record *r, struct buf *out)
 {
     char ready[24], took[24];
-    int rc = buf_printf(out, "\n%s: %s\n  %s, ready in %s, ran for %s, seed %llu\n", r->name,
-                        record_passed(r)        ? "passed"
-                        : r->finding_count == 0 ? "incomplete"
-                                                : "FAILED",
-                        r->scenario->title[0] == '\0' ? "no title" : r->scenario->title,
-                        time_text(r->ready_in, ready), time_text(r->ended - r->began, took),
-                        (unsigned long long)r->seed);
 
-    if (rc == 0)
-        rc = put_faults(r, out);
-    if (rc == 0)
-        rc = put_clients(r, out);
-    if (rc == 0)
-        rc = put_rules(r, out);
-    if (rc == 0 && r->incomplete)
-        rc = buf_append_str(
+    buf_putf(out, "\n%s: %s\n  %s, ready in %s, ran for %s, seed %llu\n", r->name,
+             record_passed(r)        ? "passed"
+             : r->finding_count == 0 ? "incomplete"
+                                     : "FAILED",
+             r->scenario->title[0] == '\0' ? "no title" : r->scenario->title,
+             time_text(r->ready_in, ready), time_text(r->ended - r->began, took),
+             (unsigned long long)r->seed);
+    put_faults(r, out);
+    put_clients(r, out);
+    put_rules(r, out);
+    if (r->incomplete)
+        buf_put_str(
             out, "\n  INCOMPLETE: not everything was done or checked, so the run has not passed\n");
-    if (rc == 0 && !record_passed(r))
-        rc = buf_printf(out, "\n  again: %s\n", r->command);
-    return rc;
+    if (!record_passed(r))
+        buf_putf(out, "\n  again: %s\n", r->command);
+    return buf_error(out);
 }

@@ -5,7 +5,7 @@
 #include "chaos/scenario/report.h"
 
 /* Text for HTML and XML, in elements and in quoted attributes. */
-NODISCARD int put_escaped(struct buf *out, const char *text);
+void put_escaped(struct buf *out, const char *text);
 
 /* When clients began: the start of the first phase. */
 mono_ns record_load_began(const struct record *r);

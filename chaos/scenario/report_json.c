@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report.h"
@@ -38,15 +39,19 @@ static json_t *nodes_json(uint64_t nodes)
 
 static json_t *faults_json(const struct record *r)
 {
+    struct json_builder b = { 0 };
     json_t *list = json_array();
 
     for (size_t i = 0; i < r->fault_count; i++) {
         const struct record_fault *f = &r->faults[i];
 
-        IGNORE(json_array_append_new(
-            list, json_pack("{s:s, s:o, s:i, s:o, s:o, s:s}", "fault", f->text, "nodes",
-                            nodes_json(f->nodes), "phase", (int)f->phase + 1, "began",
-                            ms(r, f->began), "ended", ms(r, f->ended), "failure", f->failure)));
+        json_put_text(&b, "fault", f->text);
+        json_put(&b, "nodes", nodes_json(f->nodes));
+        json_put_int(&b, "phase", (int)f->phase + 1);
+        json_put(&b, "began", ms(r, f->began));
+        json_put(&b, "ended", ms(r, f->ended));
+        json_put_text(&b, "failure", f->failure);
+        IGNORE(json_array_append_new(list, json_built(&b)));
     }
     return list;
 }
@@ -81,6 +86,7 @@ static json_t *states_json(const struct record *r)
 
 static json_t *clients_json(const struct record *r)
 {
+    struct json_builder b = { 0 };
     json_t *list = json_array();
     char title[2 * SCENARIO_NAME_MAX];
 
@@ -88,13 +94,15 @@ static json_t *clients_json(const struct record *r)
         struct probe_summary s;
 
         summarize(r, i, record_load_began(r), r->ended, &s);
-        IGNORE(json_array_append_new(
-            list,
-            json_pack("{s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "client",
-                      probe_title(r->scenario, i, title, sizeof(title)), "sent", (json_int_t)s.sent,
-                      "answered", (json_int_t)s.ok, "lost", (json_int_t)s.failed, "unknown",
-                      (json_int_t)s.unknown, "median_ms", length(s.median), "p99_ms", length(s.p99),
-                      "outage_ms", length(s.outage))));
+        json_put_text(&b, "client", probe_title(r->scenario, i, title, sizeof(title)));
+        json_put_int(&b, "sent", (json_int_t)s.sent);
+        json_put_int(&b, "answered", (json_int_t)s.ok);
+        json_put_int(&b, "lost", (json_int_t)s.failed);
+        json_put_int(&b, "unknown", (json_int_t)s.unknown);
+        json_put(&b, "median_ms", length(s.median));
+        json_put(&b, "p99_ms", length(s.p99));
+        json_put(&b, "outage_ms", length(s.outage));
+        IGNORE(json_array_append_new(list, json_built(&b)));
     }
     return list;
 }
@@ -112,78 +120,78 @@ static json_t *findings_json(const struct record *r)
 
 int report_json(const struct record *r, struct buf *out)
 {
+    struct json_builder b = { 0 };
     char began[TIME_TEXT_MAX], *text;
     json_t *all;
-    int rc;
 
     time_format(r->wall, began);
-    all =
-        json_pack("{s:s, s:s, s:b, s:b, s:s, s:s, s:I, s:i, s:i, s:o, s:o}", "scenario", r->name,
-                  "title", r->scenario->title, "passed", record_passed(r), "incomplete",
-                  r->incomplete, "began", began, "command", r->command, "seed", (json_int_t)r->seed,
-                  "managers", (int)r->scenario->managers, "workers", (int)r->scenario->workers,
-                  "ready_ms", length(r->ready_in), "length_ms", length(r->ended - r->began));
-    IGNORE(json_object_set_new(all, "phases", phases_json(r)));
-    IGNORE(json_object_set_new(all, "faults", faults_json(r)));
-    IGNORE(json_object_set_new(all, "clients", clients_json(r)));
-    IGNORE(json_object_set_new(all, "findings", findings_json(r)));
-    IGNORE(json_object_set_new(all, "states", states_json(r)));
+    json_put_text(&b, "scenario", r->name);
+    json_put_text(&b, "title", r->scenario->title);
+    json_put_bool(&b, "passed", record_passed(r));
+    json_put_bool(&b, "incomplete", r->incomplete);
+    json_put_text(&b, "began", began);
+    json_put_text(&b, "command", r->command);
+    json_put_int(&b, "seed", (json_int_t)r->seed);
+    json_put_int(&b, "managers", (int)r->scenario->managers);
+    json_put_int(&b, "workers", (int)r->scenario->workers);
+    json_put(&b, "ready_ms", length(r->ready_in));
+    json_put(&b, "length_ms", length(r->ended - r->began));
+    json_put(&b, "phases", phases_json(r));
+    json_put(&b, "faults", faults_json(r));
+    json_put(&b, "clients", clients_json(r));
+    json_put(&b, "findings", findings_json(r));
+    json_put(&b, "states", states_json(r));
+    all = json_built(&b);
     text = json_dumps(all, JSON_INDENT(1) | JSON_REAL_PRECISION(9));
     json_decref(all);
     if (text == NULL)
         return -ENOMEM;
-    rc = buf_append_str(out, text);
-    if (rc == 0)
-        rc = buf_append_byte(out, '\n');
+    buf_put_str(out, text);
+    buf_put_byte(out, '\n');
     free(text);
-    return rc;
+    return buf_error(out);
 }
 
 /* --- JUnit: the scenario is a suite, each rule a case */
 
-static int put_case(const struct record *r, enum rule rule, struct buf *out)
+static void put_case(const struct record *r, enum rule rule, struct buf *out)
 {
     size_t found = record_findings_of(r, rule);
-    int rc = buf_printf(out, "  <testcase classname=\"chaos.");
 
-    if (rc == 0)
-        rc = put_escaped(out, r->name);
-    if (rc == 0)
-        rc = buf_printf(out, "\" name=\"%s\"%s", rule_text(rule), found == 0 ? "/>\n" : ">\n");
-    for (size_t i = 0; i < r->finding_count && rc == 0 && found > 0; i++) {
+    buf_putf(out, "  <testcase classname=\"chaos.");
+    put_escaped(out, r->name);
+    buf_putf(out, "\" name=\"%s\"%s", rule_text(rule), found == 0 ? "/>\n" : ">\n");
+    for (size_t i = 0; i < r->finding_count && found > 0; i++) {
         if (r->findings[i].rule != rule)
             continue;
-        rc = buf_append_str(out, "    <failure message=\"");
-        if (rc == 0)
-            rc = put_escaped(out, r->findings[i].text);
-        if (rc == 0)
-            rc = buf_append_str(out, "\"/>\n");
+        buf_put_str(out, "    <failure message=\"");
+        put_escaped(out, r->findings[i].text);
+        buf_put_str(out, "\"/>\n");
     }
-    return rc == 0 && found > 0 ? buf_append_str(out, "  </testcase>\n") : rc;
+    if (found > 0)
+        buf_put_str(out, "  </testcase>\n");
 }
 
 int report_junit(const struct record *r, struct buf *out)
 {
     unsigned cases = 0, failed = 0;
-    int rc;
 
     for (unsigned i = 0; i < RULE_COUNT; i++) {
         failed += record_findings_of(r, (enum rule)i) > 0;
         cases += record_findings_of(r, (enum rule)i) > 0 || (r->checked >> i & 1) != 0;
     }
-    rc = buf_append_str(out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"");
-    if (rc == 0)
-        rc = put_escaped(out, r->name);
-    if (rc == 0)
-        rc = buf_printf(out, "\" tests=\"%u\" failures=\"%u\" errors=\"%u\" time=\"%.1f\">\n",
-                        cases + r->incomplete, failed, r->incomplete,
-                        (double)(r->ended - r->began) / (double)NS_PER_S);
-    for (unsigned i = 0; i < RULE_COUNT && rc == 0; i++)
+    buf_put_str(out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"");
+    put_escaped(out, r->name);
+    buf_putf(out, "\" tests=\"%u\" failures=\"%u\" errors=\"%u\" time=\"%.1f\">\n",
+             cases + r->incomplete, failed, r->incomplete,
+             (double)(r->ended - r->began) / (double)NS_PER_S);
+    for (unsigned i = 0; i < RULE_COUNT; i++)
         if (record_findings_of(r, (enum rule)i) > 0 || (r->checked >> i & 1) != 0)
-            rc = put_case(r, (enum rule)i, out);
-    if (rc == 0 && r->incomplete)
-        rc = buf_append_str(out, "  <testcase classname=\"chaos\" name=\"the run is complete\">\n"
-                                 "    <error message=\"not everything was checked\"/>\n"
-                                 "  </testcase>\n");
-    return rc == 0 ? buf_append_str(out, "</testsuite>\n") : rc;
+            put_case(r, (enum rule)i, out);
+    if (r->incomplete)
+        buf_put_str(out, "  <testcase classname=\"chaos\" name=\"the run is complete\">\n"
+                         "    <error message=\"not everything was checked\"/>\n"
+                         "  </testcase>\n");
+    buf_put_str(out, "</testsuite>\n");
+    return buf_error(out);
 }

@@ -45,14 +45,12 @@ static void put(struct drawing *d, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    if (d->rc == 0)
-        d->rc = buf_append_str(d->out, text);
+    buf_put_str(d->out, text);
 }
 
 static void put_text(struct drawing *d, const char *text)
 {
-    if (d->rc == 0)
-        d->rc = put_escaped(d->out, text);
+    put_escaped(d->out, text);
 }
 
 /* The drawing begins with the load, not with the making of the cluster. */
@@ -383,5 +381,5 @@ int put_timeline(const struct record *r, struct buf *out)
         draw_client(&d, i);
     draw_axis(&d);
     put(&d, "</svg></section>\n");
-    return d.rc;
+    return d.rc < 0 ? d.rc : buf_error(out);
 }

@@ -8,19 +8,18 @@
 
 #define NAME_LEN_MAX 256
 
-static int put_escaped(struct buf *b, struct slice text)
+static void put_escaped(struct buf *b, struct slice text)
 {
-    int rc = 0;
-
-    for (size_t i = 0; i < text.len && rc == 0; i++) {
+    for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.ptr[i];
 
         if (isalnum(c) || c == '-' || c == '_' || c == '.' || c == '~')
-            rc = buf_append_byte(b, c);
+            buf_put_byte(b, c);
+        else if (c == ' ')
+            buf_put_byte(b, '+');
         else
-            rc = c == ' ' ? buf_append_byte(b, '+') : buf_printf(b, "%%%02X", c);
+            buf_putf(b, "%%%02X", c);
     }
-    return rc;
 }
 
 static void add_pair(char out[LOG_DETAILS_MAX], const char *name, struct slice value)
@@ -29,9 +28,12 @@ static void add_pair(char out[LOG_DETAILS_MAX], const char *name, struct slice v
     struct buf pair;
 
     buf_init(&pair, LOG_DETAILS_MAX - len);
-    if (buf_append_str(&pair, len > 0 ? "," : "") == 0 &&
-        put_escaped(&pair, slice_of_str(name)) == 0 && buf_append_byte(&pair, '=') == 0 &&
-        put_escaped(&pair, value) == 0 && buf_append_byte(&pair, '\0') == 0)
+    buf_put_str(&pair, len > 0 ? "," : "");
+    put_escaped(&pair, slice_of_str(name));
+    buf_put_byte(&pair, '=');
+    put_escaped(&pair, value);
+    buf_put_byte(&pair, '\0');
+    if (buf_error(&pair) == 0)
         memcpy(out + len, pair.ptr, pair.len);
     buf_deinit(&pair);
 }

@@ -18,14 +18,9 @@
 
 struct metrics {
     struct buf text;
-    int rc; /* the first error: everything after it is skipped */
 };
 
-#define PRINT(m, ...)                                      \
-    do {                                                   \
-        if ((m)->rc == 0)                                  \
-            (m)->rc = buf_printf(&(m)->text, __VA_ARGS__); \
-    } while (0)
+#define PRINT(m, ...) buf_putf(&(m)->text, __VA_ARGS__)
 
 static void describe(struct metrics *m, const char *name, const char *type, const char *help)
 {
@@ -42,13 +37,13 @@ static void gauge(struct metrics *m, const char *name, const char *help, uint64_
 static void quote(struct metrics *m, const char *text)
 {
     PRINT(m, "\"");
-    for (const char *at = text == NULL ? "" : text; *at != '\0' && m->rc == 0; at++)
+    for (const char *at = text == NULL ? "" : text; *at != '\0'; at++)
         if (*at == '\n')
             PRINT(m, "\\n");
         else if (*at == '"' || *at == '\\')
             PRINT(m, "\\%c", *at);
         else
-            m->rc = buf_append_byte(&m->text, (uint8_t)*at);
+            buf_put_byte(&m->text, (uint8_t)*at);
     PRINT(m, "\"");
 }
 
@@ -208,25 +203,27 @@ void handle_metrics(struct request *r)
     const struct store *store = request_store(r);
     struct cluster_health health = { 0 };
     struct survey self = { 0 };
-    struct metrics m = { .rc = health_probe_self(r, &self) };
+    struct metrics m = { 0 };
+    int rc = health_probe_self(r, &self);
 
     buf_init(&m.text, METRICS_LEN_MAX);
-    if (m.rc == 0)
-        m.rc = health_collect(r, &self, &health);
-    if (m.rc == 0)
+    if (rc == 0)
+        rc = health_collect(r, &self, &health);
+    if (rc == 0) {
         print_report(&m, &self.probes.items[0].report);
-    print_process(&m);
-    print_node(&m, r);
-    print_findings(&m, &health);
-    if (store != NULL)
-        print_cluster(&m, store, &health);
-    if (m.rc == 0)
-        m.rc = buf_append_byte(&m.text, '\0');
-    if (m.rc == 0)
+        print_process(&m);
+        print_node(&m, r);
+        print_findings(&m, &health);
+        if (store != NULL)
+            print_cluster(&m, store, &health);
+        buf_put_byte(&m.text, '\0');
+        rc = buf_error(&m.text);
+    }
+    if (rc == 0)
         reply_text(r, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
                    (const char *)m.text.ptr);
     else
-        reply_error(r, m.rc, NULL);
+        reply_error(r, rc, NULL);
     buf_deinit(&m.text);
     fields_deinit(&survey_type, &self);
     fields_deinit(&cluster_health_type, &health);

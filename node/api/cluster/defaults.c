@@ -14,8 +14,9 @@ static json_t *child(json_t *object, const char *name)
 
     if (json_is_object(c))
         return c;
-    return json_object_set_new(object, name, json_object()) < 0 ? NULL
-                                                                : json_object_get(object, name);
+    if (json_object_set_new(object, name, json_object()) < 0)
+        return NULL;
+    return json_object_get(object, name);
 }
 
 static int add(json_t *object, const char *name, json_t *value)

@@ -4,6 +4,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/api/cluster/networks_local.h"
 #include "node/api/containers/standalone_json.h"
@@ -37,6 +38,7 @@ static bool is_bridge(const struct network_spec *s)
 
 static json_t *network_json(const struct network *n)
 {
+    struct json_builder b = { 0 };
     const struct network_spec *s = &n->spec;
     json_t *options = map_json(&s->options);
     char created[TIME_TEXT_MAX], vni[16];
@@ -47,14 +49,25 @@ static json_t *network_json(const struct network *n)
         json_decref(options);
         options = NULL;
     }
-    return json_pack(
-        "{s:s,s:s,s:s,s:s,s:s,s:b,s:b,s:{s:s,s:n,s:o},s:b,s:b,s:b,s:{s:s},s:b,s:n,s:o,s:o}", "Name",
-        s->name, "Id", n->id.text, "Created", created, "Scope", is_bridge(s) ? "local" : "swarm",
-        "Driver", s->driver != NULL ? s->driver : "overlay", "EnableIPv4", 1, "EnableIPv6",
-        s->enable_ipv6, "IPAM", "Driver", "default", "Options", "Config", subnets_json(n),
-        "Internal", s->internal, "Attachable", s->attachable, "Ingress", s->ingress, "ConfigFrom",
-        "Network", "", "ConfigOnly", 0, "Containers", "Options", options, "Labels",
-        map_json(&s->labels));
+    json_put_text(&b, "Name", s->name);
+    json_put_text(&b, "Id", n->id.text);
+    json_put_text(&b, "Created", created);
+    json_put_text(&b, "Scope", is_bridge(s) ? "local" : "swarm");
+    json_put_text(&b, "Driver", s->driver != NULL ? s->driver : "overlay");
+    json_put_bool(&b, "EnableIPv4", true);
+    json_put_bool(&b, "EnableIPv6", s->enable_ipv6);
+    json_put_text(&b, "IPAM.Driver", "default");
+    json_put(&b, "IPAM.Options", json_null());
+    json_put(&b, "IPAM.Config", subnets_json(n));
+    json_put_bool(&b, "Internal", s->internal);
+    json_put_bool(&b, "Attachable", s->attachable);
+    json_put_bool(&b, "Ingress", s->ingress);
+    json_put_text(&b, "ConfigFrom.Network", "");
+    json_put_bool(&b, "ConfigOnly", false);
+    json_put(&b, "Containers", json_null());
+    json_put(&b, "Options", options);
+    json_put(&b, "Labels", map_json(&s->labels));
+    return json_built(&b);
 }
 
 /* --- Networks that every host has */
@@ -76,13 +89,27 @@ static const char *builtin_driver(const char *name)
 /* Services can use the host's: then `scope` is swarm. */
 static json_t *builtin_json(const char *name, const char *scope)
 {
-    return json_pack("{s:s,s:s,s:s,s:s,s:s,s:b,s:b,s:{s:s,s:n,s:[]},s:b,s:b,s:b,s:{s:s},s:b,s:{},"
-                     "s:{},s:{}}",
-                     "Name", name, "Id", name, "Created", "0001-01-01T00:00:00Z", "Scope", scope,
-                     "Driver", builtin_driver(name), "EnableIPv4", 1, "EnableIPv6", 0, "IPAM",
-                     "Driver", "default", "Options", "Config", "Internal", 0, "Attachable", 0,
-                     "Ingress", 0, "ConfigFrom", "Network", "", "ConfigOnly", 0, "Containers",
-                     "Options", "Labels");
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "Name", name);
+    json_put_text(&b, "Id", name);
+    json_put_text(&b, "Created", "0001-01-01T00:00:00Z");
+    json_put_text(&b, "Scope", scope);
+    json_put_text(&b, "Driver", builtin_driver(name));
+    json_put_bool(&b, "EnableIPv4", true);
+    json_put_bool(&b, "EnableIPv6", false);
+    json_put_text(&b, "IPAM.Driver", "default");
+    json_put(&b, "IPAM.Options", json_null());
+    json_put(&b, "IPAM.Config", json_array());
+    json_put_bool(&b, "Internal", false);
+    json_put_bool(&b, "Attachable", false);
+    json_put_bool(&b, "Ingress", false);
+    json_put_text(&b, "ConfigFrom.Network", "");
+    json_put_bool(&b, "ConfigOnly", false);
+    json_put(&b, "Containers", json_object());
+    json_put(&b, "Options", json_object());
+    json_put(&b, "Labels", json_object());
+    return json_built(&b);
 }
 
 static bool is_builtin_wanted(const struct filters *f, const char *name)

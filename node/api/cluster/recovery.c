@@ -1,5 +1,6 @@
 /* node/api/cluster/recovery.c - What this manager's own copy of the cluster's state has, also when a majority of
  * the managers is lost. */
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/api/http/server.h"
 
@@ -27,24 +28,25 @@ static json_int_t count(const struct store *s, unsigned kind, wall_ns *newest)
 
 void handle_swarm_recovery(struct request *r)
 {
+    struct json_builder b = { 0 };
     const struct store *s = request_store(r);
     char text[TIME_TEXT_MAX];
     wall_ns newest = 0;
-    json_t *body;
 
     if (s == NULL) {
         reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE,
                      "This node is not a manager and has no copy of the cluster's state.");
         return;
     }
-    body = json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "Managers", names_of_managers(s),
-                     "Nodes", count(s, OBJECT_NODE, &newest), "Services",
-                     count(s, OBJECT_SERVICE, &newest), "Tasks", count(s, OBJECT_TASK, &newest),
-                     "Networks", count(s, OBJECT_NETWORK, &newest), "Secrets",
-                     count(s, OBJECT_SECRET, &newest), "Configs", count(s, OBJECT_CONFIG, &newest),
-                     "Index", (json_int_t)store_applied(s));
+    json_put(&b, "Managers", names_of_managers(s));
+    json_put_int(&b, "Nodes", count(s, OBJECT_NODE, &newest));
+    json_put_int(&b, "Services", count(s, OBJECT_SERVICE, &newest));
+    json_put_int(&b, "Tasks", count(s, OBJECT_TASK, &newest));
+    json_put_int(&b, "Networks", count(s, OBJECT_NETWORK, &newest));
+    json_put_int(&b, "Secrets", count(s, OBJECT_SECRET, &newest));
+    json_put_int(&b, "Configs", count(s, OBJECT_CONFIG, &newest));
+    json_put_int(&b, "Index", (json_int_t)store_applied(s));
     time_format(newest, text);
-    if (body != NULL)
-        (void)json_object_set_new(body, "LastChange", json_string(text));
-    reply_json(r, MHD_HTTP_OK, body);
+    json_put_text(&b, "LastChange", text);
+    reply_json(r, MHD_HTTP_OK, json_built(&b));
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "node/api/http/server.h"
 #include "node/api/images/platforms.h"
 #include "node/api/json/list.h"
@@ -9,6 +10,7 @@
 
 static json_t *attachments_json(const struct store *store, const struct task *t)
 {
+    struct json_builder b = { 0 };
     json_t *list = json_array();
 
     for (size_t i = 0; i < t->attachments.count; i++) {
@@ -20,12 +22,13 @@ static json_t *attachments_json(const struct store *store, const struct task *t)
             list_json_add(&addresses, json_string(a->addr));
         if (a->addr6 != NULL)
             list_json_add(&addresses, json_string(a->addr6));
-        list_json_add(&list, json_pack("{s:{s:s,s:{s:I},s:{s:s*,s:b,s:s}},s:o}", "Network", "ID",
-                                       a->network_id.text, "Version", "Index",
-                                       (json_int_t)(n != NULL ? n->version.index : 0), "Spec",
-                                       "Name", n != NULL ? n->spec.name : NULL, "Ingress",
-                                       n != NULL && n->spec.ingress, "Scope", "swarm", "Addresses",
-                                       addresses));
+        json_put_text(&b, "Network.ID", a->network_id.text);
+        json_put_int(&b, "Network.Version.Index", (json_int_t)(n != NULL ? n->version.index : 0));
+        json_put_optional_text(&b, "Network.Spec.Name", n != NULL ? n->spec.name : NULL);
+        json_put_bool(&b, "Network.Spec.Ingress", n != NULL && n->spec.ingress);
+        json_put_text(&b, "Network.Spec.Scope", "swarm");
+        json_put(&b, "Addresses", addresses);
+        list_json_add(&list, json_built(&b));
     }
     return list;
 }

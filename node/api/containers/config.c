@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/attr.h"
+#include "base/fields/json_builder.h"
 #include "node/api/containers/create.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/mounts_json.h"
@@ -113,28 +114,39 @@ static json_t *health_check_json(const struct container_health_check *check)
 {
     json_t *json = NULL;
 
-    return check == NULL ? NULL
-           : fields_to_json(&container_health_check_type, check, FIELDS_JSON_PLAIN, &json) < 0
-               ? NULL
-               : json;
+    if (check == NULL ||
+        fields_to_json(&container_health_check_type, check, FIELDS_JSON_PLAIN, &json) < 0)
+        return NULL;
+    return json;
 }
 
 json_t *container_config_json(const struct container_info *info, const struct image_info *image)
 {
+    struct json_builder b = { 0 };
     const struct container_spec *s = info->spec;
     json_t *whole = image != NULL ? json_loads(text_of(image->config), 0, NULL) : NULL;
-    json_t *json = json_pack(
-        "{s:s,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:o,s:o,s:s,s:s,s:o,s:o,s:s*,s:o*}", "Hostname",
-        text_of(s->hostname), "Domainname", text_of(s->domainname), "User", text_of(s->user),
-        "AttachStdin", 0, "AttachStdout", 0, "AttachStderr", 0, "Tty", s->tty, "OpenStdin",
-        s->open_stdin, "StdinOnce", s->stdin_once, "Env", texts_json(&s->env), "Cmd",
-        s->args.count > 0 ? texts_json(&s->args) : json_null(), "Image",
-        image_familiar_name(s->image), "WorkingDir", text_of(s->dir), "Entrypoint",
-        s->command.count > 0 ? texts_json(&s->command) : json_null(), "Labels",
-        map_json(&s->labels), "StopSignal", s->stop_signal, "Healthcheck",
-        health_check_json(s->health_check));
-    bool ok = json != NULL;
+    json_t *json;
+    bool ok;
 
+    json_put_text(&b, "Hostname", text_of(s->hostname));
+    json_put_text(&b, "Domainname", text_of(s->domainname));
+    json_put_text(&b, "User", text_of(s->user));
+    json_put_bool(&b, "AttachStdin", false);
+    json_put_bool(&b, "AttachStdout", false);
+    json_put_bool(&b, "AttachStderr", false);
+    json_put_bool(&b, "Tty", s->tty);
+    json_put_bool(&b, "OpenStdin", s->open_stdin);
+    json_put_bool(&b, "StdinOnce", s->stdin_once);
+    json_put(&b, "Env", texts_json(&s->env));
+    json_put(&b, "Cmd", s->args.count > 0 ? texts_json(&s->args) : json_null());
+    json_put_text(&b, "Image", image_familiar_name(s->image));
+    json_put_text(&b, "WorkingDir", text_of(s->dir));
+    json_put(&b, "Entrypoint", s->command.count > 0 ? texts_json(&s->command) : json_null());
+    json_put(&b, "Labels", map_json(&s->labels));
+    json_put_optional_text(&b, "StopSignal", s->stop_signal);
+    json_put_optional(&b, "Healthcheck", health_check_json(s->health_check));
+    json = json_built(&b);
+    ok = json != NULL;
     if (s->stop_grace != NULL)
         ok = ok && json_object_set_new(json, "StopTimeout",
                                        json_integer(*s->stop_grace / (int64_t)NS_PER_S)) == 0;
@@ -215,19 +227,25 @@ static json_t *ulimits_json(const struct container_spec *s)
 
 static json_t *limits_json(const struct container_spec *s)
 {
+    struct json_builder b = { 0 };
     const struct container_limits *l = &s->limits;
     /* Without a value of its own there is as much swap as memory, and MemorySwap is the sum. */
     int64_t swap = l->memory_swap_bytes != 0 ? l->memory_swap_bytes : 2 * l->memory_bytes;
 
-    return json_pack("{s:I,s:I,s:s,s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:o}", "CpuQuota",
-                     (json_int_t)l->cpu_quota_us, "CpuPeriod", (json_int_t)l->cpu_period_us,
-                     "CpusetCpus", text_of(l->cpuset_cpus), "CpusetMems", text_of(l->cpuset_mems),
-                     "NanoCpus", (json_int_t)l->nano_cpus, "CpuShares", (json_int_t)l->cpu_shares,
-                     "Memory", (json_int_t)l->memory_bytes, "MemoryReservation",
-                     (json_int_t)l->memory_reservation_bytes, "MemorySwap", (json_int_t)swap,
-                     "PidsLimit", (json_int_t)l->pids, "ShmSize",
-                     (json_int_t)(s->shm_bytes > 0 ? s->shm_bytes : CONTAINER_SHM_BYTES), "Ulimits",
-                     ulimits_json(s));
+    json_put_int(&b, "CpuQuota", (json_int_t)l->cpu_quota_us);
+    json_put_int(&b, "CpuPeriod", (json_int_t)l->cpu_period_us);
+    json_put_text(&b, "CpusetCpus", text_of(l->cpuset_cpus));
+    json_put_text(&b, "CpusetMems", text_of(l->cpuset_mems));
+    json_put_int(&b, "NanoCpus", (json_int_t)l->nano_cpus);
+    json_put_int(&b, "CpuShares", (json_int_t)l->cpu_shares);
+    json_put_int(&b, "Memory", (json_int_t)l->memory_bytes);
+    json_put_int(&b, "MemoryReservation", (json_int_t)l->memory_reservation_bytes);
+    json_put_int(&b, "MemorySwap", (json_int_t)swap);
+    json_put_int(&b, "PidsLimit", (json_int_t)l->pids);
+    json_put_int(&b, "ShmSize",
+                 (json_int_t)(s->shm_bytes > 0 ? s->shm_bytes : CONTAINER_SHM_BYTES));
+    json_put(&b, "Ulimits", ulimits_json(s));
+    return json_built(&b);
 }
 
 static json_t *names_json(const struct container_spec *s)
@@ -258,21 +276,32 @@ static json_t *access_json(const struct container_access *a)
 
 static json_t *rights_json(const struct container_spec *s)
 {
-    return json_pack("{s:b,s:o,s:o,s:o,s:o,s:o,s:I}", "ReadonlyRootfs", s->read_only, "CapAdd",
-                     texts_json(&s->cap_add), "CapDrop", texts_json(&s->cap_drop), "GroupAdd",
-                     texts_json(&s->groups), "SecurityOpt", security_json(s), "Sysctls",
-                     map_json(&s->sysctls), "OomScoreAdj", (json_int_t)s->oom_score_adj);
+    struct json_builder b = { 0 };
+
+    json_put_bool(&b, "ReadonlyRootfs", s->read_only);
+    json_put(&b, "CapAdd", texts_json(&s->cap_add));
+    json_put(&b, "CapDrop", texts_json(&s->cap_drop));
+    json_put(&b, "GroupAdd", texts_json(&s->groups));
+    json_put(&b, "SecurityOpt", security_json(s));
+    json_put(&b, "Sysctls", map_json(&s->sysctls));
+    json_put_int(&b, "OomScoreAdj", (json_int_t)s->oom_score_adj);
+    return json_built(&b);
 }
 
 json_t *container_host_config_json(const struct container_info *info)
 {
+    struct json_builder b = { 0 };
     const struct container_spec *s = info->spec;
     bool is_removed = str_map_get(&s->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL;
-    json_t *json =
-        json_pack("{s:{s:s,s:i},s:o,s:b,s:b,s:o}", "RestartPolicy", "Name", "no",
-                  "MaximumRetryCount", 0, "LogConfig", log_json(s), "AutoRemove", is_removed,
-                  "Init", s->init, "VolumesFrom", texts_json(&s->volumes_from));
+    json_t *json;
 
+    json_put_text(&b, "RestartPolicy.Name", "no");
+    json_put_int(&b, "RestartPolicy.MaximumRetryCount", 0);
+    json_put(&b, "LogConfig", log_json(s));
+    json_put_bool(&b, "AutoRemove", is_removed);
+    json_put_bool(&b, "Init", s->init);
+    json_put(&b, "VolumesFrom", texts_json(&s->volumes_from));
+    json = json_built(&b);
     if (json != NULL && add_all(json, limits_json(s)) && add_all(json, names_json(s)) &&
         add_all(json, rights_json(s)) && add_all(json, mounts_requested_json(s)) &&
         add_all(json, access_json(&s->access)))

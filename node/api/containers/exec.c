@@ -11,6 +11,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "node/api/containers/target.h"
 #include "node/api/http/messages.h"
 #include "node/api/http/upgraded.h"
@@ -298,6 +299,7 @@ void handle_exec_start(struct request *r)
 
 void handle_exec_inspect(struct request *r)
 {
+    struct json_builder b = { 0 };
     const struct exec *e = find_exec(r);
     json_t *arguments;
 
@@ -306,16 +308,22 @@ void handle_exec_inspect(struct request *r)
     arguments = json_array();
     for (size_t i = 1; i < e->spec.argv.count; i++)
         list_json_add(&arguments, json_string(e->spec.argv.items[i]));
-    reply_json(r, MHD_HTTP_OK,
-               json_pack("{s:s,s:b,s:o,s:{s:b,s:s,s:o,s:b,s:s},s:b,s:b,s:b,s:b,s:s,s:s,s:i}", "ID",
-                         e->id, "Running", e->upgraded.process != NULL, "ExitCode",
-                         e->upgraded.ended ? json_integer(e->upgraded.exit_code) : json_null(),
-                         "ProcessConfig", "tty", e->spec.tty, "entrypoint", e->spec.argv.items[0],
-                         "arguments", arguments, "privileged", e->spec.privileged, "user",
-                         e->spec.user != NULL ? e->spec.user : "", "OpenStdin",
-                         e->spec.attach_stdin, "OpenStderr", e->spec.attach_stderr, "OpenStdout",
-                         e->spec.attach_stdout, "CanRemove", 0, "ContainerID", e->container,
-                         "DetachKeys", "", "Pid", pid_of(e)));
+    json_put_text(&b, "ID", e->id);
+    json_put_bool(&b, "Running", e->upgraded.process != NULL);
+    json_put(&b, "ExitCode", e->upgraded.ended ? json_integer(e->upgraded.exit_code) : json_null());
+    json_put_bool(&b, "ProcessConfig.tty", e->spec.tty);
+    json_put_text(&b, "ProcessConfig.entrypoint", e->spec.argv.items[0]);
+    json_put(&b, "ProcessConfig.arguments", arguments);
+    json_put_bool(&b, "ProcessConfig.privileged", e->spec.privileged);
+    json_put_text(&b, "ProcessConfig.user", e->spec.user != NULL ? e->spec.user : "");
+    json_put_bool(&b, "OpenStdin", e->spec.attach_stdin);
+    json_put_bool(&b, "OpenStderr", e->spec.attach_stderr);
+    json_put_bool(&b, "OpenStdout", e->spec.attach_stdout);
+    json_put_bool(&b, "CanRemove", false);
+    json_put_text(&b, "ContainerID", e->container);
+    json_put_text(&b, "DetachKeys", "");
+    json_put_int(&b, "Pid", pid_of(e));
+    reply_json(r, MHD_HTTP_OK, json_built(&b));
 }
 
 void handle_exec_resize(struct request *r)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/api/containers/mounts_json.h"
 #include "node/api/json/image.h"
@@ -117,103 +118,133 @@ static const char *name_of(const struct container_spec *s)
 
 json_t *container_summary_json(const struct container_info *info, wall_ns now)
 {
+    struct json_builder b = { 0 };
     const struct container_spec *s = info->spec;
     char status[CONTAINER_STATUS_MAX], command[STACK_MAX];
 
     container_status_text(info, now, status);
     format_command(info, command);
-    return json_pack("{s:s,s:[o],s:s,s:s,s:s,s:I,s:[],s:o,s:s,s:s,s:{s:s},s:{s:{}},s:o}", "Id",
-                     s->id, "Names", json_sprintf("/%s", name_of(s)), "Image",
-                     image_familiar_name(s->image), "ImageID", info->image_id, "Command", command,
-                     "Created", (json_int_t)(info->created / (wall_ns)NS_PER_S), "Ports", "Labels",
-                     map_json(&s->labels), "State", container_state_text(info), "Status", status,
-                     "HostConfig", "NetworkMode", "default", "NetworkSettings", "Networks",
-                     "Mounts", mounts_json(info));
+    json_put_text(&b, "Id", s->id);
+    json_put(&b, "Names", json_pack("[o]", json_sprintf("/%s", name_of(s))));
+    json_put_text(&b, "Image", image_familiar_name(s->image));
+    json_put_text(&b, "ImageID", info->image_id);
+    json_put_text(&b, "Command", command);
+    json_put_int(&b, "Created", (json_int_t)(info->created / (wall_ns)NS_PER_S));
+    json_put(&b, "Ports", json_array());
+    json_put(&b, "Labels", map_json(&s->labels));
+    json_put_text(&b, "State", container_state_text(info));
+    json_put_text(&b, "Status", status);
+    json_put_text(&b, "HostConfig.NetworkMode", "default");
+    json_put(&b, "NetworkSettings.Networks", json_object());
+    json_put(&b, "Mounts", mounts_json(info));
+    return json_built(&b);
 }
 
 static json_t *state_json(const struct container_info *info)
 {
+    struct json_builder b = { 0 };
     char started[TIME_TEXT_MAX], finished[TIME_TEXT_MAX];
-    json_t *json;
 
     time_format(info->started, started);
     time_format(info->finished, finished);
-    json = json_pack(
-        "{s:s,s:b,s:b,s:b,s:b,s:b,s:i,s:i,s:s,s:s,s:s}", "Status", container_state_text(info),
-        "Running", info->state == CONTAINER_RUNNING || info->state == CONTAINER_PAUSED, "Paused",
-        info->state == CONTAINER_PAUSED, "Restarting", 0, "OOMKilled", info->oom_killed, "Dead", 0,
-        "Pid", (int)info->pid, "ExitCode", info->exit_code, "Error",
-        info->error != NULL ? info->error : "", "StartedAt", started, "FinishedAt", finished);
+    json_put_text(&b, "Status", container_state_text(info));
+    json_put_bool(&b, "Running",
+                  info->state == CONTAINER_RUNNING || info->state == CONTAINER_PAUSED);
+    json_put_bool(&b, "Paused", info->state == CONTAINER_PAUSED);
+    json_put_bool(&b, "Restarting", false);
+    json_put_bool(&b, "OOMKilled", info->oom_killed);
+    json_put_bool(&b, "Dead", false);
+    json_put_int(&b, "Pid", (int)info->pid);
+    json_put_int(&b, "ExitCode", info->exit_code);
+    json_put_text(&b, "Error", info->error != NULL ? info->error : "");
+    json_put_text(&b, "StartedAt", started);
+    json_put_text(&b, "FinishedAt", finished);
     if (info->health != HEALTH_NONE)
-        (void)json_object_set_new(
-            json, "Health",
-            json_pack("{s:s,s:i,s:[{s:s}]}", "Status", health_text(info->health), "FailingStreak",
-                      (int)info->failing_streak, "Log", "Output",
-                      info->health_output != NULL ? info->health_output : ""));
-    return json;
+        json_put_optional(&b, "Health",
+                          json_pack("{s:s,s:i,s:[{s:s}]}", "Status", health_text(info->health),
+                                    "FailingStreak", (int)info->failing_streak, "Log", "Output",
+                                    info->health_output != NULL ? info->health_output : ""));
+    return json_built(&b);
 }
 
 json_t *container_detail_json(const struct container_info *info, const struct image_info *image)
 {
+    struct json_builder b = { 0 };
     const struct container_spec *s = info->spec;
-    json_t *config = container_config_json(info, image), *argv = json_array(), *json;
+    json_t *config = container_config_json(info, image), *argv = json_array();
     char created[TIME_TEXT_MAX];
 
     if (json_array_extend(argv, json_object_get(config, "Entrypoint")) < 0)
         json_array_clear(argv); /* null: there is none */
     IGNORE(json_array_extend(argv, json_object_get(config, "Cmd")));
     time_format(info->created, created);
-    json =
-        json_pack("{s:s,s:s,s:O?,s:o,s:s,s:o,s:i,s:s,s:s,s:o,s:o,s:o,s:{s:s*,s:{}}}", "Id", s->id,
-                  "Created", created, "Path", json_array_get(argv, 0), "State", state_json(info),
-                  "Image", info->image_id, "Name", json_sprintf("/%s", name_of(s)), "RestartCount",
-                  0, "Driver", "overlayfs", "Platform", "linux", "HostConfig",
-                  container_host_config_json(info), "Config", config, "Mounts", mounts_json(info),
-                  "NetworkSettings", "SandboxKey", s->netns_path, "Networks");
+    json_put_text(&b, "Id", s->id);
+    json_put_text(&b, "Created", created);
+    json_put(&b, "Path",
+             json_array_size(argv) > 0 ? json_incref(json_array_get(argv, 0)) : json_null());
+    json_put(&b, "State", state_json(info));
+    json_put_text(&b, "Image", info->image_id);
+    json_put(&b, "Name", json_sprintf("/%s", name_of(s)));
+    json_put_int(&b, "RestartCount", 0);
+    json_put_text(&b, "Driver", "overlayfs");
+    json_put_text(&b, "Platform", "linux");
+    json_put(&b, "HostConfig", container_host_config_json(info));
+    json_put(&b, "Config", config);
+    json_put(&b, "Mounts", mounts_json(info));
+    json_put_optional_text(&b, "NetworkSettings.SandboxKey", s->netns_path);
+    json_put(&b, "NetworkSettings.Networks", json_object());
     (void)json_array_remove(argv, 0); /* fails when there is nothing to run */
-    if (json_object_set_new(json, "Args", argv) < 0 ||
-        json_object_set_new(
-            json, "AppArmorProfile",
-            json_string(info->apparmor_profile != NULL ? info->apparmor_profile : "")) < 0) {
-        json_decref(json);
-        return NULL;
-    }
-    return json;
+    json_put(&b, "Args", argv);
+    json_put_text(&b, "AppArmorProfile",
+                  info->apparmor_profile != NULL ? info->apparmor_profile : "");
+    return json_built(&b);
 }
 
 /* --- Stats ---------------------------------------------------------------------------------- */
 
 static json_t *cpu_json(const struct container_stats *s)
 {
+    struct json_builder b = { 0 };
     long count = sysconf(_SC_NPROCESSORS_ONLN);
 
     /* Clients divide by the progress of the whole machine: its processors times wall time. */
-    return json_pack("{s:{s:I,s:I,s:I},s:I,s:I,s:{s:I,s:I,s:I}}", "cpu_usage", "total_usage",
-                     (json_int_t)s->cpu_ns, "usage_in_kernelmode", (json_int_t)0,
-                     "usage_in_usermode", (json_int_t)0, "system_cpu_usage",
-                     (json_int_t)s->read_at * (json_int_t)count, "online_cpus", (json_int_t)count,
-                     "throttling_data", "periods", (json_int_t)0, "throttled_periods",
-                     (json_int_t)0, "throttled_time", (json_int_t)s->throttled_ns);
+    json_put_int(&b, "cpu_usage.total_usage", (json_int_t)s->cpu_ns);
+    json_put_int(&b, "cpu_usage.usage_in_kernelmode", 0);
+    json_put_int(&b, "cpu_usage.usage_in_usermode", 0);
+    json_put_int(&b, "system_cpu_usage", (json_int_t)s->read_at * (json_int_t)count);
+    json_put_int(&b, "online_cpus", (json_int_t)count);
+    json_put_int(&b, "throttling_data.periods", 0);
+    json_put_int(&b, "throttling_data.throttled_periods", 0);
+    json_put_int(&b, "throttling_data.throttled_time", (json_int_t)s->throttled_ns);
+    return json_built(&b);
 }
 
 json_t *container_stats_json(const struct container_info *info, const struct container_stats *now,
                              const struct container_stats *before)
 {
+    struct json_builder b = { 0 };
     char read_at[TIME_TEXT_MAX], preread_at[TIME_TEXT_MAX];
 
     time_format(now->read_at, read_at);
     time_format(before->read_at, preread_at);
-    return json_pack(
-        "{s:s,s:s,s:s,s:o,s:{s:I,s:I},s:o,s:o,s:{s:I,s:{s:I},s:I},s:{s:[{s:s,s:I},{s:s,s:I}]},s:{s:"
-        "{s:I,s:I,s:I,s:I}}}",
-        "read", read_at, "preread", preread_at, "id", info->spec->id, "name",
-        json_sprintf("/%s", name_of(info->spec)), "pids_stats", "current", (json_int_t)now->pids,
-        "limit", (json_int_t)now->pids_limit, "cpu_stats", cpu_json(now), "precpu_stats",
-        cpu_json(before), "memory_stats", "usage", (json_int_t)now->memory_bytes, "stats",
-        "inactive_file", (json_int_t)now->memory_cache_bytes, "limit",
-        (json_int_t)now->memory_limit_bytes, "blkio_stats", "io_service_bytes_recursive", "op",
-        "read", "value", (json_int_t)now->block_read_bytes, "op", "write", "value",
-        (json_int_t)now->block_write_bytes, "networks", "eth0", "rx_bytes",
-        (json_int_t)now->net_rx_bytes, "tx_bytes", (json_int_t)now->net_tx_bytes, "rx_packets",
-        (json_int_t)now->net_rx_packets, "tx_packets", (json_int_t)now->net_tx_packets);
+    json_put_text(&b, "read", read_at);
+    json_put_text(&b, "preread", preread_at);
+    json_put_text(&b, "id", info->spec->id);
+    json_put(&b, "name", json_sprintf("/%s", name_of(info->spec)));
+    json_put_int(&b, "pids_stats.current", (json_int_t)now->pids);
+    json_put_int(&b, "pids_stats.limit", (json_int_t)now->pids_limit);
+    json_put(&b, "cpu_stats", cpu_json(now));
+    json_put(&b, "precpu_stats", cpu_json(before));
+    json_put_int(&b, "memory_stats.usage", (json_int_t)now->memory_bytes);
+    json_put_int(&b, "memory_stats.stats.inactive_file", (json_int_t)now->memory_cache_bytes);
+    json_put_int(&b, "memory_stats.limit", (json_int_t)now->memory_limit_bytes);
+    json_put(&b, "blkio_stats.io_service_bytes_recursive",
+             json_pack("[{s:s,s:I},{s:s,s:I}]", "op", "read", "value",
+                       (json_int_t)now->block_read_bytes, "op", "write", "value",
+                       (json_int_t)now->block_write_bytes));
+    json_put_int(&b, "networks.eth0.rx_bytes", (json_int_t)now->net_rx_bytes);
+    json_put_int(&b, "networks.eth0.tx_bytes", (json_int_t)now->net_tx_bytes);
+    json_put_int(&b, "networks.eth0.rx_packets", (json_int_t)now->net_rx_packets);
+    json_put_int(&b, "networks.eth0.tx_packets", (json_int_t)now->net_tx_packets);
+    return json_built(&b);
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/fields/json_builder.h"
 #include "node/api/containers/create.h"
 #include "node/api/json/list.h"
 
@@ -20,18 +21,24 @@ static const char *propagation_text(const struct container_mount *m)
 
 static json_t *mount_json(const struct container_info *info, const struct container_mount *m)
 {
+    struct json_builder b = { 0 };
     bool is_volume = m->kind == CONTAINER_MOUNT_VOLUME;
     const char *source = m->source;
 
     if (source == NULL && info->volumes != NULL)
         source = str_map_get(info->volumes, m->target);
     source = source != NULL ? source : "";
-    return json_pack(
-        "{s:s,s:s*,s:o,s:s,s:s*,s:s,s:b,s:s}", "Type", kind_text(m), "Name",
-        is_volume ? source : NULL, "Source",
-        is_volume ? json_sprintf("%s/%s/_data", info->volumes_dir, source) : json_string(source),
-        "Destination", m->target, "Driver", is_volume ? "local" : NULL, "Mode",
-        m->read_only ? "ro" : "", "RW", !m->read_only, "Propagation", propagation_text(m));
+    json_put_text(&b, "Type", kind_text(m));
+    json_put_optional_text(&b, "Name", is_volume ? source : NULL);
+    json_put(&b, "Source",
+             is_volume ? json_sprintf("%s/%s/_data", info->volumes_dir, source)
+                       : json_string(source));
+    json_put_text(&b, "Destination", m->target);
+    json_put_optional_text(&b, "Driver", is_volume ? "local" : NULL);
+    json_put_text(&b, "Mode", m->read_only ? "ro" : "");
+    json_put_bool(&b, "RW", !m->read_only);
+    json_put_text(&b, "Propagation", propagation_text(m));
+    return json_built(&b);
 }
 
 static bool has_target(const struct container_spec *spec, const char *target)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/attr.h"
+#include "base/fields/json_builder.h"
 #include "node/api/json/list.h"
 
 static const struct task *find_task(const struct api_backend *b, const struct container_info *info)
@@ -40,6 +41,7 @@ static int split_address(const char *cidr, char address[64])
 
 static json_t *endpoint_json(const char *network_id, const struct attachment *a)
 {
+    struct json_builder b = { 0 };
     char address[64], address6[64];
     int prefix = split_address(a == NULL ? NULL : a->addr, address);
     int prefix6 = split_address(a == NULL ? NULL : a->addr6, address6);
@@ -47,11 +49,20 @@ static json_t *endpoint_json(const char *network_id, const struct attachment *a)
 
     for (size_t i = 0; a != NULL && i < a->aliases.count; i++)
         list_json_add(&aliases, json_string(a->aliases.items[i]));
-    return json_pack("{s:{},s:n,s:o,s:s,s:s,s:s,s:s,s:s,s:i,s:s,s:s,s:i,s:n}", "IPAMConfig",
-                     "Links", "Aliases", aliases, "MacAddress", "", "NetworkID", network_id,
-                     "EndpointID", "", "Gateway", "", "IPAddress", address, "IPPrefixLen", prefix,
-                     "IPv6Gateway", "", "GlobalIPv6Address", address6, "GlobalIPv6PrefixLen",
-                     prefix6, "DNSNames");
+    json_put(&b, "IPAMConfig", json_object());
+    json_put(&b, "Links", json_null());
+    json_put(&b, "Aliases", aliases);
+    json_put_text(&b, "MacAddress", "");
+    json_put_text(&b, "NetworkID", network_id);
+    json_put_text(&b, "EndpointID", "");
+    json_put_text(&b, "Gateway", "");
+    json_put_text(&b, "IPAddress", address);
+    json_put_int(&b, "IPPrefixLen", prefix);
+    json_put_text(&b, "IPv6Gateway", "");
+    json_put_text(&b, "GlobalIPv6Address", address6);
+    json_put_int(&b, "GlobalIPv6PrefixLen", prefix6);
+    json_put(&b, "DNSNames", json_null());
+    return json_built(&b);
 }
 
 static json_t *networks_json(const struct api_backend *b, const struct container_info *info,

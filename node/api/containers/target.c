@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/object/sidecar.h"
 
@@ -159,6 +160,7 @@ bool target_find(struct request *r, struct target *out)
 /* `id` is one that target_find() accepts, because clients continue with it. */
 static json_t *container_json(const struct task *t, const struct task_container *c, const char *id)
 {
+    struct json_builder b = { 0 };
     const struct container_status *status = c == t->spec.container ? t->status.container : NULL;
     char created[TIME_TEXT_MAX], started[TIME_TEXT_MAX], place[TASK_NAME_MAX];
     bool running = t->status.state == TASK_RUNNING;
@@ -168,17 +170,30 @@ static json_t *container_json(const struct task *t, const struct task_container 
     time_format(t->created_at, created);
     time_format(t->running_since, started);
     format_place(t, place);
-    return json_pack(
-        "{s:s,s:s,s:s,s:o,s:s,s:s,s:{s:s,s:b,s:b,s:b,s:i,s:i,s:s,s:s},"
-        "s:{s:s,s:b,s:b,s:{}},s:{s:s,s:{s:s,s:{}}},s:{s:s}}",
-        "Id", id, "Created", created, "Platform", "linux", "Name",
-        json_sprintf("/%s.%s", place, id), "Path", "", "Image", image, "State", "Status",
-        running ? "running" : enum_text(&task_state_names, (int)t->status.state), "Running",
-        running, "Paused", 0, "Restarting", 0, "Pid", status == NULL ? 0 : (int)status->pid,
-        "ExitCode", status == NULL ? 0 : (int)status->exit_code, "Error",
-        t->status.err == NULL ? "" : t->status.err, "StartedAt", started, "Config", "Image", image,
-        "Tty", tty, "OpenStdin", open_stdin, "Labels", "HostConfig", "NetworkMode", "default",
-        "LogConfig", "Type", "json-file", "Config", "Node", "ID", t->node_id.text);
+    json_put_text(&b, "Id", id);
+    json_put_text(&b, "Created", created);
+    json_put_text(&b, "Platform", "linux");
+    json_put(&b, "Name", json_sprintf("/%s.%s", place, id));
+    json_put_text(&b, "Path", "");
+    json_put_text(&b, "Image", image);
+    json_put_text(&b, "State.Status",
+                  running ? "running" : enum_text(&task_state_names, (int)t->status.state));
+    json_put_bool(&b, "State.Running", running);
+    json_put_bool(&b, "State.Paused", false);
+    json_put_bool(&b, "State.Restarting", false);
+    json_put_int(&b, "State.Pid", status == NULL ? 0 : (int)status->pid);
+    json_put_int(&b, "State.ExitCode", status == NULL ? 0 : (int)status->exit_code);
+    json_put_text(&b, "State.Error", t->status.err == NULL ? "" : t->status.err);
+    json_put_text(&b, "State.StartedAt", started);
+    json_put_text(&b, "Config.Image", image);
+    json_put_bool(&b, "Config.Tty", tty);
+    json_put_bool(&b, "Config.OpenStdin", open_stdin);
+    json_put(&b, "Config.Labels", json_object());
+    json_put_text(&b, "HostConfig.NetworkMode", "default");
+    json_put_text(&b, "HostConfig.LogConfig.Type", "json-file");
+    json_put(&b, "HostConfig.LogConfig.Config", json_object());
+    json_put_text(&b, "Node.ID", t->node_id.text);
+    return json_built(&b);
 }
 
 json_t *target_task_json(const struct target *at)

@@ -1,5 +1,6 @@
 /* node/api/containers/volumes.c - /volumes and /system/df: what else is on this host. */
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/sizes.h"
@@ -12,14 +13,19 @@
 
 static json_t *volume_json(const struct volume_info *v)
 {
+    struct json_builder b = { 0 };
     static const struct str_map none;
     char created[TIME_TEXT_MAX];
 
     time_format(v->created, created);
-    return json_pack("{s:s,s:s,s:o,s:s,s:s,s:o,s:s}", "CreatedAt", created, "Driver", v->driver,
-                     "Labels", map_json(v->labels == NULL ? &none : v->labels), "Mountpoint",
-                     v->mountpoint, "Name", v->name, "Options",
-                     map_json(v->options == NULL ? &none : v->options), "Scope", "local");
+    json_put_text(&b, "CreatedAt", created);
+    json_put_text(&b, "Driver", v->driver);
+    json_put(&b, "Labels", map_json(v->labels == NULL ? &none : v->labels));
+    json_put_text(&b, "Mountpoint", v->mountpoint);
+    json_put_text(&b, "Name", v->name);
+    json_put(&b, "Options", map_json(v->options == NULL ? &none : v->options));
+    json_put_text(&b, "Scope", "local");
+    return json_built(&b);
 }
 
 /* --- List ----------------------------------------------------------------------------------- */

@@ -113,13 +113,13 @@ static int keep_login(struct request *r, const struct service *now, struct servi
     const char *header = request_header(r, "X-Registry-Auth");
     const char *from = request_query(r, "registryAuthFrom");
     bool previous = from != NULL && strcmp(from, "previous-spec") == 0;
-    const struct service_spec *old = now == NULL ? NULL
-                                     : previous  ? now->previous_spec
-                                                 : &now->spec;
+    const struct service_spec *old = NULL;
     struct registry_auth auth;
     json_t *held;
     int rc = 0;
 
+    if (now != NULL)
+        old = previous ? now->previous_spec : &now->spec;
     if (header == NULL || header[0] == '\0')
         return old == NULL ? 0 : bytes_set(&spec->image_login, bytes_slice(&old->image_login));
     held = auth_parse(header, &auth);

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/api/json/list.h"
 
@@ -54,59 +55,81 @@ static const char *text_member(const json_t *object, const char *name)
 
 json_t *image_summary_json(const struct image_info *image)
 {
+    struct json_builder b = { 0 };
     json_t *config = config_of(image);
-    json_t *json = json_pack("{s:I,s:I,s:s,s:o,s:s,s:o,s:o,s:i,s:I,s:I}", "Containers",
-                             (json_int_t)image->container_count, "Created",
-                             (json_int_t)(image->created / (wall_ns)NS_PER_S), "Id", image->id,
-                             "Labels", member(json_object_get(config, "config"), "Labels"),
-                             "ParentId", "", "RepoDigests", image_names_json(image->repo_digests),
-                             "RepoTags", image_names_json(image->names), "SharedSize", -1, "Size",
-                             (json_int_t)image->size, "VirtualSize", (json_int_t)image->size);
 
+    json_put_int(&b, "Containers", (json_int_t)image->container_count);
+    json_put_int(&b, "Created", (json_int_t)(image->created / (wall_ns)NS_PER_S));
+    json_put_text(&b, "Id", image->id);
+    json_put(&b, "Labels", member(json_object_get(config, "config"), "Labels"));
+    json_put_text(&b, "ParentId", "");
+    json_put(&b, "RepoDigests", image_names_json(image->repo_digests));
+    json_put(&b, "RepoTags", image_names_json(image->names));
+    json_put_int(&b, "SharedSize", -1);
+    json_put_int(&b, "Size", (json_int_t)image->size);
+    json_put_int(&b, "VirtualSize", (json_int_t)image->size);
     json_decref(config);
-    return json;
+    return json_built(&b);
 }
 
 json_t *image_manifests_json(const struct image_info *image, json_t *containers)
 {
+    struct json_builder b = { 0 };
     bool has_variant = image->variant != NULL && image->variant[0] != '\0';
     json_t *descriptor =
         json_pack("{s:s,s:s,s:I}", "mediaType", image->manifest_type, "digest",
                   image->manifest_digest, "size", (json_int_t)image->manifest_size);
-    json_t *data =
-        json_pack("{s:{s:s,s:s,s:s*},s:o,s:{s:I}}", "Platform", "architecture", image->architecture,
-                  "os", image->os, "variant", has_variant ? image->variant : NULL, "Containers",
-                  containers, "Size", "Unpacked", (json_int_t)image->size);
+    json_t *data;
 
-    return json_pack(
-        "[{s:s,s:o,s:b,s:{s:I,s:I},s:s,s:o}]", "ID", image->manifest_digest, "Descriptor",
-        descriptor, "Available", 1, "Size", "Content", (json_int_t)image->blob_size, "Total",
-        (json_int_t)image->blob_size + (json_int_t)image->size, "Kind", "image", "ImageData", data);
+    json_put_text(&b, "Platform.architecture", image->architecture);
+    json_put_text(&b, "Platform.os", image->os);
+    json_put_optional_text(&b, "Platform.variant", has_variant ? image->variant : NULL);
+    json_put(&b, "Containers", containers);
+    json_put_int(&b, "Size.Unpacked", (json_int_t)image->size);
+    data = json_built(&b);
+    json_put_text(&b, "ID", image->manifest_digest);
+    json_put(&b, "Descriptor", descriptor);
+    json_put_bool(&b, "Available", true);
+    json_put_int(&b, "Size.Content", (json_int_t)image->blob_size);
+    json_put_int(&b, "Size.Total", (json_int_t)image->blob_size + (json_int_t)image->size);
+    json_put_text(&b, "Kind", "image");
+    json_put(&b, "ImageData", data);
+    return json_pack("[o]", json_built(&b));
 }
 
 json_t *image_detail_json(const struct image_info *image)
 {
+    struct json_builder b = { 0 };
     char created[TIME_TEXT_MAX], never[TIME_TEXT_MAX];
-    json_t *config = config_of(image), *json;
+    json_t *config = config_of(image);
 
     time_format(image->created, created);
     time_format(0, never);
-    json = json_pack(
-        "{s:s,s:o,s:o,s:s,s:s,s:s,s:s,s:o,s:s,s:s,s:s,s:I,s:I,s:{s:s,s:n},s:{s:s,s:o},s:{s:s}}",
-        "Id", image->id, "RepoTags", image_names_json(image->names), "RepoDigests",
-        image_names_json(image->repo_digests), "Parent", "", "Comment",
-        text_member(config, "comment"), "Created", created, "Author", text_member(config, "author"),
-        "Config", member(config, "config"), "Architecture", image->architecture, "Variant",
-        image->variant != NULL ? image->variant : "", "Os", image->os, "Size",
-        (json_int_t)image->size, "VirtualSize", (json_int_t)image->size, "GraphDriver", "Name",
-        "overlayfs", "Data", "RootFS", "Type", "layers", "Layers",
-        member(json_object_get(config, "rootfs"), "diff_ids"), "Metadata", "LastTagTime", never);
+    json_put_text(&b, "Id", image->id);
+    json_put(&b, "RepoTags", image_names_json(image->names));
+    json_put(&b, "RepoDigests", image_names_json(image->repo_digests));
+    json_put_text(&b, "Parent", "");
+    json_put_text(&b, "Comment", text_member(config, "comment"));
+    json_put_text(&b, "Created", created);
+    json_put_text(&b, "Author", text_member(config, "author"));
+    json_put(&b, "Config", member(config, "config"));
+    json_put_text(&b, "Architecture", image->architecture);
+    json_put_text(&b, "Variant", image->variant != NULL ? image->variant : "");
+    json_put_text(&b, "Os", image->os);
+    json_put_int(&b, "Size", (json_int_t)image->size);
+    json_put_int(&b, "VirtualSize", (json_int_t)image->size);
+    json_put_text(&b, "GraphDriver.Name", "overlayfs");
+    json_put(&b, "GraphDriver.Data", json_null());
+    json_put_text(&b, "RootFS.Type", "layers");
+    json_put(&b, "RootFS.Layers", member(json_object_get(config, "rootfs"), "diff_ids"));
+    json_put_text(&b, "Metadata.LastTagTime", never);
     json_decref(config);
-    return json;
+    return json_built(&b);
 }
 
 json_t *image_history_json(const struct image_info *image)
 {
+    struct json_builder b = { 0 };
     json_t *config = config_of(image), *list = json_array();
     json_t *history = json_object_get(config, "history");
     size_t steps = json_array_size(history), layer = image->layer_count;
@@ -122,12 +145,13 @@ json_t *image_history_json(const struct image_info *image)
         wall_ns at = image->created;
 
         IGNORE(time_parse(slice_of_str(created), &at)); /* else the image's */
-        list_json_add(&list,
-                      json_pack("{s:s,s:I,s:s,s:o,s:I,s:s}", "Id", is_top ? image->id : "<missing>",
-                                "Created", (json_int_t)(at / (wall_ns)NS_PER_S), "CreatedBy",
-                                text_member(step, "created_by"), "Tags",
-                                is_top ? image_names_json(image->names) : json_null(), "Size",
-                                (json_int_t)size, "Comment", text_member(step, "comment")));
+        json_put_text(&b, "Id", is_top ? image->id : "<missing>");
+        json_put_int(&b, "Created", (json_int_t)(at / (wall_ns)NS_PER_S));
+        json_put_text(&b, "CreatedBy", text_member(step, "created_by"));
+        json_put(&b, "Tags", is_top ? image_names_json(image->names) : json_null());
+        json_put_int(&b, "Size", (json_int_t)size);
+        json_put_text(&b, "Comment", text_member(step, "comment"));
+        list_json_add(&list, json_built(&b));
     }
     json_decref(config);
     return list;

@@ -1,5 +1,6 @@
 #include "node/api/system/overview.h"
 
+#include "base/fields/json_builder.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
 #include "node/clock/clock.h"
@@ -23,21 +24,21 @@ static json_t *object_json(const struct fields *type, const void *object)
 
 static json_t *node_row(const struct node *n, const struct id *leader)
 {
+    struct json_builder b = { 0 };
     const struct node_description *d = &n->description;
     const char *role =
         id_equal(&n->id, leader) ? "leader" : enum_text(&node_role_names, (int)n->spec.role);
 
-    /* clang-format off */
-    return json_pack("{s:s, s:s, s:s?, s:s?, s:s?, s:s?, s:s?, s:I}",
-                     "ID", n->id.text,
-                     "Name", d->hostname == NULL ? n->id.text : d->hostname,
-                     "Role", role,
-                     "State", enum_text(&node_state_names, (int)n->status.state),
-                     "Availability", enum_text(&availability_names, (int)n->spec.availability),
-                     "Address", n->status.addr,
-                     "Version", d->engine.version,
-                     "NanoCPUs", (json_int_t)d->resources.nano_cpus);
-    /* clang-format on */
+    json_put_text(&b, "ID", n->id.text);
+    json_put_text(&b, "Name", d->hostname == NULL ? n->id.text : d->hostname);
+    json_put_text_or_null(&b, "Role", role);
+    json_put_text_or_null(&b, "State", enum_text(&node_state_names, (int)n->status.state));
+    json_put_text_or_null(&b, "Availability",
+                          enum_text(&availability_names, (int)n->spec.availability));
+    json_put_text_or_null(&b, "Address", n->status.addr);
+    json_put_text_or_null(&b, "Version", d->engine.version);
+    json_put_int(&b, "NanoCPUs", (json_int_t)d->resources.nano_cpus);
+    return json_built(&b);
 }
 
 static const char *mode_of(const struct service_mode *m)
@@ -61,24 +62,23 @@ static json_t *why_json(const struct store *store, const struct service *s)
 
 static json_t *service_row(const struct store *store, const struct service *s)
 {
+    struct json_builder b = { 0 };
     const struct task_spec *task = &s->spec.task;
     struct service_counts count;
 
     health_count_tasks(store, s, &count);
-    /* clang-format off */
-    return json_pack("{s:s, s:s?, s:s?, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:o}",
-                     "ID", s->id.text,
-                     "Name", s->spec.name,
-                     "Image", task->container == NULL ? NULL : task->container->image,
-                     "Mode", mode_of(&s->spec.mode),
-                     "Running", (json_int_t)count.running,
-                     "Desired", (json_int_t)count.desired,
-                     "Completed", (json_int_t)count.completed,
-                     "Changed", milliseconds(s->updated_at),
-                     "Endpoint", object_json(&service_endpoint_type, &s->endpoint),
-                     "Update", object_json(&update_status_type, s->update_status),
-                     "Why", why_json(store, s));
-    /* clang-format on */
+    json_put_text(&b, "ID", s->id.text);
+    json_put_text_or_null(&b, "Name", s->spec.name);
+    json_put_text_or_null(&b, "Image", task->container == NULL ? NULL : task->container->image);
+    json_put_text(&b, "Mode", mode_of(&s->spec.mode));
+    json_put_int(&b, "Running", (json_int_t)count.running);
+    json_put_int(&b, "Desired", (json_int_t)count.desired);
+    json_put_int(&b, "Completed", (json_int_t)count.completed);
+    json_put_int(&b, "Changed", milliseconds(s->updated_at));
+    json_put(&b, "Endpoint", object_json(&service_endpoint_type, &s->endpoint));
+    json_put(&b, "Update", object_json(&update_status_type, s->update_status));
+    json_put(&b, "Why", why_json(store, s));
+    return json_built(&b);
 }
 
 static bool is_current(const struct task *t)
@@ -88,18 +88,18 @@ static bool is_current(const struct task *t)
 
 static json_t *task_row(const struct store *store, const struct service *s, const struct task *t)
 {
-    /* clang-format off */
-    return json_pack("{s:s, s:s, s:s, s:I, s:s?, s:I, s:s*, s:b, s:b}",
-                     "ID", t->id.text,
-                     "ServiceID", t->service_id.text,
-                     "NodeID", t->node_id.text,
-                     "Slot", (json_int_t)t->slot,
-                     "State", enum_text(&task_state_names, (int)t->status.state),
-                     "Since", milliseconds(t->status.timestamp),
-                     "Err", t->status.err,
-                     "Current", is_current(t),
-                     "Outdated", update_is_dirty(s, t, store_node(store, &t->node_id)));
-    /* clang-format on */
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "ID", t->id.text);
+    json_put_text(&b, "ServiceID", t->service_id.text);
+    json_put_text(&b, "NodeID", t->node_id.text);
+    json_put_int(&b, "Slot", (json_int_t)t->slot);
+    json_put_text_or_null(&b, "State", enum_text(&task_state_names, (int)t->status.state));
+    json_put_int(&b, "Since", milliseconds(t->status.timestamp));
+    json_put_optional_text(&b, "Err", t->status.err);
+    json_put_bool(&b, "Current", is_current(t));
+    json_put_bool(&b, "Outdated", update_is_dirty(s, t, store_node(store, &t->node_id)));
+    return json_built(&b);
 }
 
 /* Current tasks first, so that the limit cuts the history. */
@@ -125,6 +125,7 @@ static json_t *task_rows(const struct store *store, json_int_t *left_out)
 
 json_t *overview_json(const struct request *r, json_t *health)
 {
+    struct json_builder b = { 0 };
     const struct store *store = request_store(r);
     json_t *nodes, *services, *tasks;
     json_int_t left_out = 0;
@@ -144,7 +145,12 @@ json_t *overview_json(const struct request *r, json_t *health)
         if (!s->pending_delete)
             list_json_add(&services, service_row(store, s));
     tasks = task_rows(store, &left_out);
-    return json_pack("{s:I, s:s, s:o, s:o, s:o, s:o, s:I}", "Now", milliseconds(clock_wall()),
-                     "NodeID", status.node_id.text, "Health", health, "Nodes", nodes, "Services",
-                     services, "Tasks", tasks, "TasksLeftOut", left_out);
+    json_put_int(&b, "Now", milliseconds(clock_wall()));
+    json_put_text(&b, "NodeID", status.node_id.text);
+    json_put(&b, "Health", health);
+    json_put(&b, "Nodes", nodes);
+    json_put(&b, "Services", services);
+    json_put(&b, "Tasks", tasks);
+    json_put_int(&b, "TasksLeftOut", left_out);
+    return json_built(&b);
 }

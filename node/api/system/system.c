@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "base/version.h"
@@ -38,6 +39,7 @@ void handle_ping(struct request *r)
 
 void handle_version(struct request *r)
 {
+    struct json_builder b = { 0 }, engine = { 0 };
     const char *version = shoal_version, *commit = r->api->cfg.commit;
     struct utsname u;
     const char *arch;
@@ -47,16 +49,26 @@ void handle_version(struct request *r)
         return;
     }
     arch = platform_architecture(u.machine);
-    reply_json(
-        r, MHD_HTTP_OK,
-        json_pack("{s:{s:s},s:[{s:s,s:s,s:{s:s,s:s,s:s,s:s,s:s,s:s}}],s:s,s:s,s:s,s:s,s:s,s:s,s:s,"
-                  "s:s}",
-                  "Platform", "Name", "Shoal", "Components", "Name", "Engine", "Version", version,
-                  "Details", "GitCommit", commit, "ApiVersion", API_VERSION, "MinAPIVersion",
-                  API_VERSION_MIN, "Arch", arch, "Os", "linux", "KernelVersion", u.release,
-                  "Version", version, "ApiVersion", API_VERSION, "MinAPIVersion", API_VERSION_MIN,
-                  "GitCommit", commit, "GoVersion", "", "Os", "linux", "Arch", arch,
-                  "KernelVersion", u.release));
+    json_put_text(&engine, "Name", "Engine");
+    json_put_text(&engine, "Version", version);
+    json_put_text(&engine, "Details.GitCommit", commit);
+    json_put_text(&engine, "Details.ApiVersion", API_VERSION);
+    json_put_text(&engine, "Details.MinAPIVersion", API_VERSION_MIN);
+    json_put_text(&engine, "Details.Arch", arch);
+    json_put_text(&engine, "Details.Os", "linux");
+    json_put_text(&engine, "Details.KernelVersion", u.release);
+
+    json_put_text(&b, "Platform.Name", "Shoal");
+    json_put(&b, "Components", json_pack("[o]", json_built(&engine)));
+    json_put_text(&b, "Version", version);
+    json_put_text(&b, "ApiVersion", API_VERSION);
+    json_put_text(&b, "MinAPIVersion", API_VERSION_MIN);
+    json_put_text(&b, "GitCommit", commit);
+    json_put_text(&b, "GoVersion", "");
+    json_put_text(&b, "Os", "linux");
+    json_put_text(&b, "Arch", arch);
+    json_put_text(&b, "KernelVersion", u.release);
+    reply_json(r, MHD_HTTP_OK, json_built(&b));
 }
 
 /* Plugins are not supported, but clients list them. */
@@ -120,27 +132,26 @@ static json_t *remotes_json(const struct api_status *st)
 
 static json_t *swarm_info_json(const struct request *r, const struct api_status *st)
 {
+    struct json_builder b = { 0 };
     const struct store *store = request_store(r);
     const struct cluster *cluster = store != NULL ? store_the_cluster(store) : NULL;
-    json_t *json = json_pack("{s:s,s:s,s:s,s:b,s:s,s:o}", "NodeID", st->node_id.text, "NodeAddr",
-                             st->addr, "LocalNodeState", membership_text(st->membership),
-                             "ControlAvailable", st->is_manager && store != NULL, "Error",
-                             st->error, "RemoteManagers", remotes_json(st));
     struct store_iter it;
     json_int_t managers = 0;
 
+    json_put_text(&b, "NodeID", st->node_id.text);
+    json_put_text(&b, "NodeAddr", st->addr);
+    json_put_text(&b, "LocalNodeState", membership_text(st->membership));
+    json_put_bool(&b, "ControlAvailable", st->is_manager && store != NULL);
+    json_put_text(&b, "Error", st->error);
+    json_put(&b, "RemoteManagers", remotes_json(st));
     if (cluster == NULL)
-        return json;
+        return json_built(&b);
     STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
         managers += n->spec.role == ROLE_MANAGER;
-    if (json_object_set_new(json, "Nodes",
-                            json_integer((json_int_t)store_count(store, OBJECT_NODE))) < 0 ||
-        json_object_set_new(json, "Managers", json_integer(managers)) < 0 ||
-        json_object_set_new(json, "Cluster", swarm_json(r, cluster)) < 0) {
-        json_decref(json);
-        return NULL;
-    }
-    return json;
+    json_put_int(&b, "Nodes", (json_int_t)store_count(store, OBJECT_NODE));
+    json_put_int(&b, "Managers", managers);
+    json_put(&b, "Cluster", swarm_json(r, cluster));
+    return json_built(&b);
 }
 
 /* An answer under way that still needs the number of images. */
@@ -158,6 +169,7 @@ static void count_image(void *owner, const struct image_info *image)
 
 static json_t *info_json(struct request *r, json_int_t images)
 {
+    struct json_builder b = { 0 };
     const struct api_config *cfg = &r->api->cfg;
     const struct node_description *d = cfg->backend.description(cfg->backend.ctx);
     const struct runtime_host *host = cfg->runtime != NULL ? runtime_host(cfg->runtime) : NULL;
@@ -176,29 +188,56 @@ static json_t *info_json(struct request *r, json_int_t images)
     read_os_name(os_name, sizeof(os_name));
     time_format(clock_wall(), now);
     (void)snprintf(oci_name, sizeof(oci_name), "%.*s", (int)strcspn(oci, " "), oci);
-    return json_pack(
-        "{s:s,s:I,s:I,s:I,s:I,s:I,s:s,s:[[ss]],s:{s:[s],s:[s],s:[s]},s:b,s:b,s:b,s:b,s:b,s:b,s:b,"
-        "s:b,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:I,s:I,s:s,s:s,s:[],s:s,s:{s:{s:s}},s:s,s:o,s:b,s:"
-        "s,s:[s*,s],s:s,s:b,s:n}",
-        "ID", st.node_id.text, "Containers", (json_int_t)c.all, "ContainersRunning",
-        (json_int_t)c.running, "ContainersPaused", (json_int_t)c.paused, "ContainersStopped",
-        (json_int_t)(c.all - c.running - c.paused), "Images", images, "Driver", "overlayfs",
-        "DriverStatus", "OCI Runtime", oci, "Plugins", "Volume", "local", "Network", "overlay",
-        "Log", "json-file", "MemoryLimit", limits_memory, "SwapLimit", limits_memory,
-        "CpuCfsPeriod", 1, "CpuCfsQuota", 1, "CPUShares", 1, "CPUSet", 1, "PidsLimit", 1,
-        "IPv4Forwarding", 1, "SystemTime", now, "LoggingDriver", "json-file", "CgroupDriver",
-        "cgroupfs", "CgroupVersion",
-        host != NULL && host->cgroup_layout != NULL && strcmp(host->cgroup_layout, "v2") == 0 ? "2"
-                                                                                              : "1",
-        "KernelVersion", u.release, "OperatingSystem", os_name, "OSType", "linux", "Architecture",
-        u.machine, "NCPU", (json_int_t)sysconf(_SC_NPROCESSORS_ONLN), "MemTotal",
-        (json_int_t)sysconf(_SC_PHYS_PAGES) * (json_int_t)sysconf(_SC_PAGESIZE), "DockerRootDir",
-        cfg->state_dir, "Name", d != NULL && d->hostname != NULL ? d->hostname : u.nodename,
-        "Labels", "ServerVersion", shoal_version, "Runtimes", oci_name, "path", oci_name,
-        "DefaultRuntime", oci_name, "Swarm", swarm_info_json(r, &st), "LiveRestoreEnabled", 1,
-        "Isolation", "", "SecurityOptions",
-        host != NULL && host->has_apparmor ? "name=apparmor" : NULL, "name=seccomp,profile=builtin",
-        "IndexServerAddress", "", "ExperimentalBuild", 0, "Warnings");
+    json_put_text(&b, "ID", st.node_id.text);
+    json_put_int(&b, "Containers", (json_int_t)c.all);
+    json_put_int(&b, "ContainersRunning", (json_int_t)c.running);
+    json_put_int(&b, "ContainersPaused", (json_int_t)c.paused);
+    json_put_int(&b, "ContainersStopped", (json_int_t)(c.all - c.running - c.paused));
+    json_put_int(&b, "Images", images);
+    json_put_text(&b, "Driver", "overlayfs");
+    json_put(&b, "DriverStatus", json_pack("[[s,s]]", "OCI Runtime", oci));
+    json_put(&b, "Plugins.Volume", json_pack("[s]", "local"));
+    json_put(&b, "Plugins.Network", json_pack("[s]", "overlay"));
+    json_put(&b, "Plugins.Log", json_pack("[s]", "json-file"));
+    json_put_bool(&b, "MemoryLimit", limits_memory);
+    json_put_bool(&b, "SwapLimit", limits_memory);
+    json_put_bool(&b, "CpuCfsPeriod", true);
+    json_put_bool(&b, "CpuCfsQuota", true);
+    json_put_bool(&b, "CPUShares", true);
+    json_put_bool(&b, "CPUSet", true);
+    json_put_bool(&b, "PidsLimit", true);
+    json_put_bool(&b, "IPv4Forwarding", true);
+    json_put_text(&b, "SystemTime", now);
+    json_put_text(&b, "LoggingDriver", "json-file");
+    json_put_text(&b, "CgroupDriver", "cgroupfs");
+    json_put_text(&b, "CgroupVersion",
+                  host != NULL && host->cgroup_layout != NULL &&
+                          strcmp(host->cgroup_layout, "v2") == 0
+                      ? "2"
+                      : "1");
+    json_put_text(&b, "KernelVersion", u.release);
+    json_put_text(&b, "OperatingSystem", os_name);
+    json_put_text(&b, "OSType", "linux");
+    json_put_text(&b, "Architecture", u.machine);
+    json_put_int(&b, "NCPU", (json_int_t)sysconf(_SC_NPROCESSORS_ONLN));
+    json_put_int(&b, "MemTotal",
+                 (json_int_t)sysconf(_SC_PHYS_PAGES) * (json_int_t)sysconf(_SC_PAGESIZE));
+    json_put_text(&b, "DockerRootDir", cfg->state_dir);
+    json_put_text(&b, "Name", d != NULL && d->hostname != NULL ? d->hostname : u.nodename);
+    json_put(&b, "Labels", json_array());
+    json_put_text(&b, "ServerVersion", shoal_version);
+    json_put(&b, "Runtimes", json_pack("{s:{s:s}}", oci_name, "path", oci_name));
+    json_put_text(&b, "DefaultRuntime", oci_name);
+    json_put(&b, "Swarm", swarm_info_json(r, &st));
+    json_put_bool(&b, "LiveRestoreEnabled", true);
+    json_put_text(&b, "Isolation", "");
+    json_put(&b, "SecurityOptions",
+             json_pack("[s*,s]", host != NULL && host->has_apparmor ? "name=apparmor" : NULL,
+                       "name=seccomp,profile=builtin"));
+    json_put_text(&b, "IndexServerAddress", "");
+    json_put_bool(&b, "ExperimentalBuild", false);
+    json_put(&b, "Warnings", json_null());
+    return json_built(&b);
 }
 
 static void on_images(void *owner, int err, const char *message)

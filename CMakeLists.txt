@@ -304,7 +304,8 @@ shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgC
 shoal_library(node_stack_file DIR node/stack/file
   USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)
 shoal_library(node_stack_plan DIR node/stack/plan
-  USES base node_object node_https node_cli_output node_cli_client node_stack_file)
+  USES base node_object node_control_explain node_https node_cli_output node_cli_client
+       node_stack_file)
 shoal_library(node_cli DIR node/cli
   USES base runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
        node_cli_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan)

@@ -14,6 +14,7 @@
 
 #include "node/cli/client/service_progress.h"
 #include "node/cli/output/printable.h"
+#include "node/control/explain/explain.h"
 #include "node/object/policy.h"
 #include "node/stack/plan/record.h"
 
@@ -39,6 +40,15 @@ struct rollout {
     size_t count;
 };
 
+static enum why_code code_of(const json_t *reason)
+{
+    int code;
+
+    if (enum_parse(&why_code_names, text_at(reason, "Code"), &code) < 0)
+        return WHY_OTHER; /* of a newer manager */
+    return (enum why_code)code;
+}
+
 static void judge_reason(const json_t *reason, bool is_fatal, struct stack_verdict *v)
 {
     if (v->obstacles++ == 0 || (is_fatal && !v->has_failed))
@@ -51,22 +61,22 @@ struct stack_verdict stack_judge(const json_t *why, bool was_changed)
     struct stack_verdict v = { .message = "waiting for its tasks" };
 
     EACH_ITEM (slot, at(why, "Places")) {
-        bool has_ended = stack_text_is(slot.value, "Code", "given_up");
-        bool is_on_lost_node = stack_text_is(slot.value, "Code", "node_lost") &&
-                               at(slot.value, "Slot") == NULL; /* global */
+        bool has_ended = code_of(slot.value) == WHY_GIVEN_UP;
+        bool is_on_lost_node =
+            code_of(slot.value) == WHY_NODE_LOST && at(slot.value, "Slot") == NULL; /* global */
 
         if (!is_on_lost_node && !(has_ended && stack_text_is(slot.value, "State", "complete")))
             judge_reason(slot.value, has_ended, &v);
     }
     EACH_ITEM (reason, at(why, "Reasons")) {
-        const char *code = text_at(reason.value, "Code");
-        bool is_reverted = strcmp(code, "rolling_back") == 0 || strcmp(code, "rolled_back") == 0;
+        enum why_code code = code_of(reason.value);
+        bool is_paused = code == WHY_UPDATE_PAUSED || code == WHY_ROLLBACK_PAUSED;
+        bool is_reverted = code == WHY_ROLLING_BACK || code == WHY_ROLLED_BACK;
 
-        if (strcmp(code, "update_paused") == 0 || strcmp(code, "rollback_paused") == 0 ||
-            (is_reverted && was_changed))
+        if (is_paused || (is_reverted && was_changed))
             judge_reason(reason.value, /*is_fatal=*/true, &v);
-        else if (strcmp(code, "waits_for_managers") == 0 || strcmp(code, "updating") == 0 ||
-                 strcmp(code, "update_monitored") == 0)
+        else if (code == WHY_WAITS_FOR_MANAGERS || code == WHY_UPDATING ||
+                 code == WHY_UPDATE_MONITORED)
             judge_reason(reason.value, /*is_fatal=*/false, &v);
     }
     v.obstacles += (size_t)number_at(why, "PlacesLeftOut");
@@ -107,7 +117,7 @@ static bool mark_outdated(struct stack_api *api, const struct step *s, json_t *w
     json_t *outdated = NULL;
 
     EACH_ITEM (slot, at(why, "Places")) {
-        if (!stack_text_is(slot.value, "Code", "given_up"))
+        if (code_of(slot.value) != WHY_GIVEN_UP)
             continue;
         if (outdated == NULL)
             outdated = stack_api_filter(
@@ -216,6 +226,11 @@ static bool start_step(const struct rollout *r, struct step *s)
     return stack_api_put_service(r->api, s->spec);
 }
 
+static bool advance_step(const struct rollout *r, struct step *s)
+{
+    return s->state == STEP_BLOCKED ? start_step(r, s) : poll_step(r, s);
+}
+
 static bool roll_out(struct rollout *r)
 {
     bool is_good = true, is_busy = true;
@@ -226,12 +241,12 @@ static bool roll_out(struct rollout *r)
             if (s->state == STEP_DONE || (s->state == STEP_BLOCKED && !may_start(r, s)))
                 continue;
             is_busy = true;
-            if (s->state == STEP_BLOCKED ? start_step(r, s) : poll_step(r, s))
-                continue;
-            if (!r->pace->restores)
-                return false;
-            s->state = STEP_DONE;
-            is_good = false;
+            if (!advance_step(r, s)) {
+                if (!r->pace->restores)
+                    return false;
+                s->state = STEP_DONE;
+                is_good = false;
+            }
         }
         if (is_busy)
             stack_api_pause();

@@ -4,14 +4,28 @@
 
 #define ESCAPE_MAX 8
 
+static const char *name_of(unsigned char c)
+{
+    switch (c) {
+    case '\n':
+        return "\\n";
+    case '\t':
+        return "\\t";
+    case '\r':
+        return "\\r";
+    default:
+        return NULL;
+    }
+}
+
 /* The bytes of a control character at `text`, and its escape; 0: it is none. */
 static size_t escape(const char *text, char out[ESCAPE_MAX])
 {
     unsigned char c = (unsigned char)text[0], next = c == '\0' ? 0 : (unsigned char)text[1];
-    const char *name = strchr("\nn\tt\rr", c);
+    const char *name = name_of(c);
 
-    if (c == '\n' || c == '\t' || c == '\r')
-        (void)snprintf(out, ESCAPE_MAX, "\\%c", name[1]);
+    if (name != NULL)
+        (void)snprintf(out, ESCAPE_MAX, "%s", name);
     else if (c < 0x20 || c == 0x7f)
         (void)snprintf(out, ESCAPE_MAX, "\\x%02x", c);
     else if (c == 0xc2 && next >= 0x80 && next < 0xa0) /* U+0080 to U+009F */

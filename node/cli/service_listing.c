@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/time/time_text.h"
+
 json_t *service_get(struct invocation *in, const char *name)
 {
     char *escaped = client_escape(in->client, name);
@@ -94,9 +96,58 @@ static const char *host_of(const json_t *nodes, const char *id)
     return id;
 }
 
-static void add_task(struct listing *t, const json_t *task, const json_t *nodes,
-                     const json_t *service)
+size_t service_image_short_len(const char *image)
 {
+    size_t len = strcspn(image, "@");
+
+    for (size_t i = len; i > 0 && image[i - 1] != '/'; i--) /* a colon before a slash: a port */
+        if (image[i - 1] == ':')
+            return len;
+    return strlen(image);
+}
+
+static wall_ns created_at(const json_t *task)
+{
+    wall_ns time;
+
+    return time_parse(slice_of_str(text_at(task, "CreatedAt")), &time) < 0 ? 0 : time;
+}
+
+static int compare_tasks(const void *left, const void *right)
+{
+    const json_t *a = *(json_t *const *)left, *b = *(json_t *const *)right;
+    json_int_t slot_a = number_at(a, "Slot"), slot_b = number_at(b, "Slot");
+    int by_node = strcmp(text_at(a, "NodeID"), text_at(b, "NodeID"));
+
+    if (slot_a != slot_b)
+        return slot_a < slot_b ? -1 : 1;
+    if (at(a, "Slot") == NULL && by_node != 0) /* the slot of a global service is its node */
+        return by_node;
+    if (created_at(a) != created_at(b))
+        return created_at(a) > created_at(b) ? -1 : 1;
+    return strcmp(text_at(a, "ID"), text_at(b, "ID"));
+}
+
+bool service_tasks_sort(json_t *tasks)
+{
+    size_t count = json_array_size(tasks);
+    json_t **sorted = calloc(count + 1, sizeof(json_t *));
+
+    if (sorted == NULL)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        sorted[i] = json_incref(json_array_get(tasks, i));
+    qsort(sorted, count, sizeof(json_t *), compare_tasks);
+    for (size_t i = 0; i < count; i++)
+        (void)json_array_set_new(tasks, i, sorted[i]); /* allocates nothing */
+    free(sorted);
+    return true;
+}
+
+static void add_task(struct listing *t, const json_t *task, const json_t *nodes,
+                     const json_t *service, enum listing_format format)
+{
+    const char *image = text_at(task, "Spec.ContainerSpec.Image");
     const char *name = text_at(service, "Spec.Name");
     /* The API counts the slots of jobs from 0, as Docker's does. */
     long long slot = (long long)number_at(task, "Slot") +
@@ -108,7 +159,10 @@ static void add_task(struct listing *t, const json_t *task, const json_t *nodes,
         listing_addf(t, "%s.%lld", name, slot);
     else
         listing_addf(t, "%s.%.12s", name, text_at(task, "NodeID"));
-    listing_add(t, text_at(task, "Spec.ContainerSpec.Image"));
+    if (format == LISTING_ALIGNED)
+        listing_addf(t, "%.*s", (int)service_image_short_len(image), image);
+    else
+        listing_add(t, image);
     listing_add(t, host_of(nodes, text_at(task, "NodeID")));
     listing_add(t, text_at(task, "DesiredState"));
     listing_addf(t, "%s %s", text_at(task, "Status.State"),
@@ -132,10 +186,14 @@ int service_listing_print_tasks(struct invocation *in, char *const *names, size_
             tasks =
                 get_json(in, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%%7D",
                          text_at(service, "ID"));
-        if (tasks == NULL)
+        if (tasks == NULL) {
             result = EXIT_ERROR;
+        } else if (!service_tasks_sort(tasks)) {
+            (void)fputs("shoal: out of memory\n", stderr);
+            result = EXIT_ERROR;
+        }
         for (size_t j = 0; j < json_array_size(tasks); j++)
-            add_task(&t, json_array_get(tasks, j), nodes, service);
+            add_task(&t, json_array_get(tasks, j), nodes, service, format_of(in));
         json_decref(tasks);
         json_decref(service);
     }

@@ -15,6 +15,12 @@ int service_listing_print_tasks(struct invocation *in, char *const *names, size_
 const char *service_mode_text(const json_t *service);
 const char *service_replicas_text(const json_t *service, char *out, size_t len);
 
+/* How much of an image's name a table of tasks shows: as in Docker, no digest after a tag. Pure. */
+size_t service_image_short_len(const char *image);
+
+/* Sorts the tasks of one service by slot, and those of a slot newest first. False: out of memory. */
+bool service_tasks_sort(json_t *tasks);
+
 /* By id or name; NULL after an error, which has been printed. The caller owns the result. */
 json_t *service_get(struct invocation *in, const char *name);
 

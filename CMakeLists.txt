@@ -156,7 +156,7 @@ function(shoal_library name)
   set(SHOAL_INCLUDE_TABLE "${SHOAL_INCLUDE_TABLE}" PARENT_SCOPE)
 endfunction()
 
-shoal_library(base DIR base ROOMS collections fields time PURE
+shoal_library(base DIR base ROOMS collections fields text time PURE
   LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
 set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
 shoal_library(raft DIR raft PURE USES base)

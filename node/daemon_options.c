@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/cli/options/help.h"
 #include "node/host/journal.h"
 #include "node/object/generic.h"
@@ -132,10 +133,9 @@ static int refuse(const char *name, const char *value, const char *rule)
 
 static int parse_port(const char *name, const char *text, unsigned *out)
 {
-    char *end;
-    unsigned long port = strtoul(text, &end, 10);
+    int64_t port;
 
-    if (*end != '\0' || port == 0 || port > 65535)
+    if (!parse_int(text, 1, UINT16_MAX, &port))
         return refuse(name, text, "a port from 1 to 65535");
     *out = (unsigned)port;
     return 0;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 
 #define BACKUP_INTERVAL "1h"
@@ -61,8 +62,7 @@ static int read_duration(const struct args *a, const char *name, const char *oth
 
 static int read_backup(const struct args *a, struct backup_options *out)
 {
-    char *end;
-    unsigned long keep = strtoul(args_text(a, "backup-keep", BACKUP_KEEP), &end, 10);
+    int64_t keep;
 
     out->dir = args_text(a, "backup-dir", NULL);
     if (out->dir == NULL && args_given(a, "backup-interval"))
@@ -71,31 +71,21 @@ static int read_backup(const struct args *a, struct backup_options *out)
         return refuse(a, "backup-keep", "used with --backup-dir");
     if (out->dir != NULL && (out->dir[0] != '/' || strlen(out->dir) >= DAEMON_PATH_MAX))
         return refuse(a, "backup-dir", "an absolute path of less than 3072 bytes");
-    if (*end != '\0' || keep < 1 || keep > 10000)
+    if (!parse_int(args_text(a, "backup-keep", BACKUP_KEEP), 1, 10000, &keep))
         return refuse(a, "backup-keep", "a number from 1 to 10000");
     out->keep = (unsigned)keep;
     return read_duration(a, "backup-interval", BACKUP_INTERVAL, &out->interval);
 }
 
-static bool parse_size(const char *text, uint64_t *out)
-{
-    int64_t bytes;
-
-    if (text[0] < '0' || text[0] > '9' || parse_bytes(text, &bytes) < 0)
-        return false;
-    *out = (uint64_t)bytes;
-    return true;
-}
-
 static int read_disk(const struct args *a, struct disk_limit *out)
 {
     const char *text = args_text(a, "disk-min-free", "");
-    char *end;
-    unsigned long percent = strtoul(text, &end, 10);
+    const char *end = text;
+    int64_t percent;
 
     if (!args_given(a, "disk-min-free"))
         *out = (struct disk_limit){ .bytes = GIB, .percent = 5 };
-    else if (end > text && strcmp(end, "%") == 0 && percent <= 50)
+    else if (take_int(&end, 0, 50, &percent) && strcmp(end, "%") == 0)
         *out = (struct disk_limit){ .bytes = UINT64_MAX, .percent = (unsigned)percent };
     else if (parse_size(text, &out->bytes))
         out->percent = 100;

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/calendar.h"
 #include "base/time/time_text.h"
 
@@ -40,7 +41,7 @@ static bool skip(const char **at, char c)
 
 static bool take_value(const char **at, const struct range *r, unsigned long *out)
 {
-    char *end;
+    uint64_t n;
 
     for (size_t i = 0; r->names[3 * i] != '\0'; i++)
         if (strncasecmp(*at, r->names + 3 * i, 3) == 0) {
@@ -48,11 +49,10 @@ static bool take_value(const char **at, const struct range *r, unsigned long *ou
             *out = r->low + i;
             return true;
         }
-    if (!isdigit((unsigned char)**at))
+    if (!take_uint(at, r->low, r->high, &n))
         return false;
-    *out = strtoul(*at, &end, 10);
-    *at = end;
-    return *out >= r->low && *out <= r->high;
+    *out = n;
+    return true;
 }
 
 /* A star, "5" or "1-5", with or without "/2". */

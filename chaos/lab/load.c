@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/scenario/judge.h"
@@ -186,7 +187,7 @@ static int read_register(struct lab *lab, struct record_op *op, json_t **out)
                    (unsigned long long)lab->record->wall, op->key);
     status = call(lab, &op->node, &r, out, NULL, 0);
     if (status == 200)
-        op->value = strtoull(api_text(*out, "Spec.Labels." LABEL), NULL, 10);
+        op->value = leading_uint(api_text(*out, "Spec.Labels." LABEL));
     return status;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/text/parse.h"
 #include "node/agent/agent_driver_impl.h"
 
 /* --- Texts to addresses. An absent text is "none". */
@@ -42,7 +43,7 @@ static int parse_host_port(const char *text, struct ip_endpoint *out)
         end = NULL; /* a bare address, perhaps of IPv6 */
     }
     if (end != NULL)
-        out->port = (uint16_t)strtoul(end + 1, NULL, 10);
+        out->port = (uint16_t)leading_uint(end + 1);
     return ip_parse(host, &out->addr);
 }
 

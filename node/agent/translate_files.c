@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 
 #define SECRETS_DIR       "/run/secrets/"
 #define FILE_MODE_DEFAULT 0444
@@ -165,14 +166,11 @@ static int expand(struct source *s, const struct data_ref *ref, struct slice tex
 
 static int parse_owner(const char *text, uint32_t *out)
 {
-    char *end;
-    unsigned long value;
+    int64_t value = 0;
 
     if (text == NULL)
         return 0;
-    errno = 0;
-    value = strtoul(text, &end, 10);
-    if (errno != 0 || *end != '\0' || value > UINT32_MAX)
+    if (text[0] != '\0' && !parse_int(text, 0, UINT32_MAX, &value))
         return ERR_INVALID;
     *out = (uint32_t)value;
     return 0;

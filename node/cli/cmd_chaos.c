@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
 #include "chaos/scenario/report.h"
@@ -103,7 +104,7 @@ static uint64_t seed_of(const struct invocation *in)
 {
     const char *text = args_text(&in->args, "seed", NULL);
 
-    return text == NULL ? (uint64_t)time(NULL) : strtoull(text, NULL, 10);
+    return text == NULL ? (uint64_t)time(NULL) : leading_uint(text);
 }
 
 static void print_progress(const char *text)

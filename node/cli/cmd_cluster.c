@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/cli/commands.h"
 #include "node/cli/prompt.h"
@@ -143,7 +144,7 @@ static int run_init(struct invocation *in)
         args_flag(&in->args, "autolock"), "ListenAddr", "", "AdvertiseAddr",
         args_text(&in->args, "advertise-addr", ""), "Availability",
         args_text(&in->args, "availability", ""), "DefaultAddrPool", texts_of(pools), "SubnetSize",
-        (int)strtol(args_text(&in->args, "default-addr-pool-mask-length", "24"), NULL, 10), "Spec");
+        (int)leading_int(args_text(&in->args, "default-addr-pool-mask-length", "24")), "Spec");
     json_t *id = NULL, *swarm;
     int status = call(in, "POST", body, &id, "/swarm/init");
 
@@ -377,8 +378,7 @@ static int change_settings(struct invocation *in, json_t *spec)
         return EXIT_USAGE;
     if (history != NULL)
         (void)json_object_set_new(json_object_get(spec, "Orchestration"),
-                                  "TaskHistoryRetentionLimit",
-                                  json_integer(strtoll(history, NULL, 10)));
+                                  "TaskHistoryRetentionLimit", json_integer(leading_int(history)));
     return EXIT_OK;
 }
 

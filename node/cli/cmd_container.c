@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text/parse.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/commands.h"
 #include "node/cli/container_copy.h"
@@ -60,7 +61,7 @@ static int run_offline(struct invocation *in)
     char message[RUNTIME_MESSAGE_MAX], dir[PATH_MAX_LEN];
 
     if (strcmp(tail, "all") != 0)
-        options.tail = strtoull(tail, NULL, 10);
+        options.tail = leading_uint(tail);
     (void)snprintf(dir, sizeof(dir), "%.900s/runtime",
                    args_text(&in->args, "state-dir", STATE_DIR_DEFAULT));
     if (runtime_logs_offline(dir, in->args.positional[0], &options, print_record, NULL, message) ==

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/client/service_progress.h"
 #include "node/cli/commands.h"
@@ -152,12 +153,12 @@ static int run_update(struct invocation *in)
 static int scale_one(struct invocation *in, const char *text)
 {
     const char *equals = strchr(text, '=');
-    char name[128], *end;
+    char name[128];
     json_t *service, *mode, *replicated, *job;
-    long replicas;
+    int64_t replicas = 0;
     int result;
 
-    if (equals == NULL || (replicas = strtol(equals + 1, &end, 10)) < 0 || *end != '\0' ||
+    if (equals == NULL || !parse_int(equals + 1, 0, INT64_MAX, &replicas) ||
         (size_t)(equals - text) >= sizeof(name)) {
         (void)fprintf(stderr, "shoal: scale %s: must be SERVICE=REPLICAS\n", text);
         return EXIT_USAGE;

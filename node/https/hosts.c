@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 
 #define SEPARATORS ", \n"
 
@@ -27,7 +28,7 @@ int https_hosts_next(const char **at, struct https_host *out, struct fault *why)
 {
     const char *entry = *at == NULL ? "" : *at + strspn(*at, SEPARATORS);
     size_t len = strcspn(entry, SEPARATORS), name_len = strcspn(entry, SEPARATORS ":");
-    unsigned long port = 80;
+    uint64_t port = 80;
 
     if (len == 0)
         return 0;
@@ -36,11 +37,11 @@ int https_hosts_next(const char **at, struct https_host *out, struct fault *why)
         out->name[i] = (char)tolower((unsigned char)entry[i]);
     if (name_len < len) {
         const char *digits = entry + name_len + 1;
-        size_t count = strspn(digits, "0123456789");
 
-        port = count > 0 && digits + count == entry + len ? strtoul(digits, NULL, 10) : 0;
+        if (!take_uint(&digits, 1, UINT16_MAX, &port) || digits != entry + len)
+            port = 0;
     }
-    if (!is_host_name(out->name) || port == 0 || port > 65535)
+    if (!is_host_name(out->name) || port == 0)
         return fault_set(why, ERR_INVALID,
                          "must be HOST or HOST:PORT, such as app.example.com:8080, in ASCII and "
                          "without wildcards");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "overlaynet/address/egress_subnet.h"
 
 #define MTU_OPTION "com.docker.network.driver.mtu"
@@ -73,8 +74,7 @@ static int read_options(struct network *n, struct fault *why)
 {
     for (size_t i = 0; i < n->spec.options.count; i++) {
         const struct str_map_item *option = &n->spec.options.items[i];
-        unsigned long mtu;
-        char *end;
+        int64_t mtu;
 
         if (is_always_so(option))
             continue;
@@ -82,8 +82,7 @@ static int read_options(struct network *n, struct fault *why)
             return fault_set(why, ERR_UNSUPPORTED,
                              "option %.100s is not supported for bridge networks; omit it",
                              option->key);
-        mtu = strtoul(option->value, &end, 10);
-        if (*end != '\0' || mtu < MTU_MIN || mtu > MTU_MAX)
+        if (!parse_int(option->value, MTU_MIN, MTU_MAX, &mtu))
             return fault_set(why, ERR_INVALID, MTU_OPTION ": must be from %d to %d", MTU_MIN,
                              MTU_MAX);
         n->mtu = (uint32_t)mtu;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/clock/clock.h"
 #include "node/link/address.h"
 #include "node/member/member_impl.h"
@@ -30,7 +31,7 @@ static uint64_t read_available_memory(void)
         return 0;
     while (bytes == 0 && fgets(line, sizeof(line), f) != NULL)
         if (strncmp(line, key, strlen(key)) == 0)
-            bytes = strtoull(line + strlen(key), NULL, 10) * KIB;
+            bytes = leading_uint(line + strlen(key)) * KIB;
     (void)fclose(f); /* was only read */
     return bytes;
 }

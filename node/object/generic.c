@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 
 #define DIGITS           "0123456789"
 #define KIND_CHARACTERS  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "_-./"
@@ -32,7 +33,7 @@ static int set_count(struct generic_resource *r, const char *kind, const char *v
     r->discrete = calloc(1, sizeof(*r->discrete));
     if (r->discrete == NULL)
         return -ENOMEM;
-    r->discrete->value = strtoll(value, NULL, 10);
+    r->discrete->value = leading_int(value);
     return str_set(&r->discrete->kind, kind);
 }
 

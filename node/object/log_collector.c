@@ -5,25 +5,11 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/object/log_tag.h"
 
 #define BUFFER_DEFAULT  (UINT64_C(1) << 20) /* Docker's */
 #define FACILITY_DAEMON 3
-
-uint64_t log_size_read(const char *text)
-{
-    char *end;
-    unsigned long long n = strtoull(text, &end, 10);
-    unsigned shift = *end == 'k' || *end == 'K'   ? 10
-                     : *end == 'm' || *end == 'M' ? 20
-                     : *end == 'g' || *end == 'G' ? 30
-                                                  : 0;
-
-    if (end == text || text[0] < '0' || text[0] > '9' || n > UINT64_MAX >> 31 ||
-        end[shift != 0] != '\0')
-        return 0;
-    return (uint64_t)n << shift;
-}
 
 /* --- Addresses */
 
@@ -104,11 +90,10 @@ static int read_facility(const char *text, struct log_collector *out, struct fau
                                          "authpriv", "ftp",    "12",     "13",     "14",
                                          "15",       "local0", "local1", "local2", "local3",
                                          "local4",   "local5", "local6", "local7" };
-    char *end;
-    unsigned long number = strtoul(text, &end, 10);
+    int64_t number;
 
     for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
-        if (strcmp(text, names[i]) == 0 || (text[0] != '\0' && *end == '\0' && number == i)) {
+        if (strcmp(text, names[i]) == 0 || parse_int(text, i, i, &number)) {
             out->facility = i;
             return 0;
         }
@@ -147,8 +132,7 @@ static int read_compression(const char *text, struct log_collector *out, struct 
 
 static int read_buffer(const char *text, struct log_collector *out, struct fault *err)
 {
-    out->buffer_max = log_size_read(text);
-    if (out->buffer_max != 0)
+    if (parse_size(text, &out->buffer_max) && out->buffer_max != 0)
         return 0;
     return fault_set(err, ERR_INVALID,
                      "log option max-buffer-size '%.32s': must be a size such as 4m", text);

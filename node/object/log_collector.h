@@ -35,7 +35,4 @@ struct log_collector {
 NODISCARD int log_collector_read(const char *driver, const struct str_map *options,
                                  struct log_collector *out, struct fault *err);
 
-/* "10m" as Docker writes sizes. 0: not a size. */
-uint64_t log_size_read(const char *text);
-
 #endif /* NODE_OBJECT_LOG_COLLECTOR_H */

@@ -5,18 +5,10 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/object/log_collector.h"
 
 #define FILES_MAX 1000
-
-/* 0: not a number of files. */
-static uint32_t parse_count(const char *text)
-{
-    char *end;
-    unsigned long n = strtoul(text, &end, 10);
-
-    return text[0] < '0' || text[0] > '9' || *end != '\0' || n > FILES_MAX ? 0 : (uint32_t)n;
-}
 
 /* Of json-file: what it adds to a line, or how it stores it. */
 static bool is_file_option(const char *name)
@@ -35,17 +27,19 @@ static int read_option(const char *name, const char *value, struct log_options *
                        struct fault *err)
 {
     if (strcmp(name, "max-size") == 0) {
-        out->file_bytes_max = log_size_read(value);
-        if (out->file_bytes_max != 0)
+        if (parse_size(value, &out->file_bytes_max) && out->file_bytes_max != 0)
             return 0;
         (void)snprintf(err->text, sizeof(err->text),
                        "log option max-size '%.32s': must be a size such as 10m", value);
         return ERR_INVALID;
     }
     if (strcmp(name, "max-file") == 0) {
-        out->file_count_max = parse_count(value);
-        if (out->file_count_max != 0)
+        uint64_t count;
+
+        if (parse_uint(value, 1, FILES_MAX, &count)) {
+            out->file_count_max = (uint32_t)count;
             return 0;
+        }
         (void)snprintf(err->text, sizeof(err->text), "log option max-file '%.32s': must be 1 to %d",
                        value, FILES_MAX);
         return ERR_INVALID;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 
 #define TIME_DEFAULT_NS ((int64_t)(2 * NS_PER_S)) /* of interval and timeout */
@@ -58,10 +59,7 @@ static int read_time(const char *text, int64_t *out, struct fault *err)
 
 static int read_retries(const char *text, int64_t *out, struct fault *err)
 {
-    char *end;
-
-    *out = strtoll(text, &end, 10);
-    if (*end != '\0' || *out < 1 || *out > RETRIES_MAX)
+    if (!parse_int(text, 1, RETRIES_MAX, out))
         return fault_set(err, ERR_INVALID, "must be a number from 1 to %d", RETRIES_MAX);
     return 0;
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "overlaynet/overlay.h"
 
 static void epoch_path(const char *dir, char out[OVERLAY_PATH_MAX + 16])
@@ -23,8 +24,9 @@ static void epoch_path(const char *dir, char out[OVERLAY_PATH_MAX + 16])
 static int read_epoch(const char *path, uint32_t *out, struct fault *why)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    char text[32], *end = text;
-    unsigned long stored;
+    char text[32];
+    const char *end = text;
+    int64_t stored;
     ssize_t n;
 
     *out = 0;
@@ -35,8 +37,7 @@ static int read_epoch(const char *path, uint32_t *out, struct fault *why)
     n = read(fd, text, sizeof(text) - 1);
     (void)close(fd);
     text[n < 0 ? 0 : n] = '\0';
-    stored = strtoul(text, &end, 10);
-    if (end == text || *end != '\n' || stored >= UINT32_MAX)
+    if (!take_int(&end, 0, UINT32_MAX - 1, &stored) || *end != '\n')
         return fault_set(why, ERR_CORRUPT,
                          "%s is damaged; remove it if the clock of this host is right", path);
     *out = (uint32_t)stored;

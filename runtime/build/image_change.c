@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "runtime/build/dockerfile.h"
@@ -177,13 +178,14 @@ static int add_words(struct change *c, int (*add)(json_t *set, const char *text)
 
 static int add_port_range(json_t *set, const char *text)
 {
-    char *end, key[32];
-    unsigned long first = strtoul(text, &end, 10);
-    unsigned long last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
+    char key[32];
+    uint64_t first = 0, last = 0;
+    const char *end = text + (text[0] == '+');
+    bool is_range = take_range(&end, UINT16_MAX, &first, &last);
     const char *protocol = *end == '\0' ? "/tcp" : end;
     int rc = 0;
 
-    if (first == 0 || last < first || last > 65535 ||
+    if (!is_range || first == 0 ||
         (strcmp(protocol, "/tcp") != 0 && strcmp(protocol, "/udp") != 0 &&
          strcmp(protocol, "/sctp") != 0))
         return ERR_INVALID;
@@ -239,7 +241,7 @@ static int set_health_option(json_t *check, struct slice option)
     digits = (const char *)option.ptr;
     if (strspn(digits, "0123456789") != option.len)
         return ERR_INVALID;
-    return put(check, "Retries", json_integer(strtol(digits, NULL, 10)));
+    return put(check, "Retries", json_integer(leading_int(digits)));
 }
 
 static int set_health_check(struct change *c)

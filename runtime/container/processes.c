@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "runtime/container/job.h"
 #include "runtime/host/process.h"
 
@@ -82,7 +83,7 @@ static int select_lines(struct listing *l, char *all, const struct pids *pids)
                          l->arguments);
     rc = buf_append_str(&l->table, line);
     while (rc == 0 && (line = strtok_r(NULL, "\n", &save)) != NULL)
-        if (has_pid(pids, strtol(word_at(line, column), NULL, 10)))
+        if (has_pid(pids, leading_int(word_at(line, column))))
             rc = buf_printf(&l->table, "\n%s", line);
     if (rc == 0)
         rc = buf_append_byte(&l->table, '\0');

@@ -1,5 +1,6 @@
 #include "runtime/host/cgroup.h"
 #include "base/attr.h"
+#include "base/text/parse.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -115,7 +116,7 @@ static const char *read_text(const struct cgroup_host *host, const char *control
 static uint64_t read_number(const struct cgroup_host *host, const char *controller,
                             const char *path, const char *file, struct buf *text)
 {
-    return strtoull(read_text(host, controller, path, file, text), NULL, 10);
+    return leading_uint(read_text(host, controller, path, file, text));
 }
 
 /* The number behind `key` in lines of "key number". */
@@ -126,7 +127,7 @@ static uint64_t number_after(const char *text, const char *key)
     for (const char *line = text; line != NULL && *line != '\0';
          line = strchr(line, '\n'), line += line != NULL) {
         if (strncmp(line, key, len) == 0 && (line[len] == ' ' || line[len] == '='))
-            return strtoull(line + len + 1, NULL, 10);
+            return leading_uint(line + len + 1);
     }
     return 0;
 }
@@ -160,7 +161,7 @@ static void stats_v2(const struct cgroup_host *host, const char *path, struct co
     s->pids_limit = read_number(host, "", path, "pids.max", text);
     t = read_text(host, "", path, "io.stat", text);
     for (const char *p = t; (p = strstr(p, "bytes=")) != NULL; p += 6) {
-        uint64_t n = strtoull(p + 6, NULL, 10);
+        uint64_t n = leading_uint(p + 6);
 
         if (p > t && p[-1] == 'r')
             s->block_read_bytes += n;
@@ -185,9 +186,9 @@ static void stats_v1(const struct cgroup_host *host, const char *path, struct co
     s->pids_limit = read_number(host, "pids", path, "pids.max", text);
     t = read_text(host, "blkio", path, "blkio.throttle.io_service_bytes", text);
     for (const char *p = t; (p = strstr(p, " Read ")) != NULL; p += 6)
-        s->block_read_bytes += strtoull(p + 6, NULL, 10);
+        s->block_read_bytes += leading_uint(p + 6);
     for (const char *p = t; (p = strstr(p, " Write ")) != NULL; p += 7)
-        s->block_write_bytes += strtoull(p + 7, NULL, 10);
+        s->block_write_bytes += leading_uint(p + 7);
 }
 
 int cgroup_stats(const struct cgroup_host *host, const char *path, struct container_stats *out)
@@ -239,14 +240,12 @@ static void each_member(const char *dir, void (*each)(void *arg, pid_t pid), voi
 
     buf_init(&text, CGROUP_FILE_BYTES_MAX);
     if (file_read(AT_FDCWD, procs.text, &text) == 0 && buf_append_byte(&text, '\0') == 0) {
-        for (char *p = (char *)text.ptr, *end; *p != '\0'; p = end + (*end == '\n')) {
-            long pid = strtol(p, &end, 10);
+        const char *at = (const char *)text.ptr;
+        int64_t pid;
 
-            if (end == p)
-                break;
+        while (take_int(&at, 0, INT32_MAX, &pid))
             if (pid > 1)
                 each(arg, (pid_t)pid);
-        }
     }
     buf_deinit(&text);
 }

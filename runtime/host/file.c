@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 
 struct path path_of(const char *format, ...)
 {
@@ -62,8 +63,7 @@ int file_read(int dir_fd, const char *path, struct buf *out)
 
 int file_read_number(const char *path, uint64_t *out)
 {
-    char text[32], *end;
-    uint64_t number;
+    char text[32];
     ssize_t len;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
@@ -74,14 +74,8 @@ int file_read_number(const char *path, uint64_t *out)
     if (len < 0)
         return -errno;
     text[len] = '\0';
-    if (text[0] < '0' || text[0] > '9')
-        return ERR_MALFORMED;
-    errno = 0;
-    number = strtoull(text, &end, 10);
-    if (errno != 0 || (*end != '\0' && *end != '\n'))
-        return ERR_MALFORMED;
-    *out = number;
-    return 0;
+    text[strcspn(text, "\n")] = '\0';
+    return parse_uint(text, 0, UINT64_MAX, out) ? 0 : ERR_MALFORMED;
 }
 
 int file_write_all(int fd, struct slice bytes)

@@ -2,6 +2,7 @@
  * signal handling. They do not exit with their parent: it kills those that must not stay. */
 #include "runtime/host/process.h"
 #include "base/attr.h"
+#include "base/text/parse.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -218,7 +219,7 @@ int process_start_ticks(pid_t pid, uint64_t *out)
         p = strchr(p + 1, ' ');
     if (p == NULL)
         return -ESRCH;
-    *out = strtoull(p + 1, NULL, 10);
+    *out = leading_uint(p + 1);
     return 0;
 }
 

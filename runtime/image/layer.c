@@ -1,5 +1,6 @@
 #include "runtime/image/layer.h"
 #include "base/attr.h"
+#include "base/text/parse.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -36,7 +37,7 @@ static uint64_t read_number(const char *link)
     if (len < 4)
         return 0;
     target[len] = '\0';
-    return strtoull(target + 3, NULL, 10); /* behind "../" */
+    return leading_uint(target + 3); /* behind "../" */
 }
 
 /* --- Opening */
@@ -76,7 +77,7 @@ static int compare_u64(const void *a, const void *b)
 static int remove_unnamed(void *arg, int dir_fd, const char *name)
 {
     struct named *n = arg;
-    uint64_t number = strtoull(name, NULL, 10);
+    uint64_t number = leading_uint(name);
     struct path p = path_of("%s/%s", n->store->dir.text, name);
 
     (void)dir_fd;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "runtime/host/file.h"
 #include "runtime/image/reference.h"
 
@@ -73,16 +74,14 @@ static bool is_in_range(const char *host, const char *range)
     char address[64], network[64];
     const char *slash = strchr(range, '/');
     struct in_addr a, n;
-    unsigned long bits;
-    char *end;
+    int64_t bits;
 
     if (slash == NULL)
         return false;
     (void)snprintf(address, sizeof(address), "%.*s", (int)MIN(strcspn(host, ":"), (size_t)63),
                    host);
     (void)snprintf(network, sizeof(network), "%.*s", (int)MIN(slash - range, 63), range);
-    bits = strtoul(slash + 1, &end, 10);
-    if (*end != '\0' || bits > 32 || inet_pton(AF_INET, address, &a) != 1 ||
+    if (!parse_int(slash + 1, 0, 32, &bits) || inet_pton(AF_INET, address, &a) != 1 ||
         inet_pton(AF_INET, network, &n) != 1)
         return false;
     return bits == 0 || ((ntohl(a.s_addr) ^ ntohl(n.s_addr)) >> (32 - bits)) == 0;

@@ -6,6 +6,7 @@
  * trusted, too many bytes); worth a try are 408 425 429 5xx and whatever broke on the way. */
 #include "runtime/image/transfer.h"
 #include "base/attr.h"
+#include "base/text/parse.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -39,7 +40,7 @@ static long parse_delay(struct slice value)
 
     (void)snprintf(text, sizeof(text), "%.*s", (int)MIN(value.len, sizeof(text) - 1),
                    (const char *)value.ptr);
-    seconds = strtol(text, NULL, 10);
+    seconds = leading_int(text);
     if (seconds > 0)
         return seconds;
     at = curl_getdate(text, NULL);

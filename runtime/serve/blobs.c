@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "runtime/serve/call.h"
 
 /* False: answered. */
@@ -105,7 +106,7 @@ void serve_upload_resume(struct call *c)
     if (rc < 0) {
         fault_set(&c->fault, rc, "upload %s: %s; push again", c->resource.item, err_text(rc));
         answer_fault(c, rc, "BLOB_UPLOAD_UNKNOWN");
-    } else if (range != NULL && strtoull(range, NULL, 10) != c->upload->writer.hash.len) {
+    } else if (range != NULL && leading_uint(range) != c->upload->writer.hash.len) {
         answer_progress(c, MHD_HTTP_RANGE_NOT_SATISFIABLE);
     }
 }

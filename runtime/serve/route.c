@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/attr.h"
+#include "base/text/parse.h"
 
 #define DIGITS     "0123456789"
 #define NAME_CHARS DIGITS "abcdefghijklmnopqrstuvwxyz._-/"
@@ -48,15 +49,16 @@ bool resource_parse(const char *path, struct resource *out)
 bool byte_range_parse(const char *header, uint64_t size, struct byte_range *out)
 {
     uint64_t first, last = UINT64_MAX;
-    char *end;
+    const char *end;
 
-    if (header == NULL || strncmp(header, "bytes=", 6) != 0 || strspn(header + 6, DIGITS) == 0)
+    if (header == NULL || strncmp(header, "bytes=", 6) != 0)
         return false;
-    first = strtoull(header + 6, &end, 10);
-    if (*end++ != '-' || end[strspn(end, DIGITS)] != '\0')
+    end = header + 6;
+    if (!take_uint(&end, 0, UINT64_MAX, &first) || *end++ != '-' ||
+        end[strspn(end, DIGITS)] != '\0')
         return false;
     if (*end != '\0')
-        last = strtoull(end, NULL, 10);
+        last = leading_uint(end);
     if (first > last || first >= size)
         return false;
     *out = (struct byte_range){ .offset = first, .len = MIN(last, size - 1) - first + 1 };

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "runtime/serve/call.h"
 
 /* Appends those after "last". */
@@ -39,7 +40,7 @@ static int list_tags(struct call *c, json_t *tags)
 void serve_tags(struct call *c)
 {
     const char *n = call_parameter(c, "n");
-    size_t count = n[0] == '\0' ? SIZE_MAX : strtoul(n, NULL, 10);
+    size_t count = n[0] == '\0' ? SIZE_MAX : leading_uint(n);
     json_t *tags = json_array();
     int rc = list_tags(c, tags);
     bool has_more = count > 0 && json_array_size(tags) > count;

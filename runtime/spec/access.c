@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "runtime/spec/names.h"
 
 bool access_mode_is(const char *mode, const char *name)
@@ -23,7 +24,7 @@ const char *access_joined(const char *mode)
 
 static bool parse_number(const char *text, int64_t *out)
 {
-    *out = strcmp(text, "*") == 0 ? -1 : strtoll(text, NULL, 10);
+    *out = strcmp(text, "*") == 0 ? -1 : leading_int(text);
     return *out < 0 || strchr(text, '*') == NULL;
 }
 

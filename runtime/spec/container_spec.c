@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "runtime/spec/access.h"
 #include "runtime/spec/caps.h"
 #include "runtime/spec/names.h"
@@ -77,31 +78,22 @@ static int parse_realtime(const char *text, int *out)
 {
     bool from_min = strncmp(text, "RTMIN", 5) == 0 || strncmp(text, "rtmin", 5) == 0;
     bool from_max = strncmp(text, "RTMAX", 5) == 0 || strncmp(text, "rtmax", 5) == 0;
-    long n = 0;
-    char *end;
+    uint64_t n = 0;
 
     if (!from_min && !from_max)
         return ERR_INVALID;
-    if (text[5] != '\0') {
-        if (text[5] != (from_min ? '+' : '-') || text[6] < '0' || text[6] > '9')
-            return ERR_INVALID;
-        n = strtol(text + 6, &end, 10);
-        if (*end != '\0' || n < 0 || n > SIGNAL_RT_MAX - SIGNAL_RT_MIN)
-            return ERR_INVALID;
-    }
+    if (text[5] != '\0' && (text[5] != (from_min ? '+' : '-') ||
+                            !parse_uint(text + 6, 0, SIGNAL_RT_MAX - SIGNAL_RT_MIN, &n)))
+        return ERR_INVALID;
     *out = from_min ? SIGNAL_RT_MIN + (int)n : SIGNAL_RT_MAX - (int)n;
     return 0;
 }
 
 int container_signal_parse(const char *text, int *out)
 {
-    char *end;
-    long n;
+    uint64_t n;
 
-    if (text[0] >= '0' && text[0] <= '9') {
-        n = strtol(text, &end, 10);
-        if (*end != '\0' || n < 1 || n > SIGNAL_RT_MAX)
-            return ERR_INVALID;
+    if (parse_uint(text, 1, SIGNAL_RT_MAX, &n)) {
         *out = (int)n;
         return 0;
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 
 #define MEMORY_BYTES_MIN (4 * 1024 * 1024)
 #define CPUSET_ANY       "0-65535"
@@ -16,7 +17,7 @@ static bool read_number(const char **text, unsigned long *out)
 {
     size_t len = strspn(*text, "0123456789");
 
-    *out = strtoul(*text, NULL, 10);
+    *out = leading_uint(*text);
     *text += len;
     return len > 0;
 }

@@ -7,6 +7,7 @@
 #include <jansson.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 
 #if defined(__x86_64__)
 #define ARCH_OF_GO      "amd64"
@@ -41,11 +42,12 @@ struct tally {
 
 unsigned seccomp_kernel_version(const char *release)
 {
-    char *end;
-    unsigned long major = strtoul(release, &end, 10);
-    unsigned long minor = *end == '.' ? strtoul(end + 1, NULL, 10) : 1000;
+    uint64_t major, minor;
 
-    return major < 1000 && minor < 1000 ? (unsigned)(major * 1000 + minor) : 0;
+    if (!take_uint(&release, 0, 999, &major) || *release != '.')
+        return 0;
+    minor = leading_uint(release + 1);
+    return minor < 1000 ? (unsigned)(major * 1000 + minor) : 0;
 }
 
 static bool has_cap(cap_set caps, const char *name)

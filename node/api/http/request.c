@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "node/api/http/audit.h"
@@ -321,12 +322,8 @@ bool request_flag(const struct request *r, const char *name)
 bool request_version(struct request *r, uint64_t *out)
 {
     const char *text = request_query(r, "version");
-    char *end = NULL;
 
-    errno = 0;
-    if (text != NULL && text[0] >= '0' && text[0] <= '9')
-        *out = strtoull(text, &end, 10);
-    if (end == NULL || *end != '\0' || errno != 0) {
+    if (text == NULL || !parse_uint(text, 0, UINT64_MAX, out)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST,
                      "invalid version '%.64s': must be the object's Version.Index",
                      text != NULL ? text : "");
@@ -337,14 +334,12 @@ bool request_version(struct request *r, uint64_t *out)
 
 bool moment_parse(const char *text, wall_ns *out)
 {
-    char *end;
     int64_t ago;
     double seconds;
 
     if (time_parse(slice_of_str(text), out) == 0)
         return true;
-    seconds = strtod(text, &end);
-    if (end != text && *end == '\0' && seconds >= 0 && seconds < 9e9) {
+    if (parse_real(text, 0, 9e9, &seconds)) {
         *out = (wall_ns)(seconds * 1e9);
         return true;
     }
@@ -365,7 +360,7 @@ bool request_moment(const struct request *r, const char *name, wall_ns *out)
 bool request_window(struct request *r, uint16_t *rows, uint16_t *columns)
 {
     const char *h = request_query(r, "h"), *w = request_query(r, "w");
-    long high = h != NULL ? strtol(h, NULL, 10) : 0, wide = w != NULL ? strtol(w, NULL, 10) : 0;
+    long high = h != NULL ? leading_int(h) : 0, wide = w != NULL ? leading_int(w) : 0;
 
     if (high <= 0 || high > UINT16_MAX || wide <= 0 || wide > UINT16_MAX) {
         reply_status(r, MHD_HTTP_BAD_REQUEST, "h and w must be between 1 and %d", UINT16_MAX);

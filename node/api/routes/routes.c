@@ -8,6 +8,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/api/containers/exec.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pull.h"
@@ -137,17 +138,16 @@ static const struct route routes[] = {
 
 int route_version(const char **path, unsigned *minor)
 {
-    const char *p = *path;
-    char *end = NULL;
-    unsigned long n;
+    const char *p = *path, *end;
+    uint64_t n;
 
     *minor = MINOR_MAX;
     if (strncmp(p, "/v", 2) != 0 || p[2] < '0' || p[2] > '9')
         return 0;
     if (strncmp(p, "/v1.", 4) != 0 || p[4] < '0' || p[4] > '9')
         return p[2] == '1' ? ERR_MALFORMED : ERR_UNSUPPORTED;
-    n = strtoul(p + 4, &end, 10);
-    if (*end != '/' || end - p > 7)
+    end = p + 4;
+    if (!take_uint(&end, 0, UINT64_MAX, &n) || *end != '/' || end - p > 7)
         return ERR_MALFORMED;
     *path = end;
     if (n < MINOR_MIN || n > MINOR_MAX)

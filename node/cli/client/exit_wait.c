@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/units.h"
 #include "node/cli/client/upgrade.h"
 
@@ -32,7 +33,7 @@ static int read_head(int fd)
             return n < 0 ? -errno : ERR_UNAVAILABLE;
         len++;
         if (len >= 4 && memcmp(head + len - 4, "\r\n\r\n", 4) == 0)
-            return len < 13 ? ERR_MALFORMED : (int)strtol(head + 9, NULL, 10);
+            return len < 13 ? ERR_MALFORMED : (int)leading_int(head + 9);
     }
     return ERR_TOO_LARGE;
 }

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 
 /* --- Tables */
 
@@ -227,29 +228,19 @@ const char *args_text(const struct args *a, const char *name, const char *otherw
 
 int parse_bytes(const char *text, int64_t *out)
 {
-    static const char units[] = "bkmgt";
-    char *end;
-    double value = strtod(text, &end);
-    const char *unit = *end == '\0' ? units : strchr(units, *end | 0x20);
+    uint64_t bytes;
 
-    if (end == text || unit == NULL || !(value >= 0) /* also NaN */ ||
-        (*end != '\0' && end[1] != '\0' && strcasecmp(end + 1, "b") != 0 &&
-         strcasecmp(end + 1, "ib") != 0))
+    if (!parse_size(text, &bytes))
         return ERR_INVALID;
-    for (const char *u = units; u < unit; u++)
-        value *= 1024;
-    if (value > 9e18)
-        return ERR_INVALID;
-    *out = (int64_t)value;
+    *out = (int64_t)bytes;
     return 0;
 }
 
 int parse_cpus(const char *text, int64_t *out)
 {
-    char *end;
-    double value = strtod(text, &end);
+    double value;
 
-    if (end == text || *end != '\0' || !(value >= 0 && value <= 1e6))
+    if (!parse_real(text, 0, 1e6, &value))
         return ERR_INVALID;
     *out = (int64_t)(value * 1e9 + 0.5);
     return 0;

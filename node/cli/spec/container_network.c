@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/parse.h"
+
 const struct option_def container_network_options[] = {
     { .name = "network",
       .kind = OPTION_LIST,
@@ -48,14 +50,13 @@ struct range {
 /* Returns what follows it; NULL: there is none. */
 static const char *read_range(const char *text, struct range *out)
 {
-    char *end;
+    uint64_t first, last;
 
-    if (text[0] < '0' || text[0] > '9')
+    if (!take_range(&text, UINT16_MAX, &first, &last))
         return NULL;
-    out->first = out->last = strtoul(text, &end, 10);
-    if (end[0] == '-' && end[1] >= '0' && end[1] <= '9')
-        out->last = strtoul(end + 1, &end, 10);
-    return out->first <= out->last && out->last <= UINT16_MAX ? end : NULL;
+    out->first = first;
+    out->last = last;
+    return text;
 }
 
 /* Returns the protocol; NULL: it is malformed. */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/cli/spec/list.h"
 #include "node/cli/spec/parts.h"
 
@@ -28,21 +29,12 @@ struct range {
 /* "80" or "80-82", followed by one of the characters in `ends`. */
 static bool read_range(const char **at, const char *ends, struct range *out)
 {
-    char *end;
-    unsigned long first = strtoul(*at, &end, 10), last = first;
+    uint64_t first, last;
 
-    if (**at < '0' || **at > '9')
+    if (!take_range(at, UINT16_MAX, &first, &last))
         return false;
-    if (*end == '-') {
-        const char *second = end + 1;
-
-        last = strtoul(second, &end, 10);
-        if (*second < '0' || *second > '9')
-            return false;
-    }
-    *at = end;
     *out = (struct range){ (unsigned)first, (unsigned)last };
-    return first <= last && last <= 65535 && strchr(ends, *end) != NULL;
+    return strchr(ends, **at) != NULL;
 }
 
 static int read_short(const char *option, const char *text, json_t *out)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/cli/spec/list.h"
 
 #define EXPECTED "must be NAME=SOFT or NAME=SOFT:HARD, such as nofile=1024:2048; -1 is unlimited"
@@ -11,14 +12,12 @@
 /* -1 or more, followed by one of the characters in `ends`. */
 static bool read_limit(const char **at, const char *ends, long long *out)
 {
-    char *end;
+    int64_t limit;
 
-    errno = 0;
-    *out = strtoll(*at, &end, 10);
-    if (errno != 0 || end == *at || *out < -1 || strchr(ends, *end) == NULL)
+    if (!take_int(at, -1, INT64_MAX, &limit))
         return false;
-    *at = end;
-    return true;
+    *out = limit;
+    return strchr(ends, **at) != NULL;
 }
 
 static bool exceeds(long long soft, long long hard)

@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "base/fields/jansson_compat.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/spec/words.h"
@@ -95,21 +96,16 @@ void spec_put(json_t *spec, const char *path, json_t *value)
 
 static json_t *integer_of(const char *text, long long min)
 {
-    char *end;
-    long long value;
+    int64_t value;
 
-    errno = 0;
-    value = strtoll(text, &end, 10);
-    return errno != 0 || end == text || *end != '\0' || value < min ? NULL : json_integer(value);
+    return parse_int(text, min, INT64_MAX, &value) ? json_integer(value) : NULL;
 }
 
 static json_t *ratio_of(const char *text)
 {
-    char *end;
-    double value = strtod(text, &end);
+    double value;
 
-    return end == text || *end != '\0' || isnan(value) || value < 0 || value > 1 ? NULL
-                                                                                 : json_real(value);
+    return parse_real(text, 0, 1, &value) ? json_real(value) : NULL;
 }
 
 static json_t *switch_of(const char *text)
@@ -136,11 +132,9 @@ static json_t *quantity_of(const char *text, int (*parse)(const char *, int64_t 
 
 static json_t *mode_of(const char *text)
 {
-    char *end;
-    unsigned long mode = strtoul(text, &end, 8);
+    uint64_t mode;
 
-    return *text < '0' || *text > '7' || *end != '\0' || mode > 07777 ? NULL
-                                                                      : json_integer((int)mode);
+    return parse_octal(text, 07777, &mode) ? json_integer((int)mode) : NULL;
 }
 
 static json_t *pair_of(const char *text)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/control/admit/impl.h"
 #include "node/control/allocate/claims.h"
 #include "overlaynet/address/ip.h"
@@ -61,7 +62,7 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
     if (rc < 0)
         return rc;
     if (mtu != NULL)
-        n.mtu = (uint32_t)MIN(strtoul(mtu, NULL, 10), 65535ul);
+        n.mtu = (uint32_t)MIN(leading_uint(mtu), 65535ul);
     rc = fields_copy(&network_spec_type, spec, &n.spec);
     n.spec.enable_ipv6 = n.spec.enable_ipv6 || n.spec.ingress; /* as create_ingress() */
     if (rc == 0 && n.spec.driver == NULL)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/object/service.h"
 
@@ -23,30 +24,19 @@ int setting_replicas(const struct str_map *labels, const char *key, uint64_t *ou
                      struct fault *why)
 {
     const char *text = str_map_get(labels, key);
-    uint64_t value;
 
-    if (text == NULL)
-        return 0;
-    value = strtoull(text, NULL, 10);
-    if (text[strspn(text, "0123456789")] != '\0' || value < 1 || value > SERVICE_TASKS_MAX)
+    if (text != NULL && !parse_uint(text, 1, SERVICE_TASKS_MAX, out))
         return fault_set(why, ERR_INVALID, "label %s: must be a number from 1 to %d", key,
                          SERVICE_TASKS_MAX);
-    *out = value;
     return 0;
 }
 
 int setting_amount(const struct str_map *labels, const char *key, double *out, struct fault *why)
 {
     const char *text = str_map_get(labels, key);
-    double value;
-    char *end;
 
-    if (text == NULL)
-        return 0;
-    value = strtod(text, &end);
-    if (*end != '\0' || !(value >= 0.001 && value <= 1e6))
+    if (text != NULL && !parse_real(text, 0.001, 1e6, out))
         return fault_set(why, ERR_INVALID, "label %s: must be a number from 0.001 to 1000000", key);
-    *out = value;
     return 0;
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/parse.h"
 #include "node/object/service.h"
 #include "node/stack/file/reader.h"
 
@@ -213,7 +214,8 @@ static void read_short_port(struct stack_reader *r, const struct compose_value *
     if (colon != NULL)
         check_address(r, v, (size_t)(colon - v->text));
     if (json_array_size(at(spec, PORTS)) > SERVICE_PORTS_MAX ||
-        (dash != NULL && strtod(dash + 1, NULL) - strtod(target, NULL) >= SERVICE_PORTS_MAX))
+        (dash != NULL &&
+         (double)leading_int(dash + 1) - (double)leading_int(target) >= SERVICE_PORTS_MAX))
         READER_REFUSE(r, v, "a service can publish at most %d ports; use `network_mode: host`",
                       SERVICE_PORTS_MAX);
     else

@@ -3,13 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/parse.h"
 #include "node/object/secret.h"
 
 #define RECORD_FORMAT 1
 
 static unsigned long long number_of(const json_t *config)
 {
-    return strtoull(stack_label(config, STACK_RECORD_LABEL), NULL, 10);
+    return leading_uint(stack_label(config, STACK_RECORD_LABEL));
 }
 
 static json_t *newest(const json_t *current)

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "node/agent/agent_driver_impl.h"
 
@@ -26,25 +27,13 @@ static int parse_addr(const char *text, struct ip_addr *out)
 /* "10.0.0.1:7947", "[fd00::1]:7947" or an address alone. */
 static int parse_host_port(const char *text, struct ip_endpoint *out)
 {
-    const char *end = strrchr(text, ':');
-    struct slice host = slice_of_str(text);
+    struct endpoint_text e;
 
     *out = (struct ip_endpoint){ 0 };
-    if (text[0] == '[') {
-        const char *close = strchr(text, ']');
-
-        if (close == NULL)
-            return ERR_INVALID;
-        host = slice_of(text + 1, (size_t)(close - text) - 1);
-        end = close[1] == ':' ? close + 1 : NULL;
-    } else if (end != NULL && end == strchr(text, ':')) {
-        host = slice_of(text, (size_t)(end - text));
-    } else {
-        end = NULL; /* a bare address, perhaps of IPv6 */
-    }
-    if (end != NULL)
-        out->port = (uint16_t)leading_uint(end + 1);
-    return ip_parse(host, &out->addr);
+    if (!endpoint_split(text, &e))
+        return ERR_INVALID;
+    out->port = e.port == NULL ? 0 : (uint16_t)leading_uint(e.port);
+    return ip_parse(e.host, &out->addr);
 }
 
 /* --- Networks */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 #include "node/driver/gossip_driver.h"
 
 static const uint8_t mapped_prefix[12] = { 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff };
@@ -70,39 +71,18 @@ void gossip_addr_to_sockaddr(const struct gossip_addr *addr, int family,
     }
 }
 
-static int parse_port(const char *text, uint16_t *out_be)
-{
-    char *end = NULL;
-    unsigned long port = strtoul(text, &end, 10);
-
-    if (text[0] < '0' || text[0] > '9' || *end != '\0' || port > UINT16_MAX)
-        return ERR_INVALID;
-    *out_be = htons((uint16_t)port);
-    return 0;
-}
-
 int gossip_addr_parse(const char *text, struct gossip_addr *out)
 {
-    const char *colon = strrchr(text, ':');
+    struct endpoint_text e;
     char host[INET6_ADDRSTRLEN];
-    size_t len = colon == NULL ? 0 : (size_t)(colon - text);
     uint8_t ip[16];
     uint16_t port;
-    bool v6 = text[0] == '[';
 
-    if (v6 && (len < 2 || text[len - 1] != ']'))
+    if (!endpoint_split(text, &e) || !endpoint_host(&e, host, sizeof(host)) ||
+        !endpoint_port(&e, &port) || inet_pton(e.has_brackets ? AF_INET6 : AF_INET, host, ip) != 1)
         return ERR_INVALID;
-    if (v6) {
-        text++;
-        len -= 2;
-    }
-    if (len == 0 || len >= sizeof(host) || parse_port(colon + 1, &port) < 0)
-        return ERR_INVALID;
-    memcpy(host, text, len);
-    host[len] = '\0';
-    if (inet_pton(v6 ? AF_INET6 : AF_INET, host, ip) != 1)
-        return ERR_INVALID;
-    *out = make(ip, v6 ? 16 : 4, &port);
+    port = htons(port);
+    *out = make(ip, e.has_brackets ? 16 : 4, &port);
     return 0;
 }
 

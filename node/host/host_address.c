@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 #include "overlaynet/rules/interfaces.h"
 
 static void format(const struct sockaddr *a, char out[HOST_ADDRESS_LEN])
@@ -35,40 +36,24 @@ static bool is_link_local(const struct sockaddr *a)
 
 /* --- Resolving */
 
-/* Where the host ends in "eth0:2377", "10.0.0.1:2377", "[fd00::1]:2377" and the same without ports. */
-static const char *end_of_host(const char *text)
-{
-    const char *colon = strrchr(text, ':'), *bracket = strchr(text, ']');
-
-    if (text[0] == '[')
-        return bracket == NULL ? text : bracket;
-    return colon != NULL && strchr(text, ':') == colon ? colon : text + strlen(text);
-}
-
 static int copy_host(const char *text, char out[256])
 {
-    const char *end = end_of_host(text);
-    size_t len;
+    struct endpoint_text e;
 
-    text += text[0] == '[' && end > text ? 1 : 0;
-    len = (size_t)(end - text);
-    if (len == 0 || len >= 256)
-        return ERR_NOT_FOUND;
-    memcpy(out, text, len);
-    out[len] = '\0';
-    return 0;
+    return endpoint_split(text, &e) && endpoint_host(&e, out, 256) ? 0 : ERR_NOT_FOUND;
 }
 
 void host_address_with_port(const char *address, const char *text, unsigned port,
                             char out[HOST_ADDRESS_LEN])
 {
-    const char *own = strchr(end_of_host(text), ':');
+    struct endpoint_text e;
+    const char *own = endpoint_split(text, &e) ? e.port : NULL;
     char number[8];
 
     (void)snprintf(number, sizeof(number), "%u", port & UINT16_MAX);
     (void)snprintf(out, HOST_ADDRESS_LEN,
                    strchr(address, ':') != NULL ? "[%.45s]:%.5s" : "%.45s:%.5s", address,
-                   own == NULL ? number : own + 1);
+                   own == NULL ? number : own);
 }
 
 static int of_interface(const char *name, int family, char out[HOST_ADDRESS_LEN])

@@ -8,49 +8,18 @@
 #include <uv.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 
 #define HOST_CAP 256
 
-static int parse_port(const char *text, uint16_t *out)
-{
-    unsigned long port = 0;
-    size_t len = strlen(text);
-
-    if (len == 0 || len > 5)
-        return ERR_INVALID;
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] < '0' || text[i] > '9')
-            return ERR_INVALID;
-        port = port * 10 + (unsigned long)(text[i] - '0');
-    }
-    if (port > UINT16_MAX)
-        return ERR_INVALID;
-    *out = (uint16_t)port;
-    return 0;
-}
-
 int address_split(const char *text, char *host, uint16_t *port)
 {
-    const char *start = text, *end, *colon;
+    struct endpoint_text e;
 
-    if (text[0] == '[') {
-        start = text + 1;
-        end = strchr(start, ']');
-        if (end == NULL || (end[1] != ':' && end[1] != '\0'))
-            return ERR_INVALID;
-        colon = end[1] == ':' ? end + 1 : NULL;
-    } else {
-        colon = strchr(text, ':');
-        if (colon != NULL && strchr(colon + 1, ':') != NULL)
-            colon = NULL; /* a bare IPv6 address */
-        end = colon != NULL ? colon : text + strlen(text);
-    }
-    if (end == start || end - start >= HOST_CAP)
+    if (!endpoint_split(text, &e) || !endpoint_host(&e, host, HOST_CAP))
         return ERR_INVALID;
-    memcpy(host, start, (size_t)(end - start));
-    host[end - start] = '\0';
     *port = LINK_PORT;
-    return colon == NULL ? 0 : parse_port(colon + 1, port);
+    return e.port == NULL || endpoint_port(&e, port) ? 0 : ERR_INVALID;
 }
 
 int address_parse(const char *text, struct sockaddr_storage *out)

@@ -36,7 +36,6 @@ static void learn_address(struct member *m, const struct gossip_notice *notice)
 /* All nodes on this node's network; false if it is on none with its address. */
 static bool add_neighbours(const struct member *m, struct gossip_contact *out)
 {
-    const char *port = strrchr(m->cfg.options->gossip, ':');
     char address[HOST_ADDRESS_LEN], text[HOST_ADDRESS_LEN];
 
     if (host_address_broadcast(m->file.advertise, address) < 0) {
@@ -46,7 +45,7 @@ static bool add_neighbours(const struct member *m, struct gossip_contact *out)
                  m->file.advertise);
         return false;
     }
-    host_address_with_port(address, port == NULL ? "" : port, GOSSIP_PORT, text);
+    host_address_with_port(address, m->cfg.options->gossip, GOSSIP_PORT, text);
     log_info("gossip", "no manager answers; looking for other nodes at %s", text);
     *out = (struct gossip_contact){ .id = { "" } };
     return gossip_addr_parse(text, &out->addr) == 0;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "node/object/log_tag.h"
 
@@ -22,22 +23,18 @@ static int refuse_address(const char *text, const char *must, struct fault *err)
 static int read_host(const char *text, const char *address, struct log_collector *out,
                      struct fault *err)
 {
-    bool bracket = address[0] == '[';
-    const char *host = address + bracket, *rest = host + strcspn(host, bracket ? "]" : ":");
-    size_t len = (size_t)(rest - host);
-    char *end = NULL;
+    struct endpoint_text e;
+    uint16_t port;
 
-    if (bracket && *rest++ != ']')
+    if (!endpoint_split(address, &e))
         return refuse_address(text, "PROTOCOL://[ADDRESS]:PORT", err);
-    if (len == 0 || len >= sizeof(out->host) || (rest[0] != '\0' && rest[0] != ':'))
+    if (!endpoint_host(&e, out->host, sizeof(out->host)) ||
+        (!e.has_brackets && strchr(out->host, ':') != NULL))
         return refuse_address(text, "PROTOCOL://HOST:PORT", err);
-    (void)snprintf(out->host, sizeof(out->host), "%.*s", (int)len, host);
-    if (rest[0] == ':') {
-        unsigned long port = strtoul(rest + 1, &end, 10);
-
-        if (rest[1] < '0' || rest[1] > '9' || *end != '\0' || port == 0 || port > UINT16_MAX)
+    if (e.port != NULL) {
+        if (!endpoint_port(&e, &port) || port == 0)
             return refuse_address(text, "PROTOCOL://HOST:PORT, with a port from 1 to 65535", err);
-        (void)snprintf(out->port, sizeof(out->port), "%lu", port);
+        (void)snprintf(out->port, sizeof(out->port), "%u", (unsigned)port);
     }
     if (out->port[0] == '\0')
         return refuse_address(text, "PROTOCOL://HOST:PORT", err);

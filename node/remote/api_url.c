@@ -1,9 +1,11 @@
 #include "node/remote/api_url.h"
 
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 
 #define DIGITS "0123456789"
 #define NAME   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "._-"
@@ -21,34 +23,27 @@ static bool copy_part(const char *begin, const char *end, const char *allowed, c
     return strspn(out, allowed) == len;
 }
 
-static bool copy_port(const char *begin, const char *end, struct host_port *out)
-{
-    return copy_part(begin, end, DIGITS, out->port, sizeof(out->port)) &&
-           (end - begin < 5 || strcmp(out->port, "65535") <= 0);
-}
-
 int host_port_parse(struct slice text, struct host_port *out)
 {
-    const char *begin = (const char *)text.ptr, *end, *rest;
-    bool ok;
+    struct endpoint_text e;
+    char copy[API_URL_MAX];
+    const char *host;
+    uint16_t port;
 
     *out = (struct host_port){ 0 };
-    if (text.len == 0)
+    if (text.len == 0 || text.len >= sizeof(copy) || memchr(text.ptr, 0, text.len) != NULL)
         return ERR_INVALID;
-    end = begin + text.len;
-    if (begin[0] == '[') {
-        rest = memchr(begin, ']', text.len);
-        if (rest == NULL)
-            return ERR_INVALID;
-        ok = copy_part(begin + 1, rest++, DIGITS "abcdefABCDEF:.", out->host, sizeof(out->host));
-    } else {
-        rest = memchr(begin, ':', text.len);
-        rest = rest == NULL ? end : rest;
-        ok = copy_part(begin, rest, NAME, out->host, sizeof(out->host));
-    }
-    if (ok && rest < end)
-        ok = rest[0] == ':' && copy_port(rest + 1, end, out);
-    return ok ? 0 : ERR_INVALID;
+    (void)snprintf(copy, sizeof(copy), "%.*s", (int)text.len, (const char *)text.ptr);
+    if (!endpoint_split(copy, &e) ||
+        (e.port != NULL && (!endpoint_port(&e, &port) || strlen(e.port) >= sizeof(out->port))))
+        return ERR_INVALID;
+    if (e.port != NULL)
+        memcpy(out->port, e.port, strlen(e.port));
+    host = (const char *)e.host.ptr;
+    return copy_part(host, host + e.host.len, e.has_brackets ? DIGITS "abcdefABCDEF:." : NAME,
+                     out->host, sizeof(out->host))
+               ? 0
+               : ERR_INVALID;
 }
 
 static bool parse_ssh(const char *text, struct api_url *out)

@@ -10,6 +10,8 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/text/endpoint.h"
+#include "base/text/parse.h"
 #include "runtime/serve/call.h"
 #include "runtime/serve/htpasswd.h"
 
@@ -209,17 +211,15 @@ static void on_completed(void *cls, struct MHD_Connection *conn, void **state,
 
 static bool parse_address(const char *text, struct sockaddr_storage *out)
 {
-    const char *colon = strrchr(text, ':');
-    char host[65], *end = NULL;
-    long port = colon == NULL ? 0 : strtol(colon + 1, &end, 10);
-    int brackets;
+    struct endpoint_text e;
+    char host[65];
+    int64_t port;
 
-    if (port < 1 || port > 65535 || *end != '\0')
+    if (!endpoint_split(text, &e) || !endpoint_host(&e, host, sizeof(host)) || e.port == NULL ||
+        !parse_int(e.port, 1, UINT16_MAX, &port))
         return false;
-    brackets = text[0] == '[' && colon[-1] == ']';
-    (void)snprintf(host, sizeof(host), "%.*s", (int)(colon - text) - 2 * brackets, text + brackets);
-    return brackets ? uv_ip6_addr(host, (int)port, (struct sockaddr_in6 *)out) == 0
-                    : uv_ip4_addr(host, (int)port, (struct sockaddr_in *)out) == 0;
+    return e.has_brackets ? uv_ip6_addr(host, (int)port, (struct sockaddr_in6 *)out) == 0
+                          : uv_ip4_addr(host, (int)port, (struct sockaddr_in *)out) == 0;
 }
 
 /* Returns the socket. */

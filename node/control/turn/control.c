@@ -4,6 +4,7 @@
 #include "node/control/control.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "base/collections/list.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/text/endpoint.h"
 #include "node/control/allocate/allocate.h"
 #include "node/control/keys/gossip_key.h"
 #include "node/control/keys/root_key.h"
@@ -351,18 +353,17 @@ static void merge_description(struct plan *p, const struct id *node,
 static void set_address(struct plan *p, const struct id *node)
 {
     const struct node *seen = plan_get_node(p, node);
-    const char *link, *colon;
+    struct endpoint_text e;
+    const char *link;
     char addr[64];
     struct node *n;
 
     if (seen == NULL || seen->description.link_addrs.count == 0)
         return;
     link = seen->description.link_addrs.items[0];
-    colon = strrchr(link, ':');
-    if (colon == NULL || (size_t)(colon - link) >= sizeof(addr))
+    if (!endpoint_split(link, &e) || e.port == NULL || (size_t)(e.port - link) > sizeof(addr))
         return;
-    memcpy(addr, link, (size_t)(colon - link));
-    addr[colon - link] = '\0';
+    (void)snprintf(addr, sizeof(addr), "%.*s", (int)(e.port - link) - 1, link);
     if (seen->status.addr != NULL && strcmp(seen->status.addr, addr) == 0)
         return;
     n = plan_edit_node(p, node);

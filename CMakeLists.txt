@@ -297,7 +297,7 @@ shoal_library(node_api DIR node/api
 shoal_library(node_cli_options DIR node/cli/options USES base)
 shoal_library(node_cli_output DIR node/cli/output USES base)
 shoal_library(node_cli_client DIR node/cli/client
-  USES base runtime_image node_clock node_remote node_cli_options node_cli_output LIBS PkgConfig::CURL)
+  USES base node_clock node_remote node_cli_options node_cli_output LIBS PkgConfig::CURL)
 shoal_library(node_cli_spec DIR node/cli/spec
   USES base node_object node_https node_cli_options node_cli_output)
 shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgConfig::YAML)

@@ -4,9 +4,6 @@
 
 #include "base/units.h"
 
-#define DIGEST_HEX_LEN  64
-#define DIGEST_TEXT_LEN (7 + DIGEST_HEX_LEN) /* "sha256:" before it */
-
 #define MANIFEST_BYTES_MAX     (4 * MIB) /* what registries accept */
 #define IMAGE_CONFIG_BYTES_MAX (8 * MIB) /* history of a hundred layers is some 100 KiB */
 #define LAYER_COUNT_MAX        127 /* overlayfs mounts fail beyond some 128 lower directories */

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "runtime/image/reference.h"
+#include "base/text/reference.h"
 
 bool login_applies(const struct task_spec *task, const char *image)
 {

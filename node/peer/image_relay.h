@@ -7,6 +7,7 @@
 #define NODE_PEER_IMAGE_RELAY_H
 
 #include "base/id.h"
+#include "base/text/digest.h"
 #include "base/units.h"
 #include "runtime/limits.h"
 

@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/text/digest.h"
 #include "node/agent/login.h"
 #include "node/peer/image_search.h"
 #include "node/peer/images_impl.h"

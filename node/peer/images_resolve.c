@@ -14,6 +14,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "node/peer/image_answer.h"
 #include "node/peer/images_impl.h"
 
@@ -54,12 +55,9 @@ struct question {
 /* "host:5000/a/b:1" names its registry; "a/b" means Docker's. */
 static void registry_of(const char *reference, char *out, size_t cap)
 {
-    size_t len = strcspn(reference, "/");
-    bool is_host = reference[len] == '/' &&
-                   (strcspn(reference, ".:") < len || strncmp(reference, "localhost/", 10) == 0);
+    struct slice name = reference_registry(reference);
 
-    (void)snprintf(out, cap, "%.*s", is_host ? (int)MIN(len, cap) : (int)strlen("docker.io"),
-                   is_host ? reference : "docker.io");
+    (void)snprintf(out, cap, "%.*s", (int)MIN(name.len, cap), (const char *)name.ptr);
 }
 
 static bool is_known_silent(const struct images *im, const char *registry)

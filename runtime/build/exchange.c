@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/digest.h"
 #include "runtime/image/compose.h"
 
 /* Docker's format keeps HEALTHCHECK, SHELL and ONBUILD. buildah detects the real compression. */

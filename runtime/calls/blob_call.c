@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/digest.h"
 #include "runtime/container/job.h"
 
 static int parse(struct job *j, const char *text, struct digest *out)

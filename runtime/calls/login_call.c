@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "runtime/calls/credentials.h"
 #include "runtime/container/job.h"
 #include "runtime/image/registry_set.h"
@@ -19,17 +20,14 @@ struct login {
 /* "https://index.docker.io/v1/" and "registry.lan:5000" -> the host as image names have it. */
 static int set_registry(struct login *l, const char *server)
 {
-    const char *protocol = strstr(server, "://"), *host = protocol == NULL ? server : protocol + 3;
-    size_t len = strcspn(host, "/");
+    struct slice host = reference_login_registry(server);
 
-    if (len == 0 || (len == 15 && strncmp(host, "index.docker.io", len) == 0)) {
-        host = "docker.io";
-        len = strlen(host);
-    }
-    if (len >= sizeof(l->reference.registry))
+    if (host.len == 0)
+        host = slice_of_str("docker.io");
+    if (host.len >= sizeof(l->reference.registry))
         return fault_set(&l->job.fault, ERR_INVALID, "registry %.80s..: the name is too long",
-                         host);
-    memcpy(l->reference.registry, host, len);
+                         (const char *)host.ptr);
+    memcpy(l->reference.registry, host.ptr, host.len);
     return 0;
 }
 

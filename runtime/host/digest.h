@@ -1,4 +1,4 @@
-/* runtime/host/digest.h - Content digests, "sha256:" and 64 lower-case hex digits.
+/* runtime/host/digest.h - Computes content digests.
  *
  * OpenSSL uses the processor's SHA instructions and is five times as fast as libsodium; loading an
  * image mostly consists of hashing. Its older interface has a state that needs no freeing. */
@@ -13,24 +13,8 @@
 
 #include "base/attr.h"
 #include "base/slice.h"
+#include "base/text/digest.h"
 #include "runtime/limits.h"
-
-struct digest {
-    char text[DIGEST_TEXT_LEN + 1]; /* "" = none */
-};
-
-/* The only algorithm accepted, because others cannot be verified here.  ERR_MALFORMED */
-NODISCARD int digest_parse(struct slice text, struct digest *out);
-
-static inline bool digest_equal(const struct digest *a, const struct digest *b)
-{
-    return memcmp(a->text, b->text, sizeof(a->text)) == 0;
-}
-
-static inline const char *digest_hex(const struct digest *d)
-{
-    return d->text + 7;
-}
 
 struct digest_state {
     SHA256_CTX sha256;

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/digest.h"
 #include "runtime/host/clock.h"
 
 struct path blob_path(const struct blob_store *store, const struct digest *digest)

@@ -2,6 +2,7 @@
  * image are read from its manifest and config each time. */
 #include "runtime/image/image.h"
 #include "base/attr.h"
+#include "base/text/digest.h"
 
 #include <errno.h>
 #include <fcntl.h>

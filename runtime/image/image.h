@@ -6,10 +6,11 @@
 #ifndef RUNTIME_IMAGE_IMAGE_H
 #define RUNTIME_IMAGE_IMAGE_H
 
+#include "base/text/reference.h"
+#include "runtime/host/digest.h"
 #include "runtime/image/blob.h"
 #include "runtime/image/layer.h"
 #include "runtime/image/manifest.h"
-#include "runtime/image/reference.h"
 #include "runtime/runtime.h"
 
 #define IMAGE_REFERENCE_FIELDS(X, S)                                                            \

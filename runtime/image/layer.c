@@ -1,5 +1,6 @@
 #include "runtime/image/layer.h"
 #include "base/attr.h"
+#include "base/text/digest.h"
 #include "base/text/parse.h"
 
 #include <errno.h>

@@ -10,9 +10,10 @@
 
 #include <uv.h>
 
+#include "base/text/reference.h"
+#include "runtime/host/digest.h"
 #include "runtime/image/blob.h"
 #include "runtime/image/manifest.h"
-#include "runtime/image/reference.h"
 #include "runtime/image/registry_config.h"
 #include "runtime/runtime.h"
 

@@ -11,8 +11,8 @@
 
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/text/reference.h"
 #include "runtime/host/file.h"
-#include "runtime/image/reference.h"
 
 #define CONFIG_BYTES_MAX       (1 * MIB)
 #define ROOTS_BYTES_MAX        (4 * MIB)

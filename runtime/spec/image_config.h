@@ -3,6 +3,7 @@
 #define RUNTIME_SPEC_IMAGE_CONFIG_H
 
 #include "base/fields/fields.h"
+#include "base/text/digest.h"
 #include "runtime/limits.h"
 #include "runtime/spec/container_spec.h"
 

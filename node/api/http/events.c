@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "node/api/http/server.h"
 #include "node/api/json/image.h"
 #include "node/clock/clock.h"
@@ -55,11 +56,8 @@ static bool is_about(const struct filters *f, const char *key, const json_t *eve
 /* "web" for "web:1" and "web@sha256:..."; a port of the registry's host stays. */
 static void copy_repository(const char *image, char out[REPOSITORY_MAX])
 {
-    size_t len = strcspn(image, "@");
-    const char *colon = memrchr(image, ':', len);
+    size_t len = reference_untagged(image).len;
 
-    if (colon != NULL && memchr(colon, '/', (size_t)(image + len - colon)) == NULL)
-        len = (size_t)(colon - image);
     (void)snprintf(out, REPOSITORY_MAX, "%.*s", (int)MIN(len, (size_t)REPOSITORY_MAX - 1), image);
 }
 
@@ -251,7 +249,7 @@ static void publish_container(struct api *api, const char *action,
     for (size_t i = 0; i < labels->count; i++)
         add_text(attributes, labels->items[i].key, labels->items[i].value);
     add_text(attributes, "name", info->spec->name);
-    add_text(attributes, "image", image_familiar_name(info->spec->image));
+    add_text(attributes, "image", reference_familiar(info->spec->image));
     publish(api, "container", action, info->spec->id, "local", attributes);
 }
 
@@ -291,12 +289,12 @@ void events_volume(struct api *api, const char *action, const char *volume)
 void events_image(struct api *api, const char *action, const char *id, const char *name)
 {
     publish(api, "image", action, id, "local",
-            json_pack("{s:s}", "name", image_familiar_name(name)));
+            json_pack("{s:s}", "name", reference_familiar(name)));
 }
 
 void events_repository(struct api *api, const char *action, const char *reference)
 {
-    const char *familiar = image_familiar_name(reference);
+    const char *familiar = reference_familiar(reference);
     char repository[REPOSITORY_MAX];
 
     copy_repository(familiar, repository);

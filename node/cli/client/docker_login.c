@@ -6,8 +6,8 @@
 
 #include "base/err.h"
 #include "base/fields/json_each.h"
+#include "base/text/reference.h"
 #include "node/cli/client/calls.h"
-#include "runtime/image/reference.h"
 
 #define LOGIN_LEN_MAX 8192
 

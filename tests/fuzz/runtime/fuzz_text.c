@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "runtime/image/reference.h"
+#include "base/text/reference.h"
 #include "runtime/image/registry.h"
 #include "runtime/log/logfile.h"
 #include "runtime/spec/userdb.h"

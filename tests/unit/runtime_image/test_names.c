@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "runtime/image/manifest.h"
-#include "runtime/image/reference.h"
 #include "runtime/image/registry.h"
 #include "tests/support/unit.h"
 

@@ -1,12 +1,12 @@
 /* Grammar: [registry/]path[:tag][@digest]. The first part is a registry when it has a dot or a
  * colon or is "localhost"; path parts are [a-z0-9]+ joined by one of . _ __ or dashes. */
-#include "runtime/image/reference.h"
+#include "base/text/reference.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 
 static bool is_alnum_lower(char c)
 {
@@ -152,27 +152,64 @@ void reference_format(const struct reference *r, char out[REFERENCE_TEXT_MAX])
                    by_digest ? "@" : ":", by_digest ? r->digest.text : r->tag);
 }
 
-bool reference_is_local(const char *registry)
+/* Four numbers as inet_pton(3) reads them, the first of them 127. */
+static bool take_loopback(const char **at)
 {
-    size_t len = registry[0] == '[' ? strcspn(registry, "]") + 1 : strcspn(registry, ":");
-    char host[sizeof("255.255.255.255")];
-    struct in_addr address;
+    uint64_t n;
 
-    if (len >= sizeof(host))
+    if (strncmp(*at, "127", 3) != 0)
         return false;
-    memcpy(host, registry, len);
-    host[len] = '\0';
-    return strcmp(host, "localhost") == 0 || strcmp(host, "[::1]") == 0 ||
-           (inet_pton(AF_INET, host, &address) == 1 && ntohl(address.s_addr) >> 24 == 127);
+    *at += 3;
+    for (int i = 0; i < 3; i++)
+        if (*(*at)++ != '.' || (**at == '0' && strspn(*at, "0123456789") > 1) ||
+            !take_uint(at, 0, UINT8_MAX, &n))
+            return false;
+    return true;
 }
 
-bool reference_is_registry(const char *server, const char *registry)
+bool reference_is_local(const char *registry)
+{
+    struct slice host = slice_of(registry, strcspn(registry, ":"));
+
+    return slice_equal(host, slice_of_str("localhost")) || strncmp(registry, "[::1]", 5) == 0 ||
+           (take_loopback(&registry) && (*registry == ':' || *registry == '\0'));
+}
+
+const char *reference_familiar(const char *text)
+{
+    if (strncmp(text, "docker.io/library/", 18) == 0)
+        return text + 18;
+    return strncmp(text, "docker.io/", 10) == 0 ? text + 10 : text;
+}
+
+struct slice reference_registry(const char *text)
+{
+    size_t len = strcspn(text, "/");
+    bool is_host =
+        text[len] == '/' && (strcspn(text, ".:") < len || strncmp(text, "localhost/", 10) == 0);
+
+    return is_host ? slice_of(text, len) : slice_of_str("docker.io");
+}
+
+struct slice reference_untagged(const char *text)
+{
+    size_t len = strcspn(text, "@"), i = len;
+
+    while (i > 0 && text[i - 1] != ':' && text[i - 1] != '/')
+        i--;
+    return slice_of(text, i > 0 && text[i - 1] == ':' ? i - 1 : len);
+}
+
+struct slice reference_login_registry(const char *server)
 {
     const char *scheme_end = strstr(server, "://");
     const char *start = scheme_end != NULL ? scheme_end + 3 : server;
     struct slice host = slice_of(start, strcspn(start, "/"));
 
-    if (slice_equal(host, slice_of_str("index.docker.io")))
-        host = slice_of_str("docker.io");
-    return slice_equal(host, slice_of_str(registry));
+    return slice_equal(host, slice_of_str("index.docker.io")) ? slice_of_str("docker.io") : host;
+}
+
+bool reference_is_registry(const char *server, const char *registry)
+{
+    return slice_equal(reference_login_registry(server), slice_of_str(registry));
 }

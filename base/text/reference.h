@@ -1,11 +1,11 @@
-/* runtime/image/reference.h - Names of images, in the forms that people write and in full. */
-#ifndef RUNTIME_IMAGE_REFERENCE_H
-#define RUNTIME_IMAGE_REFERENCE_H
+/* base/text/reference.h - Names of images, in the forms that people write and in full. */
+#ifndef BASE_TEXT_REFERENCE_H
+#define BASE_TEXT_REFERENCE_H
 
 #include <stdbool.h>
 
 #include "base/fault.h"
-#include "runtime/host/digest.h"
+#include "base/text/digest.h"
 
 #define REFERENCE_TEXT_MAX 720 /* 255 each for registry and repository, 128 for the tag */
 
@@ -29,7 +29,15 @@ void reference_format_repository(const struct reference *r, char out[REFERENCE_T
 /* Whether its registry is on this machine, which needs no encryption: localhost, 127.x or [::1]. */
 bool reference_is_local(const char *registry);
 
+/* Parts of a name as it was written, which is not checked. They borrow from it. */
+const char *reference_familiar(const char *text); /* without "docker.io/library/" or "docker.io/" */
+struct slice reference_registry(const char *text); /* "docker.io" if it names none */
+struct slice reference_untagged(const char *text); /* without tag and digest */
+
+/* The registry that the server of a login names; see below. */
+struct slice reference_login_registry(const char *server);
+
 /* Whether the server of a login, "host:5000" or "https://index.docker.io/v1/", is that registry. */
 bool reference_is_registry(const char *server, const char *registry);
 
-#endif /* RUNTIME_IMAGE_REFERENCE_H */
+#endif /* BASE_TEXT_REFERENCE_H */

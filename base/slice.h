@@ -22,6 +22,11 @@ static inline struct slice slice_of_str(const char *s)
     return slice_of(s, s == NULL ? 0 : strlen(s));
 }
 
+static inline const char *str_or_empty(const char *s)
+{
+    return s == NULL ? "" : s;
+}
+
 static inline bool slice_equal(struct slice a, struct slice b)
 {
     return a.len == b.len && (a.len == 0 || memcmp(a.ptr, b.ptr, a.len) == 0);

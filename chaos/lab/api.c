@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/units.h"
 
 #define ANSWER_MAX (64 * MIB)
@@ -30,7 +31,7 @@ const char *api_text(const json_t *object, const char *path)
 {
     const char *text = json_string_value(api_at(object, path));
 
-    return text == NULL ? "" : text;
+    return str_or_empty(text);
 }
 
 json_int_t api_number(const json_t *object, const char *path)
@@ -62,7 +63,7 @@ static struct curl_slist *set_body(CURL *curl, const struct api_request *r, cons
         (void)curl_easy_setopt(curl, CURLOPT_POSTFIELDS, r->bytes);
     } else if (text != NULL || strcmp(r->method, "POST") == 0) {
         headers = curl_slist_append(NULL, "Content-Type: application/json");
-        (void)curl_easy_setopt(curl, CURLOPT_POSTFIELDS, text == NULL ? "" : text);
+        (void)curl_easy_setopt(curl, CURLOPT_POSTFIELDS, str_or_empty(text));
     }
     headers = curl_slist_append(headers, "Expect:");
     (void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);

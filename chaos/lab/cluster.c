@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/image.h"
 #include "chaos/lab/lab_impl.h"
@@ -144,7 +145,7 @@ int cluster_make(struct lab *lab, struct fault *why)
     if (rc == 0)
         rc = call(lab, 0, "GET", "/swarm", NULL, &swarm, why);
     (void)snprintf(lab->nodes[0].id, sizeof(lab->nodes[0].id), "%s",
-                   json_string_value(id) == NULL ? "" : json_string_value(id));
+                   str_or_empty(json_string_value(id)));
     if (rc == 0)
         rc = join_all(lab, swarm, why);
     json_decref(body);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 
 #define ARGUMENTS_MAX 8
 #define NESTING_MAX   16 /* of parentheses */
@@ -89,7 +90,7 @@ static int append_slot(const struct task *task, const struct id *node_id, struct
 
 int task_full_name(const struct task *task, const struct id *node_id, struct buf *out)
 {
-    int rc = buf_printf(out, "%s.", task->service_name == NULL ? "" : task->service_name);
+    int rc = buf_printf(out, "%s.", str_or_empty(task->service_name));
 
     if (rc == 0)
         rc = append_slot(task, node_id, out);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/agent/translate_files.h"
 #include "node/agent/translate_generic.h"
 #include "node/object/log_options.h"
@@ -64,7 +65,7 @@ static int expand_map(const struct translate_input *in, const struct str_map *fr
 
         rc = expand(in, from->items[i].value, &expanded, err);
         if (rc == 0)
-            rc = str_map_set(to, from->items[i].key, expanded == NULL ? "" : expanded);
+            rc = str_map_set(to, from->items[i].key, str_or_empty(expanded));
         free(expanded);
     }
     return rc;
@@ -82,7 +83,7 @@ static int translate_process(const struct translate_input *in, const struct task
 
         rc = expand(in, c->env.items[i], &expanded, err);
         if (rc == 0)
-            rc = str_list_append(&out->env, expanded == NULL ? "" : expanded);
+            rc = str_list_append(&out->env, str_or_empty(expanded));
         free(expanded);
     }
     if (rc == 0)
@@ -324,7 +325,7 @@ static int translate_labels(const struct translate_input *in, const struct task_
     int rc = copy_map(&out->labels, &c->labels);
 
     for (size_t i = 0; i < ARRAY_LEN(own) && rc == 0; i++)
-        rc = str_map_set(&out->labels, own[i].key, own[i].value == NULL ? "" : own[i].value);
+        rc = str_map_set(&out->labels, own[i].key, str_or_empty(own[i].value));
     return rc;
 }
 

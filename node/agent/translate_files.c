@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/text/parse.h"
 
 #define SECRETS_DIR       "/run/secrets/"
@@ -195,8 +196,7 @@ static int set_owner(const struct file_target *target, struct container_file *ou
     if (parse_owner(target->uid, &out->uid) == 0 && parse_owner(target->gid, &out->gid) == 0)
         return 0;
     (void)snprintf(err->text, sizeof(err->text), "%.200s: owner %.20s:%.20s is not numeric",
-                   out->target, target->uid == NULL ? "" : target->uid,
-                   target->gid == NULL ? "" : target->gid);
+                   out->target, str_or_empty(target->uid), str_or_empty(target->gid));
     return ERR_INVALID;
 }
 

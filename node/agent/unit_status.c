@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/slice.h"
+
 #define TEXT_MAX 1024
 
 void status_changed(struct unit *u)
@@ -15,7 +17,7 @@ void status_changed(struct unit *u)
 
 static void set_text(struct unit *u, char **member, const char *text)
 {
-    if (strcmp(*member == NULL ? "" : *member, text == NULL ? "" : text) == 0)
+    if (strcmp(*member == NULL ? "" : *member, str_or_empty(text)) == 0)
         return;
     status_changed(u);
     if (str_set(member, text) == 0)

@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/slice.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/cli/commands.h"
@@ -152,7 +153,7 @@ static int run_init(struct invocation *in)
     if (exit_of(status) != EXIT_OK)
         return EXIT_ERROR;
     (void)printf("Cluster initialised: this node (%s) is its first manager.\n\n",
-                 json_string_value(id) == NULL ? "" : json_string_value(id));
+                 str_or_empty(json_string_value(id)));
     swarm = get_json(in, "/swarm");
     if (swarm != NULL) {
         print_join_command(in, "worker", text_at(swarm, "JoinTokens.Worker"));

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/slice.h"
 #include "base/text/parse.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/commands.h"
@@ -25,8 +26,8 @@ static int act_on(struct invocation *in, const char *name, const char *action, c
                   json_t **out)
 {
     char *escaped = client_escape(in->client, name);
-    int status = call(in, "POST", NULL, out, "/containers/%s/%s%s", escaped == NULL ? "" : escaped,
-                      action, query);
+    int status =
+        call(in, "POST", NULL, out, "/containers/%s/%s%s", str_or_empty(escaped), action, query);
 
     free(escaped);
     return exit_of(status);
@@ -81,7 +82,7 @@ static int run_logs(struct invocation *in)
 static int run_diff(struct invocation *in)
 {
     char *name = client_escape(in->client, in->args.positional[0]);
-    json_t *changes = get_json(in, "/containers/%s/changes", name == NULL ? "" : name);
+    json_t *changes = get_json(in, "/containers/%s/changes", str_or_empty(name));
 
     free(name);
     if (changes == NULL)
@@ -134,7 +135,7 @@ static int run_export(struct invocation *in)
     char *name = client_escape(in->client, in->args.positional[0]);
     char url[PATH_MAX_LEN];
 
-    (void)snprintf(url, sizeof(url), "/containers/%s/export", name == NULL ? "" : name);
+    (void)snprintf(url, sizeof(url), "/containers/%s/export", str_or_empty(name));
     free(name);
     return file != NULL ? export_to(in, url, file)
                         : container_tar_save(in->client, url, STDOUT_FILENO);
@@ -210,7 +211,7 @@ static int run_unpause(struct invocation *in)
 static int run_rename(struct invocation *in)
 {
     char *name = client_escape(in->client, in->args.positional[1]);
-    int result = act_on(in, in->args.positional[0], "rename?name=", name == NULL ? "" : name, NULL);
+    int result = act_on(in, in->args.positional[0], "rename?name=", str_or_empty(name), NULL);
 
     free(name);
     return result;
@@ -226,7 +227,7 @@ static int update_each(struct invocation *in, json_t *limits)
         const char *warning;
 
         if (exit_of(call(in, "POST", limits, &answer, "/containers/%s/update",
-                         name == NULL ? "" : name)) == EXIT_OK)
+                         str_or_empty(name))) == EXIT_OK)
             (void)puts(in->args.positional[i]);
         else
             result = EXIT_ERROR;
@@ -308,7 +309,7 @@ static int run_inspect(struct invocation *in)
 
     for (size_t i = 0; i < in->args.count; i++) {
         char *name = client_escape(in->client, in->args.positional[i]);
-        json_t *one = get_json(in, "/containers/%s/json", name == NULL ? "" : name);
+        json_t *one = get_json(in, "/containers/%s/json", str_or_empty(name));
 
         free(name);
         if (one == NULL || json_array_append_new(all, one) < 0)
@@ -348,7 +349,7 @@ static int run_stats(struct invocation *in)
         const json_t *c = json_array_get(all, i);
         char *id = client_escape(in->client, text_at(c, "Id"));
         json_t *s =
-            get_json(in, "/containers/%s/stats?stream=false&one-shot=true", id == NULL ? "" : id);
+            get_json(in, "/containers/%s/stats?stream=false&one-shot=true", str_or_empty(id));
 
         free(id);
         if (s == NULL)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/attr.h"
+#include "base/slice.h"
 #include "node/cli/client/upgrade.h"
 #include "node/cli/commands.h"
 
@@ -96,7 +97,7 @@ static int run_exec(struct invocation *in)
     char *name = client_escape(in->client, in->args.positional[0]);
     json_t *body = exec_body(&in->args), *created = NULL;
     int result =
-        exit_of(call(in, "POST", body, &created, "/containers/%s/exec", name == NULL ? "" : name));
+        exit_of(call(in, "POST", body, &created, "/containers/%s/exec", str_or_empty(name)));
 
     free(name);
     json_decref(body);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/slice.h"
 #include "node/cli/commands.h"
 #include "node/cli/image_build.h"
 
@@ -58,8 +59,7 @@ static int run_import(struct invocation *in)
     char *repo = client_escape(in->client, in->args.count > 1 ? in->args.positional[1] : "");
     char path[PATH_MAX_LEN];
 
-    (void)snprintf(path, sizeof(path), "/images/create?fromSrc=-&repo=%s",
-                   repo == NULL ? "" : repo);
+    (void)snprintf(path, sizeof(path), "/images/create?fromSrc=-&repo=%s", str_or_empty(repo));
     free(repo);
     return upload(in, in->args.positional[0], path);
 }
@@ -97,7 +97,7 @@ static int run_inspect(struct invocation *in)
     char *name = client_escape(in->client, in->args.positional[0]);
     int result;
 
-    image = get_json(in, "/images/%s/json", name == NULL ? "" : name);
+    image = get_json(in, "/images/%s/json", str_or_empty(name));
     free(name);
     result = print_inspected(image);
     json_decref(image);
@@ -110,7 +110,7 @@ static int run_pull(struct invocation *in)
     char path[PATH_MAX_LEN];
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC), status;
 
-    (void)snprintf(path, sizeof(path), "/images/create?fromImage=%s", name == NULL ? "" : name);
+    (void)snprintf(path, sizeof(path), "/images/create?fromImage=%s", str_or_empty(name));
     free(name);
     status = client_upload(in->client, path, null, "Content-Type: text/plain");
     if (null >= 0)
@@ -133,8 +133,8 @@ static int run_tag(struct invocation *in)
         (int)(has_tag ? (size_t)(colon - in->args.positional[1]) : strlen(in->args.positional[1])),
         in->args.positional[1]);
     escaped = client_escape(in->client, repo);
-    status = call(in, "POST", NULL, NULL, "/images/%s/tag?repo=%s&tag=%s", from == NULL ? "" : from,
-                  escaped == NULL ? "" : escaped, has_tag ? colon + 1 : "latest");
+    status = call(in, "POST", NULL, NULL, "/images/%s/tag?repo=%s&tag=%s", str_or_empty(from),
+                  str_or_empty(escaped), has_tag ? colon + 1 : "latest");
     free(from);
     free(escaped);
     return exit_of(status);
@@ -166,7 +166,7 @@ static int run_save(struct invocation *in)
         char *name = client_escape(in->client, in->args.positional[i]);
 
         len += snprintf(path + len, sizeof(path) - (size_t)len, "%cnames=%s", i == 0 ? '?' : '&',
-                        name == NULL ? "" : name);
+                        str_or_empty(name));
         free(name);
     }
     if (len >= (int)sizeof(path)) {

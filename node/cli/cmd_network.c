@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/slice.h"
 #include "node/cli/commands.h"
 #include "node/cli/spec/container_network.h"
 #include "node/cli/spec/value.h"
@@ -152,8 +153,8 @@ static int change_container(struct invocation *in, const char *action, json_t *e
     json_t *body =
         json_pack("{s:s, s:o*}", "Container", in->args.positional[1], "EndpointConfig", endpoint);
     char *network = client_escape(in->client, in->args.positional[0]);
-    int result = exit_of(
-        call(in, "POST", body, NULL, "/networks/%s/%s", network == NULL ? "" : network, action));
+    int result =
+        exit_of(call(in, "POST", body, NULL, "/networks/%s/%s", str_or_empty(network), action));
 
     free(network);
     json_decref(body);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/cli/client/exit_wait.h"
 #include "node/cli/client/upgrade.h"
 #include "node/cli/commands.h"
@@ -93,7 +94,7 @@ static int run_attached(struct terminal *s)
 
     (void)snprintf(path, sizeof(path),
                    "/containers/%s/attach?stream=1&stdout=1&stderr=1&stdin=%d&detachKeys=%s", s->id,
-                   s->input, keys == NULL ? "" : keys);
+                   s->input, str_or_empty(keys));
     free(keys);
     u.path = path;
     s->wait = -1;
@@ -115,8 +116,7 @@ static int create(struct invocation *in, json_t **out)
     int status = 0;
 
     if (body != NULL)
-        status =
-            call(in, "POST", body, out, "/containers/create?name=%s", name == NULL ? "" : name);
+        status = call(in, "POST", body, out, "/containers/create?name=%s", str_or_empty(name));
     json_decref(body);
     free(name);
     return body == NULL ? EXIT_USAGE : exit_of(status);
@@ -185,7 +185,7 @@ static const struct option_def start_options[] = {
 static json_t *inspect(struct invocation *in, const char *name)
 {
     char *escaped = client_escape(in->client, name);
-    json_t *c = get_json(in, "/containers/%s/json", escaped == NULL ? "" : escaped);
+    json_t *c = get_json(in, "/containers/%s/json", str_or_empty(escaped));
 
     free(escaped);
     return c;
@@ -232,7 +232,7 @@ static int start_each(struct invocation *in)
 
     for (size_t i = 0; i < in->args.count; i++) {
         char *name = client_escape(in->client, in->args.positional[i]);
-        int status = call(in, "POST", NULL, NULL, "/containers/%s/start", name == NULL ? "" : name);
+        int status = call(in, "POST", NULL, NULL, "/containers/%s/start", str_or_empty(name));
 
         if (exit_of(status) == EXIT_OK)
             (void)puts(in->args.positional[i]);

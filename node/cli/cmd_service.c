@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/text/parse.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/client/service_progress.h"
@@ -33,7 +34,7 @@ static json_t *find_named(void *ctx, const char *collection, const char *name)
 {
     struct invocation *in = ctx;
     char *escaped = client_escape(in->client, name);
-    json_t *object = get_json(in, "/%s/%s", collection, escaped == NULL ? "" : escaped);
+    json_t *object = get_json(in, "/%s/%s", collection, str_or_empty(escaped));
 
     free(escaped);
     return object;
@@ -66,7 +67,7 @@ static void print_warnings(const json_t *answer)
         const char *text = json_string_value(json_array_get(warnings, i));
 
         (void)fputs("shoal: warning: ", stderr);
-        printable_put(text != NULL ? text : "", stderr);
+        printable_put(str_or_empty(text), stderr);
         (void)fputc('\n', stderr);
     }
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/slice.h"
 #include "node/cli/cli.h"
 #include "node/cli/client/dial_stdio.h"
 #include "node/cli/client/logs.h"
@@ -140,7 +141,7 @@ static int run_log_level(struct invocation *in)
     } else {
         char *level = client_escape(in->client, in->args.positional[0]);
 
-        (void)call(in, "POST", NULL, &answer, "/log-level?level=%s", level == NULL ? "" : level);
+        (void)call(in, "POST", NULL, &answer, "/log-level?level=%s", str_or_empty(level));
         free(level);
     }
     if (answer == NULL)

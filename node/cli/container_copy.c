@@ -10,6 +10,7 @@
 
 #include <sodium.h>
 
+#include "base/slice.h"
 #include "node/cli/container_tar.h"
 #include "runtime/host/file.h"
 
@@ -100,10 +101,10 @@ static struct path url_of(struct invocation *in, const struct side *s, const cha
     char *container = client_escape(in->client, s->container.text);
     char *escaped = client_escape(in->client, path);
     struct path url;
-    int len = snprintf(url.text, sizeof(url.text),
-                       "/containers/%s/archive?noOverwriteDirNonDir=1&copyUIDGID=%d&path=%s",
-                       container == NULL ? "" : container, args_flag(&in->args, "archive"),
-                       escaped == NULL ? "" : escaped);
+    int len =
+        snprintf(url.text, sizeof(url.text),
+                 "/containers/%s/archive?noOverwriteDirNonDir=1&copyUIDGID=%d&path=%s",
+                 str_or_empty(container), args_flag(&in->args, "archive"), str_or_empty(escaped));
 
     if (len >=
         (int)sizeof(url.text)) /* the API refuses a missing path; a cut one is another file */
@@ -137,7 +138,7 @@ static int stat_remote(struct invocation *in, const struct side *s, json_t **out
 static int check_container(struct invocation *in, const struct side *s)
 {
     char *name = client_escape(in->client, s->container.text);
-    int status = call(in, "GET", NULL, NULL, "/containers/%s/json", name == NULL ? "" : name);
+    int status = call(in, "GET", NULL, NULL, "/containers/%s/json", str_or_empty(name));
 
     free(name);
     return exit_of(status);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/text/parse.h"
 #include "overlaynet/address/egress_subnet.h"
 
@@ -26,7 +27,7 @@ int subnets_parse(const struct subnet_config_list *configs, struct ipam_network 
     *out = (struct ipam_network){ 0 };
     for (size_t i = 0; i < configs->count; i++) {
         const struct subnet_config *c = &configs->items[i];
-        const char *text = c->subnet != NULL ? c->subnet : "";
+        const char *text = str_or_empty(c->subnet);
         struct ip_addr gateway = subnets_addr(c->gateway);
         struct ip_prefix subnet, *slot;
 

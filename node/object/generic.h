@@ -5,13 +5,14 @@
 #ifndef NODE_OBJECT_GENERIC_H
 #define NODE_OBJECT_GENERIC_H
 
+#include "base/slice.h"
 #include "node/object/task_spec.h"
 
 static inline const char *generic_kind(const struct generic_resource *r)
 {
     const char *kind = r->named != NULL ? r->named->kind : r->discrete->kind;
 
-    return kind == NULL ? "" : kind;
+    return str_or_empty(kind);
 }
 
 static inline int64_t generic_amount(const struct generic_resource *r)

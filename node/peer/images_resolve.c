@@ -14,6 +14,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/text/reference.h"
 #include "node/peer/image_answer.h"
 #include "node/peer/images_impl.h"
@@ -128,8 +129,7 @@ static void end_with_best(struct resolution *r)
 {
     const char **platforms = calloc(r->best.platforms.count + 1, sizeof(*platforms));
     struct distribution_info info = { .digest = r->best.digest,
-                                      .media_type =
-                                          r->best.media_type == NULL ? "" : r->best.media_type,
+                                      .media_type = str_or_empty(r->best.media_type),
                                       .size = r->best.size,
                                       .platforms = platforms };
     char warning[640];

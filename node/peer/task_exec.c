@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/peer/exec_wire.h"
 #include "node/peer/task_stream.h"
 
@@ -76,7 +77,7 @@ static int take_result(struct task_exec *t, struct slice bytes)
     t->has_result = true;
     t->err = (int)r.err;
     t->exit_code = (int)r.exit_code;
-    (void)snprintf(t->message, sizeof(t->message), "%s", r.message == NULL ? "" : r.message);
+    (void)snprintf(t->message, sizeof(t->message), "%s", str_or_empty(r.message));
     fields_deinit(&exec_result_type, &r);
     if (t->stream != NULL)
         link_stream_finish(t->stream, 0);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/peer/files_relay.h"
 
 struct client {
@@ -77,8 +78,7 @@ static int on_socket_end(struct files_relay *r)
 static int explain(const struct client *c, int reason, struct fault *why)
 {
     if (c->has_result)
-        return fault_set(why, (int)c->result.err, "%s",
-                         c->result.message != NULL ? c->result.message : "");
+        return fault_set(why, (int)c->result.err, "%s", str_or_empty(c->result.message));
     if (reason == ERR_MALFORMED)
         return fault_set(
             why, ERR_UNSUPPORTED,

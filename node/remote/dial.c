@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/unconst.h"
 #include "node/remote/relay.h"
 #include "node/remote/tcp.h"
@@ -123,7 +124,7 @@ static int load_certificates(SSL_CTX **out, struct fault *why)
 
     if (dir == NULL || dir[0] == '\0')
         dir = getenv("DOCKER_CERT_PATH");
-    (void)snprintf(in_home, sizeof(in_home), "%s/.docker", home == NULL ? "" : home);
+    (void)snprintf(in_home, sizeof(in_home), "%s/.docker", str_or_empty(home));
     rc = tls_context(dir == NULL || dir[0] == '\0' ? in_home : dir, out, &cause);
     if (rc < 0)
         return fault_set(why, rc,

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/collections/omap.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/unconst.h"
 
 #define SNAPSHOT_FORMAT 1
@@ -151,7 +152,7 @@ static void blame(struct fault *culprit, const struct change *c, const char *nam
 {
     if (culprit != NULL)
         (void)snprintf(culprit->text, sizeof(culprit->text), "%s %s%s%s: %s",
-                       object_kind_text(c->kind), name != NULL ? name : "", name != NULL ? " " : "",
+                       object_kind_text(c->kind), str_or_empty(name), name != NULL ? " " : "",
                        c->id.text, what);
 }
 

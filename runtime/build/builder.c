@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/slice.h"
 #include "runtime/build/dockerfile.h"
 #include "runtime/build/exchange.h"
 #include "runtime/image/compose.h"
@@ -151,8 +152,7 @@ PRINTF_LIKE(2, 3) static void add(struct arguments *a, const char *format, ...)
 static void add_pairs(struct arguments *a, const char *option, const struct str_map *map)
 {
     for (size_t i = 0; i < map->count; i++)
-        add(a, "--%s=%s=%s", option, map->items[i].key,
-            map->items[i].value == NULL ? "" : map->items[i].value);
+        add(a, "--%s=%s=%s", option, map->items[i].key, str_or_empty(map->items[i].value));
 }
 
 static void add_limit(struct arguments *a, const char *option, uint64_t value)

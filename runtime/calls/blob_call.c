@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/text/digest.h"
 #include "runtime/container/job.h"
 
@@ -49,7 +50,7 @@ static void need(struct missing_job *m, const struct descriptor *d)
     CHECK(m->count < ARRAY_LEN(m->needs));
     m->texts[m->count].digest = digest;
     (void)snprintf(m->texts[m->count].media_type, sizeof(m->texts[m->count].media_type), "%s",
-                   d->media_type == NULL ? "" : d->media_type);
+                   str_or_empty(d->media_type));
     m->needs[m->count] = (struct blob_need){ .digest = m->texts[m->count].digest.text,
                                              .media_type = m->texts[m->count].media_type,
                                              .size = d->size };

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/time/time_text.h"
 #include "runtime/build.h"
 #include "runtime/build/layer_pack.h"
@@ -100,8 +101,7 @@ static void report_commit(struct job *job)
 
 static int copy_options(struct commit_job *j, const struct commit_options *o)
 {
-    const char *author = o->author != NULL ? o->author : "",
-               *comment = o->comment != NULL ? o->comment : "";
+    const char *author = str_or_empty(o->author), *comment = str_or_empty(o->comment);
     char now[TIME_TEXT_MAX];
 
     time_format(runtime_wall_now(), now);

@@ -2,6 +2,7 @@
  * left empty or 0, so that an image that lost a layer can still be listed and removed. */
 #include "runtime/calls/image_describe.h"
 #include "base/attr.h"
+#include "base/slice.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -97,9 +98,9 @@ static void fill_info(struct image_store *store, struct image_description *d,
     i->names = array_of(&d->names);
     i->repo_digests = array_of(&d->repo_digests);
     i->config = (const char *)d->config_text.ptr;
-    i->architecture = d->config.architecture == NULL ? "" : d->config.architecture;
-    i->os = d->config.os == NULL ? "" : d->config.os;
-    i->variant = d->config.variant == NULL ? "" : d->config.variant;
+    i->architecture = str_or_empty(d->config.architecture);
+    i->os = str_or_empty(d->config.os);
+    i->variant = str_or_empty(d->config.variant);
     if (created == NULL || time_parse(slice_of_str(created), &i->created) < 0)
         i->created = 0;
     for (size_t k = 0; k < image->layer_count; k++) {

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 
 struct image_job *image_job_new(struct runtime *rt, const char *name, int (*run)(struct job *),
                                 void (*done)(struct job *))
@@ -73,7 +74,7 @@ int image_job_open_source(struct image_job *j, bool *out_is_dir)
         return 0;
     if (j->path == NULL || stat(j->path, &st) < 0)
         return fault_system(&j->job.fault, j->path == NULL ? -ENOENT : -errno, "archive %s",
-                            j->path == NULL ? "" : j->path);
+                            str_or_empty(j->path));
     *out_is_dir = S_ISDIR(st.st_mode);
     if (*out_is_dir)
         return 0;

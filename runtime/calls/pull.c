@@ -12,6 +12,7 @@
 #include "base/attr.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/calls/credentials.h"
 #include "runtime/container/job.h"
 #include "runtime/host/clock.h"
@@ -330,9 +331,8 @@ static int add_platform(struct inquiry *q, const struct image_platform *p)
     char text[256];
     bool variant = p->variant != NULL && p->variant[0] != '\0';
 
-    (void)snprintf(text, sizeof(text), "%.64s/%.64s%s%.64s", p->os == NULL ? "" : p->os,
-                   p->architecture == NULL ? "" : p->architecture, variant ? "/" : "",
-                   variant ? p->variant : "");
+    (void)snprintf(text, sizeof(text), "%.64s/%.64s%s%.64s", str_or_empty(p->os),
+                   str_or_empty(p->architecture), variant ? "/" : "", variant ? p->variant : "");
     return str_list_append(&q->platforms, text);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/container/job.h"
 
 struct copy {
@@ -102,7 +103,7 @@ static struct volume_job *new_job(struct runtime *rt, const char *name, int (*ru
 {
     struct volume_job *j = job_new(rt, sizeof(*j), run, done);
 
-    (void)snprintf(j->name, sizeof(j->name), "%s", name == NULL ? "" : name);
+    (void)snprintf(j->name, sizeof(j->name), "%s", str_or_empty(name));
     j->owner = owner;
     return j;
 }

@@ -8,13 +8,9 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/container.h"
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 /* --- Memory and handles */
 
@@ -37,7 +33,7 @@ int container_new(struct runtime *rt, struct container **out)
 
 void container_set_paths(struct container *c, const char *id)
 {
-    const char *parent = text_of(c->record.spec.cgroup_parent);
+    const char *parent = str_or_empty(c->record.spec.cgroup_parent);
 
     c->state_dir = path_of("%s/containers/%s", c->rt->state_dir.text, id);
     c->run_dir = path_of("%s/containers/%s", c->rt->run_dir.text, id);
@@ -70,7 +66,7 @@ void container_handle_closed(uv_handle_t *handle)
 void container_unlist(struct container *c)
 {
     struct runtime *rt = c->rt;
-    const char *name = text_of(c->record.spec.name);
+    const char *name = str_or_empty(c->record.spec.name);
 
     if (!c->listed)
         return;
@@ -100,7 +96,7 @@ void container_free(struct container *c)
 int container_list(struct container *c)
 {
     struct runtime *rt = c->rt;
-    const char *name = text_of(c->record.spec.name);
+    const char *name = str_or_empty(c->record.spec.name);
     int rc = omap_set(&rt->by_id, slice_of_str(c->record.spec.id), c);
 
     if (rc == 0 && name[0] != '\0') {
@@ -140,7 +136,7 @@ void container_refresh(struct container *c)
     struct container_info *i = &c->info;
 
     i->spec = &c->record.spec;
-    i->image_id = text_of(c->record.image_id);
+    i->image_id = str_or_empty(c->record.image_id);
     i->volumes = &c->record.volumes;
     i->volumes_dir = c->rt->volumes.dir.text;
     i->apparmor_profile = confinement_profile(c);
@@ -161,7 +157,7 @@ void container_refresh(struct container *c)
     i->exit_code = (int)s->exit_code;
     i->signal = s->exit_code > 128 && s->exit_code <= 128 + 64 ? (int)s->exit_code - 128 : 0;
     i->oom_killed = s->oom_killed;
-    i->error = text_of(s->error);
+    i->error = str_or_empty(s->error);
     i->created = c->record.created;
     i->started = s->started;
     i->finished = s->finished;

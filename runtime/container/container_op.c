@@ -6,13 +6,9 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/container/container.h"
 #include "runtime/host/process.h"
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static void fail(struct runtime *rt, runtime_done done, void *owner, int err, const char *id)
 {
@@ -79,7 +75,7 @@ int container_check_name_free(const struct runtime *rt, const char *name, struct
 
 static int check_new(struct runtime *rt, const struct container_spec *spec, struct fault *f)
 {
-    const char *name = text_of(spec->name);
+    const char *name = str_or_empty(spec->name);
     struct fault error;
     int rc;
 
@@ -138,7 +134,7 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
     return;
 fail:
     if (f.text[0] == '\0')
-        fault_system(&f, rc, "container %.64s", text_of(spec->id));
+        fault_system(&f, rc, "container %.64s", str_or_empty(spec->id));
     if (c != NULL)
         container_release(c);
     free(op);

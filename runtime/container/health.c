@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/container/stream/stream.h"
 
 /* Where the results of a check go. Points into the container. */
@@ -134,7 +135,7 @@ static void on_timer(uv_timer_t *timer)
         argv[n++] = test->items[1];
     } else {
         for (size_t i = 1; i < test->count; i++)
-            argv[n++] = test->items[i] == NULL ? "" : test->items[i];
+            argv[n++] = str_or_empty(test->items[i]);
     }
     h->output_len = 0;
     h->running = stream_exec(c, &spec, MAX(h->check.timeout_ns / NS_PER_MS, 1), &callbacks);

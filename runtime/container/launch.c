@@ -24,17 +24,13 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/slice.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/bundle/image_mount.h"
 #include "runtime/container/launch.h"
 #include "runtime/host/process.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/refusal.h"
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static const char *id_of(const struct container *c)
 {
@@ -92,7 +88,7 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
     rc = volume_ensure(&c->rt->volumes, &wish, name, f);
     if (rc == 0)
         rc = volume_ref(&c->rt->volumes, name, f);
-    if (rc == 0 && text_of(wish.name)[0] == '\0') {
+    if (rc == 0 && str_or_empty(wish.name)[0] == '\0') {
         rc = str_map_set(&c->record.volumes, target, name);
         if (rc < 0)
             fault_system(f, rc, "container %s", id_of(c));
@@ -155,7 +151,7 @@ static void detach_volumes(struct container *c, size_t mount_count, enum contain
     for (size_t i = 0; i < mount_count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
-        if (m->kind != CONTAINER_MOUNT_VOLUME || text_of(m->source)[0] == '\0')
+        if (m->kind != CONTAINER_MOUNT_VOLUME || str_or_empty(m->source)[0] == '\0')
             continue;
         volume_unref(&c->rt->volumes, m->source);
         if (m->origin == ORIGIN_INHERITED && spec->runs_once && how == REMOVE_FORCE_VOLUMES)

@@ -7,13 +7,9 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/slice.h"
 #include "runtime/container/launch.h"
 #include "runtime/host/process.h"
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static const char *id_of(const struct container *c)
 {
@@ -28,7 +24,7 @@ static void adopt_volume_refs(struct container *c, bool running)
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
-        if (m->kind != CONTAINER_MOUNT_VOLUME || text_of(m->source)[0] == '\0')
+        if (m->kind != CONTAINER_MOUNT_VOLUME || str_or_empty(m->source)[0] == '\0')
             continue;
         IGNORE(volume_ref(&c->rt->volumes, m->source,
                           &ignored)); /* if it is lost, a start reports it */
@@ -69,7 +65,7 @@ static void place_monitor(const struct container *c)
 
 int launch_recover(struct container *c, enum recovered *out, struct fault *f)
 {
-    bool same_boot = strcmp(text_of(c->next.boot_id), c->rt->boot_id) == 0;
+    bool same_boot = strcmp(str_or_empty(c->next.boot_id), c->rt->boot_id) == 0;
     uint32_t code;
     int conmon_fd = -1, rc;
 

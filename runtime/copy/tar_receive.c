@@ -13,6 +13,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/copy/tar.h"
 #include "runtime/copy/walk.h"
 #include "runtime/host/file.h"
@@ -210,7 +211,7 @@ static int make_temporary(struct receiver *r, int dir)
     if (type == AE_IFREG)
         rc = make_file(r, dir);
     else if (type == AE_IFLNK)
-        rc = symlinkat(link == NULL ? "" : link, dir, r->temporary) < 0 ? -errno : 0;
+        rc = symlinkat(str_or_empty(link), dir, r->temporary) < 0 ? -errno : 0;
     else
         rc = mknodat(dir, r->temporary, type | 0600, archive_entry_rdev(r->entry)) < 0 ? -errno : 0;
     return rc < 0 ? rc : set_attributes(r, dir, r->temporary);

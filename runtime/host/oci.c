@@ -19,6 +19,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/slice.h"
 #include "base/units.h"
 #include "runtime/host/process.h"
 #include "runtime/limits.h"
@@ -363,7 +364,7 @@ static int parse_sync(const struct buf *line, pid_t *out, struct fault *f)
     if (data > 0) {
         *out = (pid_t)data;
     } else {
-        (void)snprintf(copy, sizeof(copy), "%s", message == NULL ? "" : message);
+        (void)snprintf(copy, sizeof(copy), "%s", str_or_empty(message));
         rc = fault_set(f, ERR_INVALID, "%s", answer == NULL ? "conmon exited" : last_words(copy));
     }
     json_decref(answer);

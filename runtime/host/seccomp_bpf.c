@@ -14,6 +14,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/host/file.h"
 #include "runtime/spec/seccomp.h"
 
@@ -25,7 +26,7 @@ static const char *text_at(const json_t *object, const char *key)
 {
     const char *text = json_string_value(json_object_get(object, key));
 
-    return text == NULL ? "" : text;
+    return str_or_empty(text);
 }
 
 /* By its manual, -EFAULT and similar codes mean a filter that libseccomp cannot compile. */
@@ -87,7 +88,7 @@ static int add_architectures(scmp_filter_ctx ctx, const json_t *profile)
     size_t i;
 
     json_array_foreach (json_object_get(profile, "architectures"), i, name) {
-        uint32_t arch = arch_of(json_string_value(name) == NULL ? "" : json_string_value(name));
+        uint32_t arch = arch_of(str_or_empty(json_string_value(name)));
         int rc = arch == 0 ? -EINVAL : seccomp_arch_add(ctx, arch);
 
         if (rc < 0 && rc != -EEXIST) /* the host's own is there already */
@@ -131,8 +132,7 @@ static int add_rule(scmp_filter_ctx ctx, const json_t *rule)
     if (rc < 0)
         return rc;
     json_array_foreach (json_object_get(rule, "names"), i, name) {
-        int number = seccomp_syscall_resolve_name(
-            json_string_value(name) == NULL ? "" : json_string_value(name));
+        int number = seccomp_syscall_resolve_name(str_or_empty(json_string_value(name)));
 
         if (number == __NR_SCMP_ERROR)
             continue;

@@ -2,6 +2,7 @@
  * image are read from its manifest and config each time. */
 #include "runtime/image/image.h"
 #include "base/attr.h"
+#include "base/slice.h"
 #include "base/text/digest.h"
 
 #include <errno.h>
@@ -17,11 +18,6 @@ FIELDS_DEFINE(image_reference, IMAGE_REFERENCE_FIELDS);
 FIELDS_DEFINE(image_references, IMAGE_REFERENCES_FIELDS);
 
 #define REFERENCES_BYTES_MAX (64 * MIB)
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static struct digest digest_from(const char *text)
 {
@@ -348,7 +344,7 @@ int image_find_layers(struct image_store *store, struct image *image, struct fau
 static void take_meaning(const struct image_reference *r, struct image *out)
 {
     out->manifest = digest_from(r->manifest);
-    out->index = digest_from(text_of(r->index));
+    out->index = digest_from(str_or_empty(r->index));
     out->named_at = r->named_at;
 }
 

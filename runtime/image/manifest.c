@@ -4,19 +4,15 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 
 FIELDS_DEFINE(image_platform, IMAGE_PLATFORM_FIELDS);
 FIELDS_DEFINE(descriptor, DESCRIPTOR_FIELDS);
 FIELDS_DEFINE(manifest, MANIFEST_FIELDS);
 
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
-
 static bool is_sha512(const struct descriptor *d)
 {
-    return strncmp(text_of(d->digest), "sha512:", 7) == 0;
+    return strncmp(str_or_empty(d->digest), "sha512:", 7) == 0;
 }
 
 /* The other entries are still usable. If there are none, one stays for the error message. */
@@ -44,7 +40,7 @@ static int check_descriptor(const struct descriptor *d, const char *what, struct
     if (digest_parse(slice_of_str(d->digest), &digest) < 0)
         return fault_set(f, ERR_MALFORMED,
                          "manifest: %s: digest \"%.80s\": must be sha256: and 64 hex digits", what,
-                         text_of(d->digest));
+                         str_or_empty(d->digest));
     return 0;
 }
 
@@ -75,7 +71,7 @@ static int check_manifest(const struct manifest *m, struct fault *f)
         rc = check_descriptor(&m->layers.items[i], "layer", f);
         if (rc < 0)
             return rc;
-        if (!is_layer_type(text_of(m->layers.items[i].media_type)))
+        if (!is_layer_type(str_or_empty(m->layers.items[i].media_type)))
             return fault_set(f, ERR_UNSUPPORTED,
                              "manifest: layer of media type %s: not a file system layer that can "
                              "be unpacked here",
@@ -152,12 +148,12 @@ static const struct {
 /* 0 is the best; -1: does not run on the host. */
 static int platform_rank(const struct image_platform *host, const struct image_platform *p)
 {
-    const char *architecture = text_of(p->architecture), *variant = text_of(p->variant);
+    const char *architecture = str_or_empty(p->architecture), *variant = str_or_empty(p->variant);
 
-    if (strcmp(text_of(p->os), host->os) != 0)
+    if (strcmp(str_or_empty(p->os), host->os) != 0)
         return -1;
     if (strcmp(architecture, host->architecture) == 0)
-        return strcmp(variant, text_of(host->variant)) == 0 ? 0 : 1;
+        return strcmp(variant, str_or_empty(host->variant)) == 0 ? 0 : 1;
     for (size_t i = 0; i < ARRAY_LEN(compatible); i++)
         if (strcmp(compatible[i].host, host->architecture) == 0 &&
             strcmp(compatible[i].architecture, architecture) == 0 &&
@@ -169,11 +165,12 @@ static int platform_rank(const struct image_platform *host, const struct image_p
 bool image_platform_matches(const struct image_platform *p)
 {
     const struct image_platform *host = manifest_host_platform();
-    const struct image_platform complete = { .os = text_of(p->os)[0] == '\0' ? host->os : p->os,
-                                             .architecture = text_of(p->architecture)[0] == '\0'
-                                                                 ? host->architecture
-                                                                 : p->architecture,
-                                             .variant = p->variant };
+    const struct image_platform complete = {
+        .os = str_or_empty(p->os)[0] == '\0' ? host->os : p->os,
+        .architecture =
+            str_or_empty(p->architecture)[0] == '\0' ? host->architecture : p->architecture,
+        .variant = p->variant
+    };
 
     return platform_rank(host, &complete) >= 0;
 }
@@ -191,7 +188,7 @@ const struct descriptor *manifest_choose(const struct manifest *index,
         if (d->platform == NULL) { /* an index of one image says nothing about it */
             if (index->manifests.count == 1)
                 return d;
-            if (nested == NULL && strcmp(text_of(d->media_type), MEDIA_OCI_INDEX) == 0)
+            if (nested == NULL && strcmp(str_or_empty(d->media_type), MEDIA_OCI_INDEX) == 0)
                 nested = d;
             continue;
         }

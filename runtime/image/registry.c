@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/image/registry_auth.h"
 #include "runtime/image/registry_request.h"
 #include "runtime/image/transfer.h"
@@ -146,7 +147,7 @@ static int set_credentials(struct registry *r, const struct registry_auth *auth)
     int rc = set_optional(&r->username, auth->username);
 
     if (rc == 0 && r->username != NULL)
-        rc = set_optional(&r->password, auth->password == NULL ? "" : auth->password);
+        rc = set_optional(&r->password, str_or_empty(auth->password));
     if (rc == 0 && r->username != NULL && r->password == NULL)
         rc = (r->password = strdup("")) == NULL ? -ENOMEM : 0;
     if (rc == 0)

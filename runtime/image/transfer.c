@@ -6,6 +6,7 @@
  * trusted, too many bytes); worth a try are 408 425 429 5xx and whatever broke on the way. */
 #include "runtime/image/transfer.h"
 #include "base/attr.h"
+#include "base/slice.h"
 #include "base/text/parse.h"
 
 #include <errno.h>
@@ -166,8 +167,8 @@ static void set_proxy(const struct transfer *t, const char *url)
 
     if (p == NULL)
         return;
-    (void)curl_easy_setopt(t->curl, CURLOPT_PROXY, proxy == NULL ? "" : proxy);
-    (void)curl_easy_setopt(t->curl, CURLOPT_NOPROXY, p->except == NULL ? "" : p->except);
+    (void)curl_easy_setopt(t->curl, CURLOPT_PROXY, str_or_empty(proxy));
+    (void)curl_easy_setopt(t->curl, CURLOPT_NOPROXY, str_or_empty(p->except));
 }
 
 static void set_certificates(const struct transfer *t)
@@ -232,7 +233,7 @@ static const char *words_of(const struct transfer *t, char out[640])
 
     if (text == NULL)
         text = json_string_value(json_object_get(json, "details")); /* of Docker's token server */
-    (void)snprintf(out, 640, "%s%.600s", text == NULL ? "" : ": ", text == NULL ? "" : text);
+    (void)snprintf(out, 640, "%s%.600s", text == NULL ? "" : ": ", str_or_empty(text));
     json_decref(json);
     return out;
 }

@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <microhttpd.h>
 
+#include "base/slice.h"
 #include "runtime/image/image.h"
 #include "runtime/serve/pushes.h"
 #include "runtime/serve/route.h"
@@ -33,7 +34,7 @@ static inline const char *call_parameter(const struct call *c, const char *name)
 {
     const char *value = MHD_lookup_connection_value(c->conn, MHD_GET_ARGUMENT_KIND, name);
 
-    return value != NULL ? value : "";
+    return str_or_empty(value);
 }
 
 /* --- answer.c. Without memory for an answer the connection is closed. */

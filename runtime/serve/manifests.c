@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/slice.h"
 #include "runtime/host/clock.h"
 #include "runtime/image/compose.h"
 #include "runtime/serve/call.h"
@@ -107,7 +108,7 @@ static int list_names(struct call *c, struct str_list *out)
 {
     const char *host = call_header(c, "Host");
     char name[2 * REFERENCE_TEXT_MAX];
-    int host_len = snprintf(name, sizeof(name), "%.255s/", host != NULL ? host : "");
+    int host_len = snprintf(name, sizeof(name), "%.255s/", str_or_empty(host));
     struct reference ref;
 
     (void)snprintf(name + host_len, REFERENCE_TEXT_MAX, "%s:%s", c->resource.name,

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/text/parse.h"
 #include "runtime/spec/access.h"
 #include "runtime/spec/caps.h"
@@ -26,11 +27,6 @@ FIELDS_DEFINE(container_limits, CONTAINER_LIMITS_FIELDS);
 FIELDS_DEFINE(container_device, CONTAINER_DEVICE_FIELDS);
 FIELDS_DEFINE(container_access, CONTAINER_ACCESS_FIELDS);
 FIELDS_DEFINE(container_spec, CONTAINER_SPEC_FIELDS);
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static int PRINTF_LIKE(2, 3) invalid(struct fault *err, const char *format, ...)
 {
@@ -147,8 +143,8 @@ static int normalize_target(char **target)
 {
     char path[NORMAL_PATH_MAX];
 
-    if (text_of(*target)[0] != '/' || !path_normalize_in_root(*target, PATH_REFUSE_PARENTS, path) ||
-        strcmp(path, *target) == 0)
+    if (str_or_empty(*target)[0] != '/' ||
+        !path_normalize_in_root(*target, PATH_REFUSE_PARENTS, path) || strcmp(path, *target) == 0)
         return 0;
     return str_set(target, path);
 }
@@ -173,7 +169,7 @@ static bool has_line_break(const char *text)
 
 static int check_mount(const struct container_mount *m, size_t i, struct fault *err)
 {
-    const char *source = text_of(m->source);
+    const char *source = str_or_empty(m->source);
 
     if (!is_clean_absolute(m->target) || strspn(m->target, "/") == strlen(m->target))
         return invalid(err, "Mounts[%zu].Target: \"%.150s\": must be an absolute path below /", i,
@@ -196,7 +192,7 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
                            "Mounts[%zu].Source: \"%.150s\": a volume name must be letters, digits "
                            "and _.-, and begin with a letter or digit",
                            i, source);
-        if (strstr(text_of(m->subpath), "..") != NULL)
+        if (strstr(str_or_empty(m->subpath), "..") != NULL)
             return invalid(err, "Mounts[%zu].Subpath: \"%.150s\": must stay inside the volume", i,
                            m->subpath);
         return 0;
@@ -209,7 +205,7 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
             return invalid(err, "Mounts[%zu].Source: \"%.150s\": must be empty for a tmpfs", i,
                            source);
         for (size_t k = 0; k < m->options.count; k++) {
-            if (strchr(text_of(m->options.items[k]), ',') != NULL)
+            if (strchr(str_or_empty(m->options.items[k]), ',') != NULL)
                 return invalid(err, "Mounts[%zu].TmpfsOptions: \"%.100s\": must be one option", i,
                                m->options.items[k]);
         }
@@ -249,16 +245,16 @@ static int check_names(const struct container_spec *s, struct fault *err)
 {
     if (!is_id(s->id))
         return invalid(err, "ID: \"%.80s\": must be digits and lower-case letters", s->id);
-    if (text_of(s->name)[0] != '\0' && !name_is_valid(s->name))
+    if (str_or_empty(s->name)[0] != '\0' && !name_is_valid(s->name))
         return invalid(err,
                        "Name: \"%.150s\": must be letters, digits and _.-, and begin with a "
                        "letter or digit",
                        s->name);
-    if (!is_hostname(text_of(s->hostname)) || strlen(text_of(s->hostname)) > 64)
+    if (!is_hostname(str_or_empty(s->hostname)) || strlen(str_or_empty(s->hostname)) > 64)
         return invalid(err,
                        "Hostname: \"%.150s\": must be letters, digits, dots and dashes, at most 64",
                        s->hostname);
-    if (!is_hostname(text_of(s->domainname)))
+    if (!is_hostname(str_or_empty(s->domainname)))
         return invalid(err, "Domainname: \"%.150s\": must be letters, digits, dots and dashes",
                        s->domainname);
     return 0;
@@ -268,7 +264,7 @@ static int check_names(const struct container_spec *s, struct fault *err)
 static int check_lines(const struct str_list *list, const char *what, struct fault *err)
 {
     for (size_t i = 0; i < list->count; i++) {
-        if (text_of(list->items[i])[0] == '\0' || has_line_break(list->items[i]))
+        if (str_or_empty(list->items[i])[0] == '\0' || has_line_break(list->items[i]))
             return invalid(err, "%s[%zu]: must be one line of text", what, i);
     }
     return 0;
@@ -278,18 +274,19 @@ static int check_process(const struct container_spec *s, struct fault *err)
 {
     int signal;
 
-    if (text_of(s->dir)[0] != '\0' && s->dir[0] != '/')
+    if (str_or_empty(s->dir)[0] != '\0' && s->dir[0] != '/')
         return invalid(err, "Dir: \"%.150s\": must be an absolute path", s->dir);
-    if (text_of(s->stop_signal)[0] != '\0' && container_signal_parse(s->stop_signal, &signal) < 0)
+    if (str_or_empty(s->stop_signal)[0] != '\0' &&
+        container_signal_parse(s->stop_signal, &signal) < 0)
         return invalid(err, "StopSignal: \"%.32s\": must be a signal such as SIGTERM",
                        s->stop_signal);
     for (size_t i = 0; i < s->env.count; i++) {
-        if (text_of(s->env.items[i])[0] == '\0' || s->env.items[i][0] == '=')
+        if (str_or_empty(s->env.items[i])[0] == '\0' || s->env.items[i][0] == '=')
             return invalid(err, "Env[%zu]: \"%.100s\": must be NAME=value", i,
-                           text_of(s->env.items[i]));
+                           str_or_empty(s->env.items[i]));
     }
     if (s->health_check != NULL && s->health_check->test.count > 0) {
-        const char *kind = text_of(s->health_check->test.items[0]);
+        const char *kind = str_or_empty(s->health_check->test.items[0]);
 
         if (strcmp(kind, "NONE") != 0 && strcmp(kind, "CMD") != 0 && strcmp(kind, "CMD-SHELL") != 0)
             return invalid(err, "Healthcheck.Test[0]: \"%.50s\": must be NONE, CMD or CMD-SHELL",

@@ -8,16 +8,12 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/limits.h"
 #include "runtime/spec/spec_builder.h"
 
 /* crun uses it instead of linux.seccomp, which it then ignores; others ignore the annotation. */
 #define SECCOMP_ANNOTATION "run.oci.seccomp_bpf_data"
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 int spec_caps(const struct spec_input *in, cap_set *out, struct fault *f)
 {
@@ -90,7 +86,7 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
                   process, "root", "path", in->rootfs, "readonly", (int)spec->read_only, "hostname",
                   spec->access.uts_mode == NULL ? spec_hostname(spec, hostname) : NULL, "mounts",
                   spec_mounts(&b), "linux", linux_object));
-    if (text_of(spec->domainname)[0] != '\0' && root != NULL)
+    if (str_or_empty(spec->domainname)[0] != '\0' && root != NULL)
         spec_set(&b, root, "domainname", json_string(spec->domainname));
     if (in->edits.hooks.count > 0)
         spec_set(&b, root, "hooks", spec_device_hooks(&b));

@@ -2,17 +2,13 @@
  * Pure. */
 #include <string.h>
 
+#include "base/slice.h"
 #include "runtime/limits.h"
 #include "runtime/spec/spec.h"
 
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
-
 static bool is_host_network(const struct container_spec *spec)
 {
-    return strcmp(text_of(spec->netns_path), "host") == 0;
+    return strcmp(str_or_empty(spec->netns_path), "host") == 0;
 }
 
 /* --- Files in /etc */
@@ -33,8 +29,8 @@ int spec_hosts_text(const struct container_spec *spec, struct buf *out)
                                  "ff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n");
 
     for (size_t i = 0; rc == 0 && i < spec->hosts.count; i++)
-        rc = buf_printf(out, "%s\n", text_of(spec->hosts.items[i]));
-    if (rc == 0 && text_of(spec->netns_path)[0] == '\0') /* nothing but loopback */
+        rc = buf_printf(out, "%s\n", str_or_empty(spec->hosts.items[i]));
+    if (rc == 0 && str_or_empty(spec->netns_path)[0] == '\0') /* nothing but loopback */
         rc = buf_printf(out, "127.0.0.1\t%s\n", spec_hostname(spec, hostname));
     return rc;
 }
@@ -94,7 +90,7 @@ static int add_words(struct buf *out, const char *keyword, const struct str_list
         return 0;
     rc = buf_append_str(out, keyword);
     for (size_t i = 0; rc == 0 && i < words->count; i++)
-        rc = buf_printf(out, " %s", text_of(words->items[i]));
+        rc = buf_printf(out, " %s", str_or_empty(words->items[i]));
     return rc < 0 ? rc : buf_append_byte(out, '\n');
 }
 
@@ -113,14 +109,14 @@ static bool has_text(struct slice text, const char *wanted)
 static bool needs_ndots(const struct container_spec *spec, struct slice text)
 {
     return spec->dns_servers.count > 0 &&
-           strncmp(text_of(spec->dns_servers.items[0]), "127.", 4) == 0 &&
+           strncmp(str_or_empty(spec->dns_servers.items[0]), "127.", 4) == 0 &&
            !has_text(text, "ndots:");
 }
 
 /* Docker's way to ask for no search domains at all. */
 static bool is_single_dot(const struct str_list *search)
 {
-    return search->count == 1 && strcmp(text_of(search->items[0]), ".") == 0;
+    return search->count == 1 && strcmp(str_or_empty(search->items[0]), ".") == 0;
 }
 
 int spec_resolv_text(const struct container_spec *spec, struct slice host_resolv, struct buf *out)
@@ -128,7 +124,7 @@ int spec_resolv_text(const struct container_spec *spec, struct slice host_resolv
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < spec->dns_servers.count; i++)
-        rc = buf_printf(out, "nameserver %s\n", text_of(spec->dns_servers.items[i]));
+        rc = buf_printf(out, "nameserver %s\n", str_or_empty(spec->dns_servers.items[i]));
     if (rc == 0 && !is_single_dot(&spec->dns_search))
         rc = add_words(out, "search", &spec->dns_search);
     if (rc == 0)
@@ -145,10 +141,10 @@ int spec_stop_signal(const struct container_spec *spec, const struct image_confi
 {
     int signal;
 
-    if (text_of(spec->stop_signal)[0] != '\0' &&
+    if (str_or_empty(spec->stop_signal)[0] != '\0' &&
         container_signal_parse(spec->stop_signal, &signal) == 0)
         return signal;
-    if (text_of(image->config.stop_signal)[0] != '\0' &&
+    if (str_or_empty(image->config.stop_signal)[0] != '\0' &&
         container_signal_parse(image->config.stop_signal, &signal) == 0)
         return signal;
     return 15;
@@ -166,21 +162,21 @@ const char *spec_program(const struct container_spec *spec, const struct image_c
 
     for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
         if (lists[i]->count > 0)
-            return text_of(lists[i]->items[0]);
+            return str_or_empty(lists[i]->items[0]);
     }
     return "";
 }
 
 const char *spec_user_text(const struct container_spec *spec, const struct image_config *image)
 {
-    return text_of(spec->user)[0] != '\0' ? spec->user : text_of(image->config.user);
+    return str_or_empty(spec->user)[0] != '\0' ? spec->user : str_or_empty(image->config.user);
 }
 
 const char *spec_working_dir(const struct container_spec *spec, const struct image_config *image)
 {
-    if (text_of(spec->dir)[0] != '\0')
+    if (str_or_empty(spec->dir)[0] != '\0')
         return spec->dir;
-    return text_of(image->config.working_dir)[0] != '\0' ? image->config.working_dir : "/";
+    return str_or_empty(image->config.working_dir)[0] != '\0' ? image->config.working_dir : "/";
 }
 
 static uint64_t first_set(int64_t a, int64_t b, uint64_t otherwise)

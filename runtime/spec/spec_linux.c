@@ -4,15 +4,11 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/spec/access.h"
 #include "runtime/spec/seccomp.h"
 #include "runtime/spec/seccomp_profile.h"
 #include "runtime/spec/spec_builder.h"
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static json_t *resources_json(struct spec_builder *b)
 {
@@ -24,7 +20,7 @@ static json_t *resources_json(struct spec_builder *b)
 
 static bool is_host_network(const struct container_spec *spec)
 {
-    return strcmp(text_of(spec->netns_path), "host") == 0;
+    return strcmp(str_or_empty(spec->netns_path), "host") == 0;
 }
 
 /* Without a path a new one is made. */
@@ -32,9 +28,9 @@ static void add_namespace(struct spec_builder *b, json_t *list, const char *type
                           const char *path)
 {
     if (!access_mode_is(mode, "host"))
-        spec_append(
-            b, list,
-            json_pack("{s:s, s:s*}", "type", type, "path", text_of(path)[0] != '\0' ? path : NULL));
+        spec_append(b, list,
+                    json_pack("{s:s, s:s*}", "type", type, "path",
+                              str_or_empty(path)[0] != '\0' ? path : NULL));
 }
 
 static json_t *namespaces_json(struct spec_builder *b)
@@ -95,8 +91,8 @@ static int add_seccomp(struct spec_builder *b, json_t *linux_object, cap_set cap
     case CONTAINER_SECCOMP_CUSTOM:
         break;
     }
-    rc = seccomp_profile_resolve(text_of(spec->seccomp_profile), caps, b->in->host.kernel_version,
-                                 &profile, b->f);
+    rc = seccomp_profile_resolve(str_or_empty(spec->seccomp_profile), caps,
+                                 b->in->host.kernel_version, &profile, b->f);
     if (rc == 0)
         spec_set(b, linux_object, "seccomp", profile);
     return rc;

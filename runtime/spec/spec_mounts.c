@@ -4,14 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/slice.h"
 #include "runtime/limits.h"
 #include "runtime/spec/access.h"
 #include "runtime/spec/spec_builder.h"
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static void add_mount(struct spec_builder *b, json_t *mounts, const char *target, const char *type,
                       const char *source, json_t *options)
@@ -76,7 +72,7 @@ static void add_tmpfs(struct spec_builder *b, json_t *mounts, const struct conta
         spec_append_str(b, options, text);
     }
     for (size_t i = 0; i < m->options.count; i++)
-        spec_append_str(b, options, text_of(m->options.items[i]));
+        spec_append_str(b, options, str_or_empty(m->options.items[i]));
     add_mount(b, mounts, m->target, "tmpfs", "tmpfs", options);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/slice.h"
 #include "runtime/spec/spec_builder.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -12,11 +13,6 @@
 /* systemd's defaults, and so Docker's: some programs allocate or loop by the soft limit. */
 #define OPEN_FILES_SOFT 1024
 #define OPEN_FILES_HARD 524288
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static size_t key_len(const char *assignment)
 {
@@ -68,7 +64,7 @@ static bool has_env(const json_t *env, const char *key)
 
 const char *spec_hostname(const struct container_spec *spec, char buffer[64])
 {
-    if (text_of(spec->hostname)[0] != '\0')
+    if (str_or_empty(spec->hostname)[0] != '\0')
         return spec->hostname;
     (void)snprintf(buffer, 64, "%.12s", spec->id);
     return buffer;
@@ -111,9 +107,9 @@ json_t *spec_args(struct spec_builder *b)
         spec_append_str(b, args, "--");
     }
     for (size_t i = 0; i < head->count; i++)
-        spec_append_str(b, args, text_of(head->items[i]));
+        spec_append_str(b, args, str_or_empty(head->items[i]));
     for (size_t i = 0; i < tail->count; i++)
-        spec_append_str(b, args, text_of(tail->items[i]));
+        spec_append_str(b, args, str_or_empty(tail->items[i]));
     return args;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "chaos/sim/cluster/sim.h"
 #include "raft/raft_msg.h"
 
@@ -200,12 +201,12 @@ static void trace_change(struct daemon *d, const struct store_change *c)
         const struct task *t = object_task(c->after);
         struct computer *at = computer_by_id(w, &t->node_id);
 
-        sim_trace_line(
-            &w->trace, w->clock.now, "   task %.6s %s.%llu on %d: %s, wanted %s%s%s", t->id.text,
-            t->service_name, (unsigned long long)t->slot, at == NULL ? -1 : (int)at->index,
-            enum_text(&task_state_names, (int)t->status.state),
-            enum_text(&task_state_names, (int)t->desired_state), t->status.err == NULL ? "" : ": ",
-            t->status.err == NULL ? "" : t->status.err);
+        sim_trace_line(&w->trace, w->clock.now, "   task %.6s %s.%llu on %d: %s, wanted %s%s%s",
+                       t->id.text, t->service_name, (unsigned long long)t->slot,
+                       at == NULL ? -1 : (int)at->index,
+                       enum_text(&task_state_names, (int)t->status.state),
+                       enum_text(&task_state_names, (int)t->desired_state),
+                       t->status.err == NULL ? "" : ": ", str_or_empty(t->status.err));
     } else if (c->kind == OBJECT_NODE) {
         const struct node *n = object_node(c->after);
         struct computer *at = computer_by_id(w, &n->id);

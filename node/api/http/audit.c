@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "base/log.h"
+#include "base/slice.h"
 #include "node/api/http/server.h"
 
 #define NO_LOGIN "4294967295"
@@ -73,7 +74,7 @@ int audit_begin(struct request *r)
     for (size_t i = 0; i < ARRAY_LEN(names) && a->name[0] == '\0'; i++) {
         const char *name = request_query(r, names[i]);
 
-        (void)snprintf(a->name, sizeof(a->name), "%s", name == NULL ? "" : name);
+        (void)snprintf(a->name, sizeof(a->name), "%s", str_or_empty(name));
     }
     return 0;
 }

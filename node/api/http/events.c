@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/text/reference.h"
 #include "node/api/http/server.h"
 #include "node/api/json/image.h"
@@ -37,7 +38,7 @@ static const char *text_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
 
-    return text != NULL ? text : "";
+    return str_or_empty(text);
 }
 
 /* By id or by the name among the attributes; only events of that type can match. */

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/fields/jansson_compat.h"
+#include "base/slice.h"
 
 static bool is_known(const char *const *known, const char *key)
 {
@@ -126,7 +127,7 @@ static bool any(const struct filters *f, const char *key, const char *value,
     size_t count = filters_count(f, key);
 
     for (size_t i = 0; i < count; i++) {
-        if (test(filters_value(f, key, i), value != NULL ? value : ""))
+        if (test(filters_value(f, key, i), str_or_empty(value)))
             return true;
     }
     return count == 0;

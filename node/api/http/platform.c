@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 
 const char *platform_architecture(const char *machine)
 {
@@ -19,7 +20,7 @@ static const char *text_at(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
 
-    return text == NULL ? "" : text;
+    return str_or_empty(text);
 }
 
 /* {"os":"linux","architecture":"amd64"} to "linux/amd64". */

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/slice.h"
 #include "node/api/http/server.h"
 #include "node/remote/listener.h"
 
@@ -69,7 +70,7 @@ static void on_connection(void *ctx, int fd, const char *address, const char *su
     c->fd = fd;
     c->is_anonymous = subject == NULL;
     (void)snprintf(c->address, sizeof(c->address), "%s", address);
-    (void)snprintf(c->subject, sizeof(c->subject), "%s", subject == NULL ? "" : subject);
+    (void)snprintf(c->subject, sizeof(c->subject), "%s", str_or_empty(subject));
     forget(find(api, fd)); /* of a connection that libmicrohttpd dropped before it started */
     list_push_back(&api->remote.all, &c->link);
     if (MHD_add_connection(api->daemon, fd, (struct sockaddr *)&peer, len) != MHD_YES)

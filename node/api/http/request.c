@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
@@ -233,8 +234,8 @@ static enum MHD_Result check_parameter(void *cls, enum MHD_ValueKind kind, const
     struct query_check *c = cls;
 
     (void)kind;
-    c->rc = members_check_text(c->r->members->query, name, value == NULL ? "" : value,
-                               c->r->warnings, &c->r->err);
+    c->rc = members_check_text(c->r->members->query, name, str_or_empty(value), c->r->warnings,
+                               &c->r->err);
     if (c->rc == 0 && strcmp(name, "platform") == 0)
         c->rc = platform_check(value, &c->r->err);
     return c->rc < 0 ? MHD_NO : MHD_YES;
@@ -326,7 +327,7 @@ bool request_version(struct request *r, uint64_t *out)
     if (text == NULL || !parse_uint(text, 0, UINT64_MAX, out)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST,
                      "invalid version '%.64s': must be the object's Version.Index",
-                     text != NULL ? text : "");
+                     str_or_empty(text));
         return false;
     }
     return true;

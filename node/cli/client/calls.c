@@ -1,4 +1,5 @@
 #include "node/cli/client/calls.h"
+#include "base/slice.h"
 #include "node/clock/clock.h"
 
 #include <sodium.h>
@@ -64,7 +65,7 @@ const char *text_at(const json_t *object, const char *path)
 {
     const char *text = json_string_value(at(object, path));
 
-    return text == NULL ? "" : text;
+    return str_or_empty(text);
 }
 
 json_int_t number_at(const json_t *object, const char *path)
@@ -202,7 +203,7 @@ int prune(struct invocation *in, const char *path, const char *list, const char 
     json_t *answer = NULL, *gone;
     size_t i;
     int result =
-        exit_of(call(in, "POST", NULL, &answer, "%s?filters=%s", path, query == NULL ? "" : query));
+        exit_of(call(in, "POST", NULL, &answer, "%s?filters=%s", path, str_or_empty(query)));
 
     json_array_foreach (at(answer, list), i, gone)
         (void)puts(json_string_value(gone));

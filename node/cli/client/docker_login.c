@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/fields/json_each.h"
+#include "base/slice.h"
 #include "base/text/reference.h"
 #include "node/cli/client/calls.h"
 
@@ -20,7 +21,7 @@ json_t *docker_login_read(struct fault *why)
     if (dir != NULL && *dir != '\0')
         (void)snprintf(path, sizeof(path), "%s/config.json", dir);
     else
-        (void)snprintf(path, sizeof(path), "%s/.docker/config.json", home == NULL ? "" : home);
+        (void)snprintf(path, sizeof(path), "%s/.docker/config.json", str_or_empty(home));
     config = json_load_file(path, 0, NULL); /* its message could quote a password */
     if (config == NULL)
         (void)fault_set(why, 0, "cannot read %s as JSON; run `docker login` as this user", path);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "base/slice.h"
 #include "base/units.h"
 
 #define FRAME_HEADER_LEN 8
@@ -79,7 +80,7 @@ int logs_run(struct invocation *in, const char *prefix)
 
     (void)snprintf(path, sizeof(path),
                    "%s/%s/logs?stdout=1&stderr=1&follow=%d&timestamps=%d&tail=%s&since=%s", prefix,
-                   name == NULL ? "" : name, args_flag(&in->args, "follow"),
+                   str_or_empty(name), args_flag(&in->args, "follow"),
                    args_flag(&in->args, "timestamps"), args_text(&in->args, "tail", "all"),
                    args_text(&in->args, "since", ""));
     result = print_all(in, path);

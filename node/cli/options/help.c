@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/slice.h"
+
 static void print_line(const struct command *c, FILE *out)
 {
     (void)fprintf(out, "  %-20s  %s\n", c->name, c->help);
@@ -52,7 +54,7 @@ static void print_option(const struct option *o, FILE *out)
     option_name(o, name);
     (void)snprintf(left, sizeof(left), "%c%c%s --%s %s", has_letter ? '-' : ' ',
                    has_letter ? o->def->letter : ' ', has_letter ? "," : " ", name,
-                   placeholder == NULL ? "" : placeholder);
+                   str_or_empty(placeholder));
     (void)fprintf(out, "  %-44s %s\n", left, option_help(o));
 }
 
@@ -61,8 +63,8 @@ void help_command(const struct command *c, FILE *out)
     struct options options;
 
     options_expand(c->options, &options);
-    (void)fprintf(out, "usage: shoal %s [OPTIONS] %s\n\n%s\n\n", c->name,
-                  c->usage == NULL ? "" : c->usage, c->help);
+    (void)fprintf(out, "usage: shoal %s [OPTIONS] %s\n\n%s\n\n", c->name, str_or_empty(c->usage),
+                  c->help);
     for (size_t i = 0; i < options.count; i++)
         print_option(&options.items[i], out);
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/slice.h"
 #include "node/cli/output/printable.h"
 
 #define GAP 3
@@ -26,7 +27,7 @@ void listing_deinit(struct listing *t)
 
 void listing_add(struct listing *t, const char *text)
 {
-    if (str_list_append(&t->cells, text == NULL ? "" : text) == 0)
+    if (str_list_append(&t->cells, str_or_empty(text)) == 0)
         return;
     (void)fputs("shoal: out of memory\n", stderr);
     exit(1);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/slice.h"
 #include "base/text/parse.h"
 
 const struct option_def container_network_options[] = {
@@ -78,7 +79,7 @@ static const char *cut_last(char **text)
 
     if (colon == NULL) {
         *text = NULL;
-        return all != NULL ? all : "";
+        return str_or_empty(all);
     }
     *colon = '\0';
     return colon + 1;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/cli/spec/list.h"
 #include "node/cli/spec/parts.h"
 
@@ -42,10 +43,10 @@ static int complete(const struct file_kind *kind, const struct spec_names *names
         return ERR_NOT_FOUND;
     name = json_string_value(json_object_get(json_object_get(object, "Spec"), "Name"));
     target = json_pack("{s:o, s:s, s:s, s:i}", "Name",
-                       json_sprintf("%s%s", kind->root, name == NULL ? "" : name), "UID", "0",
-                       "GID", "0", "Mode", 0444);
+                       json_sprintf("%s%s", kind->root, str_or_empty(name)), "UID", "0", "GID", "0",
+                       "Mode", 0444);
     (void)json_object_update_missing(spec_object(ref, "File"), target);
-    (void)json_object_set_new(ref, kind->name, json_string(name == NULL ? "" : name));
+    (void)json_object_set_new(ref, kind->name, json_string(str_or_empty(name)));
     (void)json_object_set(ref, kind->id, json_object_get(object, "ID"));
     json_decref(target);
     json_decref(object);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/fields/json_each.h"
+#include "base/slice.h"
 #include "node/https/hosts.h"
 
 /* `hosts` maps names to ports. */
@@ -29,7 +30,7 @@ static void put_label(const json_t *hosts, json_t *labels)
         const char *others = json_string_value(json_object_get(labels, HTTPS_HOSTS_LABEL));
 
         (void)json_object_set_new(labels, HTTPS_HOSTS_LABEL,
-                                  json_sprintf("%s%s%s:%d", others == NULL ? "" : others,
+                                  json_sprintf("%s%s%s:%d", str_or_empty(others),
                                                others == NULL ? "" : ",", host.key,
                                                (int)json_integer_value(host.value)));
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/cli/spec/list.h"
 #include "node/cli/spec/parts.h"
 
@@ -33,7 +34,7 @@ static const char *text_of(const json_t *mount, const char *key)
 {
     const char *text = json_string_value(json_object_get(mount, key));
 
-    return text == NULL ? "" : text;
+    return str_or_empty(text);
 }
 
 const char *spec_mount_problem(const json_t *mount)

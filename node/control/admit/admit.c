@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/control/admit/impl.h"
 #include "node/control/plan/nodes.h"
 
@@ -61,7 +62,7 @@ int check_name_up_to(struct admit *a, const char *what, const char *name, size_t
         return 0;
     return refuse(a, ERR_INVALID,
                   "invalid %s name '%.80s': use 1 to %zu letters, digits, '-', '_' and '.'", what,
-                  name == NULL ? "" : name, len_max);
+                  str_or_empty(name), len_max);
 }
 
 int check_free_name(struct admit *a, unsigned kind, const char *name)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/control/admit/https.h"
 #include "node/control/admit/impl.h"
 #include "node/control/plan/names.h"
@@ -16,11 +17,6 @@
 #define CPU_MIN    1000000
 
 /* --- Checks */
-
-static const char *text_of(const char *member)
-{
-    return member == NULL ? "" : member;
-}
 
 int check_limits(struct admit *a, int64_t cpus, int64_t memory, const char *what)
 {
@@ -68,7 +64,7 @@ static int check_volume_driver(struct admit *a, const struct mount *m)
     return refuse(
         a, ERR_INVALID,
         "ContainerSpec.Mounts: %.100s: volume driver '%.60s' is not supported: must be local",
-        text_of(m->target), d->name);
+        str_or_empty(m->target), d->name);
 }
 
 static int check_references(struct admit *a, const struct task_container *c)
@@ -79,7 +75,7 @@ static int check_references(struct admit *a, const struct task_container *c)
         if (id_parse(slice_of_str(c->secrets.items[i].secret_id), &id) < 0 ||
             store_secret(a->store, &id) == NULL)
             return refuse(a, ERR_INVALID, "secret not found: %.80s",
-                          text_of(c->secrets.items[i].secret_id));
+                          str_or_empty(c->secrets.items[i].secret_id));
     }
     for (size_t i = 0; i < c->configs.count; i++) {
         struct id id;
@@ -87,7 +83,7 @@ static int check_references(struct admit *a, const struct task_container *c)
         if (id_parse(slice_of_str(c->configs.items[i].config_id), &id) < 0 ||
             store_config(a->store, &id) == NULL)
             return refuse(a, ERR_INVALID, "config not found: %.80s",
-                          text_of(c->configs.items[i].config_id));
+                          str_or_empty(c->configs.items[i].config_id));
     }
     return 0;
 }
@@ -95,13 +91,13 @@ static int check_references(struct admit *a, const struct task_container *c)
 static int check_mounts(struct admit *a, const struct mount_list *mounts)
 {
     for (size_t i = 0; i < mounts->count; i++) {
-        const char *target = text_of(mounts->items[i].target);
+        const char *target = str_or_empty(mounts->items[i].target);
         int rc = check_volume_driver(a, &mounts->items[i]);
 
         if (rc < 0)
             return rc;
         for (size_t j = 0; j < i; j++)
-            if (strcmp(target, text_of(mounts->items[j].target)) == 0)
+            if (strcmp(target, str_or_empty(mounts->items[j].target)) == 0)
                 return refuse(a, ERR_INVALID, "ContainerSpec: duplicate mount point: %.100s",
                               target);
     }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/fields/fields.h"
+#include "base/slice.h"
 #include "base/utf8.h"
 #include "node/control/explain/explain.h"
 #include "node/control/plan/nodes.h"
@@ -240,7 +241,7 @@ static void check_service(struct checkup *c, const struct service *s)
                                         : NULL;
         report(c, FINDING_SERVICE_NOT_CONVERGED, SEVERITY_WARNING, &s->id,
                "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
-               first == NULL ? "" : ": ", first == NULL ? "" : first);
+               first == NULL ? "" : ": ", str_or_empty(first));
     }
     fields_deinit(&service_why_type, &why);
 }

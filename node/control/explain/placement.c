@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/slice.h"
 #include "node/control/explain/impl.h"
 #include "node/control/schedule/constraint.h"
 #include "node/object/generic.h"
@@ -102,7 +103,7 @@ static void note_port(struct explainer *e, struct why_filter *f, const struct ve
     const char *name = s != NULL ? s->spec.name : holder != NULL ? holder->service_name : NULL;
 
     f->port = port == NULL ? 0 : port->published_port;
-    explain_text(e, &f->service, "%s", name == NULL ? "" : name);
+    explain_text(e, &f->service, "%s", str_or_empty(name));
 }
 
 /* The node becomes the example of its filter. */
@@ -148,8 +149,8 @@ static void count_verdict(struct explainer *e, struct why_reason *r, const struc
             return;
         }
         f->kind = kind_of(v, t);
-        explain_text(e, &f->constraint, "%s", constraint == NULL ? "" : constraint);
-        explain_text(e, &f->lacks, "%s", lacks == NULL ? "" : lacks);
+        explain_text(e, &f->constraint, "%s", str_or_empty(constraint));
+        explain_text(e, &f->lacks, "%s", str_or_empty(lacks));
         note_node(e, f, v, t);
     } else if (has_more(f, v)) {
         note_node(e, f, v, t);
@@ -256,7 +257,7 @@ static void describe_filter(struct explainer *e, struct why_filter *f, size_t al
                      "host port %" PRIu32 " is in use on %" PRIu64
                      " of %zu nodes (on %s by service "
                      "%s)",
-                     f->port, f->nodes, all, f->node, f->service == NULL ? "" : f->service);
+                     f->port, f->nodes, all, f->node, str_or_empty(f->service));
         return;
     case WHY_FILTER_DISK:
         explain_text(e, &f->message,

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/slice.h"
 #include "node/control/explain/impl.h"
 
 /* The newest task that failed with the spec that was rolled back; counts them all. */
@@ -32,7 +33,7 @@ static void note_cause(struct explainer *e, struct why_reason *r)
     if (r == NULL || failed == NULL)
         return;
     r->task_id = failed->id;
-    explain_text(e, &r->err, "%s", err == NULL ? "" : err);
+    explain_text(e, &r->err, "%s", str_or_empty(err));
 }
 
 static void explain_progress(struct explainer *e, struct why_reason *r,

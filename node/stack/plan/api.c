@@ -5,6 +5,7 @@
 #include <string.h>
 #include <uv.h>
 
+#include "base/slice.h"
 #include "base/units.h"
 #include "node/cli/client/docker_login.h"
 #include "node/stack/plan/diff.h"
@@ -30,7 +31,7 @@ void stack_api_pause(void)
 int stack_api_try(struct stack_api *api, const char *method, const char *collection,
                   const char *name, const char *suffix, const json_t *body, json_t **out)
 {
-    char path[PATH_MAX_LEN], *escaped = client_escape(api->client, name == NULL ? "" : name);
+    char path[PATH_MAX_LEN], *escaped = client_escape(api->client, str_or_empty(name));
     mono_ns deadline = uv_hrtime() + PATIENCE_NS;
     int status;
 

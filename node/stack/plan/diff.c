@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/slice.h"
+
 /* What clients send to mean the same as nothing. */
 static const char *const defaults[] = {
     "Init: false",
@@ -42,7 +44,7 @@ static const char *skip(const char *text, const char *prefix)
 static void add_line(const char *path, const json_t *value, json_t *lines)
 {
     char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_SORT_KEYS | JSON_REAL_PRECISION(6));
-    json_t *owned = json_sprintf("%s: %s", path, text == NULL ? "" : text);
+    json_t *owned = json_sprintf("%s: %s", path, str_or_empty(text));
     const char *line = text_at(owned, "");
 
     if (!IS_AMONG(line, defaults) &&

@@ -11,6 +11,7 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/slice.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/bundle/image_mount.h"
 #include "runtime/container/bundle/rootfs.h"
@@ -20,11 +21,6 @@
 #define USERDB_BYTES_MAX      (4 * MIB)
 #define RESOLV_BYTES_MAX      (64 * KIB)
 #define CONFIG_JSON_BYTES_MAX (32 * MIB)
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static const char *id_of(const struct container *c)
 {
@@ -149,7 +145,7 @@ static int use_volume(struct container *c, const char *name, const struct contai
         close(image_fd);
     if (root >= 0)
         close(root);
-    if (rc < 0 || m == NULL || text_of(m->subpath)[0] == '\0')
+    if (rc < 0 || m == NULL || str_or_empty(m->subpath)[0] == '\0')
         return rc;
     rc = mount_subpath(c, m, out, f);
     if (rc < 0)
@@ -184,7 +180,7 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
                        struct fault *f)
 {
     const struct container_mount *m = &c->record.spec.mounts.items[i];
-    const char *name = text_of(m->source);
+    const char *name = str_or_empty(m->source);
     int rc = 0;
 
     *s = (struct spec_source){ .target = m->target, .mount = m, .host_path = path->text };
@@ -201,7 +197,7 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
         break;
     case CONTAINER_MOUNT_IMAGE:
         rc = image_mount(c, i, path, f);
-        if (rc == 0 && text_of(m->subpath)[0] != '\0')
+        if (rc == 0 && str_or_empty(m->subpath)[0] != '\0')
             rc = mount_subpath(c, m, path, f);
         break;
     case CONTAINER_MOUNT_VOLUME:
@@ -223,7 +219,7 @@ void bundle_unuse_volumes(const struct container *c, size_t mount_count, size_t 
 
         if (m->kind != CONTAINER_MOUNT_VOLUME)
             continue;
-        volume_unuse(&c->rt->volumes, text_of(m->source)[0] != '\0'
+        volume_unuse(&c->rt->volumes, str_or_empty(m->source)[0] != '\0'
                                           ? m->source
                                           : str_map_get(&c->record.volumes, m->target));
     }
@@ -340,7 +336,7 @@ static int check_secrets(const struct container *c, struct fault *f)
 /* The path is one of the host's mounts; this thread may be in another mount namespace. */
 void launch_netns_path(const struct container *c, char out[PATH_TEXT_MAX])
 {
-    const char *path = text_of(c->record.spec.netns_path);
+    const char *path = str_or_empty(c->record.spec.netns_path);
     bool prefix = c->rt->mountns.fd >= 0 && path[0] == '/' && strncmp(path, "/proc/", 6) != 0;
 
     if (prefix)

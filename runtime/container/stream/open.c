@@ -14,6 +14,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "runtime/container/stream/stream.h"
 #include "runtime/host/cdi.h"
 #include "runtime/host/process.h"
@@ -27,7 +28,7 @@ static int exec_argv(struct runtime_stream *s, const char *const **out)
     if (argv == NULL)
         return -ENOMEM;
     for (size_t i = 0; i < s->argv.count; i++)
-        argv[i] = s->argv.items[i] == NULL ? "" : s->argv.items[i];
+        argv[i] = str_or_empty(s->argv.items[i]);
     for (size_t i = 0; i < s->env.count; i++)
         argv[s->argv.count + 1 + i] = s->env.items[i];
     *out = argv;

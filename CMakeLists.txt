@@ -159,6 +159,7 @@ endfunction()
 shoal_library(base DIR base ROOMS collections fields text time PURE
   LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
 set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
+shoal_library(base_sys DIR base/sys USES base LIBS PkgConfig::UV)
 shoal_library(raft DIR raft PURE USES base)
 shoal_library(gossip DIR gossip PURE USES base)
 
@@ -166,13 +167,13 @@ shoal_library(overlaynet_address DIR overlaynet/address PURE USES base)
 shoal_library(overlaynet_wire DIR overlaynet/wire PURE USES base overlaynet_address)
 shoal_library(overlaynet_names DIR overlaynet/names PURE USES base overlaynet_address)
 shoal_library(overlaynet_rules DIR overlaynet/rules PURE USES base overlaynet_address overlaynet_names)
-shoal_library(overlaynet_lane DIR overlaynet/lane USES base overlaynet_address overlaynet_wire
+shoal_library(overlaynet_lane DIR overlaynet/lane USES base base_sys overlaynet_address overlaynet_wire
   LIBS PkgConfig::SODIUM Threads::Threads ${IPSEC_MB})
 shoal_library(overlaynet_kernel DIR overlaynet/kernel
-  USES base overlaynet_address overlaynet_wire overlaynet_rules overlaynet_lane
+  USES base base_sys overlaynet_address overlaynet_wire overlaynet_rules overlaynet_lane
   LIBS PkgConfig::MNL PkgConfig::BPF Threads::Threads)
 shoal_library(overlaynet_control DIR overlaynet/control
-  USES base overlaynet_address overlaynet_wire overlaynet_lane overlaynet_kernel LIBS PkgConfig::UV)
+  USES base base_sys overlaynet_address overlaynet_wire overlaynet_lane overlaynet_kernel LIBS PkgConfig::UV)
 shoal_library(overlaynet_services DIR overlaynet/services
   USES base overlaynet_address overlaynet_names overlaynet_rules overlaynet_kernel overlaynet_control
   LIBS PkgConfig::UV PkgConfig::CARES)
@@ -181,22 +182,22 @@ shoal_library(overlaynet DIR overlaynet
        overlaynet_kernel overlaynet_control overlaynet_services)
 
 shoal_library(runtime_spec DIR runtime/spec PURE USES base)
-shoal_library(runtime_host DIR runtime/host USES base runtime_spec
+shoal_library(runtime_host DIR runtime/host USES base base_sys runtime_spec
   LIBS PkgConfig::MNL PkgConfig::UV PkgConfig::SECCOMP PkgConfig::YAML PkgConfig::CRYPTO)
-shoal_library(runtime_image DIR runtime/image USES base runtime_spec runtime_host
+shoal_library(runtime_image DIR runtime/image USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::SSL PkgConfig::ARCHIVE)
-shoal_library(runtime_build DIR runtime/build USES base runtime_spec runtime_host runtime_image
+shoal_library(runtime_build DIR runtime/build USES base base_sys runtime_spec runtime_host runtime_image
   PURE_FILES bases.c dockerfile.c image_change.c)
-shoal_library(runtime_serve DIR runtime/serve USES base runtime_spec runtime_host runtime_image
+shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
   LIBS PkgConfig::MHD crypt PURE_FILES route.c)
-shoal_library(runtime_volume DIR runtime/volume USES base runtime_spec runtime_host)
-shoal_library(runtime_log DIR runtime/log USES base runtime_host)
-shoal_library(runtime_copy DIR runtime/copy USES base runtime_spec runtime_host LIBS PkgConfig::ARCHIVE)
+shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)
+shoal_library(runtime_log DIR runtime/log USES base base_sys runtime_host)
+shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runtime_host LIBS PkgConfig::ARCHIVE)
 shoal_library(runtime_container DIR runtime/container ROOMS bundle stream
-  USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
+  USES base base_sys runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
   LIBS PkgConfig::UV PkgConfig::CURL)
 shoal_library(runtime_calls DIR runtime/calls
-  USES base runtime_spec runtime_host runtime_image runtime_build runtime_serve runtime_volume
+  USES base base_sys runtime_spec runtime_host runtime_image runtime_build runtime_serve runtime_volume
        runtime_container)
 shoal_library(runtime DIR runtime
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_container
@@ -204,7 +205,7 @@ shoal_library(runtime DIR runtime
 
 shoal_library(chaos_scenario DIR chaos/scenario PURE USES base)
 shoal_library(chaos_lab DIR chaos/lab
-  USES base chaos_scenario overlaynet_address overlaynet_rules overlaynet_kernel
+  USES base base_sys chaos_scenario overlaynet_address overlaynet_rules overlaynet_kernel
   LIBS PkgConfig::CURL Threads::Threads)
 # Loaded into the daemons of a lab; a part of the program itself, so it is not installed.
 add_library(chaos_preload MODULE chaos/lab/preload/preload.c)
@@ -219,8 +220,6 @@ if(TARGET shoal_chaos_lab)
 endif()
 
 shoal_library(node_object DIR node/object PURE USES base)
-shoal_library(node_clock DIR node/clock USES base LIBS PkgConfig::UV)
-shoal_library(node_disk DIR node/disk USES base)
 shoal_library(node_remote DIR node/remote USES base
   LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c)
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
@@ -255,38 +254,38 @@ shoal_library(node_control DIR node/control PURE
        node_control_dispatch node_control_turn)
 
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
-shoal_library(node_backup DIR node/backup USES base node_object node_disk node_store node_identity
+shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity
   LIBS PkgConfig::UV PkgConfig::ZSTD PURE_FILES restore.c)
 shoal_library(node_driver DIR node/driver USES base raft gossip LIBS PkgConfig::UV)
-shoal_library(node_link DIR node/link USES base node_clock node_disk node_identity node_driver
+shoal_library(node_link DIR node/link USES base base_sys node_identity node_driver
   LIBS PkgConfig::UV PURE_FILES attempts.c frame.c hello.c msg.c mux.c queue.c sched.c stream.c)
 shoal_library(node_manager DIR node/manager
-  USES base raft node_object node_clock node_disk node_store node_control_plan node_control_admit
+  USES base base_sys raft node_object node_store node_control_plan node_control_admit
        node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)
 shoal_library(node_agent DIR node/agent
-  USES base node_clock node_object node_disk runtime_spec runtime_image runtime overlaynet LIBS PkgConfig::UV
+  USES base base_sys node_object runtime_spec runtime_image runtime overlaynet LIBS PkgConfig::UV
   PURE_FILES agent.c rows.c unit.c unit_status.c template.c template_value.c
     translate.c translate_files.c translate_generic.c)
 shoal_library(node_local DIR node/local
-  USES base node_clock node_object node_disk runtime_spec runtime overlaynet_address overlaynet_names overlaynet
+  USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)
 
 shoal_library(node_api_json DIR node/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/api/http
-  USES base node_object node_clock node_remote node_store node_control_admit node_backup node_api_json
+  USES base base_sys node_object node_remote node_store node_control_admit node_backup node_api_json
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_api_images DIR node/api/images
   USES base runtime_image runtime_build runtime node_object node_control_tasks node_agent node_api_json
        node_api_http)
 shoal_library(node_api_containers DIR node/api/containers
-  USES base runtime_spec runtime node_object node_clock node_control_plan node_local node_api_json
+  USES base runtime_spec runtime node_object node_control_plan node_local node_api_json
        node_api_http node_api_images node_peer)
 shoal_library(node_api_cluster DIR node/api/cluster
-  USES base node_object node_clock node_control_allocate node_control_tasks node_control_explain
+  USES base node_object node_control_allocate node_control_tasks node_control_explain
        node_identity node_backup node_link node_agent node_local node_api_json node_api_http node_api_images
        node_api_containers)
 shoal_library(node_api_system DIR node/api/system
-  USES base node_clock node_control_tasks node_control_explain node_api_json node_api_http
+  USES base node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster)
 shoal_library(node_api_routes DIR node/api/routes
   USES base node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
@@ -297,7 +296,7 @@ shoal_library(node_api DIR node/api
 shoal_library(node_cli_options DIR node/cli/options USES base)
 shoal_library(node_cli_output DIR node/cli/output USES base)
 shoal_library(node_cli_client DIR node/cli/client
-  USES base node_clock node_remote node_cli_options node_cli_output LIBS PkgConfig::CURL)
+  USES base base_sys node_remote node_cli_options node_cli_output LIBS PkgConfig::CURL)
 shoal_library(node_cli_spec DIR node/cli/spec
   USES base node_object node_https node_cli_options node_cli_output)
 shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgConfig::YAML)
@@ -307,23 +306,23 @@ shoal_library(node_stack_plan DIR node/stack/plan
   USES base node_object node_control_explain node_https node_cli_output node_cli_client
        node_stack_file)
 shoal_library(node_cli DIR node/cli
-  USES base runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
+  USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
        node_cli_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan)
 
-shoal_library(node_logs DIR node/logs USES base node_object node_disk runtime
+shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
-shoal_library(node_space DIR node/space USES base node_clock node_disk runtime LIBS PkgConfig::UV
+shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfig::UV
   PURE_FILES space_rules.c)
-shoal_library(node_host DIR node/host USES base overlaynet_rules node_object node_disk node_space)
+shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_object node_space)
 shoal_library(node_peer DIR node/peer
-  USES base runtime node_object node_clock node_control_explain node_link node_agent LIBS PkgConfig::UV
+  USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_relay.c image_search.c)
 shoal_library(node_member DIR node/member
-  USES base gossip overlaynet runtime node_object node_clock node_disk node_store node_control_explain
+  USES base base_sys gossip overlaynet runtime node_object node_store node_control_explain
        node_identity node_backup node_driver node_link node_manager node_agent node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node DIR node
-  USES base overlaynet_address runtime node_object node_clock node_disk node_control_allocate
+  USES base base_sys overlaynet_address runtime node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_cli_options node_cli
        node_logs node_space node_host node_peer node_member LIBS PkgConfig::UV)
 
@@ -331,7 +330,7 @@ shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)
 shoal_library(sim_gossip DIR chaos/sim/gossip USES base gossip)
 shoal_library(sim_cluster DIR chaos/sim/cluster
-  USES base raft gossip overlaynet runtime chaos_scenario node_object node_clock node_store node_identity
+  USES base base_sys raft gossip overlaynet runtime chaos_scenario node_object node_store node_identity
        node_driver node_link node_manager node_agent node_host node_peer node_member sim)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 

@@ -2,7 +2,8 @@
  * transfers its leadership, containers keep running. A second signal exits at once. SIGPWR
  * announces a host shutdown: the managers are told, containers stop, then the daemon does. */
 #include "node/daemon.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
+#include "base/sys/state_file.h"
 
 #include <signal.h>
 #include <sodium.h>
@@ -19,7 +20,6 @@
 #include "node/backend.h"
 #include "node/cli/cli.h"
 #include "node/daemon_options.h"
-#include "node/disk/state_file.h"
 #include "node/host/api_socket.h"
 #include "node/host/sd_notify.h"
 #include "node/host/state_lock.h"

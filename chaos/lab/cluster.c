@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/image.h"
 #include "chaos/lab/lab_impl.h"
@@ -63,11 +64,11 @@ json_t *cluster_get(struct lab *lab, const char *path)
 static int wait_for_daemon(struct lab *lab, size_t node, struct fault *why)
 {
     struct api_request r = { .socket = lab->nodes[node].socket, .method = "GET", .url = "/_ping" };
-    mono_ns until = mono_after(mono_now(), START_S * NS_PER_S);
+    mono_ns until = mono_after(clock_mono(), START_S * NS_PER_S);
 
     r.timeout_ms = 1000;
     while (!keeper_machine(lab->keeper, node)->ready || api_call(&r, NULL, NULL, 0) != 200) {
-        if (mono_now() > until || lab_is_interrupted())
+        if (clock_mono() > until || lab_is_interrupted())
             return fault_set(why, ERR_UNAVAILABLE,
                              "h%zu: its daemon does not answer; see %s/%zu/log", node + 1,
                              lab->dir.path, node + 1);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
 
@@ -44,7 +45,7 @@ int lab_command_start(struct lab *lab, const struct arguments *a, struct lab_com
                       struct fault *why)
 {
     mono_ns limit = MAX(lab->scenario->recovery, LIMIT_MIN_S * NS_PER_S);
-    struct lab_command c = { .until = mono_after(mono_now(), limit) };
+    struct lab_command c = { .until = mono_after(clock_mono(), limit) };
     struct arguments all = { 0 };
     char *argv[ARGUMENTS_MAX + 1];
 
@@ -91,7 +92,7 @@ int lab_command_poll(struct lab_command *c, struct fault *why)
     int status = 0;
 
     if (waitpid(c->pid, &status, WNOHANG) == 0)
-        return mono_now() < c->until ? -EAGAIN : fault_set(why, ERR_TIMEOUT, "timed out");
+        return clock_mono() < c->until ? -EAGAIN : fault_set(why, ERR_TIMEOUT, "timed out");
     c->exited = true;
     return status == 0 ? 0 : fault_set(why, ERR_INVALID, "failed: %s", last_line(c, tail));
 }

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/sys/clock.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
@@ -88,7 +89,7 @@ static size_t write_query(uint8_t *out, uint16_t id, const char *name)
 static int count_addresses(pid_t container, const char *name, int timeout_ms)
 {
     uint8_t query[QUERY_MAX], answer[1500];
-    uint16_t id = (uint16_t)mono_now();
+    uint16_t id = (uint16_t)clock_mono();
     size_t len = write_query(query, id, name);
     struct sockaddr_in resolver;
     int fd = container <= 0 ? -1 : open_socket(container, &resolver);

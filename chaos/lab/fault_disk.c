@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "base/prng.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/guard.h"
 
 enum { PATH_LEN = LAB_PATH_MAX + 300 };
@@ -98,14 +99,14 @@ static int empty(struct guard *g, const char *name)
 /* Without power nothing is open. */
 static int power_off(struct guard *g)
 {
-    mono_ns until = mono_after(mono_now(), 20 * NS_PER_S);
+    mono_ns until = mono_after(clock_mono(), 20 * NS_PER_S);
 
     g->machine->stopping = true;
     g->machine->power_from = MONO_NEVER;
     if (g->machine->process_one > 0)
         (void)kill(g->machine->process_one, SIGKILL);
     while (g->machine->process_one != 0 || g->machine->daemon != 0) {
-        if (mono_now() > until)
+        if (clock_mono() > until)
             return fault_set(&g->why, ERR_TIMEOUT, "the node's processes do not exit");
         (void)usleep(5000);
     }

@@ -19,6 +19,7 @@
 
 #include "base/collections/heap.h"
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/guard.h"
 #include "chaos/scenario/shaper.h"
 #include "overlaynet/kernel/netlink.h"
@@ -144,7 +145,7 @@ static void take_in(int from)
 
         if (len <= 0)
             return;
-        copies = shaper_pass(&bad_link.shapers[from], mono_now(), (size_t)len, out);
+        copies = shaper_pass(&bad_link.shapers[from], clock_mono(), (size_t)len, out);
         for (size_t c = 0; c < copies; c++)
             keep(bytes, (size_t)len, 1 - from, &out[c]);
     }
@@ -154,7 +155,7 @@ static void take_in(int from)
 static mono_ns send_due(void)
 {
     struct heap_node *first;
-    mono_ns now = mono_now();
+    mono_ns now = clock_mono();
 
     while ((first = heap_min(&bad_link.waiting)) != NULL && first->deadline <= now) {
         struct frame *f = CONTAINER_OF(first, struct frame, node);

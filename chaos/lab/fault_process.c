@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/guard.h"
 #include "chaos/lab/machine.h"
 
@@ -50,7 +51,7 @@ static void stop_hold(struct guard *g)
     enum { PATIENCE_S = 100 };
     mono_ns until = g->until;
 
-    g->until = mono_after(mono_now(), PATIENCE_S * NS_PER_S);
+    g->until = mono_after(clock_mono(), PATIENCE_S * NS_PER_S);
     while (g->machine->daemon > 0 && guard_wait(g, 10 * NS_PER_MS))
         ;
     g->until = until;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/guard.h"
 
@@ -62,7 +63,7 @@ static int edit(struct guard *g, const char *kind, const char *name,
         json_decref(object);
         if (rc == 0)
             return 0;
-        if (g->until > mono_now() && !guard_wait(g, 100 * NS_PER_MS))
+        if (g->until > clock_mono() && !guard_wait(g, 100 * NS_PER_MS))
             break;
     }
     return rc;

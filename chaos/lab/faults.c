@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 
@@ -98,13 +99,13 @@ static void note_failure(struct lab *lab, size_t fault, const char *why)
     if (f->failure[0] == '\0')
         (void)snprintf(f->failure, sizeof(f->failure), "%.159s", why);
     if (f->ended == 0)
-        f->ended = mono_now();
+        f->ended = clock_mono();
 }
 
 static void end_step(struct lab *lab, size_t fault, int rc, const struct fault *why)
 {
     (void)pthread_mutex_lock(&lab->lock);
-    lab->record->faults[fault].ended = mono_now();
+    lab->record->faults[fault].ended = clock_mono();
     if (rc < 0) {
         note_failure(lab, fault, why->text);
         lab->record->incomplete = true;
@@ -114,7 +115,7 @@ static void end_step(struct lab *lab, size_t fault, int rc, const struct fault *
 
 static void start_step(struct lab *lab, const struct scenario_fault *s)
 {
-    struct record_fault f = { .phase = s->phase, .began = mono_now() };
+    struct record_fault f = { .phase = s->phase, .began = clock_mono() };
     struct fault why = { "too many commands run at the same time" };
     size_t number, i = 0;
     int rc = ERR_FULL;
@@ -151,7 +152,7 @@ static void order_fault(struct lab *lab, const struct plan_event *e)
 {
     const struct scenario_fault *s = &lab->scenario->faults[e->fault];
     struct order o = { .kind = s->kind, .length = s->length, .given = s->given };
-    struct record_fault f = { .phase = e->phase, .began = mono_now() };
+    struct record_fault f = { .phase = e->phase, .began = clock_mono() };
     char refusal[160] = "no node fits at the moment";
     struct cluster_view view;
     struct prng p;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 
 static const struct fault_work *const works[FAULT_KIND_COUNT] = {
     [FAULT_KILL] = &work_kill,
@@ -36,14 +37,6 @@ static const struct fault_work *const works[FAULT_KIND_COUNT] = {
 
 static volatile sig_atomic_t asked_to_end;
 
-mono_ns mono_now(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t); /* always there */
-    return (mono_ns)t.tv_sec * NS_PER_S + (mono_ns)t.tv_nsec;
-}
-
 static void on_signal(int number)
 {
     (void)number;
@@ -52,7 +45,7 @@ static void on_signal(int number)
 
 bool guard_poll(struct guard *g, struct pollfd *fds, size_t count, mono_ns at_most)
 {
-    mono_ns now = mono_now(), end = MIN(mono_after(now, at_most), g->until), wait;
+    mono_ns now = clock_mono(), end = MIN(mono_after(now, at_most), g->until), wait;
     struct timespec t;
 
     fds[0] = (struct pollfd){ .fd = g->lab }; /* POLLHUP is always reported */
@@ -63,7 +56,7 @@ bool guard_poll(struct guard *g, struct pollfd *fds, size_t count, mono_ns at_mo
         return false;
     if (ppoll(fds, count, &t, NULL) > 0 && fds[0].revents != 0)
         return false;
-    return asked_to_end == 0 && mono_now() < g->until;
+    return asked_to_end == 0 && clock_mono() < g->until;
 }
 
 bool guard_wait(struct guard *g, mono_ns at_most)
@@ -77,7 +70,7 @@ static void report(const struct guard *g, int events, enum event_kind kind, cons
 {
     struct event e = { .kind = kind, .order = g->order->id, .node = g->order->node };
 
-    e.at = mono_now();
+    e.at = clock_mono();
     (void)snprintf(e.text, sizeof(e.text), "%s", text);
     IGNORE(send(events, &e, sizeof(e),
                 MSG_NOSIGNAL)); /* the lab may be gone; the fault ends all the same */
@@ -97,7 +90,7 @@ void guard_run(struct guard *g, int events, bool only_end)
     struct sigaction ending = { .sa_handler = on_signal };
 
     (void)sigaction(SIGTERM, &ending, NULL); /* without SA_RESTART: waiting ends */
-    g->until = mono_after(mono_now(), g->order->length);
+    g->until = mono_after(clock_mono(), g->order->length);
     if (!only_end) {
         if (work->begin(g) < 0) {
             report(g, events, EVENT_FAILED, g->why.text);

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/guard.h"
 #include "chaos/lab/machine.h"
 #include "chaos/lab/preload/preload.h"
@@ -60,7 +61,7 @@ static void report(const struct keeping *k, enum event_kind kind, const struct o
 {
     struct event e = { .kind = kind, .order = o == NULL ? 0 : o->id, .node = node };
 
-    e.at = mono_now();
+    e.at = clock_mono();
     (void)snprintf(e.text, sizeof(e.text), "%s", text);
     IGNORE(send(k->events, &e, sizeof(e), MSG_NOSIGNAL)); /* the lab may be gone */
 }
@@ -167,7 +168,7 @@ static pid_t start_daemon(const struct keeping *k, size_t node)
 /* Gives power and a daemon to every machine that should have them.  false: it cannot be done */
 static bool reconcile(struct keeping *k)
 {
-    mono_ns now = mono_now();
+    mono_ns now = clock_mono();
 
     for (size_t i = 0; i < machine_count(k); i++) {
         struct machine *m = &k->machines[i];
@@ -210,7 +211,7 @@ static void on_daemon_gone(struct keeping *k, size_t node, int status)
         (void)snprintf(text, sizeof(text), "killed by signal %d", WTERMSIG(status));
     else
         (void)snprintf(text, sizeof(text), "exited with status %d", WEXITSTATUS(status));
-    m->run_from = mono_after(mono_now(), RESTART_MS * NS_PER_MS); /* as the unit does */
+    m->run_from = mono_after(clock_mono(), RESTART_MS * NS_PER_MS); /* as the unit does */
     report(k, EVENT_CRASHED, NULL, node, text);
 }
 
@@ -281,12 +282,12 @@ static bool guards_left(const struct keeping *k)
 
 static void end_all(struct keeping *k)
 {
-    mono_ns until = mono_after(mono_now(), PATIENCE_S * NS_PER_S);
+    mono_ns until = mono_after(clock_mono(), PATIENCE_S * NS_PER_S);
 
     for (size_t i = 0; i < GUARDS_MAX; i++)
         if (k->guards[i].pid != 0)
             (void)kill(k->guards[i].pid, SIGTERM);
-    while (guards_left(k) && mono_now() < until) {
+    while (guards_left(k) && clock_mono() < until) {
         reap(k);
         (void)usleep(1000);
     }

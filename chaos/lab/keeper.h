@@ -92,6 +92,4 @@ const struct machine *keeper_machine(const struct keeper *k, size_t node);
 /* Ends all faults, then takes everything away; waits for it. Accepts NULL. */
 void keeper_stop(struct keeper *k);
 
-mono_ns mono_now(void);
-
 #endif /* CHAOS_LAB_KEEPER_H */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
@@ -43,15 +44,15 @@ void lab_progress(const struct lab *lab, const char *format, ...)
     (void)vsnprintf(text, sizeof(text), format, args); /* cut is fine */
     va_end(args);
     (void)snprintf(line, sizeof(line), "%6.1f s  %s",
-                   (double)(mono_now() - lab->record->began) / (double)NS_PER_S, text);
+                   (double)(clock_mono() - lab->record->began) / (double)NS_PER_S, text);
     lab->options->progress(line);
 }
 
 void lab_sleep(struct lab *lab, mono_ns time)
 {
-    mono_ns until = mono_after(mono_now(), time), now;
+    mono_ns until = mono_after(clock_mono(), time), now;
 
-    while ((now = mono_now()) < until && !lab->stopping) {
+    while ((now = clock_mono()) < until && !lab->stopping) {
         mono_ns part = MIN(until - now, 100 * NS_PER_MS);
         struct timespec t = { .tv_nsec = (long)part };
 
@@ -136,23 +137,23 @@ static int start_machines(struct lab *lab, struct fault *why)
  * when that began; 0: not within the limit, `why` says what is missing. */
 static mono_ns settle(struct lab *lab, mono_ns limit, mono_ns stays, char *why, size_t len)
 {
-    mono_ns until = mono_after(mono_now(), limit + stays), since = 0;
+    mono_ns until = mono_after(clock_mono(), limit + stays), since = 0;
     struct fault gone;
 
     do {
-        mono_ns now = mono_now();
+        mono_ns now = clock_mono();
 
         if (cluster_is_unsettled(lab, why, len) || output_is_missing(lab, why, len))
             since = 0;
         else if (since == 0)
             since = now;
-        if (since != 0 && mono_now() - since >= stays)
+        if (since != 0 && clock_mono() - since >= stays)
             return since;
         if (events_take(lab, LOOK_MS, &gone) < 0) {
             (void)snprintf(why, len, "%.299s", gone.text);
             return 0;
         }
-    } while (mono_now() < until && !lab_is_interrupted());
+    } while (clock_mono() < until && !lab_is_interrupted());
     return 0;
 }
 
@@ -167,7 +168,7 @@ static int make(struct lab *lab, struct fault *why)
         return rc;
     if (settle(lab, START_S * NS_PER_S, 0, missing, sizeof(missing)) == 0)
         return fault_set(why, ERR_UNAVAILABLE, "the cluster is not ready: %s", missing);
-    lab->record->ready_in = mono_now() - lab->record->began;
+    lab->record->ready_in = clock_mono() - lab->record->began;
     lab_progress(lab, "%u managers and %u workers are ready", lab->scenario->managers,
                  lab->scenario->workers);
     rc = services_make(lab, why);
@@ -199,10 +200,10 @@ static bool clients_are_served(struct lab *lab)
 /* A server needs a moment after its container runs. */
 static int wait_for_clients(struct lab *lab, struct fault *why)
 {
-    mono_ns until = mono_after(mono_now(), START_S * NS_PER_S);
+    mono_ns until = mono_after(clock_mono(), START_S * NS_PER_S);
 
     while (!clients_are_served(lab) && !lab_is_interrupted()) {
-        if (mono_now() > until)
+        if (clock_mono() > until)
             return fault_set(why, ERR_UNAVAILABLE,
                              "a service does not answer its clients, before any fault");
         lab_sleep(lab, LOOK_MS * NS_PER_MS);
@@ -216,12 +217,12 @@ static int wait_for_clients(struct lab *lab, struct fault *why)
 static int carry_out(struct lab *lab, const struct fault_plan *plan, unsigned phase,
                      struct fault *why)
 {
-    mono_ns began = mono_now(), length = fault_plan_phase_length(plan, lab->scenario, phase);
+    mono_ns began = clock_mono(), length = fault_plan_phase_length(plan, lab->scenario, phase);
     size_t next = 0;
     int rc = 0;
 
     while (rc == 0 && !lab_is_interrupted()) {
-        mono_ns passed = mono_now() - began, wait = LOOK_MS * NS_PER_MS;
+        mono_ns passed = clock_mono() - began, wait = LOOK_MS * NS_PER_MS;
 
         while (next < plan->count && plan->events[next].phase != phase)
             next++;
@@ -246,11 +247,11 @@ static int run_phase(struct lab *lab, const struct fault_plan *plan, unsigned ph
     mono_ns ended;
     int rc;
 
-    p->began = mono_now();
+    p->began = clock_mono();
     lab->changed_at = 0;
     lab->record->phase_count = phase + 1U;
     rc = carry_out(lab, plan, phase, why);
-    p->faults_ended = mono_now();
+    p->faults_ended = clock_mono();
     if (rc < 0 || lab_is_interrupted())
         return rc;
     p->recovered = settle(lab, lab->scenario->recovery, NS_PER_S, missing, sizeof(missing));
@@ -259,9 +260,9 @@ static int run_phase(struct lab *lab, const struct fault_plan *plan, unsigned ph
     (void)pthread_mutex_lock(&lab->lock);
     p->detected = lab->changed_at;
     if (p->recovered == 0)
-        record_finding(lab->record, RULE_RECOVERY, mono_now(), "%s", missing);
+        record_finding(lab->record, RULE_RECOVERY, clock_mono(), "%s", missing);
     (void)pthread_mutex_unlock(&lab->lock);
-    ended = p->recovered == 0 ? mono_now() : p->recovered;
+    ended = p->recovered == 0 ? clock_mono() : p->recovered;
     duration_format((int64_t)((ended - p->faults_ended) / NS_PER_MS * NS_PER_MS), took);
     lab_progress(lab, p->recovered == 0 ? "not recovered after %s: %s" : "recovered after %s%s",
                  took, missing[0] == '\0' || p->recovered != 0 ? "" : missing);
@@ -329,7 +330,7 @@ static int run(struct lab *lab, struct fault *why)
         usage_measure(lab, &before);
     if (rc == 0)
         rc = run_phases(lab, why);
-    r->ended = mono_now();
+    r->ended = clock_mono();
     end_threads(lab);
     for (size_t i = 0; i < ARRAY_LEN(lab->steps); i++)
         lab_command_deinit(&lab->steps[i].command);
@@ -349,13 +350,11 @@ static int run(struct lab *lab, struct fault *why)
 static void describe(struct lab *lab)
 {
     struct record *r = lab->record;
-    struct timespec t;
 
-    (void)clock_gettime(CLOCK_REALTIME, &t); /* always there */
     r->scenario = lab->scenario;
     r->seed = lab->options->seed;
-    r->wall = (wall_ns)t.tv_sec * (wall_ns)NS_PER_S + t.tv_nsec;
-    r->began = mono_now();
+    r->wall = clock_wall();
+    r->began = clock_mono();
     r->nodes = lab->node_count;
     r->managers = (UINT64_C(1) << lab->manager_count) - 1;
 }

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 
 #define PATTERN "/tmp/shoal-lab."
 #define NEW     "/tmp/shoal-new." /* not yet locked */
@@ -160,7 +161,7 @@ int lab_dir_make(struct lab_dir *d, struct fault *why)
         return fault_system(why, rc, "cannot lock %s", made);
     (void)snprintf(d->path, sizeof(d->path), PATTERN "%s", made + strlen(NEW));
     name_group(d);
-    if (rename(made, d->path) < 0)
+    if (file_rename(made, d->path) < 0)
         return fault_system(why, err_errno(), "cannot rename %s to %s", made, d->path);
     return 0;
 }

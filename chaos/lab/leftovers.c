@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "base/id.h"
+#include "base/sys/clock.h"
+#include "base/sys/process.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "overlaynet/kernel/netns.h"
@@ -76,16 +78,19 @@ static size_t count_rules(pid_t pid)
 {
     char path[64];
     size_t count = 0;
-    int home, fd;
-    FILE *f;
+    int home, fd, status;
+    struct buf rules;
 
     (void)snprintf(path, sizeof(path), "/proc/%d/ns/net", (int)pid);
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd >= 0 && netns_enter(fd, &home) == 0) {
-        f = popen("nft list ruleset", "re"); /* NOLINT(cert-env33-c) */
-        count = count_lines(f);
-        if (f != NULL)
-            (void)pclose(f); /* read only */
+        buf_init(&rules, 64 << 20);
+        if (process_run((const char *[]){ "nft", "list", "ruleset", NULL }, process_inherit, -1,
+                        60000, &rules, &status) == 0 &&
+            status == 0)
+            for (size_t i = 0; i < rules.len; i++)
+                count += rules.ptr[i] == '\n';
+        buf_deinit(&rules);
         netns_leave(home);
     }
     if (fd >= 0)
@@ -166,7 +171,7 @@ void usage_compare(struct lab *lab, const struct usage *before, const struct usa
         size_t old = before->items[i], now = after->items[i];
 
         if (now > old + limits[i].spare + old * limits[i].percent / 100)
-            record_finding(lab->record, RULE_LEFTOVERS, mono_now(), "%s: %zu before, %zu after",
+            record_finding(lab->record, RULE_LEFTOVERS, clock_mono(), "%s: %zu before, %zu after",
                            limits[i].name, old, now);
     }
 }

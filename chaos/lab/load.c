@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
@@ -22,7 +23,7 @@ enum {
 
 static void note(struct lab *lab, struct record_op *op, int status)
 {
-    op->returned = mono_now();
+    op->returned = clock_mono();
     /* From 500 on the manager does not know either; below it has refused. */
     op->outcome = status == 200 || status == 201                   ? OUTCOME_OK
                   : status == ERR_UNKNOWN_OUTCOME || status >= 500 ? OUTCOME_UNKNOWN
@@ -71,7 +72,7 @@ static int create(struct lab *lab, uint8_t *node, const char *name, const char *
 
 void load_write(struct lab *lab, size_t probe, unsigned client, uint32_t number)
 {
-    struct record_op op = { .called = mono_now(), .probe = (uint16_t)probe, .kind = OP_WRITE };
+    struct record_op op = { .called = clock_mono(), .probe = (uint16_t)probe, .kind = OP_WRITE };
     char name[96];
     int status;
 
@@ -212,7 +213,7 @@ static int change_register(struct lab *lab, struct record_op *op, const json_t *
 
 void load_register(struct lab *lab, size_t probe, unsigned client, struct prng *p)
 {
-    struct record_op op = { .called = mono_now(), .probe = (uint16_t)probe, .kind = OP_READ };
+    struct record_op op = { .called = clock_mono(), .probe = (uint16_t)probe, .kind = OP_READ };
     json_t *read = NULL;
     int status;
 
@@ -228,7 +229,7 @@ void load_register(struct lab *lab, size_t probe, unsigned client, struct prng *
         op.expected = op.value;
         op.value = prng_u64(p) >> 1; /* never the same twice */
         op.node = manager_of(lab, client, p);
-        op.called = mono_now();
+        op.called = clock_mono();
         note(lab, &op, change_register(lab, &op, read));
     }
     json_decref(read);

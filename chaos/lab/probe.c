@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
@@ -76,7 +77,9 @@ static void *run_client(void *ctx)
         machine_enter_network(keeper_machine(lab->keeper, lab->node_count)->process_one) < 0)
         lab->record->incomplete = true;
     while (!lab->stopping) {
-        struct record_op op = { .called = mono_now(), .probe = (uint16_t)c->probe, .key = number };
+        struct record_op op = { .called = clock_mono(),
+                                .probe = (uint16_t)c->probe,
+                                .key = number };
         size_t node = choose_node(c);
         bool good = false;
 
@@ -90,7 +93,7 @@ static void *run_client(void *ctx)
             good = p->kind == PROBE_HTTP  ? ask_http(c, node)
                    : p->kind == PROBE_TCP ? ask_tcp(c, node)
                                           : ask_dns(lab, p->target, REQUEST_MS);
-        op.returned = mono_now();
+        op.returned = clock_mono();
         op.outcome = good ? OUTCOME_OK : OUTCOME_FAILED;
         if (p->kind < PROBE_WRITES && !lab->stopping) {
             (void)pthread_mutex_lock(&lab->lock);

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/sys/clock.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 
@@ -40,7 +41,7 @@ static void take_view(struct lab *lab, const json_t *nodes, uint64_t *hash)
             continue;
         if (lab->options->attach != NULL && i > 0) /* it cannot be asked itself */
             record_state(lab->record, &(struct record_state){
-                                          .at = mono_now(),
+                                          .at = clock_mono(),
                                           .node = i,
                                           .state = strcmp(texts[0], "ready") != 0 ? NODE_SILENT
                                                    : leads                        ? NODE_LEADER
@@ -50,7 +51,7 @@ static void take_view(struct lab *lab, const json_t *nodes, uint64_t *hash)
         lab->nodes[i].manages = api_at(n, "ManagerStatus") != NULL;
     }
     if (*hash != 0 && *hash != now)
-        lab->changed_at = lab->changed_at == 0 ? mono_now() : lab->changed_at;
+        lab->changed_at = lab->changed_at == 0 ? clock_mono() : lab->changed_at;
     *hash = now;
     (void)pthread_mutex_unlock(&lab->lock);
 }
@@ -96,7 +97,7 @@ static void *watch_node(void *ctx)
     uint64_t hash = 0;
 
     while (!lab->stopping) {
-        struct record_state s = { .at = mono_now(), .node = w->node };
+        struct record_state s = { .at = clock_mono(), .node = w->node };
 
         s.state = look_at_node(lab, w->node, &hash);
         (void)pthread_mutex_lock(&lab->lock);
@@ -198,9 +199,9 @@ static void check_slots(struct lab *lab, const json_t *service, const json_t *ta
                 api_number(a, "Slot") != api_number(b, "Slot") || !runs(a) || !runs(b) ||
                 !should_run(a) || !should_run(b) || may_overlap(lab, service, a, b))
                 continue;
-            record_finding(lab->record, RULE_TASKS, mono_now(), "%s.%d runs twice: tasks %s and %s",
-                           api_text(service, "Spec.Name"), (int)api_number(a, "Slot"),
-                           api_text(a, "ID"), api_text(b, "ID"));
+            record_finding(lab->record, RULE_TASKS, clock_mono(),
+                           "%s.%d runs twice: tasks %s and %s", api_text(service, "Spec.Name"),
+                           (int)api_number(a, "Slot"), api_text(a, "ID"), api_text(b, "ID"));
         }
 }
 
@@ -225,7 +226,7 @@ static void check_addresses(struct lab *lab, const json_t *tasks)
                 const char *y = x != NULL && runs(b) ? address_of(b, n % NETWORKS) : NULL;
 
                 if (y != NULL && strcmp(x, y) == 0)
-                    record_finding(lab->record, RULE_ADDRESSES, mono_now(),
+                    record_finding(lab->record, RULE_ADDRESSES, clock_mono(),
                                    "tasks %s and %s have the address %s", api_text(a, "ID"),
                                    api_text(b, "ID"), x);
             }
@@ -237,7 +238,7 @@ static void take_tasks(struct lab *lab, const json_t *services, const json_t *ta
 
     for (size_t s = 0; s < MIN(json_array_size(services), (size_t)RECORD_SERVICES_MAX); s++) {
         const json_t *service = json_array_get(services, s);
-        struct record_replicas c = { .at = mono_now(), .service = (uint16_t)s };
+        struct record_replicas c = { .at = clock_mono(), .service = (uint16_t)s };
 
         c.wanted = wanted_replicas(lab, service, tasks);
         for (size_t t = 0; t < json_array_size(tasks); t++) {

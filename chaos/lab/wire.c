@@ -11,6 +11,7 @@
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 
+#include "base/sys/clock.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
 
@@ -57,7 +58,7 @@ static void *listen_to_wire(void *ctx)
             continue;
         found++;
         (void)pthread_mutex_lock(&lab->lock);
-        record_finding(lab->record, RULE_ENCRYPTED, mono_now(),
+        record_finding(lab->record, RULE_ENCRYPTED, clock_mono(),
                        "a request between containers is readable between h%u and h%u",
                        frame[FROM_AT + 3], frame[TO_AT + 3]);
         (void)pthread_mutex_unlock(&lab->lock);

@@ -2,7 +2,7 @@
  * changed, they are written first and the turn comes when they are on disk; then the agent
  * decides, operations start, the report goes out. */
 #include "node/agent/agent_driver.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,8 +3,8 @@
  * wait follows the start of the last one. */
 #include <stdlib.h>
 
+#include "base/sys/clock.h"
 #include "node/agent/agent_driver_impl.h"
-#include "node/clock/clock.h"
 
 #define LISTEN_WAIT_NS (5 * NS_PER_S) /* then it is running all the same: it may never listen */
 #define LISTEN_POLL_NS (4 * NS_PER_MS)

@@ -1,9 +1,9 @@
 /* From what the runtime reports about containers to the agent's inputs. */
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/clock.h"
 #include "base/unconst.h"
 #include "node/agent/agent_driver_impl.h"
-#include "node/clock/clock.h"
 
 /* The task of a container, and the container's number in it. False: it is not a task's. */
 static bool identify(const struct container_spec *spec, struct id *out_task, unsigned *out_number)

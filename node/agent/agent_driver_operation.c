@@ -6,10 +6,10 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/clock.h"
 #include "node/agent/agent_driver_impl.h"
 #include "node/agent/login.h"
 #include "node/agent/translate.h"
-#include "node/clock/clock.h"
 #include "runtime/spec/shared_mounts.h"
 
 #define NETNS_PATH_MAX OVERLAY_PATH_MAX

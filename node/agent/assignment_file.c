@@ -7,9 +7,10 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
+#include "base/sys/state_file.h"
 #include "node/agent/agent_driver_impl.h"
 #include "node/agent/rows.h"
-#include "node/disk/state_file.h"
 
 #define FILE_NAME          "assignment"
 #define NONCE_LEN          crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
@@ -60,7 +61,7 @@ int assignment_load(const struct agent_driver *d, struct assign *out)
     if (rc == ERR_CORRUPT) {
         (void)snprintf(path, sizeof(path), "%s/" FILE_NAME, d->cfg.state_dir);
         (void)snprintf(aside, sizeof(aside), "%s.corrupt", path);
-        (void)rename(path, aside); /* kept for analysis */
+        IGNORE(file_rename(path, aside)); /* kept for analysis */
     }
     return rc;
 }

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/state_file.h"
 #include "node/backup/backup_file.h"
-#include "node/disk/state_file.h"
 
 #define NAME_LEN_MAX 80
 #define PREFIX_LEN   (sizeof("shoal--") - 1 + ID_LEN)

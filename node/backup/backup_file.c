@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/disk/state_file.h"
+#include "base/sys/file.h"
 
 int backup_file_read(int fd, const uint8_t key[BACKUP_KEY_LEN], struct backup *out,
                      struct fault *why)
@@ -19,7 +19,7 @@ int backup_file_read(int fd, const uint8_t key[BACKUP_KEY_LEN], struct backup *o
 
     *out = (struct backup){ 0 };
     buf_init(&bytes, BACKUP_LEN_MAX);
-    rc = state_fd_read(fd, &bytes);
+    rc = file_read_fd(fd, &bytes);
     rc = rc < 0 ? fault_system(why, rc, "cannot read the backup")
                 : backup_decode(buf_slice(&bytes), key, out, why);
     buf_deinit(&bytes);
@@ -29,7 +29,7 @@ int backup_file_read(int fd, const uint8_t key[BACKUP_KEY_LEN], struct backup *o
 static int write_verified(int fd, struct slice bytes, const uint8_t key[BACKUP_KEY_LEN],
                           struct backup *out, struct fault *why)
 {
-    int rc = state_fd_write(fd, bytes);
+    int rc = file_write_all(fd, bytes);
 
     if (rc == 0 && (fsync(fd) < 0 || lseek(fd, 0, SEEK_SET) < 0))
         rc = err_errno();
@@ -37,18 +37,6 @@ static int write_verified(int fd, struct slice bytes, const uint8_t key[BACKUP_K
         return fault_system(why, rc, "cannot write the backup");
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* a hint: read the disk, not the cache */
     return backup_file_read(fd, key, out, why);
-}
-
-/* Changes `path`. Best effort: network file systems and write-only directories refuse it. */
-static void sync_directory_of(char *path)
-{
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): glibc's changes only its argument */
-    int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    if (fd < 0)
-        return;
-    (void)fsync(fd);
-    (void)close(fd);
 }
 
 int backup_file_write(const char *path, struct slice bytes, const uint8_t key[BACKUP_KEY_LEN],
@@ -68,13 +56,15 @@ int backup_file_write(const char *path, struct slice bytes, const uint8_t key[BA
         return fault_system(why, err_errno(), "cannot create the backup");
     rc = write_verified(fd, bytes, key, out, why);
     (void)close(fd); /* synced */
-    if (rc == 0 && rename(temp, path) < 0)
+    if (rc == 0 && file_rename(temp, path) < 0)
         rc = fault_system(why, err_errno(), "cannot create the backup");
     if (rc < 0) {
         (void)unlink(temp); /* the first error counts */
         backup_deinit(out);
         return rc;
     }
-    sync_directory_of(temp);
+    /* Best effort: network file systems and write-only directories refuse it.
+ * NOLINTNEXTLINE(concurrency-mt-unsafe): glibc's changes only its argument */
+    IGNORE(dir_sync(dirname(temp)));
     return 0;
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/slice.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/commands.h"
@@ -120,7 +121,7 @@ static int export_to(struct invocation *in, const char *url, const char *file)
     (void)snprintf(temporary, sizeof(temporary), "%s.XXXXXX", file);
     fd = mkostemp(temporary, O_CLOEXEC);
     result = fd < 0 ? EXIT_ERROR : container_tar_save(in->client, url, fd);
-    if (fd < 0 || close(fd) < 0 || (result == EXIT_OK && rename(temporary, file) < 0)) {
+    if (fd < 0 || close(fd) < 0 || (result == EXIT_OK && file_rename(temporary, file) < 0)) {
         (void)fprintf(stderr, "shoal: %s: %s\n", file, strerror(errno));
         result = EXIT_ERROR;
     }

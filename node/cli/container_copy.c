@@ -11,8 +11,8 @@
 #include <sodium.h>
 
 #include "base/slice.h"
+#include "base/sys/file.h"
 #include "node/cli/container_tar.h"
-#include "runtime/host/file.h"
 
 #define ARGUMENT_LEN_MAX 1000 /* fits into a URL when it is escaped */
 #define GO_MODE_DIR      (INT64_C(1) << 31)

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "node/cli/client/calls.h"
 #include "node/cli/output/printable.h"
-#include "runtime/host/file.h"
 
 struct job {
     const struct tar_target *target; /* NULL: packs `fd` as `top` */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/sys/process.h"
 
 const struct option_def image_build_options[] = {
     { .name = "tag",
@@ -119,17 +120,15 @@ static const char *name_inside(const char *dir, const char *file, char full[PATH
 
 static bool pack(const char *dir, int fd)
 {
-    pid_t pid = fork();
-    int status;
+    const char *argv[] = { "tar",         "--create", "--file=-", "--owner=0", "--group=0",
+                           "--directory", dir,        ".",        NULL };
+    const struct process_fds fds[] = { { STDOUT_FILENO, fd }, { STDERR_FILENO, STDERR_FILENO } };
+    pid_t pid;
+    int status, rc = process_spawn(argv, NULL, process_inherit, fds, ARRAY_LEN(fds), &pid);
 
-    if (pid == 0) {
-        if (dup2(fd, STDOUT_FILENO) >= 0)
-            execlp("tar", "tar", "--create", "--file=-", "--owner=0", "--group=0", "--directory",
-                   dir, ".", (char *)NULL);
-        perror("shoal: tar");
-        _exit(EXIT_ERROR);
-    }
-    return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0 && lseek(fd, 0, SEEK_SET) == 0;
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: tar: %s\n", strerror(-rc));
+    return rc == 0 && waitpid(pid, &status, 0) == pid && status == 0 && lseek(fd, 0, SEEK_SET) == 0;
 }
 
 static int send_context(struct invocation *in, const char *dir, const char *path)

@@ -24,6 +24,7 @@
 #endif
 
 #include "base/err.h"
+#include "base/sys/file.h"
 
 /* --- The link */
 
@@ -69,7 +70,7 @@ int api_socket_link(const char *path, const char *socket)
     (void)unlink(next); /* left by a crash, if at all */
     if (symlink(socket, next) < 0)
         return err_errno();
-    if (rename(next, path) < 0) {
+    if (file_rename(next, path) < 0) {
         rc = err_errno();
         (void)unlink(next);
     }

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 #include "node/host/daemon_options.h"
 
 int state_lock_open(const char *state_dir)

@@ -10,7 +10,7 @@
  * secret leaves this process only after the responder has shown a manager's certificate under the
  * root that the token names. */
 #include "node/link/enroll.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 
 #include <errno.h>
 #include <stdarg.h>

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/fields/fields.h"
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 #include "node/identity/identity.h"
 #include "node/link/msg.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 #include "node/link/hello.h"
 #include "node/link/links.h"
 

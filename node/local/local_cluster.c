@@ -1,7 +1,7 @@
 /* Endpoints on attachable networks of the cluster. Their addresses come from the managers, as answers to
  * claims (node/object/claim.h); the network and its names come with the agent's assignment. */
 #include "base/err.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 #include "node/local/local_impl.h"
 #include "node/object/node.h"
 

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 #include "node/local/local_impl.h"
 
 #define FILE_NAME      "local"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 #include "node/local/local_impl.h"
 #include "overlaynet/address/egress_subnet.h"
 

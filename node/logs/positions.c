@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 
 #define FILE_NAME    "log-positions"
 #define FILE_LEN_MAX (128 * MIB)

@@ -1,7 +1,8 @@
 /* Opens and closes the parts of a manager; reads. The work between: machine.c, route.c, request.c,
  * leader.c. */
 #include "node/manager/manager.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
+#include "base/sys/state_file.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -12,7 +13,6 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "node/disk/state_file.h"
 #include "node/manager/manager_impl.h"
 
 #define UNREACHABLE_GRACE_NS (1 * NS_PER_S)

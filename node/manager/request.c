@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 #include "node/manager/manager_impl.h"
 
 #define TRANSACTION_LEN_MAX (8 * MIB)

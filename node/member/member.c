@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 #include "node/member/member_impl.h"
 #include "node/peer/images.h"
 

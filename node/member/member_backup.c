@@ -11,9 +11,9 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/clock.h"
 #include "node/backup/backup.h"
 #include "node/backup/restore.h"
-#include "node/clock/clock.h"
 #include "node/identity/ca.h"
 #include "node/member/member_impl.h"
 

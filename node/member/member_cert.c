@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 #include "node/identity/ca.h"
 #include "node/member/member_impl.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 #include "node/member/member_impl.h"
 
 #define DUPLICATE_SHOWN_NS (180 * NS_PER_S) /* gossip repeats its notice before that */

@@ -14,7 +14,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 #include "node/member/member_impl.h"
 
 static int lock(struct member *m, const uint8_t key[UNLOCK_KEY_LEN])

@@ -14,7 +14,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 #include "node/host/description.h"
 #include "node/host/memory.h"
 #include "node/host/priority.h"

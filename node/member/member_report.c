@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "base/text/parse.h"
-#include "node/clock/clock.h"
 #include "node/link/address.h"
 #include "node/member/member_impl.h"
 #include "node/peer/reports.h"

@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 
 /* --- Serving */
 

@@ -15,7 +15,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 #include "node/space/image_uses.h"
 
 #define PASS_INTERVAL_MAX_NS (300 * NS_PER_S)

@@ -1,6 +1,6 @@
 #include "node/space/image_uses.h"
 
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 
 #define FILE_NAME    "image-uses"
 #define FILE_LEN_MAX (8 * MIB)

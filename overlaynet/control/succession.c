@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "overlaynet/overlay.h"
 
@@ -46,18 +47,12 @@ static int read_epoch(const char *path, uint32_t *out, struct fault *why)
 
 static int write_epoch(const char *path, uint32_t epoch, struct fault *why)
 {
-    char temp[OVERLAY_PATH_MAX + 24], text[32];
-    int len = snprintf(text, sizeof(text), "%" PRIu32 "\n", epoch), rc = 0, fd;
+    char text[32];
+    int rc;
 
-    (void)snprintf(temp, sizeof(temp), "%s.new", path);
-    fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0 || write(fd, text, (size_t)len) != len || fsync(fd) < 0)
-        rc = err_errno();
-    if (fd >= 0)
-        (void)close(fd);
-    if (rc == 0 && rename(temp, path) < 0)
-        rc = err_errno();
-    return rc < 0 ? fault_system(why, rc, "cannot write %s", temp) : 0;
+    (void)snprintf(text, sizeof(text), "%" PRIu32 "\n", epoch);
+    rc = file_replace(path, slice_of_str(text), 0600, FILE_SYNCED);
+    return rc < 0 ? fault_system(why, rc, "cannot write %s", path) : 0;
 }
 
 int succession_announce(const char *state_dir, uint32_t *out, struct fault *why)

@@ -1,6 +1,7 @@
 /* The loop of a lane: sleep, then one turn over everything that is ready. */
 #include "overlaynet/lane/lane.h"
 #include "base/attr.h"
+#include "base/sys/clock.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -119,14 +120,6 @@ static void turn(struct lane *l, const struct epoll_event *events, int count)
     lane_trim_backlog(l);
 }
 
-mono_ns lane_now(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t); /* this clock always exists */
-    return (mono_ns)t.tv_sec * NS_PER_S + (mono_ns)t.tv_nsec;
-}
-
 /* Waits for containers and the control thread; the wire is read afterwards. */
 static void wait_for_containers(struct lane *l, const struct timespec *at_most)
 {
@@ -155,7 +148,7 @@ static void gather_datagrams(struct lane *l)
 
     if (l->turn.sent + l->turn.received == 0 && pace_is_idle(&l->pace))
         return; /* no need to ask for the time */
-    at_most.tv_nsec = (long)pace_after(&l->pace, &l->turn, lane_now());
+    at_most.tv_nsec = (long)pace_after(&l->pace, &l->turn, clock_mono());
     if (at_most.tv_nsec == 0)
         return;
     fabric_count(&l->common->gathered, 1);

@@ -137,7 +137,6 @@ bool lane_take_note(struct lane *l, struct fabric_note *out);
 
 /* --- Between the files of the lane ------------------------------------------------------------ */
 
-mono_ns lane_now(void);
 bool lane_note(struct lane *l, const struct fabric_note *note); /* false: full; that is counted */
 const struct aead_key *lane_key(struct lane_key *keys, uint64_t serial, enum aead_suite suite,
                                 const uint8_t key[AEAD_KEY_LEN]);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "overlaynet/lane/lane.h"
 #include "overlaynet/wire/error_reply.h"
 #include "overlaynet/wire/neigh.h"
@@ -395,7 +396,7 @@ void lane_trim_backlog(struct lane *l)
 {
     struct waiting_frame *f;
 
-    while (l->backlog.bytes > 0 && (f = backlog_surplus(&l->backlog, lane_now())) != NULL) {
+    while (l->backlog.bytes > 0 && (f = backlog_surplus(&l->backlog, clock_mono())) != NULL) {
         struct fabric_port *port = port_of(l, f);
 
         if (port != NULL)
@@ -420,7 +421,7 @@ static void send_or_keep(struct lane *l, struct fabric_port *port, uint8_t *fram
                          const struct vnet_header *vnet)
 {
     if (!send_frame(l, port, frame, len, vnet) &&
-        !backlog_add(&l->backlog, port->network->vni, vnet, slice_of(frame, len), lane_now()))
+        !backlog_add(&l->backlog, port->network->vni, vnet, slice_of(frame, len), clock_mono()))
         fabric_count(&port->counters.drop_tx_no_session, 1);
 }
 

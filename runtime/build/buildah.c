@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "runtime/host/process.h"
+#include "base/sys/process.h"
 #include "runtime/limits.h"
 
 #define CANCEL_POLL_MS 100

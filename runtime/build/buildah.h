@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 
 #include "base/fault.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 
 struct buildah {
     struct path storage;       /* its images: the build cache */

@@ -12,8 +12,10 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "runtime/build/builder.h"
 #include "runtime/container/job.h"
+#include "runtime/host/tree.h"
 
 enum build_state { BUILD_OPENING, BUILD_IDLE, BUILD_QUEUED, BUILD_USING_CACHE, BUILD_REMOVING };
 
@@ -263,7 +265,7 @@ static int run_prune(struct job *job)
         return 0;
     p->freed_bytes = size;
     /* A crash must not leave half a cache. */
-    rc = rename(cache.text, aside.text) < 0 ? -errno : tree_remove(aside.text);
+    rc = file_rename(cache.text, aside.text) < 0 ? -errno : tree_remove(aside.text);
     return rc < 0 ? fault_system(&job->fault, rc, "%s", cache.text) : 0;
 }
 

@@ -5,11 +5,11 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "runtime/build.h"
 #include "runtime/build/layer_pack.h"
 #include "runtime/container/job.h"
-#include "runtime/host/clock.h"
 #include "runtime/image/compose.h"
 
 struct commit_job {
@@ -104,7 +104,7 @@ static int copy_options(struct commit_job *j, const struct commit_options *o)
     const char *author = str_or_empty(o->author), *comment = str_or_empty(o->comment);
     char now[TIME_TEXT_MAX];
 
-    time_format(runtime_wall_now(), now);
+    time_format(clock_wall(), now);
     j->history = json_pack("{s:s,s:s,s:s}", "created", now, "author", author, "comment", comment);
     j->members = json_deep_copy(j->history);
     if (json_object_set_new(j->members, "config", json_loads(o->config, 0, NULL)) < 0 ||

@@ -7,8 +7,8 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "runtime/calls/image_job.h"
-#include "runtime/host/clock.h"
 
 /* --- Inspect */
 
@@ -138,7 +138,7 @@ static int run_tag(struct job *job)
                                                  .config = image.config_digest,
                                                  .index = image.index,
                                                  .origin = origin_of_tag(j->name, j->other),
-                                                 .named_at = runtime_wall_now() },
+                                                 .named_at = clock_wall() },
                         &job->fault);
     image_deinit(&image);
     return rc;

@@ -13,9 +13,9 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/clock.h"
 #include "runtime/calls/credentials.h"
 #include "runtime/container/job.h"
-#include "runtime/host/clock.h"
 #include "runtime/image/registry_set.h"
 
 #define DOWNLOAD_THREADS 3
@@ -199,7 +199,7 @@ static int name_it(struct pull *p, const struct image *image)
     struct image_meaning meaning = { .manifest = p->manifest_digest,
                                      .config = image->config_digest,
                                      .origin = IMAGE_FROM_REGISTRY,
-                                     .named_at = runtime_wall_now() };
+                                     .named_at = clock_wall() };
     int rc;
 
     if (!digest_equal(&p->top, &p->manifest_digest))

@@ -9,8 +9,8 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/process.h"
 #include "runtime/container/container.h"
-#include "runtime/host/process.h"
 
 /* --- Threads: they change `next`, which becomes `state` when they are done */
 

@@ -7,8 +7,8 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/process.h"
 #include "runtime/container/container.h"
-#include "runtime/host/process.h"
 
 static void fail(struct runtime *rt, runtime_done done, void *owner, int err, const char *id)
 {
@@ -121,7 +121,7 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
         goto fail;
     container_set_paths(c, spec->id);
     c->state.phase = PHASE_CREATED;
-    c->record.created = runtime_wall_now();
+    c->record.created = clock_wall();
     rc = container_list(c); /* now, so that a second one with that name is refused */
     if (rc < 0)
         goto fail;

@@ -15,8 +15,8 @@
 #include "base/attr.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/process.h"
 #include "runtime/container/container.h"
-#include "runtime/host/process.h"
 
 /* --- Completing */
 

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "runtime/container/opening.h"
+#include "runtime/host/tree.h"
 
 /* Secrets never reach a disk: they are stored on a tmpfs, whatever RUN is. */
 static int mount_secrets(struct runtime *rt, struct fault *f)

@@ -25,10 +25,11 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
+#include "base/sys/process.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/bundle/image_mount.h"
 #include "runtime/container/launch.h"
-#include "runtime/host/process.h"
+#include "runtime/host/tree.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/refusal.h"
 
@@ -319,7 +320,7 @@ void launch_mark_exited(struct container *c, uint32_t exit_code, const char *err
     c->next.exit_code = exit_code;
     c->next.paused = false;
     c->next.pid = c->next.pid_ticks = c->next.conmon_pid = c->next.conmon_ticks = 0;
-    c->next.finished = runtime_wall_now();
+    c->next.finished = clock_wall();
     IGNORE(str_set(&c->next.error, error)); /* without it the exit code must do */
 }
 
@@ -348,7 +349,7 @@ static int run_start(struct container *c, struct fault *f)
     if (rc < 0)
         return rc;
     c->next.phase = PHASE_RUNNING;
-    c->next.started = runtime_wall_now();
+    c->next.started = clock_wall();
     return record_write_state(c->state_dir.text, &c->next, f);
 }
 

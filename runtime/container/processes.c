@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/process.h"
 #include "base/text/parse.h"
 #include "runtime/container/job.h"
-#include "runtime/host/process.h"
 
 #define TABLE_BYTES_MAX (4 * MIB) /* of all processes of the host */
 #define ARGUMENTS_MAX   32
@@ -102,7 +102,7 @@ static int run_ps(struct listing *l, struct buf *all)
     for (char *word = strtok_r(words, " \t", &save); word != NULL && count <= ARGUMENTS_MAX;
          word = strtok_r(NULL, " \t", &save))
         argv[count++] = word;
-    rc = process_run(argv, TIMEOUT_MS, all, &status);
+    rc = process_run(argv, NULL, -1, TIMEOUT_MS, all, &status);
     free(words);
     if (rc == 0)
         rc = buf_append_byte(all, '\0');

@@ -7,8 +7,8 @@
 #define RUNTIME_CONTAINER_RECORD_H
 
 #include "base/fault.h"
+#include "base/sys/file.h"
 #include "runtime/host/digest.h"
-#include "runtime/host/file.h"
 #include "runtime/spec/container_spec.h"
 
 #define CONTAINER_PHASE_ENUM(X)      \

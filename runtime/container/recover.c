@@ -8,8 +8,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
+#include "base/sys/process.h"
 #include "runtime/container/launch.h"
-#include "runtime/host/process.h"
 
 static const char *id_of(const struct container *c)
 {
@@ -46,7 +46,7 @@ static void settle_start(struct container *c)
 
     if (status == OCI_RUNNING || status == OCI_PAUSED || launch_read_exit_code(c, &code) == 0) {
         c->next.phase = PHASE_RUNNING;
-        c->next.started = runtime_wall_now();
+        c->next.started = clock_wall();
         return;
     }
     launch_mark_exited(c, CONTAINER_EXIT_UNKNOWN,

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "runtime/container/job.h"
+#include "runtime/host/tree.h"
 
 struct sized {
     char id[CONTAINER_ID_LEN_MAX + 1];

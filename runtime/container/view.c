@@ -13,11 +13,11 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/process.h"
 #include "runtime/container/bundle/rootfs.h"
 #include "runtime/container/container.h"
 #include "runtime/container/launch.h"
 #include "runtime/host/mount_tree.h"
-#include "runtime/host/process.h"
 
 #define MONITOR_EXIT_MS 5000 /* conmon exits right after its container */
 

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "runtime/copy/walk.h"
 #include "runtime/files.h"
-#include "runtime/host/file.h"
 #include "runtime/limits.h"
 
 struct search {

@@ -14,9 +14,10 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/file.h"
 #include "runtime/copy/tar.h"
 #include "runtime/copy/walk.h"
-#include "runtime/host/file.h"
+#include "runtime/host/tree.h"
 #include "runtime/limits.h"
 #include "runtime/spec/names.h"
 

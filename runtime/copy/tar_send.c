@@ -11,9 +11,9 @@
 #include <archive_entry.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "runtime/copy/tar.h"
 #include "runtime/copy/walk.h"
-#include "runtime/host/file.h"
 #include "runtime/limits.h"
 
 struct sender {

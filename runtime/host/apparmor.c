@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "runtime/host/file.h"
-#include "runtime/host/process.h"
+#include "base/sys/file.h"
+#include "base/sys/process.h"
 #include "runtime/limits.h"
 
 #define PROFILE_LIST_BYTES_MAX (16 * MIB)
@@ -54,7 +54,7 @@ int apparmor_load_default(const char *dir, struct fault *f)
     if (rc < 0)
         return fault_system(f, rc, "%s", file.text);
     buf_init(&output, COMMAND_OUTPUT_MAX);
-    rc = process_run(argv, COMMAND_TIMEOUT_MS, &output, &status);
+    rc = process_run(argv, NULL, -1, COMMAND_TIMEOUT_MS, &output, &status);
     if (rc == -ENOENT)
         fault_set(f, rc, "apparmor_parser: not found in PATH; install apparmor");
     else if (rc < 0)

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "runtime/host/cdi_file.h"
-#include "runtime/host/file.h"
 
 #define FILE_BYTES_MAX (4 * MIB)
 

@@ -1,5 +1,7 @@
 #include "runtime/host/cgroup.h"
 #include "base/attr.h"
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 
 #include <errno.h>
@@ -16,8 +18,6 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "runtime/host/clock.h"
-#include "runtime/host/file.h"
 #include "runtime/spec/resources.h"
 
 #define ROOT                  "/sys/fs/cgroup"
@@ -209,7 +209,7 @@ int cgroup_stats(const struct cgroup_host *host, const char *path, struct contai
     buf_deinit(&text);
     if (s.memory_limit_bytes == 0 || s.memory_limit_bytes > host_bytes)
         s.memory_limit_bytes = host_bytes;
-    s.read_at = runtime_wall_now();
+    s.read_at = clock_wall();
     *out = s;
     return 0;
 }

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 
 #define ROOT         "/sys/fs/cgroup"
 #define NAME         "_conmon"

@@ -7,8 +7,8 @@
 #include <sys/sysmacros.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "runtime/host/cdi.h"
-#include "runtime/host/file.h"
 
 #define DEPTH_MAX 8
 

@@ -10,7 +10,7 @@
 
 #include "base/attr.h"
 #include "base/fault.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 
 struct mountns {
     struct path dir; /* RUN/ns, a mount of its own */

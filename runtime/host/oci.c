@@ -20,8 +20,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
+#include "base/sys/process.h"
 #include "base/units.h"
-#include "runtime/host/process.h"
 #include "runtime/limits.h"
 
 #define SYNC_FD  3
@@ -56,7 +56,7 @@ static void read_version(struct oci *oci)
     int status;
 
     buf_init(&output, COMMAND_OUTPUT_MAX);
-    if (process_run(argv, COMMAND_TIMEOUT_MS, &output, &status) == 0 &&
+    if (process_run(argv, NULL, -1, COMMAND_TIMEOUT_MS, &output, &status) == 0 &&
         buf_append_byte(&output, '\0') == 0) {
         /* "crun version 1.8.1\n.." */
         char name[32], number[32];
@@ -145,7 +145,7 @@ static int run_oci(const struct oci *oci, const char *const *args, size_t count,
 
     memcpy(argv + 3, args, count * sizeof(*args));
     argv[3 + count] = NULL;
-    rc = process_run(argv, COMMAND_TIMEOUT_MS, output, out_status);
+    rc = process_run(argv, NULL, -1, COMMAND_TIMEOUT_MS, output, out_status);
     if (rc == 0)
         rc = buf_append_byte(output, '\0');
     return rc < 0 ? fault_system(f, rc, "%s %s", oci->runtime.path, args[0]) : 0;

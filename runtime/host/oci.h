@@ -9,8 +9,8 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/fault.h"
+#include "base/sys/file.h"
 #include "runtime/host/conmon_cgroup.h"
-#include "runtime/host/file.h"
 #include "runtime/host/program.h"
 
 struct oci {

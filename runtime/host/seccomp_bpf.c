@@ -15,7 +15,7 @@
 
 #include "base/err.h"
 #include "base/slice.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 #include "runtime/spec/seccomp.h"
 
 #define ARGUMENT_COUNT_MAX 6

@@ -15,7 +15,8 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
+#include "runtime/host/tree.h"
 #include "runtime/limits.h"
 
 #define OPEN_LEVELS    48

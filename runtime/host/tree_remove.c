@@ -19,7 +19,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
+#include "runtime/host/tree.h"
 
 #define LEVELS 48
 

@@ -3,7 +3,8 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
+#include "runtime/host/tree.h"
 
 uint64_t tree_size(const char *path)
 {

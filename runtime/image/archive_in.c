@@ -6,6 +6,7 @@
  * If both exist, the first describes the images and the second names them. */
 #include "runtime/image/archive_in.h"
 #include "base/attr.h"
+#include "base/sys/clock.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -14,7 +15,6 @@
 #include <jansson.h>
 
 #include "base/err.h"
-#include "runtime/host/clock.h"
 #include "runtime/image/archive_members.h"
 #include "runtime/limits.h"
 
@@ -42,7 +42,7 @@ struct loader {
 static int finish_image(struct loader *l, const struct digest *manifest, const struct digest *index,
                         const struct str_list *names)
 {
-    struct image_meaning meaning = { .manifest = *manifest, .named_at = runtime_wall_now() };
+    struct image_meaning meaning = { .manifest = *manifest, .named_at = clock_wall() };
     struct image image;
     int rc = image_unpack(l->members.store, manifest, l->members.progress, &image, l->members.f);
 

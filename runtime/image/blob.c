@@ -10,8 +10,10 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/text/digest.h"
-#include "runtime/host/clock.h"
+#include "runtime/host/tree.h"
 
 struct path blob_path(const struct blob_store *store, const struct digest *digest)
 {
@@ -73,7 +75,7 @@ void blob_store_deinit(struct blob_store *store)
 void blob_use_begin(struct blob_store *store, struct blob_use *use)
 {
     uv_mutex_lock(&store->mutex);
-    use->since = runtime_wall_now();
+    use->since = clock_wall();
     list_init(&use->link);
     list_push_back(&store->uses, &use->link);
     uv_mutex_unlock(&store->mutex);
@@ -213,7 +215,7 @@ static int publish(struct blob_store *store, const char *from, const char *to)
     int rc;
 
     uv_mutex_lock(&store->mutex);
-    rc = rename(from, to) < 0 ? -errno : 0;
+    rc = file_rename(from, to);
     uv_mutex_unlock(&store->mutex);
     return rc;
 }

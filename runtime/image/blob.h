@@ -17,9 +17,9 @@
 #include "base/buf.h"
 #include "base/collections/list.h"
 #include "base/fault.h"
+#include "base/sys/file.h"
 #include "base/units.h"
 #include "runtime/host/digest.h"
-#include "runtime/host/file.h"
 #include "runtime/limits.h"
 
 struct blob_store {

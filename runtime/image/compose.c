@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "runtime/host/clock.h"
+#include "base/sys/clock.h"
 #include "runtime/image/archive_members.h"
 
 /* --- Parts of existing images */
@@ -187,7 +187,7 @@ int compose_image(struct image_store *store, const struct composition *c, struct
                   struct fault *f)
 {
     const struct image_progress progress = { .cancel = c->cancel };
-    struct image_meaning meaning = { .named_at = runtime_wall_now() };
+    struct image_meaning meaning = { .named_at = clock_wall() };
     struct archive_members members;
     struct image image;
     int rc;

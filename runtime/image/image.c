@@ -3,6 +3,7 @@
 #include "runtime/image/image.h"
 #include "base/attr.h"
 #include "base/slice.h"
+#include "base/sys/file.h"
 #include "base/text/digest.h"
 
 #include <errno.h>
@@ -49,7 +50,7 @@ static int load_references(struct image_store *store, struct fault *f)
                   "%s: %s; renamed to %s. Images have lost their names: pull or load them "
                   "again",
                   store->references_path.text, error.text, aside.text);
-        rc = rename(store->references_path.text, aside.text) < 0 ? -errno : 0;
+        rc = file_rename(store->references_path.text, aside.text);
     }
     return rc < 0 ? fault_system(f, rc, "%s", store->references_path.text) : 0;
 }

@@ -2,6 +2,7 @@
 #include "base/attr.h"
 #include "base/text/digest.h"
 #include "base/text/parse.h"
+#include "runtime/host/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "base/text/reference.h"
-#include "runtime/host/file.h"
 
 #define CONFIG_BYTES_MAX       (1 * MIB)
 #define ROOTS_BYTES_MAX        (4 * MIB)

@@ -13,7 +13,8 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
+#include "runtime/host/tree.h"
 #include "runtime/image/unpack_impl.h"
 #include "runtime/limits.h"
 #include "runtime/spec/names.h"

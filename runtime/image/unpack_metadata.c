@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 #include "runtime/image/unpack_impl.h"
 
 static bool is_wanted_xattr(const char *name)

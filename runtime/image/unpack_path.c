@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 #include "runtime/image/unpack_impl.h"
 
 void unpack_forget_parent(struct unpacker *p)

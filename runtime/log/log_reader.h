@@ -14,7 +14,7 @@
 #ifndef RUNTIME_LOG_LOG_READER_H
 #define RUNTIME_LOG_LOG_READER_H
 
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 #include "runtime/log/logfile.h"
 
 #define LOG_READER_CHUNK (64 * 1024)

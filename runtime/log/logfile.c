@@ -1,5 +1,6 @@
 #include "runtime/log/logfile.h"
 #include "base/attr.h"
+#include "base/sys/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,7 +10,6 @@
 
 #include "base/err.h"
 #include "base/time/time_text.h"
-#include "runtime/host/file.h"
 
 #define FILES_MAX 1000
 
@@ -105,6 +105,6 @@ void log_rotate(const struct log_rotation *r)
     if ((uint64_t)st.st_size < r->bytes_max)
         return;
     for (uint32_t i = MAX(count - 1, 1); i > 0; i--)
-        (void)rename(log_path(r->state_dir, i - 1).text, log_path(r->state_dir, i).text);
+        IGNORE(file_rename(log_path(r->state_dir, i - 1).text, log_path(r->state_dir, i).text));
     reopen_log(r->run_dir);
 }

@@ -7,7 +7,7 @@
 #define RUNTIME_LOG_LOGFILE_H
 
 #include "base/slice.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 #include "runtime/runtime.h"
 
 struct log_record {

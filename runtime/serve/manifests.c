@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
-#include "runtime/host/clock.h"
+#include "base/sys/clock.h"
 #include "runtime/image/compose.h"
 #include "runtime/serve/call.h"
 
@@ -144,7 +144,7 @@ static int unpack(struct call *c, const struct digest *digest, struct image_mean
 
 static int make_image(struct call *c, const struct digest *digest)
 {
-    struct image_meaning meaning = { .named_at = runtime_wall_now() };
+    struct image_meaning meaning = { .named_at = clock_wall() };
     struct str_list names = { 0 };
     int rc = list_names(c, &names);
 

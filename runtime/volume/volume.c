@@ -1,5 +1,6 @@
 #include "runtime/volume/volume.h"
 #include "base/attr.h"
+#include "runtime/host/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -14,7 +14,7 @@
 
 #include "base/collections/omap.h"
 #include "base/fault.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 #include "runtime/runtime.h"
 
 #define VOLUME_META_FIELDS(X, S)                               \

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "runtime/host/file.h"
-#include "runtime/host/process.h"
+#include "base/sys/file.h"
+#include "base/sys/process.h"
 #include "runtime/limits.h"
 
 #define OPTIONS_LEN_MAX 4095 /* the kernel takes no more */
@@ -110,7 +110,7 @@ static int run_mount(const char *const *argv, struct fault *f)
     int status, rc;
 
     buf_init(&output, COMMAND_OUTPUT_MAX + 1);
-    rc = process_run(argv, COMMAND_TIMEOUT_MS, &output, &status);
+    rc = process_run(argv, NULL, -1, COMMAND_TIMEOUT_MS, &output, &status);
     if (rc == 0)
         rc = buf_append_byte(&output, '\0');
     if (rc < 0)

@@ -7,7 +7,8 @@
 #   - a folder without .c files (overlaynet, runtime) holds the headers that its subfolders implement,
 #     so those may include them;
 #   - libraries do not use each other in a circle;
-#   - base uses nothing; raft, gossip, overlaynet and runtime use base and their own subfolders. This
+#   - base uses nothing; raft, gossip, overlaynet and runtime use base and their own subfolders; pure
+#     libraries do not use base/sys. This
 #     is stated here again so that editing the table is not enough to break the architecture.
 # chaos/ follows the table like any folder; it may simply name more libraries there.
 . "$(dirname "$0")/lib.sh"
@@ -32,6 +33,7 @@ function implements(from, to) { # `to` is a folder of headers only, above that o
     return index(dir[from], dir[to] "/") == 1 && system("ls " dir[to] "/*.c >/dev/null 2>&1") != 0
 }
 { dir[$1] = $2; lib_of[$2] = $1; uses[$1] = $3 }
+$4 == "*" && $3 ~ /(^|,)base_sys(,|$)/ { print "CMakeLists.txt: " $1 " USES base_sys, but is pure" }
 END {
     for (lib in uses) {
         top = lib
@@ -39,7 +41,7 @@ END {
         if (top !~ /^(base|raft|gossip|overlaynet|runtime)$/) continue
         n = split(uses[lib], list, ",")
         for (i = 1; i <= n; i++)
-            if (top == "base" || (list[i] != "base" && index(list[i], top "_") != 1))
+            if (lib == "base" || (list[i] !~ /^base(_sys)?$/ && index(list[i], top "_") != 1))
                 print "CMakeLists.txt: " lib " USES " list[i] ": the architecture allows " top " only base and subfolders of " top
     }
     for (lib in uses) {

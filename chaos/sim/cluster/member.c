@@ -6,9 +6,9 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/sim/cluster/listener.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/clock/clock.h"
 #include "node/member/member_impl.h"
 
 #define SETTLE_NS (30 * NS_PER_S) /* as in member_parts.c */

@@ -8,10 +8,10 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/clock.h"
 #include "base/text/reference.h"
 #include "node/api/http/server.h"
 #include "node/api/json/image.h"
-#include "node/clock/clock.h"
 
 #define REPOSITORY_MAX 512
 

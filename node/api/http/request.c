@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
@@ -14,7 +15,6 @@
 #include "node/api/http/server.h"
 #include "node/api/http/upgraded.h"
 #include "node/backup/backup.h"
-#include "node/clock/clock.h"
 
 static void refuse(struct request *r, unsigned status, const char *message)
 {

@@ -1,6 +1,6 @@
 #include "node/cli/client/calls.h"
 #include "base/slice.h"
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
 
 #include <sodium.h>
 #include <stdarg.h>

@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "base/units.h"
 #include "node/cli/client/upgrade.h"
@@ -66,21 +67,6 @@ bool exit_wait_is_over(int connection, int ms)
     return poll(&p, 1, ms) == 1;
 }
 
-static int read_all(int fd, struct buf *out)
-{
-    for (;;) {
-        char piece[1024];
-        ssize_t n = read(fd, piece, sizeof(piece));
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return n < 0 ? -errno : 0;
-        if (buf_append(out, piece, (size_t)n) < 0)
-            return ERR_TOO_LARGE;
-    }
-}
-
 static int parse(const struct buf *answer)
 {
     json_t *body = json_loadb((const char *)answer->ptr, answer->len, JSON_DISABLE_EOF_CHECK, NULL);
@@ -103,7 +89,7 @@ int exit_wait_end(int connection)
     int rc;
 
     buf_init(&answer, ANSWER_LEN_MAX);
-    rc = read_all(connection, &answer);
+    rc = file_read_fd(connection, &answer);
     if (rc < 0)
         (void)fprintf(stderr, "shoal: exit status unknown: %s\n", err_text(rc));
     else

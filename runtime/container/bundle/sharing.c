@@ -6,8 +6,8 @@
 #include <sys/mount.h>
 
 #include "base/err.h"
+#include "base/sys/process.h"
 #include "runtime/host/devices.h"
-#include "runtime/host/process.h"
 #include "runtime/spec/access.h"
 
 /* "" = its /dev/shm exists only inside it. */

@@ -7,6 +7,7 @@
  * Finishing closes the handles while a thread removes the files of an exec; whatever completes last
  * reports on_end and frees the stream. */
 #include "base/attr.h"
+#include "base/sys/process.h"
 #include "runtime/container/stream/stream.h"
 
 #include <errno.h>
@@ -18,7 +19,6 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "runtime/host/process.h"
 
 static void free_stream(struct runtime_stream *s)
 {

@@ -15,9 +15,9 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/process.h"
 #include "runtime/container/stream/stream.h"
 #include "runtime/host/cdi.h"
-#include "runtime/host/process.h"
 
 #define PROCESS_JSON_MAX (4 * MIB)
 

@@ -5,8 +5,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/sys/file.h"
 #include "runtime/copy/tar.h"
-#include "runtime/host/file.h"
+#include "runtime/host/tree.h"
 
 #define STEPS_MAX 200 /* so that a compressed input cannot fill the disk */
 

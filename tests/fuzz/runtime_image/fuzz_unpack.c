@@ -9,7 +9,8 @@
 
 #include "base/attr.h"
 #include "base/check.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
+#include "runtime/host/tree.h"
 #include "runtime/image/unpack.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "node/api/api.h"
-#include "node/clock/clock.h"
 #include "node/identity/cert.h"
 #include "node/member/member_impl.h"
 #include "support_hosts.h"

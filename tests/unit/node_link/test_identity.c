@@ -10,7 +10,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 #include "node/identity/ca.h"
 #include "node/identity/identity.h"
 #include "node/identity/token.h"

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "runtime/host/tree.h"
 #include "runtime/log/log_reader.h"
 #include "support_runtime.h"
 #include "tests/support/unit.h"

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 #include "support_group.h"
 #include "tests/support/unit.h"
 

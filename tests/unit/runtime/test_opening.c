@@ -10,7 +10,7 @@
 #include <linux/fs.h>
 
 #include "base/err.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 #include "support_group.h"
 #include "tests/support/unit.h"
 

@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/host/process.h"
+#include "base/sys/process.h"
 #include "runtime/host/program.h"
 #include "tests/support/unit.h"
 

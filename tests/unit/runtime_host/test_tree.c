@@ -10,7 +10,8 @@
 #include <unistd.h>
 
 #include "base/attr.h"
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
+#include "runtime/host/tree.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "runtime/host/tree.h"
 #include "runtime/serve/htpasswd.h"
 #include "runtime/serve/pushes.h"
 #include "runtime/serve/route.h"

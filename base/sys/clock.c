@@ -1,4 +1,6 @@
-#include "node/clock/clock.h"
+#include "base/sys/clock.h"
+
+#include <time.h>
 
 #include <uv.h>
 
@@ -10,4 +12,12 @@ wall_ns clock_wall(void)
 
     CHECK(uv_gettimeofday(&now) == 0); /* fails for a bad pointer only */
     return now.tv_sec * (wall_ns)NS_PER_S + (wall_ns)now.tv_usec * 1000;
+}
+
+mono_ns clock_mono(void)
+{
+    struct timespec t;
+
+    CHECK(clock_gettime(CLOCK_MONOTONIC, &t) == 0);
+    return (mono_ns)t.tv_sec * NS_PER_S + (mono_ns)t.tv_nsec;
 }

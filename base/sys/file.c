@@ -1,5 +1,5 @@
 /* Replacing is write to a temporary name, fsync, rename, fsync of the directory. */
-#include "runtime/host/file.h"
+#include "base/sys/file.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -31,22 +31,19 @@ struct path path_of(const char *format, ...)
 
 int file_read_fd(int fd, struct buf *out)
 {
-    for (;;) {
-        uint8_t chunk[16384];
-        ssize_t got = read(fd, chunk, sizeof(chunk));
-        int rc;
+    uint8_t chunk[16384];
+    ssize_t got;
+    int rc = 0;
 
-        if (got == 0)
-            return 0;
-        if (got < 0) {
-            if (errno == EINTR)
-                continue;
-            return -errno;
+    while (rc == 0 && (got = read(fd, chunk, sizeof(chunk))) != 0) {
+        if (got > 0) {
+            rc = buf_append(out, chunk, (size_t)got);
+            explicit_bzero(chunk, (size_t)got); /* it may contain keys */
+        } else if (errno != EINTR) {
+            rc = -errno;
         }
-        rc = buf_append(out, chunk, (size_t)got);
-        if (rc < 0)
-            return rc;
     }
+    return rc;
 }
 
 int file_read(int dir_fd, const char *path, struct buf *out)
@@ -94,16 +91,17 @@ int file_write_all(int fd, struct slice bytes)
     return 0;
 }
 
-static int write_new(const char *path, struct slice bytes, mode_t mode,
+static int write_new(int dir_fd, const char *path, struct slice bytes, mode_t mode,
                      enum file_durability durability)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode);
+    int fd = openat(dir_fd, path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode);
     int rc;
 
     if (fd < 0)
         return -errno;
-    rc = file_write_all(fd, bytes);
-    if (rc == 0 && durability == FILE_SYNCED && fdatasync(fd) < 0)
+    /* A private file stays private, although an old one of this name may have another mode. */
+    rc = mode == 0600 && fchmod(fd, mode) < 0 ? -errno : file_write_all(fd, bytes);
+    if (rc == 0 && durability == FILE_SYNCED && fsync(fd) < 0)
         rc = -errno;
     if (close(fd) < 0 && rc == 0)
         rc = -errno;
@@ -112,7 +110,7 @@ static int write_new(const char *path, struct slice bytes, mode_t mode,
 
 int file_write(const char *path, struct slice bytes, mode_t mode)
 {
-    return write_new(path, bytes, mode, FILE_CACHED);
+    return write_new(AT_FDCWD, path, bytes, mode, FILE_CACHED);
 }
 
 int dir_sync(const char *path)
@@ -127,28 +125,45 @@ int dir_sync(const char *path)
     return rc;
 }
 
+int file_rename(const char *from, const char *to)
+{
+    return rename(from, to) < 0 ? -errno : 0;
+}
+
+int file_replace_in(const char *dir, const char *name, struct slice bytes, mode_t mode,
+                    enum file_durability durability)
+{
+    struct path temporary = path_of("%s.new", name);
+    int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+
+    if (dir_fd < 0)
+        return -errno;
+    rc = write_new(dir_fd, temporary.text, bytes, mode, durability);
+    if (rc == 0 && renameat(dir_fd, temporary.text, dir_fd, name) < 0)
+        rc = -errno;
+    if (rc < 0)
+        (void)unlinkat(dir_fd, temporary.text, 0); /* incomplete; it may contain keys */
+    else if (durability == FILE_SYNCED && fsync(dir_fd) < 0)
+        rc = -errno;
+    close(dir_fd);
+    return rc;
+}
+
 int file_replace(const char *path, struct slice bytes, mode_t mode, enum file_durability durability)
 {
-    struct path temporary = path_of("%s.new", path);
-    struct path parent = path_of("%s", path);
-    int rc = write_new(temporary.text, bytes, mode, durability);
+    const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
+    struct path dir = path_of("%.*s.", (int)(name - path), path);
 
-    if (rc == 0 && rename(temporary.text, path) < 0)
-        rc = -errno;
-    if (rc < 0) {
-        (void)unlink(temporary.text); /* it may not be there */
-        return rc;
-    }
-    if (durability != FILE_SYNCED)
-        return 0;
-    *strrchr(parent.text, '/') = '\0';
-    return dir_sync(parent.text);
+    return file_replace_in(dir.text, name, bytes, mode, durability);
 }
 
 int dir_make(const char *path, mode_t mode)
 {
-    struct path p = path_of("%s", path);
+    struct path p;
 
+    if (path[0] == '\0' || strlen(path) >= sizeof(p.text))
+        return -ENAMETOOLONG;
+    p = path_of("%s", path);
     for (char *slash = strchr(p.text + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         if (mkdir(p.text, mode) < 0 && errno != EEXIST)

@@ -1,7 +1,8 @@
 /* Children are started with posix_spawn, which does not copy the address space, and with default
  * signal handling. They do not exit with their parent: it kills those that must not stay. */
-#include "runtime/host/process.h"
+#include "base/sys/process.h"
 #include "base/attr.h"
+#include "base/sys/clock.h"
 #include "base/text/parse.h"
 
 #include <errno.h>
@@ -23,13 +24,7 @@
 
 #define FDS_MAX 16
 
-static mono_ns now_ns(void)
-{
-    struct timespec ts;
-
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &ts) == 0);
-    return (mono_ns)ts.tv_sec * NS_PER_S + (mono_ns)ts.tv_nsec;
-}
+const char *const process_inherit[] = { NULL };
 
 /* Descriptors may stand in each other's way (ours 3 -> 4 and ours 4 -> 3), so all are first
  * lifted above every target. */
@@ -90,7 +85,7 @@ int process_spawn(const char *const argv[], const char *dir, const char *const *
         rc = -posix_spawn_file_actions_addchdir_np(&actions, dir);
     if (rc == 0) /* the casts: posix_spawn does not write to them, its type is older than const */
         rc = -posix_spawnp(out, argv[0], &actions, &attr, (char **)(uintptr_t)argv,
-                           (char **)(uintptr_t)env);
+                           variables == process_inherit ? environ : (char **)(uintptr_t)env);
     for (size_t i = 0; i < high_count; i++) {
         if (high[i].our_fd >= 0)
             close(high[i].our_fd);
@@ -114,7 +109,7 @@ static int wait_readable(int fd, mono_ns deadline)
     struct pollfd p = { .fd = fd, .events = POLLIN };
 
     for (;;) {
-        mono_ns now = now_ns();
+        mono_ns now = clock_mono();
         uint64_t left_ms = deadline > now ? (deadline - now) / NS_PER_MS + 1 : 0;
         int n = poll(&p, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
 
@@ -122,14 +117,14 @@ static int wait_readable(int fd, mono_ns deadline)
             return 0;
         if (n < 0 && errno != EINTR)
             return -errno;
-        if (n == 0 && now_ns() >= deadline)
+        if (n == 0 && clock_mono() >= deadline)
             return -ETIMEDOUT;
     }
 }
 
 int process_wait_fd(int pidfd, uint64_t timeout_ms)
 {
-    return wait_readable(pidfd, mono_after(now_ns(), timeout_ms * NS_PER_MS));
+    return wait_readable(pidfd, mono_after(clock_mono(), timeout_ms * NS_PER_MS));
 }
 
 int process_open_child(pid_t pid)
@@ -174,19 +169,21 @@ static int collect(int fd, mono_ns deadline, struct buf *output)
     }
 }
 
-int process_run(const char *const argv[], uint64_t timeout_ms, struct buf *output, int *out_status)
+int process_run(const char *const argv[], const char *const *variables, int input_fd,
+                uint64_t timeout_ms, struct buf *output, int *out_status)
 {
-    mono_ns deadline = mono_after(now_ns(), timeout_ms * NS_PER_MS);
+    mono_ns deadline = mono_after(clock_mono(), timeout_ms * NS_PER_MS);
     int fds[2];
     pid_t pid;
     int rc, waited;
 
     if (pipe2(fds, O_CLOEXEC) < 0)
         return -errno;
-    rc = process_spawn(argv, NULL, NULL,
+    rc = process_spawn(argv, NULL, variables,
                        (const struct process_fds[]){ { .child_fd = 1, .our_fd = fds[1] },
-                                                     { .child_fd = 2, .our_fd = fds[1] } },
-                       2, &pid);
+                                                     { .child_fd = 2, .our_fd = fds[1] },
+                                                     { .child_fd = 0, .our_fd = input_fd } },
+                       input_fd < 0 ? 2 : 3, &pid);
     close(fds[1]);
     if (rc == 0) {
         rc = collect(fds[0], deadline, output);

@@ -1,6 +1,6 @@
-/* runtime/host/file.h - Files and trees on this host, for threads that may block. */
-#ifndef RUNTIME_HOST_FILE_H
-#define RUNTIME_HOST_FILE_H
+/* base/sys/file.h - Files and directories on this host, for threads that may block. */
+#ifndef BASE_SYS_FILE_H
+#define BASE_SYS_FILE_H
 
 #include <stdint.h>
 #include <stdio.h>
@@ -30,6 +30,10 @@ enum file_durability { FILE_CACHED, FILE_SYNCED }; /* synced: the file and its d
 /* Replaces the file as a whole or not at all: a crash leaves the old one or the new one. */
 NODISCARD int file_replace(const char *path, struct slice bytes, mode_t mode,
                            enum file_durability durability);
+NODISCARD int file_replace_in(const char *dir, const char *name, struct slice bytes, mode_t mode,
+                              enum file_durability durability);
+/* Moves what exists, and syncs nothing. A failure also leaves errno set. */
+NODISCARD int file_rename(const char *from, const char *to);
 /* Writes in place; for files that are not read before they are complete. */
 NODISCARD int file_write(const char *path, struct slice bytes, mode_t mode);
 NODISCARD int file_write_all(int fd, struct slice bytes);
@@ -41,25 +45,10 @@ NODISCARD int dir_sync(const char *path);
 NODISCARD int dir_each(const char *path, int (*each)(void *arg, int dir_fd, const char *name),
                        void *arg);
 
-/* Removes a file or a whole tree; never follows a link nor leaves the file system that the path
- * is on, so a mount that was left behind is not emptied but reported as -EBUSY. Not there is
- * success. */
-/* Bytes of its files; what cannot be read or is deeper than any path is left out. */
-uint64_t tree_size(const char *path);
-
-NODISCARD int tree_remove(const char *path);
-NODISCARD int dir_clear(const char *path); /* what is in the directory, as tree_remove() would */
-/* For what a crash left behind: a failure is only logged, and the next opening tries again. */
-void tree_remove_leftover(const char *path);
-
-/* Copies the contents of directory `from` into directory `to`, which gets its owner, mode and
- * times too: links, devices, xattrs, hard links within it; no other file systems. */
-NODISCARD int tree_copy(int from_fd, int to_fd);
-
 /* Opens below `root_fd` as if that were "/": no link leads out of it. */
 NODISCARD int file_open_in_root(int root_fd, const char *path, int flags, mode_t mode);
 
 /* Makes `path` and its parents as directories below `root_fd`, in the same confinement. */
 NODISCARD int dir_make_in_root(int root_fd, const char *path, mode_t mode);
 
-#endif /* RUNTIME_HOST_FILE_H */
+#endif /* BASE_SYS_FILE_H */

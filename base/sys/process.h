@@ -1,8 +1,8 @@
-/* runtime/host/process.h - Child processes of the runtime's threads.
+/* base/sys/process.h - Child processes, for threads that may block.
  *
  * The threads wait for their children by pid; libuv reaps only those that it started itself. */
-#ifndef RUNTIME_HOST_PROCESS_H
-#define RUNTIME_HOST_PROCESS_H
+#ifndef BASE_SYS_PROCESS_H
+#define BASE_SYS_PROCESS_H
 
 #include <stdint.h>
 #include <sys/types.h>
@@ -18,7 +18,9 @@ struct process_fds {
 /* Starts argv[0] (found in PATH) in the directory `dir` (NULL: ours) with the descriptors given,
  * /dev/null for those of 0 to 2 that are not, and nothing else open. Its environment is PATH,
  * LC_ALL=C and `variables` ("NAME=value", at most PROCESS_VARIABLES_MAX, then NULL; NULL = none);
- * a service manager's variables for this process are not passed on.  -ENOENT, -EACCES, .. */
+ * a service manager's variables for this process are not passed on. With `process_inherit` as
+ * `variables` it gets our whole environment instead.  -ENOENT, -EACCES, .. */
+extern const char *const process_inherit[];
 #define PROCESS_VARIABLES_MAX 2
 NODISCARD int process_spawn(const char *const argv[], const char *dir, const char *const *variables,
                             const struct process_fds *fds, size_t fd_count, pid_t *out);
@@ -28,9 +30,10 @@ NODISCARD int process_spawn(const char *const argv[], const char *dir, const cha
 NODISCARD int process_wait(pid_t pid, uint64_t timeout_ms, int *out_status);
 
 /* Runs it until it exits; collects stdout and stderr together in `output` up to its limit.
- * Returns 0 or why it could not be run; *out_status as above. */
-NODISCARD int process_run(const char *const argv[], uint64_t timeout_ms, struct buf *output,
-                          int *out_status);
+ * It reads `input_fd` (-1: nothing). Returns 0 or why it could not be run; 
+ * *out_status as above. */
+NODISCARD int process_run(const char *const argv[], const char *const *variables, int input_fd,
+                          uint64_t timeout_ms, struct buf *output, int *out_status);
 
 /* When the process with that pid was started, in the kernel's ticks since boot: with the pid, a
  * name that is never reused during one boot.  -ESRCH */
@@ -46,4 +49,4 @@ NODISCARD int process_signal(int pidfd, int signal);
 /* Waits until the process of the descriptor has exited: 0, -ETIMEDOUT. */
 NODISCARD int process_wait_fd(int pidfd, uint64_t timeout_ms);
 
-#endif /* RUNTIME_HOST_PROCESS_H */
+#endif /* BASE_SYS_PROCESS_H */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/disk/state_file.h"
+#include "base/sys/state_file.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 

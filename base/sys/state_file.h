@@ -1,10 +1,10 @@
-/* node/disk/state_file.h - Small files that survive a crash.
+/* base/sys/state_file.h - Small files that survive a crash.
  *
  * A file is replaced in one step: written under another name, synced, renamed, and the directory
  * synced. After a crash either the old or the new file is there. Blocks: call it at start or
  * on a worker thread. */
-#ifndef NODE_DISK_STATE_FILE_H
-#define NODE_DISK_STATE_FILE_H
+#ifndef BASE_SYS_STATE_FILE_H
+#define BASE_SYS_STATE_FILE_H
 
 #include "base/attr.h"
 #include "base/buf.h"
@@ -19,14 +19,10 @@ NODISCARD int state_file_write(const char *dir, const char *name, struct slice b
 /* Appends the contents to `out`.  -ENOENT, ERR_TOO_LARGE (out's limit), negative errno */
 NODISCARD int state_file_read(const char *dir, const char *name, struct buf *out);
 
-/* All of the bytes, to or from an open file. Errors as above */
-NODISCARD int state_fd_write(int fd, struct slice bytes);
-NODISCARD int state_fd_read(int fd, struct buf *out);
-
 /* Removes dir/name if it exists.  Negative errno */
 NODISCARD int state_file_remove(const char *dir, const char *name);
 
 /* Renames `dir` to `dir`.damaged, in place of an earlier one: kept for analysis.  Negative errno */
 NODISCARD int state_dir_set_aside(const char *dir);
 
-#endif /* NODE_DISK_STATE_FILE_H */
+#endif /* BASE_SYS_STATE_FILE_H */

@@ -1,0 +1,14 @@
+/* base/sys/clock.h - The clocks of this host. */
+#ifndef BASE_SYS_CLOCK_H
+#define BASE_SYS_CLOCK_H
+
+#include "base/units.h"
+
+/* libuv's, because the simulator replaces libuv's clocks: a second way to read the time would make
+ * simulated runs differ from each other. */
+wall_ns clock_wall(void);
+
+/* Never simulated: for threads without a loop, and for tools. Code on a loop uses uv_hrtime(). */
+mono_ns clock_mono(void);
+
+#endif /* BASE_SYS_CLOCK_H */

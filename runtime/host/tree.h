@@ -1,0 +1,24 @@
+/* runtime/host/tree.h - Whole trees of files, for threads that may block. */
+#ifndef RUNTIME_HOST_TREE_H
+#define RUNTIME_HOST_TREE_H
+
+#include <stdint.h>
+
+#include "base/attr.h"
+
+/* Bytes of its files; what cannot be read or is deeper than any path is left out. */
+uint64_t tree_size(const char *path);
+
+/* Removes a file or a whole tree; never follows a link nor leaves the file system that the path
+ * is on, so a mount that was left behind is not emptied but reported as -EBUSY. Not there is
+ * success. */
+NODISCARD int tree_remove(const char *path);
+NODISCARD int dir_clear(const char *path); /* what is in the directory, as tree_remove() would */
+/* For what a crash left behind: a failure is only logged, and the next opening tries again. */
+void tree_remove_leftover(const char *path);
+
+/* Copies the contents of directory `from` into directory `to`, which gets its owner, mode and
+ * times too: links, devices, xattrs, hard links within it; no other file systems. */
+NODISCARD int tree_copy(int from_fd, int to_fd);
+
+#endif /* RUNTIME_HOST_TREE_H */

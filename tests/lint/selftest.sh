@@ -78,12 +78,14 @@ catches() { # catches CHECK TEXT WHAT
 }
 
 fresh && compile
-for check in includes purity format headers words shell length cppcheck; do passes "$check"; done
+for check in includes purity floor format headers words shell length cppcheck; do passes "$check"; done
 
 fresh && printf '#include "gossip/gossip.h"\n' >>raft/raft.c
 catches includes raft/raft.c "a forbidden include"
 fresh && sed -i 's/^raft|raft|base|/raft|raft|base,gossip|/' build/include-table.txt
 catches includes 'raft USES' "a table that was edited against the architecture"
+fresh && sed -i 's/^raft|raft|base|/raft|raft|base,base_sys|/' build/include-table.txt
+catches includes 'raft USES base_sys' "a pure library that uses the system"
 fresh && printf 'node_a|node/a|node_b|\nnode_b|node/b|node_a|\n' >>build/include-table.txt
 catches includes 'circle: node_a' "libraries that use each other"
 fresh && printf 'runtime_part|runtime/part|base|\n' >>build/include-table.txt && mkdir runtime/part
@@ -104,6 +106,13 @@ fresh && printf 'int drive(void);\nint f(void) { return drive(); }\n' >>runtime/
 catches purity 'runtime/plan.c: calls drive' "a pure file that calls a driver of its folder"
 fresh && compile && printf 'int g;\n' >raft/new.c
 catches purity 'raft/new.c: not built' "an object that was not built"
+
+fresh && printf 'long n = strtol("1", 0, 10);\n' >>base/sum.c && printf '/* Errors of fork(2) */\n' >>raft/raft.c
+passes floor
+for call in strtoul atoi rename fork posix_spawnp popen; do
+    fresh && printf 'int n = %s();\n' "$call" >>runtime/drive.c
+    catches floor "runtime/drive.c:9: calls $call" "$call outside base/"
+done
 
 fresh && printf 'int  x ;\n' >>base/sum.h
 catches format base/sum.h "bad formatting"

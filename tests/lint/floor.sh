@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# What base/ does for everyone is done nowhere else: reading numbers (base/text/parse.h), renaming
+# files (base/sys/file.h) and starting processes (base/sys/process.h). Tests may do as they like.
+. "$(dirname "$0")/lib.sh"
+
+# FILE FUNCTION REASON
+cat >"$work/exceptions" <<'T'
+chaos/sim/program.c         strtoull  seeds and settings may be hexadecimal
+chaos/sim/program.c         strtod    beside them
+runtime/host/cdi_file.c     strtoll   numbers in YAML may be octal or hexadecimal
+node/driver/raft_disk.c     renameat  the log decides itself what is synced, and when
+runtime/copy/tar_receive.c  renameat  in an open directory of a container, where paths are not safe
+runtime/host/tree_remove.c  renameat  between open directories, deeper than any path
+node/host/api_socket.c      fork      only a process with one thread can enter a mount namespace
+node/member/traffic_leave.c fork      the child keeps the keys and carries the traffic
+node/remote/dial.c          fork      the child relays TLS, or must end with its parent
+chaos/lab/command.c         fork      the child enters the namespaces of a machine
+chaos/lab/fault_disk.c      fork      the child enters the namespaces of a machine
+chaos/lab/machine.c         fork      the children create and enter namespaces
+chaos/lab/keeper.c          fork      the children undo faults even if the lab is killed
+T
+
+# A call has no digit as its argument, unlike "fork(2)" in a comment.
+calls='\b(strto(u?ll?|[dfq]|ld|[iu]max)|ato(i|ll?|f)|rename(at2?)?|v?fork|posix_spawnp?|popen)(?=\((?![0-9]\)))'
+sources '*.c' '*.h' | grep -vE '^(base|tests)/' | xargs -d '\n' grep -HnoP "$calls" >"$work/calls" || true
+
+awk '
+FILENAME == ARGV[1] { allowed[$1 " " $2]; next }
+{ split($0, part, ":") }
+!(part[1] " " part[3] in allowed) { print part[1] ":" part[2] ": calls " part[3] "; use base/text/ or base/sys/ (base/README.md)" }
+' "$work/exceptions" "$work/calls" >"$work/bad"
+verdict "$work/bad" "call that belongs in base/"
+echo "$(wc -l <"$work/calls") calls outside base/, all of them listed"

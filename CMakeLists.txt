@@ -278,14 +278,14 @@ shoal_library(node_api_images DIR node/api/images
   USES base runtime_image runtime_build runtime node_object node_control_tasks node_agent node_api_json
        node_api_http)
 shoal_library(node_api_containers DIR node/api/containers
-  USES base runtime_spec runtime node_object node_control_plan node_local node_api_json
+  USES base base_sys runtime_spec runtime node_object node_control_plan node_local node_api_json
        node_api_http node_api_images node_peer)
 shoal_library(node_api_cluster DIR node/api/cluster
-  USES base node_object node_control_allocate node_control_tasks node_control_explain
+  USES base base_sys node_object node_control_allocate node_control_tasks node_control_explain
        node_identity node_backup node_link node_agent node_local node_api_json node_api_http node_api_images
        node_api_containers)
 shoal_library(node_api_system DIR node/api/system
-  USES base node_control_tasks node_control_explain node_api_json node_api_http
+  USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster)
 shoal_library(node_api_routes DIR node/api/routes
   USES base node_api_http node_api_images node_api_containers node_api_cluster node_api_system)

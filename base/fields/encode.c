@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/fields/impl.h"
 #include "base/fields/wire_write.h"
+#include "base/slice.h"
 
 struct encoder {
     struct wire_writer w;
@@ -65,7 +66,7 @@ static int encode_str(struct encoder *e, const struct field *f, const char *text
         return rc;
     if (len > 0 || f->shape != FIELD_ONE)
         e->alloc += len + 1;
-    return put_text(e, text == NULL ? "" : text, len);
+    return put_text(e, str_or_empty(text), len);
 }
 
 static int encode_value(struct encoder *e, const struct field *f, const void *value,

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/fields/impl.h"
+#include "base/slice.h"
 
 const char *fields_name(const struct fields *type)
 {
@@ -228,7 +229,7 @@ int fields_copy(const struct fields *type, const void *src, void *dst)
 
 static bool same_text(const char *a, const char *b)
 {
-    return strcmp(a == NULL ? "" : a, b == NULL ? "" : b) == 0;
+    return strcmp(str_or_empty(a), str_or_empty(b)) == 0;
 }
 
 static bool same_value(const struct field *f, const void *a, const void *b)

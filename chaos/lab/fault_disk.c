@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/prng.h"
 #include "base/sys/clock.h"
+#include "base/sys/process.h"
 #include "chaos/lab/guard.h"
 
 enum { PATH_LEN = LAB_PATH_MAX + 300 };
@@ -64,14 +65,15 @@ const struct fault_work work_disk_full = { .begin = full_begin, .end = full_end 
 
 static int run_program(struct guard *g, char *const *argv)
 {
-    pid_t pid = fork();
-    int status = 0;
+    const struct process_fds fds[] = { { STDOUT_FILENO, STDOUT_FILENO },
+                                       { STDERR_FILENO, STDERR_FILENO } };
+    pid_t pid;
+    int status = 0, rc = process_spawn((const char *const *)argv, NULL, process_inherit, fds,
+                                       ARRAY_LEN(fds), &pid);
 
-    if (pid == 0) {
-        (void)execv(argv[0], argv);
-        _exit(127);
-    }
-    if (pid < 0 || waitpid(pid, &status, 0) < 0 || status != 0)
+    if (rc < 0)
+        return fault_system(&g->why, rc, "cannot start %s", argv[0]);
+    if (waitpid(pid, &status, 0) < 0 || status != 0)
         return fault_set(&g->why, -EIO, "%s failed with status %d", argv[0], status);
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report.h"
 
@@ -69,11 +70,11 @@ static void compare_clients(struct buf *out, const json_t *a, const json_t *b)
         const json_t *x = json_array_get(a, i), *y = json_array_get(b, i);
         const char *client = json_string_value(json_object_get(x, "client"));
 
-        (void)snprintf(name, sizeof(name), "%.150s: lost", client == NULL ? "" : client);
+        (void)snprintf(name, sizeof(name), "%.150s: lost", str_or_empty(client));
         put_counts(out, name, json_integer_value(json_object_get(x, "lost")),
                    json_integer_value(json_object_get(y, "lost")));
         for (size_t t = 0; t < ARRAY_LEN(times); t++) {
-            (void)snprintf(name, sizeof(name), "%.150s: %s", client == NULL ? "" : client,
+            (void)snprintf(name, sizeof(name), "%.150s: %s", str_or_empty(client),
                            times[t][1]);
             put_times(out, name, number(x, times[t][0]), number(y, times[t][0]));
         }

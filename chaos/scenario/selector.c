@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 
 static const struct {
     const char *singular, *plural;
@@ -24,8 +25,8 @@ static const struct {
 /* "3", "30%", "all", ..; false: this word is no amount. */
 static bool parse_amount(const char *word, struct selector_term *t)
 {
-    char *end;
-    unsigned long number = strtoul(word, &end, 10);
+    const char *end = word;
+uint64_t number;
 
     t->amount = AMOUNT_PERCENT;
     if (strcmp(word, "all") == 0)
@@ -36,7 +37,7 @@ static bool parse_amount(const char *word, struct selector_term *t)
         t->amount = AMOUNT_MINORITY;
     else if (strcmp(word, "majority") == 0)
         t->amount = AMOUNT_MAJORITY;
-    else if (word[0] < '0' || word[0] > '9' || number > 100)
+    else if (!take_uint(&end, 0, 100, &number))
         return false;
     else if (strcmp(end, "%") == 0)
         t->number = (unsigned)number;
@@ -50,13 +51,11 @@ static bool parse_amount(const char *word, struct selector_term *t)
 /* "h3"; 0: no such name. */
 static unsigned parse_named(const char *word)
 {
-    char *end;
-    unsigned long number;
+uint64_t number;
 
-    if (word[0] != 'h' || word[1] < '1' || word[1] > '9')
-        return 0;
-    number = strtoul(word + 1, &end, 10);
-    return end[0] == '\0' && number <= CLUSTER_NODES_MAX ? (unsigned)number : 0;
+if (word[0] != 'h' || word[1] == '0' || !parse_uint(word + 1, 1, CLUSTER_NODES_MAX, &number))
+return 0;
+return (unsigned)number;
 }
 
 static bool parse_role(const char *word, struct selector_term *t, bool has_amount)

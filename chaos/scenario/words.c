@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 
 static const char space[] = " \t\r";
@@ -41,23 +42,16 @@ const char *words_rest(const struct words *w)
 
 static int parse_number(const char *text, uint64_t *out, const char **rest)
 {
-    char *end;
-
-    if (text[0] < '0' || text[0] > '9')
-        return ERR_INVALID;
-    errno = 0;
-    *out = strtoull(text, &end, 10);
-    *rest = end;
-    return errno != 0 ? ERR_INVALID : 0;
+*rest = text;
+return take_uint(rest, 0, UINT64_MAX, out) ? 0 : ERR_INVALID;
 }
 
 /* "20%", "0.5%" */
 static int parse_share(const char *text, int64_t *out)
 {
-    char *end;
-    double percent = text[0] < '0' || text[0] > '9' ? -1 : strtod(text, &end);
+    double percent;
 
-    if (!(percent >= 0 && percent <= 1e6) || strcmp(end, "%") != 0)
+if (text[0] < '0' || text[0] > '9' || !take_real(&text, 0, 1e6, &percent) || strcmp(text, "%") != 0)
         return ERR_INVALID;
     *out = (int64_t)(percent * 10000 + 0.5);
     return 0;

@@ -4,6 +4,7 @@
  * out. A config's data does. */
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/agent/template.h"
 #include "node/api/http/object_stream.h"
 #include "node/api/http/server.h"
@@ -69,7 +70,7 @@ static int check_template(unsigned kind, const union data_spec *spec, struct fau
         return template_check(data, TEMPLATE_OF_DATA, err);
     return fault_set(err, ERR_INVALID,
                      "template driver '%.32s' is not supported: it must be golang",
-                     templating->name != NULL ? templating->name : "");
+                     str_or_empty(templating->name));
 }
 
 static void create(struct request *r, unsigned kind)

@@ -1,5 +1,6 @@
 /* node/api/cluster/services.c - /services. */
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "node/api/cluster/defaults.h"
 #include "node/api/cluster/placeholders.h"
 #include "node/api/cluster/zone_file.h"
@@ -7,7 +8,6 @@
 #include "node/api/images/pin.h"
 #include "node/api/images/platforms.h"
 #include "node/api/json/list.h"
-#include "node/clock/clock.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
 

@@ -5,6 +5,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 #include "base/time/time_text.h"
 #include "node/api/cluster/tls_info.h"
 #include "node/api/http/messages.h"
@@ -68,14 +69,13 @@ static bool is_member(struct request *r)
 /* "10.0.0.1:2377" to "10.0.0.1": the port is that of the listener. Cuts `addr`. */
 static const char *without_port(char *addr)
 {
-    char *colon;
+struct endpoint_text e;
 
-    if (addr == NULL || addr[0] == '\0')
-        return NULL;
-    colon = strrchr(addr, ':');
-    if (colon != NULL && strchr(addr, ':') == colon)
-        *colon = '\0'; /* more than one colon: IPv6 without a port */
-    return addr;
+if (addr == NULL || addr[0] == '\0')
+return NULL;
+if (endpoint_split(addr, &e) && !e.has_brackets)
+addr[e.host.len] = '\0';
+return addr;
 }
 
 static const char *or_null(const char *text)

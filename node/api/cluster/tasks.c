@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/fields/json_builder.h"
+#include "base/slice.h"
 #include "node/api/http/server.h"
 #include "node/api/images/platforms.h"
 #include "node/api/json/list.h"
@@ -69,10 +70,10 @@ static bool has_name(const struct filters *f, const struct task *t, const struct
     char name[OBJECT_NAME_LEN_MAX + 64];
 
     if (t->slot > 0)
-        (void)snprintf(name, sizeof(name), "%s.%llu.%s", service != NULL ? service : "",
+        (void)snprintf(name, sizeof(name), "%s.%llu.%s", str_or_empty(service),
                        (unsigned long long)t->slot, t->id.text);
     else
-        (void)snprintf(name, sizeof(name), "%s.%s.%s", service != NULL ? service : "",
+        (void)snprintf(name, sizeof(name), "%s.%s.%s", str_or_empty(service),
                        t->node_id.text, t->id.text);
     return filters_prefix(f, "name", name);
 }

@@ -5,17 +5,14 @@
 
 #include "base/attr.h"
 #include "base/fields/json_builder.h"
+#include "base/slice.h"
+#include "base/text/reference.h"
 #include "node/api/containers/create.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/mounts_json.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
-
-static const char *text_of(const char *text)
-{
-    return text != NULL ? text : "";
-}
 
 static json_t *texts_json(const struct str_list *texts)
 {
@@ -124,13 +121,13 @@ json_t *container_config_json(const struct container_info *info, const struct im
 {
     struct json_builder b = { 0 };
     const struct container_spec *s = info->spec;
-    json_t *whole = image != NULL ? json_loads(text_of(image->config), 0, NULL) : NULL;
+    json_t *whole = image != NULL ? json_loads(str_or_empty(image->config), 0, NULL) : NULL;
     json_t *json;
     bool ok;
 
-    json_put_text(&b, "Hostname", text_of(s->hostname));
-    json_put_text(&b, "Domainname", text_of(s->domainname));
-    json_put_text(&b, "User", text_of(s->user));
+    json_put_text(&b, "Hostname", str_or_empty(s->hostname));
+    json_put_text(&b, "Domainname", str_or_empty(s->domainname));
+    json_put_text(&b, "User", str_or_empty(s->user));
     json_put_bool(&b, "AttachStdin", false);
     json_put_bool(&b, "AttachStdout", false);
     json_put_bool(&b, "AttachStderr", false);
@@ -139,8 +136,8 @@ json_t *container_config_json(const struct container_info *info, const struct im
     json_put_bool(&b, "StdinOnce", s->stdin_once);
     json_put(&b, "Env", texts_json(&s->env));
     json_put(&b, "Cmd", s->args.count > 0 ? texts_json(&s->args) : json_null());
-    json_put_text(&b, "Image", image_familiar_name(s->image));
-    json_put_text(&b, "WorkingDir", text_of(s->dir));
+    json_put_text(&b, "Image", reference_familiar(s->image));
+    json_put_text(&b, "WorkingDir", str_or_empty(s->dir));
     json_put(&b, "Entrypoint", s->command.count > 0 ? texts_json(&s->command) : json_null());
     json_put(&b, "Labels", map_json(&s->labels));
     json_put_optional_text(&b, "StopSignal", s->stop_signal);
@@ -208,7 +205,7 @@ static json_t *security_json(const struct container_spec *s)
     if (s->seccomp == CONTAINER_SECCOMP_UNCONFINED)
         list_json_add(&list, json_string("seccomp=unconfined"));
     if (s->seccomp == CONTAINER_SECCOMP_CUSTOM)
-        list_json_add(&list, json_sprintf("seccomp=%s", text_of(s->seccomp_profile)));
+        list_json_add(&list, json_sprintf("seccomp=%s", str_or_empty(s->seccomp_profile)));
     return list;
 }
 
@@ -234,8 +231,8 @@ static json_t *limits_json(const struct container_spec *s)
 
     json_put_int(&b, "CpuQuota", (json_int_t)l->cpu_quota_us);
     json_put_int(&b, "CpuPeriod", (json_int_t)l->cpu_period_us);
-    json_put_text(&b, "CpusetCpus", text_of(l->cpuset_cpus));
-    json_put_text(&b, "CpusetMems", text_of(l->cpuset_mems));
+    json_put_text(&b, "CpusetCpus", str_or_empty(l->cpuset_cpus));
+    json_put_text(&b, "CpusetMems", str_or_empty(l->cpuset_mems));
     json_put_int(&b, "NanoCpus", (json_int_t)l->nano_cpus);
     json_put_int(&b, "CpuShares", (json_int_t)l->cpu_shares);
     json_put_int(&b, "Memory", (json_int_t)l->memory_bytes);
@@ -250,7 +247,7 @@ static json_t *limits_json(const struct container_spec *s)
 
 static json_t *names_json(const struct container_spec *s)
 {
-    const char *netns = text_of(s->netns_path);
+    const char *netns = str_or_empty(s->netns_path);
 
     return json_pack("{s:s,s:o,s:o,s:o,s:o}", "NetworkMode",
                      netns[0] == '\0'             ? "none"

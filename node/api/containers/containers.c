@@ -7,6 +7,9 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/slice.h"
+#include "base/sys/clock.h"
+#include "base/text/parse.h"
 #include "node/api/containers/create.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/networks.h"
@@ -14,7 +17,6 @@
 #include "node/api/containers/standalone_json.h"
 #include "node/api/containers/target.h"
 #include "node/api/http/server.h"
-#include "node/clock/clock.h"
 
 /* --- Reading -------------------------------------------------------------------------------- */
 
@@ -33,7 +35,7 @@ static bool has_name(const struct filters *f, const struct container_spec *s)
 {
     char path[CONTAINER_NAME_LEN_MAX + 2];
 
-    (void)snprintf(path, sizeof(path), "/%s", s->name != NULL ? s->name : "");
+    (void)snprintf(path, sizeof(path), "/%s", str_or_empty(s->name));
     return filters_pattern(f, "name", path) || filters_pattern(f, "name", path + 1);
 }
 
@@ -141,7 +143,7 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
                          .local = r->api->cfg.local,
                          .sizes = sizes };
     const char *text = request_query(r, "limit");
-    long limit = text != NULL ? strtol(text, NULL, 10) : 0; /* no number: no limit */
+    long limit = text != NULL ? leading_int(text) : 0; /* no number: no limit */
 
     if (!request_filters(r, &l.filters, known))
         return;
@@ -333,14 +335,12 @@ static void on_started(void *owner, int err, const char *message)
 static bool parse_grace(struct request *r, uint64_t *out)
 {
     const char *text = request_query(r, "t");
-    char *end;
-    long seconds;
+    int64_t seconds;
 
     *out = UINT64_MAX;
     if (text == NULL || text[0] == '\0' || text[0] == '-')
         return true;
-    seconds = strtol(text, &end, 10);
-    if (*end != '\0' || seconds > 1000000) {
+    if (!parse_int(text, INT64_MIN, 1000000, &seconds)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST, "invalid t '%.32s': must be in seconds", text);
         return false;
     }

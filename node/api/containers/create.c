@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/fields/impl.h"
+#include "base/slice.h"
 #include "node/api/http/server.h"
 #include "node/object/log_options.h"
 
@@ -25,11 +26,6 @@ FIELDS_DEFINE(create_log, CREATE_LOG_FIELDS);
 FIELDS_DEFINE(create_empty, CREATE_EMPTY_FIELDS);
 FIELDS_DEFINE(create_host, CREATE_HOST_FIELDS);
 FIELDS_DEFINE(container_create, CONTAINER_CREATE_FIELDS);
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 /* Moves what has the same type on both sides. */
 #define MOVE(to, from)                                     \
@@ -103,7 +99,7 @@ static int take_security(const struct create_host *h, struct container_spec *spe
 
 static int take_network(const struct create_host *h, struct container_spec *spec, struct fault *err)
 {
-    const char *mode = text_of(h->network_mode);
+    const char *mode = str_or_empty(h->network_mode);
 
     if (strcmp(mode, "host") == 0)
         return str_set(&spec->netns_path, "host");

@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/fields/json_builder.h"
+#include "base/slice.h"
 #include "node/api/containers/target.h"
 #include "node/api/http/messages.h"
 #include "node/api/http/upgraded.h"
@@ -315,7 +316,7 @@ void handle_exec_inspect(struct request *r)
     json_put_text(&b, "ProcessConfig.entrypoint", e->spec.argv.items[0]);
     json_put(&b, "ProcessConfig.arguments", arguments);
     json_put_bool(&b, "ProcessConfig.privileged", e->spec.privileged);
-    json_put_text(&b, "ProcessConfig.user", e->spec.user != NULL ? e->spec.user : "");
+    json_put_text(&b, "ProcessConfig.user", str_or_empty(e->spec.user));
     json_put_bool(&b, "OpenStdin", e->spec.attach_stdin);
     json_put_bool(&b, "OpenStderr", e->spec.attach_stderr);
     json_put_bool(&b, "OpenStdout", e->spec.attach_stdout);

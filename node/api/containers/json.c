@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "base/fields/json_builder.h"
+#include "base/slice.h"
+#include "base/text/reference.h"
 #include "base/time/time_text.h"
 #include "node/api/containers/mounts_json.h"
 #include "node/api/json/image.h"
@@ -126,7 +128,7 @@ json_t *container_summary_json(const struct container_info *info, wall_ns now)
     format_command(info, command);
     json_put_text(&b, "Id", s->id);
     json_put(&b, "Names", json_pack("[o]", json_sprintf("/%s", name_of(s))));
-    json_put_text(&b, "Image", image_familiar_name(s->image));
+    json_put_text(&b, "Image", reference_familiar(s->image));
     json_put_text(&b, "ImageID", info->image_id);
     json_put_text(&b, "Command", command);
     json_put_int(&b, "Created", (json_int_t)(info->created / (wall_ns)NS_PER_S));
@@ -156,14 +158,14 @@ static json_t *state_json(const struct container_info *info)
     json_put_bool(&b, "Dead", false);
     json_put_int(&b, "Pid", (int)info->pid);
     json_put_int(&b, "ExitCode", info->exit_code);
-    json_put_text(&b, "Error", info->error != NULL ? info->error : "");
+    json_put_text(&b, "Error", str_or_empty(info->error));
     json_put_text(&b, "StartedAt", started);
     json_put_text(&b, "FinishedAt", finished);
     if (info->health != HEALTH_NONE)
         json_put_optional(&b, "Health",
                           json_pack("{s:s,s:i,s:[{s:s}]}", "Status", health_text(info->health),
                                     "FailingStreak", (int)info->failing_streak, "Log", "Output",
-                                    info->health_output != NULL ? info->health_output : ""));
+                                    str_or_empty(info->health_output)));
     return json_built(&b);
 }
 
@@ -196,7 +198,7 @@ json_t *container_detail_json(const struct container_info *info, const struct im
     (void)json_array_remove(argv, 0); /* fails when there is nothing to run */
     json_put(&b, "Args", argv);
     json_put_text(&b, "AppArmorProfile",
-                  info->apparmor_profile != NULL ? info->apparmor_profile : "");
+                  str_or_empty(info->apparmor_profile));
     return json_built(&b);
 }
 

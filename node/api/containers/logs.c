@@ -11,10 +11,11 @@
 #include <time.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/api/containers/log_details.h"
 #include "node/api/http/server.h"
-#include "node/clock/clock.h"
 #include "node/object/sidecar.h"
 #include "runtime/log_lines.h"
 
@@ -275,16 +276,12 @@ static void let_go(struct request *r)
 /* "all", "" or a number. False: neither. */
 static bool parse_tail(const char *text, uint64_t *out)
 {
-    char *end;
-
     *out = LOGS_TAIL_ALL;
     if (text == NULL || text[0] == '\0' || strcmp(text, "all") == 0)
         return true;
     if (text[0] == '-')
         return true; /* Docker: negative is all */
-    errno = 0;
-    *out = strtoull(text, &end, 10);
-    return *end == '\0' && errno == 0;
+    return parse_uint(text + strspn(text, " +"), 0, UINT64_MAX, out);
 }
 
 /* Opens the stream. NULL: answered. */

@@ -4,14 +4,10 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/api/containers/create.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/shared_mounts.h"
-
-static const char *text_of(const char *s)
-{
-    return s == NULL ? "" : s;
-}
 
 static int set_mount(struct container_mount *m, const char *source, const char *target)
 {
@@ -89,7 +85,7 @@ static int add_bind(struct container_spec *spec, const char *text, struct fault 
 static int take_volume_options(struct container_mount *m, struct create_volume *v,
                                struct fault *err)
 {
-    const char *driver = text_of(v->driver.name);
+    const char *driver = str_or_empty(v->driver.name);
 
     if (driver[0] != '\0' && strcmp(driver, "local") != 0)
         return fault_set(
@@ -110,14 +106,14 @@ static int take_volume_options(struct container_mount *m, struct create_volume *
 static int add_mount(struct container_spec *spec, struct create_mount *from, struct fault *err)
 {
     struct container_mount *m = LIST_ADD(&spec->mounts);
-    int rc = set_mount(m, text_of(from->source), from->target), kind;
+    int rc = set_mount(m, str_or_empty(from->source), from->target), kind;
 
     if (rc < 0)
         return rc;
-    if (enum_parse(&container_mount_kind_names, text_of(from->type), &kind) < 0)
+    if (enum_parse(&container_mount_kind_names, str_or_empty(from->type), &kind) < 0)
         return fault_set(err, ERR_INVALID,
                          "HostConfig.Mounts: type '%.32s': must be bind, volume, tmpfs or image",
-                         text_of(from->type));
+                         str_or_empty(from->type));
     m->kind = (enum container_mount_kind)kind;
     m->read_only = from->read_only;
     m->propagation = from->bind.propagation;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/fields/json_builder.h"
+#include "base/slice.h"
 #include "node/api/containers/create.h"
 #include "node/api/json/list.h"
 
@@ -27,7 +28,7 @@ static json_t *mount_json(const struct container_info *info, const struct contai
 
     if (source == NULL && info->volumes != NULL)
         source = str_map_get(info->volumes, m->target);
-    source = source != NULL ? source : "";
+    source = str_or_empty(source);
     json_put_text(&b, "Type", kind_text(m));
     json_put_optional_text(&b, "Name", is_volume ? source : NULL);
     json_put(&b, "Source",

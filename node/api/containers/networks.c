@@ -6,6 +6,8 @@
 
 #include "base/attr.h"
 #include "base/fields/json_builder.h"
+#include "base/slice.h"
+#include "base/text/parse.h"
 #include "node/api/json/list.h"
 
 static const struct task *find_task(const struct api_backend *b, const struct container_info *info)
@@ -35,8 +37,8 @@ static int split_address(const char *cidr, char address[64])
 {
     size_t len = cidr == NULL ? 0 : strcspn(cidr, "/");
 
-    (void)snprintf(address, 64, "%.*s", (int)MIN(len, (size_t)63), cidr == NULL ? "" : cidr);
-    return len == 0 || cidr[len] == '\0' ? 0 : (int)strtol(cidr + len + 1, NULL, 10);
+    (void)snprintf(address, 64, "%.*s", (int)MIN(len, (size_t)63), str_or_empty(cidr));
+    return len == 0 || cidr[len] == '\0' ? 0 : (int)leading_int(cidr + len + 1);
 }
 
 static json_t *endpoint_json(const char *network_id, const struct attachment *a)
@@ -178,12 +180,17 @@ static bool has_network(const struct filters *f, const json_t *summary)
 /* "80", "80-90", "80/udp" */
 static bool is_in_range(const char *range, uint32_t port, const char *protocol)
 {
-    char *end;
-    unsigned long first = strtoul(range, &end, 10), last = first;
+int64_t first = 0, last;
 
-    if (*end == '-')
-        last = strtoul(end + 1, &end, 10);
-    return port >= first && port <= last && strcmp(*end == '/' ? end + 1 : "tcp", protocol) == 0;
+if (!take_int(&range, 0, INT64_MAX, &first) && *range != '-')
+return false;
+last = first;
+if (*range == '-') {
+range++;
+if (!take_int(&range, 0, INT64_MAX, &last))
+return false;
+}
+return port >= first && port <= last && strcmp(*range == '/' ? range + 1 : "tcp", protocol) == 0;
 }
 
 static bool has_port(const struct filters *f, const char *key, const json_t *summary,

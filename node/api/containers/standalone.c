@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/fields/impl.h"
+#include "base/slice.h"
 #include "node/local/ports.h"
 
 FIELDS_DEFINE(port_binding, PORT_BINDING_FIELDS);
@@ -13,11 +14,6 @@ FIELDS_DEFINE(standalone_host, STANDALONE_HOST_FIELDS);
 FIELDS_DEFINE(standalone_networks, STANDALONE_NETWORKS_FIELDS);
 FIELDS_DEFINE(standalone_create, STANDALONE_CREATE_FIELDS);
 FIELDS_DEFINE(network_connect, NETWORK_CONNECT_FIELDS);
-
-static const char *text_of(const char *text)
-{
-    return text != NULL ? text : "";
-}
 
 /* --- Ports */
 
@@ -43,8 +39,8 @@ static int take_bindings(const struct port_bindings_map *map, struct local_recor
         if (list->count == 0)
             rc = ports_bind(out, map->items[i].key, "", "", err);
         for (size_t k = 0; rc == 0 && k < list->count; k++)
-            rc = ports_bind(out, map->items[i].key, text_of(list->items[k].addr),
-                            text_of(list->items[k].ports), err);
+            rc = ports_bind(out, map->items[i].key, str_or_empty(list->items[k].addr),
+                            str_or_empty(list->items[k].ports), err);
     }
     return rc;
 }
@@ -52,7 +48,7 @@ static int take_bindings(const struct port_bindings_map *map, struct local_recor
 static int take_exposed(const struct create_empty_map *own, const char *image_config,
                         struct local_record *out)
 {
-    json_t *image = json_loads(text_of(image_config), 0, NULL);
+    json_t *image = json_loads(str_or_empty(image_config), 0, NULL);
     json_t *ports = json_object_get(json_object_get(image, "config"), "ExposedPorts");
     int rc = 0;
 
@@ -149,7 +145,7 @@ int standalone_record(json_t *body, struct create_host *host, const char *image_
                                   .restart = msg.host.restart,
                                   .auto_remove = host->auto_remove };
     if (rc == 0)
-        rc = str_set(&out->mode, msg.no_network ? "none" : network_of(text_of(host->network_mode)));
+        rc = str_set(&out->mode, msg.no_network ? "none" : network_of(str_or_empty(host->network_mode)));
     if (rc == 0)
         rc = str_set(&host->network_mode, NULL);
     if (rc == 0 && !msg.no_network)

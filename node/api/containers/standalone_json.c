@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/slice.h"
 #include "node/api/json/list.h"
 #include "node/local/subnets.h"
 
@@ -213,7 +214,7 @@ static void put_ports(json_t *container, const struct local *l, const struct loc
 
         put(exposed, key_of(p, key), json_object());
         if (p->is_bound)
-            add_binding(requested, key, p->host_addr != NULL ? p->host_addr : "", p->first,
+            add_binding(requested, key, str_or_empty(p->host_addr), p->first,
                         p->last);
         if (r->is_connected && is_external && p->chosen != 0)
             add_binding(actual, key, addr_of(p), p->chosen, p->chosen);

@@ -1,6 +1,7 @@
 /* node/api/containers/volumes.c - /volumes and /system/df: what else is on this host. */
 #include "base/err.h"
 #include "base/fields/json_builder.h"
+#include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/sizes.h"
@@ -9,7 +10,6 @@
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
-#include "node/clock/clock.h"
 
 static json_t *volume_json(const struct volume_info *v)
 {

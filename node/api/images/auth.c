@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/image/reference.h"
+#include "base/text/reference.h"
 
 static const char *text_of(const json_t *object, const char *name)
 {

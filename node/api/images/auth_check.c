@@ -1,5 +1,6 @@
 /* node/api/images/auth_check.c - POST /auth: `docker login` stores what this accepts. */
 #include "base/err.h"
+#include "base/slice.h"
 #include "node/api/http/messages.h"
 #include "node/api/http/server.h"
 
@@ -27,6 +28,6 @@ void handle_auth(struct request *r)
                                    .password = login.password,
                                    .identity_token = login.identity_token };
     request_hold(r);
-    runtime_registry_login(rt, login.server == NULL ? "" : login.server, &auth, on_checked, r);
+    runtime_registry_login(rt, str_or_empty(login.server), &auth, on_checked, r);
     fields_deinit(&registry_login_type, &login);
 }

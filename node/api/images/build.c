@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "base/utf8.h"
 #include "node/api/images/pull.h"
 #include "node/api/images/query.h"
@@ -57,7 +58,7 @@ static void report_image(struct request *r, const struct build *b)
         events_image(r->api, "tag", b->id, b->options.names.items[i]);
         if (!b->is_quiet)
             print(r, json_sprintf("Successfully tagged %s\n",
-                                  image_familiar_name(b->options.names.items[i])));
+                                  reference_familiar(b->options.names.items[i])));
     }
     stream_end(r);
 }

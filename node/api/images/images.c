@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/slice.h"
+#include "base/text/reference.h"
 #include "node/api/http/server.h"
 #include "node/api/images/auth.h"
 #include "node/api/json/image.h"
@@ -50,7 +52,7 @@ static bool has_reference(const struct filters *f, const struct image_info *imag
         const char *pattern = filters_value(f, "reference", i);
 
         for (const char *const *name = image->names; *name != NULL; name++) {
-            const char *familiar = image_familiar_name(*name);
+            const char *familiar = reference_familiar(*name);
             size_t repository = strcspn(familiar, ":");
             char bare[256];
 
@@ -205,7 +207,7 @@ void handle_image_tag(struct request *r)
     if (t == NULL)
         return;
     (void)snprintf(t->name, sizeof(t->name), "%s%s%s", repo,
-                   tag != NULL && tag[0] != '\0' ? ":" : "", tag != NULL ? tag : "");
+                   tag != NULL && tag[0] != '\0' ? ":" : "", str_or_empty(tag));
     request_hold(r);
     runtime_image_tag(rt, r->args[0], t->name, on_tagged, r);
 }
@@ -249,7 +251,7 @@ static void on_found(void *owner, int err, const char *message, const struct ima
             strncmp(r->args[0], image->id + 7, strlen(r->args[0])) == 0;
     s->removed = json_array();
     for (const char *const *name = image->names; by_id && *name != NULL; name++)
-        list_json_add(&s->removed, json_pack("{s:s}", "Untagged", image_familiar_name(*name)));
+        list_json_add(&s->removed, json_pack("{s:s}", "Untagged", reference_familiar(*name)));
     if (!by_id)
         list_json_add(&s->removed, json_pack("{s:s}", "Untagged", r->args[0]));
     if (by_id || name_count(image) <= 1)

@@ -3,6 +3,7 @@
  * The answer lists the images that were found before the first is removed. Without further filters the
  * runtime removes them all in one go, and knows what that frees; else they go one after the other. */
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "node/api/http/server.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
@@ -27,7 +28,7 @@ static void add_image(void *owner, const struct image_info *image)
         filters_json_labels(&p->filters, "label", json_object_get(summary, "Labels"))) {
         list_json_add(&p->ids, json_string(image->id));
         for (const char *const *name = image->names; *name != NULL; name++)
-            list_json_add(&p->deleted, json_pack("{s:s}", "Untagged", image_familiar_name(*name)));
+            list_json_add(&p->deleted, json_pack("{s:s}", "Untagged", reference_familiar(*name)));
         list_json_add(&p->deleted, json_pack("{s:s}", "Deleted", image->id));
         p->freed += (json_int_t)image->size;
     }

@@ -4,13 +4,15 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/slice.h"
+#include "base/text/parse.h"
 #include "runtime/build/image_change.h"
 
 static const char *text_of(const struct request *r, const char *parameter)
 {
     const char *text = request_query(r, parameter);
 
-    return text != NULL ? text : "";
+    return str_or_empty(text);
 }
 
 bool query_image_name(struct request *r, const char *parameter, char out[IMAGE_NAME_MAX])
@@ -55,7 +57,7 @@ bool query_number(struct request *r, const char *parameter, uint64_t *out)
 {
     const char *text = text_of(r, parameter);
 
-    *out = strtoull(text, NULL, 10);
+    *out = leading_uint(text);
     if (text[strspn(text, "0123456789")] == '\0' && *out <= INT64_MAX)
         return true;
     reply_status(r, MHD_HTTP_BAD_REQUEST, "%s=%.64s: must be a number from 0", parameter, text);

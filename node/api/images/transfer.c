@@ -7,6 +7,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "node/api/http/download.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pull.h"
@@ -21,7 +22,7 @@ static void on_image(void *owner, const char *image_id, const char *name)
 {
     struct request *r = owner;
     json_t *line = name != NULL && name[0] != '\0'
-                       ? json_sprintf("Loaded image: %s\n", image_familiar_name(name))
+                       ? json_sprintf("Loaded image: %s\n", reference_familiar(name))
                        : json_sprintf("Loaded image ID: %s\n", image_id);
     json_t *object = json_pack("{s:o}", "stream", line);
     char *text = object != NULL ? json_dumps(object, JSON_COMPACT) : NULL;

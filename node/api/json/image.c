@@ -1,5 +1,7 @@
 /* node/api/json/image.c - See image.h. The config blob is JSON from outside: missing members and
  * those of the wrong type are left empty. */
+#include "base/slice.h"
+#include "base/text/reference.h"
 #include "node/api/json/image.h"
 #include "base/attr.h"
 
@@ -9,24 +11,13 @@
 #include "base/time/time_text.h"
 #include "node/api/json/list.h"
 
-#define LIBRARY "docker.io/library/"
-#define HUB     "docker.io/"
-
-const char *image_familiar_name(const char *full)
-{
-    if (strncmp(full, LIBRARY, sizeof(LIBRARY) - 1) == 0)
-        return full + sizeof(LIBRARY) - 1;
-    if (strncmp(full, HUB, sizeof(HUB) - 1) == 0)
-        return full + sizeof(HUB) - 1;
-    return full;
-}
 
 json_t *image_names_json(const char *const *names)
 {
     json_t *list = json_array();
 
     for (; names != NULL && *names != NULL; names++)
-        list_json_add(&list, json_string(image_familiar_name(*names)));
+        list_json_add(&list, json_string(reference_familiar(*names)));
     return list;
 }
 
@@ -50,7 +41,7 @@ static const char *text_member(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
 
-    return text != NULL ? text : "";
+    return str_or_empty(text);
 }
 
 json_t *image_summary_json(const struct image_info *image)
@@ -114,7 +105,7 @@ json_t *image_detail_json(const struct image_info *image)
     json_put_text(&b, "Author", text_member(config, "author"));
     json_put(&b, "Config", member(config, "config"));
     json_put_text(&b, "Architecture", image->architecture);
-    json_put_text(&b, "Variant", image->variant != NULL ? image->variant : "");
+    json_put_text(&b, "Variant", str_or_empty(image->variant));
     json_put_text(&b, "Os", image->os);
     json_put_int(&b, "Size", (json_int_t)image->size);
     json_put_int(&b, "VirtualSize", (json_int_t)image->size);

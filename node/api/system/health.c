@@ -5,9 +5,9 @@
 #include "node/api/system/health.h"
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "node/api/http/server.h"
 #include "node/api/system/overview.h"
-#include "node/clock/clock.h"
 
 static enum reachability reachability_of(void *ctx, const struct id *manager)
 {

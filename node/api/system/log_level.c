@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/slice.h"
 #include "node/api/http/server.h"
 
 void handle_log_level(struct request *r)
@@ -26,5 +27,5 @@ void handle_log_level_set(struct request *r)
             return;
         }
     reply_status(r, MHD_HTTP_BAD_REQUEST, "log level '%.64s': must be debug, info, warn or error",
-                 name == NULL ? "" : name);
+                 str_or_empty(name));
 }

@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/slice.h"
+#include "base/text/parse.h"
 #include "base/version.h"
 #include "node/api/http/server.h"
 #include "node/api/system/health.h"
@@ -37,7 +39,7 @@ static void gauge(struct metrics *m, const char *name, const char *help, uint64_
 static void quote(struct metrics *m, const char *text)
 {
     PRINT(m, "\"");
-    for (const char *at = text == NULL ? "" : text; *at != '\0'; at++)
+    for (const char *at = str_or_empty(text); *at != '\0'; at++)
         if (*at == '\n')
             PRINT(m, "\\n");
         else if (*at == '"' || *at == '\\')
@@ -71,7 +73,7 @@ static uint64_t resident_bytes(void)
             resident = strchr(line, ' '); /* the second number */
         (void)fclose(f);                  /* was only read */
     }
-    return resident == NULL ? 0 : strtoull(resident, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
+    return resident == NULL ? 0 : leading_uint(resident) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 static void print_process(struct metrics *m)

@@ -1,9 +1,9 @@
 #include "node/api/system/overview.h"
 
 #include "base/fields/json_builder.h"
+#include "base/sys/clock.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/clock/clock.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
 #include "node/control/tasks/update.h"

@@ -5,13 +5,13 @@
 
 #include "base/err.h"
 #include "base/fields/json_builder.h"
+#include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "base/version.h"
 #include "node/api/http/platform.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/clock/clock.h"
 
 static const char *membership_text(enum api_membership m)
 {

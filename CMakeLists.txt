@@ -192,7 +192,8 @@ shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec ru
   LIBS PkgConfig::MHD crypt PURE_FILES route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base base_sys runtime_host)
-shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runtime_host LIBS PkgConfig::ARCHIVE)
+shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runtime_host
+  LIBS PkgConfig::ARCHIVE)
 shoal_library(runtime_container DIR runtime/container ROOMS bundle stream
   USES base base_sys runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
   LIBS PkgConfig::UV PkgConfig::CURL)
@@ -220,7 +221,7 @@ if(TARGET shoal_chaos_lab)
 endif()
 
 shoal_library(node_object DIR node/object PURE USES base)
-shoal_library(node_remote DIR node/remote USES base
+shoal_library(node_remote DIR node/remote USES base base_sys
   LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c)
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
 set_source_files_properties(node/ui/server.c PROPERTIES
@@ -298,7 +299,7 @@ shoal_library(node_cli_output DIR node/cli/output USES base)
 shoal_library(node_cli_client DIR node/cli/client
   USES base base_sys node_remote node_cli_options node_cli_output LIBS PkgConfig::CURL)
 shoal_library(node_cli_spec DIR node/cli/spec
-  USES base node_object node_https node_cli_options node_cli_output)
+  USES base base_sys node_object node_https node_cli_options node_cli_output)
 shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgConfig::YAML)
 shoal_library(node_stack_file DIR node/stack/file
   USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)

@@ -1,6 +1,5 @@
 /* base/fields/encode.c - Objects to msgpack, into a buffer or a running hash:
  * docs/formats/wire.md. */
-#include <errno.h>
 #include <sodium.h>
 #include <string.h>
 

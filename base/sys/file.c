@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -58,19 +57,25 @@ int file_read(int dir_fd, const char *path, struct buf *out)
     return rc;
 }
 
+int file_read_text(const char *path, char *out, size_t cap)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t len = fd < 0 ? -1 : read(fd, out, cap - 1);
+    int rc = len < 0 ? -errno : 0;
+
+    out[len < 0 ? 0 : len] = '\0';
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
 int file_read_number(const char *path, uint64_t *out)
 {
     char text[32];
-    ssize_t len;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int rc = file_read_text(path, text, sizeof(text));
 
-    if (fd < 0)
-        return -errno;
-    len = read(fd, text, sizeof(text) - 1);
-    close(fd);
-    if (len < 0)
-        return -errno;
-    text[len] = '\0';
+    if (rc < 0)
+        return rc;
     text[strcspn(text, "\n")] = '\0';
     return parse_uint(text, 0, UINT64_MAX, out) ? 0 : ERR_MALFORMED;
 }

@@ -21,6 +21,8 @@ struct path path_of(const char *format, ...) PRINTF_LIKE(1, 2);
  *   -ENOENT .., ERR_TOO_LARGE */
 NODISCARD int file_read(int dir_fd, const char *path, struct buf *out);
 NODISCARD int file_read_fd(int fd, struct buf *out); /* from its position to the end */
+/* The beginning of a small file as a string, from one read: /proc, /sys. "" after an error. */
+NODISCARD int file_read_text(const char *path, char *out, size_t cap);
 /* A file that holds one decimal number, such as a pid file.
  *   -ENOENT .., ERR_MALFORMED (also when it is still empty) */
 NODISCARD int file_read_number(const char *path, uint64_t *out);

@@ -3,6 +3,7 @@
 #include "base/sys/process.h"
 #include "base/attr.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 
 #include <errno.h>
@@ -15,7 +16,6 @@
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -199,18 +199,10 @@ int process_start_ticks(pid_t pid, uint64_t *out)
 {
     char path[64], text[1024];
     const char *p;
-    ssize_t len;
-    int fd;
 
     (void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
+    if (file_read_text(path, text, sizeof(text)) < 0)
         return -ESRCH;
-    len = read(fd, text, sizeof(text) - 1);
-    close(fd);
-    if (len <= 0)
-        return -ESRCH;
-    text[len] = '\0';
     p = strrchr(text, ')'); /* the name before it may hold anything */
     for (int field = 2; p != NULL && field < 22; field++)
         p = strchr(p + 1, ' ');

@@ -1,7 +1,5 @@
 #include "base/time/cron.h"
 
-#include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 

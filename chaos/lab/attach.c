@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/socket.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 
@@ -49,14 +49,11 @@ static int check_scenario(const struct scenario *s, struct fault *why)
 /* The process that listens at the socket; 0: none does. */
 static pid_t find_daemon(const char *path)
 {
-    struct sockaddr_un to = { .sun_family = AF_UNIX };
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket_connect(path);
     struct ucred peer = { 0 };
     socklen_t len = sizeof(peer);
 
-    (void)snprintf(to.sun_path, sizeof(to.sun_path), "%s", path);
-    if (fd >= 0 && (connect(fd, (const struct sockaddr *)&to, sizeof(to)) < 0 ||
-                    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0))
+    if (fd >= 0 && getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0)
         peer.pid = 0;
     if (fd >= 0)
         (void)close(fd); /* nothing was written */

@@ -5,7 +5,6 @@
  *     during:   node --- pN [xN] aN === this process === bN [br0]
  *
  * aN and bN are tap devices. Only as long as the fault lasts is anything between node and bridge. */
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>

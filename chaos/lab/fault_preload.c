@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "chaos/lab/guard.h"
 #include "chaos/lab/preload/preload.h"
 
@@ -18,19 +19,6 @@ __asm__(".pushsection .rodata\n"
         ".popsection\n");
 extern const char preload_begin[], preload_end[];
 
-static int write_file(const char *path, const char *bytes, size_t len, mode_t mode)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode), rc = 0;
-
-    if (fd < 0)
-        return err_errno();
-    if (write(fd, bytes, len) != (ssize_t)len)
-        rc = -EIO;
-    if (close(fd) < 0)
-        rc = -EIO;
-    return rc;
-}
-
 int preload_install(const struct lab_dir *dir, size_t nodes, char *out, size_t len)
 {
     struct preload_control control = { 0 };
@@ -39,13 +27,14 @@ int preload_install(const struct lab_dir *dir, size_t nodes, char *out, size_t l
     int rc;
 
     (void)snprintf(out, len, "%s/preload.so", dir->path);
-    rc = write_file(out, preload_begin, (uintptr_t)preload_end - (uintptr_t)preload_begin, 0755);
+    rc = file_write(out, slice_of(preload_begin, (uintptr_t)preload_end - (uintptr_t)preload_begin),
+                    0755);
     for (size_t i = 0; i < nodes && rc == 0; i++) {
         if (stat(lab_path(dir, i, "state", path, sizeof(path)), &st) < 0)
             return err_errno();
         control.device = st.st_dev;
-        rc = write_file(lab_path(dir, i, "control", path, sizeof(path)), (const char *)&control,
-                        sizeof(control), 0600);
+        rc = file_write(lab_path(dir, i, "control", path, sizeof(path)),
+                        slice_of(&control, sizeof(control)), 0600);
     }
     return rc;
 }

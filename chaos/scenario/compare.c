@@ -74,8 +74,7 @@ static void compare_clients(struct buf *out, const json_t *a, const json_t *b)
         put_counts(out, name, json_integer_value(json_object_get(x, "lost")),
                    json_integer_value(json_object_get(y, "lost")));
         for (size_t t = 0; t < ARRAY_LEN(times); t++) {
-            (void)snprintf(name, sizeof(name), "%.150s: %s", str_or_empty(client),
-                           times[t][1]);
+            (void)snprintf(name, sizeof(name), "%.150s: %s", str_or_empty(client), times[t][1]);
             put_times(out, name, number(x, times[t][0]), number(y, times[t][0]));
         }
     }

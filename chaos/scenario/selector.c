@@ -7,7 +7,6 @@
 #include "chaos/scenario/selector.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -26,7 +25,7 @@ static const struct {
 static bool parse_amount(const char *word, struct selector_term *t)
 {
     const char *end = word;
-uint64_t number;
+    uint64_t number;
 
     t->amount = AMOUNT_PERCENT;
     if (strcmp(word, "all") == 0)
@@ -51,11 +50,11 @@ uint64_t number;
 /* "h3"; 0: no such name. */
 static unsigned parse_named(const char *word)
 {
-uint64_t number;
+    uint64_t number;
 
-if (word[0] != 'h' || word[1] == '0' || !parse_uint(word + 1, 1, CLUSTER_NODES_MAX, &number))
-return 0;
-return (unsigned)number;
+    if (word[0] != 'h' || word[1] == '0' || !parse_uint(word + 1, 1, CLUSTER_NODES_MAX, &number))
+        return 0;
+    return (unsigned)number;
 }
 
 static bool parse_role(const char *word, struct selector_term *t, bool has_amount)

@@ -2,7 +2,6 @@
 #include "chaos/scenario/words.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -42,8 +41,8 @@ const char *words_rest(const struct words *w)
 
 static int parse_number(const char *text, uint64_t *out, const char **rest)
 {
-*rest = text;
-return take_uint(rest, 0, UINT64_MAX, out) ? 0 : ERR_INVALID;
+    *rest = text;
+    return take_uint(rest, 0, UINT64_MAX, out) ? 0 : ERR_INVALID;
 }
 
 /* "20%", "0.5%" */
@@ -51,7 +50,8 @@ static int parse_share(const char *text, int64_t *out)
 {
     double percent;
 
-if (text[0] < '0' || text[0] > '9' || !take_real(&text, 0, 1e6, &percent) || strcmp(text, "%") != 0)
+    if (text[0] < '0' || text[0] > '9' || !take_real(&text, 0, 1e6, &percent) ||
+        strcmp(text, "%") != 0)
         return ERR_INVALID;
     *out = (int64_t)(percent * 10000 + 0.5);
     return 0;

@@ -1,9 +1,7 @@
 /* Rows about networks, translated for the overlay. A row that cannot be applied is logged. It is
  * tried again when it changes, and the overlay reconciles the kernel by itself. */
-#include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
@@ -49,17 +50,9 @@ static int run_compare(struct invocation *in)
 
     buf_init(&out, REPORT_MAX);
     for (size_t i = 0; i < 2; i++) {
-        FILE *f = fopen(in->args.positional[i], "re");
-        char part[4096];
-        size_t len;
-
         buf_init(&texts[i], REPORT_MAX);
-        if (f == NULL)
-            rc = err_errno();
-        while (rc == 0 && (len = fread(part, 1, sizeof(part), f)) > 0)
-            rc = buf_append(&texts[i], part, len);
-        if (f != NULL)
-            (void)fclose(f); /* read only */
+        if (rc == 0)
+            rc = file_read(AT_FDCWD, in->args.positional[i], &texts[i]);
     }
     if (rc == 0)
         rc = report_compare(buf_slice(&texts[0]), buf_slice(&texts[1]), &out);

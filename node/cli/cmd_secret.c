@@ -1,5 +1,4 @@
 /* Secrets and configs: the same commands on two kinds. */
-#include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -9,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "base/units.h"
 #include "node/cli/client/service_progress.h"
 #include "node/cli/commands.h"
@@ -34,18 +34,9 @@ static const struct option_def update_options[] = {
 
 static int read_all(const char *path, struct buf *out)
 {
-    int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    uint8_t piece[4096];
-    ssize_t n = 0;
-    int rc = fd < 0 ? -errno : 0;
+    int rc =
+        strcmp(path, "-") == 0 ? file_read_fd(STDIN_FILENO, out) : file_read(AT_FDCWD, path, out);
 
-    while (rc == 0 && (n = read(fd, piece, sizeof(piece))) > 0)
-        rc = buf_append(out, piece, (size_t)n);
-    if (rc == 0 && n < 0)
-        rc = -errno;
-    sodium_memzero(piece, sizeof(piece));
-    if (fd > STDIN_FILENO)
-        (void)close(fd); /* read only */
     if (rc < 0)
         (void)fprintf(stderr, "shoal: %s: %s\n", path, err_text(rc));
     return rc;

@@ -1,8 +1,10 @@
 /* The commands of stacks: files become a wanted stack, which is planned, shown, recorded and applied. */
+#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/sys/file.h"
 #include "base/time/time_text.h"
 #include "node/cli/commands.h"
 #include "node/cli/service_listing.h"
@@ -88,7 +90,7 @@ static int read_text(void *ctx, const char *path, struct buf *out)
 static int read_bytes(void *ctx, const char *path, struct buf *out)
 {
     (void)ctx;
-    return text_file_read_bytes(path, out);
+    return file_read(AT_FDCWD, path, out);
 }
 
 static void warn(void *ctx, const char *text)

@@ -1,7 +1,6 @@
 /* A thread packs or extracts at one end of a socket pair, and the request uses the other. */
 #include "node/cli/container_tar.h"
 
-#include <errno.h>
 #include <locale.h>
 #include <pthread.h>
 #include <sys/socket.h>

@@ -9,13 +9,11 @@
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,21 +23,9 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/sys/socket.h"
 
 /* --- The link */
-
-static bool is_served(const char *path)
-{
-    struct sockaddr_un addr = { .sun_family = AF_UNIX };
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool served;
-
-    (void)snprintf(addr.sun_path, sizeof(addr.sun_path), "%s", path);
-    served = fd < 0 || connect(fd, (const struct sockaddr *)&addr, sizeof(addr)) == 0;
-    if (fd >= 0)
-        (void)close(fd); /* nothing was written */
-    return served;
-}
 
 /* Whether nothing is lost when `path` is replaced. */
 static int check_free(const char *path, const char *socket)
@@ -55,7 +41,7 @@ static int check_free(const char *path, const char *socket)
         target[len < 0 ? 0 : len] = '\0';
         return strcmp(target, socket) == 0 || access(path, F_OK) < 0 ? 0 : ERR_IN_USE;
     }
-    return S_ISSOCK(st.st_mode) && !is_served(path) ? 0 : ERR_IN_USE;
+    return S_ISSOCK(st.st_mode) && socket_probe(path) == 0 ? 0 : ERR_IN_USE;
 }
 
 int api_socket_link(const char *path, const char *socket)

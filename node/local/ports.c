@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "node/local/subnets.h"
 
 /* --- Text */
@@ -11,11 +12,12 @@
 /* Advances *text behind the number. */
 static bool read_port(const char **text, uint32_t *out)
 {
-    const char *start = *text;
+    uint64_t port;
 
-    for (*out = 0; **text >= '0' && **text <= '9' && *out <= UINT16_MAX; ++*text)
-        *out = *out * 10 + (uint32_t)(**text - '0');
-    return *text != start && *out <= UINT16_MAX;
+    if (!take_uint(text, 0, UINT16_MAX, &port))
+        return false;
+    *out = (uint32_t)port;
+    return true;
 }
 
 static bool read_target(const char *text, struct local_port *p)

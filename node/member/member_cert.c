@@ -3,7 +3,6 @@
  * renewal.h decides when a new one is due. A manager has the root CA key and signs its own
  * certificate; a worker requests one from a manager. The old one is used until the new one is on
  * disk and sent to the peers. */
-#include <errno.h>
 #include <sodium.h>
 #include <string.h>
 

@@ -7,7 +7,6 @@
  *
  * Each manager follows the cluster's setting when it is committed. The encrypted file has everything,
  * and replaces the plain one in one step, so a crash in between leaves a node that can start. */
-#include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>

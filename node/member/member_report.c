@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "node/link/address.h"
 #include "node/member/member_impl.h"
@@ -23,17 +24,11 @@
 static uint64_t read_available_memory(void)
 {
     static const char key[] = "MemAvailable:";
-    FILE *f = fopen("/proc/meminfo", "re");
-    uint64_t bytes = 0;
-    char line[128];
+    char text[1024], *line; /* it is the third line */
 
-    if (f == NULL)
-        return 0;
-    while (bytes == 0 && fgets(line, sizeof(line), f) != NULL)
-        if (strncmp(line, key, strlen(key)) == 0)
-            bytes = leading_uint(line + strlen(key)) * KIB;
-    (void)fclose(f); /* was only read */
-    return bytes;
+    IGNORE(file_read_text("/proc/meminfo", text, sizeof(text)));
+    line = strstr(text, key);
+    return line == NULL ? 0 : leading_uint(line + strlen(key)) * KIB;
 }
 
 static void read_machine(const char *state_dir, struct node_report *out)

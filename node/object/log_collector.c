@@ -1,7 +1,6 @@
 #include "node/object/log_collector.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

@@ -1,7 +1,6 @@
 #include "node/object/readiness.h"
 
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

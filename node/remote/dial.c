@@ -1,6 +1,5 @@
 #include "node/remote/dial.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
@@ -11,12 +10,12 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/socket.h"
 #include "base/unconst.h"
 #include "node/remote/relay.h"
 #include "node/remote/tcp.h"
@@ -24,16 +23,11 @@
 
 static int dial_unix(const struct api_url *url, struct fault *why)
 {
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), rc;
+    int fd = socket_connect(url->socket);
 
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", url->socket);
-    if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-        return fd;
-    rc = err_errno();
     if (fd >= 0)
-        (void)close(fd); /* nothing was written */
-    return fault_set(why, rc,
+        return fd;
+    return fault_set(why, fd,
                      "is `shoal daemon` running, and do you have permission to use the socket?");
 }
 

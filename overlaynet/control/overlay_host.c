@@ -1,11 +1,11 @@
 /* Rules and settings of the host: checked when they change, and with every reconciliation. */
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "overlaynet/control/overlay_op.h"
 
 /* --- Checks ---------------------------------------------------------------------------------- */
@@ -76,17 +76,10 @@ struct ip_prefix overlay_last_egress4(const struct overlay *o)
 {
     struct ip_prefix last = { 0 };
     char path[OVERLAY_PATH_MAX], text[IP_PREFIX_TEXT_MAX];
-    ssize_t n;
-    int fd;
 
     egress_path(o, path);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return last;
-    n = read(fd, text, sizeof(text) - 1);
-    (void)close(fd);
-    text[n < 0 ? 0 : n] = '\0';
-    if (ip_prefix_parse(slice_of(text, strcspn(text, "\n")), &last) < 0)
+    if (file_read_text(path, text, sizeof(text)) < 0 ||
+        ip_prefix_parse(slice_of(text, strcspn(text, "\n")), &last) < 0)
         last = (struct ip_prefix){ 0 }; /* a preference only: any other subnet will do */
     return last;
 }

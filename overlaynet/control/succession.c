@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <time.h>
@@ -24,20 +23,14 @@ static void epoch_path(const char *dir, char out[OVERLAY_PATH_MAX + 16])
 /* 0 without a file. */
 static int read_epoch(const char *path, uint32_t *out, struct fault *why)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
     char text[32];
     const char *end = text;
     int64_t stored;
-    ssize_t n;
+    int rc = file_read_text(path, text, sizeof(text));
 
     *out = 0;
-    if (fd < 0 && errno == ENOENT)
-        return 0;
-    if (fd < 0)
-        return fault_system(why, err_errno(), "cannot read %s", path);
-    n = read(fd, text, sizeof(text) - 1);
-    (void)close(fd);
-    text[n < 0 ? 0 : n] = '\0';
+    if (rc < 0)
+        return rc == -ENOENT ? 0 : fault_system(why, rc, "cannot read %s", path);
     if (!take_int(&end, 0, UINT32_MAX - 1, &stored) || *end != '\n')
         return fault_set(why, ERR_CORRUPT,
                          "%s is damaged; remove it if the clock of this host is right", path);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "overlaynet/kernel/command.h"
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/kernel/nft_list.h"
@@ -149,13 +150,9 @@ static bool has_zone(const struct firewall_table *t)
 
 static int write_file(const char *path, const char *text, struct fault *why)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644), rc = 0;
+    int rc = file_write(path, slice_of_str(text), 0644);
 
-    if (fd < 0 || write(fd, text, strlen(text)) != (ssize_t)strlen(text))
-        rc = fault_system(why, -errno, "cannot write %s", path);
-    if (fd >= 0)
-        (void)close(fd);
-    return rc;
+    return rc < 0 ? fault_system(why, rc, "cannot write %s", path) : 0;
 }
 
 /* Packets of the zone may go anywhere but to this host itself. */

@@ -3,7 +3,6 @@
  * conmon outlives the process and stores its exit status; when conmon exits, its descriptor becomes
  * readable. Then the exit is collected, on a thread but outside the queue: it waits only for an
  * operation that is on a thread. It reads the status, cleans up, and wakes those who wait. */
-#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 

@@ -7,7 +7,6 @@
  *
  * opening.c then reports them on the loop. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/vfs.h>

@@ -2,7 +2,6 @@
  * but not in the overlay was deleted: that covers whiteouts and opaque directories alike. */
 #include "runtime/copy/changes.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <linux/magic.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>

@@ -1,4 +1,3 @@
-#include <errno.h>
 #include <fts.h>
 #include <stdint.h>
 #include <sys/stat.h>

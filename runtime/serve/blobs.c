@@ -1,6 +1,5 @@
 /* Blobs belong to the store and not to a repository: every name reaches all of them. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/err.h"

@@ -1,6 +1,5 @@
 #include "runtime/serve/route.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/attr.h"

@@ -1,6 +1,5 @@
 /* GET /v2/NAME/tags/list?n=COUNT&last=TAG. The store's names are sorted. */
 #include <errno.h>
-#include <stdlib.h>
 
 #include "base/err.h"
 #include "base/text/parse.h"

@@ -1,7 +1,6 @@
 #include "runtime/spec/access.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

@@ -1,6 +1,5 @@
 #include "runtime/spec/resources.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

@@ -1,7 +1,6 @@
 #include "node/api/containers/networks.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/attr.h"
@@ -180,17 +179,18 @@ static bool has_network(const struct filters *f, const json_t *summary)
 /* "80", "80-90", "80/udp" */
 static bool is_in_range(const char *range, uint32_t port, const char *protocol)
 {
-int64_t first = 0, last;
+    int64_t first = 0, last;
 
-if (!take_int(&range, 0, INT64_MAX, &first) && *range != '-')
-return false;
-last = first;
-if (*range == '-') {
-range++;
-if (!take_int(&range, 0, INT64_MAX, &last))
-return false;
-}
-return port >= first && port <= last && strcmp(*range == '/' ? range + 1 : "tcp", protocol) == 0;
+    if (!take_int(&range, 0, INT64_MAX, &first) && *range != '-')
+        return false;
+    last = first;
+    if (*range == '-') {
+        range++;
+        if (!take_int(&range, 0, INT64_MAX, &last))
+            return false;
+    }
+    return port >= first && port <= last &&
+           strcmp(*range == '/' ? range + 1 : "tcp", protocol) == 0;
 }
 
 static bool has_port(const struct filters *f, const char *key, const json_t *summary,

@@ -21,6 +21,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/socket.h"
 #include "base/utf8.h"
 #include "node/api/http/audit.h"
 #include "node/api/http/server.h"
@@ -205,19 +206,6 @@ static void on_sweep(uv_timer_t *timer)
 
 /* --- Opening and closing -------------------------------------------------------------------- */
 
-/* Whether another program listens at the path. */
-static bool is_served(const struct sockaddr_un *addr)
-{
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool served;
-
-    if (fd < 0)
-        return false;
-    served = connect(fd, (const struct sockaddr *)addr, sizeof(*addr)) == 0;
-    (void)close(fd); /* nothing was written */
-    return served;
-}
-
 /* The group that may use the socket: docker's where it exists. */
 static void set_owner(const char *path)
 {
@@ -239,7 +227,7 @@ static int listen_at(const char *path, struct fault *why)
         return fault_set(why, ERR_TOO_LARGE, "socket %s: the path is longer than %zu bytes", path,
                          sizeof(addr.sun_path) - 1);
     memcpy(addr.sun_path, path, strlen(path) + 1);
-    if (is_served(&addr))
+    if (socket_probe(path) > 0)
         return fault_set(why, ERR_EXISTS,
                          "socket %s: another program is listening; stop it, or choose another path "
                          "with --socket",

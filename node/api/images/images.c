@@ -1,7 +1,6 @@
 /* node/api/images/images.c - /images and /distribution: what is in this host's store. */
 #include <fnmatch.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/err.h"
 #include "base/slice.h"

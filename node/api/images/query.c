@@ -1,7 +1,6 @@
 #include "node/api/images/query.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/err.h"
 #include "base/slice.h"

@@ -3,7 +3,6 @@
  * The table is searched from the top: about a hundred string comparisons, a few microseconds. */
 #include "node/api/routes/routes.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/attr.h"

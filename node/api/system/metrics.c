@@ -4,13 +4,13 @@
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "base/version.h"
 #include "node/api/http/server.h"
@@ -65,14 +65,10 @@ static uint64_t count_descriptors(void)
 
 static uint64_t resident_bytes(void)
 {
-    FILE *f = fopen("/proc/self/statm", "re");
-    char line[128] = "", *resident = NULL;
+    char line[128], *resident;
 
-    if (f != NULL) {
-        if (fgets(line, sizeof(line), f) != NULL)
-            resident = strchr(line, ' '); /* the second number */
-        (void)fclose(f);                  /* was only read */
-    }
+    IGNORE(file_read_text("/proc/self/statm", line, sizeof(line)));
+    resident = strchr(line, ' '); /* the second number */
     return resident == NULL ? 0 : leading_uint(resident) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 

@@ -2,7 +2,6 @@
  *
  * A spec refers to them by id and name. Two entries cannot have the same target: an added entry
  * replaces the one with its target. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

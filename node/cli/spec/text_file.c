@@ -1,11 +1,12 @@
 #include "node/cli/spec/text_file.h"
 
-#include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "base/utf8.h"
 
 /* --- Characters */
@@ -103,30 +104,13 @@ int text_decode(struct slice bytes, struct buf *out, enum text_encoding *encodin
     return rc == 0 ? buf_append_byte(out, 0) : rc;
 }
 
-int text_file_read_bytes(const char *path, struct buf *out)
-{
-    FILE *file = fopen(path, "re");
-    uint8_t chunk[4096];
-    size_t n = 1;
-    int rc = 0;
-
-    if (file == NULL)
-        return -errno;
-    while (rc == 0 && n > 0) {
-        n = fread(chunk, 1, sizeof(chunk), file);
-        rc = ferror(file) ? -errno : buf_append(out, chunk, n);
-    }
-    (void)fclose(file); /* was only read */
-    return rc;
-}
-
 int text_file_read(const char *path, struct buf *out, enum text_encoding *encoding)
 {
     struct buf raw;
     int rc;
 
     buf_init(&raw, TEXT_FILE_LEN_MAX);
-    rc = text_file_read_bytes(path, &raw);
+    rc = file_read(AT_FDCWD, path, &raw);
     if (rc == 0)
         rc = text_decode(buf_slice(&raw), out, encoding);
     buf_deinit(&raw);

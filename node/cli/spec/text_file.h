@@ -17,7 +17,4 @@ NODISCARD int text_decode(struct slice bytes, struct buf *out, enum text_encodin
 /* The same of a file.  And libuv's codes */
 NODISCARD int text_file_read(const char *path, struct buf *out, enum text_encoding *encoding);
 
-/* Appends a file as it is.  ERR_TOO_LARGE, negative errno */
-NODISCARD int text_file_read_bytes(const char *path, struct buf *out);
-
 #endif /* NODE_CLI_SPEC_TEXT_FILE_H */

@@ -1,6 +1,5 @@
 /* Limits of processes: NAME=SOFT[:HARD]; -1 is no limit. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

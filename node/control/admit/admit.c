@@ -2,7 +2,6 @@
 #include "node/control/admit/admit.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

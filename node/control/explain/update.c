@@ -1,5 +1,4 @@
 /* Where an update or a rollback stands. */
-#include <errno.h>
 #include <inttypes.h>
 
 #include "base/slice.h"

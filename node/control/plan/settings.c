@@ -1,6 +1,5 @@
 #include "node/control/plan/settings.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

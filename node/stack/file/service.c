@@ -1,6 +1,5 @@
 /* The keys of a compose service that concern whole tasks: mode, placement, updates, networks, ports. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/text/parse.h"

@@ -1,0 +1,13 @@
+/* base/sys/socket.h - Unix sockets. */
+#ifndef BASE_SYS_SOCKET_H
+#define BASE_SYS_SOCKET_H
+
+#include "base/attr.h"
+
+/* Returns a blocking stream socket that is connected to `path`.  -ENAMETOOLONG, -ENOENT, .. */
+NODISCARD int socket_connect(const char *path);
+
+/* 1: a program listens at `path`. 0: none does. Negative: no descriptor or memory to find out. */
+NODISCARD int socket_probe(const char *path);
+
+#endif /* BASE_SYS_SOCKET_H */

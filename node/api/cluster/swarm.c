@@ -69,13 +69,13 @@ static bool is_member(struct request *r)
 /* "10.0.0.1:2377" to "10.0.0.1": the port is that of the listener. Cuts `addr`. */
 static const char *without_port(char *addr)
 {
-struct endpoint_text e;
+    struct endpoint_text e;
 
-if (addr == NULL || addr[0] == '\0')
-return NULL;
-if (endpoint_split(addr, &e) && !e.has_brackets)
-addr[e.host.len] = '\0';
-return addr;
+    if (addr == NULL || addr[0] == '\0')
+        return NULL;
+    if (endpoint_split(addr, &e) && !e.has_brackets)
+        addr[e.host.len] = '\0';
+    return addr;
 }
 
 static const char *or_null(const char *text)

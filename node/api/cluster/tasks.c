@@ -73,8 +73,8 @@ static bool has_name(const struct filters *f, const struct task *t, const struct
         (void)snprintf(name, sizeof(name), "%s.%llu.%s", str_or_empty(service),
                        (unsigned long long)t->slot, t->id.text);
     else
-        (void)snprintf(name, sizeof(name), "%s.%s.%s", str_or_empty(service),
-                       t->node_id.text, t->id.text);
+        (void)snprintf(name, sizeof(name), "%s.%s.%s", str_or_empty(service), t->node_id.text,
+                       t->id.text);
     return filters_prefix(f, "name", name);
 }
 

@@ -197,8 +197,7 @@ json_t *container_detail_json(const struct container_info *info, const struct im
     json_put(&b, "NetworkSettings.Networks", json_object());
     (void)json_array_remove(argv, 0); /* fails when there is nothing to run */
     json_put(&b, "Args", argv);
-    json_put_text(&b, "AppArmorProfile",
-                  str_or_empty(info->apparmor_profile));
+    json_put_text(&b, "AppArmorProfile", str_or_empty(info->apparmor_profile));
     return json_built(&b);
 }
 

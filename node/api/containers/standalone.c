@@ -145,7 +145,8 @@ int standalone_record(json_t *body, struct create_host *host, const char *image_
                                   .restart = msg.host.restart,
                                   .auto_remove = host->auto_remove };
     if (rc == 0)
-        rc = str_set(&out->mode, msg.no_network ? "none" : network_of(str_or_empty(host->network_mode)));
+        rc = str_set(&out->mode,
+                     msg.no_network ? "none" : network_of(str_or_empty(host->network_mode)));
     if (rc == 0)
         rc = str_set(&host->network_mode, NULL);
     if (rc == 0 && !msg.no_network)

@@ -214,8 +214,7 @@ static void put_ports(json_t *container, const struct local *l, const struct loc
 
         put(exposed, key_of(p, key), json_object());
         if (p->is_bound)
-            add_binding(requested, key, str_or_empty(p->host_addr), p->first,
-                        p->last);
+            add_binding(requested, key, str_or_empty(p->host_addr), p->first, p->last);
         if (r->is_connected && is_external && p->chosen != 0)
             add_binding(actual, key, addr_of(p), p->chosen, p->chosen);
         else if (r->is_connected)

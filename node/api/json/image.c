@@ -1,16 +1,15 @@
 /* node/api/json/image.c - See image.h. The config blob is JSON from outside: missing members and
  * those of the wrong type are left empty. */
-#include "base/slice.h"
-#include "base/text/reference.h"
 #include "node/api/json/image.h"
 #include "base/attr.h"
+#include "base/slice.h"
+#include "base/text/reference.h"
 
 #include <string.h>
 
 #include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/api/json/list.h"
-
 
 json_t *image_names_json(const char *const *names)
 {

@@ -74,16 +74,16 @@ struct progress {
 static void deliver(struct progress *p)
 {
     for (size_t i = 0;; i++) {
-        struct note note = { .fresh = false };
+        struct note note;
 
         uv_mutex_lock(&p->mutex);
-        if (i < p->count) {
-            note = p->notes[i];
-            p->notes[i].fresh = false;
-        }
-        uv_mutex_unlock(&p->mutex);
-        if (i >= p->count)
+        if (i == p->count) {
+            uv_mutex_unlock(&p->mutex);
             return;
+        }
+        note = p->notes[i];
+        p->notes[i].fresh = false;
+        uv_mutex_unlock(&p->mutex);
         note.progress.digest = note.digest.text;
         if (note.fresh)
             p->on_progress(p->owner, &note.progress);

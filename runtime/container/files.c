@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <locale.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,6 +17,7 @@
 #include "runtime/copy/changes.h"
 #include "runtime/copy/tar.h"
 #include "runtime/copy/walk.h"
+#include "runtime/host/utf8_locale.h"
 
 #define OPEN_ATTEMPTS_MAX 4
 
@@ -194,17 +194,13 @@ static void close_view(const struct copy *c)
     view_close(c->container->view);
 }
 
-/* Names in archives are UTF-8; libarchive converts them to and from the locale's charset. */
 static void run_transfer(struct work *w)
 {
     struct copy *c = CONTAINER_OF(w, struct copy, work);
-    locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-    locale_t before = uselocale(utf8);
+    locale_t before = utf8_locale_use();
 
     c->err = c->transfer(c);
     uselocale(before);
-    if (utf8 != (locale_t)0)
-        freelocale(utf8);
     close_view(c);
 }
 

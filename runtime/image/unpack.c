@@ -9,10 +9,10 @@
 #include <archive_entry.h>
 #include <errno.h>
 #include <limits.h>
-#include <locale.h>
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "runtime/host/utf8_locale.h"
 #include "runtime/image/unpack_impl.h"
 #include "runtime/limits.h"
 #include "runtime/spec/names.h"
@@ -124,9 +124,7 @@ static int run(struct unpacker *p)
 int unpack_tar(struct unpack *u, int fd, struct fault *f)
 {
     struct unpacker p = { .u = u, .f = f, .parent_fd = -1 };
-    /* Names in pax headers are UTF-8; libarchive gives them in the locale's charset. */
-    locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-    locale_t before = utf8 != (locale_t)0 ? uselocale(utf8) : (locale_t)0;
+    locale_t before = utf8_locale_use();
     int rc = -ENOMEM;
 
     omap_init(&u->implicit);
@@ -144,10 +142,7 @@ int unpack_tar(struct unpack *u, int fd, struct fault *f)
     }
     unpack_forget_parent(&p);
     buf_deinit(&p.dir_times);
-    if (utf8 != (locale_t)0) {
-        uselocale(before);
-        freelocale(utf8);
-    }
+    uselocale(before);
     return rc;
 }
 

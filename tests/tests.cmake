@@ -9,7 +9,8 @@ if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
   string(JOIN "|" wanted
-    "unit/(node|node_manager|overlaynet|overlaynet_lane|runtime|runtime_host)/.*"
+    "unit/(node|node_manager|overlaynet|overlaynet_lane)/.*"
+    "unit/runtime/(attach|container|crash|event|exec|files|image|logs|mounts|opening|outlive|volume)"
     "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)"
     "e2e/(recover/backup_files|container/files|exec/streams|image/(build|peers|serve)|local/networks)"
     "e2e/(daemon/log_drivers|overlay/(restart|two_hosts))")

@@ -32,6 +32,12 @@ unexcused_skips() { # STATUS <OUTPUT
         END { if (status == 77 && !any) print "exit status 77" }'
 }
 
+# ThreadSanitizer sees neither openat() nor libuv's close(), so it takes each reused descriptor for a race.
+sanitizer_errors() { # <REPORTS
+    awk -v RS='==================\n' '/ERROR: |FATAL: |runtime error: |WARNING: ThreadSanitizer/ &&
+        !/Location is file descriptor/'
+}
+
 passed=
 if [ -n "${SHOAL_PASSED:-}" ] && [ "$1" != bash ]; then # a script can depend on anything
     passed=$SHOAL_PASSED/$(key "$@")
@@ -41,14 +47,12 @@ fi
 chmod 1733 "$work" # some tests run programs as other users
 export ASAN_OPTIONS=log_path=$work/report:${ASAN_OPTIONS:-}
 export UBSAN_OPTIONS=log_path=$work/report:print_stacktrace=1:${UBSAN_OPTIONS:-}
-export TSAN_OPTIONS=log_path=$work/report:die_after_fork=0:${TSAN_OPTIONS:-}
+export TSAN_OPTIONS=log_path=$work/report:die_after_fork=0:exitcode=0:suppressions=$(dirname "$0")/tsan-suppressions.txt:${TSAN_OPTIONS:-}
 "$@" 2>&1 | tee "$work/output"
 status=${PIPESTATUS[0]}
 
-mapfile -t reports < <(grep -lsE 'ERROR: |WARNING: ThreadSanitizer|FATAL: |runtime error: ' "$work"/report.*)
-if [ ${#reports[@]} -gt 0 ]; then
-    cat "${reports[@]}"
-    echo "FAILED: a sanitizer reports errors in ${#reports[@]} of the test's processes"
+if cat "$work"/report.* 2>/dev/null | sanitizer_errors | grep ''; then
+    echo "FAILED: a sanitizer reports errors"
     exit 1
 fi
 skips=$(unexcused_skips "$status" <"$work/output")

@@ -31,6 +31,14 @@ expect 1 "undefined behaviour that the test ignores" sh -c "$work/bug; true"
 echo 'int main(void) { char *p = __builtin_malloc(1); __builtin_free(p); return *p; }' >"$work/bug.c"
 gcc -w -fsanitize=address,undefined -static-libasan -static-libubsan -o "$work/bug" "$work/bug.c"
 expect 1 "a use after free that the test ignores" sh -c "$work/bug; true"
+cat >"$work/bug.c" <<'C'
+#include <pthread.h>
+static int count;
+static void *add(void *unused) { count++; return 0; }
+int main(void) { pthread_t t; pthread_create(&t, 0, add, 0); add(0); return pthread_join(t, 0); }
+C
+gcc -w -fsanitize=thread -o "$work/bug" "$work/bug.c"
+expect 1 "a data race" "$work/bug"
 
 export SHOAL_PASSED=$work/passed
 mkdir "$SHOAL_PASSED"

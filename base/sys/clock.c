@@ -14,6 +14,14 @@ wall_ns clock_wall(void)
     return now.tv_sec * (wall_ns)NS_PER_S + (wall_ns)now.tv_usec * 1000;
 }
 
+wall_ns clock_wall_exact(void)
+{
+    struct timespec t;
+
+    CHECK(clock_gettime(CLOCK_REALTIME, &t) == 0);
+    return (wall_ns)t.tv_sec * (wall_ns)NS_PER_S + t.tv_nsec;
+}
+
 mono_ns clock_mono(void)
 {
     struct timespec t;

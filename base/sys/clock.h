@@ -8,6 +8,10 @@
  * simulated runs differ from each other. */
 wall_ns clock_wall(void);
 
+/* Never simulated, and in nanoseconds where clock_wall() has microseconds: for the runtime, whose
+ * times are compared with those of files and of log lines. */
+wall_ns clock_wall_exact(void);
+
 /* Never simulated: for threads without a loop, and for tools. Code on a loop uses uv_hrtime(). */
 mono_ns clock_mono(void);
 

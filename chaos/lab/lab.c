@@ -353,7 +353,7 @@ static void describe(struct lab *lab)
 
     r->scenario = lab->scenario;
     r->seed = lab->options->seed;
-    r->wall = clock_wall();
+    r->wall = clock_wall_exact();
     r->began = clock_mono();
     r->nodes = lab->node_count;
     r->managers = (UINT64_C(1) << lab->manager_count) - 1;

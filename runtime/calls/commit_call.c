@@ -104,7 +104,7 @@ static int copy_options(struct commit_job *j, const struct commit_options *o)
     const char *author = str_or_empty(o->author), *comment = str_or_empty(o->comment);
     char now[TIME_TEXT_MAX];
 
-    time_format(clock_wall(), now);
+    time_format(clock_wall_exact(), now);
     j->history = json_pack("{s:s,s:s,s:s}", "created", now, "author", author, "comment", comment);
     j->members = json_deep_copy(j->history);
     if (json_object_set_new(j->members, "config", json_loads(o->config, 0, NULL)) < 0 ||

@@ -138,7 +138,7 @@ static int run_tag(struct job *job)
                                                  .config = image.config_digest,
                                                  .index = image.index,
                                                  .origin = origin_of_tag(j->name, j->other),
-                                                 .named_at = clock_wall() },
+                                                 .named_at = clock_wall_exact() },
                         &job->fault);
     image_deinit(&image);
     return rc;

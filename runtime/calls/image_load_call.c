@@ -104,7 +104,7 @@ static int run_import(struct job *job)
         rc = fault_set(&job->fault, ERR_INVALID, "%s: is a directory; must be a tar file", j->path);
     if (rc == 0)
         rc = archive_import(&job->rt->images, j->fd, j->name[0] != '\0' ? full : NULL, j->config,
-                            clock_wall(), &progress, &image, &job->fault);
+                            clock_wall_exact(), &progress, &image, &job->fault);
     return rc < 0 ? rc : image_job_describe(j, &image);
 }
 

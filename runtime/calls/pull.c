@@ -199,7 +199,7 @@ static int name_it(struct pull *p, const struct image *image)
     struct image_meaning meaning = { .manifest = p->manifest_digest,
                                      .config = image->config_digest,
                                      .origin = IMAGE_FROM_REGISTRY,
-                                     .named_at = clock_wall() };
+                                     .named_at = clock_wall_exact() };
     int rc;
 
     if (!digest_equal(&p->top, &p->manifest_digest))

@@ -120,9 +120,10 @@ static int find(struct volume_job *j, const char *name)
 static int run_create(struct job *job)
 {
     struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
-    const struct volume_wish wish = {
-        .name = j->name, .labels = &j->wish.labels, .options = &j->wish.options, .now = clock_wall()
-    };
+    const struct volume_wish wish = { .name = j->name,
+                                      .labels = &j->wish.labels,
+                                      .options = &j->wish.options,
+                                      .now = clock_wall_exact() };
     char name[CONTAINER_NAME_LEN_MAX + 1];
     int rc = volume_ensure(&job->rt->volumes, &wish, name, &job->fault);
 

@@ -121,7 +121,7 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
         goto fail;
     container_set_paths(c, spec->id);
     c->state.phase = PHASE_CREATED;
-    c->record.created = clock_wall();
+    c->record.created = clock_wall_exact();
     rc = container_list(c); /* now, so that a second one with that name is refused */
     if (rc < 0)
         goto fail;

@@ -320,7 +320,7 @@ void launch_mark_exited(struct container *c, uint32_t exit_code, const char *err
     c->next.exit_code = exit_code;
     c->next.paused = false;
     c->next.pid = c->next.pid_ticks = c->next.conmon_pid = c->next.conmon_ticks = 0;
-    c->next.finished = clock_wall();
+    c->next.finished = clock_wall_exact();
     IGNORE(str_set(&c->next.error, error)); /* without it the exit code must do */
 }
 
@@ -349,7 +349,7 @@ static int run_start(struct container *c, struct fault *f)
     if (rc < 0)
         return rc;
     c->next.phase = PHASE_RUNNING;
-    c->next.started = clock_wall();
+    c->next.started = clock_wall_exact();
     return record_write_state(c->state_dir.text, &c->next, f);
 }
 

@@ -46,7 +46,7 @@ static void settle_start(struct container *c)
 
     if (status == OCI_RUNNING || status == OCI_PAUSED || launch_read_exit_code(c, &code) == 0) {
         c->next.phase = PHASE_RUNNING;
-        c->next.started = clock_wall();
+        c->next.started = clock_wall_exact();
         return;
     }
     launch_mark_exited(c, CONTAINER_EXIT_UNKNOWN,

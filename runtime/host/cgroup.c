@@ -208,7 +208,7 @@ int cgroup_stats(const struct cgroup_host *host, const char *path, struct contai
     buf_deinit(&text);
     if (s.memory_limit_bytes == 0 || s.memory_limit_bytes > host_bytes)
         s.memory_limit_bytes = host_bytes;
-    s.read_at = clock_wall();
+    s.read_at = clock_wall_exact();
     *out = s;
     return 0;
 }

@@ -75,7 +75,7 @@ void blob_store_deinit(struct blob_store *store)
 void blob_use_begin(struct blob_store *store, struct blob_use *use)
 {
     uv_mutex_lock(&store->mutex);
-    use->since = clock_wall();
+    use->since = clock_wall_exact();
     list_init(&use->link);
     list_push_back(&store->uses, &use->link);
     uv_mutex_unlock(&store->mutex);

@@ -187,7 +187,7 @@ int compose_image(struct image_store *store, const struct composition *c, struct
                   struct fault *f)
 {
     const struct image_progress progress = { .cancel = c->cancel };
-    struct image_meaning meaning = { .named_at = clock_wall() };
+    struct image_meaning meaning = { .named_at = clock_wall_exact() };
     struct archive_members members;
     struct image image;
     int rc;

@@ -144,7 +144,7 @@ static int unpack(struct call *c, const struct digest *digest, struct image_mean
 
 static int make_image(struct call *c, const struct digest *digest)
 {
-    struct image_meaning meaning = { .named_at = clock_wall() };
+    struct image_meaning meaning = { .named_at = clock_wall_exact() };
     struct str_list names = { 0 };
     int rc = list_names(c, &names);
 

@@ -24,6 +24,8 @@
 
 #define FDS_MAX 16
 
+enum time_limit { LIMIT_TOTAL, LIMIT_IDLE };
+
 const char *const process_inherit[] = { NULL };
 
 /* Descriptors may stand in each other's way (ours 3 -> 4 and ours 4 -> 3), so all are first
@@ -150,8 +152,10 @@ int process_wait(pid_t pid, uint64_t timeout_ms, int *out_status)
 }
 
 /* Keeps reading beyond the buffer's limit, so that the child never blocks on a full pipe. */
-static int collect(int fd, mono_ns deadline, struct buf *output)
+static int collect(int fd, enum time_limit limit, uint64_t timeout_ms, struct buf *output)
 {
+    mono_ns deadline = mono_after(clock_mono(), timeout_ms * NS_PER_MS);
+
     for (;;) {
         char chunk[4096];
         ssize_t n;
@@ -164,15 +168,16 @@ static int collect(int fd, mono_ns deadline, struct buf *output)
             return 0;
         if (n < 0 && errno != EINTR)
             return -errno;
+        if (n > 0 && limit == LIMIT_IDLE)
+            deadline = mono_after(clock_mono(), timeout_ms * NS_PER_MS);
         if (n > 0 && output->len < output->limit)
             IGNORE(buf_append(output, chunk, MIN((size_t)n, output->limit - output->len)));
     }
 }
 
-int process_run(const char *const argv[], const char *const *variables, int input_fd,
-                uint64_t timeout_ms, struct buf *output, int *out_status)
+static int run(const char *const argv[], const char *const *variables, int input_fd,
+               enum time_limit limit, uint64_t timeout_ms, struct buf *output, int *out_status)
 {
-    mono_ns deadline = mono_after(clock_mono(), timeout_ms * NS_PER_MS);
     int fds[2];
     pid_t pid;
     int rc, waited;
@@ -186,13 +191,25 @@ int process_run(const char *const argv[], const char *const *variables, int inpu
                        input_fd < 0 ? 2 : 3, &pid);
     close(fds[1]);
     if (rc == 0) {
-        rc = collect(fds[0], deadline, output);
+        rc = collect(fds[0], limit, timeout_ms, output);
         waited = process_wait(pid, rc < 0 ? 0 : timeout_ms, out_status);
         if (rc == 0)
             rc = waited;
     }
     close(fds[0]);
     return rc;
+}
+
+int process_run(const char *const argv[], const char *const *variables, int input_fd,
+                uint64_t timeout_ms, struct buf *output, int *out_status)
+{
+    return run(argv, variables, input_fd, LIMIT_TOTAL, timeout_ms, output, out_status);
+}
+
+int process_run_until_idle(const char *const argv[], const char *const *variables, int input_fd,
+                           uint64_t idle_ms, struct buf *output, int *out_status)
+{
+    return run(argv, variables, input_fd, LIMIT_IDLE, idle_ms, output, out_status);
 }
 
 int process_start_ticks(pid_t pid, uint64_t *out)

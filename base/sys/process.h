@@ -35,6 +35,11 @@ NODISCARD int process_wait(pid_t pid, uint64_t timeout_ms, int *out_status);
 NODISCARD int process_run(const char *const argv[], const char *const *variables, int input_fd,
                           uint64_t timeout_ms, struct buf *output, int *out_status);
 
+/* As process_run(), but the time starts again whenever the program prints. */
+NODISCARD int process_run_until_idle(const char *const argv[], const char *const *variables,
+                                     int input_fd, uint64_t idle_ms, struct buf *output,
+                                     int *out_status);
+
 /* When the process with that pid was started, in the kernel's ticks since boot: with the pid, a
  * name that is never reused during one boot.  -ESRCH */
 NODISCARD int process_start_ticks(pid_t pid, uint64_t *out);

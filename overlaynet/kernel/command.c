@@ -40,8 +40,8 @@ int command_run(char *const argv[], const char *input, struct buf *output, struc
 
     if (in < 0)
         return fault_system(why, in, "input of %s", argv[0]);
-    rc = process_run((const char *const *)argv, process_inherit, in, COMMAND_TIMEOUT_MS, output,
-                     &status);
+    rc = process_run_until_idle((const char *const *)argv, process_inherit, in, COMMAND_TIMEOUT_MS,
+                                output, &status);
     (void)close(in);
     if (rc == -ETIMEDOUT)
         return fault_set(why, ERR_TIMEOUT, "%s did not finish within %d s", argv[0],

@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/fault.h"
 
-#define COMMAND_TIMEOUT_MS 20000
+#define COMMAND_TIMEOUT_MS 20000 /* without any output */
 
 /* Runs argv[0], found by PATH, with `input` (NULL = none) on its standard input. What it prints to
  * standard output and standard error is appended to `output`; what does not fit is dropped.

@@ -22,11 +22,30 @@ static bool is_file_option(const char *name)
     return false;
 }
 
+/* For Docker every unit here is a power of 1000, even "MiB". A whole number with k, m or g keeps
+ * the power of 1024 that it has in 0.1. */
+static bool parse_file_size(const char *text, uint64_t *out)
+{
+    const char *unit = text + strspn(text, "0123456789");
+    double n;
+
+    if (unit == text || !parse_size(text, out))
+        return false;
+    if (unit[0] == '\0' || (unit[1] == '\0' && strchr("kKmMgG", unit[0]) != NULL))
+        return true;
+    if (!take_real(&text, 0, 0x1p63, &n))
+        return false;
+    for (const char *u = "bkmgt"; *text != '\0' && *u != (*text | 0x20); u++)
+        n *= 1000; /* parse_size() has found the unit */
+    *out = (uint64_t)n;
+    return true;
+}
+
 static int read_option(const char *name, const char *value, struct log_options *out,
                        struct fault *err)
 {
     if (strcmp(name, "max-size") == 0) {
-        if (parse_size(value, &out->file_bytes_max) && out->file_bytes_max != 0)
+        if (parse_file_size(value, &out->file_bytes_max) && out->file_bytes_max != 0)
             return 0;
         (void)snprintf(err->text, sizeof(err->text),
                        "log option max-size '%.32s': must be a size such as 10m", value);

@@ -77,6 +77,11 @@ static int read_backup(const struct args *a, struct backup_options *out)
     return read_duration(a, "backup-interval", BACKUP_INTERVAL, &out->interval);
 }
 
+static bool parse_unsigned_size(const char *text, uint64_t *out)
+{
+    return text[0] >= '0' && text[0] <= '9' && parse_size(text, out);
+}
+
 static int read_disk(const struct args *a, struct disk_limit *out)
 {
     const char *text = args_text(a, "disk-min-free", "");
@@ -87,7 +92,7 @@ static int read_disk(const struct args *a, struct disk_limit *out)
         *out = (struct disk_limit){ .bytes = GIB, .percent = 5 };
     else if (take_int(&end, 0, 50, &percent) && strcmp(end, "%") == 0)
         *out = (struct disk_limit){ .bytes = UINT64_MAX, .percent = (unsigned)percent };
-    else if (parse_size(text, &out->bytes))
+    else if (parse_unsigned_size(text, &out->bytes))
         out->percent = 100;
     else
         return refuse(a, "disk-min-free", "a size such as 5g, or 0% to 50%");
@@ -99,7 +104,7 @@ static int read_images(const struct args *a, struct image_limits *out)
     const char *size = args_text(a, "image-max-size", NULL);
 
     *out = (struct image_limits){ .max_age = MONO_NEVER, .max_bytes = UINT64_MAX };
-    if (size != NULL && !parse_size(size, &out->max_bytes))
+    if (size != NULL && !parse_unsigned_size(size, &out->max_bytes))
         return refuse(a, "image-max-size", "a size such as 20g");
     if (strcmp(args_text(a, "image-max-age", ""), "never") != 0 &&
         read_duration(a, "image-max-age", IMAGE_MAX_AGE, &out->max_age) < 0)

@@ -361,5 +361,3 @@ mono_ns rebalancer_turn(struct rebalancer *r, struct plan *p, struct allocator *
     queue_at = MAX(timers_next(&r->queue), r->rests_until);
     return MIN(queue_at, mono_after(timers_next(&r->unsteady), settings.delay));
 }
-
-/* --- Moves that do not succeed */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 #include "overlaynet/address/ip.h"
 
 static struct slice trim(struct slice s)
@@ -73,22 +74,16 @@ static const char *canonical_arch(const char *arch)
 
 static bool is_at(const char *value, const char *address)
 {
-    const char *colon = address == NULL ? NULL : strrchr(address, ':');
+    struct endpoint_text e;
     struct ip_prefix prefix;
     struct ip_addr addr;
 
-    if (address == NULL)
-        return false;
-    if (colon != NULL && strchr(address, ':') != colon)
-        colon = NULL; /* a bare IPv6 address */
-    if (ip_parse(slice_of(address, colon != NULL ? (size_t)(colon - address) : strlen(address)),
-                 &addr) < 0)
+    if (address == NULL || !endpoint_split(address, &e) || e.has_brackets ||
+        ip_parse(e.host, &addr) < 0)
         return false;
     if (ip_prefix_parse(slice_of_str(value), &prefix) == 0)
         return ip_prefix_has(&prefix, &addr);
-    return equal_fold(value, address) ||
-           (colon != NULL && strlen(value) == (size_t)(colon - address) &&
-            strncmp(value, address, strlen(value)) == 0);
+    return equal_fold(value, address) || slice_equal(slice_of_str(value), e.host);
 }
 
 static const char *value_of(const struct constraint *c, const struct node *n)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/slice.h"
+#include "base/text/reference.h"
 
 /* What clients send to mean the same as nothing. */
 static const char *const defaults[] = {
@@ -143,7 +144,8 @@ json_t *stack_diff_service(const json_t *before, const json_t *after)
 
 static struct slice short_reference(const char *reference)
 {
-    const char *name = skip(skip(reference, "docker.io/"), "library/");
+    const char *familiar = reference_familiar(reference);
+    const char *name = familiar == reference ? skip(reference, "library/") : familiar;
     size_t len = strcspn(name, "@"), tag = strlen(":latest");
 
     return slice_of(name,

@@ -42,7 +42,7 @@ struct loader {
 static int finish_image(struct loader *l, const struct digest *manifest, const struct digest *index,
                         const struct str_list *names)
 {
-    struct image_meaning meaning = { .manifest = *manifest, .named_at = clock_wall() };
+    struct image_meaning meaning = { .manifest = *manifest, .named_at = clock_wall_exact() };
     struct image image;
     int rc = image_unpack(l->members.store, manifest, l->members.progress, &image, l->members.f);
 

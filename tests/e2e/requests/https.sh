@@ -61,6 +61,7 @@ expect_exit 0 shoal 1 https enable --certificate own
 
 say "-- routes follow the labels of a stack, and the options of update"
 cat >stack.yml <<'STACK'
+version: "3.8"
 services:
   web:
     image: localhost/web:1

@@ -45,9 +45,10 @@ if [ -n "${SHOAL_PASSED:-}" ] && [ "$1" != bash ]; then # a script can depend on
 fi
 
 chmod 1733 "$work" # some tests run programs as other users
-export ASAN_OPTIONS=log_path=$work/report:${ASAN_OPTIONS:-}
-export UBSAN_OPTIONS=log_path=$work/report:print_stacktrace=1:${UBSAN_OPTIONS:-}
-export TSAN_OPTIONS=log_path=$work/report:die_after_fork=0:exitcode=0:suppressions=$(dirname "$0")/tsan-suppressions.txt:${TSAN_OPTIONS:-}
+export ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$work/report
+export UBSAN_OPTIONS=print_stacktrace=1:${UBSAN_OPTIONS:-}:log_path=$work/report
+TSAN_OPTIONS=die_after_fork=0:suppressions=${0%/*}/tsan-suppressions.txt:${TSAN_OPTIONS:-}
+export TSAN_OPTIONS+=:exitcode=0:log_path=$work/report
 "$@" 2>&1 | tee "$work/output"
 status=${PIPESTATUS[0]}
 

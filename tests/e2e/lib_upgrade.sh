@@ -38,7 +38,15 @@ works_together() { # STEP
         done
         has_logs() { [ "$(shoal "$i" service logs "step$1-$i" 2>/dev/null | grep -c 'kept')" = 4 ]; }
         within 20 has_logs "$1" || fail "step $1: host $i does not have the logs of all tasks"
-        shoal "$i" service rm "step$1-$i" >/dev/null
+        is_early || shoal "$i" service rm "step$1-$i" >/dev/null
+    done
+    # On the early build, a task with the address of a removed one is unreachable for up to a minute.
+    # So there the services above stay, and one without a network is removed.
+    is_early || return 0
+    for i in 1 2 3; do
+        expect_exit 0 shoal "$i" service create -d --name "brief$1-$i" --stop-grace-period 0s web:1 sleep 1d
+        expect_running "$i" "brief$1-$i" 1
+        expect_exit 0 shoal "$i" service rm "brief$1-$i"
     done
 }
 

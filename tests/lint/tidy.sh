@@ -61,7 +61,9 @@ done <"$work/keys" >"$work/changed"
 
 tidy_one() { # BUILD CACHE SOURCE KEY
     local out rc=0
-    out=$(clang-tidy -p "$1" --quiet --checks="$checks" --extra-arg=-Wno-unknown-warning-option "$3" 2>/dev/null) || rc=$?
+    # A few functions have more paths than any limit, and would take most of the time with the default one.
+    out=$(clang-tidy -p "$1" --quiet --checks="$checks" --extra-arg=-Wno-unknown-warning-option \
+        --extra-arg={-Xclang,-analyzer-config,-Xclang,max-nodes=75000} "$3" 2>/dev/null) || rc=$?
     out=$(printf '%s\n' "$out" | grep -E '(error|warning):' |
         sed "s|^$PWD/||; /^[^:]*\.h:/s|\$| (seen in $3)|") || true
     if [ $rc = 0 ] && [[ $out != *error:* ]]; then

@@ -17,6 +17,7 @@
 #define NONCE_LEN 12
 
 static struct {
+    bool is_started; /* from then on, lanes may be reading */
     bool has_aes;
     bool use_sodium;
 #ifdef SHOAL_HAVE_IPSEC_MB
@@ -26,13 +27,15 @@ static struct {
 
 int aead_start(void)
 {
+    if (engine.is_started)
+        return 0;
     if (sodium_init() < 0)
         return ERR_UNAVAILABLE;
     engine.has_aes = crypto_aead_aes256gcm_is_available() != 0;
 #ifdef SHOAL_HAVE_IPSEC_MB
     static_assert(sizeof(struct gcm_key_data) <= sizeof(((struct aead_key *)0)->schedule),
                   "schedule holds an expanded key");
-    if (engine.ipsec == NULL && engine.has_aes) {
+    if (engine.has_aes) {
         IMB_MGR *m = alloc_mb_mgr(0);
 
         if (m == NULL)
@@ -45,6 +48,7 @@ int aead_start(void)
             free_mb_mgr(m);
     }
 #endif
+    engine.is_started = true;
     return 0;
 }
 

@@ -530,7 +530,7 @@ static void crash_inode(struct inode *n, enum disk_mem_crash_mode mode, disk_mem
 void disk_mem_crash(struct disk_mem *d, enum disk_mem_crash_mode mode, disk_mem_draw *draw,
                     void *ctx)
 {
-    size_t kept = d->change_count;
+    size_t kept;
 
     d->fail_kind = 0;
     d->misdirect_sectors = 0;

@@ -88,6 +88,7 @@ static int bytes_from_json(const struct reader *r, const struct field *f, const 
                           sodium_base64_VARIANT_ORIGINAL) == 0)
         rc = value_check(f, &b, at, r->err);
     else
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): libsodium does not change b.ptr */
         rc = fail(r, at, kind_texts[f->kind]);
     if (rc < 0)
         free(b.ptr);

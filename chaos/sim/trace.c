@@ -53,6 +53,7 @@ void sim_trace_line(struct sim_trace *t, mono_ns now, const char *format, ...)
         return;
     fprintf(t->text, "%4" PRIu64 ".%06" PRIu64 "  ", now / NS_PER_S, now % NS_PER_S / NS_PER_US);
     va_start(args, format);
+    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it has just been started */
     vfprintf(t->text, format, args);
     va_end(args);
     fputc('\n', t->text);

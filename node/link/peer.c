@@ -258,6 +258,7 @@ void peer_up(struct conn *c)
     if (p->conn != NULL) {
         p->is_replaced = true; /* keeps it from being dialled or freed meanwhile */
         peer_drop(p, ERR_STALE);
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): is_replaced has kept it */
         p->is_replaced = false;
     }
     c->owner = p;

@@ -162,5 +162,6 @@ int task_files_call(struct links *links, const struct id *node, const struct id 
     }
     if (rc < 0)
         free(c);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the stream owns it now */
     return rc;
 }

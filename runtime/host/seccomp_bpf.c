@@ -218,9 +218,10 @@ static int compile_base64(cap_set caps, char **out)
         text = malloc(len);
         rc = text == NULL ? -ENOMEM : 0;
     }
-    if (rc == 0)
-        *out =
-            sodium_bin2base64(text, len, program.ptr, program.len, sodium_base64_VARIANT_ORIGINAL);
+    if (rc == 0) {
+        sodium_bin2base64(text, len, program.ptr, program.len, sodium_base64_VARIANT_ORIGINAL);
+        *out = text;
+    }
     buf_deinit(&program);
     return rc;
 }

@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
 void *__real_malloc(size_t len);
 void *__real_calloc(size_t count, size_t size);
 void *__real_realloc(void *ptr, size_t len);
@@ -49,4 +48,3 @@ void *__wrap_realloc(void *ptr, size_t len)
 {
     return must_fail() ? NULL : __real_realloc(ptr, len);
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */

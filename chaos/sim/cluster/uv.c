@@ -115,6 +115,8 @@ void loop_after(struct sim_loop *l, mono_ns delay, sim_action *action, void *ctx
 
 /* --- Turns */
 
+/* NOLINTBEGIN(clang-analyzer-unix.Malloc): a handle that was freed has left the list */
+
 static bool is_idle_active(const struct sim_loop *l)
 {
     LIST_EACH (link, &l->handles) {
@@ -185,6 +187,7 @@ static void run_closes(struct sim_loop *l)
             on_close(handle);
     }
 }
+/* NOLINTEND(clang-analyzer-unix.Malloc) */
 
 static mono_ns next_timer(const struct sim_loop *l)
 {

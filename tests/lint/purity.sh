@@ -24,9 +24,11 @@ done <"$SHOAL_BUILD/include-table.txt" >"$work/objects"
 
 while read -r object source; do
     [ -f "$object" ] || { echo "$source: not built: $object" >&2; exit 1; }
-    nm --defined-only -g "$object" | awk '{ print $3 }' >>"$work/own"
-    nm -u "$object" | awk -v s="$source" '{ print s, $2 }' >>"$work/undefined"
 done <"$work/objects"
+cut -d ' ' -f 1 "$work/objects" | xargs nm -APg | awk -v own="$work/own" '
+FILENAME != "-" { source[$1 ":"] = $2; next }
+$3 ~ /^[Uvw]$/ { print source[$1], $2; next }
+{ print $2 >own }' "$work/objects" - >"$work/undefined"
 
 awk '
 FILENAME == ARGV[1] { sub(/#.*/, ""); if (NF == 1) ok[$1] = 1; else if (NF == 2) ok[$1 " " $2] = 1; next }

@@ -85,7 +85,9 @@ expect_errors() { [ "$ERR" = "$1" ] || unexpected "did not print the errors '$1'
 expect_match() { # PATTERN: an extended regular expression, in the output or the errors
     grep -qE -- "$1" <<<"$OUT"$'\n'"$ERR" || unexpected "printed nothing that matches /$1/"
 }
-expect_json() { jq -e "$1" <<<"$OUT" >/dev/null || unexpected "printed JSON without: $1"; } # CONDITION of jq
+# holds [OPTION..] CONDITION <JSON: as jq -e, which in jq 1.6 also succeeds without any input or result.
+holds() { jq -en "${@:1:$#-1}" "[inputs | (${!#})] | last"; }
+expect_json() { holds "$1" <<<"$OUT" >/dev/null || unexpected "printed JSON without: $1"; } # CONDITION of jq
 expect_absent() { # PATTERN COMMAND..: it succeeds, and no line of its output matches
     expect_exit 0 "${@:2}"
     ! grep -qE -- "$1" <<<"$OUT" || unexpected "printed something that matches /$1/"

@@ -128,7 +128,7 @@ bench_backup() {
     other=$((lead % 3 + 1))
     create_configs "$lead" 5000
     shoal "$lead" service create -d --name pending --replicas 5000 --constraint node.hostname==none web:1 sleep 1d >/dev/null
-    has_objects() { api "$lead" /swarm/recovery | jq -e '.Tasks + .Configs >= 10000'; }
+    has_objects() { api "$lead" /swarm/recovery | holds '.Tasks + .Configs >= 10000'; }
     within 60 has_objects || fail "10 000 objects"
     shoal "$lead" backup-key >"$WORK/key"
     for i in $(seq "$ROUNDS"); do timed "backup" shoal "$lead" backup "$WORK/backup"; done

@@ -36,7 +36,7 @@ update() {
 }
 runs_everywhere() { # IMAGE
     sleep 0.5 # asking takes processor time from the hosts
-    api 1 GET /tasks | jq -e --arg i "$1" "map(select(.Status.State == \"running\" and .Spec.ContainerSpec.Image == \$i)) | length == $HOSTS"
+    api 1 GET /tasks | holds --arg i "$1" "map(select(.Status.State == \"running\" and .Spec.ContainerSpec.Image == \$i)) | length == $HOSTS"
 }
 
 cluster_up 8

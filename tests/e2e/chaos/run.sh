@@ -30,7 +30,7 @@ EOT
 ! chaos "$WORK/plan.txt" 2>"$WORK/refused" || fail "it breaks a cluster without a confirmation"
 grep -q 'break-this-cluster' "$WORK/refused" || fail "it does not say how to confirm"
 chaos --break-this-cluster --report "$WORK/report.json" "$WORK/plan.txt" || fail "a cluster that should hold"
-jq -e '.faults[3].failure | test("managers would be away")' "$WORK/report.json" >/dev/null ||
+holds '.faults[3].failure | test("managers would be away")' <"$WORK/report.json" >/dev/null ||
     fail "two of three managers were demoted without --majority"
 whole || fail "rules are left"
 active || fail "a node is still drained"

@@ -85,7 +85,7 @@ expect_error '--env-add' shoal 1 service update -d --env A=1 web
 
 say "-- a network's own addresses"
 shoal 1 network create --subnet 10.77.0.0/24 --gateway 10.77.0.99 own >/dev/null || fail "network create"
-shoal 1 network inspect own | jq -e '.[0].IPAM.Config[0] | .Subnet == "10.77.0.0/24" and .Gateway == "10.77.0.99"' >/dev/null ||
+shoal 1 network inspect own | holds '.[0].IPAM.Config[0] | .Subnet == "10.77.0.0/24" and .Gateway == "10.77.0.99"' >/dev/null ||
     fail "$(shoal 1 network inspect own)"
 expect_error '--subnet' shoal 1 network create --gateway 10.78.0.1 none
 

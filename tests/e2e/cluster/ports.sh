@@ -37,7 +37,7 @@ ip -n "$CLUSTER-client" addr add fd99::64/64 dev eth0 nodad
 make_image socat
 cluster_join 1
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null || fail "import"
-shoal 1 network inspect ingress | jq -e '.[0].EnableIPv6' >/dev/null || fail "ingress has no IPv6"
+shoal 1 network inspect ingress | holds '.[0].EnableIPv6' >/dev/null || fail "ingress has no IPv6"
 
 for protocol in tcp udp; do
     say "-- ingress mode, $protocol: one task on host 2, asked of every host"

@@ -8,7 +8,7 @@ need jq
 cluster_up 3
 cluster_join
 follower=$([ "$(leader 1)" = 3 ] && echo 2 || echo 3)
-has_no_raft_id() { shoal 1 node inspect "h$follower" | jq -e '.[0].ManagerStatus == null'; }
+has_no_raft_id() { shoal 1 node inspect "h$follower" | holds '.[0].ManagerStatus == null'; }
 
 kill -STOP "$(<"$WORK/$follower/pid")"
 within 30 shoal 1 node demote "h$follower" || fail "it cannot be demoted"

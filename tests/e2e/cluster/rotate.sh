@@ -45,8 +45,8 @@ old_token=$(shoal 1 token worker -q)
 old_root=$(shoal 1 ca)
 shoal 1 ca --rotate --detach || fail "the rotation does not begin"
 # rotates HOST: as that manager sees it
-rotates() { api "$1" GET /swarm 2>/dev/null | jq -e .RootRotationInProgress >/dev/null; }
-rests() { api "$1" GET /swarm 2>/dev/null | jq -en 'input | .RootRotationInProgress == false' >/dev/null; }
+rotates() { api "$1" GET /swarm 2>/dev/null | holds .RootRotationInProgress >/dev/null; }
+rests() { api "$1" GET /swarm 2>/dev/null | holds '.RootRotationInProgress == false' >/dev/null; }
 behind() { # the nodes without a certificate of the new root
     local root
     root=$(api 1 GET /swarm 2>/dev/null | jq .TLSInfo.TrustRoot)

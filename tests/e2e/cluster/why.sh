@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 
 need jq
 create() { shoal 1 service create -d --stop-grace-period 0s "$@" >/dev/null; }
-answer_is() { shoal "$1" service why "$2" --format json | jq -e "$3" >/dev/null; } # MANAGER SERVICE JQ-CONDITION
+answer_is() { shoal "$1" service why "$2" --format json | holds "$3" >/dev/null; } # MANAGER SERVICE JQ-CONDITION
 expect_answer() { within 25 answer_is "$@" || fail "host $1, $2: not $3: $(shoal "$1" service why "$2" --format json)"; }
 # expect_reason MANAGER SERVICE CODE PATTERN: the first reason of a task, in JSON and in the table,
 # where its sentence has these facts

@@ -361,7 +361,7 @@ large_configs() { # encoded as the client reads: those that are removed meanwhil
     for name in large{1..6}; do expect_exit 0 docker config create "$name" "$WORK/large"; done
     list() { curl -s --unix-socket "$WORK/1/run/shoal.sock" http://shoal/configs; }
     list | jq -r '.[5].Spec.Data' | base64 -d | cmp - "$WORK/large"
-    list | { dd bs=1 count=1 && docker config rm large{1..6} >&2 && cat; } | jq -e 'length < 6'
+    list | { dd bs=1 count=1 && docker config rm large{1..6} >&2 && cat; } | holds 'length < 6'
 }
 refused_in_services() {
     expect_error 'Protocol.*tcp.*udp' docker service create -d -p 80:80/sctp web:1
@@ -404,7 +404,7 @@ both_tokens() {
     version=$(jq .Version.Index <<<"$before")
     [ "$(status_of POST "/swarm/update?version=$version&rotateWorkerToken=true&rotateManagerToken=true" "$(jq .Spec <<<"$before")")" = 200 ] ||
         fail "two rotations at once are refused"
-    api 1 GET /swarm 2>/dev/null | jq -e --argjson old "$before" \
+    api 1 GET /swarm 2>/dev/null | holds --argjson old "$before" \
         '.JoinTokens.Worker != $old.JoinTokens.Worker and .JoinTokens.Manager != $old.JoinTokens.Manager' >/dev/null
 }
 long_names() {

@@ -13,7 +13,7 @@ cluster_join 2
 
 says() { shoal "$1" doctor | grep -E -- "$2"; }
 expect_finding() { within 90 says "$@" || fail "doctor on host $1 does not say /$2/: $(shoal "$1" doctor 2>&1)"; }
-is_quiet() { shoal 1 doctor --format json | jq -e '[.Findings[].Code] == ["even_managers"]'; }
+is_quiet() { shoal 1 doctor --format json | holds '[.Findings[].Code] == ["even_managers"]'; }
 health_is() { [ "$(host "$1" curl -s -m 30 --noproxy '*' -w '%{http_code}' http://127.0.0.1:9323/health | tr -d '\n')" = "$2" ]; }
 stop_daemon() { daemon_kill "$1"; within 30 ended "$(cat "$WORK/$1/pid")"; }
 on_host() { nsenter -t "$(cat "$WORK/$1/mounts.pid")" -m "${@:2}"; }

@@ -29,7 +29,7 @@ within 30 test -s "$WORK/url" || fail "shoal ui prints no URL"
 url=$(cat "$WORK/url")
 get() { host client curl -sS -m 60 --noproxy '*' --path-as-is --fail-with-body "$@"; }
 id_of() { get "${url}overview" | jq -r ".Services[], .Nodes[] | select(.Name == \"$1\") | .ID"; }
-overview_has() { get "${url}overview" | jq -e "$1"; }
+overview_has() { get "${url}overview" | holds "$1"; }
 logs_have() { get "${url}logs/$(id_of "$1")" | grep -aq "$2"; }
 
 say "-- only on loopback, only with the token, only reading, no secrets"

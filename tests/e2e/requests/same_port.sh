@@ -38,7 +38,7 @@ subprocess.run(sys.argv[3:], check=True)
 first.close()
 connect()
 END
-pid_of() { api 1 GET /tasks 2>/dev/null | jq -e --arg name "$1" \
+pid_of() { api 1 GET /tasks 2>/dev/null | holds --arg name "$1" \
     'first(.[] | select(.Labels.name == $name and .Status.State == "running" and .DesiredState == "running")).Status.ContainerStatus.PID'; }
 replaced_between() { # ADDRESS PORT COMMAND..: that runs the client
     kill -STOP "$(pid_of reset)"

@@ -214,7 +214,8 @@ daemon_run() { # HOST [OPTION..]
     wait $! || status=$?
     [ "$status" -gt 128 ] || return 0
     case $(kill -l "$status") in
-    ABRT | BUS | FPE | ILL | SEGV)
+    HUP | INT | KILL | TERM) ;; # the script's own
+    *)
         echo "FAILED: the daemon of host $1 ended by SIG$(kill -l "$status"): $(tail -n 5 "$WORK/$1/log")" >>"$WORK/crashes"
         ;;
     esac

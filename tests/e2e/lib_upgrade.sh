@@ -107,6 +107,7 @@ upgrade_cluster() { # COMMIT
     lead=$(leader 1)
     order="4 $(for i in 1 2 3; do [ "$i" = "$lead" ] || printf '%s ' "$i"; done)$lead"
     before=$(for i in 1 2 3 4; do containers "$i"; done)
+    [ "$(wc -l <<<"$before")" -ge 4 ] || fail "the containers cannot be listed: $before"
 
     step=0
     for i in $order; do

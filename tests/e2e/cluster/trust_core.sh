@@ -23,7 +23,8 @@ crash() {
     ls "$WORK"/core* >/dev/null 2>&1
 }
 running_sleep() { grep -qs sleep /proc/"$(cat "$WORK/sleep.pid")"/comm; }
-crash running_sleep sh -c "echo \$\$ >'$WORK/sleep.pid'; exec sleep 60" || skip "the kernel lacks a core_pattern that writes to the working directory"
+! grep -q '^[|/]' /proc/sys/kernel/core_pattern || skip "the kernel lacks a core_pattern that writes to the working directory"
+crash running_sleep sh -c "echo \$\$ >'$WORK/sleep.pid'; exec sleep 60" || fail "another program leaves no core dump either"
 answers() { shoal 1 version; }
 if crash answers nsenter -t "$(cat "$WORK/1/mounts.pid")" -m -u -n "$SHOAL" daemon --state-dir "$WORK/1/state" \
     --run-dir "$WORK/1/run" --cgroup-parent "/$GROUP/h1"; then

@@ -58,6 +58,7 @@ debian() { # SUITE
 # The C library's and the kernel's headers are the target's; those of other libraries are this machine's.
 compiles_with() { # COMPILER
     cmake -S . -B "$DIR/$PART" -G Ninja -DCMAKE_EXPORT_COMPILE_COMMANDS=ON -DSHOAL_WERROR=ON -DIPSEC_MB= || return
+    cmake --build "$DIR/$PART" --target commit || return
     jq -r '.[].command | select(test("CMakeFiles/shoal[._]")) | sub("^[^ ]*"; "")' "$DIR/$PART/compile_commands.json" |
         sed "s| -isystem /usr/include/[^ /]*-linux-gnu||; s|^|$1 -fsyntax-only -idirafter /usr/include/$(gcc -print-multiarch)|" |
         xargs -d '\n' -n 1 -P "$(nproc)" sh -c

@@ -4,15 +4,21 @@
 
 #include "node/control/schedule/schedule.h"
 
+/* A task that got a node in this turn, or claimed room there. The store's index of the node lacks it. */
+struct arrival {
+    struct id task_id;
+    const struct arrival *next;
+};
+
 struct candidate {
     const struct node *node;
     int64_t cpus_left, memory_left;
     struct generic_pool generic;
-    int64_t cpus_claimed, memory_claimed; /* by replacements that wait for this node */
-    size_t tasks;                         /* of all services, without those that are stopping */
-    size_t service_tasks;                 /* of the service being placed */
-    size_t service_failed;                /* recently */
-    size_t replaced; /* of service_tasks, those that the task being placed replaces */
+    const struct arrival *arrivals;
+    size_t tasks;          /* of all services, without those that are stopping */
+    size_t service_tasks;  /* of the service being placed */
+    size_t service_failed; /* recently */
+    size_t replaced;       /* of service_tasks, those that the task being placed replaces */
     enum filter
         misfit; /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this

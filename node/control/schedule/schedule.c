@@ -110,6 +110,50 @@ static int compare_seats(const void *a, const void *b)
     return (x->slot > y->slot) - (x->slot < y->slot);
 }
 
+/* --- The tasks of a node */
+
+static void add_arrival(struct plan *p, struct candidate *c, const struct task *t)
+{
+    const struct task *stored = store_task(p->store, &t->id);
+    struct arrival *a;
+
+    if (stored != NULL && id_equal(&stored->node_id, &c->node->id))
+        return;
+    a = arena_alloc(&p->arena, 1, sizeof(*a));
+    if (a == NULL) {
+        p->err = -ENOMEM;
+        return;
+    }
+    *a = (struct arrival){ .task_id = t->id, .next = c->arrivals };
+    c->arrivals = a;
+}
+
+struct node_iter {
+    struct store_iter it;
+    const struct task *stored;
+    const struct arrival *arrival;
+};
+
+static const struct task *next_of_node(struct plan *p, struct node_iter *it)
+{
+    const struct task *t = NULL;
+
+    for (; t == NULL && it->stored != NULL; it->stored = store_next_task(&it->it))
+        t = object_task(plan_current(p, OBJECT_TASK, task_object(it->stored)));
+    for (; t == NULL && it->arrival != NULL; it->arrival = it->arrival->next)
+        t = plan_get_task(p, &it->arrival->task_id);
+    return t;
+}
+
+/* The stored tasks and the arrivals, as the plan has them now. */
+static const struct task *first_of_node(struct plan *p, const struct candidate *c,
+                                        struct node_iter *it)
+{
+    it->stored = store_first_of_node(p->store, &c->node->id, &it->it);
+    it->arrival = c->arrivals;
+    return next_of_node(p, it);
+}
+
 /* --- Counting the tasks of a service */
 
 /* The nodes are counted once per turn, perhaps before this task's service had its part in it. */
@@ -252,21 +296,22 @@ static bool wants_host_ports(const struct task *t)
 
 enum moment { NOW, AFTER_STOPS };
 
-static const struct task *port_holder(struct plan *p, const struct task *t, const struct node *n,
-                                      enum moment when, const struct port **port)
+static const struct task *port_holder(struct plan *p, const struct task *t,
+                                      const struct candidate *c, enum moment when,
+                                      const struct port **port)
 {
-    struct tasks_view tasks;
+    struct node_iter it;
 
     if (!wants_host_ports(t))
         return NULL;
-    tasks = plan_tasks_of_node(p, &n->id);
-    for (size_t i = 0; i < tasks.count; i++) {
-        if (!holds_resources(tasks.items[i]) || id_equal(&tasks.items[i]->id, &t->id) ||
-            (when == AFTER_STOPS && !task_is_live(tasks.items[i])))
+    for (const struct task *other = first_of_node(p, c, &it); other != NULL;
+         other = next_of_node(p, &it)) {
+        if (!holds_resources(other) || id_equal(&other->id, &t->id) ||
+            (when == AFTER_STOPS && !task_is_live(other)))
             continue;
-        *port = clashing_port(t, tasks.items[i]);
+        *port = clashing_port(t, other);
         if (*port != NULL)
-            return tasks.items[i];
+            return other;
     }
     return NULL;
 }
@@ -274,7 +319,7 @@ static const struct task *port_holder(struct plan *p, const struct task *t, cons
 const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
                                         const struct port **port)
 {
-    return port_holder(p, t, n, NOW, port);
+    return port_holder(p, t, &(struct candidate){ .node = n }, NOW, port);
 }
 
 /* The first filter that excludes the node; FILTER_COUNT: none. */
@@ -290,7 +335,7 @@ static enum filter refusal_at(struct plan *p, const struct task *t, const struct
         return FILTER_RESOURCES;
     if (c->misfit != FILTER_COUNT)
         return c->misfit;
-    if (port_holder(p, t, c->node, when, &port) != NULL)
+    if (port_holder(p, t, c, when, &port) != NULL)
         return FILTER_HOST_PORT;
     if (placement != NULL && placement->max_replicas != 0 &&
         c->service_tasks >= placement->max_replicas)
@@ -500,26 +545,29 @@ enum homing { MOVES, STAYS, WAITS };
 /* Recounts `c` as it will be when its stopping tasks and the home's predecessor have ended. */
 static void count_after_stops(struct plan *p, const struct home *h, struct candidate *c)
 {
-    struct tasks_view tasks = plan_tasks_of_node(p, &c->node->id);
+    struct node_iter it;
 
-    c->cpus_left = c->node->description.resources.nano_cpus - c->cpus_claimed;
-    c->memory_left = c->node->description.resources.memory_bytes - c->memory_claimed;
+    c->cpus_left = c->node->description.resources.nano_cpus;
+    c->memory_left = c->node->description.resources.memory_bytes;
     generic_pool_init(&c->generic, p, c->node);
-    for (size_t i = 0; i < tasks.count; i++)
-        if (holds_resources(tasks.items[i]) && task_is_live(tasks.items[i]) &&
-            !id_equal(&tasks.items[i]->id, &h->predecessor_id))
-            count_task(c, tasks.items[i]);
+    for (const struct task *t = first_of_node(p, c, &it); t != NULL; t = next_of_node(p, &it)) {
+        bool has_claimed = id_is_none(&t->node_id);
+
+        if ((holds_resources(t) || has_claimed) && task_is_live(t) &&
+            !id_equal(&t->id, &h->predecessor_id))
+            count_task(c, t);
+    }
 }
 
 /* Other tasks get only what `t` will leave over. */
-static void claim_room(struct candidate *c, const struct candidate *after, const struct task *t)
+static void claim_room(struct plan *p, struct candidate *c, const struct candidate *after,
+                       const struct task *t)
 {
     const struct resources *r = reservations(t);
 
     if (r == NULL)
         return;
-    c->cpus_claimed += r->nano_cpus;
-    c->memory_claimed += r->memory_bytes;
+    add_arrival(p, c, t);
     c->cpus_left = MIN(c->cpus_left, after->cpus_left - r->nano_cpus);
     c->memory_left = MIN(c->memory_left, after->memory_left - r->memory_bytes);
     c->block->has_best = false;
@@ -543,7 +591,7 @@ static enum homing homing(const struct schedule *s, struct plan *p, const struct
     if (refusal_at(p, t, &c, AFTER_STOPS) != FILTER_COUNT)
         return MOVES;
     if (h->has_volume)
-        claim_room(h->candidate, &c, t);
+        claim_room(p, h->candidate, &c, t);
     return WAITS;
 }
 
@@ -608,6 +656,7 @@ static void place(const struct schedule *s, struct plan *p, const struct id *tas
     for (size_t d = 0; d < s->preferences; d++)
         ++*c->spread[d];
     count_task(c, t);
+    add_arrival(p, c, t);
     c->block->has_best = false;
 }
 

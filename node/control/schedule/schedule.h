@@ -61,7 +61,7 @@ struct verdicts {
  * assigned. Empty, and p->err: out of memory. */
 struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const struct task *t);
 
-/* The task that uses a host port which `t` needs, and that port; NULL: they are free. */
+/* The stored task that uses a host port which `t` needs, and that port; NULL: they are free. */
 const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
                                         const struct port **port);
 

@@ -290,6 +290,39 @@ TEST(test_failures_and_the_way_back_stay_with_the_volume)
     world_deinit(&w);
 }
 
+TEST(test_pending_tasks_that_are_placed_in_one_turn_do_not_share_a_host_port)
+{
+    struct world w;
+    struct id id;
+
+    world_init(&w, 1);
+    set_node(&w, 0, AVAILABILITY_PAUSE);
+    id = create(&w, 2, PLAIN, HOST_PORT);
+    assert_int_equal(world_count(&w, &id, TASK_PENDING), 2);
+    set_node(&w, 0, AVAILABILITY_ACTIVE);
+    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
+    world_deinit(&w);
+}
+
+/* A list of all changed tasks for each of them would exceed the memory of a plan. */
+TEST(test_thousands_of_replacements_wait_at_once)
+{
+    struct world w;
+    struct id id;
+
+    world_init(&w, 450);
+    assert_int_equal(
+        create_from(&w,
+                    "'Name':'db','Mode':{'Replicated':{'Replicas':4500}},'TaskTemplate':{"
+                    "'Resources':{'Reservations':{'MemoryBytes':850000000}}}" ALL_AT_ONCE,
+                    &id),
+        0);
+    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 4500);
+    update(&w, &id, 1);
+    assert_int_equal(world_count(&w, &id, TASK_PENDING), 4500);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -302,6 +335,8 @@ int main(void)
         cmocka_unit_test(test_a_waiting_replacement_says_why),
         cmocka_unit_test(test_a_replacement_does_not_wait_for_too_little_room),
         cmocka_unit_test(test_failures_and_the_way_back_stay_with_the_volume),
+        cmocka_unit_test(test_pending_tasks_that_are_placed_in_one_turn_do_not_share_a_host_port),
+        cmocka_unit_test(test_thousands_of_replacements_wait_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -245,14 +245,20 @@ static void update_slot(struct plan *p, const struct service *s, struct slot *sl
 {
     bool start_first = starts_first(s, c) && !slot->live_is_dead;
     struct slot at = { .number = slot->number, .node_id = slot->node_id };
+    const struct task *old = plan_get_task(p, &slot->live);
+    /* One that has not run serves nobody, and would take the room of its replacement. */
+    bool keeps_old = start_first && old != NULL && old->status.state >= TASK_RUNNING;
     struct task *t;
 
-    if (!start_first)
+    if (!keeps_old)
         task_shut(p, &slot->live, TASK_SHUTDOWN);
     t = service_new_task(p, s, &at, start_first ? TASK_RUNNING : TASK_READY, 0, 0);
     if (t == NULL)
         return;
-    slot->older = start_first ? slot->live : (struct id){ "" };
+    if (keeps_old)
+        slot->older = slot->live;
+    else if (!start_first)
+        slot->older = (struct id){ "" };
     slot->live = t->id;
     slot->live_is_dead = false;
     slot->count++;

@@ -323,6 +323,42 @@ TEST(test_thousands_of_replacements_wait_at_once)
     world_deinit(&w);
 }
 
+/* The task of the first update has not run yet. */
+TEST(test_a_second_start_first_update_stays_with_the_volume)
+{
+    static const struct {
+        size_t nodes;
+        bool is_placed, has_rivals;
+    } rows[] = {
+        { 2, true, false }, { 2, false, false }, { 2, false, true },
+        { 1, true, false }, { 1, false, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct id id, node;
+        struct world w;
+
+        world_init(&w, rows[i].nodes);
+        id = create(&w, 1, VOLUME RESERVES, START_FIRST);
+        node = node_of(&w, &id, 1);
+        update(&w, &id, 1);
+        if (rows[i].is_placed)
+            world_agents(&w);
+        assert_int_equal(world_task(&w, &id, 1)->status.state,
+                         rows[i].is_placed ? TASK_ASSIGNED : TASK_PENDING);
+        if (rows[i].has_rivals) { /* in their turn, the outdated task still claims the room */
+            for (char name[] = "a"; name[0] < 'i'; name[0]++)
+                (void)create_on(&w, &node, name, 4);
+            change_leader(&w);
+        }
+        update(&w, &id, 2);
+        pass(&w, 15);
+        assert_int_equal(world_live(&w, &id), 1);
+        assert_string_equal(node_of(&w, &id, 1).text, node.text);
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -337,6 +373,7 @@ int main(void)
         cmocka_unit_test(test_failures_and_the_way_back_stay_with_the_volume),
         cmocka_unit_test(test_pending_tasks_that_are_placed_in_one_turn_do_not_share_a_host_port),
         cmocka_unit_test(test_thousands_of_replacements_wait_at_once),
+        cmocka_unit_test(test_a_second_start_first_update_stays_with_the_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

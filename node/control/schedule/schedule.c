@@ -540,23 +540,37 @@ static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
     return b->best;
 }
 
-enum homing { MOVES, STAYS, WAITS };
+enum homing { MOVES, STAYS, WAITS, STOPS_FIRST };
 
-/* Recounts `c` as it will be when its stopping tasks and the home's predecessor have ended. */
-static void count_after_stops(struct plan *p, const struct home *h, struct candidate *c)
+/* Whether `other` still needs its room after the stops, if `t` gets there by `how`. The room of another
+ * slot is no reason to spare the predecessor: that slot's replacement may not have claimed it yet. */
+static bool keeps_room(const struct task *other, const struct task *t, const struct home *h,
+                       enum homing how)
+{
+    if (id_is_none(&other->node_id)) /* it has claimed the room */
+        return task_is_live(other);
+    if (!holds_resources(other))
+        return false;
+    if (task_is_live(other))
+        return how == WAITS || !id_equal(&other->id, &h->predecessor_id);
+    return how == WAITS && task_target(other) == TASK_SHUTDOWN && other->slot != t->slot &&
+           id_equal(&other->service_id, &t->service_id);
+}
+
+/* Recounts `c` as it will be when its stopping tasks have ended; with STOPS_FIRST, the predecessor too. */
+static bool fits_after_stops(struct plan *p, const struct task *t, const struct home *h,
+                             enum homing how, struct candidate *c)
 {
     struct node_iter it;
 
     c->cpus_left = c->node->description.resources.nano_cpus;
     c->memory_left = c->node->description.resources.memory_bytes;
     generic_pool_init(&c->generic, p, c->node);
-    for (const struct task *t = first_of_node(p, c, &it); t != NULL; t = next_of_node(p, &it)) {
-        bool has_claimed = id_is_none(&t->node_id);
-
-        if ((holds_resources(t) || has_claimed) && task_is_live(t) &&
-            !id_equal(&t->id, &h->predecessor_id))
-            count_task(c, t);
-    }
+    for (const struct task *other = first_of_node(p, c, &it); other != NULL;
+         other = next_of_node(p, &it))
+        if (keeps_room(other, t, h, how))
+            count_task(c, other);
+    return refusal_at(p, t, c, AFTER_STOPS) == FILTER_COUNT;
 }
 
 /* Other tasks get only what `t` will leave over. */
@@ -577,7 +591,9 @@ static void claim_room(struct plan *p, struct candidate *c, const struct candida
 static enum homing homing(const struct schedule *s, struct plan *p, const struct task *t,
                           const struct home *h, const struct candidate *best)
 {
+    const struct task *old = plan_get_task(p, &h->predecessor_id);
     struct candidate c = *h->candidate;
+    enum homing how;
 
     if (h->has_volume)
         c.service_tasks -= c.replaced; /* with start-first, the two are one replica */
@@ -587,12 +603,15 @@ static enum homing homing(const struct schedule *s, struct plan *p, const struct
         return STAYS;
     if (!h->has_volume && !h->predecessor_stops)
         return MOVES;
-    count_after_stops(p, h, &c);
-    if (refusal_at(p, t, &c, AFTER_STOPS) != FILTER_COUNT)
+    if (old != NULL && task_is_live(old) && fits_after_stops(p, t, h, WAITS, &c))
+        how = WAITS;
+    else if (fits_after_stops(p, t, h, STOPS_FIRST, &c))
+        how = STOPS_FIRST;
+    else
         return MOVES;
     if (h->has_volume)
         claim_room(p, h->candidate, &c, t);
-    return WAITS;
+    return how;
 }
 
 /* Accepts NULL. */
@@ -605,9 +624,9 @@ static void set_shunned(struct schedule *s, const struct candidate *c)
     s->shunned = c;
 }
 
-/* NULL: no node suits. *out_waits: the task is to wait for room there. */
+/* NULL: no node suits. *out_how is set for a task without a node. */
 static struct candidate *choose(struct schedule *s, struct plan *p, const struct task *t,
-                                bool *out_waits)
+                                enum homing *out_how)
 {
     struct home *home = home_of(s, t);
     bool was_kept = home != NULL && home->is_kept;
@@ -630,8 +649,8 @@ static struct candidate *choose(struct schedule *s, struct plan *p, const struct
     set_shunned(s, NULL);
     how = home == NULL || home->candidate == NULL ? MOVES : homing(s, p, t, home, best);
     mark_replaced(s, t, UNMARK);
-    *out_waits = how == WAITS;
-    home_set_kept(s, home, was_kept && *out_waits);
+    *out_how = how;
+    home_set_kept(s, home, was_kept && (how == WAITS || how == STOPS_FIRST));
     return how == MOVES ? best : home->candidate;
 }
 
@@ -661,12 +680,13 @@ static void place(const struct schedule *s, struct plan *p, const struct id *tas
 }
 
 /* Data comes before availability: where both do not fit, start-first becomes stop-first. */
-static void wait_at_home(struct plan *p, const struct task *t, const struct home *h)
+static void wait_at_home(struct plan *p, const struct task *t, const struct home *h,
+                         enum homing how)
 {
     const struct task *old = plan_get_task(p, &h->predecessor_id);
 
     schedule_set_waiting(p, &t->id, h->candidate->node);
-    if (old != NULL && task_is_live(old))
+    if (how == STOPS_FIRST && old != NULL && task_is_live(old))
         task_shut(p, &h->predecessor_id, TASK_SHUTDOWN);
 }
 
@@ -674,13 +694,13 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
 {
     size_t refused[FILTER_COUNT + 1] = { 0 };
     struct candidate *best;
-    bool waits = false;
+    enum homing how = MOVES;
 
     prepare(s, p, t);
-    best = choose(s, p, t, &waits);
+    best = choose(s, p, t, &how);
     if (best != NULL) {
-        if (waits)
-            wait_at_home(p, t, home_of(s, t));
+        if (how == WAITS || how == STOPS_FIRST)
+            wait_at_home(p, t, home_of(s, t), how);
         else
             place(s, p, &t->id, best);
         return;

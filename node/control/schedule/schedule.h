@@ -9,7 +9,7 @@
  * A replacement stays on its predecessor's node if that node passes the filters and either the task
  * has a named volume, or it is part of an update and no node has fewer tasks. If it needs what a
  * stopping task still holds there, and that will be enough, it waits. With a named volume it is then
- * served before all other tasks, and a predecessor that still runs is stopped. */
+ * served before all other tasks, and a predecessor that still runs is stopped if both will not fit. */
 #ifndef NODE_CONTROL_SCHEDULE_SCHEDULE_H
 #define NODE_CONTROL_SCHEDULE_SCHEDULE_H
 

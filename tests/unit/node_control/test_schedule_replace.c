@@ -4,10 +4,11 @@
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_policy.h"
 
-#define VOLUME   "'ContainerSpec':{'Mounts':[{'Type':'volume','Source':'data','Target':'/data'}]}"
-#define PLAIN    "'ContainerSpec':{}"
-#define RESERVES ",'Resources':{'Reservations':{'MemoryBytes':6000000000}}" /* of 8 GiB */
-#define ONE_EACH ",'Placement':{'MaxReplicas':1}"
+#define VOLUME     "'ContainerSpec':{'Mounts':[{'Type':'volume','Source':'data','Target':'/data'}]}"
+#define PLAIN      "'ContainerSpec':{}"
+#define RESERVES   ",'Resources':{'Reservations':{'MemoryBytes':6000000000}}" /* of 8 GiB */
+#define FITS_TWICE ",'Resources':{'Reservations':{'MemoryBytes':3000000000}}"
+#define ONE_EACH   ",'Placement':{'MaxReplicas':1}"
 #define HOST_PORT \
     ",'EndpointSpec':{'Ports':[{'TargetPort':80,'PublishedPort':80,'PublishMode':'host'}]}"
 #define START_FIRST  ",'UpdateConfig':{'Parallelism':1,'Order':'start-first'}"
@@ -212,7 +213,7 @@ TEST(test_a_waiting_replacement_keeps_its_room)
     struct world w;
 
     world_init(&w, 2);
-    id = create(&w, 1, VOLUME ",'Resources':{'Reservations':{'MemoryBytes':3000000000}}", "");
+    id = create(&w, 1, VOLUME FITS_TWICE, "");
     node = node_of(&w, &id, 1);
     old = world_task(&w, &id, 1)->id;
     assert_int_equal(update_from(&w, &id, "'TaskTemplate':{" VOLUME RESERVES "}"), 0);
@@ -359,6 +360,51 @@ TEST(test_a_second_start_first_update_stays_with_the_volume)
     }
 }
 
+TEST(test_a_predecessor_runs_on_if_a_stopping_task_frees_enough)
+{
+    struct id id, node, old, other;
+    struct world w;
+
+    world_init(&w, 2);
+    id = create(&w, 1, VOLUME FITS_TWICE, START_FIRST);
+    node = node_of(&w, &id, 1);
+    old = world_task(&w, &id, 1)->id;
+    other = create_on(&w, &node, "other", 4);
+    pass(&w, 2);
+    assert_int_equal(update_from(&w, &other, "'Mode':{'Replicated':{'Replicas':0}}"), 0);
+    update(&w, &id, 1);
+    assert_int_equal(world_count(&w, &id, TASK_PENDING), 1);
+    world_agents(&w);
+    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
+    assert_true(task_is_live(store_task(w.store, &old)));
+    pass(&w, 15);
+    assert_string_equal(node_of(&w, &id, 1).text, node.text);
+    world_deinit(&w);
+}
+
+TEST(test_a_predecessor_does_not_run_on_in_the_room_of_another_slot)
+{
+    for (uint64_t runs = 1; runs < 3; runs++) {
+        struct world w;
+        struct id id;
+
+        world_init(&w, 2);
+        set_node(&w, 1, AVAILABILITY_PAUSE);
+        id = create(&w, 2, VOLUME FITS_TWICE,
+                    ",'UpdateConfig':{'Parallelism':0,'Order':'start-first'}");
+        set_node(&w, 1, AVAILABILITY_ACTIVE);
+        update(&w, &id, 1);
+        world_agents(&w);
+        world_report(&w, world_task(&w, &id, runs), TASK_RUNNING, 0);
+        (void)world_settle(&w);
+        update(&w, &id, 2);
+        pass(&w, 15);
+        for (uint64_t slot = 1; slot < 3; slot++)
+            assert_string_equal(node_of(&w, &id, slot).text, w.nodes[0].text);
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -374,6 +420,8 @@ int main(void)
         cmocka_unit_test(test_pending_tasks_that_are_placed_in_one_turn_do_not_share_a_host_port),
         cmocka_unit_test(test_thousands_of_replacements_wait_at_once),
         cmocka_unit_test(test_a_second_start_first_update_stays_with_the_volume),
+        cmocka_unit_test(test_a_predecessor_runs_on_if_a_stopping_task_frees_enough),
+        cmocka_unit_test(test_a_predecessor_does_not_run_on_in_the_room_of_another_slot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -199,11 +199,6 @@ static bool of_service(const struct object *object, const struct id *owner)
     return id_equal(&object_task(object)->service_id, owner);
 }
 
-static bool of_node(const struct object *object, const struct id *owner)
-{
-    return id_equal(&object_task(object)->node_id, owner);
-}
-
 static size_t add_created(struct plan *p, unsigned kind, belongs filter, const struct id *owner,
                           const struct object **items, size_t count)
 {
@@ -246,39 +241,29 @@ struct objects_view plan_all(struct plan *p, unsigned kind)
     return list;
 }
 
-static struct tasks_view
-tasks_of(struct plan *p, const struct id *owner, belongs filter,
-         const struct task *(*first)(const struct store *, const struct id *, struct store_iter *))
+struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service)
 {
     struct objects_view list = { 0 };
     struct store_iter it;
     size_t room = p->changed[OBJECT_TASK].count;
 
-    for (const struct task *t = first(p->store, owner, &it); t != NULL; t = store_next_task(&it))
+    for (const struct task *t = store_first_of_service(p->store, service, &it); t != NULL;
+         t = store_next_task(&it))
         room++;
     if (room >= CACHE_FROM && p->cache == NULL) /* without memory it is only slower */
         p->cache = calloc((size_t)1 << CACHE_BITS, sizeof(*p->cache));
     list.items = list_memory(p, room);
     if (list.items == NULL)
         return (struct tasks_view){ 0 };
-    for (const struct task *t = first(p->store, owner, &it); t != NULL; t = store_next_task(&it)) {
+    for (const struct task *t = store_first_of_service(p->store, service, &it); t != NULL;
+         t = store_next_task(&it)) {
         const struct object *seen = plan_current(p, OBJECT_TASK, task_object(t));
 
-        if (seen != NULL && filter(seen, owner))
+        if (seen != NULL && of_service(seen, service))
             list.items[list.count++] = seen;
     }
-    list.count = add_created(p, OBJECT_TASK, filter, owner, list.items, list.count);
+    list.count = add_created(p, OBJECT_TASK, of_service, service, list.items, list.count);
     return (struct tasks_view){ (const struct task **)(void *)list.items, list.count };
-}
-
-struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service)
-{
-    return tasks_of(p, service, of_service, store_first_of_service);
-}
-
-struct tasks_view plan_tasks_of_node(struct plan *p, const struct id *node)
-{
-    return tasks_of(p, node, of_node, store_first_of_node);
 }
 
 /* --- The result */

@@ -71,7 +71,6 @@ struct objects_view {
 };
 struct objects_view plan_all(struct plan *p, unsigned kind);
 struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service);
-struct tasks_view plan_tasks_of_node(struct plan *p, const struct id *node);
 
 /* Requests a turn at that time. */
 void plan_wake_at(struct plan *p, wall_ns when);

@@ -79,7 +79,8 @@ include(CheckLinkerFlag)
 if(MOLD AND NOT SHOAL_HARDEN)
   check_linker_flag(C -fuse-ld=mold HAS_MOLD)
   if(HAS_MOLD)
-    add_link_options(-fuse-ld=mold -Wl,--no-threads)
+    # mold 1.10 can begin the read-only range in an unmapped page; such a program does not start.
+    add_link_options(-fuse-ld=mold -Wl,--no-threads,-z,norelro)
   endif()
 endif()
 

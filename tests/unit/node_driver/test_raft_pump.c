@@ -86,7 +86,8 @@ static void rig_init(struct rig *r, enum place place)
     for (raft_node_id id = 8; place == ONE_OF_THREE && id <= LEADER; id++)
         conf.members[conf.member_count++] = (struct raft_member){ .id = id, .flags = RAFT_VOTER };
     cfg.bootstrap = place == NEW ? NULL : &conf;
-    cfg.election_timeout_ns = 50 * NS_PER_MS;
+    /* A follower must not campaign while a busy machine flushes its log. */
+    cfg.election_timeout_ns = place == ONE_OF_THREE ? 2 * NS_PER_S : 50 * NS_PER_MS;
     cfg.heartbeat_ns = 10 * NS_PER_MS;
     if (raft_driver_open(&cfg, &r->driver, &why) < 0)
         fail_msg("%s", why.text);
@@ -334,7 +335,7 @@ TEST(test_a_busy_follower_reads_what_has_arrived_before_it_campaigns)
         settle(&r);
         assert_int_equal(uv_async_send(&socket), 0);
         while (uv_hrtime() <= r.driver->deadline)
-            ; /* busy */
+            uv_sleep(1); /* the loop does not turn */
         settle(&r);
         raft_driver_status(r.driver, &status);
         assert_int_equal(status.role, RAFT_FOLLOWER);

@@ -31,6 +31,9 @@ function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
     add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh ${ARGN})
     set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout_s}
       SKIP_RETURN_CODE 77 ENVIRONMENT "SHOAL_SOURCE=${CMAKE_SOURCE_DIR};SHOAL_BUILD=${CMAKE_BINARY_DIR}")
+    if(label MATCHES "unit|scenario|fuzz") # first: they are quick, and say best what is wrong
+      set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES COST 2000)
+    endif()
   endif()
 endfunction()
 
@@ -178,7 +181,7 @@ endforeach()
 # Of the scripts that plant bugs, only this one is quick enough for every change.
 shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)
 
-# The longest tests start first, so that none runs alone at the end.
+# The longest scripts start first, so that none runs alone at the end.
 foreach(name e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/upgrade/cluster_4490a00
     e2e/upgrade/cluster_4af5701 lint/tidy)
   if(TEST ${name})

@@ -73,15 +73,11 @@ if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1 "${CCACHE}") # no second run of the preprocessor
 endif()
 
-# Each test is a program of its own: mold links them several times as fast. Releases use the system's linker.
-find_program(MOLD mold)
+# Each test is a program of its own: gold links them three times as fast. Releases use the default linker.
 include(CheckLinkerFlag)
-if(MOLD AND NOT SHOAL_HARDEN)
-  check_linker_flag(C -fuse-ld=mold HAS_MOLD)
-  if(HAS_MOLD)
-    # mold 1.10 can begin the read-only range in an unmapped page; such a program does not start.
-    add_link_options(-fuse-ld=mold -Wl,--no-threads,-z,norelro)
-  endif()
+check_linker_flag(C -fuse-ld=gold HAS_GOLD)
+if(HAS_GOLD AND NOT SHOAL_HARDEN)
+  add_link_options(-fuse-ld=gold)
 endif()
 
 # --- Outside libraries, each for what it is made for (docs/architecture.md).

@@ -10,7 +10,7 @@
 
 #include "base/err.h"
 #include "base/units.h"
-#include "node/cli/client/upgrade.h"
+#include "node/cli/client/raw.h"
 
 /* Until end of file, or until the reader has gone, which is noticed also while nothing is sent. */
 static void copy(int from, int to)
@@ -43,7 +43,7 @@ int dial_stdio_run(struct invocation *in)
     pthread_t input;
     int err;
 
-    fd = upgrade_connect(client_socket(in->client));
+    fd = raw_connect(client_socket(in->client));
     if (fd < 0)
         return EXIT_ERROR;
     (void)signal(SIGPIPE, SIG_IGN); /* output may follow after the daemon has stopped reading */

@@ -1,57 +1,28 @@
 #include "node/cli/client/exit_wait.h"
 
-#include <errno.h>
 #include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/sys/file.h"
-#include "base/text/parse.h"
 #include "base/units.h"
-#include "node/cli/client/upgrade.h"
+#include "node/cli/client/raw.h"
 
-#define HEAD_LEN_MAX   4096
 #define ANSWER_LEN_MAX (64 * KIB)
-
-/* Up to the empty line, byte by byte: what follows is the answer. The status, or an error. */
-static int read_head(int fd)
-{
-    char head[HEAD_LEN_MAX];
-    size_t len = 0;
-
-    while (len < sizeof(head)) {
-        ssize_t n = read(fd, head + len, 1);
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return n < 0 ? -errno : ERR_UNAVAILABLE;
-        len++;
-        if (len >= 4 && memcmp(head + len - 4, "\r\n\r\n", 4) == 0)
-            return len < 13 ? ERR_MALFORMED : (int)leading_int(head + 9);
-    }
-    return ERR_TOO_LARGE;
-}
 
 int exit_wait_begin(const char *socket, const char *id, bool removed)
 {
-    char request[512];
-    int fd = upgrade_connect(socket), len, status;
+    char path[256];
+    int fd = raw_connect(socket), status;
 
     if (fd < 0)
         return fd;
-    /* HTTP/1.0: the answer ends when the connection closes, without chunked encoding. */
-    len = snprintf(request, sizeof(request),
-                   "POST /containers/%.200s/wait?condition=%s HTTP/1.0\r\nHost: shoal\r\n"
-                   "Content-Length: 0\r\n\r\n",
-                   id, removed ? "removed" : "next-exit");
-    status = send(fd, request, (size_t)len, MSG_NOSIGNAL) == len ? read_head(fd) : -errno;
+    (void)snprintf(path, sizeof(path), "/containers/%.200s/wait?condition=%s", id,
+                   removed ? "removed" : "next-exit");
+    status = raw_post(fd, RAW_UNTIL_CLOSE, path, "", NULL);
     if (status == 200)
         return fd;
     (void)fprintf(stderr, "shoal: cannot wait for container %s to exit: %s\n", id,

@@ -14,12 +14,11 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/slice.h"
 #include "base/units.h"
 #include "node/cli/client/logs.h"
-#include "node/remote/dial.h"
+#include "node/cli/client/raw.h"
 
-#define HEAD_LEN_MAX 16384
+#define REFUSAL_LEN_MAX 16384
 
 static volatile sig_atomic_t resized, signalled;
 
@@ -43,82 +42,15 @@ static void pass_signals(void (*handler)(int))
         (void)sigaction(passed[i], &(struct sigaction){ .sa_handler = handler }, NULL);
 }
 
-int upgrade_connect(const char *socket)
-{
-    struct fault why;
-    int fd = dial(socket, &why);
-
-    if (fd >= 0)
-        return fd;
-    (void)fprintf(stderr, "shoal: %s\n", why.text);
-    return ERR_UNAVAILABLE;
-}
-
-static int send_all(int fd, const void *bytes, size_t len)
-{
-    const char *at = bytes;
-
-    while (len > 0) {
-        ssize_t n = send(fd, at, len, MSG_NOSIGNAL);
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return -errno;
-        at += n;
-        len -= (size_t)n;
-    }
-    return 0;
-}
-
-static int send_head(const struct upgrade *u, int fd)
-{
-    char *body = u->body == NULL ? strdup("{}") : json_dumps(u->body, JSON_COMPACT);
-    char head[8192];
-    int len = body == NULL ? -1
-                           : snprintf(head, sizeof(head),
-                                      "POST %s HTTP/1.1\r\nHost: shoal\r\nConnection: Upgrade\r\n"
-                                      "Upgrade: tcp\r\nContent-Type: application/json\r\n"
-                                      "Content-Length: %zu\r\n\r\n",
-                                      u->path, strlen(body));
-    int rc = len < 0 || len >= (int)sizeof(head) ? -ENOMEM : send_all(fd, head, (size_t)len);
-
-    if (rc == 0)
-        rc = send_all(fd, body, strlen(body));
-    free(body);
-    return rc;
-}
-
-/* Everything up to the empty line, and what came with it. */
-static int read_head(int fd, struct buf *head, size_t *out_len)
-{
-    for (;;) {
-        uint8_t piece[2048];
-        const uint8_t *end;
-        ssize_t n = read(fd, piece, sizeof(piece));
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return n < 0 ? -errno : ERR_UNAVAILABLE;
-        if (buf_append(head, piece, (size_t)n) < 0)
-            return ERR_TOO_LARGE;
-        end = memmem(head->ptr, head->len, "\r\n\r\n", 4);
-        if (end != NULL) {
-            *out_len = (size_t)(end - head->ptr) + 4;
-            return 0;
-        }
-    }
-}
-
 /* The body of any other answer has the error message. */
-static int refuse(const struct buf *head, size_t head_len)
+static int refuse(int fd, size_t len)
 {
-    json_t *body = json_loadb((const char *)head->ptr + head_len, head->len - head_len, 0, NULL);
+    char text[REFUSAL_LEN_MAX];
+    ssize_t n = len == 0 ? 0 : recv(fd, text, MIN(len, sizeof(text)), MSG_WAITALL);
+    json_auto_t *body = n <= 0 ? NULL : json_loadb(text, (size_t)n, 0, NULL);
     const char *message = json_string_value(json_object_get(body, "message"));
 
     (void)fprintf(stderr, "shoal: %s\n", message == NULL ? "the node refused" : message);
-    json_decref(body);
     return ERR_INVALID;
 }
 
@@ -231,18 +163,15 @@ static int carry_raw(const struct upgrade *u, int fd, struct buf *rest)
     return rc;
 }
 
-/* `first` came with the head of the answer. */
-static int carry_from(const struct upgrade *u, int fd, struct slice first)
+static int carry_opened(const struct upgrade *u, int fd)
 {
     struct buf rest;
-    int rc = 0;
+    int rc;
 
     buf_init(&rest, 64 * MIB);
     if (u->on_signal != NULL)
         pass_signals(on_passed);
-    if (!take_output(u, &rest, first.ptr, first.len))
-        rc = ERR_MALFORMED;
-    else if (u->on_open != NULL && !u->on_open(u->ctx))
+    if (u->on_open != NULL && !u->on_open(u->ctx))
         rc = ERR_CLOSED;
     else
         rc = carry_raw(u, fd, &rest);
@@ -254,23 +183,19 @@ static int carry_from(const struct upgrade *u, int fd, struct slice first)
 
 int upgrade_run(const struct upgrade *u)
 {
-    int fd = upgrade_connect(u->socket), rc;
-    struct buf head;
-    size_t head_len = 0;
+    int fd = raw_connect(u->socket), rc;
+    size_t len = 0;
+    char *body;
 
     if (fd < 0)
         return fd;
-    buf_init(&head, HEAD_LEN_MAX);
-    rc = send_head(u, fd);
-    if (rc == 0)
-        rc = read_head(fd, &head, &head_len);
+    body = u->body == NULL ? strdup("{}") : json_dumps(u->body, JSON_COMPACT);
+    rc = body == NULL ? -ENOMEM : raw_post(fd, RAW_UPGRADE, u->path, body, &len);
+    free(body);
     if (rc < 0)
         (void)fprintf(stderr, "shoal: %s: %s\n", u->socket, err_text(rc));
-    else if (head.len < 12 || memcmp(head.ptr + 9, "101", 3) != 0)
-        rc = refuse(&head, head_len);
     else
-        rc = carry_from(u, fd, slice_of(head.ptr + head_len, head.len - head_len));
-    buf_deinit(&head);
+        rc = rc == 101 ? carry_opened(u, fd) : refuse(fd, len);
     close(fd);
     return rc;
 }

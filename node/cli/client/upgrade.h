@@ -27,7 +27,4 @@ struct upgrade {
  * reason has been printed. ERR_CLOSED: on_open gave up. */
 NODISCARD int upgrade_run(const struct upgrade *u);
 
-/* A connection to the node's socket, or an error that has been printed. */
-NODISCARD int upgrade_connect(const char *socket);
-
 #endif /* NODE_CLI_CLIENT_UPGRADE_H */

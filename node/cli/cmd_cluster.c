@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
@@ -137,20 +138,28 @@ static int print_unlock_key(struct invocation *in, bool quiet)
     return status;
 }
 
+/* Adds what `init` and `join` have in common, and ends the body. */
+static json_t *entry_body(struct json_builder *b, const struct args *a)
+{
+    json_put_text(b, "ListenAddr", "");
+    json_put_text(b, "AdvertiseAddr", args_text(a, "advertise-addr", ""));
+    json_put_text(b, "Availability", args_text(a, "availability", ""));
+    return json_built(b);
+}
+
 static int run_init(struct invocation *in)
 {
-    const struct str_list *pools = args_list(&in->args, "default-addr-pool");
-    json_t *body = json_pack(
-        "{s:b, s:s, s:s, s:s, s:o, s:i, s:{}}", "AutoLockManagers",
-        args_flag(&in->args, "autolock"), "ListenAddr", "", "AdvertiseAddr",
-        args_text(&in->args, "advertise-addr", ""), "Availability",
-        args_text(&in->args, "availability", ""), "DefaultAddrPool", texts_of(pools), "SubnetSize",
-        (int)leading_int(args_text(&in->args, "default-addr-pool-mask-length", "24")), "Spec");
-    json_t *id = NULL, *swarm;
-    int status = call(in, "POST", body, &id, "/swarm/init");
+    const struct args *a = &in->args;
+    struct json_builder b = { 0 };
+    json_auto_t *body = NULL, *id = NULL, *swarm = NULL;
 
-    json_decref(body);
-    if (exit_of(status) != EXIT_OK)
+    json_put_bool(&b, "AutoLockManagers", args_flag(a, "autolock"));
+    json_put(&b, "DefaultAddrPool", texts_of(args_list(a, "default-addr-pool")));
+    json_put_int(&b, "SubnetSize",
+                 (int)leading_int(args_text(a, "default-addr-pool-mask-length", "24")));
+    json_put(&b, "Spec", json_object());
+    body = entry_body(&b, a);
+    if (exit_of(call(in, "POST", body, &id, "/swarm/init")) != EXIT_OK)
         return EXIT_ERROR;
     (void)printf("Cluster initialised: this node (%s) is its first manager.\n\n",
                  str_or_empty(json_string_value(id)));
@@ -159,36 +168,27 @@ static int run_init(struct invocation *in)
         print_join_command(in, "worker", text_at(swarm, "JoinTokens.Worker"));
         (void)printf("`shoal token manager` prints the command for a manager.\n");
     }
-    json_decref(swarm);
-    json_decref(id);
     return args_flag(&in->args, "autolock") ? print_unlock_key(in, /*quiet=*/false) : EXIT_OK;
 }
 
 static int run_join(struct invocation *in)
 {
-    json_t *remotes = json_array(), *body, *info;
-    int status;
+    struct json_builder b = { 0 };
+    json_auto_t *body = NULL, *info = NULL;
 
     if (!args_given(&in->args, "token")) {
         (void)fputs(
             "shoal: join: --token is required; `shoal token worker` on a manager prints it\n",
             stderr);
-        json_decref(remotes);
         return EXIT_USAGE;
     }
-    for (size_t i = 0; i < in->args.count; i++)
-        (void)json_array_append_new(remotes, json_string(in->args.positional[i]));
-    body = json_pack("{s:s, s:s, s:s, s:s, s:o}", "ListenAddr", "", "AdvertiseAddr",
-                     args_text(&in->args, "advertise-addr", ""), "Availability",
-                     args_text(&in->args, "availability", ""), "JoinToken",
-                     args_text(&in->args, "token", ""), "RemoteAddrs", remotes);
-    status = call(in, "POST", body, NULL, "/swarm/join");
-    json_decref(body);
-    if (exit_of(status) != EXIT_OK)
+    json_put_text(&b, "JoinToken", args_text(&in->args, "token", ""));
+    json_put(&b, "RemoteAddrs", positional_json(&in->args, 0));
+    body = entry_body(&b, &in->args);
+    if (exit_of(call(in, "POST", body, NULL, "/swarm/join")) != EXIT_OK)
         return EXIT_ERROR;
     info = get_json(in, "/info");
     (void)printf("This node joined the cluster as node %s.\n", text_at(info, "Swarm.NodeID"));
-    json_decref(info);
     return EXIT_OK;
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/attr.h"
+#include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "node/cli/client/upgrade.h"
 #include "node/cli/commands.h"
@@ -50,15 +51,17 @@ static void on_resize(void *ctx, int rows, int columns)
 
 static json_t *exec_body(const struct args *a)
 {
-    json_t *argv = json_array();
-    bool input = args_flag(a, "interactive");
+    struct json_builder b = { 0 };
 
-    for (size_t i = 1; i < a->count; i++)
-        (void)json_array_append_new(argv, json_string(a->positional[i]));
-    return json_pack("{s:b,s:b,s:b,s:b,s:o,s:s,s:s,s:o}", "AttachStdin", input, "AttachStdout", 1,
-                     "AttachStderr", 1, "Tty", args_flag(a, "tty"), "Env",
-                     texts_of(args_list(a, "env")), "User", args_text(a, "user", ""), "WorkingDir",
-                     args_text(a, "workdir", ""), "Cmd", argv);
+    json_put_bool(&b, "AttachStdin", args_flag(a, "interactive"));
+    json_put_bool(&b, "AttachStdout", true);
+    json_put_bool(&b, "AttachStderr", true);
+    json_put_bool(&b, "Tty", args_flag(a, "tty"));
+    json_put(&b, "Env", texts_of(args_list(a, "env")));
+    json_put_text(&b, "User", args_text(a, "user", ""));
+    json_put_text(&b, "WorkingDir", args_text(a, "workdir", ""));
+    json_put(&b, "Cmd", positional_json(a, 1));
+    return json_built(&b);
 }
 
 /* Returns the command's exit code. */

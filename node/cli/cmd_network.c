@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "node/cli/commands.h"
 #include "node/cli/spec/container_network.h"
@@ -75,16 +76,25 @@ static int set_subnets(const struct args *a, json_t *body)
     return 0;
 }
 
+static json_t *network_body(const struct args *a)
+{
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "Name", a->positional[0]);
+    json_put_text(&b, "Driver", args_text(a, "driver", "overlay"));
+    json_put_bool(&b, "Internal", args_flag(a, "internal"));
+    json_put_bool(&b, "EnableIPv6", args_flag(a, "ipv6"));
+    json_put_bool(&b, "Attachable", args_flag(a, "attachable"));
+    json_put(&b, "Options", pairs_of(args_list(a, "opt")));
+    json_put(&b, "Labels", pairs_of(args_list(a, "label")));
+    return json_built(&b);
+}
+
 static int run_create(struct invocation *in)
 {
-    const struct args *a = &in->args;
-    json_t *body = json_pack(
-        "{s:s, s:s, s:b, s:b, s:b, s:o, s:o}", "Name", a->positional[0], "Driver",
-        args_text(a, "driver", "overlay"), "Internal", args_flag(a, "internal"), "EnableIPv6",
-        args_flag(a, "ipv6"), "Attachable", args_flag(a, "attachable"), "Options",
-        pairs_of(args_list(a, "opt")), "Labels", pairs_of(args_list(a, "label")));
+    json_t *body = network_body(&in->args);
     json_t *answer = NULL;
-    int result = set_subnets(a, body) < 0 ? EXIT_USAGE : EXIT_OK;
+    int result = set_subnets(&in->args, body) < 0 ? EXIT_USAGE : EXIT_OK;
 
     if (result == EXIT_OK)
         result = exit_of(call(in, "POST", body, &answer, "/networks/create"));

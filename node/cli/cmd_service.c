@@ -48,13 +48,11 @@ static int exit_of_spec(int rc)
 
 static json_t *new_spec(const struct args *a)
 {
-    json_t *container = json_pack("{s:s}", "Image", a->positional[0]), *words = json_array();
+    json_t *container = json_pack("{s:s}", "Image", a->positional[0]);
+    json_auto_t *words = positional_json(a, 1);
 
-    for (size_t i = 1; i < a->count; i++)
-        (void)json_array_append_new(words, json_string(a->positional[i]));
     if (json_array_size(words) > 0)
         (void)json_object_set(container, "Args", words);
-    json_decref(words);
     return json_pack("{s:s, s:{s:o}}", "Name", args_text(a, "name", ""), "TaskTemplate",
                      "ContainerSpec", container);
 }

@@ -7,11 +7,13 @@
  * Caddy answers its own challenges on every server, before any route. So a challenge that arrives at
  * the wrong task is tried on one task after the other, until it reaches the one that ordered it.
  *
- * json_pack() fails if one of its values is NULL, so only the outermost result needs a check. */
+ * json_pack() and the builder fail if a value is NULL, so only the outermost result needs a check. */
 #include "node/https/proxy.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+#include "base/fields/json_builder.h"
 
 #define PEER_PORT    "8080"
 #define ACME_DEFAULT "https://acme-v02.api.letsencrypt.org/directory"
@@ -30,18 +32,24 @@ static json_t *container_spec(void)
     static const char start[] = "exec caddy run --config - <<END\n"
                                 "${" HTTPS_VARIABLE ":?upgrade all managers}\n"
                                 "END\n";
-    json_t *health =
-        json_pack("{s:[s,s], s:I, s:I, s:I}", "Test", "CMD-SHELL",
-                  "wget -q -O /dev/null http://127.0.0.1:" PEER_PORT "/health", "Interval",
-                  SECONDS(10), "StartPeriod", SECONDS(60), "StartInterval", SECONDS(1) / 2);
-    json_t *volume =
-        json_pack("{s:s, s:s, s:s}", "Type", "volume", "Source", HTTPS_PROXY, "Target", "/data");
+    static const char check[] = "wget -q -O /dev/null http://127.0.0.1:" PEER_PORT "/health";
+    struct json_builder b = { 0 };
 
-    return json_pack("{s:s, s:[s,s,s], s:[s], s:o, s:[o], s:b, s:[s], s:[s], s:{s:b}}", "Image",
-                     "caddy:2", "Command", "sh", "-c", start, "Env", "XDG_DATA_HOME=/data",
-                     "Healthcheck", health, "Mounts", volume, "ReadOnly", 1, "CapabilityDrop",
-                     "ALL", "CapabilityAdd", "CAP_NET_BIND_SERVICE", "Privileges",
-                     "NoNewPrivileges", 1);
+    json_put_text(&b, "Image", "caddy:2");
+    json_put(&b, "Command", json_pack("[s,s,s]", "sh", "-c", start));
+    json_put(&b, "Env", json_pack("[s]", "XDG_DATA_HOME=/data"));
+    json_put(&b, "Healthcheck.Test", json_pack("[s,s]", "CMD-SHELL", check));
+    json_put_int(&b, "Healthcheck.Interval", SECONDS(10));
+    json_put_int(&b, "Healthcheck.StartPeriod", SECONDS(60));
+    json_put_int(&b, "Healthcheck.StartInterval", SECONDS(1) / 2);
+    json_put(
+        &b, "Mounts",
+        json_pack("[{s:s, s:s, s:s}]", "Type", "volume", "Source", HTTPS_PROXY, "Target", "/data"));
+    json_put_bool(&b, "ReadOnly", true);
+    json_put(&b, "CapabilityDrop", json_pack("[s]", "ALL"));
+    json_put(&b, "CapabilityAdd", json_pack("[s]", "CAP_NET_BIND_SERVICE"));
+    json_put_bool(&b, "Privileges.NoNewPrivileges", true);
+    return json_built(&b);
 }
 
 static json_t *published(int port)
@@ -52,16 +60,20 @@ static json_t *published(int port)
 /* Global, so that each task stays with the volume that has its certificates. */
 json_t *https_proxy_spec(void)
 {
-    json_t *task =
-        json_pack("{s:o, s:[{s:s}], s:{s:[s]}}", "ContainerSpec", container_spec(), "Networks",
-                  "Target", HTTPS_PROXY, "Placement", "Constraints", "node.role==manager");
-    json_t *update = json_pack("{s:i, s:s, s:I}", "Parallelism", 0, "Order", "start-first",
-                               "Monitor", SECONDS(1));
+    struct json_builder b = { 0 };
+    json_auto_t *update = json_pack("{s:i, s:s, s:I}", "Parallelism", 0, "Order", "start-first",
+                                    "Monitor", SECONDS(1));
 
-    return json_pack("{s:s, s:{s:s}, s:o, s:{s:{}}, s:O, s:o, s:{s:[o,o]}}", "Name", HTTPS_PROXY,
-                     "Labels", HTTPS_ACME_LABEL, ACME_DEFAULT, "TaskTemplate", task, "Mode",
-                     "Global", "UpdateConfig", update, "RollbackConfig", update, "EndpointSpec",
-                     "Ports", published(80), published(443));
+    json_put_text(&b, "Name", HTTPS_PROXY);
+    json_put(&b, "Labels", json_pack("{s:s}", HTTPS_ACME_LABEL, ACME_DEFAULT));
+    json_put(&b, "TaskTemplate.ContainerSpec", container_spec());
+    json_put(&b, "TaskTemplate.Networks", json_pack("[{s:s}]", "Target", HTTPS_PROXY));
+    json_put(&b, "TaskTemplate.Placement.Constraints", json_pack("[s]", "node.role==manager"));
+    json_put(&b, "Mode.Global", json_object());
+    json_put(&b, "UpdateConfig", json_incref(update));
+    json_put(&b, "RollbackConfig", json_incref(update));
+    json_put(&b, "EndpointSpec.Ports", json_pack("[o,o]", published(80), published(443)));
+    return json_built(&b);
 }
 
 /* --- Servers */
@@ -88,46 +100,67 @@ static json_t *status(int code)
 /* Without keep-alive, so that the virtual IP balances every request and tasks can drain. */
 static json_t *to_service(const char *address)
 {
-    return json_pack("{s:s, s:[{s:s}], s:{s:s}, s:{s:s, s:{s:b}}}", "handler", "reverse_proxy",
-                     "upstreams", "dial", address, "load_balancing", "try_duration", "5s",
-                     "transport", "protocol", "http", "keep_alive", "enabled", 0);
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "handler", "reverse_proxy");
+    json_put(&b, "upstreams", json_pack("[{s:s}]", "dial", address));
+    json_put_text(&b, "load_balancing.try_duration", "5s");
+    json_put_text(&b, "transport.protocol", "http");
+    json_put_bool(&b, "transport.keep_alive.enabled", false);
+    return json_built(&b);
 }
 
 static json_t *https_server(const struct str_map *routes, bool uses_acme)
 {
+    struct json_builder b = { 0 };
     json_t *list = json_array();
 
     for (size_t i = 0; i < routes->count; i++)
         list =
             append(list, route("host", routes->items[i].key, to_service(routes->items[i].value)));
-    list = append(list, json_pack("{s:[o]}", "handle", status(404)));
-    return json_pack("{s:[s], s:[s,s], s:[{}], s:{s:b, s:b}, s:o}", "listen", ":443", "protocols",
-                     "h1", "h2", "tls_connection_policies", "automatic_https", "disable_redirects",
-                     1, "disable", !uses_acme, "routes", list);
+    json_put(&b, "listen", json_pack("[s]", ":443"));
+    json_put(&b, "protocols", json_pack("[s,s]", "h1", "h2"));
+    json_put(&b, "tls_connection_policies", json_pack("[{}]"));
+    json_put_bool(&b, "automatic_https.disable_redirects", true);
+    json_put_bool(&b, "automatic_https.disable", !uses_acme);
+    json_put(&b, "routes", append(list, json_pack("{s:[o]}", "handle", status(404))));
+    return json_built(&b);
+}
+
+static json_t *to_tasks(void)
+{
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "handler", "reverse_proxy");
+    json_put_text(&b, "dynamic_upstreams.source", "a");
+    json_put_text(&b, "dynamic_upstreams.name", "tasks." HTTPS_PROXY);
+    json_put_text(&b, "dynamic_upstreams.port", PEER_PORT);
+    json_put_text(&b, "dynamic_upstreams.refresh", "1s");
+    json_put_text(&b, "load_balancing.selection_policy.policy", "random");
+    json_put_text(&b, "load_balancing.try_duration", "5s");
+    json_put_text(&b, "load_balancing.try_interval", "50ms");
+    json_put_text(&b, "transport.protocol", "http");
+    json_put_text(&b, "transport.dial_timeout", "1s");
+    return json_built(&b);
 }
 
 static json_t *http_server(void)
 {
-    json_t *tasks = json_pack("{s:s, s:s, s:s, s:s}", "source", "a", "name", "tasks." HTTPS_PROXY,
-                              "port", PEER_PORT, "refresh", "1s");
-    json_t *retries = json_pack("{s:{s:s}, s:s, s:s}", "selection_policy", "policy", "random",
-                                "try_duration", "5s", "try_interval", "50ms");
-    json_t *to_tasks = json_pack("{s:s, s:o, s:o, s:{s:s, s:s}}", "handler", "reverse_proxy",
-                                 "dynamic_upstreams", tasks, "load_balancing", retries, "transport",
-                                 "protocol", "http", "dial_timeout", "1s");
     json_t *redirect =
         json_pack("{s:s, s:i, s:{s:[s]}}", "handler", "static_response", "status_code", 308,
                   "headers", "Location", "https://{http.request.host}{http.request.uri}");
 
     return json_pack("{s:[s], s:[o, {s:[o]}]}", "listen", ":80", "routes",
-                     route("path", "/.well-known/acme-challenge/*", to_tasks), "handle", redirect);
+                     route("path", "/.well-known/acme-challenge/*", to_tasks()), "handle",
+                     redirect);
 }
 
 static json_t *peer_server(void)
 {
-    return json_pack("{s:[s], s:[o, {s:[{s:s, s:b}]}]}", "listen", ":" PEER_PORT, "routes",
-                     route("path", "/health", status(200)), "handle", "handler", "static_response",
-                     "abort", 1);
+    json_t *hang_up = json_pack("{s:s, s:b}", "handler", "static_response", "abort", 1);
+
+    return json_pack("{s:[s], s:[o, {s:[o]}]}", "listen", ":" PEER_PORT, "routes",
+                     route("path", "/health", status(200)), "handle", hang_up);
 }
 
 /* --- Certificates */
@@ -143,14 +176,17 @@ static json_t *path_of(const char *dir, const struct file_target *file)
 static json_t *issuer(const struct service_spec *proxy)
 {
     const struct config_ref_list *configs = &proxy->task.container->configs;
+    struct json_builder b = { 0 };
     json_t *roots = json_array();
 
     for (size_t i = 0; i < configs->count; i++)
         roots = append(roots, path_of("/", configs->items[i].file));
-    return json_pack("{s:s, s:s, s:s*, s:o, s:{s:{s:b}}}", "module", "acme", "ca",
-                     str_map_get(&proxy->labels, HTTPS_ACME_LABEL), "email",
-                     str_map_get(&proxy->labels, HTTPS_EMAIL_LABEL), "trusted_roots_pem_files",
-                     roots, "challenges", "tls-alpn", "disabled", 1);
+    json_put_text(&b, "module", "acme");
+    json_put_text(&b, "ca", str_map_get(&proxy->labels, HTTPS_ACME_LABEL));
+    json_put_optional_text(&b, "email", str_map_get(&proxy->labels, HTTPS_EMAIL_LABEL));
+    json_put(&b, "trusted_roots_pem_files", roots);
+    json_put_bool(&b, "challenges.tls-alpn.disabled", true);
+    return json_built(&b);
 }
 
 static json_t *tls_app(const struct service_spec *proxy, bool uses_acme)
@@ -169,14 +205,23 @@ static json_t *tls_app(const struct service_spec *proxy, bool uses_acme)
                      "policies", policies);
 }
 
-json_t *https_proxy_variable(const struct service_spec *proxy, const struct str_map *routes)
+static json_t *caddy_config(const struct service_spec *proxy, const struct str_map *routes)
 {
     bool uses_acme = strcmp(str_map_get(&proxy->labels, HTTPS_ACME_LABEL), "off") != 0;
-    json_t *servers = json_pack("{s:o, s:o, s:o}", "https", https_server(routes, uses_acme), "http",
-                                http_server(), "peers", peer_server());
-    json_t *config = json_pack("{s:{s:b, s:{s:b}}, s:{s:{s:o}, s:o}}", "admin", "disabled", 1,
-                               "config", "persist", 0, "apps", "http", "servers", servers, "tls",
-                               tls_app(proxy, uses_acme));
+    struct json_builder b = { 0 };
+
+    json_put_bool(&b, "admin.disabled", true);
+    json_put_bool(&b, "admin.config.persist", false);
+    json_put(&b, "apps.http.servers.https", https_server(routes, uses_acme));
+    json_put(&b, "apps.http.servers.http", http_server());
+    json_put(&b, "apps.http.servers.peers", peer_server());
+    json_put(&b, "apps.tls", tls_app(proxy, uses_acme));
+    return json_built(&b);
+}
+
+json_t *https_proxy_variable(const struct service_spec *proxy, const struct str_map *routes)
+{
+    json_t *config = caddy_config(proxy, routes);
     char *text = json_dumps(config, JSON_COMPACT);
     json_t *variable = text == NULL ? NULL : json_sprintf(HTTPS_VARIABLE "=%s", text);
 

@@ -189,11 +189,14 @@ static void on_used(void *owner, int err, const char *message)
 {
     struct request *r = owner;
     struct usage *u = r->state;
-    json_t *json =
-        json_pack("{s:I,s:o,s:o,s:o,s:[]}", "LayersSize", u->layers_size, "Images", u->images,
-                  "Containers", u->containers, "Volumes", u->volumes, "BuildCache");
+    struct json_builder b = { 0 };
 
-    reply_result_json(r, err, message, MHD_HTTP_OK, json);
+    json_put_int(&b, "LayersSize", u->layers_size);
+    json_put(&b, "Images", u->images);
+    json_put(&b, "Containers", u->containers);
+    json_put(&b, "Volumes", u->volumes);
+    json_put(&b, "BuildCache", json_array());
+    reply_result_json(r, err, message, MHD_HTTP_OK, json_built(&b));
 }
 
 static enum MHD_Result add_kind(void *cls, enum MHD_ValueKind kind, const char *name,

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/text/reference.h"
 #include "node/api/http/server.h"
@@ -272,6 +273,7 @@ void handle_image_remove(struct request *r)
 
 static json_t *distribution_json(const struct distribution_info *info)
 {
+    struct json_builder b = { 0 };
     json_t *platforms = json_array();
 
     for (const char *const *p = info->platforms; p != NULL && *p != NULL; p++) {
@@ -281,8 +283,11 @@ static json_t *distribution_json(const struct distribution_info *info)
         list_json_add(&platforms, json_pack("{s:s%,s:s%}", "os", *p, os, "architecture", arch,
                                             strcspn(arch, "/")));
     }
-    return json_pack("{s:{s:s,s:s,s:I},s:o}", "Descriptor", "mediaType", info->media_type, "digest",
-                     info->digest, "size", (json_int_t)info->size, "Platforms", platforms);
+    json_put_text(&b, "Descriptor.mediaType", info->media_type);
+    json_put_text(&b, "Descriptor.digest", info->digest);
+    json_put_int(&b, "Descriptor.size", (int64_t)info->size);
+    json_put(&b, "Platforms", platforms);
+    return json_built(&b);
 }
 
 static void on_distribution(void *owner, int err, const char *message,

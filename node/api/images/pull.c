@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/utf8.h"
 #include "node/api/images/auth.h"
 #include "node/api/images/query.h"
@@ -62,13 +63,16 @@ static void on_progress(void *owner, const struct pull_progress *p)
                                          "Extracting", "Pull complete" };
     struct request *r = ((struct pull *)owner)->r;
     const char *digest = strncmp(p->digest, "sha256:", 7) == 0 ? p->digest + 7 : p->digest;
+    struct json_builder b = { 0 };
 
     /* The client draws what arrives; when it is slow, it misses steps and not the end. */
-    if (begin_answer(r) && !r->stream.held)
-        (void)stream_json(r, json_pack("{s:s,s:{s:I,s:I},s:s%}", "status", texts[p->phase],
-                                       "progressDetail", "current", (json_int_t)p->current, "total",
-                                       (json_int_t)p->total, "id", digest,
-                                       MIN(strlen(digest), (size_t)12)));
+    if (!begin_answer(r) || r->stream.held)
+        return;
+    json_put_text(&b, "status", texts[p->phase]);
+    json_put_int(&b, "progressDetail.current", (int64_t)p->current);
+    json_put_int(&b, "progressDetail.total", (int64_t)p->total);
+    json_put(&b, "id", json_sprintf("%.12s", digest));
+    (void)stream_json(r, json_built(&b));
 }
 
 static void end(struct pull *p, int err, const char *message)

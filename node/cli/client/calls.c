@@ -173,6 +173,15 @@ int remove_each(struct invocation *in, const char *path_prefix, const char *suff
     return result;
 }
 
+json_t *positional_json(const struct args *a, size_t first)
+{
+    json_t *words = json_array();
+
+    for (size_t i = first; i < a->count; i++)
+        (void)json_array_append_new(words, json_string(a->positional[i]));
+    return words;
+}
+
 int inspect_each(struct invocation *in, const char *path_prefix)
 {
     json_t *all = json_array();

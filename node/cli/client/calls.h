@@ -46,4 +46,7 @@ int inspect_each(struct invocation *in, const char *path_prefix);
 int prune(struct invocation *in, const char *path, const char *list, const char *filter,
           const char *value);
 
+/* The positional arguments from index `first` on, as an array that the caller owns. */
+json_t *positional_json(const struct args *a, size_t first);
+
 #endif /* NODE_CLI_CLIENT_CALLS_H */

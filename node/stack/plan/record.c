@@ -42,7 +42,7 @@ static bool store(struct stack_api *api, const json_t *current, const char *text
 {
     const char *stack = text_at(current, "Name");
     char base[OBJECT_NAME_LEN_MAX + 1];
-    json_t *name, *spec;
+    json_t *name, *labels, *spec;
     bool is_stored;
 
     if (strlen(text) > CONFIG_DATA_LEN_MAX)
@@ -53,9 +53,10 @@ static bool store(struct stack_api *api, const json_t *current, const char *text
     name = stack_api_free_name(api, "configs", base);
     if (name == NULL)
         return false;
-    spec = json_pack("{s:o, s:{s:s, s:o}, s:o}", "Name", name, "Labels", STACK_LABEL, stack,
-                     STACK_RECORD_LABEL, json_sprintf("%llu", number_of(newest(current)) + 1),
-                     "Data", base64_of(slice_of_str(text)));
+    labels = json_pack("{s:s, s:o}", STACK_LABEL, stack, STACK_RECORD_LABEL,
+                       json_sprintf("%llu", number_of(newest(current)) + 1));
+    spec = json_pack("{s:o, s:o, s:o}", "Name", name, "Labels", labels, "Data",
+                     base64_of(slice_of_str(text)));
     is_stored = stack_api_create(api, "configs", spec);
     json_decref(spec);
     return is_stored;

@@ -67,7 +67,7 @@ static void print_contents(const struct backup *b)
 /* False: the error has been printed. */
 static bool request_key(struct invocation *in, const char *method, uint8_t key[BACKUP_KEY_LEN])
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int status =
         call(in, method, NULL, &answer, "/swarm/backupkey?stale=%d", args_flag(&in->args, "stale"));
     bool has_key = backup_key_parse(text_at(answer, "BackupKey"), key) == 0;
@@ -75,7 +75,6 @@ static bool request_key(struct invocation *in, const char *method, uint8_t key[B
     if (exit_of(status) == EXIT_OK && !has_key)
         (void)fputs("shoal: the node's backup key has an unknown format; upgrade this client\n",
                     stderr);
-    json_decref(answer);
     return has_key;
 }
 

@@ -104,7 +104,7 @@ static const struct option_def update_options[] = {
 
 static void print_join_command(struct invocation *in, const char *role, const char *token)
 {
-    json_t *info = get_json(in, "/info");
+    json_auto_t *info = get_json(in, "/info");
     const json_t *managers = at(info, "Swarm.RemoteManagers");
     const char *node = text_at(info, "Swarm.NodeID"), *addr = "";
 
@@ -114,12 +114,11 @@ static void print_join_command(struct invocation *in, const char *role, const ch
     (void)printf(
         "To add a %s to this cluster, run on the new node:\n\n    shoal join --token %s %s\n\n",
         role, token, addr);
-    json_decref(info);
 }
 
 static int print_unlock_key(struct invocation *in, bool quiet)
 {
-    json_t *answer = get_json(in, "/swarm/unlockkey");
+    json_auto_t *answer = get_json(in, "/swarm/unlockkey");
     const char *key = text_at(answer, "UnlockKey");
     int status = EXIT_ERROR;
 
@@ -134,7 +133,6 @@ static int print_unlock_key(struct invocation *in, bool quiet)
                      "Keep it in a safe place outside the cluster: without it a manager cannot be "
                      "restarted.\n",
                      key);
-    json_decref(answer);
     return status;
 }
 
@@ -204,23 +202,20 @@ static int run_leave(struct invocation *in)
 
 static int rotate(struct invocation *in, const char *role)
 {
-    json_t *swarm = get_json(in, "/swarm");
-    int status;
+    json_auto_t *swarm = get_json(in, "/swarm");
 
     if (swarm == NULL)
         return EXIT_ERROR;
-    status =
-        call(in, "POST", at(swarm, "Spec"), NULL, "/swarm/update?version=%lld&rotate%sToken=true",
-             (long long)number_at(swarm, "Version.Index"),
-             strcmp(role, "manager") == 0 ? "Manager" : "Worker");
-    json_decref(swarm);
-    return exit_of(status);
+    return exit_of(call(in, "POST", at(swarm, "Spec"), NULL,
+                        "/swarm/update?version=%lld&rotate%sToken=true",
+                        (long long)number_at(swarm, "Version.Index"),
+                        strcmp(role, "manager") == 0 ? "Manager" : "Worker"));
 }
 
 static int run_token(struct invocation *in)
 {
     const char *role = in->args.positional[0];
-    json_t *swarm;
+    json_auto_t *swarm = NULL;
     const char *token;
 
     if (strcmp(role, "worker") != 0 && strcmp(role, "manager") != 0) {
@@ -238,7 +233,6 @@ static int run_token(struct invocation *in)
         (void)puts(token);
     else
         print_join_command(in, role, token);
-    json_decref(swarm);
     return EXIT_OK;
 }
 
@@ -269,15 +263,13 @@ static size_t count_renewed(const json_t *swarm, const json_t *nodes, char *wait
 /* Prints the progress if it has changed. EXIT_OK: complete; EXIT_ERROR; -1: not complete yet. */
 static int show_rotation(struct invocation *in, char *shown, size_t len)
 {
-    json_t *swarm = get_json(in, "/swarm");
-    json_t *nodes = swarm == NULL ? NULL : get_json(in, "/nodes");
+    json_auto_t *swarm = get_json(in, "/swarm");
+    json_auto_t *nodes = swarm == NULL ? NULL : get_json(in, "/nodes");
     char waiting[512], line[640];
     int status = -1;
 
-    if (nodes == NULL) {
-        json_decref(swarm);
+    if (nodes == NULL)
         return EXIT_ERROR;
-    }
     (void)snprintf(line, sizeof(line), "%zu of %zu nodes have a certificate signed by the new root",
                    count_renewed(swarm, nodes, waiting, sizeof(waiting)), json_array_size(nodes));
     if (waiting[0] != '\0')
@@ -289,8 +281,6 @@ static int show_rotation(struct invocation *in, char *shown, size_t len)
     (void)snprintf(shown, len, "%s", line);
     if (!json_is_true(at(swarm, "RootRotationInProgress")))
         status = EXIT_OK;
-    json_decref(nodes);
-    json_decref(swarm);
     return status;
 }
 
@@ -307,22 +297,20 @@ static int wait_for_rotation(struct invocation *in)
 
 static int start_rotation(struct invocation *in)
 {
-    json_t *swarm = get_json(in, "/swarm"), *ca;
-    int status;
+    json_auto_t *swarm = get_json(in, "/swarm");
+    json_t *ca;
 
     if (swarm == NULL)
         return EXIT_ERROR;
     ca = json_object_get(json_object_get(swarm, "Spec"), "CAConfig");
     (void)json_object_set_new(ca, "ForceRotate", json_integer(number_at(ca, "ForceRotate") + 1));
-    status = call(in, "POST", at(swarm, "Spec"), NULL, "/swarm/update?version=%lld",
-                  (long long)number_at(swarm, "Version.Index"));
-    json_decref(swarm);
-    return exit_of(status);
+    return exit_of(call(in, "POST", at(swarm, "Spec"), NULL, "/swarm/update?version=%lld",
+                        (long long)number_at(swarm, "Version.Index")));
 }
 
 static int show_root(struct invocation *in)
 {
-    json_t *swarm = get_json(in, "/swarm");
+    json_auto_t *swarm = get_json(in, "/swarm");
     char shown[640] = "";
     int status = EXIT_OK;
 
@@ -333,7 +321,6 @@ static int show_root(struct invocation *in)
         (void)puts("\nThe root is being rotated:");
         status = show_rotation(in, shown, sizeof(shown)) == EXIT_ERROR ? EXIT_ERROR : EXIT_OK;
     }
-    json_decref(swarm);
     return status;
 }
 
@@ -386,7 +373,7 @@ static int change_settings(struct invocation *in, json_t *spec)
 /* The gossip key period is not part of Docker's settings and has its own request. */
 static int post_settings(struct invocation *in, const char *query)
 {
-    json_t *swarm = get_json(in, "/swarm");
+    json_auto_t *swarm = get_json(in, "/swarm");
     json_t *spec = json_object_get(swarm, "Spec");
     int status;
 
@@ -396,7 +383,6 @@ static int post_settings(struct invocation *in, const char *query)
     if (status == EXIT_OK)
         status = exit_of(call(in, "POST", spec, NULL, "/swarm/update?version=%lld%s",
                               (long long)number_at(swarm, "Version.Index"), query));
-    json_decref(swarm);
     return status;
 }
 
@@ -424,7 +410,7 @@ static int run_update(struct invocation *in)
 static int run_unlock_key(struct invocation *in)
 {
     if (args_flag(&in->args, "rotate")) {
-        json_t *swarm = get_json(in, "/swarm");
+        json_auto_t *swarm = get_json(in, "/swarm");
         int status;
 
         if (swarm == NULL)
@@ -432,7 +418,6 @@ static int run_unlock_key(struct invocation *in)
         status = exit_of(call(in, "POST", at(swarm, "Spec"), NULL,
                               "/swarm/update?version=%lld&rotateManagerUnlockKey=true",
                               (long long)number_at(swarm, "Version.Index")));
-        json_decref(swarm);
         if (status != EXIT_OK)
             return status;
     }
@@ -442,8 +427,7 @@ static int run_unlock_key(struct invocation *in)
 static int run_unlock(struct invocation *in)
 {
     char key[256];
-    json_t *body;
-    int status;
+    json_auto_t *body = NULL;
 
     if (!prompt_secret("Unlock key", key, sizeof(key))) {
         (void)fputs("shoal: unlock: no key on standard input\n", stderr);
@@ -451,9 +435,7 @@ static int run_unlock(struct invocation *in)
     }
     key[strcspn(key, "\r\n")] = '\0';
     body = json_pack("{s:s}", "UnlockKey", key);
-    status = call(in, "POST", body, NULL, "/swarm/unlock");
-    json_decref(body);
-    return exit_of(status);
+    return exit_of(call(in, "POST", body, NULL, "/swarm/unlock"));
 }
 
 const struct command cluster_commands[] = {

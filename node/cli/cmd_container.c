@@ -83,7 +83,7 @@ static int run_logs(struct invocation *in)
 static int run_diff(struct invocation *in)
 {
     char *name = client_escape(in->client, in->args.positional[0]);
-    json_t *changes = get_json(in, "/containers/%s/changes", str_or_empty(name));
+    json_auto_t *changes = get_json(in, "/containers/%s/changes", str_or_empty(name));
 
     free(name);
     if (changes == NULL)
@@ -95,7 +95,6 @@ static int run_diff(struct invocation *in)
         printable_put(text_at(change, "Path"), stdout);
         (void)putchar('\n');
     }
-    json_decref(changes);
     return EXIT_OK;
 }
 
@@ -224,7 +223,7 @@ static int update_each(struct invocation *in, json_t *limits)
 
     for (size_t i = 0; i < in->args.count; i++) {
         char *name = client_escape(in->client, in->args.positional[i]);
-        json_t *answer = NULL;
+        json_auto_t *answer = NULL;
         const char *warning;
 
         if (exit_of(call(in, "POST", limits, &answer, "/containers/%s/update",
@@ -235,7 +234,6 @@ static int update_each(struct invocation *in, json_t *limits)
         warning = json_string_value(json_array_get(at(answer, "Warnings"), 0));
         if (warning != NULL)
             (void)fprintf(stderr, "shoal: warning: %s\n", warning);
-        json_decref(answer);
         free(name);
     }
     return result;
@@ -243,13 +241,11 @@ static int update_each(struct invocation *in, json_t *limits)
 
 static int run_update(struct invocation *in)
 {
-    json_t *body = json_object();
-    int result = spec_options_apply(NULL, &in->args, body) < 0
-                     ? EXIT_USAGE
-                     : update_each(in, spec_object(body, "HostConfig"));
+    json_auto_t *body = json_object();
 
-    json_decref(body);
-    return result;
+    return spec_options_apply(NULL, &in->args, body) < 0
+               ? EXIT_USAGE
+               : update_each(in, spec_object(body, "HostConfig"));
 }
 
 static int run_wait(struct invocation *in)
@@ -257,13 +253,12 @@ static int run_wait(struct invocation *in)
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        json_t *end = NULL;
+        json_auto_t *end = NULL;
 
         if (act_on(in, in->args.positional[i], "wait", "", &end) == EXIT_OK)
             (void)printf("%d\n", (int)number_at(end, "StatusCode"));
         else
             result = EXIT_ERROR;
-        json_decref(end);
     }
     return result;
 }
@@ -305,7 +300,7 @@ static int run_prune(struct invocation *in)
 
 static int run_inspect(struct invocation *in)
 {
-    json_t *all = json_array();
+    json_auto_t *all = json_array();
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
@@ -317,7 +312,6 @@ static int run_inspect(struct invocation *in)
             result = EXIT_ERROR;
     }
     (void)print_inspected(all);
-    json_decref(all);
     return result;
 }
 
@@ -339,7 +333,7 @@ static int run_stats(struct invocation *in)
 {
     static const char *const titles[] = { "ID",      "NAME",      "CPU TIME", "MEMORY",
                                           "NET I/O", "PROCESSES", NULL };
-    json_t *all = in->args.count > 0 ? json_array() : get_json(in, "/containers/json");
+    json_auto_t *all = in->args.count > 0 ? json_array() : get_json(in, "/containers/json");
     int result = all == NULL ? EXIT_ERROR : EXIT_OK;
     struct listing t;
 
@@ -349,7 +343,7 @@ static int run_stats(struct invocation *in)
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *c = json_array_get(all, i);
         char *id = client_escape(in->client, text_at(c, "Id"));
-        json_t *s =
+        json_auto_t *s =
             get_json(in, "/containers/%s/stats?stream=false&one-shot=true", str_or_empty(id));
 
         free(id);
@@ -357,11 +351,9 @@ static int run_stats(struct invocation *in)
             result = EXIT_ERROR;
         else
             add_stats(&t, c, s);
-        json_decref(s);
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(all);
     return result;
 }
 

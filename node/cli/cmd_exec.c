@@ -68,8 +68,8 @@ static json_t *exec_body(const struct args *a)
 static int run_attached(struct invocation *in, const char *id)
 {
     struct terminal s = { .in = in, .id = id };
-    json_t *body = json_pack("{s:b,s:b}", "Detach", args_flag(&in->args, "detach"), "Tty",
-                             args_flag(&in->args, "tty"));
+    json_auto_t *body = json_pack("{s:b,s:b}", "Detach", args_flag(&in->args, "detach"), "Tty",
+                                  args_flag(&in->args, "tty"));
     struct upgrade u = { .socket = client_socket(in->client),
                          .body = body,
                          .input = args_flag(&in->args, "interactive"),
@@ -77,7 +77,7 @@ static int run_attached(struct invocation *in, const char *id)
                          .on_resize = on_resize,
                          .ctx = &s };
     char path[256];
-    json_t *end;
+    json_auto_t *end = NULL;
     int result;
 
     (void)snprintf(path, sizeof(path), "/exec/%s/start", id);
@@ -86,27 +86,22 @@ static int run_attached(struct invocation *in, const char *id)
         result = exit_of(call(in, "POST", body, NULL, "%s", path));
     else
         result = upgrade_run(&u) < 0 ? EXIT_ERROR : EXIT_OK;
-    json_decref(body);
     if (result != EXIT_OK || args_flag(&in->args, "detach"))
         return result;
     end = get_json(in, "/exec/%s/json", id);
-    result = end == NULL ? EXIT_ERROR : (int)number_at(end, "ExitCode");
-    json_decref(end);
-    return result;
+    return end == NULL ? EXIT_ERROR : (int)number_at(end, "ExitCode");
 }
 
 static int run_exec(struct invocation *in)
 {
     char *name = client_escape(in->client, in->args.positional[0]);
-    json_t *body = exec_body(&in->args), *created = NULL;
+    json_auto_t *body = exec_body(&in->args), *created = NULL;
     int result =
         exit_of(call(in, "POST", body, &created, "/containers/%s/exec", str_or_empty(name)));
 
     free(name);
-    json_decref(body);
     if (result == EXIT_OK)
         result = run_attached(in, text_at(created, "Id"));
-    json_decref(created);
     return result;
 }
 

@@ -99,7 +99,8 @@ static bool deploy(struct stack_api *api, json_t *held, json_t *spec)
 
 static bool create_proxy(struct stack_api *api, json_t *spec)
 {
-    json_t *network = json_pack("{s:s, s:s}", "Name", HTTPS_PROXY, "Driver", "overlay"), *existing;
+    json_auto_t *network = json_pack("{s:s, s:s}", "Name", HTTPS_PROXY, "Driver", "overlay"),
+                *existing = NULL;
     bool is_good = stack_api_find(api, "networks", HTTPS_PROXY, &existing) &&
                    (existing != NULL || stack_api_create(api, "networks", network));
 
@@ -108,8 +109,6 @@ static bool create_proxy(struct stack_api *api, json_t *spec)
         if (stack_api_remove(api, "services", HTTPS_PROXY) && existing == NULL)
             (void)stack_api_remove(api, "networks", HTTPS_PROXY); /* it has printed any error */
     }
-    json_decref(network);
-    json_decref(existing);
     return is_good;
 }
 
@@ -126,7 +125,8 @@ static bool update_proxy(struct stack_api *api, json_t *held, json_t *spec)
 static int run_enable(struct invocation *in)
 {
     struct stack_api api = { .client = in->client };
-    json_t *proxy, *held, *spec;
+    json_auto_t *proxy = NULL, *spec = NULL;
+    json_t *held;
     bool is_good;
 
     if (!find_proxy(&api, &proxy))
@@ -135,8 +135,6 @@ static int run_enable(struct invocation *in)
     spec = held == NULL ? https_proxy_spec() : json_deep_copy(held);
     is_good = apply_options(&api, &in->args, spec) &&
               (held == NULL ? create_proxy(&api, spec) : update_proxy(&api, held, spec));
-    json_decref(spec);
-    json_decref(proxy);
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -150,7 +148,7 @@ static json_t *published_services(struct stack_api *api)
 static int run_disable(struct invocation *in)
 {
     struct stack_api api = { .client = in->client };
-    json_t *services = published_services(&api), *proxy = NULL;
+    json_auto_t *services = published_services(&api), *proxy = NULL;
     bool is_good = services != NULL && find_proxy(&api, &proxy);
 
     EACH_ITEM (s, services)
@@ -159,8 +157,6 @@ static int run_disable(struct invocation *in)
             text_at(s.value, "Spec.Name"));
     is_good = is_good && stack_api_remove(&api, "services", HTTPS_PROXY) &&
               stack_api_remove(&api, "networks", HTTPS_PROXY);
-    json_decref(services);
-    json_decref(proxy);
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -168,7 +164,7 @@ static int run_list(struct invocation *in)
 {
     static const char *const titles[] = { "HOST", "SERVICE", "PORT", NULL };
     struct stack_api api = { .client = in->client };
-    json_t *services = published_services(&api);
+    json_auto_t *services = published_services(&api);
     struct listing t;
 
     if (services == NULL)
@@ -191,7 +187,6 @@ static int run_list(struct invocation *in)
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(services);
     return EXIT_OK;
 }
 

@@ -67,7 +67,7 @@ static int run_import(struct invocation *in)
 static int run_list(struct invocation *in)
 {
     static const char *const titles[] = { "ID", "NAME", "SIZE", NULL };
-    json_t *images = get_json(in, "/images/json");
+    json_auto_t *images = get_json(in, "/images/json");
     struct listing t;
 
     if (images == NULL)
@@ -87,21 +87,17 @@ static int run_list(struct invocation *in)
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(images);
     return EXIT_OK;
 }
 
 static int run_inspect(struct invocation *in)
 {
-    json_t *image;
+    json_auto_t *image = NULL;
     char *name = client_escape(in->client, in->args.positional[0]);
-    int result;
 
     image = get_json(in, "/images/%s/json", str_or_empty(name));
     free(name);
-    result = print_inspected(image);
-    json_decref(image);
-    return result;
+    return print_inspected(image);
 }
 
 static int run_pull(struct invocation *in)
@@ -185,7 +181,7 @@ static int run_save(struct invocation *in)
 
 static int run_prune(struct invocation *in)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int result =
         exit_of(call(in, "POST", NULL, &answer, "/images/prune?filters=%s",
                      args_flag(&in->args, "all") ? "%7B%22dangling%22%3A%5B%22false%22%5D%7D"
@@ -193,7 +189,6 @@ static int run_prune(struct invocation *in)
 
     if (result == EXIT_OK)
         (void)printf("freed %.1f MB\n", (double)number_at(answer, "SpaceReclaimed") / 1e6);
-    json_decref(answer);
     return result;
 }
 

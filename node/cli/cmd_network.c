@@ -92,23 +92,20 @@ static json_t *network_body(const struct args *a)
 
 static int run_create(struct invocation *in)
 {
-    json_t *body = network_body(&in->args);
-    json_t *answer = NULL;
+    json_auto_t *body = network_body(&in->args), *answer = NULL;
     int result = set_subnets(&in->args, body) < 0 ? EXIT_USAGE : EXIT_OK;
 
     if (result == EXIT_OK)
         result = exit_of(call(in, "POST", body, &answer, "/networks/create"));
     if (result == EXIT_OK)
         (void)puts(text_at(answer, "Id"));
-    json_decref(body);
-    json_decref(answer);
     return result;
 }
 
 static int run_list(struct invocation *in)
 {
     static const char *const titles[] = { "ID", "NAME", "DRIVER", "SUBNET", "ENCRYPTED", NULL };
-    json_t *networks = get_json(in, "/networks");
+    json_auto_t *networks = get_json(in, "/networks");
     struct listing t;
 
     if (networks == NULL)
@@ -129,7 +126,6 @@ static int run_list(struct invocation *in)
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(networks);
     return EXIT_OK;
 }
 
@@ -160,14 +156,13 @@ static const struct option_def connect_options[] = {
 /* Takes `endpoint`, which may be NULL. */
 static int change_container(struct invocation *in, const char *action, json_t *endpoint)
 {
-    json_t *body =
+    json_auto_t *body =
         json_pack("{s:s, s:o*}", "Container", in->args.positional[1], "EndpointConfig", endpoint);
     char *network = client_escape(in->client, in->args.positional[0]);
     int result =
         exit_of(call(in, "POST", body, NULL, "/networks/%s/%s", str_or_empty(network), action));
 
     free(network);
-    json_decref(body);
     return result;
 }
 

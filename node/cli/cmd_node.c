@@ -71,7 +71,7 @@ static bool versions_differ(const json_t *nodes)
 
 static int run_list(struct invocation *in)
 {
-    json_t *nodes = get_json(in, "/nodes"), *info;
+    json_auto_t *nodes = get_json(in, "/nodes"), *info = NULL;
     /* Scripts count the table's columns, so it has this one last, and only when it tells something. */
     bool has_version = format_of(in) == LISTING_JSON || versions_differ(nodes);
     const char *last = has_version ? "VERSION" : NULL;
@@ -103,8 +103,6 @@ static int run_list(struct invocation *in)
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(info);
-    json_decref(nodes);
     return EXIT_OK;
 }
 
@@ -123,19 +121,16 @@ static int update_node(struct invocation *in, const char *name,
                        void (*change)(struct invocation *in, json_t *spec))
 {
     char *escaped = client_escape(in->client, name);
-    json_t *node = get_json(in, "/nodes/%s", escaped);
+    json_auto_t *node = get_json(in, "/nodes/%s", escaped);
     json_t *spec = json_object_get(node, "Spec");
     int status;
 
     free(escaped);
-    if (spec == NULL) {
-        json_decref(node);
+    if (spec == NULL)
         return EXIT_ERROR;
-    }
     change(in, spec);
     status = call(in, "POST", spec, NULL, "/nodes/%s/update?version=%lld", text_at(node, "ID"),
                   (long long)number_at(node, "Version.Index"));
-    json_decref(node);
     if (exit_of(status) == EXIT_OK)
         (void)puts(name);
     return exit_of(status);

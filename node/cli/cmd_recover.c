@@ -40,20 +40,17 @@ static void print_state(const json_t *state, const char *self)
 
 static int run_recover(struct invocation *in)
 {
-    json_t *state = get_json(in, "/swarm/recovery"), *info, *body;
+    json_auto_t *state = get_json(in, "/swarm/recovery"), *info = NULL, *body = NULL;
     int status;
 
     if (state == NULL)
         return EXIT_ERROR;
     info = get_json(in, "/info");
     print_state(state, text_at(info, "Name"));
-    json_decref(info);
-    json_decref(state);
     if (!prompt_confirm(in, "Recover the cluster from this manager?"))
         return EXIT_ERROR;
     body = json_pack("{s:b, s:{}}", "ForceNewCluster", 1, "Spec");
     status = call(in, "POST", body, NULL, "/swarm/init");
-    json_decref(body);
     if (exit_of(status) == EXIT_OK)
         (void)puts("Recovered. Add managers with `shoal node promote` or `shoal token manager`.\n"
                    "A former manager that starts again still has its old state: run `shoal leave "

@@ -124,12 +124,11 @@ static int create(struct invocation *in, json_t **out)
 
 static int run_create(struct invocation *in)
 {
-    json_t *created = NULL;
+    json_auto_t *created = NULL;
     int result = create(in, &created);
 
     if (result == EXIT_OK)
         (void)puts(text_at(created, "Id"));
-    json_decref(created);
     return result;
 }
 
@@ -141,7 +140,7 @@ static int run_run(struct invocation *in)
                           .tty = args_flag(&in->args, "tty"),
                           .input = args_flag(&in->args, "interactive"),
                           .proxy = !args_flag(&in->args, "tty") };
-    json_t *created = NULL;
+    json_auto_t *created = NULL;
     int result = create(in, &created);
 
     if (result != EXIT_OK)
@@ -154,7 +153,6 @@ static int run_run(struct invocation *in)
     } else {
         result = EXIT_NOT_STARTED;
     }
-    json_decref(created);
     return result;
 }
 
@@ -211,7 +209,7 @@ static int attach_to(struct invocation *in, const json_t *container, bool input,
 
 static int run_attach(struct invocation *in)
 {
-    json_t *container = inspect(in, in->args.positional[0]);
+    json_auto_t *container = inspect(in, in->args.positional[0]);
     int result = EXIT_ERROR;
 
     if (container != NULL && !is_set(container, "State.Running"))
@@ -222,7 +220,6 @@ static int run_attach(struct invocation *in)
             in->args.positional[0]);
     else if (container != NULL)
         result = attach_to(in, container, !args_flag(&in->args, "no-stdin"), /*start=*/false);
-    json_decref(container);
     return result;
 }
 
@@ -246,8 +243,7 @@ static int start_each(struct invocation *in)
 static int run_start(struct invocation *in)
 {
     bool input = args_flag(&in->args, "interactive");
-    json_t *container;
-    int result;
+    json_auto_t *container = NULL;
 
     if (!input && !args_flag(&in->args, "attach"))
         return start_each(in);
@@ -260,9 +256,7 @@ static int run_start(struct invocation *in)
     container = inspect(in, in->args.positional[0]);
     if (container == NULL)
         return EXIT_ERROR;
-    result = attach_to(in, container, input, !is_set(container, "State.Running"));
-    json_decref(container);
-    return result;
+    return attach_to(in, container, input, !is_set(container, "State.Running"));
 }
 
 const struct command run_commands[] = {

@@ -59,7 +59,8 @@ static json_t *read_data(const struct invocation *in)
 
 static int create(struct invocation *in, const char *kind)
 {
-    json_t *data = read_data(in), *body, *answer = NULL;
+    json_t *data = read_data(in);
+    json_auto_t *body = NULL, *answer = NULL;
     int status;
 
     if (data == NULL)
@@ -69,8 +70,6 @@ static int create(struct invocation *in, const char *kind)
     status = call(in, "POST", body, &answer, "/%ss/create", kind);
     if (exit_of(status) == EXIT_OK)
         (void)puts(text_at(answer, "ID"));
-    json_decref(body);
-    json_decref(answer);
     return exit_of(status);
 }
 
@@ -99,7 +98,7 @@ static int await_service(struct invocation *in, const char *name)
 
 static int update(struct invocation *in, const char *kind)
 {
-    json_t *body = json_pack("{s:o}", "Data", read_data(in)), *answer = NULL;
+    json_auto_t *body = json_pack("{s:o}", "Data", read_data(in)), *answer = NULL;
     char *name = client_escape(in->client, in->args.positional[0]);
     const json_t *services;
     int result = EXIT_ERROR;
@@ -116,15 +115,13 @@ static int update(struct invocation *in, const char *kind)
             result = EXIT_ERROR;
     }
     free(name);
-    json_decref(body);
-    json_decref(answer);
     return result;
 }
 
 static int list(struct invocation *in, const char *kind)
 {
     static const char *const titles[] = { "ID", "NAME", "CREATED", "UPDATED", NULL };
-    json_t *all = get_json(in, "/%ss", kind);
+    json_auto_t *all = get_json(in, "/%ss", kind);
     struct listing t;
 
     if (all == NULL)
@@ -141,7 +138,6 @@ static int list(struct invocation *in, const char *kind)
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(all);
     return EXIT_OK;
 }
 

@@ -73,7 +73,7 @@ static void print_warnings(const json_t *answer)
 static int run_create(struct invocation *in)
 {
     struct spec_names names = { find_named, in };
-    json_t *spec = new_spec(&in->args), *answer = NULL;
+    json_auto_t *spec = new_spec(&in->args), *answer = NULL;
     int result = exit_of_spec(service_spec_create(&in->args, &names, spec));
 
     if (result == EXIT_OK)
@@ -84,20 +84,17 @@ static int run_create(struct invocation *in)
         if (!args_flag(&in->args, "detach"))
             result = service_progress_wait(in, text_at(answer, "ID"));
     }
-    json_decref(answer);
-    json_decref(spec);
     return result;
 }
 
 static int put_service(struct invocation *in, json_t *service, const char *query)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int status =
         call(in, "POST", at(service, "Spec"), &answer, "/services/%s/update?version=%lld%s",
              text_at(service, "ID"), (long long)number_at(service, "Version.Index"), query);
 
     print_warnings(answer);
-    json_decref(answer);
     if (exit_of(status) != EXIT_OK)
         return EXIT_ERROR;
     (void)puts(text_at(service, "Spec.Name"));
@@ -107,14 +104,11 @@ static int put_service(struct invocation *in, json_t *service, const char *query
 
 static int run_rollback(struct invocation *in)
 {
-    json_t *service = service_get(in, in->args.positional[0]);
-    int result;
+    json_auto_t *service = service_get(in, in->args.positional[0]);
 
     if (service == NULL)
         return EXIT_ERROR;
-    result = put_service(in, service, "&rollback=previous");
-    json_decref(service);
-    return result;
+    return put_service(in, service, "&rollback=previous");
 }
 
 static int rollback_alone(struct invocation *in)
@@ -153,9 +147,9 @@ static int scale_one(struct invocation *in, const char *text)
 {
     const char *equals = strchr(text, '=');
     char name[128];
-    json_t *service, *mode, *replicated, *job;
+    json_auto_t *service = NULL;
+    json_t *mode, *replicated, *job;
     int64_t replicas = 0;
-    int result;
 
     if (equals == NULL || !parse_int(equals + 1, 0, INT64_MAX, &replicas) ||
         (size_t)(equals - text) >= sizeof(name)) {
@@ -174,15 +168,12 @@ static int scale_one(struct invocation *in, const char *text)
                       "shoal: %s: only services of mode replicated or replicated-job can be "
                       "scaled\n",
                       name);
-        json_decref(service);
         return EXIT_ERROR;
     }
     (void)json_object_set_new(job != NULL ? job : replicated,
                               job != NULL ? "TotalCompletions" : "Replicas",
                               json_integer(replicas));
-    result = put_service(in, service, "");
-    json_decref(service);
-    return result;
+    return put_service(in, service, "");
 }
 
 static int run_scale(struct invocation *in)

@@ -226,7 +226,7 @@ static int run_rollback(struct invocation *in)
     struct stack_api api = { .client = in->client };
     struct stack_plan plan = { .prunes = true };
     struct stack_pace pace = { .restores = true };
-    json_t *current;
+    json_auto_t *current = NULL;
     bool is_good;
 
     if (!read_pace(&in->args, &pace))
@@ -241,7 +241,6 @@ static int run_rollback(struct invocation *in)
     }
     stack_plan_deinit(&plan);
     json_decref(api.logins);
-    json_decref(current);
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -251,7 +250,7 @@ static int run_remove(struct invocation *in)
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        json_t *stack = fetch_existing(&api, in->args.positional[i]);
+        json_auto_t *stack = fetch_existing(&api, in->args.positional[i]);
         bool is_gone = stack != NULL;
 
         EACH_MEMBER (objects, stack) { /* services come first */
@@ -262,7 +261,6 @@ static int run_remove(struct invocation *in)
             (void)puts(in->args.positional[i]);
         else
             result = EXIT_ERROR;
-        json_decref(stack);
     }
     return result;
 }
@@ -291,7 +289,7 @@ static int run_list(struct invocation *in)
 {
     static const char *const titles[] = { "NAME", "SERVICES", "TASKS", NULL };
     struct stack_api api = { .client = in->client };
-    json_t *services =
+    json_auto_t *services =
         stack_api_filter(&api, "services", json_pack("{s:[s]}", "label", STACK_LABEL));
     struct str_map names = { 0 }; /* sorted */
     bool is_good = services != NULL;
@@ -308,7 +306,6 @@ static int run_list(struct invocation *in)
         listing_print(&t, format_of(in));
     listing_deinit(&t);
     str_map_clear(&names);
-    json_decref(services);
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -332,7 +329,7 @@ static int run_services(struct invocation *in)
 
 static int run_tasks(struct invocation *in)
 {
-    json_t *services = fetch_services(in);
+    json_auto_t *services = fetch_services(in);
     struct str_list ids = { 0 };
     bool is_good = services != NULL;
 
@@ -342,7 +339,6 @@ static int run_tasks(struct invocation *in)
     }
     is_good = is_good && service_listing_print_tasks(in, ids.items, ids.count) == EXIT_OK;
     str_list_clear(&ids);
-    json_decref(services);
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 

@@ -43,7 +43,8 @@ static void add_ports(struct listing *t, const json_t *ports)
 int run_ps(struct invocation *in)
 {
     static const char *const titles[] = { "ID", "NAME", "IMAGE", "STATUS", "PORTS", NULL };
-    json_t *all = get_json(in, "/containers/json%s", args_flag(&in->args, "all") ? "?all=1" : "");
+    json_auto_t *all =
+        get_json(in, "/containers/json%s", args_flag(&in->args, "all") ? "?all=1" : "");
     struct listing t;
 
     if (all == NULL)
@@ -61,26 +62,22 @@ int run_ps(struct invocation *in)
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(all);
     return EXIT_OK;
 }
 
 static int run_info(struct invocation *in)
 {
-    json_t *info = get_json(in, "/info");
-    int result;
+    json_auto_t *info = get_json(in, "/info");
 
     if (info == NULL)
         return EXIT_ERROR;
-    result = print_inspected(info);
-    json_decref(info);
-    return result;
+    return print_inspected(info);
 }
 
 /* Scripts read the daemon's version in the first line, and wait for a daemon by the exit status. */
 static int run_version(struct invocation *in)
 {
-    json_t *daemon = get_json(in, "/version");
+    json_auto_t *daemon = get_json(in, "/version");
     const char *commit = text_at(daemon, "GitCommit");
     int result = daemon == NULL ? EXIT_ERROR : EXIT_OK;
 
@@ -91,7 +88,6 @@ static int run_version(struct invocation *in)
         (void)printf("daemon: commit %s\n", commit);
     (void)fputs("client: ", stdout);
     cli_print_version(in->commit);
-    json_decref(daemon);
     return result;
 }
 
@@ -134,7 +130,7 @@ static int run_events(struct invocation *in)
 
 static int run_log_level(struct invocation *in)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
 
     if (in->args.count == 0) {
         answer = get_json(in, "/log-level");
@@ -147,7 +143,6 @@ static int run_log_level(struct invocation *in)
     if (answer == NULL)
         return EXIT_ERROR;
     (void)puts(text_at(answer, "Level"));
-    json_decref(answer);
     return EXIT_OK;
 }
 

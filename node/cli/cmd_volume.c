@@ -24,24 +24,22 @@ static const struct option_def prune_options[] = {
 
 static int run_create(struct invocation *in)
 {
-    json_t *body =
+    json_auto_t *body =
         json_pack("{s:s,s:o,s:o}", "Name", in->args.count > 0 ? in->args.positional[0] : "",
                   "Labels", pairs_of(args_list(&in->args, "label")), "DriverOpts",
                   pairs_of(args_list(&in->args, "opt")));
-    json_t *created = NULL;
+    json_auto_t *created = NULL;
     int result = exit_of(call(in, "POST", body, &created, "/volumes/create"));
 
     if (result == EXIT_OK)
         (void)puts(text_at(created, "Name"));
-    json_decref(body);
-    json_decref(created);
     return result;
 }
 
 static int run_list(struct invocation *in)
 {
     static const char *const titles[] = { "NAME", "DRIVER", "MOUNTPOINT", NULL };
-    json_t *answer = get_json(in, "/volumes");
+    json_auto_t *answer = get_json(in, "/volumes");
     const json_t *volumes = at(answer, "Volumes");
     struct listing t;
 
@@ -57,7 +55,6 @@ static int run_list(struct invocation *in)
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(answer);
     return EXIT_OK;
 }
 

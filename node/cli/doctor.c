@@ -75,8 +75,7 @@ static void print_report(const json_t *health)
 int doctor_run(struct invocation *in)
 {
     const char *format = args_text(&in->args, "format", "table");
-    json_t *health;
-    int result;
+    json_auto_t *health = NULL;
 
     if (strcmp(format, "table") != 0 && strcmp(format, "json") != 0) {
         (void)fprintf(stderr, "shoal: --format %s: must be table or json\n", format);
@@ -91,7 +90,5 @@ int doctor_run(struct invocation *in)
         (void)print_inspected(health);
     else
         print_report(health);
-    result = json_is_true(at(health, "Healthy")) ? EXIT_OK : EXIT_ERROR;
-    json_decref(health);
-    return result;
+    return json_is_true(at(health, "Healthy")) ? EXIT_OK : EXIT_ERROR;
 }

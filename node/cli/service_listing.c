@@ -174,13 +174,13 @@ int service_listing_print_tasks(struct invocation *in, char *const *names, size_
 {
     static const char *const titles[] = { "ID",      "NAME",  "IMAGE", "NODE",
                                           "DESIRED", "STATE", "ERROR", NULL };
-    json_t *nodes = get_json(in, "/nodes");
+    json_auto_t *nodes = get_json(in, "/nodes");
     struct listing t;
     int result = nodes == NULL ? EXIT_ERROR : EXIT_OK;
 
     listing_init(&t, titles);
     for (size_t i = 0; i < count && result == EXIT_OK; i++) {
-        json_t *service = service_get(in, names[i]), *tasks = NULL;
+        json_auto_t *service = service_get(in, names[i]), *tasks = NULL;
 
         if (service != NULL)
             tasks =
@@ -194,13 +194,10 @@ int service_listing_print_tasks(struct invocation *in, char *const *names, size_
         }
         for (size_t j = 0; j < json_array_size(tasks); j++)
             add_task(&t, json_array_get(tasks, j), nodes, service, format_of(in));
-        json_decref(tasks);
-        json_decref(service);
     }
     if (result == EXIT_OK)
         listing_print(&t, format_of(in));
     listing_deinit(&t);
-    json_decref(nodes);
     return result;
 }
 

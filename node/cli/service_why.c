@@ -61,7 +61,7 @@ int service_why_run(struct invocation *in)
 {
     const char *format = args_text(&in->args, "format", "table");
     char *escaped;
-    json_t *why;
+    json_auto_t *why = NULL;
 
     if (strcmp(format, "table") != 0 && strcmp(format, "json") != 0) {
         (void)fprintf(stderr, "shoal: --format %s: must be table or json\n", format);
@@ -76,6 +76,5 @@ int service_why_run(struct invocation *in)
         (void)print_inspected(why);
     else
         print_table(why);
-    json_decref(why);
     return EXIT_OK;
 }

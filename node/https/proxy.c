@@ -221,11 +221,10 @@ static json_t *caddy_config(const struct service_spec *proxy, const struct str_m
 
 json_t *https_proxy_variable(const struct service_spec *proxy, const struct str_map *routes)
 {
-    json_t *config = caddy_config(proxy, routes);
+    json_auto_t *config = caddy_config(proxy, routes);
     char *text = json_dumps(config, JSON_COMPACT);
     json_t *variable = text == NULL ? NULL : json_sprintf(HTTPS_VARIABLE "=%s", text);
 
     free(text);
-    json_decref(config);
     return variable;
 }

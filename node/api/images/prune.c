@@ -21,7 +21,7 @@ static void add_image(void *owner, const struct image_info *image)
 {
     struct request *r = owner;
     struct pruning *p = r->state;
-    json_t *summary = image_summary_json(image);
+    json_auto_t *summary = image_summary_json(image);
 
     if (image->container_count == 0 && image->created <= p->until &&
         (p->which == PRUNE_UNUSED || image->names[0] == NULL) &&
@@ -32,7 +32,6 @@ static void add_image(void *owner, const struct image_info *image)
         list_json_add(&p->deleted, json_pack("{s:s}", "Deleted", image->id));
         p->freed += (json_int_t)image->size;
     }
-    json_decref(summary);
 }
 
 static void finish(struct request *r, int err, const char *message)

@@ -36,7 +36,7 @@ json_t *progress_text(struct slice bytes)
 
 void progress_fail(struct request *r, int err, const char *message)
 {
-    json_t *text = progress_text(
+    json_auto_t *text = progress_text(
         slice_of_str(message != NULL && message[0] != '\0' ? message : err_text(err)));
 
     if (!request_is_over(r))
@@ -44,7 +44,6 @@ void progress_fail(struct request *r, int err, const char *message)
     else
         (void)stream_json(
             r, json_pack("{s:{s:O},s:O}", "errorDetail", "message", text, "error", text));
-    json_decref(text);
     stream_end(r);
 }
 

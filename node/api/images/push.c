@@ -20,17 +20,16 @@ static void on_progress(void *owner, const struct pull_progress *p)
                        : p->phase == PUSH_WAS_THERE ? "Layer already exists"
                                                     : "Pushed";
     struct request *r = owner;
-    json_t *detail = p->phase == PUSH_SENDING
-                         ? json_pack("{s:I,s:I}", "current", (json_int_t)p->current, "total",
-                                     (json_int_t)p->total)
-                         : json_object();
+    json_auto_t *detail = p->phase == PUSH_SENDING
+                              ? json_pack("{s:I,s:I}", "current", (json_int_t)p->current, "total",
+                                          (json_int_t)p->total)
+                              : json_object();
 
     /* The client draws what arrives; when it is slow, it misses steps and not the end. Without a
      * terminal it prints only lines that have no numbers. */
     if (!r->stream.held)
         (void)stream_json(r, json_pack("{s:s,s:O,s:s%}", "status", text, "progressDetail", detail,
                                        "id", p->digest + strlen("sha256:"), (size_t)12));
-    json_decref(detail);
 }
 
 static void on_pushed(void *owner, int err, const char *message, const char *digest, uint64_t size)

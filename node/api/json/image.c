@@ -46,7 +46,7 @@ static const char *text_member(const json_t *object, const char *name)
 json_t *image_summary_json(const struct image_info *image)
 {
     struct json_builder b = { 0 };
-    json_t *config = config_of(image);
+    json_auto_t *config = config_of(image);
 
     json_put_int(&b, "Containers", (json_int_t)image->container_count);
     json_put_int(&b, "Created", (json_int_t)(image->created / (wall_ns)NS_PER_S));
@@ -58,7 +58,6 @@ json_t *image_summary_json(const struct image_info *image)
     json_put_int(&b, "SharedSize", -1);
     json_put_int(&b, "Size", (json_int_t)image->size);
     json_put_int(&b, "VirtualSize", (json_int_t)image->size);
-    json_decref(config);
     return json_built(&b);
 }
 
@@ -91,7 +90,7 @@ json_t *image_detail_json(const struct image_info *image)
 {
     struct json_builder b = { 0 };
     char created[TIME_TEXT_MAX], never[TIME_TEXT_MAX];
-    json_t *config = config_of(image);
+    json_auto_t *config = config_of(image);
 
     time_format(image->created, created);
     time_format(0, never);
@@ -113,7 +112,6 @@ json_t *image_detail_json(const struct image_info *image)
     json_put_text(&b, "RootFS.Type", "layers");
     json_put(&b, "RootFS.Layers", member(json_object_get(config, "rootfs"), "diff_ids"));
     json_put_text(&b, "Metadata.LastTagTime", never);
-    json_decref(config);
     return json_built(&b);
 }
 

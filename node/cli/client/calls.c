@@ -184,7 +184,7 @@ json_t *positional_json(const struct args *a, size_t first)
 
 int inspect_each(struct invocation *in, const char *path_prefix)
 {
-    json_t *all = json_array();
+    json_auto_t *all = json_array();
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
@@ -199,25 +199,23 @@ int inspect_each(struct invocation *in, const char *path_prefix)
     }
     if (json_array_size(all) > 0)
         (void)print_inspected(all);
-    json_decref(all);
     return result;
 }
 
 int prune(struct invocation *in, const char *path, const char *list, const char *filter,
           const char *value)
 {
-    json_t *filters = filter == NULL ? json_object() : json_pack("{s:[s]}", filter, value);
+    json_auto_t *filters = filter == NULL ? json_object() : json_pack("{s:[s]}", filter, value);
     char *text = json_dumps(filters, JSON_COMPACT);
     char *query = text == NULL ? NULL : client_escape(in->client, text);
-    json_t *answer = NULL, *gone;
+    json_auto_t *answer = NULL;
+    json_t *gone;
     size_t i;
     int result =
         exit_of(call(in, "POST", NULL, &answer, "%s?filters=%s", path, str_or_empty(query)));
 
     json_array_foreach (at(answer, list), i, gone)
         (void)puts(json_string_value(gone));
-    json_decref(answer);
-    json_decref(filters);
     free(text);
     free(query);
     return result;

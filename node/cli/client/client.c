@@ -129,14 +129,13 @@ static int perform(struct client *c, long *status)
 
 static void take_why(const struct buf *answer, long status, char *why, size_t why_len)
 {
-    json_t *json = json_loadb((const char *)answer->ptr, answer->len, 0, NULL);
+    json_auto_t *json = json_loadb((const char *)answer->ptr, answer->len, 0, NULL);
     const char *message = json_string_value(json_object_get(json, "message"));
 
     if (message != NULL)
         (void)snprintf(why, why_len, "%s", message);
     else
         (void)snprintf(why, why_len, "the node replied with HTTP status %ld", status);
-    json_decref(json);
 }
 
 void client_set_header(struct client *c, const char *line)
@@ -259,7 +258,7 @@ static bool print_progress(struct slice lines)
     while (at < end) {
         const char *line_end = memchr(at, '\n', (size_t)(end - at));
         size_t len = line_end == NULL ? (size_t)(end - at) : (size_t)(line_end - at);
-        json_t *line = json_loadb(at, len, JSON_ALLOW_NUL, NULL);
+        json_auto_t *line = json_loadb(at, len, JSON_ALLOW_NUL, NULL);
         const char *stream = json_string_value(json_object_get(line, "stream"));
         const char *status = json_string_value(json_object_get(line, "status"));
         const char *error = json_string_value(json_object_get(line, "error"));
@@ -273,7 +272,6 @@ static bool print_progress(struct slice lines)
             (void)fprintf(stderr, "shoal: %s\n", error);
             good = false;
         }
-        json_decref(line);
         at += len + 1;
     }
     return good;

@@ -40,7 +40,8 @@ bool exit_wait_is_over(int connection, int ms)
 
 static int parse(const struct buf *answer)
 {
-    json_t *body = json_loadb((const char *)answer->ptr, answer->len, JSON_DISABLE_EOF_CHECK, NULL);
+    json_auto_t *body =
+        json_loadb((const char *)answer->ptr, answer->len, JSON_DISABLE_EOF_CHECK, NULL);
     const char *error =
         json_string_value(json_object_get(json_object_get(body, "Error"), "Message"));
     const json_t *code = json_object_get(body, "StatusCode");
@@ -50,7 +51,6 @@ static int parse(const struct buf *answer)
     if (result < 0)
         (void)fprintf(stderr, "shoal: exit status unknown: %s\n",
                       error == NULL ? "lost connection to the node" : error);
-    json_decref(body);
     return result;
 }
 

@@ -156,7 +156,7 @@ static void discount(const json_t *service, const json_t *outdated, struct servi
 /* False: the error was printed. */
 static bool fetch_progress(struct invocation *in, const char *id, struct service_progress *out)
 {
-    json_t *service = get_json(in, "/services/%s", id), *outdated, *tasks;
+    json_auto_t *service = get_json(in, "/services/%s", id), *outdated = NULL, *tasks = NULL;
     bool fetched;
 
     if (service == NULL)
@@ -168,9 +168,6 @@ static bool fetch_progress(struct invocation *in, const char *id, struct service
     fetched = tasks != NULL;
     *out = service_progress_of(service, tasks);
     discount(service, outdated, out);
-    json_decref(service);
-    json_decref(outdated);
-    json_decref(tasks);
     return fetched;
 }
 
@@ -184,9 +181,9 @@ int service_progress_wait(struct invocation *in, const char *id)
 
     while (fetch_progress(in, id, &p)) {
         mono_ns now = uv_hrtime();
-        json_t *why =
+        json_auto_t *why =
             p.is_over || now < start + QUIET_NS ? NULL : get_json(in, "/services/%s/why", id);
-        json_t *reasons = service_progress_reasons(why);
+        json_auto_t *reasons = service_progress_reasons(why);
         char headline[96];
 
         if (p.next_run[0] != '\0')
@@ -196,8 +193,6 @@ int service_progress_wait(struct invocation *in, const char *id)
                            p.reached);
         display.columns = terminal_columns();
         progress_display_show(&display, headline, reasons, now);
-        json_decref(reasons);
-        json_decref(why);
         if (p.is_over) {
             result = EXIT_OK;
             break;

@@ -71,7 +71,7 @@ static void print_aligned(const struct listing *t)
 static void print_json(const struct listing *t)
 {
     for (size_t row = 0; row + t->column_count <= t->cells.count; row += t->column_count) {
-        json_t *object = json_object();
+        json_auto_t *object = json_object();
         char *text;
 
         for (size_t c = 0; c < t->column_count; c++)
@@ -80,7 +80,6 @@ static void print_json(const struct listing *t)
         if (text != NULL)
             (void)puts(text);
         free(text);
-        json_decref(object);
     }
 }
 

@@ -106,7 +106,7 @@ static json_t *spec_of(json_t *object)
 /* Not by GET /collection/NAME, which also takes the name as the start of an ID. */
 bool stack_api_find(struct stack_api *api, const char *collection, const char *name, json_t **out)
 {
-    json_t *similar = stack_api_filter(api, collection, json_pack("{s:[s]}", "name", name));
+    json_auto_t *similar = stack_api_filter(api, collection, json_pack("{s:[s]}", "name", name));
 
     *out = NULL;
     if (similar == NULL)
@@ -115,14 +115,13 @@ bool stack_api_find(struct stack_api *api, const char *collection, const char *n
         if (*out == NULL && stack_text_is(spec_of(object.value), "Name", name))
             *out = json_incref(object.value);
     }
-    json_decref(similar);
     return true;
 }
 
 json_t *stack_api_free_name(struct stack_api *api, const char *collection, const char *base)
 {
     for (unsigned n = 2; n <= VERSIONS_MAX; n++) {
-        json_t *taken;
+        json_auto_t *taken = NULL;
         char name[64];
 
         (void)snprintf(name, sizeof(name), "%.59s.%u", base, n);
@@ -130,7 +129,6 @@ json_t *stack_api_free_name(struct stack_api *api, const char *collection, const
             return NULL;
         if (taken == NULL)
             return json_string(name);
-        json_decref(taken);
     }
     (void)stack_report("%s has %d versions; remove the unused %s", base, VERSIONS_MAX, collection);
     return NULL;
@@ -148,7 +146,7 @@ static void name_networks(json_t *spec, const json_t *networks)
 
 static bool fetch_collection(struct stack_api *api, const char *collection, json_t *stack)
 {
-    json_t *list = stack_api_list(api, collection, text_at(stack, "Name"));
+    json_auto_t *list = stack_api_list(api, collection, text_at(stack, "Name"));
 
     if (list == NULL)
         return false;
@@ -158,7 +156,6 @@ static bool fetch_collection(struct stack_api *api, const char *collection, json
         if (stack_text_is(stack, "Name", stack_label(spec, STACK_LABEL)))
             (void)json_object_set(spec_at(stack, collection), text_at(spec, "Name"), spec);
     }
-    json_decref(list);
     return true;
 }
 
@@ -186,21 +183,19 @@ json_t *stack_api_fetch(struct stack_api *api, const char *name)
 bool stack_api_read_logins(struct stack_api *api, const json_t *stack)
 {
     struct fault why;
-    json_t *config = docker_login_read(&why);
+    json_auto_t *config = docker_login_read(&why);
     bool is_good = config != NULL;
 
     api->logins = json_object();
     EACH_MEMBER (service, at(stack, "services")) {
         const char *image = text_at(service.value, STACK_CONTAINER ".Image");
-        json_t *value = NULL;
+        json_auto_t *value = NULL;
 
         is_good = is_good && docker_login_header(config, image, &value, &why) == 0;
         if (value != NULL)
             (void)json_object_set_new(api->logins, image,
                                       json_sprintf("X-Registry-Auth: %s", text_at(value, "")));
-        json_decref(value);
     }
-    json_decref(config);
     return is_good || stack_report("--with-registry-auth: %s", why.text);
 }
 
@@ -216,15 +211,13 @@ static const char *login_for(const struct stack_api *api, const char *image)
 json_t *stack_api_digest(struct stack_api *api, const char *image)
 {
     struct stack_api once = { .client = api->client }; /* a registry may stay unavailable */
-    json_t *answer = NULL, *digest;
+    json_auto_t *answer = NULL;
 
     client_set_header(api->client, login_for(api, image));
     (void)stack_api_try(&once, "GET", "distribution", image, "/json", NULL, &answer);
     client_set_header(api->client, NULL);
     memcpy(api->why, once.why, sizeof(api->why));
-    digest = json_incref(spec_at(answer, "Descriptor.digest"));
-    json_decref(answer);
-    return digest;
+    return json_incref(spec_at(answer, "Descriptor.digest"));
 }
 
 /* --- Writing */
@@ -232,7 +225,7 @@ json_t *stack_api_digest(struct stack_api *api, const char *image)
 static int post(struct stack_api *api, const char *collection, const char *name, const char *suffix,
                 const json_t *spec)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     int status;
 
     client_set_header(api->client, login_for(api, text_at(spec, STACK_CONTAINER ".Image")));
@@ -240,7 +233,6 @@ static int post(struct stack_api *api, const char *collection, const char *name,
     client_set_header(api->client, NULL);
     EACH_ITEM (warning, at(answer, "Warnings"))
         (void)stack_report("warning: %s: %s", text_at(spec, "Name"), text_at(warning.value, ""));
-    json_decref(answer);
     return status;
 }
 
@@ -273,7 +265,7 @@ int stack_api_update(struct stack_api *api, const char *collection, const json_t
 
 bool stack_api_remove(struct stack_api *api, const char *collection, const char *name)
 {
-    json_t *object;
+    json_auto_t *object = NULL;
     int status = HTTP_NOT_FOUND;
 
     if (!stack_api_find(api, collection, name, &object))
@@ -282,7 +274,6 @@ bool stack_api_remove(struct stack_api *api, const char *collection, const char 
         status =
             stack_api_try(api, "DELETE", collection,
                           text_at(object, at(object, "ID") != NULL ? "ID" : "Id"), "", NULL, NULL);
-    json_decref(object);
     return status == HTTP_NOT_FOUND || stack_api_check(api, status, name);
 }
 
@@ -292,13 +283,12 @@ static bool insert_ids(struct stack_api *api, json_t *spec)
         const struct stack_data_kind *kind = &stack_data_kinds[i];
 
         EACH_ITEM (ref, at(spec, kind->references)) {
-            json_t *object =
+            json_auto_t *object =
                 stack_api_get(api, kind->collection, text_at(ref.value, kind->name), "");
 
             if (object == NULL)
                 return false;
             spec_put(ref.value, kind->id, json_string(text_at(object, "ID")));
-            json_decref(object);
         }
     }
     return true;
@@ -311,7 +301,7 @@ static bool put_service(struct stack_api *api, const json_t *spec)
 
     for (int i = 0; i < UPDATE_ATTEMPTS && status == HTTP_OUT_OF_SEQUENCE; i++) {
         json_int_t iteration;
-        json_t *service;
+        json_auto_t *service = NULL;
 
         if (!stack_api_find(api, "services", text_at(spec, "Name"), &service))
             return false;
@@ -319,11 +309,9 @@ static bool put_service(struct stack_api *api, const json_t *spec)
             return stack_api_create(api, "services", spec);
         iteration = number_at(service, "JobStatus.JobIteration.Index");
         if (sent_at >= 0 && iteration > sent_at) {
-            json_decref(service);
             return true; /* another attempt would run the job twice */
         }
         status = stack_api_update(api, "services", service, spec);
-        json_decref(service);
         if (api->was_repeated && stack_is_job(spec))
             sent_at = iteration;
     }
@@ -332,11 +320,8 @@ static bool put_service(struct stack_api *api, const json_t *spec)
 
 bool stack_api_put_service(struct stack_api *api, const json_t *spec)
 {
-    json_t *copy = json_deep_copy(spec);
-    bool is_done;
+    json_auto_t *copy = json_deep_copy(spec);
 
     stack_drop_autoscaled(copy);
-    is_done = insert_ids(api, copy) && put_service(api, copy);
-    json_decref(copy);
-    return is_done;
+    return insert_ids(api, copy) && put_service(api, copy);
 }

@@ -96,17 +96,15 @@ static void say(const struct step *s, const char *text)
 /* `why` is satisfied with a job that runs; we wait until it has completed. */
 static bool count_unfinished(struct stack_api *api, const struct step *s, size_t *count)
 {
-    json_t *service = stack_api_get(api, "services", s->name, "");
-    json_t *tasks = service == NULL
-                        ? NULL
+    json_auto_t *service = stack_api_get(api, "services", s->name, "");
+    json_auto_t *tasks =
+        service == NULL ? NULL
                         : stack_api_filter(api, "tasks", json_pack("{s:[s]}", "service", s->name));
     struct service_progress p = service_progress_of(service, tasks);
     bool is_known = tasks != NULL;
 
     if (!p.is_over)
         *count += p.wanted > p.done ? p.wanted - p.done : 1;
-    json_decref(service);
-    json_decref(tasks);
     return is_known;
 }
 
@@ -114,7 +112,7 @@ static bool count_unfinished(struct stack_api *api, const struct step *s, size_t
  * ended. That task neither fails the deploy nor completes it. */
 static bool mark_outdated(struct stack_api *api, const struct step *s, json_t *why)
 {
-    json_t *outdated = NULL;
+    json_auto_t *outdated = NULL;
 
     EACH_ITEM (slot, at(why, "Places")) {
         if (code_of(slot.value) != WHY_GIVEN_UP)
@@ -130,7 +128,6 @@ static bool mark_outdated(struct stack_api *api, const struct step *s, json_t *w
                 spec_put(slot.value, "Code", json_string("outdated"));
         }
     }
-    json_decref(outdated);
     return true;
 }
 
@@ -174,14 +171,12 @@ static bool act_on(const struct rollout *r, struct step *s, const struct stack_v
 
 static bool poll_step(const struct rollout *r, struct step *s)
 {
-    json_t *why = stack_api_get(r->api, "services", s->name, "/why");
+    json_auto_t *why = stack_api_get(r->api, "services", s->name, "/why");
     bool is_good = why != NULL && mark_outdated(r->api, s, why);
     struct stack_verdict v = stack_judge(why, s->is_changed);
 
-    is_good = is_good && (!stack_is_job(s->spec) || count_unfinished(r->api, s, &v.obstacles)) &&
-              act_on(r, s, &v);
-    json_decref(why);
-    return is_good;
+    return is_good && (!stack_is_job(s->spec) || count_unfinished(r->api, s, &v.obstacles)) &&
+           act_on(r, s, &v);
 }
 
 /* --- Order */
@@ -300,8 +295,8 @@ static bool is_obsolete(const struct stack_plan *plan, const char *collection, c
 
 void stack_apply_clean(struct stack_api *api, const struct stack_plan *plan)
 {
-    json_t *recorded = stack_plan_references(plan->current),
-           *used = stack_plan_references(plan->wanted);
+    json_auto_t *recorded = stack_plan_references(plan->current),
+                *used = stack_plan_references(plan->wanted);
 
     EACH_MEMBER (names, used) {
         EACH_MEMBER (m, at(plan->current, names.key)) {
@@ -310,8 +305,6 @@ void stack_apply_clean(struct stack_api *api, const struct stack_plan *plan)
                 (void)stack_api_remove(api, names.key, m.key); /* the next change tries again */
         }
     }
-    json_decref(recorded);
-    json_decref(used);
 }
 
 bool stack_apply_undo(struct stack_api *api, const struct stack_plan *failed,

@@ -45,20 +45,19 @@ static const char *skip(const char *text, const char *prefix)
 static void add_line(const char *path, const json_t *value, json_t *lines)
 {
     char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_SORT_KEYS | JSON_REAL_PRECISION(6));
-    json_t *owned = json_sprintf("%s: %s", path, str_or_empty(text));
+    json_auto_t *owned = json_sprintf("%s: %s", path, str_or_empty(text));
     const char *line = text_at(owned, "");
 
     if (!IS_AMONG(line, defaults) &&
         !IS_AMONG(skip(skip(line, "UpdateConfig."), "RollbackConfig."), update_defaults))
         (void)json_object_set_new(lines, line, json_string(path));
-    json_decref(owned);
     free(text);
 }
 
 static void flatten(const char *parent, const json_t *object, json_t *lines)
 {
     EACH_MEMBER (m, object) {
-        json_t *owned = json_sprintf("%s%s%s", parent, *parent == '\0' ? "" : ".", m.key);
+        json_auto_t *owned = json_sprintf("%s%s%s", parent, *parent == '\0' ? "" : ".", m.key);
         const char *path = text_at(owned, "");
 
         if (json_is_object(m.value)) {
@@ -69,7 +68,6 @@ static void flatten(const char *parent, const json_t *object, json_t *lines)
         } else {
             add_line(path, m.value, lines);
         }
-        json_decref(owned);
     }
 }
 
@@ -129,16 +127,14 @@ static void add_missing(char sign, const json_t *lines, const json_t *others, js
 
 json_t *stack_diff_service(const json_t *before, const json_t *after)
 {
-    json_t *old = lines_of(before), *new = lines_of(after);
-    json_t *by_path = json_object(), *lines = json_array();
+    json_auto_t *old = lines_of(before), *new = lines_of(after);
+    json_auto_t *by_path = json_object();
+    json_t *lines = json_array();
 
     add_missing('-', old, new, by_path);
     add_missing('+', new, old, by_path);
     EACH_MEMBER (group, by_path)
         (void)json_array_extend(lines, group.value);
-    json_decref(by_path);
-    json_decref(old);
-    json_decref(new);
     return lines;
 }
 

@@ -15,13 +15,12 @@
 
 static bool check_free(struct stack_api *api, const char *collection, const char *name)
 {
-    json_t *other;
+    json_auto_t *other = NULL;
 
     if (!stack_api_find(api, collection, name, &other))
         return false;
     if (other == NULL)
         return true;
-    json_decref(other);
     return stack_report("%.*s %s exists, but not as a part of this stack; remove it, or %s",
                         SINGULAR(collection), name,
                         strcmp(collection, "services") == 0 ? "use another name"
@@ -41,14 +40,13 @@ const char *stack_plan_base_name(const json_t *spec)
  * spares us a hash in a label, from which a weak password could be guessed. */
 static bool compare_secret(struct stack_api *api, const char *name, json_t *data, bool *is_same)
 {
-    json_t *secret = stack_api_get(api, "secrets", name, "");
+    json_auto_t *secret = stack_api_get(api, "secrets", name, "");
     int status;
 
     if (secret == NULL)
         return false;
     spec_put(secret, "Spec.Data", json_incref(data));
     status = stack_api_update(api, "secrets", secret, at(secret, "Spec"));
-    json_decref(secret);
     *is_same = exit_of(status) == EXIT_OK;
     return status == 400 || stack_api_check(api, status, name);
 }
@@ -96,11 +94,11 @@ static void rename_data(json_t *stack, const struct stack_data_kind *kind, const
 static bool choose_versions(struct stack_api *api, struct stack_plan *plan,
                             const struct stack_data_kind *kind)
 {
-    json_t *declared = json_copy(spec_at(plan->wanted, kind->collection));
+    json_auto_t *declared = json_copy(spec_at(plan->wanted, kind->collection));
     bool is_good = true;
 
     EACH_MEMBER (m, declared) {
-        json_t *name;
+        json_auto_t *name = NULL;
 
         if (!is_good || at(m.value, "Data") == NULL)
             continue;
@@ -112,9 +110,7 @@ static bool choose_versions(struct stack_api *api, struct stack_plan *plan,
         else if (!stack_text_is(name, "", m.key))
             is_good = stack_report("%s %s: its next version needs the name %s; rename that %s",
                                    kind->noun, m.key, text_at(name, ""), kind->noun);
-        json_decref(name);
     }
-    json_decref(declared);
     return is_good;
 }
 
@@ -181,12 +177,12 @@ json_t *stack_plan_references(const json_t *stack)
 
 static bool check_references(struct stack_api *api, const struct stack_plan *plan)
 {
-    json_t *all = stack_plan_references(plan->wanted);
+    json_auto_t *all = stack_plan_references(plan->wanted);
     bool is_good = true;
 
     EACH_MEMBER (names, all) {
         EACH_MEMBER (m, names.value) {
-            json_t *object;
+            json_auto_t *object = NULL;
 
             if (stack_get(plan->created, names.key, m.key) != NULL ||
                 stack_get(plan->current, names.key, m.key) != NULL)
@@ -197,10 +193,8 @@ static bool check_references(struct stack_api *api, const struct stack_plan *pla
                 is_good =
                     stack_report("%s needs the %.*s %s, which does not exist; create it first",
                                  text_at(m.value, ""), SINGULAR(names.key), m.key);
-            json_decref(object);
         }
     }
-    json_decref(all);
     return is_good;
 }
 
@@ -209,12 +203,11 @@ static bool check_references(struct stack_api *api, const struct stack_plan *pla
 /* Whether the tag `image` still means `digest`. If that is unknown, running tasks are left alone. */
 static bool is_latest(struct stack_api *api, const char *image, const char *digest)
 {
-    json_t *latest = stack_api_digest(api, image);
+    json_auto_t *latest = stack_api_digest(api, image);
     bool is_same = latest == NULL || stack_text_is(latest, "", digest);
 
     if (latest == NULL)
         (void)stack_report("warning: cannot check whether %s has changed: %s", image, api->why);
-    json_decref(latest);
     return is_same;
 }
 

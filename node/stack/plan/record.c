@@ -42,8 +42,8 @@ static bool store(struct stack_api *api, const json_t *current, const char *text
 {
     const char *stack = text_at(current, "Name");
     char base[OBJECT_NAME_LEN_MAX + 1];
-    json_t *name, *labels, *spec;
-    bool is_stored;
+    json_t *name, *labels;
+    json_auto_t *spec = NULL;
 
     if (strlen(text) > CONFIG_DATA_LEN_MAX)
         return stack_report(
@@ -57,14 +57,12 @@ static bool store(struct stack_api *api, const json_t *current, const char *text
                        json_sprintf("%llu", number_of(newest(current)) + 1));
     spec = json_pack("{s:o, s:o, s:o}", "Name", name, "Labels", labels, "Data",
                      base64_of(slice_of_str(text)));
-    is_stored = stack_api_create(api, "configs", spec);
-    json_decref(spec);
-    return is_stored;
+    return stack_api_create(api, "configs", spec);
 }
 
 bool stack_record_write(struct stack_api *api, const struct stack_plan *plan)
 {
-    json_t *record;
+    json_auto_t *record = NULL;
     char *text;
     bool is_stored;
 
@@ -73,7 +71,6 @@ bool stack_record_write(struct stack_api *api, const struct stack_plan *plan)
     record = stack_record_of(plan);
     text = json_dumps(record, JSON_COMPACT);
     is_stored = text == NULL ? stack_report("out of memory") : store(api, plan->current, text);
-    json_decref(record);
     free(text);
     return is_stored;
 }

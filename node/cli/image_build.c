@@ -43,24 +43,25 @@ const struct option_def image_build_options[] = {
     OPTIONS_END,
 };
 
-static bool add_text(struct invocation *in, struct buf *path, const char *name, const char *value)
+static void add_text(struct invocation *in, struct buf *path, const char *name, const char *value)
 {
     char *escaped = value != NULL ? client_escape(in->client, value) : NULL;
-    bool ok = escaped != NULL && buf_printf(path, "&%s=%s", name, escaped) == 0;
 
+    if (escaped == NULL)
+        path->error = -ENOMEM;
+    else
+        buf_putf(path, "&%s=%s", name, escaped);
     free(escaped);
-    return ok;
 }
 
 /* Takes `map`. */
-static bool add_map(struct invocation *in, struct buf *path, const char *name, json_t *map)
+static void add_map(struct invocation *in, struct buf *path, const char *name, json_t *map)
 {
     char *text = json_dumps(map, JSON_COMPACT);
-    bool ok = add_text(in, path, name, text);
 
+    add_text(in, path, name, text);
     free(text);
     json_decref(map);
-    return ok;
 }
 
 static json_t *arguments_of(const struct str_list *given)
@@ -79,17 +80,18 @@ static bool write_path(struct invocation *in, const char *dockerfile, struct buf
 {
     const struct args *a = &in->args;
     const struct str_list *names = args_list(a, "tag");
-    bool ok = buf_printf(path, "/build?nocache=%d&pull=%d&q=%d", args_flag(a, "no-cache"),
-                         args_flag(a, "pull"), args_flag(a, "quiet")) == 0 &&
-              add_text(in, path, "dockerfile", dockerfile) &&
-              add_text(in, path, "target", args_text(a, "target", "")) &&
-              add_text(in, path, "networkmode", args_text(a, "network", "")) &&
-              add_map(in, path, "buildargs", arguments_of(args_list(a, "build-arg"))) &&
-              add_map(in, path, "labels", pairs_of(args_list(a, "label")));
 
-    for (size_t i = 0; ok && i < names->count; i++)
-        ok = add_text(in, path, "t", names->items[i]);
-    if (ok && buf_append_byte(path, 0) == 0)
+    buf_putf(path, "/build?nocache=%d&pull=%d&q=%d", args_flag(a, "no-cache"), args_flag(a, "pull"),
+             args_flag(a, "quiet"));
+    add_text(in, path, "dockerfile", dockerfile);
+    add_text(in, path, "target", args_text(a, "target", ""));
+    add_text(in, path, "networkmode", args_text(a, "network", ""));
+    add_map(in, path, "buildargs", arguments_of(args_list(a, "build-arg")));
+    add_map(in, path, "labels", pairs_of(args_list(a, "label")));
+    for (size_t i = 0; i < names->count; i++)
+        add_text(in, path, "t", names->items[i]);
+    buf_put_byte(path, 0);
+    if (buf_error(path) == 0)
         return true;
     (void)fprintf(stderr,
                   "shoal: image build: the options are longer than %zu bytes; use `docker build`\n",

@@ -1,5 +1,6 @@
 /* node/api/cluster/nodes.c - /nodes. */
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "node/api/cluster/tls_info.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
@@ -8,30 +9,23 @@
 static json_t *node_json_with(const struct request *r, const struct node *n,
                               const struct id *leader)
 {
-    const struct api_backend *b = &r->api->cfg.backend;
-    json_t *json = NULL, *manager;
+    const struct api_backend *backend = &r->api->cfg.backend;
+    struct json_builder b = { 0 };
+    json_t *manager;
 
-    if (fields_to_json(&node_type, n, FIELDS_JSON_PLAIN, &json) < 0)
+    if (fields_to_json(&node_type, n, FIELDS_JSON_PLAIN, &b.root) < 0)
         return NULL;
-    if (json_object_set_new(json_object_get(json, "Description"), "TLSInfo",
-                            tls_info_json(n->description.issuer)) < 0) {
-        json_decref(json);
-        return NULL;
-    }
-    manager = json_object_get(json, "ManagerStatus");
-    if (manager != NULL) {
-        bool leads = !id_is_none(leader) && id_equal(leader, &n->id);
-        const char *reach = enum_text(&reachability_names, (int)b->reachability(b->ctx, &n->id));
-        int rc = leads ? json_object_set_new(manager, "Leader", json_true())
-                       : json_object_del(manager, "Leader");
-
-        (void)rc; /* there is nothing to delete when it was never stored */
-        if (json_object_set_new(manager, "Reachability", json_string(reach)) < 0) {
-            json_decref(json);
-            return NULL;
-        }
-    }
-    return json;
+    json_put(&b, "Description.TLSInfo", tls_info_json(n->description.issuer));
+    manager = json_object_get(b.root, "ManagerStatus");
+    if (manager == NULL)
+        return json_built(&b);
+    if (!id_is_none(leader) && id_equal(leader, &n->id))
+        json_put_bool(&b, "ManagerStatus.Leader", true);
+    else
+        (void)json_object_del(manager, "Leader"); /* it may never have been stored */
+    json_put_text(&b, "ManagerStatus.Reachability",
+                  enum_text(&reachability_names, (int)backend->reachability(backend->ctx, &n->id)));
+    return json_built(&b);
 }
 
 json_t *node_json(const struct request *r, const struct node *n)

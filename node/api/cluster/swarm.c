@@ -5,6 +5,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/text/endpoint.h"
 #include "base/time/time_text.h"
 #include "node/api/cluster/tls_info.h"
@@ -191,20 +192,6 @@ void handle_swarm_unlock(struct request *r)
 /* --- The cluster object --------------------------------------------------------------------- */
 
 /* What the spec leaves open, as it is understood. */
-static int insert_defaults(json_t *spec, const struct cluster_spec *s)
-{
-    json_t *orchestration = json_object_get(spec, "Orchestration");
-    json_t *ca = json_object_get(spec, "CAConfig");
-    int rc = 0;
-
-    if (s->orchestration.task_history == NULL)
-        rc |= json_object_set_new(orchestration, "TaskHistoryRetentionLimit",
-                                  json_integer(TASK_HISTORY_DEFAULT));
-    if (s->ca.node_cert_expiry == 0)
-        rc |= json_object_set_new(ca, "NodeCertExpiry", json_integer(CERT_VALIDITY_NS));
-    return rc;
-}
-
 /* A client that read a spec sends the defaults back with it: what was left open stays open. */
 static void drop_defaults(struct cluster_spec *spec, const struct cluster_spec *held)
 {
@@ -221,25 +208,23 @@ static void drop_defaults(struct cluster_spec *spec, const struct cluster_spec *
 
 json_t *swarm_json(const struct request *r, const struct cluster *c)
 {
-    json_t *json = NULL;
-    int rc = fields_to_json(&cluster_type, c, FIELDS_JSON_PLAIN, &json);
+    struct json_builder b = { 0 };
 
     (void)r;
-    if (rc < 0)
+    if (fields_to_json(&cluster_type, c, FIELDS_JSON_PLAIN, &b.root) < 0)
         return NULL;
     if (c->subnet_size == 0)
-        rc |= json_object_set_new(json, "SubnetSize", json_integer(SUBNET_SIZE_DEFAULT));
+        json_put_int(&b, "SubnetSize", SUBNET_SIZE_DEFAULT);
     if (c->address_pools.count == 0)
-        rc |= json_object_set_new(json, "DefaultAddrPool", json_pack("[s]", ADDRESS_POOL_DEFAULT));
-    rc |= insert_defaults(json_object_get(json, "Spec"), &c->spec);
-    rc |= json_object_set_new(json, "TLSInfo",
-                              c->roots.count == 0 ? json_object()
-                                                  : tls_info_json(c->roots.items[0].public_key));
-    rc |= json_object_set_new(json, "RootRotationInProgress", json_boolean(c->roots.count > 1));
-    if (rc == 0)
-        return json;
-    json_decref(json);
-    return NULL;
+        json_put(&b, "DefaultAddrPool", json_pack("[s]", ADDRESS_POOL_DEFAULT));
+    if (c->spec.orchestration.task_history == NULL)
+        json_put_int(&b, "Spec.Orchestration.TaskHistoryRetentionLimit", TASK_HISTORY_DEFAULT);
+    if (c->spec.ca.node_cert_expiry == 0)
+        json_put_int(&b, "Spec.CAConfig.NodeCertExpiry", CERT_VALIDITY_NS);
+    json_put(&b, "TLSInfo",
+             c->roots.count == 0 ? json_object() : tls_info_json(c->roots.items[0].public_key));
+    json_put_bool(&b, "RootRotationInProgress", c->roots.count > 1);
+    return json_built(&b);
 }
 
 /* NULL where the secret is missing or not ours to see. While roots rotate a token names the oldest:
@@ -263,20 +248,17 @@ static json_t *token_json(const struct cluster *c, const struct bytes *secret)
 void handle_swarm_inspect(struct request *r)
 {
     const struct cluster *c = store_the_cluster(request_store(r));
-    json_t *json;
+    struct json_builder b = { 0 };
 
     if (c == NULL) {
         reply_error(r, ERR_UNAVAILABLE, "the cluster is still being created; try again");
         return;
     }
-    json = swarm_json(r, c);
-    if (json_object_set_new(json, "JoinTokens",
-                            json_pack("{s:o,s:o}", "Worker", token_json(c, &c->join.worker),
-                                      "Manager", token_json(c, &c->join.manager))) < 0) {
-        json_decref(json);
-        json = NULL;
-    }
-    reply_json(r, MHD_HTTP_OK, json);
+    b.root = swarm_json(r, c);
+    b.has_failed = b.root == NULL;
+    json_put(&b, "JoinTokens.Worker", token_json(c, &c->join.worker));
+    json_put(&b, "JoinTokens.Manager", token_json(c, &c->join.manager));
+    reply_json(r, MHD_HTTP_OK, json_built(&b));
 }
 
 /* --- Updates: settings, secrets and the root CA key, in any combination */

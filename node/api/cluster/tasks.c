@@ -46,21 +46,15 @@ static int set_job_slot(json_t *json, const struct task *t)
 
 static json_t *task_json(const struct store *store, const struct task *t)
 {
-    json_t *json = NULL;
+    struct json_builder b = { 0 };
 
-    if (fields_to_json(&task_type, t, FIELDS_JSON_PLAIN, &json) < 0)
+    if (fields_to_json(&task_type, t, FIELDS_JSON_PLAIN, &b.root) < 0)
         return NULL;
-    image_platforms_hide(json_object_get(json, "Spec"));
-    if (set_job_slot(json, t) < 0) {
-        json_decref(json);
-        return NULL;
-    }
-    if (t->attachments.count > 0 &&
-        json_object_set_new(json, "NetworksAttachments", attachments_json(store, t)) < 0) {
-        json_decref(json);
-        return NULL;
-    }
-    return json;
+    image_platforms_hide(json_object_get(b.root, "Spec"));
+    b.has_failed = set_job_slot(b.root, t) < 0;
+    if (t->attachments.count > 0)
+        json_put(&b, "NetworksAttachments", attachments_json(store, t));
+    return json_built(&b);
 }
 
 /* "web.1.abc", "web.1" or "web": how people see tasks. */

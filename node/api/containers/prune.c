@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "node/api/containers/sizes.h"
 #include "node/api/http/server.h"
+#include "node/api/json/list.h"
 #include "node/local/local.h"
 
 struct pruning {
@@ -21,21 +22,14 @@ struct pruning {
 
 static void add_key(struct pruning *p, const char *key)
 {
-    if (p->keys != NULL && json_array_append_new(p->keys, json_string(key)) < 0) {
-        json_decref(p->keys);
-        p->keys = NULL;
-    }
+    list_json_add(&p->keys, json_string(key));
 }
 
 static void finish(struct request *r, int err, const char *message)
 {
     struct pruning *p = r->state;
-    json_t *answer = json_pack("{s:o?,s:I}", p->list_name, p->gone, "SpaceReclaimed", p->freed);
+    json_t *answer = json_pack("{s:o,s:I}", p->list_name, p->gone, "SpaceReclaimed", p->freed);
 
-    if (p->gone == NULL) {
-        json_decref(answer);
-        answer = NULL;
-    }
     json_decref(p->keys);
     json_decref(p->written);
     filters_deinit(&p->filters);
@@ -66,11 +60,8 @@ static void on_removed(void *owner, int err, const char *message)
     if (err == 0)
         p->freed += json_integer_value(
             json_object_get(p->written, json_string_value(json_array_get(p->keys, p->next))));
-    if (err == 0 && p->gone != NULL &&
-        json_array_append(p->gone, json_array_get(p->keys, p->next)) < 0) {
-        json_decref(p->gone);
-        p->gone = NULL;
-    }
+    if (err == 0)
+        list_json_add(&p->gone, json_incref(json_array_get(p->keys, p->next)));
     p->next++;
     remove_next(r);
 }

@@ -200,16 +200,20 @@ static int run_leave(struct invocation *in)
     return exit_of(status);
 }
 
-static int rotate(struct invocation *in, const char *role)
+/* Sends back the Spec of `swarm`, which is NULL after an error that has been printed. */
+static int post_spec(struct invocation *in, const json_t *swarm, const char *query)
+{
+    if (swarm == NULL)
+        return EXIT_ERROR;
+    return exit_of(call(in, "POST", at(swarm, "Spec"), NULL, "/swarm/update?version=%lld%s",
+                        (long long)number_at(swarm, "Version.Index"), query));
+}
+
+static int rotate(struct invocation *in, const char *query)
 {
     json_auto_t *swarm = get_json(in, "/swarm");
 
-    if (swarm == NULL)
-        return EXIT_ERROR;
-    return exit_of(call(in, "POST", at(swarm, "Spec"), NULL,
-                        "/swarm/update?version=%lld&rotate%sToken=true",
-                        (long long)number_at(swarm, "Version.Index"),
-                        strcmp(role, "manager") == 0 ? "Manager" : "Worker"));
+    return post_spec(in, swarm, query);
 }
 
 static int run_token(struct invocation *in)
@@ -222,7 +226,9 @@ static int run_token(struct invocation *in)
         (void)fprintf(stderr, "shoal: token %s: must be `worker` or `manager`\n", role);
         return EXIT_USAGE;
     }
-    if (args_flag(&in->args, "rotate") && rotate(in, role) != EXIT_OK)
+    if (args_flag(&in->args, "rotate") &&
+        rotate(in, strcmp(role, "manager") == 0 ? "&rotateManagerToken=true"
+                                                : "&rotateWorkerToken=true") != EXIT_OK)
         return EXIT_ERROR;
     swarm = get_json(in, "/swarm");
     if (swarm == NULL)
@@ -298,14 +304,10 @@ static int wait_for_rotation(struct invocation *in)
 static int start_rotation(struct invocation *in)
 {
     json_auto_t *swarm = get_json(in, "/swarm");
-    json_t *ca;
+    json_t *ca = json_object_get(json_object_get(swarm, "Spec"), "CAConfig");
 
-    if (swarm == NULL)
-        return EXIT_ERROR;
-    ca = json_object_get(json_object_get(swarm, "Spec"), "CAConfig");
     (void)json_object_set_new(ca, "ForceRotate", json_integer(number_at(ca, "ForceRotate") + 1));
-    return exit_of(call(in, "POST", at(swarm, "Spec"), NULL, "/swarm/update?version=%lld",
-                        (long long)number_at(swarm, "Version.Index")));
+    return post_spec(in, swarm, "");
 }
 
 static int show_root(struct invocation *in)
@@ -374,16 +376,9 @@ static int change_settings(struct invocation *in, json_t *spec)
 static int post_settings(struct invocation *in, const char *query)
 {
     json_auto_t *swarm = get_json(in, "/swarm");
-    json_t *spec = json_object_get(swarm, "Spec");
-    int status;
+    int status = swarm == NULL ? EXIT_ERROR : change_settings(in, json_object_get(swarm, "Spec"));
 
-    if (swarm == NULL)
-        return EXIT_ERROR;
-    status = change_settings(in, spec);
-    if (status == EXIT_OK)
-        status = exit_of(call(in, "POST", spec, NULL, "/swarm/update?version=%lld%s",
-                              (long long)number_at(swarm, "Version.Index"), query));
-    return status;
+    return status == EXIT_OK ? post_spec(in, swarm, query) : status;
 }
 
 static int run_update(struct invocation *in)
@@ -409,18 +404,8 @@ static int run_update(struct invocation *in)
 
 static int run_unlock_key(struct invocation *in)
 {
-    if (args_flag(&in->args, "rotate")) {
-        json_auto_t *swarm = get_json(in, "/swarm");
-        int status;
-
-        if (swarm == NULL)
-            return EXIT_ERROR;
-        status = exit_of(call(in, "POST", at(swarm, "Spec"), NULL,
-                              "/swarm/update?version=%lld&rotateManagerUnlockKey=true",
-                              (long long)number_at(swarm, "Version.Index")));
-        if (status != EXIT_OK)
-            return status;
-    }
+    if (args_flag(&in->args, "rotate") && rotate(in, "&rotateManagerUnlockKey=true") != EXIT_OK)
+        return EXIT_ERROR;
     return print_unlock_key(in, args_flag(&in->args, "quiet"));
 }
 

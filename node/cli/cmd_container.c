@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -26,12 +25,8 @@
 static int act_on(struct invocation *in, const char *name, const char *action, const char *query,
                   json_t **out)
 {
-    char *escaped = client_escape(in->client, name);
-    int status =
-        call(in, "POST", NULL, out, "/containers/%s/%s%s", str_or_empty(escaped), action, query);
-
-    free(escaped);
-    return exit_of(status);
+    return exit_of(
+        call(in, "POST", NULL, out, "/containers/%s/%s%s", in_url(in, name).text, action, query));
 }
 
 /* --- Logs, also without a daemon */
@@ -82,10 +77,9 @@ static int run_logs(struct invocation *in)
 
 static int run_diff(struct invocation *in)
 {
-    char *name = client_escape(in->client, in->args.positional[0]);
-    json_auto_t *changes = get_json(in, "/containers/%s/changes", str_or_empty(name));
+    json_auto_t *changes =
+        get_json(in, "/containers/%s/changes", in_url(in, in->args.positional[0]).text);
 
-    free(name);
     if (changes == NULL)
         return EXIT_ERROR;
     for (size_t i = 0; i < json_array_size(changes); i++) {
@@ -132,11 +126,10 @@ static int export_to(struct invocation *in, const char *url, const char *file)
 static int run_export(struct invocation *in)
 {
     const char *file = args_text(&in->args, "output", NULL);
-    char *name = client_escape(in->client, in->args.positional[0]);
     char url[PATH_MAX_LEN];
 
-    (void)snprintf(url, sizeof(url), "/containers/%s/export", str_or_empty(name));
-    free(name);
+    (void)snprintf(url, sizeof(url), "/containers/%s/export",
+                   in_url(in, in->args.positional[0]).text);
     return file != NULL ? export_to(in, url, file)
                         : container_tar_save(in->client, url, STDOUT_FILENO);
 }
@@ -210,11 +203,8 @@ static int run_unpause(struct invocation *in)
 
 static int run_rename(struct invocation *in)
 {
-    char *name = client_escape(in->client, in->args.positional[1]);
-    int result = act_on(in, in->args.positional[0], "rename?name=", str_or_empty(name), NULL);
-
-    free(name);
-    return result;
+    return act_on(in, in->args.positional[0],
+                  "rename?name=", in_url(in, in->args.positional[1]).text, NULL);
 }
 
 static int update_each(struct invocation *in, json_t *limits)
@@ -222,19 +212,17 @@ static int update_each(struct invocation *in, json_t *limits)
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        char *name = client_escape(in->client, in->args.positional[i]);
         json_auto_t *answer = NULL;
         const char *warning;
 
         if (exit_of(call(in, "POST", limits, &answer, "/containers/%s/update",
-                         str_or_empty(name))) == EXIT_OK)
+                         in_url(in, in->args.positional[i]).text)) == EXIT_OK)
             (void)puts(in->args.positional[i]);
         else
             result = EXIT_ERROR;
         warning = json_string_value(json_array_get(at(answer, "Warnings"), 0));
         if (warning != NULL)
             (void)fprintf(stderr, "shoal: warning: %s\n", warning);
-        free(name);
     }
     return result;
 }
@@ -304,10 +292,8 @@ static int run_inspect(struct invocation *in)
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        char *name = client_escape(in->client, in->args.positional[i]);
-        json_t *one = get_json(in, "/containers/%s/json", str_or_empty(name));
+        json_t *one = get_json(in, "/containers/%s/json", in_url(in, in->args.positional[i]).text);
 
-        free(name);
         if (one == NULL || json_array_append_new(all, one) < 0)
             result = EXIT_ERROR;
     }
@@ -342,11 +328,9 @@ static int run_stats(struct invocation *in)
     listing_init(&t, titles);
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *c = json_array_get(all, i);
-        char *id = client_escape(in->client, text_at(c, "Id"));
-        json_auto_t *s =
-            get_json(in, "/containers/%s/stats?stream=false&one-shot=true", str_or_empty(id));
+        json_auto_t *s = get_json(in, "/containers/%s/stats?stream=false&one-shot=true",
+                                  in_url(in, text_at(c, "Id")).text);
 
-        free(id);
         if (s == NULL)
             result = EXIT_ERROR;
         else

@@ -1,6 +1,5 @@
 /* A command in a running container or task: `exec`, also as `container exec`. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/attr.h"
 #include "base/fields/json_builder.h"
@@ -94,12 +93,10 @@ static int run_attached(struct invocation *in, const char *id)
 
 static int run_exec(struct invocation *in)
 {
-    char *name = client_escape(in->client, in->args.positional[0]);
     json_auto_t *body = exec_body(&in->args), *created = NULL;
-    int result =
-        exit_of(call(in, "POST", body, &created, "/containers/%s/exec", str_or_empty(name)));
+    int result = exit_of(call(in, "POST", body, &created, "/containers/%s/exec",
+                              in_url(in, in->args.positional[0]).text));
 
-    free(name);
     if (result == EXIT_OK)
         result = run_attached(in, text_at(created, "Id"));
     return result;

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -56,11 +55,10 @@ static int run_load(struct invocation *in)
 
 static int run_import(struct invocation *in)
 {
-    char *repo = client_escape(in->client, in->args.count > 1 ? in->args.positional[1] : "");
     char path[PATH_MAX_LEN];
 
-    (void)snprintf(path, sizeof(path), "/images/create?fromSrc=-&repo=%s", str_or_empty(repo));
-    free(repo);
+    (void)snprintf(path, sizeof(path), "/images/create?fromSrc=-&repo=%s",
+                   in_url(in, in->args.count > 1 ? in->args.positional[1] : "").text);
     return upload(in, in->args.positional[0], path);
 }
 
@@ -92,22 +90,18 @@ static int run_list(struct invocation *in)
 
 static int run_inspect(struct invocation *in)
 {
-    json_auto_t *image = NULL;
-    char *name = client_escape(in->client, in->args.positional[0]);
+    json_auto_t *image = get_json(in, "/images/%s/json", in_url(in, in->args.positional[0]).text);
 
-    image = get_json(in, "/images/%s/json", str_or_empty(name));
-    free(name);
     return print_inspected(image);
 }
 
 static int run_pull(struct invocation *in)
 {
-    char *name = client_escape(in->client, in->args.positional[0]);
     char path[PATH_MAX_LEN];
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC), status;
 
-    (void)snprintf(path, sizeof(path), "/images/create?fromImage=%s", str_or_empty(name));
-    free(name);
+    (void)snprintf(path, sizeof(path), "/images/create?fromImage=%s",
+                   in_url(in, in->args.positional[0]).text);
     status = client_upload(in->client, path, null, "Content-Type: text/plain");
     if (null >= 0)
         (void)close(null); /* read only */
@@ -116,23 +110,19 @@ static int run_pull(struct invocation *in)
 
 static int run_tag(struct invocation *in)
 {
-    char *from = client_escape(in->client, in->args.positional[0]);
     char repo[512];
     const char *colon = strrchr(in->args.positional[1], ':');
     const char *slash = strrchr(in->args.positional[1], '/');
     bool has_tag = colon != NULL && (slash == NULL || colon > slash);
-    char *escaped;
     int status;
 
     (void)snprintf(
         repo, sizeof(repo), "%.*s",
         (int)(has_tag ? (size_t)(colon - in->args.positional[1]) : strlen(in->args.positional[1])),
         in->args.positional[1]);
-    escaped = client_escape(in->client, repo);
-    status = call(in, "POST", NULL, NULL, "/images/%s/tag?repo=%s&tag=%s", str_or_empty(from),
-                  str_or_empty(escaped), has_tag ? colon + 1 : "latest");
-    free(from);
-    free(escaped);
+    status = call(in, "POST", NULL, NULL, "/images/%s/tag?repo=%s&tag=%s",
+                  in_url(in, in->args.positional[0]).text, in_url(in, repo).text,
+                  has_tag ? colon + 1 : "latest");
     return exit_of(status);
 }
 
@@ -159,11 +149,8 @@ static int run_save(struct invocation *in)
         return EXIT_ERROR;
     }
     for (size_t i = 0; i < in->args.count && len < (int)sizeof(path); i++) {
-        char *name = client_escape(in->client, in->args.positional[i]);
-
         len += snprintf(path + len, sizeof(path) - (size_t)len, "%cnames=%s", i == 0 ? '?' : '&',
-                        str_or_empty(name));
-        free(name);
+                        in_url(in, in->args.positional[i]).text);
     }
     if (len >= (int)sizeof(path)) {
         (void)fprintf(stderr, "shoal: image save: too many names; save them in two archives\n");

@@ -1,6 +1,5 @@
 /* Networks. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fields/json_builder.h"
@@ -158,12 +157,9 @@ static int change_container(struct invocation *in, const char *action, json_t *e
 {
     json_auto_t *body =
         json_pack("{s:s, s:o*}", "Container", in->args.positional[1], "EndpointConfig", endpoint);
-    char *network = client_escape(in->client, in->args.positional[0]);
-    int result =
-        exit_of(call(in, "POST", body, NULL, "/networks/%s/%s", str_or_empty(network), action));
 
-    free(network);
-    return result;
+    return exit_of(call(in, "POST", body, NULL, "/networks/%s/%s",
+                        in_url(in, in->args.positional[0]).text, action));
 }
 
 static int run_connect(struct invocation *in)

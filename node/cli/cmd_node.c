@@ -1,6 +1,5 @@
 /* Nodes. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "node/cli/commands.h"
@@ -120,12 +119,10 @@ static int run_remove(struct invocation *in)
 static int update_node(struct invocation *in, const char *name,
                        void (*change)(struct invocation *in, json_t *spec))
 {
-    char *escaped = client_escape(in->client, name);
-    json_auto_t *node = get_json(in, "/nodes/%s", escaped);
+    json_auto_t *node = get_json(in, "/nodes/%s", in_url(in, name).text);
     json_t *spec = json_object_get(node, "Spec");
     int status;
 
-    free(escaped);
     if (spec == NULL)
         return EXIT_ERROR;
     change(in, spec);

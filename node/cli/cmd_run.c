@@ -1,7 +1,6 @@
 /* Running a container in the foreground: attach, start, wait; its exit code becomes ours. */
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -81,7 +80,6 @@ static int finish(struct terminal *s)
 
 static int run_attached(struct terminal *s)
 {
-    char *keys = client_escape(s->in->client, args_text(&s->in->args, "detach-keys", ""));
     struct upgrade u = { .socket = client_socket(s->in->client),
                          .input = s->input,
                          .tty = s->tty,
@@ -94,8 +92,7 @@ static int run_attached(struct terminal *s)
 
     (void)snprintf(path, sizeof(path),
                    "/containers/%s/attach?stream=1&stdout=1&stderr=1&stdin=%d&detachKeys=%s", s->id,
-                   s->input, str_or_empty(keys));
-    free(keys);
+                   s->input, in_url(s->in, args_text(&s->in->args, "detach-keys", "")).text);
     u.path = path;
     s->wait = -1;
     rc = upgrade_run(&u);
@@ -112,13 +109,12 @@ static int run_attached(struct terminal *s)
 static int create(struct invocation *in, json_t **out)
 {
     json_t *body = container_spec_of(&in->args);
-    char *name = client_escape(in->client, args_text(&in->args, "name", ""));
     int status = 0;
 
     if (body != NULL)
-        status = call(in, "POST", body, out, "/containers/create?name=%s", str_or_empty(name));
+        status = call(in, "POST", body, out, "/containers/create?name=%s",
+                      in_url(in, args_text(&in->args, "name", "")).text);
     json_decref(body);
-    free(name);
     return body == NULL ? EXIT_USAGE : exit_of(status);
 }
 
@@ -182,11 +178,7 @@ static const struct option_def start_options[] = {
 /* NULL: the reason has been printed. */
 static json_t *inspect(struct invocation *in, const char *name)
 {
-    char *escaped = client_escape(in->client, name);
-    json_t *c = get_json(in, "/containers/%s/json", str_or_empty(escaped));
-
-    free(escaped);
-    return c;
+    return get_json(in, "/containers/%s/json", in_url(in, name).text);
 }
 
 static bool is_set(const json_t *object, const char *path)
@@ -228,14 +220,13 @@ static int start_each(struct invocation *in)
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        char *name = client_escape(in->client, in->args.positional[i]);
-        int status = call(in, "POST", NULL, NULL, "/containers/%s/start", str_or_empty(name));
+        int status = call(in, "POST", NULL, NULL, "/containers/%s/start",
+                          in_url(in, in->args.positional[i]).text);
 
         if (exit_of(status) == EXIT_OK)
             (void)puts(in->args.positional[i]);
         else
             result = EXIT_ERROR;
-        free(name);
     }
     return result;
 }

@@ -1,6 +1,5 @@
 /* The commands of services: a spec is built or changed, sent, and waited for. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -33,11 +32,8 @@ static const struct option_def wait_options[] = {
 static json_t *find_named(void *ctx, const char *collection, const char *name)
 {
     struct invocation *in = ctx;
-    char *escaped = client_escape(in->client, name);
-    json_t *object = get_json(in, "/%s/%s", collection, str_or_empty(escaped));
 
-    free(escaped);
-    return object;
+    return get_json(in, "/%s/%s", collection, in_url(in, name).text);
 }
 
 /* The exit status for an error of spec/service.h. */

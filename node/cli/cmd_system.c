@@ -135,10 +135,8 @@ static int run_log_level(struct invocation *in)
     if (in->args.count == 0) {
         answer = get_json(in, "/log-level");
     } else {
-        char *level = client_escape(in->client, in->args.positional[0]);
-
-        (void)call(in, "POST", NULL, &answer, "/log-level?level=%s", str_or_empty(level));
-        free(level);
+        (void)call(in, "POST", NULL, &answer, "/log-level?level=%s",
+                   in_url(in, in->args.positional[0]).text);
     }
     if (answer == NULL)
         return EXIT_ERROR;

@@ -98,19 +98,15 @@ static int choose_place(const struct side *from, const struct side *to, struct p
 
 static struct path url_of(struct invocation *in, const struct side *s, const char *path)
 {
-    char *container = client_escape(in->client, s->container.text);
-    char *escaped = client_escape(in->client, path);
     struct path url;
-    int len =
-        snprintf(url.text, sizeof(url.text),
-                 "/containers/%s/archive?noOverwriteDirNonDir=1&copyUIDGID=%d&path=%s",
-                 str_or_empty(container), args_flag(&in->args, "archive"), str_or_empty(escaped));
+    int len = snprintf(url.text, sizeof(url.text),
+                       "/containers/%s/archive?noOverwriteDirNonDir=1&copyUIDGID=%d&path=%s",
+                       in_url(in, s->container.text).text, args_flag(&in->args, "archive"),
+                       in_url(in, path).text);
 
     if (len >=
         (int)sizeof(url.text)) /* the API refuses a missing path; a cut one is another file */
         *strchrnul(url.text, '?') = '\0';
-    free(container);
-    free(escaped);
     return url;
 }
 
@@ -137,11 +133,8 @@ static int stat_remote(struct invocation *in, const struct side *s, json_t **out
 /* An answer to HEAD has no message that tells a missing container from a missing file. */
 static int check_container(struct invocation *in, const struct side *s)
 {
-    char *name = client_escape(in->client, s->container.text);
-    int status = call(in, "GET", NULL, NULL, "/containers/%s/json", str_or_empty(name));
-
-    free(name);
-    return exit_of(status);
+    return exit_of(
+        call(in, "GET", NULL, NULL, "/containers/%s/json", in_url(in, s->container.text).text));
 }
 
 static int look_remote(struct invocation *in, struct side *s)

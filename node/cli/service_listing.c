@@ -8,11 +8,7 @@
 
 json_t *service_get(struct invocation *in, const char *name)
 {
-    char *escaped = client_escape(in->client, name);
-    json_t *service = get_json(in, "/services/%s", escaped);
-
-    free(escaped);
-    return service;
+    return get_json(in, "/services/%s", in_url(in, name).text);
 }
 
 const char *service_mode_text(const json_t *service)

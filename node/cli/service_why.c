@@ -1,7 +1,6 @@
 #include "node/cli/service_why.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "node/cli/output/printable.h"
@@ -60,16 +59,13 @@ static void print_table(const json_t *why)
 int service_why_run(struct invocation *in)
 {
     const char *format = args_text(&in->args, "format", "table");
-    char *escaped;
     json_auto_t *why = NULL;
 
     if (strcmp(format, "table") != 0 && strcmp(format, "json") != 0) {
         (void)fprintf(stderr, "shoal: --format %s: must be table or json\n", format);
         return EXIT_USAGE;
     }
-    escaped = client_escape(in->client, in->args.positional[0]);
-    why = get_json(in, "/services/%s/why", escaped);
-    free(escaped);
+    why = get_json(in, "/services/%s/why", in_url(in, in->args.positional[0]).text);
     if (why == NULL)
         return EXIT_ERROR;
     if (strcmp(format, "json") == 0)

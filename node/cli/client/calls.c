@@ -48,6 +48,16 @@ json_t *get_json(struct invocation *in, const char *format, ...)
     return client_call(in->client, "GET", path, NULL, &out) < 400 ? out : NULL;
 }
 
+struct url_part in_url(struct invocation *in, const char *text)
+{
+    char *escaped = client_escape(in->client, text);
+    struct url_part part;
+
+    (void)snprintf(part.text, sizeof(part.text), "%s", str_or_empty(escaped));
+    free(escaped);
+    return part;
+}
+
 const json_t *at(const json_t *object, const char *path)
 {
     while (object != NULL && *path != '\0') {
@@ -161,10 +171,9 @@ int remove_each(struct invocation *in, const char *path_prefix, const char *suff
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        char *name = client_escape(in->client, in->args.positional[i]);
-        int status = call(in, "DELETE", NULL, NULL, "%s/%s%s", path_prefix, name, suffix);
+        int status = call(in, "DELETE", NULL, NULL, "%s/%s%s", path_prefix,
+                          in_url(in, in->args.positional[i]).text, suffix);
 
-        free(name);
         if (exit_of(status) == EXIT_OK)
             (void)puts(in->args.positional[i]);
         else
@@ -188,10 +197,8 @@ int inspect_each(struct invocation *in, const char *path_prefix)
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        char *name = client_escape(in->client, in->args.positional[i]);
-        json_t *one = get_json(in, "%s/%s", path_prefix, name);
+        json_t *one = get_json(in, "%s/%s", path_prefix, in_url(in, in->args.positional[i]).text);
 
-        free(name);
         if (one == NULL)
             result = EXIT_ERROR;
         else

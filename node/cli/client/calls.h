@@ -18,6 +18,13 @@ json_t *get_json(struct invocation *in, const char *format, ...) PRINTF_LIKE(2, 
 int call(struct invocation *in, const char *method, const json_t *body, json_t **out,
          const char *format, ...) PRINTF_LIKE(5, 6);
 
+/* A text as a part of a path, for use inside one call: `in_url(in, name).text`. It is cut where the
+ * whole path would be. */
+struct url_part {
+    char text[PATH_MAX_LEN];
+};
+struct url_part in_url(struct invocation *in, const char *text);
+
 /* Texts and numbers inside objects; "" and 0 when absent. `path` is dotted: "Spec.Name". */
 const char *text_at(const json_t *object, const char *path);
 json_int_t number_at(const json_t *object, const char *path);

@@ -1,7 +1,6 @@
 #include "node/cli/client/logs.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/buf.h"
 #include "base/slice.h"
@@ -74,16 +73,12 @@ int logs_follow(struct invocation *in, const char *id)
 
 int logs_run(struct invocation *in, const char *prefix)
 {
-    char *name = client_escape(in->client, in->args.positional[0]);
     char path[PATH_MAX_LEN];
-    int result;
 
     (void)snprintf(path, sizeof(path),
                    "%s/%s/logs?stdout=1&stderr=1&follow=%d&timestamps=%d&tail=%s&since=%s", prefix,
-                   str_or_empty(name), args_flag(&in->args, "follow"),
+                   in_url(in, in->args.positional[0]).text, args_flag(&in->args, "follow"),
                    args_flag(&in->args, "timestamps"), args_text(&in->args, "tail", "all"),
                    args_text(&in->args, "since", ""));
-    result = print_all(in, path);
-    free(name);
-    return result;
+    return print_all(in, path);
 }

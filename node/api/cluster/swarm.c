@@ -191,7 +191,6 @@ void handle_swarm_unlock(struct request *r)
 
 /* --- The cluster object --------------------------------------------------------------------- */
 
-/* What the spec leaves open, as it is understood. */
 /* A client that read a spec sends the defaults back with it: what was left open stays open. */
 static void drop_defaults(struct cluster_spec *spec, const struct cluster_spec *held)
 {
@@ -206,6 +205,7 @@ static void drop_defaults(struct cluster_spec *spec, const struct cluster_spec *
         spec->ca.node_cert_expiry = 0;
 }
 
+/* What the spec leaves open is shown as it is understood. */
 json_t *swarm_json(const struct request *r, const struct cluster *c)
 {
     struct json_builder b = { 0 };

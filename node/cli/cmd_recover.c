@@ -1,7 +1,10 @@
 /* recover: a working cluster of one surviving manager. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/time/time_text.h"
+#include "node/backup/state_summary.h"
 #include "node/cli/commands.h"
 #include "node/cli/prompt.h"
 
@@ -10,24 +13,22 @@ static const struct option_def recover_options[] = {
     OPTIONS_END,
 };
 
-static void print_state(const json_t *state, const char *self)
+static void print_state(const struct state_summary *s, const char *self)
 {
-    const json_t *managers = at(state, "Managers");
     const char *separator = "";
-    char when[64];
+    char changed[TIME_TEXT_MAX], when[64];
 
-    (void)printf("This manager has %lld nodes, %lld services, %lld networks, %lld secrets and %lld "
-                 "configs.\nIts last change is from %s (log index %lld).\n\n"
+    time_format(s->last_change, changed);
+    (void)printf("This manager has %" PRIu64 " nodes, %" PRIu64 " services, %" PRIu64
+                 " networks, %" PRIu64 " secrets and %" PRIu64 " configs.\n"
+                 "Its last change is from %s (log index %" PRIu64 ").\n\n"
                  "Recovery makes it the only manager. These are given up: ",
-                 (long long)number_at(state, "Nodes"), (long long)number_at(state, "Services"),
-                 (long long)number_at(state, "Networks"), (long long)number_at(state, "Secrets"),
-                 (long long)number_at(state, "Configs"),
-                 ago(text_at(state, "LastChange"), when, sizeof(when)),
-                 (long long)number_at(state, "Index"));
-    for (size_t i = 0; i < json_array_size(managers); i++) {
-        const char *name = json_string_value(json_array_get(managers, i));
+                 s->nodes, s->services, s->networks, s->secrets, s->configs,
+                 ago(changed, when, sizeof(when)), s->index);
+    for (size_t i = 0; i < s->managers.count; i++) {
+        const char *name = s->managers.items[i];
 
-        if (name == NULL || strcmp(name, self) == 0)
+        if (strcmp(name, self) == 0)
             continue;
         (void)printf("%s%s", separator, name);
         separator = ", ";
@@ -41,12 +42,19 @@ static void print_state(const json_t *state, const char *self)
 static int run_recover(struct invocation *in)
 {
     json_auto_t *state = get_json(in, "/swarm/recovery"), *info = NULL, *body = NULL;
+    struct state_summary summary;
+    struct fault why;
     int status;
 
     if (state == NULL)
         return EXIT_ERROR;
+    if (fields_from_json(&state_summary_type, state, FIELDS_JSON_PLAIN, &summary, &why) < 0) {
+        (void)fprintf(stderr, "shoal: cannot read the node's answer: %s\n", why.text);
+        return EXIT_ERROR;
+    }
     info = get_json(in, "/info");
-    print_state(state, text_at(info, "Name"));
+    print_state(&summary, text_at(info, "Name"));
+    fields_deinit(&state_summary_type, &summary);
     if (!prompt_confirm(in, "Recover the cluster from this manager?"))
         return EXIT_ERROR;
     body = json_pack("{s:b, s:{}}", "ForceNewCluster", 1, "Spec");

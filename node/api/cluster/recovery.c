@@ -1,52 +1,54 @@
 /* node/api/cluster/recovery.c - What this manager's own copy of the cluster's state has, also when a majority of
  * the managers is lost. */
-#include "base/fields/json_builder.h"
-#include "base/time/time_text.h"
-#include "node/api/http/server.h"
+#include <errno.h>
 
-static json_t *names_of_managers(const struct store *s)
+#include "node/api/http/server.h"
+#include "node/backup/state_summary.h"
+
+static int add_managers(const struct store *s, struct str_list *names)
 {
-    json_t *names = json_array();
     struct store_iter it;
 
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (n->spec.role == ROLE_MANAGER)
-            (void)json_array_append_new(names,
-                                        json_string(n->description.hostname)); /* NULL: none */
-    return names;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const char *name = str_or_empty(n->description.hostname);
+
+        if (n->spec.role == ROLE_MANAGER && name[0] != '\0' && str_list_append(names, name) < 0)
+            return -ENOMEM;
+    }
+    return 0;
 }
 
 /* Counts the objects of a kind; `newest` becomes the time of the last change. */
-static json_int_t count(const struct store *s, unsigned kind, wall_ns *newest)
+static uint64_t count(const struct store *s, unsigned kind, wall_ns *newest)
 {
     struct store_iter it;
 
     for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it))
         *newest = MAX(*newest, o->updated_at);
-    return (json_int_t)store_count(s, kind);
+    return store_count(s, kind);
 }
 
 void handle_swarm_recovery(struct request *r)
 {
-    struct json_builder b = { 0 };
     const struct store *s = request_store(r);
-    char text[TIME_TEXT_MAX];
-    wall_ns newest = 0;
+    struct state_summary sum = { 0 };
+    json_t *json = NULL;
 
     if (s == NULL) {
         reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE,
                      "This node is not a manager and has no copy of the cluster's state.");
         return;
     }
-    json_put(&b, "Managers", names_of_managers(s));
-    json_put_int(&b, "Nodes", count(s, OBJECT_NODE, &newest));
-    json_put_int(&b, "Services", count(s, OBJECT_SERVICE, &newest));
-    json_put_int(&b, "Tasks", count(s, OBJECT_TASK, &newest));
-    json_put_int(&b, "Networks", count(s, OBJECT_NETWORK, &newest));
-    json_put_int(&b, "Secrets", count(s, OBJECT_SECRET, &newest));
-    json_put_int(&b, "Configs", count(s, OBJECT_CONFIG, &newest));
-    json_put_int(&b, "Index", (json_int_t)store_applied(s));
-    time_format(newest, text);
-    json_put_text(&b, "LastChange", text);
-    reply_json(r, MHD_HTTP_OK, json_built(&b));
+    sum.nodes = count(s, OBJECT_NODE, &sum.last_change);
+    sum.services = count(s, OBJECT_SERVICE, &sum.last_change);
+    sum.tasks = count(s, OBJECT_TASK, &sum.last_change);
+    sum.networks = count(s, OBJECT_NETWORK, &sum.last_change);
+    sum.secrets = count(s, OBJECT_SECRET, &sum.last_change);
+    sum.configs = count(s, OBJECT_CONFIG, &sum.last_change);
+    sum.index = store_applied(s);
+    if (add_managers(s, &sum.managers) == 0)
+        IGNORE(
+            fields_to_json(&state_summary_type, &sum, FIELDS_JSON_PLAIN, &json)); /* stays NULL */
+    fields_deinit(&state_summary_type, &sum);
+    reply_json(r, MHD_HTTP_OK, json);
 }

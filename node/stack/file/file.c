@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "node/object/secret.h"
 #include "node/object/service.h"
 #include "node/stack/file/reader.h"
@@ -238,6 +239,7 @@ static void move_to_main(const char *sidecar, json_t *from, json_t *to)
 static void add_sidecar(struct stack_reader *r, struct compose_value *service, bool starts_first,
                         json_t *spec)
 {
+    struct json_builder b = { 0 };
     struct compose_value *volumes = compose_get(service, "volumes_from");
     json_t *own = json_object(), *sidecars = stack_get_sidecars(spec), *container, *limits;
     bool has_volumes = volumes != NULL && volumes->count == 1 &&
@@ -253,11 +255,12 @@ static void add_sidecar(struct stack_reader *r, struct compose_value *service, b
     reader_normalize(r, service, &limit_type, limits);
     if (sidecars == NULL)
         sidecars = json_array();
-    (void)json_array_append_new(
-        sidecars,
-        json_pack("{s:s, s:O, s:O*, s:s*, s:o*}", "Name", service->key, "ContainerSpec", container,
-                  "Limits", json_object_size(limits) > 0 ? limits : NULL, "Start",
-                  starts_first ? NULL : "after", "NoVolumes", has_volumes ? NULL : json_true()));
+    json_put_text(&b, "Name", service->key);
+    json_put(&b, "ContainerSpec", json_incref(container));
+    json_put_optional(&b, "Limits", json_object_size(limits) > 0 ? json_incref(limits) : NULL);
+    json_put_optional_text(&b, "Start", starts_first ? NULL : "after");
+    json_put_optional(&b, "NoVolumes", has_volumes ? NULL : json_true());
+    (void)json_array_append_new(sidecars, json_built(&b));
     stack_put_sidecars(spec, sidecars);
     json_decref(own);
 }

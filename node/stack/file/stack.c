@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fields/json_builder.h"
 #include "node/cli/output/printable.h"
 #include "node/object/policy.h"
 
@@ -14,8 +15,13 @@ const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS] = {
 
 json_t *stack_new(const char *name)
 {
-    return json_pack("{s:s, s:{}, s:{}, s:{}, s:{}, s:{}}", "Name", name, "services", "networks",
-                     "secrets", "configs", "After");
+    static const char *const parts[] = { "services", "networks", "secrets", "configs", "After" };
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "Name", name);
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+        json_put(&b, parts[i], json_object());
+    return json_built(&b);
 }
 
 json_t *stack_get(const json_t *stack, const char *collection, const char *name)

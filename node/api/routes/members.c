@@ -1,7 +1,8 @@
-/* node/api/routes/members.c - The tables: every member of every request of Docker's API 1.51.
+/* node/api/routes/members.c - The tables: the members of the requests of Docker's API 1.51.
  *
  * A refusal is read after the member's name: "HostConfig.Devices: device mappings are not supported".
- * Routes that are not here have no members, or are refused as a whole (route_unserved). */
+ * A member of a body that has no row is served: its field table declares it, which a test checks.
+ * Routes that are not here have no other members, or are refused as a whole (route_unserved). */
 #include "node/api/routes/members.h"
 #include "node/api/routes/members_rows.h"
 
@@ -86,11 +87,7 @@ static const struct api_member image_load_query[] = {
 /* --- System and volumes */
 
 static const struct api_member auth_body[] = {
-    SERVED("username"),
-    SERVED("password"),
     HARMLESS("email", "registries do not ask for it"),
-    SERVED("serveraddress"),
-    SERVED("identitytoken"),
     END,
 };
 static const struct api_member events_query[] = {
@@ -101,10 +98,6 @@ static const struct api_member events_query[] = {
 };
 static const struct api_member df_query[] = { SERVED("type"), END };
 static const struct api_member volume_create_body[] = {
-    SERVED("Name"),
-    SERVED("Driver"),
-    SERVED("DriverOpts"),
-    SERVED("Labels"),
     REFUSED("ClusterVolumeSpec", NO_CLUSTER_CSI),
     END,
 };
@@ -117,19 +110,11 @@ static const struct api_member network_inspect_query[] = {
     END,
 };
 static const struct api_member network_create_body[] = {
-    SERVED("Name"),
     HARMLESS("CheckDuplicate", "names are always unique"),
-    SERVED("Driver"),
-    SERVED("Scope"),
-    SERVED("Internal"),
-    SERVED("Attachable"),
-    SERVED("Ingress"),
     REFUSED("ConfigOnly", "is not supported; give each network its own settings"),
     REFUSED("ConfigFrom", "is not supported; give each network its own settings"),
     REFUSED_UNLESS("IPAM.Driver", "default", "IPAM drivers other than default are not supported"),
-    SERVED("IPAM.Config.Subnet"),
     REFUSED("IPAM.Config.IPRange", "is not supported; use a smaller subnet"),
-    SERVED("IPAM.Config.Gateway"),
     REFUSED("IPAM.Config.AuxiliaryAddresses",
             "is not supported; choose a subnet without addresses of other machines"),
     REFUSED("IPAM.Options", "IPAM options are not supported"),
@@ -138,62 +123,29 @@ static const struct api_member network_create_body[] = {
       .text = "networks without IPv4 are not supported",
       .defaults = "true",
       .presence_counts = true },
-    SERVED("EnableIPv6"),
-    SERVED("Options"),
-    SERVED("Labels"),
     END,
 };
 
 static const struct api_member network_connect_body[] = {
-    SERVED("Container"),
     INCLUDE("EndpointConfig", members_endpoint),
     END,
 };
 static const struct api_member network_disconnect_body[] = {
-    SERVED("Container"),
     HARMLESS("Force", "no endpoint outlives its container"),
     END,
 };
 
-static const struct api_member node_update_body[] = {
-    SERVED("Name"), SERVED("Labels"), SERVED("Role"), SERVED("Availability"), END,
-};
-
 static const struct api_member swarm_spec_rows[] = {
-    SERVED("Name"),
-    SERVED("Labels"),
-    SERVED("Orchestration"),
     REFUSED("Raft", RAFT_FIXED),
     REFUSED("Dispatcher.HeartbeatPeriod", "is not configurable; lost nodes are detected within "
                                           "seconds. Omit it"),
-    SERVED("CAConfig"),
     REFUSED("CAConfig.ExternalCAs", NO_EXTERNAL_CA),
     REFUSED("CAConfig.SigningCACert", NO_EXTERNAL_CA),
     REFUSED("CAConfig.SigningCAKey", NO_EXTERNAL_CA),
-    SERVED("EncryptionConfig.AutoLockManagers"),
-    SERVED("TaskDefaults"),
     END,
 };
 static const struct api_member swarm_init_body[] = {
-    SERVED("ListenAddr"),
-    SERVED("AdvertiseAddr"),
-    SERVED("DataPathAddr"),
-    SERVED("DataPathPort"),
-    SERVED("DefaultAddrPool"),
-    SERVED("ForceNewCluster"),
-    SERVED("SubnetSize"),
-    SERVED("Availability"),
-    SERVED("AutoLockManagers"),
     INCLUDE("Spec", swarm_spec_rows),
-    END,
-};
-static const struct api_member swarm_join_body[] = {
-    SERVED("ListenAddr"),
-    SERVED("AdvertiseAddr"),
-    SERVED("DataPathAddr"),
-    SERVED("RemoteAddrs"),
-    SERVED("JoinToken"),
-    SERVED("Availability"),
     END,
 };
 static const struct api_member swarm_update_query[] = {
@@ -203,18 +155,8 @@ static const struct api_member swarm_update_query[] = {
     SERVED("rotateManagerUnlockKey"),
     END,
 };
-static const struct api_member swarm_unlock_body[] = { SERVED("UnlockKey"), END };
 
 static const struct api_member container_spec_rows[] = {
-    SERVED("Image"),
-    SERVED("Labels"),
-    SERVED("Command"),
-    SERVED("Args"),
-    SERVED("Hostname"),
-    SERVED("Env"),
-    SERVED("Dir"),
-    SERVED("User"),
-    SERVED("Groups"),
     REFUSED("Privileges.CredentialSpec", "credential specs are supported only on Windows"),
     REFUSED("Privileges.SELinuxContext", "SELinux labels are not supported"),
     HARMLESS("Privileges.SELinuxContext.Disable", "containers have no SELinux labels"),
@@ -222,11 +164,6 @@ static const struct api_member container_spec_rows[] = {
                    "seccomp profiles are not supported for services; omit it"),
     REFUSED("Privileges.Seccomp.Profile",
             "seccomp profiles are not supported for services; omit it"),
-    SERVED("Privileges.AppArmor.Mode"),
-    SERVED("Privileges.NoNewPrivileges"),
-    SERVED("TTY"),
-    SERVED("OpenStdin"),
-    SERVED("ReadOnly"),
     REFUSED("Mounts.BindOptions.ReadOnlyNonRecursive",
             "is not supported for services; omit it, or mount the directories below separately"),
     REFUSED("Mounts.BindOptions.ReadOnlyForceRecursive",
@@ -235,44 +172,18 @@ static const struct api_member container_spec_rows[] = {
         "Mounts.ImageOptions",
         "is not supported for services; use a volume, which is filled from the container's image"),
     INCLUDE("Mounts", members_mount),
-    SERVED("StopSignal"),
-    SERVED("StopGracePeriod"),
-    SERVED("Healthcheck"),
-    SERVED("Hosts"),
-    SERVED("DNSConfig"),
-    SERVED("Secrets"),
-    SERVED("OomScoreAdj"),
-    SERVED("Configs"),
     REFUSED("Configs.Runtime", "configs that are not files are not supported"),
     REFUSED_UNLESS("Isolation", "default", "is supported only on Windows"),
-    SERVED("Init"),
-    SERVED("Sysctls"),
-    SERVED("CapabilityAdd"),
-    SERVED("CapabilityDrop"),
-    SERVED("Ulimits"),
     END,
 };
 static const struct api_member service_body[] = {
-    SERVED("Name"),
-    SERVED("Labels"),
     REFUSED("TaskTemplate.PluginSpec", "plugins are not supported"),
     INCLUDE("TaskTemplate.ContainerSpec", container_spec_rows),
     REFUSED("TaskTemplate.NetworkAttachmentSpec", "is set only by dockerd; omit it"),
-    SERVED("TaskTemplate.Resources"),
-    SERVED("TaskTemplate.RestartPolicy"),
-    SERVED("TaskTemplate.Placement"),
-    SERVED("TaskTemplate.ForceUpdate"),
     REFUSED_UNLESS("TaskTemplate.Runtime", "container",
                    "runtimes other than container are not supported"),
-    SERVED("TaskTemplate.Networks"),
     REFUSED("TaskTemplate.Networks.DriverOpts", "options of an endpoint are not supported"),
-    SERVED("TaskTemplate.LogDriver"),
-    SERVED("Mode"),
-    SERVED("UpdateConfig"),
-    SERVED("RollbackConfig"),
-    SERVED("Networks"),
     REFUSED("Networks.DriverOpts", "options of an endpoint are not supported"),
-    SERVED("EndpointSpec"),
     END,
 };
 static const struct api_member service_create_query[] = { SERVED("X-Registry-Auth"), END };
@@ -285,10 +196,6 @@ static const struct api_member service_update_query[] = {
 };
 static const struct api_member service_list_query[] = { SERVED("filters"), SERVED("status"), END };
 static const struct api_member service_inspect_query[] = { SERVED("insertDefaults"), END };
-
-static const struct api_member secret_body[] = {
-    SERVED("Name"), SERVED("Labels"), SERVED("Data"), SERVED("Driver"), SERVED("Templating"), END,
-};
 
 static const struct api_member plugin_list_query[] = {
     HARMLESS("filters", "there are no plugins to list"),
@@ -324,7 +231,6 @@ const struct members members_table[] = {
     ROW("DELETE /containers/{id}", members_remove_query, NULL),
     ROW("POST /containers/prune", filter_query, NULL),
     ROW("POST /containers/{id}/exec", NULL, members_exec_create_body),
-    ROW("POST /exec/{id}/start", NULL, members_exec_start_body),
     ROW("POST /exec/{id}/resize", window_query, NULL),
     ROW("GET /images/json", image_list_query, NULL),
     ROW("POST /images/create", image_create_query, NULL),
@@ -356,12 +262,10 @@ const struct members members_table[] = {
     ROW("POST /networks/prune", filter_query, NULL),
     ROW("GET /nodes", filter_query, NULL),
     ROW("DELETE /nodes/{id}", force_query, NULL),
-    ROW("POST /nodes/{id}/update", version_query, node_update_body),
+    ROW("POST /nodes/{id}/update", version_query, NULL),
     ROW("POST /swarm/init", NULL, swarm_init_body),
-    ROW("POST /swarm/join", NULL, swarm_join_body),
     ROW("POST /swarm/leave", force_query, NULL),
     ROW("POST /swarm/update", swarm_update_query, swarm_spec_rows),
-    ROW("POST /swarm/unlock", NULL, swarm_unlock_body),
     ROW("GET /services", service_list_query, NULL),
     ROW("POST /services/create", service_create_query, service_body),
     ROW("GET /services/{id}", service_inspect_query, NULL),
@@ -370,11 +274,9 @@ const struct members members_table[] = {
     ROW("GET /tasks", filter_query, NULL),
     ROW("GET /tasks/{id}/logs", logs_query, NULL),
     ROW("GET /secrets", filter_query, NULL),
-    ROW("POST /secrets/create", NULL, secret_body),
-    ROW("POST /secrets/{id}/update", version_query, secret_body),
+    ROW("POST /secrets/{id}/update", version_query, NULL),
     ROW("GET /configs", filter_query, NULL),
-    ROW("POST /configs/create", NULL, secret_body),
-    ROW("POST /configs/{id}/update", version_query, secret_body),
+    ROW("POST /configs/{id}/update", version_query, NULL),
     ROW(NULL, NULL, NULL),
 };
 

@@ -60,6 +60,5 @@ extern const struct api_member members_create_query[];
 extern const struct api_member members_container_create_body[];
 extern const struct api_member members_container_update_body[];
 extern const struct api_member members_exec_create_body[];
-extern const struct api_member members_exec_start_body[];
 
 #endif /* NODE_API_ROUTES_MEMBERS_ROWS_H */

@@ -127,7 +127,7 @@ static void check_field_table(const char *route, const char *member, char kind)
             return;
         last = err;
     }
-    fail_msg("%s: %s is served, but %s", route, member, last.text);
+    fail_msg("%s: %s has no row in members.c, and %s", route, member, last.text);
 }
 
 static int check(const struct members *m, const char *member, char kind, json_t *warnings,
@@ -139,7 +139,7 @@ static int check(const struct members *m, const char *member, char kind, json_t 
     if (member[0] == '?' || member[0] == '#')
         return members_check_text(m->query, member + 1, kind == 'b' ? "1" : "x", warnings, err);
     body = body_with(member, kind == 'o' ? 'O' : kind); /* {} is a default */
-    rc = members_check(m->body, body, warnings, err);
+    rc = members_check(m == NULL ? NULL : m->body, body, warnings, err);
     json_decref(body);
     return rc;
 }
@@ -148,6 +148,7 @@ static void check_member(const char *route, const struct members *m, const char 
                          struct counts *counts)
 {
     bool in_query = member[0] == '?' || member[0] == '#';
+    static const struct api_member by_field_table = { .class = MEMBER_SERVED };
     const struct api_member *row;
     json_t *warnings = json_array();
     struct fault err = { "" };
@@ -156,6 +157,8 @@ static void check_member(const char *route, const struct members *m, const char 
 
     path_of(member + in_query, path);
     row = m == NULL ? NULL : members_row(in_query ? m->query : m->body, path);
+    if (row == NULL && !in_query)
+        row = &by_field_table;
     if (row == NULL) {
         fail_msg("%s: %s has no class in members.c", route, member);
         return;

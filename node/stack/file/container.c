@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/cli/spec/caps.h"
+#include "node/cli/spec/shared_options.h"
 #include "node/stack/file/reader.h"
 
 static const struct spec_row container_rows[] = {
@@ -10,18 +11,11 @@ static const struct spec_row container_rows[] = {
     { "entrypoint", OPTION_WORDS, "Command" },
     { "command", OPTION_WORDS, "Args" },
     { "labels", OPTION_PAIR, "Labels" },
-    { "hostname", OPTION_TEXT, "Hostname" },
-    { "working_dir", OPTION_TEXT, "Dir" },
-    { "user", OPTION_TEXT, "User" },
+    SHARED_OPTIONS(AS_COMPOSE_ROW),
     { "group_add", OPTION_MEMBER, "Groups" },
-    { "tty", OPTION_FLAG, "TTY" },
     { "stdin_open", OPTION_FLAG, "OpenStdin" },
-    { "read_only", OPTION_FLAG, "ReadOnly" },
-    { "init", OPTION_FLAG, "Init" },
     { "isolation", OPTION_TEXT, "Isolation" },
-    { "stop_signal", OPTION_TEXT, "StopSignal" },
     { "stop_grace_period", OPTION_DURATION, "StopGracePeriod" },
-    { "oom_score_adj", OPTION_INTEGER, "OomScoreAdj" },
     { "sysctls", OPTION_PAIR, "Sysctls" },
     { "dns", OPTION_MEMBER, "DNSConfig.Nameservers" },
     { "dns_search", OPTION_MEMBER, "DNSConfig.Search" },

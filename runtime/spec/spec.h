@@ -89,6 +89,10 @@ NODISCARD int spec_hostname_text(const struct container_spec *spec, struct buf *
 NODISCARD int spec_resolv_text(const struct container_spec *spec, struct slice host_resolv,
                                struct buf *out);
 
+/* What the container runs: the image's settings, with those of the spec in their place. Borrows
+ * from both. `env` and `labels` are the image's alone; the spec's go on top of them, by name. */
+struct image_run spec_effective(const struct container_spec *spec, const struct image_run *image);
+
 /* Resolved: spec, image, Docker's default. spec_hostname() may use the buffer. */
 const char *spec_hostname(const struct container_spec *spec, char buffer[64]);
 int spec_stop_signal(const struct container_spec *spec, const struct image_config *image);

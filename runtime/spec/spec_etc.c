@@ -137,17 +137,37 @@ int spec_resolv_text(const struct container_spec *spec, struct slice host_resolv
 
 /* --- Settings with defaults */
 
+static bool is_empty(const struct container_health_check *check)
+{
+    return check == NULL || fields_is_zero(&container_health_check_type, check);
+}
+
+struct image_run spec_effective(const struct container_spec *spec, const struct image_run *image)
+{
+    struct image_run run = *image;
+
+    if (spec->command.count > 0)
+        run.entrypoint = spec->command;
+    /* The image's cmd is arguments for its own entrypoint only. */
+    if (spec->command.count > 0 || spec->args.count > 0)
+        run.cmd = spec->args;
+    if (str_or_empty(spec->user)[0] != '\0')
+        run.user = spec->user;
+    if (str_or_empty(spec->dir)[0] != '\0')
+        run.working_dir = spec->dir;
+    if (str_or_empty(spec->stop_signal)[0] != '\0')
+        run.stop_signal = spec->stop_signal;
+    if (is_empty(image->health_check) || !is_empty(spec->health_check))
+        run.health_check = spec->health_check;
+    return run;
+}
+
 int spec_stop_signal(const struct container_spec *spec, const struct image_config *image)
 {
+    const char *name = str_or_empty(spec_effective(spec, &image->config).stop_signal);
     int signal;
 
-    if (str_or_empty(spec->stop_signal)[0] != '\0' &&
-        container_signal_parse(spec->stop_signal, &signal) == 0)
-        return signal;
-    if (str_or_empty(image->config.stop_signal)[0] != '\0' &&
-        container_signal_parse(image->config.stop_signal, &signal) == 0)
-        return signal;
-    return 15;
+    return name[0] != '\0' && container_signal_parse(name, &signal) == 0 ? signal : 15;
 }
 
 uint64_t spec_stop_grace_ns(const struct container_spec *spec)
@@ -157,26 +177,22 @@ uint64_t spec_stop_grace_ns(const struct container_spec *spec)
 
 const char *spec_program(const struct container_spec *spec, const struct image_config *image)
 {
-    const struct str_list *const lists[] = { &spec->command, &image->config.entrypoint, &spec->args,
-                                             &image->config.cmd };
+    struct image_run run = spec_effective(spec, &image->config);
+    const struct str_list *first = run.entrypoint.count > 0 ? &run.entrypoint : &run.cmd;
 
-    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
-        if (lists[i]->count > 0)
-            return str_or_empty(lists[i]->items[0]);
-    }
-    return "";
+    return first->count > 0 ? str_or_empty(first->items[0]) : "";
 }
 
 const char *spec_user_text(const struct container_spec *spec, const struct image_config *image)
 {
-    return str_or_empty(spec->user)[0] != '\0' ? spec->user : str_or_empty(image->config.user);
+    return str_or_empty(spec_effective(spec, &image->config).user);
 }
 
 const char *spec_working_dir(const struct container_spec *spec, const struct image_config *image)
 {
-    if (str_or_empty(spec->dir)[0] != '\0')
-        return spec->dir;
-    return str_or_empty(image->config.working_dir)[0] != '\0' ? image->config.working_dir : "/";
+    const char *dir = str_or_empty(spec_effective(spec, &image->config).working_dir);
+
+    return dir[0] != '\0' ? dir : "/";
 }
 
 static uint64_t first_set(int64_t a, int64_t b, uint64_t otherwise)

@@ -91,25 +91,19 @@ json_t *spec_env(struct spec_builder *b, const struct user *user, bool tty)
     return env;
 }
 
-/* Command replaces the image's entrypoint, and then the image's cmd is not its arguments. */
 json_t *spec_args(struct spec_builder *b)
 {
-    const struct container_spec *spec = b->in->spec;
-    const struct image_run *image = &b->in->image->config;
-    const struct str_list *head = spec->command.count > 0 ? &spec->command : &image->entrypoint;
-    const struct str_list *tail = &spec->args;
+    struct image_run run = spec_effective(b->in->spec, &b->in->image->config);
     json_t *args = spec_checked(b, json_array());
 
-    if (spec->args.count == 0 && spec->command.count == 0)
-        tail = &image->cmd;
     if (b->in->init_path != NULL) {
         spec_append_str(b, args, SPEC_INIT_TARGET);
         spec_append_str(b, args, "--");
     }
-    for (size_t i = 0; i < head->count; i++)
-        spec_append_str(b, args, str_or_empty(head->items[i]));
-    for (size_t i = 0; i < tail->count; i++)
-        spec_append_str(b, args, str_or_empty(tail->items[i]));
+    for (size_t i = 0; i < run.entrypoint.count; i++)
+        spec_append_str(b, args, str_or_empty(run.entrypoint.items[i]));
+    for (size_t i = 0; i < run.cmd.count; i++)
+        spec_append_str(b, args, str_or_empty(run.cmd.items[i]));
     return args;
 }
 

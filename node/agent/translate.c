@@ -1,5 +1,5 @@
-/* Field by field, in the order of the task's own spec. What both sides leave empty is the
- * image's or the runtime's default. */
+/* Members of the same name are carried over; the others are translated here. What both sides
+ * leave empty is the image's or the runtime's default. */
 #include "node/agent/translate.h"
 
 #include <errno.h>
@@ -12,6 +12,7 @@
 #include "node/agent/translate_generic.h"
 #include "node/object/log_options.h"
 #include "node/object/readiness.h"
+#include "runtime/spec/carry.h"
 #include "runtime/spec/spec.h"
 
 #define EXPANDED_LEN_MAX (TASK_ARGUMENT_LEN_MAX + 1)
@@ -47,14 +48,6 @@ static int copy_strings(struct str_list *to, const struct str_list *from)
     return 0;
 }
 
-static int copy_map(struct str_map *to, const struct str_map *from)
-{
-    for (size_t i = 0; i < from->count; i++)
-        if (str_map_set(to, from->items[i].key, from->items[i].value) < 0)
-            return -ENOMEM;
-    return 0;
-}
-
 static int expand_map(const struct translate_input *in, const struct str_map *from,
                       struct str_map *to, struct fault *err)
 {
@@ -74,10 +67,8 @@ static int expand_map(const struct translate_input *in, const struct str_map *fr
 static int translate_process(const struct translate_input *in, const struct task_container *c,
                              struct container_spec *out, struct fault *err)
 {
-    int rc = copy_strings(&out->command, &c->command);
+    int rc = 0;
 
-    if (rc == 0)
-        rc = copy_strings(&out->args, &c->args);
     for (size_t i = 0; i < c->env.count && rc == 0; i++) {
         char *expanded = NULL;
 
@@ -86,44 +77,21 @@ static int translate_process(const struct translate_input *in, const struct task
             rc = str_list_append(&out->env, str_or_empty(expanded));
         free(expanded);
     }
-    if (rc == 0)
-        rc = str_set(&out->dir, c->dir);
-    if (rc == 0)
-        rc = str_set(&out->user, c->user);
-    if (rc == 0)
-        rc = copy_strings(&out->groups, &c->groups);
-    if (rc == 0)
-        rc = str_set(&out->stop_signal, c->stop_signal);
     if (rc == 0 && c->stop_grace_period != NULL) {
         out->stop_grace = malloc(sizeof(*out->stop_grace));
         if (out->stop_grace == NULL)
             return -ENOMEM;
         *out->stop_grace = *c->stop_grace_period;
     }
-    out->tty = c->tty;
-    out->open_stdin = c->open_stdin;
-    out->init = c->init != NULL && *c->init;
-    out->read_only = c->read_only;
-    out->no_new_privileges = c->privileges != NULL && c->privileges->no_new_privileges;
-    out->oom_score_adj = c->oom_score_adj;
     return rc;
 }
 
 static int translate_health(const struct health_config *h, struct container_health_check **out)
 {
-    struct container_health_check *check;
-
     if (h == NULL)
         return 0;
-    *out = check = calloc(1, sizeof(*check));
-    if (check == NULL)
-        return -ENOMEM;
-    check->interval = h->interval;
-    check->timeout = h->timeout;
-    check->start_period = h->start_period;
-    check->start_interval = h->start_interval;
-    check->retries = (uint32_t)MIN(h->retries, 1000);
-    return copy_strings(&check->test, &h->test);
+    *out = calloc(1, sizeof(**out));
+    return *out == NULL ? -ENOMEM : CARRY(health_config, h, container_health_check, *out, NULL);
 }
 
 static int translate_checks(const struct task_container *c, struct container_spec *out,
@@ -211,35 +179,24 @@ static int translate_mount(const struct translate_input *in, const struct mount 
         [MOUNT_VOLUME] = CONTAINER_MOUNT_VOLUME,
         [MOUNT_TMPFS] = CONTAINER_MOUNT_TMPFS,
     };
-    static const enum container_propagation propagations[] = {
-        [PROPAGATION_RPRIVATE] = CONTAINER_RPRIVATE, [PROPAGATION_PRIVATE] = CONTAINER_PRIVATE,
-        [PROPAGATION_RSHARED] = CONTAINER_RSHARED,   [PROPAGATION_SHARED] = CONTAINER_SHARED,
-        [PROPAGATION_RSLAVE] = CONTAINER_RSLAVE,     [PROPAGATION_SLAVE] = CONTAINER_SLAVE,
-    };
     int rc = expand(in, m->source, &out->source, err);
 
     out->kind = kinds[m->type];
     out->read_only = m->read_only;
     if (rc == 0)
         rc = expand(in, m->target, &out->target, err);
-    if (m->bind_options != NULL) {
-        out->propagation = propagations[m->bind_options->propagation];
-        out->non_recursive = m->bind_options->non_recursive;
-        out->create_mountpoint = m->bind_options->create_mountpoint;
-    }
+    if (rc == 0 && m->bind_options != NULL)
+        rc = CARRY(bind_options, m->bind_options, container_mount, out, NULL);
     if (rc == 0 && m->volume_options != NULL) {
-        out->no_copy = m->volume_options->no_copy;
-        rc = str_set(&out->subpath, m->volume_options->subpath);
+        rc = CARRY(volume_options, m->volume_options, container_mount, out, "labels");
         if (rc == 0)
             rc = expand_map(in, &m->volume_options->labels, &out->labels, err);
         if (rc == 0 && m->volume_options->driver_config != NULL)
             rc = expand_map(in, &m->volume_options->driver_config->options, &out->driver_options,
                             err);
     }
-    if (m->tmpfs_options != NULL) {
-        out->size_bytes = (uint64_t)m->tmpfs_options->size_bytes;
-        out->mode = m->tmpfs_options->mode;
-    }
+    if (rc == 0 && m->tmpfs_options != NULL)
+        rc = CARRY(tmpfs_options, m->tmpfs_options, container_mount, out, NULL);
     return rc;
 }
 
@@ -273,24 +230,11 @@ static int translate_rights(const struct translate_input *in, const struct task_
 
     if (rc == 0)
         rc = copy_strings(&out->cap_drop, &c->capability_drop);
-    if (rc == 0)
-        rc = copy_map(&out->sysctls, &c->sysctls);
+    out->no_new_privileges = c->privileges != NULL && c->privileges->no_new_privileges;
     if (rc == 0 && c->privileges != NULL && c->privileges->apparmor.mode == APPARMOR_MODE_DISABLED)
         rc = str_set(&out->apparmor, "unconfined");
-    for (size_t i = 0; i < c->ulimits.count && rc == 0; i++) {
-        struct container_ulimit *u = LIST_ADD(&out->ulimits);
-
-        if (u == NULL)
-            return -ENOMEM;
-        u->soft = c->ulimits.items[i].soft;
-        u->hard = c->ulimits.items[i].hard;
-        rc = str_set(&u->name, c->ulimits.items[i].name);
-    }
-    if (limits != NULL) {
-        out->limits.nano_cpus = limits->nano_cpus;
-        out->limits.memory_bytes = limits->memory_bytes;
-        out->limits.pids = limits->pids;
-    }
+    if (rc == 0 && limits != NULL)
+        rc = CARRY(limit, limits, container_limits, &out->limits, NULL);
     return rc;
 }
 
@@ -308,8 +252,7 @@ static int translate_log(const struct driver *d, struct container_spec *out, str
 }
 
 /* The labels by which tools find the containers of a service. */
-static int translate_labels(const struct translate_input *in, const struct task_container *c,
-                            struct container_spec *out)
+static int translate_labels(const struct translate_input *in, struct container_spec *out)
 {
     const struct task *task = in->context.task;
     const struct {
@@ -322,7 +265,7 @@ static int translate_labels(const struct translate_input *in, const struct task_
         { "com.docker.swarm.service.id", task->service_id.text },
         { "com.docker.swarm.service.name", task->service_name },
     };
-    int rc = copy_map(&out->labels, &c->labels);
+    int rc = 0;
 
     for (size_t i = 0; i < ARRAY_LEN(own) && rc == 0; i++)
         rc = str_map_set(&out->labels, own[i].key, str_or_empty(own[i].value));
@@ -339,8 +282,7 @@ static uint32_t stop_round_of(const struct translate_input *in)
     return (uint32_t)in->sidecars.count - position;
 }
 
-static int translate_identity(const struct translate_input *in, const struct task_container *c,
-                              struct container_spec *out)
+static int translate_identity(const struct translate_input *in, struct container_spec *out)
 {
     struct id id = task_container_id(&in->context.task->id, in->container);
     struct buf name;
@@ -355,8 +297,6 @@ static int translate_identity(const struct translate_input *in, const struct tas
     buf_deinit(&name);
     if (rc == 0)
         rc = str_set(&out->id, id.text);
-    if (rc == 0)
-        rc = str_set(&out->image, c->image);
     out->stop_round = stop_round_of(in);
     out->runs_once = true; /* the managers replace a task that has stopped */
     return rc;
@@ -365,8 +305,11 @@ static int translate_identity(const struct translate_input *in, const struct tas
 static int translate_container(const struct translate_input *in, const struct task_container *c,
                                struct container_spec *out, struct fault *err)
 {
-    int rc = translate_identity(in, c, out);
+    int rc = CARRY(task_container, c, container_spec, out, "env", "hostname", "hosts", "mounts",
+                   "secrets", "configs");
 
+    if (rc == 0)
+        rc = translate_identity(in, out);
     if (rc == 0)
         rc = translate_process(in, c, out, err);
     if (rc == 0)
@@ -382,7 +325,7 @@ static int translate_container(const struct translate_input *in, const struct ta
     if (rc == 0)
         rc = translate_log(in->context.task->spec.log_driver, out, err);
     if (rc == 0)
-        rc = translate_labels(in, c, out);
+        rc = translate_labels(in, out);
     return rc;
 }
 

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "node/api/containers/create.h"
 #include "runtime/spec/access.h"
+#include "runtime/spec/carry.h"
 
 /* What makes a driver's device ids CDI names; NULL: unknown. */
 static const char *cdi_prefix(const char *driver)
@@ -69,14 +70,7 @@ static int resolve_joined(struct runtime *rt, char **mode, struct fault *err)
 int container_create_access(struct runtime *rt, const struct create_host *host,
                             struct container_access *out, struct fault *err)
 {
-    const struct container_access given = { .privileged = host->privileged,
-                                            .devices = host->devices,
-                                            .device_rules = host->device_rules,
-                                            .pid_mode = host->pid_mode,
-                                            .ipc_mode = host->ipc_mode,
-                                            .uts_mode = host->uts_mode,
-                                            .cgroup_mode = host->cgroup_mode };
-    int rc = fields_copy(&container_access_type, &given, out);
+    int rc = CARRY(create_host, host, container_access, out, NULL);
 
     if (rc == 0)
         rc = resolve_joined(rt, &out->pid_mode, err);

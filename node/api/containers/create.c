@@ -10,15 +10,14 @@
 #include <sodium.h>
 
 #include "base/err.h"
-#include "base/fields/impl.h"
 #include "base/slice.h"
 #include "node/api/http/server.h"
 #include "node/object/log_options.h"
+#include "runtime/spec/carry.h"
 
 FIELDS_DEFINE(create_bind, CREATE_BIND_FIELDS);
 FIELDS_DEFINE(create_volume_driver, CREATE_VOLUME_DRIVER_FIELDS);
 FIELDS_DEFINE(create_volume, CREATE_VOLUME_FIELDS);
-FIELDS_DEFINE(create_tmpfs, CREATE_TMPFS_FIELDS);
 FIELDS_DEFINE(create_image, CREATE_IMAGE_FIELDS);
 FIELDS_DEFINE(create_mount, CREATE_MOUNT_FIELDS);
 FIELDS_DEFINE(create_devices, CREATE_DEVICES_FIELDS);
@@ -26,13 +25,6 @@ FIELDS_DEFINE(create_log, CREATE_LOG_FIELDS);
 FIELDS_DEFINE(create_empty, CREATE_EMPTY_FIELDS);
 FIELDS_DEFINE(create_host, CREATE_HOST_FIELDS);
 FIELDS_DEFINE(container_create, CONTAINER_CREATE_FIELDS);
-
-/* Moves what has the same type on both sides. */
-#define MOVE(to, from)                                     \
-    do {                                                   \
-        (to) = (from);                                     \
-        memset(&(from), 0, sizeof(from)); /* owned once */ \
-    } while (0)
 
 /* --- Logs */
 
@@ -131,61 +123,31 @@ static int take_hosts(const struct create_host *h, struct container_spec *spec, 
     return 0;
 }
 
-static void take_limits(struct create_host *h, struct container_spec *spec)
+static int take_limits(const struct create_host *h, struct container_limits *out)
 {
-    spec->limits.memory_bytes = h->memory;
-    spec->limits.memory_reservation_bytes = h->reservation;
-    spec->limits.memory_swap_bytes = h->memory > 0 ? h->memory_swap : 0;
-    spec->limits.nano_cpus = h->nano_cpus;
-    spec->limits.cpu_quota_us = h->nano_cpus > 0 ? 0 : MAX(h->cpu_quota_us, 0);
-    spec->limits.cpu_period_us = h->cpu_period_us;
-    MOVE(spec->limits.cpuset_cpus, h->cpuset_cpus);
-    MOVE(spec->limits.cpuset_mems, h->cpuset_mems);
-    spec->limits.cpu_shares = (uint64_t)h->cpu_shares;
-    spec->limits.pids = MAX(h->pids, 0);
-    spec->oom_score_adj = h->oom_score_adj;
-    spec->shm_bytes = (uint64_t)h->shm_bytes;
-    spec->read_only = h->read_only;
-    spec->init = h->init != NULL && *h->init;
+    int rc = CARRY(create_host, h, container_limits, out, NULL);
+
+    out->memory_swap_bytes = h->memory_bytes > 0 ? h->memory_swap_bytes : 0;
+    out->cpu_quota_us = h->nano_cpus > 0 ? 0 : MAX(h->cpu_quota_us, 0);
+    out->pids = MAX(h->pids, 0);
+    return rc;
 }
 
 /* Entrypoint [""] means none at all: then Cmd is the whole command, without the image's. */
-static int take_command(struct container_create *msg, struct container_spec *out, struct fault *err)
+static int reset_entrypoint(struct container_spec *out, struct fault *err)
 {
-    bool is_reset = msg->command.count == 1 && msg->command.items[0][0] == '\0';
-
-    if (is_reset && msg->args.count == 0)
+    if (out->command.count != 1 || out->command.items[0][0] != '\0')
+        return 0;
+    if (out->args.count == 0)
         return fault_set(err, ERR_INVALID, "no command specified");
-    if (is_reset) {
-        MOVE(out->command, msg->args);
-    } else {
-        MOVE(out->command, msg->command);
-        MOVE(out->args, msg->args);
-    }
+    str_list_clear(&out->command);
+    out->command = out->args;
+    out->args = (struct str_list){ 0 };
     return 0;
 }
 
-static int take_process(struct container_create *msg, struct container_spec *out)
+static int take_process(const struct container_create *msg, struct container_spec *out)
 {
-    MOVE(out->image, msg->image);
-    MOVE(out->env, msg->env);
-    MOVE(out->dir, msg->dir);
-    MOVE(out->user, msg->user);
-    MOVE(out->stop_signal, msg->stop_signal);
-    MOVE(out->health_check, msg->health_check);
-    MOVE(out->labels, msg->labels);
-    MOVE(out->hostname, msg->hostname);
-    MOVE(out->domainname, msg->domainname);
-    MOVE(out->groups, msg->host.groups);
-    MOVE(out->cap_add, msg->host.cap_add);
-    MOVE(out->cap_drop, msg->host.cap_drop);
-    MOVE(out->dns_servers, msg->host.dns);
-    MOVE(out->dns_options, msg->host.dns_options);
-    MOVE(out->dns_search, msg->host.dns_search);
-    MOVE(out->sysctls, msg->host.sysctls);
-    MOVE(out->ulimits, msg->host.ulimits);
-    out->tty = msg->tty;
-    out->open_stdin = msg->open_stdin;
     out->stdin_once = msg->open_stdin && msg->stdin_once;
     if (msg->stop_seconds != NULL) {
         out->stop_grace = malloc(sizeof(*out->stop_grace));
@@ -197,7 +159,7 @@ static int take_process(struct container_create *msg, struct container_spec *out
                                  : 0;
 }
 
-int container_create_spec(struct container_create *msg, const char *id, const char *name,
+int container_create_spec(const struct container_create *msg, const char *id, const char *name,
                           struct container_spec *out, struct fault *err)
 {
     int rc;
@@ -207,7 +169,11 @@ int container_create_spec(struct container_create *msg, const char *id, const ch
     if (rc == 0)
         rc = str_set(&out->name, name);
     if (rc == 0)
-        rc = take_command(msg, out, err);
+        rc = CARRY(container_create, msg, container_spec, out, NULL);
+    if (rc == 0)
+        rc = CARRY(create_host, &msg->host, container_spec, out, "mounts");
+    if (rc == 0)
+        rc = reset_entrypoint(out, err);
     if (rc == 0)
         rc = take_process(msg, out);
     if (rc == 0)
@@ -221,8 +187,8 @@ int container_create_spec(struct container_create *msg, const char *id, const ch
     if (rc == 0)
         rc = take_hosts(&msg->host, out, err);
     if (rc == 0)
-        take_limits(&msg->host, out);
-    else
+        rc = take_limits(&msg->host, &out->limits);
+    if (rc < 0)
         fields_deinit(&container_spec_type, out);
     return rc == -ENOMEM ? fault_set(err, rc, "out of memory") : rc;
 }

@@ -1,16 +1,18 @@
 /* node/api/containers/create.h - POST /containers/create: a standalone container.
  *
  * Its id has 64 hex digits, so no agent takes it for a task's. Members that are not in these tables
- * are refused or harmless: members.c. Networks, ports and restart policy: standalone.h. */
+ * are refused or harmless: members.c. Networks, ports and restart policy: standalone.h.
+ *
+ * A member with the name of one in struct container_spec, or in its limits or access, is carried there
+ * (runtime/spec/carry.h), and back for an inspection, which shows those with ALWAYS also when empty. */
 #ifndef NODE_API_CONTAINERS_CREATE_H
 #define NODE_API_CONTAINERS_CREATE_H
 
+#include "node/object/task_spec.h"
 #include "runtime/runtime.h"
 
 #define CREATE_BIND_FIELDS(X, S)                                                  \
-    X(S, 1, ENUM, container_propagation, propagation, "Propagation", OPTIONAL)    \
-    X(S, 2, BOOL, ANY, non_recursive, "NonRecursive", OPTIONAL)                   \
-    X(S, 3, BOOL, ANY, create_mountpoint, "CreateMountpoint", OPTIONAL)           \
+    BIND_OPTIONS_FIELDS(X, S)                                                     \
     X(S, 4, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) \
     X(S, 5, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)
 FIELDS_STRUCT(create_bind, CREATE_BIND_FIELDS);
@@ -27,11 +29,6 @@ FIELDS_STRUCT(create_volume_driver, CREATE_VOLUME_DRIVER_FIELDS);
     X(S, 4, STR, LEN(CONTAINER_PATH_LEN_MAX), subpath, "Subpath", OPTIONAL)
 FIELDS_STRUCT(create_volume, CREATE_VOLUME_FIELDS);
 
-#define CREATE_TMPFS_FIELDS(X, S)                                        \
-    X(S, 1, I64, RANGE(0, INT64_MAX), size_bytes, "SizeBytes", OPTIONAL) \
-    X(S, 2, U32, RANGE(0, 07777), mode, "Mode", OPTIONAL)
-FIELDS_STRUCT(create_tmpfs, CREATE_TMPFS_FIELDS);
-
 #define CREATE_IMAGE_FIELDS(X, S) \
     X(S, 1, STR, LEN(CONTAINER_PATH_LEN_MAX), subpath, "Subpath", OPTIONAL)
 FIELDS_STRUCT(create_image, CREATE_IMAGE_FIELDS);
@@ -43,7 +40,7 @@ FIELDS_STRUCT(create_image, CREATE_IMAGE_FIELDS);
     X(S, 4, BOOL, ANY, read_only, "ReadOnly", OPTIONAL)                   \
     X(S, 5, STRUCT, create_bind, bind, "BindOptions", OPTIONAL)           \
     X(S, 6, STRUCT, create_volume, volume, "VolumeOptions", OPTIONAL)     \
-    X(S, 7, STRUCT, create_tmpfs, tmpfs, "TmpfsOptions", OPTIONAL)        \
+    X(S, 7, STRUCT, tmpfs_options, tmpfs, "TmpfsOptions", OPTIONAL)       \
     X(S, 8, STRUCT, create_image, image, "ImageOptions", OPTIONAL)
 FIELDS_STRUCT(create_mount, CREATE_MOUNT_FIELDS);
 
@@ -58,46 +55,46 @@ FIELDS_STRUCT(create_devices, CREATE_DEVICES_FIELDS);
     X(S, 2, MAP_STR, COUNT(64), config, "Config", OPTIONAL)
 FIELDS_STRUCT(create_log, CREATE_LOG_FIELDS);
 
-#define CREATE_HOST_FIELDS(X, S)                                                        \
-    X(S, 1, LIST_STR, COUNT(1024), binds, "Binds", OPTIONAL)                            \
-    X(S, 2, LIST, OF(create_mount, 1024), mounts, "Mounts", OPTIONAL)                   \
-    X(S, 3, MAP_STR, COUNT(1024), tmpfs, "Tmpfs", OPTIONAL)                             \
-    X(S, 4, STRUCT, create_log, log, "LogConfig", OPTIONAL)                             \
-    X(S, 5, STR, LEN(256), network_mode, "NetworkMode", OPTIONAL)                       \
-    X(S, 7, BOOL, ANY, auto_remove, "AutoRemove", OPTIONAL)                             \
-    X(S, 8, LIST_STR, COUNT(64), cap_add, "CapAdd", OPTIONAL)                           \
-    X(S, 9, LIST_STR, COUNT(64), cap_drop, "CapDrop", OPTIONAL)                         \
-    X(S, 10, LIST_STR, COUNT(64), dns, "Dns", OPTIONAL)                                 \
-    X(S, 11, LIST_STR, COUNT(64), dns_options, "DnsOptions", OPTIONAL)                  \
-    X(S, 12, LIST_STR, COUNT(64), dns_search, "DnsSearch", OPTIONAL)                    \
-    X(S, 13, LIST_STR, COUNT(4096), extra_hosts, "ExtraHosts", OPTIONAL)                \
-    X(S, 14, LIST_STR, COUNT(1024), groups, "GroupAdd", OPTIONAL)                       \
-    X(S, 15, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)           \
-    X(S, 18, BOOL, ANY, read_only, "ReadonlyRootfs", OPTIONAL)                          \
-    X(S, 19, LIST_STR, COUNT(64), security, "SecurityOpt", OPTIONAL)                    \
-    X(S, 20, I64, RANGE(0, INT64_MAX), shm_bytes, "ShmSize", OPTIONAL)                  \
-    X(S, 21, MAP_STR, COUNT(1024), sysctls, "Sysctls", OPTIONAL)                        \
-    X(S, 22, I64, RANGE(0, INT64_MAX), memory, "Memory", OPTIONAL)                      \
-    X(S, 23, I64, RANGE(0, INT64_MAX), reservation, "MemoryReservation", OPTIONAL)      \
-    X(S, 24, I64, RANGE(-1, INT64_MAX), memory_swap, "MemorySwap", OPTIONAL)            \
-    X(S, 25, I64, RANGE(0, INT64_MAX), nano_cpus, "NanoCpus", OPTIONAL)                 \
-    X(S, 26, I64, RANGE(0, 262144), cpu_shares, "CpuShares", OPTIONAL)                  \
-    X(S, 50, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL)                       \
-    X(S, 51, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)                       \
-    X(S, 52, BOOL, ANY, privileged, "Privileged", OPTIONAL)                             \
-    X(S, 53, LIST, OF(container_device, 256), devices, "Devices", OPTIONAL)             \
-    X(S, 54, LIST_STR, COUNT(256), device_rules, "DeviceCgroupRules", OPTIONAL)         \
-    X(S, 55, LIST, OF(create_devices, 64), device_requests, "DeviceRequests", OPTIONAL) \
-    X(S, 56, STR, LEN(300), pid_mode, "PidMode", OPTIONAL)                              \
-    X(S, 57, STR, LEN(300), ipc_mode, "IpcMode", OPTIONAL)                              \
-    X(S, 58, STR, LEN(16), uts_mode, "UTSMode", OPTIONAL)                               \
-    X(S, 59, STR, LEN(16), cgroup_mode, "CgroupnsMode", OPTIONAL)                       \
-    X(S, 27, I64, RANGE(-1, INT64_MAX), pids, "PidsLimit", OPTIONAL)                    \
-    X(S, 28, LIST, OF(container_ulimit, 64), ulimits, "Ulimits", OPTIONAL)              \
-    X(S, 29, OPT_BOOL, ANY, init, "Init", OPTIONAL)                                     \
-    X(S, 31, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", OPTIONAL)              \
-    X(S, 32, I64, RANGE(-1, INT64_MAX / 1000000), cpu_quota_us, "CpuQuota", OPTIONAL)   \
-    X(S, 33, LIST_STR, COUNT(64), volumes_from, "VolumesFrom", OPTIONAL)                \
+#define CREATE_HOST_FIELDS(X, S)                                                              \
+    X(S, 1, LIST_STR, COUNT(1024), binds, "Binds", OPTIONAL)                                  \
+    X(S, 2, LIST, OF(create_mount, 1024), mounts, "Mounts", OPTIONAL)                         \
+    X(S, 3, MAP_STR, COUNT(1024), tmpfs, "Tmpfs", OPTIONAL)                                   \
+    X(S, 4, STRUCT, create_log, log, "LogConfig", OPTIONAL)                                   \
+    X(S, 5, STR, LEN(256), network_mode, "NetworkMode", OPTIONAL)                             \
+    X(S, 7, BOOL, ANY, auto_remove, "AutoRemove", ALWAYS)                                     \
+    X(S, 8, LIST_STR, COUNT(64), cap_add, "CapAdd", ALWAYS)                                   \
+    X(S, 9, LIST_STR, COUNT(64), cap_drop, "CapDrop", ALWAYS)                                 \
+    X(S, 10, LIST_STR, COUNT(64), dns_servers, "Dns", ALWAYS)                                 \
+    X(S, 11, LIST_STR, COUNT(64), dns_options, "DnsOptions", ALWAYS)                          \
+    X(S, 12, LIST_STR, COUNT(64), dns_search, "DnsSearch", ALWAYS)                            \
+    X(S, 13, LIST_STR, COUNT(4096), extra_hosts, "ExtraHosts", OPTIONAL)                      \
+    X(S, 14, LIST_STR, COUNT(1024), groups, "GroupAdd", ALWAYS)                               \
+    X(S, 15, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", ALWAYS)                   \
+    X(S, 18, BOOL, ANY, read_only, "ReadonlyRootfs", ALWAYS)                                  \
+    X(S, 19, LIST_STR, COUNT(64), security, "SecurityOpt", OPTIONAL)                          \
+    X(S, 20, I64, RANGE(0, INT64_MAX), shm_bytes, "ShmSize", ALWAYS)                          \
+    X(S, 21, MAP_STR, COUNT(1024), sysctls, "Sysctls", ALWAYS)                                \
+    X(S, 22, I64, RANGE(0, INT64_MAX), memory_bytes, "Memory", ALWAYS)                        \
+    X(S, 23, I64, RANGE(0, INT64_MAX), memory_reservation_bytes, "MemoryReservation", ALWAYS) \
+    X(S, 24, I64, RANGE(-1, INT64_MAX), memory_swap_bytes, "MemorySwap", ALWAYS)              \
+    X(S, 25, I64, RANGE(0, INT64_MAX), nano_cpus, "NanoCpus", ALWAYS)                         \
+    X(S, 26, I64, RANGE(0, 262144), cpu_shares, "CpuShares", ALWAYS)                          \
+    X(S, 50, STR, LEN(4096), cpuset_cpus, "CpusetCpus", ALWAYS)                               \
+    X(S, 51, STR, LEN(4096), cpuset_mems, "CpusetMems", ALWAYS)                               \
+    X(S, 52, BOOL, ANY, privileged, "Privileged", ALWAYS)                                     \
+    X(S, 53, LIST, OF(container_device, 256), devices, "Devices", ALWAYS)                     \
+    X(S, 54, LIST_STR, COUNT(256), device_rules, "DeviceCgroupRules", ALWAYS)                 \
+    X(S, 55, LIST, OF(create_devices, 64), device_requests, "DeviceRequests", OPTIONAL)       \
+    X(S, 56, STR, LEN(300), pid_mode, "PidMode", ALWAYS)                                      \
+    X(S, 57, STR, LEN(300), ipc_mode, "IpcMode", ALWAYS)                                      \
+    X(S, 58, STR, LEN(16), uts_mode, "UTSMode", ALWAYS)                                       \
+    X(S, 59, STR, LEN(16), cgroup_mode, "CgroupnsMode", ALWAYS)                               \
+    X(S, 27, I64, RANGE(-1, INT64_MAX), pids, "PidsLimit", ALWAYS)                            \
+    X(S, 28, LIST, OF(container_ulimit, 64), ulimits, "Ulimits", ALWAYS)                      \
+    X(S, 29, OPT_BOOL, ANY, init, "Init", ALWAYS)                                             \
+    X(S, 31, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", ALWAYS)                      \
+    X(S, 32, I64, RANGE(-1, INT64_MAX / 1000000), cpu_quota_us, "CpuQuota", ALWAYS)           \
+    X(S, 33, LIST_STR, COUNT(64), volumes_from, "VolumesFrom", ALWAYS)                        \
     X(S, 34, STR, LEN(64), runtime, "Runtime", OPTIONAL)
 FIELDS_STRUCT(create_host, CREATE_HOST_FIELDS);
 
@@ -109,37 +106,38 @@ FIELDS_STRUCT(create_empty, CREATE_EMPTY_FIELDS);
     X(S, 1, STR, LEN(1, 4096), image, "Image", REQUIRED)                         \
     X(S, 2, LIST_STR, COUNT(65536), args, "Cmd", OPTIONAL)                       \
     X(S, 3, LIST_STR, COUNT(4096), command, "Entrypoint", OPTIONAL)              \
-    X(S, 4, LIST_STR, COUNT(65536), env, "Env", OPTIONAL)                        \
-    X(S, 5, STR, LEN(CONTAINER_PATH_LEN_MAX), dir, "WorkingDir", OPTIONAL)       \
-    X(S, 6, STR, LEN(256), user, "User", OPTIONAL)                               \
-    X(S, 7, BOOL, ANY, tty, "Tty", OPTIONAL)                                     \
-    X(S, 8, BOOL, ANY, open_stdin, "OpenStdin", OPTIONAL)                        \
+    X(S, 4, LIST_STR, COUNT(65536), env, "Env", ALWAYS)                          \
+    X(S, 5, STR, LEN(CONTAINER_PATH_LEN_MAX), dir, "WorkingDir", ALWAYS)         \
+    X(S, 6, STR, LEN(256), user, "User", ALWAYS)                                 \
+    X(S, 7, BOOL, ANY, tty, "Tty", ALWAYS)                                       \
+    X(S, 8, BOOL, ANY, open_stdin, "OpenStdin", ALWAYS)                          \
     X(S, 9, STR, LEN(32), stop_signal, "StopSignal", OPTIONAL)                   \
     X(S, 10, OPT_U32, ANY, stop_seconds, "StopTimeout", OPTIONAL)                \
     X(S, 11, OPT, container_health_check, health_check, "Healthcheck", OPTIONAL) \
-    X(S, 12, MAP_STR, COUNT(65536), labels, "Labels", OPTIONAL)                  \
-    X(S, 13, STR, LEN(253), hostname, "Hostname", OPTIONAL)                      \
-    X(S, 14, STR, LEN(253), domainname, "Domainname", OPTIONAL)                  \
+    X(S, 12, MAP_STR, COUNT(65536), labels, "Labels", ALWAYS)                    \
+    X(S, 13, STR, LEN(253), hostname, "Hostname", ALWAYS)                        \
+    X(S, 14, STR, LEN(253), domainname, "Domainname", ALWAYS)                    \
     X(S, 15, STRUCT, create_host, host, "HostConfig", OPTIONAL)                  \
-    X(S, 16, BOOL, ANY, stdin_once, "StdinOnce", OPTIONAL)                       \
+    X(S, 16, BOOL, ANY, stdin_once, "StdinOnce", ALWAYS)                         \
     X(S, 17, MAP, OF(create_empty, 1024), volumes, "Volumes", OPTIONAL) /* targets */
 FIELDS_STRUCT(container_create, CONTAINER_CREATE_FIELDS);
 
 /* A container with this label is removed when it stops. */
 #define CONTAINER_LABEL_AUTO_REMOVE "shoal.auto-remove"
 
-/* Moves the members of `msg` into a new spec. `name` may be NULL. VolumesFrom, Runtime and a
+/* Makes a new spec of `msg`. `name` may be NULL. VolumesFrom, Runtime and a
  * platform are left to the request, which knows the host.
  *   ERR_INVALID, ERR_UNSUPPORTED: `err` names the member; -ENOMEM */
-NODISCARD int container_create_spec(struct container_create *msg, const char *id, const char *name,
-                                    struct container_spec *out, struct fault *err);
+NODISCARD int container_create_spec(const struct container_create *msg, const char *id,
+                                    const char *name, struct container_spec *out,
+                                    struct fault *err);
 
 /* Its devices and namespaces (access.c).  ERR_INVALID, -ENOMEM */
 NODISCARD int container_create_access(struct runtime *rt, const struct create_host *host,
                                       struct container_access *out, struct fault *err);
 
 /* Its mounts, except VolumesFrom (mounts.c). */
-NODISCARD int container_create_mounts(struct container_create *msg, struct container_spec *spec,
-                                      struct fault *err);
+NODISCARD int container_create_mounts(const struct container_create *msg,
+                                      struct container_spec *spec, struct fault *err);
 
 #endif /* NODE_API_CONTAINERS_CREATE_H */

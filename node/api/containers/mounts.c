@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/api/containers/create.h"
+#include "runtime/spec/carry.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/shared_mounts.h"
 
@@ -82,7 +83,7 @@ static int add_bind(struct container_spec *spec, const char *text, struct fault 
 
 /* --- Mounts */
 
-static int take_volume_options(struct container_mount *m, struct create_volume *v,
+static int take_volume_options(struct container_mount *m, const struct create_volume *v,
                                struct fault *err)
 {
     const char *driver = str_or_empty(v->driver.name);
@@ -93,17 +94,17 @@ static int take_volume_options(struct container_mount *m, struct create_volume *
             "HostConfig.Mounts: volume driver '%.64s': volume drivers other than local "
             "are not supported",
             driver);
-    m->no_copy = v->no_copy;
-    m->subpath = v->subpath;
-    v->subpath = NULL;
-    m->labels = v->labels;
-    v->labels = (struct str_map){ 0 };
-    m->driver_options = v->driver.options;
-    v->driver.options = (struct str_map){ 0 };
-    return 0;
+    for (size_t i = 0; i < v->driver.options.count; i++) {
+        const struct str_map_item *option = &v->driver.options.items[i];
+
+        if (str_map_set(&m->driver_options, option->key, option->value) < 0)
+            return -ENOMEM;
+    }
+    return CARRY(create_volume, v, container_mount, m, NULL);
 }
 
-static int add_mount(struct container_spec *spec, struct create_mount *from, struct fault *err)
+static int add_mount(struct container_spec *spec, const struct create_mount *from,
+                     struct fault *err)
 {
     struct container_mount *m = LIST_ADD(&spec->mounts);
     int rc = set_mount(m, str_or_empty(from->source), from->target), kind;
@@ -116,14 +117,10 @@ static int add_mount(struct container_spec *spec, struct create_mount *from, str
                          str_or_empty(from->type));
     m->kind = (enum container_mount_kind)kind;
     m->read_only = from->read_only;
-    m->propagation = from->bind.propagation;
-    m->non_recursive = from->bind.non_recursive;
-    m->create_mountpoint = from->bind.create_mountpoint;
-    m->read_only_non_recursive = from->bind.read_only_non_recursive;
-    m->read_only_forced = from->bind.read_only_forced;
     m->origin = ORIGIN_LONG;
-    m->size_bytes = (uint64_t)from->tmpfs.size_bytes;
-    m->mode = from->tmpfs.mode;
+    if (CARRY(create_bind, &from->bind, container_mount, m, NULL) < 0 ||
+        CARRY(tmpfs_options, &from->tmpfs, container_mount, m, NULL) < 0)
+        return -ENOMEM;
     if (m->kind == CONTAINER_MOUNT_IMAGE) {
         m->read_only = true;
         return str_set(&m->subpath, from->image.subpath);
@@ -150,14 +147,12 @@ static int add_tmpfs(struct container_spec *spec, const struct str_map_item *fro
     return rc;
 }
 
-int container_create_mounts(struct container_create *msg, struct container_spec *spec,
+int container_create_mounts(const struct container_create *msg, struct container_spec *spec,
                             struct fault *err)
 {
-    struct create_host *h = &msg->host;
+    const struct create_host *h = &msg->host;
     int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < h->volumes_from.count; i++)
-        rc = str_list_append(&spec->volumes_from, h->volumes_from.items[i]);
     for (size_t i = 0; rc == 0 && i < h->binds.count; i++)
         rc = add_bind(spec, h->binds.items[i], err);
     for (size_t i = 0; rc == 0 && i < h->mounts.count; i++)

@@ -7,6 +7,7 @@
 #include "base/slice.h"
 #include "node/api/containers/create.h"
 #include "node/api/json/list.h"
+#include "runtime/spec/carry.h"
 
 static const char *kind_text(const struct container_mount *m)
 {
@@ -111,16 +112,11 @@ static json_t *long_form_json(const struct container_mount *m)
 {
     bool is_image = m->kind == CONTAINER_MOUNT_IMAGE;
     char type[16];
-    const struct create_mount form = {
+    struct create_mount form = {
         .type = type,
         .source = m->source,
         .target = m->target,
         .read_only = m->read_only,
-        .bind = { .propagation = m->propagation,
-                  .non_recursive = m->non_recursive,
-                  .create_mountpoint = m->create_mountpoint,
-                  .read_only_non_recursive = m->read_only_non_recursive,
-                  .read_only_forced = m->read_only_forced },
         .volume = { .no_copy = m->no_copy,
                     .labels = m->labels,
                     .driver.options = m->driver_options,
@@ -131,6 +127,8 @@ static json_t *long_form_json(const struct container_mount *m)
     json_t *json = NULL;
 
     (void)snprintf(type, sizeof(type), "%s", kind_text(m));
+    if (CARRY(container_mount, m, create_bind, &form.bind, NULL) < 0) /* owns no memory */
+        return NULL;
     return fields_to_json(&create_mount_type, &form, FIELDS_JSON_PLAIN, &json) < 0 ? NULL : json;
 }
 

@@ -358,10 +358,36 @@ TEST(test_memory_may_run_out_at_any_point)
     close_fixture(&fx);
 }
 
+static bool has_member(const struct fields *type, const char *name)
+{
+    for (uint32_t i = 0; i < type->count; i++) {
+        if (strcmp(type->rows[i].name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A member with a name of its own would be accepted and then ignored. */
+TEST(test_each_member_is_carried_by_its_name_or_translated)
+{
+    static const char translated[] = " privileges stop_grace_period health dns isolation "
+                                     "capability_add capability_drop ";
+
+    for (uint32_t i = 0; i < task_container_type.count; i++) {
+        const char *name = task_container_type.rows[i].name;
+        char word[64];
+
+        (void)snprintf(word, sizeof(word), " %s ", name);
+        if (!has_member(&container_spec_type, name) && strstr(translated, word) == NULL)
+            fail_msg("struct container_spec has no member %s", name);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_field_has_its_place),
+        cmocka_unit_test(test_each_member_is_carried_by_its_name_or_translated),
         cmocka_unit_test(test_placeholders_are_filled_in),
         cmocka_unit_test(test_secrets_and_configs_become_files),
         cmocka_unit_test(test_templates_of_configs_know_the_environment_and_the_other_files),

@@ -1,6 +1,8 @@
 /* What an inspection says about a container's configuration. */
 #include <jansson.h>
+#include <stdio.h>
 
+#include "node/api/containers/create.h"
 #include "node/api/containers/json.h"
 #include "tests/support/unit.h"
 
@@ -65,11 +67,44 @@ TEST(test_what_is_asked_for_comes_before_the_images)
     fields_deinit(&container_spec_type, &spec);
 }
 
+static bool has_member(const struct fields *type, const char *name)
+{
+    for (uint32_t i = 0; i < type->count; i++) {
+        if (strcmp(type->rows[i].name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void assert_carried_except(const struct fields *type, const char *translated)
+{
+    for (uint32_t i = 0; i < type->count; i++) {
+        const char *name = type->rows[i].name;
+        char word[64];
+
+        (void)snprintf(word, sizeof(word), " %s ", name);
+        if (strstr(translated, word) != NULL || has_member(&container_spec_type, name))
+            continue;
+        if (type != &create_host_type || (!has_member(&container_limits_type, name) &&
+                                          !has_member(&container_access_type, name)))
+            fail_msg("struct container_spec has no member %s", name);
+    }
+}
+
+/* A member with a name of its own would be accepted and then ignored. */
+TEST(test_each_member_is_carried_by_its_name_or_translated)
+{
+    assert_carried_except(&container_create_type, " stop_seconds host volumes ");
+    assert_carried_except(&create_host_type, " binds tmpfs log network_mode auto_remove "
+                                             "extra_hosts security device_requests runtime ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_what_is_not_asked_for_is_the_images),
         cmocka_unit_test(test_what_is_asked_for_comes_before_the_images),
+        cmocka_unit_test(test_each_member_is_carried_by_its_name_or_translated),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

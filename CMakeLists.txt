@@ -291,12 +291,12 @@ shoal_library(node_api DIR node/api
   USES runtime node_object node_api_json node_api_http node_api_images node_api_containers node_api_cluster
        node_api_system node_api_routes node_peer)
 
-shoal_library(node_cli_options DIR node/cli/options USES base)
+shoal_library(node_options DIR node/options USES base)
 shoal_library(node_cli_output DIR node/cli/output USES base)
 shoal_library(node_cli_client DIR node/cli/client
-  USES base base_sys node_remote node_cli_options node_cli_output LIBS PkgConfig::CURL)
+  USES base base_sys node_remote node_options node_cli_output LIBS PkgConfig::CURL)
 shoal_library(node_cli_spec DIR node/cli/spec
-  USES base base_sys node_object node_https node_cli_options node_cli_output)
+  USES base base_sys node_object node_https node_options node_cli_output)
 shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgConfig::YAML)
 shoal_library(node_stack_file DIR node/stack/file
   USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)
@@ -305,7 +305,7 @@ shoal_library(node_stack_plan DIR node/stack/plan
        node_stack_file)
 shoal_library(node_cli DIR node/cli
   USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
-       node_cli_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan)
+       node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan)
 
 shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
@@ -321,7 +321,7 @@ shoal_library(node_member DIR node/member
   LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node DIR node
   USES base base_sys overlaynet_address runtime node_object node_control_allocate
-       node_control_admit node_backup node_manager node_agent node_local node_api node_cli_options node_cli
+       node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
        node_logs node_space node_host node_peer node_member LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim USES base raft)

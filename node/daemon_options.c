@@ -7,9 +7,9 @@
 
 #include "base/err.h"
 #include "base/text/parse.h"
-#include "node/cli/options/help.h"
 #include "node/host/journal.h"
 #include "node/object/generic.h"
+#include "node/options/help.h"
 #include "node/upkeep_options.h"
 #include "overlaynet/address/ip.h"
 

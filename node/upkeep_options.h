@@ -2,8 +2,8 @@
 #ifndef NODE_UPKEEP_OPTIONS_H
 #define NODE_UPKEEP_OPTIONS_H
 
-#include "node/cli/options/args.h"
 #include "node/host/daemon_options.h"
+#include "node/options/args.h"
 
 extern const struct option_def upkeep_options[];
 

@@ -8,8 +8,8 @@
 #include "base/err.h"
 #include "base/version.h"
 #include "node/cli/commands.h"
-#include "node/cli/options/complete.h"
-#include "node/cli/options/help.h"
+#include "node/options/complete.h"
+#include "node/options/help.h"
 
 #define SOCKET_DEFAULT "/run/shoal/shoal.sock"
 

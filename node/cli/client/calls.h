@@ -5,8 +5,8 @@
 #include <jansson.h>
 
 #include "node/cli/client/client.h"
-#include "node/cli/options/command.h"
 #include "node/cli/output/listing.h"
+#include "node/options/command.h"
 
 #define PATH_MAX_LEN 4096
 

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "node/cli/options/args.h"
+#include "node/options/args.h"
 
 extern const struct option_def container_run_options[];
 

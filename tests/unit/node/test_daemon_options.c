@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/cli/options/help.h"
 #include "node/daemon_options.h"
+#include "node/options/help.h"
 #include "tests/support/unit.h"
 
 #define ARGS(...) ((const char *[]){ "daemon", __VA_ARGS__, NULL })

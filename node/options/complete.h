@@ -1,11 +1,11 @@
-/* node/cli/options/complete.h - Completion of command lines in a shell, from the commands' own tables.
+/* node/options/complete.h - Completion of command lines in a shell, from the commands' own tables.
  * packaging/completion/ has the part that each shell needs. */
-#ifndef NODE_CLI_OPTIONS_COMPLETE_H
-#define NODE_CLI_OPTIONS_COMPLETE_H
+#ifndef NODE_OPTIONS_COMPLETE_H
+#define NODE_OPTIONS_COMPLETE_H
 
 #include <stdio.h>
 
-#include "node/cli/options/help.h"
+#include "node/options/help.h"
 
 /* Prints what the last of `words` may become, one candidate per line, with a tab and its description.
  * The words before it are complete, and begin after `shoal`. Nothing is printed where a value is
@@ -13,4 +13,4 @@
 void complete_words(const struct command_groups *groups, size_t count, char *const *words,
                     FILE *out);
 
-#endif /* NODE_CLI_OPTIONS_COMPLETE_H */
+#endif /* NODE_OPTIONS_COMPLETE_H */

@@ -1,4 +1,4 @@
-/* node/cli/options/args.h - Options and arguments of a command, from a table. Pure.
+/* node/options/args.h - Options and arguments of a command, from a table. Pure.
  *
  * Options may stand anywhere before "--"; --name=value and --name value are the same; short
  * ones may be bundled when they are flags. What the table does not know is an error.
@@ -9,8 +9,8 @@
  *       .path = "HostConfig.Memory", .help = "memory limit" },
  *     { .include = health_options },
  *     { .name = NULL }, */
-#ifndef NODE_CLI_OPTIONS_ARGS_H
-#define NODE_CLI_OPTIONS_ARGS_H
+#ifndef NODE_OPTIONS_ARGS_H
+#define NODE_OPTIONS_ARGS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -100,4 +100,4 @@ bool args_given(const struct args *a, const char *name);
 NODISCARD int parse_bytes(const char *text, int64_t *out);
 NODISCARD int parse_cpus(const char *text, int64_t *out);
 
-#endif /* NODE_CLI_OPTIONS_ARGS_H */
+#endif /* NODE_OPTIONS_ARGS_H */

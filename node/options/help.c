@@ -1,4 +1,4 @@
-#include "node/cli/options/help.h"
+#include "node/options/help.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "node/cli/options/complete.h"
+#include "node/options/complete.h"
 
 #include <string.h>
 

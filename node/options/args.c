@@ -1,4 +1,4 @@
-#include "node/cli/options/args.h"
+#include "node/options/args.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
-/* node/cli/options/help.h - --help and the manual page shoal(1), both generated from the tables of the
+/* node/options/help.h - --help and the manual page shoal(1), both generated from the tables of the
  * commands. */
-#ifndef NODE_CLI_OPTIONS_HELP_H
-#define NODE_CLI_OPTIONS_HELP_H
+#ifndef NODE_OPTIONS_HELP_H
+#define NODE_OPTIONS_HELP_H
 
 #include <stdio.h>
 
-#include "node/cli/options/command.h"
+#include "node/options/command.h"
 
 /* Groups of commands in the order in which they are shown; each ends with a NULL name. */
 struct command_groups {
@@ -23,4 +23,4 @@ void help_command(const struct command *c, FILE *out);
 /* shoal(1) in roff, man(7) macros. */
 void help_manual(const struct command_groups *groups, FILE *out);
 
-#endif /* NODE_CLI_OPTIONS_HELP_H */
+#endif /* NODE_OPTIONS_HELP_H */

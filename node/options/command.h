@@ -1,10 +1,10 @@
-/* node/cli/options/command.h - What a command is. */
-#ifndef NODE_CLI_OPTIONS_COMMAND_H
-#define NODE_CLI_OPTIONS_COMMAND_H
+/* node/options/command.h - What a command is. */
+#ifndef NODE_OPTIONS_COMMAND_H
+#define NODE_OPTIONS_COMMAND_H
 
 #include <stdint.h>
 
-#include "node/cli/options/args.h"
+#include "node/options/args.h"
 
 struct client;
 
@@ -36,4 +36,4 @@ struct command {
         .name = NULL \
     }
 
-#endif /* NODE_CLI_OPTIONS_COMMAND_H */
+#endif /* NODE_OPTIONS_COMMAND_H */

@@ -7,11 +7,11 @@ set -u
 scenarios=$(cd "$(dirname "$0")" && pwd)
 out=${CHAOS_OUT:-$SHOAL_BUILD/../chaos}
 mkdir -p "$out"
-names=$(cd "$scenarios" && for f in *.txt; do
-    name=${f%.txt}
+names=$(cd "$scenarios" && for f in */*.txt; do
+    name=$(basename "$f" .txt)
     if [ "$name" = everything ] && [ "${1:-}" != everything ]; then continue; fi
     case $name in *"${1:-}"*) echo "$name" ;; esac
-done)
+done | sort)
 count=$(wc -w <<<"$names") number=0 failed=0 began=$SECONDS
 [ "$count" -gt 0 ] || { echo "no scenario's name contains '${1:-}'" >&2; exit 2; }
 
@@ -40,9 +40,10 @@ for name in $names; do
     left=$([ $number = 1 ] && echo "about $((count * 20 / 60 + 1)) min" ||
         echo "$((((SECONDS - began) * (count - number + 1) / (number - 1) + 59) / 60)) min left")
     printf '[%d/%d, %s] %s ' "$number" "$count" "$left" "$name"
-    [ ! -e "$scenarios/files/$name.sh" ] || bash "$scenarios/files/$name.sh" # makes what it needs
+    folder=$(dirname "$scenarios"/*/"$name.txt")
+    [ ! -e "$folder/files/$name.sh" ] || bash "$folder/files/$name.sh" # makes what it needs
     "$SHOAL_BUILD/shoal" chaos lab --quiet --seed "${SEED:-1}" --report "$out/$name.html" \
-        --report "$out/$name.json" --report "$out/$name.xml" "$scenarios/$name.txt" >"$out/$name.txt" 2>&1
+        --report "$out/$name.json" --report "$out/$name.xml" "$folder/$name.txt" >"$out/$name.txt" 2>&1
     status=$?
     [ $status != 130 ] || exit 130
     if [ $status = 0 ]; then

@@ -106,7 +106,7 @@ static void print_progress(const char *text)
     (void)fflush(stdout); /* people watch it */
 }
 
-/* "leader-killed" of "chaos/scenarios/leader-killed.txt" */
+/* "leader-killed" of "chaos/scenarios/managers/leader-killed.txt" */
 static void name_run(struct record *r, const char *command, const char *path, uint64_t seed)
 {
     const char *slash = strrchr(path, '/');

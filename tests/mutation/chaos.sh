@@ -46,7 +46,7 @@ open(copy, "w").write(text.replace(old, new))
 PY
     make_shoal "$own" "$2" || return
     if "$own/shoal" chaos lab --quiet --seed 1 --report "$own/report.json" \
-        "$SHOAL_SOURCE/chaos/scenarios/$5.txt" >"$own/log" 2>&1; then
+        "$SHOAL_SOURCE"/chaos/scenarios/*/"$5.txt" >"$own/log" 2>&1; then
         echo "$1: NOT NOTICED by $5 after $((SECONDS - began)) s"
         return
     fi

@@ -48,7 +48,7 @@ hunt() { # simulator arguments
     for u in $units; do
         timeout 60 "$work/unit_$u" >/dev/null 2>&1 || { echo "unit: $u"; return 0; }
     done
-    for t in tests/scenario/raft/*.txt; do
+    for t in tests/scenario/raft/*/*.txt; do
         timeout 20 "$work/scenario" "$t" >/dev/null 2>&1 || { echo "scenario: $(basename "$t" .txt)"; return 0; }
     done
     # shellcheck disable=SC2086

@@ -18,7 +18,7 @@ done
 lab() { # NAME [OPTION..]
     local name=$1
     shift
-    "$shoal" chaos lab --seed 1 --report "$work/$name.json" "$@" "$SHOAL_SOURCE/chaos/scenarios/$name.txt"
+    "$shoal" chaos lab --seed 1 --report "$work/$name.json" "$@" "$SHOAL_SOURCE"/chaos/scenarios/*/"$name.txt"
 }
 
 # Two at the same time, with the same names and addresses.

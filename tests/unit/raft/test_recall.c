@@ -1,5 +1,5 @@
 /* tests/unit/raft/test_recall.c - After a start, a node asks the others what its disk may have
- * lost. One node of three and constructed messages; tests/scenario/raft/restored_disk.txt has a
+ * lost. One node of three and constructed messages; tests/scenario/raft/recovery/restored_disk.txt has a
  * whole cluster. */
 #include <stdlib.h>
 #include <string.h>

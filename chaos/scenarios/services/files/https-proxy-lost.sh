@@ -2,7 +2,7 @@
 # For https-proxy-lost.txt: a certificate, and an image with this machine's Caddy. Its web page fetches
 # https://app.test/ through the proxy, so that a plain HTTP probe measures HTTPS.
 set -eu
-out=$(dirname "$0")/../../../build/chaos/https
+out=$(dirname "$0")/../../../../build/chaos/https
 root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
 mkdir -p "$out" "$root"/{bin,etc,www/cgi-bin}

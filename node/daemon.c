@@ -18,7 +18,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/backend.h"
-#include "node/cli/cli.h"
 #include "node/daemon_options.h"
 #include "node/host/api_socket.h"
 #include "node/host/sd_notify.h"
@@ -26,6 +25,7 @@
 #include "node/local/local.h"
 #include "node/logs/forwarder.h"
 #include "node/member/member.h"
+#include "node/options/help.h"
 #include "node/shutdown.h"
 #include "node/upkeep.h"
 #include "runtime/serve.h"
@@ -463,7 +463,7 @@ int daemon_main(int argc, char **argv, const char *commit)
     argv = uv_setup_args(argc, argv); /* for the title of the process that it leaves behind */
     rc = daemon_options_parse(argc, argv, &d->options);
     if (rc == DAEMON_OPTIONS_VERSION)
-        cli_print_version(commit);
+        help_version(commit, stdout);
     if (rc != 0)
         return rc > 0 ? 0 : 2;
     d->commit = commit;

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/version.h"
 #include "node/cli/commands.h"
 #include "node/options/complete.h"
 #include "node/options/help.h"
@@ -128,14 +127,6 @@ static int without_command(int argc, char **argv)
     return unknown(argc, argv);
 }
 
-void cli_print_version(const char *commit)
-{
-    if (commit[0] == '\0')
-        (void)printf("shoal %s\n", shoal_version);
-    else
-        (void)printf("shoal %s (commit %s)\n", shoal_version, commit);
-}
-
 int cli_main(int argc, char **argv, const char *commit)
 {
     const char *socket = socket_of_environment();
@@ -159,7 +150,7 @@ int cli_main(int argc, char **argv, const char *commit)
         return EXIT_USAGE;
     }
     if (strcmp(argv[0], "--version") == 0) {
-        cli_print_version(commit);
+        help_version(commit, stdout);
         return EXIT_OK;
     }
     if (strcmp(argv[0], "help") == 0 || strcmp(argv[0], "--help") == 0 ||

@@ -6,7 +6,4 @@
  * `commit`: that the program was built from; "" if unknown. */
 int cli_main(int argc, char **argv, const char *commit);
 
-/* Prints the line of --version. */
-void cli_print_version(const char *commit);
-
 #endif /* NODE_CLI_CLI_H */

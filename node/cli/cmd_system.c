@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "base/slice.h"
-#include "node/cli/cli.h"
 #include "node/cli/client/dial_stdio.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/commands.h"
 #include "node/cli/doctor.h"
 #include "node/cli/ui.h"
+#include "node/options/help.h"
 
 const struct option_def ps_options[] = {
     { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "include stopped containers" },
@@ -87,7 +87,7 @@ static int run_version(struct invocation *in)
     if (commit[0] != '\0')
         (void)printf("daemon: commit %s\n", commit);
     (void)fputs("client: ", stdout);
-    cli_print_version(in->commit);
+    help_version(in->commit, stdout);
     return result;
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/slice.h"
+#include "base/version.h"
 
 static void print_line(const struct command *c, FILE *out)
 {
@@ -158,4 +159,12 @@ void help_manual(const struct command_groups *groups, FILE *out)
                 "2: wrong command line.\n"
                 ".SH SEE ALSO\nshoal\\-daemon(8)\n",
                 out);
+}
+
+void help_version(const char *commit, FILE *out)
+{
+    if (commit[0] == '\0')
+        (void)fprintf(out, "shoal %s\n", shoal_version);
+    else
+        (void)fprintf(out, "shoal %s (commit %s)\n", shoal_version, commit);
 }

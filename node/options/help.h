@@ -20,6 +20,9 @@ bool help_group(const struct command_groups *groups, const char *word, FILE *out
 
 void help_command(const struct command *c, FILE *out);
 
+/* The line of --version. `commit`: that the program was built from; "" if unknown. */
+void help_version(const char *commit, FILE *out);
+
 /* shoal(1) in roff, man(7) macros. */
 void help_manual(const struct command_groups *groups, FILE *out);
 

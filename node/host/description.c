@@ -13,8 +13,8 @@
 #include "base/version.h"
 #include "node/host/daemon_options.h"
 #include "node/host/host_address.h"
+#include "node/object/capability.h"
 #include "node/object/generic.h"
-#include "node/object/task_feature.h"
 
 static int64_t cpu_count(void)
 {

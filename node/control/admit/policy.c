@@ -9,7 +9,7 @@
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replica_count.h"
 #include "node/https/proxy.h"
-#include "node/object/task_feature.h"
+#include "node/object/capability.h"
 
 int check_managers_support(struct admit *a, const char *feature)
 {

@@ -4,10 +4,10 @@
 #include "base/err.h"
 #include "node/control/admit/impl.h"
 #include "node/control/plan/nodes.h"
+#include "node/object/capability.h"
 #include "node/object/generic.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
-#include "node/object/task_feature.h"
 
 /* For labels where ours would have no effect. */
 static int check_misplaced(struct admit *a, const struct str_map *labels)

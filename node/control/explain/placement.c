@@ -8,8 +8,8 @@
 #include "base/slice.h"
 #include "node/control/explain/impl.h"
 #include "node/control/schedule/constraint.h"
+#include "node/object/capability.h"
 #include "node/object/generic.h"
-#include "node/object/task_feature.h"
 
 #define AMOUNT_TEXT_MAX 32
 

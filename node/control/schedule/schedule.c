@@ -10,7 +10,7 @@
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/impl.h"
 #include "node/control/schedule/reason.h"
-#include "node/object/task_feature.h"
+#include "node/object/capability.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5

@@ -3,8 +3,8 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/object/capability.h"
 #include "node/object/generic.h"
-#include "node/object/task_feature.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_explain.h"
 

@@ -1,4 +1,4 @@
-#include "node/object/task_feature.h"
+#include "node/object/capability.h"
 
 #include <errno.h>
 #include <string.h>

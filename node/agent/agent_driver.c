@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/agent/agent_driver_impl.h"
+#include "node/object/capability.h"
 
 static void wake(struct agent_driver *d)
 {
@@ -194,11 +195,11 @@ int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame)
 void agent_driver_connected(struct agent_driver *d)
 {
     struct hello hello = { .version = d->lacks_secrets ? 0 : agent_version(d->agent),
-                           .boot = d->boot,
-                           .confirms = true };
+                           .boot = d->boot };
     struct dispatch frame = { .kind = DISPATCH_HELLO, .hello = &hello };
 
     hello.description = *d->cfg.description; /* borrowed for the call */
+    capabilities_announce_in_hello(&hello);
     agent_connected(d->agent, uv_hrtime());
     if (d->phase != AGENT_SHUTTING_DOWN) /* else its goodbye is all that a manager needs */
         d->cfg.send(d->cfg.ctx, &frame);

@@ -59,7 +59,7 @@ static int describe_engine(struct node_description *out)
         if (rc == 0)
             rc = str_set(&p->name, plugins[i].name);
     }
-    return rc < 0 ? rc : task_features_announce(&out->engine);
+    return rc < 0 ? rc : capabilities_announce(out);
 }
 
 int description_of_machine(const struct machine_addresses *a, struct node_description *out)
@@ -67,7 +67,7 @@ int description_of_machine(const struct machine_addresses *a, struct node_descri
     struct utsname machine;
     int rc;
 
-    *out = (struct node_description){ .has_policies = true };
+    *out = (struct node_description){ 0 };
     if (uname(&machine) < 0)
         return -errno;
     rc = str_set(&out->hostname, a->hostname != NULL ? a->hostname : machine.nodename);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/object/dispatch.h"
 #include "node/object/generic.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
@@ -30,42 +31,74 @@ static bool uses_sidecars(const struct task_spec *spec)
 }
 
 static const struct {
-    const char *name; /* stored: it never changes */
-    bool (*is_used)(const struct task_spec *spec);
-} features[] = {
-    { "generic-resources", uses_generic },
-    { "readiness", uses_readiness },
-    { "sidecars", uses_sidecars },
+    const char *name;                                /* stored: it never changes */
+    bool (*is_needed)(const struct task_spec *spec); /* NULL: by no task */
+    bool is_flag; /* sent as 0.1.0 does, in `has_policies` or `confirms`, and not as a plugin */
+} capabilities[CAPABILITY_COUNT] = {
+    [CAPABILITY_POLICIES] = { .name = "policies", .is_flag = true },
+    [CAPABILITY_CONFIRMATION] = { .name = "confirmation", .is_flag = true },
+    [CAPABILITY_GENERIC_RESOURCES] = { .name = "generic-resources", .is_needed = uses_generic },
+    [CAPABILITY_READINESS] = { .name = "readiness", .is_needed = uses_readiness },
+    [CAPABILITY_SIDECARS] = { .name = "sidecars", .is_needed = uses_sidecars },
 };
 
-int task_features_announce(struct engine *out)
+const char *capability_name(enum capability c)
 {
-    for (size_t i = 0; i < ARRAY_LEN(features); i++) {
-        struct engine_plugin *p = LIST_ADD(&out->plugins);
+    return capabilities[c].name;
+}
 
+int capabilities_announce(struct node_description *out)
+{
+    out->has_policies = true;
+    for (enum capability c = 0; c < CAPABILITY_COUNT; c++) {
+        struct engine_plugin *p;
+
+        if (capabilities[c].is_flag)
+            continue;
+        p = LIST_ADD(&out->engine.plugins);
         if (p == NULL || str_set(&p->type, PLUGIN_TYPE) < 0 ||
-            str_set(&p->name, features[i].name) < 0)
+            str_set(&p->name, capabilities[c].name) < 0)
             return -ENOMEM;
     }
     return 0;
 }
 
-static bool is_announced(const struct engine *e, const char *name)
+void capabilities_announce_in_hello(struct hello *out)
 {
-    for (size_t i = 0; i < e->plugins.count; i++) {
-        const struct engine_plugin *p = &e->plugins.items[i];
+    out->confirms = true;
+}
 
-        if (p->type != NULL && p->name != NULL && strcmp(p->type, PLUGIN_TYPE) == 0 &&
-            strcmp(p->name, name) == 0)
+bool node_has(const struct node_description *d, enum capability c)
+{
+    if (c == CAPABILITY_POLICIES && str_or_empty(d->engine.version)[0] == '\0')
+        return true;
+    if (capabilities[c]
+            .is_flag) /* `confirms` is not stored, but no version has just one of the two */
+        return d->has_policies;
+    for (size_t i = 0; i < d->engine.plugins.count; i++) {
+        const struct engine_plugin *p = &d->engine.plugins.items[i];
+
+        if (strcmp(str_or_empty(p->type), PLUGIN_TYPE) == 0 &&
+            strcmp(str_or_empty(p->name), capabilities[c].name) == 0)
             return true;
     }
     return false;
 }
 
-const char *task_feature_missing(const struct task_spec *spec, const struct engine *of_node)
+bool hello_has(const struct hello *h, enum capability c)
 {
-    for (size_t i = 0; i < ARRAY_LEN(features); i++)
-        if (features[i].is_used(spec) && !is_announced(of_node, features[i].name))
-            return features[i].name;
+    return c == CAPABILITY_CONFIRMATION ? h->confirms : node_has(&h->description, c);
+}
+
+bool task_needs(const struct task_spec *spec, enum capability c)
+{
+    return capabilities[c].is_needed != NULL && capabilities[c].is_needed(spec);
+}
+
+const char *capability_missing(const struct task_spec *spec, const struct node_description *d)
+{
+    for (enum capability c = 0; c < CAPABILITY_COUNT; c++)
+        if (task_needs(spec, c) && !node_has(d, c))
+            return capabilities[c].name;
     return NULL;
 }

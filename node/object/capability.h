@@ -1,17 +1,39 @@
-/* node/object/capability.h - Features of tasks that older versions would ignore.
+/* node/object/capability.h - What a node of an older version may lack. Pure.
  *
- * A node lists those that it has among the plugins of its engine: unlike a new field, that list is
- * stored by managers of every version. Pure. */
+ * A node lists its capabilities among the plugins of its engine: an older manager drops members that
+ * it does not know, but stores that list. A new feature adds a name here and a row in capability.c. */
 #ifndef NODE_OBJECT_CAPABILITY_H
 #define NODE_OBJECT_CAPABILITY_H
 
 #include "node/object/node.h"
-#include "node/object/task_spec.h"
 
-/* Adds all features of this version.  -ENOMEM */
-NODISCARD int task_features_announce(struct engine *out);
+struct hello;
+struct task_spec;
 
-/* The name of a feature that the task uses and the node lacks; NULL: none. */
-const char *task_feature_missing(const struct task_spec *spec, const struct engine *of_node);
+enum capability {
+    /* Since 0.1.0; its early build has none of these. */
+    CAPABILITY_POLICIES,     /* policy.h and the HTTPS proxy; it reports a task's volumes */
+    CAPABILITY_CONFIRMATION, /* it reports the version that its routing is at */
+    CAPABILITY_GENERIC_RESOURCES,
+    CAPABILITY_READINESS,
+    CAPABILITY_SIDECARS,
+
+    CAPABILITY_COUNT
+};
+
+const char *capability_name(enum capability c);
+
+/* Both add all capabilities of this version; a hello also needs those of its description.  -ENOMEM */
+NODISCARD int capabilities_announce(struct node_description *out);
+void capabilities_announce_in_hello(struct hello *out);
+
+/* A node that has not described itself yet is assumed to have CAPABILITY_POLICIES, and no other. */
+bool node_has(const struct node_description *d, enum capability c);
+bool hello_has(const struct hello *h, enum capability c);
+
+bool task_needs(const struct task_spec *spec, enum capability c);
+
+/* The name of a capability that the task needs and the node lacks; NULL: none. */
+const char *capability_missing(const struct task_spec *spec, const struct node_description *d);
 
 #endif /* NODE_OBJECT_CAPABILITY_H */

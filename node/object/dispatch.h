@@ -126,7 +126,7 @@ FIELDS_STRUCT(report, REPORT_FIELDS);
     X(S, 1, U64, ANY, version, NULL, OPTIONAL) /* of the assignment it holds; 0 = none */ \
     X(S, 2, STRUCT, node_description, description, NULL, REQUIRED)                        \
     X(S, 3, U64, ANY, boot, NULL, OPTIONAL)      /* random per start of the agent */      \
-    X(S, 4, BOOL, ANY, confirms, NULL, OPTIONAL) /* it sends `routed` */
+    X(S, 4, BOOL, ANY, confirms, NULL, OPTIONAL) /* only for capability.c */
 FIELDS_STRUCT(hello, HELLO_FIELDS);
 
 #define ACK_FIELDS(X, S) X(S, 1, U64, ANY, sequence, NULL, REQUIRED)

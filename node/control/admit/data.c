@@ -258,7 +258,7 @@ int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id, struc
                       old->spec.name, rotation_of(kind, &old->head)->replaced_by);
     rc = check_len(a, data_kind(kind), data.len);
     if (rc == 0)
-        rc = check_managers_support(a, "rotation");
+        rc = check_managers_have(a, CAPABILITY_POLICIES, "rotation");
     if (rc == 0)
         rc = retire(a, kind, old);
     if (rc == 0)

@@ -156,7 +156,9 @@ static int check_proxy(struct admit *a, const struct service_spec *spec)
         if (admit_https_certificate(a, secret->name, bytes_slice(&secret->data)) < 0)
             return ERR_INVALID;
     }
-    return find_proxy(a->store) != NULL ? 0 : check_managers_support(a, "the HTTPS proxy");
+    return find_proxy(a->store) != NULL
+               ? 0
+               : check_managers_have(a, CAPABILITY_POLICIES, "the HTTPS proxy");
 }
 
 /* Returns owned; NULL: no memory. */

@@ -3,6 +3,7 @@
 #define NODE_CONTROL_ADMIT_IMPL_H
 
 #include "node/control/admit/admit.h"
+#include "node/object/capability.h"
 
 /* Fills err and returns `code`. */
 int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4);
@@ -39,8 +40,8 @@ NODISCARD int admit_service_follow(struct admit *a, const struct service *s,
 NODISCARD int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s);
 NODISCARD int check_cluster_policies(struct admit *a, const struct cluster_spec *spec);
 
-/* Any manager may become the leader, so all must have the feature. */
-NODISCARD int check_managers_support(struct admit *a, const char *feature);
+/* Any manager may become the leader, so all must have `c`. The error names `feature`. */
+NODISCARD int check_managers_have(struct admit *a, enum capability c, const char *feature);
 NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 
 #endif /* NODE_CONTROL_ADMIT_IMPL_H */

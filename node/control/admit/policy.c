@@ -11,37 +11,42 @@
 #include "node/https/proxy.h"
 #include "node/object/capability.h"
 
-int check_managers_support(struct admit *a, const char *feature)
+int check_managers_have(struct admit *a, enum capability c, const char *feature)
 {
-    struct store_iter it;
+    const struct node *n = manager_lacking(a->store, c);
 
-    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
-        if (n->spec.role == ROLE_MANAGER && node_lacks_policies(n))
-            return refuse(
-                a, ERR_CONFLICT,
-                "%s is not supported by the early build of 0.1.0 that manager %s or the leader "
-                "runs; upgrade all managers first",
-                feature, node_name(n));
-    return 0;
+    if (n == NULL)
+        return 0;
+    if (c == CAPABILITY_POLICIES) /* the answer of 0.1.0 */
+        return refuse(
+            a, ERR_CONFLICT,
+            "%s is not supported by the early build of 0.1.0 that manager %s or the leader "
+            "runs; upgrade all managers first",
+            feature, node_name(n));
+    return refuse(a, ERR_INVALID,
+                  "manager %s runs a version that does not support %s; upgrade all managers first",
+                  node_name(n), feature);
 }
 
-/* What the older node would ignore as the leader; NULL: nothing. */
-static const char *unsupported(const struct service *s, const struct node *older)
+/* What the node would ignore as the leader; NULL: nothing. */
+static const char *unsupported(const struct service *s, const struct node *n)
 {
-    if (s->schedule != NULL)
-        return "schedule";
-    if (s->autoscale != NULL)
-        return "autoscaling";
-    if (https_is_proxy(&s->spec))
-        return "HTTPS proxy";
-    return task_feature_missing(&s->spec.task, &older->description.engine);
+    if (!node_has(&n->description, CAPABILITY_POLICIES)) {
+        if (s->schedule != NULL)
+            return "schedule";
+        if (s->autoscale != NULL)
+            return "autoscaling";
+        if (https_is_proxy(&s->spec))
+            return "HTTPS proxy";
+    }
+    return capability_missing(&s->spec.task, &n->description);
 }
 
 int check_may_promote(struct admit *a, const struct node *n)
 {
     struct store_iter it;
 
-    if (!node_lacks_policies(n))
+    if (str_or_empty(n->description.engine.version)[0] == '\0') /* not described yet */
         return 0;
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
         if (unsupported(s, n) != NULL)
@@ -105,7 +110,7 @@ static int admit_schedule(struct admit *a, struct service *s)
         rc = refuse(a, ERR_INVALID,
                     "label " LABEL_SCHEDULE ": no date matches; check the day and the month");
     if (rc == 0)
-        rc = check_managers_support(a, "a schedule");
+        rc = check_managers_have(a, CAPABILITY_POLICIES, "a schedule");
     if (rc == 0 && s->previous_spec != NULL &&
         s->spec.task.force_update > s->previous_spec->task.force_update)
         rc = periodic_force(s, a->wall);
@@ -130,7 +135,7 @@ static int admit_autoscale(struct admit *a, const struct service_spec *asked, st
                       "replicas must be %" PRIu64 " to %" PRIu64 " while the service is "
                       "autoscaled; change these bounds, or use --no-autoscale",
                       rule.min, rule.max);
-    return check_managers_support(a, "autoscaling");
+    return check_managers_have(a, CAPABILITY_POLICIES, "autoscaling");
 }
 
 int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s)

@@ -3,7 +3,6 @@
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
-#include "node/control/plan/nodes.h"
 #include "node/object/capability.h"
 #include "node/object/generic.h"
 #include "node/object/readiness.h"
@@ -90,28 +89,6 @@ static int check_readiness(struct admit *a, const struct task_container *c)
     return rc;
 }
 
-/* Any manager may become the leader, and an older one would place the tasks on any node. */
-static int check_managers(struct admit *a, const struct task_spec *task)
-{
-    static const struct engine oldest;
-    struct store_iter it;
-
-    if (task_feature_missing(task, &oldest) == NULL)
-        return 0;
-    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n) {
-        const char *missing = n->spec.role == ROLE_MANAGER
-                                  ? task_feature_missing(task, &n->description.engine)
-                                  : NULL;
-
-        if (missing != NULL)
-            return refuse(
-                a, ERR_INVALID,
-                "manager %s runs a version that does not support %s; upgrade all managers first",
-                node_name(n), missing);
-    }
-    return 0;
-}
-
 int check_task_features(struct admit *a, const struct service_spec *spec)
 {
     struct generic_resource_list reserved = generic_reserved(&spec->task);
@@ -123,5 +100,9 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
         rc = check_readiness(a, spec->task.container);
     if (rc == 0)
         rc = check_sidecars(a, &spec->task);
-    return rc < 0 ? rc : check_managers(a, &spec->task);
+    /* An older leader would place the tasks on any node. */
+    for (enum capability c = 0; c < CAPABILITY_COUNT && rc == 0; c++)
+        if (task_needs(&spec->task, c))
+            rc = check_managers_have(a, c, capability_name(c));
+    return rc;
 }

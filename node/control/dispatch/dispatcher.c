@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "node/control/dispatch/members.h"
 #include "node/control/dispatch/rows.h"
+#include "node/object/capability.h"
 
 #define FRAME_BYTES_MAX (1 * MIB)
 #define AGENTS_MAX      16384
@@ -129,7 +130,7 @@ int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct h
     }
     if (h->version == 0 || h->version != s->version)
         clear_sent(s);
-    s->confirms = h->confirms;
+    s->confirms = hello_has(h, CAPABILITY_CONFIRMATION);
     s->connected = true;
     s->needs_all = d->is_due = true;
     return 0;

@@ -76,7 +76,7 @@ static const char *lacking(const struct verdict *v, const struct task *t)
     const struct generic_resource *r = generic_pool_lacks(&v->generic, t);
 
     if (v->filter == FILTER_VERSION)
-        return task_feature_missing(&t->spec, &v->node->description.engine);
+        return capability_missing(&t->spec, &v->node->description);
     return v->filter == FILTER_RESOURCES && r != NULL ? generic_kind(r) : NULL;
 }
 

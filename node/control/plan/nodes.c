@@ -188,7 +188,12 @@ const char *node_name(const struct node *n)
     return n->description.hostname != NULL ? n->description.hostname : n->id.text;
 }
 
-bool node_lacks_policies(const struct node *n)
+const struct node *manager_lacking(const struct store *s, enum capability c)
 {
-    return n->description.engine.version != NULL && !n->description.has_policies;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_MANAGER && !node_has(&n->description, c))
+            return n;
+    return NULL;
 }

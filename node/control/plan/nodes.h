@@ -3,6 +3,7 @@
 #define NODE_CONTROL_PLAN_NODES_H
 
 #include "node/control/plan/plan.h"
+#include "node/object/capability.h"
 
 struct liveness;
 
@@ -23,7 +24,7 @@ size_t nodes_count_managers(const struct store *s);
 /* Its host name, or else its id. Borrowed. */
 const char *node_name(const struct node *n);
 
-/* Its version does not know node/object/policy.h. False until a node has described itself. */
-bool node_lacks_policies(const struct node *n);
+/* The first one; NULL: all have it. */
+const struct node *manager_lacking(const struct store *s, enum capability c);
 
 #endif /* NODE_CONTROL_PLAN_NODES_H */

@@ -97,7 +97,7 @@ static bool may_have_volumes(struct plan *p, const struct task *t)
     const struct node *n = plan_get_node(p, &t->node_id);
 
     return (t->status.container != NULL && t->status.container->has_volumes) ||
-           (n != NULL && node_lacks_policies(n));
+           (n != NULL && !node_has(&n->description, CAPABILITY_POLICIES));
 }
 
 /* How long the service needs to be left alone at least; 0: it is steady. */

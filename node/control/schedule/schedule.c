@@ -342,7 +342,7 @@ static enum filter refusal_at(struct plan *p, const struct task *t, const struct
         return FILTER_MAX_REPLICAS;
     if (c->node->description.problems.disk_full)
         return FILTER_DISK;
-    if (task_feature_missing(&t->spec, &c->node->description.engine) != NULL)
+    if (capability_missing(&t->spec, &c->node->description) != NULL)
         return FILTER_VERSION;
     return FILTER_COUNT;
 }

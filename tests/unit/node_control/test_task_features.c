@@ -24,7 +24,7 @@ static void upgrade(struct world *w, size_t i, const char *const *offered)
     for (; *offered != NULL; offered++)
         assert_int_equal(str_list_append(&texts, *offered), 0);
     assert_int_equal(generic_parse(&texts, &d.resources.generic, &world_error), 0);
-    assert_int_equal(task_features_announce(&d.engine), 0);
+    assert_int_equal(capabilities_announce(&d), 0);
     assert_int_equal(control_reported(w->control, &w->nodes[i],
                                       &(struct report){ .sequence = 1, .description = &d }, w->now),
                      0);

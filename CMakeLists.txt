@@ -164,6 +164,9 @@ shoal_library(overlaynet_address DIR overlaynet/address PURE USES base)
 shoal_library(overlaynet_wire DIR overlaynet/wire PURE USES base overlaynet_address)
 shoal_library(overlaynet_names DIR overlaynet/names PURE USES base overlaynet_address)
 shoal_library(overlaynet_rules DIR overlaynet/rules PURE USES base overlaynet_address overlaynet_names)
+set_source_files_properties(overlaynet/rules/egress.c PROPERTIES
+  COMPILE_DEFINITIONS RULES_FILE="${CMAKE_SOURCE_DIR}/overlaynet/rules/egress.nft"
+  OBJECT_DEPENDS ${CMAKE_SOURCE_DIR}/overlaynet/rules/egress.nft)
 shoal_library(overlaynet_lane DIR overlaynet/lane USES base base_sys overlaynet_address overlaynet_wire
   LIBS PkgConfig::SODIUM Threads::Threads ${IPSEC_MB})
 shoal_library(overlaynet_kernel DIR overlaynet/kernel

@@ -31,7 +31,7 @@ struct egress_rules {
     bool is_for_old_nft; /* before 1.0.6; then egress_declare_maps() comes first */
 };
 
-/* Writes the table as text for nft. The maps of published ports are kept if they exist.
+/* Writes the table of egress.nft as text for nft. The maps of published ports are kept if they exist.
  *   ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int egress_write_table(const struct egress_rules *r, struct buf *out);
 

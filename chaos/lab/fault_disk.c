@@ -15,38 +15,40 @@
 #include "base/err.h"
 #include "base/prng.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/sys/process.h"
 #include "chaos/lab/guard.h"
 
-enum { PATH_LEN = LAB_PATH_MAX + 300 };
-
-static const char *path_of(const struct guard *g, const char *name, char out[PATH_LEN])
+static struct path node_path(const struct guard *g, const char *name)
 {
-    return lab_path(&g->config->dir, g->order->node, name, out, PATH_LEN);
+    struct path p;
+
+    (void)lab_path(&g->config->dir, g->order->node, name, p.text, sizeof(p.text));
+    return p;
 }
 
 /* --- disk-full */
 
 static int resize(struct guard *g, uint64_t size)
 {
-    char path[PATH_LEN], options[64];
+    struct path disk = node_path(g, "state");
+    char options[64];
 
     (void)snprintf(options, sizeof(options), "mode=0700,size=%llu", (unsigned long long)size);
-    return mount(NULL, path_of(g, "state", path), NULL, MS_REMOUNT | MS_NOSUID | MS_NODEV,
-                 options) < 0
-               ? fault_system(&g->why, err_errno(), "cannot change the size of %s", path)
-               : 0;
+    if (mount(NULL, disk.text, NULL, MS_REMOUNT | MS_NOSUID | MS_NODEV, options) < 0)
+        return fault_system(&g->why, err_errno(), "cannot change the size of %s", disk.text);
+    return 0;
 }
 
 static int full_begin(struct guard *g)
 {
-    char path[PATH_LEN];
+    struct path disk = node_path(g, "state");
     struct statfs fs;
     int rc = 0;
 
     for (int i = 0; i < 20; i++) { /* more may be written meanwhile, which is refused then */
-        if (statfs(path_of(g, "state", path), &fs) < 0)
-            return fault_system(&g->why, err_errno(), "%s", path);
+        if (statfs(disk.text, &fs) < 0)
+            return fault_system(&g->why, err_errno(), "%s", disk.text);
         rc = resize(g, (uint64_t)(fs.f_blocks - fs.f_bfree) * (uint64_t)fs.f_bsize);
         if (rc == 0)
             return 0;
@@ -63,13 +65,12 @@ const struct fault_work work_disk_full = { .begin = full_begin, .end = full_end 
 
 /* --- old-disk: a copy at the beginning, which replaces the disk at the end */
 
-static int run_program(struct guard *g, char *const *argv)
+static int run_program(struct guard *g, const char *const *argv)
 {
     const struct process_fds fds[] = { { STDOUT_FILENO, STDOUT_FILENO },
                                        { STDERR_FILENO, STDERR_FILENO } };
     pid_t pid;
-    int status = 0, rc = process_spawn((const char *const *)argv, NULL, process_inherit, fds,
-                                       ARRAY_LEN(fds), &pid);
+    int status = 0, rc = process_spawn(argv, NULL, process_inherit, fds, ARRAY_LEN(fds), &pid);
 
     if (rc < 0)
         return fault_system(&g->why, rc, "cannot start %s", argv[0]);
@@ -80,21 +81,16 @@ static int run_program(struct guard *g, char *const *argv)
 
 static int copy(struct guard *g, const char *from, const char *to)
 {
-    char source[PATH_LEN], target[PATH_LEN];
-    char *argv[] = { (char[]){ "/bin/cp" }, (char[]){ "-a" }, source, target, NULL };
+    struct path source = node_path(g, from), target = node_path(g, to);
 
-    (void)path_of(g, from, source);
-    (void)path_of(g, to, target);
-    return run_program(g, argv);
+    return run_program(g, (const char *[]){ "/bin/cp", "-a", source.text, target.text, NULL });
 }
 
 static int empty(struct guard *g, const char *name)
 {
-    char path[PATH_LEN];
-    char *argv[] = { (char[]){ "/usr/bin/find" }, path, (char[]){ "-mindepth" }, (char[]){ "1" },
-                     (char[]){ "-delete" },       NULL };
+    struct path dir = node_path(g, name);
+    const char *argv[] = { "/usr/bin/find", dir.text, "-mindepth", "1", "-delete", NULL };
 
-    (void)path_of(g, name, path);
     return run_program(g, argv);
 }
 
@@ -120,18 +116,23 @@ static int old_begin(struct guard *g)
     return copy(g, "state", "old");
 }
 
+static int put_back(struct guard *g)
+{
+    int rc = power_off(g);
+
+    if (rc == 0)
+        rc = empty(g, "state");
+    if (rc == 0)
+        rc = copy(g, "old/.", "state");
+    return rc < 0 ? rc : empty(g, "old");
+}
+
 static int old_end(struct guard *g)
 {
-    char path[PATH_LEN];
-    int rc = access(path_of(g, "old", path), F_OK) < 0 ? 0 : power_off(g);
+    struct path old = node_path(g, "old");
+    int rc = access(old.text, F_OK) == 0 ? put_back(g) : 0;
 
-    if (rc == 0 && access(path, F_OK) == 0)
-        rc = empty(g, "state");
-    if (rc == 0 && access(path, F_OK) == 0)
-        rc = copy(g, "old/.", "state");
-    if (rc == 0 && access(path, F_OK) == 0)
-        rc = empty(g, "old");
-    (void)rmdir(path);
+    (void)rmdir(old.text);
     g->machine->power_from = 0;
     return rc;
 }
@@ -164,19 +165,18 @@ static int flip_bit(const char *path, struct prng *p)
 
 static int damage_begin(struct guard *g)
 {
-    char folder[PATH_LEN], path[PATH_LEN + 300];
+    struct path folder = node_path(g, "state/raft");
     const struct dirent *e = NULL;
     struct prng p;
     DIR *d;
     int rc = power_off(g);
 
     prng_init(&p, g->order->id);
-    d = opendir(path_of(g, "state/raft", folder));
+    d = opendir(folder.text);
     while (rc == 0 && d != NULL && (e = readdir(d)) != NULL) { /* NOLINT(concurrency-mt-unsafe) */
-        if (strstr(e->d_name, ".wal") == NULL)
-            continue;
-        (void)snprintf(path, sizeof(path), "%s/%s", folder, e->d_name);
-        if (flip_bit(path, &p) == 0)
+        struct path file = path_of("%s/%s", folder.text, e->d_name);
+
+        if (strstr(e->d_name, ".wal") != NULL && flip_bit(file.text, &p) == 0)
             break;
     }
     if (rc == 0 && (d == NULL || e == NULL))

@@ -17,6 +17,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 
 #define RECORD_MAGIC        UINT32_C(0x31574853)         /* "SHW1" */
 #define MANIFEST_MAGIC      UINT64_C(0x314e414d4c414853) /* "SHALMAN1" */
@@ -289,17 +290,14 @@ void wal_segment_name(uint64_t segment, char out[DISK_NAME_CAP])
 
 bool wal_segment_of_name(const char *name, uint64_t *out)
 {
-    uint64_t segment = 0;
+    const char *at = name;
+    uint64_t segment;
     char again[DISK_NAME_CAP];
 
-    for (size_t i = 0; i < 20; i++) {
-        if (name[i] < '0' || name[i] > '9' ||
-            __builtin_mul_overflow(segment, UINT64_C(10), &segment) ||
-            __builtin_add_overflow(segment, (uint64_t)(name[i] - '0'), &segment))
-            return false;
-    }
+    if (!take_uint(&at, 1, UINT64_MAX, &segment))
+        return false;
     wal_segment_name(segment, again);
-    if (segment == 0 || strcmp(again, name) != 0)
+    if (strcmp(again, name) != 0)
         return false;
     *out = segment;
     return true;

@@ -51,6 +51,15 @@ bool take_real(const char **at, double min, double max, double *out)
     return true;
 }
 
+size_t leading_digits(struct slice text, size_t digits_max, uint64_t *out)
+{
+    size_t n = 0;
+
+    for (*out = 0; n < MIN(text.len, digits_max) && text.ptr[n] >= '0' && text.ptr[n] <= '9'; n++)
+        *out = *out * 10 + (uint64_t)(text.ptr[n] - '0');
+    return n;
+}
+
 bool take_range(const char **at, uint64_t max, uint64_t *first, uint64_t *last)
 {
     const char *p = *at;

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
+#include "base/slice.h"
 
 /* Decimal digits and nothing else. */
 NODISCARD bool parse_uint(const char *text, uint64_t min, uint64_t max, uint64_t *out);
@@ -26,6 +27,10 @@ NODISCARD bool parse_size(const char *text, uint64_t *out);
 NODISCARD bool take_uint(const char **at, uint64_t min, uint64_t max, uint64_t *out);
 NODISCARD bool take_int(const char **at, int64_t min, int64_t max, int64_t *out);
 NODISCARD bool take_real(const char **at, double min, double max, double *out);
+
+/* The decimal number that a text without a NUL begins with, of at most `digits_max` (up to 19) digits.
+ * Returns how many it has read; with none, *out is 0. */
+size_t leading_digits(struct slice text, size_t digits_max, uint64_t *out);
 
 /* "80" or "80-89", in ascending order. A dash that no digit follows is left at *at. */
 NODISCARD bool take_range(const char **at, uint64_t max, uint64_t *first, uint64_t *last);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/calendar.h"
 
 #define NS_PER_MINUTE (60 * NS_PER_S)
@@ -236,18 +237,13 @@ void time_format(wall_ns t, char out[TIME_TEXT_MAX])
 /* Exactly `count` digits with a value in [min, max]. */
 static bool take_number(struct slice *text, size_t count, int64_t min, int64_t max, int64_t *out)
 {
-    int64_t n = 0;
+    uint64_t n;
 
-    if (text->len < count)
+    if (leading_digits(*text, count, &n) != count)
         return false;
-    for (size_t i = 0; i < count; i++) {
-        if (!is_digit(text->ptr[i]))
-            return false;
-        n = n * 10 + (text->ptr[i] - '0');
-    }
     skip(text, count);
-    *out = n;
-    return n >= min && n <= max;
+    *out = (int64_t)n;
+    return *out >= min && *out <= max;
 }
 
 static bool take_date(struct slice *text, struct civil *out)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "base/time/calendar.h"
 
 enum { HEADER_LEN = 44, TYPE_LEN = 6, RULE_LEN_MAX = 128, OFFSET_MAX = 26 * HOUR_S };
@@ -63,11 +64,7 @@ static bool skip(const char **at, char c)
 
 static bool take_number(const char **at, int64_t low, int64_t high, int64_t *out)
 {
-    const char *first = *at;
-
-    for (*out = 0; isdigit((unsigned char)**at) && *out <= high; ++*at)
-        *out = *out * 10 + (**at - '0');
-    return *at > first && *out >= low && *out <= high;
+    return isdigit((unsigned char)**at) && take_int(at, low, high, out);
 }
 
 /* "CET", "<+0530>" */

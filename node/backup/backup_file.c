@@ -39,6 +39,8 @@ static int write_verified(int fd, struct slice bytes, const uint8_t key[BACKUP_K
     return backup_file_read(fd, key, out, why);
 }
 
+/* Not file_replace(): the new file is read back before it replaces the old one, and the folder is the
+ * user's, where a fixed temporary name may be taken and the folder itself may be unreadable. */
 int backup_file_write(const char *path, struct slice bytes, const uint8_t key[BACKUP_KEY_LEN],
                       struct backup *out, struct fault *why)
 {

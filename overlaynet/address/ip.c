@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 
 struct ip_addr ip4_of_u32(uint32_t host_order)
 {
@@ -108,16 +109,12 @@ uint64_t ip_prefix_offset(const struct ip_prefix *p, const struct ip_addr *a)
 /* Digits of a decimal number up to `max` without leading zeros; returns how many, 0 = none. */
 static size_t parse_decimal(struct slice text, unsigned max, unsigned *out)
 {
-    unsigned value = 0;
-    size_t n = 0;
+    uint64_t value;
+    size_t n = leading_digits(text, 10, &value);
 
-    while (n < text.len && text.ptr[n] >= '0' && text.ptr[n] <= '9') {
-        value = value * 10 + (unsigned)(text.ptr[n] - '0');
-        if (value > max || (n > 0 && text.ptr[0] == '0'))
-            return 0;
-        n++;
-    }
-    *out = value;
+    if (value > max || (n > 1 && text.ptr[0] == '0'))
+        return 0;
+    *out = (unsigned)value;
     return n;
 }
 

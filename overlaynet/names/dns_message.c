@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/parse.h"
 
 #define FLAG_QR    0x8000u
 #define FLAG_TC    0x0200u
@@ -220,12 +221,11 @@ static struct ip_addr read_reversed4(struct slice digits)
     size_t at = 0;
 
     for (size_t i = IP4_LEN; i-- > 0;) {
-        size_t start = at;
-        unsigned value = 0;
+        uint64_t value;
+        size_t n = leading_digits(slice_of(digits.ptr + at, digits.len - at), 3, &value);
 
-        while (at < digits.len && at - start < 3 && digits.ptr[at] >= '0' && digits.ptr[at] <= '9')
-            value = value * 10 + (unsigned)(digits.ptr[at++] - '0');
-        if (at == start || value > 255 || (i > 0 && (at == digits.len || digits.ptr[at++] != '.')))
+        at += n;
+        if (n == 0 || value > 255 || (i > 0 && (at == digits.len || digits.ptr[at++] != '.')))
             return (struct ip_addr){ 0 };
         a.bytes[i] = (uint8_t)value;
     }

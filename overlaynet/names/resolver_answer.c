@@ -1,6 +1,7 @@
 /* First a name is resolved to backends or a virtual IP, then the reply is written. */
 #include "overlaynet/names/resolver_answer.h"
 
+#include "base/text/parse.h"
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -70,11 +71,8 @@ static bool has_prefix(struct slice name, const char *prefix)
 /* "3.web": the number, and what follows the dot. */
 static bool read_slot(struct slice name, uint64_t *slot, struct slice *rest)
 {
-    size_t i = 0;
+    size_t i = leading_digits(name, 18, slot);
 
-    *slot = 0;
-    while (i < name.len && i < 18 && name.ptr[i] >= '0' && name.ptr[i] <= '9')
-        *slot = *slot * 10 + (uint64_t)(name.ptr[i++] - '0');
     if (i == 0 || i + 1 >= name.len || name.ptr[i] != '.')
         return false;
     *rest = slice_of(name.ptr + i + 1, name.len - i - 1);

@@ -130,9 +130,24 @@ TEST(test_only_loopback_addresses_are_local)
         assert_false(reference_is_local(remote[i]));
 }
 
+TEST(test_leading_digits_end_at_the_limit_the_length_or_another_character)
+{
+    uint64_t n;
+
+    assert_int_equal(leading_digits(slice_of_str("01234"), 3, &n), 3);
+    assert_int_equal(n, 12);
+    assert_int_equal(leading_digits(slice_of("1234", 2), 19, &n), 2);
+    assert_int_equal(n, 12);
+    assert_int_equal(leading_digits(slice_of_str("7.web"), 19, &n), 1);
+    assert_int_equal(n, 7);
+    assert_int_equal(leading_digits(slice_of_str("-1"), 19, &n), 0);
+    assert_int_equal(n, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_leading_digits_end_at_the_limit_the_length_or_another_character),
         cmocka_unit_test(test_an_unsigned_number_is_only_digits_within_its_bounds),
         cmocka_unit_test(test_other_numbers_may_have_a_sign),
         cmocka_unit_test(test_a_range_ascends),

@@ -11,7 +11,7 @@ host_up
 mkdir -p "$WORK/dir/below"
 on_host sh -ec "mount -t tmpfs none /run; mkdir /run/cdi; mount -t tmpfs none $WORK/dir/below
     touch $WORK/dir/below/inner; mount --make-shared $WORK/dir/below"
-daemon_restart TERM
+daemon_restart 1 TERM
 echo library >"$WORK/library"
 on_host tee /run/cdi/gpu.yaml >/dev/null <<END
 cdiVersion: 0.7.0

@@ -37,6 +37,7 @@ need() { # [PROGRAM..]
 
 host() { local i=$1; shift; ip netns exec "$CLUSTER-$i" "$@"; }
 shoal() { local i=$1; shift; "$SHOAL" --socket "$WORK/$i/run/shoal.sock" "$@"; }
+docker_on() { local i=$1; shift; DOCKER_HOST="unix://$WORK/$i/run/shoal.sock" docker "$@"; }
 address() { echo "10.99.0.$1"; }
 milliseconds() { echo $(($(date +%s%N) / 1000000)); }
 # api HOST METHOD PATH [BODY]: the answer of the host's API; its status goes to standard error
@@ -108,6 +109,10 @@ expect_running() { # MANAGER SERVICE COUNT
     shoal "$1" service why "$2" >&2
     fail "service $2 does not have $3 running tasks"
 }
+has_task_error() { shoal 1 service ps "$1" --format json | jq -r .ERROR | grep -qE -- "$2"; } # SERVICE PATTERN
+expect_task_error() { within 25 has_task_error "$@" || { shoal 1 service ps "$1"; fail "no task of $1 has the error /$2/"; }; }
+why_says() { shoal 1 service why "$1" | grep -qE "$2"; } # SERVICE PATTERN
+expect_why() { within 90 why_says "$@" || fail "not /$2/: $(shoal 1 service why "$1")"; }
 expect_ready() { # MANAGER HOST..
     local i
     for i in "${@:2}"; do
@@ -222,6 +227,13 @@ daemon_run() { # HOST [OPTION..]
 }
 
 daemon_kill() { kill -9 "$(cat "$WORK/$1/pid")" 2>/dev/null || true; }
+daemon_stop() { # HOST [SIGNAL]
+    local pid
+    pid=$(cat "$WORK/$1/pid")
+    kill "-${2:-TERM}" "$pid"
+    within 30 ended "$pid" || fail "the daemon of host $1 does not stop"
+}
+daemon_restart() { daemon_stop "$1" "$2"; daemon_start "$1" "${@:3}"; } # HOST SIGNAL [OPTION..]
 
 # What a machine's init runs before it shuts down.
 shut_down() { # HOST

@@ -15,16 +15,10 @@ on_host() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; } # with its mount
 once() { docker run --rm --pull never --network none "$@"; }
 start() { expect_exit 0 docker run -d --pull never --network none --name "$@" web:1 sleep 1000; } # NAME [OPTION..]
 
-daemon_restart() { # SIGNAL [OPTION..]
-    kill "-$1" "$(cat "$WORK/1/pid")"
-    within 30 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
-    daemon_start 1 "${@:2}"
-}
-
 with_each_runtime() { # FUNCTION: gets the daemon's options, and leaves no container running
     "$1"
     command -v runc >/dev/null || { say "skipped: runc is not installed"; return; }
     say "-- the same with runc"
-    daemon_restart TERM --oci-runtime runc
+    daemon_restart 1 TERM --oci-runtime runc
     "$1" --oci-runtime runc
 }

@@ -2,7 +2,6 @@
 # For tests of images; source it after lib_cluster.sh.
 
 export DOCKER_CONFIG=$WORK/docker-config DOCKER_BUILDKIT=0
-docker_on() { local i=$1; shift; DOCKER_HOST="unix://$WORK/$i/run/shoal.sock" docker "$@"; }
 d() { docker_on 1 "$@"; }
 outside() { ip netns exec "$CLUSTER-client" "$@"; }
 expect_store() { within 30 shoal "$1" image ls || fail "the image store of host $1 does not open"; }

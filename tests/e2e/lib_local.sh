@@ -25,10 +25,6 @@ blocked() { expect_error '\((7|28)\)' "${@:2}" curl -gsS -m 0.5 "http://$1/"; } 
 address_of() { docker inspect "$1" | jq -r ".[0].NetworkSettings.Networks[\"$2\"].${3:-IPAddress}"; }
 sandboxes() { [ "$(find "$WORK/${ON:-1}/run/netns" -mindepth 1 ! -name 'net-*' | wc -l)" = "$1" ]; } # COUNT
 
-daemon_stop() { # HOST SIGNAL
-    kill "-$2" "$(cat "$WORK/$1/pid")"
-    expect_within 30 ended "$(cat "$WORK/$1/pid")"
-}
 starts_logged() { [ "$(grep -c 'ready: ' "$WORK/$1/log")" -gt "$2" ]; }
 daemon_return() { # HOST: until it has found its containers
     local before

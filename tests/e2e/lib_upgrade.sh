@@ -17,11 +17,6 @@ need_released() { # COMMIT: its program is $RELEASED
 
 is_early() { [ "$RELEASE" = 4af5701 ]; } # the early build of 0.1.0
 
-daemon_stop() { # HOST: as an administrator does before an upgrade
-    kill -TERM "$(cat "$WORK/$1/pid")"
-    within 20 ended "$(cat "$WORK/$1/pid")" || fail "the daemon of host $1 does not stop"
-}
-
 # --- A cluster
 
 # Each manager, of whichever version, takes a change that all nodes carry out, and reaches tasks of all.

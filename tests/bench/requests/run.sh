@@ -139,12 +139,8 @@ bench_drain() {
 }
 empty_of_web() { runs_no_command "$1" "nginx"; }
 
-daemon_restart() { # HOST SIGNAL
-    local pid
-    pid=$(cat "$WORK/$1/pid")
-    kill "-$2" "$pid"
-    within 30 ended "$pid" || fail "the daemon of host $1 does not stop"
-    daemon_start "$1"
+manager_restart() { # HOST SIGNAL
+    daemon_restart "$@"
     within 30 node_is "$1" "$1" 'ready' || fail "host $1 is not ready"
     within 30 leader "$1" || fail "no leader"
 }
@@ -153,7 +149,7 @@ restart_each() { # WHAT
     local i
     for i in 1 2 3; do
         load_begin
-        daemon_restart "$i" TERM
+        manager_restart "$i" TERM
         settled 6
         load_end "daemon $i $1"
     done
@@ -171,7 +167,7 @@ bench_leader() {
     local lead
     lead=$(leader 1)
     load_begin
-    daemon_restart "$lead" KILL
+    manager_restart "$lead" KILL
     settled 6
     load_end "leader's daemon killed, started again"
 }

@@ -12,9 +12,7 @@ expect_status() { # STATUS HOST METHOD PATH [BODY]: an error, which has a messag
     expect_errors "$1"
     expect_json '.message | length > 0'
 }
-# expect_reason SERVICE PATTERN: the error of a task, as `service ps` shows it
-has_reason() { shoal 1 service ps "$1" --format json | jq -r .ERROR | grep -qE -- "$2"; }
-expect_reason() { within 25 has_reason "$@" || { shoal 1 service ps "$1"; fail "no task of $1 has the error /$2/"; }; }
+# expect_task_error SERVICE PATTERN: the error of a task, as `service ps` shows it
 
 cluster_up 4
 shoal 1 init --advertise-addr "$(address 1)" >/dev/null
@@ -58,10 +56,10 @@ create 1 --name noimage "$(address 1):5000/not-there:9" >/dev/null # where nobod
 create 1 --name nowhere --constraint node.labels.disk==ssd web:1 sleep 1d >/dev/null
 create 1 --name greedy --reserve-cpu 900 web:1 sleep 1d >/dev/null
 create 1 --name nocommand --restart-condition none web:1 /no/such/program >/dev/null
-expect_reason nowhere 'no suitable node.*constraint'
-expect_reason greedy 'no suitable node.*insufficient resources'
-expect_reason nocommand '/no/such/program'
-expect_reason noimage 'No such image: .*not-there:9' # a registry is tried a few times
+expect_task_error nowhere 'no suitable node.*constraint'
+expect_task_error greedy 'no suitable node.*insufficient resources'
+expect_task_error nocommand '/no/such/program'
+expect_task_error noimage 'No such image: .*not-there:9' # a registry is tried a few times
 expect_running 1 web 1
 shoal 1 node update --label-add disk=ssd h3 >/dev/null
 expect_running 1 nowhere 1

@@ -7,7 +7,6 @@ cd "$(dirname "$0")"
 
 need jq docker
 export DOCKER_CONFIG=$WORK/docker-config
-docker_on() { local i=$1; shift; DOCKER_HOST="unix://$WORK/$i/run/shoal.sock" docker "$@"; }
 d() { docker_on 1 "$@"; }
 
 replicas() { [ "$(d service ls --filter "name=$1" --format '{{.Replicas}}')" = "$2" ]; }

@@ -17,8 +17,6 @@ create() { # NAME MEMBERS_OF_CONTAINER
         "RestartPolicy":{"Condition":"none"},"Placement":{"Preferences":[{"Spread":{"SpreadDescriptor":""}}]}}}'
     expect_errors 201
 }
-has_reason() { shoal 1 service ps "$1" --format json | jq -r .ERROR | grep -qE -- "$2"; }
-expect_reason() { within 25 has_reason "$@" || { shoal 1 service ps "$1"; fail "no task of $1 has the error /$2/"; }; }
 
 create label '"Mounts":[{"Type":"volume","Source":"data","Target":"/data","VolumeOptions":{"Labels":{"backup":""}}}]'
 create option '"Mounts":[{"Type":"volume","Source":"memory","Target":"/data",
@@ -29,5 +27,5 @@ expect_running 1 label 1
 expect_exit 0 api 1 GET /volumes/data
 expect_json '.Labels.backup == ""'
 expect_running 1 option 1
-expect_reason variable Env
-expect_reason target Target
+expect_task_error variable Env
+expect_task_error target Target

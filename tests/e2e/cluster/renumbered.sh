@@ -6,16 +6,10 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
 need jq
-stop() {
-    local pid
-    pid=$(cat "$WORK/$1/pid")
-    kill "$pid"
-    within 20 ended "$pid" || fail "the daemon of host $1 does not stop"
-}
 move() { # SUBNET [OPTION..]: every host is host $i of SUBNET when its daemon starts again
     local i subnet=$1
     shift
-    for i in 1 2 3 4; do stop "$i"; done
+    for i in 1 2 3 4; do daemon_stop "$i"; done
     for i in 1 2 3 4; do
         ip -n "$CLUSTER-$i" addr flush dev eth0
         ip -n "$CLUSTER-$i" addr add "$subnet.$i/24" dev eth0

@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 [ -c /dev/loop-control ] || skip "the kernel lacks loop devices" # a device that containers do not have
 host_up
 on_host sh -ec 'mount -t tmpfs none /run; mkdir /run/cdi; mount -t tmpfs none /dev/shm; echo host >/dev/shm/note'
-daemon_restart TERM
+daemon_restart 1 TERM
 mkdir -p "$WORK/devices/sub"
 mknod "$WORK/devices/sub/zero" c 1 5
 echo library >"$WORK/library"

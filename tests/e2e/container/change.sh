@@ -18,7 +18,7 @@ expect_error 'Invalid container name' docker rename second 'a b'
 expect_exit 0 shoal 1 container rename other first
 expect_exit 0 docker events --since 1 --until "$(($(date +%s) + 1))" --filter event=rename
 expect_match 'name=second, oldName=/first'
-daemon_restart KILL
+daemon_restart 1 KILL
 expect_prints $'first\nsecond' docker ps -a --format '{{.Names}}'
 
 # As the container sees it, in either version of cgroups: limit V2-FILE V1-FILE
@@ -40,7 +40,7 @@ story() {
     expect_error 'at least as large' docker update --memory-swap 8m limited
     expect_exit 0 docker stop -t 0 limited
     expect_exit 0 docker update --pids-limit 70 limited
-    daemon_restart KILL "$@"
+    daemon_restart 1 KILL "$@"
     expect_exit 0 docker start limited
     expect_prints '67108864 max 70' limits
     expect_has limited ".HostConfig | .Memory == 67108864 and .CpusetCpus == \"$cpu\""
@@ -58,7 +58,7 @@ if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
 else
     on_host mount --bind /dev/null /sys/fs/cgroup/memory/memory.limit_in_bytes
 fi
-daemon_restart TERM
+daemon_restart 1 TERM
 start unlimited -m 8m
 expect_match 'memory limits are ignored.*cgroup_enable=memory'
 expect_exit 0 docker exec unlimited busybox dd if=/dev/zero of=/dev/null bs=40M count=1

@@ -38,9 +38,9 @@ expect_prints '' find "/proc/$(cat "$(find "$WORK/1/run" -name conmon.pid)")/fd"
 say "-- a kernel that is too old is named"
 expect_exit 1 grep 'Linux .* is not supported' "$WORK/1/log"
 printf '#!/bin/sh\nexec setarch --uname-2.6 "%s" "$@"\n' "$SHOAL" | install /dev/stdin "$WORK/on-old-kernel"
-SHOAL=$WORK/on-old-kernel daemon_restart TERM
+SHOAL=$WORK/on-old-kernel daemon_restart 1 TERM
 within 30 grep 'Linux 2\.6.* is not supported.* install 5.12' "$WORK/1/log" || fail "no warning"
-daemon_restart TERM
+daemon_restart 1 TERM
 
 say "-- the default AppArmor profile"
 parser=$(command -v apparmor_parser) || { say "skipped: apparmor is not installed"; exit 0; }
@@ -51,7 +51,7 @@ if ! grep -qs Y /sys/module/apparmor/parameters/enabled; then
     mkdir "$WORK/bin"
     printf '#!/bin/sh\nexec %s --skip-kernel-load "$@"\n' "$parser" >"$WORK/bin/apparmor_parser"
     chmod +x "$WORK/bin/apparmor_parser"
-    PATH=$WORK/bin:$PATH daemon_restart TERM
+    PATH=$WORK/bin:$PATH daemon_restart 1 TERM
 else
     expect_prints 'shoal-default (enforce)' once web:1 cat /proc/self/attr/current
     expect_error 'denied' once --cap-add SYS_ADMIN web:1 busybox mount -t tmpfs none /tmp

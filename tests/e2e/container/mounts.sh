@@ -11,7 +11,7 @@ on_host mount -t tmpfs none "$WORK/dir/below"
 on_host touch "$WORK/dir/below/inner"
 on_host mount --make-shared "$WORK/dir/below"
 on_host sh -ec "mkdir $WORK/dir/below/deep; mount -t tmpfs none $WORK/dir/below/deep; echo deep >$WORK/dir/below/deep/file"
-daemon_restart TERM
+daemon_restart 1 TERM
 
 story() {
     local bind=type=bind,src=$WORK/dir,dst=/m
@@ -51,7 +51,7 @@ expect_error 'Read-only' once --mount "$pages" web:1 mkdir /m/de
 expect_error 'subpath de of the image' shoal 1 run --rm --network none --mount "$pages,image-subpath=de" web:1 echo
 expect_error 'absent:1 is not on this node' once --mount type=image,src=absent:1,dst=/m web:1 echo
 expect_exit 0 docker create --name reader --network none --mount "$pages" web:1 busybox ls /m
-daemon_restart TERM
+daemon_restart 1 TERM
 expect_error 'being used' docker rmi pages:1
 expect_exit 0 docker tag web:1 pages:1
 expect_exit 0 docker image prune -f
@@ -75,7 +75,7 @@ expect_prints $'file\nsingle' ls "$WORK/kept"
 say "-- NFS and CIFS, with a mount(8) that only prints its arguments"
 printf '#!/bin/sh\necho "$*"\nexit 1\n' >"$WORK/bin/mount"
 chmod +x "$WORK/bin/mount"
-PATH=$WORK/bin:$PATH daemon_restart TERM
+PATH=$WORK/bin:$PATH daemon_restart 1 TERM
 network() { once -v "$(docker volume create -o "type=$1" -o "o=$2" -o "device=$3"):/m" web:1 echo; }
 expect_error '-i -t nfs -o clientaddr=::1,addr=127.0.0.1,ro -- :/export ' network nfs clientaddr=::1,addr=localhost,ro :/export
 expect_error 'the server must be' network nfs ro :/export

@@ -36,11 +36,6 @@ has() { shoal "$1" image inspect "${ID[$2]}" >/dev/null 2>&1; } # HOST NAME
 lacks() { shoal "$1" image inspect "${ID[$2]}" 2>&1 | grep -qi 'no such image'; }
 expect_removed() { within 60 lacks "$@" || fail "host $1 keeps the image $2"; }
 is_idle() { prints_no . shoal "$1" ps -aq; }
-restart() { # HOST [OPTION..]
-    kill "$(cat "$WORK/$1/pid")"
-    within 20 ended "$(cat "$WORK/$1/pid")" || fail "the daemon does not stop"
-    daemon_start "$@"
-}
 
 load loaded
 load orphan
@@ -71,9 +66,9 @@ within 60 grep -q 'removed unused image' "$WORK/3/log" || fail "no image is remo
 rm "$WORK/3/state/filler"
 
 say "-- By age and by size"
-restart 1 --image-max-age 1s
-restart 2 --image-max-age 1s
-restart 3 --image-max-age never --image-max-size 1m
+daemon_restart 1 TERM --image-max-age 1s
+daemon_restart 2 TERM --image-max-age 1s
+daemon_restart 3 TERM --image-max-age never --image-max-size 1m
 expect_removed 1 pulled
 for i in 2 3; do
     expect_removed "$i" loaded

@@ -6,7 +6,6 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
 need jq python3
-daemon_stop() { kill -TERM "$(cat "$WORK/$1/pid")"; within 20 ended "$(cat "$WORK/$1/pid")" || fail "the daemon does not stop"; }
 cluster_up 1
 cluster_join 1
 make_image

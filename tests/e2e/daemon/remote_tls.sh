@@ -27,10 +27,6 @@ ca() { openssl ca -config "$WORK/ca/config" -name ca -md sha256 -cert "$WORK/ca/
 expect_exit 0 ca -revoke "$WORK/revoked/cert.pem"
 expect_exit 0 ca -gencrl -crldays 1 -out "$WORK/node/crl.pem"
 
-stop_daemon() {
-    kill "$(cat "$WORK/1/pid")"
-    within 30 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
-}
 other_daemon() {
     host client timeout 30 "$SHOAL" daemon --state-dir "$WORK/other/state" --run-dir "$WORK/other/run" \
         --cgroup-parent "/$GROUP/other" "$@"
@@ -40,7 +36,7 @@ expect_error "cannot load $WORK/absent/ca.pem: No such" other_daemon --tls-liste
 expect_error 'must be an IP address and a port' other_daemon --tls-listen 2376 --tls-dir "$WORK/node"
 expect_error 'must be used with --tls-listen' other_daemon --tls-dir "$WORK/node"
 
-stop_daemon
+daemon_stop 1
 daemon_start 1 --tls-listen 0.0.0.0:2376 --tls-dir "$WORK/node"
 expect_ready 1 1
 WHO=alice AT=$(address 1):2376
@@ -80,7 +76,7 @@ within 30 test -s "$WORK/url" || fail "shoal ui prints no URL"
 expect_exit 0 by_curl "$(cat "$WORK/url")overview"
 by_shoal logs -f by_shoal >"$WORK/followed" 2>&1 &
 within 30 grep -q '^up$' "$WORK/followed" || fail "logs -f prints nothing"
-stop_daemon
+daemon_stop 1
 within 30 ended $! || fail "the client still waits"
 ! grep 'still pending' "$WORK/1/log" || fail "the daemon waited for the client"
 expect_error 502 by_curl "$(cat "$WORK/url")overview"

@@ -7,7 +7,6 @@ cd "$(dirname "$0")"
 need jq docker docker-registry skopeo openssl perl socat
 export DOCKER_CONFIG=$WORK/docker-config
 REGISTRY=$(address 100):5000 PRIVATE=$(address 100):5443 MIRROR=$(address 100):5001 BUSY=$(address 100):5002
-docker_on() { local i=$1; shift; DOCKER_HOST="unix://$WORK/$i/run/shoal.sock" docker "$@"; }
 d() { docker_on 1 "$@"; }
 outside() { ip netns exec "$CLUSTER-client" "$@"; }
 serve() { # NAME ADDRESS [MORE HTTP SETTINGS] [OTHER SETTINGS]

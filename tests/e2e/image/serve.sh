@@ -9,8 +9,7 @@ need jq docker skopeo buildah openssl
 REGISTRY=$(address 1):5000 CERTS=$WORK/certs.d/$(address 1):5000
 restart_with() { # HOST CONFIGURATION PATTERN-OF-THE-LOG
     echo "$2" >"$WORK/$1/registries.json"
-    kill "$(cat "$WORK/$1/pid")"
-    within 30 ended "$(cat "$WORK/$1/pid")" || fail "the daemon does not stop"
+    daemon_stop "$1"
     daemon_start "$1" --registries "$WORK/$1/registries.json"
     expect_store "$1"
     within 30 grep -qE "$3" "$WORK/$1/log" || fail "the log does not have /$3/"

@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 
 need jq docker
 export DOCKER_CONFIG=$WORK/docker-config
-d() { DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker "$@"; }
+d() { docker_on 1 "$@"; }
 build() { # TEXT NAME: an image whose /version has the text
     echo "$1" >"$WORK/root/version"
     tar -C "$WORK/root" -cf "$WORK/image.tar" .

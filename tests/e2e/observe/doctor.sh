@@ -15,7 +15,6 @@ says() { shoal "$1" doctor | grep -E -- "$2"; }
 expect_finding() { within 90 says "$@" || fail "doctor on host $1 does not say /$2/: $(shoal "$1" doctor 2>&1)"; }
 is_quiet() { shoal 1 doctor --format json | holds '[.Findings[].Code] == ["even_managers"]'; }
 health_is() { [ "$(host "$1" curl -s -m 30 --noproxy '*' -w '%{http_code}' http://127.0.0.1:9323/health | tr -d '\n')" = "$2" ]; }
-stop_daemon() { daemon_kill "$1"; within 30 ended "$(cat "$WORK/$1/pid")"; }
 on_host() { nsenter -t "$(cat "$WORK/$1/mounts.pid")" -m "${@:2}"; }
 
 say "-- a healthy cluster"
@@ -36,7 +35,7 @@ expect_ready 1 4
 say "-- blocked ports, a wrong clock, a full disk"
 host 3 nft 'add table inet blocked; add chain inet blocked in { type filter hook input priority 0; }
     add rule inet blocked in udp dport { 7946, 7947 } drop'
-stop_daemon 4
+daemon_stop 4 KILL
 cp -a "$WORK/4/state" "$WORK/copy"
 on_host 4 sh -ec "mount -t tmpfs -o size=100m none $WORK/4/state; cp -a $WORK/copy/. $WORK/4/state"
 cat >"$WORK/ahead" <<END
@@ -55,18 +54,18 @@ expect_finding 1 '^warning: node h3: its containers cannot reach those of h. ove
 
 say "-- findings go with their causes"
 host 3 nft delete table inet blocked
-stop_daemon 4
+daemon_stop 4 KILL
 on_host 4 mount -o remount,size=100g "$WORK/4/state"
 daemon_start 4
 within 90 is_quiet || fail "findings remain: $(shoal 1 doctor)"
 
 say "-- a cloned machine"
-stop_daemon 3
+daemon_stop 3 KILL
 rm -r "$WORK/3/state"
 mv "$WORK/copy" "$WORK/3/state"
 daemon_start 3 --advertise "$(address 3)"
 expect_finding 1 '^error: node h[34]: another daemon at 10.99.0.[34]:7946 has the same identity'
-stop_daemon 3
+daemon_stop 3 KILL
 
 say "-- no majority, and a lost address"
 daemon_kill 2

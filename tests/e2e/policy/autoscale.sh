@@ -6,9 +6,6 @@ cd "$(dirname "$0")"
 
 need jq
 
-why_says() { shoal 1 service why "$1" | grep -qE "$2"; }
-expect_why() { within 90 why_says "$@" || fail "not /$2/: $(shoal 1 service why "$1")"; }
-
 cluster_up 2
 make_image
 cluster_join 1

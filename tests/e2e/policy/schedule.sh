@@ -7,8 +7,6 @@ cd "$(dirname "$0")"
 need jq
 [ -e /usr/share/zoneinfo/Asia/Kathmandu ] || skip "tzdata is not installed"
 
-why_says() { shoal 1 service why "$1" | grep -qE "$2"; }
-expect_why() { within 90 why_says "$@" || fail "not /$2/: $(shoal 1 service why "$1")"; }
 has_ticked_twice() { [ "$(shoal 1 service logs often | grep -c tick)" -ge 2 ]; }
 
 cluster_up 1

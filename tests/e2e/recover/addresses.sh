@@ -13,12 +13,8 @@ shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 service create -d --name web --constraint node.hostname==h4 -p 8080:80 --stop-grace-period 0s web:1 \
     sh -c "$(web_server v1)" >/dev/null
 expect_running 1 web 1
-stop() {
-    kill "$(cat "$WORK/$1/pid")"
-    within 20 ended "$(cat "$WORK/$1/pid")" || fail "the daemon of host $1 does not stop"
-}
 move() { # HOST NUMBER [OPTION..]
-    stop "$1"
+    daemon_stop "$1"
     ip -n "$CLUSTER-$1" addr flush dev eth0
     ip -n "$CLUSTER-$1" addr add "$(address "$2")/24" dev eth0
     daemon_start "$1" "${@:3}"
@@ -37,8 +33,8 @@ within 30 shoal 1 service rm web || fail "the moved manager accepts no changes"
 say "-- Managers show when a certificate expires, and an identity that is used twice"
 expect_exit 0 shoal 2 node inspect h4
 expect_json '(.[0].Description.CertExpiresAt[:19] + "Z" | fromdate) - now | . > 89 * 86400 and . < 91 * 86400'
-stop 4
-stop 5
+daemon_stop 4
+daemon_stop 5
 cp -a "$WORK/4/state"/{node,member,agent} "$WORK/5/state"
 daemon_start 4
 daemon_start 5

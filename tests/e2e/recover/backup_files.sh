@@ -9,19 +9,14 @@ mkdir "$WORK/backups" "$WORK/small"
 mount -t tmpfs -o size=64k tmpfs "$WORK/small" || fail "cannot mount a tmpfs"
 cluster_up 2
 check() { shoal 9 restore --check "$1" <"$WORK/key"; } # host 9 has no daemon
-restart() { # HOST [OPTION..]
-    kill "$(cat "$WORK/$1/pid")"
-    within 20 ended "$(cat "$WORK/$1/pid")" || fail "the daemon does not stop"
-    daemon_start "$@"
-}
 has_written() { [ "$(grep -c 'wrote and verified' "$WORK/1/log")" -ge "$1" ]; }
 
 say "-- A schedule begins when the node becomes a manager, and keeps the newest backups"
-restart 1 --backup-dir "$WORK/backups" --backup-interval 1s --backup-keep 2
+daemon_restart 1 TERM --backup-dir "$WORK/backups" --backup-interval 1s --backup-keep 2
 shoal 1 init >/dev/null
 shoal 1 backup-key >"$WORK/key"
 within 60 has_written 4 || fail "no scheduled backups"
-restart 1 --backup-dir "$WORK/key/below"
+daemon_restart 1 TERM --backup-dir "$WORK/key/below"
 files=("$WORK"/backups/*)
 [ "${#files[@]}" = 2 ] || fail "kept: ${files[*]}"
 expect_exit 0 check "${files[1]}"
@@ -56,12 +51,12 @@ say "-- A failed restore can be repeated; autolock stays on"
 expect_exit 0 shoal 1 update --autolock
 unlock_key=$(shoal 1 unlock-key -q)
 expect_exit 0 shoal 1 backup "$WORK/locked"
-restart 2 --listen 10.99.0.77:2377
+daemon_restart 2 TERM --listen 10.99.0.77:2377
 expect_error 'cannot listen' shoal 2 restore --yes --force "$WORK/locked" <"$WORK/key"
 [ ! -e "$WORK/2/state/store" ] || fail "the failed restore has left its state"
-restart 2
+daemon_restart 2 TERM
 expect_exit 0 shoal 2 restore --yes --force --advertise-addr eth0 "$WORK/locked" <"$WORK/key"
-restart 2
+daemon_restart 2 TERM
 expect_error 'needs to be unlocked' shoal 2 config ls
 expect_exit 0 shoal 2 unlock <<<"$unlock_key"
 within 30 shoal 2 config inspect large || fail "the config is gone"

@@ -10,8 +10,7 @@ cluster_up 3
 cluster_join 3
 cp -a "$WORK/2/state" "$WORK/yesterday"
 for i in $(seq 20); do echo "$i" | shoal 1 config create "c$i" - >/dev/null; done
-kill "$(cat "$WORK/2/pid")"
-within 20 ended "$(cat "$WORK/2/pid")" || fail "the daemon of host 2 does not stop"
+daemon_stop 2
 rm -rf "$WORK/2/state"
 mv "$WORK/yesterday" "$WORK/2/state"
 daemon_start 2

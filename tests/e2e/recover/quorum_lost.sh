@@ -35,8 +35,7 @@ expect_exit 0 shoal 1 network inspect back
 within 20 ask 4 || fail "the published port does not answer"
 
 say "-- It stays recovered after a restart, and takes new managers"
-kill "$(cat "$WORK/1/pid")"
-within 20 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not stop"
+daemon_stop 1
 daemon_start 1
 within 20 leads 1 1 || fail "no leader after the restart"
 expect_exit 0 shoal 1 node promote h4

@@ -8,6 +8,8 @@
 #include "node/local/local_impl.h"
 #include "overlaynet/address/egress_subnet.h"
 
+#define HOST_ROUTES_MAX 4096
+
 /* Shorter keys are too likely to be meant as names. */
 #define ID_PREFIX_MIN 6
 
@@ -117,7 +119,7 @@ static void forget(struct local *l, const struct network *n)
 
 static int add(struct local *l, const struct network_spec *spec, struct id id, struct fault *why)
 {
-    struct ip_prefix routes[IPAM_ROUTES_MAX];
+    struct ip_prefix routes[HOST_ROUTES_MAX];
     int route_count = overlay_host_routes(routes, ARRAY_LEN(routes)), rc;
     struct network *n;
 
@@ -147,7 +149,7 @@ static int add(struct local *l, const struct network_spec *spec, struct id id, s
 
 static bool hides_route(const struct local *l, const struct network *n)
 {
-    struct ip_prefix routes[IPAM_ROUTES_MAX];
+    struct ip_prefix routes[HOST_ROUTES_MAX];
     int count = overlay_host_routes(routes, ARRAY_LEN(routes));
     const struct ipam_network *subnets = ipam_network_get(l->ipam, slice_of_str(n->spec.name));
 

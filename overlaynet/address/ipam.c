@@ -79,7 +79,6 @@ void ipam_free(struct ipam *t)
         network_free(it.value);
     map_deinit(&t->networks);
     map_deinit(&t->vnis);
-    free(t->routes);
     free(t);
 }
 
@@ -89,33 +88,6 @@ struct ip_prefix ipam_ula(const uint8_t random[5])
 
     memcpy(p.addr.bytes + 1, random, 5);
     return p;
-}
-
-int ipam_routes_set(struct ipam *t, const struct ip_prefix *routes, size_t count)
-{
-    struct ip_prefix *copy = NULL;
-
-    if (count > IPAM_ROUTES_MAX)
-        return ERR_FULL;
-    if (count > 0) {
-        copy = malloc(count * sizeof(*copy));
-        if (copy == NULL)
-            return -ENOMEM;
-        memcpy(copy, routes, count * sizeof(*copy));
-    }
-    free(t->routes);
-    t->routes = copy;
-    t->route_count = count;
-    return 0;
-}
-
-/* A default route covers everything and clashes with nothing. */
-static const struct ip_prefix *find_route(const struct ipam *t, const struct ip_prefix *subnet)
-{
-    for (size_t i = 0; i < t->route_count; i++)
-        if (t->routes[i].bits != 0 && ip_prefix_overlap(&t->routes[i], subnet))
-            return &t->routes[i];
-    return NULL;
 }
 
 static const struct network *find_overlap(const struct ipam *t, const struct ip_prefix *subnet)
@@ -130,28 +102,6 @@ static const struct network *find_overlap(const struct ipam *t, const struct ip_
             return n;
     }
     return NULL;
-}
-
-bool ipam_route_clash(const struct ipam *t, struct slice network, struct fault *why)
-{
-    const struct ipam_network *n = ipam_network_get(t, network);
-    const struct ip_prefix *subnets[FAMILIES];
-
-    if (n == NULL)
-        return false;
-    subnets[FAMILY4] = &n->subnet4;
-    subnets[FAMILY6] = &n->subnet6;
-    for (int f = 0; f < FAMILIES; f++) {
-        const struct ip_prefix *route = find_route(t, subnets[f]);
-        char a[IP_PREFIX_TEXT_MAX], b[IP_PREFIX_TEXT_MAX];
-
-        if (route == NULL)
-            continue;
-        ipam_explain(why, "network %.*s: subnet %s overlaps the route %s of a host", TEXT(network),
-                     ip_prefix_format(subnets[f], a), ip_prefix_format(route, b));
-        return true;
-    }
-    return false;
 }
 
 /* --- Networks -------------------------------------------------------------------------------- */
@@ -264,18 +214,15 @@ static int choose_subnet(struct ipam *t, struct slice network, int family, struc
 
             p.addr.bytes[at / 8] |= (uint8_t)((piece >> b & 1) << (7 - at % 8));
         }
-        if (find_overlap(t, &p) != NULL || find_route(t, &p) != NULL)
+        if (find_overlap(t, &p) != NULL)
             continue;
         *cursor = (piece + 1) % pieces;
         *out = p;
         return 0;
     }
-    ipam_explain(why,
-                 "network %.*s: no free /%u is left in the pool %s: %" PRIu64
-                 " pieces, %zu networks, "
-                 "%zu routes of hosts",
-                 TEXT(network), bits, ip_prefix_format(pool, text), pieces, t->networks.count,
-                 t->route_count);
+    ipam_explain(
+        why, "network %.*s: no free /%u is left in the pool %s: %" PRIu64 " pieces, %zu networks",
+        TEXT(network), bits, ip_prefix_format(pool, text), pieces, t->networks.count);
     return ERR_EXHAUSTED;
 }
 
@@ -346,19 +293,6 @@ static int admit_network(const struct ipam *t, struct slice id, struct ipam_netw
     return rc;
 }
 
-static int check_routes(const struct ipam *t, struct slice id, const struct ip_prefix *subnet,
-                        struct fault *why)
-{
-    const struct ip_prefix *route = find_route(t, subnet);
-    char a[IP_PREFIX_TEXT_MAX], b[IP_PREFIX_TEXT_MAX];
-
-    if (route == NULL)
-        return 0;
-    ipam_explain(why, "network %.*s: subnet %s overlaps the route %s of a host", TEXT(id),
-                 ip_prefix_format(subnet, a), ip_prefix_format(route, b));
-    return ERR_CONFLICT;
-}
-
 int ipam_network_create(struct ipam *t, struct slice network, const struct ipam_network *want,
                         bool want6, struct ipam_network *out, struct fault *why)
 {
@@ -366,10 +300,6 @@ int ipam_network_create(struct ipam *t, struct slice network, const struct ipam_
     int rc;
 
     rc = admit_network(t, network, &n, why);
-    if (rc == 0)
-        rc = check_routes(t, network, &n.subnet4, why);
-    if (rc == 0)
-        rc = check_routes(t, network, &n.subnet6, why);
     if (rc == 0 && n.subnet4.addr.len == 0 && n.subnet6.addr.len == 0)
         rc = choose_subnet(t, network, FAMILY4, &n.subnet4, why);
     if (rc == 0 && want6 && n.subnet6.addr.len == 0)

@@ -9,7 +9,7 @@
  *
  * Subnets are cut from pools: IPv4 from 10.0.0.0/8 in pieces of /24, IPv6 from a unique local
  * prefix (RFC 4193) in pieces of /64, unless the user names a subnet. A subnet that overlaps
- * another network's or a route of a host is never handed out.
+ * another network's is never handed out.
  *
  * A lease belongs to an owner, named by any bytes up to IPAM_OWNER_LEN_MAX: a task's or a
  * service's id. An owner has at most one lease for each network and family, so allocating again
@@ -36,7 +36,6 @@
 
 #define IPAM_OWNER_LEN_MAX      64
 #define IPAM_NETWORKS_MAX       65536
-#define IPAM_ROUTES_MAX         4096
 #define IPAM_SUBNET4_BITS_MIN   12 /* the largest subnet: a million addresses */
 #define IPAM_SUBNET4_BITS_MAX   29 /* the smallest: five addresses and the gateway */
 #define IPAM_SUBNET6_BITS_MIN   48
@@ -77,26 +76,18 @@ void ipam_free(struct ipam *t); /* accepts NULL */
 /* The /48 unique local prefix of 40 random bits: RFC 4193 section 3.2.1. */
 struct ip_prefix ipam_ula(const uint8_t random[5]);
 
-/* Replaces the list of routes that hosts have and that automatic subnets keep away from; named
- * subnets that overlap are refused. Networks that exist keep their subnets: see
- * ipam_route_clash(). Copies.  ERR_FULL (IPAM_ROUTES_MAX), -ENOMEM */
-NODISCARD int ipam_routes_set(struct ipam *t, const struct ip_prefix *routes, size_t count);
-
-/* True when a subnet of the network overlaps a host's route; fills `why` (may be NULL). */
-bool ipam_route_clash(const struct ipam *t, struct slice network, struct fault *why);
-
 /* Adds a network. `want` names what the user asked for; what is none or 0 is chosen. `want6`
  * asks for an automatic IPv6 subnet. The result is what must be stored. Borrows `network` (the
  * key: its id, up to IPAM_OWNER_LEN_MAX bytes) and copies it. Networks whose `subnet4` and
  * `subnet6` are both none get an automatic IPv4 subnet.
- *   ERR_EXISTS (the id), ERR_CONFLICT (overlaps another network or a route; VNI in use),
+ *   ERR_EXISTS (the id), ERR_CONFLICT (overlaps another network; VNI in use),
  *   ERR_INVALID (size, family, gateway outside), ERR_EXHAUSTED (no free piece in the pool, no
  *   free VNI; `why` has the figures), ERR_FULL, -ENOMEM */
 NODISCARD int ipam_network_create(struct ipam *t, struct slice network,
                                   const struct ipam_network *want, bool want6,
                                   struct ipam_network *out, struct fault *why);
 
-/* Adds a network as stored. Unlike creation it accepts overlaps with routes: the network exists.
+/* Adds a network as stored.
  *   ERR_EXISTS, ERR_CONFLICT (another network's subnet or VNI), ERR_INVALID, ERR_FULL, -ENOMEM */
 NODISCARD int ipam_network_restore(struct ipam *t, struct slice network,
                                    const struct ipam_network *stored, struct fault *why);

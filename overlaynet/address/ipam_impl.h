@@ -28,8 +28,6 @@ struct ipam {
     struct hash_seed seed;
     struct map networks; /* id -> struct network */
     struct map vnis;     /* number -> struct network */
-    struct ip_prefix *routes;
-    size_t route_count;
     uint32_t vni_cursor;
     uint64_t pool_cursor[FAMILIES]; /* piece of the pool where the next search starts */
 };

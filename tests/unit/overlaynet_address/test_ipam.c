@@ -117,21 +117,20 @@ TEST(test_offset_and_address_are_inverse)
     }
 }
 
-TEST(test_subnets_come_from_the_pool_and_avoid_routes_and_networks)
+TEST(test_subnets_come_from_the_pool_and_avoid_networks)
 {
     struct ipam_config cfg = { .pool4 = prefix("10.0.0.0/21") };
-    struct ip_prefix routes[] = { prefix("10.0.1.128/25"), prefix("0.0.0.0/0") };
     struct ipam *t = new_table(&cfg);
     struct ipam_network want = { 0 }, got;
     struct fault why;
     char text[IP_PREFIX_TEXT_MAX];
 
-    assert_int_equal(ipam_routes_set(t, routes, ARRAY_LEN(routes)), 0);
+    (void)create(t, "half", "10.0.1.128/25");
     (void)create(t, "named", "10.0.2.0/23");
     got = create(t, "a", NULL);
     assert_string_equal(ip_prefix_format(&got.subnet4, text), "10.0.0.0/24");
     assert_addr(&got.gateway4, "10.0.0.1");
-    got = create(t, "b", NULL); /* .1 is a route, .2 and .3 are taken */
+    got = create(t, "b", NULL); /* .1, .2 and .3 are taken */
     assert_string_equal(ip_prefix_format(&got.subnet4, text), "10.0.4.0/24");
     ipam_network_remove(t, slice_of_str("a"));
     got = create(t, "c", NULL); /* the piece just given back comes last */
@@ -143,7 +142,7 @@ TEST(test_subnets_come_from_the_pool_and_avoid_routes_and_networks)
     assert_int_equal(ipam_network_create(t, slice_of_str("g"), &want, false, &got, &why),
                      ERR_EXHAUSTED);
     assert_string_equal(why.text, "network g: no free /24 is left in the pool 10.0.0.0/21: 8 "
-                                  "pieces, 6 networks, 2 routes of hosts");
+                                  "pieces, 7 networks");
     ipam_free(t);
 }
 
@@ -157,8 +156,6 @@ TEST(test_wishes_are_checked_and_the_answer_names_the_clash)
     } cases[] = {
         { "10.1.9.0/24", NULL, 0, ERR_CONFLICT,
           "network new: subnet 10.1.9.0/24 overlaps 10.1.8.0/22 of network back" },
-        { "192.168.1.0/24", NULL, 0, ERR_CONFLICT,
-          "network new: subnet 192.168.1.0/24 overlaps the route 192.168.0.0/16 of a host" },
         { "10.8.0.0/11", NULL, 0, ERR_MALFORMED, "" },
         { "10.32.0.0/11", NULL, 0, ERR_INVALID,
           "network new: subnet 10.32.0.0/11: prefix is 12 to 29" },
@@ -172,10 +169,8 @@ TEST(test_wishes_are_checked_and_the_answer_names_the_clash)
         { "10.3.0.0/24", "10.3.0.254", 5000, 0, "" },
     };
     struct ipam_config cfg = { 0 };
-    struct ip_prefix route = prefix("192.168.0.0/16");
     struct ipam *t = new_table(&cfg);
 
-    assert_int_equal(ipam_routes_set(t, &route, 1), 0);
     assert_int_equal(create(t, "back", "10.1.8.0/22").vni, IPAM_VNI_MIN);
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct ipam_network want = { .vni = cases[i].vni }, got;
@@ -190,10 +185,6 @@ TEST(test_wishes_are_checked_and_the_answer_names_the_clash)
         assert_int_equal(rc, cases[i].rc);
         assert_string_equal(why.text, cases[i].why);
     }
-    assert_false(ipam_route_clash(t, slice_of_str("back"), NULL));
-    route = prefix("10.1.8.128/25");
-    assert_int_equal(ipam_routes_set(t, &route, 1), 0);
-    assert_true(ipam_route_clash(t, slice_of_str("back"), NULL));
     ipam_free(t);
 }
 
@@ -333,7 +324,7 @@ int main(void)
         cmocka_unit_test(test_text_is_canonical_and_strict),
         cmocka_unit_test(test_prefix_with_host_bits_is_refused),
         cmocka_unit_test(test_offset_and_address_are_inverse),
-        cmocka_unit_test(test_subnets_come_from_the_pool_and_avoid_routes_and_networks),
+        cmocka_unit_test(test_subnets_come_from_the_pool_and_avoid_networks),
         cmocka_unit_test(test_wishes_are_checked_and_the_answer_names_the_clash),
         cmocka_unit_test(test_a_slash_24_serves_253_and_says_when_it_is_full),
         cmocka_unit_test(test_a_released_address_comes_back_last),

@@ -22,30 +22,15 @@ void arena_init(struct arena *a, size_t limit)
     *a = (struct arena){ .limit = limit };
 }
 
-static void free_blocks(struct arena_block *b)
-{
-    while (b != NULL) {
-        struct arena_block *next = b->next;
-
-        free(b);
-        b = next;
-    }
-}
-
 void arena_deinit(struct arena *a)
 {
-    free_blocks(a->blocks);
-    arena_init(a, a->limit);
-}
+    while (a->blocks != NULL) {
+        struct arena_block *next = a->blocks->next;
 
-void arena_reset(struct arena *a)
-{
-    a->used = 0;
-    if (a->blocks == NULL)
-        return;
-    free_blocks(a->blocks->next);
-    a->blocks->next = NULL;
-    a->blocks->len = 0;
+        free(a->blocks);
+        a->blocks = next;
+    }
+    arena_init(a, a->limit);
 }
 
 /* The rounded size of a request; false when it overflows. */
@@ -58,13 +43,6 @@ static bool request_len(size_t count, size_t size, size_t *out)
         return false;
     *out = len / ARENA_ALIGN * ARENA_ALIGN;
     return true;
-}
-
-bool arena_would_exceed(const struct arena *a, size_t count, size_t size)
-{
-    size_t len;
-
-    return !request_len(count, size, &len) || len > a->limit - a->used;
 }
 
 static struct arena_block *add_block(struct arena *a, size_t len)
@@ -83,8 +61,7 @@ static struct arena_block *add_block(struct arena *a, size_t len)
     return b;
 }
 
-/* Not zeroed. */
-static void *take(struct arena *a, size_t count, size_t size)
+void *arena_alloc(struct arena *a, size_t count, size_t size)
 {
     struct arena_block *b = a->blocks;
     size_t len;
@@ -100,35 +77,5 @@ static void *take(struct arena *a, size_t count, size_t size)
     p = b->bytes + b->len;
     b->len += len;
     a->used += len;
-    return p;
-}
-
-void *arena_alloc(struct arena *a, size_t count, size_t size)
-{
-    void *p = take(a, count, size);
-
-    if (p != NULL)
-        memset(p, 0, count * size);
-    return p;
-}
-
-void *arena_copy(struct arena *a, const void *bytes, size_t len)
-{
-    void *p = take(a, 1, len);
-
-    if (p != NULL && len > 0)
-        memcpy(p, bytes, len);
-    return p;
-}
-
-char *arena_copy_str(struct arena *a, struct slice text)
-{
-    char *p = text.len == SIZE_MAX ? NULL : take(a, 1, text.len + 1);
-
-    if (p == NULL)
-        return NULL;
-    if (text.len > 0)
-        memcpy(p, text.ptr, text.len);
-    p[text.len] = '\0';
-    return p;
+    return memset(p, 0, len);
 }

@@ -282,26 +282,11 @@ const struct omap_node *omap_first(const struct omap *m)
     return outermost(m->root, LEFT);
 }
 
-const struct omap_node *omap_last(const struct omap *m)
-{
-    return outermost(m->root, RIGHT);
-}
-
-static const struct omap_node *neighbour(const struct omap_node *n, enum side side)
-{
-    if (n->child[side] != NULL)
-        return outermost(n->child[side], !side);
-    while (n->parent != NULL && n->parent->child[side] == n)
-        n = n->parent;
-    return n->parent;
-}
-
 const struct omap_node *omap_next(const struct omap_node *n)
 {
-    return neighbour(n, RIGHT);
-}
-
-const struct omap_node *omap_prev(const struct omap_node *n)
-{
-    return neighbour(n, LEFT);
+    if (n->child[RIGHT] != NULL)
+        return outermost(n->child[RIGHT], LEFT);
+    while (n->parent != NULL && n->parent->child[RIGHT] == n)
+        n = n->parent;
+    return n->parent;
 }

@@ -40,9 +40,7 @@ void *omap_remove(struct omap *m, struct slice key);
 const struct omap_node *omap_find(const struct omap *m, struct slice key);
 const struct omap_node *omap_lower_bound(const struct omap *m, struct slice key); /* first >= key */
 const struct omap_node *omap_first(const struct omap *m);
-const struct omap_node *omap_last(const struct omap *m);
 const struct omap_node *omap_next(const struct omap_node *n);
-const struct omap_node *omap_prev(const struct omap_node *n);
 
 struct slice omap_key(const struct omap_node *n);
 void *omap_value(const struct omap_node *n);

@@ -8,9 +8,8 @@
 static const struct {
     const char *word;
     unsigned flags;
-    const char *help;
 } kinds[] = {
-#define KIND_ROW(id, word, flags, help) { word, flags, help },
+#define KIND_ROW(id, word, flags, help) { word, flags },
     FAULT_KINDS(KIND_ROW)
 #undef KIND_ROW
 };
@@ -35,16 +34,6 @@ const char *fault_word(enum fault_kind kind)
 unsigned fault_flags(enum fault_kind kind)
 {
     return kinds[kind].flags;
-}
-
-const char *fault_help(enum fault_kind kind)
-{
-    return kinds[kind].help;
-}
-
-const char *fault_option_name(enum fault_option option)
-{
-    return options[option].name;
 }
 
 bool fault_has(const struct scenario_fault *f, enum fault_option option)

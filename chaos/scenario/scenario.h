@@ -181,11 +181,7 @@ const char *scenario_needs_lab(const struct scenario *s);
 
 const char *fault_word(enum fault_kind kind);
 unsigned fault_flags(enum fault_kind kind);
-const char *fault_help(enum fault_kind kind);
 const char *probe_word(enum probe_kind kind);
 bool fault_has(const struct scenario_fault *f, enum fault_option option);
-
-/* The options of a fault as "name=value", for the process that carries it out; and back. */
-const char *fault_option_name(enum fault_option option);
 
 #endif /* CHAOS_SCENARIO_SCENARIO_H */

@@ -414,11 +414,6 @@ void gossip_driver_meta(struct gossip_driver *d, struct slice meta)
     note_bytes(d, &(struct gossip_event){ .kind = GOSSIP_SET_META }, meta);
 }
 
-void gossip_driver_address(struct gossip_driver *d, const struct gossip_addr *addr)
-{
-    note_plain(d, &(struct gossip_event){ .kind = GOSSIP_SET_ADDR, .addr = *addr });
-}
-
 void gossip_driver_keys(struct gossip_driver *d, const struct gossip_key *keys, size_t count)
 {
     struct note *n =
@@ -480,13 +475,6 @@ void gossip_driver_stream_closed(struct gossip_driver *d, uint64_t stream)
 struct gossip_addr gossip_driver_bound(const struct gossip_driver *d)
 {
     return d->bound;
-}
-
-uint16_t gossip_driver_port(const struct gossip_driver *d)
-{
-    const uint8_t *port = d->bound.bytes + d->bound.len - 2;
-
-    return (uint16_t)(port[0] << 8 | port[1]);
 }
 
 const struct gossip *gossip_driver_core(const struct gossip_driver *d)

@@ -65,7 +65,6 @@ void gossip_driver_contacts(struct gossip_driver *d, const struct gossip_contact
                             size_t count);
 void gossip_driver_keys(struct gossip_driver *d, const struct gossip_key *keys, size_t count);
 void gossip_driver_meta(struct gossip_driver *d, struct slice meta);
-void gossip_driver_address(struct gossip_driver *d, const struct gossip_addr *addr);
 void gossip_driver_link_alive(struct gossip_driver *d, const struct id *id);
 void gossip_driver_link_lost(struct gossip_driver *d, const struct id *id);
 
@@ -80,7 +79,6 @@ const struct gossip *gossip_driver_core(const struct gossip_driver *d);
 
 /* Where the socket is bound, with its real port. */
 struct gossip_addr gossip_driver_bound(const struct gossip_driver *d);
-uint16_t gossip_driver_port(const struct gossip_driver *d);
 
 struct gossip_driver_stats {
     uint64_t datagrams_in, datagrams_out;

@@ -91,11 +91,6 @@ const struct raft_conf *raft_driver_conf(const struct raft_driver *d)
     return raft_conf_current(d->raft);
 }
 
-int raft_driver_peer(const struct raft_driver *d, raft_node_id member, struct raft_peer_status *out)
-{
-    return raft_peer_status(d->raft, member, out);
-}
-
 bool raft_driver_is_active(const struct raft_driver *d, raft_node_id member)
 {
     struct raft_peer_status status;

@@ -79,7 +79,7 @@ struct raft_driver_config {
     void (*on_conf)(void *ctx, const struct raft_conf *conf);     /* members changed */
     void (*on_refused)(void *ctx, enum raft_refusal why); /* removed, or a foreign cluster */
     /* A member's disk was put back to an older copy: this one's, or on the leader another's. It is
-     * brought up to date; raft_driver_peer() shows when that is done. May be NULL. */
+     * brought up to date. May be NULL. */
     void (*on_loss)(void *ctx, const struct raft_loss *loss);
     void (*on_failed)(void *ctx, int err, const char *why); /* the disk: stop the program */
 };
@@ -109,9 +109,6 @@ void raft_driver_durable(struct raft_driver *d, raft_index index);
 
 void raft_driver_status(const struct raft_driver *d, struct raft_status *out);
 const struct raft_conf *raft_driver_conf(const struct raft_driver *d);
-/* Leader only: how far that member's log is.  ERR_NOT_LEADER, ERR_NOT_FOUND */
-NODISCARD int raft_driver_peer(const struct raft_driver *d, raft_node_id member,
-                               struct raft_peer_status *out);
 /* Leader only: whether that member answered within one election timeout. */
 bool raft_driver_is_active(const struct raft_driver *d, raft_node_id member);
 

@@ -62,15 +62,6 @@ static int print_all(struct invocation *in, const char *path)
     return exit_of(status);
 }
 
-int logs_follow(struct invocation *in, const char *id)
-{
-    char path[PATH_MAX_LEN];
-
-    (void)snprintf(path, sizeof(path), "/containers/%s/logs?stdout=1&stderr=1&follow=1&tail=all",
-                   id);
-    return print_all(in, path);
-}
-
 int logs_run(struct invocation *in, const char *prefix)
 {
     char path[PATH_MAX_LEN];

@@ -11,9 +11,6 @@ extern const struct option_def logs_options[];
  * one. False: out of memory. */
 bool logs_print(struct buf *rest, const uint8_t *bytes, size_t len);
 
-/* Follows a container's logs until it stops. */
-int logs_follow(struct invocation *in, const char *id);
-
 /* GET <prefix>/<argument>/logs with the options above. */
 int logs_run(struct invocation *in, const char *prefix);
 

@@ -42,11 +42,6 @@ struct cluster_change {
 /* ERR_UNAVAILABLE (a root, but too many rotations are in progress) */
 NODISCARD int admit_cluster_change(struct admit *a, uint64_t version,
                                    const struct cluster_change *change);
-/* Parts of it. */
-NODISCARD int admit_cluster_update(struct admit *a, uint64_t version,
-                                   const struct cluster_spec *spec);
-NODISCARD int admit_root_rotate(struct admit *a, uint64_t version, const struct cluster_spec *spec,
-                                const struct ca_root *root);
 #define ADMIT_CERT_EXPIRY_MIN_NS (INT64_C(3600) * 1000000000)
 NODISCARD int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec); /* checks it */
 /* How often the gossip key is rotated; 0 = 12 h. Not part of the spec: Docker's clients would drop

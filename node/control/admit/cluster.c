@@ -189,17 +189,6 @@ int admit_cluster_change(struct admit *a, uint64_t version, const struct cluster
     return rc;
 }
 
-int admit_cluster_update(struct admit *a, uint64_t version, const struct cluster_spec *spec)
-{
-    return admit_cluster_change(a, version, &(struct cluster_change){ .spec = spec });
-}
-
-int admit_root_rotate(struct admit *a, uint64_t version, const struct cluster_spec *spec,
-                      const struct ca_root *root)
-{
-    return admit_cluster_change(a, version, &(struct cluster_change){ .spec = spec, .root = root });
-}
-
 int admit_rotate(struct admit *a, unsigned what, struct slice fresh_secret)
 {
     const struct cluster *c = store_the_cluster(a->store);

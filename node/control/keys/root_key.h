@@ -3,7 +3,7 @@
  *     [old]  ->  [new, cross-signed by old; old]  ->  [new]
  *        a request                  every node has a certificate signed by the new key
  *
- * The request adds the new key (node/control/admit/admit.h: admit_root_rotate). From then on managers sign
+ * The request adds the new key (node/control/admit/admit.h: admit_cluster_change). From then on managers sign
  * with it, and every node that learns of it renews its certificate. A node that is away delays the
  * end, because it could not connect afterwards: it has to return or be removed. Another rotation may
  * begin before the end; then all older keys are removed together. */

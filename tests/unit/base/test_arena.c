@@ -33,7 +33,7 @@ TEST(test_allocations_are_zeroed_aligned_and_do_not_overlap)
         for (size_t i = 0; i < COUNT; i++)
             for (size_t j = 0; j < given[i].len; j++)
                 assert_int_equal(given[i].ptr[j], i & 0xff);
-        arena_reset(&a);
+        arena_deinit(&a);
         assert_int_equal(a.used, 0);
     }
     arena_deinit(&a);
@@ -45,27 +45,12 @@ TEST(test_allocations_over_the_limit_or_overflowing_fail)
 
     arena_init(&a, 64);
     assert_non_null(arena_alloc(&a, 4, 16));
-    assert_true(arena_would_exceed(&a, 1, 1));
     assert_null(arena_alloc(&a, 1, 1));
-    arena_reset(&a);
-    assert_false(arena_would_exceed(&a, 1, 64));
-    assert_true(arena_would_exceed(&a, SIZE_MAX / 2, 3));
+    arena_deinit(&a);
     assert_null(arena_alloc(&a, SIZE_MAX / 2, 3));
     assert_null(arena_alloc(&a, SIZE_MAX / 16 + 1, 16)); /* the product wraps to 0 */
     assert_null(arena_alloc(&a, 1, SIZE_MAX));
-    assert_null(arena_copy_str(&a, slice_of("x", SIZE_MAX)));
-    arena_deinit(&a);
-}
-
-TEST(test_copies_are_equal)
-{
-    struct arena a;
-
-    arena_init(&a, 1000);
-    assert_string_equal(arena_copy_str(&a, slice_of("hello", 4)), "hell");
-    assert_string_equal(arena_copy_str(&a, slice_of(NULL, 0)), "");
-    assert_memory_equal(arena_copy(&a, "abc", 3), "abc", 3);
-    assert_non_null(arena_copy(&a, NULL, 0));
+    assert_non_null(arena_alloc(&a, 1, 64));
     arena_deinit(&a);
 }
 
@@ -77,7 +62,6 @@ TEST(test_out_of_memory_is_null_and_not_the_limit)
     oom_fail_at(1);
     assert_null(arena_alloc(&a, 1, 8));
     assert_true(oom_has_failed());
-    assert_false(arena_would_exceed(&a, 1, 8));
     assert_non_null(arena_alloc(&a, 1, 8));
     arena_deinit(&a);
 }
@@ -87,7 +71,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_allocations_are_zeroed_aligned_and_do_not_overlap),
         cmocka_unit_test(test_allocations_over_the_limit_or_overflowing_fail),
-        cmocka_unit_test(test_copies_are_equal),
         cmocka_unit_test(test_out_of_memory_is_null_and_not_the_limit),
     };
 

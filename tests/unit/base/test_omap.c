@@ -48,10 +48,6 @@ static void assert_same(const struct omap *m, const struct twin *t)
         assert_ptr_equal(omap_value(n), t->rows[i].value);
     }
     assert_null(n);
-    n = omap_last(m);
-    for (size_t i = t->count; i > 0; i--, n = omap_prev(n))
-        assert_true(slice_equal(omap_key(n), slice_of_str(t->rows[i - 1].key)));
-    assert_null(n);
 }
 
 static void assert_bounds(const struct omap *m, const struct twin *t, const char *key)

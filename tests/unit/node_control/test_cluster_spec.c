@@ -7,7 +7,8 @@ static int update(struct world *w, const struct cluster_spec *spec)
 {
     uint64_t version = store_the_cluster(w->store)->version.index;
 
-    return world_apply(w, admit_cluster_update(world_admit(w), version, spec));
+    return world_apply(
+        w, admit_cluster_change(world_admit(w), version, &(struct cluster_change){ .spec = spec }));
 }
 
 /* A client sends the whole spec that it read: false means off. */

@@ -35,7 +35,9 @@ static int rotate(struct world *w, uint8_t number, uint64_t version)
     int rc;
 
     memset(root.public_key, number, sizeof(root.public_key));
-    rc = world_apply(w, admit_root_rotate(world_admit(w), version, &spec, &root));
+    rc = world_apply(
+        w, admit_cluster_change(world_admit(w), version,
+                                &(struct cluster_change){ .spec = &spec, .root = &root }));
     (void)world_settle(w);
     return rc;
 }
@@ -177,9 +179,10 @@ TEST(test_a_root_without_a_signature_is_refused)
     struct world w;
 
     world_with_root(&w, 1);
-    assert_int_equal(
-        world_apply(&w, admit_root_rotate(world_admit(&w), version_of(&w), &spec, &root)),
-        ERR_INVALID);
+    assert_int_equal(world_apply(&w, admit_cluster_change(
+                                         world_admit(&w), version_of(&w),
+                                         &(struct cluster_change){ .spec = &spec, .root = &root })),
+                     ERR_INVALID);
     assert_roots(&w, 1, 1);
     world_deinit(&w);
 }

@@ -76,14 +76,15 @@ static bool is_at(const char *value, const char *address)
 {
     struct endpoint_text e;
     struct ip_prefix prefix;
-    struct ip_addr addr;
+    struct ip_addr addr, wanted;
 
-    if (address == NULL || !endpoint_split(address, &e) || e.has_brackets ||
-        ip_parse(e.host, &addr) < 0)
+    if (!endpoint_split(str_or_empty(address), &e) || ip_parse(e.host, &addr) < 0)
         return false;
     if (ip_prefix_parse(slice_of_str(value), &prefix) == 0)
         return ip_prefix_has(&prefix, &addr);
-    return equal_fold(value, address) || slice_equal(slice_of_str(value), e.host);
+    if (ip_parse(slice_of_str(value), &wanted) == 0) /* IPv6 has many spellings */
+        return ip_equal(&wanted, &addr);
+    return equal_fold(value, address);
 }
 
 static const char *value_of(const struct constraint *c, const struct node *n)

@@ -1,0 +1,42 @@
+/* Placement constraints. */
+#include "node/control/schedule/constraint.h"
+#include "tests/support/unit.h"
+
+static bool holds(const char *text, const char *address)
+{
+    struct node n = { 0 };
+    struct constraint c;
+    bool result;
+
+    assert_int_equal(constraint_parse(text, &c, NULL), 0);
+    assert_int_equal(str_set(&n.status.addr, address), 0);
+    result = constraint_holds(&c, &n);
+    fields_deinit(&node_type, &n);
+    return result;
+}
+
+TEST(test_node_ip_matches_an_address_or_a_subnet_of_either_family)
+{
+    assert_true(holds("node.ip==10.0.0.1", "10.0.0.1"));
+    assert_true(holds("node.ip==10.0.0.0/24", "10.0.0.1"));
+    assert_false(holds("node.ip==10.0.0.2", "10.0.0.1"));
+    assert_false(holds("node.ip==::/0", "10.0.0.1"));
+
+    /* A node's status has an IPv6 address in brackets. */
+    assert_true(holds("node.ip==fd00::a", "[fd00::a]"));
+    assert_true(holds("node.ip==FD00:0:0::000A", "[fd00::a]"));
+    assert_true(holds("node.ip==fd00::/64", "[fd00::a]"));
+    assert_false(holds("node.ip!=fd00::a", "[fd00::a]"));
+    assert_false(holds("node.ip==fd00::b", "[fd00::a]"));
+    assert_false(holds("node.ip==fd01::/64", "[fd00::a]"));
+    assert_false(holds("node.ip==0.0.0.0/0", "[fd00::a]"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_node_ip_matches_an_address_or_a_subnet_of_either_family),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -90,8 +90,13 @@ NODISCARD int spec_resolv_text(const struct container_spec *spec, struct slice h
                                struct buf *out);
 
 /* What the container runs: the image's settings, with those of the spec in their place. Borrows
- * from both. `env` and `labels` are the image's alone; the spec's go on top of them, by name. */
+ * from both. `labels` and `env` are the image's alone: the spec's go on top of them, by name. */
 struct image_run spec_effective(const struct container_spec *spec, const struct image_run *image);
+
+/* Its environment: the image's variables that the spec does not name, then the spec's. "NAME" alone
+ * stands for a variable that is not set. Advances `*at`, which begins at 0; NULL: no more. */
+const char *spec_effective_env(const struct container_spec *spec, const struct image_run *image,
+                               size_t *at);
 
 /* Resolved: spec, image, Docker's default. spec_hostname() may use the buffer. */
 const char *spec_hostname(const struct container_spec *spec, char buffer[64]);

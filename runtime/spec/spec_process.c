@@ -19,6 +19,31 @@ static size_t key_len(const char *assignment)
     return strcspn(assignment, "=");
 }
 
+static bool names_variable(const struct str_list *env, const char *assignment)
+{
+    size_t len = key_len(assignment);
+
+    for (size_t i = 0; i < env->count; i++) {
+        if (key_len(env->items[i]) == len && memcmp(env->items[i], assignment, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+const char *spec_effective_env(const struct container_spec *spec, const struct image_run *image,
+                               size_t *at)
+{
+    while (*at < image->env.count) {
+        const char *assignment = image->env.items[(*at)++];
+
+        if (!names_variable(&spec->env, assignment))
+            return assignment;
+    }
+    if (*at - image->env.count == spec->env.count)
+        return NULL;
+    return spec->env.items[(*at)++ - image->env.count];
+}
+
 /* Sets "K=V", replacing an earlier K; "K" alone removes it. */
 void spec_set_env(struct spec_builder *b, json_t *env, const char *assignment)
 {
@@ -74,16 +99,15 @@ json_t *spec_env(struct spec_builder *b, const struct user *user, bool tty)
 {
     const struct spec_input *in = b->in;
     json_t *env = spec_checked(b, json_array());
+    const char *assignment;
     char hostname[64];
 
     spec_set_env(b, env, "PATH=" DEFAULT_PATH);
     set_env_pair(b, env, "HOSTNAME", spec_hostname(in->spec, hostname));
     if (tty)
         spec_set_env(b, env, "TERM=xterm");
-    for (size_t i = 0; i < in->image->config.env.count; i++)
-        spec_set_env(b, env, in->image->config.env.items[i]);
-    for (size_t i = 0; i < in->spec->env.count; i++)
-        spec_set_env(b, env, in->spec->env.items[i]);
+    for (size_t at = 0; (assignment = spec_effective_env(in->spec, &in->image->config, &at));)
+        spec_set_env(b, env, assignment);
     for (size_t i = 0; i < in->edits.env.count; i++)
         spec_set_env(b, env, in->edits.env.items[i]);
     if (!has_env(env, "HOME"))

@@ -46,28 +46,13 @@ static json_t *table_json(const struct fields *type, const void *obj)
 
 /* --- Config */
 
-static bool has_variable(const struct str_list *env, const char *variable)
-{
-    size_t len = strcspn(variable, "=");
-
-    for (size_t i = 0; i < env->count; i++) {
-        if (strcspn(env->items[i], "=") == len && memcmp(env->items[i], variable, len) == 0)
-            return true;
-    }
-    return false;
-}
-
-/* The image's variables come first; "NAME" alone removes one of them, and is shown as in Docker. */
-static json_t *env_json(const struct str_list *image, const struct str_list *own)
+static json_t *env_json(const struct container_spec *s, const struct image_run *run)
 {
     json_t *list = json_array();
+    const char *assignment;
 
-    for (size_t i = 0; i < image->count; i++) {
-        if (!has_variable(own, image->items[i]))
-            list_json_add(&list, json_string(image->items[i]));
-    }
-    for (size_t i = 0; i < own->count; i++)
-        list_json_add(&list, json_string(own->items[i]));
+    for (size_t at = 0; (assignment = spec_effective_env(s, run, &at));)
+        list_json_add(&list, json_string(assignment));
     return list;
 }
 
@@ -80,7 +65,7 @@ static json_t *other_config_json(const struct container_spec *s, const struct im
     json_put_bool(&b, "AttachStdin", false);
     json_put_bool(&b, "AttachStdout", false);
     json_put_bool(&b, "AttachStderr", false);
-    json_put(&b, "Env", env_json(&run->env, &s->env));
+    json_put(&b, "Env", env_json(s, run));
     json_put(&b, "Cmd", run->cmd.count > 0 ? texts_json(&run->cmd) : json_null());
     json_put_text(&b, "Image", reference_familiar(s->image));
     json_put(&b, "Entrypoint",

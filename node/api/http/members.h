@@ -1,8 +1,9 @@
 /* node/api/http/members.h - What the API does with each member of a Docker request. Pure.
  *
- * No member is accepted and then ignored. The tables of members.c give every query parameter,
- * header and body member of Docker's API one of these classes, and requests are checked against
- * them before their handler sees them. */
+ * No member is accepted and then ignored. The tables of node/api/routes/members*.c give every query
+ * parameter, header and body member of Docker's API one of these classes, and requests are checked
+ * against them before their handler sees them. A member of a body that is served needs no row: it
+ * has one in the field table of the request. */
 #ifndef NODE_API_HTTP_MEMBERS_H
 #define NODE_API_HTTP_MEMBERS_H
 

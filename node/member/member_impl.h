@@ -17,7 +17,7 @@
 #include "node/object/membership.h"
 #include "node/peer/finder.h"
 #include "node/peer/images.h"
-#include "node/peer/task_exec.h"
+#include "node/peer/requests.h"
 
 #define DATA_KEY_LEN        32
 #define MEMBER_WHY_MAX      512
@@ -95,7 +95,7 @@ struct member {
     size_t gossip_key_count;         /* as last told */
     struct agent_driver *agent;
     struct images *images;
-    struct task_exec_server execs;
+    struct peer_server peer_server;
     struct manager *manager;
     uint64_t removed_raft_id; /* at the last demotion */
     struct finder finder;

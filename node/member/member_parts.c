@@ -21,8 +21,6 @@
 #include "node/member/member_impl.h"
 #include "node/member/member_report.h"
 #include "node/peer/images.h"
-#include "node/peer/task_exec.h"
-#include "node/peer/task_logs.h"
 
 #define SETTLE_MS (30 * 1000) /* then the start counts as complete */
 
@@ -319,8 +317,12 @@ int member_activate(struct member *m)
                      &m->images);
     if (rc < 0)
         return rc;
-    task_logs_serve(m->links, m->cfg.runtime, &(struct report_source){ m, member_report });
-    task_exec_serve(&m->execs, m->cfg.loop, m->links, m->cfg.runtime);
+    m->peer_server = (struct peer_server){ .loop = m->cfg.loop,
+                                           .runtime = m->cfg.runtime,
+                                           .images = m->images,
+                                           .ctx = m,
+                                           .report = member_report };
+    peer_serve(&m->peer_server, m->links);
     add_known_managers(m);
     (void)uv_timer_start(&m->settle_timer, on_settle_timer, SETTLE_MS, 0); /* an open handle */
     return 0;

@@ -5,9 +5,6 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/peer/task_stream.h"
-
-#define IN_MAX (LINK_STREAM_WINDOW + EXEC_FRAME_LEN_MAX + EXEC_FRAME_HEADER_LEN)
 
 static void on_socket(uv_poll_t *poll, int status, int events);
 
@@ -18,29 +15,23 @@ static void on_poll_closed(uv_handle_t *handle)
     struct files_relay *r = handle->data;
 
     (void)close(r->socket); /* what was sent stays readable */
-    buf_deinit(&r->in);
-    buf_deinit(&r->out);
-    r->ops->on_closed(r, r->reason);
+    r->ops->on_closed(r, r->stream.outcome < 0 ? r->stream.outcome : ERR_CLOSED);
 }
 
-static void on_stream_closed(void *ctx, struct link_stream *s, int reason)
+static void on_stream_end(struct peer_stream *s, int outcome)
 {
-    struct files_relay *r = ctx;
+    struct files_relay *r = CONTAINER_OF(s, struct files_relay, stream);
 
-    (void)s;
+    (void)outcome;
     if (r->open_count != NULL)
         (*r->open_count)--;
-    r->stream = NULL;
-    r->reason = reason < 0 ? reason : ERR_CLOSED;
     uv_close((uv_handle_t *)&r->poll, on_poll_closed);
 }
 
-void files_relay_close(struct files_relay *r, int reason)
+/* These streams are reset, never finished. */
+static void on_finish(struct peer_stream *s)
 {
-    if (r->stream == NULL)
-        return;
-    link_stream_reset(r->stream, reason);
-    on_stream_closed(r, NULL, reason);
+    peer_stream_abort(s, ERR_MALFORMED);
 }
 
 static int end_socket(struct files_relay *r)
@@ -51,31 +42,20 @@ static int end_socket(struct files_relay *r)
 
 static void watch(struct files_relay *r, int events)
 {
-    int rc = uv_poll_start(&r->poll, events, on_socket);
+    int rc = uv_poll_start(&r->poll, events, on_socket); /* no events: stops */
 
     if (rc < 0)
-        files_relay_close(r, rc);
+        peer_stream_abort(&r->stream, rc);
 }
 
 /* --- From the socket to the stream */
 
-/* `rc` is that of adding to `out`. */
-static void flush(struct files_relay *r, int rc)
+static void hold(struct peer_stream *s, bool is_held)
 {
-    if (r->stream == NULL)
-        return;
-    if (rc < 0 || !task_stream_flush(r->stream, &r->out))
-        files_relay_close(r, rc < 0 ? rc : -ENOMEM);
-    else if (r->is_sender && !r->has_socket_ended && r->out.len == 0)
-        watch(r, UV_READABLE);
-}
+    struct files_relay *r = CONTAINER_OF(s, struct files_relay, stream);
 
-void files_relay_send(struct files_relay *r, enum exec_frame_kind kind, const struct fields *type,
-                      const void *message)
-{
-    if (r->stream != NULL)
-        flush(r, type == NULL ? exec_frame_put(&r->out, kind, slice_of(NULL, 0))
-                              : exec_frame_put_message(&r->out, kind, type, message));
+    if (r->is_sender && !r->has_socket_ended)
+        watch(r, is_held ? 0 : UV_READABLE);
 }
 
 static int read_socket(struct files_relay *r)
@@ -85,13 +65,17 @@ static int read_socket(struct files_relay *r)
 
     if (n < 0)
         return errno == EAGAIN ? 0 : err_errno();
-    return n == 0 ? end_socket(r)
-                  : exec_frame_put(&r->out, r->ops->sent, slice_of(bytes, (size_t)n));
+    if (n > 0) {
+        (void)task_stream_send(&r->stream, r->ops->sent, slice_of(bytes, (size_t)n));
+        return 0;
+    }
+    watch(r, 0);
+    return end_socket(r);
 }
 
 /* --- From the stream to the socket */
 
-/* Bytes for a socket that has ended are dropped.  -EAGAIN: the socket is full */
+/* Bytes for a socket that has ended are dropped.  ERR_FULL: the socket is full */
 static int write_socket(struct files_relay *r, struct slice bytes)
 {
     if (r->is_sender)
@@ -99,39 +83,28 @@ static int write_socket(struct files_relay *r, struct slice bytes)
     while (!r->has_socket_ended && r->passed < bytes.len) {
         ssize_t n = send(r->socket, bytes.ptr + r->passed, bytes.len - r->passed, MSG_NOSIGNAL);
 
-        if (n < 0)
-            return errno == EAGAIN ? -EAGAIN : end_socket(r);
+        if (n < 0 && errno != EAGAIN)
+            return end_socket(r);
+        if (n < 0) {
+            watch(r, UV_WRITABLE);
+            return ERR_FULL;
+        }
         r->passed += (size_t)n;
     }
     r->passed = 0;
     return 0;
 }
 
-static void take_frames(struct files_relay *r)
+static int take(struct peer_stream *s, struct slice bytes)
 {
-    size_t at = 0;
-    int rc = 0;
+    struct files_relay *r = CONTAINER_OF(s, struct files_relay, stream);
+    struct exec_frame f;
+    int len = exec_frame_take(bytes, &f), rc;
 
-    while (rc == 0 && r->stream != NULL && at < r->in.len) {
-        struct exec_frame f;
-        int len = exec_frame_take(slice_of(r->in.ptr + at, r->in.len - at), &f);
-
-        if (len <= 0) {
-            rc = len;
-            break;
-        }
-        rc = f.kind == r->ops->received ? write_socket(r, f.bytes) : r->ops->on_frame(r, &f);
-        at += rc == 0 ? (size_t)len : 0;
-    }
-    if (r->stream == NULL)
-        return;
-    buf_consume(&r->in, at);
-    if (at > 0)
-        link_stream_consume(r->stream, at);
-    if (rc == -EAGAIN)
-        watch(r, UV_WRITABLE);
-    else if (rc < 0)
-        files_relay_close(r, rc);
+    if (len <= 0)
+        return len;
+    rc = f.kind == r->ops->received ? write_socket(r, f.bytes) : r->ops->on_frame(r, &f);
+    return rc < 0 ? rc : len;
 }
 
 /* --- Events */
@@ -139,47 +112,22 @@ static void take_frames(struct files_relay *r)
 static void on_socket(uv_poll_t *poll, int status, int events)
 {
     struct files_relay *r = poll->data;
+    int rc = r->is_sender ? read_socket(r) : uv_poll_stop(poll);
 
-    (void)status; /* shows at the read or write */
     (void)events;
-    (void)uv_poll_stop(poll); /* cannot fail */
-    if (r->is_sender)
-        flush(r, read_socket(r));
+    if (rc == 0 && r->is_sender && !r->has_socket_ended)
+        rc = status; /* libuv has stopped polling */
+    if (rc < 0)
+        peer_stream_abort(&r->stream, rc);
     else
-        take_frames(r);
+        peer_stream_resume(&r->stream);
 }
 
-static void on_data(void *ctx, struct link_stream *s, struct slice data)
-{
-    struct files_relay *r = ctx;
-
-    (void)s;
-    if (buf_append_slice(&r->in, data) < 0)
-        files_relay_close(r, -ENOMEM);
-    else
-        take_frames(r);
-}
-
-static void on_writable(void *ctx, struct link_stream *s)
-{
-    (void)s;
-    flush(ctx, 0);
-}
-
-/* These streams are reset, never finished. */
-static void on_finish(void *ctx, struct link_stream *s, int status)
-{
-    (void)s;
-    (void)status;
-    files_relay_close(ctx, ERR_MALFORMED);
-}
-
-const struct link_stream_callbacks files_relay_callbacks = {
-    .on_data = on_data,
-    .on_writable = on_writable,
-    .on_finish = on_finish,
-    .on_closed = on_stream_closed,
-};
+const struct peer_stream_ops files_relay_stream_ops = { .take = take,
+                                                        .hold = hold,
+                                                        .on_finish = on_finish,
+                                                        .on_end = on_stream_end,
+                                                        .backlog_max = FILES_NOTES_BYTES_MAX };
 
 int files_relay_open(struct files_relay *r, uv_loop_t *loop)
 {
@@ -190,8 +138,6 @@ int files_relay_open(struct files_relay *r, uv_loop_t *loop)
     r->poll.data = r;
     if (r->open_count != NULL)
         (*r->open_count)++;
-    buf_init(&r->in, IN_MAX);
-    buf_init(&r->out, FILES_NOTES_BYTES_MAX);
     if (r->is_sender)
         (void)uv_poll_start(&r->poll, UV_READABLE, on_socket); /* the socket has no other watcher */
     return 0;

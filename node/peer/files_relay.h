@@ -7,8 +7,8 @@
 
 #include <uv.h>
 
-#include "node/link/link.h"
 #include "node/peer/files_wire.h"
+#include "node/peer/task_stream.h"
 
 #define FILES_NOTES_BYTES_MAX (64 * MIB) /* of one stream */
 
@@ -27,28 +27,19 @@ struct files_relay_ops {
 struct files_relay {
     /* set before files_relay_open(), in zeroed memory */
     const struct files_relay_ops *ops;
-    struct link_stream *stream; /* with files_relay_callbacks and this relay; NULL: closed */
     int socket;
     bool is_sender;     /* of the archive */
     size_t *open_count; /* counts this relay while its stream is open; may be NULL */
 
     uv_poll_t poll;
-    struct buf in, out;
-    size_t passed; /* bytes of the first frame of `in` that the socket has taken */
+    struct peer_stream stream; /* opened or accepted with files_relay_stream_ops */
+    size_t passed;             /* bytes of the first waiting frame that the socket has taken */
     bool has_socket_ended;
-    int reason;
 };
 
-extern const struct link_stream_callbacks files_relay_callbacks;
+extern const struct peer_stream_ops files_relay_stream_ops;
 
 /* Takes the socket on success.  libuv's codes */
 NODISCARD int files_relay_open(struct files_relay *r, uv_loop_t *loop);
-
-/* Queues a frame with a message, or an empty one if `type` is NULL. A failure closes the relay. */
-void files_relay_send(struct files_relay *r, enum exec_frame_kind kind, const struct fields *type,
-                      const void *message);
-
-/* Resets the stream; on_closed follows. Like files_relay_send(), it does nothing to a closed relay. */
-void files_relay_close(struct files_relay *r, int reason);
 
 #endif /* NODE_PEER_FILES_RELAY_H */

@@ -5,8 +5,6 @@
 #include "base/fields/fields.h"
 #include "runtime/runtime.h"
 
-#define IMAGE_ANSWER_LEN_MAX (64 * KIB) /* encoded */
-
 /* `digest` is that of the index if there is one, so that nodes of every platform can use it. */
 #define IMAGE_ANSWER_FIELDS(X, S)                                                          \
     X(S, 1, STR, LEN(1, 128), digest, NULL, REQUIRED)                                      \

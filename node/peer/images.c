@@ -113,8 +113,6 @@ int images_open(const struct images_config *cfg, struct images **out)
     list_init(&im->resolutions);
     (void)uv_timer_init(cfg->loop, &im->timer); /* always 0 */
     im->timer.data = im;
-    links_handle(cfg->links, LINK_BLOBS,
-                 &(struct link_handler){ .ctx = im, .on_stream = images_on_stream });
     *out = im;
     return 0;
 }

@@ -1,11 +1,5 @@
 /* node/peer/images.h - Images from and for the other nodes, by digest.
  *
- * On the BLOBS channel a stream's header is one request:
- *     "image <reference>"   the answer is the digest of its manifest on that node, as text
- *     "resolve <reference>" the answer is an image_answer, encoded (image_answer.h)
- *     "source <digest>"     the answer is the node to ask for the blob (image_relay.h), or empty
- *     "blob <digest>"       the answer is the blob's bytes, also while they are still arriving there
- *
  * A node that lacks an image asks all others, nearest first (image_search.h), and fetches the missing
  * blobs from those that have it, one blob from each at a time. Every blob is verified by its digest. A reference with a digest means
  * that digest and nothing else, whatever the other node answers; for a tag, the first node that has
@@ -17,7 +11,7 @@
 #include <uv.h>
 
 #include "node/agent/agent_driver.h"
-#include "node/link/link.h"
+#include "node/peer/requests.h"
 
 #define IMAGES_FETCHES_MAX 64
 
@@ -30,7 +24,7 @@ struct images_config {
     struct id self;
 };
 
-/* Handles the BLOBS channel of `links` until it is closed. -ENOMEM */
+/*   -ENOMEM */
 NODISCARD int images_open(const struct images_config *cfg, struct images **out);
 /* After the links are closed. Fetches end with ERR_CLOSED. Accepts NULL. */
 void images_close(struct images *im);
@@ -62,5 +56,12 @@ void images_resolve(struct images *im, const char *reference, const struct regis
 typedef void (*images_keeper_found)(void *owner, int err, enum image_origin origin);
 void images_find_keeper(struct images *im, const char *reference, images_keeper_found done,
                         void *owner);
+
+/* Rows of requests.c. The answers: the digest of a reference's manifest; an image_answer; the node to
+ * ask for a blob (image_relay.h), or none; a blob's bytes, also while they are still arriving here. */
+NODISCARD int images_serve_image(const struct peer_call *call);
+NODISCARD int images_serve_resolve(const struct peer_call *call);
+NODISCARD int images_serve_source(const struct peer_call *call);
+NODISCARD int images_serve_blob(const struct peer_call *call);
 
 #endif /* NODE_PEER_IMAGES_H */

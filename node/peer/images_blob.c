@@ -1,5 +1,5 @@
-/* Bytes arrive in pieces of at most a window's size. They are written one piece at a time, and each
- * piece is returned to the window when it is written.
+/* Bytes arrive in pieces of at most a window's size. They are written one piece at a time, and the
+ * next one waits in the stream.
  *
  * For a large blob the source is first asked which node relays it (image_relay.h). If the relay fails,
  * the source sends the blob itself. */
@@ -26,11 +26,11 @@ struct blob_flow {
     struct list followers;
     int read_fd; /* for them; -1 before the first write */
     uint64_t written;
-    struct link_stream *stream; /* NULL: over */
+    struct peer_stream bytes;
+    struct peer_stream *stream; /* `bytes`, or the question for a relay; NULL: over */
     struct blob_ingest *ingest;
-    struct buf waiting; /* arrived, not being written */
     struct buf writing;
-    bool is_writing, committing, finished;
+    bool is_writing, committing;
     int err;
     mono_ns progress; /* when the last bytes arrived */
     uint64_t received;
@@ -86,14 +86,10 @@ static void release(struct blob_flow *f)
 {
     if (f->ingest != NULL)
         runtime_blob_abort(f->ingest);
-    if (f->stream != NULL)
-        link_stream_reset(f->stream, ERR_CLOSED);
     f->ingest = NULL;
-    f->stream = NULL;
     update_followers(f);
     if (f->read_fd >= 0)
         (void)close(f->read_fd); /* was only read */
-    buf_deinit(&f->waiting);
     buf_deinit(&f->writing);
 }
 
@@ -118,8 +114,6 @@ static void on_written(void *owner, int err, const char *message)
     f->is_writing = false;
     if (err < 0 && f->err == 0)
         f->err = err;
-    if (f->stream != NULL)
-        link_stream_consume(f->stream, f->writing.len);
     if (err == 0 && f->written == 0)
         f->read_fd = runtime_blob_peek(f->ingest); /* a failure concerns only followers */
     f->written += f->writing.len;
@@ -141,31 +135,21 @@ static void on_committed(void *owner, int err, const char *message)
     advance(f);
 }
 
-/* What to do with what has arrived. The stream's end is the last thing to wait for. */
+/* May free `f`. */
 static void advance(struct blob_flow *f)
 {
     if (f->is_writing || f->committing)
         return;
-    if (f->err < 0) {
+    if (f->stream != NULL && f->err < 0) {
+        peer_stream_abort(f->stream, ERR_CLOSED);
+    } else if (f->stream != NULL) {
+        peer_stream_resume(f->stream);
+    } else if (f->err < 0 || f->ingest == NULL) {
         end(f);
-        return;
-    }
-    if (f->waiting.len > 0) {
-        struct buf swap = f->writing;
-
-        f->writing = f->waiting;
-        f->waiting = swap;
-        f->is_writing = true;
-        runtime_blob_write(f->ingest, buf_slice(&f->writing), on_written, f);
-        return;
-    }
-    if (f->finished && f->ingest != NULL) {
+    } else {
         f->committing = true;
         runtime_blob_commit(f->ingest, on_committed, f);
-        return;
     }
-    if (f->ingest == NULL && f->stream == NULL)
-        end(f);
 }
 
 /* The sender's full disk must not be taken for this node's. */
@@ -174,37 +158,28 @@ static int peer_error(int err)
     return err == ERR_NOT_FOUND ? err : ERR_UNAVAILABLE;
 }
 
-static void on_data(void *ctx, struct link_stream *s, struct slice data)
+static int take(struct peer_stream *s, struct slice bytes)
 {
-    struct blob_flow *f = ctx;
+    struct blob_flow *f = CONTAINER_OF(s, struct blob_flow, bytes);
 
-    (void)s;
-    f->progress = uv_hrtime();
-    f->received += data.len;
-    if (f->err == 0)
-        f->err = buf_append_slice(&f->waiting, data);
-    advance(f);
+    if (f->is_writing)
+        return ERR_FULL;
+    f->err = buf_append_slice(&f->writing, bytes);
+    if (f->err < 0)
+        return f->err;
+    f->received += bytes.len;
+    f->is_writing = true;
+    runtime_blob_write(f->ingest, buf_slice(&f->writing), on_written, f);
+    return (int)bytes.len;
 }
 
-static void on_finish(void *ctx, struct link_stream *s, int status)
+static void on_end(struct peer_stream *s, int outcome)
 {
-    struct blob_flow *f = ctx;
+    struct blob_flow *f = CONTAINER_OF(s, struct blob_flow, bytes);
 
-    f->finished = status == 0;
-    if (status < 0 && f->err == 0)
-        f->err = peer_error(status);
-    link_stream_finish(s, 0);
-    advance(f);
-}
-
-static void on_closed(void *ctx, struct link_stream *s, int reason)
-{
-    struct blob_flow *f = ctx;
-
-    (void)s;
     f->stream = NULL;
-    if (!f->finished && f->err == 0)
-        f->err = peer_error(reason);
+    if (outcome < 0 && f->err == 0)
+        f->err = peer_error(outcome);
     advance(f);
 }
 
@@ -227,64 +202,37 @@ void blob_cancel(struct blob_flow *f, int err)
 
 /* --- Requests */
 
-static int request(struct blob_flow *f, const char *verb,
-                   const struct link_stream_callbacks *callbacks)
-{
-    char header[IMAGES_DIGEST_MAX + 8];
-
-    if (f->images == NULL)
-        return ERR_CLOSED;
-    (void)snprintf(header, sizeof(header), "%s %s", verb, f->digest);
-    f->progress = uv_hrtime();
-    return link_stream_open(f->images->cfg.links, &f->sender, LINK_BLOBS, slice_of_str(header),
-                            callbacks, f, &f->stream);
-}
-
 static int request_bytes(struct blob_flow *f)
 {
-    static const struct link_stream_callbacks callbacks = { .on_data = on_data,
-                                                            .on_finish = on_finish,
-                                                            .on_closed = on_closed };
+    static const struct peer_stream_ops ops = { .take = take, .on_end = on_end };
+    int rc = f->images == NULL ? ERR_CLOSED
+                               : peer_open(f->images->cfg.links, &f->sender, PEER_BLOB,
+                                           &(struct peer_text){ f->digest }, &ops, &f->bytes);
 
-    return request(f, "blob", &callbacks);
-}
-
-static void on_relay_data(void *ctx, struct link_stream *s, struct slice data)
-{
-    struct blob_flow *f = ctx;
-
-    (void)s;                                     /* the window is not reopened: an id fits */
-    IGNORE(buf_append_slice(&f->waiting, data)); /* without an id the source is asked */
-}
-
-static void on_relay_finish(void *ctx, struct link_stream *s, int status)
-{
-    (void)ctx;
-    (void)status;
-    link_stream_finish(s, 0);
+    f->progress = uv_hrtime();
+    f->stream = rc == 0 ? &f->bytes : NULL;
+    return rc;
 }
 
 /* Nodes of older versions refuse the question, and send the blob themselves. */
-static void on_relay_closed(void *ctx, struct link_stream *s, int reason)
+static void on_relay(void *owner, int err, void *answer)
 {
-    struct blob_flow *f = ctx;
+    struct blob_flow *f = owner;
+    const struct peer_text *relay = answer;
 
-    (void)s;
     f->stream = NULL;
-    if (reason == 0)
-        IGNORE(id_parse(buf_slice(&f->waiting), &f->sender)); /* else it stays the source */
-    buf_clear(&f->waiting);
-    f->err = request_bytes(f);
+    if (err == 0) /* without an id the sender stays the source */
+        IGNORE(id_parse(slice_of_str(str_or_empty(relay->text)), &f->sender));
+    if (f->err == 0)
+        f->err = request_bytes(f);
     advance(f);
 }
 
 static int request_relay(struct blob_flow *f)
 {
-    static const struct link_stream_callbacks callbacks = { .on_data = on_relay_data,
-                                                            .on_finish = on_relay_finish,
-                                                            .on_closed = on_relay_closed };
-
-    return request(f, "source", &callbacks);
+    f->progress = uv_hrtime();
+    return peer_ask(f->images->cfg.links, &f->source, PEER_SOURCE, &(struct peer_text){ f->digest },
+                    on_relay, f, &f->stream);
 }
 
 static int start(struct blob_flow *f, int (*first_request)(struct blob_flow *f))
@@ -297,7 +245,6 @@ static int start(struct blob_flow *f, int (*first_request)(struct blob_flow *f))
     f->sender = f->source;
     f->read_fd = -1;
     f->received = f->written = 0;
-    f->finished = false;
     rc = first_request(f);
     if (rc < 0)
         runtime_blob_abort(f->ingest);
@@ -324,8 +271,7 @@ int blob_fetch(struct images *im, const struct id *peer, const char *digest, uin
     };
     (void)snprintf(f->digest, sizeof(f->digest), "%s", digest);
     list_init(&f->followers);
-    buf_init(&f->waiting, 2 * LINK_STREAM_WINDOW);
-    buf_init(&f->writing, 2 * LINK_STREAM_WINDOW);
+    buf_init(&f->writing, LINK_STREAM_WINDOW);
     rc = start(f, size >= RELAY_BYTES_MIN ? request_relay : request_bytes);
     if (rc < 0) {
         free(f);

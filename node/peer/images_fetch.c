@@ -33,7 +33,6 @@ struct question {
     struct fetch *fetch; /* NULL: over */
     struct id node;
     char digest[IMAGES_DIGEST_MAX];
-    size_t digest_len;
     bool is_open;    /* the stream is */
     bool has_failed; /* to send a blob */
 };
@@ -411,30 +410,16 @@ static enum candidate_answer answer_of(const struct question *q, int reason)
     return reason == ERR_NOT_FOUND ? ANSWER_NO : ANSWER_NONE;
 }
 
-static void on_question_data(void *ctx, struct link_stream *s, struct slice data)
+static void on_answer(void *owner, int err, void *digest)
 {
-    struct question *q = ctx;
-    size_t len = MIN(data.len, sizeof(q->digest) - 1 - q->digest_len);
-
-    memcpy(q->digest + q->digest_len, data.ptr, len);
-    q->digest_len += len;
-    link_stream_consume(s, data.len);
-}
-
-static void on_question_finish(void *ctx, struct link_stream *s, int status)
-{
-    (void)ctx;
-    (void)status;
-    link_stream_finish(s, 0);
-}
-
-static void on_question_closed(void *ctx, struct link_stream *s, int reason)
-{
-    struct question *q = ctx;
+    struct question *q = owner;
     struct fetch *f = q->fetch;
-    enum candidate_answer answer = answer_of(q, reason);
+    enum candidate_answer answer;
 
-    (void)s;
+    if (err == 0)
+        (void)snprintf(q->digest, sizeof(q->digest), "%s",
+                       str_or_empty(((struct peer_text *)digest)->text));
+    answer = answer_of(q, err);
     q->is_open = false;
     if (f == NULL) {
         free(q);
@@ -450,19 +435,13 @@ static void on_question_closed(void *ctx, struct link_stream *s, int reason)
 
 static int ask(struct fetch *f, const struct id *node)
 {
-    static const struct link_stream_callbacks callbacks = { .on_data = on_question_data,
-                                                            .on_finish = on_question_finish,
-                                                            .on_closed = on_question_closed };
     struct question *q = calloc(1, sizeof(*q));
-    char header[IMAGES_REFERENCE_MAX + 8];
-    struct link_stream *stream;
     int rc;
 
     if (q == NULL)
         return -ENOMEM;
-    (void)snprintf(header, sizeof(header), "image %s", f->reference);
-    rc = link_stream_open(f->images->cfg.links, node, LINK_BLOBS, slice_of_str(header), &callbacks,
-                          q, &stream);
+    rc = peer_ask(f->images->cfg.links, node, PEER_IMAGE, &(struct peer_text){ f->reference },
+                  on_answer, q, NULL);
     if (rc < 0) {
         free(q);
         return rc;

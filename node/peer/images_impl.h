@@ -40,10 +40,6 @@ void images_fetch_close(struct images *im); /* each ends with ERR_CLOSED */
 void images_resolve_tick(struct images *im);
 void images_resolve_close(struct images *im); /* each ends with ERR_CLOSED */
 
-/* images_serve.c */
-int images_on_stream(void *ctx, const struct link_peer *from, enum link_channel channel,
-                     struct slice header, struct link_stream *stream);
-
 /* images_blob.c: one blob of a peer into the content store. `done` exactly once, later. */
 struct blob_flow;
 typedef void (*blob_done)(void *owner, int err);

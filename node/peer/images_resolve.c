@@ -48,7 +48,6 @@ struct resolution {
 struct question {
     struct resolution *resolution;
     struct id node;
-    struct buf answer;
 };
 
 /* --- Registries that do not answer */
@@ -177,7 +176,7 @@ static bool is_better(const struct resolution *r, const struct id *node,
     return is_source(a) || (a->origin == IMAGE_FROM_PEER && id_cmp(node, &r->images->cfg.self) < 0);
 }
 
-/* Takes the contents of `a`. */
+/* May take the contents of `a`. */
 static void consider(struct resolution *r, const struct id *node, struct image_answer *a)
 {
     if (is_better(r, node, a)) {
@@ -185,7 +184,6 @@ static void consider(struct resolution *r, const struct id *node, struct image_a
         r->best = *a;
         *a = (struct image_answer){ 0 };
     }
-    fields_deinit(&image_answer_type, a);
 }
 
 static void on_own_answer(void *owner, int err, const struct image_answer *answer)
@@ -199,8 +197,10 @@ static void on_own_answer(void *owner, int err, const struct image_answer *answe
         return;
     }
     r->has_own_answer = true;
-    if (err == 0 && fields_copy(&image_answer_type, answer, &copy) == 0)
+    if (err == 0 && fields_copy(&image_answer_type, answer, &copy) == 0) {
         consider(r, &r->images->cfg.self, &copy);
+        fields_deinit(&image_answer_type, &copy);
+    }
     advance(r);
 }
 
@@ -229,41 +229,22 @@ static void on_registry(void *owner, int err, const char *message,
     advance(r);
 }
 
-static void on_data(void *ctx, struct link_stream *s, struct slice data)
+static void on_answer(void *owner, int reason, void *answer)
 {
-    struct question *q = ctx;
-
-    IGNORE(buf_append_slice(&q->answer, data)); /* an answer that is cut cannot be decoded */
-    link_stream_consume(s, data.len);
-}
-
-static void on_finish(void *ctx, struct link_stream *s, int status)
-{
-    (void)ctx;
-    (void)status;
-    link_stream_finish(s, 0);
-}
-
-static void on_closed(void *ctx, struct link_stream *s, int reason)
-{
-    struct question *q = ctx;
+    struct question *q = owner;
     struct resolution *r = q->resolution;
-    struct image_answer answer = { 0 };
     /* Nodes of older versions refuse the question. */
     bool has_answered = reason == 0 || reason == ERR_NOT_FOUND || reason == ERR_UNSUPPORTED;
 
-    (void)s;
     r->calls--;
     if (r->images != NULL) {
-        if (reason == 0 &&
-            fields_decode(&image_answer_type, buf_slice(&q->answer), &answer, NULL) == 0)
-            consider(r, &q->node, &answer);
+        if (reason == 0)
+            consider(r, &q->node, answer);
         image_search_answer(&r->nodes, &q->node, has_answered ? ANSWER_NO : ANSWER_NONE);
         advance(r);
     } else {
         free_if_over(r);
     }
-    buf_deinit(&q->answer);
     free(q);
 }
 
@@ -271,21 +252,14 @@ static void on_closed(void *ctx, struct link_stream *s, int reason)
 
 static int ask(struct resolution *r, const struct id *node)
 {
-    static const struct link_stream_callbacks callbacks = { .on_data = on_data,
-                                                            .on_finish = on_finish,
-                                                            .on_closed = on_closed };
     struct question *q = calloc(1, sizeof(*q));
-    char header[IMAGES_REFERENCE_MAX + 16];
-    struct link_stream *stream;
     int rc;
 
     if (q == NULL)
         return -ENOMEM;
     *q = (struct question){ .resolution = r, .node = *node };
-    buf_init(&q->answer, IMAGE_ANSWER_LEN_MAX);
-    (void)snprintf(header, sizeof(header), "resolve %s", r->reference);
-    rc = link_stream_open(r->images->cfg.links, node, LINK_BLOBS, slice_of_str(header), &callbacks,
-                          q, &stream);
+    rc = peer_ask(r->images->cfg.links, node, PEER_RESOLVE, &(struct peer_text){ r->reference },
+                  on_answer, q, NULL);
     if (rc < 0)
         free(q);
     else

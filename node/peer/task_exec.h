@@ -7,9 +7,9 @@
 #ifndef NODE_PEER_TASK_EXEC_H
 #define NODE_PEER_TASK_EXEC_H
 
-#include "node/link/link.h"
 #include "node/object/task.h"
 #include "node/peer/process.h"
+#include "node/peer/requests.h"
 
 /* Remote commands at a time on one node: half of the runtime's limit. */
 #define TASK_EXEC_SERVED_MAX 128
@@ -23,15 +23,6 @@ NODISCARD int task_exec_open(struct links *links, const struct task_command *exe
 extern const struct process_ops task_exec_ops;
 
 /* --- The serving end */
-struct task_exec_server {
-    uv_loop_t *loop;
-    struct runtime *runtime;
-    size_t count; /* commands with a connected client */
-};
-
-/* Serves this node's tasks to managers. All are borrowed until the links are closed; the runtime
- * until the commands have stopped, which closing it ensures. */
-void task_exec_serve(struct task_exec_server *s, uv_loop_t *loop, struct links *links,
-                     struct runtime *runtime);
+NODISCARD int task_exec_serve(const struct peer_call *call);
 
 #endif /* NODE_PEER_TASK_EXEC_H */

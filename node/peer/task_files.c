@@ -71,7 +71,7 @@ static int on_socket_end(struct files_relay *r)
 {
     if (!r->is_sender)
         return -EPIPE; /* the archive is no longer wanted */
-    files_relay_send(r, EXEC_INPUT_END, NULL, NULL);
+    (void)task_stream_send(&r->stream, EXEC_INPUT_END, slice_of("", 0));
     return 0;
 }
 
@@ -79,7 +79,7 @@ static int explain(const struct client *c, int reason, struct fault *why)
 {
     if (c->has_result)
         return fault_set(why, (int)c->result.err, "%s", str_or_empty(c->result.message));
-    if (reason == ERR_MALFORMED)
+    if (reason == ERR_UNSUPPORTED)
         return fault_set(
             why, ERR_UNSUPPORTED,
             "node %s does not serve files of tasks; upgrade it, or run the command there",
@@ -108,15 +108,10 @@ static int open_stream(struct client *c, struct links *links, const struct id *c
                                      .kind = c->call.kind,
                                      .flags = c->call.flags };
     int rc = str_set(&request.path, c->call.path != NULL ? c->call.path : "/");
-    struct buf header;
 
-    buf_init(&header, LINK_HEADER_LEN_MAX);
     if (rc == 0)
-        rc = fields_encode(&files_request_type, &request, &header, NULL);
-    if (rc == 0)
-        rc = link_stream_open(links, &c->node, LINK_EXEC, buf_slice(&header),
-                              &files_relay_callbacks, &c->relay, &c->relay.stream);
-    buf_deinit(&header);
+        rc = peer_open(links, &c->node, PEER_FILES, &request, &files_relay_stream_ops,
+                       &c->relay.stream);
     fields_deinit(&files_request_type, &request);
     return rc;
 }
@@ -158,7 +153,7 @@ int task_files_call(struct links *links, const struct id *node, const struct id 
     if (rc == 0) {
         rc = open_relay(c);
         if (rc < 0)
-            link_stream_reset(c->relay.stream, rc);
+            link_stream_reset(c->relay.stream.link, rc); /* no callback may follow */
     }
     if (rc < 0)
         free(c);

@@ -11,8 +11,6 @@
 NODISCARD int task_files_call(struct links *links, const struct id *node,
                               const struct id *container, const struct files_call *call);
 
-/* The serving end: accepts the stream of a manager.  ERR_MALFORMED: `header` is no request for files */
-NODISCARD int task_files_accept(struct task_exec_server *server, const struct link_peer *from,
-                                struct slice header, struct link_stream *stream);
+NODISCARD int task_files_serve(const struct peer_call *call);
 
 #endif /* NODE_PEER_TASK_FILES_H */

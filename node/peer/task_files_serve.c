@@ -24,9 +24,9 @@ static void send_note(struct serving *s, struct files_note *n, const char *name,
 {
     if (bytes_set(&n->name, slice_of_str(name)) < 0 ||
         bytes_set(&n->link_target, slice_of_str(link)) < 0)
-        files_relay_close(&s->relay, -ENOMEM);
+        peer_stream_abort(&s->relay.stream, -ENOMEM);
     else
-        files_relay_send(&s->relay, FILES_NOTE_FRAME, &files_note_type, n);
+        (void)task_stream_send_message(&s->relay.stream, FILES_NOTE_FRAME, &files_note_type, n);
     fields_deinit(&files_note_type, n);
 }
 
@@ -48,7 +48,7 @@ static void send_result(struct serving *s)
 
     if (s->err < 0 && utf8_is_valid(slice_of_str(s->why.text))) /* it may quote a file's name */
         result.message = s->why.text;
-    files_relay_send(&s->relay, EXEC_RESULT, &exec_result_type, &result);
+    (void)task_stream_send_message(&s->relay.stream, EXEC_RESULT, &exec_result_type, &result);
 }
 
 static void on_done(void *owner, int err, const char *message)
@@ -118,7 +118,7 @@ static int open_relay(struct files_relay *r, uv_loop_t *loop, struct files_call 
     return rc;
 }
 
-static int serve(struct task_exec_server *server, const struct files_request *request,
+static int serve(struct peer_server *server, const struct files_request *request,
                  struct link_stream *stream)
 {
     struct serving *s = calloc(1, sizeof(*s));
@@ -134,30 +134,25 @@ static int serve(struct task_exec_server *server, const struct files_request *re
 
     if (s == NULL)
         return -ENOMEM;
-    s->relay.stream = stream;
-    s->relay.open_count = &server->count;
+    s->relay.open_count = &server->command_count;
     rc = open_relay(&s->relay, server->loop, &call);
     if (rc < 0) {
         free(s);
         return rc;
     }
-    link_stream_accept(stream, &files_relay_callbacks, &s->relay);
+    peer_stream_accept(&s->relay.stream, &files_relay_stream_ops, stream);
     files_call_run(server->runtime, request->task_id.text, &call);
     return 0;
 }
 
-int task_files_accept(struct task_exec_server *server, const struct link_peer *from,
-                      struct slice header, struct link_stream *stream)
+int task_files_serve(const struct peer_call *call)
 {
-    struct files_request request;
-    int rc;
+    const struct files_request *r = call->request;
 
-    if (fields_decode(&files_request_type, header, &request, NULL) < 0)
-        return ERR_MALFORMED;
-    if (request.kind != FILES_STAT)
-        log_info("exec", "task %s: manager %s %s %s", request.task_id.text, from->node.text,
-                 request.kind == FILES_WRITE ? "writes to" : "reads", request.path);
-    rc = serve(server, &request, stream);
-    fields_deinit(&files_request_type, &request);
-    return rc;
+    if (call->server->command_count >= TASK_EXEC_SERVED_MAX)
+        return ERR_FULL;
+    if (r->kind != FILES_STAT)
+        log_info("exec", "task %s: manager %s %s %s", r->task_id.text, call->from->text,
+                 r->kind == FILES_WRITE ? "writes to" : "reads", r->path);
+    return serve(call->server, r, call->stream);
 }

@@ -1,15 +1,14 @@
 /* node/peer/task_logs.h - Logs of tasks of any node.
  *
- * On the LOGS channel a stream's header is a LOG_REQUEST; the answer is a sequence of records:
+ * The answer to a LOG_REQUEST is a sequence of records:
  * source (1 byte), partial (1 byte), length (4 bytes), time (8 bytes), text; numbers little-endian.
  * A task of this node is read in the same way, through the links' local delivery. */
 #ifndef NODE_PEER_TASK_LOGS_H
 #define NODE_PEER_TASK_LOGS_H
 
-#include "node/link/link.h"
 #include "node/object/task.h"
 #include "node/peer/process.h"
-#include "node/peer/reports.h"
+#include "node/peer/requests.h"
 
 #define LOG_REQUEST_FIELDS(X, S)               \
     X(S, 1, ID, ANY, task_id, NULL, REQUIRED)  \
@@ -23,10 +22,7 @@ FIELDS_STRUCT(log_request, LOG_REQUEST_FIELDS);
 
 struct task_logs;
 
-/* Serves this node's tasks and its report to managers. Copies `reports`; the others are borrowed
- * until the links are closed. */
-void task_logs_serve(struct links *links, struct runtime *runtime,
-                     const struct report_source *reports);
+NODISCARD int task_logs_serve(const struct peer_call *call);
 
 /* As api_backend.logs_*. */
 struct task_logs *task_logs_open(struct links *links, const struct task *task,

@@ -1,17 +1,36 @@
 #include "node/peer/task_stream.h"
 
-#include "base/err.h"
-
-bool task_stream_flush(struct link_stream *s, struct buf *waiting)
+/* `rc` is that of filling `frames`, which is freed. */
+static bool send_frames(struct peer_stream *s, struct buf *frames, int rc)
 {
-    while (waiting->len > 0) {
-        /* Only a write that finds no room makes on_writable come: so at least one byte is tried. */
-        size_t len = MIN(waiting->len, MAX(link_stream_room(s), (size_t)1));
-        int rc = link_stream_write(s, slice_of(waiting->ptr, len));
+    bool is_open = rc == 0 && peer_stream_send(s, slice_of("", 0), buf_slice(frames));
 
-        if (rc < 0)
-            return rc == ERR_FULL;
-        buf_consume(waiting, len);
-    }
-    return true;
+    buf_deinit(frames);
+    if (rc < 0)
+        peer_stream_abort(s, rc);
+    return is_open;
+}
+
+bool task_stream_send(struct peer_stream *s, enum exec_frame_kind kind, struct slice bytes)
+{
+    struct buf frames;
+    int rc;
+
+    buf_init(&frames, PEER_BACKLOG_MAX);
+    do {
+        size_t len = MIN(bytes.len, EXEC_FRAME_LEN_MAX);
+
+        rc = exec_frame_put(&frames, kind, slice_of(bytes.ptr, len));
+        bytes = slice_of(bytes.ptr + len, bytes.len - len);
+    } while (rc == 0 && bytes.len > 0);
+    return send_frames(s, &frames, rc);
+}
+
+bool task_stream_send_message(struct peer_stream *s, enum exec_frame_kind kind,
+                              const struct fields *type, const void *message)
+{
+    struct buf frame;
+
+    buf_init(&frame, PEER_BACKLOG_MAX);
+    return send_frames(s, &frame, exec_frame_put_message(&frame, kind, type, message));
 }

@@ -1,12 +1,13 @@
-/* node/peer/task_stream.h - Bytes that wait for room on a stream between two nodes. */
+/* node/peer/task_stream.h - Sends the frames of exec_wire.h. Results as peer_stream_send(). */
 #ifndef NODE_PEER_TASK_STREAM_H
 #define NODE_PEER_TASK_STREAM_H
 
-#include "base/buf.h"
-#include "node/link/link.h"
+#include "node/peer/exec_wire.h"
+#include "node/peer/stream.h"
 
-/* Writes what there is room for and takes it out of `waiting`. When something is left, the stream's
- * on_writable comes. False: the stream takes no more at all. */
-NODISCARD bool task_stream_flush(struct link_stream *s, struct buf *waiting);
+/* As many frames as the bytes need, at least one. */
+bool task_stream_send(struct peer_stream *s, enum exec_frame_kind kind, struct slice bytes);
+bool task_stream_send_message(struct peer_stream *s, enum exec_frame_kind kind,
+                              const struct fields *type, const void *message);
 
 #endif /* NODE_PEER_TASK_STREAM_H */

@@ -1,0 +1,18 @@
+/* node/peer/compat.h - The forms in which released nodes send and expect requests. Private to
+ * requests.c; a new request has none. Pure. */
+#ifndef NODE_PEER_COMPAT_H
+#define NODE_PEER_COMPAT_H
+
+#include "node/peer/requests.h"
+
+bool compat_has_form(enum peer_request kind);
+NODISCARD int compat_encode_header(enum peer_request kind, const void *request, struct buf *out);
+/* Into zeroed memory.  ERR_UNSUPPORTED: the header is not of this kind; -ENOMEM */
+NODISCARD int compat_decode_header(enum peer_request kind, struct slice header, void *request);
+int compat_refusal(enum link_channel channel); /* of a header that is of no kind */
+
+bool compat_has_text_answer(enum peer_request kind); /* bare, not as a field table */
+NODISCARD int compat_encode_text(const struct peer_text *text, struct buf *out);
+NODISCARD int compat_decode_text(struct slice bytes, struct peer_text *out); /* ERR_UNSUPPORTED */
+
+#endif /* NODE_PEER_COMPAT_H */

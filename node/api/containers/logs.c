@@ -3,7 +3,8 @@
  * One stream to the client, fed by one source per task (the program brings them from whatever
  * node they run on) or by the runtime for a container of this host. When the client is slow all
  * sources are held. The stream ends with the last source, except when a
- * service is followed: then it waits for the next tasks. */
+ * service is followed: then it waits for the next tasks. If a log is missing or cut, a line says so and the
+ * stream ends with an error. */
 #include "node/api/containers/logs.h"
 
 #include <stdio.h>
@@ -40,6 +41,7 @@ struct log_request {
     bool closing; /* the client has disconnected */
     struct list sources;
     size_t count;
+    int outcome;
     struct id service; /* none: not of a service */
 };
 
@@ -115,45 +117,17 @@ static void free_source(struct source *s)
     free(s);
 }
 
-static void on_end(void *owner, int err, const char *why)
+static void report_failure(struct source *s, int err, const char *why)
 {
-    struct source *s = owner;
-    struct request *r = s->r;
-    struct log_request *l = r->state;
+    char text[512];
+    int n = snprintf(text, sizeof(text), "error from daemon: %s: %s\n",
+                     id_is_none(&s->task) ? s->r->args[0] : s->task.text,
+                     why != NULL && why[0] != '\0' ? why : err_text(err));
 
-    s->handle = NULL;
-    if (!l->closing)
-        log_lines_finish(&s->lines);
-    if (err < 0 && !l->closing && !(err == ERR_NOT_FOUND && s->is_optional)) {
-        char text[512];
-        int n = snprintf(text, sizeof(text), "error from daemon: %s: %s\n",
-                         id_is_none(&s->task) ? r->args[0] : s->task.text,
-                         why != NULL && why[0] != '\0' ? why : err_text(err));
-
-        memset(s->mid_line, 0, sizeof(s->mid_line));
-        on_record(s, STREAM_STDERR, clock_wall(), slice_of(text, MIN((size_t)n, sizeof(text) - 1)),
-                  /*partial=*/false);
-    }
-    free_source(s);
-    l->count--;
-    if (is_done(l))
-        stream_end(r);
-    request_release(r);
-}
-
-static struct source *add_source(struct request *r)
-{
-    struct log_request *l = r->state;
-    struct source *s = l->count < SOURCES_MAX ? calloc(1, sizeof(*s)) : NULL;
-
-    if (s == NULL)
-        return NULL;
-    s->r = r;
-    log_lines_init(&s->lines, on_line, s);
-    list_push_back(&l->sources, &s->link);
-    l->count++;
-    request_hold(r);
-    return s;
+    ((struct log_request *)s->r->state)->outcome = err;
+    memset(s->mid_line, 0, sizeof(s->mid_line));
+    on_record(s, STREAM_STDERR, clock_wall(), slice_of(text, MIN((size_t)n, sizeof(text) - 1)),
+              /*partial=*/false);
 }
 
 static void drop_source(struct source *s)
@@ -163,6 +137,41 @@ static void drop_source(struct source *s)
     ((struct log_request *)r->state)->count--;
     free_source(s);
     request_release(r);
+}
+
+static void on_end(void *owner, int err, const char *why)
+{
+    struct source *s = owner;
+    struct request *r = s->r;
+    struct log_request *l = r->state;
+
+    s->handle = NULL;
+    if (!l->closing)
+        log_lines_finish(&s->lines);
+    if (err < 0 && !l->closing && !(err == ERR_NOT_FOUND && s->is_optional))
+        report_failure(s, err, why);
+    free_source(s);
+    l->count--;
+    if (is_done(l))
+        stream_end(r, l->outcome);
+    request_release(r);
+}
+
+static struct source *add_source(struct request *r)
+{
+    struct log_request *l = r->state;
+    struct source *s = calloc(1, sizeof(*s));
+
+    if (s == NULL) {
+        stream_end(r, -ENOMEM);
+        return NULL;
+    }
+    s->r = r;
+    log_lines_init(&s->lines, on_line, s);
+    list_push_back(&l->sources, &s->link);
+    l->count++;
+    request_hold(r);
+    return s;
 }
 
 static void describe_task(const struct task *t, char out[LOG_DETAILS_MAX])
@@ -216,11 +225,21 @@ static void open_container(struct request *r, const struct task *t,
     if (sidecar != NULL)
         (void)snprintf(s->prefix, sizeof(s->prefix), "[%s] ", sidecar->name);
     describe_task(t, s->details);
+    if (l->count > SOURCES_MAX) {
+        report_failure(s, ERR_FULL,
+                       "too many logs at once; ask for this one by the id of its task");
+        drop_source(s);
+        return;
+    }
     s->handle = b->logs_open(
         b->ctx, &where, &l->options,
         &(struct task_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
-    if (s->handle == NULL)
+    if (s->handle == NULL) {
+        report_failure(s, ERR_UNAVAILABLE, "its node cannot be reached");
         drop_source(s);
+    } else if (r->stream.out.is_held) {
+        b->logs_ops->hold(s->handle);
+    }
 }
 
 /* Opens those of its containers that are not open yet. */
@@ -256,9 +275,20 @@ static void hold(struct request *r)
     each_source(r, r->api->cfg.backend.logs_ops->hold, runtime_logs_hold);
 }
 
+/* One source may fill the stream again. It goes to the back, so that the others get their turn. */
 static void resume(struct request *r)
 {
-    each_source(r, r->api->cfg.backend.logs_ops->resume, runtime_logs_resume);
+    struct log_request *l = r->state;
+
+    for (size_t left = l->count; left > 0 && l->count > 0 && !r->stream.out.is_held; left--) {
+        struct source *s = CONTAINER_OF(list_pop_front(&l->sources), struct source, link);
+
+        list_push_back(&l->sources, &s->link);
+        if (s->handle != NULL && id_is_none(&s->task))
+            runtime_logs_resume(s->handle);
+        else if (s->handle != NULL)
+            r->api->cfg.backend.logs_ops->resume(s->handle);
+    }
 }
 
 static void let_go(struct request *r)
@@ -349,7 +379,7 @@ void handle_service_logs(struct request *r)
             open_task(r, t);
     }
     if (is_done(l))
-        stream_end(r);
+        stream_end(r, l->outcome);
     request_release(r);
 }
 
@@ -365,7 +395,7 @@ void handle_task_logs(struct request *r)
     if (has_logs(t))
         open_task(r, t);
     if (is_done(l))
-        stream_end(r);
+        stream_end(r, l->outcome);
     request_release(r);
 }
 
@@ -415,5 +445,5 @@ void handle_container_logs(struct request *r)
     if (s != NULL && s->handle == NULL)
         drop_source(s);
     if (l->count == 0)
-        stream_end(r);
+        stream_end(r, -ENOMEM);
 }

@@ -63,7 +63,7 @@ static void answer(struct sampling *s, int err, const char *message, json_t *bod
 static void give_up(struct sampling *s, int err, const char *message)
 {
     if (s->streams)
-        stream_end(s->request); /* as it has always ended when the container does */
+        stream_end(s->request, 0); /* as it has always ended when the container does */
     else
         answer(s, err, message, NULL);
 }

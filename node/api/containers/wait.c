@@ -21,7 +21,7 @@ static void answer(struct request *r, int exit_code, const char *error)
     json_t *why = error == NULL ? json_null() : json_pack("{s:s}", "Message", error);
 
     (void)stream_json(r, json_pack("{s:i,s:o}", "StatusCode", exit_code, "Error", why));
-    stream_end(r);
+    stream_end(r, 0);
 }
 
 /* False: answered. */

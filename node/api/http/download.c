@@ -17,6 +17,7 @@ struct download {
     struct request *r;
     int fd;
     bool is_reported;
+    int outcome; /* the runtime's */
 };
 
 static void on_closed(uv_handle_t *handle)
@@ -37,7 +38,7 @@ static void stop_reading(struct request *r)
     r->stream.source = NULL;
     uv_close((uv_handle_t *)&d->poll, on_closed);
     if (d->is_reported)
-        stream_end(r);
+        stream_end(r, d->outcome);
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -55,7 +56,8 @@ static void on_readable(uv_poll_t *poll, int status, int events)
         (void)stream_open(r, DOWNLOAD_TYPE); /* shows at the write */
     if (n > 0 && stream_write(r, slice_of(bytes, (size_t)n), slice_of("", 0)))
         return;
-    r->stream.failed |= n != 0;
+    if (n != 0)
+        stream_end(r, -EIO);
     stop_reading(r);
 }
 
@@ -72,7 +74,7 @@ static void resume(struct request *r)
     struct download *d = r->stream.source;
 
     if (d != NULL && uv_poll_start(&d->poll, UV_READABLE, on_readable) < 0) {
-        r->stream.failed = true;
+        stream_end(r, -EIO);
         stop_reading(r);
     }
 }
@@ -114,14 +116,15 @@ void download_done(void *owner, int err, const char *message)
     struct request *r = owner;
     struct download *d = r->stream.source;
 
-    r->stream.failed |= err < 0;
     if (err < 0 && !request_is_over(r))
         reply_error(r, err, message);
     else if (err < 0 && r->stream.open)
         log_warn("api", "cannot complete an archive: %s", message);
-    if (d != NULL)
+    if (d != NULL) {
         d->is_reported = true;
-    else
-        stream_end(r);
+        d->outcome = err;
+    } else {
+        stream_end(r, err);
+    }
     request_release(r);
 }

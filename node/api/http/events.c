@@ -367,7 +367,7 @@ static void let_go(struct request *r)
 
 static void on_until(uv_timer_t *timer)
 {
-    stream_end(timer->data);
+    stream_end(timer->data, 0);
 }
 
 static int start_until(struct request *r, struct listener *l)
@@ -429,5 +429,5 @@ void handle_events(struct request *r)
             send_event(r, event);
     }
     if (until > 0 && start_until(r, l) < 0)
-        stream_end(r);
+        stream_end(r, -ENOMEM);
 }

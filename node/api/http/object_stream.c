@@ -59,7 +59,7 @@ static bool step(struct request *r, struct object_stream *s)
         return encode_next(r, s);
     if (!write_text(r, "]\n"))
         return false;
-    stream_end(r);
+    stream_end(r, 0);
     return true;
 }
 
@@ -68,11 +68,9 @@ static void on_idle(uv_idle_t *idle)
     struct request *r = idle->data;
 
     (void)uv_idle_stop(idle); /* cannot fail */
-    while (!r->stream.held && !r->stream.ended) {
-        if (!step(r, r->state)) {
-            r->stream.failed = true;
-            stream_end(r);
-        }
+    while (!r->stream.out.is_held && !r->stream.ended) {
+        if (!step(r, r->state))
+            stream_end(r, -ENOMEM);
     }
 }
 

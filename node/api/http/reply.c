@@ -197,35 +197,64 @@ void reply_object(struct request *r, const struct fields *type, const void *obje
 
 /* --- Streams -------------------------------------------------------------------------------- */
 
+static int write_body(struct pump *p, struct slice bytes)
+{
+    struct stream *s = CONTAINER_OF(p, struct stream, out);
+    size_t len = MIN(s->room_len, bytes.len);
+
+    if (len == 0)
+        return ERR_FULL;
+    memcpy(s->room, bytes.ptr, len);
+    s->room += len;
+    s->room_len -= len;
+    return (int)len;
+}
+
+static void hold_source(struct pump *p, bool is_held)
+{
+    struct request *r = CONTAINER_OF(p, struct request, stream.out);
+    void (*tell)(struct request * r) = is_held ? r->stream.on_hold : r->stream.on_resume;
+
+    if (tell != NULL)
+        tell(r);
+}
+
+static void on_body_end(struct pump *p, int outcome)
+{
+    (void)outcome; /* read_stream() reports it */
+    CONTAINER_OF(p, struct stream, out)->ended = true;
+}
+
 /* libmicrohttpd asks for more to send. */
 static ssize_t read_stream(void *cls, uint64_t pos, char *out, size_t max)
 {
     struct request *r = cls;
     struct stream *s = &r->stream;
-    size_t len = MIN(max, s->out.len);
+    size_t len;
 
     (void)pos;
-    if (len == 0 && s->ended)
-        return s->failed ? MHD_CONTENT_READER_END_WITH_ERROR : MHD_CONTENT_READER_END_OF_STREAM;
-    if (len == 0) {
+    s->room = out;
+    s->room_len = max;
+    pump_run(&s->out);
+    len = max - s->room_len;
+    s->room_len = 0;
+    if (len == 0 && s->out.is_over)
+        return s->out.outcome < 0 ? MHD_CONTENT_READER_END_WITH_ERROR
+                                  : MHD_CONTENT_READER_END_OF_STREAM;
+    if (len == 0)
         request_suspend(r);
-        return 0;
-    }
-    memcpy(out, s->out.ptr, len);
-    buf_consume(&s->out, len);
-    if (s->held && s->out.len < STREAM_LOW_WATER) {
-        s->held = false;
-        if (s->on_resume != NULL)
-            s->on_resume(r);
-    }
     return (ssize_t)len;
 }
 
 bool stream_open(struct request *r, const char *content_type)
 {
+    static const struct pump_ops ops = { .write = write_body,
+                                         .hold = hold_source,
+                                         .end = on_body_end };
     struct MHD_Response *response =
         MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 16 * KIB, read_stream, r, NULL);
 
+    pump_init(&r->stream.out, &ops, STREAM_HIGH_WATER, STREAM_BUFFER_MAX);
     r->stream.open = response != NULL;
     answer(r, MHD_HTTP_OK, response);
     reply_header(r, "Content-Type", content_type);
@@ -234,22 +263,13 @@ bool stream_open(struct request *r, const char *content_type)
 
 bool stream_write(struct request *r, struct slice head, struct slice bytes)
 {
-    struct stream *s = &r->stream;
+    bool is_queued;
 
-    if (!s->open || s->ended)
+    if (!r->stream.open || r->stream.ended)
         return false;
-    if (buf_reserve(&s->out, head.len + bytes.len) < 0 || buf_append_slice(&s->out, head) < 0 ||
-        buf_append_slice(&s->out, bytes) < 0) {
-        stream_end(r);
-        return false;
-    }
-    if (!s->held && s->out.len > STREAM_HIGH_WATER) {
-        s->held = true;
-        if (s->on_hold != NULL)
-            s->on_hold(r);
-    }
+    is_queued = pump_put(&r->stream.out, head, bytes);
     request_resume(r);
-    return true;
+    return is_queued;
 }
 
 bool stream_json(struct request *r, json_t *line)
@@ -262,10 +282,11 @@ bool stream_json(struct request *r, json_t *line)
     return ok;
 }
 
-void stream_end(struct request *r)
+void stream_end(struct request *r, int outcome)
 {
     if (!r->stream.open || r->stream.ended)
         return;
     r->stream.ended = true;
+    pump_finish(&r->stream.out, outcome);
     request_resume(r);
 }

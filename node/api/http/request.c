@@ -121,7 +121,6 @@ struct request *request_new(struct api *api, struct MHD_Connection *conn, const 
     r->conn = conn;
     r->upload.fd = -1;
     buf_init(&r->body, API_BODY_MAX);
-    buf_init(&r->stream.out, STREAM_BUFFER_MAX);
     list_push_back(&api->requests, &r->link);
     api->pending++;
     if (!is_text(r))
@@ -166,7 +165,7 @@ void request_release(struct request *r)
         MHD_destroy_response(r->response);
     fields_deinit(&transaction_type, &r->txn);
     buf_deinit(&r->body);
-    buf_deinit(&r->stream.out);
+    pump_deinit(&r->stream.out);
     json_decref(r->commit_body);
     json_decref(r->warnings);
     json_decref(r->json);

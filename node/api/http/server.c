@@ -199,7 +199,7 @@ static void on_sweep(uv_timer_t *timer)
         info = MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_CONNECTION_FD);
         p.fd = info != NULL ? info->connect_fd : -1;
         if (poll(&p, 1, 0) == 1 && (p.revents & (POLLRDHUP | POLLHUP | POLLERR)) != 0)
-            stream_end(r);
+            stream_end(r, ERR_CLOSED);
     }
     upgraded_sweep(api);
 }
@@ -404,7 +404,7 @@ static void end_requests(struct api *api)
         if (r->stream.open && has_progress(r))
             api->router->fail_progress(r, ERR_CLOSED, "the daemon is stopping");
         else if (r->stream.open)
-            stream_end(r);
+            stream_end(r, ERR_CLOSED);
         else if (r->conn != NULL && r->response == NULL)
             reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "the daemon is stopping");
         request_resume(r);

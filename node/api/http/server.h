@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/collections/list.h"
 #include "base/prng.h"
+#include "base/pump.h"
 #include "node/api/api.h"
 #include "node/api/handlers.h"
 #include "node/api/http/events.h"
@@ -31,8 +32,7 @@
 
 #define REQUEST_RETRIES_MAX 5           /* of a change that lost a race */
 #define STREAM_BUFFER_MAX   (1 * MIB)   /* an event stream that lags this far behind is cut */
-#define STREAM_HIGH_WATER   (128 * KIB) /* sources are held above it ... */
-#define STREAM_LOW_WATER    (32 * KIB)  /* ... and resumed below it */
+#define STREAM_HIGH_WATER   (128 * KIB) /* sources are held above it */
 #define DISCARD_MAX         (64 * MIB)  /* of the body of a request that was refused */
 #define MESSAGE_MAX         1024
 
@@ -69,9 +69,9 @@ struct upload {
 struct stream {
     bool open;
     bool ended;
-    bool failed; /* its end closes the connection, so that the client sees an error */
-    bool held;
-    struct buf out;
+    struct pump out; /* an outcome other than 0 breaks the connection: the client sees an error */
+    char *room;      /* libmicrohttpd's, while it asks for bytes */
+    size_t room_len;
     void *source; /* of the handler that made the stream */
     void (*on_hold)(struct request *r);
     void (*on_resume)(struct request *r);
@@ -200,7 +200,7 @@ bool stream_open(struct request *r, const char *content_type);
 /* Queues a copy; may hold the source. False: the client is too slow and is cut off. */
 bool stream_write(struct request *r, struct slice head, struct slice bytes);
 bool stream_json(struct request *r, json_t *line); /* steals */
-void stream_end(struct request *r);
+void stream_end(struct request *r, int outcome); /* after the queued bytes; the first one counts */
 
 /* --- server.c */
 /* As api_open(); borrows `router`. */

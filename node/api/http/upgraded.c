@@ -11,7 +11,6 @@
 
 #define OUT_MAX    (4 * MIB)
 #define OUT_HIGH   (256 * KIB)
-#define OUT_LOW    (64 * KIB)
 #define READ_BYTES (32 * KIB)
 #define RETRY_MS   10 /* while the process does not read its input */
 
@@ -22,12 +21,13 @@ struct upgraded_conn {
     uv_poll_t poll;
     uv_timer_t retry;
     unsigned open_handles;
-    struct buf in, out;
+    struct buf in;
+    struct pump out;
     bool starting; /* inside a callback of libmicrohttpd, which does not allow closing */
-    bool input_ended, held, closing;
+    bool input_ended, closing;
 };
 
-static void pump(struct upgraded_conn *c);
+static void advance(struct upgraded_conn *c);
 
 /* --- Processes of this host ----------------------------------------------------------------- */
 
@@ -95,7 +95,7 @@ void upgraded_begun(struct upgraded *s, const struct process_ops *ops, void *pro
     s->process = process;
     if (s->conn == NULL)
         return;
-    if (s->conn->held) /* one process after another */
+    if (s->conn->out.is_held) /* one process after another */
         ops->hold(process);
     if (s->conn->input_ended && s->input)
         ops->shut_input(process);
@@ -117,7 +117,7 @@ static void on_handle_closed(uv_handle_t *handle)
     if (--c->open_handles > 0)
         return;
     buf_deinit(&c->in);
-    buf_deinit(&c->out);
+    pump_deinit(&c->out);
     free(c);
     s->conn = NULL;
     end_if_idle(s);
@@ -139,7 +139,7 @@ static void close_conn(struct upgraded_conn *c, bool close_process)
     uv_close((uv_handle_t *)&c->retry, on_handle_closed);
     if (s->process != NULL && close_process)
         s->ops->close(s->process);
-    else if (s->process != NULL && c->held)
+    else if (s->process != NULL && c->out.is_held)
         s->ops->resume(s->process); /* its output is discarded */
 }
 
@@ -149,12 +149,12 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     if (status < 0)
         close_conn(poll->data, /*close_process=*/true);
     else
-        pump(poll->data);
+        advance(poll->data);
 }
 
 static void on_retry(uv_timer_t *timer)
 {
-    pump(timer->data);
+    advance(timer->data);
 }
 
 /* Passes input on. False: the process accepts no more now. */
@@ -222,20 +222,33 @@ static bool take_input(struct upgraded_conn *c)
     return give_input(c);
 }
 
-/* False: the client has disconnected. */
-static bool give_output(struct upgraded_conn *c)
+static int write_output(struct pump *p, struct slice bytes)
 {
-    while (c->out.len > 0) {
-        ssize_t n = send(c->fd, c->out.ptr, c->out.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    const struct upgraded_conn *c = CONTAINER_OF(p, struct upgraded_conn, out);
+    ssize_t n;
 
-        if (n > 0)
-            buf_consume(&c->out, (size_t)n);
-        else if (n < 0 && errno == EINTR)
-            continue;
-        else
-            return n < 0 && errno == EAGAIN;
-    }
-    return true;
+    if (c->starting || c->closing)
+        return ERR_FULL;
+    n = send(c->fd, bytes.ptr, bytes.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    return n >= 0 ? (int)n : errno == EAGAIN || errno == EINTR ? ERR_FULL : err_errno();
+}
+
+static void hold_process(struct pump *p, bool is_held)
+{
+    const struct upgraded *s = CONTAINER_OF(p, struct upgraded_conn, out)->upgraded;
+
+    if (s->process != NULL && !s->conn->closing)
+        (is_held ? s->ops->hold : s->ops->resume)(s->process);
+}
+
+/* The protocol has no way to tell a failure; the client learns of it from the exit code. */
+static void on_output_end(struct pump *p, int outcome)
+{
+    struct upgraded_conn *c = CONTAINER_OF(p, struct upgraded_conn, out);
+
+    (void)outcome;
+    if (!c->starting)
+        close_conn(c, /*close_process=*/true);
 }
 
 static void wait_for_more(struct upgraded_conn *c, bool full)
@@ -246,7 +259,7 @@ static void wait_for_more(struct upgraded_conn *c, bool full)
         (void)uv_timer_start(&c->retry, on_retry, RETRY_MS, 0); /* not closing, callback set */
     else if (!c->input_ended)
         events |= UV_READABLE;
-    if (c->out.len > 0)
+    if (c->out.queue.len > 0)
         events |= UV_WRITABLE;
     if (events == 0)
         (void)uv_poll_stop(&c->poll); /* cannot fail */
@@ -254,7 +267,7 @@ static void wait_for_more(struct upgraded_conn *c, bool full)
         close_conn(c, /*close_process=*/true);
 }
 
-static void pump(struct upgraded_conn *c)
+static void advance(struct upgraded_conn *c)
 {
     struct upgraded *s = c->upgraded;
     bool full;
@@ -266,14 +279,12 @@ static void pump(struct upgraded_conn *c)
         full = !take_input(c) && c->in.len > 0;
     if (c->closing)
         return;
-    if (!give_output(c) || (s->ended && c->out.len == 0)) {
+    if (c->out.is_over)
         close_conn(c, /*close_process=*/true);
-        return;
-    }
-    if (c->held && c->out.len < OUT_LOW && s->process != NULL) {
-        c->held = false;
-        s->ops->resume(s->process);
-    }
+    else if (s->ended)
+        pump_finish(&c->out, 0);
+    else
+        pump_run(&c->out);
     if (!c->closing)
         wait_for_more(c, full);
 }
@@ -291,19 +302,8 @@ void upgraded_on_output(void *owner, enum stream_source source, struct slice byt
         frame[4 + i] = (uint8_t)(bytes.len >> (8 * (3 - i)));
     if (s->plain != NULL)
         (void)stream_write(s->plain, slice_of(frame, frame_len), bytes); /* false: it was cut off */
-    if (c == NULL || c->closing)
-        return;
-    if (buf_reserve(&c->out, frame_len + bytes.len) < 0 ||
-        buf_append(&c->out, frame, frame_len) < 0 || buf_append_slice(&c->out, bytes) < 0) {
-        if (!c->starting)
-            close_conn(c, /*close_process=*/true); /* nothing may be missing in the middle */
-        return;
-    }
-    if (!c->held && c->out.len > OUT_HIGH && s->process != NULL) {
-        c->held = true;
-        s->ops->hold(s->process);
-    }
-    pump(c);
+    if (c != NULL && !c->closing && pump_put(&c->out, slice_of(frame, frame_len), bytes))
+        advance(c);
 }
 
 static void send_message(struct upgraded *s)
@@ -324,7 +324,7 @@ static void end_plain(struct upgraded *s)
         return;
     s->plain = NULL;
     r->stream.source = NULL;
-    stream_end(r);
+    stream_end(r, 0);
     request_release(r);
 }
 
@@ -341,7 +341,7 @@ void upgraded_on_end(void *owner, int err, const char *message, int exit_code)
     s->exit_code = err < 0 && exit_code == 0 ? 126 : exit_code;
     s->ended = true;
     if (s->conn != NULL)
-        pump(s->conn);
+        advance(s->conn);
     end_plain(s);
     end_if_idle(s);
     api_forget(api);
@@ -354,12 +354,15 @@ static void on_start(uv_timer_t *timer)
     struct upgraded_conn *c = timer->data;
 
     c->starting = false;
-    pump(c);
+    advance(c);
 }
 
 static bool open_conn(struct upgraded *s, struct MHD_UpgradeResponseHandle *urh, int fd,
                       struct slice extra)
 {
+    static const struct pump_ops ops = { .write = write_output,
+                                         .hold = hold_process,
+                                         .end = on_output_end };
     struct upgraded_conn *c = calloc(1, sizeof(*c));
 
     if (c == NULL || uv_timer_init(s->api->cfg.loop, &c->retry) < 0) {
@@ -373,7 +376,7 @@ static bool open_conn(struct upgraded *s, struct MHD_UpgradeResponseHandle *urh,
     c->poll.data = c;
     c->open_handles = 2;
     buf_init(&c->in, 2 * READ_BYTES + extra.len);
-    buf_init(&c->out, OUT_MAX);
+    pump_init(&c->out, &ops, OUT_HIGH, OUT_MAX);
     s->conn = c;
     s->api->pending++; /* until the handles are closed */
     if (uv_poll_init(s->api->cfg.loop, &c->poll, fd) < 0) {

@@ -60,7 +60,7 @@ static void report_image(struct request *r, const struct build *b)
             print(r, json_sprintf("Successfully tagged %s\n",
                                   reference_familiar(b->options.names.items[i])));
     }
-    stream_end(r);
+    stream_end(r, 0);
 }
 
 static void end(struct request *r, int err, const char *message)
@@ -163,7 +163,7 @@ static int open_output(struct request *r)
     b->has_output = true;
     r->stream.on_hold = hold_output;
     r->stream.on_resume = resume_output;
-    if (!r->stream.held)
+    if (!r->stream.out.is_held)
         resume_output(r);
     return fds[1];
 }

@@ -44,7 +44,7 @@ void progress_fail(struct request *r, int err, const char *message)
     else
         (void)stream_json(
             r, json_pack("{s:{s:O},s:O}", "errorDetail", "message", text, "error", text));
-    stream_end(r);
+    stream_end(r, 0);
 }
 
 /* The answer begins with the first progress, so that an image that cannot be had is a plain error. False:
@@ -65,7 +65,7 @@ static void on_progress(void *owner, const struct pull_progress *p)
     struct json_builder b = { 0 };
 
     /* The client draws what arrives; when it is slow, it misses steps and not the end. */
-    if (!begin_answer(r) || r->stream.held)
+    if (!begin_answer(r) || r->stream.out.is_held)
         return;
     json_put_text(&b, "status", texts[p->phase]);
     json_put_int(&b, "progressDetail.current", (int64_t)p->current);

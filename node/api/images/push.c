@@ -27,7 +27,7 @@ static void on_progress(void *owner, const struct pull_progress *p)
 
     /* The client draws what arrives; when it is slow, it misses steps and not the end. Without a
      * terminal it prints only lines that have no numbers. */
-    if (!r->stream.held)
+    if (!r->stream.out.is_held)
         (void)stream_json(r, json_pack("{s:s,s:O,s:s%}", "status", text, "progressDetail", detail,
                                        "id", p->digest + strlen("sha256:"), (size_t)12));
 }
@@ -50,7 +50,7 @@ static void on_pushed(void *owner, int err, const char *message, const char *dig
         (void)stream_json(r, json_pack("{s:{s:s,s:s,s:I}}", "aux", "Tag", p->tag, "Digest", digest,
                                        "Size", (json_int_t)size));
     }
-    stream_end(r);
+    stream_end(r, 0);
     request_release(r);
 }
 

@@ -102,7 +102,7 @@ static void on_pulled(void *owner, int err, const char *message)
 {
     if (err < 0)
         progress_fail(owner, err, message);
-    stream_end(owner);
+    stream_end(owner, 0);
     request_release(owner);
 }
 

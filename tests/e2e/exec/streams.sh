@@ -37,4 +37,22 @@ shoal 1 service create -d --name talker --constraint node.hostname==h2 --stop-gr
     sh -c 'seq 1 60000; exec sleep 1d' >/dev/null
 logged() { [ "$(timeout 10 "$SHOAL" --socket "$WORK/1/run/shoal.sock" service logs talker | wc -l)" = 60000 ]; }
 within 30 logged || fail "logs of another node stop in the middle"
+
+say "-- logs of several tasks, more than all buffers of them"
+shoal 1 service create -d --name crowd --replicas 6 --constraint node.hostname==h2 --stop-grace-period 0s web:1 \
+    sh -c "yes $(printf '%0999d' 0) | head -n 1500; exec sleep 1d" >/dev/null
+all_logged() { [ "$(shoal 1 service logs crowd | wc -l)" = 9000 ]; }
+within 60 all_logged || fail "logs of several tasks stop in the middle"
+
+say "-- a log that breaks off fails the command"
+mkfifo "$WORK/cut"
+shoal 1 service logs crowd >"$WORK/cut" 2>"$WORK/cut-errors" &
+reader=$!
+exec 9<"$WORK/cut"
+read -r _ <&9
+daemon_kill 2
+cat <&9 >/dev/null
+exec 9<&-
+if wait $reader; then fail "a part of the logs looks like all of them"; fi
+grep -q 'error from daemon' "$WORK/cut-errors" || fail "no cause is given: $(cat "$WORK/cut-errors")"
 say "nothing is lost on the way"

@@ -195,6 +195,35 @@ TEST(test_prune_commands)
     world_close(&w);
 }
 
+/* Tasks like `first`, but without containers. */
+static void add_tasks(struct world *w, const struct id *first, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        const uint8_t random[ID_RANDOM_LEN] = { 9, (uint8_t)i, (uint8_t)(i >> 8) };
+        struct task task = *object_task(store_get(w->store, OBJECT_TASK, first));
+        struct transaction t = { 0 };
+
+        task.id = id_from_random(random);
+        task.slot = i + 2;
+        assert_int_equal(transaction_create(&t, OBJECT_TASK, task_object(&task)), 0);
+        assert_int_equal(world_apply(w, &t), 0);
+    }
+}
+
+TEST(test_logs_beyond_the_limit_are_named_and_fail_the_client)
+{
+    struct world w;
+    struct id task;
+
+    NEEDS_HOST();
+    world_open_host(&w);
+    free(run_script(&w, "docker service create -d --no-resolve-image --name web busybox"));
+    task = world_start_task(&w, "web", "sleep 1d");
+    add_tasks(&w, &task, 256);
+    assert_says(&w, "! docker service logs --raw web 2>&1", "too many logs at once");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +231,8 @@ int main(void)
         cmocka_unit_test_teardown(test_image_commands, world_sweep_host),
         cmocka_unit_test_teardown(test_container_commands, world_sweep_host),
         cmocka_unit_test_teardown(test_prune_commands, world_sweep_host),
+        cmocka_unit_test_teardown(test_logs_beyond_the_limit_are_named_and_fail_the_client,
+                                  world_sweep_host),
     };
 
     return cmocka_run_group_tests(tests, skip_where_it_cannot_run, NULL);

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "base/err.h"
 
@@ -32,4 +33,20 @@ int socket_probe(const char *path)
         return fd == -EMFILE || fd == -ENFILE || fd == -ENOMEM || fd == -ENOBUFS ? fd : 0;
     (void)close(fd); /* nothing was written */
     return 1;
+}
+
+int socket_pair_polled(uv_loop_t *loop, uv_poll_t *poll, int *near)
+{
+    int fds[2], rc;
+
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
+        return err_errno();
+    rc = uv_poll_init(loop, poll, fds[0]);
+    if (rc < 0) {
+        (void)close(fds[0]); /* nothing was written */
+        (void)close(fds[1]);
+        return rc;
+    }
+    *near = fds[0];
+    return fds[1];
 }

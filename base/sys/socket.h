@@ -10,4 +10,11 @@ NODISCARD int socket_connect(const char *path);
 /* 1: a program listens at `path`. 0: none does. Negative: no descriptor or memory to find out. */
 NODISCARD int socket_probe(const char *path);
 
+struct uv_loop_s;
+struct uv_poll_s;
+
+/* Makes a connected pair. *near is non-blocking, and `poll` is initialised for it; returns the other,
+ * blocking end. After an error there is nothing to close. */
+NODISCARD int socket_pair_polled(struct uv_loop_s *loop, struct uv_poll_s *poll, int *near);
+
 #endif /* BASE_SYS_SOCKET_H */

@@ -113,7 +113,7 @@ struct api_backend {
      * comes. Otherwise valid until on_end. close: on_end follows, perhaps at once. */
     void *(*logs_open)(void *ctx, const struct task *task, const struct logs_options *options,
                        const struct task_log_callbacks *callbacks);
-    const struct process_ops *logs_ops; /* hold, resume and close */
+    const struct process_ops *logs_ops; /* hold and close */
 
     /* --- a command in a task of another node (manager). On success `*out` is valid until on_end,
      * which does not come before this returns; on error no call comes. NULL: there is no way. */

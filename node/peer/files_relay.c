@@ -129,16 +129,11 @@ const struct peer_stream_ops files_relay_stream_ops = { .take = take,
                                                         .on_end = on_stream_end,
                                                         .backlog_max = FILES_NOTES_BYTES_MAX };
 
-int files_relay_open(struct files_relay *r, uv_loop_t *loop)
+void files_relay_start(struct files_relay *r)
 {
-    int rc = uv_poll_init(loop, &r->poll, r->socket); /* makes it non-blocking */
-
-    if (rc < 0)
-        return rc;
     r->poll.data = r;
     if (r->open_count != NULL)
         (*r->open_count)++;
     if (r->is_sender)
         (void)uv_poll_start(&r->poll, UV_READABLE, on_socket); /* the socket has no other watcher */
-    return 0;
 }

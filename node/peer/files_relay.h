@@ -25,13 +25,13 @@ struct files_relay_ops {
 };
 
 struct files_relay {
-    /* set before files_relay_open(), in zeroed memory */
+    /* set before files_relay_start(), in zeroed memory */
     const struct files_relay_ops *ops;
     int socket;
+    uv_poll_t poll;     /* initialised for it */
     bool is_sender;     /* of the archive */
     size_t *open_count; /* counts this relay while its stream is open; may be NULL */
 
-    uv_poll_t poll;
     struct peer_stream stream; /* opened or accepted with files_relay_stream_ops */
     size_t passed;             /* bytes of the first waiting frame that the socket has taken */
     bool has_socket_ended;
@@ -39,7 +39,6 @@ struct files_relay {
 
 extern const struct peer_stream_ops files_relay_stream_ops;
 
-/* Takes the socket on success.  libuv's codes */
-NODISCARD int files_relay_open(struct files_relay *r, uv_loop_t *loop);
+void files_relay_start(struct files_relay *r); /* takes the socket */
 
 #endif /* NODE_PEER_FILES_RELAY_H */

@@ -215,7 +215,7 @@ static int request_bytes(struct blob_flow *f)
 }
 
 /* Nodes of older versions refuse the question, and send the blob themselves. */
-static void on_relay(void *owner, int err, void *answer)
+static void on_relay(void *owner, UNUSED const struct id *node, int err, void *answer)
 {
     struct blob_flow *f = owner;
     const struct peer_text *relay = answer;

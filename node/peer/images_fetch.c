@@ -410,7 +410,7 @@ static enum candidate_answer answer_of(const struct question *q, int reason)
     return reason == ERR_NOT_FOUND ? ANSWER_NO : ANSWER_NONE;
 }
 
-static void on_answer(void *owner, int err, void *digest)
+static void on_answer(void *owner, UNUSED const struct id *node, int err, void *digest)
 {
     struct question *q = owner;
     struct fetch *f = q->fetch;

@@ -44,12 +44,6 @@ struct resolution {
     struct image_answer best; /* `digest` is NULL: none */
 };
 
-/* To one node. */
-struct question {
-    struct resolution *resolution;
-    struct id node;
-};
-
 /* --- Registries that do not answer */
 
 /* "host:5000/a/b:1" names its registry; "a/b" means Docker's. */
@@ -229,40 +223,31 @@ static void on_registry(void *owner, int err, const char *message,
     advance(r);
 }
 
-static void on_answer(void *owner, int reason, void *answer)
+static void on_answer(void *owner, const struct id *node, int reason, void *answer)
 {
-    struct question *q = owner;
-    struct resolution *r = q->resolution;
+    struct resolution *r = owner;
     /* Nodes of older versions refuse the question. */
     bool has_answered = reason == 0 || reason == ERR_NOT_FOUND || reason == ERR_UNSUPPORTED;
 
     r->calls--;
     if (r->images != NULL) {
         if (reason == 0)
-            consider(r, &q->node, answer);
-        image_search_answer(&r->nodes, &q->node, has_answered ? ANSWER_NO : ANSWER_NONE);
+            consider(r, node, answer);
+        image_search_answer(&r->nodes, node, has_answered ? ANSWER_NO : ANSWER_NONE);
         advance(r);
     } else {
         free_if_over(r);
     }
-    free(q);
 }
 
 /* --- Questions */
 
 static int ask(struct resolution *r, const struct id *node)
 {
-    struct question *q = calloc(1, sizeof(*q));
-    int rc;
+    int rc = peer_ask(r->images->cfg.links, node, PEER_RESOLVE, &(struct peer_text){ r->reference },
+                      on_answer, r, NULL);
 
-    if (q == NULL)
-        return -ENOMEM;
-    *q = (struct question){ .resolution = r, .node = *node };
-    rc = peer_ask(r->images->cfg.links, node, PEER_RESOLVE, &(struct peer_text){ r->reference },
-                  on_answer, q, NULL);
-    if (rc < 0)
-        free(q);
-    else
+    if (rc == 0)
         r->calls++;
     return rc;
 }

@@ -14,13 +14,13 @@ struct task_log_callbacks {
 };
 
 /* A process that reads and writes, here or on another node: calls as runtime_stream_*. One whose
- * input there is no memory for is ended: on_end may come out of each of them. */
+ * input there is no memory for is ended: on_end may come out of each of them. A log has only
+ * the last two. */
 struct process_ops {
     int (*write)(void *process, struct slice bytes); /* ERR_FULL: again in a while; ERR_CLOSED */
     void (*shut_input)(void *process);
     void (*resize)(void *process, uint16_t rows, uint16_t columns);
-    void (*hold)(void *process);
-    void (*resume)(void *process);
+    void (*hold)(void *process, bool is_held);
     void (*close)(void *process); /* ends it; on_end follows, perhaps at once */
 };
 

@@ -48,7 +48,7 @@ static void finish_if_complete(struct collection *c)
         uv_close((uv_handle_t *)&c->deadline, on_collected);
 }
 
-static void on_answer(void *owner, int err, void *answer)
+static void on_answer(void *owner, UNUSED const struct id *node, int err, void *answer)
 {
     struct question *q = owner;
     struct node_report *report = answer;

@@ -111,6 +111,7 @@ int peer_open(struct links *links, const struct id *node, enum peer_request kind
 struct question {
     struct peer_stream stream;
     enum peer_request kind;
+    struct id node;
     peer_answered done;
     void *owner;
     struct buf bytes;
@@ -133,7 +134,7 @@ static void on_answered(struct peer_stream *s, int err)
         err = compat_has_text_answer(q->kind)
                   ? compat_decode_text(buf_slice(&q->bytes), (void *)q->answer)
                   : fields_decode(type, buf_slice(&q->bytes), q->answer, NULL);
-    q->done(q->owner, err, err == 0 ? q->answer : NULL);
+    q->done(q->owner, &q->node, err, err == 0 ? q->answer : NULL);
     if (err == 0)
         fields_deinit(type, q->answer);
     buf_deinit(&q->bytes);
@@ -152,6 +153,7 @@ int peer_ask(struct links *links, const struct id *node, enum peer_request kind,
         return rc;
     }
     q->kind = kind;
+    q->node = *node;
     q->done = done;
     q->owner = owner;
     buf_init(&q->bytes, PEER_ANSWER_LEN_MAX);

@@ -38,7 +38,7 @@ NODISCARD int peer_open(struct links *links, const struct id *node, enum peer_re
 
 /* Called once, later. `answer` is NULL on an error; it is borrowed, but its contents may be taken and
  * zeroed.  ERR_UNSUPPORTED: that node is too old */
-typedef void (*peer_answered)(void *owner, int err, void *answer);
+typedef void (*peer_answered)(void *owner, const struct id *node, int err, void *answer);
 
 /* *out, which may be NULL, is valid until `done`; peer_stream_abort() cancels the question. */
 NODISCARD int peer_ask(struct links *links, const struct id *node, enum peer_request kind,

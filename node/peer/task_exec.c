@@ -179,17 +179,13 @@ static void resize(void *process, uint16_t rows, uint16_t columns)
                                    &(struct exec_window){ .rows = rows, .columns = columns });
 }
 
-static void hold(void *process)
-{
-    ((struct task_exec *)process)->held = true;
-}
-
-static void resume(void *process)
+static void hold(void *process, bool is_held)
 {
     struct task_exec *t = process;
 
-    t->held = false;
-    peer_stream_resume(&t->stream);
+    t->held = is_held;
+    if (!is_held)
+        peer_stream_resume(&t->stream);
 }
 
 static void close_exec(void *process)
@@ -210,5 +206,5 @@ const struct process_ops task_exec_ops = { .write = send_input,
                                            .shut_input = shut_input,
                                            .resize = resize,
                                            .hold = hold,
-                                           .resume = resume,
+
                                            .close = close_exec };

@@ -133,8 +133,10 @@ static int open_relay(struct client *c)
         c->call.socket >= 0 ? c->call.socket : socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (r->socket < 0)
         return err_errno();
-    rc = files_relay_open(r, c->call.loop);
-    if (rc < 0 && c->call.socket < 0)
+    rc = uv_poll_init(c->call.loop, &r->poll, r->socket); /* makes it non-blocking */
+    if (rc == 0)
+        files_relay_start(r);
+    else if (c->call.socket < 0)
         (void)close(r->socket); /* unused */
     return rc;
 }

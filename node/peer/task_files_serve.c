@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/socket.h"
 #include "base/utf8.h"
 #include "node/peer/files_relay.h"
 #include "node/peer/task_files.h"
@@ -101,21 +102,18 @@ static int open_relay(struct files_relay *r, uv_loop_t *loop, struct files_call 
                                                 .on_frame = on_frame,
                                                 .on_socket_end = on_socket_end,
                                                 .on_closed = on_closed };
-    int fds[2], rc;
+    int far = socket_pair_polled(loop, &r->poll, &r->socket);
 
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
-        return err_errno();
+    if (far < 0)
+        return far;
     r->ops = &ops;
-    r->socket = fds[0];
     r->is_sender = call->kind != FILES_WRITE;
-    rc = files_relay_open(r, loop);
-    if (rc < 0)
-        (void)close(fds[0]); /* unused */
-    if (rc < 0 || call->kind == FILES_STAT || call->kind == FILES_CHANGES)
-        (void)close(fds[1]);
+    files_relay_start(r);
+    if (call->kind == FILES_STAT || call->kind == FILES_CHANGES)
+        (void)close(far); /* unused */
     else
-        call->socket = fds[1];
-    return rc;
+        call->socket = far;
+    return 0;
 }
 
 static int serve(struct peer_server *server, const struct files_request *request,

@@ -90,17 +90,13 @@ struct task_logs *task_logs_open(struct links *links, const struct task *task,
     return l;
 }
 
-static void hold_logs(void *logs)
-{
-    ((struct task_logs *)logs)->is_held = true;
-}
-
-static void resume_logs(void *logs)
+static void hold_logs(void *logs, bool is_held)
 {
     struct task_logs *l = logs;
 
-    l->is_held = false;
-    peer_stream_resume(&l->stream);
+    l->is_held = is_held;
+    if (!is_held)
+        peer_stream_resume(&l->stream);
 }
 
 static void close_logs(void *logs)
@@ -109,7 +105,7 @@ static void close_logs(void *logs)
 }
 
 const struct process_ops task_logs_ops = { .hold = hold_logs,
-                                           .resume = resume_logs,
+
                                            .close = close_logs };
 
 /* --- Serving */

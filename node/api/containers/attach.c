@@ -60,33 +60,9 @@ static void attach(struct attached *a, const struct container_info *info)
 
 /* --- The past ------------------------------------------------------------------------------- */
 
-static int logs_write(void *process, struct slice bytes)
+static void logs_hold(void *process, bool is_held)
 {
-    (void)process;
-    (void)bytes;
-    return ERR_FULL; /* the container's turn comes */
-}
-
-static void logs_ignore(void *process)
-{
-    (void)process;
-}
-
-static void logs_resize(void *process, uint16_t rows, uint16_t columns)
-{
-    (void)process;
-    (void)rows;
-    (void)columns;
-}
-
-static void logs_hold(void *process)
-{
-    runtime_logs_hold(((struct attached *)process)->logs);
-}
-
-static void logs_resume(void *process)
-{
-    runtime_logs_resume(((struct attached *)process)->logs);
+    upgraded_log_ops.hold(((struct attached *)process)->logs, is_held);
 }
 
 static void logs_close(void *process)
@@ -97,12 +73,8 @@ static void logs_close(void *process)
     runtime_logs_close(a->logs);
 }
 
-static const struct process_ops logs_ops = { .write = logs_write,
-                                             .shut_input = logs_ignore,
-                                             .resize = logs_resize,
-                                             .hold = logs_hold,
-                                             .resume = logs_resume,
-                                             .close = logs_close };
+/* Input waits for the container's turn. */
+static const struct process_ops logs_ops = { .hold = logs_hold, .close = logs_close };
 
 static void on_record(void *owner, enum stream_source source, wall_ns time, struct slice text,
                       bool partial)
@@ -143,7 +115,7 @@ static void on_taken(struct upgraded *s)
     struct attached *a = CONTAINER_OF(s, struct attached, upgraded);
 
     if (s->process != NULL)
-        s->ops->resume(s->process);
+        s->ops->hold(s->process, /*is_held=*/false);
     else if (!s->ended && !a->stream) /* neither the past nor the future is wanted */
         s->ended = true;
 }
@@ -159,7 +131,7 @@ static void begin(struct request *r, struct attached *a, const struct container_
         else
             attach(a, info);
         if (s->process != NULL)
-            s->ops->hold(s->process);
+            s->ops->hold(s->process, /*is_held=*/true);
     }
     upgraded_take(r, s, on_taken);
 }

@@ -17,6 +17,7 @@
 #include "base/time/time_text.h"
 #include "node/api/containers/log_details.h"
 #include "node/api/http/server.h"
+#include "node/api/http/upgraded.h"
 #include "node/object/sidecar.h"
 #include "runtime/log_lines.h"
 
@@ -28,6 +29,7 @@ struct source {
     struct request *r;
     struct id task; /* or its sidecar; none: a container of this host */
     void *handle;   /* of the program or of the runtime; NULL once it has ended */
+    const struct process_ops *ops;
     char details[LOG_DETAILS_MAX];
     char prefix[SIDECAR_NAME_LEN_MAX + sizeof("[] ")]; /* of a sidecar's lines */
     bool is_optional; /* one of several containers: it is removed if it never starts */
@@ -231,6 +233,7 @@ static void open_container(struct request *r, const struct task *t,
         drop_source(s);
         return;
     }
+    s->ops = b->logs_ops;
     s->handle = b->logs_open(
         b->ctx, &where, &l->options,
         &(struct task_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
@@ -238,7 +241,7 @@ static void open_container(struct request *r, const struct task *t,
         report_failure(s, ERR_UNAVAILABLE, "its node cannot be reached");
         drop_source(s);
     } else if (r->stream.out.is_held) {
-        b->logs_ops->hold(s->handle);
+        s->ops->hold(s->handle, /*is_held=*/true);
     }
 }
 
@@ -253,41 +256,18 @@ static void open_task(struct request *r, const struct task *t)
     sidecars_clear(&sidecars);
 }
 
-static void each_source(struct request *r, void (*of_program)(void *handle),
-                        void (*of_runtime)(struct runtime_logs *logs))
+/* A resumed source may fill the stream again. Each goes to the back, so that the others get their turn. */
+static void hold(struct request *r, bool is_held)
 {
     struct log_request *l = r->state;
 
-    LIST_EACH_SAFE (it, &l->sources) {
-        struct source *s = CONTAINER_OF(it, struct source, link);
-
-        if (s->handle == NULL)
-            continue;
-        if (id_is_none(&s->task))
-            of_runtime(s->handle);
-        else
-            of_program(s->handle);
-    }
-}
-
-static void hold(struct request *r)
-{
-    each_source(r, r->api->cfg.backend.logs_ops->hold, runtime_logs_hold);
-}
-
-/* One source may fill the stream again. It goes to the back, so that the others get their turn. */
-static void resume(struct request *r)
-{
-    struct log_request *l = r->state;
-
-    for (size_t left = l->count; left > 0 && l->count > 0 && !r->stream.out.is_held; left--) {
+    for (size_t left = l->count; left > 0 && l->count > 0 && r->stream.out.is_held == is_held;
+         left--) {
         struct source *s = CONTAINER_OF(list_pop_front(&l->sources), struct source, link);
 
         list_push_back(&l->sources, &s->link);
-        if (s->handle != NULL && id_is_none(&s->task))
-            runtime_logs_resume(s->handle);
-        else if (s->handle != NULL)
-            r->api->cfg.backend.logs_ops->resume(s->handle);
+        if (s->handle != NULL)
+            s->ops->hold(s->handle, is_held);
     }
 }
 
@@ -297,7 +277,12 @@ static void let_go(struct request *r)
 
     l->closing = true;
     request_hold(r); /* the last source may end at once */
-    each_source(r, r->api->cfg.backend.logs_ops->close, runtime_logs_close);
+    LIST_EACH_SAFE (it, &l->sources) {
+        struct source *s = CONTAINER_OF(it, struct source, link);
+
+        if (s->handle != NULL)
+            s->ops->close(s->handle);
+    }
     request_release(r);
 }
 
@@ -342,7 +327,6 @@ static struct log_request *begin(struct request *r, bool tty)
         return NULL;
     }
     r->stream.on_hold = hold;
-    r->stream.on_resume = resume;
     r->stream.on_gone = let_go;
     if (!stream_open(r, tty || r->minor < 42 ? "application/vnd.docker.raw-stream"
                                              : "application/vnd.docker.multiplexed-stream"))
@@ -440,6 +424,7 @@ void handle_container_logs(struct request *r)
     s = add_source(r);
     if (s != NULL) {
         describe_container(info, s->details);
+        s->ops = &upgraded_log_ops;
         s->handle = runtime_logs_open(rt, info->spec->id, &l->options, on_record, on_end, s);
     }
     if (s != NULL && s->handle == NULL)

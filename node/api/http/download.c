@@ -3,11 +3,11 @@
 #include "node/api/http/download.h"
 
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/socket.h"
 
 #define READ_BYTES (64 * KIB)
 
@@ -61,19 +61,11 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     stop_reading(r);
 }
 
-static void hold(struct request *r)
+static void hold(struct request *r, bool is_held)
 {
     struct download *d = r->stream.source;
 
-    if (d != NULL)
-        (void)uv_poll_stop(&d->poll); /* cannot fail */
-}
-
-static void resume(struct request *r)
-{
-    struct download *d = r->stream.source;
-
-    if (d != NULL && uv_poll_start(&d->poll, UV_READABLE, on_readable) < 0) {
+    if (d != NULL && uv_poll_start(&d->poll, is_held ? 0 : UV_READABLE, on_readable) < 0) {
         stream_end(r, -EIO);
         stop_reading(r);
     }
@@ -82,33 +74,22 @@ static void resume(struct request *r)
 int download_open(struct request *r)
 {
     struct download *d = calloc(1, sizeof(*d));
-    int fds[2] = { -1, -1 };
-    int rc = d == NULL ? -ENOMEM : 0;
+    int far = d == NULL ? -ENOMEM : socket_pair_polled(r->api->cfg.loop, &d->poll, &d->fd);
 
-    if (rc == 0)
-        rc = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0
-                 ? err_errno()
-                 : uv_poll_init(r->api->cfg.loop, &d->poll, fds[0]);
-    if (rc != 0) {
-        if (fds[0] >= 0) {
-            (void)close(fds[0]); /* nothing was written */
-            (void)close(fds[1]);
-        }
+    if (far < 0) {
         free(d);
-        reply_error(r, rc, NULL);
+        reply_error(r, far, NULL);
         return -1;
     }
     d->r = r;
-    d->fd = fds[0];
     d->poll.data = d;
     r->stream.source = d;
     r->stream.on_hold = hold;
-    r->stream.on_resume = resume;
     r->stream.on_gone = stop_reading;
     request_hold(r); /* until on_closed */
     request_hold(r); /* until download_done */
-    resume(r);
-    return fds[1];
+    hold(r, /*is_held=*/false);
+    return far;
 }
 
 void download_done(void *owner, int err, const char *message)

@@ -74,11 +74,12 @@ static void on_idle(uv_idle_t *idle)
     }
 }
 
-static void resume(struct request *r)
+static void hold(struct request *r, bool is_held)
 {
     struct object_stream *s = r->state;
 
-    (void)uv_idle_start(&s->idle, on_idle); /* has a callback */
+    if (!is_held)
+        (void)uv_idle_start(&s->idle, on_idle); /* has a callback */
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -113,7 +114,7 @@ void object_stream_reply(struct request *r, unsigned kind, json_t *ids)
     s->idle.data = r;
     s->kind = kind;
     s->ids = ids;
-    r->stream.on_resume = resume;
+    r->stream.on_hold = hold;
     r->stream.on_gone = on_gone;
-    resume(r);
+    hold(r, /*is_held=*/false);
 }

@@ -213,10 +213,9 @@ static int write_body(struct pump *p, struct slice bytes)
 static void hold_source(struct pump *p, bool is_held)
 {
     struct request *r = CONTAINER_OF(p, struct request, stream.out);
-    void (*tell)(struct request * r) = is_held ? r->stream.on_hold : r->stream.on_resume;
 
-    if (tell != NULL)
-        tell(r);
+    if (r->stream.on_hold != NULL)
+        r->stream.on_hold(r, is_held);
 }
 
 static void on_body_end(struct pump *p, int outcome)

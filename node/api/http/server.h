@@ -61,9 +61,8 @@ struct api {
 
 /* A body that is passed on as it arrives, into a socket that the runtime reads. */
 struct upload {
-    int fd; /* -1: none, or its reader has gone; the rest is discarded */
-    uv_poll_t *poll;
-    bool waiting; /* the reader is slow: the connection is suspended until `fd` is writable */
+    int fd;          /* -1: none, or its reader has gone; the rest is discarded */
+    uv_poll_t *poll; /* while the reader is slow the connection is suspended */
 };
 
 struct stream {
@@ -72,9 +71,8 @@ struct stream {
     struct pump out; /* an outcome other than 0 breaks the connection: the client sees an error */
     char *room;      /* libmicrohttpd's, while it asks for bytes */
     size_t room_len;
-    void *source; /* of the handler that made the stream */
-    void (*on_hold)(struct request *r);
-    void (*on_resume)(struct request *r);
+    void *source;                                     /* of the handler that made the stream */
+    void (*on_hold)(struct request *r, bool is_held); /* as pump_ops.hold */
     void (*on_gone)(struct request *r); /* the client has disconnected: release the source */
 };
 

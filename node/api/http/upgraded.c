@@ -21,10 +21,9 @@ struct upgraded_conn {
     uv_poll_t poll;
     uv_timer_t retry;
     unsigned open_handles;
-    struct buf in;
-    struct pump out;
+    struct pump in, out;
     bool starting; /* inside a callback of libmicrohttpd, which does not allow closing */
-    bool input_ended, closing;
+    bool closing;
 };
 
 static void advance(struct upgraded_conn *c);
@@ -46,14 +45,9 @@ static void local_resize(void *process, uint16_t rows, uint16_t columns)
     runtime_stream_resize(process, rows, columns);
 }
 
-static void local_hold(void *process)
+static void local_hold(void *process, bool is_held)
 {
-    runtime_stream_hold(process);
-}
-
-static void local_resume(void *process)
-{
-    runtime_stream_resume(process);
+    (is_held ? runtime_stream_hold : runtime_stream_resume)(process);
 }
 
 static void local_close(void *process)
@@ -65,8 +59,20 @@ const struct process_ops upgraded_local_ops = { .write = local_write,
                                                 .shut_input = local_shut_input,
                                                 .resize = local_resize,
                                                 .hold = local_hold,
-                                                .resume = local_resume,
+
                                                 .close = local_close };
+
+static void log_hold(void *logs, bool is_held)
+{
+    (is_held ? runtime_logs_hold : runtime_logs_resume)(logs);
+}
+
+static void log_close(void *logs)
+{
+    runtime_logs_close(logs);
+}
+
+const struct process_ops upgraded_log_ops = { .hold = log_hold, .close = log_close };
 
 /* --- Start and end ---------------------------------------------------------------------- */
 
@@ -96,8 +102,8 @@ void upgraded_begun(struct upgraded *s, const struct process_ops *ops, void *pro
     if (s->conn == NULL)
         return;
     if (s->conn->out.is_held) /* one process after another */
-        ops->hold(process);
-    if (s->conn->input_ended && s->input)
+        ops->hold(process, /*is_held=*/true);
+    if (s->conn->in.is_over && s->input && ops->shut_input != NULL)
         ops->shut_input(process);
 }
 
@@ -116,7 +122,7 @@ static void on_handle_closed(uv_handle_t *handle)
 
     if (--c->open_handles > 0)
         return;
-    buf_deinit(&c->in);
+    pump_deinit(&c->in);
     pump_deinit(&c->out);
     free(c);
     s->conn = NULL;
@@ -140,7 +146,7 @@ static void close_conn(struct upgraded_conn *c, bool close_process)
     if (s->process != NULL && close_process)
         s->ops->close(s->process);
     else if (s->process != NULL && c->out.is_held)
-        s->ops->resume(s->process); /* its output is discarded */
+        s->ops->hold(s->process, /*is_held=*/false); /* its output is discarded */
 }
 
 static void on_poll(uv_poll_t *poll, int status, int events)
@@ -157,69 +163,46 @@ static void on_retry(uv_timer_t *timer)
     advance(timer->data);
 }
 
-/* Passes input on. False: the process accepts no more now. */
-static bool give_input(struct upgraded_conn *c)
+static int write_input(struct pump *p, struct slice bytes)
 {
-    struct upgraded *s = c->upgraded;
-    int rc;
+    const struct upgraded *s = CONTAINER_OF(p, struct upgraded_conn, in)->upgraded;
+    bool is_full = s->conn->starting ||
+                   (s->process != NULL && s->input &&
+                    (s->ops->write == NULL || s->ops->write(s->process, bytes) == ERR_FULL));
 
-    if (c->in.len == 0 || s->process == NULL || !s->input) {
-        buf_clear(&c->in);
-        return true;
-    }
-    rc = s->ops->write(s->process, buf_slice(&c->in));
-    if (rc == ERR_FULL)
-        return false;
-    buf_clear(&c->in); /* also when its input is closed */
-    return true;
+    return is_full ? ERR_FULL : (int)bytes.len; /* also when its input is closed */
 }
 
-static void end_input(struct upgraded_conn *c)
+static void on_input_end(struct pump *p, UNUSED int outcome)
 {
-    struct upgraded *s = c->upgraded;
+    const struct upgraded *s = CONTAINER_OF(p, struct upgraded_conn, in)->upgraded;
 
-    c->input_ended = true;
-    if (s->process != NULL && s->input)
+    if (s->process != NULL && s->input && s->ops->shut_input != NULL)
         s->ops->shut_input(s->process);
 }
 
-/* False: the client has detached, or there is no memory. */
-static bool keep_input(struct upgraded_conn *c, struct slice bytes)
+static void take_input(struct upgraded_conn *c)
 {
     struct upgraded *s = c->upgraded;
-    bool detached;
-    int rc = 0;
-
-    if (!s->tty || !s->input)
-        return buf_append_slice(&c->in, bytes) == 0;
-    detached = detach_keys_filter(&s->keys, bytes, &c->in, &rc);
-    if (!detached)
-        return rc == 0;
-    (void)give_input(c); /* input typed before the keys, as far as it fits */
-    close_conn(c, !s->outlives_detach);
-    return false;
-}
-
-/* False: nothing more can be read now. */
-static bool take_input(struct upgraded_conn *c)
-{
     uint8_t bytes[READ_BYTES];
     ssize_t n = recv(c->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+    struct slice input = slice_of(bytes, n > 0 ? (size_t)n : 0);
+    bool has_detached = false;
+    struct buf typed;
+    int rc = 0;
 
-    if (n < 0 && errno == EINTR)
-        return true;
-    if (n < 0)
-        return false;
-    if (n == 0) {
-        end_input(c);
-        return false;
+    buf_init(&typed, 2 * READ_BYTES);
+    if (n > 0 && s->tty && s->input) {
+        has_detached = detach_keys_filter(&s->keys, input, &typed, &rc);
+        input = buf_slice(&typed);
     }
-    if (!keep_input(c, slice_of(bytes, (size_t)n))) {
-        if (!c->closing)
-            end_input(c); /* no memory: the process sees the end of its input */
-        return false;
-    }
-    return give_input(c);
+    if (n == 0 || rc < 0)
+        pump_finish(&c->in, rc);
+    else
+        (void)pump_put(&c->in, slice_of("", 0), input); /* a failure ends the input */
+    buf_deinit(&typed);
+    if (has_detached)
+        close_conn(c, !s->outlives_detach);
 }
 
 static int write_output(struct pump *p, struct slice bytes)
@@ -238,7 +221,7 @@ static void hold_process(struct pump *p, bool is_held)
     const struct upgraded *s = CONTAINER_OF(p, struct upgraded_conn, out)->upgraded;
 
     if (s->process != NULL && !s->conn->closing)
-        (is_held ? s->ops->hold : s->ops->resume)(s->process);
+        s->ops->hold(s->process, is_held);
 }
 
 /* The protocol has no way to tell a failure; the client learns of it from the exit code. */
@@ -251,13 +234,13 @@ static void on_output_end(struct pump *p, int outcome)
         close_conn(c, /*close_process=*/true);
 }
 
-static void wait_for_more(struct upgraded_conn *c, bool full)
+static void wait_for_more(struct upgraded_conn *c)
 {
     int events = 0;
 
-    if (full)
+    if (c->in.is_held)
         (void)uv_timer_start(&c->retry, on_retry, RETRY_MS, 0); /* not closing, callback set */
-    else if (!c->input_ended)
+    else if (!c->in.is_finished)
         events |= UV_READABLE;
     if (c->out.queue.len > 0)
         events |= UV_WRITABLE;
@@ -270,13 +253,12 @@ static void wait_for_more(struct upgraded_conn *c, bool full)
 static void advance(struct upgraded_conn *c)
 {
     struct upgraded *s = c->upgraded;
-    bool full;
 
     if (c->closing || c->starting)
         return;
-    full = !give_input(c);
-    if (!full && !c->input_ended)
-        full = !take_input(c) && c->in.len > 0;
+    pump_run(&c->in);
+    if (!c->closing && !c->in.is_held && !c->in.is_finished)
+        take_input(c);
     if (c->closing)
         return;
     if (c->out.is_over)
@@ -286,7 +268,7 @@ static void advance(struct upgraded_conn *c)
     else
         pump_run(&c->out);
     if (!c->closing)
-        wait_for_more(c, full);
+        wait_for_more(c);
 }
 
 /* --- The process ---------------------------------------------------------------------------- */
@@ -360,7 +342,8 @@ static void on_start(uv_timer_t *timer)
 static bool open_conn(struct upgraded *s, struct MHD_UpgradeResponseHandle *urh, int fd,
                       struct slice extra)
 {
-    static const struct pump_ops ops = { .write = write_output,
+    static const struct pump_ops in = { .write = write_input, .end = on_input_end };
+    static const struct pump_ops out = { .write = write_output,
                                          .hold = hold_process,
                                          .end = on_output_end };
     struct upgraded_conn *c = calloc(1, sizeof(*c));
@@ -375,8 +358,8 @@ static bool open_conn(struct upgraded *s, struct MHD_UpgradeResponseHandle *urh,
     c->retry.data = c;
     c->poll.data = c;
     c->open_handles = 2;
-    buf_init(&c->in, 2 * READ_BYTES + extra.len);
-    pump_init(&c->out, &ops, OUT_HIGH, OUT_MAX);
+    pump_init(&c->in, &in, 0, 2 * READ_BYTES + extra.len);
+    pump_init(&c->out, &out, OUT_HIGH, OUT_MAX);
     s->conn = c;
     s->api->pending++; /* until the handles are closed */
     if (uv_poll_init(s->api->cfg.loop, &c->poll, fd) < 0) {
@@ -386,8 +369,7 @@ static bool open_conn(struct upgraded *s, struct MHD_UpgradeResponseHandle *urh,
         return false;
     }
     c->starting = true;
-    if (buf_append_slice(&c->in, extra) < 0)
-        c->input_ended = true; /* no memory: the process sees the end of its input */
+    (void)pump_put(&c->in, slice_of("", 0), extra);  /* a failure ends the input */
     (void)uv_timer_start(&c->retry, on_start, 0, 0); /* not closing, callback set */
     return true;
 }
@@ -415,20 +397,12 @@ static void on_upgrade(void *cls, struct MHD_Connection *connection, void *state
 
 /* --- Without an upgrade --------------------------------------------------------------------- */
 
-static void hold_plain(struct request *r)
+static void hold_plain(struct request *r, bool is_held)
 {
     struct upgraded *s = r->stream.source;
 
     if (s != NULL && s->process != NULL)
-        s->ops->hold(s->process);
-}
-
-static void resume_plain(struct request *r)
-{
-    struct upgraded *s = r->stream.source;
-
-    if (s != NULL && s->process != NULL)
-        s->ops->resume(s->process);
+        s->ops->hold(s->process, is_held);
 }
 
 static void lose_plain(struct request *r)
@@ -446,7 +420,6 @@ static void take_plain(struct request *r, struct upgraded *s, const char *conten
 {
     r->stream.source = s;
     r->stream.on_hold = hold_plain;
-    r->stream.on_resume = resume_plain;
     r->stream.on_gone = lose_plain;
     if (!stream_open(r, content_type)) {
         r->stream.source = NULL;

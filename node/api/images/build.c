@@ -6,10 +6,10 @@
  *
  * A client that disconnects cancels the build. */
 #include <stdio.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/socket.h"
 #include "base/text/reference.h"
 #include "base/utf8.h"
 #include "node/api/images/pull.h"
@@ -128,19 +128,11 @@ static void on_output(uv_poll_t *poll, int status, int events)
         close_output(b);
 }
 
-static void hold_output(struct request *r)
+static void hold_output(struct request *r, bool is_held)
 {
     struct build *b = r->state;
 
-    if (is_output_open(b))
-        (void)uv_poll_stop(&b->output); /* cannot fail */
-}
-
-static void resume_output(struct request *r)
-{
-    struct build *b = r->state;
-
-    if (is_output_open(b) && uv_poll_start(&b->output, UV_READABLE, on_output) < 0)
+    if (is_output_open(b) && uv_poll_start(&b->output, is_held ? 0 : UV_READABLE, on_output) < 0)
         close_output(b);
 }
 
@@ -148,24 +140,15 @@ static void resume_output(struct request *r)
 static int open_output(struct request *r)
 {
     struct build *b = r->state;
-    int fds[2], rc;
+    int far = socket_pair_polled(r->api->cfg.loop, &b->output, &b->output_fd);
 
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
-        return err_errno();
-    rc = uv_poll_init(r->api->cfg.loop, &b->output, fds[0]);
-    if (rc < 0) {
-        (void)close(fds[0]); /* nothing was written */
-        (void)close(fds[1]);
-        return rc;
-    }
+    if (far < 0)
+        return far;
     b->output.data = r;
-    b->output_fd = fds[0];
     b->has_output = true;
     r->stream.on_hold = hold_output;
-    r->stream.on_resume = resume_output;
-    if (!r->stream.out.is_held)
-        resume_output(r);
-    return fds[1];
+    hold_output(r, r->stream.out.is_held);
+    return far;
 }
 
 /* --- Steps */

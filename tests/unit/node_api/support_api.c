@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "node/api/http/upgraded.h"
 
 /* A call that comes back at the next turn of the loop. */
 struct pending_call {
@@ -243,28 +244,11 @@ static void *fake_logs_open(void *ctx, const struct task *task, const struct log
 {
     struct world *w = ctx;
 
+    if (w->rt == NULL)
+        return NULL;
     return runtime_logs_open(w->rt, task->id.text, options, callbacks->on_record, callbacks->on_end,
                              callbacks->owner);
 }
-
-static void fake_logs_hold(void *logs)
-{
-    runtime_logs_hold(logs);
-}
-
-static void fake_logs_resume(void *logs)
-{
-    runtime_logs_resume(logs);
-}
-
-static void fake_logs_close(void *logs)
-{
-    runtime_logs_close(logs);
-}
-
-static const struct process_ops fake_logs_ops = { .hold = fake_logs_hold,
-                                                  .resume = fake_logs_resume,
-                                                  .close = fake_logs_close };
 
 /* There is no registry, and no other node. */
 static void fake_resolve_image(void *ctx, const char *reference, const struct registry_auth *auth,
@@ -308,7 +292,7 @@ void world_open_api(struct world *w)
                      .leave = fake_leave,
                      .unlock = fake_unlock,
                      .logs_open = fake_logs_open,
-                     .logs_ops = &fake_logs_ops,
+                     .logs_ops = &upgraded_log_ops,
                      .resolve_image = fake_resolve_image },
     };
     struct fault why = { "" };

@@ -39,10 +39,12 @@ logged() { [ "$(timeout 10 "$SHOAL" --socket "$WORK/1/run/shoal.sock" service lo
 within 30 logged || fail "logs of another node stop in the middle"
 
 say "-- logs of several tasks, more than all buffers of them"
-shoal 1 service create -d --name crowd --replicas 6 --constraint node.hostname==h2 --stop-grace-period 0s web:1 \
-    sh -c "yes $(printf '%0999d' 0) | head -n 1500; exec sleep 1d" >/dev/null
-all_logged() { [ "$(shoal 1 service logs crowd | wc -l)" = 9000 ]; }
-within 60 all_logged || fail "logs of several tasks stop in the middle"
+shoal 1 service create -d --name crowd --replicas 8 --constraint node.hostname==h2 --stop-grace-period 0s web:1 \
+    sh -c "yes $(printf '%099d' 0) | head -n 9999; echo end; exec sleep 1d" >/dev/null
+all_written() { [ "$(shoal 1 service logs -n 1 crowd | grep -c 'end$')" = 8 ]; }
+within 60 all_written || fail "the tasks have not written their lines"
+shoal 1 service logs crowd | while read -r _; do echo; done >"$WORK/crowd" # a slow reader
+[ "$(wc -l <"$WORK/crowd")" = 80000 ] || fail "only $(wc -l <"$WORK/crowd") of 80000 lines"
 
 say "-- a log that breaks off fails the command"
 mkfifo "$WORK/cut"

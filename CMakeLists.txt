@@ -153,6 +153,22 @@ function(shoal_library name)
   set(SHOAL_INCLUDE_TABLE "${SHOAL_INCLUDE_TABLE}" PARENT_SCOPE)
 endfunction()
 
+# shoal_embed(SOURCE MACRO FILE [ITS SOURCES..]): SOURCE takes in FILE with .incbin. ccache does not see
+# that, so a checksum of the file, or of what it is built from, is part of the compiler's command.
+function(shoal_embed source macro file)
+  set(inputs ${ARGN})
+  if(NOT inputs)
+    set(inputs ${file})
+  endif()
+  set(sums "")
+  foreach(input ${inputs})
+    file(MD5 ${input} sum)
+    string(APPEND sums ${sum})
+  endforeach()
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${inputs})
+  set_source_files_properties(${source} PROPERTIES COMPILE_DEFINITIONS "${macro}=\"${file}\";EMBEDDED=0x${sums}")
+endfunction()
+
 shoal_library(base DIR base ROOMS collections fields text time PURE
   LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
 set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
@@ -164,9 +180,7 @@ shoal_library(overlaynet_address DIR overlaynet/address PURE USES base)
 shoal_library(overlaynet_wire DIR overlaynet/wire PURE USES base overlaynet_address)
 shoal_library(overlaynet_names DIR overlaynet/names PURE USES base overlaynet_address)
 shoal_library(overlaynet_rules DIR overlaynet/rules PURE USES base overlaynet_address overlaynet_names)
-set_source_files_properties(overlaynet/rules/egress.c PROPERTIES
-  COMPILE_DEFINITIONS RULES_FILE="${CMAKE_SOURCE_DIR}/overlaynet/rules/egress.nft"
-  OBJECT_DEPENDS ${CMAKE_SOURCE_DIR}/overlaynet/rules/egress.nft)
+shoal_embed(overlaynet/rules/egress.c RULES_FILE ${CMAKE_SOURCE_DIR}/overlaynet/rules/egress.nft)
 shoal_library(overlaynet_lane DIR overlaynet/lane USES base base_sys overlaynet_address overlaynet_wire
   LIBS PkgConfig::SODIUM Threads::Threads ${IPSEC_MB})
 shoal_library(overlaynet_kernel DIR overlaynet/kernel
@@ -214,19 +228,15 @@ target_compile_definitions(chaos_preload PRIVATE _GNU_SOURCE)
 target_include_directories(chaos_preload PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_options(chaos_preload PRIVATE -fno-sanitize=all)
 target_link_options(chaos_preload PRIVATE -fno-sanitize=all)
-if(TARGET shoal_chaos_lab)
-  add_dependencies(shoal_chaos_lab chaos_preload)
-  set_source_files_properties(chaos/lab/fault_preload.c PROPERTIES
-    COMPILE_DEFINITIONS PRELOAD_FILE="$<TARGET_FILE:chaos_preload>" OBJECT_DEPENDS chaos_preload)
-endif()
+add_dependencies(shoal_chaos_lab chaos_preload)
+shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
+  chaos/lab/preload/preload.c chaos/lab/preload/preload.h)
 
 shoal_library(node_object DIR node/object PURE USES base)
 shoal_library(node_remote DIR node/remote USES base base_sys
   LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c)
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
-set_source_files_properties(node/ui/server.c PROPERTIES
-  COMPILE_DEFINITIONS PAGE_FILE="${CMAKE_SOURCE_DIR}/node/ui/page.html"
-  OBJECT_DEPENDS ${CMAKE_SOURCE_DIR}/node/ui/page.html)
+shoal_embed(node/ui/server.c PAGE_FILE ${CMAKE_SOURCE_DIR}/node/ui/page.html)
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
 shoal_library(node_https DIR node/https PURE USES base node_object)
 

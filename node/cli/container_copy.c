@@ -98,15 +98,17 @@ static int choose_place(const struct side *from, const struct side *to, struct p
 
 static struct path url_of(struct invocation *in, const struct side *s, const char *path)
 {
+    char *escaped = client_escape(in->client, path); /* may be longer than a url_part */
     struct path url;
     int len = snprintf(url.text, sizeof(url.text),
                        "/containers/%s/archive?noOverwriteDirNonDir=1&copyUIDGID=%d&path=%s",
                        in_url(in, s->container.text).text, args_flag(&in->args, "archive"),
-                       in_url(in, path).text);
+                       str_or_empty(escaped));
 
     if (len >=
         (int)sizeof(url.text)) /* the API refuses a missing path; a cut one is another file */
         *strchrnul(url.text, '?') = '\0';
+    free(escaped);
     return url;
 }
 

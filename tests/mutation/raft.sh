@@ -31,7 +31,7 @@ compile() { # sources -> $work/o/*.o
 link_all() {
     local core
     core=$(for f in raft/*.c; do echo "$work/o/$(echo "$f" | tr / _).o"; done
-        for b in $base_files; do echo "$work/o/base_$b.c.o"; done)
+        for b in $base_files; do echo "$work/o/base_${b//\//_}.c.o"; done)
     # shellcheck disable=SC2046,SC2086
     $cc -o "$work/sim" $(for f in $sim_files; do echo "$work/o/$(echo "$f" | tr / _).o"; done) $core -lsodium
     # shellcheck disable=SC2086

@@ -12,7 +12,6 @@ expect_status() { # STATUS HOST METHOD PATH [BODY]: an error, which has a messag
     expect_errors "$1"
     expect_json '.message | length > 0'
 }
-# expect_task_error SERVICE PATTERN: the error of a task, as `service ps` shows it
 
 cluster_up 4
 shoal 1 init --advertise-addr "$(address 1)" >/dev/null

@@ -378,7 +378,7 @@ add_executable(sim_raft chaos/sim/raft/main.c)
 target_compile_definitions(sim_raft PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_raft PRIVATE shoal_sim_raft)
 
-# Whole clusters: its own definitions of libuv, links, disks, runtime and overlay come first, so that
+# Whole clusters: its own definitions of libuv, disks, runtime and overlay come first, so that
 # the linker takes nothing of the real ones.
 file(GLOB sim_cluster_sources CONFIGURE_DEPENDS chaos/sim/cluster/*.c)
 list(FILTER sim_cluster_sources EXCLUDE REGEX "/memory\\.c$")
@@ -386,9 +386,10 @@ add_executable(sim_cluster ${sim_cluster_sources}
   chaos/sim/clock.c chaos/sim/net.c chaos/sim/program.c chaos/sim/trace.c)
 target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_chaos_scenario)
-target_link_options(sim_cluster PRIVATE -Wl,--wrap=wal_config_defaults) # chaos/sim/cluster/disk.c
-target_link_options(sim_cluster PRIVATE -Wl,--wrap=setsockopt) # chaos/sim/cluster/tcp.c
-target_link_options(sim_cluster PRIVATE -Wl,--wrap=rows_assign) # chaos/sim/cluster/assignment.c
+foreach(function wal_config_defaults setsockopt rows_assign nftw host_address_broadcast link_send
+    enroll_on_request identity_save_membership) # each has a __wrap_ in chaos/sim/cluster
+  target_link_options(sim_cluster PRIVATE -Wl,--wrap=${function})
+endforeach()
 if(NOT SHOAL_SANITIZE)
   target_sources(sim_cluster PRIVATE chaos/sim/cluster/memory.c)
   target_link_options(sim_cluster PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free)

@@ -81,6 +81,15 @@ static void on_restart(void *ctx, uint64_t arg)
         daemon_start(c);
 }
 
+void adversary_restart(struct computer *c)
+{
+    struct world *w = c->world;
+    mono_ns time = prng_range(&c->prng, 50, 8000) * NS_PER_MS;
+
+    w->calm_since = MAX(w->calm_since, w->clock.now + time);
+    sim_clock_after(&w->clock, time, on_restart, c, 0);
+}
+
 static void kill_one(struct world *w, struct computer *c)
 {
     w->result.kills++;
@@ -110,7 +119,18 @@ static void restart_politely(struct world *w)
     struct computer *c = any_computer(w);
 
     daemon_stop(c);
-    sim_clock_after(&w->clock, some_time(w, 5000) + 1500 * NS_PER_MS, on_restart, c, 0);
+    sim_clock_after(&w->clock, some_time(w, 5000) + 2500 * NS_PER_MS, on_restart, c, 0);
+}
+
+static void shut_down(struct world *w)
+{
+    w->accident = w->clock.now; /* the other nodes may all be drained */
+    daemon_shut_down(any_computer(w));
+}
+
+static void leave(struct world *w)
+{
+    joins_leave(any_computer(w));
 }
 
 static void on_resumed(void *ctx, uint64_t arg)
@@ -179,9 +199,9 @@ static void update_node(struct world *w, const struct node *n, const struct node
     struct admit a;
     struct sim_loop *before = loop_enter(&at->loop);
 
-    manager_admit(at->manager, &a, &t, &why);
+    manager_admit(manager_of(at), &a, &t, &why);
     if (admit_node_update(&a, &n->id, n->version.index, spec) == 0)
-        manager_propose(at->manager, &t, on_node_updated, w);
+        manager_propose(manager_of(at), &t, on_node_updated, w);
     else
         fields_deinit(&transaction_type, &t);
     loop_leave(before);
@@ -190,10 +210,12 @@ static void update_node(struct world *w, const struct node *n, const struct node
 
 static const struct node *any_node(struct world *w, struct daemon **at)
 {
+    const struct computer *c = any_computer(w);
+
     *at = leading_daemon(w);
-    if (*at == NULL || (*at)->stopping || (*at)->closing_manager)
+    if (c->is_outside || *at == NULL || (*at)->stopping)
         return NULL;
-    return store_node(manager_store((*at)->manager), &any_computer(w)->id);
+    return store_node(manager_store(manager_of(*at)), &c->cert.node);
 }
 
 static void change_availability(struct world *w)
@@ -251,6 +273,8 @@ static const struct {
     { offsetof(struct cluster_options, drain), change_availability },
     { offsetof(struct cluster_options, roles), change_role },
     { offsetof(struct cluster_options, disk_error), fail_disk },
+    { offsetof(struct cluster_options, shutdown), shut_down },
+    { offsetof(struct cluster_options, leave), leave },
 };
 
 static uint64_t weight_of(const struct world *w, size_t fault)
@@ -305,7 +329,7 @@ static void on_strike(void *ctx, uint64_t arg)
     struct prng kept = w->adversary;
 
     (void)arg;
-    if (w->over || w->healing)
+    if (w->over || w->healing || !w->is_born)
         return;
     w->adversary = prng_fork_u64(&kept, w->clock.now);
     w->victim = c;
@@ -335,9 +359,9 @@ static void activate_one(struct world *w)
     struct store_iter it;
     const struct node *drained = NULL;
 
-    if (at == NULL || at->stopping || at->closing_manager)
+    if (at == NULL || at->stopping)
         return;
-    STORE_EACH (&it, manager_store(at->manager), OBJECT_NODE, struct node, n) {
+    STORE_EACH (&it, manager_store(manager_of(at)), OBJECT_NODE, struct node, n) {
         if (n->spec.availability == AVAILABILITY_ACTIVE)
             return;
         drained = n;

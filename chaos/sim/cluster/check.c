@@ -101,13 +101,13 @@ static void note_vote(struct world *w, const struct raft_message *m)
     c->votes[c->vote_count++] = (struct vote){ m->from, m->to, m->term };
 }
 
-void check_raft_message(struct world *w, unsigned from, unsigned to, struct slice bytes)
+static void check_raft_message(struct world *w, unsigned from, struct slice bytes)
 {
     struct slice message =
         slice_of(bytes.ptr + sizeof(raft_node_id), bytes.len - sizeof(raft_node_id));
     struct raft_message m;
 
-    sim_trace_number(&w->trace, (uint64_t)from << 40 | (uint64_t)to << 32 | bytes.len);
+    sim_trace_number(&w->trace, (uint64_t)from << 40 | bytes.len);
     if (bytes.len < sizeof(raft_node_id) ||
         raft_message_decode(message, w->checks->scratch, &m) < 0) {
         world_fail(w, "%u: a raft message of ours does not decode", from);
@@ -119,6 +119,18 @@ void check_raft_message(struct world *w, unsigned from, unsigned to, struct slic
         note_entries(w, &m.append);
     if (m.type == RAFT_VOTE_RES && m.vote_res.granted && !m.vote_res.pre)
         note_vote(w, &m);
+}
+
+__typeof__(link_send) __real_link_send, __wrap_link_send;
+
+int __wrap_link_send(struct links *l, const struct id *to, enum link_channel channel,
+                     struct slice message)
+{
+    const struct daemon *d = running_daemon();
+
+    if (channel == LINK_RAFT && !d->loop.dead)
+        check_raft_message(d->world, d->computer->index, message);
+    return __real_link_send(l, to, channel, message);
 }
 
 /* --- Stores */
@@ -147,9 +159,9 @@ static uint64_t hash_store(struct checks *c, const struct store *s)
 static void update_hash(struct daemon *d, const struct store_changes *changes)
 {
     struct checks *c = d->world->checks;
-    const struct store *s = manager_store(d->manager);
+    const struct store *s = manager_store(d->member->manager);
 
-    if (d->store_hash == 0 || changes == NULL) {
+    if (d->store_hash == 0) {
         d->store_hash = hash_store(c, s);
         return;
     }
@@ -163,10 +175,10 @@ static void update_hash(struct daemon *d, const struct store_changes *changes)
 static void compare_store(struct daemon *d, const struct store_changes *changes)
 {
     struct world *w = d->world;
-    uint64_t index = store_applied(manager_store(d->manager));
+    uint64_t index = store_applied(manager_store(d->member->manager));
     uint64_t *seen = &w->checks->stores[index % ENTRIES_MAX];
 
-    joins_on_store(w, manager_store(d->manager));
+    joins_on_store(w, manager_store(d->member->manager));
     update_hash(d, changes);
     sim_trace_number(&w->trace, d->store_hash);
     if (*seen == 0)
@@ -224,28 +236,22 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
     struct world *w = d->world;
     uint64_t index;
 
-    if (d->loop.dead || d->manager == NULL)
+    if (d->loop.dead || d->member->manager == NULL)
         return;
-    index = store_applied(manager_store(d->manager));
+    index = store_applied(manager_store(d->member->manager));
     if (w->checks->stores[index % ENTRIES_MAX] == 0)
         for (size_t i = 0; i < changes->count; i++) {
             const struct store_change *c = &changes->items[i];
 
             trace_change(d, c);
             if (c->kind == OBJECT_NODE && c->before == NULL && c->after != NULL)
-                joins_on_node(w, manager_store(d->manager), object_node(c->after));
+                joins_on_node(w, manager_store(d->member->manager), object_node(c->after));
             if (c->kind == OBJECT_TASK && c->before == NULL && c->after != NULL)
                 w->result.moves += object_task(c->after)->rebalanced;
             if (c->kind == OBJECT_TASK && c->before != NULL && c->after != NULL)
                 check_task(w, object_task(c->before), object_task(c->after));
         }
     compare_store(d, changes);
-}
-
-void check_reset(struct daemon *d)
-{
-    if (!d->loop.dead && d->manager != NULL)
-        compare_store(d, NULL);
 }
 
 /* --- Addresses: of tasks that are not over, on one network */
@@ -269,12 +275,22 @@ static void check_address(struct world *w, const struct store *s, const struct t
     }
 }
 
+/* A certificate that was issued after the last fault is renewed in time. */
+static void check_certificate(const struct computer *c)
+{
+    if (!c->is_outside && c->daemon != NULL && c->certified_at > c->world->calm_since &&
+        c->world->clock.now > c->cert_ends)
+        world_fail(c->world, "%u: its certificate expires in a healthy cluster", c->index);
+}
+
 void check_periodically(struct world *w)
 {
     struct daemon *leader = leading_daemon(w);
-    const struct store *s = leader == NULL ? NULL : manager_store(leader->manager);
+    const struct store *s = leader == NULL ? NULL : manager_store(manager_of(leader));
     struct store_iter it;
 
+    for (unsigned i = 0; i < w->computer_count; i++)
+        check_certificate(&w->computers[i]);
     if (s == NULL)
         return;
     for (unsigned i = 0; i < w->computer_count; i++)

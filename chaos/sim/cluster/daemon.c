@@ -1,19 +1,24 @@
-/* chaos/sim/cluster/daemon.c - One life of the program: its parts, wired as node/member*.c does. */
-#include <errno.h>
+/* chaos/sim/cluster/daemon.c - One life of the program: it starts and stops a member, as node/daemon.c
+ * does, or is killed. */
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/err.h"
+#include "base/sys/clock.h"
 #include "chaos/sim/cluster/sim.h"
 
-#define FRAME_LEN_MAX (4 * MIB)
+#define TICK_NS     (5 * NS_PER_S)
+#define ANNOUNCE_NS (500 * NS_PER_MS)
+#define END_NS      (90 * NS_PER_S) /* from a signal to the exit, with pauses */
+
+struct daemon *daemon_of_loop(const uv_loop_t *loop)
+{
+    return CONTAINER_OF(CONTAINER_OF((uv_loop_t *)(uintptr_t)loop, struct sim_loop, uv),
+                        struct daemon, loop);
+}
 
 struct computer *computer_of_loop(const uv_loop_t *loop)
 {
-    const struct daemon *d = CONTAINER_OF(
-        CONTAINER_OF((uv_loop_t *)(uintptr_t)loop, struct sim_loop, uv), struct daemon, loop);
-
-    return d->computer;
+    return daemon_of_loop(loop)->computer;
 }
 
 struct daemon *running_daemon(void)
@@ -24,6 +29,11 @@ struct daemon *running_daemon(void)
     return CONTAINER_OF(l, struct daemon, loop);
 }
 
+struct manager *manager_of(const struct daemon *d)
+{
+    return d == NULL || d->member == NULL ? NULL : member_manager(d->member);
+}
+
 struct daemon *leading_daemon(struct world *w)
 {
     struct daemon *best = NULL;
@@ -31,489 +41,101 @@ struct daemon *leading_daemon(struct world *w)
     for (unsigned i = 0; i < w->computer_count; i++) {
         struct daemon *d = w->computers[i].daemon;
 
-        if (d != NULL && d->manager != NULL && manager_is_leader(d->manager) &&
-            (best == NULL || store_applied(manager_store(d->manager)) >
-                                 store_applied(manager_store(best->manager))))
+        if (manager_of(d) != NULL && manager_is_leader(manager_of(d)) &&
+            (best == NULL || store_applied(manager_store(manager_of(d))) >
+                                 store_applied(manager_store(manager_of(best)))))
             best = d;
     }
     return best;
 }
 
-/* --- The agent's side of dispatch */
+/* --- What the world sees of a member */
 
-static void find_manager(struct daemon *d);
+__typeof__(identity_save_membership) __real_identity_save_membership,
+    __wrap_identity_save_membership;
 
-static void on_finder_timer(void *ctx, uint64_t arg)
+/* This file makes a computer a node, and its removal ends that. */
+int __wrap_identity_save_membership(const char *dir, const struct identity *id)
 {
-    (void)arg;
-    find_manager(ctx);
-}
-
-static void find_manager(struct daemon *d)
-{
+    const struct daemon *d = running_daemon();
+    struct computer *c = d->computer;
     mono_ns now = d->world->clock.now;
+    int rc = __real_identity_save_membership(dir, id);
 
-    if (!d->serving || d->stopping)
-        return;
-    if (finder_turn(&d->finder, now))
-        agent_driver_connected(d->agent);
-    else if (d->finder.state == FINDER_IDLE)
-        agent_driver_disconnected(d->agent);
-    if (d->finder.manager_count > 0 && d->finder.deadline != MONO_NEVER)
-        loop_after(&d->loop, MAX(d->finder.deadline, now + NS_PER_MS) - now, on_finder_timer, d, 0);
-}
-
-static int send_frame(struct daemon *d, const struct id *to, const struct dispatch *frame)
-{
-    struct buf bytes;
-    int rc;
-
-    buf_init(&bytes, FRAME_LEN_MAX);
-    rc = fields_encode(&dispatch_type, frame, &bytes, NULL);
-    if (rc == 0)
-        rc = link_send(d->links, to, LINK_DISPATCH, buf_slice(&bytes));
-    buf_deinit(&bytes);
-    return rc;
-}
-
-static void on_agent_sends(void *ctx, const struct dispatch *frame)
-{
-    struct daemon *d = ctx;
-
-    if (!id_is_none(&d->finder.target) && send_frame(d, &d->finder.target, frame) < 0)
-        finder_lost(&d->finder, &d->finder.target, d->world->clock.now);
-}
-
-static void on_dispatcher_sends(void *ctx, const struct id *node, const struct dispatch *frame)
-{
-    struct daemon *d = ctx;
-
-    if (send_frame(d, node, frame) < 0 && link_is_up(d->links, node))
-        link_drop(d->links, node, ERR_FULL);
-}
-
-static void redirect(struct daemon *d, const struct id *agent, struct id leader)
-{
-    struct redirect r = { .leader = leader };
-
-    on_dispatcher_sends(d, agent, &(struct dispatch){ .kind = DISPATCH_REDIRECT, .redirect = &r });
-}
-
-static void take_frame(struct daemon *d, const struct id *from, const struct dispatch *frame)
-{
-    int rc = 0;
-
-    if (frame->kind == DISPATCH_HELLO || frame->kind == DISPATCH_REDIRECT)
-        sim_trace_line(&d->world->trace, d->world->clock.now, "%u: %s of %u", d->computer->index,
-                       enum_text(&dispatch_kind_names, (int)frame->kind),
-                       computer_by_id(d->world, from)->index);
-    switch (frame->kind) {
-    case DISPATCH_HELLO:
-    case DISPATCH_REPORT:
-        if (d->manager != NULL && !d->closing_manager)
-            rc = manager_dispatch_frame(d->manager, from, frame);
-        else
-            redirect(d, from, finder_leader(&d->finder));
-        break;
-    case DISPATCH_ASSIGN:
-    case DISPATCH_ACK:
-        if (d->agent == NULL || d->stopping || !id_equal(from, &d->finder.target))
-            return;
-        finder_served(&d->finder, from);
-        if (d->manager != NULL && !d->closing_manager)
-            manager_served_by(d->manager, from);
-        rc = agent_driver_frame(d->agent, frame);
-        break;
-    case DISPATCH_REDIRECT:
-        if (frame->redirect != NULL &&
-            (id_equal(from, &d->finder.target) || id_equal(from, &frame->redirect->leader)))
-            finder_redirect(&d->finder, &frame->redirect->leader, d->world->clock.now);
-        break;
+    if (id->is_member && c->is_outside && !d->loop.dead)
+        joins_on_grant(c, &id->cert);
+    if (rc < 0 || d->loop.dead)
+        return rc;
+    if (c->is_outside)
+        c->joined_at = now;
+    else if (!id->is_member)
+        joins_begin(c, 8000); /* it has left, and comes back as a new node */
+    if (c->cert.not_after != id->cert.not_after) {
+        d->world->result.renewals += !c->is_outside;
+        c->certified_at = now;
+        c->cert_ends = now + (mono_ns)(id->cert.not_after - clock_wall());
     }
-    if (rc < 0)
-        world_fail(d->world, "%u: a frame of ours is refused: %s", d->computer->index,
-                   err_text(rc));
-    find_manager(d);
+    c->cert = id->cert;
+    c->is_outside = !id->is_member;
+    c->is_manager = id->is_member && d->member->file.raft_id != 0;
+    return 0;
 }
 
-static void on_dispatch(void *ctx, const struct link_peer *from, enum link_channel channel,
-                        struct slice message)
-{
-    struct daemon *d = ctx;
-    struct dispatch frame = { 0 };
-    struct fault why = { "" };
+/* --- Start */
 
-    (void)channel;
-    if (fields_decode(&dispatch_type, message, &frame, &why) < 0) {
-        world_fail(d->world, "%u: a frame of ours does not decode: %s", d->computer->index,
-                   why.text);
-        return;
-    }
-    take_frame(d, &from->node, &frame);
-    fields_deinit(&dispatch_type, &frame);
-}
-
-/* --- Who is reachable */
-
-void daemon_heard(struct daemon *d, const struct id *node, enum control_hearing what)
-{
-    if (d->manager != NULL && !d->closing_manager && !d->stopping &&
-        (what != CONTROL_UNREACHABLE || !link_is_up(d->links, node)))
-        manager_heard(d->manager, node, what);
-}
-
-static void tell_all(struct daemon *d)
-{
-    struct gossip_member_info info;
-    size_t cursor = 0;
-
-    while (d->gossip != NULL && gossip_member_next(d->gossip, &cursor, &info))
-        daemon_heard(d, &info.id,
-                     info.status == GOSSIP_UNREACHABLE ? CONTROL_UNREACHABLE
-                     : info.status == GOSSIP_LEFT      ? CONTROL_LEFT
-                                                       : CONTROL_ALIVE);
-}
-
-static void call_all(struct daemon *d)
-{
-    for (unsigned i = 0; i < d->world->computer_count; i++) {
-        const struct id *id = &d->world->computers[i].id;
-
-        if (!id_equal(id, &d->computer->id) && link_is_up(d->links, id))
-            redirect(d, id, d->computer->id);
-    }
-}
-
-static void on_leader(void *ctx, const struct id *leader)
+static void on_failed_later(void *ctx, UNUSED uint64_t arg)
 {
     struct daemon *d = ctx;
 
-    if (leader == NULL || d->stopping)
-        return;
-    membership_on_manager(d);
-    finder_redirect(&d->finder, leader, d->world->clock.now);
-    find_manager(d);
-    if (d->manager != NULL && manager_is_leader(d->manager)) {
-        tell_all(d);
-        call_all(d);
-    }
-}
-
-static void on_peer_up(void *ctx, const struct link_peer *peer)
-{
-    struct daemon *d = ctx;
-    struct computer *c = computer_by_id(d->world, &peer->node);
-
-    gossip_feed(d, &(struct gossip_event){
-                       .kind = GOSSIP_TRUST, .id = c->id, .public_key = c->public_key });
-    gossip_feed(d, &(struct gossip_event){ .kind = GOSSIP_LINK_ALIVE, .id = c->id });
-    if (d->manager != NULL && !d->closing_manager && !d->stopping)
-        manager_heard(d->manager, &peer->node, CONTROL_ALIVE);
-}
-
-static bool gossip_says_unreachable(const struct daemon *d, const struct id *id)
-{
-    struct gossip_member_info info;
-
-    return d->gossip != NULL && gossip_member_get(d->gossip, id, &info) == 0 &&
-           info.status == GOSSIP_UNREACHABLE;
-}
-
-static void on_peer_down(void *ctx, const struct link_peer *peer, int reason)
-{
-    struct daemon *d = ctx;
-
-    (void)reason;
-    gossip_feed(d, &(struct gossip_event){ .kind = GOSSIP_LINK_LOST, .id = peer->node });
-    if (d->manager != NULL && !d->closing_manager && !d->stopping)
-        manager_link_down(d->manager, &peer->node);
-    if (gossip_says_unreachable(d, &peer->node))
-        daemon_heard(d, &peer->node, CONTROL_UNREACHABLE);
-    finder_lost(&d->finder, &peer->node, d->world->clock.now);
-    find_manager(d);
-}
-
-/* --- Being a manager */
-
-static void on_changed(void *ctx, const struct store_changes *changes)
-{
-    check_changes(ctx, changes);
-    membership_on_manager(ctx);
-}
-
-static void on_reset(void *ctx)
-{
-    check_reset(ctx);
-    membership_on_manager(ctx);
-}
-
-static void on_failed_later(void *ctx, uint64_t arg)
-{
-    struct daemon *d = ctx;
-
-    (void)arg;
     if (d->computer->daemon == d && !d->world->over) {
         daemon_kill(d->computer, DISK_MEM_KEEP);
         daemon_start(d->computer);
     }
 }
 
-static void on_failed(void *ctx, int err, const char *why)
+static void on_failed(void *ctx, const char *why)
 {
     struct daemon *d = ctx;
+    struct world *w = d->world;
 
-    d->world->calm_since = MAX(d->world->calm_since, d->world->clock.now);
-    if (err != -EIO || d->computer->disk_fails_until == 0)
-        world_fail(d->world, "%u: the manager gives up: %s: %s", d->computer->index, err_text(err),
-                   why);
-    sim_clock_after(&d->world->clock, NS_PER_MS, on_failed_later, d, 0);
-}
-
-static void wipe_manager(struct computer *c)
-{
-    disk_mem_free(c->raft_disk);
-    c->raft_disk = disk_mem_new(256 * MIB);
-    CHECK(c->raft_disk != NULL);
-    store_wipe(c);
-}
-
-static void on_certificate(void *ctx, uint64_t arg);
-
-static void on_manager_stopped(void *ctx)
-{
-    struct daemon *d = ctx;
-
-    d->manager = NULL;
-    d->closing_manager = false;
-    if (!d->loop.dead)
-        wipe_manager(d->computer);
-    if (!d->loop.dead && d->record.raft_id != d->removed_raft_id) /* promoted again? */
-        loop_after(&d->loop, NS_PER_MS, on_certificate, d, 0);
-    d->manager_closed = true;
-}
-
-/* Raft has let go of this manager: it is a worker from now on. */
-static void on_removed(void *ctx)
-{
-    struct daemon *d = ctx;
-
-    if (d->manager == NULL || d->closing_manager || d->stopping)
+    if (d->loop.dead)
         return;
-    d->removed_raft_id = d->computer->member.raft_id;
-    d->computer->member.raft_id = 0;
-    d->closing_manager = true;
-    d->manager_closed = false;
-    manager_close(d->manager, on_manager_stopped, d);
+    w->calm_since = MAX(w->calm_since, w->clock.now);
+    if (d->computer->disk_fails_until == 0)
+        world_fail(w, "%u: the daemon gives up: %s", d->computer->index, why);
+    sim_clock_after(&w->clock, NS_PER_MS, on_failed_later, d, 0);
 }
 
-static void start_manager(struct daemon *d, bool bootstrap)
+static void on_changed(void *ctx, const struct store_changes *changes)
 {
-    struct computer *c = d->computer;
-    struct manager_config cfg = {
-        .loop = &d->loop.uv,
-        .state_dir = "/var/lib/shoal",
-        .cluster = d->world->cluster,
-        .node_id = c->id,
-        .raft_id = c->member.raft_id,
-        .bootstrap = bootstrap,
-        .links = d->links,
-        .ctx = d,
-        .on_changed = on_changed,
-        .on_reset = on_reset,
-        .on_leader = on_leader,
-        .send_dispatch = on_dispatcher_sends,
-        .on_removed = on_removed,
-        .on_failed = on_failed,
-    };
-    struct fault why = { "" };
-    int rc;
-
-    cfg.data_key[0] = (uint8_t)(c->index + 1);
-    d->manager_closed = false;
-    d->store_hash = 0;
-    rc = manager_open(&cfg, &d->manager, &why);
-    if (rc < 0)
-        world_fail(d->world, "%u: the manager does not open: %s (%s)", c->index, why.text,
-                   err_text(rc));
+    check_changes(ctx, changes);
 }
 
-static void on_certificate(void *ctx, uint64_t arg)
+static void on_tick(void *ctx, UNUSED uint64_t arg)
 {
     struct daemon *d = ctx;
 
-    (void)arg;
-    if (d->manager != NULL || d->stopping || d->record.role != ROLE_MANAGER ||
-        d->record.raft_id == 0)
+    if (d->is_closing)
         return;
-    if (d->computer->member.raft_id != d->record.raft_id) /* left from an earlier promotion */
-        wipe_manager(d->computer);
-    d->computer->member.raft_id = d->record.raft_id;
-    sim_trace_line(&d->world->trace, d->world->clock.now, "%u: becomes a manager",
-                   d->computer->index);
-    start_manager(d, false);
+    member_tick(d->member);
+    loop_after(&d->loop, TICK_NS, on_tick, d, 0);
 }
 
-/* --- What the managers tell about the cluster */
-
-static void on_cluster(void *ctx, const struct cluster_record *record)
+static void on_boot(void *ctx, UNUSED uint64_t arg)
 {
     struct daemon *d = ctx;
-    struct cluster_record copy;
+    const struct member_config cfg = { .loop = &d->loop.uv,
+                                       .options = &d->computer->options,
+                                       .runtime = d->runtime,
+                                       .ctx = d,
+                                       .on_changed = on_changed,
+                                       .on_failed = on_failed };
 
-    CHECK(fields_copy(&cluster_record_type, record, &copy) == 0);
-    fields_deinit(&cluster_record_type, &d->record);
-    d->record = copy;
-    gossip_begin(d, record);
-    if (d->manager != NULL && !d->closing_manager)
-        manager_assigned(d->manager, record);
-    if (record->role == ROLE_MANAGER && record->raft_id != 0 && d->manager == NULL)
-        loop_after(&d->loop, prng_range(&d->prng, 1, 300) * NS_PER_MS, on_certificate, d, 0);
-}
-
-static void know_manager(struct computer *c, const struct id *id)
-{
-    struct member_record *m = &c->member;
-
-    for (size_t i = 0; i < m->manager_count; i++)
-        if (id_equal(&m->managers[i], id))
-            return;
-    if (m->manager_count < COMPUTERS_MAX)
-        m->managers[m->manager_count++] = *id;
-}
-
-static void on_peer(void *ctx, const struct peer *peer, bool gone)
-{
-    struct daemon *d = ctx;
-    struct link_peer_hint hint = { .want = LINK_ON_DEMAND };
-
-    if (id_equal(&peer->id, &d->computer->id))
-        return;
-    if (gone || peer->role != ROLE_MANAGER)
-        finder_remove(&d->finder, &peer->id);
-    if (gone)
-        return;
-    if (peer->role == ROLE_MANAGER) {
-        finder_add(&d->finder, &peer->id);
-        know_manager(d->computer, &peer->id);
-        if (d->manager != NULL)
-            hint.want = LINK_WANTED;
-    }
-    CHECK(link_set_peer(d->links, &peer->id, &hint) == 0);
-    gossip_contact(d, peer);
-}
-
-/* --- Images from peers */
-
-struct fetch {
-    uv_work_t req;
-    struct daemon *daemon;
-    char *reference;
-    agent_image_done done;
-    void *owner;
-    bool fails;
-};
-
-static void fetch_work(uv_work_t *req)
-{
-    struct fetch *f = CONTAINER_OF(req, struct fetch, req);
-    struct daemon *d = f->daemon;
-
-    if (!f->fails && !d->loop.dead)
-        CHECK(omap_set(&d->computer->images, slice_of_str(f->reference), d) == 0);
-}
-
-static void fetch_done(uv_work_t *req, int status)
-{
-    struct fetch *f = CONTAINER_OF(req, struct fetch, req);
-
-    (void)status;
-    f->done(f->owner, f->fails ? ERR_UNAVAILABLE : 0, f->fails ? "no peer has it" : "");
-    free(f->reference);
-    free(f);
-}
-
-static void on_fetch_image(void *ctx, const char *reference, const struct registry_auth *auth,
-                           runtime_progress on_progress, agent_image_done done, void *owner)
-{
-    struct daemon *d = ctx;
-    struct fetch *f = calloc(1, sizeof(*f));
-
-    (void)auth;
-    (void)on_progress;
-    CHECK(f != NULL);
-    *f = (struct fetch){ .daemon = d, .done = done, .owner = owner };
-    f->reference = strdup(reference);
-    CHECK(f->reference != NULL);
-    f->fails = !d->world->healing && prng_chance(&d->prng, 0.1);
-    loop_work(&d->loop, prng_range(&d->prng, 1, 300) * NS_PER_MS, &f->req, fetch_work, fetch_done);
-}
-
-/* --- Start */
-
-static void open_agent(struct daemon *d)
-{
-    struct agent_driver_config cfg = {
-        .loop = &d->loop.uv,
-        .state_dir = "/var/lib/shoal",
-        .node_id = d->computer->id,
-        .description = &d->computer->description,
-        .runtime = d->runtime,
-        .overlay = d->overlay,
-        .services = d->services,
-        .ctx = d,
-        .send = on_agent_sends,
-        .fetch_image = on_fetch_image,
-        .on_cluster = on_cluster,
-        .on_peer = on_peer,
-    };
-
-    CHECK(agent_driver_open(&cfg, &d->agent) == 0);
-}
-
-static void on_found(void *owner, const struct container_info *info)
-{
-    struct daemon *d = owner;
-
-    agent_driver_container_found(d->agent, info);
-}
-
-void daemon_open_parts(struct daemon *d)
-{
-    struct computer *c = d->computer;
-    struct links_events events = { .ctx = d,
-                                   .on_peer_up = on_peer_up,
-                                   .on_peer_down = on_peer_down };
-
-    d->links = links_open(d, &events);
-    links_handle(d->links, LINK_DISPATCH,
-                 &(struct link_handler){ .ctx = d, .on_message = on_dispatch });
-    d->runtime = runtime_begin(d);
-    d->overlay = overlay_begin(d);
-    d->services = services_begin(d);
-    finder_init(&d->finder);
-    for (size_t i = 0; i < c->member.manager_count; i++)
-        finder_add(&d->finder, &c->member.managers[i]);
-    if (c->member.raft_id != 0)
-        finder_add(&d->finder, &c->id);
-    open_agent(d);
-    if (c->member.raft_id != 0)
-        start_manager(d, c->index == 0 && c->lives == 1);
-    runtime_container_list(d->runtime, on_found, d);
-}
-
-void daemon_serve(struct daemon *d)
-{
-    d->serving = true;
-    agent_driver_start(d->agent);
-    d->finder.deadline = 0;
-    find_manager(d);
-}
-
-static void on_boot(void *ctx, uint64_t arg)
-{
-    (void)arg;
-    daemon_open_parts(ctx);
-    daemon_serve(ctx);
+    CHECK(member_new(&cfg, &d->member) == 0);
+    if (member_state(d->member) == MEMBER_ERROR)
+        on_failed(d, member_error(d->member));
+    member_start(d->member);
+    loop_after(&d->loop, TICK_NS, on_tick, d, 0);
 }
 
 void daemon_start(struct computer *c)
@@ -533,8 +155,198 @@ void daemon_start(struct computer *c)
     buf_init(&d->journal, GIB);
     d->prng = prng_fork_u64(&c->prng, c->lives);
     loop_init(&d->loop, &c->world->clock, prng_fork(&d->prng, "loop"));
+    d->runtime = runtime_begin(d);
+    d->overlay = overlay_begin(d);
+    d->services = services_begin(d);
     sim_trace_line(&c->world->trace, c->world->clock.now, "%u: daemon starts, life %u", c->index,
                    c->lives);
-    if (!c->is_outside)
-        loop_after(&d->loop, prng_range(&d->prng, 5, 200) * NS_PER_MS, on_boot, d, 0);
+    loop_after(&d->loop, prng_range(&d->prng, 5, 200) * NS_PER_MS, on_boot, d, 0);
+}
+
+/* --- The end */
+
+static void on_exit_due(void *ctx, UNUSED uint64_t arg)
+{
+    struct daemon *d = ctx;
+    struct computer *c = d->computer;
+
+    if (c->daemon != d)
+        return; /* killed meanwhile */
+    daemon_kill(c, DISK_MEM_KEEP);
+    if (d->has_departed)
+        power_off(c, DISK_MEM_KEEP);
+    if (d->has_departed)
+        adversary_restart(c);
+}
+
+static void on_closed(void *ctx)
+{
+    struct daemon *d = ctx;
+
+    d->member = NULL;
+    d->is_closed = true;
+    if (!d->loop.dead)
+        sim_clock_after(&d->world->clock, NS_PER_MS, on_exit_due, d, 0);
+}
+
+static void close_member(void *ctx, UNUSED uint64_t arg)
+{
+    struct daemon *d = ctx;
+
+    if (d->is_closing)
+        return;
+    d->is_closing = true;
+    member_close(d->member, on_closed, d);
+}
+
+/* Its memory comes back through its own closing, which no one else notices. */
+static void bury(struct daemon *d)
+{
+    struct sim_loop *before = loop_enter(&d->loop);
+
+    if (d->member != NULL)
+        close_member(d, 0);
+    if (d->member != NULL && !loop_run_dead(&d->loop, &d->is_closed))
+        world_fail(d->world, "%u: a member does not close", d->computer->index);
+    loop_finish_works(&d->loop); /* containers that still stop do not hold up a daemon */
+    runtime_end(d->runtime);
+    services_end(d->services);
+    overlay_end(d->overlay);
+    loop_leave(before);
+}
+
+static uint64_t draw(void *ctx)
+{
+    return prng_u64(ctx);
+}
+
+void daemon_kill(struct computer *c, enum disk_mem_crash_mode mode)
+{
+    struct daemon *d = c->daemon;
+
+    if (d == NULL)
+        return;
+    sim_trace_line(&c->world->trace, c->world->clock.now, "%u: daemon %s%s", c->index,
+                   d->is_closed ? "has stopped" : "is killed",
+                   mode == DISK_MEM_KEEP ? "" : " by power loss");
+    sim_trace_number(&c->world->trace, UINT64_C(0xdead) << 8 | c->index);
+    c->daemon = NULL;
+    loop_kill(&d->loop);
+    sockets_on_process_gone(c, mode == DISK_MEM_KEEP);
+    bury(d);
+    disk_mem_crash(c->raft_disk, mode, draw, &c->prng);
+    LIST_EACH (link, &c->containers)
+        CONTAINER_OF(link, struct sim_container, link)->exit_untold = false;
+}
+
+static void on_overdue(void *ctx, UNUSED uint64_t arg)
+{
+    struct daemon *d = ctx;
+
+    world_fail(d->world, "%u: the daemon does not stop", d->computer->index);
+}
+
+static void send_signal(struct computer *c, sim_action *handler, const char *what)
+{
+    struct daemon *d = c->daemon;
+
+    if (d == NULL || d->member == NULL || d->stopping)
+        return;
+    sim_trace_line(&c->world->trace, c->world->clock.now, "%u: is asked to %s", c->index, what);
+    d->stopping = true;
+    loop_after(&d->loop, 0, handler, d, 0);
+    loop_after(&d->loop, END_NS, on_overdue, d, 0);
+}
+
+static void on_announced(void *ctx)
+{
+    struct daemon *d = ctx;
+
+    loop_after(&d->loop, 0, close_member, d, 0);
+}
+
+static void on_stop(void *ctx, UNUSED uint64_t arg)
+{
+    struct daemon *d = ctx;
+    bool waits = member_announce_stop(d->member, on_announced, d);
+
+    loop_after(&d->loop, waits ? ANNOUNCE_NS : 0, close_member, d, 0);
+}
+
+void daemon_stop(struct computer *c)
+{
+    send_signal(c, on_stop, "stop");
+}
+
+static void on_departed(void *owner, UNUSED int err, UNUSED const char *why)
+{
+    struct daemon *d = owner;
+    struct world *w = d->world;
+
+    if (d->is_closing)
+        return;
+    member_shut_down(d->member);
+    d->has_departed = true;
+    LIST_EACH (link, &d->computer->containers) {
+        struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
+
+        check_container_stopping(d->computer, k);
+        container_exit(d->computer, k, 0);
+    }
+    w->calm_since = MAX(w->calm_since, w->clock.now);
+    w->result.shutdowns++;
+    loop_after(&d->loop, prng_range(&d->prng, 1, 2000) * NS_PER_MS, close_member, d, 0);
+}
+
+static void on_shut_down(void *ctx, UNUSED uint64_t arg)
+{
+    struct daemon *d = ctx;
+
+    member_depart(d->member, on_departed, d);
+}
+
+void daemon_shut_down(struct computer *c)
+{
+    send_signal(c, on_shut_down, "shut down");
+}
+
+void power_off(struct computer *c, enum disk_mem_crash_mode mode)
+{
+    if (!c->powered)
+        return;
+    daemon_kill(c, mode);
+    c->powered = false;
+    LIST_EACH (link, &c->containers) {
+        struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
+
+        if (k->state == CONTAINER_RUNNING)
+            k->exit_code = CONTAINER_EXIT_UNKNOWN;
+        if (k->state == CONTAINER_RUNNING)
+            k->state = CONTAINER_EXITED;
+    }
+    sandboxes_clear(c);
+    routes_clear(c);
+}
+
+void power_on(struct computer *c)
+{
+    c->powered = true;
+    daemon_start(c);
+}
+
+void daemon_deinit_all(struct world *w)
+{
+    for (unsigned i = 0; i < w->computer_count; i++)
+        daemon_kill(&w->computers[i], DISK_MEM_KEEP);
+}
+
+void daemons_free(struct world *w)
+{
+    while (w->daemons != NULL) {
+        struct daemon *d = w->daemons;
+
+        w->daemons = d->next;
+        buf_deinit(&d->journal);
+        free(d);
+    }
 }

@@ -216,6 +216,7 @@ int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
     (void)why;
     loop_leave(q);
     CHECK(d != NULL && q != NULL);
+    running_daemon()->store_hash = 0;
     d->loop = q;
     d->computer = computer_of_loop(&q->uv);
     *out = d;
@@ -311,6 +312,7 @@ int store_batch_replace(struct store_batch *b, const struct store *s)
 
     clear_batch(b);
     b->replaces = true;
+    running_daemon()->store_hash = 0;
     for (unsigned kind = 1; kind <= OBJECT_KIND_MAX; kind++)
         for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it))
             (void)add_row(b, kind, &o->id, o);
@@ -382,6 +384,8 @@ void store_wipe(struct computer *c)
 
 void disks_deinit(struct computer *c)
 {
+    files_remove(c, "");
+    omap_deinit(&c->files);
     free_stored(c);
     disk_mem_free(c->raft_disk);
 }

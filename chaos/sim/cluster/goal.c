@@ -29,7 +29,7 @@ static void check_slot(struct world *w, const struct sim_container *k, const str
 {
     struct daemon *leader = leading_daemon(w);
     const struct service *s =
-        leader == NULL ? NULL : store_service(manager_store(leader->manager), &k->service);
+        leader == NULL ? NULL : store_service(manager_store(manager_of(leader)), &k->service);
 
     if (may_overlap(s) || k->slot == 0)
         return;
@@ -73,7 +73,7 @@ void check_container_stopping(struct computer *c, const struct sim_container *k)
     struct daemon *leader = leading_daemon(w);
 
     if (k->state != CONTAINER_RUNNING || w->clock.now <= w->calm_since + CALM_NS ||
-        leader == NULL || store_service(manager_store(leader->manager), &k->service) == NULL)
+        leader == NULL || store_service(manager_store(manager_of(leader)), &k->service) == NULL)
         return;
     for (unsigned i = 0; i < w->computer_count; i++)
         if (routes_to(&w->computers[i], &k->task))
@@ -140,7 +140,7 @@ static void watch_service(struct world *w, const struct store *store, const stru
 /* It may be without its first assignment. */
 static bool is_new(const struct computer *c)
 {
-    return c->is_outside || (c->joined_at != 0 && c->world->clock.now < c->joined_at + JOINED_NS);
+    return c->is_outside || c->world->clock.now < c->joined_at + JOINED_NS;
 }
 
 void check_requests(struct computer *c)
@@ -152,8 +152,8 @@ void check_requests(struct computer *c)
 
     if (leader == NULL || w->over || is_new(c))
         return;
-    STORE_EACH (&it, manager_store(leader->manager), OBJECT_SERVICE, struct service, s) {
-        watch_service(w, manager_store(leader->manager), s, &since);
+    STORE_EACH (&it, manager_store(manager_of(leader)), OBJECT_SERVICE, struct service, s) {
+        watch_service(w, manager_store(manager_of(leader)), s, &since);
         if (w->clock.now > *since + SERVED_NS && !is_served(w, c, &s->id))
             world_fail(w, "%u: a request to %s finds no backend", c->index, s->spec.name);
     }
@@ -241,17 +241,21 @@ static const char *sandboxes_are_off(const struct computer *c, const struct stor
 
 static const char *computer_is_off(const struct computer *c, const struct store *s)
 {
-    const struct node *n = store_node(s, &c->id);
+    const struct node *n = store_node(s, &c->cert.node);
 
-    if (n == NULL || n->status.state != NODE_READY) {
+    if (n == NULL || n->status.state != NODE_READY || c->daemon == NULL || c->daemon->stopping) {
         (void)snprintf(why, sizeof(why), "node %u is not ready", c->index);
+        return why;
+    }
+    if (c->world->clock.now > c->cert_ends) {
+        (void)snprintf(why, sizeof(why), "%u: its certificate has expired", c->index);
         return why;
     }
     LIST_EACH (link, &c->containers) {
         const struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
         const struct task *t = store_task(s, &k->task);
 
-        if (t == NULL || !id_equal(&t->node_id, &c->id)) {
+        if (t == NULL || !id_equal(&t->node_id, &c->cert.node)) {
             (void)snprintf(why, sizeof(why), "%u: container %.6s is orphaned", c->index,
                            k->spec.id);
             return why;
@@ -267,20 +271,20 @@ static const char *computer_is_off(const struct computer *c, const struct store 
 
 static const char *managers_are_off(const struct world *w, const struct daemon *leader)
 {
-    const struct store *s = manager_store(leader->manager);
+    const struct store *s = manager_store(manager_of(leader));
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         struct computer *c = computer_by_id(w, &n->id);
         struct daemon *d = c == NULL ? NULL : c->daemon;
-        bool manages = d != NULL && d->manager != NULL && !d->closing_manager;
+        bool manages = manager_of(d) != NULL;
 
         if (manages != (n->spec.role == ROLE_MANAGER)) {
             (void)snprintf(why, sizeof(why), "node %u is %s manager but should%s be",
                            c == NULL ? 99 : c->index, manages ? "a" : "no", manages ? " not" : "");
             return why;
         }
-        if (manages && store_applied(manager_store(d->manager)) != store_applied(s)) {
+        if (manages && store_applied(manager_store(manager_of(d))) != store_applied(s)) {
             (void)snprintf(why, sizeof(why), "manager %u lags behind", c->index);
             return why;
         }
@@ -297,7 +301,7 @@ const char *check_unsettled(struct world *w)
 
     if (leader == NULL)
         return "there is no leader";
-    s = manager_store(leader->manager);
+    s = manager_store(manager_of(leader));
     off = joins_unsettled(w, s);
     for (unsigned i = 0; i < w->computer_count && off == NULL; i++)
         if (!w->computers[i].is_outside)

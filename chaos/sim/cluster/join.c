@@ -1,4 +1,4 @@
-/* chaos/sim/cluster/join.c - Users who join computers by token, and the rules of joining.
+/* chaos/sim/cluster/join.c - Users who join computers by token or make them leave, and the rules.
  *
  * Each runs the command until it succeeds, now and then with a bad token or right after a rotation.
  * A token is outdated if a manager had applied its rotation when the command began; one that is
@@ -15,6 +15,7 @@
 #include "node/object/membership.h"
 
 #define PATIENCE_NS (60 * NS_PER_S) /* of the command */
+#define LEAVE_NS    (15 * NS_PER_S) /* about: its tasks are drained and stopped */
 
 enum { REMOTES_MAX = 3 };
 
@@ -33,7 +34,8 @@ struct joiner {
     enum node_role role;
 
     /* The last command. */
-    bool is_running;
+    bool is_running, is_leaving;
+    uint8_t key[CLUSTER_KEY_LEN];
     bool has_added_node, was_heard;
     mono_ns began;
     enum token_kind kind;
@@ -43,6 +45,7 @@ struct joiner {
 struct joins {
     struct joiner joiners[COMPUTERS_MAX]; /* by computer */
     struct secrets worker, manager;
+    uint8_t root[CLUSTER_KEY_LEN];
     uint64_t version;     /* of the cluster's object that they are from */
     struct omap entitled; /* identity key that came with a current token -> struct joiner * */
 };
@@ -57,8 +60,8 @@ static struct secrets *secrets_of(const struct joiner *j)
 /* NULL: no computer has this key any more. */
 static struct joiner *joiner_with_key(const struct world *w, const uint8_t key[CLUSTER_KEY_LEN])
 {
-    for (unsigned i = w->founder_count; i < w->computer_count; i++)
-        if (memcmp(w->computers[i].keys.identity_key, key, CLUSTER_KEY_LEN) == 0)
+    for (unsigned i = 0; i < w->computer_count; i++)
+        if (memcmp(w->joins->joiners[i].key, key, CLUSTER_KEY_LEN) == 0)
             return &w->joins->joiners[i];
     return NULL;
 }
@@ -75,11 +78,12 @@ static void note_secret(struct secrets *s, const struct bytes *stored)
 
 void joins_on_store(struct world *w, const struct store *s)
 {
-    const struct cluster *c = w->joins == NULL ? NULL : store_the_cluster(s);
+    const struct cluster *c = store_the_cluster(s);
 
     if (c == NULL || c->version.index <= w->joins->version)
         return;
     w->joins->version = c->version.index;
+    memcpy(w->joins->root, c->roots.items[0].public_key, CLUSTER_KEY_LEN);
     note_secret(&w->joins->worker, &c->join.worker);
     note_secret(&w->joins->manager, &c->join.manager);
 }
@@ -89,7 +93,7 @@ void joins_on_node(struct world *w, const struct store *s, const struct node *ad
     struct joiner *j;
     struct store_iter it;
 
-    if (w->birth_step < w->founder_count || w->joins == NULL)
+    if (w->birth_step == 0) /* the first node */
         return;
     j = omap_get(&w->joins->entitled, slice_of(added->identity_key, CLUSTER_KEY_LEN));
     if (j == NULL) {
@@ -110,6 +114,8 @@ void joins_on_grant(struct computer *c, const struct cert *cert)
 {
     const struct joiner *j = &c->world->joins->joiners[c->index];
 
+    if (c->world->birth_step == 0)
+        return;
     if (j->kind != TOKEN_CURRENT)
         world_fail(c->world, "%u gets a certificate for %s token", c->index, token_names[j->kind]);
     if (cert->role != j->role)
@@ -123,7 +129,8 @@ static void check_failure(const struct joiner *j, int err, const char *why)
     bool is_current =
         j->kind == TOKEN_CURRENT && token_secret_equal(j->token.secret, secrets_of(j)->current);
 
-    if (!is_current || err == -EIO)
+    if (!is_current || err == -EIO || err == -ENOENT ||
+        err == ERR_CLOSED) /* its disk, its daemon */
         return;
     if (err == ERR_UNAUTHENTICATED || err == ERR_WRONG_CLUSTER || err == ERR_CONFLICT)
         world_fail(w, "%u: the current token is refused: %s", j->computer->index, why);
@@ -143,11 +150,14 @@ static const struct node *abandoned_node(const struct world *w, const struct sto
 
 const char *joins_unsettled(const struct world *w, const struct store *s)
 {
-    for (unsigned i = w->founder_count; i < w->computer_count; i++)
-        if (w->joins->joiners[i].computer != NULL &&
-            (w->computers[i].is_outside || w->joins->joiners[i].is_running))
+    for (unsigned i = 0; i < w->computer_count; i++)
+        if (w->joins->joiners[i].is_leaving)
+            return "a node does not leave";
+        else if ((w->is_born || i < w->founder_count) &&
+                 (w->computers[i].is_outside || w->joins->joiners[i].is_running))
             return "a join does not complete";
-    return abandoned_node(w, s) != NULL ? "the node of a failed join cannot be removed" : NULL;
+    return abandoned_node(w, s) != NULL ? "a node that left or failed to join cannot be removed"
+                                        : NULL;
 }
 
 /* --- Faults: a join is too short for those that come at random times */
@@ -159,13 +169,17 @@ static void strike_soon(struct joiner *j, struct computer *victim)
     adversary_strike(victim, prng_below(&j->prng, 8 * (o->delay_us + o->disk_us) + 1) * NS_PER_US);
 }
 
-void joins_on_request(struct daemon *at, const uint8_t key[CLUSTER_KEY_LEN])
-{
-    struct joiner *j = joiner_with_key(at->world, key);
+__typeof__(enroll_on_request) __real_enroll_on_request, __wrap_enroll_on_request;
 
-    if (at->manager != NULL) /* it may have applied entries while it opened */
-        joins_on_store(at->world, manager_store(at->manager));
-    if (j == NULL)
+void __wrap_enroll_on_request(void *ctx, const struct link_enrollment *request)
+{
+    struct daemon *at = running_daemon();
+    struct joiner *j = joiner_with_key(at->world, request->identity_key);
+
+    if (manager_of(at) != NULL) /* it may have applied entries while it opened */
+        joins_on_store(at->world, manager_store(manager_of(at)));
+    __real_enroll_on_request(ctx, request);
+    if (j == NULL || request->kind != ENROLL_JOIN)
         return;
     j->was_heard = true;
     if (j->kind == TOKEN_CURRENT && prng_chance(&j->prng, 0.5))
@@ -203,8 +217,8 @@ static size_t choose_remotes(struct joiner *j, const char *out[REMOTES_MAX])
     while (count < wanted) {
         const struct computer *c = &w->computers[prng_below(&j->prng, w->computer_count)];
 
-        if (c->member.raft_id != 0 || prng_chance(&j->prng, 0.05))
-            out[count++] = c->description.link_addrs.items[0];
+        if (c->is_manager || (w->is_born && prng_chance(&j->prng, 0.05)))
+            out[count++] = c->address;
     }
     return count;
 }
@@ -213,11 +227,18 @@ static void make_token(struct joiner *j)
 {
     const struct secrets *s = secrets_of(j);
 
-    token_init(&j->token, j->world->ca.root, j->kind == TOKEN_OUTDATED ? s->outdated : s->current);
+    token_init(&j->token, j->world->joins->root,
+               j->kind == TOKEN_OUTDATED ? s->outdated : s->current);
     if (j->kind == TOKEN_WRONG)
         j->token.secret[prng_below(&j->prng, TOKEN_SECRET_LEN)] ^= 1;
     if (j->kind == TOKEN_FOREIGN)
         j->token.root_digest[prng_below(&j->prng, CLUSTER_KEY_LEN)] ^= 1;
+}
+
+static bool takes_commands(const struct daemon *d)
+{
+    return d != NULL && d->member != NULL && !d->stopping &&
+           d->loop.paused_until <= d->world->clock.now;
 }
 
 static void run_command(struct joiner *j, enum token_kind kind)
@@ -228,13 +249,14 @@ static void run_command(struct joiner *j, enum token_kind kind)
     char token[TOKEN_LEN + 1];
     struct join_params join = { .remotes = remotes, .token = token };
     struct sim_loop *before;
-    struct member *m;
 
-    if (d == NULL || d->loop.paused_until > w->clock.now) {
+    if (j->is_running || !j->computer->is_outside)
+        return;
+    if (!takes_commands(d)) {
         think(j, 2000);
         return;
     }
-    m = membership_of(d);
+    memcpy(j->key, d->member->identity.keys.identity_key, CLUSTER_KEY_LEN);
     j->is_running = true;
     j->has_added_node = j->was_heard = false;
     j->began = w->clock.now;
@@ -243,13 +265,54 @@ static void run_command(struct joiner *j, enum token_kind kind)
     token_format(&j->token, token);
     join.remote_count = choose_remotes(j, remotes);
     if (kind == TOKEN_CURRENT)
-        CHECK(omap_set(&w->joins->entitled,
-                       slice_of(j->computer->keys.identity_key, CLUSTER_KEY_LEN), j) == 0);
+        CHECK(omap_set(&w->joins->entitled, slice_of(j->key, CLUSTER_KEY_LEN), j) == 0);
     sim_trace_line(&w->trace, w->clock.now, "%u: joins as a %s with %s token, first at %s",
                    j->computer->index, enum_text(&node_role_names, (int)j->role), token_names[kind],
                    remotes[0]);
     before = loop_enter(&d->loop);
-    member_join(m, &join, on_done, j);
+    member_join(d->member, &join, on_done, j);
+    loop_leave(before);
+}
+
+/* --- Leaving */
+
+static void on_left(void *owner, int err, const char *why)
+{
+    struct joiner *j = owner;
+    struct computer *c = j->computer;
+    struct world *w = j->world;
+
+    j->is_leaving = false;
+    sim_trace_line(&w->trace, w->clock.now, "%u: leave: %s", c->index, err == 0 ? "done" : why);
+    if (err == 0 && !c->is_outside)
+        world_fail(w, "%u has left, but is still a member on its disk", c->index);
+    if (err == 0 && !list_is_empty(&c->containers))
+        world_fail(w, "%u has left, but still has containers of tasks", c->index);
+    w->result.leaves += err == 0;
+}
+
+/* A manager that is cut off leaves without a demotion: the others must keep their majority. */
+static bool can_spare_manager(struct world *w)
+{
+    const struct manager *leader = manager_of(leading_daemon(w));
+
+    return leader != NULL && w->options.roles == 0 && manager_voter_count(leader) >= 3 &&
+           joins_unsettled(w, manager_store(leader)) == NULL;
+}
+
+void joins_leave(struct computer *c)
+{
+    struct joiner *j = &c->world->joins->joiners[c->index];
+    struct sim_loop *before;
+
+    if (!takes_commands(c->daemon) || c->is_outside || j->is_running || j->is_leaving ||
+        (c->is_manager && !can_spare_manager(c->world)))
+        return;
+    sim_trace_line(&c->world->trace, c->world->clock.now, "%u: leaves", c->index);
+    j->is_leaving = true;
+    c->world->calm_since = MAX(c->world->calm_since, c->world->clock.now + LEAVE_NS);
+    before = loop_enter(&c->daemon->loop);
+    member_leave(c->daemon->member, c->is_manager ? LEAVE_FORCED : LEAVE_CAREFULLY, on_left, j);
     loop_leave(before);
 }
 
@@ -259,7 +322,7 @@ static struct daemon *willing_leader(struct world *w)
 {
     struct daemon *d = leading_daemon(w);
 
-    return d == NULL || d->stopping || d->closing_manager ? NULL : d;
+    return d == NULL || d->stopping ? NULL : d;
 }
 
 static void on_rotated(void *owner, int err, const struct fault *why)
@@ -282,10 +345,10 @@ static void rotate(struct joiner *j, struct daemon *at)
     struct admit a;
 
     prng_bytes(&j->prng, secret, sizeof(secret));
-    manager_admit(at->manager, &a, &t, &why);
+    manager_admit(manager_of(at), &a, &t, &why);
     CHECK(admit_rotate(&a, j->role == ROLE_MANAGER ? ROTATE_MANAGER_TOKEN : ROTATE_WORKER_TOKEN,
                        slice_of(secret, sizeof(secret))) == 0);
-    manager_propose(at->manager, &t, on_rotated, j);
+    manager_propose(manager_of(at), &t, on_rotated, j);
     loop_leave(before);
     loop_poke(&at->loop);
 }
@@ -301,24 +364,30 @@ static void on_tidied(void *owner, int err, const struct fault *why)
 void joins_tidy(struct world *w)
 {
     struct daemon *at = willing_leader(w);
-    const struct node *n = at == NULL ? NULL : abandoned_node(w, manager_store(at->manager));
+    const struct node *n = at == NULL ? NULL : abandoned_node(w, manager_store(manager_of(at)));
     struct transaction t = { 0 };
     struct fault why = { "" };
     struct sim_loop *before;
+    const struct node *own;
     struct admit a;
     int rc;
 
     if (n == NULL)
         return;
     before = loop_enter(&at->loop);
-    manager_admit(at->manager, &a, &t, &why);
-    if (n->spec.role == ROLE_MANAGER)
+    manager_admit(manager_of(at), &a, &t, &why);
+    own = store_node(a.store, &at->computer->cert.node);
+    if (own != NULL &&
+        own->spec.role == ROLE_WORKER) /* the abandoned node may be the last manager by role */
+        rc = admit_node_update(&a, &own->id, own->version.index,
+                               &(struct node_spec){ .role = ROLE_MANAGER });
+    else if (n->spec.role == ROLE_MANAGER)
         rc = admit_node_update(&a, &n->id, n->version.index,
                                &(struct node_spec){ .role = ROLE_WORKER });
     else
         rc = admit_node_remove(&a, &n->id, ADMIT_CAREFUL);
     if (rc == 0)
-        manager_propose(at->manager, &t, on_tidied, w);
+        manager_propose(manager_of(at), &t, on_tidied, w);
     else
         on_tidied(w, rc, &why);
     fields_deinit(&transaction_type, &t);
@@ -336,7 +405,7 @@ static void on_thought(void *ctx, uint64_t arg)
     (void)arg;
     if (j->world->over)
         return;
-    if (j->world->healing || prng_chance(&j->prng, 0.3))
+    if (j->world->healing || !j->world->is_born || prng_chance(&j->prng, 0.3))
         run_command(j, TOKEN_CURRENT);
     else if (leader != NULL && prng_chance(&j->prng, 0.5))
         rotate(j, leader);
@@ -350,46 +419,27 @@ static void think(struct joiner *j, uint64_t most_ms)
                     0);
 }
 
-static void draw_bytes(struct prng *p, struct bytes *out, size_t len)
+void joins_init(struct world *w)
 {
-    uint8_t bytes[CLUSTER_KEY_LEN];
-
-    prng_bytes(p, bytes, len);
-    CHECK(bytes_set(out, slice_of(bytes, len)) == 0);
-}
-
-void joins_init(struct world *w, struct cluster *cluster)
-{
-    struct prng p = prng_fork(&w->workload, "tokens");
-    struct ca_root *root = LIST_ADD(&cluster->roots);
-
     w->joins = calloc(1, sizeof(*w->joins));
-    CHECK(w->joins != NULL && root != NULL);
+    CHECK(w->joins != NULL);
     omap_init(&w->joins->entitled);
-    draw_bytes(&p, &cluster->join.worker, TOKEN_SECRET_LEN);
-    draw_bytes(&p, &cluster->join.manager, TOKEN_SECRET_LEN);
-    draw_bytes(&p, &root->secret_key, CLUSTER_KEY_LEN);
-    ca_init(&w->ca, root->secret_key.ptr);
-    memcpy(root->public_key, w->ca.root, CLUSTER_KEY_LEN);
+    for (unsigned i = 0; i < w->computer_count; i++)
+        w->joins->joiners[i] =
+            (struct joiner){ .world = w,
+                             .computer = &w->computers[i],
+                             .prng = prng_fork(&w->computers[i].prng, "joiner"),
+                             .role = i < w->options.managers ? ROLE_MANAGER : ROLE_WORKER };
 }
 
-void joins_begin(struct world *w)
+void joins_begin(struct computer *c, uint64_t within_ms)
 {
-    for (unsigned i = w->founder_count; i < w->computer_count && w->joins != NULL; i++) {
-        struct joiner *j = &w->joins->joiners[i];
-
-        j->world = w;
-        j->computer = &w->computers[i];
-        j->prng = prng_fork(&j->computer->prng, "joiner");
-        j->role = i < w->options.managers ? ROLE_MANAGER : ROLE_WORKER;
-        daemon_start(j->computer);
-        think(j, w->options.duration_ms * 3 / 4);
-    }
+    if (!c->world->over)
+        think(&c->world->joins->joiners[c->index], within_ms);
 }
 
 void joins_deinit(struct world *w)
 {
-    if (w->joins != NULL)
-        omap_deinit(&w->joins->entitled);
+    omap_deinit(&w->joins->entitled);
     free(w->joins);
 }

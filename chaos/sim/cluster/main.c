@@ -11,7 +11,7 @@ static struct cluster_options options;
 static struct cluster_result result;
 static struct {
     uint64_t events, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
-    uint64_t joins, failed_joins;
+    uint64_t joins, failed_joins, leaves, shutdowns, renewals;
     mono_ns slowest;
 } sum;
 
@@ -102,6 +102,9 @@ static void count(void)
     sum.elections += result.elections;
     sum.joins += result.joins;
     sum.failed_joins += result.failed_joins;
+    sum.leaves += result.leaves;
+    sum.shutdowns += result.shutdowns;
+    sum.renewals += result.renewals;
     sum.slowest = MAX(sum.slowest, result.healed_in);
 }
 
@@ -110,10 +113,11 @@ static void totals(void)
     printf("%" PRIu64 " events; %" PRIu64 " entries applied, %" PRIu64
            " requests acknowledged, %" PRIu64 " refused, %" PRIu64 " of unknown outcome, %" PRIu64
            " containers started, %" PRIu64 " rebalanced, %" PRIu64 " kills, %" PRIu64
-           " elections, %" PRIu64 " joins, %" PRIu64 " failed joins; healed within %" PRIu64 " s\n",
+           " elections, %" PRIu64 " joins, %" PRIu64 " failed joins, %" PRIu64 " leaves, %" PRIu64
+           " shutdowns, %" PRIu64 " renewals; healed within %" PRIu64 " s\n",
            sum.events, sum.entries, sum.acknowledged, sum.refused, sum.unknown, sum.starts,
-           sum.moves, sum.kills, sum.elections, sum.joins, sum.failed_joins,
-           sum.slowest / NS_PER_S);
+           sum.moves, sum.kills, sum.elections, sum.joins, sum.failed_joins, sum.leaves,
+           sum.shutdowns, sum.renewals, sum.slowest / NS_PER_S);
 }
 
 int main(int argc, char **argv)

@@ -92,7 +92,7 @@ static void verify(struct user *u, const struct store *s)
 void operators_verify(struct world *w, struct daemon *d)
 {
     for (size_t i = 0; i < w->operators->user_count; i++)
-        verify(&w->operators->users[i], manager_store(d->manager));
+        verify(&w->operators->users[i], manager_store(manager_of(d)));
 }
 
 /* --- Asking */
@@ -104,7 +104,7 @@ static struct daemon *any_manager(struct world *w, struct prng *p)
     for (unsigned i = 0; i < w->computer_count; i++) {
         struct daemon *d = w->computers[(first + i) % w->computer_count].daemon;
 
-        if (d != NULL && d->manager != NULL && !d->closing_manager && !d->stopping)
+        if (manager_of(d) != NULL && !d->stopping)
             return d;
     }
     return NULL;
@@ -257,18 +257,18 @@ static void on_read(void *owner, int err, const struct fault *why)
 
     (void)why;
     if (err < 0 || u->world->over || u->at->loop.dead || u->at->stopping ||
-        u->at->closing_manager || u->at->manager == NULL) {
+        manager_of(u->at) == NULL) {
         finish(u);
         return;
     }
-    s = manager_store(u->at->manager);
+    s = manager_store(manager_of(u->at));
     verify(u, s);
     if (u->world->healing && is_content(u, s)) {
         finish(u);
         return;
     }
     choose(u, s);
-    manager_admit(u->at->manager, &a, &t, &refusal);
+    manager_admit(manager_of(u->at), &a, &t, &refusal);
     rc = ask_for(u, &a, service_of(u, s));
     sim_trace_line(&u->world->trace, u->world->clock.now, "user %s asks %u: %s %llu of %s%s%s",
                    u->name, u->at->computer->index, u->asked.exists ? "have" : "remove",
@@ -280,7 +280,7 @@ static void on_read(void *owner, int err, const struct fault *why)
         finish(u);
         return;
     }
-    manager_propose(u->at->manager, &t, on_proposed, u);
+    manager_propose(manager_of(u->at), &t, on_proposed, u);
 }
 
 static void on_thought(void *ctx, uint64_t arg)
@@ -298,7 +298,7 @@ static void on_thought(void *ctx, uint64_t arg)
     }
     u->busy = true;
     before = loop_enter(&u->at->loop);
-    manager_read(u->at->manager, on_read, u);
+    manager_read(manager_of(u->at), on_read, u);
     loop_leave(before);
     loop_poke(&u->at->loop);
 }

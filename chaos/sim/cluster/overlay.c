@@ -54,6 +54,44 @@ void sandboxes_clear(struct computer *c)
     omap_init(&c->sandboxes);
 }
 
+/* --- Life: the daemon owns the overlay, so that operations may outlast the member */
+
+int overlay_open(const struct overlay_config *cfg, struct overlay **out, UNUSED struct fault *why)
+{
+    *out = daemon_of_loop(cfg->loop)->overlay;
+    return 0;
+}
+
+void overlay_close(UNUSED struct overlay *o, void (*done)(void *ctx), void *ctx)
+{
+    done(ctx);
+}
+
+void overlay_stop_events(UNUSED struct overlay *o)
+{
+}
+
+int overlay_join(UNUSED struct overlay *o, UNUSED const struct overlay_identity *identity,
+                 UNUSED struct fault *why)
+{
+    return 0;
+}
+
+void overlay_leave(struct overlay *o)
+{
+    if (o->daemon->loop.dead)
+        return;
+    omap_deinit(&o->networks);
+    omap_init(&o->networks);
+    sandboxes_clear(o->daemon->computer);
+    routes_clear(o->daemon->computer);
+}
+
+void overlay_status(const struct overlay *o, struct overlay_status *out)
+{
+    *out = (struct overlay_status){ .peers = o->daemon->world->computer_count - 1 };
+}
+
 /* --- Desired state */
 
 int overlay_network_set(struct overlay *o, const struct overlay_network *network)

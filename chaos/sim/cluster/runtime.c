@@ -86,8 +86,8 @@ static void tell_exits(void *ctx, uint64_t arg)
         if (!k->exit_untold)
             continue;
         k->exit_untold = false;
-        if (d->serving)
-            agent_driver_container_event(d->agent, CONTAINER_EVENT_EXITED, describe(d->runtime, k));
+        if (d->member != NULL)
+            member_container(d->member, CONTAINER_EVENT_EXITED, describe(d->runtime, k));
     }
 }
 
@@ -153,14 +153,15 @@ static void nothing(uv_work_t *req)
 static void create(struct op *op)
 {
     struct computer *c = op->rt->computer;
+    const struct member *m = op->rt->daemon->member;
     const struct task *task;
     struct sim_container *k;
 
-    if (op->rt->daemon->agent == NULL) { /* the daemon is stopping */
+    if (m == NULL || member_agent(m) == NULL) { /* it is stopping, or has left */
         op->err = ERR_CLOSED;
         return;
     }
-    task = agent_driver_task(op->rt->daemon->agent, op->id);
+    task = agent_driver_task(member_agent(m), op->id);
     if (container_find(c, op->id) != NULL) {
         op->err = ERR_EXISTS;
         return;
@@ -215,7 +216,7 @@ static void start(struct op *op)
         op->err = ERR_NOT_FOUND;
         return;
     }
-    if (k->state == CONTAINER_RUNNING) {
+    if (k->state == CONTAINER_RUNNING || op->rt->daemon->has_departed) {
         op->err = ERR_CONFLICT;
         return;
     }

@@ -134,7 +134,7 @@ static uint64_t choose(struct world *w, const struct scenario_fault *f, struct p
     struct cluster_view view = { .count = w->computer_count };
 
     for (unsigned i = 0; i < w->computer_count; i++) {
-        view.nodes[i].manager = w->computers[i].member.raft_id != 0;
+        view.nodes[i].manager = w->computers[i].is_manager;
         view.nodes[i].leader = leader != NULL && leader->computer == &w->computers[i];
     }
     return selector_resolve_both(&f->nodes, &f->from, &view, p, from);

@@ -56,6 +56,28 @@ void routes_clear(struct computer *c)
     clear(&c->routes);
 }
 
+int overlay_services_open(const struct overlay_services_config *cfg, struct overlay_services **out,
+                          UNUSED struct fault *why)
+{
+    *out = daemon_of_loop(cfg->loop)->services;
+    return 0;
+}
+
+void overlay_services_close(UNUSED struct overlay_services *s, void (*done)(void *ctx), void *ctx)
+{
+    done(ctx);
+}
+
+void overlay_services_follow(struct overlay_services *s)
+{
+    clear(&s->stated);
+}
+
+void overlay_services_suspect(UNUSED struct overlay_services *s, UNUSED const struct id *node_id,
+                              UNUSED bool suspect)
+{
+}
+
 /* --- In force */
 
 static void apply(struct overlay_services *s)

@@ -1,9 +1,9 @@
 /* chaos/sim/cluster/sim.h - Shared by the files that make up the cluster world.
  *
  * A computer has a disk, containers and a place in the network; it survives. A daemon is one life
- * of the program on it: real manager, host (agent), raft driver, gossip core and finder over
- * simulated libuv, disk, links, runtime and overlay. A killed daemon's memory is given back by
- * closing its parts cut off from the world, so that no crash leaks and closing is tested, too. */
+ * of the program on it: the real node/member with all that it opens, over simulated libuv, disk,
+ * runtime and overlay. A killed daemon's memory is given back by closing its member cut off from the
+ * world, so that no crash leaks and closing is tested, too. */
 #ifndef SIM_CLUSTER_SIM_H
 #define SIM_CLUSTER_SIM_H
 
@@ -13,28 +13,17 @@
 #include "chaos/sim/cluster/world.h"
 #include "chaos/sim/net.h"
 #include "chaos/sim/trace.h"
-#include "gossip/gossip.h"
-#include "node/agent/agent_driver.h"
-#include "node/identity/ca.h"
-#include "node/link/link.h"
-#include "node/manager/manager.h"
-#include "node/peer/finder.h"
+#include "node/member/member_impl.h"
 #include "overlaynet/overlay.h"
 #include "raft/disk_mem.h"
 #include "runtime/runtime.h"
 
-enum { COMPUTERS_MAX = 16, SERVICES_MAX = 8, CLUSTER_KEY_BYTES = 32 };
+#define STATE_DIR "/simulated"
+
+enum { COMPUTERS_MAX = 16, SERVICES_MAX = 8 };
 
 struct world;
 struct daemon;
-
-/* What a program keeps in its folder beside log and store. */
-struct member_record {
-    raft_node_id raft_id; /* 0: no manager */
-    uint64_t boot_epoch;
-    struct id managers[COMPUTERS_MAX];
-    size_t manager_count;
-};
 
 /* The agent's file: see assignment.c. */
 struct saved_rows {
@@ -46,9 +35,8 @@ struct saved_rows {
 struct computer {
     struct world *world;
     unsigned index;
-    struct id id;
-    uint8_t public_key[GOSSIP_PUBLIC_KEY_LEN], secret_key[GOSSIP_SECRET_KEY_LEN];
-    struct node_description description;
+    char hostname[16], address[32];
+    struct daemon_options options;
     struct prng prng;
     bool powered;
     struct daemon *daemon; /* NULL: the program does not run */
@@ -59,11 +47,13 @@ struct computer {
     struct omap stored; /* copy of the store: kind and id -> struct bytes *, owned */
     uint64_t stored_applied;
     struct saved_rows assignment;
-    struct member_record member;
-    struct node_keys keys; /* made when it first joins or is asked by a joiner */
-    bool has_keys;
-    bool is_outside;   /* it has yet to join: no node has its `id` */
-    mono_ns joined_at; /* 0: a founder */
+    struct omap files; /* path -> struct buf *, owned */
+
+    /* As its files say. */
+    bool is_outside; /* it is no node, and `cert` does not count */
+    bool is_manager;
+    struct cert cert;
+    mono_ns joined_at, certified_at, cert_ends;
 
     struct list containers; /* struct sim_container, in order of creation */
     struct omap sandboxes;  /* id -> struct sim_sandbox *, owned */
@@ -89,31 +79,19 @@ struct daemon {
     struct daemon *next; /* all that ever lived, until the world ends */
     struct sim_loop loop;
     struct prng prng;
-    struct member *member; /* NULL until it takes part in a join */
-    struct links *links;
+    struct member *member; /* NULL before its start and after its end */
+    uv_stream_t *listener; /* NULL: none */
+    uv_udp_t *udp;         /* the same */
     struct runtime *runtime;
     struct overlay *overlay;
     struct overlay_services *services;
-    struct manager *manager;
-    uint64_t removed_raft_id; /* at the last demotion */
-    struct agent_driver *agent;
-    struct buf journal; /* of the agent's rows; kept until the world ends */
-    struct gossip *gossip;
-    struct gossip_contact contacts[COMPUTERS_MAX];
-    size_t contact_count;
-    mono_ns gossip_wake_at;
-    struct finder finder;
-    struct cluster_record record;
+    struct buf journal;  /* of the agent's rows; kept until the world ends */
     uint64_t store_hash; /* of the manager's store; 0: not known */
     uint64_t added_hash; /* of the objects that the last entry wrote, as encoded for the disk */
-    bool serving;
-    bool stopping, agent_closing; /* asked to end */
-    bool closing_manager;         /* it becomes a worker */
-    bool manager_closed, agent_closed;
+    bool stopping;       /* asked to end */
+    bool has_departed;   /* its containers were stopped for a shutdown */
+    bool is_closing, is_closed;
 };
-
-/* A link between two daemons; see links.c. */
-struct conn;
 
 struct world {
     struct cluster_options options;
@@ -126,13 +104,10 @@ struct world {
     unsigned computer_count;
     unsigned founder_count; /* the first ones; the others join by token */
     struct daemon *daemons;
-    struct list conns, sockets;
-    uint64_t next_stream;
-    struct id cluster;
-    struct ca ca;
+    struct list sockets;
     struct computer *victim; /* of the adversary's present act; NULL: any */
     unsigned birth_step;
-    bool over, healing;
+    bool is_born, over, healing;
     mono_ns calm_since; /* no fault of network or process from then on */
     mono_ns accident;   /* the last time that a program ended by itself */
     struct {
@@ -141,7 +116,7 @@ struct world {
     } served[SERVICES_MAX];
 
     struct checks *checks;
-    struct joins *joins; /* NULL: all are founders */
+    struct joins *joins;
     struct operator* operators;
 };
 
@@ -149,44 +124,30 @@ struct world {
 void world_fail(struct world *w, const char *format, ...) PRINTF_LIKE(2, 3);
 struct computer *computer_by_id(const struct world *w, const struct id *id);
 struct computer *computer_of_loop(const uv_loop_t *loop);
+struct daemon *daemon_of_loop(const uv_loop_t *loop);
 struct daemon *running_daemon(void);
+struct manager *manager_of(const struct daemon *d); /* NULL: none; accepts NULL */
 
-/* --- daemon.c, daemon_end.c: one life */
+/* --- daemon.c: one life */
 void daemon_start(struct computer *c);
-void daemon_open_parts(struct daemon *d); /* at its start, or when it has joined */
-void daemon_serve(struct daemon *d);
 void daemon_kill(struct computer *c, enum disk_mem_crash_mode mode); /* the kernel lives on */
 void daemon_stop(struct computer *c);                                /* politely; takes a while */
-void daemon_deinit_all(struct world *w);                             /* ends them; */
-void daemons_free(struct world *w); /* once nothing on the clock refers to them */
+void daemon_shut_down(struct computer *c); /* the computer too; it comes back */
+void daemon_deinit_all(struct world *w);   /* ends them; */
+void daemons_free(struct world *w);        /* once nothing on the clock refers to them */
 void power_off(struct computer *c, enum disk_mem_crash_mode mode);
 void power_on(struct computer *c);
-void daemon_heard(struct daemon *d, const struct id *node, enum control_hearing what);
 struct daemon *leading_daemon(struct world *w); /* of the highest term; NULL: none */
 
-/* --- links.c */
-struct links *links_open(struct daemon *d, const struct links_events *events);
-void links_die(struct links *l);  /* streams end, nothing leaves any more */
-void links_drop(struct links *l); /* frees */
-void links_on_process_gone(struct computer *c, bool kernel_lives);
-void conns_deinit(struct world *w);
-
-/* --- tcp.c */
+/* --- tcp.c, udp.c */
+int address_of(const struct computer *c, uint16_t port, struct sockaddr *out, int *len);
+struct computer *computer_at(struct world *w, const struct sockaddr *address);
+void udp_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes);
 void sockets_on_process_gone(struct computer *c, bool kernel_lives);
 void sockets_deinit(struct world *w);
 
-/* --- member.c */
-struct member *membership_of(struct daemon *d);
-void membership_accept(struct daemon *d, uv_stream_t *listener);
-void membership_on_manager(struct daemon *d); /* its store or its leader has changed */
-void membership_end(struct daemon *d);
-
-/* --- gossip.c */
-void gossip_begin(struct daemon *d, const struct cluster_record *record);
-void gossip_end(struct daemon *d);
-void gossip_feed(struct daemon *d, const struct gossip_event *e);
-void gossip_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes);
-void gossip_contact(struct daemon *d, const struct peer *peer);
+/* --- files.c */
+void files_remove(struct computer *c, const char *prefix);
 
 /* --- runtime.c, overlay.c */
 struct runtime *runtime_begin(struct daemon *d);
@@ -215,8 +176,6 @@ void store_wipe(struct computer *c);
 void checks_init(struct world *w);
 void checks_deinit(struct world *w);
 void check_changes(struct daemon *d, const struct store_changes *changes);
-void check_reset(struct daemon *d);
-void check_raft_message(struct world *w, unsigned from, unsigned to, struct slice bytes);
 void check_container_started(struct computer *c, struct sim_container *k);
 void check_container_stopping(struct computer *c, const struct sim_container *k);
 void check_periodically(struct world *w);
@@ -235,19 +194,20 @@ void operators_deinit(struct world *w);
 void operators_verify(struct world *w, struct daemon *d);
 
 /* --- join.c: users who join computers, and its rules */
-void joins_init(struct world *w, struct cluster *cluster); /* gives it a root and tokens */
-void joins_begin(struct world *w);
+void joins_init(struct world *w);
+void joins_begin(struct computer *c, uint64_t within_ms);
+void joins_leave(struct computer *c); /* if it can be spared; it joins again later */
 void joins_deinit(struct world *w);
 void joins_tidy(struct world *w); /* one step in removing what failed commands have left */
 void joins_on_store(struct world *w, const struct store *s);
 void joins_on_node(struct world *w, const struct store *s, const struct node *added);
-void joins_on_request(struct daemon *at, const uint8_t key[CLUSTER_KEY_LEN]);
 void joins_on_grant(struct computer *c, const struct cert *cert);
 const char *joins_unsettled(const struct world *w, const struct store *s);
 
 /* --- adversary.c */
 void adversary_strike(struct computer *victim,
-                      mono_ns delay); /* one more act of this seed's kinds */
+                      mono_ns delay);       /* one more act of this seed's kinds */
+void adversary_restart(struct computer *c); /* after a while */
 void adversary_begin(struct world *w);
 void adversary_end(struct world *w); /* heals everything */
 

@@ -1,4 +1,4 @@
-/* chaos/sim/cluster/tcp.c - TCP of <uv.h>, for the connections on which computers join.
+/* chaos/sim/cluster/tcp.c - TCP of <uv.h>, for links and enrolments.
  *
  * Loss and cuts delay bytes; giving up is left to the deadlines of node/link/conn.c. The
  * kernel takes all that is written, and sends it even after the process has ended. */
@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "chaos/sim/cluster/links.h"
+#include "chaos/sim/cluster/sim.h"
+
+#define RETRANSMIT_NS (200 * NS_PER_MS)
 
 /* Lives until the world ends. */
 struct sim_socket {
@@ -37,6 +39,14 @@ static bool reaches(const struct computer *from, const struct computer *to)
     return to->powered && !stands_still(to) && !to->world->net.cut[from->index][to->index];
 }
 
+static mono_ns links_delay(struct world *w)
+{
+    mono_ns delay = w->net.delay_min +
+                    prng_below(&w->links_prng, 2 * (w->net.delay_mean - w->net.delay_min) + 1);
+
+    return prng_chance(&w->links_prng, w->net.loss) ? delay + RETRANSMIT_NS : delay;
+}
+
 /* --- Bytes */
 
 /* No bytes: the end of the stream. */
@@ -47,13 +57,19 @@ static void receive(struct sim_socket *s, struct slice bytes)
 
     if (s->handle == NULL || s->on_read == NULL)
         return;
-    sim_trace_bytes(&s->here->world->trace, bytes);
+    sim_trace_number(&s->here->world->trace, (uint64_t)s->here->index << 32 | bytes.len);
     before = loop_enter(&s->here->daemon->loop);
-    s->on_alloc((uv_handle_t *)s->handle, bytes.len, &room);
-    CHECK(bytes.len <= room.len);
-    if (bytes.len > 0)
-        memcpy(room.base, bytes.ptr, bytes.len);
-    s->on_read((uv_stream_t *)s->handle, bytes.len > 0 ? (ssize_t)bytes.len : UV_EOF, &room);
+    do {
+        size_t len;
+
+        s->on_alloc((uv_handle_t *)s->handle, bytes.len, &room);
+        len = MIN(bytes.len, room.len);
+        if (len > 0) {
+            memcpy(room.base, bytes.ptr, len);
+            bytes = slice_of(bytes.ptr + len, bytes.len - len);
+        }
+        s->on_read((uv_stream_t *)s->handle, len > 0 ? (ssize_t)len : UV_EOF, &room);
+    } while (bytes.len > 0 && s->handle != NULL && s->on_read != NULL);
     loop_leave(before);
     loop_poke(&s->here->daemon->loop);
 }
@@ -115,6 +131,8 @@ static void close_socket(uv_handle_t *handle)
 {
     struct sim_socket *s = socket_of(handle);
 
+    if (daemon_of_loop(handle->loop)->listener == (uv_stream_t *)handle)
+        daemon_of_loop(handle->loop)->listener = NULL;
     if (s->handle == NULL)
         return;
     s->handle = NULL;
@@ -129,19 +147,30 @@ int uv_tcp_init(uv_loop_t *loop, uv_tcp_t *handle)
     CHECK(s != NULL);
     s->here = computer_of_loop(loop);
     s->handle = handle;
-    buf_init(&s->out, MIB);
+    buf_init(&s->out, GIB);
     list_push_back(&s->here->world->sockets, &s->link);
-    loop_add_socket(loop, handle, close_socket);
+    loop_add_socket(loop, (uv_handle_t *)handle, close_socket);
     handle->u.reserved[1] = s;
     return 0;
 }
 
-/* The listener's `data` is the socket that dials. */
+int uv_tcp_bind(UNUSED uv_tcp_t *handle, UNUSED const struct sockaddr *addr, UNUSED unsigned flags)
+{
+    return 0;
+}
+
+int uv_listen(uv_stream_t *stream, UNUSED int backlog, uv_connection_cb cb)
+{
+    stream->connection_cb = cb;
+    daemon_of_loop(stream->loop)->listener = stream;
+    return 0;
+}
+
 int uv_accept(uv_stream_t *server, uv_stream_t *client)
 {
     struct sim_socket *s = socket_of(client);
 
-    s->peer = server->data;
+    s->peer = server->u.reserved[2]; /* the socket that dials */
     s->peer->peer = s;
     s->there = s->peer->here;
     return 0;
@@ -159,10 +188,11 @@ static void on_dialled(void *ctx, uint64_t arg)
         loop_after(&s->here->daemon->loop, NS_PER_S, on_dialled, s, 0);
         return;
     }
-    if (other != NULL && other->links != NULL) {
+    if (other != NULL && other->listener != NULL) {
         struct sim_loop *before = loop_enter(&other->loop);
 
-        membership_accept(other, &(uv_stream_t){ .data = s });
+        other->listener->u.reserved[2] = s;
+        other->listener->connection_cb(other->listener, 0);
         loop_leave(before);
     }
     s->connect->cb(s->connect, s->peer != NULL ? 0 : UV_ECONNREFUSED);
@@ -173,12 +203,11 @@ int uv_tcp_connect(uv_connect_t *req, uv_tcp_t *handle, const struct sockaddr *a
 {
     struct sim_socket *s = socket_of(handle);
     struct world *w = s->here->world;
-    const struct sockaddr_in *to = (const void *)addr;
 
-    s->there = &w->computers[(ntohl(to->sin_addr.s_addr) & 0xff) - 1];
+    s->there = computer_at(w, addr);
     s->connect = req;
     req->cb = cb;
-    loop_after(&s->here->daemon->loop, 2 * links_delay(w), on_dialled, s, 0);
+    loop_after(&daemon_of_loop(handle->loop)->loop, 2 * links_delay(w), on_dialled, s, 0);
     return 0;
 }
 
@@ -208,10 +237,17 @@ void sockets_deinit(struct world *w)
 
 /* --- Addresses */
 
-static int address_of(const struct computer *c, struct sockaddr *out, int *len)
+struct computer *computer_at(struct world *w, const struct sockaddr *address)
+{
+    const struct sockaddr_in *in = (const void *)address;
+
+    return &w->computers[(ntohl(in->sin_addr.s_addr) & 0xff) - 1];
+}
+
+int address_of(const struct computer *c, uint16_t port, struct sockaddr *out, int *len)
 {
     struct sockaddr_in in = { .sin_family = AF_INET,
-                              .sin_port = htons(LINK_PORT),
+                              .sin_port = htons(port),
                               .sin_addr.s_addr = htonl(10U << 24 | (c->index + 1)) };
 
     memcpy(out, &in, sizeof(in));
@@ -221,12 +257,12 @@ static int address_of(const struct computer *c, struct sockaddr *out, int *len)
 
 int uv_tcp_getsockname(const uv_tcp_t *handle, struct sockaddr *name, int *namelen)
 {
-    return address_of(socket_of(handle)->here, name, namelen);
+    return address_of(socket_of(handle)->here, LINK_PORT, name, namelen);
 }
 
 int uv_tcp_getpeername(const uv_tcp_t *handle, struct sockaddr *name, int *namelen)
 {
-    return address_of(socket_of(handle)->there, name, namelen);
+    return address_of(socket_of(handle)->there, LINK_PORT, name, namelen);
 }
 
 struct lookup {

@@ -43,6 +43,7 @@ struct later {
 };
 
 static struct sim_loop *running;
+static struct sim_handle ended = { .closing = true }; /* of every handle that is closed */
 
 struct sim_loop *loop_enter(struct sim_loop *l)
 {
@@ -183,6 +184,7 @@ static void run_closes(struct sim_loop *l)
             continue;
         list_remove(link);
         free(h);
+        handle->u.reserved[0] = &ended;
         if (on_close != NULL)
             on_close(handle);
     }
@@ -206,19 +208,19 @@ static void run_turn(struct sim_loop *l)
 {
     struct sim_loop *before = loop_enter(l);
 
+    l->is_turning = true;
     run_timers(l);
     run_prepares(l);
     run_closes(l);
+    l->is_turning = false;
     loop_leave(before);
 }
 
 static void on_wake(void *ctx, uint64_t arg);
 
 /* Early wake-ups are harmless, so none is ever cancelled. */
-static void sleep_until_timer(struct sim_loop *l)
+static void sleep_until(struct sim_loop *l, mono_ns at)
 {
-    mono_ns at = next_timer(l);
-
     if (at == MONO_NEVER || (l->wake_at <= at && l->wake_at > l->clock->now))
         return;
     l->wake_at = MAX(at, l->clock->now + 1);
@@ -242,7 +244,7 @@ static void on_turn(void *ctx, uint64_t arg)
         return; /* the turn found a reason to end the process */
     if (is_idle_active(l))
         loop_poke(l);
-    sleep_until_timer(l);
+    sleep_until(l, next_timer(l));
 }
 
 static void on_wake(void *ctx, uint64_t arg)
@@ -338,9 +340,9 @@ static struct sim_handle *add_handle(uv_loop_t *loop, uv_handle_t *h, uv_handle_
     return s;
 }
 
-void loop_add_socket(uv_loop_t *loop, uv_tcp_t *h, uv_close_cb on_closing)
+void loop_add_socket(uv_loop_t *loop, uv_handle_t *h, uv_close_cb on_closing)
 {
-    add_handle(loop, (uv_handle_t *)h, UV_TCP)->on_closing = on_closing;
+    add_handle(loop, h, UV_HANDLE)->on_closing = on_closing;
 }
 
 int uv_prepare_init(uv_loop_t *loop, uv_prepare_t *h)
@@ -377,7 +379,8 @@ int uv_idle_start(uv_idle_t *h, uv_idle_cb on_idle)
 
     s->active = true;
     s->on_idle = on_idle;
-    loop_poke(loop_of(h->loop));
+    if (!loop_of(h->loop)->is_turning) /* the end of a turn looks for idle handles */
+        loop_poke(loop_of(h->loop));
     return 0;
 }
 
@@ -405,7 +408,7 @@ int uv_timer_start(uv_timer_t *h, uv_timer_cb on_timer, uint64_t timeout_ms, uin
     s->due = mono_after(now_of(l), timeout_ms * NS_PER_MS);
     s->repeat_ms = repeat_ms;
     if (!l->dead)
-        sleep_until_timer(l);
+        sleep_until(l, s->due);
     return 0;
 }
 

@@ -1,6 +1,6 @@
 /* chaos/sim/cluster/uv.h - libuv as a simulated daemon sees it: one loop per daemon, virtual time.
  *
- * uv.c defines the few functions of <uv.h> that managers and agents use, so that the real
+ * uv.c defines the few functions of <uv.h> that members use, so that the real
  * drivers run unchanged. A loop runs when something has happened on it: due timers, then prepare
  * handles, then closing ones, as libuv orders them, a moment after the event, so that what comes
  * close together is one batch. Work for the thread pool takes a random time.
@@ -22,7 +22,7 @@ struct sim_loop {
     struct prng prng;
     struct list handles; /* struct sim_handle, oldest first */
     struct list works;   /* struct sim_work under way */
-    bool turn_scheduled;
+    bool turn_scheduled, is_turning;
     mono_ns wake_at;      /* earliest timer that the clock knows of */
     mono_ns paused_until; /* the process stands still */
     mono_ns ahead;        /* a dead loop's clock runs on by itself */
@@ -50,7 +50,7 @@ void loop_work(struct sim_loop *l, mono_ns takes, uv_work_t *req, uv_work_cb wor
                uv_after_work_cb after);
 
 /* `on_closing` is called from within uv_close(). */
-void loop_add_socket(uv_loop_t *loop, uv_tcp_t *h, uv_close_cb on_closing);
+void loop_add_socket(uv_loop_t *loop, uv_handle_t *h, uv_close_cb on_closing);
 
 /* A killed process: what is open on its loop is closed by its owners, without any effect on the
  * world; this runs it, with a clock of its own, until `*closed`. False: it never got there. */

@@ -78,6 +78,10 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
         leave_only_changes(o, &p);
     p = prng_fork(&root, "joiners");
     o->joiners = maybe(&p, 0.3, 1, o->computers - 1);
+    p = prng_fork(&root, "membership");
+    o->shutdown = maybe(&p, 0.3, 1, 3);
+    o->leave = maybe(&p, 0.3, 1, 5);
+    o->cert_s = maybe(&p, 0.25, 30, 60);
 }
 
 #define COLUMN(name, text) { #name, offsetof(struct cluster_options, name) },
@@ -198,46 +202,26 @@ void world_fail(struct world *w, const char *format, ...)
 struct computer *computer_by_id(const struct world *w, const struct id *id)
 {
     for (unsigned i = 0; i < w->computer_count; i++)
-        if (id_equal(&w->computers[i].id, id))
+        if (!w->computers[i].is_outside && id_equal(&w->computers[i].cert.node, id))
             return unconst(&w->computers[i]);
     return NULL;
-}
-
-static struct id fresh_id(struct prng *p)
-{
-    uint8_t bits[ID_RANDOM_LEN];
-
-    prng_bytes(p, bits, sizeof(bits));
-    return id_from_random(bits);
-}
-
-static void describe(struct computer *c)
-{
-    struct node_description *d = &c->description;
-    char text[32];
-
-    (void)snprintf(text, sizeof(text), "h%u", c->index);
-    CHECK(str_set(&d->hostname, text) == 0);
-    (void)snprintf(text, sizeof(text), "10.0.0.%u:2377", c->index + 1);
-    CHECK(str_list_append(&d->link_addrs, text) == 0);
-    (void)snprintf(text, sizeof(text), "10.0.0.%u:7946", c->index + 1);
-    CHECK(str_set(&d->gossip_addr, text) == 0);
-    d->resources.nano_cpus = 4 * (int64_t)NS_PER_S;
-    d->resources.memory_bytes = INT64_C(8) << 30;
 }
 
 static void computer_init(struct world *w, unsigned index)
 {
     struct computer *c = &w->computers[index];
-    uint8_t seed[crypto_sign_SEEDBYTES] = { 7, (uint8_t)index };
 
     c->world = w;
     c->index = index;
     c->prng = prng_fork_u64(&w->lives, index);
-    c->id = fresh_id(&c->prng);
-    (void)crypto_sign_seed_keypair(c->public_key, c->secret_key, seed); /* cannot fail */
+    (void)snprintf(c->hostname, sizeof(c->hostname), "h%u", index);
+    (void)snprintf(c->address, sizeof(c->address), "10.0.0.%u:2377", index + 1);
+    c->options = (struct daemon_options){ .state_dir = STATE_DIR,
+                                          .hostname = c->hostname,
+                                          .advertise = c->address,
+                                          .gossip = "0.0.0.0:7946" };
     c->powered = true;
-    c->is_outside = index >= w->founder_count;
+    c->is_outside = true;
     c->raft_disk = disk_mem_new(256 * MIB);
     CHECK(c->raft_disk != NULL);
     omap_init(&c->stored);
@@ -245,7 +229,7 @@ static void computer_init(struct world *w, unsigned index)
     omap_init(&c->images);
     omap_init(&c->routes);
     list_init(&c->containers);
-    describe(c);
+    omap_init(&c->files);
 }
 
 static struct world *world_new(const struct cluster_options *o)
@@ -264,17 +248,16 @@ static struct world *world_new(const struct cluster_options *o)
     sim_clock_init(&w->clock);
     w->clock.now = NS_PER_S; /* clocks of machines do not start at 0 */
     sim_trace_init(&w->trace, o->text);
-    sim_net_init(&w->net, &w->clock, prng_fork(&root, "net"), gossip_deliver, w);
+    sim_net_init(&w->net, &w->clock, prng_fork(&root, "net"), udp_deliver, w);
     w->net.delay_mean = MAX(o->delay_us * NS_PER_US, w->net.delay_min);
-    list_init(&w->conns);
     list_init(&w->sockets);
-    w->cluster = fresh_id(&w->lives);
     w->computer_count = (unsigned)MIN(MAX(o->computers, UINT64_C(1)), (uint64_t)COMPUTERS_MAX);
     w->founder_count =
         w->computer_count - (unsigned)MIN(o->joiners, (uint64_t)w->computer_count - 1);
     for (unsigned i = 0; i < w->computer_count; i++)
         computer_init(w, i);
     checks_init(w);
+    joins_init(w);
     operators_init(w);
     set_log(w);
     return w;
@@ -287,7 +270,6 @@ static void world_free(struct world *w)
     while (w->clock.count > 0)
         (void)sim_clock_step(&w->clock, MONO_NEVER); /* what is under way frees itself */
     sim_clock_deinit(&w->clock);
-    conns_deinit(w);
     sockets_deinit(w);
     for (unsigned i = 0; i < w->computer_count; i++) {
         struct computer *c = &w->computers[i];
@@ -297,7 +279,6 @@ static void world_free(struct world *w)
         routes_clear(c);
         omap_deinit(&c->images);
         disks_deinit(c);
-        fields_deinit(&node_description_type, &c->description);
     }
     daemons_free(w);
     operators_deinit(w);
@@ -315,97 +296,49 @@ static void run_until(struct world *w, mono_ns until)
 
 /* --- Birth: init on the first computer, then the other founders, before anything goes wrong */
 
-static struct node make_node(const struct computer *c, bool manager)
-{
-    struct node n = { .id = c->id };
-
-    n.spec.role = n.role = manager ? ROLE_MANAGER : ROLE_WORKER;
-    memcpy(n.identity_key, c->public_key, sizeof(n.identity_key));
-    n.static_key[0] = (uint8_t)(c->index + 1);
-    CHECK(fields_copy(&node_description_type, &c->description, &n.description) == 0);
-    return n;
-}
-
-static int admit_first(struct world *w, struct admit *a)
-{
-    struct computer *c = &w->computers[0];
-    struct node n = make_node(c, true);
-    struct cluster cluster = { .id = w->cluster,
-                               .subnet_size = 24,
-                               .data_port = 7947,
-                               .epoch = 1,
-                               .gossip_key_period = (int64_t)(w->options.key_period_s * NS_PER_S) };
-    struct gossip_secret *secret = LIST_ADD(&cluster.gossip_keys);
-    int rc;
-
-    CHECK(secret != NULL && str_set(&cluster.spec.name, "default") == 0);
-    CHECK(str_map_set(&cluster.spec.labels, LABEL_REBALANCE_DELAY, "2s") == 0); /* runs are short */
-    secret->epoch = 1;
-    CHECK(bytes_set(&secret->key, slice_of(c->secret_key, GOSSIP_KEY_LEN)) == 0);
-    n.status.state = NODE_READY;
-    n.manager = calloc(1, sizeof(*n.manager));
-    CHECK(n.manager != NULL);
-    n.manager->raft_id = c->member.raft_id;
-    n.manager->reachability = REACHABILITY_REACHABLE;
-    if (w->founder_count < w->computer_count)
-        joins_init(w, &cluster);
-    rc = admit_cluster_init(a, &cluster, &n);
-    fields_deinit(&cluster_type, &cluster);
-    fields_deinit(&node_type, &n);
-    return rc;
-}
-
-static int admit_join(struct world *w, struct admit *a, unsigned index)
-{
-    struct node n = make_node(&w->computers[index], index < w->options.managers);
-    int rc = admit_node_join(a, &n);
-
-    fields_deinit(&node_type, &n);
-    return rc;
-}
-
-static int admit_network(struct admit *a)
-{
-    struct id id;
-    char name[] = "net", driver[] = "overlay";
-
-    return admit_network_create(a, &(struct network_spec){ .name = name, .driver = driver }, &id);
-}
-
-static void on_born(void *owner, int err, const struct fault *why)
+static void on_born(void *owner, int err, const char *why)
 {
     struct world *w = owner;
 
     if (err < 0)
-        world_fail(w, "the cluster cannot be made: %s", why->text);
+        world_fail(w, "the cluster cannot be made: %s", why);
     w->birth_step++;
 }
 
-/* 0: the cluster; 1 .. n-1: computer joins; n: the network. */
-static void propose_birth(struct world *w, struct daemon *d)
+static void on_prepared(void *owner, int err, const struct fault *why)
 {
+    on_born(owner, err, why->text);
+}
+
+static void init(void *ctx, UNUSED uint64_t arg)
+{
+    struct daemon *d = ctx;
+    struct cluster_spec spec = { .ca.node_cert_expiry =
+                                     (int64_t)(d->world->options.cert_s * NS_PER_S) };
+
+    CHECK(str_map_set(&spec.labels, LABEL_REBALANCE_DELAY, "2s") == 0); /* runs are short */
+    member_init(d->member, &(struct init_params){ .spec = &spec }, on_born, d->world);
+    fields_deinit(&cluster_spec_type, &spec);
+}
+
+/* The period of gossip keys, and the network of the services. */
+static void prepare(void *ctx, UNUSED uint64_t arg)
+{
+    struct daemon *d = ctx;
+    char name[] = "net", driver[] = "overlay";
     struct transaction t = { 0 };
     struct fault why = { "" };
-    unsigned step = w->birth_step;
-    struct sim_loop *before = loop_enter(&d->loop);
+    struct cluster cluster;
     struct admit a;
-    int rc;
+    struct id id;
 
-    manager_admit(d->manager, &a, &t, &why);
-    if (step == 0)
-        rc = admit_first(w, &a);
-    else if (step < w->founder_count)
-        rc = admit_join(w, &a, step);
-    else
-        rc = admit_network(&a);
-    if (rc < 0) {
-        world_fail(w, "the cluster cannot be made: %s", why.text);
-        fields_deinit(&transaction_type, &t);
-    } else {
-        manager_propose(d->manager, &t, on_born, w);
-    }
-    loop_leave(before);
-    loop_poke(&d->loop);
+    manager_admit(manager_of(d), &a, &t, &why);
+    cluster = *store_the_cluster(a.store); /* borrowed; users may not ask for so short a period */
+    cluster.gossip_key_period = (int64_t)(d->world->options.key_period_s * NS_PER_S);
+    CHECK(transaction_update(&t, OBJECT_CLUSTER, cluster_object(&cluster)) == 0);
+    CHECK(admit_network_create(&a, &(struct network_spec){ .name = name, .driver = driver }, &id) ==
+          0);
+    manager_propose(manager_of(d), &t, on_prepared, d->world);
 }
 
 static void await_birth(struct world *w, unsigned step)
@@ -417,18 +350,6 @@ static void await_birth(struct world *w, unsigned step)
             world_fail(w, "the cluster cannot be made: step %u has no outcome", step);
         run_until(w, w->clock.now + 5 * NS_PER_MS);
     }
-}
-
-static struct daemon *await_leader(struct world *w)
-{
-    mono_ns limit = w->clock.now + BIRTH_S * NS_PER_S;
-
-    while (leading_daemon(w) == NULL && !w->result.failed) {
-        if (w->clock.now > limit)
-            world_fail(w, "cannot create the cluster: no leader");
-        run_until(w, w->clock.now + 5 * NS_PER_MS);
-    }
-    return leading_daemon(w);
 }
 
 static void settle(struct world *w, mono_ns within, const char *when)
@@ -447,25 +368,19 @@ static void settle(struct world *w, mono_ns within, const char *when)
 
 static void give_birth(struct world *w)
 {
-    unsigned steps = w->founder_count + 1;
+    struct daemon *first;
 
-    w->computers[0].member.raft_id = 0x1001;
-    daemon_start(&w->computers[0]);
-    for (unsigned step = 0; step < steps && !w->result.failed; step++) {
-        struct daemon *d = await_leader(w);
-
-        if (d == NULL)
-            return;
-        propose_birth(w, d);
-        await_birth(w, step);
-        if (step > 0 && step < w->founder_count) {
-            struct computer *c = &w->computers[step];
-
-            c->member.managers[c->member.manager_count++] = w->computers[0].id;
-            daemon_start(c);
-        }
-    }
+    for (unsigned i = 0; i < w->computer_count; i++)
+        daemon_start(&w->computers[i]);
+    first = w->computers[0].daemon;
+    loop_after(&first->loop, NS_PER_S, init, first, 0); /* all have started by then */
+    await_birth(w, 0);
+    loop_after(&first->loop, 100 * NS_PER_MS, prepare, first, 0);
+    await_birth(w, 1);
+    for (unsigned i = 1; i < w->founder_count; i++)
+        joins_begin(&w->computers[i], 100);
     settle(w, BIRTH_S * NS_PER_S, "the cluster is not made");
+    w->is_born = true;
 }
 
 /* --- Phases */
@@ -509,7 +424,8 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     w->net.repeat = (double)o->repeat / 1000;
     on_check(w, 0);
     operators_begin(w);
-    joins_begin(w);
+    for (unsigned i = w->founder_count; i < w->computer_count; i++)
+        joins_begin(&w->computers[i], o->duration_ms * 3 / 4);
     adversary_begin(w);
     run_until(w, w->clock.now + o->duration_ms * NS_PER_MS);
     if (!w->result.failed)

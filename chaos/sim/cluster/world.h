@@ -1,10 +1,10 @@
 /* chaos/sim/cluster/world.h - Whole clusters in one thread, from one seed.
  *
- * Three to sixteen computers run the real raft driver, log, store, control, dispatcher, agent,
- * gossip core and finder. What is simulated is what they stand on: clock and event loop, disks,
- * links, packets, the container runtime and the overlay network. Users create, scale, update and
- * remove services, drain nodes and join computers; an adversary cuts, kills, cuts power, pauses
- * and ends containers.
+ * Three to sixteen computers run the real node/member, with its manager, agent, links and gossip.
+ * What is simulated is what they stand on: clock and event loop, disks, sockets, the container
+ * runtime and the overlay network. Users create, scale, update and remove services, drain nodes, and
+ * make computers join, leave and shut down; an adversary cuts, kills, cuts power, pauses and ends
+ * containers.
  *
  * First a safety phase: rules that must hold all the time. Then everything is healed, and the
  * cluster must become what its users asked for, within a bound.
@@ -32,6 +32,7 @@
     X(repeat, "packets repeated, of 1000")                              \
     X(disk_us, "mean time of a disk operation")                         \
     X(key_period_s, "life time of a gossip key")                        \
+    X(cert_s, "life time of a certificate; 0: the default")             \
     X(fault_gap_ms, "mean time between acts of the adversary")          \
     X(partition, "weight: parts the network in two")                    \
     X(one_way, "weight: one computer hears nothing, or is not heard")   \
@@ -44,6 +45,8 @@
     X(disk_error, "weight: a disk fails all writes for a while")        \
     X(drain, "weight: a user drains or activates a node")               \
     X(roles, "weight: a user promotes or demotes a node")               \
+    X(shutdown, "weight: a computer shuts down and starts again")       \
+    X(leave, "weight: a node leaves, and joins again")                  \
     X(joiners, "the last computers: they join by token during the run") \
     X(bad_images, "chance of 1000 that an update brings a bad image")
 
@@ -68,7 +71,8 @@ struct cluster_result {
     mono_ns simulated; /* virtual time that passed */
     mono_ns healed_in; /* from the last fault to the wanted state */
     uint64_t acts, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
-    uint64_t joins, failed_joins; /* commands */
+    uint64_t joins, failed_joins, leaves; /* commands */
+    uint64_t shutdowns, renewals;
 };
 
 void cluster_options_draw(struct cluster_options *o, uint64_t seed);

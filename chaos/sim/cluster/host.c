@@ -1,0 +1,131 @@
+/* chaos/sim/cluster/host.c - What a member would learn from the simulator's own machine or do to it,
+ * and the services of node/peer, which need a real runtime. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "chaos/sim/cluster/sim.h"
+#include "node/host/memory.h"
+#include "node/host/priority.h"
+#include "node/member/member_report.h"
+#include "node/peer/task_logs.h"
+
+void priority_raise(void)
+{
+}
+
+void priority_restore(void)
+{
+}
+
+void memory_drop_start_pages(void)
+{
+}
+
+#if UV_VERSION_HEX >= 0x012c00 /* 1.44 */
+unsigned uv_available_parallelism(void)
+{
+    return 4;
+}
+#endif
+
+uint64_t uv_get_total_memory(void)
+{
+    return UINT64_C(8) << 30;
+}
+
+__typeof__(host_address_broadcast) __wrap_host_address_broadcast;
+
+int __wrap_host_address_broadcast(UNUSED const char *address, UNUSED char out[HOST_ADDRESS_LEN])
+{
+    return ERR_NOT_FOUND; /* computers do not move */
+}
+
+/* --- No user asks for logs, commands, health reports or the origin of an image */
+
+void task_logs_serve(UNUSED struct links *links, UNUSED struct runtime *runtime,
+                     UNUSED const struct report_source *reports)
+{
+}
+
+void task_exec_serve(UNUSED struct task_exec_server *s, UNUSED uv_loop_t *loop,
+                     UNUSED struct links *links, UNUSED struct runtime *runtime)
+{
+}
+
+int member_report(UNUSED void *member, UNUSED struct node_report *out)
+{
+    return ERR_UNSUPPORTED;
+}
+
+void images_resolve(UNUSED struct images *im, UNUSED const char *reference,
+                    UNUSED const struct registry_auth *auth, images_resolved done, void *owner)
+{
+    done(owner, ERR_UNSUPPORTED, "no registry", NULL);
+}
+
+void images_find_keeper(UNUSED struct images *im, UNUSED const char *reference,
+                        images_keeper_found done, void *owner)
+{
+    done(owner, ERR_UNSUPPORTED, IMAGE_LOCAL);
+}
+
+/* --- Images from peers: they take a while, and some fail */
+
+int images_open(UNUSED const struct images_config *cfg, struct images **out)
+{
+    *out = NULL;
+    return 0;
+}
+
+void images_close(UNUSED struct images *im)
+{
+}
+
+void images_peer(UNUSED struct images *im, UNUSED const struct id *node, UNUSED bool gone)
+{
+}
+
+struct fetch {
+    uv_work_t req;
+    struct daemon *daemon;
+    char *reference;
+    agent_image_done done;
+    void *owner;
+    bool fails;
+};
+
+static void fetch_work(uv_work_t *req)
+{
+    struct fetch *f = CONTAINER_OF(req, struct fetch, req);
+    struct daemon *d = f->daemon;
+
+    if (!f->fails && !d->loop.dead)
+        CHECK(omap_set(&d->computer->images, slice_of_str(f->reference), d) == 0);
+}
+
+static void fetch_done(uv_work_t *req, int status)
+{
+    struct fetch *f = CONTAINER_OF(req, struct fetch, req);
+
+    (void)status;
+    f->done(f->owner, f->fails ? ERR_UNAVAILABLE : 0, f->fails ? "no peer has it" : "");
+    free(f->reference);
+    free(f);
+}
+
+void images_fetch(UNUSED struct images *im, const char *reference,
+                  UNUSED const struct registry_auth *auth, UNUSED runtime_progress on_progress,
+                  agent_image_done done, void *owner)
+{
+    struct daemon *d = running_daemon();
+    struct fetch *f = calloc(1, sizeof(*f));
+
+    CHECK(f != NULL);
+    *f = (struct fetch){ .daemon = d, .done = done, .owner = owner };
+    f->reference = strdup(reference);
+    CHECK(f->reference != NULL);
+    f->fails = !d->world->healing && prng_chance(&d->prng, 0.1);
+    loop_work(&d->loop, prng_range(&d->prng, 1, 300) * NS_PER_MS, &f->req, fetch_work, fetch_done);
+}

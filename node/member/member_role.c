@@ -28,12 +28,14 @@ int role_admit(void *ctx, const struct cert *cert, enum node_role *role)
 
 /* --- This node's own role */
 
-/* Becomes a manager once it has the certificate of one. */
+/* Becomes a manager once it has the certificate of one. Not while it departs: a worker that leaves
+ * could end up as the last manager, and take the cluster's state with it. */
 void role_follow(struct member *m)
 {
     if (m->has_record && m->record.role == ROLE_MANAGER && m->record.raft_id != 0 &&
         m->record.raft_id != m->file.lost_raft_id && m->manager == NULL &&
-        m->identity.cert.role == ROLE_MANAGER && m->state == MEMBER_ACTIVE && !m->is_closing) {
+        m->identity.cert.role == ROLE_MANAGER && m->state == MEMBER_ACTIVE && !m->is_closing &&
+        m->departure.done == NULL) {
         if (m->file.raft_id != m->record.raft_id) { /* left from an earlier promotion */
             member_remove_dir(m, "raft");
             member_remove_dir(m, "store");

@@ -250,7 +250,7 @@ static void send_signal(struct computer *c, sim_action *handler, const char *wha
 {
     struct daemon *d = c->daemon;
 
-    if (d == NULL || d->member == NULL || d->stopping)
+    if (d == NULL || d->member == NULL || d->stopping || joins_is_leaving(c))
         return;
     sim_trace_line(&c->world->trace, c->world->clock.now, "%u: is asked to %s", c->index, what);
     d->stopping = true;

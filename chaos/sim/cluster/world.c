@@ -35,6 +35,8 @@ static void leave_only_changes(struct cluster_options *o, struct prng *p)
     o->disk_error = o->pause = o->container = o->bad_images = o->loss = 0;
     o->drain = prng_range(p, 0, 3);
     o->roles = prng_range(p, 0, 2);
+    if (o->shutdown > 0) /* its rule applies only to a cluster that has had time to recover */
+        o->fault_gap_ms = 20000;
 }
 
 void cluster_options_draw(struct cluster_options *o, uint64_t seed)
@@ -73,15 +75,15 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
         o->managers = 5;
     }
     o->key_period_s = prng_chance(&p, 0.15) ? 2 : 3600; /* short: faults meet every step */
+    p = prng_fork(&root, "membership");
+    o->shutdown = maybe(&p, 0.3, 1, 3);
+    o->leave = maybe(&p, 0.3, 1, 5);
+    o->cert_s = maybe(&p, 0.25, 30, 60);
     p = prng_fork(&root, "changes");
     if (prng_chance(&p, 0.15))
         leave_only_changes(o, &p);
     p = prng_fork(&root, "joiners");
     o->joiners = maybe(&p, 0.3, 1, o->computers - 1);
-    p = prng_fork(&root, "membership");
-    o->shutdown = maybe(&p, 0.3, 1, 3);
-    o->leave = maybe(&p, 0.3, 1, 5);
-    o->cert_s = maybe(&p, 0.25, 30, 60);
 }
 
 #define COLUMN(name, text) { #name, offsetof(struct cluster_options, name) },

@@ -250,12 +250,12 @@ void traffic_report_reachable(struct member *m, const struct id *id, enum contro
                                what == CONTROL_ALIVE || member_list_is_stopped(&m->members, id));
 }
 
-static bool is_unreachable_by_gossip(const struct member *m, const struct id *id)
+static bool gossip_says(const struct member *m, const struct id *id, enum gossip_status status)
 {
     struct gossip_member_info info;
 
     return m->gossip != NULL && gossip_member_get(gossip_driver_core(m->gossip), id, &info) == 0 &&
-           info.status == GOSSIP_UNREACHABLE;
+           info.status == status;
 }
 
 static void on_peer_up(void *ctx, const struct link_peer *peer)
@@ -282,8 +282,11 @@ static void on_peer_down(void *ctx, const struct link_peer *peer, int reason)
         gossip_driver_link_lost(m->gossip, &peer->node);
     if (m->manager != NULL && !m->closing_manager)
         manager_link_down(m->manager, &peer->node);
-    if (is_unreachable_by_gossip(m, &peer->node)) /* the live link overruled gossip until now */
+    /* The live link overruled gossip until now. */
+    if (gossip_says(m, &peer->node, GOSSIP_UNREACHABLE))
         traffic_report_reachable(m, &peer->node, CONTROL_UNREACHABLE);
+    else if (gossip_says(m, &peer->node, GOSSIP_LEFT))
+        traffic_report_reachable(m, &peer->node, CONTROL_LEFT);
     finder_lost(&m->finder, &peer->node, uv_hrtime());
     traffic_turn(m);
 }
@@ -395,7 +398,7 @@ void traffic_on_peer(void *ctx, const struct peer *peer, bool gone)
         member_list_set_stopped(&m->members, &peer->id, peer->stopped);
         if (m->agent != NULL)
             agent_driver_reachable(m->agent, &peer->id,
-                                   peer->stopped || !is_unreachable_by_gossip(m, &peer->id));
+                                   peer->stopped || !gossip_says(m, &peer->id, GOSSIP_UNREACHABLE));
     }
     if (peer->role == ROLE_MANAGER) {
         managers_add(m, peer);

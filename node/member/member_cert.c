@@ -57,6 +57,13 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
         cert_check_renewal(m);
         return;
     }
+    /* With it, a demoted manager could not hear from raft that it is removed. */
+    if (cert->role == ROLE_WORKER && m->manager != NULL &&
+        clock_wall() < m->identity.cert.not_after) {
+        failed(m);
+        cert_check_renewal(m);
+        return;
+    }
     m->identity.cert = *cert;
     m->identity.trust = *trust;
     if (member_save(m) < 0 || links_set_identity(m->links, &m->identity) < 0) {

@@ -123,6 +123,12 @@ shoal_add_test(scenario/sim/cluster_join_seeds 300 ${sim} --set joiners=2 --set 
   --seeds ${seeds}/cluster_join_seeds.txt)
 shoal_add_test(scenario/sim/cluster_role_seeds 300 ${sim} --set joiners=4 --set services=0 --set roles=4
   --seeds ${seeds}/cluster_role_seeds.txt)
+shoal_add_test(scenario/sim/cluster_leave_seeds 300 ${sim} --once --set leave=6 --set shutdown=2 --set cert_s=30
+  --set services=1 --set computers=4 --set duration_ms=20000 --set think_ms=4000
+  --seeds ${seeds}/cluster_leave_seeds.txt)
+shoal_add_test(scenario/sim/cluster_leave_role_seeds 300 ${sim} --once --set leave=6 --set shutdown=0 --set roles=12
+  --set services=1 --set computers=3 --set duration_ms=15000 --set think_ms=4000 --set fault_gap_ms=300
+  --seeds ${seeds}/cluster_leave_role_seeds.txt)
 if(NOT "scenario/sim/" MATCHES "^(${wanted})$")
   set_target_properties(sim_raft sim_cluster shoal_sim PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()

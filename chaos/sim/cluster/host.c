@@ -9,7 +9,7 @@
 #include "node/host/memory.h"
 #include "node/host/priority.h"
 #include "node/member/member_report.h"
-#include "node/peer/task_logs.h"
+#include "node/peer/requests.h"
 
 void priority_raise(void)
 {
@@ -44,13 +44,7 @@ int __wrap_host_address_broadcast(UNUSED const char *address, UNUSED char out[HO
 
 /* --- No user asks for logs, commands, health reports or the origin of an image */
 
-void task_logs_serve(UNUSED struct links *links, UNUSED struct runtime *runtime,
-                     UNUSED const struct report_source *reports)
-{
-}
-
-void task_exec_serve(UNUSED struct task_exec_server *s, UNUSED uv_loop_t *loop,
-                     UNUSED struct links *links, UNUSED struct runtime *runtime)
+void peer_serve(UNUSED struct peer_server *server, UNUSED struct links *links)
 {
 }
 

@@ -53,6 +53,9 @@ function(shoal_test_settings target library)
   endif()
   target_compile_definitions(${target} PRIVATE _GNU_SOURCE SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   target_link_libraries(${target} PRIVATE shoal_${library} PkgConfig::CMOCKA)
+  if(library STREQUAL "raft") # for the simulator's disk
+    target_link_libraries(${target} PRIVATE shoal_sim)
+  endif()
   target_compile_options(${target} PRIVATE -Wno-null-dereference) # a test that would, fails anyway
 endfunction()
 

@@ -1,4 +1,4 @@
-/* chaos/sim/disk.h - A disk with latency: raft/disk_mem.h in virtual time.
+/* chaos/sim/disk.h - A disk with latency: chaos/sim/disk_mem.h in virtual time.
  *
  * Jobs of one lane (a queue of the log) run one operation at a time, each after its own latency, so
  * that a crash can happen between any two. */
@@ -6,8 +6,8 @@
 #define SIM_DISK_H
 
 #include "base/prng.h"
+#include "chaos/sim/disk_mem.h"
 #include "chaos/sim/process.h"
-#include "raft/disk_mem.h"
 
 enum { SIM_DISK_LANES = 2 };
 

@@ -21,7 +21,7 @@ base_files="check err collections/heap prng buf hash text/parse"
 mkdir -p "$work/tree" "$work/o"
 cp -r base raft chaos tests "$work/tree/"
 cd "$work/tree"
-sim_files=$(ls chaos/scenario/linear.c chaos/sim/{clock,net,disk,process,trace,program,raft/*}.c)
+sim_files=$(ls chaos/scenario/linear.c chaos/sim/{clock,net,disk,disk_mem,process,trace,program,raft/*}.c)
 
 compile() { # sources -> $work/o/*.o
     for f in "$@"; do

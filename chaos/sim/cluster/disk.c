@@ -1,4 +1,4 @@
-/* chaos/sim/cluster/disk.c - What survives a process: raft_disk.h over raft/disk_mem.h,
+/* chaos/sim/cluster/disk.c - What survives a process: raft_disk.h over chaos/sim/disk_mem.h,
  * and store_disk.h in memory.
  *
  * An operation of the log takes effect when its time has come, so a crash can come between any

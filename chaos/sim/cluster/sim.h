@@ -11,11 +11,11 @@
 #include "base/collections/omap.h"
 #include "chaos/sim/cluster/uv.h"
 #include "chaos/sim/cluster/world.h"
+#include "chaos/sim/disk_mem.h"
 #include "chaos/sim/net.h"
 #include "chaos/sim/trace.h"
 #include "node/member/member_impl.h"
 #include "overlaynet/overlay.h"
-#include "raft/disk_mem.h"
 #include "runtime/runtime.h"
 
 #define STATE_DIR "/simulated"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "raft/disk_mem.h"
+#include "chaos/sim/disk_mem.h"
 #include "raft/wal.h"
 #include "raft/wal_internal.h"
 #include "raft/wal_snapshot.h"

@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_RAFT_SUPPORT_WAL_H
 #define TESTS_UNIT_RAFT_SUPPORT_WAL_H
 
-#include "raft/disk_mem.h"
+#include "chaos/sim/disk_mem.h"
 #include "raft/wal.h"
 
 #define RIG_SEGMENT_BYTES (UINT32_C(16) << 10)

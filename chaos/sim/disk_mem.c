@@ -1,7 +1,7 @@
 /* Each file has two images: `now`, which reads return, and `safe`, which remains after a power
  * loss. A sector that differs is dirty until a sync copies it. Names work the same way: the current
  * directory, the one on disk, and the changes between them in order. */
-#include "raft/disk_mem.h"
+#include "chaos/sim/disk_mem.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* raft/disk_mem.h - A disk in memory that loses, tears and damages its contents on request.
+/* chaos/sim/disk_mem.h - A disk in memory that loses, tears and damages its contents on request.
  *
  * Carries out disk operations (raft/disk.h) as a drive with a volatile write cache does: reads see
  * every write at once, but only what was synced survives disk_mem_crash(). For tests and the
@@ -9,8 +9,8 @@
  *     recover from disk_mem_reader(d)
  *
  * Not thread-safe. Running out of memory is reported as -ENOMEM by the operation. */
-#ifndef RAFT_DISK_MEM_H
-#define RAFT_DISK_MEM_H
+#ifndef CHAOS_SIM_DISK_MEM_H
+#define CHAOS_SIM_DISK_MEM_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -73,4 +73,4 @@ bool disk_mem_delete(struct disk_mem *d, const char *file); /* by an operator: d
 bool disk_mem_exists(const struct disk_mem *d, const char *file);
 uint64_t disk_mem_used(const struct disk_mem *d);
 
-#endif /* RAFT_DISK_MEM_H */
+#endif /* CHAOS_SIM_DISK_MEM_H */

@@ -35,6 +35,13 @@ int socket_probe(const char *path)
     return 1;
 }
 
+int socket_send(int fd, struct slice bytes)
+{
+    ssize_t n = send(fd, bytes.ptr, bytes.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+
+    return n >= 0 ? (int)n : errno == EAGAIN || errno == EINTR ? ERR_FULL : err_errno();
+}
+
 int socket_pair_polled(uv_loop_t *loop, uv_poll_t *poll, int *near)
 {
     int fds[2], rc;

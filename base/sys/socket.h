@@ -3,12 +3,16 @@
 #define BASE_SYS_SOCKET_H
 
 #include "base/attr.h"
+#include "base/slice.h"
 
 /* Returns a blocking stream socket that is connected to `path`.  -ENAMETOOLONG, -ENOENT, .. */
 NODISCARD int socket_connect(const char *path);
 
 /* 1: a program listens at `path`. 0: none does. Negative: no descriptor or memory to find out. */
 NODISCARD int socket_probe(const char *path);
+
+/* As pump_ops.write: returns how many bytes were sent without blocking.  ERR_FULL, -EPIPE, .. */
+NODISCARD int socket_send(int fd, struct slice bytes);
 
 struct uv_loop_s;
 struct uv_poll_s;

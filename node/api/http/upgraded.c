@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/socket.h"
 #include "node/api/http/server.h"
 
 #define OUT_MAX    (4 * MIB)
@@ -208,12 +209,8 @@ static void take_input(struct upgraded_conn *c)
 static int write_output(struct pump *p, struct slice bytes)
 {
     const struct upgraded_conn *c = CONTAINER_OF(p, struct upgraded_conn, out);
-    ssize_t n;
 
-    if (c->starting || c->closing)
-        return ERR_FULL;
-    n = send(c->fd, bytes.ptr, bytes.len, MSG_DONTWAIT | MSG_NOSIGNAL);
-    return n >= 0 ? (int)n : errno == EAGAIN || errno == EINTR ? ERR_FULL : err_errno();
+    return c->starting || c->closing ? ERR_FULL : socket_send(c->fd, bytes);
 }
 
 static void hold_process(struct pump *p, bool is_held)

@@ -146,7 +146,7 @@ static enum MHD_Result on_access(void *cls, struct MHD_Connection *conn, const c
     if (!r->body_done) {
         r->body_done = true;
         if (r->upload.fd >= 0)
-            upload_end(r);
+            upload_end(r, 0);
         if (r->refusal != 0)
             reply_status(r, r->refusal, "%s", r->message);
         else if ((r->route->flags & ROUTE_UPLOAD) == 0)
@@ -175,7 +175,7 @@ static void on_completed(void *cls, struct MHD_Connection *conn, void **state,
         return;
     r->conn = NULL;
     r->suspended = false;
-    upload_end(r);
+    upload_end(r, ERR_CLOSED);
     if (r->stream.open) {
         r->stream.open = false;
         if (r->stream.on_gone != NULL)

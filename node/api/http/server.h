@@ -63,6 +63,7 @@ struct api {
 struct upload {
     int fd;          /* -1: none, or its reader has gone; the rest is discarded */
     uv_poll_t *poll; /* while the reader is slow the connection is suspended */
+    struct pump pump;
 };
 
 struct stream {
@@ -212,7 +213,7 @@ void api_forget(struct api *api); /* a request was freed */
 /* --- upload.c: bodies of images. The reading end, the caller's to hand on; -1: answered */
 int upload_open(struct request *r);
 void upload_bytes(struct request *r, const char *bytes, size_t *len);
-void upload_end(struct request *r);
+void upload_end(struct request *r, int outcome); /* other than 0: the reader gets ECONNRESET */
 
 /* --- handlers: routes/routes.c lists which serves what */
 json_t *node_json(const struct request *r, const struct node *n);

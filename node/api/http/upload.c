@@ -1,8 +1,7 @@
 /* node/api/http/upload.c - Request bodies of any size: bytes are passed on as they arrive.
  *
- * The reader has one end of a socket pair, we write to the other. While the pair is full the
- * connection is suspended, so the client waits and nothing is buffered here. A socket and not a
- * pipe: MSG_NOSIGNAL. */
+ * The reader has one end of a socket pair. While that is full the connection is suspended. A socket
+ * that is closed with unread input resets its peer: one byte waits in ours until the upload is whole. */
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -16,8 +15,41 @@ static void on_poll_closed(uv_handle_t *handle)
     free(handle);
 }
 
+static void on_writable(uv_poll_t *poll, UNUSED int status, UNUSED int events)
+{
+    struct request *r = poll->data;
+
+    (void)uv_poll_stop(poll);  /* cannot fail */
+    pump_run(&r->upload.pump); /* an error shows at its write */
+    if (r->upload.pump.queue.len == 0)
+        request_resume(r);
+}
+
+static int write_socket(struct pump *p, struct slice bytes)
+{
+    const struct request *r = CONTAINER_OF(p, struct request, upload.pump);
+    int n = socket_send(r->upload.fd, bytes);
+
+    if (n == ERR_FULL &&
+        (r->api->closing || uv_poll_start(r->upload.poll, UV_WRITABLE, on_writable) < 0))
+        return ERR_CLOSED;
+    return n;
+}
+
+static void on_end(struct pump *p, int outcome)
+{
+    struct upload *u = CONTAINER_OF(p, struct upload, pump);
+
+    if (outcome == 0)
+        (void)recv(u->fd, &(char){ 0 }, 1, 0); /* it has been there since the start */
+    uv_close((uv_handle_t *)u->poll, on_poll_closed);
+    (void)close(u->fd); /* the reader reports any failure */
+    u->fd = -1;
+}
+
 int upload_open(struct request *r)
 {
+    static const struct pump_ops ops = { .write = write_socket, .end = on_end };
     uv_poll_t *poll = malloc(sizeof(*poll));
     int far = poll == NULL ? -ENOMEM : socket_pair_polled(r->api->cfg.loop, poll, &r->upload.fd);
 
@@ -28,43 +60,25 @@ int upload_open(struct request *r)
     }
     poll->data = r;
     r->upload.poll = poll;
-    return far;
-}
-
-static void on_writable(uv_poll_t *poll, int status, int events)
-{
-    (void)status; /* an error shows at the next write */
-    (void)events;
-    (void)uv_poll_stop(poll); /* cannot fail */
-    request_resume(poll->data);
+    pump_init(&r->upload.pump, &ops, 0, STREAM_BUFFER_MAX);
+    if (socket_send(far, slice_of("", 1)) == 1)
+        return far;
+    upload_end(r, -ENOMEM);
+    (void)close(far); /* nothing was written */
+    reply_error(r, -ENOMEM, NULL);
+    return -1;
 }
 
 void upload_bytes(struct request *r, const char *bytes, size_t *len)
 {
-    struct upload *u = &r->upload;
-
-    while (*len > 0) {
-        ssize_t n = send(u->fd, bytes, *len, MSG_NOSIGNAL);
-
-        if (n > 0) {
-            bytes += n;
-            *len -= (size_t)n;
-        } else if (errno == EAGAIN && !r->api->closing &&
-                   uv_poll_start(u->poll, UV_WRITABLE, on_writable) == 0) {
-            request_suspend(r);
-            return;
-        } else if (errno != EINTR) {
-            upload_end(r); /* the reader stopped and reports the error; the rest is discarded */
-            *len = 0;
-        }
-    }
+    (void)pump_put(&r->upload.pump, slice_of("", 0), slice_of(bytes, *len)); /* see on_end */
+    *len = 0;
+    if (r->upload.pump.queue.len > 0 && !r->suspended)
+        request_suspend(r);
 }
 
-void upload_end(struct request *r)
+void upload_end(struct request *r, int outcome)
 {
-    if (r->upload.fd < 0)
-        return;
-    uv_close((uv_handle_t *)r->upload.poll, on_poll_closed);
-    (void)close(r->upload.fd); /* the end of file for the reader */
-    r->upload.fd = -1;
+    if (r->upload.fd >= 0)
+        (outcome < 0 ? pump_abort : pump_finish)(&r->upload.pump, outcome);
 }

@@ -64,7 +64,8 @@ void pump_run(struct pump *p)
     p->is_running = false;
     if (p->is_aborted || (p->is_finished && p->queue.len == 0)) {
         pump_deinit(p);
-        p->ops->end(p, p->outcome);
+        if (p->ops->end != NULL)
+            p->ops->end(p, p->outcome);
     }
 }
 

@@ -22,14 +22,14 @@ struct pump_ops {
      * ERR_FULL: none until pump_run(); any other error ends the pump. */
     int (*write)(struct pump *p, struct slice bytes);
     void (*hold)(struct pump *p, bool is_held); /* NULL: the source has a limit of its own */
-    void (*end)(struct pump *p, int outcome);
+    void (*end)(struct pump *p, int outcome);   /* NULL: the owner reads `outcome` */
 };
 
 struct pump {
     const struct pump_ops *ops;
     struct buf queue;
     size_t high;
-    int outcome;
+    int outcome;                        /* may be read */
     bool is_held, is_finished, is_over; /* may be read */
     bool is_aborted, is_running, is_due;
 };

@@ -97,6 +97,7 @@ static void run_relay(void *ssl)
         (void)close(other);
     (void)syscall(__NR_close_range, fd + 1, ~0U, 0); /* glibc has it only since 2.34 */
     (void)fcntl(fd, F_SETFL, O_NONBLOCK);            /* cannot fail for a socket */
+    relay_init(&r);
     while ((rc = relay_step(&r)) == 0) {
         struct pollfd p[] = {
             { .fd = r.tls_events == 0 ? -1 : fd, .events = (short)r.tls_events },
@@ -105,6 +106,7 @@ static void run_relay(void *ssl)
 
         (void)poll(p, ARRAY_LEN(p), -1); /* a step too many does no harm */
     }
+    relay_deinit(&r);
     if (rc != ERR_CLOSED && !r.has_sent_all)
         (void)fprintf(stderr, "shoal: TLS: %s\n", tls_failure(ssl));
 }

@@ -64,6 +64,7 @@ static void close_conn(struct tls_conn *c)
         uv_close((uv_handle_t *)&c->tls_poll, on_conn_handle_closed);
     if (c->plain_poll.data != NULL)
         uv_close((uv_handle_t *)&c->plain_poll, on_conn_handle_closed);
+    relay_deinit(&c->relay);
     SSL_free(c->relay.ssl);
     ERR_clear_error();
     (void)close(c->fd); /* sockets report no errors here */
@@ -126,6 +127,7 @@ static int establish(struct tls_conn *c)
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) < 0)
         return err_errno();
     c->relay.plain = pair[0];
+    relay_init(&c->relay);
     rc = open_poll(c, &c->plain_poll, pair[0]);
     if (rc < 0) {
         (void)close(pair[1]); /* nothing was written */

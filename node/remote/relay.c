@@ -6,6 +6,9 @@
 #include <sys/socket.h>
 
 #include "base/err.h"
+#include "base/sys/socket.h"
+
+#define RECORD_MAX SSL3_RT_MAX_PLAIN_LENGTH /* read whole: nothing waits inside OpenSSL */
 
 int relay_awaited(const SSL *ssl, int result)
 {
@@ -38,60 +41,83 @@ static int await_disconnect(struct relay *r)
     return 0;
 }
 
+static int write_plain(struct pump *p, struct slice bytes)
+{
+    int n = socket_send(CONTAINER_OF(p, struct relay, in)->plain, bytes);
+
+    /* If the reader has gone, its last output must still arrive. */
+    return n >= 0 || n == ERR_FULL ? n : (int)bytes.len;
+}
+
+static int write_tls(struct pump *p, struct slice bytes)
+{
+    struct relay *r = CONTAINER_OF(p, struct relay, out);
+    int n = SSL_write(r->ssl, bytes.ptr, (int)bytes.len); /* a retry finds the queue unchanged */
+
+    return n > 0 ? n : await_tls(r, n) < 0 ? ERR_UNAVAILABLE : ERR_FULL;
+}
+
+void relay_init(struct relay *r)
+{
+    static const struct pump_ops in = { .write = write_plain };
+    static const struct pump_ops out = { .write = write_tls };
+
+    pump_init(&r->in, &in, 0, RECORD_MAX);
+    pump_init(&r->out, &out, 0, RECORD_MAX);
+}
+
+void relay_deinit(struct relay *r)
+{
+    pump_deinit(&r->in);
+    pump_deinit(&r->out);
+}
+
 static int copy_in(struct relay *r)
 {
-    struct relay_buffer *b = &r->in;
-    ssize_t sent;
+    uint8_t bytes[RECORD_MAX];
 
-    if (b->begin == b->end) {
-        int n = SSL_read(r->ssl, b->bytes, sizeof(b->bytes));
+    pump_run(&r->in);
+    if (!r->in.is_held) {
+        int n = SSL_read(r->ssl, bytes, sizeof(bytes));
 
         if (n <= 0 && SSL_get_error(r->ssl, n) != SSL_ERROR_ZERO_RETURN)
             return await_tls(r, n);
         if (n <= 0) {
-            b->is_closed = true;
+            pump_finish(&r->in, 0);
             (void)shutdown(r->plain, SHUT_WR); /* fails if the reader has gone */
             return 0;
         }
-        b->begin = 0;
-        b->end = (size_t)n;
+        (void)pump_put(&r->in, slice_of("", 0), slice_of(bytes, (size_t)n)); /* see outcome */
     }
-    sent = send(r->plain, b->bytes + b->begin, b->end - b->begin, MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (sent >= 0)
-        b->begin += (size_t)sent;
-    else if (!would_block(sent))
-        b->begin = b->end; /* the reader has gone, but its last output must still arrive */
-    if (b->begin < b->end)
+    if (r->in.is_held)
         r->plain_events |= POLLOUT;
     else
         r->tls_events |= POLLIN;
-    return 0;
+    return r->in.outcome;
 }
 
 static int copy_out(struct relay *r)
 {
-    struct relay_buffer *b = &r->out;
+    uint8_t bytes[RECORD_MAX];
     int rc;
 
-    if (b->end == 0 && !b->is_closed) {
-        ssize_t n = recv(r->plain, b->bytes, sizeof(b->bytes), MSG_DONTWAIT);
+    pump_run(&r->out);
+    if (!r->out.is_held && !r->out.is_over) {
+        ssize_t n = recv(r->plain, bytes, sizeof(bytes), MSG_DONTWAIT);
 
-        b->end = n > 0 ? (size_t)n : 0;
-        b->is_closed = n <= 0 && !would_block(n);
+        if (n > 0)
+            (void)pump_put(&r->out, slice_of("", 0), slice_of(bytes, (size_t)n)); /* see outcome */
+        else if (!would_block(n))
+            pump_finish(&r->out, 0);
     }
-    if (b->is_closed) {
+    if (r->out.is_over && r->out.outcome == 0) {
         rc = SSL_shutdown(r->ssl);
         r->has_sent_all = rc >= 0;
         return rc < 0 ? await_tls(r, rc) : 0;
     }
-    if (b->end > 0) {
-        rc = SSL_write(r->ssl, b->bytes, (int)b->end); /* all or nothing */
-        if (rc <= 0)
-            return await_tls(r, rc);
-        b->end = 0;
-    }
-    r->plain_events |= POLLIN;
-    return 0;
+    if (!r->out.is_held)
+        r->plain_events |= POLLIN;
+    return r->out.outcome;
 }
 
 int relay_step(struct relay *r)
@@ -100,11 +126,11 @@ int relay_step(struct relay *r)
 
     r->tls_events = r->plain_events = 0;
     ERR_clear_error(); /* SSL_get_error() would report those of other connections */
-    if (!r->in.is_closed)
+    if (!r->in.is_over)
         rc = copy_in(r);
     if (rc == 0 && !r->has_sent_all)
         rc = copy_out(r);
-    if (rc == 0 && r->in.is_closed)
+    if (rc == 0 && r->in.is_over)
         rc = await_disconnect(r);
     return rc;
 }

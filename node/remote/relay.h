@@ -7,15 +7,9 @@
 
 #include <openssl/ssl.h>
 #include <stdbool.h>
-#include <stdint.h>
 
 #include "base/attr.h"
-
-struct relay_buffer {
-    size_t begin, end;
-    bool is_closed;                          /* its source sends no more */
-    uint8_t bytes[SSL3_RT_MAX_PLAIN_LENGTH]; /* a whole record: nothing waits inside OpenSSL */
-};
+#include "base/pump.h"
 
 /* The caller zeroes it, and sets and owns the first two members. */
 struct relay {
@@ -23,11 +17,14 @@ struct relay {
     int plain;
     int tls_events, plain_events; /* of poll(2): call relay_step() again after one of them */
     bool has_sent_all;            /* to the TLS peer */
-    struct relay_buffer in, out;  /* from and to the TLS peer */
+    struct pump in, out;          /* from and to the TLS peer */
 };
 
-/* Moves at most one record in each direction.
- *   ERR_CLOSED (over), ERR_UNAVAILABLE (broken: see tls_failure()) */
+void relay_init(struct relay *r); /* before the first step */
+void relay_deinit(struct relay *r);
+
+/* Reads at most one record in each direction.
+ *   ERR_CLOSED (over), ERR_UNAVAILABLE (broken: see tls_failure()), -ENOMEM */
 NODISCARD int relay_step(struct relay *r);
 
 /* The event of poll(2) that a call of OpenSSL with this result waits for; 0: it has failed. */

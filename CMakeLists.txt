@@ -230,7 +230,7 @@ target_compile_options(chaos_preload PRIVATE -fno-sanitize=all)
 target_link_options(chaos_preload PRIVATE -fno-sanitize=all)
 add_dependencies(shoal_chaos_lab chaos_preload)
 shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
-  chaos/lab/preload/preload.c chaos/lab/preload/preload.h)
+  ${CMAKE_SOURCE_DIR}/chaos/lab/preload/preload.c ${CMAKE_SOURCE_DIR}/chaos/lab/preload/preload.h)
 
 shoal_library(node_object DIR node/object PURE USES base)
 shoal_library(node_remote DIR node/remote USES base base_sys

@@ -27,6 +27,17 @@ static inline const char *str_or_empty(const char *s)
     return s == NULL ? "" : s;
 }
 
+static inline bool str_is_empty(const char *s)
+{
+    return s == NULL || s[0] == '\0';
+}
+
+/* `otherwise` if `s` is empty; str_or(s, NULL) suits an interface where NULL means "not given". */
+static inline const char *str_or(const char *s, const char *otherwise)
+{
+    return str_is_empty(s) ? otherwise : s;
+}
+
 static inline bool slice_equal(struct slice a, struct slice b)
 {
     return a.len == b.len && (a.len == 0 || memcmp(a.ptr, b.ptr, a.len) == 0);

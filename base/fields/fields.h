@@ -246,6 +246,7 @@ const char *fields_name(const struct fields *type); /* "resources" */
 /* --- Filling objects. All copy their arguments and change nothing when they fail: -ENOMEM */
 
 NODISCARD int str_set(char **member, const char *text); /* NULL or "": empties it */
+void str_clear(char **member);                          /* frees */
 NODISCARD int bytes_set(struct bytes *member, struct slice bytes);
 void bytes_clear(struct bytes *member); /* frees */
 static inline struct slice bytes_slice(const struct bytes *b)

@@ -29,6 +29,12 @@ int str_set(char **member, const char *text)
     return 0;
 }
 
+void str_clear(char **member)
+{
+    free(*member);
+    *member = NULL;
+}
+
 int bytes_set(struct bytes *member, struct slice bytes)
 {
     uint8_t *copy = NULL;

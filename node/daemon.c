@@ -252,7 +252,7 @@ static void remount_in(void *owner, const struct container_info *info)
         const struct container_mount *m = &info->spec->mounts.items[i];
         int rc;
 
-        if (m->kind != CONTAINER_MOUNT_BIND || m->source == NULL ||
+        if (m->kind != CONTAINER_MOUNT_BIND || str_is_empty(m->source) ||
             !api_socket_is_at(m->source, d->options.socket))
             continue;
         rc = api_socket_remount(d->options.socket, info->pid, m->target, m->read_only);

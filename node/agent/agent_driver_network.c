@@ -17,7 +17,7 @@ static int parse_addr(const char *text, struct ip_addr *out)
     const char *slash = text == NULL ? NULL : strchr(text, '/');
 
     *out = (struct ip_addr){ 0 };
-    if (text == NULL || text[0] == '\0')
+    if (str_is_empty(text))
         return 0;
     return ip_parse(slice_of(text, slash != NULL ? (size_t)(slash - text) : strlen(text)), out);
 }

@@ -9,10 +9,10 @@
 /* Borrows from `login`. */
 static inline struct registry_auth login_auth(const struct image_login *login)
 {
-    return (struct registry_auth){ .username = login->username,
-                                   .password = login->password,
-                                   .identity_token = login->identity_token,
-                                   .registry_token = login->registry_token };
+    return (struct registry_auth){ .username = str_or(login->username, NULL),
+                                   .password = str_or(login->password, NULL),
+                                   .identity_token = str_or(login->identity_token, NULL),
+                                   .registry_token = str_or(login->registry_token, NULL) };
 }
 
 /* Whether a service's credentials may be sent for `image`: they belong to the registry of the main

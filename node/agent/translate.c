@@ -24,14 +24,13 @@ static const struct sidecar *sidecar_of(const struct translate_input *in)
     return sidecars_get(&in->sidecars, in->container);
 }
 
-/* An empty result is NULL, as in any member; lists and maps need "" instead. */
 static int expand(const struct translate_input *in, const char *text, char **out, struct fault *err)
 {
     struct buf b;
     int rc;
 
     buf_init(&b, EXPANDED_LEN_MAX);
-    rc = text == NULL ? 0 : template_expand(&in->context, slice_of_str(text), &b, err);
+    rc = str_is_empty(text) ? 0 : template_expand(&in->context, slice_of_str(text), &b, err);
     if (rc == 0)
         rc = buf_append_byte(&b, 0);
     if (rc == 0)
@@ -59,7 +58,7 @@ static int expand_map(const struct translate_input *in, const struct str_map *fr
         rc = expand(in, from->items[i].value, &expanded, err);
         if (rc == 0)
             rc = str_map_set(to, from->items[i].key, str_or_empty(expanded));
-        free(expanded);
+        str_clear(&expanded);
     }
     return rc;
 }
@@ -75,7 +74,7 @@ static int translate_process(const struct translate_input *in, const struct task
         rc = expand(in, c->env.items[i], &expanded, err);
         if (rc == 0)
             rc = str_list_append(&out->env, str_or_empty(expanded));
-        free(expanded);
+        str_clear(&expanded);
     }
     if (rc == 0 && c->stop_grace_period != NULL) {
         out->stop_grace = malloc(sizeof(*out->stop_grace));
@@ -339,8 +338,8 @@ static int translate_sidecar(const struct translate_input *in, const struct side
     int rc;
 
     (void)snprintf(hostname, sizeof(hostname), "%.*s", HOSTNAME_ID_LEN, in->context.task->id.text);
-    if (c.hostname == NULL)
-        c.hostname = shared->hostname != NULL ? shared->hostname : hostname;
+    if (str_is_empty(c.hostname))
+        c.hostname = str_is_empty(shared->hostname) ? hostname : shared->hostname;
     if (c.hosts.count == 0)
         c.hosts = shared->hosts;
     if (c.dns == NULL)

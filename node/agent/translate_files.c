@@ -29,13 +29,13 @@ struct data {
 
 static const char *text_of(const struct data_ref *ref)
 {
-    return ref->name == NULL ? ref->id : ref->name;
+    return str_or(ref->name, ref->id);
 }
 
 /* A replaced version is renamed, but its file is not. */
 static const char *first_name(const char *name, const struct rotation *r)
 {
-    return r->replaced_by != NULL ? r->replaced_by : name;
+    return str_or(r->replaced_by, name);
 }
 
 static int find_data(const struct agent *agent, const struct data_ref *ref, struct data *out,
@@ -79,7 +79,7 @@ static const char *path_of_ref(const struct data_ref *ref)
 {
     const char *path = NULL;
 
-    if (ref->target != NULL && ref->target->name != NULL)
+    if (ref->target != NULL && !str_is_empty(ref->target->name))
         (void)sidecar_of_file(ref->target->name, &path); /* see is_for() */
     return path;
 }
@@ -168,9 +168,9 @@ static int parse_owner(const char *text, uint32_t *out)
 {
     int64_t value = 0;
 
-    if (text == NULL)
+    if (str_is_empty(text))
         return 0;
-    if (text[0] != '\0' && !parse_int(text, 0, UINT32_MAX, &value))
+    if (!parse_int(text, 0, UINT32_MAX, &value))
         return ERR_INVALID;
     *out = (uint32_t)value;
     return 0;

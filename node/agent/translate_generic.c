@@ -9,7 +9,7 @@
 
 static const char *name_of(const struct generic_resource *r)
 {
-    return r->named == NULL || r->named->value == NULL ? "" : r->named->value;
+    return r->named == NULL ? "" : str_or_empty(r->named->value);
 }
 
 /* "vendor/class=name" */

@@ -333,5 +333,5 @@ void unit_deinit(struct unit *u)
 {
     fields_deinit(&task_status_type, &u->status);
     sidecars_clear(&u->sidecars);
-    free(u->outcome.err);
+    str_clear(&u->outcome.err);
 }

@@ -17,13 +17,11 @@ void status_changed(struct unit *u)
 
 static void set_text(struct unit *u, char **member, const char *text)
 {
-    if (strcmp(*member == NULL ? "" : *member, str_or_empty(text)) == 0)
+    if (strcmp(str_or_empty(*member), str_or_empty(text)) == 0)
         return;
     status_changed(u);
-    if (str_set(member, text) == 0)
-        return;
-    free(*member); /* an old text would be wrong */
-    *member = NULL;
+    if (str_set(member, text) < 0)
+        str_clear(member); /* an old text would be wrong */
 }
 
 /* A running task is healthy unless there is a cause. */

@@ -55,7 +55,7 @@ static void print_contents(const struct backup *b)
     time_format(b->created_at - b->created_at % (wall_ns)NS_PER_S, time);
     (void)printf("Verified backup of cluster %s, made %s on ", store_the_cluster(b->store)->id.text,
                  time);
-    printable_put(manager != NULL ? manager : b->node.text, stdout);
+    printable_put(str_or(manager, b->node.text), stdout);
     (void)printf("\nNodes: %zu, services: %zu, networks: %zu, secrets: %zu, configs: %zu\n",
                  store_count(b->store, OBJECT_NODE), store_count(b->store, OBJECT_SERVICE),
                  store_count(b->store, OBJECT_NETWORK), store_count(b->store, OBJECT_SECRET),

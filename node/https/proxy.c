@@ -167,7 +167,7 @@ static json_t *peer_server(void)
 
 static json_t *path_of(const char *dir, const struct file_target *file)
 {
-    const char *name = file == NULL || file->name == NULL ? "" : file->name;
+    const char *name = file == NULL ? "" : str_or_empty(file->name);
 
     return json_sprintf("%s%s", name[0] == '/' ? "" : dir, name);
 }

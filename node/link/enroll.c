@@ -307,7 +307,7 @@ static int receive_refusal(struct enroll *e, struct slice body)
 
     if (rc < 0)
         return rc;
-    explain(e, "%s: %s", e->addresses[e->next_address], r.why == NULL ? err_text(r.code) : r.why);
+    explain(e, "%s: %s", e->addresses[e->next_address], str_or(r.why, err_text(r.code)));
     if (r.code == ENROLL_TRY_AGAIN || (r.code == ERR_UNAVAILABLE && e->may_have_joined)) {
         e->was_busy = e->is_explained = true;
         rc = ERR_UNAVAILABLE; /* ends the connection */

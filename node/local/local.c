@@ -45,7 +45,7 @@ void standalone_free(struct standalone *c)
 {
     (void)map_remove(&c->local->containers, slice_of_str(c->record.id)); /* `c` itself */
     fields_deinit(&local_record_type, &c->record);
-    free(c->start_error);
+    str_clear(&c->start_error);
     free(c);
 }
 
@@ -79,7 +79,7 @@ const char *local_start_error(const struct local *l, const char *id)
 {
     const struct standalone *c = standalone_find(l, id);
 
-    return c == NULL ? NULL : c->start_error;
+    return c == NULL ? NULL : str_or(c->start_error, NULL);
 }
 
 /* --- Opening */

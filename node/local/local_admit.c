@@ -122,7 +122,7 @@ static int use_container(const struct local *l, struct container_spec *spec, str
 
     if (other == NULL)
         return fault_set(why, ERR_INVALID, "network mode: No such container: %s", key);
-    if (other->spec->netns_path == NULL)
+    if (str_is_empty(other->spec->netns_path))
         return fault_set(why, ERR_INVALID,
                          "container %s has no network to share; give it an internal one", key);
     if (ports_published_count(r) > 0 || spec->dns_servers.count > 0 || r->gateway_names.count > 0)

@@ -33,7 +33,7 @@ static int add_names(const struct standalone *c, const struct local_endpoint *e,
 static int add_claim(const struct standalone *c, const struct local_endpoint *e,
                      struct claim_list *claims, struct fault *why)
 {
-    bool is_granted = e->leased.ip4 != NULL;
+    bool is_granted = !str_is_empty(e->leased.ip4);
     const struct local_addrs *addrs = is_granted ? &e->leased : &e->fixed;
     struct claim *claim;
 
@@ -108,7 +108,7 @@ int cluster_take_answer(const struct standalone *c, struct local_endpoint *e, st
                          "Could not attach to network %s: this node is not part of a swarm",
                          e->network);
     answer = claim_find(answers, &c->record.sandbox_id, e->generation);
-    if (answer != NULL && answer->refusal != NULL)
+    if (answer != NULL && !str_is_empty(answer->refusal))
         return fault_set(why, ERR_FORBIDDEN, "Could not attach to network %s: %s", e->network,
                          answer->refusal);
     n = answer == NULL ? NULL : cfg->assigned_network(cfg->ctx, &answer->network_id);

@@ -21,7 +21,7 @@ struct waiter {
 static int check_endpoints(const struct local_record *r, struct fault *why)
 {
     for (size_t i = 0; i < r->endpoints.count; i++)
-        if (r->endpoints.items[i].network == NULL)
+        if (str_is_empty(r->endpoints.items[i].network))
             return fault_set(why, ERR_MALFORMED, "an endpoint has no network");
     return 0;
 }

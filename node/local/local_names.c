@@ -94,9 +94,9 @@ int names_check_links(const struct local *l, const struct local_endpoint *e, str
 
 static int add_lines(struct buf *out, const struct local_addrs *addrs, const char *name)
 {
-    int rc = addrs->ip4 == NULL ? 0 : buf_printf(out, "%s\t%s\n", addrs->ip4, name);
+    int rc = str_is_empty(addrs->ip4) ? 0 : buf_printf(out, "%s\t%s\n", addrs->ip4, name);
 
-    return rc < 0 || addrs->ip6 == NULL ? rc : buf_printf(out, "%s\t%s\n", addrs->ip6, name);
+    return rc < 0 || str_is_empty(addrs->ip6) ? rc : buf_printf(out, "%s\t%s\n", addrs->ip6, name);
 }
 
 /* As in Docker, the other container must run only on the default network. */
@@ -155,7 +155,7 @@ static int add_hosts(const struct standalone *c, const struct container_spec *sp
     const char *hostname = spec_hostname(spec, buffer);
     int rc = 0;
 
-    if (spec->domainname != NULL) {
+    if (!str_is_empty(spec->domainname)) {
         (void)snprintf(own, sizeof(own), "%s.%s %s", hostname, spec->domainname, hostname);
         hostname = own;
     }

@@ -111,7 +111,7 @@ static void forget(struct local *l, const struct network *n)
     size_t index = (size_t)(n - l->networks.items);
     struct network *slot = &l->networks.items[index];
 
-    if (n->spec.name != NULL)
+    if (!str_is_empty(n->spec.name))
         ipam_network_remove(l->ipam, slice_of_str(n->spec.name));
     fields_deinit(&network_type, slot);
     memmove(slot, slot + 1, (--l->networks.count - index) * sizeof(*slot));

@@ -99,7 +99,7 @@ void local_on_container(struct local *l, enum container_event_kind kind,
         return; /* local_start() looks at each */
     if (kind == CONTAINER_EVENT_STARTED) {
         cancel_restart(c);
-        IGNORE(str_set(&c->start_error, NULL)); /* allocates nothing */
+        str_clear(&c->start_error);
     } else if (kind == CONTAINER_EVENT_EXITED) {
         c->has_exited = true;
         c->ran_ns = info->finished - info->started;

@@ -54,8 +54,8 @@ int sandbox_check_port(void *local, const struct overlay_publish *port, struct f
             continue;
         info = standalone_info(c);
         return fault_set(why, -EADDRINUSE, "port is already allocated by container %s",
-                         info != NULL && info->spec->name != NULL ? info->spec->name
-                                                                  : c->record.id);
+                         info != NULL && !str_is_empty(info->spec->name) ? info->spec->name
+                                                                         : c->record.id);
     }
     rc = try_bind(port);
     if (rc == -EADDRINUSE)

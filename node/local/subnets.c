@@ -16,7 +16,7 @@ struct ip_addr subnets_addr(const char *text)
 {
     struct ip_addr addr = { 0 };
 
-    if (text != NULL)
+    if (!str_is_empty(text))
         IGNORE(ip_parse(slice_of_str(text), &addr)); /* it stays none */
     return addr;
 }
@@ -34,7 +34,7 @@ int subnets_parse(const struct subnet_config_list *configs, struct ipam_network 
         if (ip_prefix_parse(slice_of_str(text), &subnet) < 0)
             return fault_set(why, ERR_INVALID, "invalid subnet \"%s\": must be like 172.20.0.0/16",
                              text);
-        if (c->gateway != NULL && ip_is_none(&gateway))
+        if (!str_is_empty(c->gateway) && ip_is_none(&gateway))
             return fault_set(why, ERR_INVALID, "invalid gateway \"%s\": must be an IP address",
                              c->gateway);
         slot = subnet.addr.len == IP4_LEN ? &out->subnet4 : &out->subnet6;
@@ -96,7 +96,7 @@ static int check_spec(struct network *n, struct ipam_network *want, struct fault
     const struct network_spec *s = &n->spec;
     int rc = check_name(s->name, why);
 
-    if (rc == 0 && (s->ingress || (s->scope != NULL && strcmp(s->scope, "local") != 0)))
+    if (rc == 0 && (s->ingress || (!str_is_empty(s->scope) && strcmp(s->scope, "local") != 0)))
         rc =
             fault_set(why, ERR_INVALID,
                       "a bridge network belongs to one host; use --driver overlay for the cluster");
@@ -220,7 +220,7 @@ static int check_fixed(const struct network *n, const char *text, const struct i
 {
     struct ip_addr addr = subnets_addr(text);
 
-    if (text == NULL)
+    if (str_is_empty(text))
         return 0;
     if (strcmp(n->spec.name, LOCAL_DEFAULT_NETWORK) == 0)
         return fault_set(why, ERR_INVALID,
@@ -249,19 +249,19 @@ static int lease_one(struct ipam *ipam, const struct id *owner, struct local_end
     const char *fixed = family == IP4_LEN ? e->fixed.ip4 : e->fixed.ip6;
     char **leased = family == IP4_LEN ? &e->leased.ip4 : &e->leased.ip6;
     struct slice key = slice_of_str(e->network);
-    struct ip_addr addr = subnets_addr(fixed != NULL ? fixed : *leased);
+    struct ip_addr addr = subnets_addr(str_or(fixed, *leased));
     struct ipam_position position = ipam_position(ipam, key);
     int rc = ip_is_none(&addr) ? ERR_INVALID : ipam_reserve(ipam, key, id_slice(owner), &addr, why);
     char text[IP_TEXT_MAX];
 
     /* The address after a fixed one is likely to be fixed too. */
-    if (fixed != NULL)
+    if (!str_is_empty(fixed))
         ipam_set_position(ipam, key, position);
-    if (rc == ERR_CONFLICT && fixed != NULL)
+    if (rc == ERR_CONFLICT && !str_is_empty(fixed))
         return fault_set(why, ERR_FORBIDDEN,
                          "Address already in use: another container has %s on network %s", fixed,
                          e->network);
-    if (rc < 0 && fixed == NULL)
+    if (rc < 0 && str_is_empty(fixed))
         rc = ipam_allocate(ipam, key, id_slice(owner), family, &addr, why);
     return rc < 0 ? rc : str_set(leased, ip_format(&addr, text));
 }

@@ -336,9 +336,9 @@ void log_forwarder_on_container(struct log_forwarder *f, enum container_event_ki
                                 const struct container_info *info)
 {
     struct forward *w =
-        f->closing || info->spec->log_driver == NULL ? NULL : find(f, info->spec->id);
+        f->closing || str_is_empty(info->spec->log_driver) ? NULL : find(f, info->spec->id);
 
-    if (f->closing || info->spec->log_driver == NULL)
+    if (f->closing || str_is_empty(info->spec->log_driver))
         return;
     if (kind == CONTAINER_EVENT_REMOVED && w != NULL) {
         w->is_removed = f->is_changed = true;

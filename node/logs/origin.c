@@ -86,7 +86,7 @@ int log_origin_init(struct log_origin *o, const struct container_info *info,
                     const struct log_collector *to)
 {
     const struct container_spec *spec = info->spec;
-    const char *name = spec->name == NULL ? spec->id : spec->name;
+    const char *name = str_or(spec->name, spec->id);
     const struct log_tag_values values = {
         .id = spec->id, .name = name, .image_id = info->image_id, .image_name = spec->image
     };

@@ -248,7 +248,7 @@ const struct id *member_node_id(const struct member *m)
 
 const char *member_address(const struct member *m)
 {
-    return m->state == MEMBER_ACTIVE && m->file.advertise != NULL ? m->file.advertise : "";
+    return m->state == MEMBER_ACTIVE ? str_or_empty(m->file.advertise) : "";
 }
 
 struct manager *member_manager(const struct member *m)

@@ -16,7 +16,7 @@
 
 static const char *first_of(const char *a, const char *b)
 {
-    return a != NULL && a[0] != '\0' ? a : b != NULL && b[0] != '\0' ? b : NULL;
+    return str_or(a, str_or(b, NULL));
 }
 
 static int choose_only(struct member *m, char out[HOST_ADDRESS_LEN])
@@ -55,13 +55,13 @@ static int resolve_advertised(struct member *m)
     char address[HOST_ADDRESS_LEN];
     int rc;
 
-    if (wanted == NULL && m->file.advertise != NULL && !m->file.is_chosen)
+    if (wanted == NULL && !str_is_empty(m->file.advertise) && !m->file.is_chosen)
         return 0; /* joined with an earlier version, which did not keep what the user wrote */
     rc = wanted != NULL ? resolve(m, wanted, "address to advertise", address)
                         : choose_only(m, address);
     if (rc < 0)
         return rc;
-    if (m->file.advertise != NULL && strcmp(m->file.advertise, address) != 0)
+    if (!str_is_empty(m->file.advertise) && strcmp(m->file.advertise, address) != 0)
         log_info("member", "this node's address has changed from %s to %s", m->file.advertise,
                  address);
     return str_set(&m->file.advertise, address);
@@ -87,7 +87,7 @@ static int resolve_data(struct member *m)
     m->data_port = given != 0               ? given
                    : m->file.data_port != 0 ? m->file.data_port
                                             : DATA_PORT_DEFAULT;
-    if (m->file.data_addr != NULL)
+    if (!str_is_empty(m->file.data_addr))
         return resolve(m, m->file.data_addr, "address for container traffic", m->data_addr);
     (void)snprintf(m->data_addr, sizeof(m->data_addr), "%.63s", m->file.advertise);
     return 0;
@@ -107,20 +107,15 @@ int member_resolve_addresses(struct member *m)
     return rc < 0 ? rc : resolve_data(m);
 }
 
-static int set(char **member, const char *value)
-{
-    return str_set(member, value != NULL && value[0] != '\0' ? value : NULL);
-}
-
 int member_set_addresses(struct member *m, const struct member_address_request *r)
 {
-    int rc = set(&m->file.advertise_as, r->advertise);
+    int rc = str_set(&m->file.advertise_as, r->advertise);
 
     m->file.is_chosen = first_of(r->advertise, m->cfg.options->advertise) == NULL;
     m->file.data_port = r->data_port;
     if (rc == 0)
-        rc = set(&m->file.listen, r->listen);
+        rc = str_set(&m->file.listen, r->listen);
     if (rc == 0)
-        rc = set(&m->file.data_addr, r->data_addr);
+        rc = str_set(&m->file.data_addr, r->data_addr);
     return rc < 0 ? rc : member_resolve_addresses(m);
 }

@@ -68,7 +68,7 @@ static int make_cluster(struct member *m, const struct init_params *init, struct
 
     c->id = fresh_id();
     rc = fields_copy(&cluster_spec_type, init->spec, &c->spec);
-    if (rc == 0 && (c->spec.name == NULL || c->spec.name[0] == '\0'))
+    if (rc == 0 && str_is_empty(c->spec.name))
         rc = str_set(&c->spec.name, "default");
     if (rc == 0)
         rc = make_ca(m, c);

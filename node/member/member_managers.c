@@ -43,7 +43,7 @@ void managers_add(struct member *m, const struct peer *peer)
         if (rc == 0)
             rc = str_list_append(&m->file.manager_addrs, address);
         if (rc < 0 && m->file.managers.count > m->file.manager_addrs.count)
-            free(m->file.managers.items[--m->file.managers.count]);
+            str_clear(&m->file.managers.items[--m->file.managers.count]);
     }
     if (rc == 0)
         save(m);
@@ -51,7 +51,7 @@ void managers_add(struct member *m, const struct peer *peer)
 
 static void take_out(struct str_list *list, size_t i)
 {
-    free(list->items[i]);
+    str_clear(&list->items[i]);
     list->count--;
     memmove(&list->items[i], &list->items[i + 1], (list->count - i) * sizeof(*list->items));
 }

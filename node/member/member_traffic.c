@@ -331,7 +331,7 @@ static void add_contact(struct member *m, const struct peer *peer)
     struct gossip_contact contact = { .id = peer->id };
     size_t i = 0;
 
-    if (peer->gossip_addr == NULL || gossip_addr_parse(peer->gossip_addr, &contact.addr) < 0)
+    if (str_is_empty(peer->gossip_addr) || gossip_addr_parse(peer->gossip_addr, &contact.addr) < 0)
         return;
     while (i < m->contact_count && !id_equal(&m->contacts[i].id, &peer->id))
         i++;

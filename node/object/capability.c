@@ -70,7 +70,7 @@ void capabilities_announce_in_hello(struct hello *out)
 
 bool node_has(const struct node_description *d, enum capability c)
 {
-    if (c == CAPABILITY_POLICIES && str_or_empty(d->engine.version)[0] == '\0')
+    if (c == CAPABILITY_POLICIES && str_is_empty(d->engine.version))
         return true;
     if (capabilities[c]
             .is_flag) /* `confirms` is not stored, but no version has just one of the two */

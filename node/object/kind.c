@@ -35,13 +35,13 @@ const char *object_name(unsigned kind, const struct object *object)
 {
     switch (kind) {
     case OBJECT_SERVICE:
-        return object_service(object)->spec.name;
+        return str_or(object_service(object)->spec.name, NULL);
     case OBJECT_NETWORK:
-        return object_network(object)->spec.name;
+        return str_or(object_network(object)->spec.name, NULL);
     case OBJECT_SECRET:
-        return object_secret(object)->spec.name;
+        return str_or(object_secret(object)->spec.name, NULL);
     case OBJECT_CONFIG:
-        return object_config(object)->spec.name;
+        return str_or(object_config(object)->spec.name, NULL);
     default:
         return NULL;
     }

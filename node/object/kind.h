@@ -57,7 +57,7 @@ const struct fields *object_kind_type(unsigned kind);
 /* "service"; "unknown". */
 const char *object_kind_text(unsigned kind);
 
-/* The name, unique within its kind; NULL for kinds without names (tasks, nodes). */
+/* The name, unique within its kind; NULL if it has none, as tasks and nodes. */
 const char *object_name(unsigned kind, const struct object *object);
 
 /* Allocates a zeroed object, copies one, frees one, all deep. `object_copy` returns owned.

@@ -41,7 +41,7 @@ struct resolution {
 
     struct image_search nodes;
     bool has_own_answer;
-    struct image_answer best; /* `digest` is NULL: none */
+    struct image_answer best; /* `digest` is empty: none */
 };
 
 /* --- Registries that do not answer */
@@ -159,14 +159,15 @@ static void advance(struct resolution *r);
 
 static bool is_source(const struct image_answer *a)
 {
-    return a->digest != NULL && (a->origin == IMAGE_LOCAL || a->origin == IMAGE_FROM_REGISTRY);
+    return !str_is_empty(a->digest) &&
+           (a->origin == IMAGE_LOCAL || a->origin == IMAGE_FROM_REGISTRY);
 }
 
 static bool is_better(const struct resolution *r, const struct id *node,
                       const struct image_answer *a)
 {
     if (r->on_keeper == NULL)
-        return r->best.digest == NULL || a->named_at > r->best.named_at;
+        return str_is_empty(r->best.digest) || a->named_at > r->best.named_at;
     return is_source(a) || (a->origin == IMAGE_FROM_PEER && id_cmp(node, &r->images->cfg.self) < 0);
 }
 
@@ -277,20 +278,20 @@ static void advance(struct resolution *r)
 {
     if (r->on_keeper != NULL) {
         if (is_source(&r->best) || ask_nodes(r))
-            end(r, r->best.digest != NULL ? 0 : ERR_NOT_FOUND, "", NULL);
+            end(r, !str_is_empty(r->best.digest) ? 0 : ERR_NOT_FOUND, "", NULL);
         return;
     }
     if (!ask_nodes(r) || !r->has_own_answer)
         return;
     if (r->is_registry_silent) {
-        if (uv_hrtime() < (r->best.digest != NULL ? r->patience_end : r->give_up_at))
+        if (uv_hrtime() < (!str_is_empty(r->best.digest) ? r->patience_end : r->give_up_at))
             return;
         note_silent(r->images, r->registry);
         r->registry_err = ERR_TIMEOUT;
         (void)snprintf(r->registry_message, sizeof(r->registry_message),
                        "registry %s: does not answer", r->registry);
     }
-    if (r->best.digest != NULL)
+    if (!str_is_empty(r->best.digest))
         end_with_best(r);
     else
         end_with_nothing(r);

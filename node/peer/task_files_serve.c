@@ -121,7 +121,7 @@ static int serve(struct peer_server *server, const struct files_request *request
 {
     struct serving *s = calloc(1, sizeof(*s));
     struct files_call call = { .kind = (enum files_kind)request->kind,
-                               .path = request->path,
+                               .path = str_or(request->path, NULL),
                                .flags = request->flags,
                                .socket = -1,
                                .on_found = on_found,

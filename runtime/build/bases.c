@@ -141,8 +141,8 @@ int bases_find(const char *text, const struct str_map *args, const char *target,
 
     *out = (struct bases){ .use_count = 0 };
     while (rc == 0 && dockerfile_next_instruction(&s.file, &keyword)) {
-        bool in_target =
-            target != NULL && s.stage_count > 0 && word_is(s.stages[s.stage_count - 1], target);
+        bool in_target = !str_is_empty(target) && s.stage_count > 0 &&
+                         word_is(s.stages[s.stage_count - 1], target);
 
         is_empty = false;
         if (word_is(keyword, "FROM") && in_target)

@@ -43,7 +43,7 @@ static int read_in_context(int root_fd, const char *name, struct buf *out)
 
 static const char *dockerfile_name(const struct builder *b)
 {
-    return b->options.dockerfile != NULL ? b->options.dockerfile : "Dockerfile";
+    return str_or(b->options.dockerfile, "Dockerfile");
 }
 
 static int read_dockerfile(struct builder *b, int root_fd, struct fault *f)
@@ -166,7 +166,7 @@ static void add_options(struct arguments *a, const struct build_options *o)
     add(a, "--network=%s", o->no_network ? "none" : "host");
     if (o->no_cache)
         add(a, "--no-cache");
-    if (o->target != NULL)
+    if (!str_is_empty(o->target))
         add(a, "--target=%s", o->target);
     for (size_t i = 0; i < o->hosts.count; i++)
         add(a, "--add-host=%s", o->hosts.items[i]);

@@ -110,11 +110,11 @@ static int describe(struct save_job *s, const struct image *image, const struct 
                                                    "org.opencontainers.image.ref.name", name);
     json_t *layers = json_array();
     json_t *tags = name == NULL ? json_array() : json_pack("[s]", name);
-    int rc = json_array_append_new(
-        s->index, json_pack("{s:s, s:s, s:I, s:o}", "mediaType",
-                            m->media_type == NULL ? MEDIA_OCI_MANIFEST : m->media_type, "digest",
-                            image->manifest.text, "size", (json_int_t)manifest_size, "annotations",
-                            annotations));
+    int rc = json_array_append_new(s->index, json_pack("{s:s, s:s, s:I, s:o}", "mediaType",
+                                                       str_or(m->media_type, MEDIA_OCI_MANIFEST),
+                                                       "digest", image->manifest.text, "size",
+                                                       (json_int_t)manifest_size, "annotations",
+                                                       annotations));
 
     for (size_t i = 0; rc == 0 && i < m->layers.count; i++)
         rc = json_array_append_new(layers,

@@ -71,7 +71,7 @@ static int run_list(struct job *job)
         if (digest_parse(slice_of_str(refs.names.items[i].value.manifest), &manifest) < 0 ||
             is_listed(l, &manifest) || image_open(store, &manifest, &image, &ignored) < 0)
             continue; /* one that is broken must not hide the others */
-        if (refs.names.items[i].value.index != NULL)
+        if (!str_is_empty(refs.names.items[i].value.index))
             IGNORE(digest_parse(slice_of_str(refs.names.items[i].value.index), &image.index));
         if (image_describe(store, &image, &l->items[l->count], &ignored) == 0)
             l->count++;

@@ -76,7 +76,7 @@ static void describe_manifest(struct image_store *store, struct image_descriptio
     if (blob_read(&store->blobs, &d->manifest, &text, &ignored) == 0 &&
         manifest_parse(buf_slice(&text), &m, &ignored) == 0) {
         (void)snprintf(d->manifest_type, sizeof(d->manifest_type), "%s",
-                       m.media_type != NULL ? m.media_type : MEDIA_OCI_MANIFEST);
+                       str_or(m.media_type, MEDIA_OCI_MANIFEST));
         info->manifest_size = text.len;
         info->blob_size = text.len + (m.config != NULL ? m.config->size : 0);
         for (size_t i = 0; i < m.layers.count; i++)
@@ -155,7 +155,7 @@ static bool uses(const struct container *c, const struct image_description *d)
         if (strcmp(mounted->items[i].value, d->manifest.text) == 0)
             return true;
     }
-    return c->record.image_id != NULL && strcmp(c->record.image_id, d->id.text) == 0;
+    return !str_is_empty(c->record.image_id) && strcmp(c->record.image_id, d->id.text) == 0;
 }
 
 void image_count_users(const struct runtime *rt, struct image_description *d)

@@ -329,7 +329,7 @@ struct inquiry {
 static int add_platform(struct inquiry *q, const struct image_platform *p)
 {
     char text[256];
-    bool variant = p->variant != NULL && p->variant[0] != '\0';
+    bool variant = !str_is_empty(p->variant);
 
     (void)snprintf(text, sizeof(text), "%.64s/%.64s%s%.64s", str_or_empty(p->os),
                    str_or_empty(p->architecture), variant ? "/" : "", variant ? p->variant : "");
@@ -375,15 +375,15 @@ static int inquire(struct inquiry *q)
     IGNORE(blob_find(&p->job.rt->images.blobs, &p->top, &size)); /* it was just stored */
     q->info.size = size;
     (void)snprintf(q->media_type, sizeof(q->media_type), "%s",
-                   p->manifest.media_type != NULL    ? p->manifest.media_type
-                   : manifest_is_index(&p->manifest) ? MEDIA_OCI_INDEX
-                                                     : MEDIA_OCI_MANIFEST);
+                   !str_is_empty(p->manifest.media_type) ? p->manifest.media_type
+                   : manifest_is_index(&p->manifest)     ? MEDIA_OCI_INDEX
+                                                         : MEDIA_OCI_MANIFEST);
     for (size_t i = 0; rc == 0 && i < p->manifest.manifests.count; i++) {
         const struct descriptor *d = &p->manifest.manifests.items[i];
 
         if (d->platform != NULL) {
             rc = add_platform(q, d->platform);
-        } else if (d->media_type != NULL && strcmp(d->media_type, MEDIA_OCI_INDEX) == 0) {
+        } else if (!str_is_empty(d->media_type) && strcmp(d->media_type, MEDIA_OCI_INDEX) == 0) {
             str_list_clear(&q->platforms); /* a partial list would exclude nodes that can run it */
             break;
         }

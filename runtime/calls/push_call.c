@@ -69,9 +69,8 @@ static int push_image(struct push *p, struct registry *r, struct slice text)
     if (rc == 0)
         rc = push_blob(p, r, m.config);
     if (rc == 0)
-        rc = registry_push_manifest(r, p->reference.tag,
-                                    m.media_type == NULL ? MEDIA_OCI_MANIFEST : m.media_type, text,
-                                    &p->job.fault);
+        rc = registry_push_manifest(r, p->reference.tag, str_or(m.media_type, MEDIA_OCI_MANIFEST),
+                                    text, &p->job.fault);
     fields_deinit(&manifest_type, &m);
     return rc;
 }

@@ -60,9 +60,9 @@ static void finish_rename(struct op *op)
 
     if (op->err == 0)
         c->record.spec.name = r->name;
-    if (unused != NULL)
+    if (!str_is_empty(unused))
         (void)omap_remove(&c->rt->by_name, slice_of_str(unused));
-    free(unused);
+    str_clear(&unused);
 }
 
 void runtime_container_rename(struct runtime *rt, const char *id, const char *name,

@@ -89,7 +89,7 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
     rc = volume_ensure(&c->rt->volumes, &wish, name, f);
     if (rc == 0)
         rc = volume_ref(&c->rt->volumes, name, f);
-    if (rc == 0 && str_or_empty(wish.name)[0] == '\0') {
+    if (rc == 0 && str_is_empty(wish.name)) {
         rc = str_map_set(&c->record.volumes, target, name);
         if (rc < 0)
             fault_system(f, rc, "container %s", id_of(c));
@@ -152,7 +152,7 @@ static void detach_volumes(struct container *c, size_t mount_count, enum contain
     for (size_t i = 0; i < mount_count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
-        if (m->kind != CONTAINER_MOUNT_VOLUME || str_or_empty(m->source)[0] == '\0')
+        if (m->kind != CONTAINER_MOUNT_VOLUME || str_is_empty(m->source))
             continue;
         volume_unref(&c->rt->volumes, m->source);
         if (m->origin == ORIGIN_INHERITED && spec->runs_once && how == REMOVE_FORCE_VOLUMES)
@@ -478,7 +478,7 @@ void launch_collect(struct container *c)
     bool has_status = launch_read_exit_code(c, &code) == 0;
 
     if (!has_status)
-        error = c->next.boot_id != NULL && strcmp(c->next.boot_id, c->rt->boot_id) != 0
+        error = !str_is_empty(c->next.boot_id) && strcmp(c->next.boot_id, c->rt->boot_id) != 0
                     ? "the host went down while it was running"
                     : "its monitor, conmon, exited without reporting an exit status";
     c->next.oom_killed = cgroup_oom_killed(&c->rt->cgroup, c->cgroup_path);

@@ -25,7 +25,7 @@ static bool has_name(const struct search *s, const char *id)
 
     if (record_load(dir.text, &record, &state, &ignored) < 0)
         return false;
-    same = record.spec.name != NULL && strcmp(record.spec.name, s->key) == 0;
+    same = !str_is_empty(record.spec.name) && strcmp(record.spec.name, s->key) == 0;
     fields_deinit(&container_record_type, &record);
     fields_deinit(&container_state_record_type, &state);
     return same;

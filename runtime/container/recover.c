@@ -24,7 +24,7 @@ static void adopt_volume_refs(struct container *c, bool running)
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
-        if (m->kind != CONTAINER_MOUNT_VOLUME || str_or_empty(m->source)[0] == '\0')
+        if (m->kind != CONTAINER_MOUNT_VOLUME || str_is_empty(m->source))
             continue;
         IGNORE(volume_ref(&c->rt->volumes, m->source,
                           &ignored)); /* if it is lost, a start reports it */

@@ -52,7 +52,7 @@ static int check_cpuset(const char *list, const char *what, const char *file, st
 {
     struct path online;
 
-    if (list == NULL)
+    if (str_is_empty(list))
         return 0;
     online = first_line(file, "0");
     if (resources_cpuset_within(list, online.text))

@@ -42,7 +42,7 @@ static int complete(struct device_node *n, const struct stat *st)
     n->mode = n->mode != 0 ? n->mode : st->st_mode;
     n->uid = n->uid != 0 ? n->uid : st->st_uid;
     n->gid = n->gid != 0 ? n->gid : st->st_gid;
-    return n->type != NULL ? 0 : str_set(&n->type, S_ISBLK(st->st_mode) ? "b" : "c");
+    return !str_is_empty(n->type) ? 0 : str_set(&n->type, S_ISBLK(st->st_mode) ? "b" : "c");
 }
 
 static int add_entry(void *arg, int dir_fd, const char *name);
@@ -88,7 +88,7 @@ static int add_path(struct mapping m, struct fault *f)
     if (stat(m.source, &st) < 0)
         return missing(f, m.source, -errno);
     m.file_system = st.st_dev;
-    m.target = m.target != NULL ? m.target : m.source;
+    m.target = str_or(m.target, m.source);
     rc = add_mapped(&m, &st);
     return rc < 0 || m.out->nodes.count == before ? missing(f, m.source, rc) : 0;
 }
@@ -96,11 +96,11 @@ static int add_path(struct mapping m, struct fault *f)
 /* A node with a type and numbers needs none on the host. */
 static int complete_from_host(struct device_node *n, struct fault *f)
 {
-    const char *path = n->host_path != NULL ? n->host_path : n->path;
+    const char *path = str_or(n->host_path, n->path);
     struct stat st = { .st_mode = 0666 };
     int rc = stat(path, &st) < 0 ? -errno : 0;
 
-    if (!is_device(&st) && (n->type == NULL || n->major == 0))
+    if (!is_device(&st) && (str_is_empty(n->type) || n->major == 0))
         return missing(f, path, rc);
     rc = complete(n, &st);
     return rc < 0 ? missing(f, path, rc) : 0;

@@ -184,7 +184,7 @@ static int load_described(struct loader *l, const struct descriptor *d)
 /* A signature or another statement about an image, as newer versions of Docker save them. */
 static bool is_referrer(const struct descriptor *d)
 {
-    return d->artifact_type != NULL ||
+    return !str_is_empty(d->artifact_type) ||
            str_map_get(&d->annotations, "containerd.io/manifest.subject") != NULL;
 }
 

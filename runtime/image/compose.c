@@ -70,8 +70,7 @@ int layer_blobs_find(struct image_store *store, const struct str_list *diff_ids,
 static int complete_history(json_t *config, const struct image *image)
 {
     json_t *history = json_object_get(config, "history");
-    const char *created =
-        image->config.created != NULL ? image->config.created : "1970-01-01T00:00:00Z";
+    const char *created = str_or(image->config.created, "1970-01-01T00:00:00Z");
     size_t count = 0;
 
     if (!json_is_array(history)) {

@@ -394,7 +394,7 @@ static int find_by_name(const struct image_store *store, const char *name, struc
         const struct image_reference *other = &store->references.names.items[i].value;
 
         if (strcmp(other->manifest, ref.digest.text) == 0 ||
-            (other->index != NULL && strcmp(other->index, ref.digest.text) == 0))
+            (!str_is_empty(other->index) && strcmp(other->index, ref.digest.text) == 0))
             r = other;
     }
     if (r == NULL)

@@ -165,12 +165,11 @@ static int platform_rank(const struct image_platform *host, const struct image_p
 bool image_platform_matches(const struct image_platform *p)
 {
     const struct image_platform *host = manifest_host_platform();
-    const struct image_platform complete = {
-        .os = str_or_empty(p->os)[0] == '\0' ? host->os : p->os,
-        .architecture =
-            str_or_empty(p->architecture)[0] == '\0' ? host->architecture : p->architecture,
-        .variant = p->variant
-    };
+    const struct image_platform complete = { .os = str_is_empty(p->os) ? host->os : p->os,
+                                             .architecture = str_is_empty(p->architecture)
+                                                                 ? host->architecture
+                                                                 : p->architecture,
+                                             .variant = p->variant };
 
     return platform_rank(host, &complete) >= 0;
 }

@@ -146,7 +146,7 @@ static int take_file(struct registry_certificates *c, const char *directory, con
 int registry_certificates_read(const struct registry_config *config, const char *host,
                                struct registry_certificates *out, struct fault *f)
 {
-    const char *top = config->certificates == NULL ? CERTIFICATES_DIRECTORY : config->certificates;
+    const char *top = str_or(config->certificates, CERTIFICATES_DIRECTORY);
     const struct dirent *entry;
     char directory[1400];
     DIR *dir;

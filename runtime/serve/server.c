@@ -62,7 +62,7 @@ static bool admit(const struct server *s, struct call *c)
 {
     const char *host = call_header(c, "Host");
 
-    if (s->config.htpasswd != NULL) {
+    if (!str_is_empty(s->config.htpasswd)) {
         if (has_password(s, c))
             return true;
         answer_error(c, MHD_HTTP_UNAUTHORIZED, "UNAUTHORIZED",
@@ -231,7 +231,7 @@ static int listen_at(const struct registry_serve *config, struct fault *f)
     if (!parse_address(config->listen, &address))
         return fault_set(f, ERR_INVALID, "serve.listen \"%s\": must be an IP address and a port",
                          config->listen);
-    if (!reference_is_local(config->listen) && config->htpasswd == NULL && !config->anonymous)
+    if (!reference_is_local(config->listen) && str_is_empty(config->htpasswd) && !config->anonymous)
         return fault_set(f, ERR_INVALID,
                          "serve.listen %s: other hosts could replace images; set \"htpasswd\", or "
                          "\"anonymous\": true",
@@ -250,16 +250,16 @@ static int configure(struct server *s, const struct registry_serve *config, stru
 {
     int rc;
 
-    if ((config->certificate == NULL) != (config->key == NULL))
+    if (str_is_empty(config->certificate) != str_is_empty(config->key))
         return fault_set(f, ERR_INVALID,
                          "serve: must have both \"certificate\" and \"key\", or neither");
-    if (config->htpasswd != NULL && config->anonymous)
+    if (!str_is_empty(config->htpasswd) && config->anonymous)
         return fault_set(f, ERR_INVALID,
                          "serve: must not have both \"htpasswd\" and \"anonymous\"");
     if (fields_copy(&registry_serve_type, config, &s->config) < 0 ||
-        (config->listen == NULL && str_set(&s->config.listen, DEFAULT_LISTEN) < 0))
+        (str_is_empty(config->listen) && str_set(&s->config.listen, DEFAULT_LISTEN) < 0))
         return fault_system(f, -ENOMEM, "serve");
-    if (config->key == NULL)
+    if (str_is_empty(config->key))
         return 0;
     rc = read_text(config->certificate, &s->certificate, f);
     return rc < 0 ? rc : read_text(config->key, &s->key, f);
@@ -267,7 +267,7 @@ static int configure(struct server *s, const struct registry_serve *config, stru
 
 static int start_daemon(struct server *s, struct fault *f)
 {
-    bool has_tls = s->config.key != NULL;
+    bool has_tls = !str_is_empty(s->config.key);
     int fd = listen_at(&s->config, f);
     struct MHD_OptionItem options[] = {
         { MHD_OPTION_LISTEN_SOCKET, fd, NULL }, /* it closes the socket, also on failure */

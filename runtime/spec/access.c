@@ -43,10 +43,11 @@ static int check_devices(const struct container_access *a, struct fault *f)
     for (size_t i = 0; i < a->devices.count; i++) {
         const struct container_device *d = &a->devices.items[i];
 
-        if (d->source[0] != '/' || (d->target != NULL && d->target[0] != '/'))
+        if (d->source[0] != '/' || (!str_is_empty(d->target) && d->target[0] != '/'))
             return fault_set(f, ERR_INVALID, "Devices: \"%.150s\": both paths must be absolute",
                              d->source);
-        if (d->permissions != NULL && strspn(d->permissions, "rwm") != strlen(d->permissions))
+        if (!str_is_empty(d->permissions) &&
+            strspn(d->permissions, "rwm") != strlen(d->permissions))
             return fault_set(f, ERR_INVALID, "Devices: permissions \"%s\": must be letters of rwm",
                              d->permissions);
     }
@@ -61,7 +62,7 @@ static int check_devices(const struct container_access *a, struct fault *f)
 
 static bool is_default_or_host(const char *mode)
 {
-    return mode == NULL || strcmp(mode, "host") == 0;
+    return str_is_empty(mode) || strcmp(mode, "host") == 0;
 }
 
 static int bad_mode(struct fault *f, const char *field, const char *mode, const char *valid)
@@ -84,7 +85,8 @@ int access_check(const struct container_spec *spec, struct fault *f)
         return bad_mode(f, "CgroupnsMode", a->cgroup_mode, "host or private");
     if (!is_default_or_host(a->uts_mode))
         return bad_mode(f, "UTSMode", a->uts_mode, "host");
-    if (a->uts_mode != NULL && (spec->hostname != NULL || spec->domainname != NULL))
+    if (!str_is_empty(a->uts_mode) &&
+        (!str_is_empty(spec->hostname) || !str_is_empty(spec->domainname)))
         return fault_set(f, ERR_INVALID, "conflicting options: hostname and the UTS mode");
     return check_devices(a, f);
 }

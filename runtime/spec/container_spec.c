@@ -243,7 +243,7 @@ static int check_names(const struct container_spec *s, struct fault *err)
 {
     if (!is_id(s->id))
         return invalid(err, "ID: \"%.80s\": must be digits and lower-case letters", s->id);
-    if (str_or_empty(s->name)[0] != '\0' && !name_is_valid(s->name))
+    if (!str_is_empty(s->name) && !name_is_valid(s->name))
         return invalid(err,
                        "Name: \"%.150s\": must be letters, digits and _.-, and begin with a "
                        "letter or digit",
@@ -262,7 +262,7 @@ static int check_names(const struct container_spec *s, struct fault *err)
 static int check_lines(const struct str_list *list, const char *what, struct fault *err)
 {
     for (size_t i = 0; i < list->count; i++) {
-        if (str_or_empty(list->items[i])[0] == '\0' || has_line_break(list->items[i]))
+        if (str_is_empty(list->items[i]) || has_line_break(list->items[i]))
             return invalid(err, "%s[%zu]: must be one line of text", what, i);
     }
     return 0;
@@ -272,14 +272,13 @@ static int check_process(const struct container_spec *s, struct fault *err)
 {
     int signal;
 
-    if (str_or_empty(s->dir)[0] != '\0' && s->dir[0] != '/')
+    if (!str_is_empty(s->dir) && s->dir[0] != '/')
         return invalid(err, "Dir: \"%.150s\": must be an absolute path", s->dir);
-    if (str_or_empty(s->stop_signal)[0] != '\0' &&
-        container_signal_parse(s->stop_signal, &signal) < 0)
+    if (!str_is_empty(s->stop_signal) && container_signal_parse(s->stop_signal, &signal) < 0)
         return invalid(err, "StopSignal: \"%.32s\": must be a signal such as SIGTERM",
                        s->stop_signal);
     for (size_t i = 0; i < s->env.count; i++) {
-        if (str_or_empty(s->env.items[i])[0] == '\0' || s->env.items[i][0] == '=')
+        if (str_is_empty(s->env.items[i]) || s->env.items[i][0] == '=')
             return invalid(err, "Env[%zu]: \"%.100s\": must be NAME=value", i,
                            str_or_empty(s->env.items[i]));
     }

@@ -58,7 +58,7 @@ bool resources_cpuset_within(const char *list, const char *available)
 
 static int check_cpuset(const char *name, const char *list, struct fault *f)
 {
-    if (list == NULL || resources_cpuset_within(list, CPUSET_ANY))
+    if (str_is_empty(list) || resources_cpuset_within(list, CPUSET_ANY))
         return 0;
     return fault_set(f, ERR_INVALID, "%s: \"%.100s\": must be a list such as 0-3,8", name, list);
 }
@@ -92,8 +92,8 @@ struct container_limits resources_merge(const struct container_limits *old,
         .nano_cpus = changed(change->cpu_quota_us != 0 ? 0 : old->nano_cpus, change->nano_cpus),
         .cpu_period_us = changed(old->cpu_period_us, change->cpu_period_us),
         .cpu_shares = change->cpu_shares != 0 ? change->cpu_shares : old->cpu_shares,
-        .cpuset_cpus = change->cpuset_cpus != NULL ? change->cpuset_cpus : old->cpuset_cpus,
-        .cpuset_mems = change->cpuset_mems != NULL ? change->cpuset_mems : old->cpuset_mems,
+        .cpuset_cpus = str_is_empty(change->cpuset_cpus) ? old->cpuset_cpus : change->cpuset_cpus,
+        .cpuset_mems = str_is_empty(change->cpuset_mems) ? old->cpuset_mems : change->cpuset_mems,
         .memory_bytes = changed(old->memory_bytes, change->memory_bytes),
         .memory_swap_bytes = changed(old->memory_swap_bytes, change->memory_swap_bytes),
         .memory_reservation_bytes =

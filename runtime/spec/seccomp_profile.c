@@ -61,7 +61,7 @@ static bool has_cap(cap_set caps, const char *name)
 
 static struct tally evaluate(const struct seccomp_condition *c, cap_set caps, unsigned kernel)
 {
-    struct tally t = { .parts = c->caps.count + (c->arches.count > 0) + (c->kernel != NULL) };
+    struct tally t = { .parts = c->caps.count + (c->arches.count > 0) + !str_is_empty(c->kernel) };
     bool has_arch = false;
 
     for (size_t i = 0; i < c->caps.count; i++)
@@ -69,20 +69,20 @@ static struct tally evaluate(const struct seccomp_condition *c, cap_set caps, un
     for (size_t i = 0; i < c->arches.count; i++)
         has_arch |= strcmp(c->arches.items[i], ARCH_OF_GO) == 0;
     t.held += has_arch;
-    t.held += c->kernel != NULL && kernel >= seccomp_kernel_version(c->kernel);
+    t.held += !str_is_empty(c->kernel) && kernel >= seccomp_kernel_version(c->kernel);
     return t;
 }
 
 static bool has_bad_kernel(const struct seccomp_condition *c)
 {
-    return c->kernel != NULL && seccomp_kernel_version(c->kernel) == 0;
+    return !str_is_empty(c->kernel) && seccomp_kernel_version(c->kernel) == 0;
 }
 
 static int keep_rule(json_t *kept, json_t *json, const char *name)
 {
     static const char *const dockers[] = { "includes", "excludes", "name", "comment" };
 
-    if (name != NULL && json_object_set_new(json, "names", json_pack("[s]", name)) < 0)
+    if (!str_is_empty(name) && json_object_set_new(json, "names", json_pack("[s]", name)) < 0)
         return -ENOMEM;
     for (size_t i = 0; i < ARRAY_LEN(dockers); i++)
         (void)json_object_del(json, dockers[i]); /* if it is there */
@@ -100,7 +100,7 @@ static int resolve_rule(json_t *kept, json_t *json, cap_set caps, unsigned kerne
     included = evaluate(&rule.includes, caps, kernel);
     if (has_bad_kernel(&rule.includes) || has_bad_kernel(&rule.excludes))
         rc = fault_set(f, ERR_INVALID, "minKernel must be a version such as 4.8");
-    else if (rule.name != NULL && json_array_size(json_object_get(json, "names")) > 0)
+    else if (!str_is_empty(rule.name) && json_array_size(json_object_get(json, "names")) > 0)
         rc = fault_set(f, ERR_INVALID, "a rule must have either name or names");
     else if (included.held == included.parts && evaluate(&rule.excludes, caps, kernel).held == 0)
         rc = keep_rule(kept, json, rule.name);

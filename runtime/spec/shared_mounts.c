@@ -14,7 +14,7 @@ struct container_mount *container_mount_at(const struct container_spec *spec, co
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const char *has = spec->mounts.items[i].target;
 
-        if (has != NULL && path_normalize(has, PATH_REFUSE_PARENTS, path) &&
+        if (!str_is_empty(has) && path_normalize(has, PATH_REFUSE_PARENTS, path) &&
             strcmp(path, wanted) == 0)
             return &spec->mounts.items[i];
     }
@@ -29,7 +29,8 @@ static int inherit(const struct container_mount *from, const struct str_map *ano
 
     if (m == NULL)
         m = LIST_ADD(&spec->mounts);
-    else if (m->kind == CONTAINER_MOUNT_VOLUME && m->source == NULL && m->origin == ORIGIN_SHORT)
+    else if (m->kind == CONTAINER_MOUNT_VOLUME && str_is_empty(m->source) &&
+             m->origin == ORIGIN_SHORT)
         fields_deinit(&container_mount_type, m);
     else
         return 0;
@@ -38,7 +39,7 @@ static int inherit(const struct container_mount *from, const struct str_map *ano
         return rc;
     m->origin = ORIGIN_INHERITED;
     m->read_only |= read_only;
-    return m->source != NULL ? 0 : str_set(&m->source, str_map_get(anonymous, m->target));
+    return !str_is_empty(m->source) ? 0 : str_set(&m->source, str_map_get(anonymous, m->target));
 }
 
 int container_mounts_from(const struct container_spec *other, const struct str_map *anonymous,

@@ -84,9 +84,9 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
         &b,
         json_pack("{s:s, s:o, s:{s:s, s:b}, s:s*, s:o, s:o}", "ociVersion", "1.0.2", "process",
                   process, "root", "path", in->rootfs, "readonly", (int)spec->read_only, "hostname",
-                  spec->access.uts_mode == NULL ? spec_hostname(spec, hostname) : NULL, "mounts",
-                  spec_mounts(&b), "linux", linux_object));
-    if (str_or_empty(spec->domainname)[0] != '\0' && root != NULL)
+                  str_is_empty(spec->access.uts_mode) ? spec_hostname(spec, hostname) : NULL,
+                  "mounts", spec_mounts(&b), "linux", linux_object));
+    if (!str_is_empty(spec->domainname) && root != NULL)
         spec_set(&b, root, "domainname", json_string(spec->domainname));
     if (in->edits.hooks.count > 0)
         spec_set(&b, root, "hooks", spec_device_hooks(&b));

@@ -29,7 +29,7 @@ static void allow(struct spec_builder *b, json_t *rules, const char *type, int64
                   int64_t minor, const char *permissions)
 {
     json_t *rule = json_pack("{s:b, s:s, s:s}", "allow", 1, "type", type, "access",
-                             permissions != NULL ? permissions : "rwm");
+                             str_or(permissions, "rwm"));
 
     if (major >= 0)
         spec_set(b, rule, "major", json_integer(major));
@@ -71,7 +71,7 @@ void spec_add_device_mounts(struct spec_builder *b, json_t *mounts)
 
         spec_append(b, mounts,
                     json_pack("{s:s, s:s, s:s, s:o}", "destination", m->target, "type",
-                              m->type != NULL ? m->type : "bind", "source", m->source, "options",
+                              str_or(m->type, "bind"), "source", m->source, "options",
                               texts_json(b, &m->options)));
     }
 }

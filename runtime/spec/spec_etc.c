@@ -30,7 +30,7 @@ int spec_hosts_text(const struct container_spec *spec, struct buf *out)
 
     for (size_t i = 0; rc == 0 && i < spec->hosts.count; i++)
         rc = buf_printf(out, "%s\n", str_or_empty(spec->hosts.items[i]));
-    if (rc == 0 && str_or_empty(spec->netns_path)[0] == '\0') /* nothing but loopback */
+    if (rc == 0 && str_is_empty(spec->netns_path)) /* nothing but loopback */
         rc = buf_printf(out, "127.0.0.1\t%s\n", spec_hostname(spec, hostname));
     return rc;
 }
@@ -151,11 +151,11 @@ struct image_run spec_effective(const struct container_spec *spec, const struct 
     /* The image's cmd is arguments for its own entrypoint only. */
     if (spec->command.count > 0 || spec->args.count > 0)
         run.cmd = spec->args;
-    if (str_or_empty(spec->user)[0] != '\0')
+    if (!str_is_empty(spec->user))
         run.user = spec->user;
-    if (str_or_empty(spec->dir)[0] != '\0')
+    if (!str_is_empty(spec->dir))
         run.working_dir = spec->dir;
-    if (str_or_empty(spec->stop_signal)[0] != '\0')
+    if (!str_is_empty(spec->stop_signal))
         run.stop_signal = spec->stop_signal;
     if (is_empty(image->health_check) || !is_empty(spec->health_check))
         run.health_check = spec->health_check;

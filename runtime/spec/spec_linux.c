@@ -28,9 +28,7 @@ static void add_namespace(struct spec_builder *b, json_t *list, const char *type
                           const char *path)
 {
     if (!access_mode_is(mode, "host"))
-        spec_append(b, list,
-                    json_pack("{s:s, s:s*}", "type", type, "path",
-                              str_or_empty(path)[0] != '\0' ? path : NULL));
+        spec_append(b, list, json_pack("{s:s, s:s*}", "type", type, "path", str_or(path, NULL)));
 }
 
 static json_t *namespaces_json(struct spec_builder *b)
@@ -43,7 +41,7 @@ static json_t *namespaces_json(struct spec_builder *b)
     add_namespace(b, list, "mount", NULL, NULL);
     add_namespace(b, list, "uts", a->uts_mode, NULL);
     add_namespace(b, list, "ipc", a->ipc_mode, in->ipcns_path);
-    if (in->cgroup_v2 || a->cgroup_mode != NULL)
+    if (in->cgroup_v2 || !str_is_empty(a->cgroup_mode))
         add_namespace(b, list, "cgroup", a->cgroup_mode, NULL);
     add_namespace(b, list, "network", in->spec->netns_path,
                   in->netns_path != NULL ? in->netns_path : in->spec->netns_path);

@@ -89,7 +89,7 @@ static bool has_env(const json_t *env, const char *key)
 
 const char *spec_hostname(const struct container_spec *spec, char buffer[64])
 {
-    if (str_or_empty(spec->hostname)[0] != '\0')
+    if (!str_is_empty(spec->hostname))
         return spec->hostname;
     (void)snprintf(buffer, 64, "%.12s", spec->id);
     return buffer;

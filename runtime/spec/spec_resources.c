@@ -22,8 +22,8 @@ static void add_quota(struct spec_builder *b, json_t *cpu, const struct containe
 static json_t *cpu_json(struct spec_builder *b, const struct container_limits *l,
                         const struct container_limits *before)
 {
-    json_t *cpu =
-        spec_checked(b, json_pack("{s:s*, s:s*}", "cpus", l->cpuset_cpus, "mems", l->cpuset_mems));
+    json_t *cpu = spec_checked(b, json_pack("{s:s*, s:s*}", "cpus", str_or(l->cpuset_cpus, NULL),
+                                            "mems", str_or(l->cpuset_mems, NULL)));
 
     if (resources_have_quota(l) || resources_have_quota(before))
         add_quota(b, cpu, l);

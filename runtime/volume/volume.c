@@ -151,7 +151,7 @@ static int make_volume(struct volume_store *store, const struct volume_wish *wis
     if (wish->options != NULL && volume_mount_check(wish->options, f) < 0)
         return fault_prefix(f, ERR_INVALID, "volume %s", name);
     buf_init(&bytes, RECORD_BYTES_MAX);
-    meta.anonymous = wish->name == NULL || wish->name[0] == '\0';
+    meta.anonymous = str_is_empty(wish->name);
     rc = dir_make(data.text, 0755);
     for (size_t i = 0; rc == 0 && wish->labels != NULL && i < wish->labels->count; i++)
         rc = str_map_set(labels, wish->labels->items[i].key, wish->labels->items[i].value);
@@ -200,7 +200,7 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
     struct volume *v;
     int rc = 0;
 
-    if (wish->name == NULL || wish->name[0] == '\0') {
+    if (str_is_empty(wish->name)) {
         randombytes_buf(random, sizeof(random));
         (void)sodium_bin2hex(out_name, CONTAINER_NAME_LEN_MAX + 1, random, sizeof(random));
     } else if (!name_is_valid(wish->name)) {

@@ -218,7 +218,7 @@ static void trace_change(struct daemon *d, const struct store_change *c)
                        at == NULL ? -1 : (int)at->index,
                        enum_text(&task_state_names, (int)t->status.state),
                        enum_text(&task_state_names, (int)t->desired_state),
-                       t->status.err == NULL ? "" : ": ", str_or_empty(t->status.err));
+                       str_is_empty(t->status.err) ? "" : ": ", str_or_empty(t->status.err));
     } else if (c->kind == OBJECT_NODE) {
         const struct node *n = object_node(c->after);
         struct computer *at = computer_by_id(w, &n->id);
@@ -267,8 +267,8 @@ static void check_address(struct world *w, const struct store *s, const struct t
         for (size_t i = 0; i < other->attachments.count; i++) {
             const struct attachment *b = &other->attachments.items[i];
 
-            if (id_equal(&a->network_id, &b->network_id) && a->addr != NULL && b->addr != NULL &&
-                strcmp(a->addr, b->addr) == 0)
+            if (id_equal(&a->network_id, &b->network_id) && !str_is_empty(a->addr) &&
+                !str_is_empty(b->addr) && strcmp(a->addr, b->addr) == 0)
                 world_fail(w, "tasks %.6s and %.6s have the same address %s", t->id.text,
                            other->id.text, a->addr);
         }

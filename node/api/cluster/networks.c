@@ -33,7 +33,7 @@ static json_t *subnets_json(const struct network *n)
 
 static bool is_bridge(const struct network_spec *s)
 {
-    return s->driver != NULL && strcmp(s->driver, "bridge") == 0;
+    return !str_is_empty(s->driver) && strcmp(s->driver, "bridge") == 0;
 }
 
 static json_t *network_json(const struct network *n)
@@ -53,7 +53,7 @@ static json_t *network_json(const struct network *n)
     json_put_text(&b, "Id", n->id.text);
     json_put_text(&b, "Created", created);
     json_put_text(&b, "Scope", is_bridge(s) ? "local" : "swarm");
-    json_put_text(&b, "Driver", s->driver != NULL ? s->driver : "overlay");
+    json_put_text(&b, "Driver", str_or(s->driver, "overlay"));
     json_put_bool(&b, "EnableIPv4", true);
     json_put_bool(&b, "EnableIPv6", s->enable_ipv6);
     json_put_text(&b, "IPAM.Driver", "default");
@@ -151,7 +151,7 @@ static bool is_used(const struct store *store, const struct network *n)
 
 static bool is_wanted(const struct filters *f, const struct store *store, const struct network *n)
 {
-    const char *driver = n->spec.driver != NULL ? n->spec.driver : "overlay";
+    const char *driver = str_or(n->spec.driver, "overlay");
 
     return !n->pending_delete && filters_prefix(f, "id", n->id.text) &&
            filters_pattern(f, "name", n->spec.name) && filters_exact(f, "driver", driver) &&
@@ -212,11 +212,11 @@ void handle_network_list(struct request *r)
  * has always created one of the cluster. */
 static bool is_for_host(const struct request *r, const struct network_spec *s)
 {
-    if (s->driver != NULL)
+    if (!str_is_empty(s->driver))
         return is_bridge(s);
     return request_store(r) == NULL ||
            str_map_get(&s->labels, "com.docker.compose.network") != NULL ||
-           (s->scope != NULL && strcmp(s->scope, "local") == 0);
+           (!str_is_empty(s->scope) && strcmp(s->scope, "local") == 0);
 }
 
 static void create_for_host(struct request *r, const struct network_spec *spec)
@@ -239,7 +239,7 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
     int rc;
 
     request_admit(r, &a);
-    if (spec->scope != NULL && strcmp(spec->scope, "swarm") != 0)
+    if (!str_is_empty(spec->scope) && strcmp(spec->scope, "swarm") != 0)
         rc = fault_set(&r->err, ERR_UNSUPPORTED,
                        "Scope: overlay networks always span the cluster; omit it");
     else if (local_network(r->api->cfg.local, spec->name) != NULL)
@@ -257,7 +257,7 @@ void handle_network_create(struct request *r)
         return;
     if (is_for_host(r, &spec))
         create_for_host(r, &spec);
-    else if (spec.driver != NULL && strcmp(spec.driver, "overlay") != 0)
+    else if (!str_is_empty(spec.driver) && strcmp(spec.driver, "overlay") != 0)
         reply_status(r, MHD_HTTP_BAD_REQUEST,
                      "network driver %s is not supported: must be bridge or overlay", spec.driver);
     else if (!request_refuse_without_manager(r))

@@ -114,7 +114,8 @@ static void change(struct request *r, const char *action,
     info = runtime_container_inspect(rt, msg.container);
     if (info == NULL) {
         reply_status(r, MHD_HTTP_NOT_FOUND, "No such container: %s", msg.container);
-    } else if (str_set(&msg.endpoint.network, r->args[0]) < 0 || msg.endpoint.network == NULL) {
+    } else if (str_set(&msg.endpoint.network, r->args[0]) < 0 ||
+               str_is_empty(msg.endpoint.network)) {
         reply_error(r, -ENOMEM, NULL);
     } else {
         c->action = action;

@@ -40,7 +40,7 @@ static bool is_wanted(const struct filters *f, const struct node *n)
 {
     return filters_prefix(f, "id", n->id.text) &&
            (filters_prefix(f, "name", n->description.hostname) ||
-            (n->spec.name != NULL && filters_prefix(f, "name", n->spec.name))) &&
+            (!str_is_empty(n->spec.name) && filters_prefix(f, "name", n->spec.name))) &&
            filters_exact(f, "role", enum_text(&node_role_names, (int)n->spec.role)) &&
            filters_exact(f, "membership", "accepted") && /* others are not in the store */
            filters_labels(f, "label", &n->description.engine.labels) &&

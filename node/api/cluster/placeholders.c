@@ -10,7 +10,7 @@
 static int check(const char *member, const char *text, struct fault *err)
 {
     struct fault why = { "" };
-    int rc = text == NULL ? 0 : template_check(slice_of_str(text), TEMPLATE_OF_SPEC, &why);
+    int rc = str_is_empty(text) ? 0 : template_check(slice_of_str(text), TEMPLATE_OF_SPEC, &why);
 
     return rc == ERR_INVALID ? fault_set(err, rc, "ContainerSpec.%s: %.200s", member, why.text)
                              : rc;

@@ -66,7 +66,7 @@ static int check_template(unsigned kind, const union data_spec *spec, struct fau
 
     if (templating == NULL)
         return 0;
-    if (templating->name != NULL && strcmp(templating->name, "golang") == 0)
+    if (!str_is_empty(templating->name) && strcmp(templating->name, "golang") == 0)
         return template_check(data, TEMPLATE_OF_DATA, err);
     return fault_set(err, ERR_INVALID,
                      "template driver '%.32s' is not supported: it must be golang",

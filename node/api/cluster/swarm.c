@@ -72,16 +72,11 @@ static const char *without_port(char *addr)
 {
     struct endpoint_text e;
 
-    if (addr == NULL || addr[0] == '\0')
+    if (str_is_empty(addr))
         return NULL;
     if (endpoint_split(addr, &e) && !e.has_brackets)
         addr[e.host.len] = '\0';
     return addr;
-}
-
-static const char *or_null(const char *text)
-{
-    return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
 void handle_swarm_init(struct request *r)
@@ -108,9 +103,9 @@ void handle_swarm_init(struct request *r)
     request_hold(r);
     b->init(b->ctx,
             &(struct init_params){
-                .listen = or_null(msg.listen_addr),
+                .listen = str_or(msg.listen_addr, NULL),
                 .advertise = without_port(msg.advertise_addr),
-                .data_addr = or_null(msg.data_addr),
+                .data_addr = str_or(msg.data_addr, NULL),
                 .spec = &msg.spec,
                 .address_pools = (const char *const *)msg.address_pools.items,
                 .address_pool_count = msg.address_pools.count,
@@ -137,9 +132,9 @@ void handle_swarm_join(struct request *r)
     request_hold(r);
     b->join(b->ctx,
             &(struct join_params){
-                .listen = or_null(msg.listen_addr),
+                .listen = str_or(msg.listen_addr, NULL),
                 .advertise = without_port(msg.advertise_addr),
-                .data_addr = or_null(msg.data_addr),
+                .data_addr = str_or(msg.data_addr, NULL),
                 .remotes = (const char *const *)msg.remote_addrs.items,
                 .remote_count = msg.remote_addrs.count,
                 .token = msg.join_token,

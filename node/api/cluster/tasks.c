@@ -19,13 +19,14 @@ static json_t *attachments_json(const struct store *store, const struct task *t)
         const struct network *n = store_network(store, &a->network_id);
         json_t *addresses = json_array();
 
-        if (a->addr != NULL)
+        if (!str_is_empty(a->addr))
             list_json_add(&addresses, json_string(a->addr));
-        if (a->addr6 != NULL)
+        if (!str_is_empty(a->addr6))
             list_json_add(&addresses, json_string(a->addr6));
         json_put_text(&b, "Network.ID", a->network_id.text);
         json_put_int(&b, "Network.Version.Index", (json_int_t)(n != NULL ? n->version.index : 0));
-        json_put_optional_text(&b, "Network.Spec.Name", n != NULL ? n->spec.name : NULL);
+        json_put_optional_text(&b, "Network.Spec.Name",
+                               n != NULL ? str_or(n->spec.name, NULL) : NULL);
         json_put_bool(&b, "Network.Spec.Ingress", n != NULL && n->spec.ingress);
         json_put_text(&b, "Network.Spec.Scope", "swarm");
         json_put(&b, "Addresses", addresses);
@@ -86,7 +87,7 @@ static bool has_node(const struct filters *f, const struct store *store, const s
     if (!filters_has(f, "node"))
         return true;
     return (!id_is_none(&t->node_id) && filters_prefix(f, "node", t->node_id.text)) ||
-           (n != NULL && n->description.hostname != NULL &&
+           (n != NULL && !str_is_empty(n->description.hostname) &&
             filters_exact(f, "node", n->description.hostname));
 }
 

@@ -11,7 +11,7 @@
 /* What makes a driver's device ids CDI names; NULL: unknown. */
 static const char *cdi_prefix(const char *driver)
 {
-    if (driver == NULL || strcmp(driver, "nvidia") == 0)
+    if (str_is_empty(driver) || strcmp(driver, "nvidia") == 0)
         return "nvidia.com/gpu=";
     if (strcmp(driver, "amd") == 0)
         return "amd.com/gpu=";

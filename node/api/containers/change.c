@@ -28,7 +28,7 @@ static const struct changing *begin_change(struct request *r)
         return NULL;
     (void)snprintf(c->id, sizeof(c->id), "%s", info->spec->id);
     (void)snprintf(c->old_name, sizeof(c->old_name), "/%s",
-                   info->spec->name != NULL ? info->spec->name : info->spec->id);
+                   str_or(info->spec->name, info->spec->id));
     return c;
 }
 
@@ -94,7 +94,7 @@ static int take_restart(struct request *r, const struct update_restart *given)
     struct changing *c = r->state;
     int policy;
 
-    if (given->name == NULL)
+    if (str_is_empty(given->name))
         return 0;
     if (enum_parse(&local_policy_names, given->name, &policy) < 0)
         return fault_set(

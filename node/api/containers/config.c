@@ -117,7 +117,7 @@ static json_t *hosts_json(const struct str_list *lines)
 
 static json_t *log_json(const struct container_spec *s)
 {
-    bool is_sent = s->log_driver != NULL;
+    bool is_sent = !str_is_empty(s->log_driver);
     json_t *config = json_object();
 
     for (size_t i = 0; i < s->log_options.count; i++)
@@ -142,7 +142,7 @@ static json_t *security_json(const struct container_spec *s)
 
     if (s->no_new_privileges)
         list_json_add(&list, json_string("no-new-privileges"));
-    if (s->apparmor != NULL)
+    if (!str_is_empty(s->apparmor))
         list_json_add(&list, json_sprintf("apparmor=%s", s->apparmor));
     if (s->seccomp == CONTAINER_SECCOMP_UNCONFINED)
         list_json_add(&list, json_string("seccomp=unconfined"));

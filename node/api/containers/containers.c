@@ -47,7 +47,7 @@ static bool has_volume(const struct filters *f, const struct container_info *inf
         const struct container_mount *m = &mounts->items[i];
 
         if (filters_exact(f, "volume", m->target) ||
-            (m->source != NULL && filters_exact(f, "volume", m->source)))
+            (!str_is_empty(m->source) && filters_exact(f, "volume", m->source)))
             return true;
     }
     for (size_t i = 0; info->volumes != NULL && i < info->volumes->count; i++) {
@@ -481,7 +481,7 @@ static bool is_stop_signal(const struct container_spec *spec, int signal)
 {
     int own = SIGTERM;
 
-    if (spec->stop_signal != NULL)
+    if (!str_is_empty(spec->stop_signal))
         IGNORE(container_signal_parse(spec->stop_signal, &own)); /* checked at its creation */
     return signal == 0 || signal == SIGKILL || signal == SIGINT || signal == own;
 }

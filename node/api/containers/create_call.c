@@ -70,7 +70,7 @@ static int check_runtime(struct runtime *rt, const char *name, struct fault *err
     const char *ours = host == NULL || host->oci_runtime == NULL ? "" : host->oci_runtime;
     size_t len = strcspn(ours, " ");
 
-    if (name == NULL || name[0] == '\0' || (strlen(name) == len && strncmp(name, ours, len) == 0))
+    if (str_is_empty(name) || (strlen(name) == len && strncmp(name, ours, len) == 0))
         return 0;
     return fault_set(err, ERR_INVALID, "unknown or invalid runtime name: %.64s; this host has %.*s",
                      name, (int)len, ours);

@@ -74,7 +74,7 @@ static void add_path_header(struct request *r, const struct path_info *info)
 static bool find_path(struct request *r, struct target *target, struct files_call *call)
 {
     call->path = request_query(r, "path");
-    if (call->path != NULL && call->path[0] != '\0')
+    if (!str_is_empty(call->path))
         return target_find(r, target);
     reply_status(r, MHD_HTTP_BAD_REQUEST, "bad parameter: path cannot be empty");
     return false;

@@ -115,7 +115,7 @@ static void format_command(const struct container_info *info, char out[STACK_MAX
 /* "web.1.abc"; the first characters of the id where there is no name. */
 static const char *name_of(const struct container_spec *s)
 {
-    return s->name != NULL && s->name[0] != '\0' ? s->name : s->id;
+    return str_or(s->name, s->id);
 }
 
 json_t *container_summary_json(const struct container_info *info, wall_ns now)
@@ -193,7 +193,7 @@ json_t *container_detail_json(const struct container_info *info, const struct im
     json_put(&b, "HostConfig", container_host_config_json(info));
     json_put(&b, "Config", config);
     json_put(&b, "Mounts", mounts_json(info));
-    json_put_optional_text(&b, "NetworkSettings.SandboxKey", s->netns_path);
+    json_put_optional_text(&b, "NetworkSettings.SandboxKey", str_or(s->netns_path, NULL));
     json_put(&b, "NetworkSettings.Networks", json_object());
     (void)json_array_remove(argv, 0); /* fails when there is nothing to run */
     json_put(&b, "Args", argv);

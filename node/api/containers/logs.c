@@ -192,7 +192,7 @@ static void describe_container(const struct container_info *info, char out[LOG_D
 {
     const struct container_spec *spec = info->spec;
     const struct log_tag_values tag = { .id = spec->id,
-                                        .name = spec->name != NULL ? spec->name : spec->id,
+                                        .name = str_or(spec->name, spec->id),
                                         .image_id = info->image_id,
                                         .image_name = spec->image };
 

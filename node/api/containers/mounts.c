@@ -125,7 +125,7 @@ static int add_mount(struct container_spec *spec, const struct create_mount *fro
         m->read_only = true;
         return str_set(&m->subpath, from->image.subpath);
     }
-    if (from->image.subpath != NULL)
+    if (!str_is_empty(from->image.subpath))
         return fault_set(err, ERR_INVALID,
                          "HostConfig.Mounts: with ImageOptions the type must be image");
     return take_volume_options(m, &from->volume, err);

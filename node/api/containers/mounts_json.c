@@ -27,7 +27,7 @@ static json_t *mount_json(const struct container_info *info, const struct contai
     bool is_volume = m->kind == CONTAINER_MOUNT_VOLUME;
     const char *source = m->source;
 
-    if (source == NULL && info->volumes != NULL)
+    if (str_is_empty(source) && info->volumes != NULL)
         source = str_map_get(info->volumes, m->target);
     source = str_or_empty(source);
     json_put_text(&b, "Type", kind_text(m));
@@ -141,7 +141,7 @@ json_t *mounts_requested_json(const struct container_spec *spec)
 
         if (m->origin == ORIGIN_LONG) {
             list_json_add(&mounts, long_form_json(m));
-        } else if (m->origin == ORIGIN_SHORT && m->source != NULL) {
+        } else if (m->origin == ORIGIN_SHORT && !str_is_empty(m->source)) {
             list_json_add(&binds, bind_json(m));
         } else if (m->kind == CONTAINER_MOUNT_TMPFS &&
                    json_object_set_new(tmpfs, m->target, tmpfs_json(m)) < 0) {

@@ -19,14 +19,14 @@ static const char *plain_network(const struct container_info *info)
 {
     const char *path = info->spec->netns_path;
 
-    return path == NULL || path[0] == '\0' ? "none" : strcmp(path, "host") == 0 ? "host" : NULL;
+    return str_is_empty(path) ? "none" : strcmp(path, "host") == 0 ? "host" : NULL;
 }
 
 static const char *name_of(const struct api_backend *b, const struct id *network)
 {
     const struct network *n = b->local_network == NULL ? NULL : b->local_network(b->ctx, network);
 
-    return n == NULL || n->spec.name == NULL ? network->text : n->spec.name;
+    return n == NULL || str_is_empty(n->spec.name) ? network->text : n->spec.name;
 }
 
 /* --- Networks */

@@ -137,8 +137,7 @@ static void add_member(void *owner, const struct container_info *info)
         return;
     i = interface_of(r, e, s->network);
     put(s->found, r->id,
-        json_pack("{s:s,s:s,s:o,s:o,s:o}", "Name",
-                  info->spec->name != NULL ? info->spec->name : r->id, "EndpointID",
+        json_pack("{s:s,s:s,s:o,s:o,s:o}", "Name", str_or(info->spec->name, r->id), "EndpointID",
                   i.at.endpoint_id.text, "MacAddress", mac_json(&i.at), "IPv4Address",
                   cidr_json(&i.at.ip4, &i.subnets.subnet4), "IPv6Address",
                   cidr_json(&i.at.ip6, &i.subnets.subnet6)));
@@ -168,7 +167,7 @@ static const char *key_of(const struct local_port *p, char out[PORT_KEY_MAX])
 
 static const char *addr_of(const struct local_port *p)
 {
-    return p->host_addr != NULL ? p->host_addr : "0.0.0.0";
+    return str_or(p->host_addr, "0.0.0.0");
 }
 
 static void add_binding(json_t *map, const char *key, const char *addr, uint32_t first,

@@ -165,7 +165,7 @@ static json_t *container_json(const struct task *t, const struct task_container 
     const struct container_status *status = c == t->spec.container ? t->status.container : NULL;
     char created[TIME_TEXT_MAX], started[TIME_TEXT_MAX], place[TASK_NAME_MAX];
     bool running = t->status.state == TASK_RUNNING;
-    const char *image = c != NULL && c->image != NULL ? c->image : "";
+    const char *image = c != NULL ? str_or_empty(c->image) : "";
     bool tty = c != NULL && c->tty, open_stdin = c != NULL && c->open_stdin;
 
     time_format(t->created_at, created);

@@ -96,13 +96,12 @@ void handle_volume_create(struct request *r)
 
     if (rt == NULL || !request_parse(r, &volume_create_type, &msg))
         return;
-    if (msg.driver != NULL && msg.driver[0] != '\0' && strcmp(msg.driver, "local") != 0) {
+    if (!str_is_empty(msg.driver) && strcmp(msg.driver, "local") != 0) {
         reply_status(r, MHD_HTTP_NOT_FOUND, "volume driver %s not found: there is \"local\"",
                      msg.driver);
     } else {
         request_hold(r);
-        runtime_volume_create(rt, msg.name != NULL && msg.name[0] != '\0' ? msg.name : NULL,
-                              &msg.labels, &msg.options, on_created, r);
+        runtime_volume_create(rt, str_or(msg.name, NULL), &msg.labels, &msg.options, on_created, r);
     }
     fields_deinit(&volume_create_type, &msg);
 }

@@ -27,7 +27,7 @@ int detach_keys_parse(const char *text, struct detach_keys *out)
 {
     struct detach_keys k = { .count = 0 };
 
-    if (text == NULL || text[0] == '\0')
+    if (str_is_empty(text))
         text = DETACH_KEYS_DEFAULT;
     for (;;) {
         size_t len = strcspn(text, ",");

@@ -179,7 +179,7 @@ static void add_change(json_t *attributes, const char *name, const char *old, co
 /* Docker's attributes of the change. False: not an event. */
 static bool describe_node(json_t *attributes, const struct node *old, const struct node *new)
 {
-    add_text(attributes, "name", new->description.hostname);
+    add_text(attributes, "name", str_or(new->description.hostname, NULL));
     if (old == NULL)
         return true;
     add_change(attributes, "state", enum_text(&node_state_names, (int)old->status.state),
@@ -199,7 +199,7 @@ static bool describe_service(json_t *attributes, const struct service *old,
     const struct update_status *a = old != NULL ? old->update_status : NULL;
     const struct update_status *b = new->update_status;
 
-    add_text(attributes, "name", new->spec.name);
+    add_text(attributes, "name", str_or(new->spec.name, NULL));
     if (old == NULL)
         return true;
     add_change(attributes, "updatestate",
@@ -249,7 +249,7 @@ static void publish_container(struct api *api, const char *action,
 
     for (size_t i = 0; i < labels->count; i++)
         add_text(attributes, labels->items[i].key, labels->items[i].value);
-    add_text(attributes, "name", info->spec->name);
+    add_text(attributes, "name", str_or(info->spec->name, NULL));
     add_text(attributes, "image", reference_familiar(info->spec->image));
     publish(api, "container", action, info->spec->id, "local", attributes);
 }
@@ -321,11 +321,11 @@ void events_removed_images(struct api *api, const json_t *removed)
 void events_daemon_reload(struct api *api, const char *setting, const char *value)
 {
     const struct api_backend *b = &api->cfg.backend;
-    const char *name = b->description(b->ctx)->hostname; /* NULL outside a cluster */
+    const char *name = b->description(b->ctx)->hostname; /* empty outside a cluster */
     struct api_status status = { 0 };
     struct utsname host;
 
-    if (name == NULL && uname(&host) == 0)
+    if (str_is_empty(name) && uname(&host) == 0)
         name = host.nodename;
     b->status(b->ctx, &status);
     publish(api, "daemon", "reload", status.node_id.text, "local",

@@ -24,9 +24,9 @@ void handle_auth(struct request *r)
 
     if (rt == NULL || !request_parse(r, &registry_login_type, &login))
         return;
-    auth = (struct registry_auth){ .username = login.username,
-                                   .password = login.password,
-                                   .identity_token = login.identity_token };
+    auth = (struct registry_auth){ .username = str_or(login.username, NULL),
+                                   .password = str_or(login.password, NULL),
+                                   .identity_token = str_or(login.identity_token, NULL) };
     request_hold(r);
     runtime_registry_login(rt, str_or_empty(login.server), &auth, on_checked, r);
     fields_deinit(&registry_login_type, &login);

@@ -209,7 +209,7 @@ bool images_pin(struct request *r, const struct service *now, struct service_spe
     const char *image = spec->task.container == NULL ? NULL : spec->task.container->image;
     struct pin *p;
 
-    if (image == NULL || image[0] == '\0' || r->api->cfg.backend.resolve_image == NULL)
+    if (str_is_empty(image) || r->api->cfg.backend.resolve_image == NULL)
         return true;
     p = r->state != NULL ? r->state : request_state(r, sizeof(*p));
     if (p != NULL && advance(r, p, now, spec))

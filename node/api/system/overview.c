@@ -30,13 +30,13 @@ static json_t *node_row(const struct node *n, const struct id *leader)
         id_equal(&n->id, leader) ? "leader" : enum_text(&node_role_names, (int)n->spec.role);
 
     json_put_text(&b, "ID", n->id.text);
-    json_put_text(&b, "Name", d->hostname == NULL ? n->id.text : d->hostname);
+    json_put_text(&b, "Name", str_or(d->hostname, n->id.text));
     json_put_text_or_null(&b, "Role", role);
     json_put_text_or_null(&b, "State", enum_text(&node_state_names, (int)n->status.state));
     json_put_text_or_null(&b, "Availability",
                           enum_text(&availability_names, (int)n->spec.availability));
-    json_put_text_or_null(&b, "Address", n->status.addr);
-    json_put_text_or_null(&b, "Version", d->engine.version);
+    json_put_text_or_null(&b, "Address", str_or(n->status.addr, NULL));
+    json_put_text_or_null(&b, "Version", str_or(d->engine.version, NULL));
     json_put_int(&b, "NanoCPUs", (json_int_t)d->resources.nano_cpus);
     return json_built(&b);
 }
@@ -68,8 +68,9 @@ static json_t *service_row(const struct store *store, const struct service *s)
 
     health_count_tasks(store, s, &count);
     json_put_text(&b, "ID", s->id.text);
-    json_put_text_or_null(&b, "Name", s->spec.name);
-    json_put_text_or_null(&b, "Image", task->container == NULL ? NULL : task->container->image);
+    json_put_text_or_null(&b, "Name", str_or(s->spec.name, NULL));
+    json_put_text_or_null(&b, "Image",
+                          task->container == NULL ? NULL : str_or(task->container->image, NULL));
     json_put_text(&b, "Mode", mode_of(&s->spec.mode));
     json_put_int(&b, "Running", (json_int_t)count.running);
     json_put_int(&b, "Desired", (json_int_t)count.desired);
@@ -96,7 +97,7 @@ static json_t *task_row(const struct store *store, const struct service *s, cons
     json_put_int(&b, "Slot", (json_int_t)t->slot);
     json_put_text_or_null(&b, "State", enum_text(&task_state_names, (int)t->status.state));
     json_put_int(&b, "Since", milliseconds(t->status.timestamp));
-    json_put_optional_text(&b, "Err", t->status.err);
+    json_put_optional_text(&b, "Err", str_or(t->status.err, NULL));
     json_put_bool(&b, "Current", is_current(t));
     json_put_bool(&b, "Outdated", update_is_dirty(s, t, store_node(store, &t->node_id)));
     return json_built(&b);

@@ -223,7 +223,7 @@ static json_t *info_json(struct request *r, json_int_t images)
     json_put_int(&b, "MemTotal",
                  (json_int_t)sysconf(_SC_PHYS_PAGES) * (json_int_t)sysconf(_SC_PAGESIZE));
     json_put_text(&b, "DockerRootDir", cfg->state_dir);
-    json_put_text(&b, "Name", d != NULL && d->hostname != NULL ? d->hostname : u.nodename);
+    json_put_text(&b, "Name", d != NULL && !str_is_empty(d->hostname) ? d->hostname : u.nodename);
     json_put(&b, "Labels", json_array());
     json_put_text(&b, "ServerVersion", shoal_version);
     json_put(&b, "Runtimes", json_pack("{s:{s:s}}", oci_name, "path", oci_name));

@@ -97,7 +97,7 @@ static const struct object *find_hostname(const struct store *s, const char *nam
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        if (n->description.hostname == NULL || strcmp(n->description.hostname, name) != 0)
+        if (str_is_empty(n->description.hostname) || strcmp(n->description.hostname, name) != 0)
             continue;
         *ambiguous = *ambiguous || found != NULL;
         found = n;

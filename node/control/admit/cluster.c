@@ -88,7 +88,7 @@ static int refuse_unsupported(struct admit *a, const struct cluster_spec *spec)
 
 int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
 {
-    if (spec->name != NULL && strcmp(spec->name, "default") != 0)
+    if (!str_is_empty(spec->name) && strcmp(spec->name, "default") != 0)
         return refuse(a, ERR_INVALID, "swarm spec must be named \"default\"");
     if (spec->ca.node_cert_expiry != 0 && spec->ca.node_cert_expiry < ADMIT_CERT_EXPIRY_MIN_NS)
         return refuse(a, ERR_INVALID, "minimum certificate expiry time is 1h0m0s");
@@ -131,7 +131,7 @@ static int merge_spec(const struct cluster_spec *request, struct cluster_spec *s
     struct cluster_spec merged = *stored, copy; /* `merged` borrows from both */
     int rc;
 
-    if (request->name != NULL && request->name[0] != '\0')
+    if (!str_is_empty(request->name))
         merged.name = request->name;
     if (request->labels.count > 0)
         merged.labels = request->labels;

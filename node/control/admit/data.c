@@ -205,7 +205,7 @@ static bool is_version_of(const struct admit *a, unsigned kind, const char *id_t
         id_parse(slice_of_str(id_text), &id) < 0 ? NULL : find_data(a, kind, &id);
     const char *former = o == NULL ? NULL : rotation_of(kind, &o->head)->replaced_by;
 
-    return o != NULL && strcmp(former != NULL ? former : o->spec.name, name) == 0;
+    return o != NULL && strcmp(str_or(former, o->spec.name), name) == 0;
 }
 
 static int follow(struct admit *a, unsigned kind, const struct service *s, const char *name,
@@ -253,7 +253,7 @@ int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id, struc
     *out = (struct rotated){ .id = admit_fresh_id(a) };
     if (old == NULL)
         return refuse(a, ERR_NOT_FOUND, "%s %s not found", what, id->text);
-    if (rotation_of(kind, &old->head)->replaced_by != NULL)
+    if (!str_is_empty(rotation_of(kind, &old->head)->replaced_by))
         return refuse(a, ERR_CONFLICT, "%s %s is an old version; update %s instead", what,
                       old->spec.name, rotation_of(kind, &old->head)->replaced_by);
     rc = check_len(a, data_kind(kind), data.len);

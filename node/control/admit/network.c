@@ -18,7 +18,7 @@ static int check_subnets(struct admit *a, const struct network_spec *spec)
         struct ip_prefix wanted;
         struct store_iter it;
 
-        if (c->subnet == NULL)
+        if (str_is_empty(c->subnet))
             continue;
         if (ip_prefix_parse(slice_of_str(c->subnet), &wanted) < 0)
             return refuse(a, ERR_INVALID, "subnet %.60s: must be a network such as 10.1.0.0/24",
@@ -27,7 +27,7 @@ static int check_subnets(struct admit *a, const struct network_spec *spec)
             for (size_t j = 0; !n->pending_delete && j < n->subnets.count; j++) {
                 struct ip_prefix other;
 
-                if (n->subnets.items[j].subnet != NULL &&
+                if (!str_is_empty(n->subnets.items[j].subnet) &&
                     ip_prefix_parse(slice_of_str(n->subnets.items[j].subnet), &other) == 0 &&
                     ip_prefix_overlap(&wanted, &other))
                     return refuse(a, ERR_CONFLICT, "subnet %.60s overlaps %s of network %s",
@@ -52,7 +52,7 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
 
     if (rc == 0)
         rc = check_free_name(a, OBJECT_NETWORK, spec->name);
-    if (rc == 0 && spec->driver != NULL && strcmp(spec->driver, "overlay") != 0)
+    if (rc == 0 && !str_is_empty(spec->driver) && strcmp(spec->driver, "overlay") != 0)
         rc = refuse(a, ERR_INVALID,
                     "network driver %.60s is not supported: a network of the cluster must be an "
                     "overlay network",
@@ -65,7 +65,7 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
         n.mtu = (uint32_t)MIN(leading_uint(mtu), 65535ul);
     rc = fields_copy(&network_spec_type, spec, &n.spec);
     n.spec.enable_ipv6 = n.spec.enable_ipv6 || n.spec.ingress; /* as create_ingress() */
-    if (rc == 0 && n.spec.driver == NULL)
+    if (rc == 0 && str_is_empty(n.spec.driver))
         rc = str_set(&n.spec.driver, "overlay");
     if (rc == 0)
         rc = str_set(&n.spec.scope, "swarm");

@@ -46,7 +46,7 @@ int check_may_promote(struct admit *a, const struct node *n)
 {
     struct store_iter it;
 
-    if (str_or_empty(n->description.engine.version)[0] == '\0') /* not described yet */
+    if (str_is_empty(n->description.engine.version)) /* not described yet */
         return 0;
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
         if (unsupported(s, n) != NULL)

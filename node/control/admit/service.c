@@ -59,7 +59,7 @@ static int check_volume_driver(struct admit *a, const struct mount *m)
 {
     const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
 
-    if (d == NULL || d->name == NULL || d->name[0] == '\0' || strcmp(d->name, "local") == 0)
+    if (d == NULL || str_is_empty(d->name) || strcmp(d->name, "local") == 0)
         return 0;
     return refuse(
         a, ERR_INVALID,
@@ -110,7 +110,7 @@ int check_container(struct admit *a, const struct task_container *c)
 
     if (c == NULL)
         return refuse(a, ERR_INVALID, "TaskTemplate.ContainerSpec: is required");
-    if (c->image == NULL || c->image[0] == '\0')
+    if (str_is_empty(c->image))
         return refuse(a, ERR_INVALID, "ContainerSpec: image reference must be provided");
     rc = check_mounts(a, &c->mounts);
     if (rc == 0)
@@ -223,7 +223,7 @@ static int check_networks(struct admit *a, const struct service_spec *spec)
     size_t count = targets->count + service_uses_ingress(spec);
 
     for (size_t i = 0; i < targets->count; i++)
-        if (targets->items[i].target == NULL)
+        if (str_is_empty(targets->items[i].target))
             return refuse(a, ERR_INVALID,
                           "TaskTemplate.Networks: Target must be the name or ID of a network");
     if (count <= TASK_NETWORKS_MAX)
@@ -372,7 +372,7 @@ int admit_service_create(struct admit *a, const struct service_spec *wanted, str
     struct service s = { .id = admit_fresh_id(a) };
     int rc;
 
-    if (wanted->name == NULL || wanted->name[0] == '\0') {
+    if (str_is_empty(wanted->name)) {
         find_name(a, name);
         named.name = name;
     }

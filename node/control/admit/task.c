@@ -36,7 +36,7 @@ static int check_sidecar(struct admit *a, const struct sidecar *s)
             a, ERR_INVALID,
             "Secrets and Configs must be given to the service, with the target sidecar:%s:PATH",
             s->name);
-    if (rc == 0 && c->isolation != NULL && strcmp(c->isolation, "default") != 0)
+    if (rc == 0 && !str_is_empty(c->isolation) && strcmp(c->isolation, "default") != 0)
         rc = refuse(a, ERR_INVALID, "Isolation: is supported only on Windows");
     if (rc == 0)
         rc = check_container(a, c);
@@ -51,7 +51,7 @@ static int check_file(struct admit *a, const struct sidecar_list *sidecars,
     const char *path;
     struct slice name;
 
-    if (file == NULL || file->name == NULL)
+    if (file == NULL || str_is_empty(file->name))
         return 0;
     name = sidecar_of_file(file->name, &path);
     if (name.len == 0 || (sidecars_find(sidecars, name) != MAIN_CONTAINER && path[0] != '\0'))

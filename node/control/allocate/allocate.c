@@ -83,9 +83,9 @@ static void to_ipam(const struct network *n, struct ipam_network *out)
         struct ip_prefix prefix;
         struct ip_addr gateway = { 0 };
 
-        if (c->subnet == NULL || ip_prefix_parse(slice_of_str(c->subnet), &prefix) < 0)
+        if (str_is_empty(c->subnet) || ip_prefix_parse(slice_of_str(c->subnet), &prefix) < 0)
             continue;
-        if (c->gateway != NULL && parse_cidr_addr(c->gateway, &gateway) < 0)
+        if (!str_is_empty(c->gateway) && parse_cidr_addr(c->gateway, &gateway) < 0)
             continue;
         if (prefix.addr.len == IP4_LEN) {
             out->subnet4 = prefix;
@@ -104,7 +104,7 @@ static void reserve(struct ipam *ipam, const struct id *network, const struct id
     struct fault why;
     int rc;
 
-    if (text == NULL || text[0] == '\0' || parse_cidr_addr(text, &addr) < 0)
+    if (str_is_empty(text) || parse_cidr_addr(text, &addr) < 0)
         return;
     rc = ipam_reserve(ipam, id_slice(network), id_slice(owner), &addr, &why);
     (void)rc; /* an old conflict in the store: new leases avoid the address */
@@ -296,13 +296,13 @@ static void allocate_network(struct allocator *a, struct plan *p, const struct i
         const struct subnet_config *c = &n->spec.ipam->configs.items[i];
         struct ip_prefix prefix;
 
-        if (c->subnet == NULL || ip_prefix_parse(slice_of_str(c->subnet), &prefix) < 0)
+        if (str_is_empty(c->subnet) || ip_prefix_parse(slice_of_str(c->subnet), &prefix) < 0)
             continue;
         if (prefix.addr.len == IP4_LEN)
             want.subnet4 = prefix;
         else
             want.subnet6 = prefix;
-        if (c->gateway != NULL &&
+        if (!str_is_empty(c->gateway) &&
             parse_cidr_addr(c->gateway,
                             prefix.addr.len == IP4_LEN ? &want.gateway4 : &want.gateway6) < 0)
             continue;
@@ -341,7 +341,7 @@ static int allocate_pair(struct allocator *a, const struct ipam_network *known,
 
 static bool has_all_families(const struct attachment_ref *gateway, const struct ipam_network *known)
 {
-    return gateway->addr6 != NULL || ip_is_none(&known->subnet6.addr);
+    return !str_is_empty(gateway->addr6) || ip_is_none(&known->subnet6.addr);
 }
 
 /* Gives a node its addresses on an ingress network. Older versions gave it an IPv4 address only. */

@@ -43,7 +43,7 @@ static int lease(struct ipam *ipam, const struct claim *c, uint8_t family, char 
     struct ip_addr addr;
     int rc;
 
-    if (*text == NULL)
+    if (str_is_empty(*text))
         rc = ipam_allocate(ipam, network, owner, family, &addr, why);
     else if (ip_parse(slice_of_str(*text), &addr) == 0 && addr.len == family)
         rc = ipam_reserve(ipam, network, owner, &addr, why);
@@ -72,7 +72,7 @@ static int grant(struct ipam *ipam, const struct store *s, struct claim *c, stru
         return fault_set(why, ERR_EXISTS, "endpoint already exists in network %s", n->spec.name);
     c->network_id = n->id;
     rc = lease(ipam, c, IP4_LEN, &c->addr, why);
-    if (rc == 0 && (c->addr6 != NULL || !ip_is_none(&subnets->subnet6.addr)))
+    if (rc == 0 && (!str_is_empty(c->addr6) || !ip_is_none(&subnets->subnet6.addr)))
         rc = lease(ipam, c, IP6_LEN, &c->addr6, why);
     if (rc < 0)
         ipam_release(ipam, id_slice(&n->id), id_slice(&c->id));
@@ -103,7 +103,7 @@ static int answer(struct ipam *ipam, const struct store *s, const struct claim *
 static bool is_current(const struct plan *p, const struct node *n, const struct claim *answered)
 {
     return claim_find(&n->description.claims, &answered->id, answered->generation) != NULL &&
-           (answered->refusal != NULL || plan_get_network(p, &answered->network_id) != NULL);
+           (!str_is_empty(answered->refusal) || plan_get_network(p, &answered->network_id) != NULL);
 }
 
 static bool is_answered(const struct plan *p, const struct node *n)

@@ -247,7 +247,7 @@ static void offer_claims(const struct derivation *d, const struct node *n)
                               .generation = c->generation };
         char key[DISPATCHER_KEY_MAX];
 
-        if (c->refusal != NULL || omap_get(d->networks, id_slice(&c->network_id)) == NULL)
+        if (!str_is_empty(c->refusal) || omap_get(d->networks, id_slice(&c->network_id)) == NULL)
             continue;
         asked = claim_find(&n->description.claims, &c->id, c->generation);
         if (asked == NULL || store_network(d->store, &c->network_id) == NULL)
@@ -310,7 +310,7 @@ static void offer_service(const struct derivation *d, const struct service *s,
     for (size_t i = 0; i < s->endpoint.virtual_ips.count; i++) {
         const struct virtual_ip *v = &s->endpoint.virtual_ips.items[i];
 
-        if (id_equal(&v->network_id, &n->id) && v->addr != NULL) {
+        if (id_equal(&v->network_id, &n->id) && !str_is_empty(v->addr)) {
             (void)snprintf(vip, sizeof(vip), "%.*s", (int)strcspn(v->addr, "/"), v->addr);
             r.vip = vip;
         }
@@ -435,7 +435,7 @@ int dispatcher_networks(const struct store *s, const struct id *node, struct oma
     int rc = 0;
 
     for (size_t i = 0; self != NULL && i < self->claims.count && rc == 0; i++)
-        if (self->claims.items[i].refusal == NULL)
+        if (str_is_empty(self->claims.items[i].refusal))
             rc = omap_set(networks, id_slice(&self->claims.items[i].network_id), networks);
     STORE_EACH (&it, s, OBJECT_NETWORK, struct network, n)
         if (n->spec.ingress && rc == 0) /* every node takes part in ingress */

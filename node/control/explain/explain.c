@@ -91,14 +91,14 @@ struct subject {
 static bool is_missing_image(const struct task *t)
 {
     return t != NULL && (t->status.cause == TASK_CAUSE_IMAGE ||
-                         (t->status.cause == TASK_CAUSE_UNKNOWN && t->status.err != NULL &&
+                         (t->status.cause == TASK_CAUSE_UNKNOWN && !str_is_empty(t->status.err) &&
                           strncmp(t->status.err, "No such image", 13) == 0));
 }
 
 static const char *what_failed(const struct task *t)
 {
-    return t->status.err != NULL ? t->status.err
-                                 : enum_text(&task_state_names, (int)t->status.state);
+    return !str_is_empty(t->status.err) ? t->status.err
+                                        : enum_text(&task_state_names, (int)t->status.state);
 }
 
 static void note_attempts(struct explainer *e, struct why_reason *r, uint64_t attempt)
@@ -127,7 +127,7 @@ static void explain_back_off(struct explainer *e, struct why_reason *r, const st
     if (r->attempts_left != NULL)
         (void)snprintf(max, sizeof(max), " of %" PRIu64, restart_attempts_max(e->s));
     explain_text(e, &r->message, "%.*s; restarting in %s (attempt %" PRIu64 "%s)",
-                 EXPLAIN_ERR(r->err == NULL ? "the task ended" : r->err), wait, r->attempt, max);
+                 EXPLAIN_ERR(str_or(r->err, "the task ended")), wait, r->attempt, max);
 }
 
 static void explain_lost(struct explainer *e, struct why_reason *r)
@@ -138,7 +138,7 @@ static void explain_lost(struct explainer *e, struct why_reason *r)
     r->code = WHY_NODE_LOST;
     r->since = n == NULL ? 0 : n->status.since;
     explain_text(e, &r->message, "%s is down (%.*s): %s", explain_node_name(n),
-                 EXPLAIN_ERR(message == NULL ? "it was removed" : message),
+                 EXPLAIN_ERR(str_or(message, "it was removed")),
                  service_is_global(&e->s->spec) ? "the task waits for the node to return"
                                                 : "the task will be replaced on another node");
 }
@@ -193,7 +193,7 @@ static bool lacks_port(const struct service *s)
 
 static void explain_allocation(struct explainer *e, struct why_reason *r, const struct task *t)
 {
-    if (t->status.err == NULL) {
+    if (str_is_empty(t->status.err)) {
         r->code = WHY_WAITS_FOR_MANAGERS;
         explain_text(e, &r->message, "waiting for addresses and ports");
         return;
@@ -278,14 +278,15 @@ static void add_history(struct explainer *e, struct why_reason *r, const struct 
     const struct node *n = before == NULL ? NULL : plan_get_node(&e->p, &before->node_id);
     char sentence[SENTENCE_LEN_MAX];
 
-    if (before == NULL || r->message == NULL || before->spec_version != of->task->spec_version)
+    if (before == NULL || str_is_empty(r->message) ||
+        before->spec_version != of->task->spec_version)
         return;
     (void)snprintf(sentence, sizeof(sentence), "%s", r->message);
     if (!task_state_is_terminal(before->status.state) && task_is_dead(&e->p, before)) {
         r->code = r->code == WHY_WAITS_FOR_NODE ? WHY_NODE_LOST : r->code;
         explain_text(e, &r->message, "%s; replaces the task lost with %s", sentence,
                      explain_node_name(n));
-    } else if (before->status.err != NULL && r->err == NULL) {
+    } else if (!str_is_empty(before->status.err) && str_is_empty(r->err)) {
         explain_text(e, &r->err, "%s", before->status.err);
         explain_text(e, &r->message, "%s; the previous task failed: %.*s", sentence,
                      EXPLAIN_ERR(before->status.err));
@@ -298,11 +299,11 @@ static void explain_node_work(struct explainer *e, struct why_reason *r, const s
 
     explain_duration(e->p.now.wall - t->status.timestamp, elapsed);
     r->code = is_missing_image(t) ? WHY_IMAGE_MISSING : WHY_WAITS_FOR_NODE;
-    if (t->status.err != NULL) {
+    if (!str_is_empty(t->status.err)) {
         explain_text(e, &r->err, "%s", t->status.err);
         explain_text(e, &r->message, "%s has been retrying for %s: %.*s", r->node, elapsed,
                      EXPLAIN_ERR(t->status.err));
-    } else if (t->status.state == TASK_PREPARING && t->status.message != NULL &&
+    } else if (t->status.state == TASK_PREPARING && !str_is_empty(t->status.message) &&
                strcmp(t->status.message, "preparing") != 0) {
         explain_text(e, &r->message, "%s has been preparing it for %s: %.*s", r->node, elapsed,
                      EXPLAIN_ERR(t->status.message));
@@ -358,10 +359,10 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
         explain_pending(e, r, t);
     else if (held)
         explain_waiting(e, r, of);
-    else if (t->status.cause == TASK_CAUSE_READINESS && t->status.err != NULL)
+    else if (t->status.cause == TASK_CAUSE_READINESS && !str_is_empty(t->status.err))
         explain_not_ready(e, r, t);
     else if ((t->status.cause == TASK_CAUSE_SIDECAR || t->status.cause == TASK_CAUSE_STOPPING) &&
-             t->status.message != NULL)
+             !str_is_empty(t->status.message))
         explain_containers(e, r, t);
     else if (t->status.state < TASK_RUNNING)
         explain_node_work(e, r, t);

@@ -209,7 +209,7 @@ static void check_versions(struct checkup *c)
     STORE_EACH (&it, c->s, OBJECT_NODE, struct node, n) {
         const char *version = n->description.engine.version;
 
-        if (version == NULL)
+        if (str_is_empty(version))
             continue;
         if (first == NULL)
             first = n;
@@ -241,7 +241,7 @@ static void check_service(struct checkup *c, const struct service *s)
                                         : NULL;
         report(c, FINDING_SERVICE_NOT_CONVERGED, SEVERITY_WARNING, &s->id,
                "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
-               first == NULL ? "" : ": ", str_or_empty(first));
+               str_is_empty(first) ? "" : ": ", str_or_empty(first));
     }
     fields_deinit(&service_why_type, &why);
 }

@@ -46,7 +46,7 @@ struct checkup {
 
 static const char *name_of(const struct node_probe *p)
 {
-    return p->name == NULL ? p->node.text : p->name;
+    return str_or(p->name, p->node.text);
 }
 
 static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
@@ -110,7 +110,7 @@ static void check_identity(struct checkup *c, const struct node_report *r)
                "check its clock and its connection to the managers; its log has the cause",
                "its certificate was not renewed and %s at %s", left > 0 ? "expires" : "expired",
                text);
-    if (r->duplicate != NULL)
+    if (!str_is_empty(r->duplicate))
         report(c, FINDING_DUPLICATE_IDENTITY, SEVERITY_ERROR,
                "on the copy, stop the daemon and move its state directory away, then join it as a "
                "new node",
@@ -119,12 +119,12 @@ static void check_identity(struct checkup *c, const struct node_report *r)
 
 static void check_host(struct checkup *c, const struct node_report *r)
 {
-    if (r->foreign_addr != NULL)
+    if (!str_is_empty(r->foreign_addr))
         report(
             c, FINDING_FOREIGN_ADDRESS, SEVERITY_NOTE,
             "unless it is behind NAT, restart its daemon with --advertise and its current address",
             "it advertises %s, which none of its interfaces has", r->foreign_addr);
-    if (r->firewall_error != NULL)
+    if (!str_is_empty(r->firewall_error))
         report(c, FINDING_FIREWALL, SEVERITY_ERROR,
                "correct the host's firewall; the daemon keeps retrying",
                "cannot set the rules for containers' traffic: %s", r->firewall_error);
@@ -152,7 +152,7 @@ static void check_ports(struct checkup *c, const struct node_report *r)
 {
     const struct node_probe *peer = NULL;
 
-    if (r->silent_addr != NULL)
+    if (!str_is_empty(r->silent_addr))
         report(c, FINDING_GOSSIP_BLOCKED, SEVERITY_WARNING,
                "allow that UDP port between all nodes, and check that no other program uses it",
                "no packets for failure detection arrive at %s", r->silent_addr);

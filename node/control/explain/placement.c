@@ -217,7 +217,7 @@ static void describe_platform(struct explainer *e, struct why_filter *f, size_t 
                  " of %zu nodes (for example "
                  "%s: %s)",
                  t->spec.placement->platforms.items[0].architecture, f->nodes, all, f->node,
-                 has == NULL ? "unknown" : has);
+                 str_or(has, "unknown"));
 }
 
 static void describe_filter(struct explainer *e, struct why_filter *f, size_t all,

@@ -107,7 +107,7 @@ static void explain_autoscale(struct explainer *e, const struct autoscale_status
     r->since = status->scaled_at;
     explain_text(
         e, &r->message, "%s; minimum %" PRIu64 ", maximum %" PRIu64 "%s%s",
-        status->message != NULL ? status->message : "not scaled yet", rule.min, rule.max,
+        str_or(status->message, "not scaled yet"), rule.min, rule.max,
         status->limited ? "; the load needs more than the maximum" : "",
         status->unmeasured
             ? "; some tasks report no load: check that their nodes are reachable and upgraded"

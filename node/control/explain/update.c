@@ -99,8 +99,7 @@ static void explain_rolled_back(struct explainer *e)
     else
         explain_text(e, &r->message,
                      "the update was rolled back after %zu failed task%s; last error: %.*s", count,
-                     count == 1 ? "" : "s",
-                     EXPLAIN_ERR(failed->status.err == NULL ? "none" : failed->status.err));
+                     count == 1 ? "" : "s", EXPLAIN_ERR(str_or(failed->status.err, "none")));
 }
 
 void explain_update(struct explainer *e, const struct slots *slots)

@@ -185,7 +185,7 @@ size_t nodes_count_managers(const struct store *s)
 
 const char *node_name(const struct node *n)
 {
-    return n->description.hostname != NULL ? n->description.hostname : n->id.text;
+    return str_or(n->description.hostname, n->id.text);
 }
 
 const struct node *manager_lacking(const struct store *s, enum capability c)

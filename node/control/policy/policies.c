@@ -18,7 +18,7 @@ void policies_changed(struct policies *all, const struct store_change *c)
     rebalancer_changed(&all->rebalancer, c);
     autoscaler_changed(&all->autoscaler, c);
     if ((c->kind == OBJECT_SECRET || c->kind == OBJECT_CONFIG) && c->after != NULL &&
-        rotation_of(c->kind, c->after)->replaced_by != NULL) {
+        !str_is_empty(rotation_of(c->kind, c->after)->replaced_by)) {
         if (timers_set(&all->replaced, &c->after->id, 0) < 0)
             all->knows_replaced = false;
         all->deadline = 0;
@@ -41,7 +41,7 @@ static void find_replaced(struct timers *replaced, struct plan *p, unsigned kind
     struct store_iter it;
 
     STORE_EACH (&it, p->store, kind, struct object, o)
-        if (p->err == 0 && rotation_of(kind, o)->replaced_by != NULL)
+        if (p->err == 0 && !str_is_empty(rotation_of(kind, o)->replaced_by))
             p->err = timers_set(replaced, &o->id, 0);
 }
 

@@ -11,7 +11,7 @@ static bool mounts_named_volume(const struct task_container *c)
     for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
         const struct mount *m = &c->mounts.items[i];
 
-        if (m->type == MOUNT_VOLUME && m->source != NULL && m->source[0] != '\0')
+        if (m->type == MOUNT_VOLUME && !str_is_empty(m->source))
             return true;
     }
     return false;

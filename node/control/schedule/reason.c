@@ -73,14 +73,13 @@ void schedule_set_waiting(struct plan *p, const struct id *task_id, const struct
     struct task *t = plan_edit_task(p, task_id);
     char text[512];
 
-    (void)snprintf(text, sizeof(text), WAITING "%s",
-                   name == NULL || name[0] == '\0' ? n->id.text : name);
+    (void)snprintf(text, sizeof(text), WAITING "%s", str_or(name, n->id.text));
     if (t != NULL && str_set(&t->status.err, text) < 0)
         p->err = -ENOMEM;
 }
 
 bool schedule_is_waiting(const struct task *t)
 {
-    return t->status.state == TASK_PENDING && t->status.err != NULL &&
+    return t->status.state == TASK_PENDING && !str_is_empty(t->status.err) &&
            strncmp(t->status.err, WAITING, strlen(WAITING)) == 0;
 }

@@ -256,7 +256,7 @@ bool node_has_platform(const struct node *n, const struct placement *placement)
         const struct platform *wanted = &placement->platforms.items[i];
         struct constraint c = { .key = "node.platform.arch", .equal = true };
 
-        if (wanted->architecture == NULL || wanted->architecture[0] == '\0')
+        if (str_is_empty(wanted->architecture))
             return true;
         (void)snprintf(c.value, sizeof(c.value), "%s", wanted->architecture);
         if (constraint_holds(&c, n) || runs_32_bit(n, wanted->architecture))
@@ -365,7 +365,7 @@ const char *spread_value(const struct placement_preference *preference, const st
     const char *key = preference->spread == NULL ? NULL : preference->spread->descriptor;
     const char *value = NULL;
 
-    if (key == NULL)
+    if (str_is_empty(key))
         return "";
     if (strncmp(key, "node.labels.", 12) == 0)
         value = str_map_get(&n->spec.labels, key + 12);

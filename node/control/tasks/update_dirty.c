@@ -30,7 +30,7 @@ struct view {
 
 static void drop_text(char **member, const char *value)
 {
-    if (*member != NULL && (**member == '\0' || strcmp(*member, value) == 0))
+    if (strcmp(str_or(*member, value), value) == 0)
         *member = NULL;
 }
 
@@ -75,7 +75,7 @@ static void view_init(struct view *v, const struct task_spec *of)
         DROP_EMPTY(restart_policy, v->spec.restart);
     }
     if (of->log_driver != NULL && of->log_driver->options.count == 0 &&
-        (of->log_driver->name == NULL || strcmp(of->log_driver->name, "json-file") == 0))
+        (str_is_empty(of->log_driver->name) || strcmp(of->log_driver->name, "json-file") == 0))
         v->spec.log_driver = NULL;
     DROP_EMPTY(disconnect, v->spec.disconnect);
     drop_text(&v->spec.runtime, "container");

@@ -364,7 +364,7 @@ static void set_address(struct plan *p, const struct id *node)
     if (!endpoint_split(link, &e) || e.port == NULL || (size_t)(e.port - link) > sizeof(addr))
         return;
     (void)snprintf(addr, sizeof(addr), "%.*s", (int)(e.port - link) - 1, link);
-    if (seen->status.addr != NULL && strcmp(seen->status.addr, addr) == 0)
+    if (!str_is_empty(seen->status.addr) && strcmp(seen->status.addr, addr) == 0)
         return;
     n = plan_edit_node(p, node);
     if (n != NULL && str_set(&n->status.addr, addr) < 0)

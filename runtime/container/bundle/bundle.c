@@ -145,7 +145,7 @@ static int use_volume(struct container *c, const char *name, const struct contai
         close(image_fd);
     if (root >= 0)
         close(root);
-    if (rc < 0 || m == NULL || str_or_empty(m->subpath)[0] == '\0')
+    if (rc < 0 || m == NULL || str_is_empty(m->subpath))
         return rc;
     rc = mount_subpath(c, m, out, f);
     if (rc < 0)
@@ -197,7 +197,7 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
         break;
     case CONTAINER_MOUNT_IMAGE:
         rc = image_mount(c, i, path, f);
-        if (rc == 0 && str_or_empty(m->subpath)[0] != '\0')
+        if (rc == 0 && !str_is_empty(m->subpath))
             rc = mount_subpath(c, m, path, f);
         break;
     case CONTAINER_MOUNT_VOLUME:
@@ -219,7 +219,7 @@ void bundle_unuse_volumes(const struct container *c, size_t mount_count, size_t 
 
         if (m->kind != CONTAINER_MOUNT_VOLUME)
             continue;
-        volume_unuse(&c->rt->volumes, str_or_empty(m->source)[0] != '\0'
+        volume_unuse(&c->rt->volumes, !str_is_empty(m->source)
                                           ? m->source
                                           : str_map_get(&c->record.volumes, m->target));
     }

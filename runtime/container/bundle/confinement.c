@@ -26,9 +26,10 @@ int confinement_choose(struct container *c, struct fault *f)
 {
     const char *profile = c->record.spec.apparmor;
 
-    if (is_named(profile, "unconfined") || (profile == NULL && c->record.spec.access.privileged))
+    if (is_named(profile, "unconfined") ||
+        (str_is_empty(profile) && c->record.spec.access.privileged))
         return 0;
-    if (profile == NULL || is_named(profile, "docker-default"))
+    if (str_is_empty(profile) || is_named(profile, "docker-default"))
         profile = APPARMOR_DEFAULT;
     if (str_set(&c->record.apparmor_profile, profile) < 0)
         return fault_system(f, -ENOMEM, "AppArmor profile");
@@ -48,7 +49,7 @@ int confinement_check(const struct container *c, struct fault *f)
 
 const char *confinement_profile(const struct container *c)
 {
-    bool is_wanted = c->rt->has_apparmor || c->record.spec.apparmor != NULL;
+    bool is_wanted = c->rt->has_apparmor || !str_is_empty(c->record.spec.apparmor);
 
-    return is_wanted ? c->record.apparmor_profile : NULL;
+    return is_wanted ? str_or(c->record.apparmor_profile, NULL) : NULL;
 }

@@ -22,7 +22,7 @@ static bool is_alive(const struct runtime *rt, const struct container_state_reco
 {
     uint64_t ticks;
 
-    return s->phase == PHASE_RUNNING && s->boot_id != NULL &&
+    return s->phase == PHASE_RUNNING && !str_is_empty(s->boot_id) &&
            strcmp(s->boot_id, rt->boot_id) == 0 &&
            process_start_ticks((pid_t)s->pid, &ticks) == 0 && ticks == s->pid_ticks;
 }

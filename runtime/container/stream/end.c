@@ -24,8 +24,8 @@ static void free_stream(struct runtime_stream *s)
 {
     str_list_clear(&s->argv);
     str_list_clear(&s->env);
-    free(s->dir);
-    free(s->user);
+    str_clear(&s->dir);
+    str_clear(&s->user);
     free(s);
 }
 

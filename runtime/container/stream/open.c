@@ -38,7 +38,7 @@ static int exec_argv(struct runtime_stream *s, const char *const **out)
 static int write_process(struct runtime_stream *s, const char *path)
 {
     const struct container *c = s->container;
-    const char *user_text = s->user != NULL ? s->user : spec_user_text(&c->record.spec, &c->image);
+    const char *user_text = str_or(s->user, spec_user_text(&c->record.spec, &c->image));
     struct user *user = calloc(1, sizeof(*user));
     const char *const *argv = NULL;
     struct spec_exec exec;
@@ -55,7 +55,7 @@ static int write_process(struct runtime_stream *s, const char *path)
         launch_spec_input(c, &in);
         exec = (struct spec_exec){ .argv = argv,
                                    .env = argv + s->argv.count + 1,
-                                   .dir = s->dir,
+                                   .dir = str_or(s->dir, NULL),
                                    .user = user,
                                    .tty = s->tty,
                                    .rows = s->rows,

@@ -20,7 +20,7 @@ static void check_cdi(struct slice text)
 
     if (cdi_file_parse(text, &file, &f) < 0)
         return;
-    CHECK(file.kind != NULL);
+    CHECK(!str_is_empty(file.kind));
     CHECK(device_edits_merge(&edits, &file.edits) == 0);
     CHECK(device_edits_merge(&edits, &file.edits) == 0);
     CHECK(edits.hooks.count <= file.edits.hooks.count);

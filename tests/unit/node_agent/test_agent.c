@@ -328,7 +328,7 @@ TEST(test_what_is_tried_again_says_why)
     (void)bench_settle(&b);
     bench_turn_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
-    assert_null(bench_status(&b, 1)->err); /* it has passed */
+    assert_true(str_is_empty(bench_status(&b, 1)->err)); /* it has passed */
     bench_close(&b);
 }
 

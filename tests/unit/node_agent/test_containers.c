@@ -221,7 +221,7 @@ TEST(test_a_task_that_is_not_ready_is_reported_and_keeps_running)
         assert_string_equal(bench_status(&b, 1)->err, "readiness check fails:  too busy?");
         event(&b, AGENT_READY, APP);
         assert_true(rest(&b)->healthy);
-        assert_null(bench_status(&b, 1)->err);
+        assert_true(str_is_empty(bench_status(&b, 1)->err));
     }
     bench_close(&b);
 }

@@ -33,7 +33,7 @@ static bool claims(struct world *w, size_t node, uint64_t generation)
     (void)world_settle(w);
     answers = &store_node(w->store, &w->nodes[node])->claims;
     assert_int_equal(answers->count, description.claims.count);
-    return answers->count > 0 && answers->items[0].refusal == NULL;
+    return answers->count > 0 && str_is_empty(answers->items[0].refusal);
 }
 
 TEST(test_an_address_is_held_through_elections_until_it_is_withdrawn)

@@ -356,7 +356,7 @@ TEST(test_a_network_that_is_full)
     why = explain(&w, &id);
     assert_true(why.slots.count > 0 && why.slots.count < 6);
     assert_int_equal(why.slots.items[0].code, WHY_NO_FREE_ADDRESS);
-    assert_non_null(why.slots.items[0].err);
+    assert_false(str_is_empty(why.slots.items[0].err));
     fields_deinit(&service_why_type, &why);
     world_deinit(&w);
 }

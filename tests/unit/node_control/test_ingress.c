@@ -79,7 +79,7 @@ TEST(test_every_node_has_an_address_of_both_families)
 
     world_init(&w, 3);
     for (size_t i = 0; i < w.node_count; i++) {
-        assert_non_null(gateway(&w, i)->addr);
+        assert_false(str_is_empty(gateway(&w, i)->addr));
         assert_non_null(strchr(gateway(&w, i)->addr6, ':'));
         assert_true(i == 0 || strcmp(gateway(&w, i)->addr6, gateway(&w, 0)->addr6) != 0);
     }
@@ -99,7 +99,7 @@ TEST(test_what_an_older_version_left_out_is_made_up_for)
     generation = gateway(&w, 1)->generation;
     assert_int_equal(another_leads(&w), 1);
     for (size_t i = 0; i < w.node_count; i++) {
-        assert_non_null(gateway(&w, i)->addr6);
+        assert_false(str_is_empty(gateway(&w, i)->addr6));
         assert_true(i == 0 || strcmp(gateway(&w, i)->addr6, gateway(&w, 0)->addr6) != 0);
     }
     assert_string_equal(gateway(&w, 1)->addr, addr); /* connections go through it */
@@ -119,8 +119,8 @@ TEST(test_an_ingress_network_of_one_family_stays_so)
     forget_gateways_ip6(&w);
     assert_int_equal(another_leads(&w), 0);
     for (size_t i = 0; i < w.node_count; i++) {
-        assert_non_null(gateway(&w, i)->addr);
-        assert_null(gateway(&w, i)->addr6);
+        assert_false(str_is_empty(gateway(&w, i)->addr));
+        assert_true(str_is_empty(gateway(&w, i)->addr6));
     }
     service = publish(&w);
     world_agents(&w);
@@ -128,8 +128,8 @@ TEST(test_an_ingress_network_of_one_family_stays_so)
     t = world_task(&w, &service, 1);
     assert_int_equal(t->attachments.count, 1);
     assert_true(id_equal(&t->attachments.items[0].network_id, &ingress(&w)->id));
-    assert_non_null(t->attachments.items[0].addr);
-    assert_null(t->attachments.items[0].addr6);
+    assert_false(str_is_empty(t->attachments.items[0].addr));
+    assert_true(str_is_empty(t->attachments.items[0].addr6));
     world_deinit(&w);
 }
 
@@ -149,7 +149,7 @@ TEST(test_with_the_network_go_the_addresses_on_it)
     assert_int_equal(world_apply(&w, admit_network_create(world_admit(&w), &spec, &id)), 0);
     (void)world_settle(&w);
     for (size_t i = 0; i < w.node_count; i++)
-        assert_non_null(gateway(&w, i)->addr6);
+        assert_false(str_is_empty(gateway(&w, i)->addr6));
     world_deinit(&w);
 }
 

@@ -26,7 +26,7 @@ static enum finding_code finding_of(struct node_probe *probes, size_t count)
     assert_in_range(health.findings.count, 0, 1);
     if (health.findings.count == 1) {
         code = health.findings.items[0].code;
-        assert_non_null(health.findings.items[0].remedy);
+        assert_false(str_is_empty(health.findings.items[0].remedy));
     }
     fields_deinit(&cluster_health_type, &health);
     return code;

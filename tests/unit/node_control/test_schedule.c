@@ -104,7 +104,8 @@ TEST(test_what_refuses_most_nodes_is_said_first)
                                          "scheduling constraints not satisfied on 1 node)");
     set_node(&w, 0, AVAILABILITY_ACTIVE, "there");
     assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
-    assert_null(world_task(&w, &id, 1)->status.err); /* and goes when it no longer holds */
+    assert_true(
+        str_is_empty(world_task(&w, &id, 1)->status.err)); /* and goes when it no longer holds */
 
     id = world_create(&w, "large", 1,
                       (struct task_spec){ .placement = &constrained, .resources = &resources },

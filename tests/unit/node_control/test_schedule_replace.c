@@ -240,7 +240,7 @@ TEST(test_a_waiting_replacement_says_why)
         (void)snprintf(text, sizeof(text), "waiting for a task to stop on %s",
                        store_node(w.store, &node)->description.hostname);
         update(&w, &id, 1);
-        assert_non_null(world_task(&w, &id, 1)->status.err);
+        assert_false(str_is_empty(world_task(&w, &id, 1)->status.err));
         assert_string_equal(world_task(&w, &id, 1)->status.err, text);
         why = explain(&w, &id);
         assert_int_equal(why.slots.count, 1);
@@ -248,7 +248,7 @@ TEST(test_a_waiting_replacement_says_why)
         assert_string_equal(why.slots.items[0].message, text);
         fields_deinit(&service_why_type, &why);
         pass(&w, 15);
-        assert_null(world_task(&w, &id, 1)->status.err);
+        assert_true(str_is_empty(world_task(&w, &id, 1)->status.err));
         world_deinit(&w);
     }
 }

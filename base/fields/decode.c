@@ -102,8 +102,10 @@ static int decode_str(struct decoder *d, const struct field *f, const struct wir
     rc = text_check(f, token->bytes, at, d->err);
     if (rc < 0)
         return malformed(rc);
-    if (token->bytes.len == 0 && f->shape == FIELD_ONE)
+    if (token->bytes.len == 0 && f->shape == FIELD_ONE) {
+        *out = empty_text();
         return 0;
+    }
     return decode_text(d, token->bytes, at, out);
 }
 
@@ -392,6 +394,7 @@ static int decode_struct(struct decoder *d, const struct fields *type, void *obj
     }
     if (required < type->required)
         return fail_required(d, type, seen, at);
+    fill_absent_texts(type, obj, seen);
     return type->rule == FIELDS_ALL ? 0 : malformed(struct_check(type, obj, at, d->err));
 }
 

@@ -69,9 +69,9 @@ static void release_value(const struct field *f, void *value)
     if (f->kind == FIELD_STR) {
         char *text = *(char **)value;
 
-        if (text != NULL && is_secret(f))
+        if (is_secret(f) && !str_is_empty(text))
             sodium_memzero(text, strlen(text));
-        free(text);
+        text_free(text);
     } else if (f->kind == FIELD_BYTES) {
         struct bytes *b = value;
 
@@ -89,7 +89,7 @@ static void release_items(const struct field *f, const struct any_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         if (f->shape == FIELD_MAP) {
-            free(*map_key(f, list, i));
+            text_free(*map_key(f, list, i));
             release_value(f, map_value(f, list, i));
         } else {
             release_value(f, list_item(f, list, i));
@@ -134,14 +134,10 @@ static void *duplicate(const void *bytes, size_t len)
 
 static int copy_object(const struct fields *type, const void *src, void *dst);
 
-/* A member is NULL when empty; an item of a list or map is never NULL. */
 static int copy_str(const struct field *f, const char *src, char **dst)
 {
-    if (src == NULL)
-        src = "";
-    if (*src == '\0' && f->shape == FIELD_ONE)
-        return 0;
-    *dst = duplicate(src, strlen(src) + 1);
+    src = str_or_empty(src);
+    *dst = *src == '\0' && f->shape == FIELD_ONE ? empty_text() : duplicate(src, strlen(src) + 1);
     return *dst == NULL ? -ENOMEM : 0;
 }
 

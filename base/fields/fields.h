@@ -28,7 +28,7 @@
  *   U32 I32 U64 I64 F64       integers, double        ANY, RANGE(min, max)
  *   DURATION                  int64_t nanoseconds     ANY, RANGE(min, max)
  *   TIME                      wall_ns                 ANY
- *   STR                       char *, NULL is empty   ANY, LEN(max), LEN(min, max): bytes
+ *   STR                       char *                  ANY, LEN(max), LEN(min, max): bytes
  *   BYTES                     struct bytes            the same
  *   FIXED                     uint8_t member[n]       SIZE(n)
  *   ID                        struct id               ANY
@@ -48,6 +48,14 @@
  * malloc(3); a struct of zeros is a valid empty object of every type. Types may contain themselves
  * only through OPT and LIST. Without a limit (ANY), only the size of the
  * enclosing frame limits the value.
+ *
+ * Texts. What is decoded, read from JSON, copied or set has a string in each STR member, at any
+ * depth; an absent or empty one is a shared "" that costs no memory. So:
+ *   - Ask str_is_empty(), never `== NULL`. To an interface where NULL means "not given", such as
+ *     "s*" of json_pack(), pass str_or(member, NULL). Where absent differs from empty, use an OPT.
+ *   - Change a text with str_set() or str_clear(). Never free(3) it, or write into an empty one.
+ *   - Only what code has zeroed has NULL: { 0 }, calloc(3), LIST_ADD, fields_deinit(). All
+ *     functions here take that as "", and so do str_is_empty(), str_or() and str_or_empty().
  *
  * Bytes, JSON and objects are always validated. A value that violates the table is an error that
  * names the field, such as "TaskTemplate.Resources.Limits.NanoCPUs: must be positive". On any error
@@ -246,7 +254,7 @@ const char *fields_name(const struct fields *type); /* "resources" */
 /* --- Filling objects. All copy their arguments and change nothing when they fail: -ENOMEM */
 
 NODISCARD int str_set(char **member, const char *text); /* NULL or "": empties it */
-void str_clear(char **member);                          /* frees */
+void str_clear(char **member);                          /* frees; leaves "" */
 NODISCARD int bytes_set(struct bytes *member, struct slice bytes);
 void bytes_clear(struct bytes *member); /* frees */
 static inline struct slice bytes_slice(const struct bytes *b)

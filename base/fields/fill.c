@@ -5,6 +5,22 @@
 
 #include "base/fields/impl.h"
 
+const char fields_empty_text[1] = "";
+
+void fill_absent_texts(const struct fields *type, void *obj, uint64_t present)
+{
+    for (uint32_t i = 0; i < type->count; i++) {
+        const struct field *f = &type->rows[i];
+
+        if (f->shape != FIELD_ONE || (present >> i & 1) != 0)
+            continue;
+        if (f->kind == FIELD_STR)
+            *(char **)member_of(f, obj) = empty_text();
+        else if (f->kind == FIELD_STRUCT)
+            fill_absent_texts(f->type, member_of(f, obj), 0);
+    }
+}
+
 static char *duplicate_text(const char *text)
 {
     size_t size = strlen(text) + 1;
@@ -17,22 +33,19 @@ static char *duplicate_text(const char *text)
 
 int str_set(char **member, const char *text)
 {
-    char *copy = NULL;
+    char *copy = str_is_empty(text) ? empty_text() : duplicate_text(text);
 
-    if (text != NULL && *text != '\0') {
-        copy = duplicate_text(text);
-        if (copy == NULL)
-            return -ENOMEM;
-    }
-    free(*member);
+    if (copy == NULL)
+        return -ENOMEM;
+    text_free(*member);
     *member = copy;
     return 0;
 }
 
 void str_clear(char **member)
 {
-    free(*member);
-    *member = NULL;
+    text_free(*member);
+    *member = empty_text();
 }
 
 int bytes_set(struct bytes *member, struct slice bytes)
@@ -92,7 +105,7 @@ int str_list_append(struct str_list *list, const char *text)
 void str_list_clear(struct str_list *list)
 {
     for (size_t i = 0; i < list->count; i++)
-        free(list->items[i]);
+        text_free(list->items[i]);
     free(list->items);
     *list = (struct str_list){ 0 };
 }
@@ -160,7 +173,7 @@ static void map_drop(void *map, size_t stride, char *item)
     struct any_list *list = map;
     char *end = list->items + list->count * stride;
 
-    free(*(char **)(void *)item);
+    text_free(*(char **)(void *)item);
     memmove(item, item + stride, (size_t)(end - item) - stride);
     if (--list->count > 0)
         return;
@@ -187,7 +200,7 @@ int str_map_set(struct str_map *map, const char *key, const char *value)
         free(copy);
         return -ENOMEM;
     }
-    free(item->value);
+    text_free(item->value);
     item->value = copy;
     return 0;
 }
@@ -198,15 +211,15 @@ void str_map_remove(struct str_map *map, const char *key)
 
     if (item == NULL)
         return;
-    free(item->value);
+    text_free(item->value);
     map_drop(map, sizeof(*item), (char *)item);
 }
 
 void str_map_clear(struct str_map *map)
 {
     for (size_t i = 0; i < map->count; i++) {
-        free(map->items[i].key);
-        free(map->items[i].value);
+        text_free(map->items[i].key);
+        text_free(map->items[i].value);
     }
     free(map->items);
     *map = (struct str_map){ 0 };

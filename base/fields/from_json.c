@@ -61,8 +61,12 @@ static int str_from_json(const struct reader *r, const struct field *f, const js
     char *copy;
     int rc = text_check(f, text, at, r->err);
 
-    if (rc < 0 || (text.len == 0 && f->shape == FIELD_ONE))
+    if (rc < 0)
         return rc;
+    if (text.len == 0 && f->shape == FIELD_ONE) {
+        *out = empty_text();
+        return 0;
+    }
     copy = malloc(text.len + 1);
     if (copy == NULL)
         return fail_memory(r, at);
@@ -267,9 +271,10 @@ static int value_from_json(const struct reader *r, const struct field *f, json_t
         return json_is_string(json) ? from_string(r, f, json, at, out)
                                     : fail(r, at, kind_texts[f->kind]);
     case FIELD_STRUCT:
-        if (json_is_null(json)) /* in a list or map: Go reads an empty object */
-            return check_required(r, f->type, 0, at) < 0 ? fail(r, at, kind_texts[f->kind]) : 0;
-        return object_from_json(r, f->type, json, at, depth + 1, out);
+        if (!json_is_null(json))
+            return object_from_json(r, f->type, json, at, depth + 1, out);
+        fill_absent_texts(f->type, out, 0); /* in a list or map: Go reads an empty object */
+        return check_required(r, f->type, 0, at) < 0 ? fail(r, at, kind_texts[f->kind]) : 0;
     }
     UNREACHABLE("tables have no other kinds");
 }
@@ -332,11 +337,6 @@ static int map_from_json(const struct reader *r, const struct field *f, json_t *
             return rc;
         if (str_set(copy, key) < 0)
             return fail_memory(r, at);
-        if (*copy == NULL) { /* the empty key, which str_set keeps as NULL */
-            *copy = calloc(1, 1);
-            if (*copy == NULL)
-                return fail_memory(r, at);
-        }
         rc =
             value_from_json(r, f, json_object_iter_value(it), at, depth, map_value(f, out, filled));
     }
@@ -447,6 +447,7 @@ static int object_from_json(const struct reader *r, const struct fields *type, j
         if (rc < 0)
             return rc;
     }
+    fill_absent_texts(type, obj, seen);
     rc = check_required(r, type, seen, at);
     return rc < 0 ? rc : struct_check(type, obj, at, r->err);
 }

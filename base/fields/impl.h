@@ -9,9 +9,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include "base/check.h"
 #include "base/fields/fields.h"
+#include "base/unconst.h"
 
 /* Any x_list or x_map. A map's item is a `char *` key, then the value. */
 struct any_list {
@@ -59,6 +61,26 @@ static inline const char *json_name(const struct field *f)
 {
     return f->json == NULL || (f->json[0] == '-' && f->json[1] == '\0') ? NULL : f->json;
 }
+
+/* --- Texts */
+
+/* What all empty STR members point to. It is never freed or written. */
+extern const char fields_empty_text[1];
+
+static inline char *empty_text(void)
+{
+    return unconst(fields_empty_text);
+}
+
+static inline void text_free(char *text)
+{
+    if (text != fields_empty_text)
+        free(text);
+}
+
+/* Gives the texts of absent fields, also those inside an absent STRUCT, their empty string.
+ * Bit i of `present` is row i. */
+void fill_absent_texts(const struct fields *type, void *obj, uint64_t present);
 
 /* The memory that decoding `encoded_len` bytes may allocate. */
 static inline uint64_t fields_alloc_budget(size_t encoded_len)

@@ -111,7 +111,7 @@ TEST(test_lenient_reading)
                    " \"Ratio\": 1, \"Texts\": [\"\", null], \"Named\": null}");
 
     assert_int_equal(e.u64, 7);
-    assert_null(e.text);
+    assert_string_equal(e.text, "");
     assert_null(e.named);
     assert_int_equal(e.labels.count, 0);
     assert_true(e.ratio == 1.0);

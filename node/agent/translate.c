@@ -57,7 +57,7 @@ static int expand_map(const struct translate_input *in, const struct str_map *fr
 
         rc = expand(in, from->items[i].value, &expanded, err);
         if (rc == 0)
-            rc = str_map_set(to, from->items[i].key, str_or_empty(expanded));
+            rc = str_map_set(to, from->items[i].key, expanded);
         str_clear(&expanded);
     }
     return rc;
@@ -73,7 +73,7 @@ static int translate_process(const struct translate_input *in, const struct task
 
         rc = expand(in, c->env.items[i], &expanded, err);
         if (rc == 0)
-            rc = str_list_append(&out->env, str_or_empty(expanded));
+            rc = str_list_append(&out->env, expanded);
         str_clear(&expanded);
     }
     if (rc == 0 && c->stop_grace_period != NULL) {

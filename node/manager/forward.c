@@ -44,7 +44,7 @@ static void finish_sent(struct sent_request *a, int err)
     if (err < 0)
         a->done(a->owner, err, err_text(err), 0);
     else
-        a->done(a->owner, (int)reply.err, str_or_empty(reply.why), reply.index);
+        a->done(a->owner, (int)reply.err, reply.why, reply.index);
     fields_deinit(&forward_reply_type, &reply);
     buf_deinit(&a->out);
     buf_deinit(&a->in);

@@ -122,7 +122,7 @@ static void end_with_best(struct resolution *r)
 {
     const char **platforms = calloc(r->best.platforms.count + 1, sizeof(*platforms));
     struct distribution_info info = { .digest = r->best.digest,
-                                      .media_type = str_or_empty(r->best.media_type),
+                                      .media_type = r->best.media_type,
                                       .size = r->best.size,
                                       .platforms = platforms };
     char warning[640];

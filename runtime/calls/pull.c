@@ -331,8 +331,8 @@ static int add_platform(struct inquiry *q, const struct image_platform *p)
     char text[256];
     bool variant = !str_is_empty(p->variant);
 
-    (void)snprintf(text, sizeof(text), "%.64s/%.64s%s%.64s", str_or_empty(p->os),
-                   str_or_empty(p->architecture), variant ? "/" : "", variant ? p->variant : "");
+    (void)snprintf(text, sizeof(text), "%.64s/%.64s%s%.64s", p->os, p->architecture,
+                   variant ? "/" : "", p->variant);
     return str_list_append(&q->platforms, text);
 }
 

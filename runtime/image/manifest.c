@@ -12,7 +12,7 @@ FIELDS_DEFINE(manifest, MANIFEST_FIELDS);
 
 static bool is_sha512(const struct descriptor *d)
 {
-    return strncmp(str_or_empty(d->digest), "sha512:", 7) == 0;
+    return strncmp(d->digest, "sha512:", 7) == 0;
 }
 
 /* The other entries are still usable. If there are none, one stays for the error message. */
@@ -40,7 +40,7 @@ static int check_descriptor(const struct descriptor *d, const char *what, struct
     if (digest_parse(slice_of_str(d->digest), &digest) < 0)
         return fault_set(f, ERR_MALFORMED,
                          "manifest: %s: digest \"%.80s\": must be sha256: and 64 hex digits", what,
-                         str_or_empty(d->digest));
+                         d->digest);
     return 0;
 }
 
@@ -71,7 +71,7 @@ static int check_manifest(const struct manifest *m, struct fault *f)
         rc = check_descriptor(&m->layers.items[i], "layer", f);
         if (rc < 0)
             return rc;
-        if (!is_layer_type(str_or_empty(m->layers.items[i].media_type)))
+        if (!is_layer_type(m->layers.items[i].media_type))
             return fault_set(f, ERR_UNSUPPORTED,
                              "manifest: layer of media type %s: not a file system layer that can "
                              "be unpacked here",
@@ -187,7 +187,7 @@ const struct descriptor *manifest_choose(const struct manifest *index,
         if (d->platform == NULL) { /* an index of one image says nothing about it */
             if (index->manifests.count == 1)
                 return d;
-            if (nested == NULL && strcmp(str_or_empty(d->media_type), MEDIA_OCI_INDEX) == 0)
+            if (nested == NULL && strcmp(d->media_type, MEDIA_OCI_INDEX) == 0)
                 nested = d;
             continue;
         }

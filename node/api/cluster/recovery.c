@@ -10,7 +10,7 @@ static int add_managers(const struct store *s, struct str_list *names)
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        const char *name = str_or_empty(n->description.hostname);
+        const char *name = n->description.hostname;
 
         if (n->spec.role == ROLE_MANAGER && name[0] != '\0' && str_list_append(names, name) < 0)
             return -ENOMEM;

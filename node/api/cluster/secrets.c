@@ -70,7 +70,7 @@ static int check_template(unsigned kind, const union data_spec *spec, struct fau
         return template_check(data, TEMPLATE_OF_DATA, err);
     return fault_set(err, ERR_INVALID,
                      "template driver '%.32s' is not supported: it must be golang",
-                     str_or_empty(templating->name));
+                     templating->name);
 }
 
 static void create(struct request *r, unsigned kind)

@@ -91,7 +91,7 @@ static int take_security(const struct create_host *h, struct container_spec *spe
 
 static int take_network(const struct create_host *h, struct container_spec *spec, struct fault *err)
 {
-    const char *mode = str_or_empty(h->network_mode);
+    const char *mode = h->network_mode;
 
     if (strcmp(mode, "host") == 0)
         return str_set(&spec->netns_path, "host");

@@ -107,14 +107,14 @@ static int add_mount(struct container_spec *spec, const struct create_mount *fro
                      struct fault *err)
 {
     struct container_mount *m = LIST_ADD(&spec->mounts);
-    int rc = set_mount(m, str_or_empty(from->source), from->target), kind;
+    int rc = set_mount(m, from->source, from->target), kind;
 
     if (rc < 0)
         return rc;
-    if (enum_parse(&container_mount_kind_names, str_or_empty(from->type), &kind) < 0)
+    if (enum_parse(&container_mount_kind_names, from->type, &kind) < 0)
         return fault_set(err, ERR_INVALID,
                          "HostConfig.Mounts: type '%.32s': must be bind, volume, tmpfs or image",
-                         str_or_empty(from->type));
+                         from->type);
     m->kind = (enum container_mount_kind)kind;
     m->read_only = from->read_only;
     m->origin = ORIGIN_LONG;

@@ -39,8 +39,7 @@ static int take_bindings(const struct port_bindings_map *map, struct local_recor
         if (list->count == 0)
             rc = ports_bind(out, map->items[i].key, "", "", err);
         for (size_t k = 0; rc == 0 && k < list->count; k++)
-            rc = ports_bind(out, map->items[i].key, str_or_empty(list->items[k].addr),
-                            str_or_empty(list->items[k].ports), err);
+            rc = ports_bind(out, map->items[i].key, list->items[k].addr, list->items[k].ports, err);
     }
     return rc;
 }

@@ -16,7 +16,7 @@
 /* "web.1", or "web.<node>" of a global service. */
 static void format_place(const struct task *t, char out[TASK_NAME_MAX])
 {
-    const char *service = str_or_empty(t->service_name);
+    const char *service = t->service_name;
 
     if (t->slot != 0)
         (void)snprintf(out, TASK_NAME_MAX, "%.150s.%" PRIu64, service, t->slot);
@@ -184,7 +184,7 @@ static json_t *container_json(const struct task *t, const struct task_container 
     json_put_bool(&b, "State.Restarting", false);
     json_put_int(&b, "State.Pid", status == NULL ? 0 : (int)status->pid);
     json_put_int(&b, "State.ExitCode", status == NULL ? 0 : (int)status->exit_code);
-    json_put_text(&b, "State.Error", str_or_empty(t->status.err));
+    json_put_text(&b, "State.Error", t->status.err);
     json_put_text(&b, "State.StartedAt", started);
     json_put_text(&b, "Config.Image", image);
     json_put_bool(&b, "Config.Tty", tty);

@@ -28,6 +28,6 @@ void handle_auth(struct request *r)
                                    .password = str_or(login.password, NULL),
                                    .identity_token = str_or(login.identity_token, NULL) };
     request_hold(r);
-    runtime_registry_login(rt, str_or_empty(login.server), &auth, on_checked, r);
+    runtime_registry_login(rt, login.server, &auth, on_checked, r);
     fields_deinit(&registry_login_type, &login);
 }

@@ -137,11 +137,11 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
                           .aliases = at->aliases };
 
     if (t->slot != 0)
-        (void)snprintf(name, sizeof(name), "%s.%llu.%s", str_or_empty(t->service_name),
+        (void)snprintf(name, sizeof(name), "%s.%llu.%s", t->service_name,
                        (unsigned long long)t->slot, t->id.text);
     else
-        (void)snprintf(name, sizeof(name), "%s.%s.%s", str_or_empty(t->service_name),
-                       t->node_id.text, t->id.text);
+        (void)snprintf(name, sizeof(name), "%s.%s.%s", t->service_name, t->node_id.text,
+                       t->id.text);
     (void)snprintf(key, sizeof(key), "port/%s/%s", t->id.text, at->network_id.text);
     offer(d, &(struct assigned){ .key = key, .endpoint = &e });
 }

@@ -149,7 +149,7 @@ static void explain_given_up(struct explainer *e, struct why_reason *r, const st
     uint64_t max = restart_attempts_max(e->s);
 
     r->code = WHY_GIVEN_UP;
-    explain_text(e, &r->err, "%s", str_or_empty(dead->status.err));
+    explain_text(e, &r->err, "%s", dead->status.err);
     if (policy != NULL && policy->condition != RESTART_NONE && max != 0 &&
         dead->status.state != TASK_COMPLETE)
         explain_text(e, &r->message,
@@ -552,7 +552,7 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
         return ERR_NOT_FOUND;
     plan_init(&e.p, s, (struct control_time){ .wall = now }, NULL); /* it makes nothing */
     why.service_id = e.s->id;
-    explain_text(&e, &why.name, "%s", str_or_empty(e.s->spec.name));
+    explain_text(&e, &why.name, "%s", e.s->spec.name);
     slots = slots_of(&e.p, e.s);
     e.tasks = tasks_by_slot(&e.p, service);
     explain_replicas(&e, &slots);

@@ -229,6 +229,7 @@ target_include_directories(chaos_preload PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_options(chaos_preload PRIVATE -fno-sanitize=all)
 target_link_options(chaos_preload PRIVATE -fno-sanitize=all)
 add_dependencies(shoal_chaos_lab chaos_preload)
+set_source_files_properties(chaos/lab/fault_preload.c PROPERTIES OBJECT_DEPENDS chaos_preload)
 shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
   ${CMAKE_SOURCE_DIR}/chaos/lab/preload/preload.c ${CMAKE_SOURCE_DIR}/chaos/lab/preload/preload.h)
 

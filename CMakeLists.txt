@@ -244,26 +244,30 @@ shoal_library(node_https DIR node/https PURE USES base node_object)
 shoal_library(node_control_plan DIR node/control/plan PURE USES base node_object node_store)
 shoal_library(node_control_allocate DIR node/control/allocate PURE
   USES base overlaynet_address node_store node_control_plan)
+shoal_library(node_control_volumes DIR node/control/volumes PURE
+  USES base node_object node_store node_control_plan)
 shoal_library(node_control_schedule DIR node/control/schedule PURE
-  USES base overlaynet_address node_object node_control_plan)
+  USES base overlaynet_address node_object node_control_plan node_control_volumes)
 shoal_library(node_control_tasks DIR node/control/tasks PURE
-  USES base node_object node_control_plan node_control_allocate node_control_schedule)
+  USES base node_object node_control_plan node_control_allocate node_control_volumes node_control_schedule)
 shoal_library(node_control_policy DIR node/control/policy PURE
   USES base node_object node_control_plan node_control_tasks)
 shoal_library(node_control_keys DIR node/control/keys PURE USES node_control_plan)
 shoal_library(node_control_admit DIR node/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
-       node_control_schedule node_control_tasks node_control_policy node_control_keys node_identity)
+       node_control_schedule node_control_tasks node_control_policy node_control_keys node_control_volumes
+       node_identity)
 shoal_library(node_control_explain DIR node/control/explain PURE
   USES base node_object node_store node_control_plan node_control_schedule node_control_tasks
-       node_control_policy)
+       node_control_policy node_control_volumes)
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE USES base node_object node_store)
 shoal_library(node_control_turn DIR node/control/turn PURE
-  USES base node_control_plan node_control_allocate node_control_tasks node_control_policy node_control_keys)
+  USES base node_control_plan node_control_allocate node_control_tasks node_control_policy node_control_keys
+       node_control_volumes)
 shoal_library(node_control DIR node/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
-       node_control_dispatch node_control_turn)
+       node_control_dispatch node_control_turn node_control_volumes)
 
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity
@@ -276,8 +280,7 @@ shoal_library(node_manager DIR node/manager
        node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)
 shoal_library(node_agent DIR node/agent
   USES base base_sys node_object runtime_spec runtime_image runtime overlaynet LIBS PkgConfig::UV
-  PURE_FILES agent.c rows.c unit.c unit_status.c template.c template_value.c
-    translate.c translate_files.c translate_generic.c)
+  PURE_FILES agent.c rows.c unit.c unit_status.c translate.c translate_files.c translate_generic.c)
 shoal_library(node_local DIR node/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)

@@ -512,5 +512,12 @@ void runtime_volume_list(struct runtime *rt,
                          runtime_done done, void *owner);
 /*   ERR_IN_USE: a container, running or not, refers to it */
 void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done done, void *owner);
+/* The bytes of each named volume without options. It looks at every file. */
+void runtime_volume_sizes(struct runtime *rt,
+                          void (*each)(void *owner, const char *name, uint64_t bytes),
+                          runtime_done done, void *owner);
+/* Calls `changed` after runtime_volume_create() and runtime_volume_remove(); what is created with a
+ * container is in its event. One at a time; NULL: none. */
+void runtime_volume_watch(struct runtime *rt, void (*changed)(void *owner), void *owner);
 
 #endif /* RUNTIME_RUNTIME_H */

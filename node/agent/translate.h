@@ -3,8 +3,8 @@
 #define NODE_AGENT_TRANSLATE_H
 
 #include "node/agent/agent.h"
-#include "node/agent/template.h"
 #include "node/object/sidecar.h"
+#include "node/object/template.h"
 #include "runtime/spec/container_spec.h"
 
 struct translate_input {

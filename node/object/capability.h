@@ -17,6 +17,8 @@ enum capability {
     CAPABILITY_GENERIC_RESOURCES,
     CAPABILITY_READINESS,
     CAPABILITY_SIDECARS,
+    /* Since 0.2.0 */
+    CAPABILITY_VOLUMES, /* volume.h: it stores claims, and lists its volumes */
 
     CAPABILITY_COUNT
 };

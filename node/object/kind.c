@@ -42,6 +42,8 @@ const char *object_name(unsigned kind, const struct object *object)
         return str_or(object_secret(object)->spec.name, NULL);
     case OBJECT_CONFIG:
         return str_or(object_config(object)->spec.name, NULL);
+    case OBJECT_VOLUME:
+        return str_or(object_volume(object)->name, NULL);
     default:
         return NULL;
     }

@@ -12,6 +12,7 @@
 #include "node/object/secret.h"
 #include "node/object/service.h"
 #include "node/object/task.h"
+#include "node/object/volume.h"
 
 /* X(KIND, number, struct, text). Numbers never change: they are in the log. */
 #define OBJECT_KIND_LIST(X)                  \
@@ -22,13 +23,14 @@
     X(OBJECT_NETWORK, 5, network, "network") \
     X(OBJECT_SECRET, 6, secret, "secret")    \
     X(OBJECT_CONFIG, 7, config, "config")    \
-    X(OBJECT_REMOVAL, 8, removal, "removal")
+    X(OBJECT_REMOVAL, 8, removal, "removal") \
+    X(OBJECT_VOLUME, 9, volume, "volume")
 
 enum object_kind {
 #define OBJECT_KIND_ENUM(KIND, number, type, text) KIND = (number),
     OBJECT_KIND_LIST(OBJECT_KIND_ENUM)
 #undef OBJECT_KIND_ENUM
-        OBJECT_KIND_MAX = 8
+        OBJECT_KIND_MAX = 9
 };
 
 /* Every object begins with the fields of struct object. For each kind:

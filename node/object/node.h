@@ -4,6 +4,7 @@
 
 #include "node/object/claim.h"
 #include "node/object/common.h"
+#include "node/object/volume.h"
 
 #define NODE_ROLE_LIST(E)       \
     E(ROLE_WORKER, 0, "worker") \
@@ -73,6 +74,7 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
     X(S, 14, TIME, ANY, cert_expires_at, "CertExpiresAt", OPTIONAL)                               \
     X(S, 15, BOOL, ANY, is_departing, NULL, OPTIONAL) /* about to leave or shut down */           \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                 \
+    X(S, 30, STRUCT, node_volumes, volumes, NULL, OPTIONAL)                                       \
     X(S, 44, BOOL, ANY, has_policies, NULL, OPTIONAL) /* only for capability.c */
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);
 

@@ -12,6 +12,7 @@
 #define NODE_OBJECT_TASK_H
 
 #include "node/object/task_spec.h"
+#include "node/object/volume.h"
 
 /* The gaps leave room for states between. */
 #define TASK_STATE_LIST(E)                           \
@@ -97,7 +98,8 @@ FIELDS_STRUCT(attachment, ATTACHMENT_FIELDS);
       OPTIONAL) /* of its service when it was told to stop; absent: that of `spec` */         \
     X(S, 22, ENUM, task_state, leaving, NULL,                                                 \
       OPTIONAL) /* desired once no node routes to it; 0: it is not leaving */                 \
-    X(S, 23, TIME, ANY, leave_by, NULL, OPTIONAL)           /* then whether they do or not */ \
+    X(S, 23, TIME, ANY, leave_by, NULL, OPTIONAL) /* then whether they do or not */           \
+    X(S, 30, LIST, OF(task_volume, OBJECT_LIST_MAX), volumes, NULL, OPTIONAL)                 \
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
     X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */
 FIELDS_STRUCT(task, TASK_FIELDS);

@@ -7,12 +7,14 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "runtime/container/job.h"
+#include "runtime/host/tree.h"
 
 struct copy {
     struct volume_info info;
     char name[CONTAINER_NAME_LEN_MAX + 1];
     struct path mountpoint;
     struct str_map labels, options;
+    uint64_t bytes;
 };
 
 struct volume_job {
@@ -20,6 +22,7 @@ struct volume_job {
     char name[CONTAINER_NAME_LEN_MAX + 2];
     struct volume_meta wish;
     void (*each)(void *owner, const struct volume_info *volume);
+    void (*each_size)(void *owner, const char *name, uint64_t bytes);
     runtime_volume_done done;
     runtime_done plain_done;
     void *owner;
@@ -98,6 +101,30 @@ static void report_plain(struct job *job)
     free_job(j);
 }
 
+static void tell_watcher(const struct job *job)
+{
+    if (job->err == 0 && job->rt->on_volumes != NULL)
+        job->rt->on_volumes(job->rt->volumes_owner);
+}
+
+static void report_created(struct job *job)
+{
+    tell_watcher(job);
+    report_volume(job);
+}
+
+static void report_removed(struct job *job)
+{
+    tell_watcher(job);
+    report_plain(job);
+}
+
+void runtime_volume_watch(struct runtime *rt, void (*changed)(void *owner), void *owner)
+{
+    rt->on_volumes = changed;
+    rt->volumes_owner = owner;
+}
+
 static struct volume_job *new_job(struct runtime *rt, const char *name, int (*run)(struct job *),
                                   void (*done)(struct job *), void *owner)
 {
@@ -133,7 +160,7 @@ static int run_create(struct job *job)
 void runtime_volume_create(struct runtime *rt, const char *name, const struct str_map *labels,
                            const struct str_map *options, runtime_volume_done done, void *owner)
 {
-    struct volume_job *j = new_job(rt, name, run_create, report_volume, owner);
+    struct volume_job *j = new_job(rt, name, run_create, report_created, owner);
     int rc = copy_map(labels, &j->wish.labels);
 
     if (rc == 0)
@@ -179,6 +206,44 @@ void runtime_volume_list(struct runtime *rt,
     job_start(&j->job, POOL_QUICK);
 }
 
+static void note_if_measured(void *arg, const struct volume_info *v)
+{
+    if (!v->anonymous && v->options->count == 0)
+        note_volume(arg, v);
+}
+
+/* The files are counted outside the store's mutex, which starting containers need. */
+static int run_sizes(struct job *job)
+{
+    struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
+
+    volume_each(&job->rt->volumes, note_if_measured, j);
+    for (size_t i = 0; i < j->count; i++)
+        j->copies[i].bytes = tree_size(j->copies[i].mountpoint.text);
+    return j->copy_err < 0 ? fault_system(&job->fault, j->copy_err, "volumes") : 0;
+}
+
+static void report_sizes(struct job *job)
+{
+    struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
+
+    for (size_t i = 0; job->err == 0 && i < j->count; i++)
+        j->each_size(j->owner, j->copies[i].name, j->copies[i].bytes);
+    j->plain_done(j->owner, job->err, job_message(job));
+    free_job(j);
+}
+
+void runtime_volume_sizes(struct runtime *rt,
+                          void (*each)(void *owner, const char *name, uint64_t bytes),
+                          runtime_done done, void *owner)
+{
+    struct volume_job *j = new_job(rt, NULL, run_sizes, report_sizes, owner);
+
+    j->each_size = each;
+    j->plain_done = done;
+    job_start(&j->job, POOL_SLOW);
+}
+
 static int run_remove(struct job *job)
 {
     struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
@@ -188,7 +253,7 @@ static int run_remove(struct job *job)
 
 void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done done, void *owner)
 {
-    struct volume_job *j = new_job(rt, name, run_remove, report_plain, owner);
+    struct volume_job *j = new_job(rt, name, run_remove, report_removed, owner);
 
     j->plain_done = done;
     job_start(&j->job, POOL_QUICK);

@@ -85,6 +85,7 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
         wish.name = m->source;
         wish.labels = &m->labels;
         wish.options = &m->driver_options;
+        wish.must_exist = m->must_exist;
     }
     rc = volume_ensure(&c->rt->volumes, &wish, name, f);
     if (rc == 0)

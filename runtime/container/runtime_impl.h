@@ -62,6 +62,8 @@ struct runtime {
     struct mountns mountns;
     struct image_store images;
     struct volume_store volumes;
+    void (*on_volumes)(void *owner); /* may be NULL */
+    void *volumes_owner;
     struct seccomp_cache seccomp;
     atomic_bool closing; /* long work stops when it is set */
     uint64_t log_file_bytes_max;

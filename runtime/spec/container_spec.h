@@ -58,7 +58,8 @@ FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
     X(S, 14, LIST_STR, COUNT(32), options, "TmpfsOptions", OPTIONAL) /* "exec", "uid=5" .. */     \
     X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */     \
     X(S, 16, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)      /* bind */     \
-    X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)
+    X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)                            \
+    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL) /* volume: it is not created */
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 
 /* A secret or a config. Secret bytes live on a tmpfs of their own and are mounted read-only. */

@@ -214,7 +214,12 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
     }
     uv_mutex_lock(&store->mutex);
     v = find(store, out_name);
-    if (v == NULL)
+    if (v == NULL && wish->must_exist)
+        rc = fault_set(f, ERR_NOT_FOUND,
+                       "volume %s: its data is missing on this node; put it back, or start without "
+                       "it: `shoal volume abandon %s`",
+                       out_name, out_name);
+    else if (v == NULL)
         rc = make_volume(store, wish, out_name, f);
     else if (v->damaged)
         rc = fault_set(

@@ -37,9 +37,11 @@ struct volume_wish {
     const char *name;                       /* "" or NULL: a new anonymous one */
     const struct str_map *labels, *options; /* may be NULL; used when it is created */
     wall_ns now;
+    bool must_exist;
     struct str_list *created; /* may be NULL; gets the name if the volume is new */
 };
-/* Creates it unless it is there.  ERR_CONFLICT: it is there with other options */
+/* Creates it unless it is there.  ERR_CONFLICT: it is there with other options;
+ * ERR_NOT_FOUND: it must exist */
 NODISCARD int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
                             char out_name[CONTAINER_NAME_LEN_MAX + 1], struct fault *f);
 

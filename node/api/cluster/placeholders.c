@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/agent/template.h"
 #include "node/object/sidecar.h"
+#include "node/object/template.h"
 
 static int check(const char *member, const char *text, struct fault *err)
 {

@@ -249,6 +249,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
             d->dirty = true;
         break;
     case OBJECT_REMOVAL:
+    case OBJECT_VOLUME: /* nodes get claims with their tasks */
         break;
     default:
         d->dirty = true;

@@ -102,6 +102,21 @@ const struct object *plan_current(const struct plan *p, unsigned kind, const str
     return look_up(p, kind, &stored->id, stored);
 }
 
+const struct object *plan_find_name(const struct plan *p, unsigned kind, const char *name)
+{
+    const struct object *stored = store_find_name(p->store, kind, name);
+    const struct object *seen = stored == NULL ? NULL : plan_current(p, kind, stored);
+
+    for (const struct omap_node *n = omap_first(&p->changed[kind]); n != NULL && seen == NULL;
+         n = omap_next(n)) {
+        const struct plan_entry *e = omap_value(n);
+
+        if (e->op == CHANGE_CREATE && strcmp(str_or_empty(object_name(kind, e->object)), name) == 0)
+            seen = e->object;
+    }
+    return seen;
+}
+
 /* Takes `object`. NULL and p->err: no memory. */
 static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id, enum change_op op,
                               struct object *object)
@@ -324,7 +339,11 @@ int plan_finish(struct plan *p, struct transaction *out)
     size_t len = 0;
     int rc = p->err;
 
-    static_assert(ARRAY_LEN(kinds) == OBJECT_KIND_MAX, "each kind has its turn");
+    static_assert(ARRAY_LEN(kinds) + 1 == OBJECT_KIND_MAX, "each kind has its turn");
+    if (rc == 0) /* no task gets its node without its claim */
+        rc = finish_kind(p, OBJECT_VOLUME, FINISH_KNOWN, out, &len);
+    if (rc == 0)
+        rc = finish_kind(p, OBJECT_VOLUME, FINISH_CREATED, out, &len);
     for (size_t i = 0; i < ARRAY_LEN(kinds) && rc == 0; i++)
         rc = finish_kind(p, kinds[i], FINISH_KNOWN, out, &len);
     for (size_t i = 0; i < ARRAY_LEN(kinds) && rc == 0; i++)

@@ -39,6 +39,8 @@ void plan_deinit(struct plan *p);
 const struct object *plan_get(const struct plan *p, unsigned kind, const struct id *id);
 /* The same for an object of the store, without looking it up again. */
 const struct object *plan_current(const struct plan *p, unsigned kind, const struct object *stored);
+/* The same by its name. */
+const struct object *plan_find_name(const struct plan *p, unsigned kind, const char *name);
 
 /* A copy to change; the same one for the rest of the turn. NULL: no such object, or -ENOMEM. */
 struct object *plan_edit(struct plan *p, unsigned kind, const struct id *id);
@@ -79,8 +81,8 @@ void plan_wake_at(struct plan *p, wall_ns when);
 void plan_await_routing(struct plan *p, const struct id *service_id);
 
 /* The transaction: everything that differs from the store. If one log entry cannot hold it all, the
- * changes that others depend on come first: networks before services, services before tasks, tasks
- * that stop before tasks that start. */
+ * changes that others depend on come first: volumes before all, networks before services, services before
+ * tasks, tasks that stop before tasks that start. */
 NODISCARD int plan_finish(struct plan *p, struct transaction *out);
 
 #endif /* NODE_CONTROL_PLAN_PLAN_H */

@@ -182,6 +182,12 @@ static int translate_mount(const struct translate_input *in, const struct mount 
 
     out->kind = kinds[m->type];
     out->read_only = m->read_only;
+    if (rc == 0 && m->type == MOUNT_VOLUME) {
+        const struct task_volume *claim =
+            task_volume_find(&in->context.task->volumes, str_or_empty(out->source));
+
+        out->must_exist = claim != NULL && claim->must_exist;
+    }
     if (rc == 0)
         rc = expand(in, m->target, &out->target, err);
     if (rc == 0 && m->bind_options != NULL)

@@ -18,6 +18,7 @@ void member_serve(struct member *m)
 {
     m->serving = true;
     (void)problems_describe(m); /* the first HELLO follows */
+    volumes_open(m);
     agent_driver_start(m->agent);
     m->finder.deadline = 0;
     traffic_turn(m);
@@ -146,6 +147,8 @@ void member_container(struct member *m, enum container_event_kind kind,
 {
     if (m->serving)
         agent_driver_container_event(m->agent, kind, info);
+    if (info->event_volumes != NULL && info->event_volumes->count > 0)
+        volumes_changed(m);
 }
 
 void member_find_image_keeper(struct member *m, const char *reference, member_keeper_found done,
@@ -167,6 +170,7 @@ void member_tick(struct member *m)
     if (m->state != MEMBER_ACTIVE)
         return;
     problems_tick(m);
+    volumes_tick(m);
     restore_call_workers(m);
 }
 

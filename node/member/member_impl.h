@@ -69,6 +69,12 @@ struct problems {
     mono_ns duplicate_until;
 };
 
+struct own_volumes {
+    struct volume_call *listing, *measuring; /* in progress; NULL: none */
+    mono_ns measure_at;
+    bool is_open, is_outdated;
+};
+
 struct member {
     struct member_config cfg;
     enum member_state state;
@@ -82,6 +88,7 @@ struct member {
     bool is_runtime_ready;
     struct node_description description;
     struct problems problems;
+    struct own_volumes volumes;
     char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */
     char data_addr[HOST_ADDRESS_LEN];
     unsigned data_port;
@@ -176,6 +183,12 @@ void recover_on_leading(struct member *m);
 void join_on_manager(struct member *m);
 void join_is_late(struct member *m);
 void leave_on_removed(struct member *m); /* raft has removed this manager */
+
+/* member_volumes.c: keeps m->description.volumes up to date. */
+void volumes_open(struct member *m);
+void volumes_changed(void *member);
+void volumes_tick(struct member *m);
+void volumes_close(struct member *m);
 
 /* member_problems.c */
 bool problems_describe(struct member *m); /* updates m->description; true: it has changed */

@@ -166,6 +166,9 @@ static void create(struct op *op)
         op->err = ERR_EXISTS;
         return;
     }
+    op->err = volumes_attach(c, &op->spec);
+    if (op->err < 0)
+        return;
     k = calloc(1, sizeof(*k));
     CHECK(k != NULL);
     k->spec = op->spec;
@@ -175,6 +178,7 @@ static void create(struct op *op)
         k->task = task->id;
         k->service = task->service_id;
         k->slot = task->slot;
+        k->epoch = task->volumes.count == 0 ? 0 : task->volumes.items[0].epoch;
     }
     list_push_back(&c->containers, &k->link);
 }
@@ -329,6 +333,11 @@ struct runtime *runtime_begin(struct daemon *d)
     rt->daemon = d;
     rt->computer = d->computer;
     return rt;
+}
+
+struct daemon *daemon_of_runtime(const struct runtime *rt)
+{
+    return rt->daemon;
 }
 
 void runtime_end(struct runtime *rt)

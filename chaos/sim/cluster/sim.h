@@ -20,7 +20,7 @@
 
 #define STATE_DIR "/simulated"
 
-enum { COMPUTERS_MAX = 16, SERVICES_MAX = 8 };
+enum { COMPUTERS_MAX = 16, SERVICES_MAX = 8, VOLUMES_MAX = 8 };
 
 struct world;
 struct daemon;
@@ -55,10 +55,11 @@ struct computer {
     struct cert cert;
     mono_ns joined_at, certified_at, cert_ends;
 
-    struct list containers; /* struct sim_container, in order of creation */
-    struct omap sandboxes;  /* id -> struct sim_sandbox *, owned */
-    struct omap images;     /* names that are here */
-    struct omap routes;     /* backends that requests from here go to: services.c */
+    struct list containers;       /* struct sim_container, in order of creation */
+    struct omap sandboxes;        /* id -> struct sim_sandbox *, owned */
+    wall_ns volumes[VOLUMES_MAX]; /* when each was created; 0: it is not here */
+    struct omap images;           /* names that are here */
+    struct omap routes;           /* backends that requests from here go to: services.c */
 };
 
 struct sim_container {
@@ -70,6 +71,7 @@ struct sim_container {
     bool exit_untold; /* the daemon does not know yet */
     struct id task, service;
     uint64_t slot;
+    uint64_t epoch; /* of the claim of its volume; 0: none */
     mono_ns started;
 };
 
@@ -83,6 +85,8 @@ struct daemon {
     uv_stream_t *listener; /* NULL: none */
     uv_udp_t *udp;         /* the same */
     struct runtime *runtime;
+    void (*on_volumes)(void *owner); /* of the runtime; may be NULL */
+    void *volumes_owner;
     struct overlay *overlay;
     struct overlay_services *services;
     struct buf journal;  /* of the agent's rows; kept until the world ends */
@@ -91,6 +95,12 @@ struct daemon {
     bool stopping;       /* asked to end */
     bool has_departed;   /* its containers were stopped for a shutdown */
     bool is_closing, is_closed;
+};
+
+/* What tasks have written to the volumes of one name. */
+struct sim_data {
+    const struct computer *at; /* the latest; NULL: nothing */
+    uint64_t epoch, abandoned_epoch;
 };
 
 struct world {
@@ -114,6 +124,7 @@ struct world {
         struct id id;
         mono_ns since; /* it has had enough replicas, and no accident */
     } served[SERVICES_MAX];
+    struct sim_data data[VOLUMES_MAX];
 
     struct checks *checks;
     struct joins *joins;
@@ -152,6 +163,7 @@ void files_remove(struct computer *c, const char *prefix);
 /* --- runtime.c, overlay.c */
 struct runtime *runtime_begin(struct daemon *d);
 void runtime_end(struct runtime *rt);
+struct daemon *daemon_of_runtime(const struct runtime *rt);
 struct sim_container *container_find(const struct computer *c, const char *id);
 bool container_listens(const struct computer *c, const struct sim_container *k);
 void container_exit(struct computer *c, struct sim_container *k, int exit_code);
@@ -159,6 +171,11 @@ void containers_deinit(struct computer *c);
 struct overlay *overlay_begin(struct daemon *d);
 void overlay_end(struct overlay *o);
 void sandboxes_clear(struct computer *c); /* namespaces end with the power */
+
+/* --- volumes.c */
+int volumes_attach(struct computer *c, const struct container_spec *spec); /* ERR_NOT_FOUND */
+void volumes_abandoned(struct world *w, const struct volume *v);           /* a user asks for it */
+void check_volumes(struct computer *c, const struct sim_container *k);     /* it starts */
 
 /* --- services.c */
 struct overlay_services *services_begin(struct daemon *d);

@@ -48,6 +48,7 @@
     X(shutdown, "weight: a computer shuts down and starts again")       \
     X(leave, "weight: a node leaves, and joins again")                  \
     X(joiners, "the last computers: they join by token during the run") \
+    X(volumes, "one more service has a volume: 1 by name, 2 per slot")  \
     X(bad_images, "chance of 1000 that an update brings a bad image")
 
 struct scenario;
@@ -73,6 +74,7 @@ struct cluster_result {
     uint64_t acts, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
     uint64_t joins, failed_joins, leaves; /* commands */
     uint64_t shutdowns, renewals;
+    uint64_t volume_starts, abandons;
 };
 
 void cluster_options_draw(struct cluster_options *o, uint64_t seed);

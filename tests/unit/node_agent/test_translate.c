@@ -189,6 +189,28 @@ TEST(test_each_field_has_its_place)
     close_fixture(&fx);
 }
 
+TEST(test_a_claimed_volume_must_exist)
+{
+    struct container_spec spec = { 0 };
+    struct task_volume *claim;
+    struct fixture fx;
+
+    open_fixture(&fx);
+    set_spec(&fx,
+             "\"Mounts\":[{\"Type\":\"volume\",\"Source\":\"d-{{.Task.Slot}}\",\"Target\":\"/a\"},"
+             "{\"Type\":\"volume\",\"Source\":\"other\",\"Target\":\"/b\"}]",
+             "");
+    claim = LIST_ADD(&fx.task.volumes);
+    assert_non_null(claim);
+    claim->must_exist = true;
+    assert_int_equal(str_set(&claim->name, "d-3"), 0);
+    assert_int_equal(translate(&fx, &spec), 0);
+    assert_true(spec.mounts.items[0].must_exist);
+    assert_false(spec.mounts.items[1].must_exist);
+    fields_deinit(&container_spec_type, &spec);
+    close_fixture(&fx);
+}
+
 TEST(test_placeholders_are_filled_in)
 {
     static const struct {
@@ -388,6 +410,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_field_has_its_place),
         cmocka_unit_test(test_each_member_is_carried_by_its_name_or_translated),
+        cmocka_unit_test(test_a_claimed_volume_must_exist),
         cmocka_unit_test(test_placeholders_are_filled_in),
         cmocka_unit_test(test_secrets_and_configs_become_files),
         cmocka_unit_test(test_templates_of_configs_know_the_environment_and_the_other_files),

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "support_group.h"
@@ -53,6 +54,22 @@ TEST(test_a_volume_that_cannot_be_filled_is_not_left_mounted)
     assert_false(is_mounted(path));
 }
 
+TEST(test_a_volume_that_must_exist_is_not_created)
+{
+    struct container_spec spec;
+    char message[1024], path[256];
+
+    NEED_CONTAINERS();
+    spec_init(&spec, "strict", "true");
+    add_mount(&spec, CONTAINER_MOUNT_VOLUME, "vanished", "/data");
+    spec.mounts.items[0].must_exist = true;
+    assert_int_equal(create_and_start(&fx, &spec, message), ERR_NOT_FOUND);
+    assert_non_null(strstr(message, "volume vanished: its data is missing"));
+    fields_deinit(&container_spec_type, &spec);
+    (void)snprintf(path, sizeof(path), "%s/volumes/vanished", fx.state_dir);
+    assert_int_equal(access(path, F_OK), -1);
+}
+
 /* Else the next start would take half of the image's files for the user's own. */
 TEST(test_a_volume_is_filled_wholly_or_not_at_all)
 {
@@ -82,6 +99,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_volume_that_cannot_be_filled_is_not_left_mounted),
+        cmocka_unit_test(test_a_volume_that_must_exist_is_not_created),
         cmocka_unit_test(test_a_volume_is_filled_wholly_or_not_at_all),
     };
 

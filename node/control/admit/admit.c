@@ -144,6 +144,8 @@ int admit_node_join(struct admit *a, const struct node *node)
 
     if (store_removal(a->store, &node->id) != NULL)
         return refuse(a, ERR_REMOVED, "node %s was removed from the cluster", node->id.text);
+    if (node->spec.role == ROLE_MANAGER && check_stores_volumes(a, node) < 0)
+        return ERR_CONFLICT;
     new.spec_since = 1;
     return transaction_create(a->out, OBJECT_NODE, node_object(&new));
 }

@@ -77,6 +77,9 @@ NODISCARD int admit_network_create(struct admit *a, const struct network_spec *s
                                    struct id *out_id);
 NODISCARD int admit_network_remove(struct admit *a, const struct id *id);
 
+/* --- Volumes. Ends the claim, unless a task uses it and has no reason to go elsewhere. No data is removed. */
+NODISCARD int admit_volume_abandon(struct admit *a, const char *name);
+
 /* --- Secrets and configs: `kind` is OBJECT_SECRET or OBJECT_CONFIG, and `spec` is a
  * struct secret_spec or config_spec accordingly. */
 NODISCARD int admit_data_create(struct admit *a, unsigned kind, const void *spec,

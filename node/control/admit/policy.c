@@ -54,7 +54,7 @@ int check_may_promote(struct admit *a, const struct node *n)
                           "the version of Shoal on %s does not support the %s of service %s; "
                           "upgrade the node first",
                           node_name(n), unsupported(s, n), s->spec.name);
-    return 0;
+    return check_stores_volumes(a, n);
 }
 
 /* A misspelled setting would have no effect. */

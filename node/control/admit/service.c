@@ -67,6 +67,21 @@ static int check_volume_driver(struct admit *a, const struct mount *m)
         str_or_empty(m->target), d->name);
 }
 
+/* Another word would be taken for "false". */
+static int check_cache_label(struct admit *a, const struct mount *m)
+{
+    const char *value = m->volume_options == NULL
+                            ? NULL
+                            : str_map_get(&m->volume_options->labels, LABEL_VOLUME_CACHE);
+
+    if (value == NULL || strcmp(value, "true") == 0 || strcmp(value, "false") == 0)
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "ContainerSpec.Mounts: %.100s: label " LABEL_VOLUME_CACHE
+                  ": must be true or false",
+                  str_or_empty(m->target));
+}
+
 static int check_references(struct admit *a, const struct task_container *c)
 {
     for (size_t i = 0; i < c->secrets.count; i++) {
@@ -94,6 +109,8 @@ static int check_mounts(struct admit *a, const struct mount_list *mounts)
         const char *target = str_or_empty(mounts->items[i].target);
         int rc = check_volume_driver(a, &mounts->items[i]);
 
+        if (rc == 0)
+            rc = check_cache_label(a, &mounts->items[i]);
         if (rc < 0)
             return rc;
         for (size_t j = 0; j < i; j++)

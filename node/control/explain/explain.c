@@ -13,6 +13,7 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/periodic.h"
+#include "node/control/volumes/claim.h"
 
 #define SENTENCE_LEN_MAX 1536
 #define ERR_LEN_MAX      512 /* of an error inside a sentence */
@@ -143,6 +144,20 @@ static void explain_lost(struct explainer *e, struct why_reason *r)
                                                 : "the task will be replaced on another node");
 }
 
+/* Of a task on a node that is gone. False: no volume keeps it there. */
+static bool explain_tied(struct explainer *e, struct why_reason *r, const struct task *t)
+{
+    const struct volume *v = task_tying_volume(&e->p, t);
+    char text[TIE_TEXT_MAX];
+
+    if (v == NULL)
+        return false;
+    schedule_tie_text(&e->p, t, v, NULL, FILTER_READY, text);
+    r->code = WHY_WAITS_FOR_VOLUME;
+    explain_text(e, &r->message, "%s", text);
+    return true;
+}
+
 static void explain_given_up(struct explainer *e, struct why_reason *r, const struct task *dead)
 {
     const struct restart_policy *policy = e->s->spec.task.restart;
@@ -170,7 +185,8 @@ static void explain_dead(struct explainer *e, struct why_reason *r, const struct
     struct restart again = restart_decide(&e->p, e->s, of->task);
 
     if (!task_state_is_terminal(of->task->status.state)) {
-        explain_lost(e, r);
+        if (!explain_tied(e, r, of->task))
+            explain_lost(e, r);
         return;
     }
     if (!again.allowed) {
@@ -211,8 +227,8 @@ static void explain_pending(struct explainer *e, struct why_reason *r, const str
     struct why_reason *like = NULL;
     const struct task *other = NULL;
 
-    if (schedule_is_waiting(t)) {
-        r->code = WHY_WAITS_FOR_PREDECESSOR;
+    if (schedule_is_waiting(t) || schedule_is_tied(t)) {
+        r->code = schedule_is_tied(t) ? WHY_WAITS_FOR_VOLUME : WHY_WAITS_FOR_PREDECESSOR;
         explain_text(e, &r->message, "%s", t->status.err);
         return;
     }
@@ -368,7 +384,8 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
         explain_node_work(e, r, t);
     else
         explain_running(e, r, t);
-    if (!held && !of->slot->live_is_dead && t->status.state < TASK_RUNNING)
+    if (!held && !of->slot->live_is_dead && r->code != WHY_WAITS_FOR_VOLUME &&
+        t->status.state < TASK_RUNNING)
         add_history(e, r, of);
 }
 

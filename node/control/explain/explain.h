@@ -28,6 +28,7 @@
     E(WHY_WAITS_FOR_HEALTH, 7, "waits_for_health")                                             \
     E(WHY_NOT_READY, 50, "not_ready") /* its readiness check fails */                          \
     E(WHY_WAITS_FOR_SIDECAR, 51, "waits_for_sidecar")                                          \
+    E(WHY_WAITS_FOR_VOLUME, 60, "waits_for_volume") /* its holder cannot take the task */      \
     E(WHY_IMAGE_MISSING, 8, "image_missing")                                                   \
     E(WHY_BACKS_OFF, 9, "backs_off")  /* the task failed; restarted at Until */                \
     E(WHY_GIVEN_UP, 10, "given_up")   /* it ended and the restart policy allows no restart */  \

@@ -13,6 +13,7 @@
 #include "base/slice.h"
 #include "base/utf8.h"
 #include "node/control/explain/explain.h"
+#include "node/control/explain/volumes.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/tasks/service.h"
 
@@ -175,7 +176,10 @@ static void check_node(struct checkup *c, const struct node *n)
         report(c, FINDING_NODE_DOWN, SEVERITY_WARNING, &n->id,
                "start its daemon, or check the network to it; if it is lost for good, run `shoal "
                "node rm`",
-               "node %s is down; its tasks run elsewhere", node_name(n));
+               "node %s is down; %s", node_name(n),
+               node_holds_volumes(c->s, &n->id)
+                   ? "tasks with its volumes wait for it, the others run elsewhere"
+                   : "its tasks run elsewhere");
 }
 
 static void check_managers(struct checkup *c)
@@ -260,6 +264,8 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (!service->pending_delete)
             check_service(&c, service);
+    if (c.rc == 0)
+        c.rc = health_check_volumes(s, &health);
     if (c.rc < 0)
         fields_deinit(&cluster_health_type, &health);
     else

@@ -31,7 +31,9 @@
     E(FINDING_FIREWALL, 28, "firewall")                                                        \
     E(FINDING_GOSSIP_BLOCKED, 29, "gossip_blocked")                                            \
     E(FINDING_TRAFFIC_BLOCKED, 30, "traffic_blocked")                                          \
-    E(FINDING_LOG_LAGS, 31, "log_lags")
+    E(FINDING_LOG_LAGS, 31, "log_lags")                                                        \
+    E(FINDING_VOLUME_LOST, 60, "volume_lost")                                                  \
+    E(FINDING_VOLUME_COPY, 61, "volume_copy")
 FIELDS_ENUM(finding_code, FINDING_CODE_LIST);
 
 #define FINDING_SEVERITY_LIST(E)                           \

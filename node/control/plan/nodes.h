@@ -27,4 +27,16 @@ const char *node_name(const struct node *n);
 /* The first one; NULL: all have it. */
 const struct node *manager_lacking(const struct store *s, enum capability c);
 
+static inline bool node_is_drained(const struct node *n)
+{
+    return n->spec.availability == AVAILABILITY_DRAIN || n->description.is_departing;
+}
+
+/* Whether new tasks may be assigned to the node. */
+static inline bool node_takes_tasks(const struct node *n)
+{
+    return n->status.state == NODE_READY && !n->description.stopped &&
+           !n->description.is_departing && n->spec.availability == AVAILABILITY_ACTIVE;
+}
+
 #endif /* NODE_CONTROL_PLAN_NODES_H */

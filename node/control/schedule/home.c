@@ -1,36 +1,8 @@
 /* The node on which a replacement would like to stay: that of its predecessor. */
-#include <errno.h>
 #include <stdlib.h>
 
 #include "node/control/plan/leave.h"
 #include "node/control/schedule/impl.h"
-#include "node/object/sidecar.h"
-
-static bool mounts_named_volume(const struct task_container *c)
-{
-    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
-        const struct mount *m = &c->mounts.items[i];
-
-        if (m->type == MOUNT_VOLUME && !str_is_empty(m->source))
-            return true;
-    }
-    return false;
-}
-
-bool home_has_named_volume(struct plan *p, const struct task *t)
-{
-    bool found = mounts_named_volume(t->spec.container);
-    struct sidecar_list sidecars;
-
-    if (found)
-        return true;
-    if (sidecars_read(&t->spec, &sidecars, &(struct fault){ "" }) == -ENOMEM)
-        p->err = -ENOMEM;
-    for (size_t i = 0; i < sidecars.count && !found; i++)
-        found = mounts_named_volume(&sidecars.items[i].container);
-    sidecars_clear(&sidecars);
-    return found;
-}
 
 /* Of two tasks of a slot, whether `a` is the likelier to have written its data last. */
 static bool is_later(struct plan *p, const struct task *a, const struct task *b)
@@ -57,25 +29,13 @@ static struct home *find_home(const struct schedule *s, uint64_t slot)
                                         sizeof(*s->homes), compare_homes);
 }
 
-/* Failures push the task that ran out of the history. What remains tells the two cases apart: a slot
- * with data has stayed on one node, while one that never ran shuns the node of each failure. */
-static bool may_have_data(const struct plan *p, const struct home *h)
-{
-    const struct cluster *c = store_the_cluster(p->store);
-    const int64_t *limit = c == NULL ? NULL : c->spec.orchestration.task_history;
-    int64_t kept = limit == NULL ? TASK_HISTORY_DEFAULT : *limit;
-
-    return h->predecessor->running_since != 0 ||
-           (!h->has_moved && kept >= 0 && h->stored > (uint64_t)kept);
-}
-
 static void settle_home(struct schedule *s, struct plan *p, struct home *h)
 {
     const struct task *old = h->predecessor;
-    bool mounts = home_has_named_volume(p, h->task) && home_has_named_volume(p, old);
+    bool mounts = volumes_of_task(p, h->task).count > 0 && volumes_of_task(p, old).count > 0;
 
     h->predecessor_id = old->id;
-    h->has_volume = mounts && may_have_data(p, h);
+    h->has_volume = mounts && old->running_since != 0;
     if (mounts && !h->has_volume &&
         (old->status.state == TASK_REJECTED || old->status.state == TASK_FAILED))
         h->shunned = schedule_candidate(s, &old->node_id);
@@ -101,13 +61,8 @@ void home_find_all(struct schedule *s, struct plan *p, const struct tasks_view *
         const struct task *t = tasks->items[i];
         struct home *h = find_home(s, t->slot);
 
-        if (h == NULL)
+        if (h == NULL || t->status.state < TASK_ASSIGNED)
             continue;
-        h->stored += store_task(p->store, &t->id) != NULL;
-        if (t->status.state < TASK_ASSIGNED)
-            continue;
-        if (h->predecessor != NULL && !id_equal(&t->node_id, &h->predecessor->node_id))
-            h->has_moved = true;
         if (h->predecessor == NULL || is_later(p, t, h->predecessor))
             h->predecessor = t;
     }

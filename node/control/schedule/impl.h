@@ -3,6 +3,7 @@
 #define NODE_CONTROL_SCHEDULE_IMPL_H
 
 #include "node/control/schedule/schedule.h"
+#include "node/control/volumes/wanted.h"
 
 /* A task that got a node in this turn, or claimed room there. The store's index of the node lacks it. */
 struct arrival {
@@ -50,8 +51,6 @@ struct home {
     struct candidate *candidate;           /* the predecessor's; NULL: the task goes anywhere */
     struct candidate *shunned;             /* the task goes there only if no other node suits */
     struct id predecessor_id;
-    size_t stored;  /* tasks of the slot before this turn */
-    bool has_moved; /* they were on more than one node */
     bool has_volume, predecessor_stops;
     bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
 };
@@ -78,11 +77,53 @@ static inline bool holds_resources(const struct task *t)
     return !task_state_is_terminal(t->status.state) && t->status.state >= TASK_ASSIGNED;
 }
 
+static inline const struct resources *reservations(const struct task *t)
+{
+    return t->spec.resources == NULL ? NULL : t->spec.resources->reservations;
+}
+
 /* schedule.c: NULL: no such node. */
 struct candidate *schedule_candidate(struct schedule *s, const struct id *node);
+void candidate_count_task(struct candidate *c, const struct task *t);
+void candidate_add_arrival(struct plan *p, struct candidate *c, const struct task *t);
 
-/* home.c: whether the task or one of its sidecars mounts a named volume. */
-bool home_has_named_volume(struct plan *p, const struct task *t);
+/* schedule.c: the stored tasks of a node and its arrivals, as the plan has them now. NULL: no more. */
+struct node_iter {
+    struct store_iter it;
+    const struct task *stored;
+    const struct arrival *arrival;
+};
+
+const struct task *candidate_first_task(struct plan *p, const struct candidate *c,
+                                        struct node_iter *it);
+const struct task *candidate_next_task(struct plan *p, struct node_iter *it);
+
+/* filter.c: the first filter that excludes the node; FILTER_COUNT: none. */
+enum moment { NOW, AFTER_STOPS };
+enum filter filter_refusal(struct plan *p, const struct task *t, const struct candidate *c,
+                           enum moment when);
+
+static inline enum filter refusal(struct plan *p, const struct task *t, const struct candidate *c)
+{
+    return filter_refusal(p, t, c, NOW);
+}
+
+/* room.c: how `t` gets to h->candidate; MOVES: not at all. *out_refusal is what excludes it now. */
+enum homing { MOVES, STAYS, WAITS, STOPS_FIRST };
+enum homing room_at_home(struct plan *p, const struct task *t, const struct home *h,
+                         enum filter *out_refusal);
+
+/* What the claims of a task's volumes say. Each may be NULL. */
+struct tie {
+    const struct volume *volume;  /* the task can only go to its holder */
+    const struct volume *apart;   /* a second one, with another holder */
+    const struct volume *cache;   /* the task prefers its holder */
+    struct wanted_volumes wanted; /* to be claimed on the node that the task gets */
+};
+
+/* tie.c: first claims the copies that nodes have of volumes without a claim. `h` may be NULL. */
+struct tie tie_of(const struct schedule *s, struct plan *p, const struct task *t,
+                  const struct home *h);
 
 /* home.c: fills s->homes from the tasks of s->service. */
 void home_find_all(struct schedule *s, struct plan *p, const struct tasks_view *tasks);

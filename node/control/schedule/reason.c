@@ -4,7 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/control/schedule/constraint.h"
+
 #define WAITING "waiting for a task to stop on "
+#define TIED    "waiting for volume "
 
 enum number_place { BEFORE, AFTER, NOWHERE };
 
@@ -82,4 +85,72 @@ bool schedule_is_waiting(const struct task *t)
 {
     return t->status.state == TASK_PENDING && !str_is_empty(t->status.err) &&
            strncmp(t->status.err, WAITING, strlen(WAITING)) == 0;
+}
+
+/* --- Volumes */
+
+struct obstacle {
+    const char *cause, *detail, *remedy;
+};
+
+static struct obstacle obstacle_of_unready(const struct node *n)
+{
+    if (n->status.state != NODE_READY || n->description.stopped || n->description.is_departing)
+        return (struct obstacle){ "is down", "", "bring the node back" };
+    return (struct obstacle){ node_is_drained(n) ? "is drained" : "is paused", "",
+                              "make the node active" };
+}
+
+static struct obstacle obstacle_of(const struct task *t, const struct volume *v,
+                                   const struct node *n, enum filter refusal)
+{
+    if (n == NULL)
+        return (struct obstacle){ "was removed from the cluster", "",
+                                  "restore the data on another node (docs/volumes.md)" };
+    if (v->state == VOLUME_MISSING)
+        return (struct obstacle){ "no longer has it", "", "put the volume back" };
+    if (refusal == FILTER_READY || refusal == FILTER_COUNT)
+        return obstacle_of_unready(n);
+    if (refusal == FILTER_CONSTRAINT)
+        return (struct obstacle){ "is excluded by the constraint ",
+                                  constraints_refusing(&t->spec.placement->constraints, n),
+                                  "change the constraint" };
+    return (struct obstacle){ "cannot take the task: ", filter_texts[refusal].text,
+                              "change the service or the node" };
+}
+
+void schedule_tie_text(const struct plan *p, const struct task *t, const struct volume *v,
+                       const struct volume *apart, enum filter refusal, char out[TIE_TEXT_MAX])
+{
+    struct obstacle o = obstacle_of(t, v, plan_get_node(p, &v->node_id), refusal);
+
+    if (apart != NULL)
+        (void)snprintf(out, TIE_TEXT_MAX,
+                       TIED "%s on %s, but volume %s is on %s; mount only one of them, or start "
+                            "without the data of one: `shoal volume abandon NAME`",
+                       v->name, v->node_name, apart->name, apart->node_name);
+    else
+        (void)snprintf(out, TIE_TEXT_MAX,
+                       TIED "%s on %s, which %s%s; %s, or start without the data: `shoal volume "
+                            "abandon %s`",
+                       v->name, v->node_name, o.cause, str_or_empty(o.detail), o.remedy, v->name);
+}
+
+void schedule_set_tied(struct plan *p, const struct task *t, const struct volume *v,
+                       const struct volume *apart, enum filter refusal)
+{
+    char text[TIE_TEXT_MAX];
+    struct task *edited;
+
+    schedule_tie_text(p, t, v, apart, refusal, text);
+    edited = plan_edit_task(p, &t->id);
+    if (edited != NULL && (str_set(&edited->status.err, text) < 0 ||
+                           str_set(&edited->status.message, "pending task scheduling") < 0))
+        p->err = -ENOMEM;
+}
+
+bool schedule_is_tied(const struct task *t)
+{
+    return t->status.state == TASK_PENDING &&
+           strncmp(str_or_empty(t->status.err), TIED, strlen(TIED)) == 0;
 }

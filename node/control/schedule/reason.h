@@ -13,4 +13,15 @@ void schedule_set_waiting(struct plan *p, const struct id *task_id, const struct
 /* Whether it has that status; status.err then names the node. */
 bool schedule_is_waiting(const struct task *t);
 
+/* Why a task cannot go to the holder of `v`, and the ways out. `apart`: another volume of the task, with
+ * another holder, or NULL. `refusal`: the filter that excludes the holder. */
+#define TIE_TEXT_MAX 2048
+void schedule_tie_text(const struct plan *p, const struct task *t, const struct volume *v,
+                       const struct volume *apart, enum filter refusal, char out[TIE_TEXT_MAX]);
+
+/* Writes that as the task's status; whether it has such a status. */
+void schedule_set_tied(struct plan *p, const struct task *t, const struct volume *v,
+                       const struct volume *apart, enum filter refusal);
+bool schedule_is_tied(const struct task *t);
+
 #endif /* NODE_CONTROL_SCHEDULE_REASON_H */

@@ -1,7 +1,6 @@
 #include "node/control/schedule/schedule.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,7 +9,7 @@
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/impl.h"
 #include "node/control/schedule/reason.h"
-#include "node/object/capability.h"
+#include "node/control/volumes/claim.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5
@@ -19,12 +18,7 @@
 
 /* --- Counting */
 
-static const struct resources *reservations(const struct task *t)
-{
-    return t->spec.resources == NULL ? NULL : t->spec.resources->reservations;
-}
-
-static void count_task(struct candidate *c, const struct task *t)
+void candidate_count_task(struct candidate *c, const struct task *t)
 {
     const struct resources *r = reservations(t);
 
@@ -67,7 +61,7 @@ static void count_candidate(struct plan *p, struct candidate *c)
 
         if (t == NULL || !holds_resources(t))
             continue;
-        count_task(c, t);
+        candidate_count_task(c, t);
         if (!task_is_live(stored))
             count_stopping(c);
     }
@@ -112,7 +106,7 @@ static int compare_seats(const void *a, const void *b)
 
 /* --- The tasks of a node */
 
-static void add_arrival(struct plan *p, struct candidate *c, const struct task *t)
+void candidate_add_arrival(struct plan *p, struct candidate *c, const struct task *t)
 {
     const struct task *stored = store_task(p->store, &t->id);
     struct arrival *a;
@@ -128,13 +122,7 @@ static void add_arrival(struct plan *p, struct candidate *c, const struct task *
     c->arrivals = a;
 }
 
-struct node_iter {
-    struct store_iter it;
-    const struct task *stored;
-    const struct arrival *arrival;
-};
-
-static const struct task *next_of_node(struct plan *p, struct node_iter *it)
+const struct task *candidate_next_task(struct plan *p, struct node_iter *it)
 {
     const struct task *t = NULL;
 
@@ -145,13 +133,12 @@ static const struct task *next_of_node(struct plan *p, struct node_iter *it)
     return t;
 }
 
-/* The stored tasks and the arrivals, as the plan has them now. */
-static const struct task *first_of_node(struct plan *p, const struct candidate *c,
+const struct task *candidate_first_task(struct plan *p, const struct candidate *c,
                                         struct node_iter *it)
 {
     it->stored = store_first_of_node(p->store, &c->node->id, &it->it);
     it->arrival = c->arrivals;
-    return next_of_node(p, it);
+    return candidate_next_task(p, it);
 }
 
 /* --- Counting the tasks of a service */
@@ -233,123 +220,6 @@ static void mark_replaced(struct schedule *s, const struct task *t, enum marking
 
         set_replaced(s, c, how == MARK ? c->replaced + 1 : 0);
     }
-}
-
-/* --- Filters */
-
-/* Processors of 64 bits run programs of 32 bits. */
-static bool runs_32_bit(const struct node *n, const char *architecture)
-{
-    struct constraint c = { .key = "node.platform.arch", .equal = true };
-
-    if (strcmp(architecture, "386") != 0 && strcmp(architecture, "arm") != 0)
-        return false;
-    (void)snprintf(c.value, sizeof(c.value), "%s", architecture[0] == 'a' ? "arm64" : "amd64");
-    return constraint_holds(&c, n);
-}
-
-bool node_has_platform(const struct node *n, const struct placement *placement)
-{
-    if (placement == NULL || placement->platforms.count == 0)
-        return true;
-    for (size_t i = 0; i < placement->platforms.count; i++) {
-        const struct platform *wanted = &placement->platforms.items[i];
-        struct constraint c = { .key = "node.platform.arch", .equal = true };
-
-        if (str_is_empty(wanted->architecture))
-            return true;
-        (void)snprintf(c.value, sizeof(c.value), "%s", wanted->architecture);
-        if (constraint_holds(&c, n) || runs_32_bit(n, wanted->architecture))
-            return true;
-    }
-    return false;
-}
-
-static bool has_resources(const struct task *t, const struct candidate *c)
-{
-    const struct resources *r = reservations(t);
-
-    return r == NULL || (r->nano_cpus <= c->cpus_left && r->memory_bytes <= c->memory_left &&
-                         generic_pool_lacks(&c->generic, t) == NULL);
-}
-
-/* The port of `a` that conflicts with one of `b`; NULL: none. */
-static const struct port *clashing_port(const struct task *a, const struct task *b)
-{
-    for (size_t i = 0; i < a->ports.count; i++)
-        for (size_t j = 0; j < b->ports.count; j++)
-            if (a->ports.items[i].publish_mode == PUBLISH_HOST &&
-                b->ports.items[j].publish_mode == PUBLISH_HOST &&
-                a->ports.items[i].published_port == b->ports.items[j].published_port &&
-                a->ports.items[i].protocol == b->ports.items[j].protocol)
-                return &a->ports.items[i];
-    return NULL;
-}
-
-static bool wants_host_ports(const struct task *t)
-{
-    for (size_t i = 0; i < t->ports.count; i++)
-        if (t->ports.items[i].publish_mode == PUBLISH_HOST && t->ports.items[i].published_port != 0)
-            return true;
-    return false;
-}
-
-enum moment { NOW, AFTER_STOPS };
-
-static const struct task *port_holder(struct plan *p, const struct task *t,
-                                      const struct candidate *c, enum moment when,
-                                      const struct port **port)
-{
-    struct node_iter it;
-
-    if (!wants_host_ports(t))
-        return NULL;
-    for (const struct task *other = first_of_node(p, c, &it); other != NULL;
-         other = next_of_node(p, &it)) {
-        if (!holds_resources(other) || id_equal(&other->id, &t->id) ||
-            (when == AFTER_STOPS && !task_is_live(other)))
-            continue;
-        *port = clashing_port(t, other);
-        if (*port != NULL)
-            return other;
-    }
-    return NULL;
-}
-
-const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
-                                        const struct port **port)
-{
-    return port_holder(p, t, &(struct candidate){ .node = n }, NOW, port);
-}
-
-/* The first filter that excludes the node; FILTER_COUNT: none. */
-static enum filter refusal_at(struct plan *p, const struct task *t, const struct candidate *c,
-                              enum moment when)
-{
-    const struct placement *placement = t->spec.placement;
-    const struct port *port;
-
-    if (!node_takes_tasks(c->node))
-        return FILTER_READY;
-    if (!has_resources(t, c))
-        return FILTER_RESOURCES;
-    if (c->misfit != FILTER_COUNT)
-        return c->misfit;
-    if (port_holder(p, t, c, when, &port) != NULL)
-        return FILTER_HOST_PORT;
-    if (placement != NULL && placement->max_replicas != 0 &&
-        c->service_tasks >= placement->max_replicas)
-        return FILTER_MAX_REPLICAS;
-    if (c->node->description.problems.disk_full)
-        return FILTER_DISK;
-    if (capability_missing(&t->spec, &c->node->description) != NULL)
-        return FILTER_VERSION;
-    return FILTER_COUNT;
-}
-
-static enum filter refusal(struct plan *p, const struct task *t, const struct candidate *c)
-{
-    return refusal_at(p, t, c, NOW);
 }
 
 /* A global service's task belongs to one node. */
@@ -540,80 +410,6 @@ static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
     return b->best;
 }
 
-enum homing { MOVES, STAYS, WAITS, STOPS_FIRST };
-
-/* Whether `other` still needs its room after the stops, if `t` gets there by `how`. The room of another
- * slot is no reason to spare the predecessor: that slot's replacement may not have claimed it yet. */
-static bool keeps_room(const struct task *other, const struct task *t, const struct home *h,
-                       enum homing how)
-{
-    if (id_is_none(&other->node_id)) /* it has claimed the room */
-        return task_is_live(other);
-    if (!holds_resources(other))
-        return false;
-    if (task_is_live(other))
-        return how == WAITS || !id_equal(&other->id, &h->predecessor_id);
-    return how == WAITS && task_target(other) == TASK_SHUTDOWN && other->slot != t->slot &&
-           id_equal(&other->service_id, &t->service_id);
-}
-
-/* Recounts `c` as it will be when its stopping tasks have ended; with STOPS_FIRST, the predecessor too. */
-static bool fits_after_stops(struct plan *p, const struct task *t, const struct home *h,
-                             enum homing how, struct candidate *c)
-{
-    struct node_iter it;
-
-    c->cpus_left = c->node->description.resources.nano_cpus;
-    c->memory_left = c->node->description.resources.memory_bytes;
-    generic_pool_init(&c->generic, p, c->node);
-    for (const struct task *other = first_of_node(p, c, &it); other != NULL;
-         other = next_of_node(p, &it))
-        if (keeps_room(other, t, h, how))
-            count_task(c, other);
-    return refusal_at(p, t, c, AFTER_STOPS) == FILTER_COUNT;
-}
-
-/* Other tasks get only what `t` will leave over. */
-static void claim_room(struct plan *p, struct candidate *c, const struct candidate *after,
-                       const struct task *t)
-{
-    const struct resources *r = reservations(t);
-
-    if (r == NULL)
-        return;
-    add_arrival(p, c, t);
-    c->cpus_left = MIN(c->cpus_left, after->cpus_left - r->nano_cpus);
-    c->memory_left = MIN(c->memory_left, after->memory_left - r->memory_bytes);
-    c->block->has_best = false;
-}
-
-/* `best` is where the task would go otherwise, or NULL. */
-static enum homing homing(const struct schedule *s, struct plan *p, const struct task *t,
-                          const struct home *h, const struct candidate *best)
-{
-    const struct task *old = plan_get_task(p, &h->predecessor_id);
-    struct candidate c = *h->candidate;
-    enum homing how;
-
-    if (h->has_volume)
-        c.service_tasks -= c.replaced; /* with start-first, the two are one replica */
-    else if (best != NULL && compare_loads(s, best, &c) < 0)
-        return MOVES;
-    if (refusal(p, t, &c) == FILTER_COUNT)
-        return STAYS;
-    if (!h->has_volume && !h->predecessor_stops)
-        return MOVES;
-    if (old != NULL && task_is_live(old) && fits_after_stops(p, t, h, WAITS, &c))
-        how = WAITS;
-    else if (fits_after_stops(p, t, h, STOPS_FIRST, &c))
-        how = STOPS_FIRST;
-    else
-        return MOVES;
-    if (h->has_volume)
-        claim_room(p, h->candidate, &c, t);
-    return how;
-}
-
 /* Accepts NULL. */
 static void set_shunned(struct schedule *s, const struct candidate *c)
 {
@@ -624,22 +420,13 @@ static void set_shunned(struct schedule *s, const struct candidate *c)
     s->shunned = c;
 }
 
-/* NULL: no node suits. *out_how is set for a task without a node. */
-static struct candidate *choose(struct schedule *s, struct plan *p, const struct task *t,
-                                enum homing *out_how)
+/* NULL: none suits. */
+static struct candidate *best_of_all(struct schedule *s, struct plan *p, const struct task *t,
+                                     const struct candidate *shunned)
 {
-    struct home *home = home_of(s, t);
-    bool was_kept = home != NULL && home->is_kept;
     struct candidate *best = NULL;
-    enum homing how;
 
-    if (!id_is_none(&t->node_id)) {
-        best = schedule_candidate(s, &t->node_id);
-        return best != NULL && refusal(p, t, best) == FILTER_COUNT ? best : NULL;
-    }
-    home_set_kept(s, home, /*is_kept=*/false);
-    mark_replaced(s, t, MARK);
-    set_shunned(s, home == NULL ? NULL : home->shunned);
+    set_shunned(s, shunned);
     for (size_t i = 0; i < s->block_count; i++) {
         struct candidate *c = best_of_block(s, p, t, &s->blocks[i]);
 
@@ -647,11 +434,57 @@ static struct candidate *choose(struct schedule *s, struct plan *p, const struct
             best = c;
     }
     set_shunned(s, NULL);
-    how = home == NULL || home->candidate == NULL ? MOVES : homing(s, p, t, home, best);
+    return best;
+}
+
+struct choice {
+    struct candidate *candidate; /* NULL: no node suits */
+    enum homing how;
+    enum filter refusal; /* by the node on which the task wanted to stay */
+};
+
+/* `h` is a copy. A claim leaves one node to ask; a cache only says which is asked first. */
+static struct choice choose_from(struct schedule *s, struct plan *p, const struct task *t,
+                                 struct home h, const struct tie *tie)
+{
+    const struct volume *v = tie->volume != NULL ? tie->volume : tie->cache;
+    struct choice c = { .how = MOVES, .refusal = FILTER_READY };
+
+    if (tie->volume == NULL)
+        c.candidate = best_of_all(s, p, t, h.shunned);
+    else if (tie->apart != NULL || v->state == VOLUME_MISSING)
+        return c;
+    if (v != NULL) {
+        h.candidate = schedule_candidate(s, &v->node_id);
+        h.has_volume = true;
+    }
+    if (h.candidate == NULL ||
+        (!h.has_volume && c.candidate != NULL && compare_loads(s, c.candidate, h.candidate) < 0))
+        return c;
+    c.how = room_at_home(p, t, &h, &c.refusal);
+    if (c.how != MOVES)
+        c.candidate = h.candidate;
+    return c;
+}
+
+static struct choice choose(struct schedule *s, struct plan *p, const struct task *t,
+                            struct home *home, const struct tie *tie)
+{
+    bool was_kept = home != NULL && home->is_kept;
+    struct choice c = { .how = MOVES };
+
+    if (!id_is_none(&t->node_id)) {
+        c.candidate = schedule_candidate(s, &t->node_id);
+        if (c.candidate != NULL && refusal(p, t, c.candidate) != FILTER_COUNT)
+            c.candidate = NULL;
+        return c;
+    }
+    home_set_kept(s, home, /*is_kept=*/false);
+    mark_replaced(s, t, MARK);
+    c = choose_from(s, p, t, home == NULL ? (struct home){ .slot = t->slot } : *home, tie);
     mark_replaced(s, t, UNMARK);
-    *out_how = how;
-    home_set_kept(s, home, was_kept && (how == WAITS || how == STOPS_FIRST));
-    return how == MOVES ? best : home->candidate;
+    home_set_kept(s, home, was_kept && (c.how == WAITS || c.how == STOPS_FIRST));
+    return c;
 }
 
 /* --- Placing */
@@ -674,46 +507,58 @@ static void place(const struct schedule *s, struct plan *p, const struct id *tas
     c->service_tasks++;
     for (size_t d = 0; d < s->preferences; d++)
         ++*c->spread[d];
-    count_task(c, t);
-    add_arrival(p, c, t);
+    candidate_count_task(c, t);
+    candidate_add_arrival(p, c, t);
     c->block->has_best = false;
 }
 
 /* Data comes before availability: where both do not fit, start-first becomes stop-first. */
 static void wait_at_home(struct plan *p, const struct task *t, const struct home *h,
-                         enum homing how)
+                         const struct choice *c)
 {
-    const struct task *old = plan_get_task(p, &h->predecessor_id);
+    const struct task *old = h == NULL ? NULL : plan_get_task(p, &h->predecessor_id);
 
-    schedule_set_waiting(p, &t->id, h->candidate->node);
-    if (how == STOPS_FIRST && old != NULL && task_is_live(old))
+    schedule_set_waiting(p, &t->id, c->candidate->node);
+    if (c->how == STOPS_FIRST && old != NULL && task_is_live(old))
         task_shut(p, &h->predecessor_id, TASK_SHUTDOWN);
 }
 
-static void decide(struct schedule *s, struct plan *p, const struct task *t)
+static void refuse_everywhere(const struct schedule *s, struct plan *p, const struct task *t)
 {
     size_t refused[FILTER_COUNT + 1] = { 0 };
-    struct candidate *best;
-    enum homing how = MOVES;
 
-    prepare(s, p, t);
-    best = choose(s, p, t, &how);
-    if (best != NULL) {
-        if (how == WAITS || how == STOPS_FIRST)
-            wait_at_home(p, t, home_of(s, t), how);
-        else
-            place(s, p, &t->id, best);
-        return;
-    }
     for (size_t i = 0; i < s->candidate_count; i++)
         if (may_go_to(t, &s->candidates[i]))
             refused[refusal(p, t, &s->candidates[i])]++;
     schedule_set_reason(p, &t->id, refused);
 }
 
+static void decide(struct schedule *s, struct plan *p, const struct task *t)
+{
+    struct home *home;
+    struct choice c;
+    struct tie tie;
+
+    prepare(s, p, t);
+    home = home_of(s, t);
+    tie = tie_of(s, p, t, home);
+    c = choose(s, p, t, home, &tie);
+    if (c.candidate == NULL && tie.volume != NULL) {
+        schedule_set_tied(p, t, tie.volume, tie.apart, c.refusal);
+    } else if (c.candidate == NULL) {
+        refuse_everywhere(s, p, t);
+    } else if (c.how == WAITS || c.how == STOPS_FIRST) {
+        wait_at_home(p, t, home, &c);
+    } else {
+        place(s, p, &t->id, c.candidate);
+        for (size_t i = 0; i < tie.wanted.count; i++)
+            (void)volume_claim_for(p, &t->id, &tie.wanted.items[i]); /* p->err says if it failed */
+    }
+}
+
 static bool waits_for_its_volume(struct plan *p, const struct task *t)
 {
-    return schedule_is_waiting(t) && task_is_live(t) && home_has_named_volume(p, t);
+    return schedule_is_waiting(t) && task_is_live(t) && volumes_of_task(p, t).count > 0;
 }
 
 static void serve_waiting_of(struct schedule *s, struct plan *p, const struct id *service)

@@ -6,14 +6,15 @@
  * the task that this one replaces does not count), then fewest tasks, then least reserved memory,
  * then the id. Tasks that are stopping count only for the filters.
  *
- * A replacement stays on its predecessor's node if that node passes the filters and either the task
- * has a named volume, or it is part of an update and no node has fewer tasks. If it needs what a
- * stopping task still holds there, and that will be enough, it waits. With a named volume it is then
- * served before all other tasks, and a predecessor that still runs is stopped if both will not fit. */
+ * A task whose volume has a claim goes to the holder, or waits. Any other replacement stays on its
+ * predecessor's node if that node passes the filters and either the slot has run there with a named volume,
+ * or it is part of an update and no node has fewer tasks. If it needs what a stopping task still holds
+ * there, and that will be enough, it waits. With a volume it is then served before all other tasks, and a
+ * predecessor that still runs is stopped if both will not fit. */
 #ifndef NODE_CONTROL_SCHEDULE_SCHEDULE_H
 #define NODE_CONTROL_SCHEDULE_SCHEDULE_H
 
-#include "node/control/plan/plan.h"
+#include "node/control/plan/nodes.h"
 #include "node/control/schedule/generic_pool.h"
 
 struct schedule;
@@ -70,17 +71,5 @@ const char *spread_value(const struct placement_preference *preference, const st
 
 /* Whether the image runs there, as far as `p` names platforms. */
 bool node_has_platform(const struct node *n, const struct placement *p);
-
-static inline bool node_is_drained(const struct node *n)
-{
-    return n->spec.availability == AVAILABILITY_DRAIN || n->description.is_departing;
-}
-
-/* Whether new tasks may be assigned to the node. */
-static inline bool node_takes_tasks(const struct node *n)
-{
-    return n->status.state == NODE_READY && !n->description.stopped &&
-           !n->description.is_departing && n->spec.availability == AVAILABILITY_ACTIVE;
-}
 
 #endif /* NODE_CONTROL_SCHEDULE_SCHEDULE_H */

@@ -1,8 +1,12 @@
 /* Which tasks of a service go first: what does not run, then from the fullest node, then the
- * highest slot. */
+ * highest slot. Slots with a claimed volume go last, the highest first, so that the others keep their data. */
 #include <errno.h>
 
+#include "node/control/schedule/reason.h"
 #include "node/control/tasks/service.h"
+#include "node/control/volumes/claim.h"
+
+#define RANK_TIED 3
 
 struct candidate {
     struct slot *slot; /* NULL: it is gone */
@@ -28,8 +32,10 @@ static size_t position_of(const struct objects_view *nodes, const struct id *id)
     return nodes->count;
 }
 
-static int rank_of(const struct slot *slot, const struct task *t)
+static int rank_of(const struct plan *p, const struct slot *slot, const struct task *t)
 {
+    if (t != NULL && (task_is_tied(p, t) || schedule_is_tied(t)))
+        return RANK_TIED;
     return t == NULL || slot->live_is_dead ? 0 : task_is_ready(t) ? 2 : 1;
 }
 
@@ -37,7 +43,7 @@ static bool goes_before(const struct candidate *a, const struct candidate *b, co
 {
     if (a->rank != b->rank)
         return a->rank < b->rank;
-    if (load[a->node] != load[b->node])
+    if (a->rank != RANK_TIED && load[a->node] != load[b->node])
         return load[a->node] > load[b->node];
     return a->slot->number > b->slot->number;
 }
@@ -70,7 +76,7 @@ void scale_down(struct plan *p, struct slots *slots, size_t surplus)
         if (t == NULL)
             continue;
         all[count] = (struct candidate){ .slot = slot,
-                                         .rank = rank_of(slot, t),
+                                         .rank = rank_of(p, slot, t),
                                          .node = position_of(&nodes, &t->node_id) };
         load[all[count++].node]++;
     }

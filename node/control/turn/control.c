@@ -23,6 +23,7 @@
 #include "node/control/policy/policies.h"
 #include "node/control/tasks/service.h"
 #include "node/control/turn/agenda.h"
+#include "node/control/volumes/follow.h"
 
 #define REPORTS_MAX      65536 /* waiting for a turn */
 #define TURN_CHANGES_MAX 1024  /* tasks changed by reports, and again by services */
@@ -54,7 +55,7 @@ struct control {
     struct list reports;
     struct list planned_reports; /* part of the current plan */
     size_t report_count;
-    bool all_dirty, nodes_dirty, networks_dirty;
+    bool all_dirty, nodes_dirty, networks_dirty, volumes_dirty;
     bool started, planning;
     mono_ns deadline; /* of what belongs to no service */
 };
@@ -198,6 +199,12 @@ static void mark_change(struct control *c, const struct store_change *change)
         break;
     case OBJECT_NETWORK:
         c->networks_dirty = c->all_dirty = true;
+        break;
+    case OBJECT_VOLUME:
+        c->volumes_dirty = true;
+        if (c->started &&
+            volume_changed(object_volume(change->before), object_volume(change->after)))
+            c->all_dirty = true;
         break;
     default:
         break;
@@ -418,6 +425,7 @@ static size_t reconcile_one(struct control *c, struct plan *p, struct schedule *
     struct tasks_view tasks;
 
     p->deadline = MONO_NEVER;
+    volumes_follow_tasks(p, service);
     service_reconcile(p, c->allocator, schedule, service);
     policies_reconcile(&c->policies, p, service);
     wait.deadline = p->deadline;
@@ -479,6 +487,8 @@ static void decide(struct control *c, struct plan *p)
         gossip_keys_reconcile(&c->gossip_keys, p);
         roots_reconcile(p);
     }
+    if (c->volumes_dirty || c->all_dirty)
+        volumes_follow_nodes(p);
     remove_unused_networks(p);
     if (c->networks_dirty)
         allocate_networks(c->allocator, p);
@@ -487,8 +497,8 @@ static void decide(struct control *c, struct plan *p)
 
 static mono_ns next_turn(const struct control *c)
 {
-    if (c->all_dirty || c->nodes_dirty || c->networks_dirty || !c->is_agenda_complete ||
-        !list_is_empty(&c->reports))
+    if (c->all_dirty || c->nodes_dirty || c->networks_dirty || c->volumes_dirty ||
+        !c->is_agenda_complete || !list_is_empty(&c->reports))
         return 0;
     return MIN(MIN(c->deadline, c->policies.deadline), agenda_deadline(&c->agenda));
 }
@@ -532,7 +542,7 @@ int control_turn(struct control *c, const struct store *s, struct control_time n
     if (!c->all_dirty) /* what was not looked at keeps its deadline */
         plan.deadline = MIN(plan.deadline, c->deadline);
     c->deadline = plan.deadline;
-    c->all_dirty = c->nodes_dirty = c->networks_dirty = false;
+    c->all_dirty = c->nodes_dirty = c->networks_dirty = c->volumes_dirty = false;
     plan_deinit(&plan);
     if (rc < 0) {
         fields_deinit(&transaction_type, &out->plan);

@@ -30,3 +30,124 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n)
     if (str_set(&v->node_name, node_name(n)) < 0)
         p->err = -ENOMEM;
 }
+
+void volume_abandon(struct volume *v, wall_ns now)
+{
+    v->node_id = (struct id){ "" };
+    v->state = VOLUME_ABANDONED;
+    v->abandoned_at = now;
+}
+
+bool volume_may_be_claimed(const struct plan *p, const char *name)
+{
+    struct store_iter it;
+
+    /* Once there is a claim, no older node becomes a member of Raft. */
+    if (store_count(p->store, OBJECT_VOLUME) == 0 &&
+        manager_lacking(p->store, CAPABILITY_VOLUMES) != NULL)
+        return false;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
+        const struct node_volume *listed = node_volume_find(&n->description.volumes, name);
+
+        if (listed != NULL && listed->has_options)
+            return false;
+    }
+    return true;
+}
+
+struct volume *volume_create(struct plan *p, const char *name, const struct node *holder)
+{
+    struct volume *v = plan_create_volume(p);
+
+    if (v == NULL)
+        return NULL;
+    volume_hand_over(p, v, holder);
+    if (str_set(&v->name, name) < 0) {
+        p->err = -ENOMEM;
+        return NULL;
+    }
+    return v;
+}
+
+static const struct volume *claim_on(struct plan *p, const char *name, const struct node *n)
+{
+    const struct volume *seen = volume_named(p, name);
+    struct volume *v;
+
+    if (seen == NULL)
+        return volume_create(p, name, n);
+    if (id_equal(&seen->node_id, &n->id) && seen->state != VOLUME_MISSING)
+        return seen;
+    v = plan_edit_volume(p, &seen->id);
+    if (v == NULL)
+        return NULL;
+    if (v->state != VOLUME_ABANDONED)
+        volume_abandon(v, p->now.wall);
+    volume_hand_over(p, v, n);
+    return v;
+}
+
+const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
+                                      const struct wanted_volume *w)
+{
+    struct task *t = plan_edit_task(p, task_id);
+    const struct node *n = t == NULL ? NULL : plan_get_node(p, &t->node_id);
+    const struct volume *v = n == NULL ? NULL : claim_on(p, w->name, n);
+    const struct task_volume *known;
+    struct task_volume *used;
+
+    if (v == NULL)
+        return NULL;
+    known = task_volume_find(&t->volumes, w->name);
+    used = known != NULL ? &t->volumes.items[known - t->volumes.items] : LIST_ADD(&t->volumes);
+    if (used == NULL || str_set(&used->name, w->name) < 0) {
+        t->volumes.count -= used != NULL && known == NULL; /* it owns nothing yet */
+        p->err = -ENOMEM;
+        return NULL;
+    }
+    used->id = v->id;
+    used->epoch = v->epoch;
+    used->is_cache = volume_is_cache(p, t, w);
+    used->must_exist = !used->is_cache && v->made_at != 0;
+    return v;
+}
+
+bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_volume *w)
+{
+    struct store_iter it;
+
+    if (!w->is_cache)
+        return false;
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+        struct wanted_volumes all = { 0 };
+        const struct wanted_volume *other;
+
+        if (!id_equal(&s->id, &t->service_id))
+            all = volumes_of_slot(p, s, t->slot);
+        other = wanted_find(&all, w->name);
+        if (other != NULL && !other->is_cache)
+            return false;
+    }
+    return true;
+}
+
+bool task_is_settled(const struct store *s, const struct task *t)
+{
+    const struct node *n = store_node(s, &t->node_id);
+    struct store_iter it;
+
+    if (n == NULL || !node_takes_tasks(n) || !task_is_live(t) ||
+        task_state_is_terminal(t->status.state))
+        return false;
+    STORE_EACH_OF_SERVICE (&it, s, &t->service_id, other)
+        if (task_is_live(other) && id_is_none(&other->node_id))
+            return false;
+    return true;
+}
+
+const struct node_volume *node_copy(const struct node *n, const char *name)
+{
+    const struct node_volume *v = node_volume_find(&n->description.volumes, name);
+
+    return v == NULL || v->is_removed || v->has_options ? NULL : v;
+}

@@ -2,7 +2,7 @@
 #ifndef NODE_CONTROL_VOLUMES_CLAIM_H
 #define NODE_CONTROL_VOLUMES_CLAIM_H
 
-#include "node/control/plan/plan.h"
+#include "node/control/volumes/wanted.h"
 
 /* As the plan has it; NULL: none. */
 const struct volume *volume_named(const struct plan *p, const char *name);
@@ -16,8 +16,31 @@ static inline bool task_is_tied(const struct plan *p, const struct task *t)
     return task_tying_volume(p, t) != NULL;
 }
 
-/* Makes `n` the holder, in the next epoch. The state is NEW until `n` lists the volume or runs a task on
+/* Makes `n` the holder, in the next epoch. The state is NEW until `n` lists data in it or runs a task on
  * it. `v` is being edited in `p`. */
 void volume_hand_over(struct plan *p, struct volume *v, const struct node *n);
+
+void volume_abandon(struct volume *v, wall_ns now);
+
+/* Of a name without a claim. Not while a manager is too old to store one, nor if a node mounts a volume of
+ * that name from elsewhere. */
+bool volume_may_be_claimed(const struct plan *p, const char *name);
+
+/* NULL: out of memory. */
+struct volume *volume_create(struct plan *p, const char *name, const struct node *holder);
+
+/* Makes the task's node the holder, and notes the claim in the task. Data on another node is abandoned.
+ * NULL: out of memory. */
+const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
+                                      const struct wanted_volume *w);
+
+/* Only if every service that mounts it says so. */
+bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_volume *w);
+
+/* It is meant to run, its node is fine, and no task of its service waits for a node. */
+bool task_is_settled(const struct store *s, const struct task *t);
+
+/* The volume with that name on the node's own disk, as far as it has listed it; NULL: none. */
+const struct node_volume *node_copy(const struct node *n, const char *name);
 
 #endif /* NODE_CONTROL_VOLUMES_CLAIM_H */

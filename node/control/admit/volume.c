@@ -1,0 +1,37 @@
+/* Requests about the claims of volumes. */
+#include "base/err.h"
+#include "node/control/admit/impl.h"
+#include "node/control/plan/nodes.h"
+#include "node/control/volumes/claim.h"
+
+int check_stores_volumes(struct admit *a, const struct node *n)
+{
+    if (store_count(a->store, OBJECT_VOLUME) == 0 || node_has(&n->description, CAPABILITY_VOLUMES))
+        return 0;
+    return refuse(a, ERR_CONFLICT,
+                  "the version of Shoal on %s cannot store which node has a volume, so it cannot "
+                  "be a manager of this cluster; upgrade the node first",
+                  node_name(n));
+}
+
+int admit_volume_abandon(struct admit *a, const char *name)
+{
+    const struct volume *v = object_volume(store_find_name(a->store, OBJECT_VOLUME, name));
+    struct volume changed;
+    struct store_iter it;
+
+    if (v == NULL)
+        return refuse(a, ERR_NOT_FOUND,
+                      "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes",
+                      name);
+    STORE_EACH_OF_NODE (&it, a->store, &v->node_id, t)
+        if (task_volume_find(&t->volumes, name) != NULL && task_is_settled(a->store, t))
+            return refuse(a, ERR_IN_USE,
+                          "volume %.100s is in use by service %s on %.64s; scale the service to 0, "
+                          "or drain the node",
+                          name, t->service_name, v->node_name);
+    changed = *v; /* borrows */
+    if (v->state != VOLUME_ABANDONED)
+        volume_abandon(&changed, a->wall);
+    return transaction_update(a->out, OBJECT_VOLUME, volume_object(&changed));
+}

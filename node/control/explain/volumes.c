@@ -1,0 +1,74 @@
+#include "node/control/explain/volumes.h"
+
+#include <stdio.h>
+
+#include "node/control/plan/nodes.h"
+#include "node/control/volumes/claim.h"
+
+#define TEXT_LEN_MAX 1024 /* two names of volumes, or one and two of nodes */
+
+bool node_holds_volumes(const struct store *s, const struct id *node)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (id_equal(&v->node_id, node))
+            return true;
+    return false;
+}
+
+static int check_holder(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    bool is_removed = store_node(s, &v->node_id) == NULL;
+    char message[TEXT_LEN_MAX], remedy[TEXT_LEN_MAX];
+
+    if (v->state == VOLUME_ABANDONED || (v->state != VOLUME_MISSING && !is_removed))
+        return 0;
+    (void)snprintf(message, sizeof(message),
+                   is_removed ? "volume %s was on %s, which was removed from the cluster"
+                              : "volume %s is missing on %s",
+                   v->name, v->node_name);
+    (void)snprintf(remedy, sizeof(remedy),
+                   "put its data back as docs/volumes.md describes, or give it up: `shoal volume "
+                   "abandon %s`",
+                   v->name);
+    return finding_add(out, FINDING_VOLUME_LOST, SEVERITY_WARNING, &v->node_id, message, remedy);
+}
+
+static int check_copies(const struct store *s, const struct node *n, struct cluster_health *out)
+{
+    const struct node_volume_list *all = &n->description.volumes.list;
+    char message[TEXT_LEN_MAX], remedy[TEXT_LEN_MAX];
+    int rc = 0;
+
+    for (size_t i = 0; i < all->count && rc == 0; i++) {
+        const char *name = all->items[i].name;
+        const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
+
+        if (v == NULL || v->state == VOLUME_ABANDONED || id_equal(&v->node_id, &n->id) ||
+            node_copy(n, name) == NULL)
+            continue;
+        (void)snprintf(message, sizeof(message),
+                       "volume %s is on %s, and %s has another volume of that name", name,
+                       v->node_name, node_name(n));
+        (void)snprintf(remedy, sizeof(remedy),
+                       "save what you need from it, then run `shoal volume rm %s` on %s", name,
+                       node_name(n));
+        rc = finding_add(out, FINDING_VOLUME_COPY, SEVERITY_NOTE, &n->id, message, remedy);
+    }
+    return rc;
+}
+
+int health_check_volumes(const struct store *s, struct cluster_health *out)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (rc == 0)
+            rc = check_holder(s, v, out);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (rc == 0)
+            rc = check_copies(s, n, out);
+    return rc;
+}

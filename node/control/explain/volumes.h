@@ -1,0 +1,12 @@
+/* node/control/explain/volumes.h - Findings about volumes. Pure. */
+#ifndef NODE_CONTROL_EXPLAIN_VOLUMES_H
+#define NODE_CONTROL_EXPLAIN_VOLUMES_H
+
+#include "node/control/explain/health.h"
+
+/* Data that is lost, and other nodes' volumes with the name of a claim.  -ENOMEM */
+NODISCARD int health_check_volumes(const struct store *s, struct cluster_health *out);
+
+bool node_holds_volumes(const struct store *s, const struct id *node);
+
+#endif /* NODE_CONTROL_EXPLAIN_VOLUMES_H */

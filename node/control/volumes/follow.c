@@ -1,0 +1,211 @@
+#include "node/control/volumes/follow.h"
+
+#include "base/log.h"
+#include "node/control/plan/leave.h"
+#include "node/control/volumes/claim.h"
+
+#define ABANDONED_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
+
+/* --- Nodes */
+
+static void set_state(struct plan *p, const struct volume *seen, enum volume_state state)
+{
+    struct volume *v = seen->state == state ? NULL : plan_edit_volume(p, &seen->id);
+
+    if (v != NULL)
+        v->state = state;
+}
+
+/* A node also creates the volume for a task that it then rejects. */
+static void note_listed(struct plan *p, const struct volume *seen, const struct node_volume *listed)
+{
+    enum volume_state state =
+        seen->state == VOLUME_NEW && listed->size == 0 ? VOLUME_NEW : VOLUME_HELD;
+    wall_ns made_at = MAX(listed->made_at, 1);
+    struct volume *v;
+
+    if (seen->state == state && seen->size == listed->size && seen->made_at == made_at)
+        return;
+    v = plan_edit_volume(p, &seen->id);
+    if (v == NULL)
+        return;
+    v->state = state;
+    v->size = listed->size;
+    v->made_at = made_at;
+}
+
+/* Until the holder has listed the volume, its list may be older than the claim. */
+static void follow_holder(struct plan *p, const struct volume *v, const struct node *holder)
+{
+    const struct node_volumes *all = &holder->description.volumes;
+    const struct node_volume *listed = node_volume_find(all, v->name);
+
+    if (listed == NULL) {
+        if (all->is_complete && v->made_at != 0)
+            set_state(p, v, VOLUME_MISSING);
+    } else if (listed->is_removed ? v->made_at != 0 : listed->has_options) {
+        plan_remove(p, OBJECT_VOLUME, &v->id);
+    } else if (!listed->is_removed) {
+        note_listed(p, v, listed);
+    }
+}
+
+/* While a copy exists, the claim keeps it from being adopted again. */
+static bool is_forgotten(const struct plan *p, const struct volume *v)
+{
+    struct store_iter it;
+
+    if (v->state != VOLUME_ABANDONED || p->now.wall < v->abandoned_at + ABANDONED_KEPT_NS)
+        return false;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (node_copy(n, v->name) != NULL)
+            return false;
+    return true;
+}
+
+void volumes_follow_nodes(struct plan *p)
+{
+    struct store_iter it;
+
+    /* At an upgrade, running tasks choose before any service adopts a copy that is idle. */
+    if (store_count(p->store, OBJECT_VOLUME) == 0)
+        STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+            volumes_follow_tasks(p, &s->id);
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+        const struct node *holder = v == NULL ? NULL : plan_get_node(p, &v->node_id);
+
+        if (holder != NULL)
+            follow_holder(p, v, holder);
+        else if (v != NULL && is_forgotten(p, v))
+            plan_remove(p, OBJECT_VOLUME, &v->id);
+    }
+}
+
+/* --- Tasks */
+
+/* As its node has reported. A task of a node that is silent may have done anything. */
+static bool never_started(const struct task *t)
+{
+    return t->running_since == 0 &&
+           (t->status.state == TASK_REJECTED ||
+            (t->status.state == TASK_SHUTDOWN && t->status.container == NULL));
+}
+
+static bool may_write(const struct task *t, const struct volume *v)
+{
+    return t != NULL && task_volume_find(&t->volumes, v->name) != NULL && !never_started(t);
+}
+
+/* The store's index of the holder lacks the tasks that were placed in this turn. */
+static bool may_have_data(struct plan *p, const struct volume *v)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &v->node_id, stored)
+        if (may_write(plan_get_task(p, &stored->id), v))
+            return true;
+    for (const struct omap_node *n = omap_first(&p->changed[OBJECT_TASK]); n != NULL;
+         n = omap_next(n)) {
+        struct id id;
+
+        if (id_parse(omap_key(n), &id) < 0 || may_write(plan_get_task(p, &id), v))
+            return true;
+    }
+    return false;
+}
+
+static void follow_task(struct plan *p, const struct task *t, const struct task_volume *used)
+{
+    const struct volume *v = plan_get_volume(p, &used->id);
+
+    if (v == NULL || v->state == VOLUME_ABANDONED)
+        return;
+    if (!id_equal(&v->node_id, &t->node_id)) {
+        if (used->epoch < v->epoch && !used->is_cache && !task_state_is_terminal(t->status.state))
+            task_shut(p, &t->id, TASK_SHUTDOWN);
+        return;
+    }
+    if (v->state != VOLUME_NEW || used->epoch != v->epoch ||
+        (t->status.state < TASK_RUNNING && !task_is_dead(p, t)))
+        return;
+    if (!never_started(t))
+        set_state(p, v, VOLUME_HELD);
+    else if (v->epoch == 1 && !may_have_data(p, v))
+        plan_remove(p, OBJECT_VOLUME, &v->id);
+}
+
+static bool has_its_claims(const struct plan *p, const struct task *t)
+{
+    for (size_t i = 0; i < t->volumes.count; i++) {
+        const struct volume *v = plan_get_volume(p, &t->volumes.items[i].id);
+
+        if (v == NULL || v->state == VOLUME_ABANDONED)
+            return false;
+    }
+    return t->volumes.count > 0;
+}
+
+static void adopt(struct plan *p, const struct task *t)
+{
+    struct wanted_volumes wanted = volumes_of_task(p, t);
+
+    for (size_t i = 0; i < wanted.count; i++) {
+        const struct wanted_volume *w = &wanted.items[i];
+        const struct volume *v = volume_named(p, w->name);
+        bool is_free = v == NULL ? volume_may_be_claimed(p, w->name)
+                                 : v->state == VOLUME_ABANDONED && task_is_settled(p->store, t);
+
+        if (w->is_shared || !(is_free || (v != NULL && id_equal(&v->node_id, &t->node_id))))
+            continue;
+        v = volume_claim_for(p, &t->id, w);
+        if (v != NULL && v->state == VOLUME_NEW)
+            set_state(p, v, VOLUME_HELD);
+    }
+}
+
+static bool claims_volumes(struct plan *p, const struct service *s)
+{
+    struct wanted_volumes wanted = volumes_of_slot(p, s, 1);
+
+    for (size_t i = 0; i < wanted.count; i++)
+        if (!wanted.items[i].is_shared)
+            return true;
+    return false;
+}
+
+void volumes_follow_tasks(struct plan *p, const struct id *service_id)
+{
+    const struct service *s = plan_get_service(p, service_id);
+    bool adopts = s != NULL && claims_volumes(p, s);
+    struct store_iter it;
+
+    if (!adopts && store_count(p->store, OBJECT_VOLUME) == 0)
+        return;
+    STORE_EACH_OF_SERVICE (&it, p->store, service_id, stored) {
+        const struct task *t =
+            adopts || stored->volumes.count > 0 ? plan_get_task(p, &stored->id) : NULL;
+
+        for (size_t i = 0; t != NULL && i < t->volumes.count; i++)
+            follow_task(p, t, &t->volumes.items[i]);
+        if (t != NULL && adopts && t->status.state == TASK_RUNNING && task_is_live(t) &&
+            !has_its_claims(p, t) && !task_is_dead(p, t))
+            adopt(p, t);
+    }
+}
+
+/* --- Changes */
+
+bool volume_changed(const struct volume *before, const struct volume *after)
+{
+    if (before == NULL || after == NULL)
+        return before != NULL;
+    if (after->abandoned_at != before->abandoned_at)
+        log_warn("volumes", "volume %s: its data on %s is abandoned; tasks start without it",
+                 after->name, before->node_name);
+    if (after->state == VOLUME_MISSING && before->state != VOLUME_MISSING)
+        log_warn("volumes", "volume %s: its data is missing on %s; its tasks wait", after->name,
+                 after->node_name);
+    return !id_equal(&before->node_id, &after->node_id) ||
+           (before->state == VOLUME_MISSING) != (after->state == VOLUME_MISSING);
+}

@@ -1,0 +1,18 @@
+/* node/control/volumes/follow.h - Claims follow what nodes and tasks report. Pure. */
+#ifndef NODE_CONTROL_VOLUMES_FOLLOW_H
+#define NODE_CONTROL_VOLUMES_FOLLOW_H
+
+#include "node/control/plan/plan.h"
+
+/* After nodes have changed: sizes, and volumes that were removed or are missing. */
+void volumes_follow_nodes(struct plan *p);
+
+/* Before the service is reconciled, which may forget its tasks. A claim is held once a task has run, and
+ * ends if its only task never started. Running tasks claim what nobody holds. A task on a former holder
+ * is stopped. */
+void volumes_follow_tasks(struct plan *p, const struct id *service_id);
+
+/* Logs data that was given up. True: services may have to be placed differently. */
+bool volume_changed(const struct volume *before, const struct volume *after);
+
+#endif /* NODE_CONTROL_VOLUMES_FOLLOW_H */

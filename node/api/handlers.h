@@ -123,6 +123,8 @@ void handle_exec_start(struct request *r);
 void handle_exec_inspect(struct request *r);
 void handle_exec_resize(struct request *r);
 /* volumes.c */
+void handle_cluster_volume_list(struct request *r);
+void handle_volume_abandon(struct request *r);
 void handle_volume_list(struct request *r);
 void handle_volume_create(struct request *r);
 void handle_volume_inspect(struct request *r);

@@ -1,5 +1,7 @@
-/* Volumes of this node. */
+/* Volumes of this node, and of the cluster. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "node/cli/commands.h"
 
@@ -22,6 +24,15 @@ static const struct option_def prune_options[] = {
     OPTIONS_END,
 };
 
+static const struct option_def ls_options[] = {
+    { .name = "cluster", .kind = OPTION_FLAG, .help = "list the named volumes of all nodes" },
+    { .name = "format",
+      .placeholder = "FORMAT",
+      .help = "output format: table or json (default table)" },
+    { .name = "quiet", .letter = 'q', .kind = OPTION_FLAG, .help = "print only the first column" },
+    OPTIONS_END,
+};
+
 static int run_create(struct invocation *in)
 {
     json_auto_t *body =
@@ -36,7 +47,41 @@ static int run_create(struct invocation *in)
     return result;
 }
 
-static int run_list(struct invocation *in)
+static int compare_volumes(const void *a, const void *b)
+{
+    const json_t *x = *(const json_t *const *)a, *y = *(const json_t *const *)b;
+    int order = strcmp(text_at(x, "Name"), text_at(y, "Name"));
+
+    return order != 0 ? order : strcmp(text_at(x, "Node"), text_at(y, "Node"));
+}
+
+static int list_cluster(struct invocation *in)
+{
+    static const char *const titles[] = { "NAME", "NODE", "STATE", "SIZE", NULL };
+    json_auto_t *volumes = get_json(in, "/cluster/volumes");
+    size_t count = json_array_size(volumes);
+    const json_t **sorted = volumes == NULL ? NULL : calloc(count + 1, sizeof(*sorted));
+    struct listing t;
+
+    if (sorted == NULL)
+        return EXIT_ERROR;
+    for (size_t i = 0; i < count; i++)
+        sorted[i] = json_array_get(volumes, i);
+    qsort(sorted, count, sizeof(*sorted), compare_volumes);
+    listing_init(&t, titles);
+    for (size_t i = 0; i < count; i++) {
+        listing_add(&t, text_at(sorted[i], "Name"));
+        listing_add(&t, text_at(sorted[i], "Node"));
+        listing_add(&t, text_at(sorted[i], "State"));
+        listing_addf(&t, "%.1f MB", (double)number_at(sorted[i], "Size") / 1e6);
+    }
+    listing_print(&t, format_of(in));
+    listing_deinit(&t);
+    free(sorted);
+    return EXIT_OK;
+}
+
+static int list_local(struct invocation *in)
 {
     static const char *const titles[] = { "NAME", "DRIVER", "MOUNTPOINT", NULL };
     json_auto_t *answer = get_json(in, "/volumes");
@@ -56,6 +101,27 @@ static int run_list(struct invocation *in)
     listing_print(&t, format_of(in));
     listing_deinit(&t);
     return EXIT_OK;
+}
+
+static int run_list(struct invocation *in)
+{
+    return args_flag(&in->args, "cluster") ? list_cluster(in) : list_local(in);
+}
+
+static int run_abandon(struct invocation *in)
+{
+    int result = EXIT_OK;
+
+    for (size_t i = 0; i < in->args.count; i++) {
+        const char *name = in->args.positional[i];
+        int status = call(in, "POST", NULL, NULL, "/volumes/%s/abandon", in_url(in, name).text);
+
+        if (exit_of(status) == EXIT_OK)
+            (void)puts(name);
+        else
+            result = EXIT_ERROR;
+    }
+    return result;
 }
 
 static int run_inspect(struct invocation *in)
@@ -82,8 +148,8 @@ const struct command volume_commands[] = {
       .max_args = 1,
       .run = run_create },
     { .name = "volume ls",
-      .help = "list the volumes of this node",
-      .options = list_options,
+      .help = "list the volumes of this node, or of the cluster",
+      .options = ls_options,
       .run = run_list },
     { .name = "volume inspect",
       .usage = "VOLUME..",
@@ -97,6 +163,12 @@ const struct command volume_commands[] = {
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_remove },
+    { .name = "volume abandon",
+      .usage = "VOLUME..",
+      .help = "let tasks start on any node, without the data of these volumes",
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_abandon },
     { .name = "volume prune",
       .help = "remove anonymous volumes that no container uses",
       .options = prune_options,

@@ -226,12 +226,40 @@ static bool describe(json_t *attributes, const struct store_change *c)
     return true;
 }
 
+/* NULL: nothing that is worth an event. */
+static const char *claim_action(const struct volume *old, const struct volume *new)
+{
+    if (new == NULL)
+        return "release";
+    if (old != NULL && new->state == VOLUME_MISSING && old->state != VOLUME_MISSING)
+        return "missing";
+    return old == NULL || old->epoch != new->epoch ? "claim" : NULL;
+}
+
+static void publish_claim(struct api *api, const char *action, const struct volume *v)
+{
+    publish(api, "volume", action, v->name, "swarm",
+            json_pack("{s:s,s:s}", "driver", "local", "node", v->node_name));
+}
+
+static void events_claim(struct api *api, const struct volume *old, const struct volume *new)
+{
+    if (old != NULL && new != NULL && old->abandoned_at != new->abandoned_at)
+        publish_claim(api, "abandon", old);
+    if (claim_action(old, new) != NULL)
+        publish_claim(api, claim_action(old, new), new != NULL ? new : old);
+}
+
 void events_object(struct api *api, const struct store_change *c)
 {
     const struct object *o = c->after != NULL ? c->after : c->before;
     const char *action = c->before == NULL ? "create" : c->after == NULL ? "remove" : "update";
     json_t *attributes;
 
+    if (c->kind == OBJECT_VOLUME) {
+        events_claim(api, object_volume(c->before), object_volume(c->after));
+        return;
+    }
     if (c->kind == OBJECT_TASK || c->kind == OBJECT_CLUSTER || c->kind == OBJECT_REMOVAL)
         return;
     attributes = json_object();

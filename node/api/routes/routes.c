@@ -129,6 +129,8 @@ static const struct route routes[] = {
     { "POST", "volumes/prune", ROUTE_LOCAL, handle_volume_prune },
     { "GET", "volumes/*", ROUTE_LOCAL, handle_volume_inspect },
     { "DELETE", "volumes/*", ROUTE_LOCAL, handle_volume_remove },
+    { "POST", "volumes/*/abandon", ROUTE_MANAGER, handle_volume_abandon },
+    { "GET", "cluster/volumes", ROUTE_MANAGER, handle_cluster_volume_list },
     { "GET", "system/df", ROUTE_LOCAL, handle_df },
     { "POST", "commit", ROUTE_LOCAL, handle_commit },
     { "POST", "build", ROUTE_UPLOAD, handle_build },

@@ -2,11 +2,14 @@
 
 #include "base/fields/json_builder.h"
 #include "base/sys/clock.h"
+#include "node/api/cluster/volumes.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
 #include "node/control/tasks/update.h"
+
+#define OVERVIEW_VOLUMES_MAX 5000
 
 static json_int_t milliseconds(wall_ns t)
 {
@@ -152,6 +155,7 @@ json_t *overview_json(const struct request *r, json_t *health)
     json_put(&b, "Nodes", nodes);
     json_put(&b, "Services", services);
     json_put(&b, "Tasks", tasks);
+    json_put(&b, "Volumes", cluster_volumes_json(store, OVERVIEW_VOLUMES_MAX));
     json_put_int(&b, "TasksLeftOut", left_out);
     return json_built(&b);
 }

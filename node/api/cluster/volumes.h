@@ -1,0 +1,12 @@
+/* node/api/cluster/volumes.h - The named volumes of all nodes. */
+#ifndef NODE_API_CLUSTER_VOLUMES_H
+#define NODE_API_CLUSTER_VOLUMES_H
+
+#include <jansson.h>
+
+#include "node/store/store.h"
+
+/* At most `max` rows, claims first: docs/volumes.md. Returns owned; NULL: out of memory. */
+json_t *cluster_volumes_json(const struct store *s, size_t max);
+
+#endif /* NODE_API_CLUSTER_VOLUMES_H */

@@ -118,6 +118,7 @@ if(SHOAL_SANITIZE) # four times as slow
   set(count 5)
 endif()
 shoal_add_test(scenario/sim/cluster 300 ${sim} --seed 1 --count ${count})
+list(APPEND sim --set volumes=0) # the seeds below were found without
 foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
   shoal_add_test(scenario/sim/cluster_seeds_${period} 300 ${sim} --once --set key_period_s=${period}
     --set joiners=0 --seeds ${seeds}/cluster_seeds.txt)

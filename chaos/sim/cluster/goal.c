@@ -49,6 +49,7 @@ void check_container_started(struct computer *c, struct sim_container *k)
     struct world *w = c->world;
 
     w->result.starts++;
+    check_volumes(c, k);
     if (w->clock.now > w->calm_since + CALM_NS)
         check_slot(w, k, c);
 }

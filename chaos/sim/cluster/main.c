@@ -11,7 +11,7 @@ static struct cluster_options options;
 static struct cluster_result result;
 static struct {
     uint64_t events, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
-    uint64_t joins, failed_joins, leaves, shutdowns, renewals;
+    uint64_t joins, failed_joins, leaves, shutdowns, renewals, volume_starts, abandons;
     mono_ns slowest;
 } sum;
 
@@ -105,6 +105,8 @@ static void count(void)
     sum.leaves += result.leaves;
     sum.shutdowns += result.shutdowns;
     sum.renewals += result.renewals;
+    sum.volume_starts += result.volume_starts;
+    sum.abandons += result.abandons;
     sum.slowest = MAX(sum.slowest, result.healed_in);
 }
 
@@ -114,10 +116,11 @@ static void totals(void)
            " requests acknowledged, %" PRIu64 " refused, %" PRIu64 " of unknown outcome, %" PRIu64
            " containers started, %" PRIu64 " rebalanced, %" PRIu64 " kills, %" PRIu64
            " elections, %" PRIu64 " joins, %" PRIu64 " failed joins, %" PRIu64 " leaves, %" PRIu64
-           " shutdowns, %" PRIu64 " renewals; healed within %" PRIu64 " s\n",
+           " shutdowns, %" PRIu64 " renewals, %" PRIu64 " starts with a volume, %" PRIu64
+           " volumes abandoned; healed within %" PRIu64 " s\n",
            sum.events, sum.entries, sum.acknowledged, sum.refused, sum.unknown, sum.starts,
            sum.moves, sum.kills, sum.elections, sum.joins, sum.failed_joins, sum.leaves,
-           sum.shutdowns, sum.renewals, sum.slowest / NS_PER_S);
+           sum.shutdowns, sum.renewals, sum.volume_starts, sum.abandons, sum.slowest / NS_PER_S);
 }
 
 int main(int argc, char **argv)

@@ -26,6 +26,7 @@ struct user {
     struct prng prng;
     char name[8];
     bool global, start_first, publishes;
+    enum { NO_VOLUME, ONE_VOLUME, VOLUME_PER_SLOT } volume;
     enum failure_action on_failure;
     struct wish wishes[WISHES_MAX];
     size_t wish_count;
@@ -36,7 +37,7 @@ struct user {
 
 struct operator
 {
-    struct user users[USERS_MAX];
+    struct user users[USERS_MAX + 1]; /* the last may have a volume */
     size_t user_count;
     bool stopped;
 };
@@ -151,10 +152,22 @@ struct spec_parts {
     struct update_config update;
     struct endpoint_spec endpoint;
     struct port port;
+    struct mount mount;
     struct network_target network;
     char network_name[8];
     struct service_spec spec;
 };
+
+static void add_volume(const struct user *u, struct spec_parts *p)
+{
+    static char one[] = "v0", per_slot[] = "v{{.Task.Slot}}", target[] = "/data";
+
+    p->mount = (struct mount){ .type = MOUNT_VOLUME,
+                               .source = u->volume == ONE_VOLUME ? one : per_slot,
+                               .target = target };
+    p->container.mounts = (struct mount_list){ .items = &p->mount, .count = 1 };
+    p->spec.labels.count = 0; /* it cannot be rebalanced */
+}
 
 static void build_spec(struct user *u, struct wish *w, struct spec_parts *p)
 {
@@ -191,6 +204,8 @@ static void build_spec(struct user *u, struct wish *w, struct spec_parts *p)
     p->endpoint.ports.count = 1;
     if (u->publishes)
         p->spec.endpoint = &p->endpoint;
+    if (u->volume != NO_VOLUME)
+        add_volume(u, p);
 }
 
 static void choose_image(struct user *u, struct wish *w)
@@ -231,6 +246,8 @@ static void choose(struct user *u, const struct store *s)
     }
     if (u->global)
         u->asked.replicas = 0;
+    if (u->volume == ONE_VOLUME)
+        u->asked.replicas = MIN(u->asked.replicas, (uint64_t)1);
 }
 
 /* Once all is healed, a user only repairs what its own last wish broke. */
@@ -244,6 +261,50 @@ static bool is_content(const struct user *u, const struct store *s)
            (service->update_status == NULL ||
             (service->update_status->state != UPDATE_PAUSED &&
              service->update_status->state != UPDATE_ROLLBACK_PAUSED));
+}
+
+static void on_abandoned(void *owner, int err, UNUSED const struct fault *why)
+{
+    struct user *u = owner;
+
+    u->world->result.abandons += err == 0;
+    finish(u);
+}
+
+/* Sometimes a user does not wait for the holder; in the end never for one that is drained or gone. */
+static const struct volume *volume_to_abandon(struct user *u, const struct store *s)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        const struct node *n = store_node(s, &v->node_id);
+        bool stays_away = n == NULL || n->spec.availability != AVAILABILITY_ACTIVE;
+
+        if (v->state != VOLUME_ABANDONED &&
+            (u->world->healing
+                 ? stays_away
+                 : (stays_away || n->status.state != NODE_READY) && prng_chance(&u->prng, 0.1)))
+            return v;
+    }
+    return NULL;
+}
+
+static bool abandons(struct user *u, const struct store *s)
+{
+    const struct volume *v = u->volume == NO_VOLUME ? NULL : volume_to_abandon(u, s);
+    struct transaction t = { 0 };
+    struct fault refusal = { "" };
+    struct admit a;
+
+    if (v == NULL)
+        return false;
+    manager_admit(manager_of(u->at), &a, &t, &refusal);
+    if (admit_volume_abandon(&a, v->name) < 0)
+        world_fail(u->world, "user %s is refused: %s", u->name, refusal.text);
+    sim_trace_line(&u->world->trace, u->world->clock.now, "user %s abandons %s", u->name, v->name);
+    volumes_abandoned(u->world, v);
+    manager_propose(manager_of(u->at), &t, on_abandoned, u);
+    return true;
 }
 
 static void on_read(void *owner, int err, const struct fault *why)
@@ -263,6 +324,8 @@ static void on_read(void *owner, int err, const struct fault *why)
     }
     s = manager_store(manager_of(u->at));
     verify(u, s);
+    if (abandons(u, s))
+        return;
     if (u->world->healing && is_content(u, s)) {
         finish(u);
         return;
@@ -319,7 +382,7 @@ void operators_init(struct world *w)
 
     CHECK(o != NULL);
     w->operators = o;
-    o->user_count = MIN(w->options.services, (uint64_t)USERS_MAX);
+    o->user_count = MIN(w->options.services, (uint64_t)USERS_MAX) + (w->options.volumes != 0);
     for (unsigned i = 0; i < o->user_count; i++) {
         struct user *u = &o->users[i];
 
@@ -332,6 +395,10 @@ void operators_init(struct world *w)
         u->publishes = prng_chance(&u->prng, 0.3);
         u->on_failure = prng_chance(&u->prng, 0.5) ? FAILURE_CONTINUE : FAILURE_ROLLBACK;
         u->wish_count = 1; /* it is not there */
+        if (w->options.volumes != 0 && i + 1 == o->user_count) {
+            u->volume = w->options.volumes == 1 ? ONE_VOLUME : VOLUME_PER_SLOT;
+            u->global = u->publishes = false;
+        }
     }
 }
 

@@ -84,6 +84,8 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
         leave_only_changes(o, &p);
     p = prng_fork(&root, "joiners");
     o->joiners = maybe(&p, 0.3, 1, o->computers - 1);
+    p = prng_fork(&root, "volumes");
+    o->volumes = maybe(&p, 0.5, 1, 2);
 }
 
 #define COLUMN(name, text) { #name, offsetof(struct cluster_options, name) },

@@ -83,8 +83,9 @@ static void add_claim(struct tie *tie, const struct volume *v, bool is_cache)
 struct tie tie_of(const struct schedule *s, struct plan *p, const struct task *t,
                   const struct home *h)
 {
-    const struct task *old = h == NULL ? NULL : plan_get_task(p, &h->predecessor_id);
     struct wanted_volumes all = volumes_of_task(p, t);
+    const struct task *old =
+        h == NULL || all.count == 0 ? NULL : plan_get_task(p, &h->predecessor_id);
     struct tie tie = { .wanted.items = all.items };
 
     for (size_t i = 0; i < all.count; i++) {

@@ -62,7 +62,8 @@ static struct curl_slist *set_body(CURL *curl, const struct api_request *r, cons
         (void)curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->len);
         (void)curl_easy_setopt(curl, CURLOPT_POSTFIELDS, r->bytes);
     } else if (text != NULL || strcmp(r->method, "POST") == 0) {
-        headers = curl_slist_append(NULL, "Content-Type: application/json");
+        if (r->text == NULL || r->text[0] == '{' || r->text[0] == '[')
+            headers = curl_slist_append(NULL, "Content-Type: application/json");
         (void)curl_easy_setopt(curl, CURLOPT_POSTFIELDS, str_or_empty(text));
     }
     headers = curl_slist_append(headers, "Expect:");
@@ -113,7 +114,8 @@ int api_call(const struct api_request *r, json_t **out, char *why, size_t why_le
     buf_init(&answer, ANSWER_MAX);
     if (why != NULL)
         why[0] = '\0';
-    rc = perform(r, text, &answer, why, why_len);
+    rc = perform(r, r->text != NULL ? r->text : text, r->answer != NULL ? r->answer : &answer, why,
+                 why_len);
     if (rc >= 0 && answer.len > 0)
         json = json_loadb((const char *)answer.ptr, answer.len, JSON_DECODE_ANY, NULL);
     if (rc >= 400 && why != NULL)

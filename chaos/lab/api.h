@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
+#include "base/buf.h"
 
 struct api_request {
     const char *socket; /* path of the node's socket; NULL: `url` is complete */
@@ -17,6 +18,8 @@ struct api_request {
     const json_t *body; /* borrowed; NULL = none */
     const void *bytes;  /* instead of `body`: as they are */
     size_t len;
+    const char *text;   /* instead of `body`: JSON if it begins with { or [, else a form */
+    struct buf *answer; /* gets the answer as it is; NULL = not wanted */
     unsigned timeout_ms;
 };
 

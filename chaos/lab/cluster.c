@@ -59,6 +59,11 @@ json_t *cluster_get(struct lab *lab, const char *path)
     return cluster_get_within(lab, path, 1000);
 }
 
+int cluster_post(struct lab *lab, const char *url, const json_t *body, struct fault *why)
+{
+    return call(lab, 0, "POST", url, body, NULL, why);
+}
+
 /* --- Nodes */
 
 static int wait_for_daemon(struct lab *lab, size_t node, struct fault *why)
@@ -246,7 +251,12 @@ static int load_archive(struct lab *lab, const char *path, struct fault *why)
     else
         text[0] = '\0';
     (void)munmap(bytes, (size_t)st.st_size);
-    return text[0] == '\0' ? 0 : fault_set(why, ERR_UNAVAILABLE, "cannot load %s: %s", path, text);
+    return text[0] == '\0'
+               ? 0
+               : fault_set(why, ERR_UNAVAILABLE, "cannot load %s: %s%s", path, text,
+                           strstr(text, "No space") == NULL
+                               ? ""
+                               : "; give the nodes more room, such as: cluster disk=8g");
 }
 
 static int deploy(struct lab *lab, struct fault *why)
@@ -269,7 +279,8 @@ int services_make(struct lab *lab, struct fault *why)
 {
     const struct scenario *s = lab->scenario;
     json_t *network = json_pack("{s:s, s:s}", "Name", NETWORK, "Driver", "overlay");
-    bool needs_image = s->service_count > 0 || s->setup_count > 0;
+    bool needs_image = s->service_count > 0 || s->setup_count > 0 ||
+                       (lab->options->stack != NULL && lab->options->image == NULL);
     int rc = needs_image ? load_image(lab, why) : 0;
 
     if (rc == 0 && needs_image)
@@ -283,5 +294,7 @@ int services_make(struct lab *lab, struct fault *why)
         rc = create_service(lab, &s->services[i], why);
     if (rc == 0 && lab->options->stack != NULL)
         rc = deploy(lab, why);
-    return rc;
+    if (rc == 0 && lab->options->stack != NULL)
+        names_learn(lab);
+    return rc < 0 ? rc : data_clients_make(lab, why);
 }

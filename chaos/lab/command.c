@@ -52,7 +52,7 @@ int lab_command_start(struct lab *lab, const struct arguments *a, struct lab_com
     arguments_add(&all, "shoal");
     arguments_add(&all, "--socket");
     arguments_add(&all, "%s", choose_socket(lab));
-    arguments_add_from(&all, a, 0);
+    names_translate(lab, a, &all);
     if (all.overflowed)
         return fault_set(why, ERR_TOO_LARGE, "the command is too long");
     arguments_vector(&all, argv);

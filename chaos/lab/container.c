@@ -1,8 +1,25 @@
-/* chaos/lab/container.c - Finds a container's first process by its control group. */
+/* chaos/lab/container.c - Finds a container's first process by its control group, and runs commands beside it. */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include "base/err.h"
+#include "base/sys/file.h"
 #include "chaos/lab/lab_impl.h"
+
+enum { NOT_STARTED = 127 };
 
 struct wanted {
     char below[256]; /* "h2/ID" */
@@ -53,4 +70,119 @@ pid_t container_process(const struct lab *lab, size_t node, const char *containe
     if (container[0] != '\0')
         lab_each_group(lab->dir.group, search, &w);
     return w.found;
+}
+
+/* --- A command in a container
+ *
+ * Not by `shoal exec`: a client must go on while its node's daemon is killed or stands still. */
+
+struct entry { /* prepared before the fork, since the lab has threads */
+    int process, root, output;
+    uid_t user;
+    gid_t group;
+    char **env;
+    char *argv[4];
+    unsigned timeout_ms;
+};
+
+/* The image's programs get the container's user, and none of root's capabilities. */
+NORETURN static void be_shell(const struct entry *e)
+{
+    (void)setsid();
+    (void)signal(SIGPIPE, SIG_DFL);
+    for (unsigned long capability = 0; prctl(PR_CAPBSET_DROP, capability) == 0;)
+        capability++;
+    if (prctl(PR_CAPBSET_READ, 0UL) == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) == 0 &&
+        setgroups(0, NULL) == 0 && setgid(e->group) == 0 && setuid(e->user) == 0)
+        (void)execve("/bin/sh", e->argv, e->env);
+    _exit(NOT_STARTED);
+}
+
+/* Entering a pid namespace takes another fork. This process waits, and keeps the time. */
+NORETURN static void be_parent(const struct entry *e)
+{
+    int input = open("/dev/null", O_RDONLY | O_CLOEXEC), status = 0;
+    struct pollfd exited = { .events = POLLIN };
+    pid_t pid;
+
+    (void)setsid(); /* a terminal's Ctrl-C is for the lab */
+    if (dup2(input, 0) != 0 || dup2(e->output, 1) != 1 || dup2(e->output, 2) != 2 ||
+        setns(e->process, CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWPID) <
+            0 ||
+        fchdir(e->root) < 0 || chroot(".") < 0)
+        _exit(NOT_STARTED);
+    (void)syscall(SYS_close_range, 3U, ~0U, 0U); /* the keeper waits for the lab's to close */
+    pid = fork();
+    if (pid == 0)
+        be_shell(e);
+    if (pid < 0)
+        _exit(NOT_STARTED);
+    exited.fd = (int)syscall(SYS_pidfd_open, pid, 0);
+    if (poll(&exited, 1, (int)e->timeout_ms) <= 0) {
+        (void)kill(-pid, SIGKILL);
+        (void)kill(pid, SIGKILL); /* it may not have its group yet */
+    }
+    (void)waitpid(pid, &status, 0);
+    _exit(status == 0 ? 0 : 1);
+}
+
+/* The variables of the container's first process, and `more`. `text` keeps them. */
+static char **environment_of(pid_t container, const struct arguments *more, struct buf *text)
+{
+    char path[64], **env;
+    size_t count = 0;
+
+    (void)snprintf(path, sizeof(path), "/proc/%d/environ", (int)container);
+    if (file_read(AT_FDCWD, path, text) < 0 || buf_append(text, more->text, more->len) < 0 ||
+        buf_append_byte(text, 0) < 0)
+        return NULL;
+    env = calloc(text->len + 1, sizeof(*env));
+    for (char *at = (char *)text->ptr; env != NULL && *at != '\0'; at += strlen(at) + 1)
+        env[count++] = at;
+    return env;
+}
+
+static int run_entry(const struct entry *e, struct buf *output)
+{
+    char path[64];
+    int status = 0;
+    pid_t pid = fork();
+
+    if (pid == 0)
+        be_parent(e);
+    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        continue;
+    if (pid < 0 || (WIFEXITED(status) && WEXITSTATUS(status) == NOT_STARTED))
+        return ERR_UNAVAILABLE;
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", e->output);
+    return file_read(AT_FDCWD, path, output) == 0 && status == 0 ? 0 : ERR_UNKNOWN_OUTCOME;
+}
+
+int container_run(pid_t container, const char *command, const struct arguments *variables,
+                  unsigned timeout_ms, struct buf *output)
+{
+    char shell[] = "sh", option[] = "-c", line[DATA_TEXT_MAX], path[64];
+    struct entry e = { .argv = { shell, option, line }, .timeout_ms = timeout_ms };
+    int rc = ERR_UNAVAILABLE;
+    struct stat st;
+    struct buf text;
+
+    (void)snprintf(line, sizeof(line), "%s", command);
+    (void)snprintf(path, sizeof(path), "/proc/%d/root", (int)container);
+    buf_init(&text, MIB);
+    e.env = environment_of(container, variables, &text);
+    e.process = (int)syscall(SYS_pidfd_open, container, 0);
+    e.root = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    e.output = memfd_create("output", MFD_CLOEXEC);
+    if (e.env != NULL && e.process >= 0 && e.root >= 0 && e.output >= 0 && lstat(path, &st) == 0) {
+        e.user = st.st_uid;
+        e.group = st.st_gid;
+        rc = run_entry(&e, output);
+    }
+    (void)close(e.process); /* handles only, and -1 does no harm */
+    (void)close(e.root);
+    (void)close(e.output);
+    free(e.env);
+    buf_deinit(&text);
+    return rc;
 }

@@ -115,7 +115,7 @@ static void end_step(struct lab *lab, size_t fault, int rc, const struct fault *
 
 static void start_step(struct lab *lab, const struct scenario_fault *s)
 {
-    struct record_fault f = { .phase = s->phase, .began = clock_mono() };
+    struct record_fault f = { .phase = s->phase, .began = clock_mono(), .is_command = true };
     struct fault why = { "too many commands run at the same time" };
     size_t number, i = 0;
     int rc = ERR_FULL;
@@ -159,9 +159,10 @@ static void order_fault(struct lab *lab, const struct plan_event *e)
     size_t number;
 
     prng_init(&p, e->seed);
+    f.hurts = (fault_flags(s->kind) & (FAULT_REMOTE | FAULT_SERVICE)) == 0;
     memcpy(o.options, s->options, sizeof(o.options));
-    (void)snprintf(o.service, sizeof(o.service), "%s%s",
-                   lab->options->stack == NULL ? "" : STACK "_", s->service);
+    (void)snprintf(o.service, sizeof(o.service), "%s%s", service_prefix(lab, s->service),
+                   s->service);
     if (lab->options->attach != NULL)
         (void)snprintf(o.socket, sizeof(o.socket), "%s", lab->options->attach);
     (void)snprintf(f.text, sizeof(f.text), "%s", s->text);

@@ -18,7 +18,13 @@
 #include "chaos/lab/machine.h"
 #include "chaos/scenario/judge.h"
 
-enum { LOOK_MS = 50, START_S = 60 };
+enum {
+    LOOK_MS = 50,
+    START_S = 60,     /* without progress */
+    HEALTHY_S = 900,  /* for the first health check of a task to succeed */
+    PROGRESS_S = 10,  /* between two lines that say what is missing */
+    IMAGE_GROWTH = 5, /* an archive is kept, and unpacked from perhaps a quarter of its size */
+};
 
 static volatile sig_atomic_t interrupted;
 
@@ -43,8 +49,8 @@ void lab_progress(const struct lab *lab, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args); /* cut is fine */
     va_end(args);
-    (void)snprintf(line, sizeof(line), "%6.1f s  %s",
-                   (double)(clock_mono() - lab->record->began) / (double)NS_PER_S, text);
+    (void)snprintf(line, sizeof(line), "%6.1f s  %s", record_seconds(lab->record, clock_mono()),
+                   text);
     lab->options->progress(line);
 }
 
@@ -101,24 +107,42 @@ static int start_keeper(struct lab *lab, struct keeper_config *config, struct fa
     return keeper_start(config, &lab->keeper, why);
 }
 
+static uint64_t room_for_images(const char *archive)
+{
+    struct stat st;
+
+    return archive != NULL && stat(archive, &st) == 0 ? IMAGE_GROWTH * (uint64_t)st.st_size : 0;
+}
+
+static int find_program(const char *given, char *out, size_t len, struct fault *why)
+{
+    const char *path = given == NULL ? "/proc/self/exe" : given;
+    char *found = realpath(path, NULL);
+    int rc = found == NULL || access(found, X_OK) < 0 ? err_errno() : 0;
+
+    if (rc == 0 && (size_t)snprintf(out, len, "%s", found) >= len)
+        rc = -ENAMETOOLONG;
+    free(found);
+    return rc == 0 ? 0 : fault_system(why, rc, "cannot run %s on the nodes", path);
+}
+
 static int start_machines(struct lab *lab, struct fault *why)
 {
     struct keeper_config config = { .disk = lab->scenario->disk };
     char address[MACHINE_ADDRESS_MAX];
-    ssize_t len;
-    int rc = lab_dir_make(&lab->dir, why);
+    int rc = find_program(lab->options->program, config.program, sizeof(config.program), why);
 
+    if (rc == 0)
+        rc = lab_dir_make(&lab->dir, why);
     if (rc < 0)
         return rc;
     config.dir = lab->dir;
+    config.disk += room_for_images(lab->options->image);
     config.daemon_options = lab->scenario->daemon_options;
     for (size_t i = 0; i < lab->scenario->fault_count; i++)
         config.preload |= lab->scenario->faults[i].kind == FAULT_CLOCK ||
                           lab->scenario->faults[i].kind == FAULT_DISK_SLOW ||
                           lab->scenario->faults[i].kind == FAULT_DISK_ERROR;
-    len = readlink("/proc/self/exe", config.program, sizeof(config.program) - 1);
-    if (len <= 0)
-        return fault_system(why, err_errno(), "cannot find the shoal program");
     for (size_t i = 0; i < lab->node_count; i++) {
         (void)lab_path(&lab->dir, i, "run/shoal.sock", lab->nodes[i].socket, SOCKET_MAX);
         (void)snprintf(lab->nodes[i].address, sizeof(lab->nodes[i].address), "%s",
@@ -157,6 +181,31 @@ static mono_ns settle(struct lab *lab, mono_ns limit, mono_ns stays, char *why, 
     return 0;
 }
 
+/* Large images and slow starts take their time, so the limit is on the time without progress. */
+static int wait_for_services(struct lab *lab, struct fault *why)
+{
+    mono_ns began = clock_mono(), moved = began;
+    char missing[300] = "";
+    uint64_t best = 0;
+
+    while (settle(lab, PROGRESS_S * NS_PER_S, 0, missing, sizeof(missing)) == 0) {
+        bool is_starting;
+        uint64_t points = start_progress(lab, &is_starting);
+
+        if (lab_is_interrupted())
+            return -EINTR;
+        if (points > best || (is_starting && clock_mono() - began < HEALTHY_S * NS_PER_S))
+            moved = clock_mono();
+        best = MAX(best, points);
+        if (clock_mono() - moved > START_S * NS_PER_S)
+            return fault_set(why, ERR_UNAVAILABLE,
+                             "the services do not start (--keep leaves the lab to look at): %s",
+                             missing);
+        lab_progress(lab, "waiting: %s", missing);
+    }
+    return 0;
+}
+
 static int make(struct lab *lab, struct fault *why)
 {
     char missing[300] = "";
@@ -172,8 +221,8 @@ static int make(struct lab *lab, struct fault *why)
     lab_progress(lab, "%u managers and %u workers are ready", lab->scenario->managers,
                  lab->scenario->workers);
     rc = services_make(lab, why);
-    if (rc == 0 && settle(lab, START_S * NS_PER_S, 0, missing, sizeof(missing)) == 0)
-        rc = fault_set(why, ERR_UNAVAILABLE, "the services do not start: %s", missing);
+    if (rc == 0)
+        rc = wait_for_services(lab, why);
     if (rc == 0 && (lab->scenario->service_count > 0 || lab->options->stack != NULL))
         lab_progress(lab, "the services run");
     return rc;
@@ -247,9 +296,13 @@ static int run_phase(struct lab *lab, const struct fault_plan *plan, unsigned ph
     mono_ns ended;
     int rc;
 
+    (void)pthread_mutex_lock(&lab->lock);
     p->began = clock_mono();
     lab->changed_at = 0;
     lab->record->phase_count = phase + 1U;
+    (void)pthread_mutex_unlock(&lab->lock);
+    if (phase == 0)
+        lab_progress(lab, "the scenario begins; times count from here");
     rc = carry_out(lab, plan, phase, why);
     p->faults_ended = clock_mono();
     if (rc < 0 || lab_is_interrupted())
@@ -311,6 +364,29 @@ static int join_running(struct lab *lab, struct fault *why)
     return rc;
 }
 
+/* For the rules whose findings were recorded as they happened. */
+static void note_checks(struct lab *lab)
+{
+    struct record *r = lab->record;
+    size_t phases = r->phase_count - (lab_is_interrupted() && r->phase_count > 0), requests = 0;
+
+    if (phases > 0)
+        record_checked(r, RULE_RECOVERY, "after %zu phase%s", phases, phases == 1 ? "" : "s");
+    if (lab->addresses_compared > 1)
+        record_checked(r, RULE_ADDRESSES, "up to %zu tasks at once", lab->addresses_compared);
+    if (lab->options->attach == NULL)
+        record_checked(r, RULE_CRASH, "daemons: %zu", lab->node_count);
+    else if (r->service_count > 0)
+        record_checked(r, RULE_TASKS, "only by the managers' list of tasks");
+    for (size_t i = 0; i < r->op_count; i++)
+        requests += lab->scenario->probes[r->ops[i].probe].kind == PROBE_HTTP &&
+                    r->ops[i].outcome == OUTCOME_OK;
+    if (requests == 0 || lab->node_count == 1) /* the listener knows only HTTP */
+        r->checked &= ~(1U << RULE_ENCRYPTED);
+    if (r->checked >> RULE_ENCRYPTED & 1)
+        record_checked(r, RULE_ENCRYPTED, "during %zu HTTP requests", requests);
+}
+
 static int run(struct lab *lab, struct fault *why)
 {
     struct record *r = lab->record;
@@ -319,7 +395,13 @@ static int run(struct lab *lab, struct fault *why)
     int rc = own ? make(lab, why) : join_running(lab, why);
 
     if (rc == 0)
+        rc = names_check(lab, why);
+    if (rc == 0)
         rc = watch_start(lab);
+    if (rc == 0)
+        rc = opinions_start(lab);
+    if (rc == 0)
+        rc = data_start(lab, why);
     if (rc == 0)
         rc = probes_start(lab);
     if (rc == 0)
@@ -343,8 +425,10 @@ static int run(struct lab *lab, struct fault *why)
     loads_verify(lab);
     judge_replicas(r);
     judge_requests(r);
-    r->checked |= 1U << RULE_TASKS | 1U << RULE_ADDRESSES | 1U << RULE_RECOVERY | 1U << RULE_CRASH;
-    return 0;
+    judge_runs(r);
+    judge_health(r);
+    note_checks(lab);
+    return data_verify(lab, why);
 }
 
 static void describe(struct lab *lab)
@@ -429,6 +513,8 @@ int lab_run(const struct lab_options *options, struct record *record, struct fau
         IGNORE(lab_dir_remove(&lab->dir)); /* the keeper has done it, unless it was killed */
     if (interrupted && !options->keep)
         rc = -EINTR;
+    for (size_t i = 0; i < ARRAY_LEN(lab->ledgers); i++)
+        ledger_deinit(&lab->ledgers[i]);
     (void)pthread_mutex_destroy(&lab->lock);
     free(lab);
     return rc;

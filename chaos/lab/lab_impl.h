@@ -11,6 +11,7 @@
 
 #include "chaos/lab/keeper.h"
 #include "chaos/lab/lab.h"
+#include "chaos/scenario/ledger.h"
 #include "chaos/scenario/plan.h"
 
 #define STACK "lab" /* the name under which a compose file is deployed */
@@ -36,12 +37,27 @@ struct lab_step { /* a command of a phase, while it runs */
     size_t fault; /* in the record */
 };
 
+enum { HOST_CONTAINERS_MAX = 128 };
+
+struct host_container {
+    pid_t pid;      /* of its first process; 0 = unused */
+    uint64_t ticks; /* when that started */
+    size_t run;     /* in the record */
+    char id[72], targets[RUN_VOLUMES_MAX][256];
+};
+
+struct data_register {
+    uint64_t ops, last_read;
+};
+
 struct lab_node {
     char socket[SOCKET_MAX], id[SCENARIO_NAME_MAX];
     char address[48];    /* "" = none */
     bool leads, manages; /* as managers report it */
+    bool is_down;        /* .. */
     bool was_drained;    /* at some time in this run */
     uint64_t services;   /* bit per service of the record that has a running task here */
+    struct host_container containers[HOST_CONTAINERS_MAX]; /* changed only by its watcher */
 };
 
 struct lab {
@@ -56,10 +72,15 @@ struct lab {
     size_t thread_count;
     _Atomic bool stopping;
     struct lab_step steps[SCENARIO_COMMANDS_MAX]; /* main thread only */
+    struct arguments stack_services;              /* as the compose file names them */
+    uint64_t ports[SCENARIO_PROBES_MAX];          /* that each probe asks */
 
     pthread_mutex_t lock; /* for all below, and the record */
     struct lab_node nodes[CLUSTER_NODES_MAX];
     mono_ns changed_at; /* when managers first reported a change in this phase; 0 = not yet */
+    struct ledger ledgers[SCENARIO_PROBES_MAX];
+    struct data_register registers[SCENARIO_PROBES_MAX];
+    size_t addresses_compared; /* most tasks with an address at one time */
     uint32_t register_ops, next_order;
     struct lab_order orders[LAB_ORDERS_MAX]; /* by id, modulo */
     bool is_ready;                           /* machines and daemons were started */
@@ -73,6 +94,35 @@ NODISCARD int services_make(struct lab *lab, struct fault *why);
 json_t *cluster_get(struct lab *lab, const char *path);
 json_t *cluster_get_within(struct lab *lab, const char *path,
                            unsigned timeout_ms); /* for each node */
+
+NODISCARD int cluster_post(struct lab *lab, const char *url, const json_t *body, struct fault *why);
+
+/* --- names.c: services by the names that the scenario uses */
+void names_learn(struct lab *lab);                             /* once the stack is deployed */
+NODISCARD int names_check(struct lab *lab, struct fault *why); /* and finds the probes' ports */
+const char *service_prefix(const struct lab *lab, const char *name); /* "" = none */
+json_t *lab_service_get(struct lab *lab, const char *name);          /* owned; NULL = none */
+void names_translate(const struct lab *lab, const struct arguments *a,
+                     struct arguments *out); /* appends */
+
+/* --- hosts.c: containers as the kernel has them. `answers`: the daemon can be asked for new ones. */
+void host_look(struct lab *lab, size_t node, bool answers);
+pid_t host_process_of(struct lab *lab, size_t node, const char *service); /* 0 = none */
+
+/* --- opinion.c */
+NODISCARD int opinions_start(struct lab *lab);
+
+/* --- data.c: the user's own data */
+NODISCARD int data_clients_make(struct lab *lab, struct fault *why);
+NODISCARD int data_start(struct lab *lab, struct fault *why); /* returns once the commands work */
+void data_turn(struct lab *lab, size_t probe, unsigned client, struct prng *p);
+NODISCARD int data_verify(struct lab *lab, struct fault *why); /* after the clients have ended */
+
+/* --- container.c */
+/* Runs `sh -c command` beside that first process, with more variables ("NAME=value"); appends what it
+ * prints.  ERR_UNAVAILABLE (it did not start), ERR_UNKNOWN_OUTCOME (it failed, or took too long) */
+NODISCARD int container_run(pid_t container, const char *command, const struct arguments *variables,
+                            unsigned timeout_ms, struct buf *output);
 
 /* The first process of a container, as this process sees it; 0: it does not run. */
 pid_t container_process(const struct lab *lab, size_t node, const char *container);
@@ -90,6 +140,9 @@ bool output_is_missing(struct lab *lab, char *why, size_t len);
 
 /* --- watch.c: what nodes are doing */
 NODISCARD int watch_start(struct lab *lab);
+
+/* Grows while services are on their way up; `is_starting`: a task waits for its first health check. */
+uint64_t start_progress(struct lab *lab, bool *is_starting);
 
 /* Why the cluster is not as it should be.  false: it is */
 bool cluster_is_unsettled(struct lab *lab, char *why, size_t len);

@@ -166,7 +166,8 @@ void usage_compare(struct lab *lab, const struct usage *before, const struct usa
 
     if (before->tasks != after->tasks)
         return;
-    lab->record->checked |= 1U << RULE_LEFTOVERS;
+    record_checked(lab->record, RULE_LEFTOVERS,
+                   "sockets, files, memory, mounts, interfaces, firewall, control groups");
     for (size_t i = 0; i < USAGE_COUNT; i++) {
         size_t old = before->items[i], now = after->items[i];
 

@@ -89,6 +89,8 @@ static void *run_client(void *ctx)
             load_write(lab, c->probe, c->number, number);
         else if (p->kind == PROBE_REGISTER)
             load_register(lab, c->probe, c->number, &c->prng);
+        else if (p->kind >= PROBE_VALUES)
+            data_turn(lab, c->probe, c->number, &c->prng);
         else
             good = p->kind == PROBE_HTTP  ? ask_http(c, node)
                    : p->kind == PROBE_TCP ? ask_tcp(c, node)
@@ -108,14 +110,6 @@ static void *run_client(void *ctx)
     return NULL;
 }
 
-static uint64_t port_of(const struct scenario *s, const struct scenario_probe *p)
-{
-    for (size_t i = 0; p->port == 0 && i < s->service_count; i++)
-        if (strcmp(s->services[i].name, p->target) == 0)
-            return s->services[i].port;
-    return p->port;
-}
-
 int probes_start(struct lab *lab)
 {
     struct prng root;
@@ -130,7 +124,7 @@ int probes_start(struct lab *lab)
             if (c == NULL)
                 return -ENOMEM;
             *c = (struct client){ .lab = lab, .probe = i, .number = k };
-            c->port = port_of(lab->scenario, &lab->scenario->probes[i]);
+            c->port = lab->ports[i];
             c->prng = prng_fork_u64(&root, i * 1000 + k);
             rc = lab_thread(lab, run_client, c);
             if (rc < 0)

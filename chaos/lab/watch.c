@@ -1,6 +1,7 @@
 /* chaos/lab/watch.c - What nodes and tasks are doing, asked several times a second. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 #include "base/err.h"
 #include "base/hash.h"
@@ -48,6 +49,7 @@ static void take_view(struct lab *lab, const json_t *nodes, uint64_t *hash)
                                                    : texts[2][0] != '\0'          ? NODE_FOLLOWER
                                                                                   : NODE_WORKER });
         lab->nodes[i].leads = leads;
+        lab->nodes[i].is_down = strcmp(texts[0], "down") == 0;
         lab->nodes[i].manages = api_at(n, "ManagerStatus") != NULL;
     }
     if (*hash != 0 && *hash != now)
@@ -100,7 +102,11 @@ static void *watch_node(void *ctx)
         struct record_state s = { .at = clock_mono(), .node = w->node };
 
         s.state = look_at_node(lab, w->node, &hash);
+        if (lab->options->attach == NULL)
+            host_look(lab, w->node, s.state >= NODE_NO_QUORUM);
         (void)pthread_mutex_lock(&lab->lock);
+        if (s.state >= NODE_WORKER && lab->nodes[w->node].is_down)
+            s.state = NODE_DOWN;
         record_state(lab->record, &s);
         (void)pthread_mutex_unlock(&lab->lock);
         lab_sleep(lab, TURN_MS * NS_PER_MS);
@@ -175,6 +181,21 @@ static bool may_overlap(const struct lab *lab, const json_t *service, const json
            (order[0] == '\0' && (is_moved(lab, a) || is_moved(lab, b)));
 }
 
+/* Also a task that is scaled away gives up its slot at once, and the runs of a job may overlap. */
+static void note_planned_overlap(struct lab *lab, const json_t *service, const json_t *task)
+{
+    struct record *r = lab->record;
+    const json_t *replicas = api_at(service, "Spec.Mode.Replicated.Replicas");
+
+    if (replicas != NULL && !may_overlap(lab, service, task, task) &&
+        strcmp(api_text(service, "Spec.RollbackConfig.Order"), "start-first") != 0 &&
+        strcmp(api_text(task, "DesiredState"), "remove") != 0)
+        return;
+    for (size_t i = r->run_count; i-- > 0;)
+        if (strcmp(r->runs[i].task, api_text(task, "ID")) == 0)
+            r->runs[i].may_overlap = true;
+}
+
 /* Managers need a moment to notice that a node is off. */
 static bool has_power(const struct lab *lab, size_t node)
 {
@@ -200,7 +221,8 @@ static void check_slots(struct lab *lab, const json_t *service, const json_t *ta
                 !should_run(a) || !should_run(b) || may_overlap(lab, service, a, b))
                 continue;
             record_finding(lab->record, RULE_TASKS, clock_mono(),
-                           "%s.%d runs twice: tasks %s and %s", api_text(service, "Spec.Name"),
+                           "%s.%d runs twice: tasks %s and %s",
+                           service_title(lab->record, api_text(service, "Spec.Name")),
                            (int)api_number(a, "Slot"), api_text(a, "ID"), api_text(b, "ID"));
         }
 }
@@ -216,8 +238,12 @@ static const char *address_of(const json_t *task, size_t number)
 static void check_addresses(struct lab *lab, const json_t *tasks)
 {
     enum { NETWORKS = 4 };
-    size_t count = json_array_size(tasks);
+    size_t count = json_array_size(tasks), addressed = 0;
 
+    for (size_t i = 0; i < count; i++)
+        addressed +=
+            runs(json_array_get(tasks, i)) && address_of(json_array_get(tasks, i), 0) != NULL;
+    lab->addresses_compared = MAX(lab->addresses_compared, addressed);
     for (size_t i = 0; i < count; i++)
         for (size_t k = i + 1; k < count; k++)
             for (size_t n = 0; n < NETWORKS * NETWORKS; n++) {
@@ -245,8 +271,10 @@ static void take_tasks(struct lab *lab, const json_t *services, const json_t *ta
             const json_t *task = json_array_get(tasks, t);
             size_t node = node_by_id(lab, api_text(task, "NodeID"));
 
-            if (strcmp(api_text(task, "ServiceID"), api_text(service, "ID")) != 0 || !runs(task) ||
-                !should_run(task) || !has_power(lab, node))
+            if (strcmp(api_text(task, "ServiceID"), api_text(service, "ID")) != 0)
+                continue;
+            note_planned_overlap(lab, service, task);
+            if (!runs(task) || !should_run(task) || !has_power(lab, node))
                 continue;
             c.running++;
             if (node < lab->node_count)
@@ -341,18 +369,25 @@ static bool nodes_are_unsettled(struct lab *lab, const json_t *nodes, char *why,
 static bool service_is_unsettled(const struct lab *lab, const json_t *service, const json_t *tasks,
                                  char *why, size_t len)
 {
-    const char *name = api_text(service, "Spec.Name"), *update;
+    const char *name = service_title(lab->record, api_text(service, "Spec.Name")), *update;
+    const char *error = "", *state = "";
     uint32_t running = 0, wanted = wanted_replicas(lab, service, tasks);
 
     for (size_t t = 0; t < json_array_size(tasks); t++) {
         const json_t *task = json_array_get(tasks, t);
 
-        if (strcmp(api_text(task, "ServiceID"), api_text(service, "ID")) == 0)
-            running += should_run(task) && runs(task);
+        if (strcmp(api_text(task, "ServiceID"), api_text(service, "ID")) != 0)
+            continue;
+        running += should_run(task) && runs(task);
+        error = api_text(task, "Status.Err")[0] == '\0' ? error : api_text(task, "Status.Err");
+        state = should_run(task) && !runs(task) ? api_text(task, "Status.State") : state;
     }
     update = api_text(service, "UpdateStatus.State");
     if (running != wanted)
-        return (void)snprintf(why, len, "%s: %u of %u replicas run", name, running, wanted), true;
+        return (void)snprintf(why, len, "%s: %u of %u replicas run%s%s%s%s", name, running, wanted,
+                              state[0] == '\0' ? "" : "; a task is ", state,
+                              error[0] == '\0' ? "" : "; error of a task: ", error),
+               true;
     if (strcmp(update, "updating") == 0 || strcmp(update, "rollback_started") == 0)
         return (void)snprintf(why, len, "%s: its update has not ended", name), true;
     return false;
@@ -433,6 +468,35 @@ static bool service_is_unknown(const struct lab *lab, const json_t *service, con
     }
     return s < lab->scenario->service_count &&
            names_are_unsettled(lab, name, running, count, why, len);
+}
+
+/* Images that arrive fill the disks; a point for each 4 MiB, which logs do not reach soon. */
+uint64_t start_progress(struct lab *lab, bool *is_starting)
+{
+    json_t *tasks = cluster_get(lab, "/tasks");
+    uint64_t points = count_running(lab, tasks);
+    bool has_failed = false;
+
+    *is_starting = false;
+    for (size_t t = 0; t < json_array_size(tasks); t++) {
+        const char *state = api_text(json_array_get(tasks, t), "Status.State");
+
+        *is_starting = *is_starting || strcmp(state, "starting") == 0;
+        has_failed = has_failed || strcmp(state, "failed") == 0;
+    }
+    *is_starting = *is_starting && !has_failed;
+    json_decref(tasks);
+    for (size_t i = 0; i < lab->node_count; i++) {
+        char state[LAB_PATH_MAX + 32], path[LAB_PATH_MAX + 64];
+        struct statvfs disk;
+
+        (void)snprintf(path, sizeof(path), "/proc/%d/root%s",
+                       (int)keeper_machine(lab->keeper, i)->process_one,
+                       lab_path(&lab->dir, i, "state", state, sizeof(state)));
+        if (statvfs(path, &disk) == 0)
+            points += (disk.f_blocks - disk.f_bfree) * disk.f_frsize / (4 * MIB);
+    }
+    return points;
 }
 
 bool cluster_is_unsettled(struct lab *lab, char *why, size_t len)

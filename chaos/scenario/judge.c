@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/time/time_text.h"
 #include "chaos/scenario/linear.h"
+#include "chaos/scenario/report.h"
 
 enum { SEARCH_STEPS = 5000000 };
 
@@ -25,23 +26,30 @@ const char *probe_title(const struct scenario *s, size_t probe, char *out, size_
 void judge_writes(struct record *r, size_t probe,
                   bool (*has)(const void *ctx, unsigned client, uint32_t number), const void *ctx)
 {
-    r->checked |= 1U << RULE_WRITES;
+    size_t acknowledged = 0;
+
     for (size_t i = 0; i < r->op_count; i++) {
         const struct record_op *op = &r->ops[i];
 
-        if (op->probe == probe && op->kind == OP_WRITE && op->outcome == OUTCOME_OK &&
-            !has(ctx, op->client, op->key))
+        if (op->probe != probe || op->kind != OP_WRITE || op->outcome != OUTCOME_OK)
+            continue;
+        acknowledged++;
+        if (!has(ctx, op->client, op->key))
             record_finding(r, RULE_WRITES, op->returned,
                            "write %u of client %u was acknowledged by h%u, but is lost", op->key,
                            op->client, op->node + 1U);
     }
+    if (acknowledged > 0)
+        record_checked(r, RULE_WRITES, "%zu configs", acknowledged);
 }
 
 /* --- Registers */
 
 static bool to_linear(const struct record_op *op, struct linear_op *out)
 {
-    *out = (struct linear_op){ .kind = op->kind == OP_READ ? LINEAR_READ : LINEAR_CAS,
+    *out = (struct linear_op){ .kind = op->kind == OP_READ  ? LINEAR_READ
+                                       : op->kind == OP_SET ? LINEAR_WRITE
+                                                            : LINEAR_CAS,
                                .value = op->value,
                                .expected = op->expected,
                                .matched = op->matched,
@@ -49,47 +57,131 @@ static bool to_linear(const struct record_op *op, struct linear_op *out)
                                .called = op->called,
                                .returned = op->returned };
     /* What was refused without being carried out says nothing of the register. */
-    return op->outcome == OUTCOME_OK || (out->unknown && op->kind == OP_CHANGE);
+    return op->outcome == OUTCOME_OK || (out->unknown && op->kind != OP_READ);
 }
 
-static void judge_register(struct record *r, uint32_t key, struct linear_op *ops)
+static bool is_observed(const struct linear_op *ops, size_t count, uint64_t value)
+{
+    for (size_t i = 0; i < count; i++)
+        if (ops[i].kind == LINEAR_READ ? ops[i].value == value
+                                       : ops[i].kind == LINEAR_CAS && ops[i].expected == value)
+            return true;
+    return false;
+}
+
+/* Each change with an unknown outcome doubles the search. One whose value nobody saw can only explain
+ * a swap that did not match, so both kinds are left out. Values are never written twice. */
+static size_t drop_unobserved(struct linear_op *ops, size_t count)
+{
+    bool unseen[LINEAR_OPS_MAX], any = false;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        unseen[i] = ops[i].unknown && !is_observed(ops, count, ops[i].value);
+        any = any || unseen[i];
+    }
+    for (size_t i = 0; i < count; i++)
+        if (!unseen[i] && !(any && ops[i].kind == LINEAR_CAS && !ops[i].unknown && !ops[i].matched))
+            ops[kept++] = ops[i];
+    return kept;
+}
+
+/* The earliest answer that no order explains: later operations count as not yet answered. */
+static mono_ns first_contradiction(const struct linear_op *ops, size_t count)
+{
+    struct linear_op *part = calloc(count + 1, sizeof(*part));
+    mono_ns at = ops[0].called;
+
+    for (size_t last = 0; part != NULL && last < count; last++) {
+        size_t used = 0;
+
+        for (size_t i = 0; i < count; i++) {
+            part[used] = ops[i];
+            part[used].unknown |= ops[i].returned > ops[last].returned;
+            used += ops[i].called <= ops[last].returned;
+        }
+        if (linear_check(part, used, SEARCH_STEPS / 100) == LINEAR_VIOLATED) {
+            at = ops[last].returned;
+            break;
+        }
+    }
+    free(part);
+    return at;
+}
+
+/* All `load register` lines share their registers; each `data` load has its own. */
+static bool is_of_load(const struct record *r, const struct record_op *op, enum rule rule,
+                       size_t probe)
+{
+    return op->kind >= OP_READ &&
+           (rule == RULE_REGISTER ? r->scenario->probes[op->probe].kind < PROBE_VALUES
+                                  : op->probe == probe);
+}
+
+static void judge_register(struct record *r, enum rule rule, size_t probe, uint32_t key,
+                           struct linear_op *ops)
 {
     enum linear_verdict verdict;
     size_t count = 0;
+    char cause[240];
 
     for (size_t i = 0; i < r->op_count; i++) {
         const struct record_op *op = &r->ops[i];
 
-        if (op->kind != OP_READ && op->kind != OP_CHANGE)
-            continue;
-        if (op->key == key && count < LINEAR_OPS_MAX && to_linear(op, &ops[count]))
+        if (is_of_load(r, op, rule, probe) && op->key == key && count < LINEAR_OPS_MAX &&
+            to_linear(op, &ops[count]))
             count++;
     }
+    if (rule == RULE_DATA_REGISTER)
+        count = drop_unobserved(ops, count);
     verdict = linear_check(ops, count, SEARCH_STEPS);
-    if (verdict == LINEAR_VIOLATED)
-        record_finding(r, RULE_REGISTER, ops[0].called,
-                       "register %u: no order of its %zu operations explains what was read", key,
-                       count);
+    if (verdict == LINEAR_VIOLATED) {
+        mono_ns at = first_contradiction(ops, count);
+
+        record_finding(r, rule, at,
+                       "register %u%s%s: no order of its %zu operations explains what was read, %s",
+                       key, rule == RULE_REGISTER ? "" : " of ",
+                       rule == RULE_REGISTER ? "" : r->scenario->probes[probe].target, count,
+                       cause_text(r, at, cause, sizeof(cause)));
+    }
     if (verdict == LINEAR_GAVE_UP)
         r->incomplete = true;
 }
 
-void judge_registers(struct record *r)
+static void judge_load(struct record *r, enum rule rule, size_t probe)
 {
     struct linear_op *ops = calloc(LINEAR_OPS_MAX, sizeof(*ops));
+    size_t reads = 0, changes = 0;
     uint32_t last = 0;
 
     if (ops == NULL) {
         r->incomplete = true;
         return;
     }
-    for (size_t i = 0; i < r->op_count; i++)
-        if (r->ops[i].kind == OP_READ || r->ops[i].kind == OP_CHANGE)
-            last = MAX(last, r->ops[i].key + 1);
+    for (const struct record_op *op = r->ops; op < r->ops + r->op_count; op++) {
+        if (!is_of_load(r, op, rule, probe))
+            continue;
+        last = MAX(last, op->key + 1);
+        reads += op->outcome == OUTCOME_OK && op->kind == OP_READ;
+        changes += op->outcome == OUTCOME_OK && op->kind != OP_READ;
+    }
     for (uint32_t key = 0; key < last; key++)
-        judge_register(r, key, ops);
-    r->checked |= 1U << RULE_REGISTER;
+        judge_register(r, rule, probe, key, ops);
+    if (reads > 0 && changes > 0)
+        record_checked(r, rule, "%zu reads, %zu changes", reads, changes);
+    else if (rule == RULE_DATA_REGISTER)
+        r->incomplete = true;
     free(ops);
+}
+
+void judge_registers(struct record *r)
+{
+    judge_load(r, RULE_REGISTER, 0);
+}
+
+void judge_data_register(struct record *r, size_t probe)
+{
+    judge_load(r, RULE_DATA_REGISTER, probe);
 }
 
 /* --- Requests */
@@ -194,9 +286,8 @@ static const char *list_lost(const struct record *r, size_t probe, mono_ns from,
         if (op->probe != probe || op->outcome == OUTCOME_OK || op->called < from)
             continue;
         used += (size_t)snprintf(out + used, len - used, "%s%.1f s by h%u after %s",
-                                 listed++ == 0 ? "at " : ", ",
-                                 (double)(op->called - r->began) / (double)NS_PER_S, op->node + 1U,
-                                 time_text(op->returned - op->called, took));
+                                 listed++ == 0 ? "at " : ", ", record_seconds(r, op->called),
+                                 op->node + 1U, time_text(op->returned - op->called, took));
     }
     return out;
 }
@@ -222,8 +313,8 @@ void judge_requests(struct record *r)
                            "%s: %zu of %zu requests were lost (%s), allowed are %.2f%%", title,
                            lost, sum.sent, list_lost(r, i, from, lost_ones, sizeof(lost_ones)),
                            (double)s->lost / 10000);
-        if (sum.sent > 0 && (writes || s->lost >= 0 || s->outage > 0))
-            r->checked |= 1U << RULE_REQUESTS;
+        if (sum.sent > 0 && (writes ? s->write_outage > 0 : s->lost >= 0 || s->outage > 0))
+            record_checked(r, RULE_REQUESTS, "%zu of %s", sum.sent, title);
     }
 }
 
@@ -238,7 +329,7 @@ static void judge_gap(struct record *r, size_t service, mono_ns from, mono_ns to
     duration_format((int64_t)((to - from) / NS_PER_MS * NS_PER_MS), took);
     duration_format((int64_t)r->scenario->replicas, limit);
     record_finding(r, RULE_RECOVERY, from, "%s: replicas were missing for %s, allowed are %s",
-                   r->services[service], took, limit);
+                   service_title(r, r->services[service]), took, limit);
 }
 
 void judge_replicas(struct record *r)

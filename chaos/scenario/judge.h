@@ -11,6 +11,16 @@ void judge_writes(struct record *r, size_t probe,
 /* All histories of registers must be linearizable. */
 void judge_registers(struct record *r);
 
+/* The same for the registers of one `data` load. */
+void judge_data_register(struct record *r, size_t probe);
+
+/* Tasks that ran twice, and their volumes. */
+void judge_runs(struct record *r);
+
+/* While requests fail for this long, the cluster must report a problem at least once. */
+enum { FAILING_LONG_S = 20 };
+void judge_health(struct record *r);
+
 /* Lost requests and outages against what the scenario allows. */
 void judge_requests(struct record *r);
 

@@ -9,25 +9,54 @@
 const char *node_state_text(enum node_state s)
 {
     static const char *const texts[NODE_STATE_COUNT] = {
-        "no power", "stopped", "no answer", "no quorum", "worker", "follower", "leader",
+        "no power", "stopped",  "no answer", "no quorum",
+        "worker",   "follower", "leader",    "reported down",
     };
 
     return texts[s];
 }
 
 static const struct {
-    const char *name, *text;
+    const char *name, *text, *needs;
 } rules[RULE_COUNT] = {
-    [RULE_WRITES] = { "writes", "no acknowledged write is lost" },
-    [RULE_REGISTER] = { "register", "reads and changes are linearizable" },
-    [RULE_TASKS] = { "tasks", "no task of a slot runs twice" },
-    [RULE_ADDRESSES] = { "addresses", "no address is used twice" },
-    [RULE_RECOVERY] = { "recovery", "nodes and replicas are back in time" },
-    [RULE_REQUESTS] = { "requests", "no more requests are lost than allowed" },
-    [RULE_CRASH] = { "crashes", "no daemon stops by itself" },
-    [RULE_ENCRYPTED] = { "encrypted", "nothing readable passes between nodes" },
-    [RULE_LEFTOVERS] = { "leftovers", "nodes use no more than before" },
+    [RULE_WRITES] = { "writes", "Shoal's own store keeps what it has acknowledged",
+                      "needs 'load writes'" },
+    [RULE_REGISTER] = { "register", "Shoal's own store is linearizable", "needs 'load register'" },
+    [RULE_TASKS] = { "tasks", "no task runs twice, except start-first or cut off without a volume",
+                     "no task of a replicated service was seen" },
+    [RULE_ADDRESSES] = { "addresses", "no address is used twice",
+                         "needs two tasks with an address" },
+    [RULE_RECOVERY] = { "recovery", "nodes and replicas are back in time",
+                        "no phase was completed" },
+    [RULE_REQUESTS] = { "requests", "no more requests are lost than allowed",
+                        "needs clients, and 'expect' with lost=, outage= or write-outage=" },
+    [RULE_CRASH] = { "crashes", "no daemon stops by itself", "needs a lab" },
+    [RULE_ENCRYPTED] = { "encrypted", "nothing readable passes between nodes",
+                         "needs HTTP requests between nodes of a lab" },
+    [RULE_LEFTOVERS] = { "leftovers", "nodes use no more than before",
+                         "needs a lab with as many tasks at the end as at the start" },
+    [RULE_DATA_LOST] = { "data-lost", "no acknowledged value of yours is lost",
+                         "needs 'data SERVICE write', and a list at the end" },
+    [RULE_DATA_RESURRECTED] = { "data-resurrected",
+                                "no missing or refused value of yours comes back",
+                                "needs 'data SERVICE write', and a list at the end" },
+    [RULE_DATA_DUPLICATED] = { "data-duplicated", "no value of yours is stored twice",
+                               "needs 'data SERVICE write', and a list at the end" },
+    [RULE_DATA_REGISTER] = { "data-register", "your register is linearizable",
+                             "needs 'data SERVICE get' and 'set'" },
+    [RULE_VOLUME_WRITER] = { "volume-writer", "a volume has one writer",
+                             "no replica with a volume was seen" },
+    [RULE_VOLUME_EMPTY] = { "volume-empty",
+                            "no task starts on an empty volume while its data is elsewhere",
+                            "no task with a volume was replaced" },
+    [RULE_HEALTH] = { "health", "doctor and /health notice when requests fail for long",
+                      "no requests failed for 20 s" },
 };
+
+const char *rule_needs(enum rule r)
+{
+    return rules[r].needs;
+}
 
 const char *rule_name(enum rule r)
 {
@@ -46,6 +75,9 @@ void record_deinit(struct record *r)
     free(r->faults);
     free(r->findings);
     free(r->replicas);
+    free(r->runs);
+    free(r->opinions);
+    free(r->harms);
     *r = (struct record){ 0 };
 }
 
@@ -128,6 +160,70 @@ void record_finding(struct record *r, enum rule rule, mono_ns at, const char *fo
     va_start(args, format);
     (void)vsnprintf(added->text, sizeof(added->text), format, args); /* cut is fine */
     va_end(args);
+}
+
+bool record_run(struct record *r, const struct record_run *run)
+{
+    struct record_run *added = EXTEND(r, run);
+
+    if (added != NULL)
+        *added = *run;
+    return added != NULL;
+}
+
+void record_opinion(struct record *r, const struct record_opinion *o)
+{
+    struct record_opinion *added = EXTEND(r, opinion);
+
+    if (added != NULL)
+        *added = *o;
+}
+
+void record_harm(struct record *r, const struct record_harm *h)
+{
+    struct record_harm *added = EXTEND(r, harm);
+
+    if (added != NULL)
+        *added = *h;
+}
+
+void record_checked(struct record *r, enum rule rule, const char *format, ...)
+{
+    char *scope = r->scopes[rule];
+    size_t len = strlen(scope), size = sizeof(r->scopes[rule]);
+    va_list args;
+
+    r->checked |= 1U << rule;
+    if (len > 0 && len + 2 < size)
+        len += (size_t)snprintf(scope + len, size - len, "; ");
+    va_start(args, format);
+    (void)vsnprintf(scope + len, size - len, format, args); /* cut is fine */
+    va_end(args);
+}
+
+mono_ns record_load_began(const struct record *r)
+{
+    return r->phase_count == 0 ? r->began : r->phases[0].began;
+}
+
+double record_seconds(const struct record *r, mono_ns at)
+{
+    return (double)(MAX(at, record_load_began(r)) - record_load_began(r)) / (double)NS_PER_S;
+}
+
+const struct record_fault *record_fault_before(const struct record *r, mono_ns at)
+{
+    for (size_t i = r->fault_count; i-- > 0;)
+        if (r->faults[i].began <= at && r->faults[i].failure[0] == '\0')
+            return &r->faults[i];
+    return NULL;
+}
+
+const char *service_title(const struct record *r, const char *name)
+{
+    size_t len = r->stack_prefix == NULL ? 0 : strlen(r->stack_prefix);
+
+    return len > 0 && strncmp(name, r->stack_prefix, len) == 0 ? name + len : name;
 }
 
 size_t record_findings_of(const struct record *r, enum rule rule)

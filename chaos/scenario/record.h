@@ -1,7 +1,7 @@
 /* chaos/scenario/record.h - What happened in one run: the history that rules are checked against
  * and reports are made of.
  *
- * All times are monotonic; reports count from `began`. Who fills it also orders access to it. When
+ * All times are monotonic; reports count from `began` or the first phase. Who fills it also orders access to it. When
  * memory runs out the record is marked, and the run says that it knows not everything. */
 #ifndef CHAOS_SCENARIO_RECORD_H
 #define CHAOS_SCENARIO_RECORD_H
@@ -22,6 +22,7 @@ enum node_state {
     NODE_WORKER,
     NODE_FOLLOWER,
     NODE_LEADER,
+    NODE_DOWN, /* it works, but managers report it as down */
     NODE_STATE_COUNT
 };
 const char *node_state_text(enum node_state s);
@@ -33,7 +34,7 @@ struct record_state {
 };
 
 enum outcome { OUTCOME_OK, OUTCOME_FAILED, OUTCOME_UNKNOWN };
-enum op_kind { OP_REQUEST, OP_WRITE, OP_READ, OP_CHANGE };
+enum op_kind { OP_REQUEST, OP_WRITE, OP_READ, OP_CHANGE, OP_SET };
 
 struct record_op {
     mono_ns called, returned;
@@ -50,6 +51,8 @@ struct record_fault {
     unsigned phase;
     mono_ns began, ended; /* 0 = not yet */
     char text[SCENARIO_LINE_MAX], failure[160];
+    bool hurts;      /* it can put its nodes out of reach */
+    bool is_command; /* of the user, and no fault */
 };
 
 struct record_phase {
@@ -59,7 +62,7 @@ struct record_phase {
 };
 
 enum rule {
-    RULE_WRITES,    /* no acknowledged write is lost */
+    RULE_WRITES,    /* the cluster's store loses no acknowledged write */
     RULE_REGISTER,  /* reads and changes are linearizable */
     RULE_TASKS,     /* one task of a slot; no container without a task */
     RULE_ADDRESSES, /* no address is used twice */
@@ -68,10 +71,18 @@ enum rule {
     RULE_CRASH,     /* no daemon stops by itself */
     RULE_ENCRYPTED, /* nothing readable passes between nodes */
     RULE_LEFTOVERS, /* descriptors, mounts, rules and control groups are as before */
+    RULE_DATA_LOST, /* the user's values: ledger.h */
+    RULE_DATA_RESURRECTED,
+    RULE_DATA_DUPLICATED,
+    RULE_DATA_REGISTER,
+    RULE_VOLUME_WRITER, /* a task and its successor do not have a volume at the same time */
+    RULE_VOLUME_EMPTY,  /* no successor starts without the volume's data */
+    RULE_HEALTH,        /* doctor and /health notice when requests fail for long */
     RULE_COUNT
 };
 const char *rule_name(enum rule r);
 const char *rule_text(enum rule r);
+const char *rule_needs(enum rule r); /* why it can be left unchecked */
 
 struct record_finding {
     enum rule rule;
@@ -85,11 +96,41 @@ struct record_replicas {
     uint32_t running, wanted;
 };
 
-enum { RECORD_SERVICES_MAX = 64 };
+enum { RECORD_SERVICES_MAX = 64, RUN_VOLUMES_MAX = 8, RECORD_COMMAND_MAX = 2048 };
+
+struct record_volume { /* that a container may write to */
+    char name[128];
+    bool had_data, has_data; /* files: when the container started; at any time */
+};
+
+/* A container of a task, as its host shows it. Runs are recorded in the order of `began`. */
+struct record_run {
+    char service[SCENARIO_NAME_MAX], task[SCENARIO_NAME_MAX];
+    unsigned slot; /* 0 = none, as in global services */
+    size_t node;
+    mono_ns began, seen; /* when its process was first and last seen */
+    bool may_overlap;    /* its successor is meant to start before it stops */
+    struct record_volume volumes[RUN_VOLUMES_MAX];
+    size_t volume_count;
+};
+
+struct record_opinion { /* of the cluster about itself; content: no warning, no error */
+    mono_ns at;
+    bool doctor_is_content, health_is_content;
+};
+
+struct record_harm { /* a value of the user that is lost, resurrected or duplicated */
+    size_t probe;
+    mono_ns written;
+};
+
+struct record_values {
+    size_t acknowledged, failed, unknown, lost, resurrected, duplicated;
+};
 
 struct record {
-    const struct scenario *scenario; /* borrowed */
-    char name[128], command[400];    /* of the scenario; what shows the run again */
+    const struct scenario *scenario;             /* borrowed */
+    char name[128], command[RECORD_COMMAND_MAX]; /* of the scenario; what shows the run again */
     uint64_t seed;
     size_t nodes;
     uint64_t managers; /* bit per node, at the beginning */
@@ -105,10 +146,17 @@ struct record {
     size_t state_cap, op_cap, fault_cap, finding_cap, replicas_cap;
     char services[RECORD_SERVICES_MAX][SCENARIO_NAME_MAX]; /* by record_replicas.service */
     size_t service_count;
+    const char *stack_prefix; /* of services that people know without it; NULL = none */
+    struct record_run *runs;
+    struct record_opinion *opinions;
+    struct record_harm *harms;
+    size_t run_count, opinion_count, harm_count, run_cap, opinion_cap, harm_cap;
+    struct record_values values[SCENARIO_PROBES_MAX]; /* by probe */
     struct record_phase phases[SCENARIO_PHASES_MAX];
     size_t phase_count;
-    uint32_t checked; /* bit per rule that was looked at */
-    bool incomplete;  /* interrupted, or a fault, a command or a check could not be done */
+    uint32_t checked;             /* bit per rule that was looked at */
+    char scopes[RULE_COUNT][200]; /* what each has looked at */
+    bool incomplete; /* interrupted, or a fault, a command or a check could not be done */
 };
 
 void record_deinit(struct record *r);
@@ -121,6 +169,23 @@ size_t record_fault(struct record *r, const struct record_fault *f); /* its numb
 void record_finding(struct record *r, enum rule rule, mono_ns at, const char *format, ...)
     PRINTF_LIKE(4, 5);
 
+bool record_run(struct record *r, const struct record_run *run); /* false: no memory */
+void record_opinion(struct record *r, const struct record_opinion *o);
+void record_harm(struct record *r, const struct record_harm *h);
+
+/* The rule had something to check; the text says what, and is added to earlier ones. */
+void record_checked(struct record *r, enum rule rule, const char *format, ...) PRINTF_LIKE(3, 4);
+
 size_t record_findings_of(const struct record *r, enum rule rule);
+
+/* When clients began: the start of the first phase. Times for people count from there. */
+mono_ns record_load_began(const struct record *r);
+double record_seconds(const struct record *r, mono_ns at);
+
+/* The last fault that had begun by then; NULL = none. */
+const struct record_fault *record_fault_before(const struct record *r, mono_ns at);
+
+/* The name that a service has in its compose file; borrowed from `name`. */
+const char *service_title(const struct record *r, const char *name);
 
 #endif /* CHAOS_SCENARIO_RECORD_H */

@@ -12,9 +12,25 @@ bool record_passed(const struct record *r)
     return r->finding_count == 0 && !r->incomplete;
 }
 
-mono_ns record_load_began(const struct record *r)
+enum verdict verdict_of(const struct record *r, enum rule rule)
 {
-    return r->phase_count == 0 ? r->began : r->phases[0].began;
+    return record_findings_of(r, rule) > 0 ? VERDICT_BROKEN
+           : r->checked >> rule & 1        ? VERDICT_HELD
+                                           : VERDICT_NOT_CHECKED;
+}
+
+const char *cause_text(const struct record *r, mono_ns at, char *out, size_t len)
+{
+    const struct record_fault *f = record_fault_before(r, at);
+    char nodes[80];
+
+    if (f == NULL)
+        (void)snprintf(out, len, "before any fault");
+    else
+        (void)snprintf(out, len, "%s '%.100s'%s%s",
+                       f->ended == 0 || at <= f->ended ? "during" : "after", f->text,
+                       f->nodes == 0 ? "" : " on ", nodes_text(f->nodes, nodes, sizeof(nodes)));
+    return out;
 }
 
 const char *nodes_text(uint64_t nodes, char *out, size_t len)
@@ -50,7 +66,8 @@ static void put_faults(const struct record *r, struct buf *out)
     char nodes[160], detected[24], recovered[24];
 
     if (r->fault_count > 0)
-        buf_putf(out, "\n  %-54s %-14s %9s %10s\n", "fault", "nodes", "detected", "recovered");
+        buf_putf(out, "\n  %-54s %-14s %9s %10s\n", "fault or command", "nodes", "detected",
+                 "recovered");
     for (size_t i = 0; i < r->fault_count; i++) {
         const struct record_fault *f = &r->faults[i];
         bool last = i + 1 == r->fault_count || r->faults[i + 1].phase != f->phase;
@@ -73,8 +90,8 @@ static void put_clients(const struct record *r, struct buf *out)
     char title[2 * SCENARIO_NAME_MAX], median[24], p99[24], outage[24];
 
     if (r->scenario->probe_count > 0)
-        buf_putf(out, "\n  %-20s %8s %7s %8s %9s %9s %15s\n", "clients", "sent", "lost", "unknown",
-                 "median", "99%", "longest outage");
+        buf_putf(out, "\n  %-20s %8s %7s %8s %9s %9s %15s\n", "clients", "sent", "failed",
+                 "unknown", "median", "99%", "longest outage");
     for (size_t i = 0; i < r->scenario->probe_count; i++) {
         struct probe_summary s;
 
@@ -85,30 +102,54 @@ static void put_clients(const struct record *r, struct buf *out)
     }
 }
 
+static void put_values(const struct record *r, struct buf *out)
+{
+    for (size_t i = 0; i < r->scenario->probe_count; i++) {
+        const struct record_values *v = &r->values[i];
+
+        if (r->scenario->probes[i].kind == PROBE_VALUES)
+            buf_putf(out,
+                     "\n  values of %s: %zu acknowledged, %zu failed, %zu unknown; %zu lost, %zu "
+                     "resurrected, %zu duplicated\n",
+                     r->scenario->probes[i].target, v->acknowledged, v->failed, v->unknown, v->lost,
+                     v->resurrected, v->duplicated);
+    }
+}
+
+static void put_rule(const struct record *r, enum rule rule, struct buf *out)
+{
+    size_t found = record_findings_of(r, rule), shown = 0;
+
+    if (verdict_of(r, rule) == VERDICT_NOT_CHECKED) {
+        buf_putf(out, "  -       not checked: %s (%s)\n", rule_text(rule), rule_needs(rule));
+        return;
+    }
+    buf_putf(out, "  %-7s %s", found == 0 ? "ok" : "BROKEN", rule_text(rule));
+    if (r->scopes[rule][0] != '\0')
+        buf_putf(out, " (%s)", r->scopes[rule]);
+    buf_put_str(out, "\n");
+    for (size_t i = 0; i < r->finding_count; i++)
+        if (r->findings[i].rule == rule && shown++ < 10)
+            buf_putf(out, "          at %.1f s: %s\n", record_seconds(r, r->findings[i].at),
+                     r->findings[i].text);
+    if (found > 10)
+        buf_putf(out, "          .. and %zu more\n", found - 10);
+}
+
 static void put_rules(const struct record *r, struct buf *out)
 {
     buf_put_str(out, "\n");
-    for (unsigned rule = 0; rule < RULE_COUNT; rule++) {
-        size_t found = record_findings_of(r, (enum rule)rule), shown = 0;
-
-        if (found == 0 && (r->checked >> rule & 1) == 0)
-            continue;
-        buf_putf(out, "  %-7s %s\n", found == 0 ? "ok" : "BROKEN", rule_text((enum rule)rule));
-        for (size_t i = 0; i < r->finding_count; i++)
-            if (r->findings[i].rule == rule && shown++ < 10)
-                buf_putf(out, "          after %.1f s: %s\n",
-                         (double)(r->findings[i].at - r->began) / (double)NS_PER_S,
-                         r->findings[i].text);
-        if (found > 10)
-            buf_putf(out, "          .. and %zu more\n", found - 10);
-    }
+    for (unsigned verdict = 0; verdict < VERDICT_COUNT; verdict++)
+        for (unsigned rule = 0; rule < RULE_COUNT; rule++)
+            if (verdict_of(r, (enum rule)rule) == verdict)
+                put_rule(r, (enum rule)rule, out);
 }
 
 int report_text(const struct record *r, struct buf *out)
 {
     char ready[24], took[24];
 
-    buf_putf(out, "\n%s: %s\n  %s, ready in %s, ran for %s, seed %llu\n", r->name,
+    buf_putf(out, "\n%s: %s\n  %s\n  ready in %s, ran for %s, seed %llu\n", r->name,
              record_passed(r)        ? "passed"
              : r->finding_count == 0 ? "incomplete"
                                      : "FAILED",
@@ -117,6 +158,7 @@ int report_text(const struct record *r, struct buf *out)
              (unsigned long long)r->seed);
     put_faults(r, out);
     put_clients(r, out);
+    put_values(r, out);
     put_rules(r, out);
     if (r->incomplete)
         buf_put_str(

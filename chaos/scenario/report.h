@@ -31,4 +31,7 @@ void summarize_phase(const struct record *r, size_t phase, struct phase_summary 
 /* "h1, h3"; returns `out`. */
 const char *nodes_text(uint64_t nodes, char *out, size_t len);
 
+/* "during 'power leader for 5s' (h1)", "after ..", "before any fault"; returns `out`. */
+const char *cause_text(const struct record *r, mono_ns at, char *out, size_t len);
+
 #endif /* CHAOS_SCENARIO_REPORT_H */

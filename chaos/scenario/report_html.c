@@ -65,7 +65,7 @@ static void put_figure(struct buf *out, const char *value, const char *name, boo
 static void put_figures(const struct record *r, struct buf *out)
 {
     mono_ns detected = 0, recovered = 0, outage = 0;
-    size_t sent = 0, lost = 0;
+    size_t sent = 0, lost = 0, values = 0, values_lost = 0;
     bool lasted = true;
     char text[24];
 
@@ -89,6 +89,13 @@ static void put_figures(const struct record *r, struct buf *out)
             lost += s.failed;
         }
     }
+    for (size_t i = 0; i < r->scenario->probe_count; i++) {
+        values += r->values[i].acknowledged;
+        values_lost += r->values[i].lost;
+    }
+    (void)snprintf(text, sizeof(text), "%zu of %zu", values_lost, values);
+    if (verdict_of(r, RULE_DATA_LOST) != VERDICT_NOT_CHECKED)
+        put_figure(out, text, "of your values lost", values_lost > 0);
     put_figure(out, time_text(r->ready_in, text), "cluster ready", false);
     put_figure(out, time_text(detected, text), "slowest detection", false);
     put_figure(out, lasted ? time_text(recovered, text) : "never", "slowest recovery", !lasted);
@@ -105,8 +112,8 @@ static void put_figures(const struct record *r, struct buf *out)
 /* What clients saw around a finding. */
 static void put_operations(const struct record *r, const struct record_finding *f, struct buf *out)
 {
-    static const char *const kinds[] = { "request", "write", "read", "change" };
-    static const char *const outcomes[] = { "answered", "lost", "unknown" };
+    static const char *const kinds[] = { "request", "write", "read", "change", "set" };
+    static const char *const outcomes[] = { "answered", "failed", "unknown" };
     const mono_ns around = 300 * NS_PER_MS;
     size_t shown = 0;
 
@@ -120,8 +127,7 @@ static void put_operations(const struct record *r, const struct record_finding *
             continue;
         shown++;
         buf_putf(out, "<tr%s><td>%.3f s<td>%s %u<td>%s %u<td>h%u<td>%s<td>%s",
-                 op->outcome == OUTCOME_OK ? "" : " class=\"bad\"",
-                 (double)(op->called - r->began) / (double)NS_PER_S,
+                 op->outcome == OUTCOME_OK ? "" : " class=\"bad\"", record_seconds(r, op->called),
                  probe_title(r->scenario, op->probe, title, sizeof(title)), op->client + 1U,
                  kinds[op->kind], op->key, op->node + 1U, outcomes[op->outcome],
                  time_text(op->returned - op->called, took));
@@ -139,8 +145,7 @@ static void put_findings(const struct record *r, enum rule rule, struct buf *out
         if (f->rule != rule)
             continue;
         shown++;
-        buf_putf(out, "<div class=\"finding\"><b>%.1f s</b> ",
-                 (double)(f->at - r->began) / (double)NS_PER_S);
+        buf_putf(out, "<div class=\"finding\"><b>%.1f s</b> ", record_seconds(r, f->at));
         put_escaped(out, f->text);
         put_operations(r, f, out);
         buf_put_str(out, "</div>");
@@ -149,21 +154,48 @@ static void put_findings(const struct record *r, enum rule rule, struct buf *out
 
 static void put_rules(const struct record *r, struct buf *out)
 {
-    buf_put_str(out, "<section><h2>Rules</h2><ul class=\"rules\">");
-    for (int bad = 1; bad >= 0; bad--)
-        for (unsigned rule = 0; rule < RULE_COUNT; rule++) {
-            bool broken = record_findings_of(r, (enum rule)rule) > 0;
+    static const char *const classes[VERDICT_COUNT] = { "bad", "good", "open" };
 
-            if (broken != (bad == 1) || (!broken && (r->checked >> rule & 1) == 0))
+    buf_put_str(out, "<section><h2>Rules</h2><ul class=\"rules\">");
+    for (unsigned verdict = 0; verdict < VERDICT_COUNT; verdict++)
+        for (unsigned i = 0; i < RULE_COUNT; i++) {
+            enum rule rule = (enum rule)i;
+            bool open = verdict == VERDICT_NOT_CHECKED;
+
+            if (verdict_of(r, rule) != verdict)
                 continue;
-            buf_putf(out, "<li class=\"%s\">%s", broken ? "bad" : "good",
-                     rule_text((enum rule)rule));
-            put_findings(r, (enum rule)rule, out);
+            buf_putf(out, "<li class=\"%s\">%s%s <small>", classes[verdict],
+                     open ? "not checked: " : "", rule_text(rule));
+            put_escaped(out, open ? rule_needs(rule) : r->scopes[rule]);
+            buf_put_str(out, "</small>");
+            put_findings(r, rule, out);
         }
     buf_put_str(out, "</ul></section>\n");
 }
 
 /* --- Tables */
+
+static void put_values(const struct record *r, struct buf *out)
+{
+    size_t rows = 0;
+
+    for (size_t i = 0; i < r->scenario->probe_count; i++) {
+        const struct record_values *v = &r->values[i];
+
+        if (r->scenario->probes[i].kind != PROBE_VALUES)
+            continue;
+        if (rows++ == 0)
+            buf_put_str(out, "<section><h2>Your writes</h2><table><tr><th>service<th>acknowledged"
+                             "<th>failed<th>unknown<th>lost<th>resurrected<th>duplicated");
+        buf_putf(out, "<tr%s><td>",
+                 v->lost + v->resurrected + v->duplicated > 0 ? " class=\"bad\"" : "");
+        put_escaped(out, r->scenario->probes[i].target);
+        buf_putf(out, "<td>%zu<td>%zu<td>%zu<td>%zu<td>%zu<td>%zu", v->acknowledged, v->failed,
+                 v->unknown, v->lost, v->resurrected, v->duplicated);
+    }
+    if (rows > 0)
+        buf_put_str(out, "</table></section>\n");
+}
 
 static void put_faults(const struct record *r, struct buf *out)
 {
@@ -171,9 +203,9 @@ static void put_faults(const struct record *r, struct buf *out)
 
     if (r->fault_count == 0)
         return;
-    buf_put_str(out,
-                "<section><h2>Faults</h2><table class=\"faults\"><tr><th>began<th>fault<th>nodes"
-                "<th>detected after<th>recovered after");
+    buf_put_str(out, "<section><h2>Faults and commands</h2><table "
+                     "class=\"faults\"><tr><th>began<th>what<th>nodes"
+                     "<th>detected after<th>recovered after");
     for (size_t i = 0; i < r->fault_count; i++) {
         const struct record_fault *f = &r->faults[i];
         bool last = i + 1 == r->fault_count || r->faults[i + 1].phase != f->phase;
@@ -181,7 +213,7 @@ static void put_faults(const struct record *r, struct buf *out)
 
         summarize_phase(r, f->phase, &s);
         buf_putf(out, "<tr%s><td>%.1f s<td>", last ? " class=\"last\"" : "",
-                 (double)(f->began - r->began) / (double)NS_PER_S);
+                 record_seconds(r, f->began));
         put_escaped(out, f->text);
         if (f->failure[0] != '\0') {
             buf_put_str(out, "<br><small>not done: ");
@@ -202,7 +234,7 @@ static void put_clients(const struct record *r, struct buf *out)
 
     if (r->scenario->probe_count == 0)
         return;
-    buf_put_str(out, "<section><h2>Clients</h2><table><tr><th>client<th>sent<th>lost"
+    buf_put_str(out, "<section><h2>Clients</h2><table><tr><th>client<th>sent<th>failed"
                      "<th>unknown<th>median<th>99%<th>slowest<th>longest outage");
     for (size_t i = 0; i < r->scenario->probe_count; i++) {
         struct probe_summary s;
@@ -227,6 +259,7 @@ int report_html(const struct record *r, struct buf *out)
     if (rc < 0)
         return rc;
     put_rules(r, out);
+    put_values(r, out);
     put_faults(r, out);
     put_clients(r, out);
     buf_put_str(out, "<section><h2>Run it again</h2><pre>");

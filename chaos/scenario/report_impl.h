@@ -7,8 +7,9 @@
 /* Text for HTML and XML, in elements and in quoted attributes. */
 void put_escaped(struct buf *out, const char *text);
 
-/* When clients began: the start of the first phase. */
-mono_ns record_load_began(const struct record *r);
+/* In the order in which reports list rules. */
+enum verdict { VERDICT_BROKEN, VERDICT_HELD, VERDICT_NOT_CHECKED, VERDICT_COUNT };
+enum verdict verdict_of(const struct record *r, enum rule rule);
 
 /* The drawing of nodes, faults, replicas and clients over time. */
 NODISCARD int put_timeline(const struct record *r, struct buf *out);

@@ -118,6 +118,53 @@ static json_t *findings_json(const struct record *r)
     return list;
 }
 
+static json_t *rules_json(const struct record *r)
+{
+    static const char *const verdicts[VERDICT_COUNT] = { "broken", "held", "not checked" };
+    json_t *list = json_array();
+
+    for (unsigned i = 0; i < RULE_COUNT; i++)
+        IGNORE(json_array_append_new(
+            list, json_pack("{s:s, s:s, s:s}", "rule", rule_name((enum rule)i), "verdict",
+                            verdicts[verdict_of(r, (enum rule)i)], "checked", r->scopes[i])));
+    return list;
+}
+
+static json_t *values_json(const struct record *r)
+{
+    struct json_builder b = { 0 };
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < r->scenario->probe_count; i++) {
+        const struct record_values *v = &r->values[i];
+
+        if (r->scenario->probes[i].kind != PROBE_VALUES)
+            continue;
+        json_put_text(&b, "service", r->scenario->probes[i].target);
+        json_put_int(&b, "acknowledged", (json_int_t)v->acknowledged);
+        json_put_int(&b, "failed", (json_int_t)v->failed);
+        json_put_int(&b, "unknown", (json_int_t)v->unknown);
+        json_put_int(&b, "lost", (json_int_t)v->lost);
+        json_put_int(&b, "resurrected", (json_int_t)v->resurrected);
+        json_put_int(&b, "duplicated", (json_int_t)v->duplicated);
+        IGNORE(json_array_append_new(list, json_built(&b)));
+    }
+    return list;
+}
+
+static json_t *tasks_json(const struct record *r)
+{
+    json_t *list = json_array();
+
+    for (const struct record_run *run = r->runs; run < r->runs + r->run_count; run++)
+        IGNORE(json_array_append_new(list, json_pack("{s:s, s:i, s:s, s:i, s:o, s:o}", "service",
+                                                     service_title(r, run->service), "slot",
+                                                     (int)run->slot, "task", run->task, "node",
+                                                     (int)run->node + 1, "began", ms(r, run->began),
+                                                     "ended", ms(r, run->seen))));
+    return list;
+}
+
 int report_json(const struct record *r, struct buf *out)
 {
     struct json_builder b = { 0 };
@@ -139,6 +186,9 @@ int report_json(const struct record *r, struct buf *out)
     json_put(&b, "phases", phases_json(r));
     json_put(&b, "faults", faults_json(r));
     json_put(&b, "clients", clients_json(r));
+    json_put(&b, "values", values_json(r));
+    json_put(&b, "rules", rules_json(r));
+    json_put(&b, "tasks", tasks_json(r));
     json_put(&b, "findings", findings_json(r));
     json_put(&b, "states", states_json(r));
     all = json_built(&b);
@@ -160,6 +210,11 @@ static void put_case(const struct record *r, enum rule rule, struct buf *out)
 
     buf_putf(out, "  <testcase classname=\"chaos.");
     put_escaped(out, r->name);
+    if (verdict_of(r, rule) == VERDICT_NOT_CHECKED) {
+        buf_putf(out, "\" name=\"%s\">\n    <skipped message=\"%s\"/>\n  </testcase>\n",
+                 rule_text(rule), rule_needs(rule));
+        return;
+    }
     buf_putf(out, "\" name=\"%s\"%s", rule_text(rule), found == 0 ? "/>\n" : ">\n");
     for (size_t i = 0; i < r->finding_count && found > 0; i++) {
         if (r->findings[i].rule != rule)
@@ -174,20 +229,19 @@ static void put_case(const struct record *r, enum rule rule, struct buf *out)
 
 int report_junit(const struct record *r, struct buf *out)
 {
-    unsigned cases = 0, failed = 0;
+    unsigned skipped = 0, failed = 0;
 
     for (unsigned i = 0; i < RULE_COUNT; i++) {
         failed += record_findings_of(r, (enum rule)i) > 0;
-        cases += record_findings_of(r, (enum rule)i) > 0 || (r->checked >> i & 1) != 0;
+        skipped += verdict_of(r, (enum rule)i) == VERDICT_NOT_CHECKED;
     }
     buf_put_str(out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"");
     put_escaped(out, r->name);
-    buf_putf(out, "\" tests=\"%u\" failures=\"%u\" errors=\"%u\" time=\"%.1f\">\n",
-             cases + r->incomplete, failed, r->incomplete,
+    buf_putf(out, "\" tests=\"%u\" failures=\"%u\" errors=\"%u\" skipped=\"%u\" time=\"%.1f\">\n",
+             (unsigned)RULE_COUNT + r->incomplete, failed, r->incomplete, skipped,
              (double)(r->ended - r->began) / (double)NS_PER_S);
     for (unsigned i = 0; i < RULE_COUNT; i++)
-        if (record_findings_of(r, (enum rule)i) > 0 || (r->checked >> i & 1) != 0)
-            put_case(r, (enum rule)i, out);
+        put_case(r, (enum rule)i, out);
     if (r->incomplete)
         buf_put_str(out, "  <testcase classname=\"chaos\" name=\"the run is complete\">\n"
                          "    <error message=\"not everything was checked\"/>\n"

@@ -19,6 +19,8 @@ enum {
     TOP = 8,
     NODE_ROW = 34,
     SERVICE_ROW = 44,
+    TASK_ROW = 18,
+    VALUES_ROW = 26,
     CLIENT_ROW = 86,
     COLUMNS_MAX = 248, /* of the latency charts */
 };
@@ -90,8 +92,7 @@ static void draw_states(struct drawing *d, size_t node)
             "%s, "
             "%.1f s to %.1f s</title></rect>",
             s->state, from, d->y + 3, max_of(x_of(r, until) - from, 0.8), node + 1,
-            node_state_text(s->state), (double)(s->at - r->began) / 1e9,
-            (double)(until - r->began) / 1e9);
+            node_state_text(s->state), record_seconds(r, s->at), record_seconds(r, until));
     }
 }
 
@@ -139,6 +140,59 @@ static void draw_nodes(struct drawing *d)
 
 /* --- Services */
 
+static bool is_shown(const char *service)
+{
+    return strncmp(service, DATA_CLIENT_PREFIX, strlen(DATA_CLIENT_PREFIX)) != 0;
+}
+
+static bool ran_on(const struct record_run *run, const char *service, size_t node)
+{
+    return run->node == node && strcmp(run->service, service) == 0;
+}
+
+static bool has_run_on(const struct record *r, const char *service, size_t node)
+{
+    for (size_t i = 0; i < r->run_count; i++)
+        if (ran_on(&r->runs[i], service, node))
+            return true;
+    return false;
+}
+
+/* A row for each node that ran the service. Tasks of one node overlap, which makes them darker. */
+static void draw_tasks(struct drawing *d, const char *service, size_t node)
+{
+    const struct record *r = d->r;
+    double last_label = 0;
+
+    put(d, "<text x=\"%d\" y=\"%.1f\" text-anchor=\"end\">on h%zu</text>", LEFT - 6, d->y + 5,
+        node + 1);
+    for (const struct record_run *run = r->runs; run < r->runs + r->run_count; run++) {
+        double from = x_of(r, run->began), width = max_of(x_of(r, run->seen) - from, 1);
+        char name[SCENARIO_NAME_MAX + 16];
+
+        if (!ran_on(run, service, node))
+            continue;
+        (void)snprintf(name, sizeof(name), "%s.%u", service_title(r, service), run->slot);
+        if (run->slot == 0)
+            *strrchr(name, '.') = '\0';
+        put(d,
+            "<rect class=\"task\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"14\" "
+            "rx=\"3\"><title>",
+            from, d->y - 6, width);
+        put_text(d, name);
+        put(d, ": %.1f s to %.1f s</title></rect>", record_seconds(r, run->began),
+            record_seconds(r, run->seen));
+        if (max_of(from, last_label) + 7.0 * (double)strlen(name) > from + width)
+            continue;
+        put(d, "<text class=\"inside\" x=\"%.1f\" y=\"%.1f\">", max_of(from, last_label) + 4,
+            d->y + 5);
+        put_text(d, name);
+        put(d, "</text>");
+        last_label = max_of(from, last_label) + 7.0 * (double)strlen(name) + 4;
+    }
+    d->y += TASK_ROW;
+}
+
 static void draw_service(struct drawing *d, size_t service, const char *name)
 {
     const struct record *r = d->r;
@@ -172,9 +226,12 @@ static void draw_service(struct drawing *d, size_t service, const char *name)
         "x=\"0\" "
         "y=\"%.1f\">",
         LEFT, RIGHT, bottom + 0.5, bottom + 0.5, d->y + 16);
-    put_text(d, name);
+    put_text(d, service_title(r, name));
     put(d, "</text><text x=\"0\" y=\"%.1f\">replicas</text>", d->y + 30);
     d->y += SERVICE_ROW;
+    for (size_t node = 0; node < r->nodes; node++)
+        if (has_run_on(r, name, node))
+            draw_tasks(d, name, node);
 }
 
 /* --- Clients: median as a line, the slowest as an area, on a logarithmic scale */
@@ -275,6 +332,28 @@ static void draw_columns(struct drawing *d, const struct column *columns, size_t
     put(d, "\"/>");
 }
 
+/* When values were acknowledged: green if all were kept, red if one was harmed. */
+static void draw_values(struct drawing *d, size_t probe, const struct column *columns, size_t count)
+{
+    const struct record *r = d->r;
+    double width = (double)(RIGHT - LEFT) / (double)count;
+    size_t harmed[COLUMNS_MAX] = { 0 };
+
+    for (const struct record_harm *h = r->harms; h < r->harms + r->harm_count; h++)
+        if (h->probe == probe)
+            harmed[column_at(r, MAX(h->written, record_load_began(r)), count)]++;
+    put(d, "<text x=\"%d\" y=\"%.1f\" text-anchor=\"end\">your writes</text>", LEFT - 6, d->y + 13);
+    for (size_t i = 0; i < count; i++)
+        if (harmed[i] > 0 ||
+            (columns[i].ok > 0 && verdict_of(r, RULE_DATA_LOST) != VERDICT_NOT_CHECKED))
+            put(d,
+                "<rect class=\"%s\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"14\"><title>%zu "
+                "lost, resurrected or duplicated</title></rect>",
+                harmed[i] > 0 ? "gone" : "kept", LEFT + width * (double)i, d->y + 2,
+                max_of(width - 1, 2), harmed[i]);
+    d->y += VALUES_ROW;
+}
+
 static void draw_client(struct drawing *d, size_t probe)
 {
     double bottom = d->y + CLIENT_ROW - 14;
@@ -293,6 +372,8 @@ static void draw_client(struct drawing *d, size_t probe)
     put_text(d, probe_title(d->r->scenario, probe, title, sizeof(title)));
     put(d, "</text>");
     d->y += CLIENT_ROW;
+    if (d->r->scenario->probes[probe].kind == PROBE_VALUES)
+        draw_values(d, probe, columns, count);
     free(columns);
 }
 
@@ -312,11 +393,9 @@ static void draw_axis(struct drawing *d)
 {
     unsigned step = tick_seconds(d->r);
 
-    for (mono_ns s = 0; d->r->began + s * NS_PER_S <= d->r->ended; s += step) {
-        double x = x_of(d->r, d->r->began + s * NS_PER_S);
+    for (mono_ns s = 0; s * NS_PER_S <= length_of(d->r); s += step) {
+        double x = x_of(d->r, record_load_began(d->r) + s * NS_PER_S);
 
-        if (d->r->began + s * NS_PER_S < record_load_began(d->r))
-            continue;
         put(d,
             "<line class=\"grid\" x1=\"%.1f\" x2=\"%.1f\" y1=\"%.1f\" y2=\"%.1f\"/><text "
             "x=\"%.1f\" "
@@ -335,7 +414,7 @@ static void draw_bands(struct drawing *d, double bottom)
         const struct record_fault *f = &d->r->faults[i];
         double from = x_of(d->r, f->began), to = x_of(d->r, f->ended == 0 ? d->r->ended : f->ended);
 
-        if (f->failure[0] == '\0' && d->r->fault_count < 60)
+        if (f->failure[0] == '\0' && !f->is_command && d->r->fault_count < 60)
             put(d, "<rect class=\"band\" x=\"%.1f\" y=\"%d\" width=\"%.1f\" height=\"%.1f\"/>",
                 from, TOP, max_of(to - from, 1), bottom - TOP);
     }
@@ -344,7 +423,7 @@ static void draw_bands(struct drawing *d, double bottom)
 static void draw_legend(struct drawing *d)
 {
     static const char *const colours[NODE_STATE_COUNT] = {
-        "off", "stopped", "silent", "lost", "worker", "follower", "leader",
+        "off", "stopped", "silent", "lost", "worker", "follower", "leader", "down",
     };
     uint32_t seen = 0;
 
@@ -355,28 +434,44 @@ static void draw_legend(struct drawing *d)
         if (seen >> s & 1)
             put(d, "<span><i style=\"background:var(--%s)\"></i>%s</span>", colours[s],
                 node_state_text((enum node_state)s));
-    put(d, "<span><i style=\"background:var(--bad)\"></i>fault, or request without an "
-           "answer</span></p>");
+    if (verdict_of(d->r, RULE_DATA_LOST) != VERDICT_NOT_CHECKED)
+        put(d, "<span><i style=\"background:var(--good)\"></i>writes that were kept</span>");
+    put(d, "<span><i style=\"background:var(--bad)\"></i>fault, request without an "
+           "answer, or harmed write</span></p>");
+}
+
+static double rows_height(const struct record *r)
+{
+    double height = NODE_ROW * (double)r->nodes + 10;
+
+    for (size_t i = 0; i < r->service_count; i++) {
+        if (!is_shown(r->services[i]))
+            continue;
+        height += SERVICE_ROW;
+        for (size_t node = 0; node < r->nodes; node++)
+            height += has_run_on(r, r->services[i], node) ? TASK_ROW : 0;
+    }
+    for (size_t i = 0; i < r->scenario->probe_count; i++)
+        height += CLIENT_ROW + (r->scenario->probes[i].kind == PROBE_VALUES ? VALUES_ROW : 0);
+    return height;
 }
 
 int put_timeline(const struct record *r, struct buf *out)
 {
     const struct scenario *s = r->scenario;
     struct drawing d = { .r = r, .out = out, .y = TOP };
-    double bottom = TOP + NODE_ROW * (double)r->nodes + 10 +
-                    SERVICE_ROW * (double)r->service_count + CLIENT_ROW * (double)s->probe_count;
+    double bottom = TOP + rows_height(r);
 
     draw_legend(&d);
     put(&d,
         "<svg id=\"time\" viewBox=\"0 0 %d %.0f\" data-from=\"%d\" data-to=\"%d\" "
-        "data-start=\"%llu\" data-length=\"%llu\">",
-        WIDTH, bottom + 20, LEFT, RIGHT,
-        (unsigned long long)((record_load_began(r) - r->began) / NS_PER_MS),
-        (unsigned long long)(length_of(r) / NS_PER_MS));
+        "data-start=\"0\" data-length=\"%llu\">",
+        WIDTH, bottom + 20, LEFT, RIGHT, (unsigned long long)(length_of(r) / NS_PER_MS));
     draw_bands(&d, bottom);
     draw_nodes(&d);
     for (size_t i = 0; i < r->service_count; i++)
-        draw_service(&d, i, r->services[i]);
+        if (is_shown(r->services[i]))
+            draw_service(&d, i, r->services[i]);
     for (size_t i = 0; i < s->probe_count; i++)
         draw_client(&d, i);
     draw_axis(&d);

@@ -74,7 +74,9 @@ static const struct {
 
 const char *probe_word(enum probe_kind kind)
 {
-    return probes[kind].word;
+    return kind == PROBE_VALUES          ? "values"
+           : kind == PROBE_DATA_REGISTER ? "register"
+                                         : probes[kind].word;
 }
 
 static int parse_probe(struct scenario *s, struct words *w, struct fault *why)
@@ -171,6 +173,8 @@ static int parse_expect_output(struct scenario *s, const struct words *w, struct
 
 const char *scenario_needs_lab(const struct scenario *s)
 {
+    if (s->data_count > 0)
+        return "data";
     if (s->setup_count > 0)
         return s->setups[0].text;
     if (s->expectation_count > 0)
@@ -280,7 +284,7 @@ static int parse_line(struct scenario *s, struct words *w, struct fault *why)
         { "cluster", parse_cluster }, { "service", parse_service }, { "probe", parse_probe },
         { "load", parse_probe },      { "at", parse_at },           { "then", parse_then },
         { "random", parse_random },   { "expect", parse_expect },   { "daemon", parse_daemon },
-        { "setup", parse_setup },     { "options", parse_options },
+        { "setup", parse_setup },     { "options", parse_options }, { "data", data_line_parse },
     };
     const char *word = w->items[0];
 
@@ -292,7 +296,7 @@ static int parse_line(struct scenario *s, struct words *w, struct fault *why)
             return lines[i].parse(s, w, why);
     return fault_set(why, ERR_INVALID,
                      "a line must begin with cluster, daemon, setup, service, options, probe, "
-                     "load, at, then, random, expect or a weight, not '%s'",
+                     "load, data, at, then, random, expect or a weight, not '%s'",
                      word);
 }
 
@@ -306,7 +310,7 @@ static bool has_service(const struct scenario *s, const char *name)
     return false;
 }
 
-static int check_whole(const struct scenario *s, struct fault *why)
+static int check_whole(const struct scenario *s, bool has_stack, struct fault *why)
 {
     for (size_t i = 0; i < s->phase_count; i++) {
         uint64_t weights = 0;
@@ -317,7 +321,7 @@ static int check_whole(const struct scenario *s, struct fault *why)
             return fault_set(why, ERR_INVALID,
                              "random faults are missing below 'random': 3 kill node for 5s");
     }
-    if (s->setup_count > 0) /* they may create any service */
+    if (s->setup_count > 0 || has_stack) /* they may create any service */
         return 0;
     /* Without services of its own a scenario is about those of a stack. */
     for (size_t i = 0; s->service_count > 0 && i < s->probe_count; i++)
@@ -338,7 +342,18 @@ static void take_title(struct scenario *s, const char *line)
         (void)snprintf(s->title, sizeof(s->title), "%s", line);
 }
 
-int scenario_parse(struct slice text, struct scenario *out, struct fault *why)
+/* Lines end as on Unix, Windows or old Macs. Returns the length, and in `next` where the next begins. */
+static size_t line_length(const char *at, const char *end, const char **next)
+{
+    const char *stop = at;
+
+    while (stop < end && *stop != '\n' && *stop != '\r')
+        stop++;
+    *next = stop == end ? end : stop + 1 + (stop[0] == '\r' && stop + 1 < end && stop[1] == '\n');
+    return (size_t)(stop - at);
+}
+
+static int parse_text(struct slice text, bool has_stack, struct scenario *out, struct fault *why)
 {
     const char *at = (const char *)text.ptr, *end = at + text.len;
     struct fault cause = { "" };
@@ -351,9 +366,11 @@ int scenario_parse(struct slice text, struct scenario *out, struct fault *why)
                               .lost = -1 };
     if (text.len > SCENARIO_TEXT_MAX)
         return fault_set(why, ERR_TOO_LARGE, "a scenario has at most %d bytes", SCENARIO_TEXT_MAX);
+    if (text.len >= 3 && memcmp(at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
+        at += 3;
     for (unsigned number = 1; at < end; number++) {
-        const char *newline = memchr(at, '\n', (size_t)(end - at));
-        size_t len = (size_t)((newline == NULL ? end : newline) - at);
+        const char *next;
+        size_t len = line_length(at, end, &next);
         struct words w;
 
         if (words_split(&w, at, len) < 0)
@@ -363,7 +380,17 @@ int scenario_parse(struct slice text, struct scenario *out, struct fault *why)
             take_title(out, w.line);
         if (w.count > 0 && parse_line(out, &w, &cause) < 0)
             return fault_set(why, ERR_INVALID, "line %u: %s", number, cause.text);
-        at += len + 1;
+        at = next;
     }
-    return check_whole(out, why);
+    return data_lines_finish(out, why) < 0 ? ERR_INVALID : check_whole(out, has_stack, why);
+}
+
+int scenario_parse(struct slice text, struct scenario *out, struct fault *why)
+{
+    return parse_text(text, false, out, why);
+}
+
+int scenario_parse_for_stack(struct slice text, struct scenario *out, struct fault *why)
+{
+    return parse_text(text, true, out, why);
 }

@@ -27,6 +27,7 @@
 #include "base/slice.h"
 #include "base/units.h"
 #include "chaos/scenario/arguments.h"
+#include "chaos/scenario/data.h"
 #include "chaos/scenario/selector.h"
 
 enum {
@@ -141,7 +142,15 @@ struct scenario_command {
     unsigned phase;                   /* .. when the cluster has recovered from this phase */
 };
 
-enum probe_kind { PROBE_HTTP, PROBE_TCP, PROBE_DNS, PROBE_WRITES, PROBE_REGISTER };
+enum probe_kind {
+    PROBE_HTTP,
+    PROBE_TCP,
+    PROBE_DNS,
+    PROBE_WRITES,
+    PROBE_REGISTER,
+    PROBE_VALUES,
+    PROBE_DATA_REGISTER
+};
 
 struct scenario_probe {
     enum probe_kind kind;
@@ -149,6 +158,7 @@ struct scenario_probe {
     char path[SCENARIO_NAME_MAX];
     uint64_t clients, port; /* port 0: the service's own */
     mono_ns every;
+    size_t data; /* from PROBE_VALUES on: which of the scenario's */
 };
 
 struct scenario {
@@ -161,6 +171,8 @@ struct scenario {
     struct scenario_phase phases[SCENARIO_PHASES_MAX];
     struct scenario_command setups[SCENARIO_COMMANDS_MAX], expectations[SCENARIO_COMMANDS_MAX];
     struct arguments daemon_options;
+    struct scenario_data data[SCENARIO_DATA_MAX];
+    size_t data_count;
     size_t service_count, probe_count, fault_count, setup_count, expectation_count;
     size_t phase_count; /* >= 1 */
 
@@ -175,6 +187,9 @@ struct scenario {
 /* Reads a scenario. `why` says "line 3: ..".
  *   ERR_INVALID, ERR_TOO_LARGE (more than a limit above) */
 NODISCARD int scenario_parse(struct slice text, struct scenario *out, struct fault *why);
+
+/* The same beside a compose file, whose services it may name. */
+NODISCARD int scenario_parse_for_stack(struct slice text, struct scenario *out, struct fault *why);
 
 /* A statement other than a fault that only a lab can carry out, borrowed from `s`; NULL = none. */
 const char *scenario_needs_lab(const struct scenario *s);

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +17,7 @@
 #include "chaos/scenario/plan.h"
 #include "chaos/scenario/report.h"
 #include "node/cli/commands.h"
+#include "node/cli/spec/text_file.h"
 
 static const struct option_def lab_options[] = {
     { .name = "seed",
@@ -38,6 +41,10 @@ static const struct option_def lab_options[] = {
       .kind = OPTION_TEXT,
       .placeholder = "FILE",
       .help = "archive of `docker save` with the images of the services" },
+    { .name = "program",
+      .kind = OPTION_TEXT,
+      .placeholder = "FILE",
+      .help = "run this shoal program on the nodes, such as another version" },
     { .name = "keep", .kind = OPTION_FLAG, .help = "keep the cluster running until Ctrl-C" },
     { .name = "quiet", .letter = 'q', .kind = OPTION_FLAG, .help = "print only the result" },
     OPTIONS_END,
@@ -68,29 +75,38 @@ static int run_compare(struct invocation *in)
     return rc < 0 ? EXIT_ERROR : EXIT_OK;
 }
 
-static int read_scenario(const char *path, struct scenario *out)
+/* Appends the file as UTF-8, and a NUL. */
+static int read_text(const char *path, struct buf *text, enum text_encoding *encoding)
 {
-    char text[SCENARIO_TEXT_MAX + 1];
-    struct fault why = { "" };
-    int fd = strcmp(path, "-") == 0 ? dup(0) : open(path, O_RDONLY | O_CLOEXEC);
-    size_t len = 0;
-    ssize_t n = fd < 0 ? -1 : 1;
+    int rc = text_file_read(strcmp(path, "-") == 0 ? "/dev/stdin" : path, text, encoding);
 
-    while (n > 0 && len < sizeof(text)) {
-        n = read(fd, text + len, sizeof(text) - len);
-        len += n > 0 ? (size_t)n : 0;
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: cannot read %s: %s\n", path, err_text(rc));
+    return rc;
+}
+
+static int read_scenario(const char *path, bool has_stack, struct scenario *out)
+{
+    struct fault why = { "" };
+    enum text_encoding encoding;
+    struct buf text;
+    int result = EXIT_ERROR;
+
+    buf_init(&text, TEXT_FILE_LEN_MAX);
+    if (read_text(path, &text, &encoding) == 0) {
+        int rc = (has_stack ? scenario_parse_for_stack
+                            : scenario_parse)(slice_of(text.ptr, text.len - 1), out, &why);
+
+        if (rc == 0 && out->fault_count + out->probe_count + out->expectation_count == 0)
+            rc = fault_set(
+                &why, ERR_INVALID,
+                "has no fault and checks nothing; add a line such as: at 2s power worker for 10s");
+        if (rc < 0)
+            (void)fprintf(stderr, "shoal: %s: %s\n", path, why.text);
+        result = rc < 0 ? EXIT_USAGE : EXIT_OK;
     }
-    if (n < 0)
-        (void)fprintf(stderr, "shoal: cannot read %s: %s\n", path, strerror(errno));
-    if (fd >= 0)
-        (void)close(fd); /* read only */
-    if (n < 0)
-        return EXIT_ERROR;
-    if (scenario_parse(slice_of(text, len), out, &why) < 0) {
-        (void)fprintf(stderr, "shoal: %s: %s\n", path, why.text);
-        return EXIT_USAGE;
-    }
-    return EXIT_OK;
+    buf_deinit(&text);
+    return result;
 }
 
 static uint64_t seed_of(const struct invocation *in)
@@ -106,15 +122,49 @@ static void print_progress(const char *text)
     (void)fflush(stdout); /* people watch it */
 }
 
+/* As a shell reads it back. NULL: nothing. */
+static void put_argument(struct buf *line, const char *option, const char *value)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+./:,=@";
+
+    if (value == NULL)
+        return;
+    buf_putf(line, " %s", option);
+    if (value[strspn(value, plain)] == '\0') {
+        buf_put_str(line, value);
+        return;
+    }
+    buf_put_byte(line, '\'');
+    for (; *value != '\0'; value++)
+        if (*value == '\'')
+            buf_put_str(line, "'\\''");
+        else
+            buf_put_byte(line, (uint8_t)*value);
+    buf_put_byte(line, '\'');
+}
+
 /* "leader-killed" of "chaos/scenarios/managers/leader-killed.txt" */
-static void name_run(struct record *r, const char *command, const char *path, uint64_t seed)
+static void name_run(struct record *r, const char *command, const char *path,
+                     const struct lab_options *o)
 {
     const char *slash = strrchr(path, '/');
+    struct buf line;
 
     (void)snprintf(r->name, sizeof(r->name), "%s", slash == NULL ? path : slash + 1);
     r->name[strcspn(r->name, ".")] = '\0';
-    (void)snprintf(r->command, sizeof(r->command), "shoal chaos %s --seed %llu %.300s", command,
-                   (unsigned long long)seed, path);
+    buf_init(&line, sizeof(r->command) - 1);
+    buf_put_str(&line, "shoal");
+    put_argument(&line, "--socket ", o->attach);
+    buf_putf(&line, " chaos %s%s --seed %llu", command, o->majority ? " --majority" : "",
+             (unsigned long long)o->seed);
+    put_argument(&line, "--stack ", o->stack);
+    put_argument(&line, "--image ", o->image);
+    put_argument(&line, "--program ", o->program);
+    put_argument(&line, "", path);
+    if (line.len > 0)
+        memcpy(r->command, line.ptr, line.len);
+    buf_deinit(&line);
 }
 
 /* What is going to happen, before anything does. */
@@ -202,7 +252,7 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
 
     if (scenario == NULL)
         return EXIT_ERROR;
-    result = read_scenario(path, scenario);
+    result = read_scenario(path, options->stack != NULL, scenario);
     if (result == EXIT_OK && write_reports(NULL, reports) < 0)
         result = EXIT_USAGE;
     if (result != EXIT_OK)
@@ -213,7 +263,7 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     options->scenario = scenario;
     options->seed = seed_of(in);
     options->progress = args_flag(&in->args, "quiet") ? NULL : print_progress;
-    name_run(&record, command, path, options->seed);
+    name_run(&record, command, path, options);
     if (options->attach != NULL)
         print_plan(scenario, options->seed);
     rc = lab_run(options, &record, &why);
@@ -236,6 +286,7 @@ static int run_lab(struct invocation *in)
 {
     struct lab_options options = { .stack = args_text(&in->args, "stack", NULL),
                                    .image = args_text(&in->args, "image", NULL),
+                                   .program = args_text(&in->args, "program", NULL),
                                    .logs = args_text(&in->args, "logs", NULL),
                                    .keep = args_flag(&in->args, "keep") };
 
@@ -277,6 +328,26 @@ static const struct option_def attached_options[] = {
     OPTIONS_END,
 };
 
+/* The simulator reads only UTF-8, so it gets another encoding as a file in memory. */
+static const char *as_utf8(const char *path, char *out, size_t len)
+{
+    enum text_encoding encoding = TEXT_UTF8;
+    struct stat st;
+    struct buf text;
+    int fd = -1;
+
+    buf_init(&text, TEXT_FILE_LEN_MAX);
+    if (stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+        text_file_read(path, &text, &encoding) == 0 && encoding != TEXT_UTF8)
+        fd = memfd_create("scenario", 0);
+    if (fd >= 0 && write(fd, text.ptr, text.len - 1) == (ssize_t)text.len - 1) {
+        (void)snprintf(out, len, "/proc/self/fd/%d", fd);
+        path = out;
+    }
+    buf_deinit(&text);
+    return path;
+}
+
 /* The simulator defines its own clocks, disks and links, so it is a program of its own: beside this
  * one, or where `./dev install` puts it. */
 static int run_sim(struct invocation *in)
@@ -286,15 +357,15 @@ static int run_sim(struct invocation *in)
                *count = args_text(&in->args, "count", "5");
     char own[PATH_MAX_LEN], path[PATH_MAX_LEN + 64];
     ssize_t len = readlink("/proc/self/exe", own, sizeof(own) - 1);
-    char *slash;
+    char *slash, decoded[32];
+    const char *scenario = as_utf8(in->args.positional[0], decoded, sizeof(decoded));
 
     own[len < 0 ? 0 : len] = '\0';
     slash = strrchr(own, '/');
     for (size_t i = 0; slash != NULL && i < ARRAY_LEN(places); i++) {
         (void)snprintf(path, sizeof(path), "%.*s/%s", (int)(slash - own), own, places[i]);
-        (void)execl(path, "sim_cluster", "--scenario", in->args.positional[0], "--seed", seed,
-                    "--count", count, args_flag(&in->args, "text") ? "--text" : (char *)NULL,
-                    (char *)NULL);
+        (void)execl(path, "sim_cluster", "--scenario", scenario, "--seed", seed, "--count", count,
+                    args_flag(&in->args, "text") ? "--text" : (char *)NULL, (char *)NULL);
     }
     (void)fprintf(stderr, "shoal: the simulator is not installed: build it with `./dev build`\n");
     return EXIT_ERROR;

@@ -15,6 +15,7 @@ node/host/api_socket.c      fork      only a process with one thread can enter a
 node/member/traffic_leave.c fork      the child keeps the keys and carries the traffic
 node/remote/dial.c          fork      the child relays TLS, or must end with its parent
 chaos/lab/command.c         fork      the child enters the namespaces of a machine
+chaos/lab/container.c       fork      the child enters the namespaces of a container
 chaos/lab/machine.c         fork      the children create and enter namespaces
 chaos/lab/keeper.c          fork      the children undo faults even if the lab is killed
 T

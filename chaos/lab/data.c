@@ -1,0 +1,435 @@
+/* chaos/lab/data.c - Clients of the user's own data: the `data` lines at work.
+ *
+ * Commands run in the containers of a global service that has the image, variables, secrets and networks
+ * of the user's service. Each client keeps to one node, also while that is cut off. HTTP requests go from
+ * outside to the published port. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "chaos/lab/api.h"
+#include "chaos/lab/lab_impl.h"
+#include "chaos/lab/machine.h"
+#include "chaos/scenario/judge.h"
+
+enum { LIST_EVERY_S = 2, RETRY_MS = 300, OPS_OF_KEY = 100, SAID_MAX = 160 };
+#define OUTPUT_MAX (64 * MIB)
+
+static const struct scenario_data *data_of(const struct lab *lab, size_t probe)
+{
+    return &lab->scenario->data[lab->scenario->probes[probe].data];
+}
+
+/* --- The clients' service */
+
+static bool needs_containers(const struct scenario_data *d)
+{
+    for (size_t verb = 0; verb < DATA_VERBS; verb++)
+        if (d->commands[verb][0] != '\0' && !data_is_http(d->commands[verb]))
+            return true;
+    return false;
+}
+
+static json_t *client_spec(const struct scenario_data *d, const json_t *task)
+{
+    static const char *const inherited[] = {
+        "Image", "Env", "User", "Secrets", "Configs", "Hosts"
+    };
+    json_t *container = json_pack("{s:[s,s,s], s:i, s:{s:[s]}}", "Command", "/bin/sh", "-c",
+                                  "while sleep 3600; do :; done", "StopGracePeriod", 0,
+                                  "Healthcheck", "Test", "NONE");
+    const json_t *attached = api_at(task, "Networks");
+    json_t *networks = json_array();
+    char name[2 * SCENARIO_NAME_MAX];
+
+    for (size_t i = 0; i < ARRAY_LEN(inherited); i++) /* absent ones are not set */
+        IGNORE(json_object_set_new(
+            container, inherited[i],
+            json_deep_copy(api_at(api_at(task, "ContainerSpec"), inherited[i]))));
+    if (d->image[0] != '\0')
+        IGNORE(json_object_set_new(container, "Image", json_string(d->image)));
+    for (size_t i = 0; i < json_array_size(attached); i++) /* without the service's aliases */
+        IGNORE(json_array_append_new(
+            networks,
+            json_pack("{s:s}", "Target", api_text(json_array_get(attached, i), "Target"))));
+    (void)snprintf(name, sizeof(name), DATA_CLIENT_PREFIX "%s", d->service);
+    return json_pack("{s:s, s:{s:{}}, s:{s:o, s:o}}", "Name", name, "Mode", "Global",
+                     "TaskTemplate", "ContainerSpec", container, "Networks", networks);
+}
+
+int data_clients_make(struct lab *lab, struct fault *why)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < lab->scenario->data_count && rc == 0; i++) {
+        const struct scenario_data *d = &lab->scenario->data[i];
+        json_t *service = lab_service_get(lab, d->service),
+               *spec = client_spec(d, api_at(service, "Spec.TaskTemplate"));
+
+        if (service == NULL)
+            rc = fault_set(why, ERR_INVALID, "data: there is no service '%s'", d->service);
+        else if (needs_containers(d))
+            rc = cluster_post(lab, "/services/create", spec, why);
+        json_decref(service);
+        json_decref(spec);
+    }
+    return rc;
+}
+
+/* --- One command or request */
+
+static enum outcome send_request(struct lab *lab, size_t probe, size_t node, const char *command,
+                                 const struct data_variables *v, struct buf *output)
+{
+    struct api_request r = { .timeout_ms = (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS),
+                             .answer = output };
+    char url[512], why[120] = "", *path, *body;
+    struct buf line;
+    int status = ERR_UNAVAILABLE;
+
+    buf_init(&line, 4096);
+    if (data_expand(command, v, &line) == 0 &&
+        machine_enter_network(keeper_machine(lab->keeper, lab->node_count)->process_one) == 0) {
+        r.method = (char *)line.ptr;
+        path = (char *)line.ptr + strcspn(r.method, " ");
+        *path++ = '\0';
+        body = path + strcspn(path, " ");
+        (void)snprintf(url, sizeof(url), "http://%s:%u%.*s", lab->nodes[node].address,
+                       (unsigned)lab->ports[probe], (int)(body - path), path);
+        body += strspn(body, " ");
+        r.url = url;
+        r.text = body[0] == '\0' ? NULL : body;
+        status = api_call(&r, NULL, why, sizeof(why));
+    }
+    buf_deinit(&line);
+    if (status >= 200 && status < 300)
+        return OUTCOME_OK;
+    if (status < 0)
+        buf_putf(output, "\n%s", why);
+    else
+        buf_putf(output, "\nHTTP status %d", status);
+    return status == ERR_UNAVAILABLE || (status >= 400 && status < 500) ? OUTCOME_FAILED
+                                                                        : OUTCOME_UNKNOWN;
+}
+
+static pid_t client_on(struct lab *lab, size_t probe, size_t node)
+{
+    char name[2 * SCENARIO_NAME_MAX];
+
+    (void)snprintf(name, sizeof(name), DATA_CLIENT_PREFIX "%s", data_of(lab, probe)->service);
+    return host_process_of(lab, node, name);
+}
+
+static enum outcome run_command(struct lab *lab, size_t probe, size_t node, const char *command,
+                                const struct data_variables *v, struct buf *output)
+{
+    pid_t container = client_on(lab, probe, node);
+    struct arguments variables = { 0 };
+    int rc = ERR_UNAVAILABLE;
+
+    arguments_add(&variables, "KEY=%llu", (unsigned long long)v->key);
+    arguments_add(&variables, "OLD=%llu", (unsigned long long)v->old);
+    arguments_add(&variables, "N=%llu", (unsigned long long)v->value);
+    if (container != 0)
+        rc = container_run(container, command, &variables,
+                           (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS), output);
+    if (rc == ERR_UNAVAILABLE)
+        buf_put_str(output, "no container of the client runs");
+    return rc == 0 ? OUTCOME_OK : rc == ERR_UNAVAILABLE ? OUTCOME_FAILED : OUTCOME_UNKNOWN;
+}
+
+/* `output` gets what it printed, in the place of what it had. */
+static enum outcome perform(struct lab *lab, size_t probe, size_t node, enum data_verb verb,
+                            const struct data_variables *v, struct buf *output)
+{
+    const struct scenario_data *d = data_of(lab, probe);
+    const char *command = d->commands[verb];
+    enum outcome outcome;
+
+    buf_clear(output);
+    outcome =
+        (data_is_http(command) ? send_request : run_command)(lab, probe, node, command, v, output);
+    return outcome == OUTCOME_UNKNOWN && data_is_refusal(d, buf_slice(output)) ? OUTCOME_FAILED
+                                                                               : outcome;
+}
+
+/* The end of an output, as one line of plain characters. */
+static const char *said(const struct buf *output, char out[SAID_MAX + 1])
+{
+    size_t len = 0;
+
+    for (size_t i = output->len - MIN(output->len, (size_t)SAID_MAX); i < output->len; i++) {
+        bool plain = output->ptr[i] > ' ' && output->ptr[i] < 127;
+
+        if (plain || (len > 0 && out[len - 1] != ' '))
+            out[len++] = (char)(plain ? output->ptr[i] : ' ');
+    }
+    out[len] = '\0';
+    return len == 0 ? "it failed or timed out without any output" : out;
+}
+
+/* --- Values */
+
+static enum outcome write_value(struct lab *lab, struct record_op *op, struct buf *output)
+{
+    struct ledger *ledger = &lab->ledgers[op->probe];
+    struct data_variables v = { 0 };
+    enum outcome outcome = OUTCOME_FAILED;
+
+    (void)pthread_mutex_lock(&lab->lock);
+    v.value = ledger_begin(ledger, op->node, op->called);
+    lab->record->incomplete |= v.value == 0;
+    (void)pthread_mutex_unlock(&lab->lock);
+    if (v.value == 0)
+        return outcome;
+    op->kind = OP_WRITE;
+    op->key = (uint32_t)v.value;
+    outcome = perform(lab, op->probe, op->node, DATA_WRITE, &v, output);
+    (void)pthread_mutex_lock(&lab->lock);
+    ledger_end(ledger, v.value, outcome, clock_mono());
+    (void)pthread_mutex_unlock(&lab->lock);
+    return outcome;
+}
+
+static enum outcome list_values(struct lab *lab, size_t probe, size_t node, struct buf *output)
+{
+    mono_ns called = clock_mono();
+    enum outcome outcome =
+        perform(lab, probe, node, DATA_LIST, &(struct data_variables){ 0 }, output);
+
+    (void)pthread_mutex_lock(&lab->lock);
+    if (outcome == OUTCOME_OK)
+        ledger_list(&lab->ledgers[probe], called, clock_mono(), buf_slice(output));
+    (void)pthread_mutex_unlock(&lab->lock);
+    return outcome;
+}
+
+static enum outcome prepare(struct lab *lab, size_t probe, size_t node, struct buf *output)
+{
+    return data_of(lab, probe)->commands[DATA_PREPARE][0] == '\0'
+               ? OUTCOME_OK
+               : perform(lab, probe, node, DATA_PREPARE, &(struct data_variables){ 0 }, output);
+}
+
+/* Lists come from the nodes without a fault, in turn. A database that began anew has no table to
+ * list; an application would then make it, as this does. */
+static void *keep_listing(void *ctx)
+{
+    struct lab *lab = ctx;
+    struct buf output;
+
+    buf_init(&output, OUTPUT_MAX);
+    for (size_t turn = 0; !lab->stopping; turn++) {
+        uint64_t faulted = faulted_nodes(lab);
+
+        for (size_t i = 0; i < lab->node_count && faulted >> turn % lab->node_count & 1; i++)
+            turn++;
+        for (size_t i = 0; i < lab->scenario->probe_count; i++)
+            if (lab->scenario->probes[i].kind == PROBE_VALUES &&
+                list_values(lab, i, turn % lab->node_count, &output) != OUTCOME_OK)
+                (void)prepare(lab, i, turn % lab->node_count, &output); /* the next list tells */
+        lab_sleep(lab, LIST_EVERY_S * NS_PER_S);
+    }
+    buf_deinit(&output);
+    return NULL;
+}
+
+/* --- Registers: a fresh key after some operations, since a history is checked as a whole */
+
+static enum outcome use_register(struct lab *lab, struct record_op *op, struct prng *p,
+                                 struct buf *output)
+{
+    static const enum data_verb verbs[] = { DATA_GET, DATA_GET, DATA_SET, DATA_SWAP };
+    struct data_register *state = &lab->registers[op->probe];
+    enum data_verb verb = verbs[prng_below(p, ARRAY_LEN(verbs))];
+    struct data_variables v;
+    enum outcome outcome;
+    struct slice answer;
+
+    (void)pthread_mutex_lock(&lab->lock);
+    v.key = state->ops / OPS_OF_KEY;
+    v.value = LEDGER_FIRST + state->ops++;
+    v.old = state->last_read;
+    (void)pthread_mutex_unlock(&lab->lock);
+    if (verb == DATA_SWAP &&
+        (v.old == 0 || data_of(lab, op->probe)->commands[DATA_SWAP][0] == '\0'))
+        verb = DATA_SET;
+    outcome = perform(lab, op->probe, op->node, verb, &v, output);
+    answer = buf_slice(output);
+    op->kind = verb == DATA_GET ? OP_READ : verb == DATA_SET ? OP_SET : OP_CHANGE;
+    op->key = (uint32_t)v.key;
+    op->expected = v.old;
+    op->value = verb == DATA_GET ? ledger_next_value(&answer) : v.value;
+    while (verb == DATA_SWAP && answer.len > 0 && !op->matched)
+        op->matched = ledger_next_value(&answer) == v.value;
+    (void)pthread_mutex_lock(&lab->lock);
+    if (verb == DATA_GET && outcome == OUTCOME_OK)
+        state->last_read = op->value;
+    (void)pthread_mutex_unlock(&lab->lock);
+    return outcome;
+}
+
+/* --- A client's turn */
+
+static enum outcome operate(struct lab *lab, size_t probe, unsigned client, struct prng *p,
+                            struct buf *output)
+{
+    struct record_op op = { .called = clock_mono(),
+                            .probe = (uint16_t)probe,
+                            .client = (uint16_t)client,
+                            .node = (uint8_t)(client % lab->node_count) };
+    enum outcome outcome = lab->scenario->probes[probe].kind == PROBE_VALUES
+                               ? write_value(lab, &op, output)
+                               : use_register(lab, &op, p, output);
+
+    op.outcome = (uint8_t)outcome;
+    (void)pthread_mutex_lock(&lab->lock);
+    op.returned = clock_mono();
+    record_op(lab->record, &op);
+    (void)pthread_mutex_unlock(&lab->lock);
+    return outcome;
+}
+
+void data_turn(struct lab *lab, size_t probe, unsigned client, struct prng *p)
+{
+    struct buf output;
+
+    if (needs_containers(data_of(lab, probe)) &&
+        client_on(lab, probe, client % lab->node_count) == 0)
+        return; /* it went down with its node */
+    buf_init(&output, OUTPUT_MAX);
+    (void)operate(lab, probe, client, p, &output); /* it is recorded */
+    buf_deinit(&output);
+}
+
+/* --- Before and after the faults */
+
+/* Each command must have worked once: a wrong command would otherwise pass as an outage. */
+static enum outcome try_step(struct lab *lab, size_t probe, enum data_verb step, struct prng *p,
+                             struct buf *output)
+{
+    if (step == DATA_PREPARE) /* the two loads of one service share it */
+        return probe > 0 && lab->scenario->probes[probe - 1].kind >= PROBE_VALUES &&
+                       data_of(lab, probe - 1) == data_of(lab, probe)
+                   ? OUTCOME_OK
+                   : prepare(lab, probe, 0, output);
+    if (step == DATA_WRITE)
+        return operate(lab, probe, 0, p, output);
+    if (lab->scenario->probes[probe].kind != PROBE_VALUES)
+        return OUTCOME_OK;
+    if (list_values(lab, probe, 0, output) != OUTCOME_OK)
+        return OUTCOME_FAILED;
+    if (lab->ledgers[probe].values[lab->ledgers[probe].count - 1].copies > 0)
+        return OUTCOME_OK;
+    buf_put_str(output, "\n(the value that was just written is not in this list)");
+    return OUTCOME_FAILED;
+}
+
+static int try_out(struct lab *lab, size_t probe, struct buf *output, struct fault *why)
+{
+    mono_ns until = mono_after(clock_mono(), lab->scenario->recovery);
+    char text[SAID_MAX + 1];
+    struct prng p;
+
+    prng_init(&p, lab->options->seed);
+    for (enum data_verb step = DATA_PREPARE; step <= DATA_LIST; step++)
+        while (try_step(lab, probe, step, &p, output) != OUTCOME_OK) {
+            if (lab_is_interrupted())
+                return -EINTR;
+            if (clock_mono() > until)
+                return fault_set(
+                    why, ERR_UNAVAILABLE, "'data %s %s' does not work, before any fault: %s",
+                    data_of(lab, probe)->service,
+                    step == DATA_WRITE && lab->scenario->probes[probe].kind != PROBE_VALUES
+                        ? "get/set"
+                        : data_verb_word(step),
+                    said(output, text));
+            lab_sleep(lab, RETRY_MS * NS_PER_MS);
+        }
+    return 0;
+}
+
+/* HTTP requests move a thread into another network, which the main thread must not. */
+struct errand {
+    struct lab *lab;
+    struct fault *why;
+    int rc;
+};
+
+static void *try_all(void *ctx)
+{
+    struct errand *e = ctx;
+    struct buf output;
+
+    buf_init(&output, OUTPUT_MAX);
+    for (size_t i = 0; i < e->lab->scenario->probe_count && e->rc == 0; i++)
+        if (e->lab->scenario->probes[i].kind >= PROBE_VALUES)
+            e->rc = try_out(e->lab, i, &output, e->why);
+    buf_deinit(&output);
+    return NULL;
+}
+
+static int run_errand(struct errand *e, void *(*run)(void *ctx))
+{
+    pthread_t thread;
+    int rc = -pthread_create(&thread, NULL, run, e);
+
+    if (rc < 0)
+        return fault_system(e->why, rc, "cannot start a client");
+    (void)pthread_join(thread, NULL); /* cannot fail for a thread of ours */
+    return e->rc;
+}
+
+int data_start(struct lab *lab, struct fault *why)
+{
+    int rc =
+        lab->scenario->data_count == 0 ? 0 : run_errand(&(struct errand){ lab, why, 0 }, try_all);
+
+    return rc < 0 || lab->scenario->data_count == 0 ? rc : lab_thread(lab, keep_listing, lab);
+}
+
+static void list_at_end(struct lab *lab, size_t probe, struct buf *output)
+{
+    mono_ns until = mono_after(clock_mono(), lab->scenario->recovery);
+    char text[SAID_MAX + 1];
+
+    for (size_t turn = 0; list_values(lab, probe, turn % lab->node_count, output) != OUTCOME_OK;
+         turn++) {
+        if (lab_is_interrupted())
+            return;
+        if (clock_mono() > until) {
+            record_finding(lab->record, RULE_RECOVERY, clock_mono(),
+                           "%s: the values cannot be listed at the end: %s",
+                           data_of(lab, probe)->service, said(output, text));
+            return;
+        }
+        (void)prepare(lab, probe, turn % lab->node_count, output); /* the next list tells */
+        (void)usleep(RETRY_MS * 1000);
+    }
+}
+
+static void *verify_all(void *ctx)
+{
+    struct lab *lab = ((struct errand *)ctx)->lab;
+    struct buf output;
+
+    buf_init(&output, OUTPUT_MAX);
+    for (size_t i = 0; i < lab->scenario->probe_count; i++) {
+        if (lab->scenario->probes[i].kind == PROBE_DATA_REGISTER)
+            judge_data_register(lab->record, i);
+        if (lab->scenario->probes[i].kind != PROBE_VALUES)
+            continue;
+        list_at_end(lab, i, &output);
+        judge_ledger(lab->record, i, &lab->ledgers[i]);
+    }
+    buf_deinit(&output);
+    return NULL;
+}
+
+int data_verify(struct lab *lab, struct fault *why)
+{
+    return run_errand(&(struct errand){ lab, why, 0 }, verify_all);
+}

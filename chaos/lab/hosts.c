@@ -1,0 +1,212 @@
+/* chaos/lab/hosts.c - The containers that really run on each host, and what their volumes hold.
+ *
+ * A node's daemon says which containers there are, also while it is cut off. Whether they still run
+ * is asked of the kernel, so it is known while the daemon is away, too. */
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/sys/clock.h"
+#include "base/sys/process.h"
+#include "base/text/parse.h"
+#include "chaos/lab/api.h"
+#include "chaos/lab/lab_impl.h"
+
+enum { ASK_MS = 1000, DEPTH_MAX = 6 };
+
+/* --- Volumes */
+
+static wall_ns wall_of(struct statx_timestamp t)
+{
+    return (wall_ns)t.tv_sec * (wall_ns)NS_PER_S + t.tv_nsec;
+}
+
+/* Whether there is a file below the folder that was made or written before that time. */
+static bool has_file(int parent, const char *path, wall_ns before,
+                     unsigned depth) /* NOLINT(misc-no-recursion): bounded */
+{
+    int fd = openat(parent, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+    const struct dirent *e;
+    bool found = false;
+
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream */
+    while (folder != NULL && !found && (e = readdir(folder)) != NULL) {
+        struct statx st;
+
+        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
+            statx(fd, e->d_name, AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_MTIME | STATX_BTIME, &st) <
+                0)
+            continue;
+        if (S_ISDIR(st.stx_mode))
+            found = depth < DEPTH_MAX && has_file(fd, e->d_name, before, depth + 1);
+        else if (S_ISREG(st.stx_mode))
+            found = wall_of(st.stx_mtime) < before ||
+                    ((st.stx_mask & STATX_BTIME) != 0 && wall_of(st.stx_btime) < before);
+    }
+    if (folder != NULL)
+        (void)closedir(folder); /* read only */
+    else if (fd >= 0)
+        (void)close(fd);
+    return found;
+}
+
+static bool volume_has_file(const struct host_container *c, size_t volume, wall_ns before)
+{
+    char path[320];
+
+    (void)snprintf(path, sizeof(path), "/proc/%d/root%s", (int)c->pid, c->targets[volume]);
+    return has_file(AT_FDCWD, path, before, 0);
+}
+
+static wall_ns start_of(const struct host_container *c)
+{
+    struct timespec up = { 0 };
+
+    (void)clock_gettime(CLOCK_BOOTTIME, &up); /* cannot fail */
+    return clock_wall_exact() - ((wall_ns)up.tv_sec * (wall_ns)NS_PER_S + up.tv_nsec) +
+           (wall_ns)c->ticks * ((wall_ns)NS_PER_S / sysconf(_SC_CLK_TCK));
+}
+
+/* A server fills an empty volume before anyone can look, so the age of the files tells. */
+static void take_volumes(const json_t *mounts, struct host_container *c, struct record_run *run)
+{
+    for (size_t i = 0; i < json_array_size(mounts) && run->volume_count < RUN_VOLUMES_MAX; i++) {
+        const json_t *m = json_array_get(mounts, i);
+        struct record_volume *v = &run->volumes[run->volume_count];
+
+        if (strcmp(api_text(m, "Type"), "volume") != 0 || !json_is_true(api_at(m, "RW")))
+            continue;
+        (void)snprintf(v->name, sizeof(v->name), "%s", api_text(m, "Name"));
+        (void)snprintf(c->targets[run->volume_count], sizeof(c->targets[0]), "%s",
+                       api_text(m, "Destination"));
+        v->has_data = v->had_data = volume_has_file(c, run->volume_count++, start_of(c));
+    }
+}
+
+/* --- Containers */
+
+static bool is_alive(const struct host_container *c)
+{
+    char path[64];
+    uint64_t ticks = 0;
+
+    (void)snprintf(path, sizeof(path), "/proc/%d/root/.", (int)c->pid); /* a zombie has none */
+    return access(path, F_OK) == 0 && process_start_ticks(c->pid, &ticks) == 0 && ticks == c->ticks;
+}
+
+static const char *label(const json_t *container, const char *name)
+{
+    return str_or_empty(json_string_value(json_object_get(api_at(container, "Labels"), name)));
+}
+
+/* Tasks are named SERVICE.SLOT.ID, or SERVICE.NODE.ID without a slot. */
+static unsigned slot_of(const char *task, const char *service)
+{
+    const char *at = task + MIN(strlen(service) + 1, strlen(task));
+    uint64_t slot = 0;
+
+    return take_uint(&at, 1, UINT32_MAX, &slot) && *at == '.' ? (unsigned)slot : 0;
+}
+
+/* Runs its own program: before that, the process is the runtime's and has the host's files. */
+static bool has_started(pid_t pid)
+{
+    char path[64];
+    struct stat own, its;
+
+    (void)snprintf(path, sizeof(path), "/proc/%d/root/.", (int)pid);
+    return stat(path, &its) == 0 && stat("/", &own) == 0 && its.st_dev != own.st_dev;
+}
+
+static void add_container(struct lab *lab, size_t node, const json_t *listed,
+                          struct host_container *out)
+{
+    struct host_container c = { .pid = container_process(lab, node, api_text(listed, "Id")) };
+    struct record_run run = { .node = node };
+
+    if (c.pid == 0 || !has_started(c.pid) || process_start_ticks(c.pid, &c.ticks) < 0)
+        return;
+    (void)snprintf(c.id, sizeof(c.id), "%s", api_text(listed, "Id"));
+    (void)snprintf(run.service, sizeof(run.service), "%s",
+                   label(listed, "com.docker.swarm.service.name"));
+    (void)snprintf(run.task, sizeof(run.task), "%s", label(listed, "com.docker.swarm.task.id"));
+    run.slot = slot_of(label(listed, "com.docker.swarm.task.name"), run.service);
+    take_volumes(api_at(listed, "Mounts"), &c, &run);
+    if (run.task[0] == '\0' || !is_alive(&c)) /* then its volumes only seemed to be empty */
+        return;
+    (void)pthread_mutex_lock(&lab->lock);
+    run.began = run.seen = clock_mono();
+    c.run = lab->record->run_count;
+    if (record_run(lab->record, &run))
+        *out = c;
+    (void)pthread_mutex_unlock(&lab->lock);
+}
+
+static void find_new(struct lab *lab, size_t node)
+{
+    struct api_request r = { .socket = lab->nodes[node].socket,
+                             .method = "GET",
+                             .url = "/containers/json",
+                             .timeout_ms = ASK_MS };
+    struct host_container *all = lab->nodes[node].containers;
+    json_t *list = NULL;
+
+    IGNORE(api_call(&r, &list, NULL, 0)); /* then the list is empty */
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *listed = json_array_get(list, i);
+        struct host_container *unused = NULL;
+        bool known = false;
+
+        for (struct host_container *c = all; c < all + HOST_CONTAINERS_MAX; c++) {
+            known = known || (c->pid != 0 && strcmp(c->id, api_text(listed, "Id")) == 0);
+            unused = unused == NULL && c->pid == 0 ? c : unused;
+        }
+        if (!known && unused != NULL)
+            add_container(lab, node, listed, unused);
+    }
+    json_decref(list);
+}
+
+static void follow(struct lab *lab, struct host_container *c)
+{
+    mono_ns now = clock_mono();
+    bool alive = is_alive(c);
+    struct record_run *run;
+
+    (void)pthread_mutex_lock(&lab->lock);
+    run = &lab->record->runs[c->run];
+    if (alive)
+        run->seen = now;
+    for (size_t i = 0; alive && i < run->volume_count; i++)
+        run->volumes[i].has_data = run->volumes[i].has_data || volume_has_file(c, i, INT64_MAX);
+    if (!alive)
+        c->pid = 0;
+    (void)pthread_mutex_unlock(&lab->lock);
+}
+
+void host_look(struct lab *lab, size_t node, bool answers)
+{
+    for (size_t i = 0; i < HOST_CONTAINERS_MAX; i++)
+        if (lab->nodes[node].containers[i].pid != 0)
+            follow(lab, &lab->nodes[node].containers[i]);
+    if (answers)
+        find_new(lab, node);
+}
+
+pid_t host_process_of(struct lab *lab, size_t node, const char *service)
+{
+    const struct host_container *all = lab->nodes[node].containers;
+    pid_t found = 0;
+
+    (void)pthread_mutex_lock(&lab->lock);
+    for (const struct host_container *c = all; c < all + HOST_CONTAINERS_MAX; c++)
+        if (c->pid != 0 && strcmp(lab->record->runs[c->run].service, service) == 0 && is_alive(c))
+            found = c->pid;
+    (void)pthread_mutex_unlock(&lab->lock);
+    return found;
+}

@@ -1,0 +1,134 @@
+/* chaos/lab/names.c - A scenario names the services of a stack as its compose file does. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "chaos/lab/api.h"
+#include "chaos/lab/lab_impl.h"
+
+enum { ASK_MS = 20000 };
+
+static bool is_of_stack(const struct lab *lab, const char *name, size_t len)
+{
+    for (size_t i = 0; i < lab->stack_services.count; i++) {
+        const char *known = arguments_at(&lab->stack_services, i);
+
+        if (strlen(known) == len && strncmp(known, name, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+const char *service_prefix(const struct lab *lab, const char *name)
+{
+    return is_of_stack(lab, name, strlen(name)) ? STACK "_" : "";
+}
+
+json_t *lab_service_get(struct lab *lab, const char *name)
+{
+    char url[2 * SCENARIO_NAME_MAX];
+
+    (void)snprintf(url, sizeof(url), "/services/%s%s", service_prefix(lab, name), name);
+    return cluster_get_within(lab, url, ASK_MS);
+}
+
+/* A service of the scenario keeps its name, even if the stack has one of the same. */
+void names_learn(struct lab *lab)
+{
+    json_t *services = cluster_get_within(lab, "/services", ASK_MS);
+
+    lab->record->stack_prefix = STACK "_";
+    for (size_t i = 0; i < json_array_size(services); i++) {
+        const char *full = api_text(json_array_get(services, i), "Spec.Name");
+        const char *name = service_title(lab->record, full);
+        bool taken = name == full;
+
+        for (size_t k = 0; k < lab->scenario->service_count; k++)
+            taken = taken || strcmp(lab->scenario->services[k].name, name) == 0;
+        if (!taken)
+            arguments_add(&lab->stack_services, "%s", name);
+    }
+    json_decref(services);
+}
+
+/* Which argument names a service or a task. Others may be the same word: an image, a user, a part of
+ * the command for `exec`. Returns 0 for none. */
+static size_t find_name(const struct lab *lab, const struct arguments *a)
+{
+    bool is_exec = strcmp(arguments_at(a, 0), "exec") == 0;
+    size_t found = 0;
+
+    if (!is_exec &&
+        (strcmp(arguments_at(a, 0), "service") != 0 || strcmp(arguments_at(a, 1), "create") == 0))
+        return 0;
+    for (size_t i = is_exec ? 1 : 2; i < a->count && !(is_exec && found != 0); i++) {
+        const char *word = arguments_at(a, i), *before = arguments_at(a, i - 1);
+
+        if (is_exec && strncmp(word, STACK "_", strlen(STACK "_")) == 0)
+            break;
+        if (is_of_stack(lab, word, strcspn(word, ".")) && strcmp(before, "-u") != 0 &&
+            strcmp(before, "--user") != 0 && strcmp(before, "--image") != 0)
+            found = i;
+    }
+    return found;
+}
+
+void names_translate(const struct lab *lab, const struct arguments *a, struct arguments *out)
+{
+    bool scales =
+        strcmp(arguments_at(a, 0), "service") == 0 && strcmp(arguments_at(a, 1), "scale") == 0;
+    size_t name = find_name(lab, a);
+
+    for (size_t i = 0; i < a->count; i++) {
+        const char *word = arguments_at(a, i);
+        bool prefixed =
+            i > 0 && (i == name || (scales && is_of_stack(lab, word, strcspn(word, "="))));
+
+        arguments_add(out, "%s%s", prefixed ? STACK "_" : "", word);
+    }
+    out->overflowed |= a->overflowed;
+}
+
+static bool uses_port(const struct scenario *s, const struct scenario_probe *p)
+{
+    for (size_t verb = 0; p->kind >= PROBE_VALUES && verb < DATA_VERBS; verb++)
+        if (data_is_http(s->data[p->data].commands[verb]))
+            return true;
+    return p->kind <= PROBE_TCP;
+}
+
+static int find_port(struct lab *lab, size_t probe, struct fault *why)
+{
+    const struct scenario_probe *p = &lab->scenario->probes[probe];
+    json_t *service = p->port != 0 ? NULL : lab_service_get(lab, p->target);
+    uint64_t published =
+        (uint64_t)api_number(json_array_get(api_at(service, "Endpoint.Ports"), 0), "PublishedPort");
+
+    json_decref(service);
+    lab->ports[probe] = p->port != 0 ? p->port : published;
+    return lab->ports[probe] != 0
+               ? 0
+               : fault_set(
+                     why, ERR_INVALID,
+                     "there is no service '%s' with a published port: publish one, or give port=",
+                     p->target);
+}
+
+int names_check(struct lab *lab, struct fault *why)
+{
+    const struct scenario *s = lab->scenario;
+    int rc = 0;
+
+    for (size_t i = 0; i < s->probe_count && rc == 0; i++)
+        rc = uses_port(s, &s->probes[i]) ? find_port(lab, i, why) : 0;
+    /* From the first command on there may be other services. */
+    for (size_t i = 0; i < s->fault_count && rc == 0 && s->faults[i].kind != FAULT_COMMAND; i++) {
+        const struct scenario_fault *f = &s->faults[i];
+        json_t *service = f->service[0] == '\0' ? json_null() : lab_service_get(lab, f->service);
+
+        if (service == NULL)
+            rc = fault_set(why, ERR_INVALID, "%s: there is no service '%s'", f->text, f->service);
+        json_decref(service);
+    }
+    return rc;
+}

@@ -1,0 +1,49 @@
+/* chaos/scenario/data.h - The `data` lines: how clients write and read the user's own data.
+ *
+ *     data db write psql -h db -c "insert into t values ($N)"
+ *     data db list  psql -h db -c "select n from t"
+ */
+#ifndef CHAOS_SCENARIO_DATA_H
+#define CHAOS_SCENARIO_DATA_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/attr.h"
+#include "base/buf.h"
+#include "base/units.h"
+#include "chaos/scenario/arguments.h"
+
+/* Services of the lab's clients have this before the name of the service that they use. */
+#define DATA_CLIENT_PREFIX "chaos-client-"
+
+enum { SCENARIO_DATA_MAX = 4, DATA_TEXT_MAX = 200, DATA_NAME_MAX = 64 };
+
+enum data_verb { DATA_PREPARE, DATA_WRITE, DATA_LIST, DATA_GET, DATA_SET, DATA_SWAP, DATA_VERBS };
+
+struct scenario_data {
+    char service[DATA_NAME_MAX];
+    char image[DATA_TEXT_MAX];                /* of the clients; "" = the service's */
+    char commands[DATA_VERBS][DATA_TEXT_MAX]; /* for sh, or an HTTP request; "" = none */
+    struct arguments refusals;                /* texts which say that nothing was written */
+    uint64_t clients, port;                   /* 0: one per node; the published one */
+    mono_ns every, timeout;
+};
+
+/* What $KEY, $OLD and $N stand for. */
+struct data_variables {
+    uint64_t key, old, value;
+};
+
+const char *data_verb_word(enum data_verb verb);
+
+/* Whether it has the form "POST /path BODY". */
+bool data_is_http(const char *command);
+
+/* Appends `text` with its variables replaced, and a NUL.  -ENOMEM, ERR_TOO_LARGE */
+NODISCARD int data_expand(const char *text, const struct data_variables *v, struct buf *out);
+
+/* Whether what a failed command has printed proves that it changed nothing. */
+bool data_is_refusal(const struct scenario_data *d, struct slice output);
+
+#endif /* CHAOS_SCENARIO_DATA_H */

@@ -1,0 +1,180 @@
+/* chaos/scenario/ledger.c - Lost, resurrected and duplicated values. */
+#include "chaos/scenario/ledger.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/text/parse.h"
+#include "chaos/scenario/report.h"
+
+void ledger_deinit(struct ledger *l)
+{
+    free(l->values);
+    *l = (struct ledger){ 0 };
+}
+
+uint64_t ledger_begin(struct ledger *l, size_t node, mono_ns now)
+{
+    if (l->count == l->cap) {
+        size_t cap = MAX(2 * l->cap, (size_t)256);
+        void *moved = cap > LEDGER_VALUES_MAX ? NULL : realloc(l->values, cap * sizeof(*l->values));
+
+        if (moved == NULL)
+            return 0;
+        l->values = moved;
+        l->cap = cap;
+    }
+    l->values[l->count] =
+        (struct ledger_value){ .called = now, .outcome = OUTCOME_UNKNOWN, .node = (uint8_t)node };
+    return LEDGER_FIRST + l->count++;
+}
+
+void ledger_end(struct ledger *l, uint64_t value, enum outcome outcome, mono_ns now)
+{
+    struct ledger_value *v = &l->values[value - LEDGER_FIRST];
+
+    v->outcome = (uint8_t)outcome;
+    if (outcome == OUTCOME_OK && v->due == 0)
+        v->due = now;
+}
+
+uint64_t ledger_next_value(struct slice *text)
+{
+    while (text->len > 0) {
+        size_t len = 0;
+        uint64_t value = 0;
+
+        while (len < text->len && text->ptr[len] >= '0' && text->ptr[len] <= '9')
+            len++;
+        if (len == 7)
+            (void)leading_digits(*text, len, &value);
+        len = MAX(len, (size_t)1);
+        *text = slice_of(text->ptr + len, text->len - len);
+        if (value >= LEDGER_FIRST)
+            return value;
+    }
+    return 0;
+}
+
+static void set_once(mono_ns *at, bool happened, mono_ns now)
+{
+    if (happened && *at == 0)
+        *at = now;
+}
+
+void ledger_list(struct ledger *l, mono_ns called, mono_ns returned, struct slice answer)
+{
+    uint64_t value;
+
+    for (size_t i = 0; i < l->count; i++)
+        l->values[i].copies = 0;
+    while ((value = ledger_next_value(&answer)) != 0)
+        if (value - LEDGER_FIRST < l->count)
+            l->values[value - LEDGER_FIRST].copies++;
+    for (size_t i = 0; i < l->count; i++) {
+        struct ledger_value *v = &l->values[i];
+
+        set_once(&v->missed, v->copies == 0 && v->due != 0 && v->due < called, returned);
+        set_once(&v->back, v->copies > 0 && v->missed != 0, returned);
+        set_once(&v->seen, v->copies > 0, returned);
+        set_once(&v->due, v->copies > 0, returned);
+        set_once(&v->doubled, v->copies > 1, returned);
+    }
+    l->listed = called;
+    l->lists++;
+}
+
+/* --- Verdicts */
+
+enum fate { FATE_LOST, FATE_BACK, FATE_REFUSED, FATE_DOUBLED, FATE_COUNT };
+
+static const struct {
+    enum rule rule;
+    const char *text;
+} fates[FATE_COUNT] = {
+    [FATE_LOST] = { RULE_DATA_LOST, "lost" },
+    [FATE_BACK] = { RULE_DATA_RESURRECTED, "missing, then listed again" },
+    [FATE_REFUSED] = { RULE_DATA_RESURRECTED, "refused, but listed" },
+    [FATE_DOUBLED] = { RULE_DATA_DUPLICATED, "listed twice" },
+};
+
+/* When a list showed it; 0: it is not this value's fate. */
+static mono_ns noticed(const struct ledger_value *v, enum fate fate)
+{
+    if (fate == FATE_LOST)
+        return v->copies == 0 && v->outcome != OUTCOME_FAILED ? v->missed : 0;
+    if (fate == FATE_REFUSED)
+        return v->outcome == OUTCOME_FAILED ? v->seen : 0;
+    return fate == FATE_BACK ? v->back : v->doubled;
+}
+
+/* One finding for the values of this fate that were noticed after that fault. Returns how many. */
+static size_t report_group(struct record *r, size_t probe, const struct ledger *l, enum fate fate,
+                           const struct record_fault *fault)
+{
+    size_t count = 0, first = 0, last = 0;
+    mono_ns at = UINT64_MAX;
+    char cause[240], nodes[80];
+    uint64_t from = 0;
+
+    for (size_t i = 0; i < l->count; i++) {
+        mono_ns when = noticed(&l->values[i], fate);
+
+        if (when == 0 || record_fault_before(r, when) != fault)
+            continue;
+        first = count++ == 0 ? i : first;
+        last = i;
+        at = MIN(at, when);
+        from |= UINT64_C(1) << l->values[i].node;
+        record_harm(r, &(struct record_harm){ .probe = probe, .written = l->values[i].called });
+    }
+    if (count > 0)
+        record_finding(
+            r, fates[fate].rule, at,
+            "%s: %zu %s %s (%zu to %zu, written from %.1f s to %.1f s on %s), %s",
+            r->scenario->probes[probe].target, count, count == 1 ? "value is" : "values are",
+            fates[fate].text, LEDGER_FIRST + first, LEDGER_FIRST + last,
+            record_seconds(r, l->values[first].called), record_seconds(r, l->values[last].called),
+            nodes_text(from, nodes, sizeof(nodes)), cause_text(r, at, cause, sizeof(cause)));
+    return count;
+}
+
+static size_t report_fate(struct record *r, size_t probe, const struct ledger *l, enum fate fate)
+{
+    size_t count = 0;
+    bool any = false;
+
+    for (size_t i = 0; i < l->count && !any; i++)
+        any = noticed(&l->values[i], fate) != 0;
+    for (size_t i = 0; any && i <= r->fault_count; i++)
+        count += report_group(r, probe, l, fate, i == 0 ? NULL : &r->faults[i - 1]);
+    return count;
+}
+
+void judge_ledger(struct record *r, size_t probe, const struct ledger *l)
+{
+    struct record_values *sum = &r->values[probe];
+    const char *service = r->scenario->probes[probe].target;
+    mono_ns last = 0;
+
+    for (size_t i = 0; i < l->count; i++) {
+        const struct ledger_value *v = &l->values[i];
+
+        sum->acknowledged += v->outcome == OUTCOME_OK;
+        sum->failed += v->outcome == OUTCOME_FAILED;
+        sum->unknown += v->outcome == OUTCOME_UNKNOWN;
+        last = v->outcome == OUTCOME_OK ? MAX(last, v->due) : last;
+    }
+    sum->lost = report_fate(r, probe, l, FATE_LOST);
+    sum->resurrected = report_fate(r, probe, l, FATE_BACK);
+    sum->resurrected += report_fate(r, probe, l, FATE_REFUSED);
+    sum->duplicated = report_fate(r, probe, l, FATE_DOUBLED);
+    if (sum->acknowledged == 0 || l->listed < last) {
+        r->incomplete = true;
+        return;
+    }
+    record_checked(r, RULE_DATA_LOST, "%zu acknowledged by %s", sum->acknowledged, service);
+    record_checked(r, RULE_DATA_RESURRECTED, "%zu lists of %s, %zu refused writes", l->lists,
+                   service, sum->failed);
+    record_checked(r, RULE_DATA_DUPLICATED, "%zu lists of %s", l->lists, service);
+}

@@ -1,0 +1,355 @@
+/* The user's own data: its lines, the fate of its values, and the rules about hosts and health. */
+#include "chaos/scenario/data.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "chaos/scenario/judge.h"
+#include "chaos/scenario/ledger.h"
+#include "chaos/scenario/report.h"
+#include "tests/support/unit.h"
+
+enum { VALUES, REGISTER };
+
+static struct scenario scenario;
+static struct record r;
+static struct ledger ledger;
+static struct fault why;
+
+static mono_ns at(unsigned second)
+{
+    return (100 + second) * NS_PER_S;
+}
+
+static int parse(const char *text)
+{
+    return scenario_parse(slice_of_str(text), &scenario, &why);
+}
+
+static int set_up(UNUSED void **state)
+{
+    r = (struct record){ .scenario = &scenario, .nodes = 3, .began = NS_PER_S, .ended = at(60) };
+    r.phase_count = 1;
+    r.phases[0].began = at(0);
+    (void)record_fault(
+        &r, &(struct record_fault){
+                .nodes = 2, .began = at(5), .ended = at(15), .text = "cut h2", .hurts = true });
+    return parse(
+        "data db write put $N\ndata db list all\ndata db get get $KEY\ndata db set set $KEY $N\n"
+        "data db refused 'no route' LOADING\n");
+}
+
+static int tear_down(UNUSED void **state)
+{
+    record_deinit(&r);
+    ledger_deinit(&ledger);
+    return 0;
+}
+
+static bool is_checked(enum rule rule)
+{
+    return (r.checked >> rule & 1) != 0;
+}
+
+static void assert_only_finding(enum rule rule, const char *text)
+{
+    assert_int_equal(r.finding_count, 1);
+    assert_int_equal(r.findings[0].rule, rule);
+    assert_string_equal(r.findings[0].text, text);
+}
+
+/* --- Lines */
+
+TEST(test_data_lines_make_loads_with_a_client_per_node)
+{
+    assert_int_equal(scenario.probe_count, 2);
+    assert_int_equal(scenario.probes[VALUES].kind, PROBE_VALUES);
+    assert_int_equal(scenario.probes[REGISTER].kind, PROBE_DATA_REGISTER);
+    assert_int_equal(scenario.probes[VALUES].clients, 5);
+    assert_true(data_is_refusal(&scenario.data[0], slice_of_str("error: no route")));
+    assert_false(data_is_refusal(&scenario.data[0], slice_of_str("route")));
+    assert_non_null(scenario_needs_lab(&scenario));
+}
+
+TEST(test_data_lines_that_cannot_check_anything_are_refused)
+{
+    static const char *const wrong[][2] = {
+        { "data db write put $N", "needs both" },
+        { "data db clients=2", "needs both" },
+        { "data db write put $NAME\ndata db list all", "must contain $N" },
+        { "data db list a\ndata db list b", "given twice" },
+        { "data db list", "must have the form" },
+        { "data db erase all", "not 'erase'" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++) {
+        assert_true(parse(wrong[i][0]) < 0);
+        assert_non_null(strstr(why.text, wrong[i][1]));
+    }
+}
+
+TEST(test_requests_get_their_variables)
+{
+    struct buf out;
+
+    buf_init(&out, 100);
+    assert_true(data_is_http("PUT /a"));
+    assert_false(data_is_http("PGHOST=db /bin/psql"));
+    assert_int_equal(
+        data_expand("PUT /$KEY?was=$OLD $N,$NO", &(struct data_variables){ 1, 2, 3 }, &out), 0);
+    assert_string_equal((const char *)out.ptr, "PUT /1?was=2 3,$NO");
+    buf_deinit(&out);
+}
+
+TEST(test_any_line_ends_and_a_byte_order_mark_are_read)
+{
+    assert_int_equal(parse("\xef\xbb\xbf# T\r\nservice a command=x\r\nservice b\rservice c\n"), 0);
+    assert_string_equal(scenario.title, "T");
+    assert_string_equal(scenario.services[0].command, "x");
+    assert_int_equal(scenario.service_count, 3);
+    assert_true(parse("service a\r\n\r\nwrong") < 0);
+    assert_non_null(strstr(why.text, "line 3:"));
+}
+
+TEST(test_a_stack_has_services_beside_those_of_the_scenario)
+{
+    static const char text[] = "service web\nat 1s kill-task db";
+
+    assert_true(parse(text) < 0);
+    assert_int_equal(scenario_parse_for_stack(slice_of_str(text), &scenario, &why), 0);
+}
+
+/* --- Values */
+
+static void write_at(unsigned second, enum outcome outcome)
+{
+    ledger_end(&ledger, ledger_begin(&ledger, 1, at(second)), outcome, at(second) + 10);
+}
+
+static void list_at(unsigned second, const char *answer)
+{
+    ledger_list(&ledger, at(second), at(second) + 20, slice_of_str(answer));
+}
+
+TEST(test_unknown_values_may_be_there_or_not)
+{
+    write_at(1, OUTCOME_UNKNOWN);
+    write_at(1, OUTCOME_UNKNOWN);
+    write_at(1, OUTCOME_FAILED);
+    write_at(2, OUTCOME_OK);
+    list_at(2, ""); /* at the same time as the write */
+    list_at(3, "[{\"id\":1,\"n\":1000002},{\"n\":1000004,\"time\":21000004}]");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_true(record_passed(&r));
+    assert_true(is_checked(RULE_DATA_LOST));
+    assert_int_equal(r.values[VALUES].unknown, 2);
+}
+
+TEST(test_lost_values_are_reported_with_time_and_fault)
+{
+    write_at(1, OUTCOME_OK);
+    write_at(2, OUTCOME_UNKNOWN);
+    list_at(3, "1000001\n1000002\n");
+    write_at(8, OUTCOME_OK);
+    list_at(9, "1000003");
+    list_at(30, "1000003");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_only_finding(RULE_DATA_LOST, "db: 2 values are lost (1000001 to 1000002, written from "
+                                        "1.0 s to 2.0 s on h2), during 'cut h2' on h2");
+    assert_int_equal(r.findings[0].at, at(9) + 20);
+}
+
+TEST(test_values_that_return_or_were_refused_are_resurrected)
+{
+    write_at(1, OUTCOME_OK);
+    write_at(1, OUTCOME_FAILED);
+    list_at(9, "");
+    list_at(30, "1000001 1000002");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_int_equal(record_findings_of(&r, RULE_DATA_RESURRECTED), 2);
+    assert_int_equal(r.finding_count, 2);
+}
+
+TEST(test_a_value_listed_twice_is_duplicated)
+{
+    write_at(1, OUTCOME_OK);
+    list_at(2, "1000001,1000001");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_int_equal(record_findings_of(&r, RULE_DATA_DUPLICATED), 1);
+    assert_int_equal(r.finding_count, 1);
+}
+
+TEST(test_without_a_last_list_nothing_is_ticked)
+{
+    struct buf out;
+
+    list_at(1, "");
+    write_at(2, OUTCOME_OK);
+    judge_ledger(&r, VALUES, &ledger);
+    judge_registers(&r);
+    judge_runs(&r);
+    judge_health(&r);
+    assert_false(record_passed(&r));
+    buf_init(&out, REPORT_MAX);
+    assert_int_equal(report_text(&r, &out), 0);
+    assert_int_equal(buf_append_byte(&out, 0), 0);
+    assert_non_null(strstr((const char *)out.ptr, "not checked: no acknowledged value"));
+    assert_null(strstr((const char *)out.ptr, "  ok "));
+    buf_deinit(&out);
+}
+
+static void operate(unsigned second, enum op_kind kind, uint64_t value, enum outcome outcome)
+{
+    record_op(&r, &(struct record_op){ .called = at(second),
+                                       .returned = at(second) + 10,
+                                       .value = value,
+                                       .probe = REGISTER,
+                                       .kind = (uint8_t)kind,
+                                       .outcome = (uint8_t)outcome });
+}
+
+TEST(test_a_register_that_forgets_is_found_among_many_unknown_writes)
+{
+    operate(1, OP_SET, 7, OUTCOME_OK);
+    for (unsigned i = 0; i < 60; i++)
+        operate(2, OP_SET, 100 + i, OUTCOME_UNKNOWN);
+    operate(3, OP_READ, 130, OUTCOME_OK);
+    judge_data_register(&r, REGISTER);
+    assert_true(record_passed(&r));
+    operate(20, OP_READ, 7, OUTCOME_OK);
+    judge_data_register(&r, REGISTER);
+    assert_only_finding(RULE_DATA_REGISTER, "register 0 of db: no order of its 4 operations "
+                                            "explains what was read, after 'cut h2' on h2");
+}
+
+/* --- Hosts */
+
+enum volume { NONE, EMPTY, FILLED };
+
+static void run_on(size_t node, unsigned from, unsigned to, enum volume volume)
+{
+    struct record_run run = {
+        .service = "db",
+        .slot = 1,
+        .node = node,
+        .began = at(from),
+        .seen = at(to),
+        .volumes = { { .name = "data", .had_data = volume == FILLED, .has_data = true } },
+        .volume_count = volume != NONE
+    };
+
+    (void)snprintf(run.task, sizeof(run.task), "task%zu", r.run_count);
+    assert_true(record_run(&r, &run));
+}
+
+TEST(test_a_task_without_a_volume_may_run_on_while_it_is_cut_off)
+{
+    run_on(1, 0, 16, NONE);
+    run_on(2, 9, 60, NONE);
+    judge_runs(&r);
+    assert_true(record_passed(&r));
+    assert_non_null(strstr(r.scopes[RULE_TASKS], "so allowed: 1"));
+    assert_false(is_checked(RULE_VOLUME_WRITER));
+}
+
+TEST(test_a_task_within_reach_must_stop_first)
+{
+    run_on(0, 0, 16, NONE);
+    run_on(2, 9, 60, NONE);
+    judge_runs(&r);
+    assert_only_finding(RULE_TASKS,
+                        "db.1 ran twice for 7.0 s, on h1 and h3, during 'cut h2' on h2");
+}
+
+TEST(test_two_databases_break_three_rules)
+{
+    run_on(1, 0, 16, EMPTY);
+    run_on(2, 9, 60, EMPTY);
+    judge_runs(&r);
+    assert_int_equal(record_findings_of(&r, RULE_TASKS), 1);
+    assert_int_equal(record_findings_of(&r, RULE_VOLUME_WRITER), 1);
+    assert_int_equal(record_findings_of(&r, RULE_VOLUME_EMPTY), 1);
+}
+
+TEST(test_start_first_does_not_excuse_two_writers)
+{
+    run_on(0, 0, 16, EMPTY);
+    run_on(0, 9, 60, FILLED);
+    r.runs[0].may_overlap = true;
+    judge_runs(&r);
+    assert_int_equal(record_findings_of(&r, RULE_VOLUME_WRITER), 1);
+    assert_int_equal(r.finding_count, 1);
+}
+
+TEST(test_a_volume_that_moved_with_its_task_breaks_no_rule)
+{
+    run_on(1, 0, 8, EMPTY);
+    run_on(2, 9, 60, FILLED);
+    judge_runs(&r);
+    assert_true(record_passed(&r));
+    assert_true(is_checked(RULE_VOLUME_EMPTY));
+}
+
+/* --- Health */
+
+static void fail_every_other_second(unsigned from, unsigned to)
+{
+    for (unsigned i = from; i < to; i++) {
+        operate(i, OP_READ, 0, i % 2 == 0 ? OUTCOME_FAILED : OUTCOME_OK);
+        record_opinion(&r, &(struct record_opinion){ at(i), true, true });
+    }
+}
+
+TEST(test_requests_that_fail_for_long_must_be_noticed)
+{
+    fail_every_other_second(0, 15);
+    judge_health(&r);
+    assert_false(is_checked(RULE_HEALTH));
+    fail_every_other_second(20, 45);
+    r.opinions[30].doctor_is_content = r.opinions[31].health_is_content = false;
+    judge_health(&r);
+    assert_true(is_checked(RULE_HEALTH) && record_passed(&r));
+    r.opinions[30].doctor_is_content = true;
+    judge_health(&r);
+    assert_only_finding(
+        RULE_HEALTH,
+        "register db: requests failed for 24.0 s, and doctor found nothing, after 'cut h2' on h2");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_data_lines_make_loads_with_a_client_per_node, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_data_lines_that_cannot_check_anything_are_refused,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_requests_get_their_variables, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_any_line_ends_and_a_byte_order_mark_are_read, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_stack_has_services_beside_those_of_the_scenario,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_unknown_values_may_be_there_or_not, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_lost_values_are_reported_with_time_and_fault, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_values_that_return_or_were_refused_are_resurrected,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_value_listed_twice_is_duplicated, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_without_a_last_list_nothing_is_ticked, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_register_that_forgets_is_found_among_many_unknown_writes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_task_without_a_volume_may_run_on_while_it_is_cut_off,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_task_within_reach_must_stop_first, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_two_databases_break_three_rules, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_start_first_does_not_excuse_two_writers, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_volume_that_moved_with_its_task_breaks_no_rule,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_requests_that_fail_for_long_must_be_noticed, set_up,
+                                        tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,14 +1,11 @@
-/* chaos/lab/fault_disk.c - Disks that are full, old or damaged. A node's disk is a tmpfs, whose
- * size can be changed while it is in use. */
+/* chaos/lab/fault_disk.c - Disks that are full, old or damaged. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -27,41 +24,58 @@ static struct path node_path(const struct guard *g, const char *name)
     return p;
 }
 
-/* --- disk-full */
+/* --- disk-full: a file without a name takes all space, and goes with this process */
 
-static int resize(struct guard *g, uint64_t size)
+enum { BLOCK = 4096, LOOK_MS = 20 };
+
+static int filler = -1; /* one per process */
+
+static int fill(struct guard *g)
 {
-    struct path disk = node_path(g, "state");
-    char options[64];
+    int top = lab_disk_open(&g->machine->disk), rc;
+    off_t at = 0;
 
-    (void)snprintf(options, sizeof(options), "mode=0700,size=%llu", (unsigned long long)size);
-    if (mount(NULL, disk.text, NULL, MS_REMOUNT | MS_NOSUID | MS_NODEV, options) < 0)
-        return fault_system(&g->why, err_errno(), "cannot change the size of %s", disk.text);
-    return 0;
+    if (top < 0)
+        return top;
+    filler = openat(top, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    rc = filler < 0 ? err_errno() : 0;
+    (void)close(top); /* read only */
+    for (off_t part = (off_t)GIB; rc == 0 && part >= BLOCK;)
+        if (fallocate(filler, 0, at, part) == 0)
+            at += part;
+        else if (errno == ENOSPC)
+            part /= 2;
+        else
+            rc = err_errno();
+    return rc == -ENOSPC ? 0 : rc;
 }
 
 static int full_begin(struct guard *g)
 {
-    struct path disk = node_path(g, "state");
-    struct statfs fs;
-    int rc = 0;
+    int rc = fill(g);
 
-    for (int i = 0; i < 20; i++) { /* more may be written meanwhile, which is refused then */
-        if (statfs(disk.text, &fs) < 0)
-            return fault_system(&g->why, err_errno(), "%s", disk.text);
-        rc = resize(g, (uint64_t)(fs.f_blocks - fs.f_bfree) * (uint64_t)fs.f_bsize);
-        if (rc == 0)
-            return 0;
-    }
-    return rc;
+    return rc < 0 ? fault_system(&g->why, rc, "cannot fill the node's disk") : 0;
 }
 
-static int full_end(struct guard *g)
+static int full_end(UNUSED struct guard *g)
 {
-    return resize(g, g->config->disk);
+    if (filler >= 0)
+        (void)close(filler); /* has no contents */
+    filler = -1;
+    return 0;
 }
 
-const struct fault_work work_disk_full = { .begin = full_begin, .end = full_end };
+/* A disk that has lost its power comes back only when the file is closed. */
+static void full_hold(struct guard *g)
+{
+    while (guard_wait(g, LOOK_MS * NS_PER_MS))
+        if (g->machine->disk.is_down)
+            IGNORE(full_end(g));
+        else if (filler < 0)
+            IGNORE(fill(g)); /* fails if the power is lost again */
+}
+
+const struct fault_work work_disk_full = { .begin = full_begin, .hold = full_hold, .end = full_end };
 
 /* --- old-disk: a copy at the beginning, which replaces the disk at the end */
 
@@ -103,7 +117,7 @@ static int power_off(struct guard *g)
     g->machine->power_from = MONO_NEVER;
     if (g->machine->process_one > 0)
         (void)kill(g->machine->process_one, SIGKILL);
-    while (g->machine->process_one != 0 || g->machine->daemon != 0) {
+    while (g->machine->process_one != 0 || g->machine->daemon != 0 || g->machine->disk.is_down) {
         if (clock_mono() > until)
             return fault_set(&g->why, ERR_TIMEOUT, "the node's processes do not exit");
         (void)usleep(5000);
@@ -124,6 +138,8 @@ static int put_back(struct guard *g)
         rc = empty(g, "state");
     if (rc == 0)
         rc = copy(g, "old/.", "state");
+    if (rc == 0) /* a later power failure must not take it away */
+        rc = run_program(g, (const char *[]){ "/bin/sync", "-f", g->machine->disk.folder, NULL });
     return rc < 0 ? rc : empty(g, "old");
 }
 
@@ -156,7 +172,7 @@ static int flip_bit(const char *path, struct prng *p)
         if (pread(fd, &byte, 1, at) != 1 || byte == 0) /* zeros were not written yet */
             continue;
         byte ^= (uint8_t)(1U << prng_below(p, 8));
-        rc = pwrite(fd, &byte, 1, at) == 1 ? 0 : -EIO;
+        rc = pwrite(fd, &byte, 1, at) == 1 && fsync(fd) == 0 ? 0 : -EIO;
     }
     if (fd >= 0 && close(fd) < 0)
         rc = -EIO;

@@ -21,6 +21,14 @@ static int send_signal(struct guard *g, int number)
                : 0;
 }
 
+static int signal_all(void *ctx)
+{
+    const int *number = ctx;
+
+    (void)kill(-1, *number); /* all but process 1 and this one */
+    return 0;
+}
+
 /* --- kill, stop, power: the keeper starts again what should run */
 
 static int kill_begin(struct guard *g)
@@ -59,15 +67,22 @@ static void stop_hold(struct guard *g)
 
 const struct fault_work work_stop = { .begin = stop_begin, .hold = stop_hold, .end = run_again };
 
+/* The disk stops before the processes die, whose unmounts would flush it. They stand still by then,
+ * so that none tells others of its failed writes. */
 static int power_begin(struct guard *g)
 {
     pid_t pid = g->machine->process_one;
+    int stop = SIGSTOP, rc;
 
     if (pid <= 0)
         return fault_set(&g->why, -ESRCH, "the node has no power already");
     g->machine->stopping = true;
     g->machine->power_from = g->until;
-    return kill(pid, SIGKILL) < 0 ? fault_system(&g->why, err_errno(), "cannot kill process 1") : 0;
+    IGNORE(machine_run(pid, signal_all, &stop)); /* another fault may just take its power */
+    rc = lab_disk_cut_power(&g->machine->disk);
+    if (kill(pid, SIGKILL) < 0)
+        return fault_system(&g->why, err_errno(), "cannot kill process 1");
+    return rc < 0 ? fault_system(&g->why, rc, "cannot stop the node's disk") : 0;
 }
 
 static int power_end(struct guard *g)
@@ -91,14 +106,6 @@ static int pause_end(struct guard *g)
 }
 
 const struct fault_work work_pause = { .begin = pause_begin, .end = pause_end };
-
-static int signal_all(void *ctx)
-{
-    const int *number = ctx;
-
-    (void)kill(-1, *number); /* all but process 1 and this one */
-    return 0;
-}
 
 static int freeze_begin(struct guard *g)
 {

@@ -220,9 +220,9 @@ uint64_t faulted_nodes(struct lab *lab)
     uint64_t nodes = 0;
 
     (void)pthread_mutex_lock(&lab->lock);
-    for (size_t i = 0; i < LAB_ORDERS_MAX; i++)
-        nodes |=
-            lab->orders[i].open && lab->orders[i].hurts ? UINT64_C(1) << lab->orders[i].node : 0;
+    for (const struct lab_order *o = lab->orders; o < lab->orders + LAB_ORDERS_MAX; o++)
+        if (o->open && o->hurts && o->kind != FAULT_DISK_SLOW) /* no load balancer notices that */
+            nodes |= UINT64_C(1) << o->node;
     (void)pthread_mutex_unlock(&lab->lock);
     return nodes;
 }

@@ -15,13 +15,13 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "chaos/lab/guard.h"
 #include "chaos/lab/machine.h"
 #include "chaos/lab/preload/preload.h"
@@ -68,19 +68,16 @@ static void report(const struct keeping *k, enum event_kind kind, const struct o
 
 /* --- Machines */
 
-static int make_disk(const struct keeping *k, size_t node)
+static int make_disk(const struct keeping *k, size_t node, struct fault *why)
 {
-    char path[LAB_PATH_MAX + 32], options[64];
+    struct lab_disk *disk = &k->machines[node].disk;
+    char path[LAB_PATH_MAX + 32];
+    int rc = dir_make(lab_path(&k->config.dir, node, "run", path, sizeof(path)), 0700);
 
-    (void)snprintf(path, sizeof(path), "%s/%zu", k->config.dir.path, node + 1);
-    if (mkdir(path, 0700) < 0)
-        return err_errno();
-    IGNORE(mkdir(lab_path(&k->config.dir, node, "run", path, sizeof(path)), 0700));
-    if (mkdir(lab_path(&k->config.dir, node, "state", path, sizeof(path)), 0700) < 0)
-        return err_errno();
-    (void)snprintf(options, sizeof(options), "mode=0700,size=%llu",
-                   (unsigned long long)k->config.disk);
-    return mount("shoal-lab", path, "tmpfs", MS_NOSUID | MS_NODEV, options) < 0 ? err_errno() : 0;
+    if (rc < 0)
+        return fault_system(why, rc, "cannot make %s", path);
+    (void)lab_path(&k->config.dir, node, "state", disk->folder, sizeof(disk->folder));
+    return lab_disk_make(disk, k->config.disk, why);
 }
 
 static int open_notify(struct keeping *k, size_t node)
@@ -116,11 +113,13 @@ static int prepare(struct keeping *k, struct fault *why)
         mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
         return fault_system(why, err_errno(), "cannot make namespaces: a lab needs root");
     for (size_t i = 0; i < k->config.nodes && rc == 0; i++)
-        rc = make_disk(k, i);
+        rc = make_disk(k, i, why);
+    if (rc < 0)
+        return rc;
     for (size_t i = 0; i < k->config.nodes && rc == 0; i++)
         rc = open_notify(k, i);
     if (rc < 0)
-        return fault_system(why, rc, "cannot make the nodes' disks");
+        return fault_system(why, rc, "cannot make the nodes' sockets");
     if (k->config.preload)
         rc = preload_install(&k->config.dir, k->config.nodes, k->preload, sizeof(k->preload));
     if (rc < 0)
@@ -165,6 +164,15 @@ static pid_t start_daemon(const struct keeping *k, size_t node)
     return machine_spawn(k->machines[node].process_one, log, argv, env);
 }
 
+/* As soon as the machine is off, since other faults work on its disk meanwhile. */
+static int restart_disk(struct machine *m, struct fault *why)
+{
+    int rc = m->process_one == 0 && m->disk.is_down ? lab_disk_restart(&m->disk) : 0;
+
+    return rc < 0 && rc != -EBUSY ? fault_system(why, rc, "cannot mount %s again", m->disk.folder)
+                                  : 0;
+}
+
 /* Gives power and a daemon to every machine that should have them.  false: it cannot be done */
 static bool reconcile(struct keeping *k)
 {
@@ -172,8 +180,13 @@ static bool reconcile(struct keeping *k)
 
     for (size_t i = 0; i < machine_count(k); i++) {
         struct machine *m = &k->machines[i];
+        struct fault why = { "" };
 
-        if (m->process_one == 0 && now >= m->power_from) {
+        if (restart_disk(m, &why) < 0) {
+            report(k, EVENT_FAILED, NULL, i, why.text);
+            return false;
+        }
+        if (m->process_one == 0 && now >= m->power_from && !m->disk.is_down) {
             pid_t pid = machine_start(k->nl, k->bridge, i);
 
             if (pid < 0) {
@@ -300,11 +313,8 @@ static void end_all(struct keeping *k)
     }
     while (waitpid(-1, NULL, 0) > 0) /* the kernel ends what was in the machines before */
         ;
-    for (size_t i = 0; i < k->config.nodes; i++) {
-        char path[LAB_PATH_MAX + 32];
-
-        (void)umount2(lab_path(&k->config.dir, i, "state", path, sizeof(path)), MNT_DETACH);
-    }
+    for (size_t i = 0; i < k->config.nodes; i++)
+        (void)umount2(k->machines[i].disk.folder, MNT_DETACH);
     IGNORE(lab_dir_remove(&k->config.dir)); /* the next lab tries again */
 }
 

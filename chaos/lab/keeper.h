@@ -20,6 +20,7 @@
 #include "base/attr.h"
 #include "base/fault.h"
 #include "base/units.h"
+#include "chaos/lab/disk.h"
 #include "chaos/lab/lab_dir.h"
 #include "chaos/scenario/scenario.h"
 
@@ -31,6 +32,7 @@ struct machine {
     _Atomic uint64_t power_from, run_from; /* when it should have power, a daemon; mono_ns */
     _Atomic bool stopping;                 /* the end of the daemon is no crash */
     _Atomic bool ready;                    /* the daemon has said so */
+    struct lab_disk disk;                  /* of a node */
 };
 
 struct keeper_config {

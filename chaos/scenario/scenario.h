@@ -48,7 +48,7 @@ enum {
       "the daemon stops gracefully, and starts at the end")                                       \
     X(PAUSE, "pause", FAULT_SIMULATED, "the daemon stands still")                                 \
     X(FREEZE, "freeze", 0, "every process of the node stands still, containers too")              \
-    X(POWER, "power", FAULT_SIMULATED, "the node loses power; its disk stays")                    \
+    X(POWER, "power", FAULT_SIMULATED, "the node loses power, and unflushed data")                  \
     X(CUT, "cut", FAULT_SIMULATED | FAULT_FROM, "no packet passes between two sets of nodes")     \
     X(LINK, "link", 0, "the node's link loses, delays or damages packets")                        \
     X(KILL_TASK, "kill-task", FAULT_SERVICE | FAULT_SIMULATED | FAULT_BRIEF,                      \

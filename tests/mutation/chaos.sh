@@ -65,6 +65,10 @@ mutate() { # as try(); two at the same time
 
 mutate raft-reads-before-it-has-applied raft/read.c \
     'read->index <= r->applied_index' 'read->index != 0' disk-slow
+mutate raft-never-flushes-its-log node/driver/raft_disk.c \
+    'return fdatasync(fd) < 0 ? -errno : 0;' 'return 0;' nodes-without-power
+mutate control-drains-without-waiting-for-nodes node/control/plan/leave.c \
+    '!has_clients(p, t) || is_routed(p, t)' 'true' service-updated
 mutate gossip-forgets-who-returned gossip/view.c \
     'else if (!r.left && before != GOSSIP_ALIVE)' 'else if (!r.left && before == GOSSIP_SUSPECT)' worker-cut-off
 mutate control-keeps-tasks-of-dead-nodes node/control/tasks/slots.c \

@@ -1,0 +1,35 @@
+/* chaos/lab/disk.h - A node's disk: ext4 on a loop device over memory, which can lose what was not
+ * flushed.
+ *
+ * It is mounted at the node's folder "state", in the keeper's mount namespace. The memory has no name
+ * and the device clears itself, so both go with the lab's last process, however that ends. */
+#ifndef CHAOS_LAB_DISK_H
+#define CHAOS_LAB_DISK_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "base/attr.h"
+#include "base/fault.h"
+
+struct lab_disk { /* shared by the keeper and its guards */
+    char folder[160], device[32];
+    dev_t number;         /* of the device */
+    _Atomic bool is_down; /* since its power failed, until lab_disk_restart() */
+};
+
+/* Makes and mounts it at d->folder. The caller's process keeps the device open. */
+NODISCARD int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct fault *why);
+
+/* A descriptor of its top folder, never of what lies below the mount.  -ENODEV: not mounted */
+NODISCARD int lab_disk_open(const struct lab_disk *d);
+
+/* From now on nothing reaches the device, not even the journal. */
+NODISCARD int lab_disk_cut_power(struct lab_disk *d);
+
+/* Mounts what had reached the device.  -EBUSY: a file is still open; call again */
+NODISCARD int lab_disk_restart(struct lab_disk *d);
+
+#endif /* CHAOS_LAB_DISK_H */

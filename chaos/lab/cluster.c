@@ -13,7 +13,7 @@
 #include "chaos/lab/api.h"
 #include "chaos/lab/image.h"
 #include "chaos/lab/lab_impl.h"
-#include "chaos/lab/machine.h"
+#include "chaos/lab/sites/sites.h"
 
 #define IMAGE   "lab:1"
 #define NETWORK "lab"
@@ -93,13 +93,11 @@ struct joining {
 static void *join(void *ctx)
 {
     struct joining *j = ctx;
-    char address[MACHINE_ADDRESS_MAX], first[MACHINE_ADDRESS_MAX + 8];
     json_t *body, *info = NULL;
 
-    (void)snprintf(first, sizeof(first), "%s:2377", machine_address(0, address));
-    body =
-        json_pack("{s:s, s:s, s:s, s:[s]}", "ListenAddr", "", "AdvertiseAddr",
-                  machine_address(j->node, address), "JoinToken", j->token, "RemoteAddrs", first);
+    body = json_pack("{s:s, s:s, s:s, s:[s]}", "ListenAddr", "", "AdvertiseAddr",
+                     advertised_address(j->lab, j->node).text, "JoinToken", j->token, "RemoteAddrs",
+                     join_address(j->lab, j->node).text);
     j->rc = wait_for_daemon(j->lab, j->node, &j->why);
     if (j->rc == 0)
         j->rc = call(j->lab, j->node, "POST", "/swarm/join", body, NULL, &j->why);
@@ -140,12 +138,11 @@ static int join_all(struct lab *lab, const json_t *swarm, struct fault *why)
 
 int cluster_make(struct lab *lab, struct fault *why)
 {
-    char address[MACHINE_ADDRESS_MAX];
     json_t *body, *id = NULL, *swarm = NULL;
     int rc = wait_for_daemon(lab, 0, why);
 
     body = json_pack("{s:s, s:s, s:{}}", "ListenAddr", "", "AdvertiseAddr",
-                     machine_address(0, address), "Spec");
+                     advertised_address(lab, 0).text, "Spec");
     if (rc == 0)
         rc = call(lab, 0, "POST", "/swarm/init", body, &id, why);
     if (rc == 0)

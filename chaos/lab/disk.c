@@ -62,9 +62,10 @@ static int make_device(struct lab_disk *d, uint64_t bytes)
 /* Writes as little as it can: every block that is written takes memory. */
 static int format(const struct lab_disk *d, struct fault *why)
 {
-    const char *argv[] = { "mke2fs", "-q",     "-text4",
-                           "-b4096", "-i8192", "-m0",
-                           "-E",     "nodiscard,lazy_itable_init=1,lazy_journal_init=1",
+    const char *argv[] = { "mke2fs",  "-q",
+                           "-text4",  "-b4096",
+                           "-i8192",  "-m0",
+                           "-E",      "nodiscard,lazy_itable_init=1,lazy_journal_init=1",
                            d->device, NULL };
     struct buf output;
     int status = 0, rc;
@@ -99,7 +100,8 @@ int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct fault *why)
     if (rc < 0)
         return rc;
     rc = mount_disk(d);
-    if (rc == 0 && (chmod(d->folder, 0700) < 0 || rmdir(path_of("%s/lost+found", d->folder).text) < 0))
+    if (rc == 0 &&
+        (chmod(d->folder, 0700) < 0 || rmdir(path_of("%s/lost+found", d->folder).text) < 0))
         rc = err_errno();
     if (rc == 0)
         rc = dir_sync(d->folder);

@@ -75,7 +75,9 @@ static void full_hold(struct guard *g)
             IGNORE(fill(g)); /* fails if the power is lost again */
 }
 
-const struct fault_work work_disk_full = { .begin = full_begin, .hold = full_hold, .end = full_end };
+const struct fault_work work_disk_full = { .begin = full_begin,
+                                           .hold = full_hold,
+                                           .end = full_end };
 
 /* --- old-disk: a copy at the beginning, which replaces the disk at the end */
 

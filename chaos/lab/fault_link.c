@@ -4,7 +4,8 @@
  *     before:   node --- pN [br0]
  *     during:   node --- pN [xN] aN === this process === bN [br0]
  *
- * aN and bN are tap devices. Only as long as the fault lasts is anything between node and bridge. */
+ * aN and bN are tap devices. Only as long as the fault lasts is anything between node and bridge.
+ * The delay and the path MTU of a site are such a fault of its gateway, without an end. */
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "chaos/lab/guard.h"
+#include "chaos/lab/sites/wiring.h"
 #include "chaos/scenario/shaper.h"
 #include "overlaynet/kernel/netlink.h"
 
@@ -40,11 +42,6 @@ struct link {
 
 static struct link bad_link = { .taps = { -1, -1 } }; /* one per process */
 
-static void name_of(char out[IFNAMSIZ], char kind, size_t node)
-{
-    (void)snprintf(out, IFNAMSIZ, "%c%zu", kind, node + 1);
-}
-
 static int open_tap(char kind, size_t node)
 {
     struct ifreq r = { .ifr_flags = IFF_TAP | IFF_NO_PI };
@@ -52,7 +49,7 @@ static int open_tap(char kind, size_t node)
 
     if (fd < 0)
         return err_errno();
-    name_of(r.ifr_name, kind, node);
+    (void)snprintf(r.ifr_name, sizeof(r.ifr_name), "%s", link_name(kind, node).text);
     if (ioctl(fd, TUNSETIFF, &r) == 0)
         return fd;
     rc = err_errno();
@@ -60,25 +57,22 @@ static int open_tap(char kind, size_t node)
     return rc;
 }
 
-static int set_master(struct netlink *nl, char kind, size_t node, const char *bridge)
+static int set_master(struct netlink *nl, char kind, size_t node, struct link_name bridge)
 {
-    char name[IFNAMSIZ];
-    struct netlink_link up = { .master = netlink_index(nl, bridge), .up = true };
+    struct netlink_link up = { .master = netlink_index(nl, bridge.text), .up = true };
 
-    name_of(name, kind, node);
-    return netlink_set_link(nl, netlink_index(nl, name), &up);
+    return netlink_set_link(nl, netlink_index(nl, link_name(kind, node).text), &up);
 }
 
 static int begin(struct guard *g)
 {
     size_t node = g->order->node;
-    char side[IFNAMSIZ];
-    struct netlink_link bridge = { .name = side, .up = true };
+    struct link_name side = link_name('x', node);
+    struct netlink_link bridge = { .name = side.text, .up = true };
     struct netlink *nl = NULL;
     int rc = netlink_open(&nl);
 
-    name_of(side, 'x', node);
-    if (rc == 0 && netlink_index(nl, side) != 0)
+    if (rc == 0 && netlink_index(nl, side.text) != 0)
         rc = fault_set(&g->why, ERR_EXISTS, "the node's link is bad already");
     if (rc == 0)
         rc = netlink_add_bridge(nl, &bridge);
@@ -90,7 +84,7 @@ static int begin(struct guard *g)
     if (rc == 0)
         rc = set_master(nl, 'a', node, side);
     if (rc == 0)
-        rc = set_master(nl, 'b', node, "br0");
+        rc = set_master(nl, 'b', node, first_bridge(g->config, node));
     if (rc == 0)
         rc = set_master(nl, 'p', node, side);
     netlink_close(nl);
@@ -101,17 +95,16 @@ static int begin(struct guard *g)
 
 static int end(struct guard *g)
 {
-    char side[IFNAMSIZ];
+    size_t node = g->order->node;
     struct netlink *nl = NULL;
     int rc = netlink_open(&nl);
     uint32_t index;
 
     if (rc < 0)
         return fault_system(&g->why, rc, "cannot restore the link");
-    name_of(side, 'x', g->order->node);
-    index = netlink_index(nl, side);
+    index = netlink_index(nl, link_name('x', node).text);
     if (index != 0) {
-        IGNORE(set_master(nl, 'p', g->order->node, "br0")); /* gone with the node's power */
+        IGNORE(set_master(nl, 'p', node, first_bridge(g->config, node))); /* gone with its power */
         rc = netlink_delete_link(nl, index);
     }
     netlink_close(nl);

@@ -1,62 +1,113 @@
-/* chaos/lab/fault_network.c - Partitions: rules in the node's own network namespace. */
+/* chaos/lab/fault_network.c - Partitions: rules in the nodes' own network namespaces.
+ *
+ * The node of the order drops what goes to its peers and comes from them. It cannot tell a peer behind
+ * NAT from that peer's neighbours, so such a peer has the rules instead. */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "chaos/lab/guard.h"
 #include "chaos/lab/machine.h"
-#include "overlaynet/kernel/nft.h"
+#include "chaos/lab/sites/wiring.h"
 
-static void list_peers(const struct guard *g, char *out, size_t len)
+static bool is_hidden_from(const struct guard *g, size_t node, size_t viewer)
 {
-    size_t used = 0;
+    const struct lan *site = topology_site_of(&g->config->topology, node);
 
-    out[0] = '\0';
-    for (size_t i = 0; i < g->config->nodes; i++)
-        if (g->order->peers >> i & 1 && used < len)
-            used += (size_t)snprintf(out + used, len - used, "%s%s", used == 0 ? "" : ", ",
-                                     g->config->addresses[i]);
+    return lan_is_hidden(site) && (site->nodes >> viewer & 1) == 0;
 }
 
-static int load(struct guard *g, const char *text)
-{
-    int rc = nft_load(text, &g->why);
+struct rules {
+    struct buf text;
+    uint32_t id;
+    bool to, from; /* which packets are dropped */
+};
 
-    return rc < 0 ? fault_prefix(&g->why, rc, "nft") : 0;
+static void put_range(struct rules *r, struct ip_prefix range)
+{
+    const char *ip = range.addr.len == IP6_LEN ? "ip6" : "ip";
+    char text[IP_PREFIX_TEXT_MAX];
+
+    (void)ip_prefix_format(&range, text);
+    if (r->to)
+        buf_putf(&r->text, "add rule inet chaos_%u out %s daddr %s drop\n", r->id, ip, text);
+    if (r->from)
+        buf_putf(&r->text, "add rule inet chaos_%u in %s saddr %s drop\n", r->id, ip, text);
 }
 
-static int cut(struct guard *g)
+static void put_address(struct rules *r, struct ip_addr address)
 {
-    char text[4096], peers[CLUSTER_NODES_MAX * 48 + 64];
-    bool one_way = g->order->options[OPTION_ONE_WAY] != 0;
-
-    list_peers(g, peers, sizeof(peers));
-    (void)snprintf(
-        text, sizeof(text),
-        "table ip chaos_%u {\n"
-        " chain out { type filter hook postrouting priority 450; ip daddr { %s } drop; }\n"
-        " chain in { type filter hook prerouting priority -450; %s%s%s }\n"
-        "}\n",
-        g->order->id, peers, one_way ? "" : "ip saddr { ", one_way ? "" : peers,
-        one_way ? "" : " } drop;");
-    return load(g, text);
+    if (!ip_is_none(&address))
+        put_range(r, (struct ip_prefix){ address, (uint8_t)(address.len * 8) });
 }
 
-static int heal(struct guard *g)
+static void put_node(struct rules *r, const struct keeper_config *c, size_t node)
 {
-    char text[128];
+    const struct lan *site = topology_site_of(&c->topology, node);
+    const struct lan *network = topology_network_of(&c->topology, node);
+    struct ip_addr address = { 0 };
 
-    /* Declared first, so that deleting it is right whether or not it is there. */
-    (void)snprintf(text, sizeof(text), "table ip chaos_%u {}\ndelete table ip chaos_%u\n",
-                   g->order->id, g->order->id);
-    return load(g, text);
+    IGNORE(ip_parse(slice_of_str(c->addresses[node]), &address)); /* it may have none */
+    put_address(r, address);
+    if (site != NULL && site->nat == NAT_ONE_TO_ONE)
+        put_address(r, lan_address(site, node));
+    if (network != NULL)
+        put_address(r, lan_address(network, node));
+}
+
+static void put_cut(struct rules *r, const struct guard *g, size_t at)
+{
+    const struct topology *t = &g->config->topology;
+    size_t own = g->order->node;
+    bool both_ways = g->order->options[OPTION_ONE_WAY] == 0;
+
+    r->to = at == own || both_ways;
+    r->from = at != own || both_ways;
+    buf_putf(&r->text,
+             "table inet chaos_%u {\n"
+             " chain out { type filter hook postrouting priority 450; }\n"
+             " chain in { type filter hook prerouting priority -450; }\n"
+             "}\n",
+             r->id);
+    for (size_t i = 0; at == own && i < g->config->nodes; i++)
+        if (g->order->peers >> i & 1)
+            put_node(r, g->config, i);
+    if (at != own)
+        put_node(r, g->config, own);
+    if (at != own && is_hidden_from(g, own, at)) /* neither can name the other */
+        put_range(r, gateway_range(t, topology_site_of(t, own)));
+}
+
+/* In the network namespace of node `at`.  -ESRCH: it has no power, and so no rules */
+static int set_rules(struct guard *g, size_t at, bool is_cut)
+{
+    struct rules r = { .id = g->order->id };
+
+    if (machine_enter_network(g->machines[at].process_one) < 0)
+        return -ESRCH;
+    buf_init(&r.text, RULES_MAX);
+    if (is_cut)
+        put_cut(&r, g, at);
+    else /* declared first, so that deleting it is right whether or not it is there */
+        buf_putf(&r.text, "table inet chaos_%u {}\ndelete table inet chaos_%u\n", r.id, r.id);
+    return rules_load(&r.text, &g->why);
+}
+
+static int set_cut(struct guard *g, bool is_cut)
+{
+    size_t own = g->order->node;
+    int rc = set_rules(g, own, is_cut);
+
+    if (rc == -ESRCH && is_cut)
+        return fault_set(&g->why, rc, "the node has no power");
+    for (size_t i = 0; i < g->config->nodes && (rc == 0 || rc == -ESRCH); i++)
+        if (g->order->peers >> i & 1 && is_hidden_from(g, i, own))
+            rc = set_rules(g, i, is_cut);
+    return rc == -ESRCH ? 0 : rc;
 }
 
 static int cut_begin(struct guard *g)
 {
-    if (machine_enter_network(g->machine->process_one) < 0)
-        return fault_set(&g->why, -ESRCH, "the node has no power");
-    return cut(g);
+    return set_cut(g, true);
 }
 
 static void cut_hold(struct guard *g)
@@ -65,16 +116,15 @@ static void cut_hold(struct guard *g)
     bool is_cut = true;
 
     while (turn > 0 && guard_wait(g, turn)) {
-        if ((is_cut ? heal(g) : cut(g)) < 0)
-            return;
         is_cut = !is_cut;
+        if (set_cut(g, is_cut) < 0)
+            return;
     }
 }
 
 static int cut_end(struct guard *g)
 {
-    /* Without power its network is gone, and the rules with it. */
-    return machine_enter_network(g->machine->process_one) < 0 ? 0 : heal(g);
+    return set_cut(g, false);
 }
 
 const struct fault_work work_cut = { .begin = cut_begin, .hold = cut_hold, .end = cut_end };

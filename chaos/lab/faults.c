@@ -172,7 +172,9 @@ static void order_fault(struct lab *lab, const struct plan_event *e)
         f.nodes = 1; /* done by one manager */
     (void)pthread_mutex_lock(&lab->lock);
     view_of(lab, &view);
-    if ((fault_flags(s->kind) & FAULT_SERVICE) == 0)
+    if ((fault_flags(s->kind) & FAULT_SITE) != 0)
+        f.nodes = topology_site_named(&lab->scenario->topology, s->site)->nodes;
+    else if ((fault_flags(s->kind) & FAULT_SERVICE) == 0)
         f.nodes = selector_resolve_both(&s->nodes, &s->from, &view, &p, &o.peers);
     o.old_replicas = s->kind == FAULT_SCALE ? wanted_now(lab, o.service) : 0;
     (void)pthread_mutex_unlock(&lab->lock);

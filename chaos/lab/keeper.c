@@ -25,6 +25,7 @@
 #include "chaos/lab/guard.h"
 #include "chaos/lab/machine.h"
 #include "chaos/lab/preload/preload.h"
+#include "chaos/lab/sites/wiring.h"
 #include "overlaynet/kernel/netlink.h"
 
 enum { GUARDS_MAX = 256, TURN_MS = 20, PATIENCE_S = 15, RESTART_MS = 1000 };
@@ -40,7 +41,6 @@ struct keeping { /* the keeper's own process */
     struct machine *machines;
     int orders, events, lab;
     struct netlink *nl;
-    unsigned bridge;
     char preload[LAB_PATH_MAX + 32]; /* "" = none */
     int notify[CLUSTER_NODES_MAX];   /* where daemons say that they are ready, as to systemd */
     struct {
@@ -53,7 +53,7 @@ struct keeping { /* the keeper's own process */
 
 static size_t machine_count(const struct keeping *k)
 {
-    return k->config.nodes + 1;
+    return k->config.nodes + 1 + k->config.topology.site_count;
 }
 
 static void report(const struct keeping *k, enum event_kind kind, const struct order *o,
@@ -106,7 +106,6 @@ static void read_notify(struct keeping *k)
 
 static int prepare(struct keeping *k, struct fault *why)
 {
-    struct netlink_link bridge = { .name = "br0", .up = true };
     int rc = 0;
 
     if (unshare(CLONE_NEWNS | CLONE_NEWNET) < 0 ||
@@ -125,12 +124,9 @@ static int prepare(struct keeping *k, struct fault *why)
     if (rc < 0)
         return fault_system(why, rc, "cannot write the library for clocks and disks");
     rc = netlink_open(&k->nl);
-    if (rc == 0)
-        rc = netlink_add_bridge(k->nl, &bridge);
     if (rc < 0)
         return fault_system(why, rc, "cannot make the lab's network");
-    k->bridge = netlink_index(k->nl, "br0");
-    return 0;
+    return wiring_make(&k->config, k->nl, why);
 }
 
 static pid_t start_daemon(const struct keeping *k, size_t node)
@@ -173,6 +169,39 @@ static int restart_disk(struct machine *m, struct fault *why)
                                   : 0;
 }
 
+static int give_power(struct keeping *k, size_t machine, struct fault *why)
+{
+    struct machine *m = &k->machines[machine];
+    pid_t pid;
+    int rc = restart_disk(m, why);
+
+    if (rc < 0 || m->process_one != 0 || clock_mono() < m->power_from || m->disk.is_down)
+        return rc;
+    pid = machine_start(machine);
+    if (pid < 0)
+        return fault_system(why, (int)pid, "cannot start a machine");
+    rc = wiring_connect(&k->config, k->nl, machine, pid, m->moves, why);
+    m->process_one = pid; /* only now may faults find it */
+    return rc;
+}
+
+static void start_guard(struct keeping *k, const struct order *o, bool only_end);
+
+/* A site that is far away has a bad link for as long as the lab lives. */
+static void shape_paths(struct keeping *k)
+{
+    for (size_t i = 0; i < k->config.topology.site_count; i++) {
+        const struct lan *site = &k->config.topology.sites[i];
+        struct order o = { .kind = FAULT_LINK, .length = MONO_NEVER };
+
+        o.node = gateway_machine(&k->config, site);
+        o.options[OPTION_DELAY] = (int64_t)site->delay;
+        o.options[OPTION_MTU] = (int64_t)site->path_mtu;
+        if (site->delay != 0 || site->path_mtu != 0)
+            start_guard(k, &o, false);
+    }
+}
+
 /* Gives power and a daemon to every machine that should have them.  false: it cannot be done */
 static bool reconcile(struct keeping *k)
 {
@@ -182,18 +211,9 @@ static bool reconcile(struct keeping *k)
         struct machine *m = &k->machines[i];
         struct fault why = { "" };
 
-        if (restart_disk(m, &why) < 0) {
+        if (give_power(k, i, &why) < 0) {
             report(k, EVENT_FAILED, NULL, i, why.text);
             return false;
-        }
-        if (m->process_one == 0 && now >= m->power_from && !m->disk.is_down) {
-            pid_t pid = machine_start(k->nl, k->bridge, i);
-
-            if (pid < 0) {
-                report(k, EVENT_FAILED, NULL, i, err_text((int)pid));
-                return false;
-            }
-            m->process_one = pid;
         }
         if (i < k->config.nodes && m->process_one > 0 && m->daemon == 0 && now >= m->run_from) {
             pid_t pid;
@@ -204,8 +224,10 @@ static bool reconcile(struct keeping *k)
             m->daemon = pid > 0 ? pid : 0; /* tried again: the machine may be losing its power */
         }
     }
-    if (!k->announced)
+    if (!k->announced) {
+        shape_paths(k);
         report(k, EVENT_READY, NULL, 0, "");
+    }
     k->announced = true;
     return true;
 }
@@ -244,6 +266,7 @@ static void start_guard(struct keeping *k, const struct order *o, bool only_end)
     if (k->guards[i].pid == 0) {
         struct guard g = { .order = &k->guards[i].order, .config = &k->config, .lab = k->lab };
 
+        g.machines = k->machines;
         g.machine = &k->machines[o->node];
         guard_run(&g, k->events, only_end);
     }

@@ -24,7 +24,7 @@
 #include "chaos/lab/lab_dir.h"
 #include "chaos/scenario/scenario.h"
 
-enum { LAB_MACHINES_MAX = CLUSTER_NODES_MAX + 1 }; /* nodes, and one for clients */
+enum { LAB_MACHINES_MAX = CLUSTER_NODES_MAX + 1 + TOPOLOGY_LANS_MAX }; /* sites/wiring.h */
 
 /* What guards and the keeper share: how a machine should be, and its processes. */
 struct machine {
@@ -33,6 +33,7 @@ struct machine {
     _Atomic bool stopping;                 /* the end of the daemon is no crash */
     _Atomic bool ready;                    /* the daemon has said so */
     struct lab_disk disk;                  /* of a node */
+    _Atomic unsigned moves;                /* of a gateway: how often it got a new address */
 };
 
 struct keeper_config {
@@ -44,6 +45,7 @@ struct keeper_config {
     char program[256]; /* shoal */
     bool preload;      /* for faults of clocks and disks: preload.h */
     struct arguments daemon_options;
+    struct topology topology;
 };
 
 /* One fault on one node. */
@@ -88,7 +90,7 @@ NODISCARD int keeper_start(const struct keeper_config *config, struct keeper **o
 NODISCARD int keeper_next_event(struct keeper *k, int timeout_ms, struct event *out);
 NODISCARD int keeper_order(struct keeper *k, const struct order *o);
 void keeper_set_daemon(struct keeper *k, size_t node, pid_t pid); /* of an attached one */
-pid_t keeper_pid(const struct keeper *k); /* in whose network namespace the bridge is */
+pid_t keeper_pid(const struct keeper *k); /* in whose network namespace the bridges are */
 const struct machine *keeper_machine(const struct keeper *k, size_t node);
 
 /* Ends all faults, then takes everything away; waits for it. Accepts NULL. */

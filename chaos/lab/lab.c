@@ -15,7 +15,7 @@
 #include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "chaos/lab/lab_impl.h"
-#include "chaos/lab/machine.h"
+#include "chaos/lab/sites/sites.h"
 #include "chaos/scenario/judge.h"
 
 enum {
@@ -129,7 +129,6 @@ static int find_program(const char *given, char *out, size_t len, struct fault *
 static int start_machines(struct lab *lab, struct fault *why)
 {
     struct keeper_config config = { .disk = lab->scenario->disk };
-    char address[MACHINE_ADDRESS_MAX];
     int rc = find_program(lab->options->program, config.program, sizeof(config.program), why);
 
     if (rc == 0)
@@ -138,15 +137,17 @@ static int start_machines(struct lab *lab, struct fault *why)
         return rc;
     config.dir = lab->dir;
     config.disk += room_for_images(lab->options->image);
+    config.topology = lab->scenario->topology;
     config.daemon_options = lab->scenario->daemon_options;
     for (size_t i = 0; i < lab->scenario->fault_count; i++)
         config.preload |= lab->scenario->faults[i].kind == FAULT_CLOCK ||
                           lab->scenario->faults[i].kind == FAULT_DISK_SLOW ||
                           lab->scenario->faults[i].kind == FAULT_DISK_ERROR;
     for (size_t i = 0; i < lab->node_count; i++) {
+        struct ip_addr address = topology_address(&config.topology, i);
+
         (void)lab_path(&lab->dir, i, "run/shoal.sock", lab->nodes[i].socket, SOCKET_MAX);
-        (void)snprintf(lab->nodes[i].address, sizeof(lab->nodes[i].address), "%s",
-                       machine_address(i, address));
+        (void)ip_format(&address, lab->nodes[i].address);
     }
     rc = start_keeper(lab, &config, why);
     while (rc == 0 && !lab->is_ready) {
@@ -502,7 +503,7 @@ int lab_run(const struct lab_options *options, struct record *record, struct fau
         lab->api_count = lab->manager_count = lab->scenario->managers;
     }
     describe(lab);
-    rc = run(lab, why);
+    rc = sites_judge_start(lab, run(lab, why), why);
     record->incomplete |= lab_is_interrupted();
     if (options->logs != NULL && options->attach == NULL)
         save_logs(lab);

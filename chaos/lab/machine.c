@@ -1,4 +1,4 @@
-/* chaos/lab/machine.c - clone(2), setns(2), veth pairs. */
+/* chaos/lab/machine.c - clone(2), setns(2). */
 #include "chaos/lab/machine.h"
 
 #include <errno.h>
@@ -15,20 +15,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "overlaynet/kernel/netlink.h"
-#include "overlaynet/kernel/netns.h"
 
-enum {
-    SPACES = CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWPID,
-    GATEWAY = 254, /* is not there: only for the default route that machines have */
-    SUBNET_BITS = 24,
-};
-
-const char *machine_address(size_t node, char out[MACHINE_ADDRESS_MAX])
-{
-    (void)snprintf(out, MACHINE_ADDRESS_MAX, "10.99.0.%u", (unsigned)(node + 1) % 254);
-    return out;
-}
+enum { SPACES = CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWPID };
 
 /* --- Process 1 */
 
@@ -49,69 +37,7 @@ static void be_process_one(size_t node, int ready)
             (void)usleep(100000);
 }
 
-/* --- Its network */
-
-static int open_netns(pid_t pid)
-{
-    char path[64];
-    int fd;
-
-    (void)snprintf(path, sizeof(path), "/proc/%d/ns/net", (int)pid);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return err_errno();
-    return fd;
-}
-
-static int configure(size_t node)
-{
-    struct ip_addr addr = ip4_of_u32(0x0a630000 + ((uint32_t)node + 1) % 254);
-    struct ip_addr gateway = ip4_of_u32(0x0a630000 + GATEWAY);
-    struct netlink_link up = { .up = true };
-    struct netlink *nl = NULL;
-    int rc = netlink_open(&nl);
-    uint32_t eth0;
-
-    if (rc < 0)
-        return rc;
-    eth0 = netlink_index(nl, "eth0");
-    rc = netlink_set_link(nl, netlink_index(nl, "lo"), &up);
-    if (rc == 0)
-        rc = netlink_set_addr(nl, eth0, &addr, SUBNET_BITS);
-    if (rc == 0)
-        rc = netlink_set_link(nl, eth0, &up);
-    if (rc == 0)
-        rc = netlink_set_route(nl, &(struct ip_prefix){ 0 }, &gateway, eth0);
-    netlink_close(nl);
-    return rc;
-}
-
-static int connect_to_bridge(struct netlink *nl, unsigned bridge, size_t node, pid_t host)
-{
-    char name[16];
-    struct netlink_link port = { .name = name, .master = bridge, .up = true };
-    struct netlink_link end = { .name = "eth0" };
-    int netns = open_netns(host), home, rc;
-    uint32_t old;
-
-    if (netns < 0)
-        return netns;
-    (void)snprintf(name, sizeof(name), "p%zu", node + 1);
-    old = netlink_index(nl, name); /* of a machine that lost its power a moment ago */
-    if (old != 0)
-        IGNORE(netlink_delete_link(nl, old)); /* then the next call fails */
-    rc = netlink_add_veth(nl, &port, &end, netns);
-    if (rc == 0)
-        rc = netns_enter(netns, &home);
-    if (rc == 0) {
-        rc = configure(node);
-        netns_leave(home);
-    }
-    (void)close(netns); /* a handle only */
-    return rc;
-}
-
-pid_t machine_start(struct netlink *nl, unsigned bridge, size_t node)
+pid_t machine_start(size_t node)
 {
     int ready[2], rc;
     char byte;
@@ -128,13 +54,7 @@ pid_t machine_start(struct netlink *nl, unsigned bridge, size_t node)
     (void)close(ready[1]);
     IGNORE(read(ready[0], &byte, 1)); /* ends when process 1 is ready, or gone */
     (void)close(ready[0]);
-    if (rc == 0)
-        rc = connect_to_bridge(nl, bridge, node, pid);
-    if (rc == 0)
-        return pid;
-    if (pid > 0)
-        (void)kill(pid, SIGKILL);
-    return (pid_t)rc;
+    return rc < 0 ? (pid_t)rc : pid;
 }
 
 /* --- Processes in it */

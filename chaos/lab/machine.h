@@ -12,12 +12,9 @@
 #include "base/attr.h"
 #include "chaos/lab/lab_dir.h"
 
-struct netlink;
-
-/* Starts process 1 in new namespaces and connects it to the bridge. `nl` and `bridge` belong to the
- * caller's network namespace. Its parent is the caller, whose end is also its end.
- * Returns its pid.  Errors of clone(2) and of the kernel's network */
-NODISCARD pid_t machine_start(struct netlink *nl, unsigned bridge, size_t node);
+/* Starts process 1 in new namespaces, without a network (sites/wiring.h). Its parent is the caller,
+ * whose end is also its end. Returns its pid.  Errors of clone(2) */
+NODISCARD pid_t machine_start(size_t node);
 
 /* Runs a program in the machine; `log` (NULL: none) gets its output, `env` has "NAME=value" texts,
  * added to the environment. Returns its pid, as the caller
@@ -28,9 +25,5 @@ NODISCARD pid_t machine_spawn(pid_t host, const char *log, char *const *argv, ch
 NODISCARD int machine_enter_network(pid_t host);
 /* .. and this function runs as one of the machine's processes; returns its result. */
 NODISCARD int machine_run(pid_t host, int (*run)(void *ctx), void *ctx);
-
-/* "10.99.0.N": the address of a machine; returns `out`. */
-#define MACHINE_ADDRESS_MAX 16
-const char *machine_address(size_t node, char out[MACHINE_ADDRESS_MAX]);
 
 #endif /* CHAOS_LAB_MACHINE_H */

@@ -15,6 +15,7 @@
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
+#include "chaos/lab/sites/sites.h"
 
 enum { REQUEST_MS = 2000 };
 
@@ -43,22 +44,23 @@ static bool ask_http(struct client *c, size_t node)
     char url[192];
     struct api_request r = { .method = "GET", .url = url, .timeout_ms = REQUEST_MS };
 
-    (void)snprintf(url, sizeof(url), "http://%s:%u%s", c->lab->nodes[node].address,
-                   (unsigned)c->port, c->lab->scenario->probes[c->probe].path);
+    (void)snprintf(url, sizeof(url), "http://%s%s",
+                   client_endpoint(c->lab, node, (unsigned)c->port).text,
+                   c->lab->scenario->probes[c->probe].path);
     return api_call(&r, NULL, NULL, 0) == 200;
 }
 
 static bool ask_tcp(struct client *c, size_t node)
 {
-    struct sockaddr_in to = { .sin_family = AF_INET, .sin_port = htons((uint16_t)c->port) };
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), err = ETIMEDOUT;
+    struct sockaddr_storage to;
+    socklen_t to_len = client_socket_address(c->lab, node, (unsigned)c->port, &to);
+    int fd = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), err = ETIMEDOUT;
     struct pollfd done = { .fd = fd, .events = POLLOUT };
     socklen_t len = sizeof(err);
 
     if (fd < 0)
         return false;
-    (void)inet_pton(AF_INET, c->lab->nodes[node].address, &to.sin_addr);
-    if (connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0)
+    if (connect(fd, (const struct sockaddr *)&to, to_len) == 0)
         err = 0;
     else if (errno == EINPROGRESS && poll(&done, 1, REQUEST_MS) > 0)
         (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len);

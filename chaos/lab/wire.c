@@ -1,7 +1,6 @@
 /* chaos/lab/wire.c - Listens between the nodes: nothing that containers say to each other may be
  * readable there. The lab's services speak HTTP, whose first line is easy to recognise. */
 #include <arpa/inet.h>
-#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -15,32 +14,35 @@
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
 
-enum { IP_AT = 14, FROM_AT = IP_AT + 12, TO_AT = IP_AT + 16, HEADERS = IP_AT + 20, FRAME = 65536 };
+enum { FRAME = 65536, IP4_FROM_AT = 12, IP6_FROM_AT = 8, HEADERS = 40 };
 
+/* Gets the IP packets that come in at any port of any bridge. */
 static int open_listener(void)
 {
     struct timeval turn = { .tv_usec = 200000 };
-    int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_IP));
-    struct packet_mreq all = { .mr_ifindex = (int)if_nametoindex("br0"),
-                               .mr_type = PACKET_MR_PROMISC };
-    struct sockaddr_ll bridge = { .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_IP) };
+    int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, htons(ETH_P_ALL)), on = 1;
 
-    bridge.sll_ifindex = all.mr_ifindex;
     if (fd < 0)
         return -1;
-    if (bind(fd, (const struct sockaddr *)&bridge, sizeof(bridge)) == 0 &&
-        setsockopt(fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &all, sizeof(all)) == 0 &&
+    if (setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on)) == 0 &&
         setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &turn, sizeof(turn)) == 0)
         return fd;
     (void)close(fd); /* read only */
     return -1;
 }
 
-/* Clients outside of the cluster speak unencrypted HTTP with the nodes. */
-static bool between_nodes(const struct lab *lab, const uint8_t *frame)
+/* Clients outside of the cluster speak unencrypted HTTP with the nodes. `ends` gets from and to. */
+static bool between_nodes(const struct lab *lab, const uint8_t *packet, struct ip_addr ends[2])
 {
-    return frame[FROM_AT + 3] >= 1 && frame[FROM_AT + 3] <= lab->node_count &&
-           frame[TO_AT + 3] >= 1 && frame[TO_AT + 3] <= lab->node_count;
+    struct ip_addr clients = topology_address(&lab->scenario->topology, lab->node_count);
+    bool is_ip6 = packet[0] >> 4 == 6;
+
+    for (size_t i = 0; i < 2; i++) {
+        ends[i] = (struct ip_addr){ .len = is_ip6 ? IP6_LEN : IP4_LEN };
+        memcpy(ends[i].bytes, packet + (is_ip6 ? IP6_FROM_AT : IP4_FROM_AT) + i * ends[i].len,
+               ends[i].len);
+    }
+    return !ip_equal(&ends[0], &clients) && !ip_equal(&ends[1], &clients);
 }
 
 static void *listen_to_wire(void *ctx)
@@ -52,15 +54,17 @@ static void *listen_to_wire(void *ctx)
 
     while (fd >= 0 && !lab->stopping) {
         ssize_t len = recv(fd, frame, sizeof(frame), 0);
+        char from[IP_TEXT_MAX], to[IP_TEXT_MAX];
+        struct ip_addr ends[2];
 
-        if (len <= HEADERS || !between_nodes(lab, frame) || found >= 5 ||
+        if (len <= HEADERS || !between_nodes(lab, frame, ends) || found >= 5 ||
             memmem(frame + HEADERS, (size_t)len - HEADERS, "HTTP/1.", 7) == NULL)
             continue;
         found++;
         (void)pthread_mutex_lock(&lab->lock);
         record_finding(lab->record, RULE_ENCRYPTED, clock_mono(),
-                       "a request between containers is readable between h%u and h%u",
-                       frame[FROM_AT + 3], frame[TO_AT + 3]);
+                       "a request between containers is readable between %s and %s",
+                       ip_format(&ends[0], from), ip_format(&ends[1], to));
         (void)pthread_mutex_unlock(&lab->lock);
     }
     (void)pthread_mutex_lock(&lab->lock);

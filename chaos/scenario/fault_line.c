@@ -72,6 +72,13 @@ static int parse_where(struct scenario_fault *f, struct words *w, struct fault *
         (void)snprintf(f->service, sizeof(f->service), "%s", w->items[w->at++]);
         return 0;
     }
+    if ((flags & FAULT_SITE) != 0) {
+        if (w->at >= w->count || strlen(w->items[w->at]) >= sizeof(f->site))
+            return fault_set(why, ERR_INVALID, "%s: the name of a site is missing",
+                             fault_word(f->kind));
+        (void)snprintf(f->site, sizeof(f->site), "%s", w->items[w->at++]);
+        return 0;
+    }
     if (selector_parse(&f->nodes, w->items, w->count, &w->at, why) < 0)
         return ERR_INVALID;
     if ((flags & FAULT_FROM) == 0)

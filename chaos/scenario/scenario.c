@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "chaos/scenario/sites/lines.h"
 #include "chaos/scenario/words.h"
 
 enum { RECOVERY_DEFAULT_S = 60, DISK_DEFAULT_MIB = 1024 };
@@ -175,6 +176,8 @@ const char *scenario_needs_lab(const struct scenario *s)
 {
     if (s->data_count > 0)
         return "data";
+    if (s->topology.is_given)
+        return "internet, site or network";
     if (s->setup_count > 0)
         return s->setups[0].text;
     if (s->expectation_count > 0)
@@ -281,10 +284,14 @@ static int parse_line(struct scenario *s, struct words *w, struct fault *why)
         const char *word;
         int (*parse)(struct scenario *s, struct words *w, struct fault *why);
     } lines[] = {
-        { "cluster", parse_cluster }, { "service", parse_service }, { "probe", parse_probe },
-        { "load", parse_probe },      { "at", parse_at },           { "then", parse_then },
-        { "random", parse_random },   { "expect", parse_expect },   { "daemon", parse_daemon },
-        { "setup", parse_setup },     { "options", parse_options }, { "data", data_line_parse },
+        { "cluster", parse_cluster }, { "service", parse_service },
+        { "probe", parse_probe },     { "load", parse_probe },
+        { "at", parse_at },           { "then", parse_then },
+        { "random", parse_random },   { "expect", parse_expect },
+        { "daemon", parse_daemon },   { "setup", parse_setup },
+        { "options", parse_options }, { "internet", internet_line_parse },
+        { "site", site_line_parse },  { "network", network_line_parse },
+        { "data", data_line_parse },
     };
     const char *word = w->items[0];
 
@@ -295,7 +302,8 @@ static int parse_line(struct scenario *s, struct words *w, struct fault *why)
         if (strcmp(lines[i].word, word) == 0)
             return lines[i].parse(s, w, why);
     return fault_set(why, ERR_INVALID,
-                     "a line must begin with cluster, daemon, setup, service, options, probe, "
+                     "a line must begin with cluster, internet, site, network, "
+                     "daemon, setup, service, options, probe, "
                      "load, data, at, then, random, expect or a weight, not '%s'",
                      word);
 }
@@ -321,6 +329,8 @@ static int check_whole(const struct scenario *s, bool has_stack, struct fault *w
             return fault_set(why, ERR_INVALID,
                              "random faults are missing below 'random': 3 kill node for 5s");
     }
+    if (topology_check(s, why) < 0)
+        return ERR_INVALID;
     if (s->setup_count > 0 || has_stack) /* they may create any service */
         return 0;
     /* Without services of its own a scenario is about those of a stack. */
@@ -364,6 +374,7 @@ static int parse_text(struct slice text, bool has_stack, struct scenario *out, s
                               .phase_count = 1,
                               .recovery = RECOVERY_DEFAULT_S * NS_PER_S,
                               .lost = -1 };
+    topology_init(&out->topology);
     if (text.len > SCENARIO_TEXT_MAX)
         return fault_set(why, ERR_TOO_LARGE, "a scenario has at most %d bytes", SCENARIO_TEXT_MAX);
     if (text.len >= 3 && memcmp(at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */

@@ -29,6 +29,7 @@
 #include "chaos/scenario/arguments.h"
 #include "chaos/scenario/data.h"
 #include "chaos/scenario/selector.h"
+#include "chaos/scenario/sites/topology.h"
 
 enum {
     SCENARIO_TEXT_MAX = 64 * 1024,
@@ -48,9 +49,13 @@ enum {
       "the daemon stops gracefully, and starts at the end")                                       \
     X(PAUSE, "pause", FAULT_SIMULATED, "the daemon stands still")                                 \
     X(FREEZE, "freeze", 0, "every process of the node stands still, containers too")              \
-    X(POWER, "power", FAULT_SIMULATED, "the node loses power, and unflushed data")                  \
+    X(POWER, "power", FAULT_SIMULATED, "the node loses power, and unflushed data")                \
     X(CUT, "cut", FAULT_SIMULATED | FAULT_FROM, "no packet passes between two sets of nodes")     \
     X(LINK, "link", 0, "the node's link loses, delays or damages packets")                        \
+    X(RESTART_GATEWAY, "restart-gateway", FAULT_SITE | FAULT_BRIEF,                               \
+      "the site's gateway is off, and forgets its mappings")                                      \
+    X(NEW_ADDRESS, "new-address", FAULT_SITE | FAULT_BRIEF,                                       \
+      "the site's gateway restarts with another public address")                                  \
     X(KILL_TASK, "kill-task", FAULT_SERVICE | FAULT_SIMULATED | FAULT_BRIEF,                      \
       "the container of one task is killed")                                                      \
     X(DISK_FULL, "disk-full", 0, "no space is left for the node's state")                         \
@@ -74,6 +79,7 @@ enum fault_flag {
     FAULT_SIMULATED = 4, /* the simulator can do it too */
     FAULT_REMOTE = 8,    /* done through the API, so any cluster can have it */
     FAULT_BRIEF = 16,    /* may be over at once, without a length */
+    FAULT_SITE = 32,     /* is done to the gateway of a site */
 };
 
 enum fault_kind {
@@ -113,6 +119,7 @@ struct scenario_fault {
     enum fault_kind kind;
     struct selector nodes, from;     /* as the kind's flags say */
     char service[SCENARIO_NAME_MAX]; /* "" = none */
+    char site[LAN_NAME_MAX];         /* FAULT_SITE */
     mono_ns length;                  /* 0 = over at once */
     int64_t options[FAULT_OPTION_COUNT];
     uint64_t given;           /* bit per option */
@@ -165,6 +172,7 @@ struct scenario {
     char title[SCENARIO_LINE_MAX]; /* the first comment; "" = none */
     unsigned managers, workers;
     uint64_t disk; /* bytes for a node's state */
+    struct topology topology;
     struct scenario_service services[SCENARIO_SERVICES_MAX];
     struct scenario_probe probes[SCENARIO_PROBES_MAX];
     struct scenario_fault faults[SCENARIO_FAULTS_MAX];

@@ -1,0 +1,15 @@
+/* chaos/scenario/sites/lines.h - The lines of a topology. Private to chaos/scenario. */
+#ifndef CHAOS_SCENARIO_SITES_LINES_H
+#define CHAOS_SCENARIO_SITES_LINES_H
+
+#include "chaos/scenario/words.h"
+
+/* All: ERR_INVALID, ERR_TOO_LARGE */
+NODISCARD int internet_line_parse(struct scenario *s, struct words *w, struct fault *why);
+NODISCARD int site_line_parse(struct scenario *s, struct words *w, struct fault *why);
+NODISCARD int network_line_parse(struct scenario *s, struct words *w, struct fault *why);
+
+/* What one line cannot know; also the sites that faults name. */
+NODISCARD int topology_check(const struct scenario *s, struct fault *why);
+
+#endif /* CHAOS_SCENARIO_SITES_LINES_H */

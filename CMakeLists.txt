@@ -218,7 +218,7 @@ shoal_library(runtime DIR runtime
   USES base runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_container
        runtime_build runtime_serve runtime_calls)
 
-shoal_library(chaos_scenario DIR chaos/scenario ROOMS sites PURE USES base overlaynet_address)
+shoal_library(chaos_scenario DIR chaos/scenario ROOMS search sites PURE USES base overlaynet_address)
 shoal_library(chaos_lab DIR chaos/lab ROOMS sites
   USES base base_sys chaos_scenario overlaynet_address overlaynet_rules overlaynet_kernel
   LIBS PkgConfig::CURL Threads::Threads)

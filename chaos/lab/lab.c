@@ -510,8 +510,10 @@ int lab_run(const struct lab_options *options, struct record *record, struct fau
     if (options->keep && lab->keeper != NULL && !lab_is_interrupted())
         wait_for_user(lab);
     keeper_stop(lab->keeper);
-    if (lab->dir.path[0] != '\0')
+    if (lab->dir.path[0] != '\0') {
         IGNORE(lab_dir_remove(&lab->dir)); /* the keeper has done it, unless it was killed */
+        (void)close(lab->dir.lock);        /* more labs may follow in this process */
+    }
     if (interrupted && !options->keep)
         rc = -EINTR;
     for (size_t i = 0; i < ARRAY_LEN(lab->ledgers); i++)

@@ -16,6 +16,7 @@
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
 #include "chaos/scenario/report.h"
+#include "node/cli/chaos_search.h"
 #include "node/cli/commands.h"
 #include "node/cli/spec/text_file.h"
 
@@ -45,6 +46,13 @@ static const struct option_def lab_options[] = {
       .kind = OPTION_TEXT,
       .placeholder = "FILE",
       .help = "run this shoal program on the nodes, such as another version" },
+    { .name = "seeds",
+      .kind = OPTION_TEXT,
+      .placeholder = "N",
+      .help = "try up to N seeds, one after the other, until a run fails" },
+    { .name = "shrink",
+      .kind = OPTION_FLAG,
+      .help = "after a failure, find the smallest scenario that still fails" },
     { .name = "keep", .kind = OPTION_FLAG, .help = "keep the cluster running until Ctrl-C" },
     { .name = "quiet", .letter = 'q', .kind = OPTION_FLAG, .help = "print only the result" },
     OPTIONS_END,
@@ -85,17 +93,16 @@ static int read_text(const char *path, struct buf *text, enum text_encoding *enc
     return rc;
 }
 
-static int read_scenario(const char *path, bool has_stack, struct scenario *out)
+/* `text` gets the file, as from read_text(). */
+static int read_scenario(const char *path, bool has_stack, struct buf *text, struct scenario *out)
 {
     struct fault why = { "" };
     enum text_encoding encoding;
-    struct buf text;
     int result = EXIT_ERROR;
 
-    buf_init(&text, TEXT_FILE_LEN_MAX);
-    if (read_text(path, &text, &encoding) == 0) {
+    if (read_text(path, text, &encoding) == 0) {
         int rc = (has_stack ? scenario_parse_for_stack
-                            : scenario_parse)(slice_of(text.ptr, text.len - 1), out, &why);
+                            : scenario_parse)(slice_of(text->ptr, text->len - 1), out, &why);
 
         if (rc == 0 && out->fault_count + out->probe_count + out->expectation_count == 0)
             rc = fault_set(
@@ -105,7 +112,6 @@ static int read_scenario(const char *path, bool has_stack, struct scenario *out)
             (void)fprintf(stderr, "shoal: %s: %s\n", path, why.text);
         result = rc < 0 ? EXIT_USAGE : EXIT_OK;
     }
-    buf_deinit(&text);
     return result;
 }
 
@@ -239,7 +245,8 @@ static int write_reports(const struct record *r, const struct str_list *paths)
 }
 
 /* What `chaos lab` and `chaos run` have in common; `options` says which it is. */
-static int run_scenario(struct invocation *in, const char *command, struct lab_options *options)
+static int run_scenario(struct invocation *in, const char *command, struct lab_options *options,
+                        uint64_t seeds)
 {
     const char *path = in->args.positional[0];
     const struct str_list *reports = args_list(&in->args, "report");
@@ -248,11 +255,13 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     struct fault why = { "" };
     const char *slash = strrchr(path, '/');
     static char folder[PATH_MAX_LEN];
+    struct buf text;
     int result, rc;
 
     if (scenario == NULL)
         return EXIT_ERROR;
-    result = read_scenario(path, options->stack != NULL, scenario);
+    buf_init(&text, TEXT_FILE_LEN_MAX);
+    result = read_scenario(path, options->stack != NULL, &text, scenario);
     if (result == EXIT_OK && write_reports(NULL, reports) < 0)
         result = EXIT_USAGE;
     if (result != EXIT_OK)
@@ -263,10 +272,10 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     options->scenario = scenario;
     options->seed = seed_of(in);
     options->progress = args_flag(&in->args, "quiet") ? NULL : print_progress;
-    name_run(&record, command, path, options);
     if (options->attach != NULL)
         print_plan(scenario, options->seed);
-    rc = lab_run(options, &record, &why);
+    rc = chaos_try_seeds(options, seeds, &record, &why);
+    name_run(&record, command, path, options);
     result = rc < 0 || !record_passed(&record) ? EXIT_ERROR : EXIT_OK;
     if (rc < 0 && rc != -EINTR)
         (void)fprintf(stderr, "shoal: %s\n", why.text);
@@ -274,9 +283,13 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
         print_report(&record);
         result = write_reports(&record, reports) < 0 ? EXIT_ERROR : result;
     }
+    if (rc == 0 && !record_passed(&record) && options->attach == NULL &&
+        args_flag(&in->args, "shrink"))
+        rc = chaos_shrink(options, slice_of(text.ptr, text.len - 1), &record);
     if (rc == -EINTR)
         result = 130;
 out:
+    buf_deinit(&text);
     record_deinit(&record);
     free(scenario);
     return result;
@@ -289,8 +302,17 @@ static int run_lab(struct invocation *in)
                                    .program = args_text(&in->args, "program", NULL),
                                    .logs = args_text(&in->args, "logs", NULL),
                                    .keep = args_flag(&in->args, "keep") };
+    uint64_t seeds = 1;
 
-    return run_scenario(in, "lab", &options);
+    if (!parse_uint(args_text(&in->args, "seeds", "1"), 1, UINT32_MAX, &seeds)) {
+        (void)fprintf(stderr, "shoal: --seeds must be a number from 1 on\n");
+        return EXIT_USAGE;
+    }
+    if (options.keep && (seeds > 1 || args_flag(&in->args, "shrink"))) {
+        (void)fprintf(stderr, "shoal: --keep keeps one lab: leave out --seeds and --shrink\n");
+        return EXIT_USAGE;
+    }
+    return run_scenario(in, "lab", &options, seeds);
 }
 
 static int run_attached(struct invocation *in)
@@ -305,7 +327,7 @@ static int run_attached(struct invocation *in)
                       options.attach);
         return EXIT_USAGE;
     }
-    return run_scenario(in, "run --break-this-cluster", &options);
+    return run_scenario(in, "run --break-this-cluster", &options, 1);
 }
 
 static const struct option_def attached_options[] = {

@@ -184,7 +184,8 @@ static void on_dialled(void *ctx, uint64_t arg)
     (void)arg;
     if (s->handle == NULL)
         return;
-    if (!reaches(s->here, s->there) || !reaches(s->there, s->here)) {
+    if (!reaches(s->here, s->there) || !reaches(s->there, s->here) ||
+        (s->there != s->here && s->here->world->net.is_behind_nat[s->there->index])) {
         loop_after(&s->here->daemon->loop, NS_PER_S, on_dialled, s, 0);
         return;
     }

@@ -256,6 +256,8 @@ static struct world *world_new(const struct cluster_options *o)
     w->computer_count = (unsigned)MIN(MAX(o->computers, UINT64_C(1)), (uint64_t)COMPUTERS_MAX);
     w->founder_count =
         w->computer_count - (unsigned)MIN(o->joiners, (uint64_t)w->computer_count - 1);
+    for (unsigned i = 1; i < w->computer_count; i++)
+        w->net.is_behind_nat[i] = w->computer_count - i <= o->nat;
     for (unsigned i = 0; i < w->computer_count; i++)
         computer_init(w, i);
     checks_init(w);

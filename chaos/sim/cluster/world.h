@@ -30,6 +30,7 @@
     X(delay_us, "mean one-way delay")                                   \
     X(loss, "packets lost, of 1000")                                    \
     X(repeat, "packets repeated, of 1000")                              \
+    X(nat, "the last computers: each is behind NAT; no seed draws it")  \
     X(disk_us, "mean time of a disk operation")                         \
     X(key_period_s, "life time of a gossip key")                        \
     X(cert_s, "life time of a certificate; 0: the default")             \

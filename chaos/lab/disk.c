@@ -45,7 +45,7 @@ static int take_device(struct lab_disk *d, int control, int memory)
 
 static int make_device(struct lab_disk *d, uint64_t bytes)
 {
-    int memory = memfd_create("shoal-lab-disk", MFD_CLOEXEC), control, rc;
+    int memory = memfd_create(d->folder, MFD_CLOEXEC), control, rc;
 
     if (memory < 0)
         return err_errno();

@@ -1,7 +1,7 @@
 /* chaos/lab/disk.h - A node's disk: ext4 on a loop device over memory, which can lose what was not
  * flushed.
  *
- * It is mounted at the node's folder "state", in the keeper's mount namespace. The memory has no name
+ * It is mounted at the node's folder "state", in the keeper's mount namespace. The memory is in no file
  * and the device clears itself, so both go with the lab's last process, however that ends. */
 #ifndef CHAOS_LAB_DISK_H
 #define CHAOS_LAB_DISK_H

@@ -11,7 +11,7 @@ trap 'rm -rf "$work"' EXIT
 [ "$(id -u)" = 0 ] || skip "needs root"
 [ -x "$shoal" ] || skip "this build has no $shoal"
 unshare -n true 2>/dev/null || skip "network namespaces cannot be made here"
-for tool in crun conmon nft busybox jq; do
+for tool in crun conmon nft busybox jq mke2fs; do
     command -v "$tool" >/dev/null || skip "$tool is not installed"
 done
 
@@ -27,6 +27,7 @@ other=$!
 lab leader-killed || fail "leader-killed"
 wait $other || { cat "$work/other"; fail "leader-cut-off, beside another lab"; }
 cat "$work/other"
+lab volume-without-power || fail "volume-without-power"
 lab link-disordered || fail "link-disordered"
 lab nodes-without-power || fail "nodes-without-power"
 [ "$(jq -r .passed "$work/leader-killed.json")" = true ] || fail "the report says something else"
@@ -86,20 +87,23 @@ kill $kept
 ! wait $kept || fail "an interrupted run passes: $(cat "$work/kept")"
 grep -q INCOMPLETE "$work/kept" || fail "$(cat "$work/kept")"
 
-# Killed, a lab takes its machines, control groups and folder along.
+# Killed, a lab takes its machines, disks, control groups and folder along.
 printf 'at 1s pause leader for 60s\nat 1s cut h2 from others for 60s\n' >"$work/long.txt"
 "$shoal" chaos lab "$work/long.txt" >"$work/long" &
 killed=$!
 await_text 'cut h2' "$work/long"
 folder=$(readlink /proc/$killed/fd/* | sed -n 's|/lock$||p' | head -n 1)
 [ -d "$folder" ] || fail "the lab has no folder"
+has_disks() { grep -qs "$folder/" /sys/block/loop*/loop/backing_file; }
+has_disks || fail "the lab has no loop devices"
 kill -9 $killed
 wait $killed 2>/dev/null || true
 for _ in $(seq 200); do
-    [ -e "$folder" ] || break
+    [ -e "$folder" ] || has_disks || break
     sleep 0.1
 done
 [ ! -e "$folder" ] || fail "$folder is left of a killed lab"
+! has_disks || fail "loop devices are left of a killed lab"
 ! grep -lsa -- "$folder/" /proc/[0-9]*/cmdline >/dev/null || fail "processes are left of a killed lab"
 ! find /sys/fs/cgroup -maxdepth 3 -name "shoal-lab-${folder##*.}" | grep -q . ||
     fail "control groups are left of a killed lab"

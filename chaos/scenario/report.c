@@ -156,6 +156,7 @@ int report_text(const struct record *r, struct buf *out)
              r->scenario->title[0] == '\0' ? "no title" : r->scenario->title,
              time_text(r->ready_in, ready), time_text(r->ended - r->began, took),
              (unsigned long long)r->seed);
+    topology_describe(&r->scenario->topology, r->nodes, "  ", out);
     put_faults(r, out);
     put_clients(r, out);
     put_values(r, out);

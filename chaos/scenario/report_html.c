@@ -197,6 +197,21 @@ static void put_values(const struct record *r, struct buf *out)
         buf_put_str(out, "</table></section>\n");
 }
 
+static void put_sites(const struct record *r, struct buf *out)
+{
+    struct buf text;
+
+    if (!r->scenario->topology.is_given)
+        return;
+    buf_init(&text, REPORT_MAX);
+    topology_describe(&r->scenario->topology, r->nodes, "", &text);
+    buf_put_byte(&text, 0);
+    buf_put_str(out, "<section><h2>Sites and paths</h2><pre>");
+    put_escaped(out, buf_error(&text) < 0 ? "out of memory" : (const char *)text.ptr);
+    buf_put_str(out, "</pre></section>");
+    buf_deinit(&text);
+}
+
 static void put_faults(const struct record *r, struct buf *out)
 {
     char nodes[160], detected[24], recovered[24];
@@ -260,6 +275,7 @@ int report_html(const struct record *r, struct buf *out)
         return rc;
     put_rules(r, out);
     put_values(r, out);
+    put_sites(r, out);
     put_faults(r, out);
     put_clients(r, out);
     buf_put_str(out, "<section><h2>Run it again</h2><pre>");

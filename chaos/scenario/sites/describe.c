@@ -13,13 +13,14 @@ static void put_blocks(const struct lan *l, struct buf *out)
     }
 }
 
-static void put_lan(const struct lan *l, const char *kind, uint64_t nodes, struct buf *out)
+static void put_lan(const struct lan *l, const char *indent, const char *kind, uint64_t nodes,
+                    struct buf *out)
 {
     static const char *const nats[NAT_COUNT] = { "", ", behind 1:1 NAT", ", behind NAT",
                                                  ", behind NAT with random ports" };
     char subnet[IP_PREFIX_TEXT_MAX], names[160], time[24];
 
-    buf_putf(out, "%s%s %s: %s%s", kind, l->name, ip_prefix_format(&l->subnet, subnet),
+    buf_putf(out, "%s%s%s %s: %s%s", indent, kind, l->name, ip_prefix_format(&l->subnet, subnet),
              nodes == 0 ? "no node" : nodes_text(nodes, names, sizeof(names)), nats[l->nat]);
     if (l->is_advertised)
         buf_put_str(out, ", advertised");
@@ -36,7 +37,7 @@ static void put_lan(const struct lan *l, const char *kind, uint64_t nodes, struc
     buf_put_str(out, "\n");
 }
 
-void topology_describe(const struct topology *t, size_t nodes, struct buf *out)
+void topology_describe(const struct topology *t, size_t nodes, const char *indent, struct buf *out)
 {
     uint64_t outside = (UINT64_C(1) << nodes) - 1;
 
@@ -44,11 +45,11 @@ void topology_describe(const struct topology *t, size_t nodes, struct buf *out)
         return;
     for (size_t i = 0; i < t->site_count; i++)
         outside &= ~t->sites[i].nodes;
-    put_lan(&t->internet, "", outside, out);
+    put_lan(&t->internet, indent, "", outside, out);
     for (size_t i = 0; i < t->site_count; i++)
-        put_lan(&t->sites[i], "site ", t->sites[i].nodes, out);
+        put_lan(&t->sites[i], indent, "site ", t->sites[i].nodes, out);
     for (size_t i = 0; i < t->network_count; i++)
-        put_lan(&t->networks[i], "network ", t->networks[i].nodes, out);
+        put_lan(&t->networks[i], indent, "network ", t->networks[i].nodes, out);
 }
 
 static void put_obstacles(const struct lan *l, struct buf *out)

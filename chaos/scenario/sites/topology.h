@@ -80,7 +80,7 @@ struct ip_prefix gateway_range(const struct topology *t, const struct lan *site)
 /* --- describe.c: for people. Both append with buf_put(). */
 
 /* One line for the internet, each site and each network; nothing unless t->is_given. */
-void topology_describe(const struct topology *t, size_t nodes, struct buf *out);
+void topology_describe(const struct topology *t, size_t nodes, const char *indent, struct buf *out);
 
 /* What stands between the nodes, as "; a; b"; nothing if all can call each other. */
 void topology_obstacles(const struct topology *t, struct buf *out);

@@ -51,6 +51,7 @@ EOT
 # Their HTTP is not encrypted, which the lab must notice also behind a gateway.
 ! "$shoal" chaos lab --quiet --report paths.json paths.txt >paths 2>&1 || fail "plain HTTP passes"
 [ "$(jq -c '[.findings[].rule] | unique' paths.json)" = '["encrypted"]' ] || fail "$(cat paths)"
+grep -q 'site home 192.168.1.0/24: h1, behind NAT' paths || fail "$(cat paths)"
 ! grep -q INCOMPLETE paths || fail "$(cat paths)"
 
 cat >closed.txt <<'EOT'

@@ -59,7 +59,7 @@ TEST(test_sites_and_paths_are_described)
     struct buf text;
 
     buf_init(&text, 4096);
-    topology_describe(parse_example(), 5, &text);
+    topology_describe(parse_example(), 5, "", &text);
     topology_obstacles(&parsed.topology, &text);
     buf_put_byte(&text, 0);
     assert_string_equal((const char *)text.ptr,

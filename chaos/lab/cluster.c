@@ -13,7 +13,7 @@
 #include "chaos/lab/api.h"
 #include "chaos/lab/image.h"
 #include "chaos/lab/lab_impl.h"
-#include "chaos/lab/machine.h"
+#include "chaos/lab/sites/sites.h"
 
 #define IMAGE   "lab:1"
 #define NETWORK "lab"
@@ -59,6 +59,11 @@ json_t *cluster_get(struct lab *lab, const char *path)
     return cluster_get_within(lab, path, 1000);
 }
 
+int cluster_post(struct lab *lab, const char *url, const json_t *body, struct fault *why)
+{
+    return call(lab, 0, "POST", url, body, NULL, why);
+}
+
 /* --- Nodes */
 
 static int wait_for_daemon(struct lab *lab, size_t node, struct fault *why)
@@ -88,13 +93,11 @@ struct joining {
 static void *join(void *ctx)
 {
     struct joining *j = ctx;
-    char address[MACHINE_ADDRESS_MAX], first[MACHINE_ADDRESS_MAX + 8];
     json_t *body, *info = NULL;
 
-    (void)snprintf(first, sizeof(first), "%s:2377", machine_address(0, address));
-    body =
-        json_pack("{s:s, s:s, s:s, s:[s]}", "ListenAddr", "", "AdvertiseAddr",
-                  machine_address(j->node, address), "JoinToken", j->token, "RemoteAddrs", first);
+    body = json_pack("{s:s, s:s, s:s, s:[s]}", "ListenAddr", "", "AdvertiseAddr",
+                     advertised_address(j->lab, j->node).text, "JoinToken", j->token, "RemoteAddrs",
+                     join_address(j->lab, j->node).text);
     j->rc = wait_for_daemon(j->lab, j->node, &j->why);
     if (j->rc == 0)
         j->rc = call(j->lab, j->node, "POST", "/swarm/join", body, NULL, &j->why);
@@ -135,12 +138,11 @@ static int join_all(struct lab *lab, const json_t *swarm, struct fault *why)
 
 int cluster_make(struct lab *lab, struct fault *why)
 {
-    char address[MACHINE_ADDRESS_MAX];
     json_t *body, *id = NULL, *swarm = NULL;
     int rc = wait_for_daemon(lab, 0, why);
 
     body = json_pack("{s:s, s:s, s:{}}", "ListenAddr", "", "AdvertiseAddr",
-                     machine_address(0, address), "Spec");
+                     advertised_address(lab, 0).text, "Spec");
     if (rc == 0)
         rc = call(lab, 0, "POST", "/swarm/init", body, &id, why);
     if (rc == 0)
@@ -246,7 +248,12 @@ static int load_archive(struct lab *lab, const char *path, struct fault *why)
     else
         text[0] = '\0';
     (void)munmap(bytes, (size_t)st.st_size);
-    return text[0] == '\0' ? 0 : fault_set(why, ERR_UNAVAILABLE, "cannot load %s: %s", path, text);
+    return text[0] == '\0'
+               ? 0
+               : fault_set(why, ERR_UNAVAILABLE, "cannot load %s: %s%s", path, text,
+                           strstr(text, "No space") == NULL
+                               ? ""
+                               : "; give the nodes more room, such as: cluster disk=8g");
 }
 
 static int deploy(struct lab *lab, struct fault *why)
@@ -269,7 +276,8 @@ int services_make(struct lab *lab, struct fault *why)
 {
     const struct scenario *s = lab->scenario;
     json_t *network = json_pack("{s:s, s:s}", "Name", NETWORK, "Driver", "overlay");
-    bool needs_image = s->service_count > 0 || s->setup_count > 0;
+    bool needs_image = s->service_count > 0 || s->setup_count > 0 ||
+                       (lab->options->stack != NULL && lab->options->image == NULL);
     int rc = needs_image ? load_image(lab, why) : 0;
 
     if (rc == 0 && needs_image)
@@ -283,5 +291,7 @@ int services_make(struct lab *lab, struct fault *why)
         rc = create_service(lab, &s->services[i], why);
     if (rc == 0 && lab->options->stack != NULL)
         rc = deploy(lab, why);
-    return rc;
+    if (rc == 0 && lab->options->stack != NULL)
+        names_learn(lab);
+    return rc < 0 ? rc : data_clients_make(lab, why);
 }

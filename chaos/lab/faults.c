@@ -115,7 +115,7 @@ static void end_step(struct lab *lab, size_t fault, int rc, const struct fault *
 
 static void start_step(struct lab *lab, const struct scenario_fault *s)
 {
-    struct record_fault f = { .phase = s->phase, .began = clock_mono() };
+    struct record_fault f = { .phase = s->phase, .began = clock_mono(), .is_command = true };
     struct fault why = { "too many commands run at the same time" };
     size_t number, i = 0;
     int rc = ERR_FULL;
@@ -159,9 +159,10 @@ static void order_fault(struct lab *lab, const struct plan_event *e)
     size_t number;
 
     prng_init(&p, e->seed);
+    f.hurts = (fault_flags(s->kind) & (FAULT_REMOTE | FAULT_SERVICE)) == 0;
     memcpy(o.options, s->options, sizeof(o.options));
-    (void)snprintf(o.service, sizeof(o.service), "%s%s",
-                   lab->options->stack == NULL ? "" : STACK "_", s->service);
+    (void)snprintf(o.service, sizeof(o.service), "%s%s", service_prefix(lab, s->service),
+                   s->service);
     if (lab->options->attach != NULL)
         (void)snprintf(o.socket, sizeof(o.socket), "%s", lab->options->attach);
     (void)snprintf(f.text, sizeof(f.text), "%s", s->text);
@@ -171,7 +172,9 @@ static void order_fault(struct lab *lab, const struct plan_event *e)
         f.nodes = 1; /* done by one manager */
     (void)pthread_mutex_lock(&lab->lock);
     view_of(lab, &view);
-    if ((fault_flags(s->kind) & FAULT_SERVICE) == 0)
+    if ((fault_flags(s->kind) & FAULT_SITE) != 0)
+        f.nodes = topology_site_named(&lab->scenario->topology, s->site)->nodes;
+    else if ((fault_flags(s->kind) & FAULT_SERVICE) == 0)
         f.nodes = selector_resolve_both(&s->nodes, &s->from, &view, &p, &o.peers);
     o.old_replicas = s->kind == FAULT_SCALE ? wanted_now(lab, o.service) : 0;
     (void)pthread_mutex_unlock(&lab->lock);
@@ -219,9 +222,9 @@ uint64_t faulted_nodes(struct lab *lab)
     uint64_t nodes = 0;
 
     (void)pthread_mutex_lock(&lab->lock);
-    for (size_t i = 0; i < LAB_ORDERS_MAX; i++)
-        nodes |=
-            lab->orders[i].open && lab->orders[i].hurts ? UINT64_C(1) << lab->orders[i].node : 0;
+    for (const struct lab_order *o = lab->orders; o < lab->orders + LAB_ORDERS_MAX; o++)
+        if (o->open && o->hurts && o->kind != FAULT_DISK_SLOW) /* no load balancer notices that */
+            nodes |= UINT64_C(1) << o->node;
     (void)pthread_mutex_unlock(&lab->lock);
     return nodes;
 }

@@ -15,16 +15,17 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "chaos/lab/guard.h"
 #include "chaos/lab/machine.h"
 #include "chaos/lab/preload/preload.h"
+#include "chaos/lab/sites/wiring.h"
 #include "overlaynet/kernel/netlink.h"
 
 enum { GUARDS_MAX = 256, TURN_MS = 20, PATIENCE_S = 15, RESTART_MS = 1000 };
@@ -40,7 +41,6 @@ struct keeping { /* the keeper's own process */
     struct machine *machines;
     int orders, events, lab;
     struct netlink *nl;
-    unsigned bridge;
     char preload[LAB_PATH_MAX + 32]; /* "" = none */
     int notify[CLUSTER_NODES_MAX];   /* where daemons say that they are ready, as to systemd */
     struct {
@@ -53,7 +53,7 @@ struct keeping { /* the keeper's own process */
 
 static size_t machine_count(const struct keeping *k)
 {
-    return k->config.nodes + 1;
+    return k->config.nodes + 1 + k->config.topology.site_count;
 }
 
 static void report(const struct keeping *k, enum event_kind kind, const struct order *o,
@@ -68,19 +68,16 @@ static void report(const struct keeping *k, enum event_kind kind, const struct o
 
 /* --- Machines */
 
-static int make_disk(const struct keeping *k, size_t node)
+static int make_disk(const struct keeping *k, size_t node, struct fault *why)
 {
-    char path[LAB_PATH_MAX + 32], options[64];
+    struct lab_disk *disk = &k->machines[node].disk;
+    char path[LAB_PATH_MAX + 32];
+    int rc = dir_make(lab_path(&k->config.dir, node, "run", path, sizeof(path)), 0700);
 
-    (void)snprintf(path, sizeof(path), "%s/%zu", k->config.dir.path, node + 1);
-    if (mkdir(path, 0700) < 0)
-        return err_errno();
-    IGNORE(mkdir(lab_path(&k->config.dir, node, "run", path, sizeof(path)), 0700));
-    if (mkdir(lab_path(&k->config.dir, node, "state", path, sizeof(path)), 0700) < 0)
-        return err_errno();
-    (void)snprintf(options, sizeof(options), "mode=0700,size=%llu",
-                   (unsigned long long)k->config.disk);
-    return mount("shoal-lab", path, "tmpfs", MS_NOSUID | MS_NODEV, options) < 0 ? err_errno() : 0;
+    if (rc < 0)
+        return fault_system(why, rc, "cannot make %s", path);
+    (void)lab_path(&k->config.dir, node, "state", disk->folder, sizeof(disk->folder));
+    return lab_disk_make(disk, k->config.disk, why);
 }
 
 static int open_notify(struct keeping *k, size_t node)
@@ -109,29 +106,27 @@ static void read_notify(struct keeping *k)
 
 static int prepare(struct keeping *k, struct fault *why)
 {
-    struct netlink_link bridge = { .name = "br0", .up = true };
     int rc = 0;
 
     if (unshare(CLONE_NEWNS | CLONE_NEWNET) < 0 ||
         mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
         return fault_system(why, err_errno(), "cannot make namespaces: a lab needs root");
     for (size_t i = 0; i < k->config.nodes && rc == 0; i++)
-        rc = make_disk(k, i);
+        rc = make_disk(k, i, why);
+    if (rc < 0)
+        return rc;
     for (size_t i = 0; i < k->config.nodes && rc == 0; i++)
         rc = open_notify(k, i);
     if (rc < 0)
-        return fault_system(why, rc, "cannot make the nodes' disks");
+        return fault_system(why, rc, "cannot make the nodes' sockets");
     if (k->config.preload)
         rc = preload_install(&k->config.dir, k->config.nodes, k->preload, sizeof(k->preload));
     if (rc < 0)
         return fault_system(why, rc, "cannot write the library for clocks and disks");
     rc = netlink_open(&k->nl);
-    if (rc == 0)
-        rc = netlink_add_bridge(k->nl, &bridge);
     if (rc < 0)
         return fault_system(why, rc, "cannot make the lab's network");
-    k->bridge = netlink_index(k->nl, "br0");
-    return 0;
+    return wiring_make(&k->config, k->nl, why);
 }
 
 static pid_t start_daemon(const struct keeping *k, size_t node)
@@ -165,6 +160,48 @@ static pid_t start_daemon(const struct keeping *k, size_t node)
     return machine_spawn(k->machines[node].process_one, log, argv, env);
 }
 
+/* As soon as the machine is off, since other faults work on its disk meanwhile. */
+static int restart_disk(struct machine *m, struct fault *why)
+{
+    int rc = m->process_one == 0 && m->disk.is_down ? lab_disk_restart(&m->disk) : 0;
+
+    return rc < 0 && rc != -EBUSY ? fault_system(why, rc, "cannot mount %s again", m->disk.folder)
+                                  : 0;
+}
+
+static int give_power(struct keeping *k, size_t machine, struct fault *why)
+{
+    struct machine *m = &k->machines[machine];
+    pid_t pid;
+    int rc = restart_disk(m, why);
+
+    if (rc < 0 || m->process_one != 0 || clock_mono() < m->power_from || m->disk.is_down)
+        return rc;
+    pid = machine_start(machine);
+    if (pid < 0)
+        return fault_system(why, (int)pid, "cannot start a machine");
+    rc = wiring_connect(&k->config, k->nl, machine, pid, m->moves, why);
+    m->process_one = pid; /* only now may faults find it */
+    return rc;
+}
+
+static void start_guard(struct keeping *k, const struct order *o, bool only_end);
+
+/* A site that is far away has a bad link for as long as the lab lives. */
+static void shape_paths(struct keeping *k)
+{
+    for (size_t i = 0; i < k->config.topology.site_count; i++) {
+        const struct lan *site = &k->config.topology.sites[i];
+        struct order o = { .kind = FAULT_LINK, .length = MONO_NEVER };
+
+        o.node = gateway_machine(&k->config, site);
+        o.options[OPTION_DELAY] = (int64_t)site->delay;
+        o.options[OPTION_MTU] = (int64_t)site->path_mtu;
+        if (site->delay != 0 || site->path_mtu != 0)
+            start_guard(k, &o, false);
+    }
+}
+
 /* Gives power and a daemon to every machine that should have them.  false: it cannot be done */
 static bool reconcile(struct keeping *k)
 {
@@ -172,15 +209,11 @@ static bool reconcile(struct keeping *k)
 
     for (size_t i = 0; i < machine_count(k); i++) {
         struct machine *m = &k->machines[i];
+        struct fault why = { "" };
 
-        if (m->process_one == 0 && now >= m->power_from) {
-            pid_t pid = machine_start(k->nl, k->bridge, i);
-
-            if (pid < 0) {
-                report(k, EVENT_FAILED, NULL, i, err_text((int)pid));
-                return false;
-            }
-            m->process_one = pid;
+        if (give_power(k, i, &why) < 0) {
+            report(k, EVENT_FAILED, NULL, i, why.text);
+            return false;
         }
         if (i < k->config.nodes && m->process_one > 0 && m->daemon == 0 && now >= m->run_from) {
             pid_t pid;
@@ -191,8 +224,10 @@ static bool reconcile(struct keeping *k)
             m->daemon = pid > 0 ? pid : 0; /* tried again: the machine may be losing its power */
         }
     }
-    if (!k->announced)
+    if (!k->announced) {
+        shape_paths(k);
         report(k, EVENT_READY, NULL, 0, "");
+    }
     k->announced = true;
     return true;
 }
@@ -231,6 +266,7 @@ static void start_guard(struct keeping *k, const struct order *o, bool only_end)
     if (k->guards[i].pid == 0) {
         struct guard g = { .order = &k->guards[i].order, .config = &k->config, .lab = k->lab };
 
+        g.machines = k->machines;
         g.machine = &k->machines[o->node];
         guard_run(&g, k->events, only_end);
     }
@@ -300,11 +336,8 @@ static void end_all(struct keeping *k)
     }
     while (waitpid(-1, NULL, 0) > 0) /* the kernel ends what was in the machines before */
         ;
-    for (size_t i = 0; i < k->config.nodes; i++) {
-        char path[LAB_PATH_MAX + 32];
-
-        (void)umount2(lab_path(&k->config.dir, i, "state", path, sizeof(path)), MNT_DETACH);
-    }
+    for (size_t i = 0; i < k->config.nodes; i++)
+        (void)umount2(k->machines[i].disk.folder, MNT_DETACH);
     IGNORE(lab_dir_remove(&k->config.dir)); /* the next lab tries again */
 }
 

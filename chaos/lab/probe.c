@@ -15,6 +15,7 @@
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
+#include "chaos/lab/sites/sites.h"
 
 enum { REQUEST_MS = 2000 };
 
@@ -43,22 +44,23 @@ static bool ask_http(struct client *c, size_t node)
     char url[192];
     struct api_request r = { .method = "GET", .url = url, .timeout_ms = REQUEST_MS };
 
-    (void)snprintf(url, sizeof(url), "http://%s:%u%s", c->lab->nodes[node].address,
-                   (unsigned)c->port, c->lab->scenario->probes[c->probe].path);
+    (void)snprintf(url, sizeof(url), "http://%s%s",
+                   client_endpoint(c->lab, node, (unsigned)c->port).text,
+                   c->lab->scenario->probes[c->probe].path);
     return api_call(&r, NULL, NULL, 0) == 200;
 }
 
 static bool ask_tcp(struct client *c, size_t node)
 {
-    struct sockaddr_in to = { .sin_family = AF_INET, .sin_port = htons((uint16_t)c->port) };
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), err = ETIMEDOUT;
+    struct sockaddr_storage to;
+    socklen_t to_len = client_socket_address(c->lab, node, (unsigned)c->port, &to);
+    int fd = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), err = ETIMEDOUT;
     struct pollfd done = { .fd = fd, .events = POLLOUT };
     socklen_t len = sizeof(err);
 
     if (fd < 0)
         return false;
-    (void)inet_pton(AF_INET, c->lab->nodes[node].address, &to.sin_addr);
-    if (connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0)
+    if (connect(fd, (const struct sockaddr *)&to, to_len) == 0)
         err = 0;
     else if (errno == EINPROGRESS && poll(&done, 1, REQUEST_MS) > 0)
         (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len);
@@ -89,6 +91,8 @@ static void *run_client(void *ctx)
             load_write(lab, c->probe, c->number, number);
         else if (p->kind == PROBE_REGISTER)
             load_register(lab, c->probe, c->number, &c->prng);
+        else if (p->kind >= PROBE_VALUES)
+            data_turn(lab, c->probe, c->number, &c->prng);
         else
             good = p->kind == PROBE_HTTP  ? ask_http(c, node)
                    : p->kind == PROBE_TCP ? ask_tcp(c, node)
@@ -108,14 +112,6 @@ static void *run_client(void *ctx)
     return NULL;
 }
 
-static uint64_t port_of(const struct scenario *s, const struct scenario_probe *p)
-{
-    for (size_t i = 0; p->port == 0 && i < s->service_count; i++)
-        if (strcmp(s->services[i].name, p->target) == 0)
-            return s->services[i].port;
-    return p->port;
-}
-
 int probes_start(struct lab *lab)
 {
     struct prng root;
@@ -130,7 +126,7 @@ int probes_start(struct lab *lab)
             if (c == NULL)
                 return -ENOMEM;
             *c = (struct client){ .lab = lab, .probe = i, .number = k };
-            c->port = port_of(lab->scenario, &lab->scenario->probes[i]);
+            c->port = lab->ports[i];
             c->prng = prng_fork_u64(&root, i * 1000 + k);
             rc = lab_thread(lab, run_client, c);
             if (rc < 0)

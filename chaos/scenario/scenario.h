@@ -27,7 +27,9 @@
 #include "base/slice.h"
 #include "base/units.h"
 #include "chaos/scenario/arguments.h"
+#include "chaos/scenario/data.h"
 #include "chaos/scenario/selector.h"
+#include "chaos/scenario/sites/topology.h"
 
 enum {
     SCENARIO_TEXT_MAX = 64 * 1024,
@@ -47,9 +49,13 @@ enum {
       "the daemon stops gracefully, and starts at the end")                                       \
     X(PAUSE, "pause", FAULT_SIMULATED, "the daemon stands still")                                 \
     X(FREEZE, "freeze", 0, "every process of the node stands still, containers too")              \
-    X(POWER, "power", FAULT_SIMULATED, "the node loses power; its disk stays")                    \
+    X(POWER, "power", FAULT_SIMULATED, "the node loses power, and unflushed data")                \
     X(CUT, "cut", FAULT_SIMULATED | FAULT_FROM, "no packet passes between two sets of nodes")     \
     X(LINK, "link", 0, "the node's link loses, delays or damages packets")                        \
+    X(RESTART_GATEWAY, "restart-gateway", FAULT_SITE | FAULT_BRIEF,                               \
+      "the site's gateway is off, and forgets its mappings")                                      \
+    X(NEW_ADDRESS, "new-address", FAULT_SITE | FAULT_BRIEF,                                       \
+      "the site's gateway restarts with another public address")                                  \
     X(KILL_TASK, "kill-task", FAULT_SERVICE | FAULT_SIMULATED | FAULT_BRIEF,                      \
       "the container of one task is killed")                                                      \
     X(DISK_FULL, "disk-full", 0, "no space is left for the node's state")                         \
@@ -73,6 +79,7 @@ enum fault_flag {
     FAULT_SIMULATED = 4, /* the simulator can do it too */
     FAULT_REMOTE = 8,    /* done through the API, so any cluster can have it */
     FAULT_BRIEF = 16,    /* may be over at once, without a length */
+    FAULT_SITE = 32,     /* is done to the gateway of a site */
 };
 
 enum fault_kind {
@@ -112,6 +119,7 @@ struct scenario_fault {
     enum fault_kind kind;
     struct selector nodes, from;     /* as the kind's flags say */
     char service[SCENARIO_NAME_MAX]; /* "" = none */
+    char site[LAN_NAME_MAX];         /* FAULT_SITE */
     mono_ns length;                  /* 0 = over at once */
     int64_t options[FAULT_OPTION_COUNT];
     uint64_t given;           /* bit per option */
@@ -141,7 +149,15 @@ struct scenario_command {
     unsigned phase;                   /* .. when the cluster has recovered from this phase */
 };
 
-enum probe_kind { PROBE_HTTP, PROBE_TCP, PROBE_DNS, PROBE_WRITES, PROBE_REGISTER };
+enum probe_kind {
+    PROBE_HTTP,
+    PROBE_TCP,
+    PROBE_DNS,
+    PROBE_WRITES,
+    PROBE_REGISTER,
+    PROBE_VALUES,
+    PROBE_DATA_REGISTER
+};
 
 struct scenario_probe {
     enum probe_kind kind;
@@ -149,18 +165,22 @@ struct scenario_probe {
     char path[SCENARIO_NAME_MAX];
     uint64_t clients, port; /* port 0: the service's own */
     mono_ns every;
+    size_t data; /* from PROBE_VALUES on: which of the scenario's */
 };
 
 struct scenario {
     char title[SCENARIO_LINE_MAX]; /* the first comment; "" = none */
     unsigned managers, workers;
     uint64_t disk; /* bytes for a node's state */
+    struct topology topology;
     struct scenario_service services[SCENARIO_SERVICES_MAX];
     struct scenario_probe probes[SCENARIO_PROBES_MAX];
     struct scenario_fault faults[SCENARIO_FAULTS_MAX];
     struct scenario_phase phases[SCENARIO_PHASES_MAX];
     struct scenario_command setups[SCENARIO_COMMANDS_MAX], expectations[SCENARIO_COMMANDS_MAX];
     struct arguments daemon_options;
+    struct scenario_data data[SCENARIO_DATA_MAX];
+    size_t data_count;
     size_t service_count, probe_count, fault_count, setup_count, expectation_count;
     size_t phase_count; /* >= 1 */
 
@@ -175,6 +195,9 @@ struct scenario {
 /* Reads a scenario. `why` says "line 3: ..".
  *   ERR_INVALID, ERR_TOO_LARGE (more than a limit above) */
 NODISCARD int scenario_parse(struct slice text, struct scenario *out, struct fault *why);
+
+/* The same beside a compose file, whose services it may name. */
+NODISCARD int scenario_parse_for_stack(struct slice text, struct scenario *out, struct fault *why);
 
 /* A statement other than a fault that only a lab can carry out, borrowed from `s`; NULL = none. */
 const char *scenario_needs_lab(const struct scenario *s);

@@ -107,12 +107,15 @@ static void put_values(const struct record *r, struct buf *out)
     for (size_t i = 0; i < r->scenario->probe_count; i++) {
         const struct record_values *v = &r->values[i];
 
-        if (r->scenario->probes[i].kind == PROBE_VALUES)
-            buf_putf(out,
-                     "\n  values of %s: %zu acknowledged, %zu failed, %zu unknown; %zu lost, %zu "
-                     "resurrected, %zu duplicated\n",
-                     r->scenario->probes[i].target, v->acknowledged, v->failed, v->unknown, v->lost,
-                     v->resurrected, v->duplicated);
+        if (r->scenario->probes[i].kind != PROBE_VALUES)
+            continue;
+        buf_putf(out, "\n  values of %s: %zu acknowledged, %zu failed, %zu unknown; ",
+                 r->scenario->probes[i].target, v->acknowledged, v->failed, v->unknown);
+        if (v->is_complete)
+            buf_putf(out, "%zu lost, %zu resurrected, %zu duplicated\n", v->lost, v->resurrected,
+                     v->duplicated);
+        else
+            buf_put_str(out, "not listed at the end\n");
     }
 }
 

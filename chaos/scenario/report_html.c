@@ -190,8 +190,11 @@ static void put_values(const struct record *r, struct buf *out)
         buf_putf(out, "<tr%s><td>",
                  v->lost + v->resurrected + v->duplicated > 0 ? " class=\"bad\"" : "");
         put_escaped(out, r->scenario->probes[i].target);
-        buf_putf(out, "<td>%zu<td>%zu<td>%zu<td>%zu<td>%zu<td>%zu", v->acknowledged, v->failed,
-                 v->unknown, v->lost, v->resurrected, v->duplicated);
+        buf_putf(out, "<td>%zu<td>%zu<td>%zu", v->acknowledged, v->failed, v->unknown);
+        if (v->is_complete)
+            buf_putf(out, "<td>%zu<td>%zu<td>%zu", v->lost, v->resurrected, v->duplicated);
+        else
+            buf_put_str(out, "<td colspan=3>not listed at the end");
     }
     if (rows > 0)
         buf_put_str(out, "</table></section>\n");

@@ -141,6 +141,7 @@ static json_t *values_json(const struct record *r)
         if (r->scenario->probes[i].kind != PROBE_VALUES)
             continue;
         json_put_text(&b, "service", r->scenario->probes[i].target);
+        json_put_bool(&b, "complete", v->is_complete);
         json_put_int(&b, "acknowledged", (json_int_t)v->acknowledged);
         json_put_int(&b, "failed", (json_int_t)v->failed);
         json_put_int(&b, "unknown", (json_int_t)v->unknown);

@@ -344,8 +344,7 @@ static void draw_values(struct drawing *d, size_t probe, const struct column *co
             harmed[column_at(r, MAX(h->written, record_load_began(r)), count)]++;
     put(d, "<text x=\"%d\" y=\"%.1f\" text-anchor=\"end\">your writes</text>", LEFT - 6, d->y + 13);
     for (size_t i = 0; i < count; i++)
-        if (harmed[i] > 0 ||
-            (columns[i].ok > 0 && verdict_of(r, RULE_DATA_LOST) != VERDICT_NOT_CHECKED))
+        if (harmed[i] > 0 || (columns[i].ok > 0 && r->values[probe].is_complete))
             put(d,
                 "<rect class=\"%s\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"14\"><title>%zu "
                 "lost, resurrected or duplicated</title></rect>",

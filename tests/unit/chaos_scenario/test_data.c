@@ -195,6 +195,7 @@ TEST(test_without_a_last_list_nothing_is_ticked)
     assert_int_equal(buf_append_byte(&out, 0), 0);
     assert_non_null(strstr((const char *)out.ptr, "not checked: no acknowledged value"));
     assert_null(strstr((const char *)out.ptr, "  ok "));
+    assert_null(strstr((const char *)out.ptr, "0 lost"));
     buf_deinit(&out);
 }
 

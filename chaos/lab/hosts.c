@@ -59,7 +59,7 @@ static bool volume_has_file(const struct host_container *c, size_t volume, wall_
 {
     char path[320];
 
-    (void)snprintf(path, sizeof(path), "/proc/%d/root%s", (int)c->pid, c->targets[volume]);
+    (void)snprintf(path, sizeof(path), "/proc/%d/root%.255s", (int)c->pid, c->targets[volume]);
     return has_file(AT_FDCWD, path, before, 0);
 }
 

@@ -4,7 +4,7 @@
  * node they run on) or by the runtime for a container of this host. When the client is slow all
  * sources are held. The stream ends with the last source, except when a
  * service is followed: then it waits for the next tasks. If a log is missing or cut, a line says so and the
- * stream ends with an error. */
+ * stream ends with an error. A service may have thousands of ended tasks: their logs wait in a queue. */
 #include "node/api/containers/logs.h"
 
 #include <stdio.h>
@@ -21,14 +21,16 @@
 #include "node/object/sidecar.h"
 #include "runtime/log_lines.h"
 
-#define SOURCES_MAX   256 /* tasks of one service whose logs are shown at once */
+#define READS_AT_ONCE 128 /* logs that are read to their end; followed ones never wait */
 #define TIMESTAMP_MAX 40
 
 struct source {
     struct list link;
     struct request *r;
     struct id task; /* or its sidecar; none: a container of this host */
-    void *handle;   /* of the program or of the runtime; NULL once it has ended */
+    struct id node;
+    bool is_followed;
+    void *handle; /* of the program or of the runtime; NULL once it has ended */
     const struct process_ops *ops;
     char details[LOG_DETAILS_MAX];
     char prefix[SIDECAR_NAME_LEN_MAX + sizeof("[] ")]; /* of a sidecar's lines */
@@ -40,9 +42,10 @@ struct source {
 struct log_request {
     struct logs_options options;
     bool timestamps, details, framed;
-    bool closing; /* the client has disconnected */
-    struct list sources;
-    size_t count;
+    bool closing;        /* the client has disconnected */
+    struct list sources; /* open */
+    struct list waiting;
+    size_t count, read_count; /* of `sources`; those that are not followed */
     int outcome;
     struct id service; /* none: not of a service */
 };
@@ -135,11 +138,15 @@ static void report_failure(struct source *s, int err, const char *why)
 static void drop_source(struct source *s)
 {
     struct request *r = s->r;
+    struct log_request *l = r->state;
 
-    ((struct log_request *)r->state)->count--;
+    l->count--;
+    l->read_count -= !s->is_followed;
     free_source(s);
     request_release(r);
 }
+
+static void open_waiting(struct request *r);
 
 static void on_end(void *owner, int err, const char *why)
 {
@@ -152,14 +159,15 @@ static void on_end(void *owner, int err, const char *why)
         log_lines_finish(&s->lines);
     if (err < 0 && !l->closing && !(err == ERR_NOT_FOUND && s->is_optional))
         report_failure(s, err, why);
-    free_source(s);
-    l->count--;
+    request_hold(r);
+    drop_source(s);
+    open_waiting(r);
     if (is_done(l))
         stream_end(r, l->outcome);
     request_release(r);
 }
 
-static struct source *add_source(struct request *r)
+static struct source *new_source(struct request *r)
 {
     struct log_request *l = r->state;
     struct source *s = calloc(1, sizeof(*s));
@@ -170,10 +178,50 @@ static struct source *add_source(struct request *r)
     }
     s->r = r;
     log_lines_init(&s->lines, on_line, s);
+    list_push_back(&l->waiting, &s->link);
+    return s;
+}
+
+static void count_as_open(struct source *s)
+{
+    struct log_request *l = s->r->state;
+
+    list_remove(&s->link);
     list_push_back(&l->sources, &s->link);
     l->count++;
-    request_hold(r);
-    return s;
+    l->read_count += !s->is_followed;
+    request_hold(s->r);
+}
+
+static void open_source(struct source *s)
+{
+    struct request *r = s->r;
+    const struct api_backend *b = &r->api->cfg.backend;
+    const struct task where = { .id = s->task, .node_id = s->node };
+    struct logs_options options = ((struct log_request *)r->state)->options;
+
+    count_as_open(s);
+    options.follow = s->is_followed;
+    s->ops = b->logs_ops;
+    s->handle = b->logs_open(
+        b->ctx, &where, &options,
+        &(struct task_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
+    if (s->handle == NULL) {
+        report_failure(s, ERR_UNAVAILABLE, "its node cannot be reached");
+        drop_source(s);
+    } else if (r->stream.out.is_held) {
+        s->ops->hold(s->handle, /*is_held=*/true);
+    }
+}
+
+static void open_waiting(struct request *r)
+{
+    struct log_request *l = r->state;
+    struct list *link;
+
+    while (l->read_count < READS_AT_ONCE && !r->stream.ended &&
+           (link = list_pop_front(&l->waiting)) != NULL)
+        open_source(CONTAINER_OF(link, struct source, link));
 }
 
 static void describe_task(const struct task *t, char out[LOG_DETAILS_MAX])
@@ -214,35 +262,24 @@ static bool is_open(const struct log_request *l, const struct id *container)
 static void open_container(struct request *r, const struct task *t,
                            const struct sidecar_list *sidecars, unsigned number)
 {
-    const struct api_backend *b = &r->api->cfg.backend;
     const struct sidecar *sidecar = sidecars_get(sidecars, number);
-    const struct task where = { .id = task_container_id(&t->id, number), .node_id = t->node_id };
+    const struct id container = task_container_id(&t->id, number);
     struct log_request *l = r->state;
-    struct source *s = is_open(l, &where.id) ? NULL : add_source(r);
+    struct source *s = is_open(l, &container) ? NULL : new_source(r);
 
     if (s == NULL)
         return;
-    s->task = where.id;
+    s->task = container;
+    s->node = t->node_id;
+    s->is_followed = l->options.follow && !task_state_is_terminal(t->status.state);
     s->is_optional = sidecars->count > 0;
     if (sidecar != NULL)
         (void)snprintf(s->prefix, sizeof(s->prefix), "[%s] ", sidecar->name);
     describe_task(t, s->details);
-    if (l->count > SOURCES_MAX) {
-        report_failure(s, ERR_FULL,
-                       "too many logs at once; ask for this one by the id of its task");
-        drop_source(s);
-        return;
-    }
-    s->ops = b->logs_ops;
-    s->handle = b->logs_open(
-        b->ctx, &where, &l->options,
-        &(struct task_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
-    if (s->handle == NULL) {
-        report_failure(s, ERR_UNAVAILABLE, "its node cannot be reached");
-        drop_source(s);
-    } else if (r->stream.out.is_held) {
-        s->ops->hold(s->handle, /*is_held=*/true);
-    }
+    if (s->is_followed)
+        open_source(s);
+    else
+        open_waiting(r);
 }
 
 /* Opens those of its containers that are not open yet. */
@@ -276,6 +313,8 @@ static void let_go(struct request *r)
     struct log_request *l = r->state;
 
     l->closing = true;
+    LIST_EACH_SAFE (it, &l->waiting)
+        free_source(CONTAINER_OF(it, struct source, link));
     request_hold(r); /* the last source may end at once */
     LIST_EACH_SAFE (it, &l->sources) {
         struct source *s = CONTAINER_OF(it, struct source, link);
@@ -307,6 +346,7 @@ static struct log_request *begin(struct request *r, bool tty)
     if (l == NULL)
         return NULL;
     list_init(&l->sources);
+    list_init(&l->waiting);
     l->options.out = request_flag(r, "stdout");
     l->options.err = request_flag(r, "stderr");
     l->options.follow = request_flag(r, "follow");
@@ -341,6 +381,16 @@ static bool has_logs(const struct task *t)
            t->status.state != TASK_REJECTED && t->status.state != TASK_ORPHANED;
 }
 
+/* A log that nothing can bring back must not fail every request for those of its service. */
+static bool is_lost(const struct store *store, const struct task *t)
+{
+    const struct driver *driver = t->spec.log_driver;
+    bool is_old = task_state_is_terminal(t->status.state) || t->desired_state > TASK_RUNNING;
+
+    return store_get(store, OBJECT_NODE, &t->node_id) == NULL ||
+           (is_old && driver != NULL && strcmp(driver->name, "none") == 0);
+}
+
 static bool is_tty(const struct task_spec *spec)
 {
     return spec->container != NULL && spec->container->tty;
@@ -359,7 +409,7 @@ void handle_service_logs(struct request *r)
     l->service = s->id;
     request_hold(r); /* sources may end at once */
     STORE_EACH_OF_SERVICE (&it, request_store(r), &l->service, t) {
-        if (has_logs(t))
+        if (has_logs(t) && !is_lost(request_store(r), t))
             open_task(r, t);
     }
     if (is_done(l))
@@ -400,7 +450,8 @@ void logs_on_task(struct api *api, const struct task *task)
         if (r->route == NULL || r->route->handle != handle_service_logs || !r->stream.open ||
             r->stream.ended || !l->options.follow || !id_equal(&l->service, &task->service_id))
             continue;
-        open_task(r, task);
+        if (request_store(r) != NULL && !is_lost(request_store(r), task))
+            open_task(r, task);
     }
 }
 
@@ -421,8 +472,9 @@ void handle_container_logs(struct request *r)
     l = info != NULL ? begin(r, info->spec->tty) : NULL;
     if (l == NULL)
         return;
-    s = add_source(r);
+    s = new_source(r);
     if (s != NULL) {
+        count_as_open(s);
         describe_container(info, s->details);
         s->ops = &upgraded_log_ops;
         s->handle = runtime_logs_open(rt, info->spec->id, &l->options, on_record, on_end, s);

@@ -195,45 +195,100 @@ TEST(test_prune_commands)
     world_close(&w);
 }
 
-/* Tasks like `first`, but without containers. */
-static void add_tasks(struct world *w, const struct id *first, unsigned count)
+/* A task like `first`, but without a container; borrows. */
+static struct task task_like(struct world *w, const struct id *first)
 {
-    for (unsigned i = 0; i < count; i++) {
-        const uint8_t random[ID_RANDOM_LEN] = { 9, (uint8_t)i, (uint8_t)(i >> 8) };
-        struct task task = *object_task(store_get(w->store, OBJECT_TASK, first));
-        struct transaction t = { 0 };
+    struct task task = *object_task(store_get(w->store, OBJECT_TASK, first));
+    uint8_t random[ID_RANDOM_LEN];
 
-        task.id = id_from_random(random);
-        task.slot = i + 2;
-        assert_int_equal(transaction_create(&t, OBJECT_TASK, task_object(&task)), 0);
-        assert_int_equal(world_apply(w, &t), 0);
-    }
+    prng_bytes(&w->prng, random, sizeof(random));
+    task.id = id_from_random(random);
+    task.desired_state = task.status.state = TASK_SHUTDOWN;
+    return task;
 }
 
-TEST(test_logs_beyond_the_limit_are_named_and_fail_the_client)
+static void add_task(struct world *w, struct task *task)
+{
+    struct transaction t = { 0 };
+
+    assert_int_equal(transaction_create(&t, OBJECT_TASK, task_object(task)), 0);
+    assert_int_equal(world_apply(w, &t), 0);
+}
+
+static struct id open_with_task(struct world *w)
+{
+    struct id task;
+    char script[256];
+
+    world_open_host(w);
+    free(run_script(w, "docker service create -d --no-resolve-image --name web busybox"));
+    task = world_start_task(w, "web", "echo hello; sleep 1d");
+    (void)snprintf(script, sizeof(script), "until docker logs %s | grep hello; do sleep 0.1; done",
+                   task.text);
+    free(run_script(w, script));
+    return task;
+}
+
+/* Each of the added tasks yields one line, about its missing container. */
+TEST(test_the_logs_of_hundreds_of_tasks_are_all_read)
 {
     struct world w;
-    struct id task;
+    struct id first;
 
     NEEDS_HOST();
-    world_open_host(&w);
-    free(run_script(&w, "docker service create -d --no-resolve-image --name web busybox"));
-    task = world_start_task(&w, "web", "sleep 1d");
-    add_tasks(&w, &task, 256);
-    assert_says(&w, "! docker service logs --raw web 2>&1", "too many logs at once");
+    first = open_with_task(&w);
+    for (unsigned i = 0; i < 600; i++) {
+        struct task task = task_like(&w, &first);
+
+        if (i % 2 == 0)
+            task.desired_state = task.status.state = TASK_RUNNING;
+        add_task(&w, &task);
+    }
+    assert_says(&w, "docker service logs --raw web 2>&1 | grep -c 'no such container\\|^hello'",
+                "601");
+    assert_says(&w,
+                "cd $DIR; docker service logs -f --raw web >out 2>&1 & "
+                "until [ $(cat out | wc -l) -ge 601 ]; do sleep 0.1; done; kill $!; "
+                "grep -c 'no such container\\|^hello' out",
+                "601");
     world_close(&w);
 }
 
-int main(void)
+TEST(test_logs_leave_out_tasks_of_removed_nodes_and_old_ones_without_a_log)
+{
+    char none[] = "none";
+    struct task task;
+    struct world w;
+    struct id first;
+
+    NEEDS_HOST();
+    first = open_with_task(&w);
+    task = task_like(&w, &first);
+    task.node_id = task.id;
+    add_task(&w, &task);
+    assert_says(&w, "docker service logs --raw web", "hello");
+    task = task_like(&w, &first);
+    task.spec.log_driver = &(struct driver){ .name = none };
+    add_task(&w, &task);
+    assert_says(&w, "docker service logs --raw web", "hello");
+    world_close(&w);
+}
+
+int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_cluster_commands, world_sweep_host),
         cmocka_unit_test_teardown(test_image_commands, world_sweep_host),
         cmocka_unit_test_teardown(test_container_commands, world_sweep_host),
         cmocka_unit_test_teardown(test_prune_commands, world_sweep_host),
-        cmocka_unit_test_teardown(test_logs_beyond_the_limit_are_named_and_fail_the_client,
+        cmocka_unit_test_teardown(test_the_logs_of_hundreds_of_tasks_are_all_read,
                                   world_sweep_host),
+        cmocka_unit_test_teardown(
+            test_logs_leave_out_tasks_of_removed_nodes_and_old_ones_without_a_log,
+            world_sweep_host),
     };
 
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, skip_where_it_cannot_run, NULL);
 }

@@ -19,10 +19,26 @@ struct save_job {
     int fd;
     runtime_done done;
     void *owner;
-    struct archive *out;
+    struct archive *out; /* the thread's: freeing it may write */
+    bool has_failed;     /* the end of the archive is not sent */
     struct omap written; /* digests */
     json_t *index, *saved;
 };
+
+static la_ssize_t on_output(struct archive *out, void *arg, const void *bytes, size_t len)
+{
+    const struct save_job *s = arg;
+    ssize_t n;
+
+    if (s->has_failed)
+        return -1;
+    do {
+        n = write(s->fd, bytes, len);
+    } while (n < 0 && errno == EINTR);
+    if (n < 0)
+        archive_set_error(out, errno, "cannot write the archive");
+    return n;
+}
 
 static int archive_fault(struct save_job *s)
 {
@@ -201,22 +217,30 @@ static int save_all(struct save_job *s)
     return rc;
 }
 
+static bool open_archive(struct save_job *s)
+{
+    s->out = archive_write_new();
+    s->index = json_array();
+    s->saved = json_array();
+    return s->out != NULL && s->index != NULL && s->saved != NULL &&
+           archive_write_set_format_pax_restricted(s->out) == ARCHIVE_OK &&
+           archive_write_set_bytes_in_last_block(s->out, 1) == ARCHIVE_OK &&
+           archive_write_open(s->out, s, NULL, on_output, NULL) == ARCHIVE_OK;
+}
+
 static int run_save(struct job *job)
 {
     struct save_job *s = CONTAINER_OF(job, struct save_job, job);
     struct blob_use use;
     int rc;
 
-    s->out = archive_write_new();
-    s->index = json_array();
-    s->saved = json_array();
-    if (s->out == NULL || s->index == NULL || s->saved == NULL ||
-        archive_write_set_format_pax_restricted(s->out) != ARCHIVE_OK ||
-        archive_write_open_fd(s->out, s->fd) != ARCHIVE_OK)
-        return fault_system(&job->fault, -ENOMEM, "save");
     blob_use_begin(&job->rt->images.blobs, &use);
-    rc = save_all(s);
+    rc = open_archive(s) ? save_all(s) : fault_system(&job->fault, -ENOMEM, "save");
     blob_use_end(&job->rt->images.blobs, &use);
+    s->has_failed = rc < 0;
+    if (s->out != NULL)
+        (void)archive_write_close(s->out); /* save_all() has, unless it failed */
+    archive_write_free(s->out);
     return rc;
 }
 
@@ -224,7 +248,6 @@ static void report_save(struct job *job)
 {
     struct save_job *s = CONTAINER_OF(job, struct save_job, job);
 
-    archive_write_free(s->out);
     json_decref(s->index);
     json_decref(s->saved);
     omap_deinit(&s->written);

@@ -185,6 +185,29 @@ static void free_ingest(struct blob_ingest *in)
     free(in);
 }
 
+static int run_discard(struct job *job)
+{
+    blob_write_abort(&job->rt->images.blobs, &CONTAINER_OF(job, struct blob_ingest, job)->writer);
+    return 0;
+}
+
+static void report_discard(struct job *job)
+{
+    free_ingest(CONTAINER_OF(job, struct blob_ingest, job));
+}
+
+/* Deleting gigabytes takes seconds, so a thread does it. */
+static void discard_ingest(struct blob_ingest *in)
+{
+    if (in->writer.fd == 0 || atomic_load(&in->rt->closing)) {
+        free_ingest(in);
+        return;
+    }
+    in->busy = true;
+    in->job = (struct job){ .rt = in->rt, .run = run_discard, .done = report_discard };
+    job_start(&in->job, POOL_SLOW);
+}
+
 static void report_write(struct job *job)
 {
     struct blob_ingest *in = CONTAINER_OF(job, struct blob_ingest, job);
@@ -194,7 +217,7 @@ static void report_write(struct job *job)
     in->done(in->owner, job->err, job_message(job));
     in->reporting = false;
     if (in->aborted && !in->busy)
-        free_ingest(in);
+        discard_ingest(in);
 }
 
 /* The runtime closes. The owner of an idle ingest must not use it again; a commit frees by itself.
@@ -316,5 +339,5 @@ void runtime_blob_abort(struct blob_ingest *in)
     if (in->busy || in->reporting)
         in->aborted = true;
     else
-        free_ingest(in);
+        discard_ingest(in);
 }

@@ -20,6 +20,7 @@
 #include "node/backend.h"
 #include "node/daemon_options.h"
 #include "node/host/api_socket.h"
+#include "node/host/log_output.h"
 #include "node/host/sd_notify.h"
 #include "node/host/state_lock.h"
 #include "node/local/local.h"
@@ -54,15 +55,7 @@ struct daemon {
     int exit_code;
 };
 
-/* --- Log: standard error, one line each */
-
-static void write_line(void *arg, enum log_level level, struct slice line)
-{
-    (void)arg;
-    (void)level;
-    if (write(STDERR_FILENO, line.ptr, line.len) < 0)
-        return; /* there is no other place to log to */
-}
+/* --- Clocks of the log */
 
 static wall_ns wall_clock(void *arg)
 {
@@ -471,7 +464,8 @@ int daemon_main(int argc, char **argv, const char *commit)
         (void)fputs("shoal: no source of randomness, or out of memory\n", stderr);
         return 1;
     }
-    log_setup(&(struct log_config){ .sink = write_line,
+    log_output_open();
+    log_setup(&(struct log_config){ .sink = log_output_write,
                                     .wall_clock = wall_clock,
                                     .mono_clock = mono_clock,
                                     .level = d->options.log_level,

@@ -52,14 +52,23 @@ void container_release(struct container *c)
     free(c);
 }
 
+void container_ref(struct container *c)
+{
+    c->open_handles++;
+}
+
+void container_unref(struct container *c)
+{
+    if (--c->open_handles == 0 && c->freed)
+        container_release(c);
+}
+
 void container_handle_closed(uv_handle_t *handle)
 {
     struct container *c = handle->data;
-
     struct runtime *rt = c->rt;
 
-    if (--c->open_handles == 0 && c->freed)
-        container_release(c);
+    container_unref(c);
     runtime_handle_closed(rt);
 }
 

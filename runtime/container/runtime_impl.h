@@ -184,9 +184,9 @@ struct container {
     bool monitoring;
     uv_timer_t timer; /* of a stop in progress */
     bool timer_open;
-    bool killed; /* that stop has sent SIGKILL */
-    unsigned open_handles;
-    bool freed; /* memory goes with the last handle */
+    bool killed;           /* that stop has sent SIGKILL */
+    unsigned open_handles; /* and references */
+    bool freed;            /* memory goes with the last handle */
     struct health *health, *readiness;
     struct view *view;    /* while its files are being copied */
     atomic_bool removing; /* for threads too: cancels those copies */
@@ -201,6 +201,9 @@ NODISCARD int container_new(struct runtime *rt, struct container **out);
 void container_set_paths(struct container *c, const char *id);
 NODISCARD int container_list(struct container *c); /* makes it findable */
 void container_release(struct container *c);       /* one that was never listed */
+/* Keeps its memory for a thread that reads it outside of an operation. It may be removed meanwhile. */
+void container_ref(struct container *c);
+void container_unref(struct container *c);
 void container_adopt_running(struct container *c);
 void container_collect(struct container *c); /* its monitor has ended */
 void container_free(struct container *c);    /* unlists and closes; memory goes with its handles */

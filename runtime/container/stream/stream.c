@@ -225,7 +225,10 @@ void stream_opened(struct runtime_stream *s)
 
 static void on_opened(struct work *w)
 {
-    stream_opened(CONTAINER_OF(w, struct runtime_stream, work));
+    struct runtime_stream *s = CONTAINER_OF(w, struct runtime_stream, work);
+
+    container_unref(s->container);
+    stream_opened(s);
 }
 
 static void run_refused(struct later *l)
@@ -302,6 +305,7 @@ void stream_begin(struct runtime_stream *s, struct container *c, int rc)
         return;
     }
     s->container = c;
+    container_ref(c);
     s->holds_pool = true;
     work_hold(s->rt->pools);
     s->work.run = stream_open_run;

@@ -108,7 +108,7 @@ struct runtime_config {
     const char *registry_config; /* path of docs/registries.md's file; NULL = none */
     uint64_t log_file_bytes_max; /* of one log file; 0 = 10 MiB */
     uint32_t log_file_count_max; /* files kept per container; 0 = 3 */
-    uint32_t threads;            /* of each kind of work; 0 = 8 */
+    uint32_t threads;            /* for quick work, and kept for slow work; 0 = 8 */
 
     void *owner; /* passed to the functions below */
     /* All containers of an earlier run have been reported; calls may be made. After an error

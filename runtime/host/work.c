@@ -1,31 +1,37 @@
 /* One mutex guards the queues of all pools and the list of finished work. A thread that finishes
  * a piece wakes the async handle; the loop then takes everything that is finished at once.
  * `pending` counts work that was submitted and not yet reported, and holds: closing waits until it
- * is zero, then joins the threads. */
+ * is zero, then joins the threads.
+ *
+ * The slow pool starts a thread whenever none is idle. One that finds enough others idle ends, and the
+ * loop joins it. */
 #include "runtime/host/work.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
 
 #include "base/check.h"
-
-#define THREADS_MAX 64
+#include "base/err.h"
+#include "base/log.h"
 
 struct pool {
     struct list queue;
     uv_cond_t ready;
+    size_t queued, idle; /* pieces of work; threads that have none */
+    size_t size;         /* so many threads stay */
 };
 
 struct thread {
+    struct list link; /* of `threads` or `ended` */
     struct work_pools *pools;
-    enum work_pool pool;
+    struct pool *pool;
     uv_thread_t id;
 };
 
 struct work_pools {
-    uv_mutex_t mutex; /* guards the queues, finished and stopping */
+    uv_mutex_t mutex; /* guards the pools, the lists and stopping */
     struct pool each[POOL_COUNT];
-    struct list finished;
+    struct list finished, threads, ended;
     bool stopping;
     void (*enter)(void *arg);
     void *arg;
@@ -34,8 +40,6 @@ struct work_pools {
     uint64_t pending;
     void (*on_closed)(void *owner);
     void *owner;
-    uint32_t thread_count;
-    struct thread threads[THREADS_MAX];
 };
 
 static struct work *take(struct work_pools *pools, struct pool *pool)
@@ -45,8 +49,30 @@ static struct work *take(struct work_pools *pools, struct pool *pool)
     uv_mutex_lock(&pools->mutex);
     while ((link = list_pop_front(&pool->queue)) == NULL && !pools->stopping)
         uv_cond_wait(&pool->ready, &pools->mutex);
+    pool->queued -= link != NULL;
+    pool->idle--;
     uv_mutex_unlock(&pools->mutex);
     return link == NULL ? NULL : CONTAINER_OF(link, struct work, link);
+}
+
+/* False: the thread is not needed any more. */
+static bool hand_back(struct thread *t, struct work *w)
+{
+    struct work_pools *pools = t->pools;
+    bool is_needed;
+
+    uv_mutex_lock(&pools->mutex);
+    list_push_back(&pools->finished, &w->link);
+    is_needed = t->pool->idle < t->pool->size + t->pool->queued;
+    if (is_needed) {
+        t->pool->idle++;
+    } else {
+        list_remove(&t->link);
+        list_push_back(&pools->ended, &t->link);
+    }
+    uv_mutex_unlock(&pools->mutex);
+    (void)uv_async_send(&pools->async); /* it is closed after the threads are joined */
+    return is_needed;
 }
 
 static void thread_main(void *arg)
@@ -57,12 +83,42 @@ static void thread_main(void *arg)
 
     if (pools->enter != NULL)
         pools->enter(pools->arg);
-    while ((w = take(pools, &pools->each[t->pool])) != NULL) {
+    while ((w = take(pools, t->pool)) != NULL) {
         w->run(w);
-        uv_mutex_lock(&pools->mutex);
-        list_push_back(&pools->finished, &w->link);
-        uv_mutex_unlock(&pools->mutex);
-        (void)uv_async_send(&pools->async); /* fails only for a closing handle: none pending then */
+        if (!hand_back(t, w))
+            return;
+    }
+}
+
+/* Under the mutex. */
+static int add_thread(struct work_pools *pools, struct pool *pool)
+{
+    struct thread *t = calloc(1, sizeof(*t));
+    int rc;
+
+    if (t == NULL)
+        return UV_ENOMEM;
+    t->pools = pools;
+    t->pool = pool;
+    rc = uv_thread_create(&t->id, thread_main, t);
+    if (rc < 0) {
+        free(t);
+        return rc;
+    }
+    list_push_back(&pools->threads, &t->link);
+    pool->idle++;
+    return 0;
+}
+
+static void join_all(struct list *threads)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(threads)) != NULL) {
+        struct thread *t = CONTAINER_OF(link, struct thread, link);
+
+        CHECK(uv_thread_join(&t->id) == 0);
+        free(t);
     }
 }
 
@@ -85,20 +141,22 @@ static void stop_threads(struct work_pools *pools)
     for (int i = 0; i < POOL_COUNT; i++)
         uv_cond_broadcast(&pools->each[i].ready);
     uv_mutex_unlock(&pools->mutex);
-    for (uint32_t i = 0; i < pools->thread_count; i++)
-        CHECK(uv_thread_join(&pools->threads[i].id) == 0);
+    join_all(&pools->threads);
     uv_close((uv_handle_t *)&pools->async, on_async_closed);
 }
 
 static void on_finished(uv_async_t *async)
 {
     struct work_pools *pools = CONTAINER_OF(async, struct work_pools, async);
-    struct list finished, *link;
+    struct list finished, ended, *link;
 
     list_init(&finished);
+    list_init(&ended);
     uv_mutex_lock(&pools->mutex);
     list_splice_back(&finished, &pools->finished);
+    list_splice_back(&ended, &pools->ended);
     uv_mutex_unlock(&pools->mutex);
+    join_all(&ended);
     while ((link = list_pop_front(&finished)) != NULL) {
         struct work *w = CONTAINER_OF(link, struct work, link);
 
@@ -112,20 +170,16 @@ static void on_finished(uv_async_t *async)
 
 static int start_threads(struct work_pools *pools, const uint32_t threads[POOL_COUNT])
 {
-    for (int pool = 0; pool < POOL_COUNT; pool++) {
-        for (uint32_t i = 0; i < threads[pool] && pools->thread_count < THREADS_MAX; i++) {
-            struct thread *t = &pools->threads[pools->thread_count];
-            int rc;
+    int rc = 0;
 
-            t->pools = pools;
-            t->pool = (enum work_pool)pool;
-            rc = uv_thread_create(&t->id, thread_main, t);
-            if (rc < 0)
-                return rc;
-            pools->thread_count++;
-        }
+    uv_mutex_lock(&pools->mutex);
+    for (int pool = 0; pool < POOL_COUNT; pool++) {
+        pools->each[pool].size = threads[pool];
+        for (uint32_t i = 0; i < threads[pool] && rc == 0; i++)
+            rc = add_thread(pools, &pools->each[pool]);
     }
-    return 0;
+    uv_mutex_unlock(&pools->mutex);
+    return rc;
 }
 
 int work_pools_new(uv_loop_t *loop, const uint32_t threads[POOL_COUNT], void (*enter)(void *arg),
@@ -139,6 +193,8 @@ int work_pools_new(uv_loop_t *loop, const uint32_t threads[POOL_COUNT], void (*e
     pools->enter = enter;
     pools->arg = arg;
     list_init(&pools->finished);
+    list_init(&pools->threads);
+    list_init(&pools->ended);
     rc = uv_async_init(loop, &pools->async, on_finished);
     if (rc < 0) {
         free(pools);
@@ -158,15 +214,23 @@ int work_pools_new(uv_loop_t *loop, const uint32_t threads[POOL_COUNT], void (*e
     return 0;
 }
 
-void work_submit(struct work_pools *pools, enum work_pool pool, struct work *w)
+void work_submit(struct work_pools *pools, enum work_pool kind, struct work *w)
 {
+    struct pool *pool = &pools->each[kind];
+    int rc = 0;
+
     CHECK(!pools->stopping);
     pools->pending++;
     uv_mutex_lock(&pools->mutex);
     list_init(&w->link);
-    list_push_back(&pools->each[pool].queue, &w->link);
-    uv_cond_signal(&pools->each[pool].ready);
+    list_push_back(&pool->queue, &w->link);
+    if (++pool->queued > pool->idle && kind == POOL_SLOW)
+        rc = add_thread(pools, pool);
+    uv_cond_signal(&pool->ready);
     uv_mutex_unlock(&pools->mutex);
+    if (rc < 0)
+        log_warn_limited("threads", "runtime",
+                         "cannot start a thread: %s; work waits for another one", err_text(rc));
 }
 
 void work_hold(struct work_pools *pools)

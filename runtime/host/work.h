@@ -1,9 +1,9 @@
 /* runtime/host/work.h - Threads for work that blocks; its results return to the loop.
  *
  * A pull can stall for minutes and an OCI command for seconds; neither may hold the few threads
- * of libuv's pool, which others need to flush logs. Quick work (container operations) and slow
- * work (pulls, loads, unpacking) have a pool of threads each, so that a start never waits for a
- * pull. */
+ * of libuv's pool, which others need to flush logs. Quick work waits only for this host, and shares a
+ * fixed number of threads. Slow work may wait for a client, a registry or a file server: each piece has a
+ * thread at once, so that none waits for another. */
 #ifndef RUNTIME_HOST_WORK_H
 #define RUNTIME_HOST_WORK_H
 
@@ -25,11 +25,11 @@ struct work {
 
 struct work_pools; /* one pool of each kind */
 
-/* `enter` runs first on each thread, with `arg`; it may be NULL.  -ENOMEM, libuv's codes */
+/* `threads` is how many each pool keeps. `enter` runs first on each thread, with `arg`; it may be NULL.  -ENOMEM, libuv's codes */
 NODISCARD int work_pools_new(uv_loop_t *loop, const uint32_t threads[POOL_COUNT],
                              void (*enter)(void *arg), void *arg, struct work_pools **out);
 
-void work_submit(struct work_pools *pools, enum work_pool pool, struct work *w);
+void work_submit(struct work_pools *pools, enum work_pool kind, struct work *w);
 
 /* Between these two calls the pools stay open although nothing is submitted: for a caller that
  * will submit work after some other event. */

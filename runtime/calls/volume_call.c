@@ -141,7 +141,7 @@ void runtime_volume_create(struct runtime *rt, const char *name, const struct st
     if (rc < 0)
         j->job.err = fault_system(&j->job.fault, rc, "volume");
     j->done = done;
-    job_start(&j->job, POOL_QUICK);
+    job_start(&j->job, POOL_SLOW); /* it waits for the removal of one with that name */
 }
 
 static int run_inspect(struct job *job)
@@ -191,5 +191,5 @@ void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done do
     struct volume_job *j = new_job(rt, name, run_remove, report_plain, owner);
 
     j->plain_done = done;
-    job_start(&j->job, POOL_QUICK);
+    job_start(&j->job, POOL_SLOW);
 }

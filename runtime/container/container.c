@@ -188,3 +188,14 @@ bool container_is_running(const struct container *c)
 {
     return c->state.phase == PHASE_RUNNING;
 }
+
+enum work_pool container_pool(const struct container *c)
+{
+    const struct container_spec *spec = &c->record.spec;
+
+    for (size_t i = 0; i < spec->mounts.count; i++) {
+        if (spec->mounts.items[i].kind != CONTAINER_MOUNT_TMPFS)
+            return POOL_SLOW;
+    }
+    return c->record.volumes.count > 0 ? POOL_SLOW : POOL_QUICK;
+}

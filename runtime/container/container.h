@@ -28,6 +28,9 @@ void container_unlist(struct container *c);         /* removes it from the lists
 void container_handle_closed(uv_handle_t *handle);  /* frees it if it was the last */
 void container_forget_process(struct container *c); /* its monitor and descriptors */
 
+/* For its operations: volumes and bind mounts may be on a file server. */
+enum work_pool container_pool(const struct container *c);
+
 /* While a thread works, `next` is a copy of `state`; afterwards it replaces it. */
 void container_lend_state(struct container *c);
 void container_take_state(struct container *c);

@@ -119,7 +119,7 @@ void container_collect(struct container *c)
     c->collecting = true;
     c->collect_work.run = run_collect;
     c->collect_work.done = on_collected;
-    work_submit(c->rt->pools, POOL_QUICK, &c->collect_work);
+    work_submit(c->rt->pools, container_pool(c), &c->collect_work);
 }
 
 static void on_monitor(uv_poll_t *poll, int status, int events)

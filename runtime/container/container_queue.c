@@ -184,7 +184,7 @@ static void submit(struct op *op)
     container_lend_state(op->container);
     op->work.run = run_op;
     op->work.done = on_op_run;
-    work_submit(op->container->rt->pools, POOL_QUICK, &op->work);
+    work_submit(op->container->rt->pools, container_pool(op->container), &op->work);
 }
 
 /* --- Stop */

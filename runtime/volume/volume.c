@@ -20,13 +20,25 @@
 
 FIELDS_DEFINE(volume_meta, VOLUME_META_FIELDS);
 
+/* In any state but the first, one thread works on the volume without the mutex. */
+enum volume_state {
+    VOLUME_IDLE,
+    VOLUME_BUSY,     /* being mounted, filled or unmounted */
+    VOLUME_RESERVED, /* being created or removed: only its name is taken */
+};
+
 struct volume {
+    enum volume_state state;
     char name[CONTAINER_NAME_LEN_MAX + 1];
     struct volume_meta meta;
     struct path mountpoint;
-    bool damaged;  /* its meta cannot be read: it is not mounted */
-    uint32_t refs; /* containers */
-    uint32_t uses; /* of them running */
+    bool damaged;   /* its meta cannot be read: it is not mounted */
+    uint32_t refs;  /* containers */
+    uint32_t uses;  /* of them running, or about to */
+    uint32_t calls; /* of volume_use() that are under way */
+    uint32_t mount_failures;
+    int mount_err; /* of the latest, as the next */
+    struct fault mount_fault;
 };
 
 static void free_volume(struct volume *v)
@@ -35,9 +47,43 @@ static void free_volume(struct volume *v)
     free(v);
 }
 
+/* --- States. Under the mutex. */
+
 static struct volume *find(struct volume_store *store, const char *name)
 {
-    return omap_get(&store->volumes, slice_of_str(name));
+    struct volume *v = omap_get(&store->volumes, slice_of_str(name));
+
+    return v != NULL && v->state != VOLUME_RESERVED ? v : NULL;
+}
+
+/* Waits while it is being created or removed. */
+static struct volume *find_settled(struct volume_store *store, const char *name)
+{
+    struct volume *v;
+
+    while ((v = omap_get(&store->volumes, slice_of_str(name))) != NULL &&
+           v->state == VOLUME_RESERVED)
+        uv_cond_wait(&store->changed, &store->mutex);
+    return v;
+}
+
+static void begin_io(struct volume_store *store, struct volume *v, enum volume_state state)
+{
+    v->state = state;
+    uv_mutex_unlock(&store->mutex);
+}
+
+static void end_io(struct volume_store *store, struct volume *v)
+{
+    uv_mutex_lock(&store->mutex);
+    v->state = VOLUME_IDLE;
+    uv_cond_broadcast(&store->changed);
+}
+
+static void forget(struct volume_store *store, struct volume *v)
+{
+    (void)omap_remove(&store->volumes, slice_of_str(v->name));
+    free_volume(v);
 }
 
 /* --- Opening */
@@ -119,6 +165,8 @@ int volume_store_init(struct volume_store *store, const char *state_dir, struct 
         rc = dir_each(store->dir.text, load_volume, store);
     if (rc == 0)
         rc = uv_mutex_init(&store->mutex);
+    if (rc == 0)
+        rc = uv_cond_init(&store->changed);
     return rc < 0 ? fault_system(f, rc, "%s", store->dir.text) : 0;
 }
 
@@ -127,22 +175,42 @@ void volume_store_deinit(struct volume_store *store)
     for (const struct omap_node *n = omap_first(&store->volumes); n != NULL; n = omap_next(n))
         free_volume(omap_value(n));
     omap_deinit(&store->volumes);
+    uv_cond_destroy(&store->changed);
     uv_mutex_destroy(&store->mutex);
 }
 
 /* --- Creating */
 
+static int write_volume(const struct volume_store *store, const struct volume_wish *wish,
+                        struct volume *v)
+{
+    struct path dir = path_of("%s/%s", store->dir.text, v->name);
+    struct str_map *labels = &v->meta.labels, *options = &v->meta.options;
+    struct fault error;
+    struct buf bytes;
+    int rc = dir_make(v->mountpoint.text, 0755);
+
+    buf_init(&bytes, RECORD_BYTES_MAX);
+    v->meta.created = wish->now;
+    v->meta.anonymous = str_is_empty(wish->name);
+    for (size_t i = 0; rc == 0 && wish->labels != NULL && i < wish->labels->count; i++)
+        rc = str_map_set(labels, wish->labels->items[i].key, wish->labels->items[i].value);
+    for (size_t i = 0; rc == 0 && wish->options != NULL && i < wish->options->count; i++)
+        rc = str_map_set(options, wish->options->items[i].key, wish->options->items[i].value);
+    if (rc == 0)
+        rc = fields_encode(&volume_meta_type, &v->meta, &bytes, &error);
+    if (rc == 0)
+        rc = file_replace(path_of("%s/meta", dir.text).text, buf_slice(&bytes), 0600, FILE_SYNCED);
+    if (rc < 0)
+        IGNORE(tree_remove(dir.text)); /* if it fails, the next opening retries */
+    buf_deinit(&bytes);
+    return rc;
+}
+
 static int make_volume(struct volume_store *store, const struct volume_wish *wish, const char *name,
                        struct fault *f)
 {
-    struct path dir = path_of("%s/%s", store->dir.text, name);
-    struct path data = path_of("%s/_data", dir.text);
-    struct path meta_path = path_of("%s/meta", dir.text);
-    struct volume_meta meta = { .created = wish->now };
-    struct str_map *labels = &meta.labels, *options = &meta.options;
-    struct fault error;
     struct volume *v;
-    struct buf bytes;
     int rc;
 
     if (store->volumes.count >= VOLUME_COUNT_MAX)
@@ -150,32 +218,15 @@ static int make_volume(struct volume_store *store, const struct volume_wish *wis
                          name, VOLUME_COUNT_MAX);
     if (wish->options != NULL && volume_mount_check(wish->options, f) < 0)
         return fault_prefix(f, ERR_INVALID, "volume %s", name);
-    buf_init(&bytes, RECORD_BYTES_MAX);
-    meta.anonymous = str_is_empty(wish->name);
-    rc = dir_make(data.text, 0755);
-    for (size_t i = 0; rc == 0 && wish->labels != NULL && i < wish->labels->count; i++)
-        rc = str_map_set(labels, wish->labels->items[i].key, wish->labels->items[i].value);
-    for (size_t i = 0; rc == 0 && wish->options != NULL && i < wish->options->count; i++)
-        rc = str_map_set(options, wish->options->items[i].key, wish->options->items[i].value);
-    if (rc == 0)
-        rc = fields_encode(&volume_meta_type, &meta, &bytes, &error);
-    if (rc == 0)
-        rc = add_volume(store, name, &v);
+    rc = add_volume(store, name, &v);
     if (rc == 0) {
-        v->meta = meta;
-        rc = file_replace(meta_path.text, buf_slice(&bytes), 0600, FILE_SYNCED);
-        if (rc < 0) {
-            (void)omap_remove(&store->volumes, slice_of_str(name));
-            free(v);
-        }
+        begin_io(store, v, VOLUME_RESERVED);
+        rc = write_volume(store, wish, v);
+        end_io(store, v);
+        if (rc < 0)
+            forget(store, v);
     }
-    if (rc < 0) {
-        fields_deinit(&volume_meta_type, &meta);
-        IGNORE(tree_remove(dir.text)); /* if it fails, the next opening retries */
-        fault_system(f, rc, "volume %s", name);
-    }
-    buf_deinit(&bytes);
-    return rc;
+    return rc < 0 ? fault_system(f, rc, "volume %s", name) : 0;
 }
 
 static bool same_options(const struct str_map *a, const struct str_map *b)
@@ -213,7 +264,7 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
         (void)snprintf(out_name, CONTAINER_NAME_LEN_MAX + 1, "%s", wish->name); /* checked */
     }
     uv_mutex_lock(&store->mutex);
-    v = find(store, out_name);
+    v = find_settled(store, out_name);
     if (v == NULL)
         rc = make_volume(store, wish, out_name, f);
     else if (v->damaged)
@@ -282,25 +333,61 @@ static int fill(const struct volume *v, int image_fd)
     return rc;
 }
 
-static void stop_using(struct volume *v)
+/* A thread that fills it has a use of its own, so the last use finds it idle. */
+static void stop_using(struct volume_store *store, struct volume *v)
 {
-    if (v->uses > 0 && --v->uses == 0 && v->meta.options.count > 0)
-        (void)umount2(v->mountpoint.text, MNT_DETACH); /* it may be gone with a reboot */
+    if (v->uses == 0 || --v->uses > 0 || v->meta.options.count == 0)
+        return;
+    begin_io(store, v, VOLUME_BUSY);
+    (void)umount2(v->mountpoint.text, MNT_DETACH); /* it may be gone with a reboot */
+    end_io(store, v);
 }
 
-static int use(struct volume *v, int image_fd, struct fault *f)
+static int mount_volume(struct volume_store *store, struct volume *v, struct fault *f)
 {
-    int rc = v->uses == 0 && v->meta.options.count > 0
-                 ? volume_mount(&v->meta.options, v->mountpoint.text, f)
-                 : 0;
+    int rc;
 
+    begin_io(store, v, VOLUME_BUSY);
+    rc = volume_mount(&v->meta.options, v->mountpoint.text, f);
+    end_io(store, v);
+    if (rc == 0)
+        return 0;
+    v->mount_failures++;
+    v->mount_err = fault_prefix(f, rc, "volume %s", v->name);
+    v->mount_fault = *f;
+    return rc;
+}
+
+/* Those who waited for a mount share its failure: else the n-th would wait for n timeouts. */
+static int wait_for_turn(struct volume_store *store, struct volume *v, struct fault *f)
+{
+    uint32_t failures = v->mount_failures;
+
+    while (v->state != VOLUME_IDLE && v->mount_failures == failures)
+        uv_cond_wait(&store->changed, &store->mutex);
+    if (v->mount_failures == failures)
+        return 0;
+    *f = v->mount_fault;
+    return v->mount_err;
+}
+
+static int use(struct volume_store *store, struct volume *v, int image_fd, struct fault *f)
+{
+    int rc = wait_for_turn(store, v, f);
+
+    if (rc == 0 && v->uses == 0 && v->meta.options.count > 0)
+        rc = mount_volume(store, v, f);
     if (rc < 0)
-        return fault_prefix(f, rc, "volume %s", v->name);
+        return rc;
     v->uses++;
-    rc = image_fd < 0 ? 0 : fill(v, image_fd);
+    if (image_fd < 0)
+        return 0;
+    begin_io(store, v, VOLUME_BUSY);
+    rc = fill(v, image_fd);
+    end_io(store, v);
     if (rc < 0) {
         fault_system(f, rc, "volume %s: cannot copy the image's files into it", v->name);
-        stop_using(v);
+        stop_using(store, v);
     }
     return rc;
 }
@@ -316,7 +403,9 @@ int volume_use(struct volume_store *store, const char *name, int image_fd, struc
     if (v == NULL) {
         rc = fault_set(f, ERR_NOT_FOUND, "No such volume: %s", name);
     } else {
-        rc = use(v, image_fd, f);
+        v->calls++;
+        rc = use(store, v, image_fd, f);
+        v->calls--;
         *out = v->mountpoint;
     }
     uv_mutex_unlock(&store->mutex);
@@ -330,7 +419,7 @@ void volume_unuse(struct volume_store *store, const char *name)
     uv_mutex_lock(&store->mutex);
     v = find(store, name);
     if (v != NULL)
-        stop_using(v);
+        stop_using(store, v);
     uv_mutex_unlock(&store->mutex);
 }
 
@@ -347,12 +436,28 @@ void volume_adopt_use(struct volume_store *store, const char *name)
 
 /* --- Removing and listing */
 
+static int delete_volume(struct volume_store *store, struct volume *v, struct fault *f)
+{
+    struct path dir = path_of("%s/%s", store->dir.text, v->name);
+    bool is_gone;
+    int rc;
+
+    begin_io(store, v, VOLUME_RESERVED);
+    /* Without its meta it is no volume any more; if the rest fails, the next opening retries. */
+    is_gone = unlink(path_of("%s/meta", dir.text).text) == 0 || errno == ENOENT;
+    rc = is_gone ? tree_remove(dir.text) : -errno;
+    end_io(store, v);
+    if (rc < 0)
+        fault_system(f, rc, "volume %s", v->name);
+    if (is_gone)
+        forget(store, v);
+    return rc;
+}
+
 int volume_remove(struct volume_store *store, const char *name, struct fault *f)
 {
-    struct path dir = path_of("%s/%.255s", store->dir.text, name);
-    struct path meta = path_of("%s/meta", dir.text);
     struct volume *v;
-    int rc = 0;
+    int rc;
 
     uv_mutex_lock(&store->mutex);
     v = find(store, name);
@@ -362,16 +467,11 @@ int volume_remove(struct volume_store *store, const char *name, struct fault *f)
         rc = fault_set(f, ERR_IN_USE,
                        "volume %s: volume is in use by %u container(s); remove them first", name,
                        v->refs);
-    if (rc == 0 && unlink(meta.text) < 0 && errno != ENOENT)
-        rc = fault_system(f, -errno, "volume %s", name);
-    if (rc ==
-        0) { /* without its meta it is no volume any more; if this fails, the next opening retries */
-        rc = tree_remove(dir.text);
-        if (rc < 0)
-            fault_system(f, rc, "volume %s", name);
-        (void)omap_remove(&store->volumes, slice_of_str(name));
-        free_volume(v);
-    }
+    else if (v->calls > 0 || v->state != VOLUME_IDLE)
+        rc = fault_set(f, ERR_IN_USE, "volume %s: it is being mounted or unmounted; try again",
+                       name);
+    else
+        rc = delete_volume(store, v, f);
     uv_mutex_unlock(&store->mutex);
     return rc;
 }
@@ -393,8 +493,12 @@ void volume_each(struct volume_store *store, void (*each)(void *arg, const struc
 {
     uv_mutex_lock(&store->mutex);
     for (const struct omap_node *n = omap_first(&store->volumes); n != NULL; n = omap_next(n)) {
-        struct volume_info info = info_of(omap_value(n));
+        const struct volume *v = omap_value(n);
+        struct volume_info info;
 
+        if (v->state == VOLUME_RESERVED)
+            continue;
+        info = info_of(v);
         each(arg, &info);
     }
     uv_mutex_unlock(&store->mutex);

@@ -5,8 +5,9 @@
  *
  * A container refers to its volumes from its creation to its removal, and a volume that is
  * referred to is not removed. Volumes with options of mount(8) are mounted while a container
- * that uses them runs. Any thread; what blocks is done under the store's mutex, because
- * creating, filling and removing one volume must not interleave. */
+ * that uses them runs. Any thread. Creating, mounting, filling and removing one volume do not
+ * interleave: such calls wait for each other, as long as a file server takes, but never for another volume.
+ * volume_each(), volume_find() and volume_unref() do not wait. */
 #ifndef RUNTIME_VOLUME_VOLUME_H
 #define RUNTIME_VOLUME_VOLUME_H
 
@@ -26,7 +27,8 @@ FIELDS_STRUCT(volume_meta, VOLUME_META_FIELDS);
 
 struct volume_store {
     struct path dir;
-    uv_mutex_t mutex;
+    uv_mutex_t mutex;    /* never held during I/O */
+    uv_cond_t changed;   /* a volume has become idle, or is gone */
     struct omap volumes; /* name -> struct volume; guarded by the mutex */
 };
 

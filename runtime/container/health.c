@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/slice.h"
 #include "runtime/container/stream/stream.h"
 
@@ -62,10 +63,21 @@ static void set_state(struct health *h, enum container_health state)
     container_emit(h->container, h->results.event);
 }
 
-static void take_result(struct health *h, bool ok)
+static void show_output(struct health *h)
 {
     memcpy(h->results.output, h->output, h->output_len);
     h->results.output[h->output_len] = '\0';
+}
+
+/* Then the check says nothing about the container, and a replacement could not start either. */
+static bool is_shortage(int err)
+{
+    return err == -ENOSPC || err == -ENOMEM || err == -EMFILE || err == -ENFILE || err == -EAGAIN;
+}
+
+static void take_result(struct health *h, bool ok)
+{
+    show_output(h);
     if (!ok && *h->results.state == HEALTH_STARTING && in_start_period(h))
         return;
     h->failures = ok ? 0 : h->failures + 1;
@@ -100,9 +112,13 @@ static void on_end(void *owner, int err, const char *message, int exit_code)
     }
     if (err < 0 && err != ERR_CLOSED)
         on_output(h, STREAM_STDERR, slice_of_str(message));
-    /* A paused or stopping container keeps its last health. */
-    if (err != ERR_CLOSED && err != ERR_CONFLICT)
+    if (is_shortage(err)) {
+        show_output(h);
+        log_warn_limited("health", "runtime", "container %s: cannot start its check: %s",
+                         h->container->record.spec.id, message);
+    } else if (err != ERR_CLOSED && err != ERR_CONFLICT) { /* not paused or stopping */
         take_result(h, err == 0 && exit_code == 0);
+    }
     if (h->container != NULL)
         schedule(h);
 }

@@ -150,9 +150,9 @@ json_t *spec_mounts(struct spec_builder *b)
     json_t *mounts = spec_checked(b, json_array());
 
     add_system_mounts(b, mounts);
-    add_file(b, mounts, "/etc/resolv.conf", in->resolv_path, /*read_only=*/false);
-    add_file(b, mounts, "/etc/hostname", in->hostname_path, /*read_only=*/false);
-    add_file(b, mounts, "/etc/hosts", in->hosts_path, /*read_only=*/false);
+    add_file(b, mounts, "/etc/resolv.conf", in->resolv_path, in->spec->read_only);
+    add_file(b, mounts, "/etc/hostname", in->hostname_path, in->spec->read_only);
+    add_file(b, mounts, "/etc/hosts", in->hosts_path, in->spec->read_only);
     if (in->init_path != NULL)
         add_file(b, mounts, SPEC_INIT_TARGET, in->init_path, /*read_only=*/true);
     add_user_mounts(b, mounts);

@@ -270,11 +270,19 @@ int bundle_find_sources(struct container *c, struct sources *out, struct fault *
 
 /* --- Files of the bundle */
 
+/* The container can write to these files, so they are on disk, as its root file system is. In the run
+ * directory it could fill the host's /run. */
+static struct path etc_path(const struct container *c, const char *name)
+{
+    return path_of("%s/%s", c->state_dir.text, name);
+}
+
 static int write_text(const struct container *c, const char *name, struct buf *text, int rc,
                       struct fault *f)
 {
-    struct path p = path_of("%s/%s", c->run_dir.text, name);
+    struct path p = etc_path(c, name);
 
+    (void)unlink(p.text); /* an earlier run may have changed its mode and owner */
     if (rc == 0)
         rc = file_write(p.text, buf_slice(text), 0644);
     buf_clear(text);
@@ -440,9 +448,9 @@ static int write_config_json(struct container *c, const struct sources *sources,
 {
     const struct container_spec *spec = &c->record.spec;
     struct path rootfs = path_of("%s/rootfs", c->run_dir.text);
-    struct path hosts = path_of("%s/hosts", c->run_dir.text);
-    struct path resolv = path_of("%s/resolv.conf", c->run_dir.text);
-    struct path hostname = path_of("%s/hostname", c->run_dir.text);
+    struct path hosts = etc_path(c, "hosts");
+    struct path resolv = etc_path(c, "resolv.conf");
+    struct path hostname = etc_path(c, "hostname");
     struct file_paths files = { 0 };
     struct sharing sharing = { 0 };
     struct user *user = calloc(1, sizeof(*user));

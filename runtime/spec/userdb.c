@@ -78,14 +78,17 @@ static void set_home(struct user *u, struct slice home)
     u->home[home.len] = '\0';
 }
 
-static void add_group(struct user *u, uint32_t gid)
+/* False: it has too many. */
+static bool add_group(struct user *u, uint32_t gid)
 {
     for (size_t i = 0; i < u->group_count; i++) {
         if (u->groups[i] == gid)
-            return;
+            return true;
     }
-    if (u->group_count < USER_GROUP_COUNT_MAX)
-        u->groups[u->group_count++] = gid;
+    if (u->group_count == USER_GROUP_COUNT_MAX)
+        return false;
+    u->groups[u->group_count++] = gid;
+    return true;
 }
 
 /* A user by name, or else by number; *out_name is its name in the file, if it is there. */
@@ -132,16 +135,17 @@ static bool find_group(struct slice text, struct slice group, uint32_t *out)
     return parse_number(text, out);
 }
 
-static void add_groups_of(struct user *u, struct slice name, struct slice group)
+static bool add_groups_of(struct user *u, struct slice name, struct slice group)
 {
     uint32_t gid;
     struct line line;
 
     while (next_line(&group, &line)) {
         if (line.count >= 4 && parse_number(line.fields[2], &gid) && gid != u->gid &&
-            list_has(line.fields[3], name))
-            add_group(u, gid);
+            list_has(line.fields[3], name) && !add_group(u, gid))
+            return false;
     }
+    return true;
 }
 
 int user_resolve(const char *text, const struct str_list *extra, struct slice passwd,
@@ -150,6 +154,7 @@ int user_resolve(const char *text, const struct str_list *extra, struct slice pa
     struct slice whole = slice_of_str(text), user = whole, group_name = { 0 }, name;
     const uint8_t *colon = whole.len == 0 ? NULL : memchr(whole.ptr, ':', whole.len);
     struct user u = { .home = "/" };
+    bool has_room = true;
 
     if (colon != NULL) {
         user.len = (size_t)(colon - whole.ptr);
@@ -169,7 +174,7 @@ int user_resolve(const char *text, const struct str_list *extra, struct slice pa
                              "group file",
                              (int)group_name.len, (const char *)group_name.ptr);
     } else if (name.len > 0) {
-        add_groups_of(&u, name, group);
+        has_room = add_groups_of(&u, name, group);
     }
     for (size_t i = 0; i < extra->count; i++) {
         uint32_t gid;
@@ -179,8 +184,12 @@ int user_resolve(const char *text, const struct str_list *extra, struct slice pa
                              "unable to find group %.100s: no matching entries in "
                              "group file",
                              extra->items[i]);
-        add_group(&u, gid);
+        has_room = has_room && add_group(&u, gid);
     }
+    if (!has_room)
+        return fault_set(f, ERR_INVALID,
+                         "user %.100s is in more than %d groups; name one, as in USER:GROUP", text,
+                         USER_GROUP_COUNT_MAX);
     *out = u;
     return 0;
 }

@@ -39,16 +39,23 @@ static int open_root(const struct container *c)
     return fd;
 }
 
-static void read_in_root(int root_fd, const char *path, struct buf *out)
+/* A missing file is empty. Devices and pipes are never opened: some act on that alone. */
+static int read_in_root(int root_fd, const char *path, struct buf *out, struct fault *f)
 {
-    int fd = file_open_in_root(root_fd, path, O_RDONLY | O_NONBLOCK, 0);
+    int fd = file_open_in_root(root_fd, path, O_PATH, 0), rc = 0;
     struct stat st;
 
+    if (fd == -EMFILE || fd == -ENFILE || fd == -ENOMEM)
+        return fault_system(f, fd, "%s", path);
     if (fd < 0)
-        return;
+        return 0;
     if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
-        IGNORE(file_read_fd(fd, out)); /* a larger file is cut */
+        rc = file_read(AT_FDCWD, path_of("/proc/self/fd/%d", fd).text, out);
     close(fd);
+    if (rc == ERR_TOO_LARGE)
+        return fault_set(f, ERR_INVALID, "the container's %s is larger than %d MiB", path,
+                         (int)(USERDB_BYTES_MAX / MIB));
+    return rc < 0 ? fault_system(f, rc, "%s", path) : 0;
 }
 
 int launch_user_in(int root, const char *user_text, const struct str_list *groups, struct user *out,
@@ -59,9 +66,11 @@ int launch_user_in(int root, const char *user_text, const struct str_list *group
 
     buf_init(&passwd, USERDB_BYTES_MAX);
     buf_init(&group, USERDB_BYTES_MAX);
-    read_in_root(root, "/etc/passwd", &passwd);
-    read_in_root(root, "/etc/group", &group);
-    rc = user_resolve(user_text, groups, buf_slice(&passwd), buf_slice(&group), out, f);
+    rc = read_in_root(root, "/etc/passwd", &passwd, f);
+    if (rc == 0)
+        rc = read_in_root(root, "/etc/group", &group, f);
+    if (rc == 0)
+        rc = user_resolve(user_text, groups, buf_slice(&passwd), buf_slice(&group), out, f);
     buf_deinit(&passwd);
     buf_deinit(&group);
     return rc;

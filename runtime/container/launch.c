@@ -283,6 +283,14 @@ static int open_lock(const struct container *c)
     return fd;
 }
 
+static uint64_t unrotated_bytes_max(const struct container *c)
+{
+    uint64_t own = c->record.spec.log_file_bytes_max;
+
+    return MIN(own != 0 ? own : c->rt->log_file_bytes_max, INT64_MAX - LOG_EXCESS_BYTES_MAX) +
+           LOG_EXCESS_BYTES_MAX;
+}
+
 static int create_process(struct container *c, struct fault *f)
 {
     const struct container_spec *spec = &c->record.spec;
@@ -291,6 +299,7 @@ static int create_process(struct container *c, struct fault *f)
     struct oci_create args = { .id = id_of(c),
                                .bundle = c->run_dir.text,
                                .log_path = spec->log_none ? NULL : log.text,
+                               .log_bytes_max = unrotated_bytes_max(c),
                                .exit_dir = exits.text,
                                .tty = spec->tty,
                                .open_stdin = spec->open_stdin,

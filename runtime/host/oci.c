@@ -93,6 +93,23 @@ static void read_version_and_copy(struct oci *oci)
                  oci->version);
 }
 
+/* Older ones may count across the daemon's rotations, and would discard a log that is within its limit. */
+static bool can_bound_logs(const char *conmon)
+{
+    const char *argv[] = { conmon, "--version", NULL };
+    char number[32] = "";
+    struct buf output;
+    int status;
+
+    buf_init(&output, COMMAND_OUTPUT_MAX);
+    if (process_run(argv, NULL, -1, COMMAND_TIMEOUT_MS, &output, &status) == 0 &&
+        buf_append_byte(&output, '\0') == 0)
+        (void)sscanf((const char *)output.ptr, "conmon version %31s",
+                     number); /* else it stays "" */
+    buf_deinit(&output);
+    return strverscmp(number, "2.1.6") >= 0;
+}
+
 int oci_init(struct oci *oci, const char *runtime, const char *conmon, const char *run_dir,
              struct fault *f)
 {
@@ -115,6 +132,7 @@ int oci_init(struct oci *oci, const char *runtime, const char *conmon, const cha
     if (rc < 0)
         return fault_system(f, rc, "%s", oci->root.text);
     read_version_and_copy(oci);
+    oci->can_bound_logs = can_bound_logs(oci->conmon);
     return 0;
 }
 
@@ -241,14 +259,20 @@ enum oci_status oci_status(const struct oci *oci, const char *id)
 
 /* --- Create */
 
+/* What the arguments borrow. */
+struct conmon_texts {
+    struct path pid_file, conmon_pid_file, log;
+    char log_size[48];
+};
+
 static void conmon_argv(const struct oci *oci, const struct oci_create *a, const char **argv,
-                        struct path *pid_file, struct path *conmon_pid_file, struct path *log)
+                        struct conmon_texts *t)
 {
     size_t n = 0;
 
-    *pid_file = path_of("%s/pid", a->bundle);
-    *conmon_pid_file = path_of("%s/conmon.pid", a->bundle);
-    *log = path_of("k8s-file:%s", a->log_path == NULL ? "/dev/null" : a->log_path);
+    t->pid_file = path_of("%s/pid", a->bundle);
+    t->conmon_pid_file = path_of("%s/conmon.pid", a->bundle);
+    t->log = path_of("k8s-file:%s", a->log_path == NULL ? "/dev/null" : a->log_path);
     argv[n++] = oci->conmon;
     argv[n++] = "--api-version";
     argv[n++] = "1";
@@ -266,15 +290,20 @@ static void conmon_argv(const struct oci *oci, const struct oci_create *a, const
     argv[n++] = "--bundle";
     argv[n++] = a->bundle;
     argv[n++] = "--container-pidfile";
-    argv[n++] = pid_file->text;
+    argv[n++] = t->pid_file.text;
     argv[n++] = "--conmon-pidfile";
-    argv[n++] = conmon_pid_file->text;
+    argv[n++] = t->conmon_pid_file.text;
     argv[n++] = "--exit-dir";
     argv[n++] = a->exit_dir;
     argv[n++] = "--log-path";
-    argv[n++] = log->text;
+    argv[n++] = t->log.text;
     argv[n++] = "--full-attach";
     argv[n++] = "--no-sync-log";
+    if (oci->can_bound_logs && a->log_path != NULL) {
+        (void)snprintf(t->log_size, sizeof(t->log_size), "--log-size-max=%llu",
+                       (unsigned long long)a->log_bytes_max);
+        argv[n++] = t->log_size;
+    }
     if (a->tty)
         argv[n++] = "--terminal";
     if (a->open_stdin)
@@ -300,13 +329,13 @@ static int spawn_conmon(const struct oci *oci, const struct oci_create *a, int s
                         struct fault *f)
 {
     static const char *const variables[] = { "_OCI_SYNCPIPE=3", "_OCI_STARTPIPE=5", NULL };
-    struct path pid_file, conmon_pid_file, log;
+    struct conmon_texts texts;
     const char *argv[40];
     int start[2], status, rc, placed = 0;
     pid_t pid;
 
     static_assert(SYNC_FD == 3 && START_FD == 5, "match the variables");
-    conmon_argv(oci, a, argv, &pid_file, &conmon_pid_file, &log);
+    conmon_argv(oci, a, argv, &texts);
     if (pipe2(start, O_CLOEXEC) < 0)
         return fault_system(f, -errno, "pipe");
     /* Its directory is the bundle, where it creates the file "oom" when memory runs out. */

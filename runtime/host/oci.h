@@ -19,6 +19,7 @@ struct oci {
     char version[64]; /* "crun 1.8.1" */
     bool is_crun;
     bool can_read_only_deep; /* it knows the mount option "rro" */
+    bool can_bound_logs;     /* conmon counts the bytes of a log anew when it reopens it */
     struct path root;        /* the OCI runtime's own state: RUN/oci */
 };
 
@@ -32,9 +33,10 @@ bool oci_find_program(const char *name, char *out, size_t cap);
 
 struct oci_create {
     const char *id;
-    const char *bundle;   /* directory with config.json */
-    const char *log_path; /* NULL = no logs */
-    const char *exit_dir; /* where the exit status is written, as a file named by the id */
+    const char *bundle;     /* directory with config.json */
+    const char *log_path;   /* NULL = no logs */
+    uint64_t log_bytes_max; /* at this size conmon empties the log, if it can_bound_logs */
+    const char *exit_dir;   /* where the exit status is written, as a file named by the id */
     bool tty, open_stdin;
     bool stdin_once; /* its input ends with the first attached stream that ends its own */
     int lock_fd;     /* stays open in conmon, and with it the lock */

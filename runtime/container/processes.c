@@ -99,9 +99,15 @@ static int run_ps(struct listing *l, struct buf *all)
 
     if (words == NULL)
         return fault_system(&l->job.fault, -ENOMEM, "ps");
-    for (char *word = strtok_r(words, " \t", &save); word != NULL && count <= ARGUMENTS_MAX;
-         word = strtok_r(NULL, " \t", &save))
+    for (char *word = strtok_r(words, " \t", &save); word != NULL;
+         word = strtok_r(NULL, " \t", &save)) {
+        if (count > ARGUMENTS_MAX) {
+            free(words);
+            return fault_set(&l->job.fault, ERR_INVALID, "ps takes at most %d arguments",
+                             ARGUMENTS_MAX);
+        }
         argv[count++] = word;
+    }
     rc = process_run(argv, NULL, -1, TIMEOUT_MS, all, &status);
     free(words);
     if (rc == 0)

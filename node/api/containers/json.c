@@ -13,8 +13,7 @@
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
-
-#define STACK_MAX 512 /* of a printed command */
+#include "runtime/limits.h"
 
 const char *container_state_text(const struct container_info *info)
 {
@@ -91,25 +90,23 @@ void container_status_text(const struct container_info *info, wall_ns now,
         (void)snprintf(out, CONTAINER_STATUS_MAX, "Up %s", age);
 }
 
-/* The command on one line, cut inside the bounds at the end of a word. */
-static void format_command(const struct container_info *info, char out[STACK_MAX])
+/* The command on one line. */
+static json_t *command_json(const struct container_info *info)
 {
     const struct str_list *parts[] = { info->command, info->args };
-    size_t len = 0;
+    json_t *json = NULL;
+    struct buf line;
 
-    out[0] = '\0';
+    buf_init(&line, RECORD_BYTES_MAX);
     for (size_t k = 0; k < ARRAY_LEN(parts) && parts[k] != NULL; k++) {
-        for (size_t i = 0; i < parts[k]->count; i++) {
-            size_t n = strlen(parts[k]->items[i]);
-
-            if (len + n + 2 > STACK_MAX)
-                return;
-            if (len > 0)
-                out[len++] = ' ';
-            memcpy(out + len, parts[k]->items[i], n + 1);
-            len += n;
-        }
+        for (size_t i = 0; i < parts[k]->count; i++)
+            buf_putf(&line, "%s%s", line.len > 0 ? " " : "", parts[k]->items[i]);
     }
+    buf_put_byte(&line, '\0');
+    if (buf_error(&line) == 0)
+        json = json_string((const char *)line.ptr);
+    buf_deinit(&line);
+    return json;
 }
 
 /* "web.1.abc"; the first characters of the id where there is no name. */
@@ -122,15 +119,14 @@ json_t *container_summary_json(const struct container_info *info, wall_ns now)
 {
     struct json_builder b = { 0 };
     const struct container_spec *s = info->spec;
-    char status[CONTAINER_STATUS_MAX], command[STACK_MAX];
+    char status[CONTAINER_STATUS_MAX];
 
     container_status_text(info, now, status);
-    format_command(info, command);
     json_put_text(&b, "Id", s->id);
     json_put(&b, "Names", json_pack("[o]", json_sprintf("/%s", name_of(s))));
     json_put_text(&b, "Image", reference_familiar(s->image));
     json_put_text(&b, "ImageID", info->image_id);
-    json_put_text(&b, "Command", command);
+    json_put(&b, "Command", command_json(info));
     json_put_int(&b, "Created", (json_int_t)(info->created / (wall_ns)NS_PER_S));
     json_put(&b, "Ports", json_array());
     json_put(&b, "Labels", map_json(&s->labels));

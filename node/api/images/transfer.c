@@ -14,8 +14,6 @@
 #include "node/api/images/query.h"
 #include "node/api/json/image.h"
 
-#define NAMES_MAX 128 /* of one save */
-
 /* --- Load ----------------------------------------------------------------------------------- */
 
 static void on_image(void *owner, const char *image_id, const char *name)
@@ -148,7 +146,7 @@ void handle_image_save(struct request *r)
 }
 
 struct names {
-    const char *items[NAMES_MAX + 1];
+    const char **items; /* has room for all parameters, and NULL */
     size_t count;
 };
 
@@ -158,15 +156,18 @@ static enum MHD_Result add_name(void *cls, enum MHD_ValueKind kind, const char *
     struct names *n = cls;
 
     (void)kind;
-    if (strcmp(key, "names") == 0 && value != NULL && n->count < NAMES_MAX)
+    if (strcmp(key, "names") == 0 && value != NULL)
         n->items[n->count++] = value;
     return MHD_YES;
 }
 
 void handle_image_save_many(struct request *r)
 {
-    struct names n = { 0 };
+    int count = MHD_get_connection_values(r->conn, MHD_GET_ARGUMENT_KIND, NULL, NULL);
+    struct names n = { .items = request_state(r, ((size_t)count + 1) * sizeof(*n.items)) };
 
+    if (n.items == NULL)
+        return;
     (void)MHD_get_connection_values(r->conn, MHD_GET_ARGUMENT_KIND, add_name, &n);
     if (n.count == 0)
         reply_status(r, MHD_HTTP_BAD_REQUEST, "names is required: at least one image");

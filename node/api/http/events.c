@@ -1,6 +1,6 @@
 /* node/api/http/events.c - GET /events: what happens in the cluster and to this host's containers.
  *
- * The last API_EVENTS_KEPT are kept for "since". A listener that does not read is cut off by
+ * The last API_EVENTS_KEPT are kept for "since", fewer if they are large. A listener that does not read is cut off by
  * its stream's limit instead of growing. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +14,7 @@
 #include "node/api/json/image.h"
 
 #define REPOSITORY_MAX 512
+#define KEPT_BYTES_MAX (STREAM_BUFFER_MAX - STREAM_HIGH_WATER) /* "since" queues them at once */
 
 struct listener {
     struct filters filters;
@@ -21,12 +22,32 @@ struct listener {
     uv_timer_t *timer;
 };
 
+static void forget(struct events *e, size_t i)
+{
+    json_decref(e->kept[i]);
+    e->kept[i] = NULL;
+    e->len -= e->lens[i];
+    e->lens[i] = 0;
+}
+
 void events_deinit(struct events *e)
 {
-    for (size_t i = 0; i < API_EVENTS_KEPT; i++) {
-        json_decref(e->kept[i]);
-        e->kept[i] = NULL;
-    }
+    for (size_t i = 0; i < API_EVENTS_KEPT; i++)
+        forget(e, i);
+}
+
+/* Takes `event`, which lives at least until the next one. */
+static void keep(struct events *e, json_t *event)
+{
+    size_t len = json_dumpb(event, NULL, 0, JSON_COMPACT) + strlen("\r\n");
+
+    forget(e, e->next);
+    for (size_t i = 1; i < API_EVENTS_KEPT && e->len + len > KEPT_BYTES_MAX; i++)
+        forget(e, (e->next + i) % API_EVENTS_KEPT);
+    e->kept[e->next] = event;
+    e->lens[e->next] = len;
+    e->len += len;
+    e->next = (e->next + 1) % API_EVENTS_KEPT;
 }
 
 static wall_ns event_time(const json_t *event)
@@ -145,9 +166,7 @@ static void publish(struct api *api, const char *type, const char *action, const
     if (event == NULL)
         return; /* out of memory: clients look at the state anyway */
     add_old_members(event);
-    json_decref(api->events.kept[api->events.next]);
-    api->events.kept[api->events.next] = event;
-    api->events.next = (api->events.next + 1) % API_EVENTS_KEPT;
+    keep(&api->events, event);
     LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
 

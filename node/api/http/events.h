@@ -11,6 +11,8 @@ struct store_change;
 
 struct events {
     json_t *kept[API_EVENTS_KEPT]; /* a ring; the oldest is dropped */
+    size_t lens[API_EVENTS_KEPT];  /* as they are sent */
+    size_t len;                    /* their sum */
     size_t next;                   /* where the next goes */
 };
 

@@ -29,11 +29,10 @@
 #define API_VERSION     "1.47" /* offered, and ... */
 #define API_VERSION_MIN "1.24" /* ... still understood */
 
-#define API_BODY_MAX        (4 * MIB) /* of a JSON request; images stream and have no such limit */
-#define API_CONNECTIONS_MAX 512
-#define API_IDLE_TIMEOUT_S  120  /* of a connection without a request, or a request without bytes */
-#define API_EVENTS_KEPT     1024 /* for GET /events?since= */
-#define API_REMOTES_MAX     64
+#define API_BODY_MAX       (4 * MIB) /* of a JSON request; images stream and have no such limit */
+#define API_IDLE_TIMEOUT_S 120  /* of a connection without a request, or a request without bytes */
+#define API_EVENTS_KEPT    1024 /* for GET /events?since= */
+#define API_REMOTES_MAX    64
 
 struct admit;
 struct api;

@@ -10,7 +10,7 @@
 #include "node/api/http/server.h"
 #include "node/remote/listener.h"
 
-_Static_assert(LISTENER_SESSIONS_MAX + 2 * ANONYMOUS_CLIENTS_MAX < API_CONNECTIONS_MAX,
+_Static_assert(LISTENER_SESSIONS_MAX + 2 * ANONYMOUS_CLIENTS_MAX < STREAMS_LIMIT_MIN,
                "the socket stays usable");
 
 static struct remote_client *find(struct api *api, int fd)

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
@@ -104,6 +105,23 @@ static void check_client(struct request *r)
     }
 }
 
+/* Streams are refused first, so that short requests are still answered. */
+static void check_room(struct request *r)
+{
+    bool is_stream = r->route != NULL && (r->route->flags & ROUTE_STREAM) != 0;
+    unsigned limit = r->api->streams_limit + (is_stream ? 0 : SPARE_CONNECTIONS);
+
+    if (r->refusal != 0 || r->api->connection_count <= limit)
+        return;
+    r->refusal = MHD_HTTP_SERVICE_UNAVAILABLE;
+    (void)snprintf(
+        r->message, sizeof(r->message),
+        "the daemon has %u connections already; end some clients that follow logs, events "
+        "or statistics",
+        limit);
+    log_warn_limited("refused", "api", "request refused: %s", r->message);
+}
+
 struct request *request_new(struct api *api, struct MHD_Connection *conn, const char *method,
                             const char *url)
 {
@@ -128,6 +146,7 @@ struct request *request_new(struct api *api, struct MHD_Connection *conn, const 
     else
         find_route(r, method);
     check_client(r);
+    check_room(r);
     return r;
 }
 

@@ -19,6 +19,7 @@ enum route_flag {
     ROUTE_PUBLIC = 16,    /* also served on the metrics address */
     ROUTE_UNAUDITED = 32, /* a POST that changes nothing worth logging */
     ROUTE_PROGRESS = 64,  /* clients take the end of the stream for success, as with ROUTE_UPLOAD */
+    ROUTE_STREAM = 128,   /* may keep its connection for ever: refused first when there are many */
 };
 
 /* In a pattern "*" stands for one part of a path and "**" for one or more: images have

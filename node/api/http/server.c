@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -272,6 +273,33 @@ static void on_log(void *cls, const char *format, va_list args)
         log_warn_limited("http", "api", "%s", line);
 }
 
+static unsigned connections_max(const struct api *api)
+{
+    return api->streams_limit + 2 * SPARE_CONNECTIONS;
+}
+
+static void on_connection(void *cls, struct MHD_Connection *conn, void **context,
+                          enum MHD_ConnectionNotificationCode code)
+{
+    struct api *api = cls;
+
+    if (code != MHD_CONNECTION_NOTIFY_STARTED)
+        api->connection_count--;
+    else if (++api->connection_count == connections_max(api))
+        log_warn_limited("connections", "api",
+                         "the limit of %u connections is reached; further clients wait",
+                         connections_max(api));
+    remote_clients_notify(api, conn, context, code);
+}
+
+static unsigned find_streams_limit(void)
+{
+    struct rlimit files;
+
+    CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
+    return (unsigned)MIN(MAX(files.rlim_cur / 2, STREAMS_LIMIT_MIN), STREAMS_LIMIT_MAX);
+}
+
 static int start_daemon(struct api *api)
 {
     unsigned flags =
@@ -280,9 +308,9 @@ static int start_daemon(struct api *api)
     api->daemon = MHD_start_daemon(
         flags, 0, NULL, NULL, on_access, api, MHD_OPTION_EXTERNAL_LOGGER, on_log, NULL,
         MHD_OPTION_LISTEN_SOCKET, api->listen_fd, MHD_OPTION_NOTIFY_COMPLETED, on_completed, api,
-        MHD_OPTION_CONNECTION_LIMIT, (unsigned)API_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
+        MHD_OPTION_CONNECTION_LIMIT, connections_max(api), MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)API_IDLE_TIMEOUT_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY,
-        MHD_OPTION_NOTIFY_CONNECTION, remote_clients_notify, api, MHD_OPTION_END);
+        MHD_OPTION_NOTIFY_CONNECTION, on_connection, api, MHD_OPTION_END);
     return api->daemon == NULL ? -ENOMEM : 0;
 }
 
@@ -360,6 +388,7 @@ int server_open(const struct api_config *cfg, const struct router *router, struc
         return -ENOMEM;
     api->cfg = *cfg;
     api->router = router;
+    api->streams_limit = find_streams_limit();
     list_init(&api->requests);
     list_init(&api->execs);
     list_init(&api->upgraded);

@@ -36,11 +36,18 @@
 #define DISCARD_MAX         (64 * MIB)  /* of the body of a request that was refused */
 #define MESSAGE_MAX         1024
 
+/* Connections at which streams are refused: half of the process's descriptors, within these bounds. */
+#define STREAMS_LIMIT_MIN 512
+#define STREAMS_LIMIT_MAX 4096
+#define SPARE_CONNECTIONS \
+    128 /* for other requests; as many again can be told that they are refused */
+
 struct api {
     struct api_config cfg;
     const struct router *router;
     struct MHD_Daemon *daemon;
     int listen_fd;
+    unsigned connection_count, streams_limit;
     struct remote_clients remote;
     uv_poll_t poll;         /* libmicrohttpd's epoll descriptor */
     uv_timer_t timer;       /* its deadline */

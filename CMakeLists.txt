@@ -325,7 +325,8 @@ shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
 shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfig::UV
   PURE_FILES space_rules.c)
-shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_object node_space)
+shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_object node_space
+  LIBS PkgConfig::UV)
 shoal_library(node_peer DIR node/peer
   USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_relay.c image_search.c)

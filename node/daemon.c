@@ -21,6 +21,7 @@
 #include "node/daemon_options.h"
 #include "node/host/api_socket.h"
 #include "node/host/log_output.h"
+#include "node/host/loop_check.h"
 #include "node/host/sd_notify.h"
 #include "node/host/state_lock.h"
 #include "node/local/local.h"
@@ -447,6 +448,19 @@ static int start(struct daemon *d)
     return rc < 0 ? rc : uv_signal_start(&d->power, on_power, SIGPWR);
 }
 
+static void run_loop(struct daemon *d)
+{
+#ifdef SHOAL_DCHECK
+    static struct loop_check check;
+
+    loop_check_open(&check, &d->loop);
+#endif
+    (void)uv_run(&d->loop, UV_RUN_DEFAULT);
+#ifdef SHOAL_DCHECK
+    loop_check_close(&check);
+#endif
+}
+
 int daemon_main(int argc, char **argv, const char *commit)
 {
     static struct daemon daemon;
@@ -477,7 +491,7 @@ int daemon_main(int argc, char **argv, const char *commit)
         return shutdown_main(&d->options);
     if (lock_state(&d->options, &d->state_lock) < 0 || start(d) < 0)
         return 1;
-    (void)uv_run(&d->loop, UV_RUN_DEFAULT);
+    run_loop(d);
     local_free(d->local);
     rc = d->traffic == NULL ? 0 : traffic_leave(d->traffic, d->options.state_dir, d->state_lock);
     if (rc < 0)

@@ -364,6 +364,13 @@ interrupted() {
     kill -KILL -- "-$CHILD" 2>/dev/null
 }
 
+# Keeps each report of the daemons' loop check with the line before it. They fail no test: a busy disk causes some.
+keep_slow_turns() {
+    local found
+    found=$(grep -shB 1 --no-group-separator 'slow turn' "$WORK"/*/log) || [ -n "$found" ] || return 0
+    printf '== %s\n%s\n' "$PWD/$(basename "$0")" "$found" >>"$SHOAL_BUILD/slow-turns.log"
+}
+
 guard() { # ARGUMENTS OF THE SCRIPT..
     local status=0
     INTERRUPTED='' CHILD=
@@ -380,6 +387,7 @@ guard() { # ARGUMENTS OF THE SCRIPT..
     kill -KILL -- "-$CHILD" 2>/dev/null # what it left in the background
     [ ! -s "$WORK/crashes" ] || { cat "$WORK/crashes" >&2; status=1; }
     [ -z "$INTERRUPTED" ] || status=130
+    keep_slow_turns
     HOSTS=0
     [ ! -s "$WORK/owner" ] || read -r _ _ HOSTS <"$WORK/owner"
     if [ -n "${KEEP:-}" ] && [ -z "$INTERRUPTED" ] && [ "$HOSTS" -gt 0 ]; then

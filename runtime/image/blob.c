@@ -274,11 +274,13 @@ static int prune_entry(void *arg, int dir_fd, const char *name)
     char text[DIGEST_TEXT_LEN + 8];
     struct digest digest;
     struct stat st;
-    int rc = 0;
+    int fd, rc = 0;
 
     (void)snprintf(text, sizeof(text), "sha256:%.70s", name);
     if (digest_parse(slice_of_str(text), &digest) == 0 && p->keep(p->arg, &digest))
         return 0;
+    /* The loop takes the mutex too. Freeing the blocks takes long, and happens when this is closed. */
+    fd = openat(dir_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     uv_mutex_lock(&p->store->mutex);
     if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
         !is_covered(p->store, &st.st_mtim)) {
@@ -290,6 +292,8 @@ static int prune_entry(void *arg, int dir_fd, const char *name)
         }
     }
     uv_mutex_unlock(&p->store->mutex);
+    if (fd >= 0)
+        close(fd);
     return rc;
 }
 

@@ -114,8 +114,12 @@ static int take_hosts(const struct create_host *h, struct container_spec *spec, 
         if (colon == NULL)
             return fault_set(err, ERR_INVALID,
                              "HostConfig.ExtraHosts: '%.64s': must be NAME:ADDRESS", item);
-        (void)snprintf(line, sizeof(line), "%.200s %.*s", colon + 1, (int)MIN(colon - item, 255),
-                       item);
+        if (colon - item > 255 || strlen(colon + 1) > 255)
+            return fault_set(
+                err, ERR_INVALID,
+                "HostConfig.ExtraHosts: '%.64s': name and address must be at most 255 bytes each",
+                item);
+        (void)snprintf(line, sizeof(line), "%.255s %.*s", colon + 1, (int)(colon - item), item);
         rc = str_list_append(&spec->hosts, line);
         if (rc < 0)
             return rc;

@@ -1,5 +1,6 @@
 #include "node/api/containers/log_details.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,6 +8,9 @@
 #include "node/api/http/filters.h"
 
 #define NAME_LEN_MAX 256
+
+static const char omitted[] = "omitted=details+beyond+4096+bytes";
+static_assert(LOG_DETAILS_MAX == 4096, "matches the text");
 
 static void put_escaped(struct buf *b, struct slice text)
 {
@@ -25,9 +29,10 @@ static void put_escaped(struct buf *b, struct slice text)
 static void add_pair(char out[LOG_DETAILS_MAX], const char *name, struct slice value)
 {
     size_t len = strlen(out);
+    bool has_omitted = strstr(out, omitted) != NULL;
     struct buf pair;
 
-    buf_init(&pair, LOG_DETAILS_MAX - len);
+    buf_init(&pair, LOG_DETAILS_MAX - len - (has_omitted ? 0 : sizeof(omitted)));
     buf_put_str(&pair, len > 0 ? "," : "");
     put_escaped(&pair, slice_of_str(name));
     buf_put_byte(&pair, '=');
@@ -35,6 +40,8 @@ static void add_pair(char out[LOG_DETAILS_MAX], const char *name, struct slice v
     buf_put_byte(&pair, '\0');
     if (buf_error(&pair) == 0)
         memcpy(out + len, pair.ptr, pair.len);
+    else if (!has_omitted)
+        (void)snprintf(out + len, LOG_DETAILS_MAX - len, "%s%s", len > 0 ? "," : "", omitted);
     buf_deinit(&pair);
 }
 

@@ -5,7 +5,7 @@
 #include "base/fields/fields.h"
 #include "node/object/log_tag.h"
 
-#define LOG_DETAILS_MAX 2048
+#define LOG_DETAILS_MAX 4096
 
 struct log_subject {
     const struct str_map *options; /* of the log driver */
@@ -16,7 +16,7 @@ struct log_subject {
 
 /* Appends to the text in `out` what the options labels, labels-regex, env, env-regex and tag select, as
  * "name=value", escaped as in a URL's query and separated by commas. A pair that does not fit is left
- * out. */
+ * out, and a pair "omitted" says so. */
 void log_details_append(char out[LOG_DETAILS_MAX], const struct log_subject *of);
 
 #endif /* NODE_API_CONTAINERS_LOG_DETAILS_H */

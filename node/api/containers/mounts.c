@@ -131,7 +131,8 @@ static int add_mount(struct container_spec *spec, const struct create_mount *fro
     return take_volume_options(m, &from->volume, err);
 }
 
-static int add_tmpfs(struct container_spec *spec, const struct str_map_item *from)
+static int add_tmpfs(struct container_spec *spec, const struct str_map_item *from,
+                     struct fault *err)
 {
     struct container_mount *m = LIST_ADD(&spec->mounts);
     char copy[1024], *save = NULL;
@@ -140,7 +141,10 @@ static int add_tmpfs(struct container_spec *spec, const struct str_map_item *fro
     if (rc < 0)
         return rc;
     m->kind = CONTAINER_MOUNT_TMPFS;
-    (void)snprintf(copy, sizeof(copy), "%s", from->value);
+    if ((size_t)snprintf(copy, sizeof(copy), "%s", from->value) >= sizeof(copy))
+        return fault_set(err, ERR_INVALID,
+                         "HostConfig.Tmpfs: the options of %.200s must be at most %zu bytes",
+                         from->key, sizeof(copy) - 1);
     for (char *word = strtok_r(copy, ",", &save); rc == 0 && word != NULL;
          word = strtok_r(NULL, ",", &save))
         rc = str_list_append(&m->options, word);
@@ -158,7 +162,7 @@ int container_create_mounts(const struct container_create *msg, struct container
     for (size_t i = 0; rc == 0 && i < h->mounts.count; i++)
         rc = add_mount(spec, &h->mounts.items[i], err);
     for (size_t i = 0; rc == 0 && i < h->tmpfs.count; i++)
-        rc = add_tmpfs(spec, &h->tmpfs.items[i]);
+        rc = add_tmpfs(spec, &h->tmpfs.items[i], err);
     for (size_t i = 0; rc == 0 && i < msg->volumes.count; i++) {
         if (container_mount_at(spec, msg->volumes.items[i].key) == NULL)
             rc = set_mount(LIST_ADD(&spec->mounts), "", msg->volumes.items[i].key);

@@ -1,5 +1,6 @@
 /* Past a limit comes a message, never a shorter answer. */
 #include <jansson.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -35,6 +36,23 @@ TEST(test_a_long_command_is_listed_whole_and_top_refuses_too_many_words)
                 "docker ps --no-trunc",
                 "1199 1200");
     assert_says(&w, "! docker top long $(yes -- -e | head -n 40) 2>&1", "at most 32 arguments");
+    world_close(&w);
+}
+
+TEST(test_long_values_of_a_container_are_not_cut_in_silence)
+{
+    struct world w;
+
+    NEEDS_HOST();
+    world_open_host(&w);
+    assert_says(&w, "! docker create --add-host $(printf %0256d 0):127.0.0.1 busybox sh 2>&1",
+                "at most 255 bytes");
+    assert_says(&w, "! docker create --tmpfs /t:size=$(printf %01024d 1),noexec busybox sh 2>&1",
+                "at most 1023 bytes");
+    assert_says(&w,
+                "docker run --name c -l a=$(printf %05000d 0) --log-opt labels=a busybox echo && "
+                "docker logs --details c",
+                "omitted=details+beyond+4096+bytes");
     world_close(&w);
 }
 
@@ -107,10 +125,13 @@ int main(int argc, char **argv)
         cmocka_unit_test_teardown(test_a_save_has_every_name, world_sweep_host),
         cmocka_unit_test_teardown(
             test_a_long_command_is_listed_whole_and_top_refuses_too_many_words, world_sweep_host),
+        cmocka_unit_test_teardown(test_long_values_of_a_container_are_not_cut_in_silence,
+                                  world_sweep_host),
         cmocka_unit_test(test_kept_events_are_bounded_by_bytes_and_can_be_read),
         cmocka_unit_test(test_streams_beyond_the_limit_are_refused_and_other_requests_answered),
     };
 
+    (void)signal(SIGPIPE, SIG_IGN); /* as the program does */
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -52,14 +52,23 @@ void container_release(struct container *c)
     free(c);
 }
 
+void container_ref(struct container *c)
+{
+    c->open_handles++;
+}
+
+void container_unref(struct container *c)
+{
+    if (--c->open_handles == 0 && c->freed)
+        container_release(c);
+}
+
 void container_handle_closed(uv_handle_t *handle)
 {
     struct container *c = handle->data;
-
     struct runtime *rt = c->rt;
 
-    if (--c->open_handles == 0 && c->freed)
-        container_release(c);
+    container_unref(c);
     runtime_handle_closed(rt);
 }
 
@@ -178,4 +187,15 @@ void container_emit(struct container *c, enum container_event_kind kind)
 bool container_is_running(const struct container *c)
 {
     return c->state.phase == PHASE_RUNNING;
+}
+
+enum work_pool container_pool(const struct container *c)
+{
+    const struct container_spec *spec = &c->record.spec;
+
+    for (size_t i = 0; i < spec->mounts.count; i++) {
+        if (spec->mounts.items[i].kind != CONTAINER_MOUNT_TMPFS)
+            return POOL_SLOW;
+    }
+    return c->record.volumes.count > 0 ? POOL_SLOW : POOL_QUICK;
 }

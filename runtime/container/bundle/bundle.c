@@ -39,16 +39,23 @@ static int open_root(const struct container *c)
     return fd;
 }
 
-static void read_in_root(int root_fd, const char *path, struct buf *out)
+/* A missing file is empty. Devices and pipes are never opened: some act on that alone. */
+static int read_in_root(int root_fd, const char *path, struct buf *out, struct fault *f)
 {
-    int fd = file_open_in_root(root_fd, path, O_RDONLY | O_NONBLOCK, 0);
+    int fd = file_open_in_root(root_fd, path, O_PATH, 0), rc = 0;
     struct stat st;
 
+    if (fd == -EMFILE || fd == -ENFILE || fd == -ENOMEM)
+        return fault_system(f, fd, "%s", path);
     if (fd < 0)
-        return;
+        return 0;
     if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
-        IGNORE(file_read_fd(fd, out)); /* a larger file is cut */
+        rc = file_read(AT_FDCWD, path_of("/proc/self/fd/%d", fd).text, out);
     close(fd);
+    if (rc == ERR_TOO_LARGE)
+        return fault_set(f, ERR_INVALID, "the container's %s is larger than %d MiB", path,
+                         (int)(USERDB_BYTES_MAX / MIB));
+    return rc < 0 ? fault_system(f, rc, "%s", path) : 0;
 }
 
 int launch_user_in(int root, const char *user_text, const struct str_list *groups, struct user *out,
@@ -59,9 +66,11 @@ int launch_user_in(int root, const char *user_text, const struct str_list *group
 
     buf_init(&passwd, USERDB_BYTES_MAX);
     buf_init(&group, USERDB_BYTES_MAX);
-    read_in_root(root, "/etc/passwd", &passwd);
-    read_in_root(root, "/etc/group", &group);
-    rc = user_resolve(user_text, groups, buf_slice(&passwd), buf_slice(&group), out, f);
+    rc = read_in_root(root, "/etc/passwd", &passwd, f);
+    if (rc == 0)
+        rc = read_in_root(root, "/etc/group", &group, f);
+    if (rc == 0)
+        rc = user_resolve(user_text, groups, buf_slice(&passwd), buf_slice(&group), out, f);
     buf_deinit(&passwd);
     buf_deinit(&group);
     return rc;
@@ -270,11 +279,19 @@ int bundle_find_sources(struct container *c, struct sources *out, struct fault *
 
 /* --- Files of the bundle */
 
+/* The container can write to these files, so they are on disk, as its root file system is. In the run
+ * directory it could fill the host's /run. */
+static struct path etc_path(const struct container *c, const char *name)
+{
+    return path_of("%s/%s", c->state_dir.text, name);
+}
+
 static int write_text(const struct container *c, const char *name, struct buf *text, int rc,
                       struct fault *f)
 {
-    struct path p = path_of("%s/%s", c->run_dir.text, name);
+    struct path p = etc_path(c, name);
 
+    (void)unlink(p.text); /* an earlier run may have changed its mode and owner */
     if (rc == 0)
         rc = file_write(p.text, buf_slice(text), 0644);
     buf_clear(text);
@@ -440,9 +457,9 @@ static int write_config_json(struct container *c, const struct sources *sources,
 {
     const struct container_spec *spec = &c->record.spec;
     struct path rootfs = path_of("%s/rootfs", c->run_dir.text);
-    struct path hosts = path_of("%s/hosts", c->run_dir.text);
-    struct path resolv = path_of("%s/resolv.conf", c->run_dir.text);
-    struct path hostname = path_of("%s/hostname", c->run_dir.text);
+    struct path hosts = etc_path(c, "hosts");
+    struct path resolv = etc_path(c, "resolv.conf");
+    struct path hostname = etc_path(c, "hostname");
     struct file_paths files = { 0 };
     struct sharing sharing = { 0 };
     struct user *user = calloc(1, sizeof(*user));

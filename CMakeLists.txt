@@ -280,7 +280,7 @@ shoal_library(node_manager DIR node/manager
        node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)
 shoal_library(node_agent DIR node/agent
   USES base base_sys node_object runtime_spec runtime_image runtime overlaynet LIBS PkgConfig::UV
-  PURE_FILES agent.c rows.c unit.c unit_status.c translate.c translate_files.c translate_generic.c)
+  PURE_FILES agent.c footprint.c rows.c unit.c unit_status.c translate.c translate_files.c translate_generic.c)
 shoal_library(node_local DIR node/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)

@@ -144,6 +144,8 @@ static int on_task_row(struct agent *a, const struct assigned *before, const str
         return 0;
     }
     rc = add_unit(a, &row->task->id, &u);
+    if (rc == 0 && !u->footprint.is_known)
+        rc = footprint_read(row->task, &a->node_id, &u->footprint);
     if (rc < 0)
         return rc;
     if (u->task == NULL && u->status.state < row->task->status.state) {
@@ -464,6 +466,17 @@ static bool must_leave_first(struct agent *a, const struct unit *u, mono_ns now)
     return now < a->stops_at;
 }
 
+static struct id find_rival(const struct agent *a, const struct unit *u)
+{
+    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n)) {
+        const struct unit *other = omap_value(n);
+
+        if (unit_waits_for(u, other))
+            return other->id;
+    }
+    return (struct id){ "" };
+}
+
 static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
 {
     struct agent_operation op = { .task = u->task };
@@ -475,6 +488,8 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
         unit_cut_off(u, shut_down_text);
     if (cut_off_at(a, u) <= now)
         unit_cut_off(u, "no manager was reachable");
+    if (unit_may_start(u))
+        u->rival = find_rival(a, u);
     kind = unit_next(u, now, wall);
     if (kind == UNIT_NOTHING || (kind == AGENT_CONTAINER_STOP && must_leave_first(a, u, now)))
         return 0;

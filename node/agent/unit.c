@@ -23,6 +23,29 @@ static bool has_started(const struct unit *u)
     return u->containers[sidecars_start_order(&u->sidecars, 0)].started;
 }
 
+static bool is_unwanted(const struct unit *u)
+{
+    return desired(u) >= TASK_SHUTDOWN || u->cut_off != NULL;
+}
+
+/* --- One writer */
+
+bool unit_may_start(const struct unit *u)
+{
+    return u->token == 0 && desired(u) >= TASK_RUNNING && !is_unwanted(u) && !unit_is_ending(u) &&
+           u->containers[MAIN_CONTAINER].exists && !has_started(u);
+}
+
+bool unit_waits_for(const struct unit *u, const struct unit *other)
+{
+    bool stops = is_unwanted(other) || !task_is_live(other->task) || unit_is_ending(other);
+
+    return other != u &&
+           footprint_must_wait(u->task, &u->footprint, &other->footprint,
+                               stops ? RIVAL_STOPS : RIVAL_STAYS) &&
+           unit_is_active(other);
+}
+
 /* --- What next */
 
 static int choose(struct unit *u, enum agent_operation_kind kind, unsigned number)
@@ -54,6 +77,10 @@ static int next_towards_running(struct unit *u, wall_ns wall)
 
         if (op != UNIT_NOTHING || desired(u) < TASK_RUNNING)
             return op;
+        if (!id_is_none(&u->rival)) {
+            status_waiting(u);
+            return UNIT_NOTHING;
+        }
         status_advance(u, TASK_STARTING, "starting", wall);
     }
     if (!u->has_sandbox) /* adopted: the overlay must know it again */
@@ -109,7 +136,7 @@ static bool settle(struct unit *u, wall_ns wall)
 
 int unit_next(struct unit *u, mono_ns now, wall_ns wall)
 {
-    bool unwanted = desired(u) >= TASK_SHUTDOWN || u->cut_off != NULL;
+    bool unwanted = is_unwanted(u);
 
     if (!u->settled && u->task != NULL && !settle(u, wall))
         u->retry_at = mono_after(now, RETRY_FIRST_NS);
@@ -333,5 +360,6 @@ void unit_deinit(struct unit *u)
 {
     fields_deinit(&task_status_type, &u->status);
     sidecars_clear(&u->sidecars);
+    footprint_deinit(&u->footprint);
     str_clear(&u->outcome.err);
 }

@@ -17,6 +17,7 @@
 #define NODE_AGENT_UNIT_H
 
 #include "node/agent/agent.h"
+#include "node/agent/footprint.h"
 #include "node/object/sidecar.h"
 
 #define UNIT_OUTPUT_MAX 200 /* of a readiness check, in the status */
@@ -62,6 +63,9 @@ struct unit {
     struct unit_container containers[TASK_CONTAINERS_MAX]; /* by number */
     bool has_sandbox;
 
+    struct footprint footprint;
+    struct id rival; /* the task that has to stop before this one starts; or none */
+
     enum unit_readiness readiness;
     char readiness_output[UNIT_OUTPUT_MAX + 1];
 
@@ -88,6 +92,10 @@ enum { UNIT_NOTHING = -1 };
 
 /* What to do now: an agent_operation_kind, or UNIT_NOTHING. */
 int unit_next(struct unit *u, mono_ns now, wall_ns wall);
+
+/* Its start may be the next step: set `rival` before unit_next(). */
+bool unit_may_start(const struct unit *u);
+bool unit_waits_for(const struct unit *u, const struct unit *other);
 
 /* It has no row and nothing on this host: free it. */
 bool unit_is_gone(const struct unit *u);

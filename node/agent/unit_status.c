@@ -65,6 +65,16 @@ void status_retrying(struct unit *u, enum task_cause cause, const char *err)
         u->status.cause = cause;
 }
 
+void status_waiting(struct unit *u)
+{
+    char text[TEXT_MAX];
+
+    if (u->status.state >= TASK_STARTING) /* later ones belong to status_update() */
+        return;
+    (void)snprintf(text, sizeof(text), "waiting for task %.12s to stop", u->rival.text);
+    set_details(u, TASK_CAUSE_RIVAL, text, NULL);
+}
+
 /* --- The end */
 
 static void decide(struct unit *u, struct unit_outcome outcome, unsigned number, const char *err)

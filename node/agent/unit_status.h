@@ -10,6 +10,7 @@ void status_advance(struct unit *u, enum task_state state, const char *message, 
 
 /* The same state, with the error that keeps it from advancing. */
 void status_retrying(struct unit *u, enum task_cause cause, const char *err);
+void status_waiting(struct unit *u); /* for its rival */
 
 /* These decide the outcome, unless it is decided already. `number`: the container at fault. */
 void status_fail(struct unit *u, unsigned number, enum task_cause cause, const char *err);

@@ -61,7 +61,22 @@ enum task_cause {
     TASK_CAUSE_READINESS = 2, /* it runs, but its readiness check fails */
     TASK_CAUSE_SIDECAR = 3,   /* `message` names the sidecar that it waits for */
     TASK_CAUSE_STOPPING = 4,  /* it has failed or finished; some of its containers still run */
+    TASK_CAUSE_RIVAL = 20,    /* `message` names the task that has to stop before this one starts */
 };
+
+/* Whether a task may run on its node beside another one of its slot. A number on the wire, too. */
+enum task_sharing {
+    TASK_SHARING_UNKNOWN = 0, /* made by a manager of 0.1 */
+    TASK_SHARING_ALONE = 1,
+    TASK_SHARING_BESIDE = 2, /* in a start-first update */
+};
+
+/* What a task takes the place of: node/control/tasks/replace.h. */
+#define SUCCESSION_FIELDS(X, S)                                        \
+    X(S, 1, ID, ANY, old_id, NULL, OPTIONAL)                           \
+    X(S, 2, U32, ANY, cause, NULL, OPTIONAL)  /* enum replace_cause */ \
+    X(S, 3, TIME, ANY, since, NULL, OPTIONAL) /* of the first attempt */
+FIELDS_STRUCT(succession, SUCCESSION_FIELDS);
 
 /* A task's addresses on one network, until it has stopped. */
 #define ATTACHMENT_FIELDS(X, S)                                                                 \
@@ -100,6 +115,8 @@ FIELDS_STRUCT(attachment, ATTACHMENT_FIELDS);
       OPTIONAL) /* desired once no node routes to it; 0: it is not leaving */                 \
     X(S, 23, TIME, ANY, leave_by, NULL, OPTIONAL) /* then whether they do or not */           \
     X(S, 30, LIST, OF(task_volume, OBJECT_LIST_MAX), volumes, NULL, OPTIONAL)                 \
+    X(S, 36, U32, ANY, sharing, NULL, OPTIONAL) /* enum task_sharing */                       \
+    X(S, 37, STRUCT, succession, succession, NULL, OPTIONAL)                                  \
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
     X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */
 FIELDS_STRUCT(task, TASK_FIELDS);

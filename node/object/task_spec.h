@@ -53,6 +53,11 @@ FIELDS_STRUCT(tmpfs_options, TMPFS_OPTIONS_FIELDS);
     X(S, 7, OPT, tmpfs_options, tmpfs_options, "TmpfsOptions", OPTIONAL)
 FIELDS_STRUCT(mount, MOUNT_FIELDS);
 
+static inline bool mount_is_named_volume(const struct mount *m)
+{
+    return m->type == MOUNT_VOLUME && !str_is_empty(m->source);
+}
+
 /* --- Secrets and configs as files in the container */
 #define FILE_TARGET_FIELDS(X, S)                                   \
     X(S, 1, STR, LEN(OBJECT_TEXT_LEN_MAX), name, "Name", REQUIRED) \

@@ -131,7 +131,7 @@ static void explain_back_off(struct explainer *e, struct why_reason *r, const st
                  EXPLAIN_ERR(str_or(r->err, "the task ended")), wait, r->attempt, max);
 }
 
-static void explain_lost(struct explainer *e, struct why_reason *r)
+static void explain_lost(struct explainer *e, struct why_reason *r, struct restart again)
 {
     const struct node *n = plan_get_node(&e->p, &r->node_id);
     const char *message = n == NULL ? NULL : n->status.message;
@@ -141,7 +141,9 @@ static void explain_lost(struct explainer *e, struct why_reason *r)
     explain_text(e, &r->message, "%s is down (%.*s): %s", explain_node_name(n),
                  EXPLAIN_ERR(str_or(message, "it was removed")),
                  service_is_global(&e->s->spec) ? "the task waits for the node to return"
-                                                : "the task will be replaced on another node");
+                 : !again.allowed
+                     ? "the job may have begun there, and its restart condition is none"
+                     : "the task will be replaced on another node");
 }
 
 /* Of a task on a node that is gone. False: no volume keeps it there. */
@@ -186,7 +188,7 @@ static void explain_dead(struct explainer *e, struct why_reason *r, const struct
 
     if (!task_state_is_terminal(of->task->status.state)) {
         if (!explain_tied(e, r, of->task))
-            explain_lost(e, r);
+            explain_lost(e, r, again);
         return;
     }
     if (!again.allowed) {
@@ -356,7 +358,9 @@ static void explain_not_ready(struct explainer *e, struct why_reason *r, const s
 
 static void explain_containers(struct explainer *e, struct why_reason *r, const struct task *t)
 {
-    r->code = t->status.cause == TASK_CAUSE_SIDECAR ? WHY_WAITS_FOR_SIDECAR : WHY_WAITS_FOR_NODE;
+    r->code = t->status.cause == TASK_CAUSE_SIDECAR ? WHY_WAITS_FOR_SIDECAR
+              : t->status.cause == TASK_CAUSE_RIVAL ? WHY_WAITS_FOR_PREDECESSOR
+                                                    : WHY_WAITS_FOR_NODE;
     explain_text(e, &r->message, "%s is %.*s", r->node, EXPLAIN_ERR(t->status.message));
 }
 
@@ -377,7 +381,8 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
         explain_waiting(e, r, of);
     else if (t->status.cause == TASK_CAUSE_READINESS && !str_is_empty(t->status.err))
         explain_not_ready(e, r, t);
-    else if ((t->status.cause == TASK_CAUSE_SIDECAR || t->status.cause == TASK_CAUSE_STOPPING) &&
+    else if ((t->status.cause == TASK_CAUSE_SIDECAR || t->status.cause == TASK_CAUSE_RIVAL ||
+              t->status.cause == TASK_CAUSE_STOPPING) &&
              !str_is_empty(t->status.message))
         explain_containers(e, r, t);
     else if (t->status.state < TASK_RUNNING)
@@ -576,6 +581,7 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
     explain_no_slots(&e, &slots);
     explain_update(&e, &slots);
     explain_stopping(&e);
+    explain_leaving(&e, &slots);
     explain_policies(&e, &slots);
     if (e.p.err == 0)
         explain_slots(&e, &slots);

@@ -41,6 +41,8 @@
     E(WHY_UPDATE_PAUSED, 23, "update_paused")                                                  \
     E(WHY_ROLLING_BACK, 24, "rolling_back")                                                    \
     E(WHY_ROLLBACK_PAUSED, 25, "rollback_paused")                                              \
+    E(WHY_MOVING, 70, "moving")             /* a task has yet to leave the node */             \
+    E(WHY_MOVE_BLOCKED, 71, "move_blocked") /* and needs help; at Until it is stopped */       \
     /* of a service that has converged: worth knowing */                                       \
     E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                \
     E(WHY_ROLLED_BACK, 31, "rolled_back")                                                      \

@@ -227,6 +227,16 @@ static void check_versions(struct checkup *c)
     }
 }
 
+static void check_moves(struct checkup *c, const struct service_why *why)
+{
+    for (size_t i = 0; i < why->reasons.count; i++)
+        if (why->reasons.items[i].code == WHY_MOVE_BLOCKED)
+            report(c, FINDING_MOVE_BLOCKED, SEVERITY_WARNING, &why->reasons.items[i].node_id,
+                   "`shoal service why` has the details; make room on another node, scale the "
+                   "service down, or undo the change of the node",
+                   "service %s: %s", why->name, why->reasons.items[i].message);
+}
+
 static void check_service(struct checkup *c, const struct service *s)
 {
     struct service_why why = { 0 };
@@ -247,6 +257,7 @@ static void check_service(struct checkup *c, const struct service *s)
                "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
                str_is_empty(first) ? "" : ": ", str_or_empty(first));
     }
+    check_moves(c, &why);
     fields_deinit(&service_why_type, &why);
 }
 

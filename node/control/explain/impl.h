@@ -33,6 +33,9 @@ void explain_placement(struct explainer *e, struct why_reason *r, const struct t
 /* update.c: the progress of an update or a rollback. */
 void explain_update(struct explainer *e, const struct slots *slots);
 
+/* leaving.c: tasks that are still on a node which they have to leave. */
+void explain_leaving(struct explainer *e, const struct slots *slots);
+
 /* policy.c: rebalancing, the schedule, autoscaling. */
 void explain_policies(struct explainer *e, const struct slots *slots);
 

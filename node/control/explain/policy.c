@@ -4,8 +4,8 @@
 
 #include "node/control/explain/impl.h"
 #include "node/control/policy/rebalance.h"
-#include "node/control/tasks/moves.h"
 #include "node/control/tasks/periodic.h"
+#include "node/control/tasks/replace.h"
 #include "node/control/tasks/replica_count.h"
 
 #define RUNS_SHOWN 5 /* `service inspect` has more */
@@ -33,7 +33,9 @@ static void explain_moves(struct explainer *e, const struct slots *slots)
     for (size_t i = 0; i < slots->count; i++) {
         const struct slot *slot = &slots->items[i];
 
-        r = rebalance_is_moving(&e->p, slot) ? explain_service_reason(e, WHY_REBALANCING) : NULL;
+        r = replace_state(&e->p, e->s, slot).cause == REPLACE_REBALANCE
+                ? explain_service_reason(e, WHY_REBALANCING)
+                : NULL;
         if (r != NULL)
             explain_text(e, &r->message,
                          "moving task %" PRIu64 " from %s to %s to even out the spread",
@@ -46,7 +48,9 @@ static void explain_moves(struct explainer *e, const struct slots *slots)
     r->until = resumes;
     explain_duration(resumes - e->p.now.wall, left);
     explain_text(e, &r->message,
-                 "a moved task did not start (see `service ps`); rebalancing pauses for %s", left);
+                 "a moved task did not start or failed soon after (see `service ps`); rebalancing "
+                 "pauses for %s",
+                 left);
 }
 
 static void explain_run(struct explainer *e, const struct job_run *run)

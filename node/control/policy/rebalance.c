@@ -7,6 +7,7 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/plan/settings.h"
 #include "node/control/policy/best_move.h"
+#include "node/control/tasks/replace.h"
 #include "node/object/sidecar.h"
 
 #define DELAY_DEFAULT_NS  (120 * NS_PER_S)
@@ -128,10 +129,15 @@ static mono_ns unsteady_for(struct plan *p, const struct service *s, const struc
 /* --- Which task, and where to */
 
 /* One failure alone does not count: tasks also fail when their node loses power. */
-static bool blames_node(const struct plan *p, const struct task *t)
+static bool blames_node(const struct plan *p, const struct service *s, const struct task *t)
 {
+    bool failed_its_move =
+        t->rebalanced &&
+        (t->running_since == 0 || (task_state_is_terminal(t->status.state) &&
+                                   t->status.timestamp - t->running_since <= update_monitor(s)));
+
     return t->updated_at > p->now.wall - FAILURE_MEMORY_NS &&
-           (t->status.state == TASK_REJECTED || (t->rebalanced && t->running_since == 0) ||
+           (t->status.state == TASK_REJECTED || failed_its_move ||
             (t->status.state == TASK_FAILED && t->restart_count > 1));
 }
 
@@ -142,9 +148,10 @@ static int compare_with_node(const void *id, const void *node)
 
 /* One for each verdict. Returns owned; NULL: no memory. */
 static struct balance_node *describe_nodes(const struct rebalancer *r, struct plan *p,
-                                           const struct placement *placement,
-                                           const struct verdicts *v, const struct tasks_view *tasks)
+                                           const struct service *s, const struct verdicts *v,
+                                           const struct tasks_view *tasks)
 {
+    const struct placement *placement = s->spec.task.placement;
     struct balance_node *nodes = calloc(v->count + 1, sizeof(*nodes));
 
     if (nodes == NULL)
@@ -167,7 +174,7 @@ static struct balance_node *describe_nodes(const struct rebalancer *r, struct pl
 
         if (n != NULL && task_is_live(t))
             n->tasks++;
-        else if (n != NULL && blames_node(p, t))
+        else if (n != NULL && blames_node(p, s, t))
             n->takes = false;
     }
     return nodes;
@@ -196,7 +203,7 @@ static const struct task *start_move(struct plan *p, const struct service *s,
 
         if (old == NULL || !id_is_none(&slot->older) || !id_equal(&old->node_id, &move->from->id))
             continue;
-        migrate_slot(p, s, slot);
+        replace_begin(p, s, slot, REPLACE_REBALANCE);
         t = p->err == 0 ? plan_edit_task(p, &slot->live) : NULL;
         if (t != NULL) {
             t->node_id = move->to->id;
@@ -229,7 +236,7 @@ static mono_ns examine(const struct rebalancer *r, struct plan *p, struct schedu
     if (*schedule == NULL)
         return RETRY_NS;
     verdicts = schedule_verdicts(*schedule, p, &probe);
-    nodes = describe_nodes(r, p, probe.spec.placement, &verdicts, &tasks);
+    nodes = describe_nodes(r, p, s, &verdicts, &tasks);
     wait = RETRY_NS;
     if (nodes == NULL)
         p->err = -ENOMEM;

@@ -8,6 +8,28 @@ static bool is_current(const struct service *s, const struct task *t)
     return t->job_iteration != NULL && t->job_iteration->index == service_iteration(s);
 }
 
+/* A node that is cut off may have started it without a report. */
+static bool may_have_begun(const struct task *t)
+{
+    return t->desired_state == TASK_COMPLETE && t->status.state >= TASK_ASSIGNED;
+}
+
+bool jobs_run_once(const struct service *s, const struct task *t)
+{
+    const struct restart_policy *policy = s->spec.task.restart;
+
+    return may_have_begun(t) && policy != NULL && policy->condition == RESTART_NONE;
+}
+
+/* A node that shuts down ends it anyway: if it may be repeated, that begins at once. */
+bool jobs_may_finish(struct plan *p, const struct service *s, const struct task *t)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+
+    return jobs_run_once(s, t) ||
+           (may_have_begun(t) && !task_is_dead(p, t) && n != NULL && !n->description.is_departing);
+}
+
 void jobs_retire(struct plan *p, const struct service *s)
 {
     struct tasks_view tasks;

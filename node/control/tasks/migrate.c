@@ -1,100 +1,71 @@
-/* Tasks leave a node that is drained, or that lost a label which their service wants. The replacement
- * runs first, unless the service asked for stop-first: then only as many move at a time as an update
- * replaces. Tasks of a job never overlap. A node that is about to leave or shut down is drained too,
- * but cannot wait long. */
-#include "node/control/schedule/constraint.h"
-#include "node/control/tasks/service.h"
+/* Which tasks leave a node that does not suit them any more, and when. With stop-first only as many move
+ * at a time as an update replaces; a node that is about to leave or shut down cannot wait for that. */
+#include "node/control/tasks/replace.h"
 
-#define REPLACEMENT_WAIT_NS (INT64_C(5) * 1000000000) /* on a departing node */
-
-static bool starts_first(const struct service *s)
-{
-    if (service_is_job(&s->spec))
-        return false;
-    return s->spec.update == NULL || s->spec.update->order == ORDER_START_FIRST;
-}
-
-/* A task with an older spec is checked by the update: update_is_dirty(). */
-static bool must_move(struct plan *p, const struct service *s, const struct task *t)
-{
-    const struct node *n = plan_get_node(p, &t->node_id);
-    const struct placement *placement = t->spec.placement;
-
-    if (n == NULL)
-        return false;
-    return node_is_drained(n) || (t->spec_version == s->spec_version && placement != NULL &&
-                                  !constraints_hold(&placement->constraints, n));
-}
-
-/* Its predecessor has stopped, and it does not serve yet. A task without a node, or one that has failed
- * before, may stay like this for long: it holds no other up. */
-static bool is_moving(struct plan *p, const struct slot *slot)
+/* Its predecessor has stopped, and it does not serve yet. A task without a node, one that has failed
+ * before and one that is overdue may stay like this for long: they hold no other up. */
+static bool is_moving(struct plan *p, const struct service *s, const struct slot *slot)
 {
     const struct task *t = plan_get_task(p, &slot->live);
+    wall_ns deadline;
 
-    return t != NULL && !slot->live_is_dead && t->restart_count == 0 &&
-           t->status.state >= TASK_ASSIGNED && !task_serves(p, t);
+    if (t == NULL || slot->live_is_dead || t->restart_count > 0 ||
+        t->status.state < TASK_ASSIGNED || task_serves(p, t))
+        return false;
+    deadline = replace_deadline(s, t->created_at);
+    if (deadline != 0 && deadline <= p->now.wall)
+        return false;
+    if (deadline != 0)
+        plan_wake_at(p, deadline);
+    return true;
 }
 
 static size_t room_to_move(struct plan *p, const struct service *s, const struct slots *slots)
 {
-    size_t room = SIZE_MAX;
+    size_t room = s->spec.update == NULL ? 1 : (size_t)s->spec.update->parallelism;
 
-    if (starts_first(s) || service_is_job(&s->spec) || s->spec.update->parallelism == 0)
-        return room;
-    room = (size_t)s->spec.update->parallelism;
+    if (room == 0 || service_is_job(&s->spec) || replace_starts_first(p, s, REPLACE_DRAIN))
+        return SIZE_MAX;
     for (size_t i = 0; i < slots->count && room > 0; i++)
-        room -= is_moving(p, &slots->items[i]);
+        room -= is_moving(p, s, &slots->items[i]);
     return room;
 }
 
-static bool is_on_departing_node(struct plan *p, const struct task *t)
+static enum replace_cause cause_of(struct plan *p, const struct service *s, const struct slot *slot)
 {
-    const struct node *n = t == NULL ? NULL : plan_get_node(p, &t->node_id);
+    const struct task *t = plan_get_task(p, &slot->live);
 
-    return n != NULL && n->description.is_departing;
+    if (t == NULL || slot->live_is_dead || slot->is_done)
+        return REPLACE_NO_CAUSE;
+    return replace_cause_to_begin(p, s, t);
 }
 
-bool migrate_may_wait(struct plan *p, const struct slot *slot)
+static bool has_to_move(struct plan *p, const struct service *s, const struct slots *slots)
 {
-    const struct task *stored = store_task(p->store, &slot->live);
-
-    if (stored == NULL || !is_on_departing_node(p, plan_get_task(p, &slot->older)))
-        return true;
-    if (stored->status.state < TASK_ASSIGNED ||
-        p->now.wall >= stored->created_at + REPLACEMENT_WAIT_NS)
-        return false;
-    plan_wake_at(p, stored->created_at + REPLACEMENT_WAIT_NS);
-    return true;
-}
-
-void migrate_slot(struct plan *p, const struct service *s, struct slot *slot)
-{
-    struct task *replacement;
-
-    if (!starts_first(s))
-        task_shut(p, &slot->live, TASK_SHUTDOWN);
-    replacement = service_new_task(p, s, &(struct slot){ .number = slot->number },
-                                   starts_first(s) ? TASK_RUNNING : TASK_READY, 0, 0);
-    if (replacement == NULL)
-        return;
-    slot->older = starts_first(s) ? slot->live : (struct id){ "" };
-    slot->live = replacement->id;
-    slot->count++;
+    for (size_t i = 0; i < slots->count; i++)
+        if (cause_of(p, s, &slots->items[i]) != REPLACE_NO_CAUSE)
+            return true;
+    return false;
 }
 
 void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
 {
-    size_t room = room_to_move(p, s, slots);
+    size_t room;
 
+    if (!has_to_move(p, s, slots))
+        return;
+    room = room_to_move(p, s, slots);
     for (size_t i = 0; i < slots->count && p->err == 0; i++) {
         struct slot *slot = &slots->items[i];
-        const struct task *t = plan_get_task(p, &slot->live);
+        enum replace_cause cause = cause_of(p, s, slot);
 
-        if (t == NULL || slot->live_is_dead || slot->is_done || !id_is_none(&slot->older) ||
-            (room == 0 && !is_on_departing_node(p, t)) || !must_move(p, s, t))
+        if (cause == REPLACE_NO_CAUSE)
             continue;
-        migrate_slot(p, s, slot);
-        room -= room > 0;
+        if (!id_is_none(&slot->older)) {
+            replace_retry(p, s, slot, (struct restart){ 0 });
+        } else if (room > 0 || cause == REPLACE_SHUTDOWN || cause == REPLACE_VOLUME) {
+            replace_begin(p, s, slot, cause);
+            room -= room > 0;
+        }
     }
 }

@@ -59,7 +59,7 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
     struct restart r = { .count = starts_over(s, dead) ? 1 : dead->restart_count + 1 };
 
     if (!task_state_is_terminal(dead->status.state)) { /* its node is gone: it has not failed */
-        r.allowed = true;
+        r.allowed = !jobs_run_once(s, dead);
         r.count = 0;
         return r;
     }

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "node/control/schedule/constraint.h"
-#include "node/control/tasks/moves.h"
 #include "node/control/tasks/periodic.h"
+#include "node/control/tasks/replace.h"
 
 uint64_t service_replicas(const struct service_spec *spec)
 {
@@ -69,6 +69,7 @@ struct task *service_new_task(struct plan *p, const struct service *s, const str
     t->spec_version = s->spec_version;
     t->start_after = start_after;
     t->restart_count = restart_count;
+    t->sharing = TASK_SHARING_ALONE;
     t->status.state = TASK_NEW;
     t->status.timestamp = p->now.wall;
     rc = fields_copy(&task_spec_type, &s->spec.task, &t->spec);
@@ -95,7 +96,6 @@ static void restart_slot(struct plan *p, const struct service *s, struct slot *s
 {
     const struct task *dead = plan_get_task(p, &slot->live);
     struct restart r = restart_decide(p, s, dead);
-    struct task *t;
 
     if (!r.allowed)
         return; /* it stays as what it ended as; the slot counts as taken */
@@ -103,13 +103,10 @@ static void restart_slot(struct plan *p, const struct service *s, struct slot *s
         plan_wake_at(p, r.at); /* preparing is what failed: it waits too */
         return;
     }
-    task_shut(p, &slot->live, TASK_SHUTDOWN);
-    t = service_new_task(p, s, slot, TASK_READY, r.at, r.count);
-    if (t == NULL)
-        return;
-    slot->live = t->id;
-    slot->live_is_dead = false;
-    slot->count++;
+    if (task_state_is_terminal(dead->status.state) || !id_is_none(&slot->older))
+        replace_retry(p, s, slot, r);
+    else
+        replace_begin(p, s, slot, REPLACE_LOST);
 }
 
 void service_restart_dead(struct plan *p, const struct service *s, struct slots *slots)
@@ -177,6 +174,18 @@ static bool keeps_tasks(const struct service *s, const struct node *n)
            (placement == NULL || constraints_hold(&placement->constraints, n));
 }
 
+static void close_slot(struct plan *p, const struct service *s, struct slot *slot,
+                       enum task_state desired)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    if (t == NULL || (desired == TASK_SHUTDOWN && (slot->is_done || jobs_may_finish(p, s, t))))
+        return;
+    task_shut(p, &slot->live, desired);
+    task_shut(p, &slot->older, desired);
+    slot->older = (struct id){ "" };
+}
+
 static void reconcile_global_node(struct plan *p, const struct service *s, struct slots *slots,
                                   const struct node *n)
 {
@@ -184,8 +193,8 @@ static void reconcile_global_node(struct plan *p, const struct service *s, struc
     struct slot fresh = { .node_id = n->id };
 
     if (!keeps_tasks(s, n)) {
-        if (at != NULL && !id_is_none(&at->live) && !at->is_done)
-            task_shut(p, &at->live, TASK_SHUTDOWN);
+        if (at != NULL)
+            close_slot(p, s, at, TASK_SHUTDOWN);
         return;
     }
     if (!node_takes_tasks(n))
@@ -205,12 +214,12 @@ static void reconcile_global(struct plan *p, const struct service *s, struct slo
     for (size_t i = 0; i < slots->count; i++) {
         struct slot *at = &slots->items[i];
 
-        if (plan_get_node(p, &at->node_id) == NULL && !id_is_none(&at->live))
-            task_shut(p, &at->live, TASK_REMOVE);
+        if (plan_get_node(p, &at->node_id) == NULL)
+            close_slot(p, s, at, TASK_REMOVE);
     }
 }
 
-/* --- What may start, and what has been replaced */
+/* --- What may start */
 
 /* Another task of the slot has not stopped yet, on a node that can still stop it. */
 static bool predecessor_runs(struct plan *p, const struct task *const *slot, size_t count)
@@ -251,17 +260,6 @@ static void start_prepared(struct plan *p, const struct service *s)
     for (size_t i = 0, end; i < tasks.count; i = end) {
         end = slot_end(&tasks, i);
         start_slot(p, s, tasks.items + i, end - i);
-    }
-}
-
-static void retire_replaced(struct plan *p, const struct slots *slots)
-{
-    for (size_t i = 0; i < slots->count; i++) {
-        const struct task *live = plan_get_task(p, &slots->items[i].live);
-
-        if (!id_is_none(&slots->items[i].older) && live != NULL &&
-            (task_is_ready(live) || !migrate_may_wait(p, &slots->items[i])))
-            task_shut(p, &slots->items[i].older, TASK_SHUTDOWN);
     }
 }
 
@@ -362,13 +360,12 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     s = plan_get_service(p, service_id);
     jobs_retire(p, s);
     slots = slots_of(p, s);
-    rebalance_cancel(p, s, &slots);
+    replace_advance(p, s, &slots);
     if (!periodic_is_waiting(p, s))
         reconcile_slots(p, s, &slots);
     if (!service_is_job(&s->spec))
         update_reconcile(p, service_id, &slots);
     s = plan_get_service(p, service_id);
-    retire_replaced(p, &slots);
     tasks_leave(p, service_id);
     start_prepared(p, s);
     refresh_ports(p, service_id);
@@ -376,5 +373,7 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
         place_tasks(p, a, schedule, service_id);
     else
         block_tasks(p, service_id, why.text);
+    replace_make_room(p, s, *schedule, &slots);
+    replace_advance(p, s, &slots); /* new tasks have their nodes now */
     history_trim(p, service_id);
 }

@@ -2,7 +2,7 @@
  *
  * Everything is computed from the store, so a new leader continues where the last one stopped. A
  * replicated service has slots 1 .. n, a global one a slot on every suitable node. A slot has at most
- * one task that is meant to run, and at most one more that is being replaced.
+ * one task that is meant to run, and at most one more that is being replaced (replace.h).
  *
  *   READY -> RUNNING   a replacement is prepared, then waits until its predecessor has stopped and
  *                      start_after has come
@@ -44,6 +44,8 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **s,
 struct tasks_view tasks_by_slot(struct plan *p, const struct id *service_id);
 size_t slot_end(const struct tasks_view *tasks, size_t begin);
 struct slots slots_of(struct plan *p, const struct service *s);
+/* Sets what follows from the slot's live task. */
+void slot_look_at_live(struct plan *p, const struct service *s, struct slot *slot);
 
 /* restart.c: whether and when a slot gets a new task after `dead` has stopped. */
 struct restart {
@@ -69,12 +71,6 @@ void history_trim(struct plan *p, const struct id *service_id);
 /* migrate.c: replaces tasks whose node does not suit them any more. */
 void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots);
 
-/* migrate.c: whether the slot's older task may go on waiting for its replacement. */
-bool migrate_may_wait(struct plan *p, const struct slot *slot);
-
-/* migrate.c: replaces the slot's task, in the order of the service's updates. */
-void migrate_slot(struct plan *p, const struct service *s, struct slot *slot);
-
 /* scale_down.c: removes the tasks of `surplus` slots. */
 void scale_down(struct plan *p, struct slots *slots, size_t surplus);
 
@@ -82,6 +78,11 @@ void scale_down(struct plan *p, struct slots *slots, size_t surplus);
  * at a time, until every slot has completed. */
 void jobs_retire(struct plan *p, const struct service *s);
 void jobs_reconcile(struct plan *p, const struct service *s, struct slots *slots);
+
+/* jobs.c: the task may have begun the work of a job that must not be done twice. */
+bool jobs_run_once(const struct service *s, const struct task *t);
+/* jobs.c: it may have begun the work of a job, and is left to end it on a node that it should leave. */
+bool jobs_may_finish(struct plan *p, const struct service *s, const struct task *t);
 
 /* update.c: replaces dirty tasks, at most `parallelism` slots at a time. */
 void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots);

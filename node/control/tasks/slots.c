@@ -42,9 +42,11 @@ size_t slot_end(const struct tasks_view *tasks, size_t begin)
 
 /* --- Places */
 
-/* The newer of two live tasks is the slot's; created_at orders, the id breaks ties. */
+/* The newer of two live tasks is the slot's. Tasks from a manager of 0.1 name no predecessor. */
 static bool is_newer(const struct task *a, const struct task *b)
 {
+    if (id_equal(&a->succession.old_id, &b->id) || id_equal(&b->succession.old_id, &a->id))
+        return id_equal(&a->succession.old_id, &b->id);
     if (a->spec_version != b->spec_version)
         return a->spec_version > b->spec_version;
     if (a->created_at != b->created_at)
@@ -69,7 +71,7 @@ static void count_in(struct plan *p, struct slot *slot, const struct task *t)
     }
 }
 
-static void look_at_live(struct plan *p, const struct service *s, struct slot *slot)
+void slot_look_at_live(struct plan *p, const struct service *s, struct slot *slot)
 {
     const struct task *live = plan_get_task(p, &slot->live);
 
@@ -97,7 +99,7 @@ struct slots slots_of(struct plan *p, const struct service *s)
                 count_in(p, &at, tasks.items[j]);
         if (at.count == 0)
             continue;
-        look_at_live(p, s, &at);
+        slot_look_at_live(p, s, &at);
         slots.items[slots.count++] = at;
     }
     return slots;

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/control/tasks/replace.h"
 #include "node/control/tasks/replica_count.h"
-#include "node/control/tasks/service.h"
 
 #define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
 #define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
@@ -34,19 +34,31 @@ static int64_t monitor_of(const struct update_config *c)
     return c->monitor == NULL || *c->monitor == 0 ? MONITOR_DEFAULT : *c->monitor;
 }
 
+int64_t update_monitor(const struct service *s)
+{
+    return monitor_of(config_of(s));
+}
+
+int64_t update_deadline(const struct service *s)
+{
+    const int64_t *given = config_of(s)->progress_deadline;
+
+    return given == NULL ? DEADLINE_DEFAULT : *given;
+}
+
 int64_t update_pause(const struct service *s)
 {
     return MAX(config_of(s)->delay, monitor_of(config_of(s)));
 }
 
 /* Two tasks on one node cannot both have its port. */
-static bool starts_first(const struct service *s, const struct update_config *c)
+bool update_starts_first(const struct service *s)
 {
     for (size_t i = 0; i < s->endpoint.ports.count; i++)
         if (s->endpoint.ports.items[i].publish_mode == PUBLISH_HOST &&
             s->endpoint.ports.items[i].published_port != 0)
             return false;
-    return c->order == ORDER_START_FIRST;
+    return config_of(s)->order == ORDER_START_FIRST;
 }
 
 /* --- Slots */
@@ -72,23 +84,6 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct slot 
 static bool is_unready(const struct task *t)
 {
     return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
-}
-
-/* A start-first update that is rolled back still has the old task: it continues, its replacement stops. */
-static void keep_old_tasks(struct plan *p, const struct service *s, struct slots *slots)
-{
-    for (size_t i = 0; i < slots->count; i++) {
-        struct slot *slot = &slots->items[i];
-        const struct task *older = plan_get_task(p, &slot->older);
-
-        if (older == NULL || task_is_dead(p, older) || !is_dirty(p, s, slot) ||
-            update_is_dirty(s, older, plan_get_node(p, &older->node_id)))
-            continue;
-        task_shut(p, &slot->live, TASK_SHUTDOWN);
-        slot->live = older->id;
-        slot->older = (struct id){ "" };
-        slot->live_is_dead = false;
-    }
 }
 
 /* --- Progress */
@@ -132,6 +127,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     }
     if (is_unready(t) || !id_is_none(&slot->older)) {
         out->busy++;
+        out->settles_at = MAX(out->settles_at, replace_state(p, s, slot).proven_at);
         return;
     }
     if (t->status.state != TASK_RUNNING)
@@ -240,39 +236,14 @@ static void fail_update(struct plan *p, const struct service *s, const char *cau
 
 /* --- Replacing tasks */
 
-static void update_slot(struct plan *p, const struct service *s, struct slot *slot,
-                        const struct update_config *c)
-{
-    bool start_first = starts_first(s, c) && !slot->live_is_dead;
-    struct slot at = { .number = slot->number, .node_id = slot->node_id };
-    const struct task *old = plan_get_task(p, &slot->live);
-    /* One that has not run serves nobody, and would take the room of its replacement. */
-    bool keeps_old = start_first && old != NULL && old->status.state >= TASK_RUNNING;
-    struct task *t;
-
-    if (!keeps_old)
-        task_shut(p, &slot->live, TASK_SHUTDOWN);
-    t = service_new_task(p, s, &at, start_first ? TASK_RUNNING : TASK_READY, 0, 0);
-    if (t == NULL)
-        return;
-    if (keeps_old)
-        slot->older = slot->live;
-    else if (!start_first)
-        slot->older = (struct id){ "" };
-    slot->live = t->id;
-    slot->live_is_dead = false;
-    slot->count++;
-}
-
 /* Tasks that are not ready come first: the others are the ones that serve. */
-static void update_some(struct plan *p, const struct service *s, struct slots *slots,
-                        const struct update_config *c, size_t room)
+static void update_some(struct plan *p, const struct service *s, struct slots *slots, size_t room)
 {
     for (int pass = 0; pass < 2; pass++)
         for (size_t i = 0; i < slots->count && room > 0 && p->err == 0; i++)
             if ((pass > 0 || is_unready(plan_get_task(p, &slots->items[i].live))) &&
                 is_dirty(p, s, &slots->items[i])) {
-                update_slot(p, s, &slots->items[i], c);
+                replace_begin(p, s, &slots->items[i], REPLACE_UPDATE);
                 room--;
             }
 }
@@ -285,10 +256,11 @@ static void note_progress(struct plan *p, const struct id *id)
         s->update_status->progressed_at = p->now.wall;
 }
 
-static bool is_stuck(struct plan *p, const struct service *s, const struct update_config *c)
+/* A task that is being monitored is progress. */
+static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
 {
-    int64_t deadline = c->progress_deadline == NULL ? DEADLINE_DEFAULT : *c->progress_deadline;
-    wall_ns at = s->update_status->progressed_at + deadline;
+    int64_t deadline = update_deadline(s);
+    wall_ns at = MAX(update_later(s->update_status->progressed_at, deadline), now->settles_at);
 
     if (deadline == 0)
         return false;
@@ -340,11 +312,11 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots)
         return;
     }
     if (now.dirty > 0 && now.busy < parallelism) {
-        update_some(p, s, slots, c, parallelism - now.busy);
+        update_some(p, s, slots, parallelism - now.busy);
         note_progress(p, id);
         return;
     }
-    if (is_stuck(p, s, c)) {
+    if (is_stuck(p, s, &now)) {
         (void)snprintf(cause, sizeof(cause),
                        "due to no progress within the deadline: %zu of %zu tasks do not run",
                        now.busy, now.total);
@@ -368,7 +340,7 @@ static void catch_up(struct plan *p, const struct service *s, struct slots *slot
     struct update_progress now = update_measure(p, s, slots);
 
     if (now.dirty > 0 && now.busy < parallelism_of(c))
-        update_some(p, s, slots, c, parallelism_of(c) - now.busy);
+        update_some(p, s, slots, parallelism_of(c) - now.busy);
 }
 
 void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)
@@ -376,7 +348,6 @@ void update_reconcile(struct plan *p, const struct id *service_id, struct slots 
     const struct service *s = plan_get_service(p, service_id);
     enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
 
-    keep_old_tasks(p, s, slots);
     switch (state) {
     case UPDATE_PAUSED:
     case UPDATE_ROLLBACK_PAUSED:

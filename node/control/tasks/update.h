@@ -19,6 +19,17 @@ bool update_specs_differ(const struct task_spec *a, const struct task_spec *b);
  * update delay and the monitor time. */
 int64_t update_pause(const struct service *s);
 
+/* Of the service's updates, or of its rollback while that lasts. A deadline of 0 is none. */
+int64_t update_monitor(const struct service *s);
+int64_t update_deadline(const struct service *s);
+bool update_starts_first(const struct service *s);
+
+/* Users may give any length of time. */
+static inline wall_ns update_later(wall_ns at, int64_t by)
+{
+    return at > INT64_MAX - by ? INT64_MAX : at + by;
+}
+
 /* `n` is the task's node; NULL: it has none yet, or it is gone. What GET /tasks shows with the filter
  * _up-to-date=true are the tasks that are not dirty. */
 bool update_is_dirty(const struct service *s, const struct task *t, const struct node *n);

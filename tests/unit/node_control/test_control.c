@@ -111,6 +111,8 @@ TEST(test_drain_replaces_before_it_stops)
     (void)world_settle(&w);
     assert_int_equal(world_count(&w, &web, TASK_RUNNING), 3); /* nobody was stopped yet */
     world_agents(&w);
+    world_advance(&w, 5 * SECOND); /* the monitor time */
+    world_agents(&w);
     world_agents(&w);
     for (uint64_t slot = 1; slot <= 3; slot++)
         assert_false(id_equal(&world_task(&w, &web, slot)->node_id, &w.nodes[1]));

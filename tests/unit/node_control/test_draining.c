@@ -173,6 +173,8 @@ TEST(test_the_old_task_stays_until_nodes_route_to_the_new_one)
     world_change(&w, &web, 1, "web:2", &update);
     for (int i = 0; i < 5; i++)
         world_agents(&w);
+    world_advance(&w, 5 * SECOND); /* the monitor time */
+    (void)world_settle(&w);
     assert_int_equal(world_count(&w, &web, TASK_RUNNING), 2);
     assert_int_equal(count_leaving(&w, &web), 1);
     assert_int_equal(count_stopping(&w, &web), 0);

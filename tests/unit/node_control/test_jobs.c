@@ -277,8 +277,7 @@ TEST(test_work_of_a_lost_node_is_done_elsewhere)
     world_deinit(&w);
 }
 
-/* Never two at a time: the next try waits until the one on the drained node has stopped. */
-TEST(test_a_drain_moves_work_that_is_under_way)
+TEST(test_a_drain_lets_work_that_is_under_way_finish)
 {
     struct store_iter it;
     const struct task *first = NULL;
@@ -294,10 +293,8 @@ TEST(test_a_drain_moves_work_that_is_under_way)
     while (!id_equal(&w.nodes[i], &first->node_id))
         i++;
     set_availability(&w, i, AVAILABILITY_DRAIN);
-    assert_int_equal(report_all(&w, &job, TASK_COMPLETE), 0);
-    world_agents(&w); /* the first has stopped, the second is prepared */
-    world_agents(&w);
-    assert_int_equal(world_count(&w, &job, TASK_SHUTDOWN), 1);
+    assert_int_equal(report_all(&w, &job, TASK_COMPLETE), 1);
+    assert_int_equal(store_count(w.store, OBJECT_TASK), 1);
     assert_int_equal(world_count(&w, &job, TASK_COMPLETE), 1);
     world_deinit(&w);
 }
@@ -378,7 +375,7 @@ int main(void)
         cmocka_unit_test(test_a_rollback_is_an_iteration_too),
         cmocka_unit_test(test_a_global_job_runs_once_on_every_node),
         cmocka_unit_test(test_work_of_a_lost_node_is_done_elsewhere),
-        cmocka_unit_test(test_a_drain_moves_work_that_is_under_way),
+        cmocka_unit_test(test_a_drain_lets_work_that_is_under_way_finish),
         cmocka_unit_test(test_numbers_that_were_not_given_are_filled_in),
         cmocka_unit_test(test_what_no_job_can_be_is_refused),
     };

@@ -231,6 +231,21 @@ TEST(test_tasks_with_volumes_of_their_image_stay)
     world_deinit(&w);
 }
 
+TEST(test_a_moved_task_that_fails_within_the_monitor_time_is_not_tried_again)
+{
+    struct world w;
+    struct store_iter it;
+
+    (void)start_uneven(&w, FOUR);
+    pass(&w, DELAY_S + 3);
+    assert_int_equal(store_first_of_node(w.store, &w.nodes[1], &it)->status.state, TASK_RUNNING);
+    report(&w, store_first_of_node(w.store, &w.nodes[1], &it), TASK_FAILED, "non-zero exit (1)");
+    pass(&w, 1800);
+    assert_int_equal(live_on(&w, 0), 4);
+    assert_int_equal(store_count(w.store, OBJECT_TASK), 5);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -241,6 +256,7 @@ int main(void)
         cmocka_unit_test(test_an_update_cancels_a_move_and_none_starts_during_it),
         cmocka_unit_test(test_any_history_ends_even_and_at_rest_without_a_missing_replica),
         cmocka_unit_test(test_tasks_with_volumes_of_their_image_stay),
+        cmocka_unit_test(test_a_moved_task_that_fails_within_the_monitor_time_is_not_tried_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,16 @@
+/* node/control/tasks/handover.h - What a replacement asks of a task's claimed volumes. Pure. */
+#ifndef NODE_CONTROL_TASKS_HANDOVER_H
+#define NODE_CONTROL_TASKS_HANDOVER_H
+
+#include "node/control/plan/plan.h"
+
+enum handover {
+    HANDOVER_NONE, /* no claim keeps the task on its node */
+    HANDOVER_STAY, /* its data is on no other node: it runs on, also in a drain */
+    HANDOVER_STOP, /* it stops now, so that the rest of its data can be copied */
+    HANDOVER_DONE, /* another node holds a volume: it stops, and its successor starts there */
+};
+
+enum handover handover_of(const struct plan *p, const struct task *t);
+
+#endif /* NODE_CONTROL_TASKS_HANDOVER_H */

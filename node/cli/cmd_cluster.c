@@ -90,6 +90,10 @@ static const struct option_def update_options[] = {
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
       .help = "validity of node certificates (default 2160h)" },
+    { .name = "down-after",
+      .kind = OPTION_DURATION,
+      .placeholder = "TIME",
+      .help = "time that an unreachable node keeps its tasks (default 1s)" },
     { .name = "gossip-key-period",
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
@@ -343,16 +347,32 @@ static int run_ca(struct invocation *in)
 
 /* --- Settings */
 
+#define HEARTBEATS_UNTIL_DOWN 3 /* part of Docker's API */
+
 static int usage(const char *option, const char *text)
 {
     (void)fprintf(stderr, "shoal: --%s %s: must be a length of time, such as 12h\n", option, text);
     return EXIT_USAGE;
 }
 
+static int set_down_after(json_t *spec, const char *text)
+{
+    int64_t ns;
+
+    if (duration_parse(slice_of_str(text), &ns) < 0 || ns < (int64_t)NS_PER_S) {
+        (void)fprintf(stderr, "shoal: --down-after %s: must be 1s or more\n", text);
+        return EXIT_USAGE;
+    }
+    (void)json_object_set_new(json_object_get(spec, "Dispatcher"), "HeartbeatPeriod",
+                              json_integer(ns / HEARTBEATS_UNTIL_DOWN));
+    return EXIT_OK;
+}
+
 static int change_settings(struct invocation *in, json_t *spec)
 {
     const char *expiry = args_text(&in->args, "cert-expiry", NULL);
     const char *history = args_text(&in->args, "task-history-limit", NULL);
+    const char *down_after = args_text(&in->args, "down-after", NULL);
     int64_t ns;
 
     if (args_given(&in->args, "autolock"))
@@ -369,7 +389,7 @@ static int change_settings(struct invocation *in, json_t *spec)
     if (history != NULL)
         (void)json_object_set_new(json_object_get(spec, "Orchestration"),
                                   "TaskHistoryRetentionLimit", json_integer(leading_int(history)));
-    return EXIT_OK;
+    return down_after == NULL ? EXIT_OK : set_down_after(spec, down_after);
 }
 
 /* The gossip key period is not part of Docker's settings and has its own request. */

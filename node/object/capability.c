@@ -40,6 +40,7 @@ static const struct {
     [CAPABILITY_GENERIC_RESOURCES] = { .name = "generic-resources", .is_needed = uses_generic },
     [CAPABILITY_READINESS] = { .name = "readiness", .is_needed = uses_readiness },
     [CAPABILITY_SIDECARS] = { .name = "sidecars", .is_needed = uses_sidecars },
+    [CAPABILITY_HEARTBEAT] = { .name = "heartbeat" },
     [CAPABILITY_VOLUMES] = { .name = "volumes" },
 };
 

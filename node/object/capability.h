@@ -17,6 +17,9 @@ enum capability {
     CAPABILITY_GENERIC_RESOURCES,
     CAPABILITY_READINESS,
     CAPABILITY_SIDECARS,
+
+    /* Since 0.2. */
+    CAPABILITY_HEARTBEAT, /* as a leader, it follows the cluster's HeartbeatPeriod */
     /* Since 0.2.0 */
     CAPABILITY_VOLUMES, /* volume.h: it stores claims, and lists its volumes */
 

@@ -19,6 +19,9 @@ FIELDS_STRUCT(orchestration, ORCHESTRATION_FIELDS);
     X(S, 5, I64, ANY, heartbeat_tick, "HeartbeatTick", ALWAYS)
 FIELDS_STRUCT(raft_spec, RAFT_SPEC_FIELDS);
 
+/* As in Swarm, a node is down after this many periods of silence. */
+#define HEARTBEATS_UNTIL_DOWN 3
+
 #define DISPATCHER_SPEC_FIELDS(X, S) \
     X(S, 1, DURATION, RANGE(0, INT64_MAX), heartbeat_period, "HeartbeatPeriod", OPTIONAL)
 FIELDS_STRUCT(dispatcher_spec, DISPATCHER_SPEC_FIELDS);

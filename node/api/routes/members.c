@@ -137,8 +137,6 @@ static const struct api_member network_disconnect_body[] = {
 
 static const struct api_member swarm_spec_rows[] = {
     REFUSED("Raft", RAFT_FIXED),
-    REFUSED("Dispatcher.HeartbeatPeriod", "is not configurable; lost nodes are detected within "
-                                          "seconds. Omit it"),
     REFUSED("CAConfig.ExternalCAs", NO_EXTERNAL_CA),
     REFUSED("CAConfig.SigningCACert", NO_EXTERNAL_CA),
     REFUSED("CAConfig.SigningCAKey", NO_EXTERNAL_CA),

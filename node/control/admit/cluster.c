@@ -10,6 +10,8 @@
 #include "node/identity/backup_key.h"
 #include "overlaynet/address/ip.h"
 
+#define HEARTBEAT_PERIOD_MAX_NS (INT64_C(8) * 3600 * 1000000000)
+
 /* --- Creation */
 
 static int create_ingress(struct admit *a)
@@ -79,11 +81,17 @@ static int refuse_unsupported(struct admit *a, const struct cluster_spec *spec)
                       "SnapshotInterval, KeepOldSnapshots and LogEntriesForSlowFollowers");
     if (raft->election_tick != 0 || raft->heartbeat_tick != 0)
         return refuse(a, ERR_INVALID, "Raft tick intervals are not configurable; omit them");
-    if (spec->dispatcher.heartbeat_period != 0)
-        return refuse(a, ERR_INVALID,
-                      "the dispatcher's heartbeat is not configurable, lost nodes are detected "
-                      "within seconds; omit it");
     return 0;
+}
+
+static int check_heartbeat(struct admit *a, int64_t period)
+{
+    if (period > HEARTBEAT_PERIOD_MAX_NS)
+        return refuse(a, ERR_INVALID,
+                      "a node counts as down after 24h at most, which is a heartbeat period of 8h");
+    if (period == 0 || a->store == NULL) /* a new cluster has only this manager */
+        return 0;
+    return check_managers_have(a, CAPABILITY_HEARTBEAT, "the time until a node counts as down");
 }
 
 int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
@@ -92,7 +100,9 @@ int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
         return refuse(a, ERR_INVALID, "swarm spec must be named \"default\"");
     if (spec->ca.node_cert_expiry != 0 && spec->ca.node_cert_expiry < ADMIT_CERT_EXPIRY_MIN_NS)
         return refuse(a, ERR_INVALID, "minimum certificate expiry time is 1h0m0s");
-    return check_cluster_policies(a, spec) < 0 ? ERR_INVALID : refuse_unsupported(a, spec);
+    if (check_cluster_policies(a, spec) < 0 || refuse_unsupported(a, spec) < 0)
+        return ERR_INVALID;
+    return check_heartbeat(a, spec->dispatcher.heartbeat_period);
 }
 
 /* The backup key must outlive the root that it may be derived from.  -ENOMEM */
@@ -137,6 +147,8 @@ static int merge_spec(const struct cluster_spec *request, struct cluster_spec *s
         merged.labels = request->labels;
     if (request->orchestration.task_history != NULL)
         merged.orchestration = request->orchestration;
+    if (request->dispatcher.heartbeat_period != 0)
+        merged.dispatcher = request->dispatcher;
     if (request->ca.node_cert_expiry != 0)
         merged.ca.node_cert_expiry = request->ca.node_cert_expiry;
     if (request->ca.force_rotate != 0)

@@ -65,12 +65,20 @@ void liveness_add(struct liveness *l, const struct id *node, enum control_hearin
     *heard = (struct heard){ .what = what, .since = now };
 }
 
+/* How long users want an unreachable node to keep its tasks; 0: they have not said. */
+static mono_ns chosen_grace(const struct plan *p)
+{
+    return (mono_ns)store_the_cluster(p->store)->spec.dispatcher.heartbeat_period *
+           HEARTBEATS_UNTIL_DOWN;
+}
+
 /* The state that follows from the node's liveness; `*at`: when it may change by itself. */
-static enum node_state state_of(const struct liveness *l, const struct node *n, mono_ns now,
-                                mono_ns *at)
+static enum node_state state_of(const struct liveness *l, const struct plan *p,
+                                const struct node *n, mono_ns *at)
 {
     const struct heard *heard = omap_get(&l->by_node, id_slice(&n->id));
-    mono_ns grace = n->description.stopped ? l->stopped_grace : 0;
+    mono_ns grace = MAX(n->description.stopped ? l->stopped_grace : 0, chosen_grace(p));
+    mono_ns now = p->now.mono;
 
     *at = MONO_NEVER;
     if (heard == NULL) {
@@ -162,7 +170,7 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
     for (size_t i = 0; i < nodes.count; i++) {
         const struct node *n = object_node(nodes.items[i]);
         mono_ns at;
-        enum node_state state = state_of(l, n, p->now.mono, &at);
+        enum node_state state = state_of(l, p, n, &at);
         struct id id = n->id;
 
         if (at != MONO_NEVER && at > p->now.mono)

@@ -26,7 +26,8 @@ expect_success 'Swarm: active' d info
 expect_success 'docker swarm unlock' d swarm update --autolock=true
 expect_success 'SWMKEY-1-' d swarm unlock-key
 expect_success 'Swarm updated' d swarm update --autolock=false
-expect_error 'HeartbeatPeriod: is not configurable' d swarm update --dispatcher-heartbeat 1s
+expect_success 'Swarm updated' d swarm update --dispatcher-heartbeat 1s
+expect_success 'Heartbeat Period: 1 second' d info
 expect_success 'Task History Retention Limit: 5' d info
 expect_error 'minimum certificate expiry time is 1h0m0s' d swarm update --cert-expiry 10m
 expect_success 'Swarm updated' d swarm update --cert-expiry 48h

@@ -1,5 +1,6 @@
 /* Settings of the cluster: what is not obeyed is refused, with the reason. */
 #include "base/err.h"
+#include "node/object/capability.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 
@@ -50,7 +51,7 @@ TEST(test_what_is_not_a_setting_here_is_refused)
         { { .raft = { .trailing_entries = 500 } }, "snapshot" },
         { { .raft = { .election_tick = 10 } }, "tick" },
         { { .raft = { .heartbeat_tick = 1 } }, "tick" },
-        { { .dispatcher = { .heartbeat_period = 5 * SECOND } }, "heartbeat" },
+        { { .dispatcher = { .heartbeat_period = 9 * SECOND * 3600 } }, "heartbeat" },
     };
     struct cluster_spec nothing = { 0 };
     uint64_t none = 0;
@@ -113,6 +114,32 @@ TEST(test_settings_and_tokens_change_together)
     world_deinit(&w);
 }
 
+TEST(test_a_node_is_down_after_three_heartbeat_periods)
+{
+    const struct cluster_spec spec = { .dispatcher = { .heartbeat_period = 20 * SECOND } };
+    struct node_description description = { 0 };
+    struct world w;
+
+    world_init(&w, 2);
+    assert_int_not_equal(update(&w, &spec), 0); /* the manager is too old */
+    assert_int_equal(capabilities_announce(&description), 0);
+    assert_int_equal(control_reported(w.control, &w.nodes[0],
+                                      &(struct report){ .description = &description }, w.now),
+                     0);
+    fields_deinit(&node_description_type, &description);
+    (void)world_settle(&w);
+    assert_int_equal(update(&w, &spec), 0);
+    assert_int_equal(update(&w, &(struct cluster_spec){ 0 }), 0);
+    control_heard(w.control, &w.nodes[1], CONTROL_UNREACHABLE, w.now);
+    world_advance(&w, 60 * SECOND - 1);
+    (void)world_settle(&w);
+    assert_int_equal(store_node(w.store, &w.nodes[1])->status.state, NODE_READY);
+    world_advance(&w, 1);
+    (void)world_settle(&w);
+    assert_int_equal(store_node(w.store, &w.nodes[1])->status.state, NODE_DOWN);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +148,7 @@ int main(void)
         cmocka_unit_test(test_what_is_not_a_setting_here_is_refused),
         cmocka_unit_test(test_a_request_keeps_what_it_leaves_out),
         cmocka_unit_test(test_settings_and_tokens_change_together),
+        cmocka_unit_test(test_a_node_is_down_after_three_heartbeat_periods),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

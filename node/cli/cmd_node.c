@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/cli/client/drain_progress.h"
 #include "node/cli/commands.h"
 
 static const struct option_def remove_options[] = {
@@ -24,6 +25,9 @@ static const struct option_def update_options[] = {
       .kind = OPTION_LIST,
       .placeholder = "KEY",
       .help = "remove a label of the node" },
+    { .name = "wait",
+      .kind = OPTION_FLAG,
+      .help = "wait until the drained node runs no task; exit with 1 if one cannot leave" },
     OPTIONS_END,
 };
 
@@ -156,7 +160,16 @@ static void change_by_options(struct invocation *in, json_t *spec)
 
 static int run_update(struct invocation *in)
 {
-    return update_node(in, in->args.positional[0], change_by_options);
+    const char *name = in->args.positional[0];
+    bool waits = args_flag(&in->args, "wait");
+    int status;
+
+    if (waits && strcmp(args_text(&in->args, "availability", ""), "drain") != 0) {
+        (void)fputs("shoal: node update: --wait needs --availability drain\n", stderr);
+        return EXIT_USAGE;
+    }
+    status = update_node(in, name, change_by_options);
+    return status == EXIT_OK && waits ? drain_wait(in, name) : status;
 }
 
 static void make_manager(struct invocation *in, json_t *spec)

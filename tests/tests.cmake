@@ -123,6 +123,9 @@ foreach(period 2 3600) # seeds that once broke a rule, with and without rotation
   shoal_add_test(scenario/sim/cluster_seeds_${period} 300 ${sim} --once --set key_period_s=${period}
     --set joiners=0 --seeds ${seeds}/cluster_seeds.txt)
 endforeach()
+# With few nodes, a replacement lands on the node where its predecessor still stops.
+shoal_add_test(scenario/sim/cluster_one_writer 300 ${sim} --once --seed 11 --set computers=2 --set services=4
+  --set duration_ms=30000 --set think_ms=2000 --set fault_gap_ms=2000 --set partition=20 --set drain=10 --set joiners=0)
 shoal_add_test(scenario/sim/cluster_join_seeds 300 ${sim} --set joiners=2 --set services=1
   --seeds ${seeds}/cluster_join_seeds.txt)
 shoal_add_test(scenario/sim/cluster_role_seeds 300 ${sim} --set joiners=4 --set services=0 --set roles=4

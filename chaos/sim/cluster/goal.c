@@ -50,6 +50,7 @@ void check_container_started(struct computer *c, struct sim_container *k)
 
     w->result.starts++;
     check_volumes(c, k);
+    check_one_writer(c, k);
     if (w->clock.now > w->calm_since + CALM_NS)
         check_slot(w, k, c);
 }

@@ -201,6 +201,9 @@ void check_periodically(struct world *w);
 const char *check_unsettled(struct world *w);
 void check_requests(struct computer *c); /* its routes have changed: planned changes lose none */
 
+/* --- one_writer.c */
+void check_one_writer(struct computer *c, const struct sim_container *k); /* it has started */
+
 /* --- operator.c: users */
 void operators_init(struct world *w);
 void operators_begin(struct world *w);

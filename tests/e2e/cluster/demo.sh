@@ -32,7 +32,8 @@ step "An encrypted network and a service on it, published on port 8080"
 shoal 1 network create back >/dev/null
 started=$(milliseconds)
 shoal 1 service create -d --name web --replicas 3 --network back -p 8080:80 \
-    --update-parallelism 1 --update-order start-first web:1 sh -c "$(web_server one)" >/dev/null
+    --update-parallelism 1 --update-order start-first --update-monitor 1s \
+    web:1 sh -c "$(web_server one)" >/dev/null
 expect_running 1 web 3
 say "three replicas run after $(($(milliseconds) - started)) ms"
 shoal 1 service ps web

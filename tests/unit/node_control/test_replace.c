@@ -5,10 +5,13 @@
 #include "node/control/plan/plan.h"
 #include "node/control/volumes/claim.h"
 #include "tests/support/unit.h"
-#include "tests/unit/node_control/support_policy.h"
+#include "tests/unit/node_control/support_volume.h"
 
-#define MOUNT(m)    "'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Target':'/d'," m "}]}}"
-#define VOLUME      MOUNT("'Type':'volume','Source':'data'")
+#define MOUNT(m) "'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Target':'/d'," m "}]}}"
+#define VOLUME   MOUNT("'Type':'volume','Source':'data'")
+#define CACHE                                                                                      \
+    MOUNT("'Type':'volume','Source':'data','VolumeOptions':{'Labels':{'shoal.volume.cache':'true'" \
+          "}}")
 #define PINNED      "'TaskTemplate':{'Placement':{'Constraints':['node.hostname==h2']}}"
 #define START_FIRST "'UpdateConfig':{'Parallelism':1,'Order':'start-first'}"
 #define STOP_FIRST  "'UpdateConfig':{'Parallelism':1,'Order':'stop-first'}"
@@ -26,7 +29,7 @@ static void open_scene(struct scene *s, const char *json)
 {
     struct store_iter it;
 
-    world_init(&s->w, 2);
+    world_init_current(&s->w, 2);
     set_node(&s->w, 0, AVAILABILITY_PAUSE);
     assert_int_equal(create_from(&s->w, json, &s->service), 0);
     s->old = store_first_of_node(s->w.store, &s->w.nodes[1], &it)->id;
@@ -82,8 +85,8 @@ TEST(test_the_order_of_a_drain)
     } rows[] = {
         { "", true },
         { STOP_FIRST, false },
-        { VOLUME, false },
-        { VOLUME "," START_FIRST, true },
+        { CACHE, false },
+        { CACHE "," START_FIRST, true },
         { MOUNT("'Type':'bind','Source':'/d'"), false },
         { MOUNT("'Type':'bind','Source':'/d','ReadOnly':true"), true },
     };
@@ -94,14 +97,10 @@ TEST(test_the_order_of_a_drain)
         print_message("  %s\n", rows[i].json);
         open_scene(&s, rows[i].json);
         set_node(&s.w, 1, AVAILABILITY_DRAIN);
-        if (store_task(s.w.store, &s.old)->volumes.count > 0) { /* it waits for its volume */
-            assert_true(old_stays(&s));
-        } else {
-            assert_int_equal(old_stays(&s), rows[i].starts_first);
-            assert_int_equal(successor(&s)->desired_state,
-                             rows[i].starts_first ? TASK_RUNNING : TASK_READY);
-            assert_int_equal(successor(&s)->sharing, TASK_SHARING_ALONE);
-        }
+        assert_int_equal(old_stays(&s), rows[i].starts_first);
+        assert_int_equal(successor(&s)->desired_state,
+                         rows[i].starts_first ? TASK_RUNNING : TASK_READY);
+        assert_int_equal(successor(&s)->sharing, TASK_SHARING_ALONE);
         world_deinit(&s.w);
     }
 }
@@ -185,18 +184,20 @@ TEST(test_a_drain_without_a_place_says_so_and_ends_at_its_deadline)
 
 TEST(test_a_task_that_fits_nowhere_else_survives_an_outage)
 {
-    struct scene s;
+    for (int has_claim = 0; has_claim < 2; has_claim++) {
+        struct scene s;
 
-    open_scene(&s, PINNED);
-    hear(&s, CONTROL_UNREACHABLE);
-    pass(&s.w, 2 * DEADLINE_S);
-    assert_true(why_says(&s.w, &s.service, "continues if the node returns"));
-    change_leader(&s.w); /* who hears the node */
-    pass(&s.w, 2);
-    assert_true(old_stays(&s));
-    assert_converged(&s.w, &s.service);
-    assert_int_equal(store_count(s.w.store, OBJECT_TASK), 1);
-    world_deinit(&s.w);
+        open_scene(&s, has_claim ? VOLUME : PINNED);
+        hear(&s, CONTROL_UNREACHABLE);
+        pass(&s.w, 2 * DEADLINE_S);
+        assert_true(why_says(&s.w, &s.service, "continues if the node returns"));
+        change_leader(&s.w); /* who hears the node */
+        pass(&s.w, 2);
+        assert_true(old_stays(&s));
+        assert_converged(&s.w, &s.service);
+        assert_int_equal(store_count(s.w.store, OBJECT_TASK), 1);
+        world_deinit(&s.w);
+    }
 }
 
 TEST(test_a_lost_task_is_given_up_when_another_node_suits)
@@ -276,34 +277,14 @@ static void commit(struct scene *s, struct plan *p)
     (void)world_settle(&s->w);
 }
 
-/* The claim of a volume that the spec does not name: the scheduler leaves it alone. */
-static struct id claim(struct scene *s)
-{
-    struct task_volume *tie;
-    struct volume *v;
-    struct plan p;
-    struct id id;
-
-    plan_init(&p, s->w.store, s->w.now, &s->w.ids);
-    v = plan_create_volume(&p);
-    assert_int_equal(str_set(&v->name, "data"), 0);
-    volume_hand_over(&p, v, store_node(s->w.store, &s->w.nodes[1]));
-    id = v->id;
-    tie = LIST_ADD(&plan_edit_task(&p, &s->old)->volumes);
-    *tie = (struct task_volume){ .id = id, .epoch = v->epoch };
-    assert_int_equal(str_set(&tie->name, "data"), 0);
-    commit(s, &p);
-    return id;
-}
-
 TEST(test_a_drain_waits_for_a_claimed_volume_and_then_stops_first)
 {
     struct scene s;
     struct id volume;
     struct plan p;
 
-    open_scene(&s, START_FIRST);
-    volume = claim(&s);
+    open_scene(&s, VOLUME "," START_FIRST);
+    volume = store_task(s.w.store, &s.old)->volumes.items[0].id;
     set_node(&s.w, 1, AVAILABILITY_DRAIN);
     pass(&s.w, 2 * DEADLINE_S);
     assert_true(old_stays(&s));
@@ -312,9 +293,8 @@ TEST(test_a_drain_waits_for_a_claimed_volume_and_then_stops_first)
     plan_init(&p, s.w.store, s.w.now, &s.w.ids);
     volume_hand_over(&p, plan_edit_volume(&p, &volume), store_node(s.w.store, &s.w.nodes[0]));
     commit(&s, &p);
-    change_leader(&s.w);
-    (void)world_settle(&s.w);
     assert_false(old_stays(&s));
+    assert_true(id_equal(&successor(&s)->node_id, &s.w.nodes[0]));
     assert_int_equal(successor(&s)->desired_state, TASK_READY);
     world_deinit(&s.w);
 }

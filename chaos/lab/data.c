@@ -13,6 +13,7 @@
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
+#include "chaos/lab/sites/sites.h"
 #include "chaos/scenario/judge.h"
 
 enum { LIST_EVERY_S = 2, RETRY_MS = 300, OPS_OF_KEY = 100, SAID_MAX = 160 };
@@ -97,8 +98,9 @@ static enum outcome send_request(struct lab *lab, size_t probe, size_t node, con
         path = (char *)line.ptr + strcspn(r.method, " ");
         *path++ = '\0';
         body = path + strcspn(path, " ");
-        (void)snprintf(url, sizeof(url), "http://%s:%u%.*s", lab->nodes[node].address,
-                       (unsigned)lab->ports[probe], (int)(body - path), path);
+        (void)snprintf(url, sizeof(url), "http://%s%.*s",
+                       client_endpoint(lab, node, (unsigned)lab->ports[probe]).text,
+                       (int)(body - path), path);
         body += strspn(body, " ");
         r.url = url;
         r.text = body[0] == '\0' ? NULL : body;

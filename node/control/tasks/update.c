@@ -14,6 +14,9 @@
 #define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
 #define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
 
+/* 100 years: a longer wait cannot be added to a time. */
+#define WAIT_MAX (INT64_C(100) * 365 * 24 * 3600 * 1000000000)
+
 static const struct update_config defaults = { .parallelism = 1 };
 
 static bool is_rolling_back(const struct service *s)
@@ -31,7 +34,7 @@ static const struct update_config *config_of(const struct service *s)
 
 static int64_t monitor_of(const struct update_config *c)
 {
-    return c->monitor == NULL || *c->monitor == 0 ? MONITOR_DEFAULT : *c->monitor;
+    return c->monitor == NULL || *c->monitor == 0 ? MONITOR_DEFAULT : MIN(*c->monitor, WAIT_MAX);
 }
 
 int64_t update_pause(const struct service *s)
@@ -137,7 +140,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     if (t->status.state != TASK_RUNNING)
         return;
     out->unrouted += !task_serves(p, t);
-    proven = t->running_since + c->delay;
+    proven = t->running_since + MIN(c->delay, WAIT_MAX);
     if (proven > p->now.wall) {
         out->busy++;
         plan_wake_at(p, proven);
@@ -288,7 +291,7 @@ static void note_progress(struct plan *p, const struct id *id)
 static bool is_stuck(struct plan *p, const struct service *s, const struct update_config *c)
 {
     int64_t deadline = c->progress_deadline == NULL ? DEADLINE_DEFAULT : *c->progress_deadline;
-    wall_ns at = s->update_status->progressed_at + deadline;
+    wall_ns at = s->update_status->progressed_at + MIN(deadline, WAIT_MAX);
 
     if (deadline == 0)
         return false;

@@ -239,6 +239,7 @@ shoal_library(node_remote DIR node/remote USES base base_sys
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
 shoal_embed(node/ui/server.c PAGE_FILE ${CMAKE_SOURCE_DIR}/node/ui/page.html)
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
+shoal_library(node_translate DIR node/translate PURE USES base node_object runtime_spec)
 shoal_library(node_https DIR node/https PURE USES base node_object)
 
 shoal_library(node_control_plan DIR node/control/plan PURE USES base node_object node_store)
@@ -253,13 +254,15 @@ shoal_library(node_control_policy DIR node/control/policy PURE
 shoal_library(node_control_keys DIR node/control/keys PURE USES node_control_plan)
 shoal_library(node_control_admit DIR node/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
-       node_control_schedule node_control_tasks node_control_policy node_control_keys node_identity)
+       node_control_schedule node_control_tasks node_control_policy node_control_keys node_identity
+       overlaynet_names runtime_spec node_translate)
 shoal_library(node_control_explain DIR node/control/explain PURE
   USES base node_object node_store node_control_plan node_control_schedule node_control_tasks
        node_control_policy)
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE USES base node_object node_store)
 shoal_library(node_control_turn DIR node/control/turn PURE
-  USES base node_control_plan node_control_allocate node_control_tasks node_control_policy node_control_keys)
+  USES base node_object node_control_plan node_control_allocate node_control_tasks node_control_policy
+       node_control_keys)
 shoal_library(node_control DIR node/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
@@ -275,9 +278,9 @@ shoal_library(node_manager DIR node/manager
   USES base base_sys raft node_object node_store node_control_plan node_control_admit
        node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)
 shoal_library(node_agent DIR node/agent
-  USES base base_sys node_object runtime_spec runtime_image runtime overlaynet LIBS PkgConfig::UV
-  PURE_FILES agent.c rows.c unit.c unit_status.c template.c template_value.c
-    translate.c translate_files.c translate_generic.c)
+  USES base base_sys node_object runtime_spec runtime_image runtime overlaynet_names overlaynet node_translate
+  LIBS PkgConfig::UV
+  PURE_FILES agent.c rows.c unit.c unit_status.c data.c)
 shoal_library(node_local DIR node/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)
@@ -294,7 +297,7 @@ shoal_library(node_api_containers DIR node/api/containers
        node_api_http node_api_images node_peer)
 shoal_library(node_api_cluster DIR node/api/cluster
   USES base base_sys node_object node_control_allocate node_control_tasks node_control_explain
-       node_identity node_backup node_link node_agent node_local node_api_json node_api_http node_api_images
+       node_identity node_backup node_link node_local node_api_json node_api_http node_api_images
        node_api_containers)
 shoal_library(node_api_system DIR node/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
@@ -325,7 +328,8 @@ shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
 shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfig::UV
   PURE_FILES space_rules.c)
-shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_object node_space)
+shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_object node_space
+  LIBS PkgConfig::UV)
 shoal_library(node_peer DIR node/peer
   USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_relay.c image_search.c)

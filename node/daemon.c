@@ -20,8 +20,10 @@
 #include "node/backend.h"
 #include "node/daemon_options.h"
 #include "node/host/api_socket.h"
+#include "node/host/crashes.h"
 #include "node/host/sd_notify.h"
 #include "node/host/state_lock.h"
+#include "node/host/watchdog.h"
 #include "node/local/local.h"
 #include "node/logs/forwarder.h"
 #include "node/member/member.h"
@@ -45,7 +47,8 @@ struct daemon {
     struct log_forwarder *logs;
     uv_signal_t term, interrupt, hangup, power;
     uv_timer_t limit; /* for stopping */
-    int open_parts;   /* while stopping */
+    struct watchdog watchdog;
+    int open_parts; /* while stopping */
     int state_lock;
     struct overlay_services *traffic; /* while stopping: left to a child process; NULL = none */
     bool ready;                       /* the runtime is */
@@ -99,6 +102,7 @@ static void on_part_closed(void *ctx)
     close_handle(&d->hangup);
     close_handle(&d->power);
     close_handle(&d->limit);
+    watchdog_close(&d->watchdog);
     uv_stop(&d->loop); /* also with handles of the traffic, or an abandoned DNS lookup */
 }
 
@@ -298,6 +302,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     if (!d->stopping)
         api_start(d->api);
     sd_notify_state("READY=1");
+    watchdog_ready(&d->watchdog);
     if (d->shutting_down) /* the signal came before the runtime was ready */
         shut_down(d);
 }
@@ -426,8 +431,14 @@ static int open_api(struct daemon *d)
 
 static int start(struct daemon *d)
 {
-    int rc = open_runtime(d);
+    int rc = crashes_watch(d->options.state_dir, d->commit);
 
+    if (rc < 0)
+        log_warn("daemon",
+                 "cannot write %s/crashes: %s; a service that crashes the daemon is not set aside",
+                 d->options.state_dir, err_text(rc));
+    watchdog_open(&d->watchdog, &d->loop);
+    rc = open_runtime(d);
     if (rc == 0)
         rc = log_forwarder_open(&d->loop, d->runtime, d->options.state_dir, &d->logs);
     if (rc == 0)

@@ -18,6 +18,7 @@
 #include "node/agent/rows.h"
 #include "node/agent/unit.h"
 #include "node/agent/unit_status.h"
+#include "node/object/work.h"
 
 #define REPORT_INTERVAL_NS (20 * NS_PER_MS)
 #define UNITS_MAX          65536
@@ -475,7 +476,13 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
         unit_cut_off(u, shut_down_text);
     if (cut_off_at(a, u) <= now)
         unit_cut_off(u, "no manager was reachable");
+    if (u->task != NULL && !work_begin(WORK_AGENT, &u->task->service_id, u->task->spec_version)) {
+        u->settled = true; /* its spec is not read, neither here nor by operations */
+        op.task = NULL;
+        status_fail(u, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, work_set_aside_text(WORK_AGENT));
+    }
     kind = unit_next(u, now, wall);
+    work_end();
     if (kind == UNIT_NOTHING || (kind == AGENT_CONTAINER_STOP && must_leave_first(a, u, now)))
         return 0;
     op.kind = (enum agent_operation_kind)kind;

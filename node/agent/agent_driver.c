@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "node/agent/agent_driver_impl.h"
 #include "node/object/capability.h"
+#include "node/object/work.h"
 
 static void wake(struct agent_driver *d)
 {
@@ -127,6 +128,15 @@ static void confirm(struct agent_driver *d, uint64_t version)
     overlay_services_when_applied(d->cfg.services, on_applied, d);
 }
 
+/* The agent gives no task to operations of one that is set aside. */
+static void start_noted(struct agent_driver *d, const struct agent_operation *op)
+{
+    if (op->task != NULL)
+        IGNORE(work_begin(WORK_AGENT, &op->task->service_id, op->task->spec_version));
+    operation_start(d, op);
+    work_end();
+}
+
 static void turn(struct agent_driver *d)
 {
     mono_ns listen_at = listen_turn(d, uv_hrtime());
@@ -140,7 +150,7 @@ static void turn(struct agent_driver *d)
     if (out.report != NULL)
         send_report(d, out.report);
     for (size_t i = 0; i < out.operations.count; i++)
-        operation_start(d, &out.operations.items[i]);
+        start_noted(d, &out.operations.items[i]);
     stop_at = stop_turn(d, uv_hrtime());
     out.deadline_ns = MIN(out.deadline_ns, stop_at);
     if (out.confirm != 0)
@@ -341,6 +351,7 @@ static void finish_close(struct agent_driver *d)
     if (d->open_handles > 0 || d->writing)
         return;
     agent_free(d->agent);
+    str_map_clear(&d->refusals);
     sodium_memzero(d->cfg.file_key, sizeof(d->cfg.file_key));
     free(d->state_dir);
     free(d);

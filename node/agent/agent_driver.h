@@ -75,4 +75,7 @@ void agent_driver_reachable(struct agent_driver *d, const struct id *node, bool 
 const struct task *agent_driver_task(const struct agent_driver *d, const char *task_id);
 const struct network *agent_driver_network(const struct agent_driver *d, const struct id *network);
 
+/* Appends the names and ports of services that this node has refused, as many as fit.  -ENOMEM */
+NODISCARD int agent_driver_refusals(const struct agent_driver *d, struct service_problem_list *out);
+
 #endif /* NODE_AGENT_AGENT_DRIVER_H */

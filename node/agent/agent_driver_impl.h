@@ -33,6 +33,8 @@ struct agent_driver {
     struct id leaving[LEAVING_MAX]; /* networks to remove when no sandbox uses them */
     size_t leaving_count;
 
+    struct str_map refusals; /* key of a service's row -> why it is not in force */
+
     bool lacks_secrets; /* since the start: they are not on disk, and HELLO requests all rows */
     bool row_changed;   /* since the assignment was last written */
     bool writing;
@@ -98,6 +100,8 @@ mono_ns stop_turn(struct agent_driver *d, mono_ns now);
 
 /* Applies a network row within the call. */
 void network_row(struct agent_driver *d, const struct agent_operation *op);
+/* Notes why a service's row is not fully in force; "": it is, or it is gone. */
+void refusal_note(struct agent_driver *d, const struct assigned *row, const char *why);
 /* A sandbox was removed: removes the networks that waited for that. */
 void network_retry(struct agent_driver *d);
 /* The sandbox that a task's attachments describe, with the arrays it points to. */

@@ -9,6 +9,8 @@
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "node/agent/agent_driver_impl.h"
+#include "node/object/work.h"
+#include "overlaynet/names/services_table.h"
 
 /* --- Texts to addresses. An absent text is "none". */
 
@@ -83,8 +85,20 @@ static int endpoint_addresses(const struct endpoint *e, struct ip_addr *ip4, str
     return rc;
 }
 
+/* Earlier releases admitted any alias; one of those must not cost a service its other names and ports. */
+static size_t valid_aliases(const struct str_list *all, const char *out[OVERLAY_ALIASES_MAX])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < all->count && count < OVERLAY_ALIASES_MAX; i++)
+        if (services_is_name(all->items[i]))
+            out[count++] = all->items[i];
+    return count;
+}
+
 static int set_backend(struct agent_driver *d, const struct endpoint *e)
 {
+    const char *aliases[OVERLAY_ALIASES_MAX];
     struct overlay_backend b = {
         .network_id = e->network_id,
         .endpoint_id = e->id,
@@ -92,8 +106,8 @@ static int set_backend(struct agent_driver *d, const struct endpoint *e)
         .node_id = e->node_id,
         .slot = e->slot,
         .task_name = e->task_name,
-        .aliases = (const char *const *)e->aliases.items,
-        .alias_count = e->aliases.count,
+        .aliases = aliases,
+        .alias_count = valid_aliases(&e->aliases, aliases),
         .ready = e->ready,
         .gateway = e->gateway,
     };
@@ -159,12 +173,13 @@ static int set_endpoint(struct agent_driver *d, const struct endpoint *e)
 static int set_service(struct agent_driver *d, const struct service_record *s)
 {
     struct overlay_published ports[OVERLAY_PORTS_MAX];
+    const char *aliases[OVERLAY_ALIASES_MAX];
     struct overlay_service out = {
         .network_id = s->network_id,
         .service_id = s->service_id,
         .name = s->name,
-        .aliases = (const char *const *)s->aliases.items,
-        .alias_count = s->aliases.count,
+        .aliases = aliases,
+        .alias_count = valid_aliases(&s->aliases, aliases),
         .mode = s->mode == ENDPOINT_VIP ? OVERLAY_VIP : OVERLAY_DNSRR,
         .ports = ports,
     };
@@ -173,11 +188,12 @@ static int set_service(struct agent_driver *d, const struct service_record *s)
     if (d->cfg.services == NULL)
         return 0;
     for (size_t i = 0; i < s->ports.count && out.port_count < OVERLAY_PORTS_MAX; i++)
-        ports[out.port_count++] = (struct overlay_published){
-            .protocol = s->ports.items[i].protocol == PORT_UDP ? IPPROTO_UDP : IPPROTO_TCP,
-            .published_port = (uint16_t)s->ports.items[i].published_port,
-            .target_port = (uint16_t)s->ports.items[i].target_port,
-        };
+        if (s->ports.items[i].published_port != 0) /* else a task's node chooses, or none is free */
+            ports[out.port_count++] = (struct overlay_published){
+                .protocol = s->ports.items[i].protocol == PORT_UDP ? IPPROTO_UDP : IPPROTO_TCP,
+                .published_port = (uint16_t)s->ports.items[i].published_port,
+                .target_port = (uint16_t)s->ports.items[i].target_port,
+            };
     return rc < 0 ? rc : overlay_service_set(d->cfg.services, &out);
 }
 
@@ -273,13 +289,56 @@ static int remove_row(struct agent_driver *d, const struct assigned *row)
     return 0;
 }
 
+static void describe_bad_alias(const struct service_record *s, struct fault *why)
+{
+    for (size_t i = 0; i < s->aliases.count; i++)
+        if (!services_is_name(s->aliases.items[i]))
+            fault_set(why, ERR_INVALID,
+                      "alias %zu on network %s is not a host name and does not resolve; change or "
+                      "remove it",
+                      i + 1, s->network_id.text);
+}
+
+/* Of a service, or of one of its tasks. */
+static void set_names(struct agent_driver *d, const struct assigned *row)
+{
+    const struct service_record *s = row->service;
+    struct fault why = { "" };
+    int rc = 0;
+
+    if (s != NULL &&
+        !work_begin(WORK_ROUTING, &s->service_id, fields_hash(&service_record_type, s)))
+        fault_set(&why, ERR_INVALID, "%s", work_set_aside_text(WORK_ROUTING));
+    else
+        rc = set_row(d, row);
+    work_end();
+    if (rc < 0)
+        fault_system(&why, rc, "cannot set up %s",
+                     s != NULL ? "its names and ports" : "the address of a task");
+    else if (s != NULL && why.text[0] == '\0')
+        describe_bad_alias(s, &why);
+    if (why.text[0] != '\0')
+        log_warn("agent", "%s: %s", row->key, why.text);
+    refusal_note(d, row, why.text);
+}
+
 void network_row(struct agent_driver *d, const struct agent_operation *op)
 {
-    int rc = op->kind == AGENT_NETWORK_SET ? set_row(d, op->row) : remove_row(d, op->row);
+    const struct assigned *row = op->row;
+    bool is_set = op->kind == AGENT_NETWORK_SET;
+    int rc = 0;
 
+    if (!is_set) {
+        refusal_note(d, row, "");
+        rc = remove_row(d, row);
+    } else if (row->service != NULL ||
+               (row->endpoint != NULL && !id_is_none(&row->endpoint->service_id))) {
+        set_names(d, row);
+    } else {
+        rc = set_row(d, row);
+    }
     if (rc < 0)
-        log_warn("agent", "cannot %s %s: %s", op->kind == AGENT_NETWORK_SET ? "set up" : "remove",
-                 op->row->key, err_text(rc));
+        log_warn("agent", "cannot %s %s: %s", is_set ? "set up" : "remove", row->key, err_text(rc));
 }
 
 /* --- A task's sandbox */

@@ -8,8 +8,8 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/agent/agent_driver_impl.h"
+#include "node/agent/data.h"
 #include "node/agent/login.h"
-#include "node/agent/translate.h"
 #include "runtime/spec/shared_mounts.h"
 
 #define NETNS_PATH_MAX OVERLAY_PATH_MAX
@@ -139,7 +139,8 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
     struct str_list addresses = { 0 };
     struct translate_input in = {
         .context = { .task = &op->task, .node_id = &d->cfg.node_id, .node = d->cfg.description },
-        .agent = d->agent,
+        .find = agent_find_data,
+        .owner = d->agent,
         .sidecars = op->sidecars,
         .container = op->container,
         .netns_path = host_network ? "host" : netns,

@@ -2,6 +2,7 @@
  * it, and the scheduler can use it. */
 #include "base/err.h"
 #include "node/member/member_impl.h"
+#include "node/object/work.h"
 
 #define LAG_CHECK_NS (10 * NS_PER_S)
 
@@ -30,14 +31,21 @@ static void check_lag(struct member *m)
 bool problems_describe(struct member *m)
 {
     struct node_description *d = &m->description;
-    const struct node_problems now = {
+    struct node_problems now = {
         .disk_full = m->problems.is_disk_full,
         .log_lags = m->problems.lags,
         .duplicate_identity = uv_hrtime() < m->problems.duplicate_until,
     };
-    bool has_changed = !fields_equal(&node_problems_type, &now, &d->problems) ||
-                       d->cert_expires_at != m->identity.cert.not_after;
+    bool has_changed;
 
+    if (work_list_set_aside(&now.services) < 0 ||
+        (m->agent != NULL && agent_driver_refusals(m->agent, &now.services) < 0)) {
+        fields_deinit(&node_problems_type, &now);
+        return false; /* until the next tick */
+    }
+    has_changed = !fields_equal(&node_problems_type, &now, &d->problems) ||
+                  d->cert_expires_at != m->identity.cert.not_after;
+    fields_deinit(&node_problems_type, &d->problems);
     d->problems = now;
     d->cert_expires_at = m->identity.cert.not_after;
     return has_changed;

@@ -47,10 +47,20 @@ FIELDS_STRUCT(engine_plugin, ENGINE_PLUGIN_FIELDS);
     X(S, 3, LIST, OF(engine_plugin, OBJECT_LIST_MAX), plugins, "Plugins", OPTIONAL)
 FIELDS_STRUCT(engine, ENGINE_FIELDS);
 
-#define NODE_PROBLEMS_FIELDS(X, S)                                                          \
-    X(S, 1, BOOL, ANY, disk_full, "DiskFull", OPTIONAL) /* it gets no new tasks */          \
-    X(S, 2, BOOL, ANY, log_lags, "LogLags", OPTIONAL)   /* a manager that cannot keep up */ \
-    X(S, 3, BOOL, ANY, duplicate_identity, "DuplicateIdentity", OPTIONAL) /* a cloned machine */
+/* What a node does not do for a service. */
+#define SERVICE_PROBLEMS_MAX 64 /* of one node */
+#define SERVICE_PROBLEM_FIELDS(X, S)                                                      \
+    X(S, 1, ID, ANY, service_id, NULL, REQUIRED)                                          \
+    X(S, 2, U64, ANY, spec_version, NULL, OPTIONAL)  /* that it concerns; 0 = any */      \
+    X(S, 3, BOOL, ANY, is_set_aside, NULL, OPTIONAL) /* else a name or port is refused */ \
+    X(S, 4, STR, LEN(512), message, NULL, OPTIONAL)
+FIELDS_STRUCT(service_problem, SERVICE_PROBLEM_FIELDS);
+
+#define NODE_PROBLEMS_FIELDS(X, S)                                                               \
+    X(S, 1, BOOL, ANY, disk_full, "DiskFull", OPTIONAL) /* it gets no new tasks */               \
+    X(S, 2, BOOL, ANY, log_lags, "LogLags", OPTIONAL)   /* a manager that cannot keep up */      \
+    X(S, 3, BOOL, ANY, duplicate_identity, "DuplicateIdentity", OPTIONAL) /* a cloned machine */ \
+    X(S, 34, LIST, OF(service_problem, SERVICE_PROBLEMS_MAX), services, NULL, OPTIONAL)
 FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
 
 /* Reported by the node when it joins and when something changes. */

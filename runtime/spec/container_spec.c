@@ -128,13 +128,7 @@ static bool is_hostname(const char *name)
 /* Absolute, and without "..". */
 static bool is_clean_absolute(const char *path)
 {
-    if (path[0] != '/')
-        return false;
-    for (const char *p = path; (p = strstr(p, "/..")) != NULL; p += 3) {
-        if (p[3] == '/' || p[3] == '\0')
-            return false;
-    }
-    return true;
+    return path[0] == '/' && !path_has_parent(path);
 }
 
 static int normalize_target(char **target)

@@ -16,6 +16,15 @@ bool name_is_valid(const char *name)
     return name[0] != '\0' && strlen(name) <= CONTAINER_NAME_LEN_MAX;
 }
 
+bool path_has_parent(const char *path)
+{
+    for (const char *p = path; (p = strstr(p, "/..")) != NULL; p += 3) {
+        if (p[3] == '/' || p[3] == '\0')
+            return true;
+    }
+    return false;
+}
+
 /* The length without the last part: "a/b" -> "a" -> "". */
 static size_t drop_part(const char *path, size_t len)
 {

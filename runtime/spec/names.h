@@ -14,6 +14,9 @@
 /* Of a container or volume: [a-zA-Z0-9][a-zA-Z0-9_.-]*, at most CONTAINER_NAME_LEN_MAX. */
 bool name_is_valid(const char *name);
 
+/* Whether a ".." follows one of its slashes as a whole part. */
+bool path_has_parent(const char *path);
+
 enum path_parents {
     PATH_REFUSE_PARENTS,  /* a ".." is an error */
     PATH_RESOLVE_PARENTS, /* "a/../b" is "b"; an error is only a ".." that leads out */

@@ -5,10 +5,10 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "node/agent/template.h"
 #include "node/api/http/object_stream.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
+#include "node/object/template.h"
 
 static const struct str_map *labels_of(unsigned kind, const struct object *o)
 {

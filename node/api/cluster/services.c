@@ -2,7 +2,6 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/api/cluster/defaults.h"
-#include "node/api/cluster/placeholders.h"
 #include "node/api/cluster/zone_file.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pin.h"
@@ -10,6 +9,7 @@
 #include "node/api/json/list.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
+#include "node/object/work.h"
 
 /* What `service ls` prints. */
 static json_t *status_json(const struct store *store, const struct service *s)
@@ -29,6 +29,34 @@ static json_t *service_json(const struct service *s)
         return NULL;
     image_platforms_hide(json_object_get(json_object_get(json, "Spec"), "TaskTemplate"));
     image_platforms_hide(json_object_get(json_object_get(json, "PreviousSpec"), "TaskTemplate"));
+    return json;
+}
+
+/* Enough to list it, and to replace its spec by another. */
+static json_t *set_aside_json(const struct service *s)
+{
+    const struct service bare = { .id = s->id,
+                                  .version = s->version,
+                                  .created_at = s->created_at,
+                                  .updated_at = s->updated_at,
+                                  .spec = { .name = s->spec.name,
+                                            .labels = s->spec.labels,
+                                            .mode = s->spec.mode,
+                                            .task.container = &(struct task_container){ 0 } } };
+
+    return service_json(&bare);
+}
+
+static json_t *listed_json(const struct store *store, const struct service *s, bool with_status)
+{
+    json_t *json =
+        work_begin(WORK_API, &s->id, s->spec_version) ? service_json(s) : set_aside_json(s);
+
+    if (with_status && json_object_set_new(json, "ServiceStatus", status_json(store, s)) < 0) {
+        json_decref(json);
+        json = NULL;
+    }
+    work_end();
     return json;
 }
 
@@ -60,18 +88,9 @@ void handle_service_list(struct request *r)
     if (!request_filters(r, &f, known))
         return;
     list = json_array();
-    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
-        json_t *json;
-
-        if (!is_wanted(&f, s))
-            continue;
-        json = service_json(s);
-        if (with_status && json_object_set_new(json, "ServiceStatus", status_json(store, s)) < 0) {
-            json_decref(json);
-            json = NULL;
-        }
-        list_json_add(&list, json);
-    }
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        if (is_wanted(&f, s))
+            list_json_add(&list, listed_json(store, s, with_status));
     filters_deinit(&f);
     reply_json(r, MHD_HTTP_OK, list);
 }
@@ -87,9 +106,7 @@ void handle_service_create(struct request *r)
         !images_pin(r, NULL, &spec))
         return;
     request_admit(r, &a);
-    rc = placeholders_check(&spec, &r->err);
-    if (rc == 0)
-        rc = zone_file_attach(&spec);
+    rc = zone_file_attach(&spec);
     if (rc == 0)
         rc = admit_service_create(&a, &spec, &id);
     fields_deinit(&service_spec_type, &spec);
@@ -109,11 +126,18 @@ void handle_service_inspect(struct request *r)
 
     if (s == NULL)
         return;
+    /* Not a part of its spec: clients would send that back as an update. */
+    if (!work_begin(WORK_API, &s->id, s->spec_version)) {
+        reply_status(r, MHD_HTTP_INTERNAL_SERVER_ERROR, "service %s: %s", s->spec.name,
+                     work_set_aside_text(WORK_API));
+        return;
+    }
     json = service_json(s);
     if (json != NULL && request_flag(r, "insertDefaults") && defaults_insert(json) < 0) {
         json_decref(json);
         json = NULL;
     }
+    work_end();
     reply_json(r, MHD_HTTP_OK, json);
 }
 
@@ -140,9 +164,7 @@ void handle_service_update(struct request *r)
             !images_pin(r, s, &spec))
             return;
         request_admit(r, &a);
-        rc = placeholders_check(&spec, &r->err);
-        if (rc == 0)
-            rc = zone_file_attach(&spec);
+        rc = zone_file_attach(&spec);
         if (rc == 0)
             rc = admit_service_update(&a, &s->id, version, &spec);
         fields_deinit(&service_spec_type, &spec);

@@ -28,6 +28,9 @@ NODISCARD int check_limits(struct admit *a, int64_t cpus, int64_t memory, const 
 /* task.c: sidecars, readiness and generic resources of a spec that has a container. */
 NODISCARD int check_task_features(struct admit *a, const struct service_spec *spec);
 
+/* runs.c: what every node would refuse. `s` has its new spec. */
+NODISCARD int check_runs(struct admit *a, const struct service *s);
+
 /* No other object of that kind has the name. */
 NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
 

@@ -349,7 +349,9 @@ static int set_spec(struct admit *a, const struct service_spec *spec, struct ser
         rc = admit_policies(a, spec, s);
     if (rc == 0)
         rc = resolve_targets(a, &s->spec.task.networks);
-    return rc < 0 ? rc : admit_https(a, s);
+    if (rc == 0)
+        rc = admit_https(a, s);
+    return rc < 0 ? rc : check_runs(a, s);
 }
 
 /* --- Requests */

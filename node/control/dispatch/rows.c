@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/slice.h"
+#include "node/object/work.h"
 
 static void offer(const struct derivation *d, const struct assigned *row)
 {
@@ -329,9 +330,11 @@ static void offer_networks(const struct derivation *d, const struct endpoint_ind
         if (omap_get(d->networks, id_slice(&n->id)) == NULL || n->vni == 0)
             continue;
         offer_network(d, n);
-        STORE_EACH (&services, d->store, OBJECT_SERVICE, struct service, s)
-            if (is_on(s, n))
+        STORE_EACH (&services, d->store, OBJECT_SERVICE, struct service, s) {
+            if (work_begin(WORK_DISPATCH, &s->id, s->spec_version) && is_on(s, n))
                 offer_service(d, s, n);
+            work_end();
+        }
     }
     for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e))
         offer_endpoints_on(d, endpoints, id_at(e));
@@ -447,18 +450,36 @@ int dispatcher_networks(const struct store *s, const struct id *node, struct oma
     return rc;
 }
 
+/* Without its spec the node can keep it running and stop it, but not start it. */
+static void offer_set_aside(const struct derivation *d, const struct task *t)
+{
+    struct task bare = *t; /* borrowed */
+
+    bare.spec = (struct task_spec){ 0 };
+    if (t->status.state >= TASK_RUNNING || t->desired_state >= TASK_SHUTDOWN)
+        offer_task(d, &bare);
+}
+
 /* What all tasks of the node refer to, and those of them that are in `which`; NULL: all. */
 static void offer_tasks(const struct derivation *d, const struct omap *which)
 {
     struct store_iter it;
 
-    STORE_EACH_OF_NODE (&it, d->store, d->node, t)
-        if (concerns_node(t)) {
+    STORE_EACH_OF_NODE (&it, d->store, d->node, t) {
+        bool is_due = which == NULL || omap_get(which, id_slice(&t->id)) != NULL;
+
+        if (!concerns_node(t))
+            continue;
+        if (work_begin(WORK_DISPATCH, &t->service_id, t->spec_version)) {
             offer_references(d, t);
             offer_image_login(d, t);
-            if (which == NULL || omap_get(which, id_slice(&t->id)) != NULL)
+            if (is_due)
                 offer_task(d, t);
+        } else if (is_due) {
+            offer_set_aside(d, t);
         }
+        work_end();
+    }
 }
 
 void dispatcher_rows(const struct derivation *d, const struct endpoint_index *endpoints)

@@ -13,6 +13,7 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/periodic.h"
+#include "node/object/work.h"
 
 #define SENTENCE_LEN_MAX 1536
 #define ERR_LEN_MAX      512 /* of an error inside a sentence */
@@ -553,16 +554,22 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
     plan_init(&e.p, s, (struct control_time){ .wall = now }, NULL); /* it makes nothing */
     why.service_id = e.s->id;
     explain_text(&e, &why.name, "%s", e.s->spec.name);
-    slots = slots_of(&e.p, e.s);
-    e.tasks = tasks_by_slot(&e.p, service);
-    explain_replicas(&e, &slots);
-    explain_no_slots(&e, &slots);
-    explain_update(&e, &slots);
-    explain_stopping(&e);
-    explain_policies(&e, &slots);
-    if (e.p.err == 0)
-        explain_slots(&e, &slots);
-    conclude(&e, &slots);
+    explain_problems(&e);
+    if (work_begin(WORK_EXPLAIN, service, e.s->spec_version)) {
+        slots = slots_of(&e.p, e.s);
+        e.tasks = tasks_by_slot(&e.p, service);
+        explain_replicas(&e, &slots);
+        explain_no_slots(&e, &slots);
+        explain_update(&e, &slots);
+        explain_stopping(&e);
+        explain_policies(&e, &slots);
+        if (e.p.err == 0)
+            explain_slots(&e, &slots);
+        conclude(&e, &slots);
+    } else {
+        explain_text(&e, &why.message, "%s", work_set_aside_text(WORK_EXPLAIN));
+    }
+    work_end();
     rc = e.p.err;
     plan_deinit(&e.p);
     if (rc < 0)

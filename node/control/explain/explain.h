@@ -40,6 +40,8 @@
     E(WHY_UPDATE_PAUSED, 23, "update_paused")                                                  \
     E(WHY_ROLLING_BACK, 24, "rolling_back")                                                    \
     E(WHY_ROLLBACK_PAUSED, 25, "rollback_paused")                                              \
+    E(WHY_SET_ASIDE, 34, "set_aside") /* by a daemon that crashed while it worked on it */     \
+    E(WHY_REFUSED_BY_NODE, 35, "refused_by_node") /* a name or a port */                       \
     /* of a service that has converged: worth knowing */                                       \
     E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                \
     E(WHY_ROLLED_BACK, 31, "rolled_back")                                                      \

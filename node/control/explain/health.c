@@ -12,7 +12,7 @@
 #include "base/fields/fields.h"
 #include "base/slice.h"
 #include "base/utf8.h"
-#include "node/control/explain/explain.h"
+#include "node/control/explain/impl.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/tasks/service.h"
 
@@ -153,6 +153,19 @@ static void report(struct checkup *c, enum finding_code code, enum finding_sever
         c->rc = finding_add(c->out, code, severity, subject, message, remedy);
 }
 
+static void check_set_aside(struct checkup *c, const struct node *n)
+{
+    for (size_t i = 0; i < n->description.problems.services.count; i++) {
+        const struct service_problem *p = &n->description.problems.services.items[i];
+        const struct service *s = store_service(c->s, &p->service_id);
+
+        if (p->is_set_aside && s != NULL && explain_problem_concerns(p, s))
+            report(c, FINDING_SET_ASIDE, SEVERITY_ERROR, &s->id,
+                   "a changed service is tried again; report the crash, with that node's log",
+                   "service %s on %s: %s", s->spec.name, node_name(n), p->message);
+    }
+}
+
 static void check_node(struct checkup *c, const struct node *n)
 {
     bool is_manager = n->spec.role == ROLE_MANAGER;
@@ -160,6 +173,8 @@ static void check_node(struct checkup *c, const struct node *n)
 
     c->out->nodes++;
     c->out->nodes_ready += n->status.state == NODE_READY;
+    if (n->status.state == NODE_READY)
+        check_set_aside(c, n);
     if (is_manager) {
         is_reachable = c->view->reachability(c->view->ctx, &n->id) != REACHABILITY_UNREACHABLE;
         c->out->managers++;

@@ -20,6 +20,7 @@
     E(FINDING_SERVICE_NOT_CONVERGED, 5, "service_not_converged")                               \
     E(FINDING_VERSIONS_DIFFER, 6, "versions_differ")                                           \
     E(FINDING_DISK_FULL, 7, "disk_full")                                                       \
+    E(FINDING_SET_ASIDE, 14, "service_set_aside")                                              \
     E(FINDING_NOT_ACTIVE, 20, "not_active")                                                    \
     E(FINDING_NO_LEADER, 21, "no_leader")                                                      \
     E(FINDING_NO_MANAGER, 22, "no_manager")                                                    \

@@ -36,6 +36,10 @@ void explain_update(struct explainer *e, const struct slots *slots);
 /* policy.c: rebalancing, the schedule, autoscaling. */
 void explain_policies(struct explainer *e, const struct slots *slots);
 
+/* problems.c: what nodes have set aside or refused. */
+void explain_problems(struct explainer *e);
+bool explain_problem_concerns(const struct service_problem *p, const struct service *s);
+
 /* Adds a reason that concerns the service; NULL: out of memory. */
 struct why_reason *explain_service_reason(struct explainer *e, enum why_code code);
 

@@ -23,6 +23,8 @@
 #include "node/control/policy/policies.h"
 #include "node/control/tasks/service.h"
 #include "node/control/turn/agenda.h"
+#include "node/control/turn/report_bounds.h"
+#include "node/object/work.h"
 
 #define REPORTS_MAX      65536 /* waiting for a turn */
 #define TURN_CHANGES_MAX 1024  /* tasks changed by reports, and again by services */
@@ -269,6 +271,7 @@ int control_reported(struct control *c, const struct id *node, const struct repo
         free(q);
         return rc;
     }
+    report_bound(&q->report);
     q->node = *node;
     list_push_back(&c->reports, &q->link);
     c->report_count++;
@@ -413,13 +416,17 @@ static void complete_agenda(struct control *c, const struct store *s)
 static size_t reconcile_one(struct control *c, struct plan *p, struct schedule **schedule,
                             const struct id *service)
 {
+    const struct service *s = plan_get_service(p, service);
     struct agenda_wait wait = { .is_blocked = false };
     mono_ns others = p->deadline;
     struct tasks_view tasks;
 
     p->deadline = MONO_NEVER;
-    service_reconcile(p, c->allocator, schedule, service);
-    policies_reconcile(&c->policies, p, service);
+    if (s == NULL || work_begin(WORK_CONTROL, service, s->spec_version)) {
+        service_reconcile(p, c->allocator, schedule, service);
+        policies_reconcile(&c->policies, p, service);
+    }
+    work_end();
     wait.deadline = p->deadline;
     p->deadline = others;
     tasks = plan_tasks_of_service(p, service);

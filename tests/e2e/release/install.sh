@@ -45,6 +45,7 @@ done <"$work/commands"
 
 program=$(sed -n 's/^ExecStart=\([^ ]*\) daemon$/\1/p' "$work/usr/lib/systemd/system/shoal.service")
 [ "$program" = "$work/usr/bin/shoal" ] || fail "the unit starts '$program'"
+grep -q '^WatchdogSec=' "$work/usr/lib/systemd/system/shoal.service" || fail "the unit has no watchdog"
 grep -qx 'StartLimitIntervalSec=0' "$work/usr/lib/systemd/system/shoal.service" ||
     fail "systemd gives up after a few quick failures"
 [ "$(grep -cxE 'Limit(NPROC|CORE)=infinity' "$work/usr/lib/systemd/system/shoal.service")" = 2 ] ||

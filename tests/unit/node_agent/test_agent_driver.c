@@ -460,6 +460,51 @@ TEST(test_no_container_is_created_if_the_sidecars_cannot_be_read)
     driver_world_deinit(&w);
 }
 
+static size_t refusal_count(struct driver_world *w)
+{
+    struct node_problems problems = { 0 };
+    const struct id service = id_of(2);
+    size_t count;
+
+    assert_int_equal(agent_driver_refusals(w->driver, &problems.services), 0);
+    count = problems.services.count;
+    for (size_t i = 0; i < count; i++) {
+        assert_true(id_equal(&problems.services.items[i].service_id, &service));
+        assert_non_null(strstr(problems.services.items[i].message, "alias 1 "));
+    }
+    fields_deinit(&node_problems_type, &problems);
+    return count;
+}
+
+static void assign_alias(struct driver_world *w, const char *alias)
+{
+    struct assign f = { 0 };
+    struct assigned *row = LIST_ADD(&f.rows);
+
+    assert_non_null(row);
+    row->service = calloc(1, sizeof(*row->service));
+    assert_non_null(row->service);
+    *row->service = (struct service_record){ .service_id = id_of(2), .network_id = id_of(3) };
+    assert_int_equal(str_set(&row->key, "service/2/3"), 0);
+    assert_int_equal(str_set(&row->service->name, "web"), 0);
+    assert_int_equal(str_list_append(&row->service->aliases, alias), 0);
+    network_row(w->driver, &(struct agent_operation){ .kind = AGENT_NETWORK_SET, .row = row });
+    driver_world_assign(w, &f);
+}
+
+TEST(test_a_refused_alias_is_reported_until_it_is_changed)
+{
+    struct driver_world w;
+
+    driver_world_open(&w);
+    start(&w);
+    assign_alias(&w, "my db");
+    assert_int_equal(refusal_count(&w), 1);
+    assign_alias(&w, "db");
+    assert_int_equal(refusal_count(&w), 0);
+    driver_world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -470,6 +515,7 @@ int main(void)
         cmocka_unit_test(test_an_unknown_image_is_fetched_or_refused),
         cmocka_unit_test(test_steps_that_end_at_once_do_not_wait),
         cmocka_unit_test(test_a_secret_may_arrive_later),
+        cmocka_unit_test(test_a_refused_alias_is_reported_until_it_is_changed),
         cmocka_unit_test(test_secrets_are_not_saved),
         cmocka_unit_test(test_after_a_restart_it_holds_what_it_held),
         cmocka_unit_test(test_a_broken_file_counts_as_none),

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/agent/translate.h"
+#include "node/agent/data.h"
 #include "tests/support/oom.h"
 #include "tests/unit/node_agent/support_agent.h"
 
@@ -76,7 +76,8 @@ static int translate(struct fixture *fx, struct container_spec *out)
 {
     struct translate_input in = {
         .context = { .task = &fx->task, .node_id = &fx->node_id, .node = &fx->node },
-        .agent = fx->bench.agent,
+        .find = agent_find_data,
+        .owner = fx->bench.agent,
         .netns_path = "/run/netns/x",
         .resolver = "127.0.0.11",
     };

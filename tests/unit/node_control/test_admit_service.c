@@ -216,7 +216,6 @@ TEST(test_a_network_without_a_target_is_refused)
     assert_refused((struct task_spec){ .networks = { &empty, 1 } }, "Networks: Target must be");
 }
 
-/* As in Docker, it is the node that rejects a target that is not a path. */
 TEST(test_empty_mount_targets_are_compared_like_others)
 {
     char image[] = "web:1", name[] = "web", data[] = "/data";
@@ -231,7 +230,9 @@ TEST(test_empty_mount_targets_are_compared_like_others)
                      ERR_INVALID);
     assert_string_equal(world_error.text, "ContainerSpec: duplicate mount point: ");
     container.mounts.count = 2;
-    assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)), 0);
+    assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)),
+                     ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "ContainerSpec.Mounts[0].Target: "));
     world_deinit(&w);
 }
 

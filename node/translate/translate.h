@@ -1,17 +1,21 @@
-/* node/agent/translate.h - From a task and what it refers to, to a container. Pure. */
-#ifndef NODE_AGENT_TRANSLATE_H
-#define NODE_AGENT_TRANSLATE_H
+/* node/translate/translate.h - From a task and what it refers to, to a container. Pure. */
+#ifndef NODE_TRANSLATE_TRANSLATE_H
+#define NODE_TRANSLATE_TRANSLATE_H
 
-#include "node/agent/agent.h"
-#include "node/agent/template.h"
 #include "node/object/sidecar.h"
+#include "node/object/template.h"
 #include "runtime/spec/container_spec.h"
+
+/* An OBJECT_SECRET or OBJECT_CONFIG; NULL: there is none. It is borrowed until the next call, what it
+ * points to until the translation ends. */
+typedef const struct object *(*translate_find)(void *owner, unsigned kind, const char *id);
 
 struct translate_input {
     struct template_context context;
-    const struct agent *agent; /* secrets and configs are rows of it */
-    const char *netns_path;    /* of the task's sandbox; "host" for the host's own */
-    const char *resolver;      /* address of the resolver inside the sandbox; NULL = the host's. A
+    translate_find find;
+    void *owner;
+    const char *netns_path; /* of the task's sandbox; "host" for the host's own */
+    const char *resolver;   /* address of the resolver inside the sandbox; NULL = the host's. A
                                 * task on no network that names its own is given those instead */
     const struct str_list *addresses; /* what the container's host name resolves to; may be NULL */
 
@@ -26,4 +30,4 @@ struct translate_input {
 NODISCARD int translate_task(const struct translate_input *in, struct container_spec *out,
                              struct fault *err);
 
-#endif /* NODE_AGENT_TRANSLATE_H */
+#endif /* NODE_TRANSLATE_TRANSLATE_H */

@@ -1,5 +1,5 @@
-/* node/agent/translate_files.c - See translate_files.h. Those with a template are expanded for the task. */
-#include "node/agent/translate_files.h"
+/* node/translate/translate_files.c - See translate_files.h. Those with a template are expanded for the task. */
+#include "node/translate/translate_files.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/text/parse.h"
+#include "runtime/spec/names.h"
 
 #define SECRETS_DIR       "/run/secrets/"
 #define FILE_MODE_DEFAULT 0444
@@ -38,25 +39,29 @@ static const char *first_name(const char *name, const struct rotation *r)
     return str_or(r->replaced_by, name);
 }
 
-static int find_data(const struct agent *agent, const struct data_ref *ref, struct data *out,
+static int find_data(const struct translate_input *in, const struct data_ref *ref, struct data *out,
                      struct fault *err)
 {
-    const struct assigned *row;
-    char key[64];
+    bool is_secret = strcmp(ref->kind, "secret") == 0;
+    const struct object *found =
+        in->find(in->owner, is_secret ? OBJECT_SECRET : OBJECT_CONFIG, ref->id);
 
-    (void)snprintf(key, sizeof(key), "%s/%s", ref->kind, ref->id);
-    row = agent_row(agent, key);
-    if (row == NULL) {
+    if (found == NULL) {
         (void)snprintf(err->text, sizeof(err->text), "%s %.64s has not arrived on this node",
                        ref->kind, text_of(ref));
         return ERR_UNAVAILABLE;
     }
-    if (row->secret != NULL)
-        *out = (struct data){ first_name(row->secret->spec.name, &row->secret->rotation),
-                              bytes_slice(&row->secret->spec.data), row->secret->spec.templating };
-    else
-        *out = (struct data){ first_name(row->config->spec.name, &row->config->rotation),
-                              bytes_slice(&row->config->spec.data), row->config->spec.templating };
+    if (is_secret) {
+        const struct secret *s = object_secret(found);
+
+        *out = (struct data){ first_name(s->spec.name, &s->rotation), bytes_slice(&s->spec.data),
+                              s->spec.templating };
+    } else {
+        const struct config *c = object_config(found);
+
+        *out = (struct data){ first_name(c->spec.name, &c->rotation), bytes_slice(&c->spec.data),
+                              c->spec.templating };
+    }
     return 0;
 }
 
@@ -131,7 +136,7 @@ static int append_data(void *owner, const char *function, const char *name, stru
         if (!is_for(s->in, &ref) || path_of_ref(&ref) == NULL ||
             strcmp(path_of_ref(&ref), name) != 0)
             continue;
-        rc = find_data(s->in->agent, &ref, &data, err);
+        rc = find_data(s->in, &ref, &data, err);
         s->has_secret |= is_secret;
         return rc < 0 ? rc : buf_append_slice(out, data.bytes);
     }
@@ -181,6 +186,10 @@ static int set_path(const struct data_ref *ref, const char *name, char **out, st
     char path[CONTAINER_PATH_LEN_MAX + 1];
     int len = snprintf(path, sizeof(path), "%s%s", name[0] == '/' ? "" : ref->directory, name);
 
+    if (path_has_parent(path))
+        return fault_set(err, ERR_INVALID,
+                         "%s %.64s: target \"%.150s\": must be a path without \"..\"", ref->kind,
+                         text_of(ref), name);
     if (len < (int)sizeof(path))
         return str_set(out, path);
     (void)snprintf(err->text, sizeof(err->text),
@@ -221,7 +230,7 @@ static int add_file(struct source *s, const struct data_ref *ref, struct contain
 {
     struct buf expanded;
     struct data data;
-    int rc = find_data(s->in->agent, ref, &data, err);
+    int rc = find_data(s->in, ref, &data, err);
 
     if (rc < 0)
         return rc;

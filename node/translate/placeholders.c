@@ -1,11 +1,11 @@
-/* node/api/cluster/placeholders.c - The members that node/agent/translate.c expands. */
-#include "node/api/cluster/placeholders.h"
+/* node/translate/placeholders.c - The members that node/translate/translate.c expands. */
+#include "node/translate/placeholders.h"
 
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/agent/template.h"
 #include "node/object/sidecar.h"
+#include "node/object/template.h"
 
 static int check(const char *member, const char *text, struct fault *err)
 {

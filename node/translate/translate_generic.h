@@ -1,6 +1,6 @@
-/* node/agent/translate_generic.h - A task's generic resources, as variables and devices. Pure. */
-#ifndef NODE_AGENT_TRANSLATE_GENERIC_H
-#define NODE_AGENT_TRANSLATE_GENERIC_H
+/* node/translate/translate_generic.h - A task's generic resources, as variables and devices. Pure. */
+#ifndef NODE_TRANSLATE_TRANSLATE_GENERIC_H
+#define NODE_TRANSLATE_TRANSLATE_GENERIC_H
 
 #include "node/object/task.h"
 #include "runtime/spec/container_spec.h"
@@ -10,4 +10,4 @@
 NODISCARD int translate_generic(const struct task *t, struct container_spec *out,
                                 struct fault *err);
 
-#endif /* NODE_AGENT_TRANSLATE_GENERIC_H */
+#endif /* NODE_TRANSLATE_TRANSLATE_GENERIC_H */

@@ -1,6 +1,6 @@
 /* Members of the same name are carried over; the others are translated here. What both sides
  * leave empty is the image's or the runtime's default. */
-#include "node/agent/translate.h"
+#include "node/translate/translate.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -8,10 +8,10 @@
 
 #include "base/err.h"
 #include "base/slice.h"
-#include "node/agent/translate_files.h"
-#include "node/agent/translate_generic.h"
 #include "node/object/log_options.h"
 #include "node/object/readiness.h"
+#include "node/translate/translate_files.h"
+#include "node/translate/translate_generic.h"
 #include "runtime/spec/carry.h"
 #include "runtime/spec/spec.h"
 

@@ -1,4 +1,4 @@
-#include "node/agent/translate_generic.h"
+#include "node/translate/translate_generic.h"
 
 #include <ctype.h>
 #include <inttypes.h>

@@ -1,0 +1,30 @@
+/* Names and ports that are not in force on this node. They belong to no task, so they reach the
+ * managers with the node's description. */
+#include <errno.h>
+
+#include "base/log.h"
+#include "node/agent/agent_driver_impl.h"
+
+void refusal_note(struct agent_driver *d, const struct assigned *row, const char *why)
+{
+    if (why[0] == '\0')
+        str_map_remove(&d->refusals, row->key);
+    else if (str_map_set(&d->refusals, row->key, why) < 0)
+        log_warn("agent", "cannot report to the managers: %s: %s", row->key, why);
+}
+
+int agent_driver_refusals(const struct agent_driver *d, struct service_problem_list *out)
+{
+    for (size_t i = 0; i < d->refusals.count && out->count < SERVICE_PROBLEMS_MAX; i++) {
+        const struct assigned *row = agent_row(d->agent, d->refusals.items[i].key);
+        struct service_problem *p;
+
+        if (row == NULL)
+            continue; /* the next turn removes it */
+        p = LIST_ADD(out);
+        if (p == NULL || str_set(&p->message, d->refusals.items[i].value) < 0)
+            return -ENOMEM;
+        p->service_id = row->service != NULL ? row->service->service_id : row->endpoint->service_id;
+    }
+    return 0;
+}

@@ -1,0 +1,10 @@
+/* node/agent/data.h - The secrets and configs of the assignment, for node/translate. Pure. */
+#ifndef NODE_AGENT_DATA_H
+#define NODE_AGENT_DATA_H
+
+#include "node/translate/translate.h"
+
+/* A translate_find; `agent` is a struct agent. */
+const struct object *agent_find_data(void *agent, unsigned kind, const char *id);
+
+#endif /* NODE_AGENT_DATA_H */

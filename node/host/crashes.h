@@ -1,0 +1,14 @@
+/* node/host/crashes.h - Keeps the history of node/object/work.h in the file `crashes`.
+ *
+ * It is written by the handler of a fatal signal, so work costs no I/O, and SIGKILL or a loss of
+ * power leaves no trace. */
+#ifndef NODE_HOST_CRASHES_H
+#define NODE_HOST_CRASHES_H
+
+#include "base/attr.h"
+
+/* Call it once, on the main thread. The history of another build is dropped: this one may have the
+ * repair.  Negative errno */
+NODISCARD int crashes_watch(const char *state_dir, const char *commit);
+
+#endif /* NODE_HOST_CRASHES_H */

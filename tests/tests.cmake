@@ -170,6 +170,16 @@ foreach(source ${benches})
   shoal_test_executable(bench_${folder}_${stem} ${library} ${source})
 endforeach()
 
+# The program with planted crashes, for e2e/daemon/set_aside. It is not installed.
+if("e2e/daemon/set_aside" MATCHES "^(${wanted})$")
+  add_executable(shoal_planted node/main.c tests/unit/node/planted_crash.c)
+  shoal_test_settings(shoal_planted node)
+  add_dependencies(shoal_planted commit)
+  target_include_directories(shoal_planted PRIVATE ${CMAKE_BINARY_DIR}/generated)
+  target_link_options(shoal_planted PRIVATE
+    -Wl,--wrap=policies_reconcile,--wrap=runtime_container_create,--wrap=image_platforms_hide)
+endif()
+
 # --- Scripts
 
 # A script's test is named by its path below tests/.

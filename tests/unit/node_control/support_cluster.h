@@ -26,6 +26,7 @@ struct world {
 
 void world_init(struct world *w, size_t nodes);
 void world_deinit(struct world *w);
+void world_upgrade(struct world *w); /* its manager announces all capabilities */
 
 /* Admits one request and applies it; the result is admit's. */
 struct admit *world_admit(struct world *w);

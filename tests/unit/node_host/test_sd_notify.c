@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "node/host/sd_notify.h"
+#include "node/host/watchdog.h"
 #include "tests/support/unit.h"
 
 /* A service manager's socket. A name that begins with '@' is abstract. */
@@ -80,11 +81,51 @@ TEST(test_nobody_asked_or_asked_for_nonsense)
     sd_notify_state("READY=1");
 }
 
+static void turn_until_told(uv_loop_t *loop, int fd, const char *expected)
+{
+    char text[64];
+
+    while (recv(fd, text, sizeof(text), 0) > 0)
+        continue; /* of earlier turns */
+    while (recv(fd, text, sizeof(text), MSG_PEEK) < 0)
+        (void)uv_run(loop, UV_RUN_ONCE);
+    assert_hears(fd, expected);
+}
+
+TEST(test_the_loop_extends_the_start_and_then_feeds_the_watchdog)
+{
+    struct watchdog own, foreign;
+    char name[64];
+    uv_loop_t loop;
+    int fd;
+
+    (void)snprintf(name, sizeof(name), "@shoal-watchdog-%d", (int)getpid());
+    fd = listen_on(name);
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(setenv("WATCHDOG_USEC", "40000", 1), 0);
+    assert_int_equal(setenv("WATCHDOG_PID", strrchr(name, '-') + 1, 1), 0);
+    watchdog_open(&own, &loop);
+    assert_int_equal(setenv("WATCHDOG_PID", "0", 1), 0);
+    watchdog_open(&foreign, &loop);
+    assert_false(uv_is_active((uv_handle_t *)&foreign.timer));
+    assert_false(uv_loop_alive(&loop));
+    uv_ref((uv_handle_t *)&own.timer); /* in place of a daemon's other handles */
+    turn_until_told(&loop, fd, "EXTEND_TIMEOUT_USEC=40000");
+    watchdog_ready(&own);
+    turn_until_told(&loop, fd, "WATCHDOG=1");
+    watchdog_close(&own);
+    watchdog_close(&foreign);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    (void)close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_path_is_told),
         cmocka_unit_test(test_an_abstract_name_is_told),
+        cmocka_unit_test(test_the_loop_extends_the_start_and_then_feeds_the_watchdog),
         cmocka_unit_test(test_nobody_asked_or_asked_for_nonsense),
     };
 

@@ -1,5 +1,5 @@
-/* node/api/cluster/placeholders.c - The members that node/agent/translate.c expands. */
-#include "node/api/cluster/placeholders.h"
+/* node/translate/placeholders.c - The members that node/translate/translate.c expands. */
+#include "node/translate/placeholders.h"
 
 #include <stdio.h>
 

@@ -201,7 +201,7 @@ shoal_library(runtime_host DIR runtime/host USES base base_sys runtime_spec
 shoal_library(runtime_image DIR runtime/image USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::SSL PkgConfig::ARCHIVE)
 shoal_library(runtime_build DIR runtime/build USES base base_sys runtime_spec runtime_host runtime_image
-  PURE_FILES bases.c dockerfile.c image_change.c)
+  PURE_FILES bases.c build_args.c dockerfile.c image_change.c)
 shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
   LIBS PkgConfig::MHD crypt PURE_FILES route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)
@@ -291,7 +291,7 @@ shoal_library(node_api_http DIR node/api/http
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_api_images DIR node/api/images
   USES base base_sys runtime_image runtime_build runtime node_object node_control_tasks node_agent
-       node_api_json node_api_http)
+       node_local node_api_json node_api_http)
 shoal_library(node_api_containers DIR node/api/containers
   USES base base_sys runtime_spec runtime node_object node_control_plan node_local node_api_json
        node_api_http node_api_images node_peer)

@@ -42,6 +42,10 @@ typedef void (*runtime_image_made)(void *owner, int err, const char *message, co
 struct runtime_build *runtime_build_open(struct runtime *rt, const struct build_options *options,
                                          int context_fd, runtime_build_opened done, void *owner);
 
+/* Before runtime_build_run(), or the build has the host's network. Copies the path of the namespace;
+ * borrows the address of its name server. */
+void runtime_build_set_network(struct runtime_build *b, const char *netns, const char *name_server);
+
 /* Once, after a successful opening. Takes `output_fd`, a stream socket, for the text that the builder
  * prints; it is closed before `done`. The build pauses while the socket is full. */
 void runtime_build_run(struct runtime_build *b, int output_fd, runtime_image_made done);

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -62,34 +61,43 @@ int buildah_check_installed(struct fault *f)
     return rc < 0 ? fault_system(f, rc, "buildah") : 0;
 }
 
+/* With NO_PROXY, a proxy among the build arguments is one for RUN only. */
+static int describe(const struct buildah *b, const char *const *args, struct confinement *c)
+{
+    struct path run = path_of("%s/run", b->work.text);
+    const char *const prefix[] = { "buildah",
+                                   "--root",
+                                   b->storage.text,
+                                   "--runroot",
+                                   run.text,
+                                   "--storage-driver=overlay",
+                                   "--cgroup-manager=cgroupfs" };
+    int rc = b->extras == NULL ? 0 : fields_copy(&confinement_type, b->extras, c);
+
+    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(prefix); i++)
+        rc = str_list_append(&c->argv, prefix[i]);
+    for (; rc == 0 && *args != NULL; args++)
+        rc = str_list_append(&c->argv, *args);
+    if (rc == 0)
+        rc = str_map_set(&c->variables, "TMPDIR", b->work.text);
+    if (rc == 0)
+        rc = str_map_set(&c->variables, "NO_PROXY", "*");
+    if (rc == 0)
+        rc = str_list_append(&c->writable, b->work.text);
+    return rc < 0 ? rc : str_list_append(&c->writable, b->storage.text);
+}
+
 static int spawn(const struct buildah *b, const char *const *args, int out_fd, int err_fd,
                  pid_t *out)
 {
-    struct path run = path_of("%s/run", b->work.text), tmp = path_of("TMPDIR=%s", b->work.text);
-    /* clang-format off */
-    const char *const prefix[] = {
-        "choom", "-n", "500", "--", /* when memory runs out, a build goes before a service */
-        "setpriv", "--pdeathsig", "KILL",
-        "unshare", "--pid", "--mount-proc", "--kill-child",
-        "buildah", "--root", b->storage.text, "--runroot", run.text,
-        "--storage-driver=overlay", "--cgroup-manager=cgroupfs",
-    };
-    /* clang-format on */
-    const struct process_fds fds[] = { { STDOUT_FILENO, out_fd }, { STDERR_FILENO, err_fd } };
-    const char **argv;
-    size_t count = 0;
-    int rc;
+    struct confinement c = { 0 };
+    int rc = dir_make(b->storage.text, 0700);
 
-    while (args[count] != NULL)
-        count++;
-    argv = calloc(ARRAY_LEN(prefix) + count + 1, sizeof(*argv));
-    if (argv == NULL)
-        return -ENOMEM;
-    memcpy(argv, prefix, sizeof(prefix));
-    memcpy(argv + ARRAY_LEN(prefix), args, count * sizeof(*args));
-    rc = process_spawn(argv, b->work.text, (const char *[]){ tmp.text, NULL }, fds, ARRAY_LEN(fds),
-                       out);
-    free(argv);
+    if (rc == 0)
+        rc = describe(b, args, &c);
+    if (rc == 0)
+        rc = confine_spawn(&c, out_fd, err_fd, out);
+    fields_deinit(&confinement_type, &c);
     return rc;
 }
 

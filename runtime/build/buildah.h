@@ -1,7 +1,7 @@
 /* runtime/build/buildah.h - One command of buildah.
  *
- * It is the first process of its own PID and mount namespaces. So when it exits or is killed, or the
- * daemon is, the kernel removes all its processes and mounts. */
+ * It is confined (confine.h) to `storage` and `work`. When it exits or is killed, or the daemon is, the
+ * kernel removes all its processes and mounts. */
 #ifndef RUNTIME_BUILD_BUILDAH_H
 #define RUNTIME_BUILD_BUILDAH_H
 
@@ -9,12 +9,14 @@
 
 #include "base/fault.h"
 #include "base/sys/file.h"
+#include "runtime/build/confine.h"
 
 struct buildah {
-    struct path storage;       /* its images: the build cache */
-    struct path work;          /* its working directory, for everything temporary */
-    const atomic_bool *cancel; /* or NULL */
-    int output_fd;             /* a socket for what it prints; -1 = none */
+    struct path storage;              /* its images: the build cache */
+    struct path work;                 /* its working directory, for everything temporary */
+    const atomic_bool *cancel;        /* or NULL */
+    int output_fd;                    /* a socket for what it prints; -1 = none */
+    const struct confinement *extras; /* what else it gets; or NULL */
 };
 
 NODISCARD int buildah_check_installed(struct fault *f); /* ERR_UNSUPPORTED */

@@ -1,9 +1,11 @@
 /* The working directory of a build:
  *
- *     context/      as the client sent it
- *     Dockerfile    with ids in place of the names of images
- *     ignore        a copy of .dockerignore, which may be a link that leads out of the context
- *     id            of the result */
+ *     steps/context/      as the client sent it
+ *     steps/Dockerfile    with ids in place of the names of images
+ *     steps/ignore        a copy of .dockerignore, which may be a link that leads out of the context
+ *     steps/id, id        of the result
+ *
+ * The instructions see only steps/. They may leave links there, so afterwards only its `id` is read. */
 #include "runtime/build/builder.h"
 
 #include <errno.h>
@@ -16,6 +18,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
+#include "runtime/build/build_args.h"
 #include "runtime/build/dockerfile.h"
 #include "runtime/build/exchange.h"
 #include "runtime/image/compose.h"
@@ -73,14 +76,14 @@ static int copy_ignore_file(struct builder *b, int root_fd, struct fault *f)
     buf_init(&text, DOCKERFILE_BYTES_MAX);
     rc = read_in_context(root_fd, ".dockerignore", &text);
     rc = rc < 0 && rc != -ENOENT ? fault_system(f, rc, ".dockerignore")
-                                 : buildah_write(&b->buildah, "ignore", buf_slice(&text), f);
+                                 : buildah_write(&b->buildah, "steps/ignore", buf_slice(&text), f);
     buf_deinit(&text);
     return rc;
 }
 
 static int unpack_context(struct builder *b, int context_fd, struct fault *f)
 {
-    struct path root = path_of("%s/context", b->buildah.work.text);
+    struct path root = path_of("%s/steps/context", b->buildah.work.text);
     struct unpack u = { .cancel = b->buildah.cancel };
     int rc = dir_make(root.text, 0755);
 
@@ -134,6 +137,7 @@ int builder_prepare(struct builder *b, int context_fd, struct fault *f)
 struct arguments {
     char *items[ARGUMENTS_MAX + 1];
     size_t count;
+    struct confinement extras;
     bool failed;
 };
 
@@ -149,10 +153,15 @@ PRINTF_LIKE(2, 3) static void add(struct arguments *a, const char *format, ...)
     va_end(args);
 }
 
-static void add_pairs(struct arguments *a, const char *option, const struct str_map *map)
+/* For a name alone, buildah reads the variable. */
+static void add_build_arg(struct arguments *a, const char *name, const char *value)
 {
-    for (size_t i = 0; i < map->count; i++)
-        add(a, "--%s=%s=%s", option, map->items[i].key, str_or_empty(map->items[i].value));
+    if (!build_arg_fits_environment(name))
+        add(a, "--build-arg=%s=%s", name, value);
+    else if (str_map_set(&a->extras.variables, name, value) == 0)
+        add(a, "--build-arg=%s", name);
+    else
+        a->failed = true;
 }
 
 static void add_limit(struct arguments *a, const char *option, uint64_t value)
@@ -163,15 +172,17 @@ static void add_limit(struct arguments *a, const char *option, uint64_t value)
 
 static void add_options(struct arguments *a, const struct build_options *o)
 {
-    add(a, "--network=%s", o->no_network ? "none" : "host");
+    add(a, "--network=%s", o->no_network ? "none" : "host"); /* "host": buildah's own */
     if (o->no_cache)
         add(a, "--no-cache");
     if (!str_is_empty(o->target))
         add(a, "--target=%s", o->target);
     for (size_t i = 0; i < o->hosts.count; i++)
         add(a, "--add-host=%s", o->hosts.items[i]);
-    add_pairs(a, "build-arg", &o->args);
-    add_pairs(a, "label", &o->labels);
+    for (size_t i = 0; i < o->args.count; i++)
+        add_build_arg(a, o->args.items[i].key, o->args.items[i].value);
+    for (size_t i = 0; i < o->labels.count; i++)
+        add(a, "--label=%s=%s", o->labels.items[i].key, o->labels.items[i].value);
     add_limit(a, "memory", o->memory);
     add_limit(a, "cpu-shares", o->cpu_shares);
     add_limit(a, "cpu-period", o->cpu_period_us);
@@ -179,29 +190,52 @@ static void add_options(struct arguments *a, const struct build_options *o)
     add_limit(a, "shm-size", o->shm_bytes);
 }
 
+static int keep_id(const struct builder *b, const char *steps, struct fault *f)
+{
+    int rc, fd = open(steps, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    struct buf id;
+
+    if (fd < 0)
+        return fault_system(f, err_errno(), "%s", steps);
+    buf_init(&id, KIB);
+    rc = read_in_context(fd, "id", &id);
+    rc = rc < 0 ? fault_system(f, rc, "id of the image")
+                : buildah_write(&b->buildah, "id", buf_slice(&id), f);
+    buf_deinit(&id);
+    close(fd);
+    return rc;
+}
+
 static int run_instructions(struct builder *b, struct fault *f)
 {
     static const char *const fixed[] = { "build",           "--layers",
                                          "--format=docker", "--pull=never",
                                          "--isolation=oci", "--identity-label=false",
-                                         "--iidfile=id" };
-    const char *work = b->buildah.work.text;
+                                         "--iidfile=id",    "--http-proxy=false" };
+    struct buildah steps = b->buildah;
+    const char *work = steps.work.text;
     struct arguments a = { .count = 0 };
     int rc;
 
+    steps.work = path_of("%s/steps", b->buildah.work.text);
+    steps.extras = &a.extras;
+    a.failed = str_set(&a.extras.oci_runtime, b->oci_runtime) < 0 ||
+               str_set(&a.extras.netns, b->netns.text) < 0 ||
+               str_set(&a.extras.name_server, b->name_server) < 0;
     for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
         add(&a, "%s", fixed[i]);
-    add(&a, "--runtime=%s", b->oci_runtime);
+    add(&a, "--runtime=%s", CONFINE_RUNTIME);
     add(&a, "--cgroup-parent=%s", b->cgroup.text);
     add(&a, "--file=%s/Dockerfile", work);
     add(&a, "--ignorefile=%s/ignore", work);
     add_options(&a, &b->options);
     add(&a, "%s/context", work);
     rc = a.failed ? fault_system(f, -ENOMEM, "build")
-                  : buildah_run(&b->buildah, (const char *const *)a.items, NULL, f);
+                  : buildah_run(&steps, (const char *const *)a.items, NULL, f);
     for (size_t i = 0; i < a.count; i++)
         free(a.items[i]);
-    return rc;
+    fields_deinit(&confinement_type, &a.extras);
+    return rc < 0 ? rc : keep_id(b, work, f);
 }
 
 /* --- Running */
@@ -231,7 +265,7 @@ static int provide_bases(struct builder *b, struct fault *f)
     if (rc == 0 && bases_replace(&b->bases, (const char *)b->dockerfile.ptr, &ids, &text) < 0)
         rc = fault_system(f, -ENOMEM, "build");
     if (rc == 0)
-        rc = buildah_write(&b->buildah, "Dockerfile", buf_slice(&text), f);
+        rc = buildah_write(&b->buildah, "steps/Dockerfile", buf_slice(&text), f);
     buf_deinit(&text);
     str_list_clear(&ids);
     return rc;

@@ -15,7 +15,9 @@ struct builder {
     struct image_store *store;
     const char *oci_runtime;
     const struct cgroup_host *cgroups;
-    struct path cgroup; /* of RUN instructions */
+    struct path cgroup;      /* of RUN instructions */
+    struct path netns;       /* "": the host's network */
+    const char *name_server; /* there */
 
     /* zeroed by the caller, set by builder_prepare() */
     struct buf dockerfile; /* ends with NUL */

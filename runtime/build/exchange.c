@@ -81,6 +81,18 @@ static int export_manifest(const struct buildah *b, struct manifest *m, struct f
     return rc;
 }
 
+/* Only this command sees the store's blobs. */
+static int pull_base(const struct buildah *b, const struct image_store *store, struct fault *f)
+{
+    struct path blobs = path_of("%s/sha256", store->blobs.dir.text);
+    const struct confinement extras = { .readable = blobs.text };
+    struct buildah reader = *b;
+
+    reader.extras = &extras;
+    return buildah_run(&reader, (const char *[]){ "pull", "--quiet", "dir:base", NULL }, "pulled",
+                       f);
+}
+
 int exchange_export(const struct buildah *b, struct image_store *store, const char *name,
                     struct digest *out_id, struct fault *f)
 {
@@ -100,7 +112,7 @@ int exchange_export(const struct buildah *b, struct image_store *store, const ch
     if (rc == 0)
         rc = export_manifest(b, &m, f);
     if (rc == 0)
-        rc = buildah_run(b, (const char *[]){ "pull", "--quiet", "dir:base", NULL }, "pulled", f);
+        rc = pull_base(b, store, f);
     if (rc == 0)
         *out_id = descriptor_digest(m.config);
     fields_deinit(&manifest_type, &m);

@@ -229,6 +229,13 @@ static void start_run(struct runtime_build *b)
     job_start(&b->job, POOL_SLOW);
 }
 
+void runtime_build_set_network(struct runtime_build *b, const char *netns, const char *name_server)
+{
+    /* The runtime's threads have their own mounts, which lack this one. */
+    b->builder.netns = path_of("/proc/%d/root%s", (int)b->job.rt->daemon_pid, netns);
+    b->builder.name_server = name_server;
+}
+
 void runtime_build_run(struct runtime_build *b, int output_fd, runtime_image_made done)
 {
     CHECK(b->on_made == NULL);

@@ -2,6 +2,7 @@
  *
  *     open     the body streams to the runtime; errors are plain answers, later ones end the stream
  *     pull     each image that the Dockerfile uses
+ *     connect  to the default network, unless the host's is wanted
  *     run      the builder's output streams to the client; the result follows its last byte
  *
  * A client that disconnects cancels the build. */
@@ -15,7 +16,9 @@
 #include "node/api/images/pull.h"
 #include "node/api/images/query.h"
 #include "node/api/json/image.h"
+#include "node/local/local_guest.h"
 #include "runtime/build.h"
+#include "runtime/build/build_args.h"
 
 #define OUTPUT_PIECE_BYTES (16 * KIB)
 
@@ -25,6 +28,7 @@ struct build {
     const struct str_list *images; /* of the handle */
     size_t pulled_count;
     bool is_quiet;
+    struct local_guest *network; /* NULL: the host's */
 
     bool is_running, has_output; /* the answer ends when both are false again */
     uv_poll_t output;
@@ -72,6 +76,7 @@ static void end(struct request *r, int err, const char *message)
     else
         report_image(r, b);
     close_handle(b);
+    local_guest_close(b->network);
     fields_deinit(&build_options_type, &b->options);
     request_release(r);
 }
@@ -178,6 +183,39 @@ static void run(struct request *r)
     runtime_build_run(b->handle, fd, on_built);
 }
 
+static void on_connected(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    struct build *b = r->state;
+
+    if (b->handle == NULL) {
+        end(r, ERR_CLOSED, NULL);
+    } else if (err < 0) {
+        fault_set(&r->err, err, "%s; to build without a network of its own, use --network host",
+                  message);
+        end(r, err, r->err.text);
+    } else {
+        runtime_build_set_network(b->handle, local_guest_netns(b->network),
+                                  local_guest_name_server());
+        run(r);
+    }
+}
+
+static void connect_network(struct request *r)
+{
+    struct build *b = r->state;
+    bool is_wanted = strcmp(str_or_empty(request_query(r, "networkmode")), "host") == 0;
+    bool is_needed = !b->options.no_network && build_args_need_host(&b->options.args);
+
+    if (is_needed && !is_wanted && !b->is_quiet)
+        print(r, json_string(
+                     "Using the host's network, because the proxy is on its loopback address\n"));
+    if (is_wanted || is_needed || r->api->cfg.local == NULL)
+        run(r);
+    else
+        local_guest_open(r->api->cfg.local, &b->network, on_connected, r);
+}
+
 static void pull_next(struct request *r);
 
 static void on_pulled(void *owner, int err, const char *message)
@@ -202,7 +240,7 @@ static void pull_next(struct request *r)
     const struct build *b = r->state;
 
     if (b->pulled_count == b->images->count)
-        run(r);
+        connect_network(r);
     else
         image_pull(r, b->images->items[b->pulled_count],
                    request_flag(r, "pull") ? PULL_ALWAYS : PULL_IF_MISSING, on_pulled);

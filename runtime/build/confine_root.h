@@ -1,0 +1,16 @@
+/* runtime/build/confine_root.h - The root of a confined program: see confine.h. */
+#ifndef RUNTIME_BUILD_CONFINE_ROOT_H
+#define RUNTIME_BUILD_CONFINE_ROOT_H
+
+#include "base/fault.h"
+#include "runtime/build/confine.h"
+
+#define CONFINE_REAL_RUNTIME "/shoal/runtime"
+
+/* For a process with one thread and its own mount and PID namespaces. */
+NODISCARD int confine_enter_root(const struct confinement *c, struct fault *f);
+
+/* In that root: whether a step may have `path` mounted. Not what steers the kernel, or contains it. */
+bool confine_may_mount(const char *path);
+
+#endif /* RUNTIME_BUILD_CONFINE_ROOT_H */

@@ -2,6 +2,7 @@
 
 #include <netdb.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -104,13 +105,14 @@ static int explain(const char *output, struct fault *f)
     return fault_set(f, ERR_INVALID, "%.400s", output);
 }
 
-static int run_mount(const char *const *argv, struct fault *f)
+static int run_mount(const char *const *argv, const char *variable, int input_fd, struct fault *f)
 {
     struct buf output;
     int status, rc;
 
     buf_init(&output, COMMAND_OUTPUT_MAX + 1);
-    rc = process_run(argv, NULL, -1, COMMAND_TIMEOUT_MS, &output, &status);
+    rc = process_run(argv, (const char *[]){ variable, NULL }, input_fd, COMMAND_TIMEOUT_MS,
+                     &output, &status);
     if (rc == 0)
         rc = buf_append_byte(&output, '\0');
     if (rc < 0)
@@ -121,12 +123,82 @@ static int run_mount(const char *const *argv, struct fault *f)
     return rc;
 }
 
+/* --- Passwords. Every user of the host can read a command line. */
+
+/* Where the password begins, and in *out_start the text that goes with it; NULL: there is none. */
+static const char *find_password(const char *words, const char **out_start)
+{
+    static const char *const names[] = { "password=", "pass=", "username=", "user=" };
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        const char *value = find_word(words, names[i]);
+
+        if (value != NULL && names[i][0] == 'p') {
+            *out_start = value - strlen(names[i]);
+            return value;
+        }
+        if (value != NULL && value[strcspn(value, "%,")] == '%') { /* USER%PASSWORD */
+            *out_start = strchr(value, '%');
+            return *out_start + 1;
+        }
+    }
+    return NULL;
+}
+
+static int append_field(struct buf *line, const char *text)
+{
+    int rc = 0;
+
+    for (; rc == 0 && *text != '\0'; text++)
+        rc = strchr(" \t\r\n\\#", *text) != NULL ? buf_printf(line, "\\%03o", (unsigned)*text)
+                                                 : buf_append_byte(line, (uint8_t)*text);
+    return rc < 0 ? rc : buf_append_byte(line, ' ');
+}
+
+/* Without a helper: mount(8) reads everything as a line of fstab(5) from its input. */
+static int mount_from_table(const char *const fields[4], struct fault *f)
+{
+    const char *const argv[] = { "mount",    "-i",      "--fstab", "/proc/self/fd/0",
+                                 "--target", fields[1], NULL };
+    int rc = 0, fd = memfd_create("fstab", MFD_CLOEXEC);
+    struct buf line;
+
+    if (fd < 0)
+        return fault_system(f, err_errno(), "mount");
+    buf_init(&line, 64 * KIB);
+    for (size_t i = 0; rc == 0 && i < 4; i++)
+        rc = append_field(&line, fields[i]);
+    if (rc == 0)
+        rc = buf_append_str(&line, "0 0\n");
+    if (rc == 0)
+        rc = file_write_all(fd, buf_slice(&line));
+    rc = rc < 0 ? fault_system(f, rc, "mount") : run_mount(argv, NULL, fd, f);
+    buf_deinit(&line);
+    close(fd);
+    return rc;
+}
+
+/* mount.cifs gets its options on a command line, but also reads the password from a variable. */
+static int mount_with_password(const char *const fields[4], bool has_helper, struct fault *f)
+{
+    const char *words = fields[3], *start, *password = find_password(words, &start);
+    const char *end = password + strcspn(password, ",");
+    struct path others =
+        path_of("%.*s%s", (int)(start - words), words, end + (*start != '%' && *end == ','));
+    const char *const argv[] = { "mount", "-t",      fields[2], "-o", others.text,
+                                 "--",    fields[0], fields[1], NULL };
+
+    if (!has_helper)
+        return mount_from_table(fields, f);
+    return run_mount(argv, path_of("PASSWD=%.*s", (int)(end - password), password).text, -1, f);
+}
+
 int volume_mount(const struct str_map *options, const char *target, struct fault *f)
 {
     const char *type = option_or(options, "type", "none");
     const char *device = option_or(options, "device", "none");
     const char *words = option_or(options, "o", "defaults");
-    const char *argv[10] = { "mount" };
+    const char *argv[10] = { "mount" }, *unused;
     struct path resolved;
     size_t n = 1;
 
@@ -140,6 +212,11 @@ int volume_mount(const struct str_map *options, const char *target, struct fault
         words = resolved.text;
         argv[n++] = "-i"; /* no helper */
     }
+    if ((strcmp(type, "cifs") == 0 || strcmp(type, "smb3") == 0) &&
+        find_password(words, &unused) != NULL)
+        return mount_with_password(
+            (const char *[]){ device, target, type, words },
+            n == 1 && access(path_of("/sbin/mount.%s", type).text, X_OK) == 0, f);
     if (strcmp(type, "none") != 0) {
         argv[n++] = "-t";
         argv[n++] = type;
@@ -149,5 +226,5 @@ int volume_mount(const struct str_map *options, const char *target, struct fault
     argv[n++] = "--";
     argv[n++] = device;
     argv[n] = target;
-    return run_mount(argv, f);
+    return run_mount(argv, NULL, -1, f);
 }

@@ -73,7 +73,7 @@ expect_exit 0 docker volume rm kept
 expect_prints $'file\nsingle' ls "$WORK/kept"
 
 say "-- NFS and CIFS, with a mount(8) that only prints its arguments"
-printf '#!/bin/sh\necho "$*"\nexit 1\n' >"$WORK/bin/mount"
+printf '#!/bin/sh\necho "$* <$(cat)$PASSWD>"\nexit 1\n' >"$WORK/bin/mount"
 chmod +x "$WORK/bin/mount"
 PATH=$WORK/bin:$PATH daemon_restart 1 TERM
 network() { once -v "$(docker volume create -o "type=$1" -o "o=$2" -o "device=$3"):/m" web:1 echo; }
@@ -81,3 +81,5 @@ expect_error '-i -t nfs -o clientaddr=::1,addr=127.0.0.1,ro -- :/export ' networ
 expect_error 'the server must be' network nfs ro :/export
 [ -x /sbin/mount.cifs ] ||
     expect_error '-i -t cifs -o addr=127.0.0.1,username=a -- //localhost/share ' network cifs username=a //localhost/share
+expect_error '<.*hunter22.*>' network cifs username=a,password=hunter22 //localhost/share
+! grep 'hunter22.*<' <<<"$ERR" || fail "the password is on the command line"

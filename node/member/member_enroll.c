@@ -11,6 +11,9 @@
 #include "node/identity/ca.h"
 #include "node/member/member_impl.h"
 
+#define WRONG_TOKEN \
+    "the join token is not valid any more: get the current one with `shoal token` on a manager"
+
 int cert_sign(const struct cluster *cluster, struct cert *cert)
 {
     const struct ca_root *root = cluster->roots.count == 0 ? NULL : &cluster->roots.items[0];
@@ -166,12 +169,8 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
     int rc;
 
     rc = role_of_secret(cluster, request->secret, &role);
-    if (rc < 0) {
-        (void)snprintf(why->text, sizeof(why->text),
-                       "the join token is not valid any more: get the current one with `shoal "
-                       "token` on a manager");
-        return rc;
-    }
+    if (rc < 0)
+        return fault_set(why, rc, WRONG_TOKEN);
     rc = make_node(request, role, &node);
     if (rc == 0) {
         begin_grant(e);
@@ -238,6 +237,21 @@ static void renew(struct member *m, const struct link_enrollment *request, struc
     grant_or_refuse(e, rc, err_text(rc));
 }
 
+/* A token that looks wrong may be newer than this manager's store. One read a second finds that out;
+ * more would let strangers fill Raft's queue. */
+static bool is_worth_a_read(struct member *m, const struct link_enrollment *request)
+{
+    enum node_role role;
+
+    if (role_of_secret(store_the_cluster(manager_store(member_manager(m))), request->secret,
+                       &role) == 0)
+        return true;
+    if (uv_hrtime() < m->next_doubt_at)
+        return false;
+    m->next_doubt_at = mono_after(uv_hrtime(), NS_PER_S);
+    return true;
+}
+
 void enroll_on_request(void *ctx, const struct link_enrollment *request)
 {
     struct member *m = ctx;
@@ -246,6 +260,10 @@ void enroll_on_request(void *ctx, const struct link_enrollment *request)
     if (member_manager(m) == NULL || store_the_cluster(manager_store(member_manager(m))) == NULL) {
         link_enrollment_refuse(m->links, request->ticket, ERR_UNAVAILABLE,
                                "this node is not a manager; use a manager's address");
+        return;
+    }
+    if (request->kind == ENROLL_JOIN && !is_worth_a_read(m, request)) {
+        link_enrollment_refuse(m->links, request->ticket, ERR_UNAUTHENTICATED, WRONG_TOKEN);
         return;
     }
     e = calloc(1, sizeof(*e) + request->description.len);

@@ -115,6 +115,8 @@ struct member {
     uv_timer_t renew_timer;  /* of the certificate */
     uv_timer_t settle_timer; /* once, when the start is complete */
     struct renewal renewal;
+    mono_ns
+        next_doubt_at; /* from then on, a token that looks wrong is worth a read of Raft again */
     char duplicate[GOSSIP_ADDR_TEXT_LEN]; /* where this node's identity was also seen ... */
     mono_ns duplicate_at;                 /* ... and when */
 

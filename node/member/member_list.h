@@ -16,12 +16,13 @@
 #include "base/attr.h"
 #include "base/collections/omap.h"
 #include "base/id.h"
-#include "node/object/node.h"
+#include "node/identity/cert.h"
+#include "node/object/dispatch.h"
 
 #define MEMBER_LIST_REMOVED_MAX 64
 
 struct member_list {
-    struct omap roles;   /* node id -> its role, a constant */
+    struct omap rows;    /* node id -> its role, keys and name; owned */
     struct omap stopped; /* ids of nodes whose daemon is stopped; the value is the list */
     bool is_complete;
     struct id leader;                           /* as a manager has named it; none: unknown */
@@ -33,7 +34,7 @@ void member_list_init(struct member_list *l);
 void member_list_deinit(struct member_list *l);
 
 /* -ENOMEM */
-NODISCARD int member_list_set(struct member_list *l, const struct id *node, enum node_role role);
+NODISCARD int member_list_set(struct member_list *l, const struct peer *peer);
 void member_list_remove(struct member_list *l, const struct id *node);
 
 /* The daemon of a member was stopped, or has started again. Its containers keep their traffic, so that
@@ -44,6 +45,14 @@ void member_list_complete(struct member_list *l);
 
 /* A manager, or this node's own Raft group, says who leads. */
 void member_list_set_leader(struct member_list *l, const struct id *node);
+
+/* Its host name; its id if that is unknown. */
+const char *member_list_name(const struct member_list *l, const struct id *node);
+bool member_list_has(const struct member_list *l, const struct id *node);
+
+/* Whether the node is listed with other keys. A former manager has the CA's key, and with it can give
+ * its own keys any node's id. */
+bool member_list_has_other_keys(const struct member_list *l, const struct cert *cert);
 
 bool member_list_has_removed(const struct member_list *l, const struct id *node);
 

@@ -73,7 +73,7 @@ static bool is_gossip_silent(const struct member *m)
 
 static int read_overlay(const struct member *m, struct node_report *out)
 {
-    const struct omap_node *n = omap_first(&m->members.roles);
+    const struct omap_node *n = omap_first(&m->members.rows);
     struct overlay_status status;
     int rc;
 

@@ -8,19 +8,40 @@
 
 /* --- Admission */
 
+/* The leader that Raft knows has sent this node the list of members. Until then a manager may be behind,
+ * and must admit managers that it does not know: the log comes from them. */
+static bool knows_all_members(const struct member *m)
+{
+    const struct id *leader = manager_leader(m->manager);
+
+    return leader != NULL && m->members.is_complete && m->finder.state == FINDER_SERVED &&
+           id_equal(&m->finder.target, leader);
+}
+
+static bool has_keys_of(const struct cert *cert, const struct node *n)
+{
+    return memcmp(cert->identity_key, n->identity_key, CLUSTER_KEY_LEN) == 0 &&
+           memcmp(cert->static_key, n->static_key, CLUSTER_KEY_LEN) == 0;
+}
+
 int role_admit(void *ctx, const struct cert *cert, enum node_role *role)
 {
     const struct member *m = ctx;
     const struct store *s;
     const struct node *n;
 
+    if (member_list_has_other_keys(&m->members, cert))
+        return ERR_FORBIDDEN;
     if (m->manager == NULL || m->closing_manager)
         return member_list_admit(&m->members, &cert->node, role);
     s = manager_store(m->manager);
     if (store_removal(s, &cert->node) != NULL || member_list_has_removed(&m->members, &cert->node))
         return ERR_REMOVED;
-    /* A manager that is behind must admit unknown managers: the log comes from them. */
     n = store_node(s, &cert->node);
+    if (n != NULL && !has_keys_of(cert, n))
+        return ERR_FORBIDDEN;
+    if (n == NULL && knows_all_members(m) && !member_list_has(&m->members, &cert->node))
+        return ERR_UNAVAILABLE; /* perhaps it has just joined */
     if (n != NULL && n->spec.role == ROLE_WORKER)
         *role = ROLE_WORKER;
     return 0;

@@ -392,7 +392,7 @@ void traffic_on_peer(void *ctx, const struct peer *peer, bool gone)
         remove_peer(m, &peer->id);
         return;
     }
-    if (member_list_set(&m->members, &peer->id, peer->role) < 0)
+    if (member_list_set(&m->members, peer) < 0)
         log_warn("member", "cannot admit node %s: out of memory", peer->id.text);
     if (peer->stopped != member_list_is_stopped(&m->members, &peer->id)) {
         member_list_set_stopped(&m->members, &peer->id, peer->stopped);

@@ -181,7 +181,7 @@ static int open_cluster(UNUSED void **state)
     assert_int_equal(host_join(&hosts.nodes[1], &hosts.nodes[0], ROLE_WORKER), 0);
     assert_int_equal(host_join(&hosts.nodes[2], &hosts.nodes[0], ROLE_WORKER), 0);
     for (size_t i = 0; i < 3; i++) /* each knows the other two */
-        HOSTS_UNTIL(&hosts, hosts.nodes[i].member->members.roles.count == 2);
+        HOSTS_UNTIL(&hosts, hosts.nodes[i].member->members.rows.count == 2);
     return 0;
 }
 
@@ -233,7 +233,7 @@ TEST(test_a_full_disk_is_named)
     (void)snprintf(path, sizeof(path), "%s/runtime", n->state_dir);
     assert_int_equal(mount("none", path, "tmpfs", 0, "size=1m"), 0);
     host_node_start(n);
-    HOSTS_UNTIL(&hosts, n->member->members.roles.count == 2);
+    HOSTS_UNTIL(&hosts, n->member->members.rows.count == 2);
     c = fetch(n, NAME);
     assert_int_equal(c.err, -ENOSPC);
     assert_non_null(strstr(c.message, "cannot store it on this node: "));

@@ -147,6 +147,44 @@ TEST(test_a_removed_manager_gets_no_link_to_any_node)
     }
 }
 
+/* What a former manager can sign: it has the CA's key, but not the keys of other nodes. */
+TEST(test_a_certificate_counts_only_with_the_keys_and_id_of_a_member)
+{
+    const struct cert *real = &hosts.nodes[1].member->identity.cert;
+
+    HOSTS_UNTIL(&hosts, hosts.nodes[0].member->finder.state == FINDER_SERVED);
+    for (size_t i = 0; i < 3; i += 2) {
+        struct member *at = hosts.nodes[i].member;
+        struct cert other_identity = *real, other_static = *real, other_id = *real;
+        enum node_role role = ROLE_MANAGER;
+
+        other_identity.identity_key[0] ^= 1;
+        other_static.static_key[0] ^= 1;
+        other_id.node = (struct id){ "0123456789abcdefghijklmno" };
+        HOSTS_UNTIL(&hosts, role_at(&hosts.nodes[i], &hosts.nodes[1]) == ROLE_MANAGER &&
+                                member_list_has(&at->members, &real->node));
+        assert_int_equal(role_admit(at, real, &role), 0);
+        assert_int_equal(role_admit(at, &other_identity, &role), ERR_FORBIDDEN);
+        assert_int_equal(role_admit(at, &other_static, &role), ERR_FORBIDDEN);
+        assert_int_equal(role_admit(at, &other_id, &role), ERR_UNAVAILABLE);
+    }
+}
+
+/* --- Strangers */
+
+TEST(test_wrong_tokens_cause_no_further_read_within_a_second)
+{
+    struct member *m = hosts.nodes[0].member;
+    const struct link_enrollment request = { .kind = ENROLL_JOIN, .ticket = UINT64_MAX };
+    mono_ns before = uv_hrtime(), next;
+
+    enroll_on_request(m, &request);
+    assert_true(m->next_doubt_at >= before + NS_PER_S);
+    next = m->next_doubt_at = MONO_NEVER; /* however slow this machine is */
+    enroll_on_request(m, &request);
+    assert_true(m->next_doubt_at == next);
+}
+
 /* --- Demoted */
 
 TEST(test_a_demoted_manager_may_not_read_logs_on_workers)
@@ -221,6 +259,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_removed_manager_gets_no_link_to_any_node,
+                                        open_cluster, close_cluster),
+        cmocka_unit_test_setup_teardown(
+            test_a_certificate_counts_only_with_the_keys_and_id_of_a_member, open_cluster,
+            close_cluster),
+        cmocka_unit_test_setup_teardown(test_wrong_tokens_cause_no_further_read_within_a_second,
                                         open_cluster, close_cluster),
         cmocka_unit_test_setup_teardown(test_a_demoted_manager_may_not_read_logs_on_workers,
                                         open_cluster, close_cluster),

@@ -18,9 +18,9 @@ static int admit(const struct member_list *l, const struct id *node, enum node_r
 static void fill(struct member_list *l)
 {
     member_list_init(l);
-    assert_int_equal(member_list_set(l, &m1, ROLE_MANAGER), 0);
-    assert_int_equal(member_list_set(l, &m2, ROLE_MANAGER), 0);
-    assert_int_equal(member_list_set(l, &w3, ROLE_WORKER), 0);
+    assert_int_equal(member_list_set(l, &(struct peer){ .id = m1, .role = ROLE_MANAGER }), 0);
+    assert_int_equal(member_list_set(l, &(struct peer){ .id = m2, .role = ROLE_MANAGER }), 0);
+    assert_int_equal(member_list_set(l, &(struct peer){ .id = w3, .role = ROLE_WORKER }), 0);
     member_list_complete(l);
 }
 

@@ -331,7 +331,7 @@ shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfi
 shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_object node_space)
 shoal_library(node_peer DIR node/peer
   USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
-  PURE_FILES image_relay.c image_search.c)
+  PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_member DIR node/member
   USES base base_sys gossip overlaynet runtime node_object node_store node_control_explain
        node_identity node_backup node_driver node_link node_manager node_agent node_host node_peer

@@ -296,6 +296,11 @@ int member_describe(const struct member *m, struct node_description *out)
     return rc < 0 ? rc : member_describe_claims(m, out);
 }
 
+static const char *host_name_of(void *ctx, const struct id *node)
+{
+    return member_list_name(&((struct member *)ctx)->members, node);
+}
+
 /* identity, file and data_key are set, addresses resolved. */
 int member_activate(struct member *m)
 {
@@ -313,7 +318,9 @@ int member_activate(struct member *m)
     rc = images_open(&(struct images_config){ .loop = m->cfg.loop,
                                               .links = m->links,
                                               .runtime = m->cfg.runtime,
-                                              .self = m->identity.cert.node },
+                                              .self = m->identity.cert.node,
+                                              .host_name = host_name_of,
+                                              .ctx = m },
                      &m->images);
     if (rc < 0)
         return rc;

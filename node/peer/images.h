@@ -22,6 +22,8 @@ struct images_config {
     struct links *links;
     struct runtime *runtime;
     struct id self;
+    const char *(*host_name)(void *ctx, const struct id *node); /* for messages; never NULL */
+    void *ctx;
 };
 
 /*   -ENOMEM */
@@ -42,7 +44,8 @@ void images_fetch(struct images *im, const char *reference, const struct registr
 
 /* What a reference means in the cluster now: `info`, borrowed for the call. A tag is resolved by its
  * registry, else by the nodes whose users have loaded, built, tagged or pulled it, the latest first.
- * When `err` is 0, `message` is "" or a warning.
+ * When `err` is 0, `message` is "" or a warning. An error with `info`: the registry has refused or
+ * failed, and `info` is only what the node in `message` claims.
  *   ERR_NOT_FOUND  neither has it; or the registry's error */
 typedef void (*images_resolved)(void *owner, int err, const char *message,
                                 const struct distribution_info *info);

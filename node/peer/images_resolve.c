@@ -2,8 +2,10 @@
  *
  *     the registry answers             its answer counts
  *     it fails                         the latest answer of the nodes counts, once all have answered
- *     it is silent for PATIENCE_NS     the same, if a node has the image
- *     it is silent for GIVE_UP_NS      not found
+ *     it is silent for PATIENCE_NS     the same, if a node has the image and none has pulled it
+ *     it is silent for GIVE_UP_NS      it has failed
+ *
+ * image_fallback.h decides whether the answer of the nodes comes with the registry's error.
  *
  * A registry that was silent is hardly waited for again for a minute: clusters without access to the
  * internet use images whose names mean a public registry. */
@@ -17,6 +19,7 @@
 #include "base/slice.h"
 #include "base/text/reference.h"
 #include "node/peer/image_answer.h"
+#include "node/peer/image_fallback.h"
 #include "node/peer/images_impl.h"
 
 #define PATIENCE_NS (3 * NS_PER_S)
@@ -36,12 +39,13 @@ struct resolution {
     bool is_registry_silent; /* it has not answered yet, or never will */
     mono_ns patience_end;    /* with an answer of a node .. */
     mono_ns give_up_at;      /* .. and without one */
-    int registry_err;
+    struct image_fallback fallback;
     char registry_message[512];
 
     struct image_search nodes;
     bool has_own_answer;
     struct image_answer best; /* `digest` is empty: none */
+    struct id best_node;
 };
 
 /* --- Registries that do not answer */
@@ -108,14 +112,31 @@ static void end(struct resolution *r, int err, const char *message,
     free_if_over(r);
 }
 
-/* Whether the message is worth a warning: names without a registry are often only local. */
-static const char *warning_of(const struct resolution *r, char *out, size_t cap)
+/* "" for the usual case of a cluster without a registry: an image that was made on this node. */
+static void describe_best(const struct resolution *r, char *out, size_t cap)
 {
-    if (strcmp(r->registry, "docker.io") == 0 || r->registry_err == ERR_NOT_FOUND)
-        return "";
-    (void)snprintf(out, cap, "%.400s; using the image that the nodes have: %.80s",
-                   r->registry_message, r->best.digest);
-    return out;
+    const struct images_config *cfg = &r->images->cfg;
+    bool is_own = id_equal(&r->best_node, &cfg->self),
+         is_usual = image_fallback_is_usual(&r->fallback);
+    char source[360] = "this node";
+
+    if (!is_own)
+        (void)snprintf(source, sizeof(source), "node %.256s",
+                       cfg->host_name(cfg->ctx, &r->best_node));
+    if (!image_fallback_is_allowed(&r->fallback))
+        (void)snprintf(out, cap, "%.400s; %s has it as %.80s", r->registry_message, source,
+                       r->best.digest);
+    else if (r->fallback.has_digest || (is_usual && is_own))
+        out[0] = '\0';
+    else if (is_usual)
+        (void)snprintf(out, cap, "image %.300s: using that of %s", r->reference, source);
+    else
+        (void)snprintf(out, cap, "%.400s; using the image of %s", r->registry_message, source);
+}
+
+static int error_of(const struct resolution *r)
+{
+    return r->fallback.err == -EREMOTEIO ? ERR_UNAVAILABLE : r->fallback.err;
 }
 
 static void end_with_best(struct resolution *r)
@@ -125,7 +146,7 @@ static void end_with_best(struct resolution *r)
                                       .media_type = r->best.media_type,
                                       .size = r->best.size,
                                       .platforms = platforms };
-    char warning[640];
+    char text[900];
 
     if (platforms == NULL) {
         end(r, -ENOMEM, "out of memory", NULL);
@@ -133,7 +154,8 @@ static void end_with_best(struct resolution *r)
     }
     for (size_t i = 0; i < r->best.platforms.count; i++)
         platforms[i] = r->best.platforms.items[i];
-    end(r, 0, warning_of(r, warning, sizeof(warning)), &info);
+    describe_best(r, text, sizeof(text));
+    end(r, image_fallback_is_allowed(&r->fallback) ? 0 : error_of(r), text, &info);
     free(platforms);
 }
 
@@ -142,7 +164,7 @@ static void end_with_nothing(struct resolution *r)
     size_t silent = image_search_silent_count(&r->nodes);
     char text[640];
 
-    if (r->registry_err == ERR_INVALID) /* the reference itself is wrong */
+    if (r->fallback.err == ERR_INVALID) /* the reference itself is wrong */
         (void)snprintf(text, sizeof(text), "%s", r->registry_message);
     else if (silent == 0)
         (void)snprintf(text, sizeof(text), "no node of the cluster has it, and %.500s",
@@ -150,7 +172,7 @@ static void end_with_nothing(struct resolution *r)
     else
         (void)snprintf(text, sizeof(text), "%zu nodes did not answer, no other has it, and %.500s",
                        silent, r->registry_message);
-    end(r, r->registry_err, text, NULL);
+    end(r, error_of(r), text, NULL);
 }
 
 static void advance(struct resolution *r);
@@ -174,7 +196,9 @@ static bool is_better(const struct resolution *r, const struct id *node,
 /* May take the contents of `a`. */
 static void consider(struct resolution *r, const struct id *node, struct image_answer *a)
 {
+    r->fallback.is_pulled |= a->origin == IMAGE_FROM_REGISTRY;
     if (is_better(r, node, a)) {
+        r->best_node = *node;
         fields_deinit(&image_answer_type, &r->best);
         r->best = *a;
         *a = (struct image_answer){ 0 };
@@ -219,7 +243,7 @@ static void on_registry(void *owner, int err, const char *message,
         end(r, 0, "", info);
         return;
     }
-    r->registry_err = err;
+    r->fallback.err = err;
     (void)snprintf(r->registry_message, sizeof(r->registry_message), "%s", message);
     advance(r);
 }
@@ -284,10 +308,13 @@ static void advance(struct resolution *r)
     if (!ask_nodes(r) || !r->has_own_answer)
         return;
     if (r->is_registry_silent) {
-        if (uv_hrtime() < (!str_is_empty(r->best.digest) ? r->patience_end : r->give_up_at))
+        bool is_needed =
+            str_is_empty(r->best.digest) || (r->fallback.is_pulled && !r->fallback.has_digest);
+
+        if (uv_hrtime() < (is_needed ? r->give_up_at : r->patience_end))
             return;
         note_silent(r->images, r->registry);
-        r->registry_err = ERR_TIMEOUT;
+        r->fallback.err = ERR_TIMEOUT;
         (void)snprintf(r->registry_message, sizeof(r->registry_message),
                        "registry %s: does not answer", r->registry);
     }
@@ -352,6 +379,11 @@ void images_resolve(struct images *im, const char *reference, const struct regis
     r->is_registry_silent = true;
     (void)snprintf(r->reference, sizeof(r->reference), "%s", reference); /* length checked */
     registry_of(reference, r->registry, sizeof(r->registry));
+    r->fallback.is_hub = strcmp(r->registry, "docker.io") == 0;
+    r->fallback.has_digest = strchr(reference, '@') != NULL;
+    r->fallback.has_login =
+        auth != NULL && !(str_is_empty(auth->username) && str_is_empty(auth->identity_token) &&
+                          str_is_empty(auth->registry_token));
     is_silent = is_known_silent(im, r->registry);
     r->patience_end = is_silent ? 0 : uv_hrtime() + PATIENCE_NS;
     r->give_up_at = uv_hrtime() + (is_silent ? PATIENCE_NS : GIVE_UP_NS);

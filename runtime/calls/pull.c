@@ -407,6 +407,8 @@ static int run_inquiry(struct job *job)
     blob_use_begin(&job->rt->images.blobs, &use);
     rc = inquire(q);
     blob_use_end(&job->rt->images.blobs, &use);
+    if (rc == ERR_UNAVAILABLE && registry_set_has_answered(&q->pull.registries))
+        rc = -EREMOTEIO; /* it exists, unlike one that cannot be reached */
     return rc < 0 ? fault_prefix(&job->fault, rc, "image %.300s", q->pull.text) : 0;
 }
 

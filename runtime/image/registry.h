@@ -29,7 +29,8 @@ struct registry {
     int attempts;                               /* at most, of each request */
     char *username, *password, *identity_token; /* NULL = none */
     const atomic_bool *cancel;
-    uv_mutex_t mutex; /* guards what follows */
+    atomic_long status; /* HTTP, of the last request; 0 = it got no answer */
+    uv_mutex_t mutex;   /* guards what follows */
     enum { REGISTRY_UNKNOWN, REGISTRY_HTTPS, REGISTRY_HTTP } protocol;
     char authorization[REGISTRY_TOKEN_MAX]; /* header line, "" = none yet */
     uint64_t authorization_number;          /* counts changes, so that one 401 renews it once */

@@ -144,6 +144,7 @@ int registry_perform(struct registry *r, const struct registry_request *q,
         long status = 0;
 
         (void)curl_easy_getinfo(t.curl, CURLINFO_RESPONSE_CODE, &status);
+        atomic_store(&r->status, status);
         if (code == CURLE_OK)
             break;
         if (status == 401 && logins++ < 2) { /* the second: a token that expired meanwhile */

@@ -90,3 +90,8 @@ int registry_set_get_blob(struct registry_set *set, struct blob_store *store,
             return rc;
     }
 }
+
+bool registry_set_has_answered(const struct registry_set *set)
+{
+    return atomic_load(&set->items[set->count - 1].status) != 0;
+}

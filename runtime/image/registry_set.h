@@ -26,6 +26,9 @@ NODISCARD int registry_set_open(struct registry_set *set, const struct reference
                                 const struct registry_set_options *options, struct fault *f);
 void registry_set_close(struct registry_set *set); /* accepts a zeroed one */
 
+/* Whether the registry itself has answered its last request, if only with an error. */
+bool registry_set_has_answered(const struct registry_set *set);
+
 /* As registry_get_manifest() and registry_get_blob(). */
 NODISCARD int registry_set_get_manifest(struct registry_set *set, const char *what, struct buf *out,
                                         struct digest *out_digest, struct fault *f);

@@ -7,6 +7,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "node/agent/login.h"
 #include "node/api/images/auth.h"
 #include "node/api/images/platforms.h"
@@ -20,7 +21,8 @@
 struct pin {
     unsigned next; /* number of the container to resolve; those before it are done */
     char digests[TASK_CONTAINERS_MAX][DIGEST_TEXT_MAX]; /* "": not found, or not needed */
-    struct platform platforms[PLATFORMS_MAX];           /* of the main container's image */
+    char present[DIGEST_TEXT_MAX]; /* what the service has for the name being resolved; or "" */
+    struct platform platforms[PLATFORMS_MAX]; /* of the main container's image */
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
 };
@@ -57,11 +59,16 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
         request_release(r);
         return;
     }
-    if (err == 0) {
+    if (err < 0 && err != ERR_NOT_FOUND && p->present[0] != '\0') {
+        (void)snprintf(p->digests[p->next], DIGEST_TEXT_MAX, "%s", p->present);
+        (void)snprintf(warning, sizeof(warning), "the service keeps the image that it has: %s",
+                       why);
+    } else if (info != NULL) {
         (void)snprintf(p->digests[p->next], DIGEST_TEXT_MAX, "%s", info->digest);
         if (p->next == MAIN_CONTAINER)
             note_platforms(p, info->platforms);
-        (void)snprintf(warning, sizeof(warning), "%s", why);
+        (void)snprintf(warning, sizeof(warning), "%s%s",
+                       err < 0 ? "using an image that may be outdated: " : "", why);
     } else {
         (void)snprintf(warning, sizeof(warning),
                        "the image's digest is unknown, so that nodes may use different ones: %s",
@@ -170,6 +177,37 @@ static const char *next_image(struct pin *p, const struct task_spec *task,
     return NULL;
 }
 
+/* Without what a name may leave out: clients add ":latest" or do not. */
+static struct slice short_name(const char *image)
+{
+    const char *name = reference_familiar(image);
+    size_t len = strcspn(name, "@"), tag_len = strlen(":latest");
+
+    if (len > tag_len && memcmp(name + len - tag_len, ":latest", tag_len) == 0)
+        len -= tag_len;
+    return slice_of(name, len);
+}
+
+static void note_present(struct pin *p, const struct service *now, const char *image)
+{
+    struct sidecar_list sidecars;
+    struct fault why;
+
+    p->present[0] = '\0';
+    if (now == NULL || now->spec.task.container == NULL)
+        return;
+    IGNORE(sidecars_read(&now->spec.task, &sidecars, &why)); /* then there are none */
+    for (unsigned i = 0; i <= sidecars.count && p->present[0] == '\0'; i++) {
+        const struct sidecar *s = sidecars_get(&sidecars, i);
+        const char *old = s == NULL ? now->spec.task.container->image : s->container.image;
+        const char *at = strchr(old, '@');
+
+        if (at != NULL && slice_equal(short_name(old), short_name(image)))
+            (void)snprintf(p->present, sizeof(p->present), "%s", at + 1);
+    }
+    sidecars_clear(&sidecars);
+}
+
 static int write_pin(const struct pin *p, struct sidecar_list *sidecars, struct task_spec *task)
 {
     int rc = write_digest(p->digests[MAIN_CONTAINER], &task->container->image);
@@ -192,10 +230,12 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
     bool keeps_tasks = now != NULL && !update_specs_differ(&now->spec.task, &spec->task);
     const char *image = rc < 0 || keeps_tasks ? NULL : next_image(p, &spec->task, &sidecars);
 
-    if (image != NULL)
+    if (image != NULL) {
+        note_present(p, now, image);
         resolve(r, spec, image);
-    else if (rc == 0 && !keeps_tasks)
+    } else if (rc == 0 && !keeps_tasks) {
         rc = write_pin(p, &sidecars, &spec->task);
+    }
     if (rc == 0 && image == NULL)
         rc = image_platforms_write(&found, now, &spec->task);
     if (rc < 0)

@@ -114,10 +114,15 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
     const struct api_backend *b = &p->r->api->cfg.backend;
     bool has_digest = strchr(p->name, '@') != NULL;
 
+    /* A build that only lacks its base has not asked for the registry's present one. */
+    if (info != NULL && p->policy == PULL_IF_MISSING)
+        err = 0;
     if (err < 0 || p->r->conn == NULL) {
         end(p, err < 0 ? err : ERR_CLOSED, why);
         return;
     }
+    if (why[0] != '\0' && begin_answer(p->r))
+        (void)stream_json(p->r, json_pack("{s:s+}", "status", "Warning: ", why));
     (void)snprintf(p->digest, sizeof(p->digest), "%s", info->digest);
     if (strcmp(p->before, p->digest) == 0) {
         on_stored(p, 0, "");

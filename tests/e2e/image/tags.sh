@@ -5,7 +5,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq docker
+need jq docker python3
 export DOCKER_CONFIG=$WORK/docker-config
 d() { docker_on 1 "$@"; }
 build() { # TEXT NAME: an image whose /version has the text
@@ -51,6 +51,31 @@ expect_exit 0 shoal 1 service update --image app:latest app
 expect_versions app new
 expect_exit 0 image_of app
 expect_match '@sha256:'
+
+say "-- the node that an image comes from is named"
+docker_on 2 import "$WORK/image.tar" other:1 >/dev/null
+expect_exit 0 d pull other:1
+expect_match 'using that of node h2$'
+
+say "-- a registry that fails is not replaced by a worker"
+host 1 python3 -c '
+import http.server as h
+class Busy(h.BaseHTTPRequestHandler):
+    def do_GET(self): self.send_error(429)
+h.HTTPServer(("127.0.0.1", 5000), Busy).serve_forever()' 2>/dev/null &
+within 20 host 1 curl -s 127.0.0.1:5000 || fail "the registry does not start"
+busy=127.0.0.1:5000/app
+build first $busy
+expect_exit 0 d service create -d --no-resolve-image --replicas 0 --name busy $busy sleep 1d
+expect_match 'may be outdated: .*too many requests.*this node has it'
+pinned=$(image_of busy)
+echo second >"$WORK/root/version"
+tar -C "$WORK/root" -c . | docker_on 2 import - $busy >/dev/null
+expect_error 'too many requests.*node h2 has it' d pull $busy
+expect_exit 0 d service update -d --image $busy busy
+expect_match 'keeps the image that it has: .*too many requests'
+expect_exit 0 image_of busy
+expect_match "@${pinned#*@}\$"
 
 say "-- an image that nobody has is a warning, a wrong name an error"
 expect_exit 0 d service create -d --no-resolve-image --name none none:1 sleep 1d

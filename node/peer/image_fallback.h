@@ -1,0 +1,21 @@
+/* node/peer/image_fallback.h - Whether the nodes may say what a tag means after its registry did not.
+ * Pure.
+ *
+ * They may if nothing shows that the tag is one of that registry. Clusters without a registry use names
+ * that mean Docker Hub, which they cannot reach, or which wants a login for what it does not have. */
+#ifndef NODE_PEER_IMAGE_FALLBACK_H
+#define NODE_PEER_IMAGE_FALLBACK_H
+
+#include <stdbool.h>
+
+struct image_fallback {
+    int err; /* of runtime_image_distribution(); -EREMOTEIO: it is there, but overloaded or broken */
+    bool is_hub, has_login, has_digest;
+    bool is_pulled; /* a node has the image from a registry */
+};
+
+bool image_fallback_is_allowed(const struct image_fallback *f);
+/* Whether the registry's error is what a name that is only local gets, and so not worth a warning. */
+bool image_fallback_is_usual(const struct image_fallback *f);
+
+#endif /* NODE_PEER_IMAGE_FALLBACK_H */

@@ -17,10 +17,19 @@ struct audit {
     char name[256]; /* from the query */
 };
 
+/* Keys, the cluster's state, or files of a container, among which are its secrets. */
+static bool hands_out_secrets(const struct route *route)
+{
+    return strncmp(route->pattern, "swarm/", 6) == 0 ||
+           (strcmp(route->method, "GET") == 0 &&
+            (strcmp(route->pattern, "containers/*/archive") == 0 ||
+             strcmp(route->pattern, "containers/*/export") == 0));
+}
+
 static bool is_audited(const struct route *route)
 {
     if (strcmp(route->method, "GET") == 0 || strcmp(route->method, "HEAD") == 0)
-        return strncmp(route->pattern, "swarm/", 6) == 0; /* they hand out keys or state */
+        return hands_out_secrets(route);
     return (route->flags & ROUTE_UNAUDITED) == 0;
 }
 
@@ -54,9 +63,11 @@ static void note_local_client(struct audit *a, struct MHD_Connection *conn)
     (void)snprintf(a->from, sizeof(a->from), "pid:%d", peer.pid);
 }
 
+static void write_line(const struct request *r, const struct audit *a, bool is_start);
+
 int audit_begin(struct request *r)
 {
-    static const char *const names[] = { "name", "fromImage", "repo", "level" };
+    static const char *const names[] = { "name", "fromImage", "repo", "level", "path" };
     const struct remote_client *remote = remote_client_of(r->conn);
     struct audit *a;
 
@@ -76,41 +87,59 @@ int audit_begin(struct request *r)
 
         (void)snprintf(a->name, sizeof(a->name), "%s", str_or_empty(name));
     }
+    write_line(r, a, /*is_start=*/true);
     return 0;
 }
 
+/* As in a URL, so that it stays one word of the line and cannot pass for a field. */
+static void encode_argument(const char *text, char *out, size_t cap)
+{
+    size_t len = 0;
+
+    for (; *text != '\0' && len + sizeof("%20") <= cap; text++) {
+        if (strchr(" =\"%", *text) != NULL)
+            len += (size_t)snprintf(out + len, cap - len, "%%%02X", (unsigned)*text);
+        else
+            out[len++] = *text;
+    }
+    out[len] = '\0';
+}
+
 /* "POST /services/web/update": the router has cut the path into pieces. */
-static void format_action(const struct request *r, char *out, size_t cap)
+static void format_action(const struct request *r, bool is_start, char *out, size_t cap)
 {
     const char *pattern = r->route->pattern;
     size_t before = strcspn(pattern, "*");
+    char argument[260];
 
-    (void)snprintf(out, cap, "%s /%.*s%.256s%s", r->route->method, (int)before, pattern,
-                   pattern[before] == '\0' ? "" : r->args[0],
+    encode_argument(pattern[before] == '\0' ? "" : r->args[0], argument, sizeof(argument));
+    (void)snprintf(out, cap, "%s%s /%.*s%s%s", is_start ? "begin " : "", r->route->method,
+                   (int)before, pattern, argument,
                    pattern + before + strspn(pattern + before, "*"));
 }
 
-static void write_line(const struct request *r, const struct audit *a)
+static void write_line(const struct request *r, const struct audit *a, bool is_start)
 {
     const char *in_body = json_string_value(json_object_get(r->json, "Name"));
     const char *name = in_body != NULL ? in_body : a->name;
-    const struct log_field fields[] = {
-        LOG_STR("user", a->user),
-        LOG_STR("from", a->from),
-        LOG_U64("status", r->status),
-        LOG_STR("name", name),
-    };
+    struct log_field fields[4] = { LOG_STR("user", a->user), LOG_STR("from", a->from) };
+    size_t count = 2;
     char action[384];
 
-    format_action(r, action, sizeof(action));
-    log_fields(LOG_SITE(LOG_LEVEL_INFO, "audit", NULL), action, fields,
-               ARRAY_LEN(fields) - (name[0] == '\0'));
+    if (!log_is_enabled(LOG_LEVEL_ERROR))
+        return;
+    if (!is_start)
+        fields[count++] = (struct log_field)LOG_U64("status", r->status);
+    if (name[0] != '\0')
+        fields[count++] = (struct log_field)LOG_STR("name", name);
+    format_action(r, is_start, action, sizeof(action));
+    log_fields(LOG_SITE(LOG_LEVEL_INFO, "audit", NULL), action, fields, count);
 }
 
 void audit_end(struct request *r)
 {
-    if (r->audit != NULL && log_is_enabled(LOG_LEVEL_ERROR))
-        write_line(r, r->audit);
+    if (r->audit != NULL)
+        write_line(r, r->audit, /*is_start=*/false);
     free(r->audit);
     r->audit = NULL;
 }

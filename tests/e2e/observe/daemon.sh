@@ -47,8 +47,13 @@ expect_exit 0 setpriv --euid 4711 --securebits +no_setuid_fixup --inh-caps +dac_
 expect_logged 'audit: POST /secrets/create user=uid:0\S* from=pid:[0-9]+ status=201 name=password$'
 expect_logged 'audit: POST /services/create .* status=201 name=web$'
 expect_logged 'audit: DELETE /services/absent\\nforged .* status=404$'
+expect_logged 'audit: begin POST /secrets/create user=uid:0\S* from=pid:[0-9]+$'
 expect_logged 'audit: DELETE /secrets/password user=uid:4711'
 ! grep -E "hunter22|$(base64 <<<hunter22)|audit: GET" "$log" || fail "the log has too much"
+expect_error user=x shoal 1 volume rm 'v user=x'
+expect_logged 'audit: DELETE /volumes/v%20user%3Dx user=uid:0'
+api 1 GET '/containers/absent/archive?path=/run/secrets' >/dev/null 2>&1 || true
+expect_logged 'audit: GET /containers/absent/archive .* status=404 name=/run/secrets$'
 
 say "-- past events"
 events() { shoal 1 events "$@" | jq -r 'select(.Type == "secret") | .Action' | xargs; }

@@ -96,12 +96,14 @@ const char *compose_get_text(const struct compose_value *map, const char *key)
 
 static void *allocate(struct compose *c, size_t len)
 {
-    void *memory = arena_alloc(&c->arena, 1, len);
+    void *memory;
 
+    c->expanded_len += len;
+    memory = c->expanded_len > COMPOSE_MEMORY_MAX ? NULL : arena_alloc(&c->arena, 1, len);
     if (memory == NULL)
         (void)fault_set(&c->why, 0,
                         "the compose files need more than %d MiB of memory; look for aliases that "
-                        "repeat other aliases",
+                        "repeat long texts or other aliases",
                         (int)(COMPOSE_MEMORY_MAX / MIB));
     return memory;
 }
@@ -129,8 +131,10 @@ static void append(struct compose_value *parent, struct compose_value *entry)
 static struct compose_value *copy_value(struct compose *c, const struct compose_value *v,
                                         unsigned depth)
 {
-    struct compose_value *copy = compose_new(c, v->kind, v);
+    struct compose_value *copy;
 
+    c->expanded_len += strlen(v->key) + strlen(v->text); /* shared here, copied by later steps */
+    copy = compose_new(c, v->kind, v);
     if (copy == NULL)
         return NULL;
     if (depth > COMPOSE_DEPTH_MAX) {

@@ -191,6 +191,16 @@ TEST(test_a_key_is_served_or_named_with_file_and_line)
     check(rows, ARRAY_LEN(rows));
 }
 
+TEST(test_aliases_of_a_long_text_count_each_time)
+{
+    static char text[128 * 1024];
+    size_t len = (size_t)snprintf(text, sizeof(text), "- &t %0100000d\n", 0);
+
+    for (int i = 0; i < 1000; i++)
+        len += (size_t)snprintf(text + len, sizeof(text) - len, "- *t\n");
+    assert_null(load(&(struct row){ text, .message = "64 MiB" }));
+}
+
 TEST(test_aliases_cannot_exhaust_memory)
 {
     char text[1024] = "- &a [x]\n";
@@ -305,6 +315,7 @@ int main(void)
         cmocka_unit_test(test_variables_come_from_the_environment_then_from_files),
         cmocka_unit_test(test_files_combine_as_in_compose),
         cmocka_unit_test(test_a_key_is_served_or_named_with_file_and_line),
+        cmocka_unit_test(test_aliases_of_a_long_text_count_each_time),
         cmocka_unit_test(test_aliases_cannot_exhaust_memory),
         cmocka_unit_test(test_a_service_in_the_network_of_another_is_its_sidecar),
         cmocka_unit_test(test_a_diff_has_only_what_changes_the_meaning),

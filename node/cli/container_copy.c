@@ -199,6 +199,7 @@ static int copy_out(struct invocation *in, const struct side *from, const struct
                                  .top = has_top ? p->name.text : NULL,
                                  .keep_kinds = true,
                                  .has_owner = !args_flag(&in->args, "archive"),
+                                 .is_plain = !args_flag(&in->args, "archive"),
                                  .uid = geteuid(),
                                  .gid = getegid() };
     int result;

@@ -19,6 +19,7 @@ struct tar_target {
     const char *top; /* replaces the first part of each name; NULL: they stay */
     bool keep_kinds; /* no directory replaces a file, and no file a directory */
     bool has_owner;  /* that replaces those of the entries */
+    bool is_plain;   /* no devices, set-id bits or capabilities: they would be rights on the host */
     uid_t uid;
     gid_t gid;
 };

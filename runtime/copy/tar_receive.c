@@ -122,13 +122,16 @@ static int set_attributes(struct receiver *r, int dir, const char *base)
     if (fchownat(dir, base, uid, gid, AT_SYMLINK_NOFOLLOW) < 0)
         return -errno;
     if (archive_entry_filetype(r->entry) != AE_IFLNK) {
-        int rc = set_mode(dir, base, archive_entry_mode(r->entry) & 07777);
+        int rc = set_mode(dir, base,
+                          archive_entry_mode(r->entry) & (r->target->is_plain ? 01777 : 07777));
 
         if (rc < 0)
             return rc;
     }
     (void)archive_entry_xattr_reset(r->entry); /* counts them */
     while (archive_entry_xattr_next(r->entry, &name, &value, &len) == ARCHIVE_OK) {
+        if (r->target->is_plain && strcmp(name, "security.capability") == 0)
+            continue;
         if (tar_keeps_xattr(name) && lsetxattr(path.text, name, value, len, 0) < 0 &&
             errno != ENOTSUP)
             return -errno;
@@ -285,12 +288,14 @@ static int put_dir(struct receiver *r, int dir, const struct place *p)
 
 static int put_entry(struct receiver *r, const char *name)
 {
-    bool is_dir = archive_entry_filetype(r->entry) == AE_IFDIR;
+    mode_t type = archive_entry_filetype(r->entry);
     struct place p;
     int dir, rc = find_place(r, name, &p);
 
     if (rc < 0 || p.base[0] == '\0')
         return rc;
+    if (r->target->is_plain && (type == AE_IFCHR || type == AE_IFBLK))
+        return 0;
     dir = open_dir(r, p.dir.text);
     if (dir == -ENOENT) {
         rc = dir_make_in_root(r->target->root_fd, p.dir.text, 0755);
@@ -298,7 +303,7 @@ static int put_entry(struct receiver *r, const char *name)
     }
     if (dir < 0)
         return dir;
-    rc = is_dir ? put_dir(r, dir, &p) : put_file(r, dir, &p);
+    rc = type == AE_IFDIR ? put_dir(r, dir, &p) : put_file(r, dir, &p);
     close(dir);
     return rc;
 }

@@ -109,6 +109,12 @@ expect_exit 0 own cp -a up:/renamed returned
 expect_prints "$(described tree)" described returned
 expect_exit 0 own cp up:/renamed/twin returned/sub
 expect_prints 0:0 stat -c %u:%g returned/sub/twin
+mkdir rights
+install -m 6755 one rights/program
+mknod rights/null c 1 3
+expect_exit 0 own cp rights up:/rights
+expect_exit 0 own cp up:/rights plain
+expect_prints '755 plain/program' sh -c 'stat -c "%a %n" plain/*'
 expect_exit 0 own cp tree/sub/. up:/absolute
 expect_exit 0 own cp up:/absolute/. merged
 expect_prints $'absolute-one\nempty\nfile\ngröße\nrelative-one' ls merged

@@ -203,7 +203,7 @@ shoal_library(runtime_image DIR runtime/image USES base base_sys runtime_spec ru
 shoal_library(runtime_build DIR runtime/build USES base base_sys runtime_spec runtime_host runtime_image
   PURE_FILES bases.c build_args.c dockerfile.c image_change.c)
 shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
-  LIBS PkgConfig::MHD crypt PURE_FILES route.c)
+  LIBS PkgConfig::MHD crypt PURE_FILES logins.c route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base base_sys runtime_host)
 shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runtime_host

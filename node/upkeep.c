@@ -11,12 +11,14 @@
 #include "node/host/memory.h"
 #include "node/manager/manager.h"
 #include "node/space/image_gc.h"
+#include "runtime/serve.h"
 
 #define TICK_MS    2000
 #define TRIM_TICKS 15
 
 struct upkeep {
     struct member *member;
+    struct runtime *runtime;
     struct disk_watch disk;
     struct image_gc *images;
     struct backup_timer *backups; /* NULL: none are scheduled */
@@ -103,8 +105,10 @@ static void refresh_https(struct manager *manager)
 static void on_tick(uv_timer_t *timer)
 {
     struct upkeep *u = timer->data;
+    bool is_full = disk_watch_check(&u->disk) == DISK_FULL;
 
-    member_set_disk_full(u->member, disk_watch_check(&u->disk) == DISK_FULL);
+    member_set_disk_full(u->member, is_full);
+    runtime_serve_set_disk_full(u->runtime, is_full);
     member_tick(u->member);
     refresh_https(member_manager(u->member));
     image_gc_tick(u->images);
@@ -125,6 +129,7 @@ int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct ru
     u->disk = (struct disk_watch){ .dir = options->state_dir, .limit = options->disk };
     CHECK(uv_timer_init(loop, &u->tick) == 0);
     u->tick.data = u;
+    u->runtime = runtime;
     rc = open_images(u, options, runtime);
     if (rc == 0)
         rc = open_backups(u, &options->backup);

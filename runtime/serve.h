@@ -8,4 +8,7 @@
  * after on_ready. Logs the address or the failure. */
 void runtime_serve_registry(struct runtime *rt);
 
+/* While it is, the registry refuses uploads. */
+void runtime_serve_set_disk_full(struct runtime *rt, bool is_full);
+
 #endif /* RUNTIME_SERVE_H */

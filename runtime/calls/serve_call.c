@@ -75,3 +75,13 @@ void runtime_serve_registry(struct runtime *rt)
 {
     job_start(job_new(rt, sizeof(struct serving), run_start, report_start), POOL_QUICK);
 }
+
+void runtime_serve_set_disk_full(struct runtime *rt, bool is_full)
+{
+    LIST_EACH (it, &rt->open_calls) {
+        struct open_call *call = CONTAINER_OF(it, struct open_call, link);
+
+        if (call->abort == abort_serving)
+            server_set_disk_full(CONTAINER_OF(call, struct serving, open)->server, is_full);
+    }
+}

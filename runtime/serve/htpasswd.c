@@ -19,15 +19,27 @@ bool htpasswd_find(const char *text, const char *user, char hash[HTPASSWD_HASH_M
     return false;
 }
 
+/* Of the first user; false if there is none. */
+static bool find_any(const char *text, char hash[HTPASSWD_HASH_MAX])
+{
+    const char *start = strstr(text, ":$");
+
+    return start != NULL &&
+           snprintf(hash, HTPASSWD_HASH_MAX, "%.*s", (int)strcspn(start + 1, "\r\n"), start + 1) <
+               HTPASSWD_HASH_MAX;
+}
+
+/* An unknown user takes as long as a known one, or the time would tell who exists. */
 bool htpasswd_accepts(const char *text, const char *user, const char *password)
 {
     struct crypt_data data = { .initialized = 0 };
     char hash[HTPASSWD_HASH_MAX];
+    bool is_known = htpasswd_find(text, user, hash);
     const char *actual;
 
-    if (!htpasswd_find(text, user, hash))
+    if (!is_known && !find_any(text, hash))
         return false;
     actual = crypt_rn(password, hash, &data, sizeof(data));
-    return actual != NULL && strlen(actual) == strlen(hash) &&
+    return is_known && actual != NULL && strlen(actual) == strlen(hash) &&
            sodium_memcmp(actual, hash, strlen(hash)) == 0;
 }

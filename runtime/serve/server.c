@@ -5,6 +5,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <pthread.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -14,6 +17,7 @@
 #include "base/text/parse.h"
 #include "runtime/serve/call.h"
 #include "runtime/serve/htpasswd.h"
+#include "runtime/serve/logins.h"
 
 #define DEFAULT_LISTEN    "127.0.0.1:5000"
 #define FILE_BYTES_MAX    MIB /* passwords, certificates, key */
@@ -26,6 +30,10 @@ struct server {
     struct pushes pushes;
     struct buf certificate, key; /* PEM */
     struct MHD_Daemon *daemon;
+    atomic_bool is_disk_full;
+    uint8_t mark_key[crypto_generichash_KEYBYTES];
+    pthread_mutex_t mutex; /* guards `logins` */
+    struct logins logins;
 };
 
 static int read_text(const char *path, struct buf *out, struct fault *f)
@@ -41,13 +49,76 @@ static int read_text(const char *path, struct buf *out, struct fault *f)
 
 /* --- Requests */
 
-static bool has_password(const struct server *s, struct call *c)
+/* An IPv6 host has a whole /64. */
+static struct login_address address_of(const struct call *c)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(c->conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+    const void *client = info == NULL ? NULL : info->client_addr;
+    const struct sockaddr_in *four = client;
+    const struct sockaddr_in6 *six = client;
+    struct login_address a = { { 0 } };
+
+    if (client != NULL && four->sin_family == AF_INET)
+        memcpy(a.bytes, &four->sin_addr, sizeof(four->sin_addr));
+    else if (client != NULL)
+        memcpy(a.bytes, &six->sin6_addr, IN6_IS_ADDR_V4MAPPED(&six->sin6_addr) ? 16 : 8);
+    return a;
+}
+
+static bool may_try(struct server *s, const struct call *c)
+{
+    struct login_address from = address_of(c);
+    bool may;
+
+    pthread_mutex_lock(&s->mutex);
+    may = logins_may_try(&s->logins, &from, uv_hrtime());
+    pthread_mutex_unlock(&s->mutex);
+    return may;
+}
+
+static struct login_mark mark_of(const struct server *s, const char *const texts[3])
+{
+    crypto_generichash_state state;
+    struct login_mark mark;
+
+    /* These fail only for wrong sizes. */
+    (void)crypto_generichash_init(&state, s->mark_key, sizeof(s->mark_key), sizeof(mark.bytes));
+    for (size_t i = 0; i < 3; i++)
+        (void)crypto_generichash_update(&state, (const uint8_t *)texts[i], strlen(texts[i]) + 1);
+    (void)crypto_generichash_final(&state, mark.bytes, sizeof(mark.bytes));
+    return mark;
+}
+
+static bool accepts(struct server *s, const struct call *c, const char *users, const char *user,
+                    const char *password)
+{
+    struct login_mark mark = mark_of(s, (const char *[]){ users, user, password });
+    struct login_address from = address_of(c);
+    bool ok;
+
+    pthread_mutex_lock(&s->mutex);
+    ok = logins_is_accepted(&s->logins, &mark);
+    pthread_mutex_unlock(&s->mutex);
+    if (ok || user[0] == '\0') /* clients without a login send an empty one */
+        return ok;
+    ok = htpasswd_accepts(users, user, password);
+    pthread_mutex_lock(&s->mutex);
+    if (ok)
+        logins_accept(&s->logins, &mark);
+    else
+        logins_fail(&s->logins, &from, uv_hrtime());
+    pthread_mutex_unlock(&s->mutex);
+    return ok;
+}
+
+static bool has_password(struct server *s, struct call *c)
 {
     char *password = NULL, *user = MHD_basic_auth_get_username_password(c->conn, &password);
     struct buf users;
     int rc = read_text(s->config.htpasswd, &users, &c->fault);
     bool ok = rc == 0 && user != NULL && password != NULL &&
-              htpasswd_accepts((const char *)users.ptr, user, password);
+              accepts(s, c, (const char *)users.ptr, user, password);
 
     if (rc < 0)
         log_warn_limited("htpasswd", "registry", "%s; all logins fail", c->fault.text);
@@ -58,11 +129,16 @@ static bool has_password(const struct server *s, struct call *c)
 }
 
 /* False: answered. */
-static bool admit(const struct server *s, struct call *c)
+static bool admit(struct server *s, struct call *c)
 {
     const char *host = call_header(c, "Host");
 
     if (!str_is_empty(s->config.htpasswd)) {
+        if (!may_try(s, c)) {
+            answer_error(c, MHD_HTTP_TOO_MANY_REQUESTS, "TOOMANYREQUESTS",
+                         "too many wrong passwords from this address; try again in a minute");
+            return false;
+        }
         if (has_password(s, c))
             return true;
         answer_error(c, MHD_HTTP_UNAUTHORIZED, "UNAUTHORIZED",
@@ -125,11 +201,20 @@ static void begin(struct call *c, const char *method, const char *path)
         "this method is not supported; to delete an image, use `docker image rm` on the node");
 }
 
-static void take_body(struct call *c, struct slice bytes)
+static void refuse_upload(struct call *c)
+{
+    blob_write_abort(&c->store->blobs, &c->upload->writer);
+    answer_error(c, MHD_HTTP_INSUFFICIENT_STORAGE, "BLOB_UPLOAD_INVALID",
+                 "this node has less free space than --disk-min-free; remove images there");
+}
+
+static void take_body(const struct server *s, struct call *c, struct slice bytes)
 {
     if (c->status != 0)
         return;
-    if (c->upload != NULL)
+    if (c->upload != NULL && atomic_load(&s->is_disk_full))
+        refuse_upload(c);
+    else if (c->upload != NULL)
         serve_upload_bytes(c, bytes);
     else if (buf_append_slice(&c->body, bytes) < 0)
         answer_error(c, MHD_HTTP_CONTENT_TOO_LARGE, "SIZE_INVALID",
@@ -173,7 +258,7 @@ static enum MHD_Result on_access(void *cls, struct MHD_Connection *conn, const c
         return MHD_YES;
     }
     if (*len > 0) {
-        take_body(c, slice_of(bytes, *len));
+        take_body(s, c, slice_of(bytes, *len));
         *len = 0;
         return MHD_YES;
     }
@@ -250,6 +335,8 @@ static int configure(struct server *s, const struct registry_serve *config, stru
 {
     int rc;
 
+    s->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    randombytes_buf(s->mark_key, sizeof(s->mark_key));
     if (str_is_empty(config->certificate) != str_is_empty(config->key))
         return fault_set(f, ERR_INVALID,
                          "serve: must have both \"certificate\" and \"key\", or neither");
@@ -334,4 +421,9 @@ void server_stop(struct server *s)
     buf_deinit(&s->certificate);
     fields_deinit(&registry_serve_type, &s->config);
     free(s);
+}
+
+void server_set_disk_full(struct server *s, bool is_full)
+{
+    atomic_store(&s->is_disk_full, is_full);
 }

@@ -16,4 +16,7 @@ NODISCARD int server_start(const struct registry_serve *config, struct image_sto
 void server_expire(struct server *s); /* drops abandoned pushes; call it now and then */
 void server_stop(struct server *s);   /* waits for its threads: set `cancel` first. Accepts NULL */
 
+/* While it is, uploads are refused. */
+void server_set_disk_full(struct server *s, bool is_full);
+
 #endif /* RUNTIME_SERVE_SERVER_H */

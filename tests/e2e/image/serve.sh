@@ -99,4 +99,14 @@ expect_answer NAME_UNKNOWN GET /v2/never/tags/list
 http POST /v2/x/blobs/uploads/ -H 'Content-Length: 1000' -d cut -m 1 >/dev/null
 within 30 nothing_arrives 1 || fail "an upload has left a file"
 expect_version buildah
+
+say "-- a full disk takes no upload"
+daemon_stop 1
+daemon_start 1 --registries "$WORK/1/registries.json" --disk-min-free 1000000g
+is_full() { http POST "/v2/app/blobs/uploads/?digest=sha256:$(printf %064d 0)" -d x | grep -q disk-min-free; }
+within 30 is_full || fail "the upload is taken"
+
+say "-- wrong passwords lead to a pause"
+for _ in {0..20}; do http GET /v2/ -u ann:wrong >"$WORK/answer"; done
+grep -q 'too many wrong passwords' "$WORK/answer" || fail "no pause: $(cat "$WORK/answer")"
 say "ok"

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "runtime/host/tree.h"
 #include "runtime/serve/htpasswd.h"
+#include "runtime/serve/logins.h"
 #include "runtime/serve/pushes.h"
 #include "runtime/serve/route.h"
 #include "tests/support/unit.h"
@@ -41,6 +42,20 @@ TEST(test_only_the_users_own_password_is_accepted)
     assert_false(htpasswd_accepts(file, "plain", "secret"));
     assert_false(htpasswd_accepts(file, "empty", ""));
     assert_false(htpasswd_accepts(file, "cut", ""));
+}
+
+TEST(test_an_address_pauses_after_wrong_passwords)
+{
+    const struct login_address wrong = { { 1 } }, other = { { 2 } };
+    static struct logins l;
+
+    for (int i = 0; i < LOGINS_WRONG_MAX; i++) {
+        assert_true(logins_may_try(&l, &wrong, 1));
+        logins_fail(&l, &wrong, 1);
+    }
+    assert_false(logins_may_try(&l, &wrong, LOGINS_WINDOW_NS));
+    assert_true(logins_may_try(&l, &other, 1));
+    assert_true(logins_may_try(&l, &wrong, 1 + LOGINS_WINDOW_NS));
 }
 
 TEST(test_abandoned_pushes_expire)
@@ -84,6 +99,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_paths_are_read_from_their_end),
         cmocka_unit_test(test_only_the_users_own_password_is_accepted),
+        cmocka_unit_test(test_an_address_pauses_after_wrong_passwords),
         cmocka_unit_test(test_abandoned_pushes_expire),
     };
 

@@ -337,7 +337,7 @@ shoal_library(node_member DIR node/member
        node_identity node_backup node_driver node_link node_manager node_agent node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node DIR node
-  USES base base_sys overlaynet_address runtime node_object node_control_allocate
+  USES base base_sys overlaynet_address runtime runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
        node_logs node_space node_host node_peer node_member LIBS PkgConfig::UV)
 

@@ -73,7 +73,7 @@ expect_exit 0 docker volume rm kept
 expect_prints $'file\nsingle' ls "$WORK/kept"
 
 say "-- NFS and CIFS, with a mount(8) that only prints its arguments"
-printf '#!/bin/sh\necho "$* <$(cat)$PASSWD>"\nexit 1\n' >"$WORK/bin/mount"
+printf '#!/bin/sh\necho "$* <$(cat /proc/self/fd/0)$PASSWD>"\nexit 1\n' >"$WORK/bin/mount"
 chmod +x "$WORK/bin/mount"
 PATH=$WORK/bin:$PATH daemon_restart 1 TERM
 network() { once -v "$(docker volume create -o "type=$1" -o "o=$2" -o "device=$3"):/m" web:1 echo; }

@@ -44,6 +44,7 @@ struct resolution {
 
     struct image_search nodes;
     bool has_own_answer;
+    char own_digest[IMAGES_DIGEST_MAX + 1];
     struct image_answer best; /* `digest` is empty: none */
     struct id best_node;
 };
@@ -112,11 +113,11 @@ static void end(struct resolution *r, int err, const char *message,
     free_if_over(r);
 }
 
-/* "" for the usual case of a cluster without a registry: an image that was made on this node. */
+/* "" for the usual case of a cluster without a registry: an image that this node has too. */
 static void describe_best(const struct resolution *r, char *out, size_t cap)
 {
     const struct images_config *cfg = &r->images->cfg;
-    bool is_own = id_equal(&r->best_node, &cfg->self),
+    bool is_own = strcmp(r->own_digest, r->best.digest) == 0,
          is_usual = image_fallback_is_usual(&r->fallback);
     char source[360] = "this node";
 
@@ -217,6 +218,7 @@ static void on_own_answer(void *owner, int err, const struct image_answer *answe
     }
     r->has_own_answer = true;
     if (err == 0 && fields_copy(&image_answer_type, answer, &copy) == 0) {
+        (void)snprintf(r->own_digest, sizeof(r->own_digest), "%s", copy.digest);
         consider(r, &r->images->cfg.self, &copy);
         fields_deinit(&image_answer_type, &copy);
     }

@@ -108,6 +108,7 @@ static int execute(const struct confinement *c, struct fault *f)
     int rc = argv == NULL ? -1 : 0;
 
     for (size_t i = 0; rc == 0 && i < c->variables.count; i++)
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): this process has one thread */
         rc = setenv(c->variables.items[i].key, c->variables.items[i].value, 1);
     if (rc == 0) {
         memcpy(argv, c->argv.items, c->argv.count * sizeof(*argv));

@@ -201,9 +201,9 @@ shoal_library(runtime_host DIR runtime/host USES base base_sys runtime_spec
 shoal_library(runtime_image DIR runtime/image USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::SSL PkgConfig::ARCHIVE)
 shoal_library(runtime_build DIR runtime/build USES base base_sys runtime_spec runtime_host runtime_image
-  PURE_FILES bases.c dockerfile.c image_change.c)
+  PURE_FILES bases.c build_args.c dockerfile.c image_change.c)
 shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
-  LIBS PkgConfig::MHD crypt PURE_FILES route.c)
+  LIBS PkgConfig::MHD crypt PURE_FILES logins.c route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)
 shoal_library(runtime_log DIR runtime/log USES base base_sys runtime_host)
 shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runtime_host
@@ -293,7 +293,7 @@ shoal_library(node_api_http DIR node/api/http
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_api_images DIR node/api/images
   USES base base_sys runtime_image runtime_build runtime node_object node_control_tasks node_agent
-       node_api_json node_api_http)
+       node_local node_api_json node_api_http)
 shoal_library(node_api_containers DIR node/api/containers
   USES base base_sys runtime_spec runtime node_object node_control_plan node_local node_api_json
        node_api_http node_api_images node_peer)
@@ -334,13 +334,13 @@ shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_o
   LIBS PkgConfig::UV)
 shoal_library(node_peer DIR node/peer
   USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
-  PURE_FILES image_relay.c image_search.c)
+  PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_member DIR node/member
   USES base base_sys gossip overlaynet runtime node_object node_store node_control_explain
        node_identity node_backup node_driver node_link node_manager node_agent node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node DIR node
-  USES base base_sys overlaynet_address runtime node_object node_control_allocate
+  USES base base_sys overlaynet_address runtime runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
        node_logs node_space node_host node_peer node_member LIBS PkgConfig::UV)
 

@@ -267,7 +267,7 @@ static int run_prune(struct job *job)
 
     if (p->is_in_use || stat(cache.text, &st) < 0 || st.st_mtime > p->until / (wall_ns)NS_PER_S)
         return 0;
-    size = tree_size(cache.text);
+    size = tree_size(cache.text, &job->rt->closing);
     if (size <= p->keep_bytes)
         return 0;
     p->freed_bytes = size;

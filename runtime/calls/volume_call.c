@@ -219,7 +219,9 @@ static int run_sizes(struct job *job)
 
     volume_each(&job->rt->volumes, note_if_measured, j);
     for (size_t i = 0; i < j->count; i++)
-        j->copies[i].bytes = tree_size(j->copies[i].mountpoint.text);
+        j->copies[i].bytes = tree_size(j->copies[i].mountpoint.text, &job->rt->closing);
+    if (atomic_load(&job->rt->closing))
+        return fault_set(&job->fault, ERR_CLOSED, "the runtime is closing");
     return j->copy_err < 0 ? fault_system(&job->fault, j->copy_err, "volumes") : 0;
 }
 

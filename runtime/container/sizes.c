@@ -25,8 +25,10 @@ static int run(struct job *job)
     struct sizing *s = CONTAINER_OF(job, struct sizing, job);
 
     for (size_t i = 0; i < s->count; i++)
-        s->items[i].bytes = tree_size(s->items[i].upper.text);
-    return 0;
+        s->items[i].bytes = tree_size(s->items[i].upper.text, &job->rt->closing);
+    return atomic_load(&job->rt->closing)
+               ? fault_set(&job->fault, ERR_CLOSED, "the runtime is closing")
+               : 0;
 }
 
 static void report(struct job *job)

@@ -2,12 +2,14 @@
 #ifndef RUNTIME_HOST_TREE_H
 #define RUNTIME_HOST_TREE_H
 
+#include <stdatomic.h>
 #include <stdint.h>
 
 #include "base/attr.h"
 
-/* Bytes of its files; what cannot be read or is deeper than any path is left out. */
-uint64_t tree_size(const char *path);
+/* Bytes of its files; what cannot be read or is deeper than any path is left out, and so is the rest
+ * once *cancel is set. */
+uint64_t tree_size(const char *path, const atomic_bool *cancel);
 
 /* Removes a file or a whole tree; never follows a link nor leaves the file system that the path
  * is on, so a mount that was left behind is not emptied but reported as -EBUSY. Not there is

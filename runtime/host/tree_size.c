@@ -5,14 +5,14 @@
 #include "base/sys/file.h"
 #include "runtime/host/tree.h"
 
-uint64_t tree_size(const char *path)
+uint64_t tree_size(const char *path, const atomic_bool *cancel)
 {
     char *const paths[] = { (char *)(uintptr_t)path, NULL };
     FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
     uint64_t bytes = 0;
     const FTSENT *entry;
 
-    while (tree != NULL && (entry = fts_read(tree)) != NULL)
+    while (tree != NULL && !atomic_load(cancel) && (entry = fts_read(tree)) != NULL)
         if (entry->fts_info == FTS_F) /* a file with several names counts once */
             bytes += (uint64_t)entry->fts_statp->st_size / (uint64_t)entry->fts_statp->st_nlink;
     if (tree != NULL)

@@ -222,6 +222,22 @@ TEST(test_a_copy_is_complete)
     close(to_fd);
 }
 
+TEST(test_a_cancelled_count_reads_no_further)
+{
+    struct path top = path_of("%s/sized", dir);
+    atomic_bool cancel = false;
+    int fd;
+
+    assert_int_equal(dir_make(top.text, 0755), 0);
+    fd = open_dir(AT_FDCWD, top.text);
+    make_file(fd, "f", "four");
+    close(fd);
+    assert_int_equal(tree_size(top.text, &cancel), 4);
+    atomic_store(&cancel, true);
+    assert_int_equal(tree_size(top.text, &cancel), 0);
+    assert_int_equal(tree_remove(top.text), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,6 +247,7 @@ int main(void)
         cmocka_unit_test(test_many_branches_are_removed),
         cmocka_unit_test(test_a_tree_deeper_than_any_path_is_copied),
         cmocka_unit_test(test_a_copy_is_complete),
+        cmocka_unit_test(test_a_cancelled_count_reads_no_further),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

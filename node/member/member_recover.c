@@ -37,6 +37,8 @@ static int take_addresses(struct member *m, const struct init_params *init)
     memcpy(m->description.issuer, old.issuer, sizeof(old.issuer));
     m->description.gossip_key = old.gossip_key;
     m->description.gossip_key_newest = old.gossip_key_newest;
+    m->description.volumes = old.volumes; /* a new list would lack sizes and removals */
+    old.volumes = (struct node_volumes){ 0 };
     fields_deinit(&node_description_type, &old);
     (void)problems_describe(m); /* reported in any case */
     traffic_describe(m);

@@ -204,7 +204,7 @@ const struct node *manager_lacking(const struct store *s, enum capability c)
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (n->spec.role == ROLE_MANAGER && !node_has(&n->description, c))
+        if ((n->spec.role == ROLE_MANAGER || n->manager != NULL) && !node_has(&n->description, c))
             return n;
     return NULL;
 }

@@ -24,7 +24,7 @@ size_t nodes_count_managers(const struct store *s);
 /* Its host name, or else its id. Borrowed. */
 const char *node_name(const struct node *n);
 
-/* The first one; NULL: all have it. */
+/* The first one, also if it is demoted but still a member of Raft; NULL: all have it. */
 const struct node *manager_lacking(const struct store *s, enum capability c);
 
 static inline bool node_is_drained(const struct node *n)

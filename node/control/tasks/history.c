@@ -1,6 +1,8 @@
 /* Some stopped tasks of each slot are kept, so that users can inspect them. */
 #include "node/control/tasks/service.h"
 
+#include "node/control/volumes/wanted.h"
+
 static bool is_reapable(struct plan *p, const struct task *t)
 {
     return t->status.state < TASK_ASSIGNED || task_is_dead(p, t);
@@ -28,15 +30,36 @@ static void remove_asked(struct plan *p, const struct id *service_id)
     }
 }
 
+/* Until a successor has run, only the last task that did knows where the slot's data is. If none did, it
+ * is the last that was placed by a claim. NULL: none. */
+static const struct task *last_with_data(struct plan *p, const struct task *const *tasks,
+                                         size_t count)
+{
+    const struct task *last = NULL;
+    bool is_awaited = false;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct task *t = tasks[i];
+
+        if (task_is_live(t))
+            is_awaited = is_awaited || t->running_since == 0;
+        else if (t->running_since != 0 ||
+                 (t->volumes.count > 0 && (last == NULL || last->running_since == 0)))
+            last = t;
+    }
+    return is_awaited && last != NULL && volumes_of_task(p, last).count > 0 ? last : NULL;
+}
+
 /* Of one slot. */
 static void trim_slot(struct plan *p, const struct task *const *tasks, size_t count, size_t limit)
 {
+    const struct task *kept = last_with_data(p, tasks, count);
     size_t ended = 0;
 
     for (size_t i = 0; i < count; i++)
         ended += !task_is_live(tasks[i]);
     for (size_t i = 0; i < count && ended > limit; i++)
-        if (!task_is_live(tasks[i]) && is_reapable(p, tasks[i])) {
+        if (tasks[i] != kept && !task_is_live(tasks[i]) && is_reapable(p, tasks[i])) {
             plan_remove(p, OBJECT_TASK, &tasks[i]->id);
             ended--;
         }

@@ -1,6 +1,7 @@
 #include "node/control/explain/volumes.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "node/control/plan/nodes.h"
 #include "node/control/volumes/claim.h"
@@ -35,6 +36,20 @@ static int check_holder(const struct store *s, const struct volume *v, struct cl
     return finding_add(out, FINDING_VOLUME_LOST, SEVERITY_WARNING, &v->node_id, message, remedy);
 }
 
+static bool is_safe_on_holder(const struct store *s, const struct volume *v)
+{
+    const struct node *holder = store_node(s, &v->node_id);
+
+    return holder != NULL && holder->status.state == NODE_READY &&
+           node_copy(holder, v->name) != NULL;
+}
+
+/* What the holder's machine listed before it joined again is no second copy. */
+static bool is_former_self(const struct node *n, const struct volume *v)
+{
+    return n->status.state != NODE_READY && strcmp(node_name(n), v->node_name) == 0;
+}
+
 static int check_copies(const struct store *s, const struct node *n, struct cluster_health *out)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
@@ -46,14 +61,21 @@ static int check_copies(const struct store *s, const struct node *n, struct clus
         const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
 
         if (v == NULL || v->state == VOLUME_ABANDONED || id_equal(&v->node_id, &n->id) ||
-            node_copy(n, name) == NULL)
+            node_copy(n, name) == NULL || is_former_self(n, v))
             continue;
         (void)snprintf(message, sizeof(message),
                        "volume %s is on %s, and %s has another volume of that name", name,
                        v->node_name, node_name(n));
-        (void)snprintf(remedy, sizeof(remedy),
-                       "save what you need from it, then run `shoal volume rm %s` on %s", name,
-                       node_name(n));
+        if (is_safe_on_holder(s, v))
+            (void)snprintf(remedy, sizeof(remedy),
+                           "save what you need from it, then run `shoal volume rm %s` on %s", name,
+                           node_name(n));
+        else
+            (void)snprintf(remedy, sizeof(remedy),
+                           "keep it, as it may be the only copy; to continue with it, scale the "
+                           "service to 0, run `shoal volume abandon %s`, and start the service "
+                           "with the constraint node.hostname==%s",
+                           name, node_name(n));
         rc = finding_add(out, FINDING_VOLUME_COPY, SEVERITY_NOTE, &n->id, message, remedy);
     }
     return rc;

@@ -10,6 +10,7 @@
 
 #define VOLUME_NAME_LEN_MAX 253
 #define NODE_VOLUMES_MAX    1024                 /* that a node lists */
+#define VOLUME_SERVICES_MAX 32                   /* that a claim remembers */
 #define LABEL_VOLUME_CACHE  "shoal.volume.cache" /* among the volume labels of a mount */
 
 #define VOLUME_STATE_LIST(E)                                                             \
@@ -28,7 +29,10 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                          \
     X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */          \
     X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */     \
-    X(S, 12, TIME, ANY, abandoned_at, "AbandonedAt", OPTIONAL) /* last; by a user, or as a cache */
+    X(S, 12, TIME, ANY, abandoned_at, "AbandonedAt",                                             \
+      OPTIONAL) /* last; by a user, or as a cache */                                             \
+    /* by name: those that have used it since then */                                            \
+    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 
 /* A named volume on a node's disk. */

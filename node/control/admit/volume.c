@@ -30,7 +30,8 @@ int admit_volume_abandon(struct admit *a, const char *name)
                           "volume %.100s is in use by service %s on %.64s; scale the service to 0, "
                           "or drain the node",
                           name, t->service_name, v->node_name);
-    changed = *v; /* borrows */
+    changed = *v;                              /* borrows */
+    changed.services = (struct str_list){ 0 }; /* or they would be freed */
     if (v->state != VOLUME_ABANDONED)
         volume_abandon(&changed, a->wall);
     return transaction_update(a->out, OBJECT_VOLUME, volume_object(&changed));

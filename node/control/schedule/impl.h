@@ -113,7 +113,8 @@ enum homing { MOVES, STAYS, WAITS, STOPS_FIRST };
 enum homing room_at_home(struct plan *p, const struct task *t, const struct home *h,
                          enum filter *out_refusal);
 
-/* What the claims of a task's volumes say. Each may be NULL. */
+/* What the claims of a task's volumes say. Each may be NULL. One without an id is a copy that the task
+ * uses without a claim. */
 struct tie {
     const struct volume *volume;  /* the task can only go to its holder */
     const struct volume *apart;   /* a second one, with another holder */

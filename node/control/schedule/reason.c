@@ -129,6 +129,11 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
                        TIED "%s on %s, but volume %s is on %s; mount only one of them, or start "
                             "without the data of one: `shoal volume abandon NAME`",
                        v->name, v->node_name, apart->name, apart->node_name);
+    else if (id_is_none(&v->id))
+        (void)snprintf(out, TIE_TEXT_MAX,
+                       TIED "%s on %s, which %s%s; %s, or start without the data: mount a volume "
+                            "of another name",
+                       v->name, v->node_name, o.cause, str_or_empty(o.detail), o.remedy);
     else
         (void)snprintf(out, TIE_TEXT_MAX,
                        TIED "%s on %s, which %s%s; %s, or start without the data: `shoal volume "

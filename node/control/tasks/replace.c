@@ -38,6 +38,8 @@ enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *
 {
     enum replace_cause cause = replace_cause_to_leave(p, s, t);
 
+    if (cause == REPLACE_VOLUME && handover_of(p, t) == HANDOVER_DONE)
+        return cause; /* even a job: what it writes from now on is lost */
     if (cause == REPLACE_NO_CAUSE || jobs_may_finish(p, s, t) ||
         (cause != REPLACE_SHUTDOWN && handover_of(p, t) == HANDOVER_STAY))
         return REPLACE_NO_CAUSE;

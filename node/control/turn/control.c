@@ -196,6 +196,11 @@ static void mark_change(struct control *c, const struct store_change *change)
             agenda_add_blocked(&c->agenda);
         break;
     case OBJECT_NODE:
+        if (volumes_only_resized(object_node(change->before), object_node(change->after)))
+            c->volumes_dirty = true;
+        else
+            c->nodes_dirty = c->networks_dirty = c->all_dirty = true;
+        break;
     case OBJECT_CLUSTER:
         c->nodes_dirty = c->networks_dirty = c->all_dirty = true;
         break;

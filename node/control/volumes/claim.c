@@ -1,7 +1,9 @@
 #include "node/control/volumes/claim.h"
 
 #include <errno.h>
+#include <string.h>
 
+#include "node/control/plan/leave.h"
 #include "node/control/plan/nodes.h"
 
 const struct volume *volume_named(const struct plan *p, const char *name)
@@ -36,6 +38,7 @@ void volume_abandon(struct volume *v, wall_ns now)
     v->node_id = (struct id){ "" };
     v->state = VOLUME_ABANDONED;
     v->abandoned_at = now;
+    str_list_clear(&v->services);
 }
 
 bool volume_may_be_claimed(const struct plan *p, const char *name)
@@ -87,6 +90,34 @@ static const struct volume *claim_on(struct plan *p, const char *name, const str
     return v;
 }
 
+static bool lists_service(const struct volume *v, const char *service_name)
+{
+    for (size_t i = 0; i < v->services.count; i++)
+        if (strcmp(v->services.items[i], service_name) == 0)
+            return true;
+    return false;
+}
+
+bool volume_serves(const struct volume *v, const char *service_name)
+{
+    return v->state != VOLUME_ABANDONED &&
+           (v->services.count == 0 || v->services.count == VOLUME_SERVICES_MAX ||
+            lists_service(v, service_name));
+}
+
+static const struct volume *note_service(struct plan *p, const struct volume *seen,
+                                         const char *service_name)
+{
+    struct volume *v;
+
+    if (seen->services.count == VOLUME_SERVICES_MAX || lists_service(seen, service_name))
+        return seen;
+    v = plan_edit_volume(p, &seen->id);
+    if (v != NULL && str_list_append(&v->services, service_name) < 0)
+        p->err = -ENOMEM;
+    return v;
+}
+
 const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
                                       const struct wanted_volume *w)
 {
@@ -96,6 +127,8 @@ const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
     const struct task_volume *known;
     struct task_volume *used;
 
+    if (v != NULL)
+        v = note_service(p, v, t->service_name);
     if (v == NULL)
         return NULL;
     known = task_volume_find(&t->volumes, w->name);
@@ -129,6 +162,59 @@ bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_v
             return false;
     }
     return true;
+}
+
+uint64_t task_copy_size(const struct plan *p, const struct task *t, const char *name)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+    const struct node_volume *copy = n == NULL ? NULL : node_copy(n, name);
+
+    return copy == NULL ? 0 : copy->size;
+}
+
+static const struct wanted_volume *unshared(struct wanted_volumes all, const char *name)
+{
+    const struct wanted_volume *w = wanted_find(&all, name);
+
+    return w == NULL || w->is_shared ? NULL : w;
+}
+
+bool task_writes(struct plan *p, const struct task *t, const char *name)
+{
+    const struct wanted_volume *w = unshared(volumes_of_task(p, t), name);
+
+    return w != NULL && !w->is_read_only && t->status.state == TASK_RUNNING;
+}
+
+static bool is_better_user(struct plan *p, const struct task *a, const struct task *b,
+                           const char *name)
+{
+    if (task_writes(p, a, name) != task_writes(p, b, name))
+        return task_writes(p, a, name);
+    return task_copy_size(p, a, name) > task_copy_size(p, b, name);
+}
+
+const struct task *volume_other_user(struct plan *p, const struct task *t, const char *name)
+{
+    const struct task *best = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+        struct tasks_view tasks = { 0 };
+
+        if (!id_equal(&s->id, &t->service_id) &&
+            unshared(volumes_of_slot(p, s, t->slot), name) != NULL)
+            tasks = plan_tasks_of_service(p, &s->id);
+        for (size_t i = 0; i < tasks.count; i++) {
+            const struct task *other = tasks.items[i];
+
+            if (task_is_live(other) && !id_is_none(&other->node_id) && !task_is_dead(p, other) &&
+                unshared(volumes_of_task(p, other), name) != NULL &&
+                (best == NULL || is_better_user(p, other, best, name)))
+                best = other;
+        }
+    }
+    return best;
 }
 
 bool task_is_settled(const struct store *s, const struct task *t)

@@ -34,6 +34,20 @@ struct volume *volume_create(struct plan *p, const char *name, const struct node
 const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
                                       const struct wanted_volume *w);
 
+/* Whether the claim has placed a task of that service, or found one on its holder. A claim that cannot
+ * tell says yes. */
+bool volume_serves(const struct volume *v, const char *service_name);
+
+/* A live task with a node that mounts `name` as a claim would have it, of another service than that of `t`.
+ * A running writer comes first, and of those the one with the largest copy. NULL: none. */
+const struct task *volume_other_user(struct plan *p, const struct task *t, const char *name);
+
+/* The size of the copy on the task's node, as far as it is listed. */
+uint64_t task_copy_size(const struct plan *p, const struct task *t, const char *name);
+
+/* It runs, and may write to the volume. */
+bool task_writes(struct plan *p, const struct task *t, const char *name);
+
 /* Only if every service that mounts it says so. */
 bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_volume *w);
 

@@ -1,7 +1,10 @@
 #include "node/control/volumes/follow.h"
 
+#include <string.h>
+
 #include "base/log.h"
 #include "node/control/plan/leave.h"
+#include "node/control/plan/nodes.h"
 #include "node/control/volumes/claim.h"
 
 #define ABANDONED_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
@@ -50,6 +53,42 @@ static void follow_holder(struct plan *p, const struct volume *v, const struct n
     }
 }
 
+/* The node that has the very volume of a holder that is gone: the same machine, with a new id. While the
+ * holder may come back, a node of another name is taken for a clone. NULL: none, or several. */
+static const struct node *find_heir(const struct plan *p, const struct volume *v,
+                                    const struct node *holder)
+{
+    const struct node *heir = NULL;
+    struct store_iter it;
+
+    if (v->state == VOLUME_ABANDONED || v->made_at == 0 ||
+        (holder != NULL && holder->status.state != NODE_DOWN))
+        return NULL;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
+        const struct node *n = plan_get_node(p, &stored->id);
+        const struct node_volume *copy = n == NULL ? NULL : node_copy(n, v->name);
+
+        if (copy == NULL || copy->made_at != v->made_at || n->status.state != NODE_READY ||
+            (holder != NULL && strcmp(node_name(n), node_name(holder)) != 0))
+            continue;
+        if (heir != NULL)
+            return NULL;
+        heir = n;
+    }
+    return heir;
+}
+
+static void pass_to_heir(struct plan *p, const struct volume *seen, const struct node *heir)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return;
+    volume_hand_over(p, v, heir);
+    v->state = VOLUME_HELD;
+    note_listed(p, v, node_copy(heir, v->name));
+}
+
 /* While a copy exists, the claim keeps it from being adopted again. */
 static bool is_forgotten(const struct plan *p, const struct volume *v)
 {
@@ -74,8 +113,11 @@ void volumes_follow_nodes(struct plan *p)
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         const struct volume *v = plan_get_volume(p, &stored->id);
         const struct node *holder = v == NULL ? NULL : plan_get_node(p, &v->node_id);
+        const struct node *heir = v == NULL ? NULL : find_heir(p, v, holder);
 
-        if (holder != NULL)
+        if (heir != NULL)
+            pass_to_heir(p, v, heir);
+        else if (holder != NULL)
             follow_holder(p, v, holder);
         else if (v != NULL && is_forgotten(p, v))
             plan_remove(p, OBJECT_VOLUME, &v->id);
@@ -119,13 +161,8 @@ static void follow_task(struct plan *p, const struct task *t, const struct task_
 {
     const struct volume *v = plan_get_volume(p, &used->id);
 
-    if (v == NULL || v->state == VOLUME_ABANDONED)
+    if (v == NULL || !id_equal(&v->node_id, &t->node_id))
         return;
-    if (!id_equal(&v->node_id, &t->node_id)) {
-        if (used->epoch < v->epoch && !used->is_cache && !task_state_is_terminal(t->status.state))
-            task_shut(p, &t->id, TASK_SHUTDOWN);
-        return;
-    }
     if (v->state != VOLUME_NEW || used->epoch != v->epoch ||
         (t->status.state < TASK_RUNNING && !task_is_dead(p, t)))
         return;
@@ -135,15 +172,34 @@ static void follow_task(struct plan *p, const struct task *t, const struct task_
         plan_remove(p, OBJECT_VOLUME, &v->id);
 }
 
-static bool has_its_claims(const struct plan *p, const struct task *t)
+/* Also one whose volume is missing: to claim that again would abandon it. */
+static bool needs_no_claim(const struct task *t, const struct volume *v)
 {
-    for (size_t i = 0; i < t->volumes.count; i++) {
-        const struct volume *v = plan_get_volume(p, &t->volumes.items[i].id);
+    const struct task_volume *used = task_volume_find(&t->volumes, v->name);
 
-        if (v == NULL || v->state == VOLUME_ABANDONED)
-            return false;
-    }
-    return t->volumes.count > 0;
+    return v->state == VOLUME_MISSING ||
+           (used != NULL && id_equal(&used->id, &v->id) && v->state != VOLUME_ABANDONED);
+}
+
+static void hold(struct plan *p, const struct task *t, const char *name)
+{
+    struct wanted_volumes wanted = volumes_of_task(p, t);
+    const struct wanted_volume *w = wanted_find(&wanted, name);
+    const struct volume *v = w == NULL ? NULL : volume_claim_for(p, &t->id, w);
+
+    if (v != NULL && v->state == VOLUME_NEW)
+        set_state(p, v, VOLUME_HELD);
+}
+
+/* Of the running writers of a name without a claim, that with the largest copy. */
+static const struct task *first_holder(struct plan *p, const struct task *t, const char *name)
+{
+    const struct task *other = volume_other_user(p, t, name);
+
+    return other != NULL && task_writes(p, other, name) &&
+                   task_copy_size(p, other, name) > task_copy_size(p, t, name)
+               ? other
+               : t;
 }
 
 static void adopt(struct plan *p, const struct task *t)
@@ -153,14 +209,15 @@ static void adopt(struct plan *p, const struct task *t)
     for (size_t i = 0; i < wanted.count; i++) {
         const struct wanted_volume *w = &wanted.items[i];
         const struct volume *v = volume_named(p, w->name);
-        bool is_free = v == NULL ? volume_may_be_claimed(p, w->name)
-                                 : v->state == VOLUME_ABANDONED && task_is_settled(p->store, t);
 
-        if (w->is_shared || !(is_free || (v != NULL && id_equal(&v->node_id, &t->node_id))))
+        if (w->is_shared || (v != NULL && needs_no_claim(t, v)))
             continue;
-        v = volume_claim_for(p, &t->id, w);
-        if (v != NULL && v->state == VOLUME_NEW)
-            set_state(p, v, VOLUME_HELD);
+        if (v == NULL && !w->is_read_only && volume_may_be_claimed(p, w->name))
+            hold(p, first_holder(p, t, w->name), w->name);
+        else if (v != NULL && (id_equal(&v->node_id, &t->node_id) ||
+                               (v->state == VOLUME_ABANDONED && !w->is_read_only &&
+                                task_is_settled(p->store, t))))
+            hold(p, t, w->name);
     }
 }
 
@@ -189,12 +246,41 @@ void volumes_follow_tasks(struct plan *p, const struct id *service_id)
         for (size_t i = 0; t != NULL && i < t->volumes.count; i++)
             follow_task(p, t, &t->volumes.items[i]);
         if (t != NULL && adopts && t->status.state == TASK_RUNNING && task_is_live(t) &&
-            !has_its_claims(p, t) && !task_is_dead(p, t))
+            !task_is_dead(p, t))
             adopt(p, t);
     }
 }
 
 /* --- Changes */
+
+static bool differ_in_size_only(const struct node_volume_list *a, const struct node_volume_list *b)
+{
+    bool differ = false;
+
+    for (size_t i = 0; a->count == b->count && i < a->count; i++) {
+        struct node_volume resized = a->items[i]; /* borrows */
+
+        differ = differ || resized.size != b->items[i].size;
+        resized.size = b->items[i].size;
+        if (!fields_equal(&node_volume_type, &resized, &b->items[i]))
+            return false;
+    }
+    return differ;
+}
+
+bool volumes_only_resized(const struct node *before, const struct node *after)
+{
+    struct node rest;
+
+    if (before == NULL || after == NULL ||
+        !differ_in_size_only(&before->description.volumes.list, &after->description.volumes.list))
+        return false;
+    rest = *before; /* borrows */
+    rest.version = after->version;
+    rest.updated_at = after->updated_at;
+    rest.description.volumes.list = after->description.volumes.list;
+    return fields_equal(&node_type, &rest, after);
+}
 
 bool volume_changed(const struct volume *before, const struct volume *after)
 {

@@ -91,6 +91,7 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
         return;
     if (at < out->count) {
         out->items[at].is_cache = out->items[at].is_cache && is_cache(m);
+        out->items[at].is_read_only = out->items[at].is_read_only && m->read_only;
         return;
     }
     kept = arena_alloc(&p->arena, len + 1, 1);
@@ -101,6 +102,7 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     out->items[out->count++] = (struct wanted_volume){
         .name = memcpy(kept, name.text, len + 1),
         .is_cache = is_cache(m),
+        .is_read_only = m->read_only,
         .is_shared = !has_one_slot(s) &&
                      strcmp(name.text, expand(p, m->source, t, t->slot + 1, 'a').text) == 0,
     };

@@ -10,7 +10,8 @@
 struct wanted_volume {
     const char *name; /* with its placeholders replaced */
     bool is_cache;
-    bool is_shared; /* other slots of the service have that name, each on its own node */
+    bool is_read_only; /* in all its mounts */
+    bool is_shared;    /* other slots of the service have that name, each on its own node */
 };
 
 struct wanted_volumes {

@@ -1,14 +1,20 @@
 /* Claims of volumes: who writes them, and every path that places a task. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "node/control/explain/health.h"
+#include "node/control/plan/nodes.h"
+#include "node/control/tasks/replace.h"
+#include "node/control/volumes/follow.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
 
 #define MOUNT(source, more) "{'Type':'volume','Source':'" source "','Target':'/" source "'" more "}"
 #define MOUNTS(list)        "'ContainerSpec':{'Mounts':[" list "]}"
 #define DATA                MOUNTS(MOUNT("data", ""))
+#define READS               MOUNTS(MOUNT("data", ",'ReadOnly':true"))
+#define FORCE               "'TaskTemplate':{'ForceUpdate':1}"
 #define CACHE               MOUNTS(MOUNT("data", ",'VolumeOptions':{'Labels':{'shoal.volume.cache':'true'}}"))
 #define ON(h)               ",'Placement':{'Constraints':['node.hostname==" h "']}"
 #define SLOTS               MOUNTS(MOUNT("d{{.Task.Slot}}", ""))
@@ -107,6 +113,47 @@ static void assert_finding(struct world *w, enum finding_code code, size_t node,
     fields_deinit(&cluster_health_type, &health);
 }
 
+/* For its copy of a volume; "": none. */
+static const char *advice_for(struct world *w, size_t node)
+{
+    static char text[1024];
+    struct cluster_health health;
+    const struct finding *f;
+
+    assert_int_equal(health_check(w->store, &(struct health_view){ .reachability = is_reachable },
+                                  w->now.wall, &health),
+                     0);
+    f = finding_find(&health, FINDING_VOLUME_COPY, &w->nodes[node]);
+    (void)snprintf(text, sizeof(text), "%s", f == NULL ? "" : f->remedy);
+    fields_deinit(&cluster_health_type, &health);
+    return text;
+}
+
+static void remove_service(struct world *w, const struct id *id)
+{
+    assert_int_equal(world_apply(w, admit_service_remove(world_admit(w), id)), 0);
+    pass(w, 15);
+}
+
+static void remove_h2(struct world *w)
+{
+    assert_int_equal(world_apply(w, admit_node_remove(world_admit(w), &w->nodes[1], ADMIT_FORCE)),
+                     0);
+    pass(w, 30);
+}
+
+/* As an upgrade finds them: `a` holds the name on h1, and `b` runs on its own copy on h2. */
+static void create_on_two_copies(struct world *w, struct id *a, struct id *b)
+{
+    world_init(w, 3);
+    *a = create(w, "a", DATA ON("h1"), "");
+    *b = create(w, "b", DATA ON("h2"), "");
+    list_volume(w, &w->nodes[0], LISTED(.size = 9));
+    list_volume(w, &w->nodes[1], LISTED(.size = 7));
+    upgrade_node(w, &w->nodes[0]);
+    assert_string_equal(claim_of(w, "data")->node_id.text, w->nodes[0].text);
+}
+
 TEST(test_the_plan_that_places_a_task_claims_its_volumes)
 {
     static const struct {
@@ -123,7 +170,8 @@ TEST(test_the_plan_that_places_a_task_claims_its_volumes)
           "", "side", 1 },
         { DATA, "," SCALE(2), NULL, 0 },
         { DATA, ",'Mode':{'Global':{}}", NULL, 0 },
-        { MOUNTS(MOUNT("{{.Node.Hostname}}", "") "," MOUNT("{{.Task.ID}}", "") "," MOUNT("", "")),
+        { MOUNTS(MOUNT("{{.Node.Hostname}}", "") "," MOUNT("{{.Task.ID}}",
+                                                           "") ",{'Type':'volume','Target':'/a'}"),
           "", NULL, 0 },
         { MOUNTS(MOUNT("data", ",'VolumeOptions':{'DriverConfig':{'Options':{'type':'nfs'}}}")), "",
           NULL, 0 },
@@ -282,6 +330,7 @@ TEST(test_services_that_share_a_volume_leave_an_abandoned_copy_together)
     change(&w, &db, "'TaskTemplate':{'ForceUpdate':1" ON("h3") "}");
     assert_runs_on(&w, &db, 2);
     assert_runs_on(&w, &other, 2);
+    assert_int_equal(world_task(&w, &other, 1)->succession.cause, REPLACE_VOLUME);
     world_deinit(&w);
 }
 
@@ -430,6 +479,220 @@ TEST(test_a_parallel_start_first_update_that_needs_more_room_stays)
     world_deinit(&w);
 }
 
+TEST(test_an_upgrade_prefers_a_writer_and_then_the_largest_copy)
+{
+    static const struct {
+        const char *tasks[2];
+        uint64_t sizes[2];
+        size_t holder;
+    } rows[] = {
+        { { DATA ON("h2"), READS ON("h3") }, { 1, 9 }, 1 },
+        { { READS ON("h2"), DATA ON("h3") }, { 9, 1 }, 2 },
+        { { DATA ON("h2"), DATA ON("h3") }, { 9, 1 }, 1 },
+        { { DATA ON("h2"), DATA ON("h3") }, { 1, 9 }, 2 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct world w;
+
+        world_init(&w, 3);
+        for (size_t k = 0; k < 2; k++) {
+            (void)create(&w, k == 0 ? "a" : "b", rows[i].tasks[k], "");
+            list_volume(&w, &w.nodes[k + 1], LISTED(.size = rows[i].sizes[k]));
+        }
+        upgrade_node(&w, &w.nodes[0]);
+        assert_string_equal(claim_of(&w, "data")->node_id.text, w.nodes[rows[i].holder].text);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_reader_creates_no_claim_and_follows_one)
+{
+    struct id reader, db;
+    struct world w;
+
+    world_init_current(&w, 3);
+    reader = create_on_h2(&w, READS);
+    assert_null(claim_of(&w, "data"));
+    db = create(&w, "writer", DATA, "");
+    assert_runs_on(&w, &db, 1);
+    remove_service(&w, &reader);
+    reader = create(&w, "reader", READS, "");
+    assert_runs_on(&w, &reader, 1);
+    world_deinit(&w);
+}
+
+TEST(test_a_service_waits_for_its_own_copy)
+{
+    struct world w;
+    struct id a, b;
+
+    create_on_two_copies(&w, &a, &b);
+    change(&w, &b, ANY);
+    set_node(&w, 1, AVAILABILITY_DRAIN);
+    pass(&w, 30);
+    assert_waits(&w, &b, "volume_own_drained");
+    set_node(&w, 1, AVAILABILITY_ACTIVE);
+    pass(&w, 15);
+    assert_runs_on(&w, &b, 1);
+    lose_h2(&w);
+    assert_waits(&w, &b, "volume_own_down");
+    remove_h2(&w);
+    assert_waits(&w, &b, "volume_own_removed");
+    list_volume(&w, &w.nodes[2], LISTED(.size = 7));
+    change(&w, &b, "'TaskTemplate':{'ForceUpdate':1" ON("h3") "}");
+    assert_runs_on(&w, &b, 2);
+    world_deinit(&w);
+}
+
+TEST(test_a_pinned_service_that_is_created_again_finds_its_own_copy)
+{
+    struct world w;
+    struct id a, b;
+
+    create_on_two_copies(&w, &a, &b);
+    remove_service(&w, &a);
+    remove_service(&w, &b);
+    b = create(&w, "b", DATA ON("h2"), "");
+    assert_runs_on(&w, &b, 1);
+    a = create(&w, "a", DATA ON("h2"), ""); /* its data is on h1 */
+    assert_true(id_is_none(&world_task(&w, &a, 1)->node_id));
+    change(&w, &a, ANY);
+    assert_runs_on(&w, &a, 0);
+    world_deinit(&w);
+}
+
+TEST(test_new_services_that_are_pinned_apart_each_get_a_volume)
+{
+    struct id a, b, c;
+    struct world w;
+
+    world_init_current(&w, 3);
+    a = create(&w, "a", DATA ON("h2"), "");
+    b = create(&w, "b", DATA ON("h3"), "");
+    c = create(&w, "c", DATA, "");
+    assert_runs_on(&w, &a, 1);
+    assert_runs_on(&w, &b, 2);
+    assert_runs_on(&w, &c, 1);
+    remove_service(&w, &c);
+    c = create(&w, "c", DATA ON("h3"), "");
+    assert_waits(&w, &c, "volume_constraint");
+    remove_service(&w, &a);
+    remove_service(&w, &c);
+    a = create(&w, "renamed", DATA ON("h1"), "");
+    assert_waits(&w, &a, "volume_constraint_renamed");
+    world_deinit(&w);
+}
+
+TEST(test_doctor_advises_to_remove_a_copy_only_while_the_holder_has_the_data)
+{
+    struct world w;
+    struct id id;
+
+    world_init_current(&w, 3);
+    id = create_on_h2(&w, DATA);
+    change(&w, &id, SCALE(0));
+    list_volume(&w, &w.nodes[1], LISTED(.size = 7));
+    list_volume(&w, &w.nodes[2], &(struct node_volume){ .name = (char[]){ "data" }, .made_at = 6 });
+    assert_non_null(strstr(advice_for(&w, 2), "volume rm"));
+    list_volume(&w, &w.nodes[1], NULL);
+    assert_sentence("volume_only_copy", advice_for(&w, 2));
+    list_volume(&w, &w.nodes[1], LISTED(.size = 7));
+    lose_h2(&w);
+    assert_sentence("volume_only_copy", advice_for(&w, 2));
+    remove_h2(&w);
+    assert_sentence("volume_only_copy", advice_for(&w, 2));
+    world_deinit(&w);
+}
+
+TEST(test_a_claim_follows_its_volume_to_a_node_that_has_joined_again)
+{
+    for (int keeps_name = 0; keeps_name < 2; keeps_name++) {
+        struct node again;
+        struct world w;
+        struct id id;
+
+        world_init_current(&w, 3);
+        id = create_on_h2(&w, DATA);
+        list_volume(&w, &w.nodes[1], LISTED(.size = 7));
+        change(&w, &id, SCALE(2));
+        lose_h2(&w);
+        again = *store_node(w.store, &w.nodes[2]); /* borrows */
+        again.description.hostname = keeps_name ? (char[]){ "h2" } : (char[]){ "h3" };
+        assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_NODE,
+                                                            node_object(&again))),
+                         0);
+        list_volume(&w, &w.nodes[2], LISTED(.size = 7));
+        if (!keeps_name) { /* it may be a clone of a machine that comes back */
+            assert_string_equal(claim_of(&w, "data")->node_id.text, w.nodes[1].text);
+            remove_h2(&w);
+        }
+        pass(&w, 15);
+        assert_runs_on(&w, &id, 2);
+        assert_int_equal(world_task(&w, &id, 1)->volumes.count, 1);
+        assert_true(world_task(&w, &id, 1)->volumes.items[0].must_exist);
+        assert_int_equal(claim_of(&w, "data")->abandoned_at, 0);
+        assert_string_equal(advice_for(&w, 1), "");
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_grown_service_keeps_its_claim_without_a_history)
+{
+    struct cluster_spec spec = { .orchestration.task_history = &(int64_t){ 0 } };
+    struct store_iter it;
+    struct world w;
+    struct id id;
+
+    world_init_current(&w, 3);
+    assert_int_equal(world_apply(&w, admit_cluster_change(
+                                         world_admit(&w), store_the_cluster(w.store)->version.index,
+                                         &(struct cluster_change){ .spec = &spec })),
+                     0);
+    id = create_on_h2(&w, DATA);
+    change(&w, &id, SCALE(2));
+    set_node(&w, 1, AVAILABILITY_PAUSE);
+    change(&w, &id, FORCE);
+    assert_true(id_is_none(&world_task(&w, &id, 1)->node_id));
+    set_node(&w, 1, AVAILABILITY_ACTIVE);
+    pass(&w, 30);
+    assert_runs_on(&w, &id, 1);
+    STORE_EACH_OF_SERVICE (&it, w.store, &id, t)
+        assert_int_equal(t->status.state, TASK_RUNNING);
+    world_deinit(&w);
+}
+
+TEST(test_a_demoted_manager_counts_until_it_has_left_raft)
+{
+    struct node demoted;
+    struct world w;
+
+    world_init(&w, 2);
+    upgrade_node(&w, &w.nodes[0]);
+    demoted = *store_node(w.store, &w.nodes[1]); /* borrows */
+    demoted.manager = &(struct manager_status){ .raft_id = 2 };
+    assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_NODE,
+                                                        node_object(&demoted))),
+                     0);
+    assert_non_null(manager_lacking(w.store, CAPABILITY_VOLUMES));
+    world_deinit(&w);
+}
+
+TEST(test_a_new_size_alone_is_told_from_other_changes_of_a_node)
+{
+    struct node before = { .description.volumes.list = { .items = LISTED(.size = 1), .count = 1 } };
+    struct node after = { .version.index = 2,
+                          .updated_at = 2,
+                          .description.volumes.list = { .items = LISTED(.size = 2), .count = 1 } };
+
+    assert_true(volumes_only_resized(&before, &after));
+    after.status.state = NODE_READY;
+    assert_false(volumes_only_resized(&before, &after));
+    before.status.state = NODE_READY;
+    after.description.volumes.list.items[0].is_removed = true;
+    assert_false(volumes_only_resized(&before, &after));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -448,6 +711,16 @@ int main(void)
         cmocka_unit_test(test_a_first_task_goes_to_the_largest_copy_unless_it_is_mounted),
         cmocka_unit_test(test_no_old_node_becomes_a_manager_once_there_is_a_claim),
         cmocka_unit_test(test_a_parallel_start_first_update_that_needs_more_room_stays),
+        cmocka_unit_test(test_an_upgrade_prefers_a_writer_and_then_the_largest_copy),
+        cmocka_unit_test(test_a_reader_creates_no_claim_and_follows_one),
+        cmocka_unit_test(test_a_service_waits_for_its_own_copy),
+        cmocka_unit_test(test_a_pinned_service_that_is_created_again_finds_its_own_copy),
+        cmocka_unit_test(test_new_services_that_are_pinned_apart_each_get_a_volume),
+        cmocka_unit_test(test_doctor_advises_to_remove_a_copy_only_while_the_holder_has_the_data),
+        cmocka_unit_test(test_a_claim_follows_its_volume_to_a_node_that_has_joined_again),
+        cmocka_unit_test(test_a_grown_service_keeps_its_claim_without_a_history),
+        cmocka_unit_test(test_a_demoted_manager_counts_until_it_has_left_raft),
+        cmocka_unit_test(test_a_new_size_alone_is_told_from_other_changes_of_a_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

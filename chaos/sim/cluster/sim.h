@@ -173,6 +173,7 @@ void overlay_end(struct overlay *o);
 void sandboxes_clear(struct computer *c); /* namespaces end with the power */
 
 /* --- volumes.c */
+bool volumes_were_abandoned(const struct world *w, const char *name, uint64_t epoch);
 int volumes_attach(struct computer *c, const struct container_spec *spec); /* ERR_NOT_FOUND */
 void volumes_abandoned(struct world *w, const struct volume *v);           /* a user asks for it */
 void check_volumes(struct computer *c, const struct sim_container *k);     /* it starts */

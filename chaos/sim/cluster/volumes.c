@@ -47,6 +47,11 @@ static bool is_abandoned(const struct sim_data *data, uint64_t epoch)
     return epoch != 0 && epoch <= data->abandoned_epoch;
 }
 
+bool volumes_were_abandoned(const struct world *w, const char *name, uint64_t epoch)
+{
+    return is_abandoned(&w->data[number_of(name)], epoch);
+}
+
 void check_volumes(struct computer *c, const struct sim_container *k)
 {
     for (size_t i = 0; i < k->spec.mounts.count; i++) {

@@ -24,12 +24,17 @@ expect_running 1 web 3
 for i in 1 2 3 4 5; do # more than other requests may have
     head -c 900000 /dev/urandom | shoal 1 config create "large$i" - >/dev/null
 done
+shoal 1 service create -d --name db --constraint node.hostname==h3 --stop-signal KILL --restart-delay 100ms \
+    --mount type=volume,source=data,target=/data web:1 sh -c 'echo row >>/data/rows; exec sleep 1d' >/dev/null
+has_rows() { [ "$(wc -l <"$WORK/3/state/runtime/volumes/data/_data/rows")" -ge "$1" ]; }
+expect_within 60 has_rows 1
+expect_match_within 30 '^data +h3 +held' shoal 1 volume ls --cluster
 kept=$(containers 3)
 
 say "-- A follower makes a backup"
 shoal 1 backup-key >"$WORK/key"
 expect_exit 0 shoal 2 backup "$WORK/backup"
-expect_match 'Nodes: 3, services: 1, .*secrets: 1, configs: 5'
+expect_match 'Nodes: 3, services: 2, .*secrets: 1, configs: 5'
 expect_error 'not an active manager' shoal 3 backup "$WORK/other"
 
 say "-- The cluster changes afterwards"
@@ -49,7 +54,7 @@ expect_error 'confirm with --yes' restore 4
 say "-- Without a majority, only a stale backup is possible"
 expect_error 'leader' shoal 1 backup "$WORK/other"
 expect_exit 0 shoal 1 backup --stale "$WORK/other"
-expect_match 'services: 2'
+expect_match 'services: 3'
 
 say "-- A new machine restores it"
 host_kill 1
@@ -66,12 +71,26 @@ shoal 4 service create -d --name new --constraint node.hostname==h4 --secret key
 answers() { ask 3 8081 | grep -q ^hidden; }
 within 60 answers || fail "a task on the manager does not answer with the secret through the worker"
 
+say "-- The claim is restored, and follows its volume when the worker joins again"
+expect_match_within 30 '^data +h3 +held' shoal 4 volume ls --cluster
+expect_exit 0 shoal 3 leave
+expect_exit 0 shoal 4 service update -d --constraint-rm node.hostname==h3 db
+expect_match_within 60 'waiting for volume data on h3' shoal 4 service why db
+expect_exit 0 join 3 worker 4
+expect_within 60 has_rows 2
+
 say "-- It survives a restart, and a new manager gets the state"
 daemon_kill 4
 within 20 ended "$(cat "$WORK/4/pid")" || fail "the daemon does not stop"
 daemon_start 4
 within 30 leads 4 4 || fail "no leader after the restart"
 expect_exit 0 shoal 4 node rm --force h1
+expect_exit 0 shoal 4 volume create spare
+expect_match_within 30 '^spare +h4' shoal 4 volume ls --cluster
+expect_exit 0 api 4 POST /swarm/init "{\"ForceNewCluster\":true,\"AdvertiseAddr\":\"$(address 4)\"}"
+expect_match '200$'
 expect_exit 0 join 5 manager 4
 within 30 shoal 5 secret inspect key || fail "the new manager does not have the secret"
+expect_exit 0 shoal 4 volume ls --cluster
+expect_match '^spare +h4' # a recovery with an address keeps the node's list
 echo "ok"

@@ -254,7 +254,8 @@ static int take_report(struct manager *m, const struct id *from, const struct re
     control_measured(m->control, m->store, from, &report->loads, manager_now());
     if (report->routed != 0 && dispatcher_confirmed(m->dispatcher, from, report->routed))
         dispatcher_pace_confirmed(&m->pace, uv_hrtime());
-    if (report->tasks.count == 0 && report->description == NULL && !report->stopping) {
+    if (report->tasks.count + report->copies.count == 0 && report->description == NULL &&
+        !report->stopping) {
         manager_wake(m); /* nothing for the log */
         return 0;
     }

@@ -6,7 +6,7 @@
 #ifndef NODE_OBJECT_VOLUME_H
 #define NODE_OBJECT_VOLUME_H
 
-#include "node/object/common.h"
+#include "node/object/volume_copy.h"
 
 #define VOLUME_NAME_LEN_MAX 253
 #define NODE_VOLUMES_MAX    1024                 /* that a node lists */
@@ -28,7 +28,12 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                          \
     X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */          \
     X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */     \
-    X(S, 12, TIME, ANY, abandoned_at, "AbandonedAt", OPTIONAL) /* last; by a user, or as a cache */
+    X(S, 12, TIME, ANY, abandoned_at, "AbandonedAt",                                             \
+      OPTIONAL) /* last; by a user, or as a cache */                                             \
+    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                           \
+    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                              \
+    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                  \
+    X(S, 23, LIST, OF(volume_leftover, COPY_ORDERS_MAX), leftovers, NULL, OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 
 /* A named volume on a node's disk. */

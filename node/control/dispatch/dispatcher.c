@@ -227,6 +227,19 @@ static void note_node(struct dispatcher *d, const struct node *n)
         note(d, &d->changed_attached, &n->id);
 }
 
+static void note_order(void *ctx, const struct id *node, UNUSED const struct copy_order *order)
+{
+    struct dispatcher *d = ctx;
+
+    note(d, &d->changed_nodes, node);
+}
+
+static void note_volume(struct dispatcher *d, const struct volume *v)
+{
+    if (v != NULL)
+        volume_orders(v, note_order, d);
+}
+
 /* Tasks and nodes change all the time, and cost only their own rows. */
 static void note_change(struct dispatcher *d, const struct store_change *c)
 {
@@ -248,8 +261,11 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
         if (dispatcher_service_differs(object_service(c->before), object_service(c->after)))
             d->dirty = true;
         break;
+    case OBJECT_VOLUME: /* nodes get claims with their tasks, and orders for copies */
+        note_volume(d, object_volume(c->before));
+        note_volume(d, object_volume(c->after));
+        break;
     case OBJECT_REMOVAL:
-    case OBJECT_VOLUME: /* nodes get claims with their tasks */
         break;
     default:
         d->dirty = true;
@@ -351,9 +367,13 @@ static void send_member(void *ctx, const struct assigned *row)
 static void offer(void *ctx, const struct assigned *row)
 {
     struct pass *p = ctx;
-    struct sent_row *sent = omap_get(&p->conn->sent, slice_of_str(row->key));
+    struct sent_row *sent = row == NULL ? NULL : omap_get(&p->conn->sent, slice_of_str(row->key));
     uint64_t hash;
 
+    if (row == NULL) {
+        p->err = -ENOMEM;
+        return;
+    }
     if (p->err < 0 || (sent != NULL && sent->seen == p->conn->pass))
         return;
     p->rows++;

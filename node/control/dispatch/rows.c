@@ -372,11 +372,33 @@ bool dispatcher_service_differs(const struct service *before, const struct servi
 
 /* --- Of the cluster */
 
+struct orders_of_node {
+    const struct id *node;
+    struct copy_order_list list; /* the items borrow */
+    bool has_failed;
+};
+
+static void add_order(void *ctx, const struct id *node, const struct copy_order *order)
+{
+    struct orders_of_node *all = ctx;
+    struct copy_order *added;
+
+    if (!id_equal(node, all->node) || all->list.count == COPY_ORDERS_MAX)
+        return;
+    added = LIST_ADD(&all->list);
+    if (added == NULL)
+        all->has_failed = true;
+    else
+        *added = *order;
+}
+
 static void offer_cluster(const struct derivation *d)
 {
     const struct cluster *c = store_the_cluster(d->store);
     const struct node *n = store_node(d->store, d->node);
     struct ca_root roots[4];
+    struct orders_of_node orders = { .node = d->node };
+    struct store_iter it;
     struct cluster_record r;
     char key[DISPATCHER_KEY_MAX];
 
@@ -396,7 +418,12 @@ static void offer_cluster(const struct derivation *d)
         r.roots.count++;
     }
     (void)snprintf(key, sizeof(key), "cluster/%s", c->id.text);
-    offer(d, &(struct assigned){ .key = key, .cluster = &r });
+    STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v)
+        volume_orders(v, add_order, &orders);
+    r.copy_orders = orders.list;
+    /* A node deletes a copy for which it has no order. */
+    offer(d, orders.has_failed ? NULL : &(struct assigned){ .key = key, .cluster = &r });
+    free(orders.list.items);
 }
 
 static void offer_peer(const struct derivation *d, const struct node *n)

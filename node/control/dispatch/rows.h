@@ -22,7 +22,8 @@ struct derivation {
     const struct id *node;
     const struct omap *networks; /* from dispatcher_networks() */
     void *ctx;
-    /* Borrows `row`, whose key is set, for the call. A row may come more than once. */
+    /* Borrows `row`, whose key is set, for the call. A row may come more than once. NULL: a row
+     * could not be derived for lack of memory. */
     void (*on_row)(void *ctx, const struct assigned *row);
     /* All rows whose key begins with `prefix` have come: any other such row is gone. */
     void (*on_complete)(void *ctx, const char *prefix);

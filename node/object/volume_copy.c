@@ -1,0 +1,77 @@
+#include "node/object/volume_copy.h"
+
+#include "node/object/volume.h"
+
+FIELDS_ENUM_DEFINE(copy_phase, COPY_PHASE_LIST);
+FIELDS_ENUM_DEFINE(copy_action, COPY_ACTION_LIST);
+FIELDS_DEFINE(volume_copy, VOLUME_COPY_FIELDS);
+FIELDS_DEFINE(copy_progress, COPY_PROGRESS_FIELDS);
+FIELDS_DEFINE(volume_move, VOLUME_MOVE_FIELDS);
+FIELDS_DEFINE(move_outcome, MOVE_OUTCOME_FIELDS);
+FIELDS_DEFINE(volume_standby, VOLUME_STANDBY_FIELDS);
+FIELDS_DEFINE(volume_leftover, VOLUME_LEFTOVER_FIELDS);
+FIELDS_DEFINE(copy_order, COPY_ORDER_FIELDS);
+FIELDS_DEFINE(copy_report, COPY_REPORT_FIELDS);
+
+struct visit {
+    const struct volume *v;
+    void (*each)(void *ctx, const struct id *node, const struct copy_order *order);
+    void *ctx;
+};
+
+static void visit_copy(const struct visit *at, const struct volume_copy *c, enum copy_action send)
+{
+    struct copy_order order = { .copy_id = c->id, .volume = at->v->name };
+
+    order.peer = at->v->node_id;
+    order.action = c->phase == PHASE_IDLE         ? COPY_KEEP
+                   : c->phase == PHASE_INSTALLING ? COPY_INSTALL
+                                                  : COPY_RECEIVE;
+    /* A new order would cancel what the target receives. It prepares once for a move, and once for each
+     * refresh, whose two steps follow each other. */
+    order.step = send == COPY_SEND_FROZEN ? c->step - (c->phase == PHASE_COPYING) : 0;
+    at->each(at->ctx, &c->node_id, &order);
+    if (id_is_none(&at->v->node_id) || id_equal(&at->v->node_id, &c->node_id))
+        return;
+    order.peer = c->node_id;
+    order.action = c->phase == PHASE_COPYING     ? send
+                   : c->phase == PHASE_LAST_PASS ? COPY_SEND_LAST
+                                                 : COPY_KEEP;
+    order.step = c->step;
+    order.max_pause = order.action == COPY_SEND_FROZEN ? c->max_pause : 0;
+    at->each(at->ctx, &at->v->node_id, &order);
+}
+
+void volume_orders(const struct volume *v,
+                   void (*each)(void *ctx, const struct id *node, const struct copy_order *order),
+                   void *ctx)
+{
+    const struct visit at = { v, each, ctx };
+    /* A failover, and what it leaves, has the id of the standby copy. */
+    bool has_standby = v->standby != NULL && (v->move == NULL || !v->move->is_failover);
+
+    for (size_t i = 0; i < v->leftovers.count; i++) {
+        const struct volume_leftover *l = &v->leftovers.items[i];
+
+        each(ctx, &l->node_id,
+             &(struct copy_order){ .copy_id = l->copy_id, .volume = v->name, .action = l->action });
+        has_standby = has_standby && !id_equal(&l->copy_id, &v->standby->copy.id);
+    }
+    if (v->move != NULL)
+        visit_copy(&at, &v->move->copy, COPY_SEND_LIVE);
+    if (has_standby)
+        visit_copy(&at, &v->standby->copy, COPY_SEND_FROZEN);
+}
+
+bool volume_has_leftover_on(const struct volume *v, const struct id *node)
+{
+    for (size_t i = 0; i < v->leftovers.count; i++)
+        if (id_equal(&v->leftovers.items[i].node_id, node))
+            return true;
+    return false;
+}
+
+bool volume_is_paused(const struct volume *v)
+{
+    return v->move != NULL && v->move->copy.phase >= PHASE_STOPPING;
+}

@@ -335,21 +335,23 @@ shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_o
 shoal_library(node_peer DIR node/peer
   USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
+shoal_library(node_volumes DIR node/volumes
+  USES base base_sys runtime_host runtime node_object node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/member
-  USES base base_sys gossip overlaynet runtime node_object node_store node_control_explain
+  USES base base_sys node_volumes gossip overlaynet runtime node_object node_store node_control_explain
        node_identity node_backup node_driver node_link node_manager node_agent node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node DIR node
   USES base base_sys overlaynet_address runtime runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
-       node_logs node_space node_host node_peer node_member LIBS PkgConfig::UV)
+       node_logs node_space node_host node_peer node_member node_volumes LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)
 shoal_library(sim_gossip DIR chaos/sim/gossip USES base gossip)
 shoal_library(sim_cluster DIR chaos/sim/cluster
   USES base base_sys raft gossip overlaynet runtime chaos_scenario node_object node_store node_identity
-       node_driver node_link node_manager node_agent node_host node_peer node_member sim)
+       node_driver node_link node_manager node_agent node_host node_peer node_member node_volumes sim)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 
 if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)

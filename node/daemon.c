@@ -32,6 +32,7 @@
 #include "node/options/help.h"
 #include "node/shutdown.h"
 #include "node/upkeep.h"
+#include "node/volumes/freeze.h"
 #include "runtime/serve.h"
 
 #define ANNOUNCE_MS 500
@@ -289,6 +290,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     d->ready = true;
     show_socket(d);
     runtime_serve_registry(d->runtime);
+    freeze_recover(d->runtime, d->options.run_dir);
     local_start(d->local); /* first: the member removes sandboxes that have no owner */
     member_start(d->member);
     if (!d->stopping && upkeep_open(&d->loop, &d->options, d->runtime, d->member, &d->upkeep) < 0)

@@ -21,6 +21,7 @@
 #include "node/member/member_impl.h"
 #include "node/member/member_report.h"
 #include "node/peer/images.h"
+#include "node/volumes/copier.h"
 
 #define SETTLE_MS (30 * 1000) /* then the start counts as complete */
 
@@ -115,6 +116,10 @@ static void report_answers(const struct member *m)
 
 static void on_cluster(void *ctx, const struct cluster_record *record)
 {
+    const struct member *m = ctx;
+
+    if (m->peer_server.copier != NULL)
+        copier_order(m->peer_server.copier, &record->copy_orders);
     role_on_cluster(ctx, record);
     report_answers(ctx);
 }
@@ -328,7 +333,18 @@ int member_activate(struct member *m)
                                            .runtime = m->cfg.runtime,
                                            .images = m->images,
                                            .ctx = m,
-                                           .report = member_report };
+                                           .report = member_report,
+                                           .serve_copy = copier_serve };
+    rc = copier_open(&(struct copier_config){ .loop = m->cfg.loop,
+                                              .links = m->links,
+                                              .runtime = m->cfg.runtime,
+                                              .state_dir = m->cfg.options->state_dir,
+                                              .run_dir = m->cfg.options->run_dir,
+                                              .ctx = m,
+                                              .send = traffic_send },
+                     &m->peer_server.copier);
+    if (rc < 0)
+        return rc;
     peer_serve(&m->peer_server, m->links);
     add_known_managers(m);
     (void)uv_timer_start(&m->settle_timer, on_settle_timer, SETTLE_MS, 0); /* an open handle */
@@ -357,6 +373,13 @@ static bool close_one(struct member *m)
         m->manager = NULL;
         priority_restore();
         manager_close(manager, on_part_closed, m);
+        return true;
+    }
+    if (m->peer_server.copier != NULL) {
+        struct copier *copier = m->peer_server.copier;
+
+        m->peer_server.copier = NULL;
+        copier_close(copier, on_part_closed, m);
         return true;
     }
     if (m->agent != NULL) {

@@ -15,6 +15,13 @@
 #include "node/peer/task_logs.h"
 
 FIELDS_DEFINE(peer_text, PEER_TEXT_FIELDS);
+FIELDS_DEFINE(volume_files, VOLUME_FILES_FIELDS);
+FIELDS_DEFINE(volume_sync, VOLUME_SYNC_FIELDS);
+
+static int serve_copy(const struct peer_call *call)
+{
+    return call->server->copier == NULL ? ERR_UNAVAILABLE : call->server->serve_copy(call);
+}
 
 const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_IMAGE] = { "image", LINK_BLOBS, false, &peer_text_type, &peer_text_type,
@@ -28,6 +35,10 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_REPORT] = { "report", LINK_LOGS, true, NULL, &node_report_type, reports_serve },
     [PEER_EXEC] = { "exec", LINK_EXEC, true, &exec_request_type, NULL, task_exec_serve },
     [PEER_FILES] = { "files", LINK_EXEC, true, &files_request_type, NULL, task_files_serve },
+    [PEER_VOLUME_FILES] = { "volume-files", LINK_BLOBS, false, &volume_files_type, NULL,
+                            serve_copy },
+    [PEER_VOLUME_SYNC] = { "volume-sync", LINK_BLOBS, false, &volume_sync_type, &peer_text_type,
+                           serve_copy },
 };
 
 /* --- Headers */

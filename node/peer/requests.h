@@ -23,12 +23,27 @@ enum peer_request {
     PEER_REPORT,
     PEER_EXEC,
     PEER_FILES,
+    PEER_VOLUME_FILES,
+    PEER_VOLUME_SYNC,
     PEER_REQUEST_COUNT
 };
 
 /* A reference, a digest or an id. */
 #define PEER_TEXT_FIELDS(X, S) X(S, 1, STR, LEN(4095), text, NULL, OPTIONAL)
 FIELDS_STRUCT(peer_text, PEER_TEXT_FIELDS);
+
+/* The stream carries rsync's protocol. */
+#define VOLUME_FILES_FIELDS(X, S)             \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED) \
+    X(S, 2, U64, ANY, room, NULL, OPTIONAL) /* bytes that have to be free */
+FIELDS_STRUCT(volume_files, VOLUME_FILES_FIELDS);
+
+/* The answer is "", or why it has failed. */
+#define VOLUME_SYNC_FIELDS(X, S)                                                             \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                \
+    X(S, 2, TIME, ANY, taken_at, NULL, OPTIONAL) /* the copy is complete, as of this time */ \
+    X(S, 3, MAP_STR, COUNT(128), labels, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_sync, VOLUME_SYNC_FIELDS);
 
 /* --- Asking. `request` is borrowed. Errors: ERR_TOO_LARGE, and as link_stream_open(). */
 
@@ -47,7 +62,9 @@ NODISCARD int peer_ask(struct links *links, const struct id *node, enum peer_req
 
 /* --- Serving */
 
+struct copier;
 struct node_report;
+struct peer_call;
 
 struct peer_server {
     uv_loop_t *loop;
@@ -56,6 +73,8 @@ struct peer_server {
     void *ctx;
     /* *out comes zeroed, and is freed after errors too. */
     int (*report)(void *ctx, struct node_report *out);
+    struct copier *copier; /* node/volumes/copier.h */
+    int (*serve_copy)(const struct peer_call *call);
     size_t command_count; /* exec and files, with a connected client */
 };
 

@@ -131,7 +131,7 @@ static int load_volume(void *arg, int dir_fd, const char *name)
     int rc;
 
     (void)dir_fd;
-    if (strlen(name) > CONTAINER_NAME_LEN_MAX)
+    if (strlen(name) > CONTAINER_NAME_LEN_MAX || name[0] == '.') /* copies from other nodes */
         return 0;
     rc = read_meta(dir.text, &meta);
     if (rc == -ENOENT) {

@@ -1,0 +1,322 @@
+#include "node/volumes/copier.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/sys/clock.h"
+#include "base/text/parse.h"
+#include "node/volumes/copier_impl.h"
+#include "runtime/host/tree.h"
+#include "runtime/runtime.h"
+
+#define TICK_MS        1000
+#define RETRY_NS       (30 * NS_PER_S)
+#define EXPIRE_TICK_NS (600 * NS_PER_S)
+
+struct path copy_data_dir(const struct copy *c, const char *volume)
+{
+    return path_of("%s/%s/_data", c->copier->volumes_dir.text, volume);
+}
+
+static struct copy *copy_at(const struct copier *c, struct list *link)
+{
+    return link == &c->copies ? NULL : CONTAINER_OF(link, struct copy, link);
+}
+
+#define EACH_COPY(c, copy) \
+    for (struct copy *copy = copy_at(c, (c)->copies.next); copy; copy = copy_at(c, copy->link.next))
+
+struct copy *copier_find(struct copier *c, const struct id *id)
+{
+    EACH_COPY(c, copy)
+    {
+        if (id_equal(&copy->id, id))
+            return copy;
+    }
+    return NULL;
+}
+
+static struct copy *find_or_add(struct copier *c, const struct id *id)
+{
+    struct copy *copy = copier_find(c, id);
+
+    if (copy != NULL)
+        return copy;
+    copy = calloc(1, sizeof(*copy));
+    if (copy == NULL)
+        return NULL;
+    copy->copier = c;
+    copy->id = *id;
+    copy->dir = path_of("%s/%s", c->copies_dir.text, id->text);
+    list_push_back(&c->copies, &copy->link);
+    return copy;
+}
+
+static void copy_free(struct copy *c)
+{
+    list_remove(&c->link);
+    fields_deinit(&copy_order_type, &c->wanted);
+    fields_deinit(&copy_report_type, &c->report);
+    baseline_clear(&c->baseline);
+    free(c);
+}
+
+/* --- Reports */
+
+static bool is_current(const struct copy *c)
+{
+    return c->is_wanted && fields_equal(&copy_order_type, &c->wanted, &c->report.order);
+}
+
+static void report(struct copier *c)
+{
+    struct report all = { 0 };
+
+    EACH_COPY(c, copy)
+    {
+        struct copy_report *r =
+            is_current(copy) && copy->wanted.action != COPY_KEEP ? LIST_ADD(&all.copies) : NULL;
+
+        if (r != NULL)
+            *r = copy->report; /* borrows */
+    }
+    if (all.copies.count > 0 && c->on_closed == NULL)
+        c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = &all });
+    free(all.copies.items);
+}
+
+/* --- Errands */
+
+int copy_start(struct copy *c, int (*run)(struct errand *e),
+               void (*done)(struct errand *e, int err))
+{
+    int rc;
+
+    c->errand.run = run;
+    c->errand.done = done;
+    rc = errand_start(&c->errand, c->copier->cfg.loop);
+    c->is_busy = rc == 0;
+    return rc;
+}
+
+/* Managers wait for these to succeed. */
+static bool is_repeated(enum copy_action action)
+{
+    return action == COPY_UNINSTALL || action == COPY_RETIRE || action == COPY_DIVERGE;
+}
+
+static void on_order_done(struct errand *e, int err)
+{
+    struct copy *c = copy_of(e);
+    const char *why = e->fault.text[0] != '\0' ? e->fault.text : err_text(err);
+
+    if (err < 0 && !e->is_cancelled)
+        log_warn("volumes", "volume %s: %s", c->report.order.volume, why);
+    if (e->is_cancelled ||
+        (err < 0 && (is_repeated(c->report.order.action) || str_set(&c->report.error, why) < 0))) {
+        fields_deinit(&copy_report_type, &c->report);
+        c->report = (struct copy_report){ 0 };
+        c->retry_at = e->is_cancelled ? 0 : uv_hrtime() + RETRY_NS;
+    } else {
+        c->report.has_ended = true;
+        c->report.taken_at = c->taken_at;
+        report(c->copier);
+    }
+    copy_ended(c);
+}
+
+static void begin_order(struct copy *c)
+{
+    static int (*const runs[])(struct errand *) = {
+        [COPY_RECEIVE] = run_prepare, [COPY_SEND_LIVE] = run_send,
+        [COPY_SEND_LAST] = run_send,  [COPY_SEND_FROZEN] = run_send,
+        [COPY_INSTALL] = run_install, [COPY_UNINSTALL] = run_uninstall,
+        [COPY_RETIRE] = run_retire,   [COPY_DIVERGE] = run_retire,
+    };
+    int rc;
+
+    fields_deinit(&copy_report_type, &c->report);
+    c->report = (struct copy_report){ 0 };
+    c->is_swept = false;
+    rc = fields_copy(&copy_order_type, &c->wanted, &c->report.order);
+    if (rc == 0 && c->wanted.action != COPY_KEEP)
+        rc = copy_start(c, runs[c->wanted.action], on_order_done);
+    if (rc < 0)
+        c->report.order.copy_id = (struct id){ "" }; /* the next tick tries again */
+}
+
+static int run_sweep(struct errand *e)
+{
+    tree_remove_leftover(copy_of(e)->dir.text);
+    return 0;
+}
+
+static void on_swept(struct errand *e, UNUSED int err)
+{
+    struct copy *c = copy_of(e);
+
+    c->is_swept = true;
+    c->report.order.copy_id = (struct id){ "" };
+    baseline_clear(&c->baseline);
+    copy_ended(c);
+}
+
+static void cancel(struct copy *c)
+{
+    c->errand.is_cancelled = true;
+    if (c->question != NULL)
+        peer_stream_abort(c->question, -ECANCELED);
+}
+
+/* May free it. */
+static void advance(struct copy *c)
+{
+    bool is_closing = c->copier->on_closed != NULL;
+
+    if (c->is_busy) {
+        if (is_closing || !is_current(c))
+            cancel(c);
+    } else if (is_closing || (!c->is_wanted && c->is_swept)) {
+        copy_free(c);
+    } else if (!c->is_wanted) {
+        IGNORE(copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
+    } else if (!is_current(c) && uv_hrtime() >= c->retry_at) {
+        begin_order(c);
+    }
+}
+
+static void advance_all(struct copier *c)
+{
+    for (struct copy *copy = copy_at(c, c->copies.next), *next; copy != NULL; copy = next) {
+        next = copy_at(c, copy->link.next);
+        advance(copy);
+    }
+}
+
+static void finish_close(struct copier *c)
+{
+    void (*on_closed)(void *ctx) = c->on_closed;
+    void *ctx = c->closed_ctx;
+
+    if (on_closed == NULL || c->calls > 0 || !list_is_empty(&c->copies))
+        return;
+    free(c);
+    on_closed(ctx);
+}
+
+void copy_ended(struct copy *c)
+{
+    struct copier *copier = c->copier;
+
+    c->is_busy = false;
+    advance(c);
+    finish_close(copier);
+}
+
+/* --- Volumes that were retired a day ago */
+
+static void on_call_done(void *owner, UNUSED int err, UNUSED const char *message)
+{
+    struct copier *c = owner;
+
+    c->calls--;
+    finish_close(c);
+}
+
+static void remove_if_expired(void *owner, const struct volume_info *v)
+{
+    const char *text = v->labels == NULL ? NULL : str_map_get(v->labels, LABEL_EXPIRES);
+    uint64_t expires = text == NULL ? 0 : leading_uint(text);
+    struct copier *c = owner;
+
+    if (c->on_closed != NULL || expires == 0 || v->container_count > 0 ||
+        expires > (uint64_t)clock_wall_exact() / NS_PER_S)
+        return;
+    log_info("volumes", "removing volume %s: it was kept for a day after its move", v->name);
+    c->calls++;
+    runtime_volume_remove(c->cfg.runtime, v->name, on_call_done, c);
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct copier *c = timer->data;
+
+    advance_all(c);
+    report(c);
+    if (uv_hrtime() >= c->expire_at) {
+        c->expire_at = uv_hrtime() + EXPIRE_TICK_NS;
+        c->calls++;
+        runtime_volume_list(c->cfg.runtime, remove_if_expired, on_call_done, c);
+    }
+    if (list_is_empty(&c->copies))
+        CHECK(uv_timer_start(timer, on_tick, EXPIRE_TICK_NS / NS_PER_MS + 1, TICK_MS) == 0);
+}
+
+/* --- Life */
+
+static int note_found(void *arg, UNUSED int dir_fd, const char *name)
+{
+    struct id id;
+
+    return id_parse(slice_of_str(name), &id) < 0 || find_or_add(arg, &id) != NULL ? 0 : -ENOMEM;
+}
+
+void copier_order(struct copier *c, const struct copy_order_list *orders)
+{
+    if (!c->has_swept)
+        IGNORE(dir_each(c->copies_dir.text, note_found, c)); /* usually absent */
+    c->has_swept = true;
+    EACH_COPY(c, copy)
+    {
+        copy->is_wanted = false;
+    }
+    for (size_t i = 0; i < orders->count; i++) {
+        struct copy *copy = find_or_add(c, &orders->items[i].copy_id);
+        struct copy_order order;
+
+        if (copy == NULL)
+            continue; /* the managers give up after a while */
+        copy->is_wanted = true;
+        if (fields_copy(&copy_order_type, &orders->items[i], &order) < 0)
+            continue;
+        fields_deinit(&copy_order_type, &copy->wanted);
+        copy->wanted = order;
+    }
+    advance_all(c);
+    if (!uv_is_active((uv_handle_t *)&c->timer) || uv_timer_get_due_in(&c->timer) > TICK_MS)
+        CHECK(uv_timer_start(&c->timer, on_tick, TICK_MS, TICK_MS) == 0);
+}
+
+int copier_open(const struct copier_config *cfg, struct copier **out)
+{
+    struct copier *c = calloc(1, sizeof(*c));
+
+    if (c == NULL)
+        return -ENOMEM;
+    c->cfg = *cfg;
+    c->volumes_dir = path_of("%s/runtime/volumes", cfg->state_dir);
+    /* On the volumes' file system, so that a copy becomes a volume by a new name. */
+    c->copies_dir = path_of("%s/.copies", c->volumes_dir.text);
+    list_init(&c->copies);
+    CHECK(uv_timer_init(cfg->loop, &c->timer) == 0);
+    c->timer.data = c;
+    *out = c;
+    return 0;
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+    on_call_done(timer->data, 0, "");
+}
+
+void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx)
+{
+    c->on_closed = on_closed;
+    c->closed_ctx = ctx;
+    c->calls++;
+    advance_all(c);
+    uv_close((uv_handle_t *)&c->timer, on_timer_closed);
+}

@@ -1,0 +1,29 @@
+/* node/volumes/copier.h - Carries out this node's orders for copies of volumes
+ * (node/object/volume_copy.h), and deletes the copies for which it has none. */
+#ifndef NODE_VOLUMES_COPIER_H
+#define NODE_VOLUMES_COPIER_H
+
+#include "node/object/dispatch.h"
+#include "node/peer/requests.h"
+
+/* All is borrowed until the copier is closed. */
+struct copier_config {
+    uv_loop_t *loop;
+    struct links *links;
+    struct runtime *runtime;
+    const char *state_dir, *run_dir; /* the daemon's */
+    void *ctx;
+    void (*send)(void *ctx, const struct dispatch *frame); /* to the leader; may be lost */
+};
+
+NODISCARD int copier_open(const struct copier_config *cfg, struct copier **out); /* -ENOMEM */
+/* Cancels what runs, and waits for it. */
+void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx);
+
+/* All orders of this node; copies. The runtime is ready. */
+void copier_order(struct copier *c, const struct copy_order_list *orders);
+
+/* PEER_VOLUME_FILES and PEER_VOLUME_SYNC.  ERR_FORBIDDEN: no order to receive this from that node */
+int copier_serve(const struct peer_call *call);
+
+#endif /* NODE_VOLUMES_COPIER_H */

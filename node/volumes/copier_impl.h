@@ -1,0 +1,71 @@
+/* node/volumes/copier_impl.h - Private to the copier. */
+#ifndef NODE_VOLUMES_COPIER_IMPL_H
+#define NODE_VOLUMES_COPIER_IMPL_H
+
+#include "base/collections/list.h"
+#include "base/sys/file.h"
+#include "node/volumes/changes.h"
+#include "node/volumes/copier.h"
+#include "node/volumes/errand.h"
+#include "node/volumes/relay.h"
+
+#define LABEL_EXPIRES "shoal.volume.expires" /* of a retired volume: seconds since 1970 */
+
+struct copier {
+    struct copier_config cfg;
+    struct path volumes_dir, copies_dir;
+    struct list copies;
+    uv_timer_t timer;
+    mono_ns expire_at;
+    size_t calls;                 /* of the runtime, and the closing of the timer */
+    void (*on_closed)(void *ctx); /* set while it closes */
+    void *closed_ctx;
+    bool has_swept;
+};
+
+/* One errand at a time works on a copy: its order, a request of the sender, or its removal. */
+struct copy {
+    struct list link;
+    struct copier *copier;
+    struct id id;
+    struct path dir;
+    struct copy_order wanted;  /* the last order */
+    struct copy_report report; /* of the one that was begun last */
+    bool is_wanted, is_busy, is_swept;
+    mono_ns retry_at;
+    struct errand errand;
+
+    struct relay *relay;
+    int socket;
+
+    /* The sender */
+    struct baseline baseline;
+    struct peer_stream *question;
+    wall_ns taken_at;
+
+    /* The receiver */
+    uint64_t room;
+    struct volume_sync sync;
+    struct peer_reply *reply;
+};
+
+static inline struct copy *copy_of(struct errand *e)
+{
+    return CONTAINER_OF(e, struct copy, errand);
+}
+
+/* copier.c */
+struct path copy_data_dir(const struct copy *c, const char *volume);
+struct copy *copier_find(struct copier *c, const struct id *id);
+NODISCARD int copy_start(struct copy *c, int (*run)(struct errand *e),
+                         void (*done)(struct errand *e, int err));
+void copy_ended(struct copy *c); /* the last call of `done` */
+
+/* What runs for an order: send.c, receive.c, names.c */
+int run_send(struct errand *e);
+int run_prepare(struct errand *e);
+int run_install(struct errand *e);
+int run_uninstall(struct errand *e);
+int run_retire(struct errand *e);
+
+#endif /* NODE_VOLUMES_COPIER_IMPL_H */

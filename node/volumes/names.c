@@ -1,0 +1,138 @@
+/* Which data has the volume's name on this node. Data that loses the name becomes a volume of its own, so it
+ * can be listed, mounted and removed like any other. Each order can be repeated after a crash. */
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/sys/clock.h"
+#include "node/volumes/copier_impl.h"
+#include "node/volumes/freeze.h"
+#include "node/volumes/staging.h"
+
+#define RETIRED_KEPT_S (UINT64_C(24) * 3600)
+
+struct creation {
+    const char *name;
+    const struct str_map *labels;
+};
+
+static void on_created(void *errand, int err, const char *message, const struct volume_info *v)
+{
+    struct errand *e = errand;
+
+    if (err == 0 && v->options->count > 0)
+        errand_return(e, fault_set(&e->fault, ERR_CONFLICT,
+                                   "it has a volume %s with mount options; remove that", v->name));
+    else
+        errand_on_done(e, err, message);
+}
+
+static void create_volume(struct errand *e, void *arg)
+{
+    const struct creation *wish = arg;
+
+    runtime_volume_create(copy_of(e)->copier->cfg.runtime, wish->name, wish->labels, NULL,
+                          on_created, e);
+}
+
+static void remove_volume(struct errand *e, UNUSED void *arg)
+{
+    const struct copy *c = copy_of(e);
+
+    runtime_volume_remove(c->copier->cfg.runtime, c->report.order.volume, errand_on_done, e);
+}
+
+static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
+{
+    return -ENOTEMPTY;
+}
+
+static bool is_empty(const char *dir)
+{
+    int rc = dir_each(dir, refuse_entry, NULL);
+
+    return rc == 0 || rc == -ENOENT;
+}
+
+/* It stays, empty, while a stopped container refers to it. */
+static void remove_if_empty(struct errand *e, const char *data_dir)
+{
+    if (is_empty(data_dir))
+        (void)errand_call(e, remove_volume, NULL);
+}
+
+static int set_aside(struct errand *e, const char *data_dir, enum copy_action how)
+{
+    const struct copy *c = copy_of(e);
+    char name[256], key[] = LABEL_EXPIRES, expires[24];
+    struct str_map_item label = { key, expires };
+    struct str_map labels = { &label, how == COPY_RETIRE ? 1 : 0 };
+    int rc;
+
+    if (is_empty(data_dir))
+        return 0;
+    (void)snprintf(name, sizeof(name), "%.200s.%s-%.8s", c->report.order.volume,
+                   how == COPY_RETIRE ? "moved" : "diverged", c->id.text);
+    (void)snprintf(expires, sizeof(expires), "%" PRIu64,
+                   (uint64_t)clock_wall_exact() / NS_PER_S + RETIRED_KEPT_S);
+    rc = errand_call(e, create_volume, &(struct creation){ name, &labels });
+    if (rc < 0)
+        return rc;
+    rc = data_dir_move(data_dir, copy_data_dir(c, name).text);
+    if (rc < 0)
+        return fault_system(&e->fault, rc, "cannot move %s to volume %s", data_dir, name);
+    log_info("volumes", "volume %s: this node's data is kept as %s", c->report.order.volume, name);
+    return 0;
+}
+
+int run_retire(struct errand *e)
+{
+    const struct copy_order *order = &copy_of(e)->report.order;
+    struct path data_dir = copy_data_dir(copy_of(e), order->volume);
+    int rc = set_aside(e, data_dir.text, order->action);
+
+    if (rc == 0)
+        remove_if_empty(e, data_dir.text);
+    return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
+}
+
+static int install(void *errand)
+{
+    struct errand *e = errand;
+    const struct copy *c = copy_of(e);
+    struct path data_dir = copy_data_dir(c, c->report.order.volume);
+    int rc = set_aside(e, data_dir.text, COPY_DIVERGE);
+
+    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &e->fault);
+}
+
+int run_install(struct errand *e)
+{
+    const struct copy *c = copy_of(e);
+    struct volume_sync meta = { 0 };
+    int rc = staging_describe(c->dir.text, &meta, &e->fault);
+
+    if (rc <= 0)
+        return rc;
+    rc = errand_call(e, create_volume, &(struct creation){ c->report.order.volume, &meta.labels });
+    fields_deinit(&volume_sync_type, &meta);
+    if (rc < 0)
+        return rc;
+    return freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                      .volume = c->report.order.volume,
+                                                      .pass = install,
+                                                      .arg = e });
+}
+
+int run_uninstall(struct errand *e)
+{
+    const struct copy *c = copy_of(e);
+    struct path data_dir = copy_data_dir(c, c->report.order.volume);
+    int rc = staging_uninstall(c->dir.text, data_dir.text, &e->fault);
+
+    if (rc == 1)
+        remove_if_empty(e, data_dir.text);
+    return MIN(rc, 0);
+}

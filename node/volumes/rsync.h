@@ -1,0 +1,27 @@
+/* node/volumes/rsync.h - The two ends of a copy, each with a socket to the other: docs/decisions/rsync.md.
+ *
+ * For the thread of an errand: these calls block, and leave it in a mount namespace of its own, in which no
+ * symbolic link below the directory is followed and no device there can be opened. */
+#ifndef NODE_VOLUMES_RSYNC_H
+#define NODE_VOLUMES_RSYNC_H
+
+#include "node/volumes/errand.h"
+
+NODISCARD int rsync_check(struct fault *f); /* that it is installed */
+
+enum rsync_files {
+    RSYNC_ALL,       /* compares the contents of every file, and deletes */
+    RSYNC_DIFFERING, /* only of those whose size or mtime differs, and deletes */
+    RSYNC_LISTED,    /* of those in `list_fd` */
+};
+
+/* Results besides 0 and errors, with `fault` set. A volume in use causes both. */
+enum { RSYNC_VANISHED = 1, RSYNC_PARTIAL = 2 };
+
+NODISCARD int rsync_send(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
+                         int socket);
+
+/* Writes to `staging`/data, in a chroot. */
+NODISCARD int rsync_receive(struct errand *e, const char *staging, int socket);
+
+#endif /* NODE_VOLUMES_RSYNC_H */

@@ -1,0 +1,215 @@
+/* The holder's side. A round sends the files that changes.h finds, then lets rsync compare the whole tree for
+ * what has no contents: directories, links, deletions. */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "node/volumes/copier_impl.h"
+#include "node/volumes/freeze.h"
+#include "node/volumes/rsync.h"
+
+#define LIVE_ROUNDS_MAX 5
+#define SHORT_ROUND_NS  (500 * NS_PER_MS)
+
+/* --- On the loop */
+
+static void set_progress(struct errand *e, void *progress)
+{
+    copy_of(e)->report.progress = *(struct copy_progress *)progress;
+    errand_return(e, 0);
+}
+
+static void open_relay(struct errand *e, void *request)
+{
+    struct copy *c = copy_of(e);
+    const struct copier_config *cfg = &c->copier->cfg;
+
+    errand_return(e, relay_open(cfg->loop, cfg->links, &c->report.order.peer, request,
+                                &c->report.progress.sent, &c->relay, &c->socket));
+}
+
+static void close_relay(struct errand *e, UNUSED void *arg)
+{
+    errand_return(e, relay_close(copy_of(e)->relay, 0));
+}
+
+static int explain_peer(struct errand *e, int err)
+{
+    if (err == -ENOSPC)
+        return fault_set(&e->fault, err,
+                         "the target has no space left on its disk; make room "
+                         "there, or choose another node");
+    return fault_set(&e->fault, err, "the connection to the target failed: %s", err_text(err));
+}
+
+static void on_synced(void *owner, UNUSED const struct id *node, int err, void *answer)
+{
+    const struct peer_text *why = answer;
+    struct copy *c = owner;
+
+    c->question = NULL;
+    if (err < 0)
+        err = explain_peer(&c->errand, err);
+    else if (!str_is_empty(why->text))
+        err = fault_set(&c->errand.fault, -EIO, "on the target: %s", why->text);
+    errand_return(&c->errand, err);
+}
+
+static void ask_sync(struct copy *c, const struct volume_sync *request)
+{
+    int rc = c->errand.is_cancelled
+                 ? -ECANCELED
+                 : peer_ask(c->copier->cfg.links, &c->report.order.peer, PEER_VOLUME_SYNC, request,
+                            on_synced, c, &c->question);
+
+    if (rc < 0)
+        errand_return(&c->errand, explain_peer(&c->errand, rc));
+}
+
+static void sync_round(struct errand *e, UNUSED void *arg)
+{
+    ask_sync(copy_of(e), &(struct volume_sync){ .copy_id = copy_of(e)->id });
+}
+
+static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
+{
+    struct copy *c = owner;
+
+    if (err < 0)
+        errand_on_done(&c->errand, err, message);
+    else
+        ask_sync(c, &(struct volume_sync){
+                        .copy_id = c->id, .taken_at = c->taken_at, .labels = *v->labels });
+}
+
+static void complete_copy(struct errand *e, UNUSED void *arg)
+{
+    struct copy *c = copy_of(e);
+
+    runtime_volume_inspect(c->copier->cfg.runtime, c->report.order.volume, on_inspected, c);
+}
+
+/* --- On the thread */
+
+struct sender {
+    struct copy *c;
+    struct path dir;
+    struct copy_progress progress;
+};
+
+static int send_files(struct sender *s, enum rsync_files which, int list_fd, uint64_t room)
+{
+    struct errand *e = &s->c->errand;
+    int rc = errand_call(e, open_relay, &(struct volume_files){ s->c->id, room }), outcome;
+
+    if (rc < 0)
+        return explain_peer(e, rc);
+    rc = rsync_send(e, s->dir.text, which, list_fd, s->c->socket);
+    close(s->c->socket);
+    outcome = errand_call(e, close_relay, NULL);
+    if (rc == -ENOSPC)
+        return explain_peer(e, rc);
+    return outcome < 0 && rc != -ENOENT ? explain_peer(e, outcome) : rc;
+}
+
+/* *is_whole: every file that was found has been sent, or has vanished. */
+static int send_changes(struct sender *s, const struct changes *found, FILE *list, bool *is_whole)
+{
+    int first = 0, second;
+
+    rewind(list);
+    if (found->is_everything)
+        first = send_files(s, RSYNC_ALL, -1, found->bytes);
+    else if (found->count > 0)
+        first = send_files(s, RSYNC_LISTED, fileno(list), 0);
+    *is_whole = first == 0 || first == RSYNC_VANISHED;
+    if (first < 0 || found->is_everything)
+        return first;
+    second = send_files(s, RSYNC_DIFFERING, -1, 0);
+    return second != 0 ? second : first;
+}
+
+/* On disk, because it has a line for each file. */
+static FILE *open_list(const struct sender *s)
+{
+    int fd = open(s->c->copier->volumes_dir.text, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    FILE *list = fd < 0 ? tmpfile() : fdopen(fd, "w+");
+
+    if (fd >= 0 && list == NULL)
+        close(fd);
+    return list;
+}
+
+static int send_round(struct sender *s, enum changes_use use)
+{
+    struct errand *e = &s->c->errand;
+    FILE *list = open_list(s);
+    bool is_whole = false;
+    struct changes found;
+    int rc;
+
+    if (list == NULL)
+        return fault_system(&e->fault, -errno, "cannot make a list of files");
+    rc = changes_find(s->dir.text, &s->c->baseline, use, &e->is_cancelled, list, &found);
+    if (rc < 0)
+        fault_system(&e->fault, rc, "cannot read %s", s->dir.text);
+    s->progress.round++;
+    s->progress.total = found.bytes;
+    (void)errand_call(e, set_progress, &s->progress);
+    if (rc == 0)
+        rc = send_changes(s, &found, list, &is_whole);
+    (void)fclose(list);
+    if (rc >= 0 && use == CHANGES_WITH_BASELINE)
+        rc = errand_call(e, sync_round, NULL);
+    changes_end(&found, &s->c->baseline, rc == 0 && is_whole && use == CHANGES_WITH_BASELINE);
+    return rc > 0 ? -EIO : rc;
+}
+
+/* A round takes as long as the next would, once they get no shorter. */
+static int send_live(struct sender *s)
+{
+    mono_ns before = MONO_NEVER;
+    int rc = 0;
+
+    for (int i = 0; i < LIVE_ROUNDS_MAX && rc == 0; i++) {
+        mono_ns began = clock_mono(), took;
+
+        rc = send_round(s, CHANGES_WITH_BASELINE);
+        took = clock_mono() - began;
+        s->progress.pause = (int64_t)took;
+        if (took < SHORT_ROUND_NS || took > before / 4 * 3)
+            break;
+        before = took;
+    }
+    s->progress.sent = s->progress.total;
+    (void)errand_call(&s->c->errand, set_progress, &s->progress);
+    return rc;
+}
+
+static int send_last(void *sender)
+{
+    struct sender *s = sender;
+
+    s->c->taken_at = clock_wall_exact();
+    return send_round(s, CHANGES_ONLY);
+}
+
+int run_send(struct errand *e)
+{
+    struct copy *c = copy_of(e);
+    const struct copy_order *order = &c->report.order;
+    struct sender s = { .c = c, .dir = copy_data_dir(c, order->volume) };
+    int rc = order->action == COPY_SEND_LAST ? 0 : send_live(&s);
+
+    if (rc < 0 || order->action == COPY_SEND_LIVE)
+        return rc;
+    rc = freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                    .run_dir = c->copier->cfg.run_dir,
+                                                    .volume = order->volume,
+                                                    .limit = (mono_ns)order->max_pause,
+                                                    .pass = send_last,
+                                                    .arg = &s });
+    return rc < 0 ? rc : errand_call(e, complete_copy, NULL);
+}

@@ -1,0 +1,190 @@
+#include "node/volumes/staging.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/file.h"
+#include "base/sys/process.h"
+#include "base/sys/state_file.h"
+#include "base/text/parse.h"
+#include "runtime/host/tree.h"
+
+#define COPY_PREFIX     "copy-"
+#define LINK_TIMEOUT_MS (UINT64_C(3600) * 1000)
+
+static bool exists(const char *path)
+{
+    return access(path, F_OK) == 0;
+}
+
+static int note_copy(void *arg, UNUSED int dir_fd, const char *name)
+{
+    uint64_t *newest = arg;
+
+    if (strncmp(name, COPY_PREFIX, strlen(COPY_PREFIX)) == 0)
+        *newest = MAX(*newest, leading_uint(name + strlen(COPY_PREFIX)));
+    return 0;
+}
+
+/* 0: there is none. */
+static uint64_t newest_copy(const char *dir)
+{
+    uint64_t newest = 0;
+
+    IGNORE(dir_each(dir, note_copy, &newest));
+    return newest;
+}
+
+static struct path copy_path(const char *dir, uint64_t time)
+{
+    return path_of("%s/" COPY_PREFIX "%" PRIu64, dir, time);
+}
+
+/* rename(2), on disk. */
+static int move(const char *from, const char *to)
+{
+    int rc = file_rename(from, to);
+
+    return rc < 0 ? (rc == -EEXIST ? -ENOTEMPTY : rc) : dir_sync(path_of("%s/..", to).text);
+}
+
+static int link_copy(const char *dir, uint64_t time, struct fault *f)
+{
+    struct path from = copy_path(dir, time), to = path_of("%s/linking", dir);
+    int status = 0, rc = tree_remove(to.text);
+    struct buf output;
+
+    buf_init(&output, 300);
+    if (rc == 0)
+        rc = process_run((const char *const[]){ "cp", "-al", "--", from.text, to.text, NULL }, NULL,
+                         -1, LINK_TIMEOUT_MS, &output, &status);
+    if (rc == 0 && status != 0)
+        rc = fault_set(f, -EIO, "cannot link the files of the last copy: %.*s", (int)output.len,
+                       output.len == 0 ? "" : (const char *)buf_slice(&output).ptr);
+    buf_deinit(&output);
+    return rc < 0 ? rc : file_rename(to.text, path_of("%s/data", dir).text);
+}
+
+int staging_prepare(const char *dir, uint64_t room, struct fault *f)
+{
+    struct path data = path_of("%s/data", dir);
+    uint64_t newest = newest_copy(dir);
+    struct statvfs fs;
+    int rc = dir_make(dir, 0700);
+
+    if (rc == 0 && !exists(data.text))
+        rc = newest == 0 ? dir_make(data.text, 0700) : link_copy(dir, newest, f);
+    if (rc == 0 && statvfs(dir, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < room)
+        rc = -ENOSPC;
+    return rc < 0 && f->text[0] == '\0' ? fault_system(f, rc, "%s", dir) : rc;
+}
+
+static int sync_file_system(const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+
+    if (fd < 0)
+        return -errno;
+    rc = syncfs(fd) < 0 ? -errno : 0;
+    close(fd);
+    return rc;
+}
+
+static int remove_older(void *arg, UNUSED int dir_fd, const char *name)
+{
+    const char *dir = arg;
+    uint64_t time = 0;
+
+    (void)note_copy(&time, -1, name);
+    if (time != 0 && time < newest_copy(dir))
+        tree_remove_leftover(copy_path(dir, time).text);
+    return 0;
+}
+
+static int complete(const char *dir, const struct volume_sync *request)
+{
+    /* The sender's clock may have been set back. */
+    uint64_t time = MAX((uint64_t)MAX(request->taken_at, 1), newest_copy(dir) + 1);
+    struct path own = path_of("%s", dir);
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, LINK_HEADER_LEN_MAX);
+    rc = fields_encode(&volume_sync_type, request, &bytes, NULL);
+    if (rc == 0)
+        rc = state_file_write(dir, "meta", buf_slice(&bytes));
+    buf_deinit(&bytes);
+    if (rc == 0)
+        rc = move(path_of("%s/data", dir).text, copy_path(dir, time).text);
+    return rc < 0 ? rc : dir_each(dir, remove_older, own.text);
+}
+
+int staging_sync(const char *dir, const struct volume_sync *request, struct fault *f)
+{
+    int rc = sync_file_system(dir);
+
+    if (rc == 0 && request->taken_at != 0)
+        rc = complete(dir, request);
+    return rc < 0 ? fault_system(f, rc, "cannot write the copy to disk") : 0;
+}
+
+/* Of the copy that was about to be installed, and is gone; 0: none. */
+static uint64_t installed_copy(const char *dir)
+{
+    uint64_t time = 0;
+
+    if (file_read_number(path_of("%s/installed", dir).text, &time) < 0)
+        return 0;
+    return exists(copy_path(dir, time).text) || newest_copy(dir) > time ? 0 : time;
+}
+
+int staging_describe(const char *dir, struct volume_sync *out, struct fault *f)
+{
+    struct buf bytes;
+    int rc;
+
+    if (installed_copy(dir) != 0)
+        return 0;
+    if (newest_copy(dir) == 0)
+        return fault_set(f, ERR_NOT_FOUND, "there is no complete copy in %s", dir);
+    buf_init(&bytes, LINK_HEADER_LEN_MAX);
+    rc = state_file_read(dir, "meta", &bytes);
+    if (rc == 0)
+        rc = fields_decode(&volume_sync_type, buf_slice(&bytes), out, NULL);
+    buf_deinit(&bytes);
+    return rc < 0 ? fault_system(f, rc, "%s/meta", dir) : 1;
+}
+
+int staging_install(const char *dir, const char *data_dir, struct fault *f)
+{
+    uint64_t time = newest_copy(dir);
+    /* Its files are also the copy's, whose counts of links would be wrong. */
+    int rc = tree_remove(path_of("%s/data", dir).text);
+
+    if (rc == 0)
+        rc = state_file_write(dir, "installed", slice_of_str(path_of("%" PRIu64 "\n", time).text));
+    if (rc == 0)
+        rc = move(copy_path(dir, time).text, data_dir);
+    return rc < 0 ? fault_system(f, rc, "cannot move the copy to %s", data_dir) : 0;
+}
+
+int data_dir_move(const char *from, const char *to)
+{
+    int rc = move(from, to), made = dir_make(from, 0755);
+
+    return rc < 0 ? rc : made;
+}
+
+int staging_uninstall(const char *dir, const char *data_dir, struct fault *f)
+{
+    uint64_t time = installed_copy(dir);
+    int rc =
+        time == 0 || !exists(data_dir) ? 0 : data_dir_move(data_dir, copy_path(dir, time).text);
+
+    return rc < 0 ? fault_system(f, rc, "cannot take the copy back from %s", data_dir) : time != 0;
+}

@@ -1,0 +1,31 @@
+/* node/volumes/staging.h - The directory in which a node keeps a copy of another node's volume. Blocks.
+ *
+ *     data/        what the sender writes to
+ *     copy-TIME/   the last complete copy; data/ begins as hard links to its files, which rsync replaces
+ *     installed    the name of the copy that has become the volume
+ *
+ * Each call can be repeated after a crash. */
+#ifndef NODE_VOLUMES_STAGING_H
+#define NODE_VOLUMES_STAGING_H
+
+#include "base/fault.h"
+#include "node/peer/requests.h"
+
+/* Makes data/.  -ENOSPC: fewer than `room` bytes are free */
+NODISCARD int staging_prepare(const char *dir, uint64_t room, struct fault *f);
+
+/* Brings data/ to the disk. With a time, it becomes the complete copy. */
+NODISCARD int staging_sync(const char *dir, const struct volume_sync *request, struct fault *f);
+
+/* 1: there is a complete copy, and *out is the request that completed it, owned. 0: it is installed. */
+NODISCARD int staging_describe(const char *dir, struct volume_sync *out, struct fault *f);
+
+/* The copy takes the place of `data_dir`.  -ENOTEMPTY: nothing is overwritten */
+NODISCARD int staging_install(const char *dir, const char *data_dir, struct fault *f);
+/* The reverse. 1: it was installed. */
+NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct fault *f);
+
+/* Puts a volume's data in the place of another's empty directory, and leaves an empty one.  -ENOTEMPTY */
+NODISCARD int data_dir_move(const char *from, const char *to);
+
+#endif /* NODE_VOLUMES_STAGING_H */

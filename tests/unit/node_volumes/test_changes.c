@@ -1,0 +1,93 @@
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
+#include "node/volumes/changes.h"
+#include "runtime/host/tree.h"
+#include "tests/support/unit.h"
+
+static char dir[] = "/var/tmp/shoal-changes.XXXXXX";
+
+static void put(const char *name, const char *text)
+{
+    const struct timespec times[2] = { { 5, 0 }, { 5, 0 } };
+
+    assert_int_equal(file_write(name, slice_of_str(text), 0600), 0);
+    assert_int_equal(utimensat(AT_FDCWD, name, times, 0), 0);
+}
+
+/* The listed paths with spaces between them; "*": everything. */
+static const char *round_finds(struct baseline *b, bool is_baseline)
+{
+    static char text[256];
+    FILE *list = fmemopen(text, sizeof(text), "w");
+    atomic_bool is_cancelled = false;
+    struct changes found;
+    long len;
+
+    assert_int_equal(changes_find(".", b, CHANGES_WITH_BASELINE, &is_cancelled, list, &found), 0);
+    len = ftell(list);
+    assert_int_equal(fclose(list), 0);
+    for (long i = 0; i < len; i++)
+        text[i] = text[i] == '\0' ? ' ' : text[i];
+    text[len] = '\0';
+    changes_end(&found, b, is_baseline);
+    return found.is_everything ? "*" : text;
+}
+
+static void test_changes_that_keep_size_and_mtime_are_found(UNUSED void **state)
+{
+    struct baseline b = { 0 };
+    struct statfs fs;
+    wall_ns aged;
+    char *map;
+    int fd;
+
+    assert_int_equal(statfs(".", &fs), 0);
+    assert_int_not_equal(fs.f_type, TMPFS_MAGIC);
+    assert_int_equal(mkdir("d", 0700), 0);
+    put("d/f", "1");
+    put("same", "1");
+    put("mapped", "1");
+    fd = open("mapped", O_RDWR | O_CLOEXEC);
+    map = mmap(NULL, 1, PROT_WRITE, MAP_SHARED, fd, 0);
+    map[0] = '2';
+    for (aged = clock_wall_exact() + 1300 * (int64_t)NS_PER_MS; clock_wall_exact() < aged;)
+        (void)usleep(50000); /* beyond the margin */
+    assert_string_equal(round_finds(&b, true), "*");
+    assert_string_equal(round_finds(&b, true), "");
+
+    assert_int_equal(rename("d", "e"), 0);
+    assert_string_equal(round_finds(&b, false), "./e/f ");
+    assert_int_equal(rename("e", "d"), 0);
+    assert_string_equal(round_finds(&b, true), "./d/f ");
+    map[0] = '3';
+    assert_string_equal(round_finds(&b, false), "./mapped ");
+    put("same", "2");
+    assert_non_null(strstr(round_finds(&b, false), "./same "));
+    b.clock_offset += (int64_t)NS_PER_S;
+    assert_string_equal(round_finds(&b, false), "*");
+    assert_int_equal(munmap(map, 1), 0);
+    close(fd);
+    baseline_clear(&b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_changes_that_keep_size_and_mtime_are_found),
+    };
+    int failed;
+
+    if (mkdtemp(dir) == NULL || chdir(dir) < 0)
+        return 1;
+    failed = cmocka_run_group_tests(tests, NULL, NULL);
+    return tree_remove(dir) < 0 ? 1 : failed;
+}

@@ -1,0 +1,80 @@
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/volumes/copier.h"
+#include "node/volumes/rsync.h"
+#include "runtime/host/tree.h"
+#include "tests/support/unit.h"
+
+static const struct id copy = { "c000000000000000000000000" };
+static const struct id holder = { "h000000000000000000000000" };
+static const struct id other = { "o000000000000000000000000" };
+
+static void ignore_frame(UNUSED void *ctx, UNUSED const struct dispatch *frame)
+{
+}
+
+static void note_closed(void *is_closed)
+{
+    *(bool *)is_closed = true;
+}
+
+static int ask(struct copier *c, const struct id *from, const struct id *copy_id)
+{
+    return copier_serve(&(struct peer_call){ .server = &(struct peer_server){ .copier = c },
+                                             .from = from,
+                                             .request = &(struct volume_files){ *copy_id, 0 } });
+}
+
+static void test_only_the_holder_is_admitted_and_only_with_an_order(UNUSED void **state)
+{
+    char dir[] = "/tmp/shoal-copier.XXXXXX", name[] = "data";
+    struct copy_order order = { .copy_id = copy, .volume = name, .peer = holder };
+    bool is_closed = false;
+    struct copier *c;
+    uv_loop_t loop;
+
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(
+        copier_open(
+            &(struct copier_config){ .loop = &loop, .state_dir = dir, .send = ignore_frame }, &c),
+        0);
+    assert_int_equal(ask(c, &holder, &copy), ERR_FORBIDDEN);
+    copier_order(c, &(struct copy_order_list){ &order, 1 });
+    assert_int_equal(ask(c, &holder, &copy), ERR_FORBIDDEN);
+    order.action = COPY_RECEIVE;
+    copier_order(c, &(struct copy_order_list){ &order, 1 });
+    assert_int_equal(ask(c, &other, &copy), ERR_FORBIDDEN);
+    assert_int_equal(ask(c, &holder, &other), ERR_FORBIDDEN);
+    assert_int_equal(ask(c, &holder, &copy), ERR_IN_USE); /* it still prepares */
+    copier_order(c, &(struct copy_order_list){ 0 });
+    assert_int_equal(ask(c, &holder, &copy), ERR_FORBIDDEN);
+
+    copier_close(c, note_closed, &is_closed);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_true(is_closed);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    assert_int_equal(tree_remove(dir), 0);
+}
+
+static void test_a_missing_rsync_is_named(UNUSED void **state)
+{
+    struct fault f = { "" };
+
+    assert_int_equal(setenv("PATH", "/nonexistent", 1), 0);
+    assert_int_equal(rsync_check(&f), -ENOENT);
+    assert_non_null(strstr(f.text, "install the package rsync"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_the_holder_is_admitted_and_only_with_an_order),
+        cmocka_unit_test(test_a_missing_rsync_is_named),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

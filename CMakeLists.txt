@@ -253,22 +253,24 @@ shoal_library(node_control_tasks DIR node/control/tasks PURE
   USES base node_object node_control_plan node_control_allocate node_control_volumes node_control_schedule)
 shoal_library(node_control_policy DIR node/control/policy PURE
   USES base node_object node_control_plan node_control_tasks)
+shoal_library(node_control_copies DIR node/control/copies PURE
+  USES base node_object node_control_plan node_control_volumes node_control_schedule)
 shoal_library(node_control_keys DIR node/control/keys PURE USES node_control_plan)
 shoal_library(node_control_admit DIR node/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
        node_control_schedule node_control_tasks node_control_policy node_control_keys node_control_volumes
-       node_identity overlaynet_names runtime_spec node_translate)
+       node_identity overlaynet_names runtime_spec node_translate node_control_copies)
 shoal_library(node_control_explain DIR node/control/explain PURE
   USES base node_object node_store node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes)
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE USES base node_object node_store)
 shoal_library(node_control_turn DIR node/control/turn PURE
   USES base node_object node_control_plan node_control_allocate node_control_tasks node_control_policy
-       node_control_keys node_control_volumes)
+       node_control_keys node_control_volumes node_control_copies)
 shoal_library(node_control DIR node/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
-       node_control_dispatch node_control_turn node_control_volumes)
+       node_control_dispatch node_control_turn node_control_volumes node_control_copies)
 
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity

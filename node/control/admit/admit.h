@@ -80,6 +80,12 @@ NODISCARD int admit_network_remove(struct admit *a, const struct id *id);
 /* --- Volumes. Ends the claim, unless a task uses it and has no reason to go elsewhere. No data is removed. */
 NODISCARD int admit_volume_abandon(struct admit *a, const char *name);
 
+/* --- Copies of a volume: node/control/copies/copies.h. `node` may be empty for a failover, and to end a
+ * standby copy. *out_move is set if a move is in progress. */
+enum copy_request { REQUEST_MOVE, REQUEST_STANDBY, REQUEST_FAILOVER };
+NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
+                                const char *node, int64_t interval, struct id *out_move);
+
 /* --- Secrets and configs: `kind` is OBJECT_SECRET or OBJECT_CONFIG, and `spec` is a
  * struct secret_spec or config_spec accordingly. */
 NODISCARD int admit_data_create(struct admit *a, unsigned kind, const void *spec,

@@ -148,6 +148,8 @@ int admit_policies(struct admit *a, const struct service_spec *asked, struct ser
     int rc = check_keys(a, &s->spec.labels, known);
 
     if (rc == 0)
+        rc = setting_delay(&s->spec.labels, LABEL_MAX_PAUSE, &(mono_ns){ 0 }, a->err);
+    if (rc == 0)
         rc = check_rebalance(a, &s->spec);
     if (rc == 0)
         rc = admit_schedule(a, s);

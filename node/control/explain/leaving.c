@@ -4,6 +4,7 @@
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/handover.h"
 #include "node/control/tasks/replace.h"
+#include "node/control/volumes/claim.h"
 
 #define REASONS_MAX 64
 
@@ -69,6 +70,34 @@ static void explain_replaced(struct explainer *e, const struct slot *slot)
         say(e, WHY_MOVING, old, &state, "its replacement is starting");
 }
 
+static void explain_tied(struct explainer *e, const struct task *t, const struct replacement *state)
+{
+    const struct volume *v = task_tying_volume(&e->p, t);
+    const struct node *to = v->move == NULL ? NULL : plan_get_node(&e->p, &v->move->copy.node_id);
+    /* A round that follows a wait still has the estimate of the one before. */
+    bool waits = to != NULL && v->move->copy.max_pause != 0 &&
+                 v->move->progress.pause > v->move->copy.max_pause && v->move->copy.step > 2;
+    /* The leader's next plan begins the move. */
+    bool is_due = to == NULL && state->cause == REPLACE_DRAIN && v->state == VOLUME_HELD &&
+                  str_is_empty(v->last_move.error) &&
+                  node_has(&plan_get_node(&e->p, &t->node_id)->description, CAPABILITY_VOLUMES);
+    struct fault why = { "no other node has its volume" };
+
+    if (waits)
+        fault_set(&why, 0,
+                  "the move of volume %.100s would pause it for %.1fs, more than the %.0fs of "
+                  "label " LABEL_MAX_PAUSE "; `shoal volume move %.100s %.64s` accepts that",
+                  v->name, (double)v->move->progress.pause / NS_PER_S,
+                  (double)v->move->copy.max_pause / NS_PER_S, v->name, explain_node_name(to));
+    else if (to != NULL)
+        fault_set(&why, 0, "volume %s is being copied to %s", v->name, explain_node_name(to));
+    else if (is_due)
+        fault_set(&why, 0, "volume %s is about to be moved", v->name);
+    else if (state->cause == REPLACE_DRAIN && !str_is_empty(v->last_move.error))
+        fault_set(&why, 0, "volume %.100s was not moved: %.500s", v->name, v->last_move.error);
+    say(e, is_due || (to != NULL && !waits) ? WHY_MOVING : WHY_MOVE_BLOCKED, t, state, why.text);
+}
+
 static void explain_unmoved(struct explainer *e, const struct task *t)
 {
     const struct node *n = plan_get_node(&e->p, &t->node_id);
@@ -81,7 +110,7 @@ static void explain_unmoved(struct explainer *e, const struct task *t)
     if (jobs_may_finish(&e->p, e->s, t))
         say(e, WHY_MOVING, t, &state, "the job is left to finish");
     else if (handover_of(&e->p, t) == HANDOVER_STAY)
-        say(e, WHY_MOVE_BLOCKED, t, &state, "no other node has its volume");
+        explain_tied(e, t, &state);
     else
         say(e, WHY_MOVING, t, &state, "it waits for its turn");
 }

@@ -59,6 +59,20 @@ static int check_copies(const struct store *s, const struct node *n, struct clus
     return rc;
 }
 
+static int check_standby(const struct volume *v, struct cluster_health *out)
+{
+    char message[TEXT_LEN_MAX], remedy[TEXT_LEN_MAX];
+
+    if (v->standby == NULL || str_is_empty(v->standby->copy.error))
+        return 0;
+    (void)snprintf(message, sizeof(message),
+                   "the standby copy of volume %s is not refreshed: %.600s", v->name,
+                   v->standby->copy.error);
+    (void)snprintf(remedy, sizeof(remedy), "`shoal volume status %s` says how old it is", v->name);
+    return finding_add(out, FINDING_VOLUME_STANDBY, SEVERITY_WARNING, &v->standby->copy.node_id,
+                       message, remedy);
+}
+
 int health_check_volumes(const struct store *s, struct cluster_health *out)
 {
     struct store_iter it;
@@ -67,6 +81,9 @@ int health_check_volumes(const struct store *s, struct cluster_health *out)
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (rc == 0)
             rc = check_holder(s, v, out);
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (rc == 0)
+            rc = check_standby(v, out);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         if (rc == 0)
             rc = check_copies(s, n, out);

@@ -10,6 +10,7 @@
 #include "node/control/schedule/impl.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/volumes/claim.h"
+#include "node/control/volumes/pause.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5
@@ -539,6 +540,8 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
     struct choice c;
     struct tie tie;
 
+    if (task_wait_for_move(p, t))
+        return;
     prepare(s, p, t);
     home = home_of(s, t);
     tie = tie_of(s, p, t, home);

@@ -10,6 +10,8 @@ enum handover handover_of(const struct plan *p, const struct task *t)
         if (v != NULL && !t->volumes.items[i].is_cache && !id_is_none(&v->node_id) &&
             !id_equal(&v->node_id, &t->node_id))
             return HANDOVER_DONE;
+        if (v != NULL && volume_is_paused(v))
+            return HANDOVER_STOP;
     }
     return task_is_tied(p, t) ? HANDOVER_STAY : HANDOVER_NONE;
 }

@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/text/endpoint.h"
 #include "node/control/allocate/allocate.h"
+#include "node/control/copies/copies.h"
 #include "node/control/keys/gossip_key.h"
 #include "node/control/keys/root_key.h"
 #include "node/control/plan/nodes.h"
@@ -25,6 +26,7 @@
 #include "node/control/turn/agenda.h"
 #include "node/control/turn/report_bounds.h"
 #include "node/control/volumes/follow.h"
+#include "node/control/volumes/pause.h"
 #include "node/object/work.h"
 
 #define REPORTS_MAX      65536 /* waiting for a turn */
@@ -204,6 +206,9 @@ static void mark_change(struct control *c, const struct store_change *change)
         break;
     case OBJECT_VOLUME:
         c->volumes_dirty = true;
+        if (volume_holds_tasks(object_volume(change->before)) !=
+            volume_holds_tasks(object_volume(change->after)))
+            c->all_dirty = true;
         if (c->started &&
             volume_changed(object_volume(change->before), object_volume(change->after)))
             c->all_dirty = true;
@@ -398,6 +403,8 @@ static void merge_reports(struct control *c, struct plan *p)
             if (t != NULL)
                 mark_dirty(c, &t->service_id);
         }
+        for (size_t i = 0; i < q->report.copies.count; i++)
+            copies_reported(p, &q->node, &q->report.copies.items[i]);
         if (q->report.description != NULL)
             merge_description(p, &q->node, q->report.description);
         set_address(p, &q->node);
@@ -494,6 +501,8 @@ static void decide(struct control *c, struct plan *p)
         gossip_keys_reconcile(&c->gossip_keys, p);
         roots_reconcile(p);
     }
+    if (copies_reconcile(p))
+        c->all_dirty = true;
     if (c->volumes_dirty || c->all_dirty)
         volumes_follow_nodes(p);
     remove_unused_networks(p);

@@ -1,0 +1,171 @@
+/* What has to move with a volume, and which node can take it. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "node/control/copies/impl.h"
+#include "node/control/plan/settings.h"
+#include "node/control/schedule/constraint.h"
+#include "node/control/schedule/schedule.h"
+#include "node/control/volumes/claim.h"
+
+static struct group group_new(struct plan *p)
+{
+    size_t volumes = store_count(p->store, OBJECT_VOLUME);
+    size_t services = store_count(p->store, OBJECT_SERVICE);
+    struct id *ids = arena_alloc(&p->arena, volumes + services + 1, sizeof(*ids));
+
+    if (ids == NULL)
+        p->err = -ENOMEM;
+    return (struct group){ .volumes = ids, .services = ids == NULL ? NULL : ids + volumes };
+}
+
+static bool has_id(const struct id *ids, size_t count, const struct id *id)
+{
+    for (size_t i = 0; i < count; i++)
+        if (id_equal(&ids[i], id))
+            return true;
+    return false;
+}
+
+/* Adds the slot's other volumes on that holder, if it mounts `v`. A cache is not worth its copy. */
+static void add_slot(struct plan *p, struct group *g, const struct volume *v,
+                     const struct service *s, uint64_t slot)
+{
+    struct wanted_volumes all = volumes_of_slot(p, s, slot);
+
+    if (wanted_find(&all, v->name) == NULL)
+        return;
+    if (!has_id(g->services, g->service_count, &s->id))
+        g->services[g->service_count++] = s->id;
+    for (size_t i = 0; i < all.count; i++) {
+        const struct volume *other = volume_named(p, all.items[i].name);
+
+        if (other != NULL && !all.items[i].is_cache && id_equal(&other->node_id, &v->node_id) &&
+            store_volume(p->store, &other->id) != NULL && !has_id(g->volumes, g->count, &other->id))
+            g->volumes[g->count++] = other->id;
+    }
+}
+
+struct group group_by_tasks(struct plan *p, const struct volume *first)
+{
+    struct group g = group_new(p);
+    struct store_iter it;
+
+    if (g.volumes != NULL)
+        g.volumes[g.count++] = first->id;
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *v = plan_get_volume(p, &g.volumes[i]);
+
+        /* The first slot also of a service that is scaled to 0. */
+        STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+            add_slot(p, &g, v, s, 1);
+        STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t) {
+            const struct service *s = t->slot > 1 && task_volume_find(&t->volumes, v->name) != NULL
+                                          ? store_service(p->store, &t->service_id)
+                                          : NULL;
+
+            if (s != NULL)
+                add_slot(p, &g, v, s, t->slot);
+        }
+    }
+    return g;
+}
+
+struct group group_by_move(struct plan *p, const struct id *move_id)
+{
+    struct group g = group_new(p);
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+
+        if (g.volumes != NULL && v != NULL && v->move != NULL && id_equal(&v->move->id, move_id))
+            g.volumes[g.count++] = v->id;
+    }
+    return g;
+}
+
+int64_t group_max_pause(const struct plan *p, const struct group *g)
+{
+    mono_ns least = MONO_NEVER;
+
+    for (size_t i = 0; i < g->service_count; i++) {
+        const struct service *s = store_service(p->store, &g->services[i]);
+        mono_ns limit = MAX_PAUSE_DEFAULT_NS;
+
+        IGNORE(setting_delay(&s->spec.labels, LABEL_MAX_PAUSE, &limit,
+                             &(struct fault){ "" })); /* checked at admission */
+        least = MIN(least, limit);
+    }
+    return (int64_t)(least == MONO_NEVER ? MAX_PAUSE_DEFAULT_NS : least);
+}
+
+int check_copies(const struct node *n, struct fault *why)
+{
+    if (n == NULL)
+        return fault_set(why, ERR_CONFLICT, "the node was removed");
+    if (!node_has(&n->description, CAPABILITY_VOLUMES))
+        return fault_set(why, ERR_CONFLICT,
+                         "the version of Shoal on %s cannot copy volumes; upgrade that node first",
+                         node_name(n));
+    if (n->status.state != NODE_READY || n->description.stopped || n->description.is_departing)
+        return fault_set(why, ERR_CONFLICT, "node %s is down or stopping", node_name(n));
+    return 0;
+}
+
+static void reserve(struct resources *sum, const struct task_spec *spec)
+{
+    const struct resources *r = spec->resources == NULL ? NULL : spec->resources->reservations;
+
+    if (r == NULL)
+        return;
+    sum->nano_cpus += MIN(r->nano_cpus, INT64_MAX - sum->nano_cpus);
+    sum->memory_bytes += MIN(r->memory_bytes, INT64_MAX - sum->memory_bytes);
+}
+
+static int check_services(const struct plan *p, const struct group *g, const struct node *n,
+                          struct fault *why)
+{
+    struct resources needed = { 0 };
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &n->id, t)
+        if (!task_state_is_terminal(t->status.state))
+            reserve(&needed, &t->spec);
+    for (size_t i = 0; i < g->service_count; i++) {
+        const struct service_spec *s = &store_service(p->store, &g->services[i])->spec;
+        const struct placement *place = s->task.placement;
+        const char *unmet = place == NULL ? NULL : constraints_refusing(&place->constraints, n);
+
+        reserve(&needed, &s->task);
+        if (unmet == NULL && place != NULL && !node_has_platform(n, place))
+            unmet = "the platform of its image";
+        if (unmet == NULL)
+            unmet = capability_missing(&s->task, &n->description);
+        if (unmet == NULL && (needed.nano_cpus > n->description.resources.nano_cpus ||
+                              needed.memory_bytes > n->description.resources.memory_bytes))
+            unmet = "its reservations";
+        if (unmet != NULL)
+            return fault_set(why, ERR_CONFLICT, "service %s cannot run on %s, because of %s",
+                             s->name, node_name(n), unmet);
+    }
+    return 0;
+}
+
+int check_target(struct plan *p, const struct group *g, const struct node *n, struct fault *why)
+{
+    if (check_copies(n, why) < 0)
+        return ERR_CONFLICT;
+    if (!node_takes_tasks(n))
+        return fault_set(why, ERR_CONFLICT,
+                         "node %s takes no tasks; set its availability to active", node_name(n));
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_has_leftover_on(v, &n->id))
+            return fault_set(why, ERR_CONFLICT,
+                             "node %s has not yet put its old copy of volume %s aside; try again",
+                             node_name(n), v->name);
+    }
+    return check_services(p, g, n, why);
+}

@@ -1,0 +1,120 @@
+/* A standby copy is refreshed in two phases, preparing and copying. Its error is that of the last attempt. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/control/copies/impl.h"
+
+static void drop(struct volume *v)
+{
+    if (v->standby != NULL)
+        fields_deinit(&volume_standby_type, v->standby);
+    free(v->standby);
+    v->standby = NULL;
+}
+
+static void start_over(struct plan *p, struct volume *v, const struct id *node)
+{
+    fields_deinit(&volume_copy_type, &v->standby->copy);
+    v->standby->copy = (struct volume_copy){ .id = fresh_id(p), .node_id = *node };
+    v->standby->taken_at = 0;
+    copy_set_error(p, &v->standby->copy.error, "");
+}
+
+int standby_request(struct plan *p, const struct volume *seen, const struct node *on,
+                    int64_t interval, struct fault *why)
+{
+    struct volume *v;
+
+    if (seen->move != NULL && seen->move->is_failover)
+        return fault_set(why, ERR_CONFLICT, "its failover is in progress");
+    if (on != NULL && id_equal(&on->id, &seen->node_id))
+        return fault_set(why, ERR_INVALID, "%s holds it; choose another node", node_name(on));
+    if (on != NULL &&
+        (check_copies(on, why) < 0 || check_copies(plan_get_node(p, &seen->node_id), why) < 0))
+        return ERR_CONFLICT;
+    v = plan_edit_volume(p, &seen->id);
+    if (v == NULL)
+        return p->err;
+    if (on == NULL) {
+        drop(v);
+        return 0;
+    }
+    if (v->standby == NULL && (v->standby = calloc(1, sizeof(*v->standby))) == NULL)
+        return fault_set(why, ERR_UNAVAILABLE, "out of memory");
+    if (!id_equal(&v->standby->copy.node_id, &on->id))
+        start_over(p, v, &on->id);
+    v->standby->interval = interval;
+    v->standby->copy.epoch = v->epoch;
+    copy_enter(p, &v->standby->copy, PHASE_IDLE);
+    v->standby->copy.since = 0; /* due at once */
+    copy_set_error(p, &v->standby->copy.error, "");
+    return 0;
+}
+
+/* If the new holder had the copy, the two nodes exchange their roles. */
+void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former)
+{
+    if (v->standby == NULL)
+        return;
+    if (!id_equal(&v->standby->copy.node_id, &v->node_id)) {
+        v->standby->copy.epoch += v->standby->copy.epoch + 1 == v->epoch;
+    } else if (plan_get_node(p, former) == NULL) {
+        drop(v);
+    } else {
+        start_over(p, v, former);
+        v->standby->copy.epoch = v->epoch;
+    }
+}
+
+static int check_standby(const struct plan *p, const struct volume *v, struct fault *why)
+{
+    const struct volume_copy *c = &v->standby->copy;
+
+    if (c->epoch != v->epoch || v->state == VOLUME_ABANDONED || v->state == VOLUME_MISSING)
+        return fault_set(why, ERR_CONFLICT,
+                         "the data of which it is a copy was abandoned or is missing; use `shoal "
+                         "volume failover`, or overwrite the copy with `shoal volume standby`");
+    if (check_copies(plan_get_node(p, &c->node_id), why) < 0)
+        return ERR_CONFLICT;
+    return check_copies(plan_get_node(p, &v->node_id), why);
+}
+
+static void enter(struct plan *p, const struct volume *seen, enum copy_phase phase,
+                  const char *error)
+{
+    struct group g = phase == PHASE_COPYING ? group_by_tasks(p, seen) : (struct group){ 0 };
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return;
+    copy_enter(p, &v->standby->copy, phase);
+    v->standby->copy.max_pause = group_max_pause(p, &g);
+    if (error != NULL) {
+        v->standby->copy.since = 0; /* due as soon as the obstacle is gone */
+        copy_set_error(p, &v->standby->copy.error, error);
+    }
+}
+
+void standby_advance(struct plan *p, const struct volume *v)
+{
+    const struct volume_copy *c = &v->standby->copy;
+    /* Also after a failure: each attempt may freeze the tasks. */
+    wall_ns due = c->since + v->standby->interval;
+    struct fault why = { "" };
+
+    if (check_standby(p, v, &why) < 0) {
+        if (c->phase != PHASE_IDLE || strcmp(str_or_empty(c->error), why.text) != 0)
+            enter(p, v, PHASE_IDLE, why.text);
+    } else if (v->move != NULL || v->state != VOLUME_HELD ||
+               volume_has_leftover_on(v, &c->node_id)) {
+        if (c->phase != PHASE_IDLE)
+            enter(p, v, PHASE_IDLE, NULL);
+    } else if (c->phase == PHASE_PREPARING && c->is_done) {
+        enter(p, v, PHASE_COPYING, NULL);
+    } else if (c->phase == PHASE_IDLE && (c->since == 0 || p->now.wall >= due)) {
+        enter(p, v, PHASE_PREPARING, NULL);
+    } else if (c->phase == PHASE_IDLE) {
+        plan_wake_at(p, due);
+    }
+}

@@ -1,0 +1,278 @@
+/* Moves, standby copies and failover, against nodes that only count writes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_volume.h"
+
+#define MOUNT(name) "{'Type':'volume','Source':'" name "','Target':'/" name "'}"
+#define NODES       3
+
+static const char *const names[] = { "a", "b" };
+
+/* What a node has of a volume: the number of writes in each place. */
+struct disk {
+    uint64_t named, staged;
+};
+
+struct lab {
+    struct world w;
+    struct id service;
+    struct disk disks[NODES][2];
+    uint64_t writes;
+    int64_t pause;
+    size_t volume;  /* whose orders are visited */
+    size_t failing; /* a node; NODES: none */
+    bool is_down[NODES];
+};
+
+static size_t number_of(const struct lab *l, const struct id *node)
+{
+    for (size_t i = 0; i < NODES; i++)
+        if (id_equal(&l->w.nodes[i], node))
+            return i;
+    fail_msg("no such node");
+    return 0;
+}
+
+static void obey(void *ctx, const struct id *node, const struct copy_order *order)
+{
+    struct lab *l = ctx;
+    struct copy_report r = { .order = *order, .has_ended = true, .taken_at = l->w.now.wall };
+    size_t at = number_of(l, node);
+    struct disk *own = &l->disks[at][l->volume];
+    char error[] = "the disk is full";
+
+    if (l->is_down[at] || order->action == COPY_KEEP)
+        return;
+    r.progress.pause = l->pause;
+    if (at == l->failing)
+        r.error = error;
+    else if (order->action >= COPY_SEND_LIVE && order->action <= COPY_SEND_FROZEN)
+        l->disks[number_of(l, &order->peer)][l->volume].staged = own->named;
+    else if (order->action == COPY_INSTALL)
+        own->named = own->staged;
+    else if (order->action != COPY_RECEIVE)
+        own->named = 0;
+    assert_int_equal(
+        control_reported(l->w.control, node, &(struct report){ .copies = { &r, 1 } }, l->w.now), 0);
+}
+
+/* Every task that runs writes to the volumes of its node, which must have all earlier writes. */
+static void write_once(struct lab *l)
+{
+    struct store_iter it;
+    size_t writers = 0;
+
+    STORE_EACH_OF_SERVICE (&it, l->w.store, &l->service, t) {
+        if (t->status.state != TASK_RUNNING || l->is_down[number_of(l, &t->node_id)])
+            continue;
+        assert_int_equal(++writers, 1);
+        for (size_t i = 0; i < ARRAY_LEN(names); i++)
+            assert_int_equal(l->disks[number_of(l, &t->node_id)][i].named++, l->writes);
+        l->writes++;
+    }
+}
+
+static void step(struct lab *l)
+{
+    for (l->volume = 0; l->volume < ARRAY_LEN(names); l->volume++)
+        volume_orders(claim_of(&l->w, names[l->volume]), obey, l);
+    write_once(l);
+    (void)world_settle(&l->w);
+    write_once(l);
+    assert_string_equal(claim_of(&l->w, "a")->node_id.text, claim_of(&l->w, "b")->node_id.text);
+    world_advance(&l->w, SECOND);
+    if (l->w.now.wall / SECOND % 2 == 0) /* tasks are slower than copies */
+        world_agents(&l->w);
+}
+
+static void steps(struct lab *l, int count)
+{
+    for (int i = 0; i < count; i++)
+        step(l);
+}
+
+static void set_down(struct lab *l, size_t node, bool is_down)
+{
+    l->is_down[node] = is_down;
+    control_heard(l->w.control, &l->w.nodes[node], is_down ? CONTROL_LEFT : CONTROL_ALIVE,
+                  l->w.now);
+    (void)world_settle(&l->w);
+}
+
+static size_t holder(const struct lab *l)
+{
+    return number_of(l, &claim_of(&l->w, "a")->node_id);
+}
+
+static int request(struct lab *l, enum copy_request what, const char *name, size_t node)
+{
+    struct id move;
+
+    return world_apply(&l->w, admit_volume_copy(world_admit(&l->w), what, name,
+                                                l->w.nodes[node].text, 5 * SECOND, &move));
+}
+
+static void lab_init(struct lab *l)
+{
+    memset(l, 0, sizeof(*l));
+    l->failing = NODES;
+    world_init_current(&l->w, NODES);
+    assert_int_equal(create_from(&l->w,
+                                 "'Name':'db','TaskTemplate':{'ContainerSpec':{'Mounts':[" MOUNT(
+                                     "a") "," MOUNT("b") "]}}",
+                                 &l->service),
+                     0);
+    pass(&l->w, 2);
+    step(l);
+}
+
+static void assert_settled_on(struct lab *l, size_t node)
+{
+    uint64_t writes;
+
+    steps(l, 25);
+    writes = l->writes;
+    step(l);
+    assert_true(l->writes > writes);
+    assert_int_equal(holder(l), node);
+    for (size_t v = 0; v < ARRAY_LEN(names); v++) {
+        assert_null(claim_of(&l->w, names[v])->move);
+        assert_int_equal(claim_of(&l->w, names[v])->leftovers.count, 0);
+        for (size_t i = 0; i < NODES; i++)
+            assert_int_equal(l->disks[i][v].named, i == node ? l->writes : 0);
+    }
+}
+
+static enum copy_phase phase(const struct lab *l)
+{
+    const struct volume_move *m = claim_of(&l->w, "a")->move;
+
+    return m == NULL ? PHASE_IDLE : m->copy.phase;
+}
+
+static struct lab lab;
+
+static void test_a_failure_in_any_phase_leaves_one_holder_with_every_write(UNUSED void **state)
+{
+    enum { SOURCE, TARGET, LEADER, DISK, FAULTS };
+    bool seen[FAULTS][PHASE_INSTALLING + 1] = { { false } };
+    struct lab *l = &lab;
+    struct prng rng;
+
+    prng_init(&rng, 1);
+    lab_init(l);
+    for (int i = 0; i < 200; i++) {
+        size_t from = holder(l), to = (from + 1 + prng_u64(&rng) % 2) % NODES;
+        uint64_t fault = prng_u64(&rng) % FAULTS, epoch = claim_of(&l->w, "a")->epoch;
+        bool has_moved;
+
+        assert_int_equal(request(l, REQUEST_MOVE, names[i % 2], to), 0);
+        steps(l, (int)(prng_u64(&rng) % 8));
+        seen[fault][phase(l)] = true;
+        has_moved = phase(l) == PHASE_IDLE || fault == LEADER;
+        if (fault == LEADER)
+            change_leader(&l->w);
+        else if (fault == DISK)
+            l->failing = to;
+        else
+            set_down(l, fault == SOURCE ? from : to, true);
+        steps(l, 2);
+        l->failing = NODES;
+        for (size_t n = 0; n < NODES; n++)
+            set_down(l, n, false);
+        assert_settled_on(l, has_moved ? to : from);
+        assert_int_equal(claim_of(&l->w, "a")->epoch, epoch + has_moved);
+        assert_int_equal(str_is_empty(claim_of(&l->w, "b")->last_move.error), has_moved);
+    }
+    for (int fault = 0; fault < FAULTS; fault++)
+        for (int p = PHASE_IDLE; p <= PHASE_INSTALLING; p++)
+            assert_int_equal(seen[fault][p], p != PHASE_WAITING);
+    world_deinit(&l->w);
+}
+
+static void test_a_drain_waits_above_the_limit_until_the_pause_is_accepted(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t from, to;
+
+    lab_init(l);
+    from = holder(l);
+    l->pause = 31 * SECOND;
+    set_node(&l->w, from, AVAILABILITY_DRAIN);
+    steps(l, 10);
+    assert_int_equal(phase(l), PHASE_WAITING);
+    assert_true(why_says(&l->w, &l->service, "would pause it for 31.0s"));
+    to = number_of(l, &claim_of(&l->w, "a")->move->copy.node_id);
+    assert_int_equal(request(l, REQUEST_MOVE, "a", to), 0);
+    assert_settled_on(l, to);
+    assert_int_equal(request(l, REQUEST_MOVE, "a", from), ERR_CONFLICT);
+
+    l->pause = SECOND;
+    set_node(&l->w, to, AVAILABILITY_DRAIN);
+    assert_settled_on(l, NODES - from - to);
+    world_deinit(&l->w);
+}
+
+static void test_a_failover_continues_from_the_standby_copy(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t from, to;
+
+    lab_init(l);
+    from = holder(l);
+    to = (from + 1) % NODES;
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", from), ERR_INVALID);
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", to), 0);
+    assert_int_equal(request(l, REQUEST_STANDBY, "b", to), 0);
+    assert_int_equal(request(l, REQUEST_FAILOVER, "a", to), ERR_CONFLICT);
+    steps(l, 20);
+    assert_in_range(l->disks[to][0].staged, l->writes - 20, l->writes);
+    assert_int_equal(request(l, REQUEST_FAILOVER, "a", to), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "is not down"));
+
+    set_down(l, from, true);
+    steps(l, 20);
+    assert_int_equal(holder(l), from);
+    assert_int_equal(request(l, REQUEST_FAILOVER, "a", to), 0);
+    l->writes = l->disks[to][0].staged;
+    steps(l, 10);
+    assert_int_equal(claim_of(&l->w, "a")->leftovers.items[0].action, COPY_DIVERGE);
+    assert_true(l->writes > l->disks[to][0].staged);
+    set_down(l, from, false);
+    world_agents(&l->w);
+    assert_settled_on(l, to);
+    assert_true(l->disks[from][0].staged > 0);
+    world_deinit(&l->w);
+}
+
+static void test_an_old_node_is_refused_by_name(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    struct node_description old = { .hostname = (char[]){ "old" } };
+    size_t to;
+
+    lab_init(l);
+    to = (holder(l) + 1) % NODES;
+    assert_int_equal(control_reported(l->w.control, &l->w.nodes[to],
+                                      &(struct report){ .description = &old }, l->w.now),
+                     0);
+    (void)world_settle(&l->w);
+    assert_int_equal(request(l, REQUEST_MOVE, "a", to), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "Shoal on old cannot copy volumes"));
+    world_deinit(&l->w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_failure_in_any_phase_leaves_one_holder_with_every_write),
+        cmocka_unit_test(test_a_drain_waits_above_the_limit_until_the_pause_is_accepted),
+        cmocka_unit_test(test_a_failover_continues_from_the_standby_copy),
+        cmocka_unit_test(test_an_old_node_is_refused_by_name),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

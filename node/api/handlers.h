@@ -125,6 +125,10 @@ void handle_exec_resize(struct request *r);
 /* volumes.c */
 void handle_cluster_volume_list(struct request *r);
 void handle_volume_abandon(struct request *r);
+void handle_volume_move(struct request *r);
+void handle_volume_standby(struct request *r);
+void handle_volume_failover(struct request *r);
+void handle_cluster_volume_inspect(struct request *r);
 void handle_volume_list(struct request *r);
 void handle_volume_create(struct request *r);
 void handle_volume_inspect(struct request *r);

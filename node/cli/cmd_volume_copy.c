@@ -1,0 +1,291 @@
+/* Commands that copy a volume to another node. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/time/time_text.h"
+#include "node/cli/commands.h"
+
+#define POLL_US 200000
+
+#define DETACH_OPTION                                                                              \
+    {                                                                                              \
+        .name = "detach", .letter = 'd', .kind = OPTION_FLAG, .help = "do not wait for the result" \
+    }
+
+static const struct option_def move_options[] = { DETACH_OPTION, OPTIONS_END };
+
+static const struct option_def standby_options[] = {
+    { .name = "every",
+      .placeholder = "DURATION",
+      .help = "time from one refresh to the next (default 5m)" },
+    { .name = "off", .kind = OPTION_FLAG, .help = "stop refreshing, and delete the copy" },
+    DETACH_OPTION,
+    OPTIONS_END,
+};
+
+static const struct option_def failover_options[] = {
+    { .name = "yes",
+      .letter = 'y',
+      .kind = OPTION_FLAG,
+      .help = "accept the loss of what was written after the copy" },
+    OPTIONS_END,
+};
+
+static json_t *get_volume(struct invocation *in)
+{
+    return get_json(in, "/cluster/volumes/%s", in_url(in, in->args.positional[0]).text);
+}
+
+/* Takes `body`. */
+static int post(struct invocation *in, const char *action, json_t *body, json_t **out)
+{
+    int status = call(in, "POST", body, out, "/volumes/%s/%s",
+                      in_url(in, in->args.positional[0]).text, action);
+
+    json_decref(body);
+    return exit_of(status);
+}
+
+static double seconds_at(const json_t *v, const char *path)
+{
+    return (double)number_at(v, path) / 1e9;
+}
+
+static void describe_move(const json_t *move, char *out, size_t cap)
+{
+    const char *phase = text_at(move, "Copy.Phase");
+    json_int_t total = number_at(move, "Progress.Total");
+
+    if (strcmp(phase, "copying") == 0 && total > 0)
+        (void)snprintf(out, cap, "copying, round %lld: %.1f of %.1f MB",
+                       (long long)number_at(move, "Progress.Round"),
+                       (double)MIN(number_at(move, "Progress.Sent"), total) / 1e6,
+                       (double)total / 1e6);
+    else if (strcmp(phase, "stopping") == 0 || strcmp(phase, "last pass") == 0)
+        (void)snprintf(out, cap, "%s; expected pause: %.1fs, and the restart of its tasks", phase,
+                       seconds_at(move, "Progress.ExpectedPause"));
+    else
+        (void)snprintf(out, cap, "%s", phase);
+}
+
+static int print_outcome(const json_t *v, const char *id)
+{
+    const char *name = text_at(v, "Name"), *error = text_at(v, "LastMove.Error");
+
+    if (strcmp(text_at(v, "LastMove.ID"), id) != 0)
+        error = "another move has followed it";
+    if (error[0] != '\0') {
+        (void)fprintf(stderr, "shoal: the move of volume %s failed: %s; it is on %s\n", name, error,
+                      text_at(v, "Node"));
+        return EXIT_ERROR;
+    }
+    (void)printf("volume %s is on %s; handed over after a pause of %.1fs\n", name,
+                 text_at(v, "Node"), seconds_at(v, "LastMove.Pause"));
+    return EXIT_OK;
+}
+
+/* A leader may be elected meanwhile; the move goes on. */
+static json_t *poll_volume(struct invocation *in)
+{
+    char path[PATH_MAX_LEN + 32], why[256];
+
+    (void)snprintf(path, sizeof(path), "/cluster/volumes/%s",
+                   in_url(in, in->args.positional[0]).text);
+    for (int i = 0; i < 10; i++) {
+        json_t *v = NULL;
+        int status = client_try(in->client, "GET", path, NULL, &v, why, sizeof(why));
+
+        if (status == 200)
+            return v;
+        json_decref(v);
+        if (status < 500)
+            break;
+        (void)sleep(1);
+    }
+    return get_volume(in);
+}
+
+static int wait_for_move(struct invocation *in, const char *id)
+{
+    char shown[160] = "", line[sizeof(shown)];
+
+    for (;; (void)usleep(POLL_US)) {
+        json_auto_t *v = poll_volume(in);
+
+        if (v == NULL) {
+            (void)fputs("shoal: the move may go on; `shoal volume status` shows it\n", stderr);
+            return EXIT_ERROR;
+        }
+        if (strcmp(text_at(v, "Move.ID"), id) != 0)
+            return print_outcome(v, id);
+        describe_move(at(v, "Move"), line, sizeof(line));
+        if (strcmp(line, shown) != 0)
+            (void)printf("%s\n", line);
+        (void)fflush(stdout);
+        memcpy(shown, line, sizeof(shown));
+    }
+}
+
+static int run_move(struct invocation *in)
+{
+    json_auto_t *begun = NULL;
+    int result = post(in, "move", json_pack("{s:s}", "Node", in->args.positional[1]), &begun);
+
+    if (result != EXIT_OK || args_flag(&in->args, "detach"))
+        return result;
+    if (text_at(begun, "ID")[0] != '\0')
+        return wait_for_move(in, text_at(begun, "ID"));
+    (void)printf("volume %s stays on %s\n", in->args.positional[0], in->args.positional[1]);
+    return EXIT_OK;
+}
+
+/* --- Standby copies */
+
+static int wait_for_refresh(struct invocation *in)
+{
+    for (;; (void)usleep(POLL_US)) {
+        json_auto_t *v = poll_volume(in);
+        const char *error = text_at(v, "Standby.Copy.Error");
+        bool is_idle = strcmp(text_at(v, "Standby.Copy.Phase"), "idle") == 0;
+
+        if (v == NULL)
+            return EXIT_ERROR;
+        if (at(v, "Standby") == NULL || (is_idle && error[0] != '\0')) {
+            (void)fprintf(stderr, "shoal: the standby copy of volume %s failed: %s\n",
+                          text_at(v, "Name"), is_idle ? error : "it was ended");
+            return EXIT_ERROR;
+        }
+        if (is_idle && at(v, "Standby.Copy.Since") != NULL && at(v, "Standby.TakenAt") != NULL) {
+            (void)printf("volume %s has a standby copy on %s\n", text_at(v, "Name"),
+                         in->args.positional[1]);
+            return EXIT_OK;
+        }
+    }
+}
+
+static int run_standby(struct invocation *in)
+{
+    const char *every = args_text(&in->args, "every", "5m");
+    bool is_off = args_flag(&in->args, "off");
+    int64_t interval;
+    int result;
+
+    if (is_off != (in->args.count == 1) || (is_off && args_given(&in->args, "every"))) {
+        (void)fputs("shoal: give a node, or --off alone\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (duration_parse(slice_of_str(every), &interval) < 0) {
+        (void)fputs("shoal: --every must be a duration, such as 5m\n", stderr);
+        return EXIT_USAGE;
+    }
+    result = post(in, "standby",
+                  json_pack("{s:s,s:I}", "Node", is_off ? "" : in->args.positional[1], "Interval",
+                            (json_int_t)interval),
+                  NULL);
+    return result != EXIT_OK || is_off || args_flag(&in->args, "detach") ? result
+                                                                         : wait_for_refresh(in);
+}
+
+static void print_age(const json_t *v)
+{
+    const char *taken = text_at(v, "Standby.TakenAt");
+    char age[64];
+
+    if (taken[0] != '\0')
+        (void)printf("the standby copy of volume %s was taken %s (%s)\n", text_at(v, "Name"),
+                     ago(taken, age, sizeof(age)), taken);
+}
+
+static int run_failover(struct invocation *in)
+{
+    json_auto_t *v = get_volume(in), *begun = NULL;
+
+    if (v == NULL)
+        return EXIT_ERROR;
+    print_age(v);
+    if (!args_flag(&in->args, "yes") && at(v, "Standby.TakenAt") != NULL) {
+        (void)fflush(stdout);
+        (void)fputs("shoal: what was written since then will be missing; repeat with --yes\n",
+                    stderr);
+        return EXIT_ERROR;
+    }
+    return post(in, "failover", NULL, &begun) != EXIT_OK ? EXIT_ERROR
+                                                         : wait_for_move(in, text_at(begun, "ID"));
+}
+
+/* --- Status */
+
+static void print_node(struct invocation *in, const char *what, const char *id)
+{
+    json_auto_t *nodes = get_json(in, "/nodes");
+    const char *name = id;
+
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (strcmp(text_at(json_array_get(nodes, i), "ID"), id) == 0)
+            name = text_at(json_array_get(nodes, i), "Description.Hostname");
+    (void)printf("%s %s", what, name);
+}
+
+static int run_status(struct invocation *in)
+{
+    json_auto_t *v = get_volume(in);
+    char text[160];
+
+    if (v == NULL)
+        return EXIT_ERROR;
+    (void)printf("volume %s is %s on %s\n", text_at(v, "Name"), text_at(v, "State"),
+                 text_at(v, "Node"));
+    if (at(v, "Move") != NULL) {
+        describe_move(at(v, "Move"), text, sizeof(text));
+        print_node(in, "it moves to", text_at(v, "Move.Copy.NodeID"));
+        (void)printf(": %s\n", text);
+    } else if (text_at(v, "LastMove.Error")[0] != '\0') {
+        (void)printf("its last move failed: %s\n", text_at(v, "LastMove.Error"));
+    }
+    if (strcmp(text_at(v, "Move.Copy.Phase"), "waiting") == 0)
+        (void)printf("the expected pause of %.1fs is above the limit of %.0fs; `shoal volume move` "
+                     "accepts it\n",
+                     seconds_at(v, "Move.Progress.ExpectedPause"),
+                     seconds_at(v, "Move.Copy.MaxPause"));
+    if (at(v, "Standby") == NULL)
+        return EXIT_OK;
+    duration_format(number_at(v, "Standby.Interval"), text);
+    print_node(in, "its standby node is", text_at(v, "Standby.Copy.NodeID"));
+    (void)printf(", refreshed every %s\n", text);
+    print_age(v);
+    if (text_at(v, "Standby.Copy.Error")[0] != '\0')
+        (void)printf("its last refresh failed: %s\n", text_at(v, "Standby.Copy.Error"));
+    return EXIT_OK;
+}
+
+const struct command volume_copy_commands[] = {
+    { .name = "volume move",
+      .usage = "VOLUME NODE",
+      .help = "move a volume and its tasks to another node",
+      .options = move_options,
+      .min_args = 2,
+      .max_args = 2,
+      .run = run_move },
+    { .name = "volume standby",
+      .usage = "VOLUME [NODE]",
+      .help = "keep a copy of a volume on another node",
+      .options = standby_options,
+      .min_args = 1,
+      .max_args = 2,
+      .run = run_standby },
+    { .name = "volume failover",
+      .usage = "VOLUME",
+      .help = "continue from the standby copy after the loss of a node",
+      .options = failover_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_failover },
+    { .name = "volume status",
+      .usage = "VOLUME",
+      .help = "show the holder, the move and the standby copy of a volume",
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_status },
+    COMMANDS_END,
+};

@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# Moves of volumes against plain rsync between the same two hosts. MEGABYTES and FILES set the sizes.
+set -eu
+cd "$(dirname "$0")"
+. ../../e2e/lib_cluster.sh
+. ../../e2e/lib_volume.sh
+
+need jq rsync python3
+MEGABYTES=${MEGABYTES:-1000} FILES=${FILES:-100000}
+
+peak_kb() { awk '/VmHWM/ { print $2 }' "/proc/$(cat "$WORK/$1/pid")/status"; }
+field() { api 1 GET /cluster/volumes/data 2>/dev/null | jq -r "$1"; }
+
+# Milliseconds, over TCP without encryption, and on disk as a move's copy is.
+plain_rsync() { # FROM TO
+    local start pid
+    mkdir "$WORK/plain"
+    printf 'log file = /dev/null\nreverse lookup = no\n[copy]\npath = %s\nuid = 0\ngid = 0\nread only = no\n' \
+        "$WORK/plain" >"$WORK/rsyncd.conf"
+    ip netns exec "$CLUSTER-$2" rsync --daemon --no-detach --config="$WORK/rsyncd.conf" \
+        --address="$(address "$2")" </dev/null >/dev/null 2>&1 &
+    pid=$!
+    expect_within 10 host "$1" rsync "$(address "$2")::"
+    start=$(milliseconds)
+    host "$1" rsync -aHAXS --numeric-ids "$(data_on "$1")/" "$(address "$2")::copy/" || [ $? = 24 ]
+    sync -f "$WORK/plain"
+    echo $(($(milliseconds) - start))
+    kill "$pid"
+    rm -rf "$WORK/plain"
+}
+
+# The first pass ends when the managers hear of the next, up to a second late. The pause is the longest gap
+# in the task's own log.
+measure() { # TITLE FROM TO
+    local plain start first lines
+    sync -f "$WORK"
+    plain=$(plain_rsync "$2" "$3")
+    sync -f "$WORK"
+    : >"$(data_on "$2")/alive"
+    start=$(milliseconds)
+    expect_exit 0 shoal 1 volume move -d data "h$3"
+    while [ "$(field '.Move != null and .Move.Progress.Round < 2 and (.Move.Copy.Phase | test("preparing|copying"))')" = true ]; do
+        sleep 0.1
+    done
+    first=$(($(milliseconds) - start))
+    expect_within 600 db_is_on "$3"
+    lines=$(wc -l <"$(data_on "$3")/alive")
+    expect_within 30 awk -v n="$lines" 'END { exit NR <= n }' "$(data_on "$3")/alive"
+    awk -v title="$1" -v plain="$plain" -v first="$first" -v kb="$(peak_kb "$2") / $(peak_kb "$3")" '
+        NR > 1 && $1 - last > gap { gap = $1 - last } { last = $1 }
+        END { printf "%s: first pass %d ms, rsync %d ms, ratio %.2f; pause %.2f s; peak memory %s kB\n",
+              title, first, plain, first / plain, gap, kb }' "$(data_on "$3")/alive"
+}
+
+cluster_up 2
+make_image
+cluster_join 1
+for i in 1 2; do expect_exit 0 shoal "$i" image import "$WORK/image.tar" web:1; done
+db_create 1 'while :; do read -r up _ </proc/uptime; echo $up >>/data/alive; i=$(((i + 1) % 10));
+    [ ! -e /data/large ] || head -c 1000000 /dev/urandom >/data/changing$i; sleep 0.1; done'
+say "before: peak memory $(peak_kb 1) / $(peak_kb 2) kB"
+
+mkdir "$(data_on 1)/large"
+head -c "${MEGABYTES}000000" /dev/urandom | split -b 10000000 - "$(data_on 1)/large/"
+measure "$MEGABYTES MB with 10 MB changing (ratio at most 1.5, pause under 3 s)" 1 2
+
+rm -rf "$(data_on 2)/large" "$(data_on 2)"/changing*
+python3 - "$(data_on 2)" "$FILES" <<'P'
+import os, sys
+for i in range(int(sys.argv[2])):
+    folder = f"{sys.argv[1]}/{i // 500}"
+    os.makedirs(folder, exist_ok=True)
+    open(f"{folder}/{i}", "wb").write(os.urandom(1000))
+P
+measure "$FILES small files (pause under 5 s)" 2 1

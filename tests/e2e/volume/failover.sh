@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# After the loss of its node a task continues from the standby copy; the old data is kept, and starts nothing.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_volume.sh
+
+need jq rsync
+
+put() { echo "$2" >"$(data_on 2)/$1"; touch -d @5 "$(data_on 2)/$1"; }
+standby() { expect_success 'has a standby copy on h1' shoal 1 volume standby --every 1h data h1; }
+
+is_frozen() { shoal 2 ps -a | grep -qi paused; }
+
+rsync_holds_if "ls $WORK/2/run/frozen 2>/dev/null | grep -q ."
+cluster_up 2
+make_image
+cluster_join 1
+db_create 2 'sleep 1d'
+
+say "-- the next daemon thaws what a killed one has frozen"
+: >"$WORK/hold"
+expect_exit 0 shoal 1 volume standby -d --every 1h data h1
+expect_within 60 test -e "$WORK/held"
+expect_exit 0 is_frozen
+daemon_kill 2
+rm "$WORK/hold"
+daemon_start 2
+expect_ready 1 2
+expect_within 30 shoal 1 exec db.1 echo
+
+say "-- frozen tasks are thawed at the deadline"
+expect_exit 0 shoal 1 volume standby --off data
+expect_within 30 has_no_copies 1
+expect_within 30 prints_no . ls "$WORK/2/run/frozen"
+expect_exit 0 shoal 1 service update -d --label-add shoal.volume.max-pause=1s db
+: >"$WORK/hold"
+rm "$WORK/held"
+expect_exit 0 shoal 1 volume standby -d --every 1h data h1
+expect_within 60 test -e "$WORK/held"
+expect_within 30 shoal 1 exec db.1 echo
+rm "$WORK/hold"
+expect_match_within 30 'took longer than the 1.0s' shoal 1 volume status data
+expect_error 'no complete standby copy' shoal 1 volume failover --yes data
+expect_exit 0 shoal 1 service update -d --label-rm shoal.volume.max-pause db
+
+say "-- a refresh has deletions, and changes that keep size and mtime"
+put rows old
+put gone old
+standby
+put rows new
+rm "$(data_on 2)/gone"
+standby
+expect_exit 0 shoal 1 exec db.1 sh -c 'echo later >/data/rows' # it is thawed
+expect_error 'h2 is not down' shoal 1 volume failover --yes data
+
+say "-- failover"
+daemon_kill 2
+expect_within 60 node_is 1 2 down
+expect_error 'was taken .* ago' shoal 1 volume failover data
+expect_match_within 30 'standby copy of volume data is not refreshed' shoal 1 doctor
+expect_success 'volume data is on h1' shoal 1 volume failover --yes data
+expect_within 60 db_is_on 1
+expect_prints new shoal 1 exec db.1 sh -c 'cat /data/*'
+
+say "-- the old node returns"
+daemon_start 2
+expect_within 60 runs_no_command 2 'sleep 1d'
+expect_match_within 30 '^data.diverged-' shoal 2 volume ls
+expect_match_within 60 'was taken' shoal 1 volume status data
+expect_prints later cat "$(volumes_of 2)"/data.diverged-*/_data/rows
+expect_prints new cat "$(volumes_of 2)"/.copies/*/copy-*/rows

@@ -285,11 +285,14 @@ TEST(test_a_drain_waits_for_a_claimed_volume_and_then_stops_first)
 
     open_scene(&s, VOLUME "," START_FIRST);
     volume = store_task(s.w.store, &s.old)->volumes.items[0].id;
+    for (size_t i = 0; i < s.w.node_count; i++) /* no node can take the volume */
+        set_node(&s.w, i, AVAILABILITY_PAUSE);
     set_node(&s.w, 1, AVAILABILITY_DRAIN);
     pass(&s.w, 2 * DEADLINE_S);
     assert_true(old_stays(&s));
     assert_null(successor(&s));
     assert_true(doctor_finds_a_blocked_move(&s));
+    set_node(&s.w, 0, AVAILABILITY_ACTIVE);
     plan_init(&p, s.w.store, s.w.now, &s.w.ids);
     volume_hand_over(&p, plan_edit_volume(&p, &volume), store_node(s.w.store, &s.w.nodes[0]));
     commit(&s, &p);

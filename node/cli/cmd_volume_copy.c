@@ -101,7 +101,7 @@ static json_t *poll_volume(struct invocation *in)
         json_decref(v);
         if (status < 500)
             break;
-        (void)sleep(1);
+        (void)usleep(5 * POLL_US);
     }
     return get_volume(in);
 }
@@ -114,7 +114,7 @@ static int wait_for_move(struct invocation *in, const char *id)
         json_auto_t *v = poll_volume(in);
 
         if (v == NULL) {
-            (void)fputs("shoal: the move may go on; `shoal volume status` shows it\n", stderr);
+            (void)fputs("shoal: the move may continue; `shoal volume status` shows it\n", stderr);
             return EXIT_ERROR;
         }
         if (strcmp(text_at(v, "Move.ID"), id) != 0)
@@ -172,7 +172,7 @@ static int run_standby(struct invocation *in)
     int result;
 
     if (is_off != (in->args.count == 1) || (is_off && args_given(&in->args, "every"))) {
-        (void)fputs("shoal: give a node, or --off alone\n", stderr);
+        (void)fputs("shoal: name a node, or use only --off\n", stderr);
         return EXIT_USAGE;
     }
     if (duration_parse(slice_of_str(every), &interval) < 0) {

@@ -110,7 +110,7 @@ static int walk_dir(struct walk *w, int fd, size_t len)
         const struct dirent *e;
 
         errno = 0;
-        e = readdir(dir);
+        e = readdir(dir); /* NOLINT(concurrency-mt-unsafe): no other thread has `dir` */
         if (e == NULL) {
             rc = errno == ENOENT ? 0 : -errno;
             break;

@@ -26,7 +26,8 @@ static void post(struct errand *e, void (*call)(struct errand *e, void *arg), vo
 static void on_wake(uv_async_t *wake)
 {
     struct errand *e = wake->data;
-    void (*call)(struct errand *, void *) = atomic_exchange(&e->call, NULL);
+    void (*call)(struct errand *, void *) =
+        atomic_exchange(&e->call, (void (*)(struct errand *, void *))0);
 
     if (call != NULL)
         call(e, e->arg);
@@ -46,7 +47,6 @@ int errand_start(struct errand *e, uv_loop_t *loop)
 
     e->fault.text[0] = '\0';
     e->is_cancelled = false;
-    e->call = NULL;
     rc = uv_async_init(loop, &e->wake, on_wake);
     if (rc < 0)
         return rc;

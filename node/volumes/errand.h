@@ -11,7 +11,7 @@
 
 #include "base/fault.h"
 
-/* Embedded in its owner, who sets the first two members. */
+/* Embedded in its owner, who zeroes it and sets the first two members. */
 struct errand {
     int (*run)(struct errand *e);            /* on the thread; explains an error in `fault` */
     void (*done)(struct errand *e, int err); /* on the loop; may free `e` or start it again */

@@ -103,6 +103,10 @@ FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);
 
 struct volume;
 
+/* Sets an error text. Such texts are cut at any byte, and have names of files, so all but ASCII becomes '?':
+ * one that cannot be encoded would make every later plan or report fail.  -ENOMEM */
+NODISCARD int copy_error_set(char **error, const char *text);
+
 /* Calls `each` for the orders of all nodes; they borrow from `v`. */
 void volume_orders(const struct volume *v,
                    void (*each)(void *ctx, const struct id *node, const struct copy_order *order),

@@ -115,8 +115,8 @@ static void on_order_done(struct errand *e, int err)
 
     if (err < 0 && !e->is_cancelled)
         log_warn("volumes", "volume %s: %s", c->report.order.volume, why);
-    if (e->is_cancelled ||
-        (err < 0 && (is_repeated(c->report.order.action) || str_set(&c->report.error, why) < 0))) {
+    if (e->is_cancelled || (err < 0 && (is_repeated(c->report.order.action) ||
+                                        copy_error_set(&c->report.error, why) < 0))) {
         fields_deinit(&copy_report_type, &c->report);
         c->report = (struct copy_report){ 0 };
         c->retry_at = e->is_cancelled ? 0 : uv_hrtime() + RETRY_NS;

@@ -20,7 +20,7 @@ struct id fresh_id(struct plan *p)
 
 void copy_set_error(struct plan *p, char **error, const char *text)
 {
-    if (str_set(error, text) < 0)
+    if (copy_error_set(error, text) < 0)
         p->err = -ENOMEM;
 }
 

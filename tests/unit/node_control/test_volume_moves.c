@@ -42,10 +42,12 @@ static void obey(void *ctx, const struct id *node, const struct copy_order *orde
     struct copy_report r = { .order = *order, .has_ended = true, .taken_at = l->w.now.wall };
     size_t at = number_of(l, node);
     struct disk *own = &l->disks[at][l->volume];
-    char error[] = "the disk is full";
+    char error[600] = "x";
 
     if (l->is_down[at] || order->action == COPY_KEEP)
         return;
+    for (size_t i = 1; i + 2 < sizeof(error); i += 2) /* the managers cut it inside a character */
+        memcpy(error + i, "\xc3\xa4", 3);
     r.progress.pause = l->pause;
     if (at == l->failing)
         r.error = error;

@@ -6,7 +6,7 @@
 #ifndef NODE_OBJECT_VOLUME_H
 #define NODE_OBJECT_VOLUME_H
 
-#include "node/object/common.h"
+#include "node/object/volume_copy.h"
 
 #define VOLUME_NAME_LEN_MAX 253
 #define NODE_VOLUMES_MAX    1024                 /* that a node lists */
@@ -32,7 +32,11 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     X(S, 12, TIME, ANY, abandoned_at, "AbandonedAt",                                             \
       OPTIONAL) /* last; by a user, or as a cache */                                             \
     /* by name: those that have used it since then */                                            \
-    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)
+    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                     \
+    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                           \
+    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                              \
+    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                  \
+    X(S, 23, LIST, OF(volume_leftover, COPY_ORDERS_MAX), leftovers, NULL, OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 
 /* A named volume on a node's disk. */

@@ -42,6 +42,22 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &order);
 }
 
+static void visit_job(const struct visit *at, struct backup_job *job)
+{
+    static const enum copy_action actions[] = {
+        [BACKUP_SAVING] = COPY_SAVE,        [BACKUP_LISTING] = COPY_LIST,
+        [BACKUP_FETCHING] = COPY_FETCH,     [BACKUP_STOPPING] = COPY_KEEP,
+        [BACKUP_INSTALLING] = COPY_INSTALL,
+    };
+
+    at->each(at->ctx, &job->node_id,
+             &(struct copy_order){ .copy_id = job->id,
+                                   .volume = at->v->name,
+                                   .action = actions[job->step],
+                                   .max_pause = job->max_pause,
+                                   .backup = &job->order });
+}
+
 void volume_orders(const struct volume *v,
                    void (*each)(void *ctx, const struct id *node, const struct copy_order *order),
                    void *ctx)
@@ -57,6 +73,8 @@ void volume_orders(const struct volume *v,
              &(struct copy_order){ .copy_id = l->copy_id, .volume = v->name, .action = l->action });
         has_standby = has_standby && !id_equal(&l->copy_id, &v->standby->copy.id);
     }
+    if (v->backup.job != NULL)
+        visit_job(&at, v->backup.job);
     if (v->move != NULL)
         visit_copy(&at, &v->move->copy, COPY_SEND_LIVE);
     if (has_standby)
@@ -73,6 +91,11 @@ bool volume_has_leftover_on(const struct volume *v, const struct id *node)
 
 bool volume_is_paused(const struct volume *v)
 {
+    const struct backup_job *job = v->backup.job;
+
+    /* Without a holder, a task would start empty while the backup is fetched. */
+    if (job != NULL && job->step >= (id_is_none(&v->node_id) ? BACKUP_FETCHING : BACKUP_STOPPING))
+        return true;
     return v->move != NULL && v->move->copy.phase >= PHASE_STOPPING;
 }
 

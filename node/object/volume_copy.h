@@ -5,7 +5,7 @@
 #ifndef NODE_OBJECT_VOLUME_COPY_H
 #define NODE_OBJECT_VOLUME_COPY_H
 
-#include "node/object/common.h"
+#include "node/object/volume_backup.h"
 
 #define COPY_ORDERS_MAX 4096 /* of one node */
 #define COPY_ERROR_MAX  1024
@@ -30,7 +30,10 @@ FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
     E(COPY_INSTALL, 5, "install")                                                      \
     E(COPY_UNINSTALL, 6, "uninstall")                                                  \
     E(COPY_RETIRE, 7, "retire")   /* the data gets another name, for a day */          \
-    E(COPY_DIVERGE, 8, "diverge") /* the same, for good */
+    E(COPY_DIVERGE, 8, "diverge") /* the same, for good */                             \
+    E(COPY_SAVE, 16, "save")      /* these three use a repository */                   \
+    E(COPY_LIST, 17, "list")                                                           \
+    E(COPY_FETCH, 18, "fetch")
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
 /* The part that moves and standby copies share. */
@@ -84,13 +87,14 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
 /* A node has at most one order for each copy. */
-#define COPY_ORDER_FIELDS(X, S)                        \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)          \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)  \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL) \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)            \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)             \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */
+#define COPY_ORDER_FIELDS(X, S)                                                             \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                               \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                       \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                      \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                 \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                  \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */ \
+    X(S, 40, OPT, backup_order, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_order, COPY_ORDER_FIELDS);
 
 #define COPY_REPORT_FIELDS(X, S)                                               \
@@ -98,7 +102,8 @@ FIELDS_STRUCT(copy_order, COPY_ORDER_FIELDS);
     X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                              \
     X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */ \
     X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                   \
-    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)
+    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                               \
+    X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);
 
 struct volume;

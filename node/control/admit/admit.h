@@ -85,6 +85,9 @@ NODISCARD int admit_volume_abandon(struct admit *a, const char *name);
 enum copy_request { REQUEST_MOVE, REQUEST_STANDBY, REQUEST_FAILOVER };
 NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
                                 const char *node, int64_t interval, struct id *out_move);
+/* `step` is the first of the job: saving, listing or fetching. *out_job is none if it begins none. */
+NODISCARD int admit_volume_backup(struct admit *a, enum backup_step step, const char *name,
+                                  const struct backup_request *r, struct id *out_job);
 
 /* --- Secrets and configs: `kind` is OBJECT_SECRET or OBJECT_CONFIG, and `spec` is a
  * struct secret_spec or config_spec accordingly. */

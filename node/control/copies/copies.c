@@ -1,5 +1,6 @@
 /* Requests, reports and turns. */
 #include "base/err.h"
+#include "node/control/copies/backups.h"
 #include "node/control/copies/impl.h"
 
 /* --- Requests */
@@ -184,6 +185,10 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
         volume_orders(seen, match_order, &m);
     if (!m.is_found)
         return;
+    if (r->order.backup != NULL) {
+        backup_reported(p, seen, r);
+        return;
+    }
     for (size_t i = 0; i < seen->leftovers.count; i++) {
         if (id_equal(&seen->leftovers.items[i].copy_id, &r->order.copy_id)) {
             if (r->has_ended && str_is_empty(r->error))
@@ -229,6 +234,8 @@ static bool reconcile_volume(struct plan *p, const struct id *id)
     v = plan_get_volume(p, id);
     if (v->standby != NULL)
         standby_advance(p, v);
+    if (backup_advance(p, plan_get_volume(p, id)))
+        concerns_tasks = true;
     forget_removed_nodes(p, plan_get_volume(p, id));
     return concerns_tasks;
 }

@@ -24,6 +24,7 @@ NODISCARD int check_target(struct plan *p, const struct group *g, const struct n
 
 /* move.c */
 struct id fresh_id(struct plan *p);
+bool volume_has_tasks(const struct plan *p, const struct volume *v); /* on its holder */
 void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
 void copy_set_error(struct plan *p, char **error, const char *text);
 struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like);

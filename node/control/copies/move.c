@@ -104,7 +104,7 @@ void move_end(struct plan *p, const struct group *g, const char *error)
 
 /* --- The phases */
 
-static bool has_tasks(const struct plan *p, const struct volume *v)
+bool volume_has_tasks(const struct plan *p, const struct volume *v)
 {
     struct store_iter it;
 
@@ -156,7 +156,7 @@ static bool is_ready(const struct plan *p, const struct volume *v)
 
     if (c->phase == PHASE_WAITING)
         return c->max_pause == 0 || p->now.wall >= deadline_of(v);
-    return c->phase == PHASE_STOPPING ? !has_tasks(p, v) : c->is_done;
+    return c->phase == PHASE_STOPPING ? !volume_has_tasks(p, v) : c->is_done;
 }
 
 static enum copy_phase next_phase(const struct volume_copy *c, int64_t pause)
@@ -213,7 +213,7 @@ bool move_advance(struct plan *p, const struct group *g)
             return true;
         }
         all_ready = all_ready && is_ready(p, v);
-        if (has_tasks(p, v)) /* else nobody notices the pause */
+        if (volume_has_tasks(p, v)) /* else nobody notices the pause */
             pause = MAX(pause, v->move->progress.pause);
         if (deadline_of(v) > p->now.wall)
             plan_wake_at(p, deadline_of(v));

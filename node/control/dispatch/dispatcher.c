@@ -240,6 +240,11 @@ static void note_volume(struct dispatcher *d, const struct volume *v)
         volume_orders(v, note_order, d);
 }
 
+static bool has_backup_job(const struct object *volume)
+{
+    return volume != NULL && object_volume(volume)->backup.job != NULL;
+}
+
 /* Tasks and nodes change all the time, and cost only their own rows. */
 static void note_change(struct dispatcher *d, const struct store_change *c)
 {
@@ -264,6 +269,8 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
     case OBJECT_VOLUME: /* nodes get claims with their tasks, and orders for copies */
         note_volume(d, object_volume(c->before));
         note_volume(d, object_volume(c->after));
+        if (has_backup_job(c->before) && !has_backup_job(c->after))
+            d->dirty = true; /* only a whole pass takes its secrets back */
         break;
     case OBJECT_REMOVAL:
         break;

@@ -78,6 +78,19 @@ static void offer_secret(const struct derivation *d, const char *id_text)
         offer(d, &(struct assigned){ .key = key, .secret = secret_borrowed(secret) });
 }
 
+/* A node has them only while it works with the repository. */
+static void offer_backup_secrets(const struct derivation *d)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v) {
+        if (v->backup.job != NULL && id_equal(&v->backup.job->node_id, d->node)) {
+            offer_secret(d, v->backup.job->order.password_id.text);
+            offer_secret(d, v->backup.job->order.credentials_id.text);
+        }
+    }
+}
+
 static void offer_config(const struct derivation *d, const char *id_text)
 {
     char key[DISPATCHER_KEY_MAX];
@@ -424,6 +437,7 @@ static void offer_cluster(const struct derivation *d)
     /* A node deletes a copy for which it has no order. */
     offer(d, orders.has_failed ? NULL : &(struct assigned){ .key = key, .cluster = &r });
     free(orders.list.items);
+    offer_backup_secrets(d);
 }
 
 static void offer_peer(const struct derivation *d, const struct node *n)
@@ -553,6 +567,7 @@ void dispatcher_changed_rows(const struct derivation *d, const struct derivation
     if (changes->own_tasks->count > 0) {
         offer_tasks(d, changes->own_tasks);
         d->on_complete(d->ctx, "config/");
+        offer_backup_secrets(d);
         d->on_complete(d->ctx, "secret/");
     }
     complete_each(d, "port", changes->attached);

@@ -293,6 +293,8 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
             check_service(&c, service);
     if (c.rc == 0)
         c.rc = health_check_volumes(s, &health);
+    if (c.rc == 0)
+        c.rc = health_check_backups(s, now, &health);
     if (c.rc < 0)
         fields_deinit(&cluster_health_type, &health);
     else

@@ -36,7 +36,8 @@
     E(FINDING_LOG_LAGS, 31, "log_lags")                                                        \
     E(FINDING_VOLUME_LOST, 60, "volume_lost")                                                  \
     E(FINDING_VOLUME_COPY, 61, "volume_copy")                                                  \
-    E(FINDING_VOLUME_STANDBY, 64, "volume_standby")
+    E(FINDING_VOLUME_STANDBY, 64, "volume_standby")                                            \
+    E(FINDING_VOLUME_BACKUP, 68, "volume_backup")
 FIELDS_ENUM(finding_code, FINDING_CODE_LIST);
 
 #define FINDING_SEVERITY_LIST(E)                           \

@@ -8,5 +8,6 @@
 NODISCARD int health_check_volumes(const struct store *s, struct cluster_health *out);
 
 bool node_holds_volumes(const struct store *s, const struct id *node);
+NODISCARD int health_check_backups(const struct store *s, wall_ns now, struct cluster_health *out);
 
 #endif /* NODE_CONTROL_EXPLAIN_VOLUMES_H */

@@ -27,7 +27,8 @@ bool task_wait_for_move(struct plan *p, const struct task *t)
 
     if (edited == NULL)
         return v != NULL;
-    fault_set(&why, 0, "waiting for volume %s, which is being moved", v->name);
+    fault_set(&why, 0, "waiting for volume %s, which is being %s", v->name,
+              v->move == NULL && volume_is_paused(v) ? "restored" : "moved");
     if (str_set(&edited->status.err, why.text) < 0)
         p->err = -ENOMEM;
     return true;

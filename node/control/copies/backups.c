@@ -1,0 +1,224 @@
+/* The job of a volume, and its schedule. */
+#include "node/control/copies/backups.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/time/cron.h"
+#include "base/unconst.h"
+#include "node/control/copies/impl.h"
+#include "node/control/volumes/claim.h"
+
+#define RETRY_NS (300 * (int64_t)NS_PER_S)
+
+/* 0: never. */
+static wall_ns next_time(const struct backup_settings *s, wall_ns now)
+{
+    struct cron cron;
+
+    if (s == NULL || str_is_empty(s->schedule) ||
+        cron_parse(s->schedule, &cron, &(struct fault){ "" }) < 0)
+        return 0;
+    return cron_next(&cron, &(struct time_zone){ 0 }, now);
+}
+
+static int find_secret(const struct plan *p, const char *name, struct id *out, struct fault *why)
+{
+    const struct object *secret = store_find_name(p->store, OBJECT_SECRET, name);
+
+    if (secret == NULL)
+        return fault_set(why, ERR_NOT_FOUND, "secret %s not found; create it", name);
+    *out = secret->id;
+    return 0;
+}
+
+int backup_begin(struct plan *p, const struct id *volume, const struct backup_settings *settings,
+                 enum backup_step step, const struct id *node, const char *snapshot,
+                 struct fault *why)
+{
+    struct group g =
+        step == BACKUP_SAVING ? group_by_tasks(p, plan_get_volume(p, volume)) : (struct group){ 0 };
+    struct volume *v = plan_edit_volume(p, volume);
+    struct backup_job job = { .id = fresh_id(p), .node_id = *node, .step = step }; /* borrows */
+
+    if (find_secret(p, settings->password, &job.order.password_id, why) < 0 ||
+        (!str_is_empty(settings->credentials) &&
+         find_secret(p, settings->credentials, &job.order.credentials_id, why) < 0))
+        return ERR_NOT_FOUND;
+    job.order.settings = *settings;
+    job.order.snapshot = unconst(snapshot);
+    job.epoch = v == NULL ? 0 : v->epoch;
+    job.max_pause = group_max_pause(p, &g);
+    if (v == NULL || (v->backup.job = calloc(1, sizeof(job))) == NULL ||
+        fields_copy(&backup_job_type, &job, v->backup.job) < 0)
+        return p->err = fault_set(why, -ENOMEM, "out of memory");
+    if (step == BACKUP_SAVING)
+        v->backup.next_at = next_time(settings, p->now.wall);
+    return 0;
+}
+
+int backup_check_source(const struct plan *p, const struct volume *v, struct fault *why)
+{
+    if (v->state != VOLUME_HELD)
+        return fault_set(why, ERR_CONFLICT, "the volume is %s",
+                         enum_text(&volume_state_names, (int)v->state));
+    return check_copies(plan_get_node(p, &v->node_id), why) < 0
+               ? fault_prefix(why, ERR_CONFLICT, "its holder")
+               : 0;
+}
+
+/* A backup that takes longer than its interval is not followed by the next at once. */
+static void note_attempt(struct plan *p, struct volume_backup *b, const char *error)
+{
+    b->next_at = next_time(b->settings, p->now.wall);
+    if (!str_is_empty(error))
+        b->next_at = MIN(b->next_at, p->now.wall + RETRY_NS);
+    copy_set_error(p, &b->error, error);
+}
+
+void backup_end(struct plan *p, struct volume *v, const char *error)
+{
+    struct volume_backup *b = &v->backup;
+
+    if (b->job->step == BACKUP_SAVING)
+        note_attempt(p, b, error);
+    b->last_job = b->job->id;
+    copy_set_error(p, &b->last_job_error, error);
+    fields_deinit(&backup_job_type, b->job);
+    free(b->job);
+    b->job = NULL;
+}
+
+/* --- Reports */
+
+static void hand_over(struct plan *p, struct volume *v)
+{
+    const struct backup_job *job = v->backup.job;
+    const struct node *to = plan_get_node(p, &job->node_id);
+
+    if (!id_is_none(&v->node_id) && !id_equal(&v->node_id, &to->id)) {
+        struct volume_leftover *l = LIST_ADD(&v->leftovers);
+
+        if (l == NULL)
+            p->err = -ENOMEM;
+        else
+            *l = (struct volume_leftover){ fresh_id(p), v->node_id, COPY_DIVERGE };
+    }
+    volume_hand_over(p, v, to);
+    v->state = VOLUME_HELD;
+    v->backup.abandoned_at = v->abandoned_at;
+    v->backup.restored_from = job->taken_at;
+}
+
+static void take_listing(struct plan *p, struct volume_backup *b, const struct copy_report *r)
+{
+    struct volume_backup listed = { .snapshots = r->snapshots }, copy;
+
+    if (fields_copy(&volume_backup_type, &listed, &copy) < 0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    listed.snapshots = copy.snapshots;
+    copy.snapshots = b->snapshots;
+    b->snapshots = listed.snapshots;
+    fields_deinit(&volume_backup_type, &copy);
+}
+
+void backup_reported(struct plan *p, const struct volume *seen, const struct copy_report *r)
+{
+    const struct node *n = plan_get_node(p, &seen->backup.job->node_id);
+    struct fault why = { "" };
+    struct backup_job *job;
+    struct volume *v;
+
+    if (n == NULL || !r->has_ended || r->order.action == COPY_KEEP ||
+        (v = plan_edit_volume(p, &seen->id)) == NULL)
+        return;
+    job = v->backup.job;
+    if (job->step == BACKUP_SAVING && r->taken_at > 0) /* also if the retention has failed */
+        v->backup.good_at = MIN(r->taken_at, p->now.wall);
+    if (!str_is_empty(r->error)) {
+        fault_set(&why, 0, "node %.64s: %.560s", node_name(n), r->error);
+    } else if (job->step == BACKUP_FETCHING) {
+        job->step = BACKUP_STOPPING;
+        job->taken_at = r->taken_at;
+        return;
+    } else if (job->step == BACKUP_INSTALLING) {
+        hand_over(p, v);
+    } else {
+        take_listing(p, &v->backup, r);
+    }
+    backup_end(p, v, why.text);
+}
+
+/* --- Turns */
+
+static int check_job(const struct plan *p, const struct volume *v, struct fault *why)
+{
+    const struct backup_job *job = v->backup.job;
+    const struct node *n = plan_get_node(p, &job->node_id);
+
+    /* The data may have been exchanged already, and only that node knows. */
+    if (job->step == BACKUP_INSTALLING && n != NULL)
+        return 0;
+    if (check_copies(n, why) < 0)
+        return ERR_CONFLICT;
+    if (job->step == BACKUP_LISTING)
+        return 0;
+    if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
+        return fault_set(why, ERR_CONFLICT, "the volume was moved or abandoned meanwhile");
+    return job->step == BACKUP_SAVING ? backup_check_source(p, v, why) : 0;
+}
+
+static bool advance_job(struct plan *p, const struct volume *seen)
+{
+    struct fault why;
+    struct volume *v;
+
+    if (check_job(p, seen, &why) < 0) {
+        bool was_paused = volume_is_paused(seen);
+
+        if ((v = plan_edit_volume(p, &seen->id)) != NULL)
+            backup_end(p, v, why.text);
+        return was_paused;
+    }
+    if (seen->backup.job->step == BACKUP_STOPPING &&
+        (check_copies(plan_get_node(p, &seen->node_id), &why) < 0 || !volume_has_tasks(p, seen)) &&
+        (v = plan_edit_volume(p, &seen->id)) != NULL)
+        v->backup.job->step = BACKUP_INSTALLING;
+    return false;
+}
+
+static void begin_due(struct plan *p, const struct volume *seen)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+    struct fault why;
+
+    if (v == NULL)
+        return;
+    /* Backups of the new, empty volume would push those of the data out of the retention. */
+    if (v->abandoned_at != v->backup.abandoned_at)
+        fault_set(&why, 0,
+                  "its data was abandoned; restore it, or back up the new data with `shoal volume "
+                  "backup %s`",
+                  v->name);
+    else if (backup_check_source(p, v, &why) == 0 &&
+             backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why) == 0)
+        return;
+    note_attempt(p, &v->backup, why.text);
+}
+
+bool backup_advance(struct plan *p, const struct volume *v)
+{
+    const struct id id = v->id;
+    bool concerns_tasks = v->backup.job != NULL && advance_job(p, v);
+
+    v = plan_get_volume(p, &id);
+    if (v->backup.job != NULL || v->backup.next_at == 0 || v->move != NULL)
+        return concerns_tasks;
+    if (p->now.wall >= v->backup.next_at)
+        begin_due(p, v);
+    plan_wake_at(p, plan_get_volume(p, &id)->backup.next_at);
+    return concerns_tasks;
+}

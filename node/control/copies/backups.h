@@ -1,0 +1,39 @@
+/* node/control/copies/backups.h - Backups of volumes, and restores: docs/volumes.md. Pure.
+ *
+ * A volume has one job at a time: saving, listing, or a restore, which is
+ *
+ *     fetching -> stopping -> installing -> handed over, in a new epoch
+ *
+ * Until it is installed, a failure changes nothing. */
+#ifndef NODE_CONTROL_COPIES_BACKUPS_H
+#define NODE_CONTROL_COPIES_BACKUPS_H
+
+#include "node/control/plan/plan.h"
+
+/* --- Requests. An error is explained in `why`; the plan is then to be dropped. `on` NULL: the holder if
+ * it is up, else any node that suits. The job is in the volume. */
+
+NODISCARD int backup_request_save(struct plan *p, const struct volume *v,
+                                  const struct backup_request *r, struct fault *why);
+NODISCARD int backup_request_list(struct plan *p, const struct volume *v, const struct node *on,
+                                  struct fault *why);
+/* Makes a claim if there is none. */
+NODISCARD int backup_request_restore(struct plan *p, const char *name, const struct node *on,
+                                     const struct backup_request *r, struct fault *why);
+
+/* --- Turns */
+
+/* `r` is of the order that the volume's job has now. */
+void backup_reported(struct plan *p, const struct volume *v, const struct copy_report *r);
+bool backup_advance(struct plan *p, const struct volume *v); /* as copies_reconcile() */
+
+/* --- For this folder */
+
+/* Copies its arguments. */
+NODISCARD int backup_begin(struct plan *p, const struct id *volume,
+                           const struct backup_settings *settings, enum backup_step step,
+                           const struct id *node, const char *snapshot, struct fault *why);
+NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct fault *why);
+void backup_end(struct plan *p, struct volume *v, const char *error);
+
+#endif /* NODE_CONTROL_COPIES_BACKUPS_H */

@@ -257,6 +257,16 @@ const struct task *agent_driver_task(const struct agent_driver *d, const char *t
     return row == NULL ? NULL : row->task;
 }
 
+const struct secret *agent_driver_secret(const struct agent_driver *d, const struct id *secret)
+{
+    const struct assigned *row;
+    char key[64];
+
+    (void)snprintf(key, sizeof(key), "secret/%s", secret->text);
+    row = agent_row(d->agent, key);
+    return row == NULL ? NULL : row->secret;
+}
+
 const struct network *agent_driver_network(const struct agent_driver *d, const struct id *network)
 {
     const struct assigned *row;
@@ -271,6 +281,9 @@ const struct network *agent_driver_network(const struct agent_driver *d, const s
 
 static bool uses_secrets(const struct assigned *row)
 {
+    for (size_t i = 0; row->cluster != NULL && i < row->cluster->copy_orders.count; i++)
+        if (row->cluster->copy_orders.items[i].backup != NULL)
+            return true;
     return row->has_image_login || (row->task != NULL && row->task->spec.container != NULL &&
                                     row->task->spec.container->secrets.count > 0);
 }

@@ -73,6 +73,7 @@ void agent_driver_reachable(struct agent_driver *d, const struct id *node, bool 
 
 /* The task's row; NULL if this node does not have it. */
 const struct task *agent_driver_task(const struct agent_driver *d, const char *task_id);
+const struct secret *agent_driver_secret(const struct agent_driver *d, const struct id *secret);
 const struct network *agent_driver_network(const struct agent_driver *d, const struct id *network);
 
 /* Appends the names and ports of services that this node has refused, as many as fit.  -ENOMEM */

@@ -114,6 +114,13 @@ static void report_answers(const struct member *m)
         m->cfg.on_answers(m->cfg.ctx);
 }
 
+static const struct secret *find_secret(void *ctx, const struct id *id)
+{
+    const struct member *m = ctx;
+
+    return m->agent == NULL ? NULL : agent_driver_secret(m->agent, id);
+}
+
 static void on_cluster(void *ctx, const struct cluster_record *record)
 {
     const struct member *m = ctx;
@@ -341,6 +348,7 @@ int member_activate(struct member *m)
                                               .state_dir = m->cfg.options->state_dir,
                                               .run_dir = m->cfg.options->run_dir,
                                               .ctx = m,
+                                              .secret = find_secret,
                                               .send = traffic_send },
                      &m->peer_server.copier);
     if (rc < 0)

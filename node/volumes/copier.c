@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
+#include "node/volumes/btrfs.h"
 #include "node/volumes/copier_impl.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
@@ -135,6 +136,8 @@ static void begin_order(struct copy *c)
         [COPY_SEND_LAST] = run_send,  [COPY_SEND_FROZEN] = run_send,
         [COPY_INSTALL] = run_install, [COPY_UNINSTALL] = run_uninstall,
         [COPY_RETIRE] = run_retire,   [COPY_DIVERGE] = run_retire,
+        [COPY_SAVE] = run_backup,     [COPY_LIST] = run_backup,
+        [COPY_FETCH] = run_backup,
     };
     int rc;
 
@@ -150,6 +153,7 @@ static void begin_order(struct copy *c)
 
 static int run_sweep(struct errand *e)
 {
+    btrfs_snapshot_remove(copy_of(e)->dir.text);
     tree_remove_leftover(copy_of(e)->dir.text);
     return 0;
 }

@@ -13,7 +13,8 @@ struct copier_config {
     struct runtime *runtime;
     const char *state_dir, *run_dir; /* the daemon's */
     void *ctx;
-    void (*send)(void *ctx, const struct dispatch *frame); /* to the leader; may be lost */
+    const struct secret *(*secret)(void *ctx, const struct id *id); /* NULL: not assigned */
+    void (*send)(void *ctx, const struct dispatch *frame);          /* to the leader; may be lost */
 };
 
 NODISCARD int copier_open(const struct copier_config *cfg, struct copier **out); /* -ENOMEM */

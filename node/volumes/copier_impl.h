@@ -67,5 +67,7 @@ int run_prepare(struct errand *e);
 int run_install(struct errand *e);
 int run_uninstall(struct errand *e);
 int run_retire(struct errand *e);
+int run_backup(struct errand *e); /* backup.c */
+int run_hook(struct errand *e);   /* hook.c */
 
 #endif /* NODE_VOLUMES_COPIER_IMPL_H */

@@ -25,7 +25,7 @@ struct freeze {
     struct fault fault;
 };
 
-static bool mounts(const struct container_info *c, const char *volume)
+bool container_mounts_volume(const struct container_info *c, const char *volume)
 {
     for (size_t i = 0; i < c->spec->mounts.count; i++) {
         const struct container_mount *m = &c->spec->mounts.items[i];
@@ -43,7 +43,7 @@ static void note_user(void *owner, const struct container_info *c)
 {
     struct freeze *z = owner;
 
-    if (!mounts(c, z->request->volume))
+    if (!container_mounts_volume(c, z->request->volume))
         return;
     if (z->request->limit == 0 && (c->state == CONTAINER_RUNNING || c->state == CONTAINER_PAUSED))
         z->err = fault_set(&z->fault, ERR_IN_USE, "container %s uses volume %s; stop it first",
@@ -127,7 +127,8 @@ static void note_runner(void *owner, const struct container_info *c)
 {
     struct freeze *z = owner;
 
-    if (mounts(c, z->request->volume) && (c->state == CONTAINER_RUNNING || c->started >= z->began))
+    if (container_mounts_volume(c, z->request->volume) &&
+        (c->state == CONTAINER_RUNNING || c->started >= z->began))
         z->err = fault_set(&z->fault, ERR_IN_USE, "container %s ran during the last pass",
                            c->spec->name);
 }

@@ -22,6 +22,8 @@ struct freeze_request {
  *   ERR_TIMEOUT, ERR_IN_USE, the error of `pass` */
 NODISCARD int freeze_during(struct errand *e, const struct freeze_request *request);
 
+bool container_mounts_volume(const struct container_info *c, const char *volume);
+
 /* Once the runtime is ready: thaws what the last daemon has left frozen. */
 void freeze_recover(struct runtime *runtime, const char *run_dir);
 

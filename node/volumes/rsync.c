@@ -57,20 +57,31 @@ int rsync_check(struct fault *f)
 }
 
 /* A container may put a link in the place of a directory at any moment, and so may a sender. */
-static int confine(const char *dir, struct fault *f)
+static int bind_confined(const char *dir, struct fault *f)
 {
-    static _Thread_local bool is_confined;
-
-    if (is_confined)
-        return 0;
-    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
-        mount(dir, dir, NULL, MS_BIND, NULL) < 0 ||
+    if (mount(dir, dir, NULL, MS_BIND, NULL) < 0 ||
         mount(NULL, dir, NULL,
               MS_REMOUNT | MS_BIND | MS_NODEV | MS_NOSUID | MS_NOEXEC | MOUNT_NOSYMFOLLOW,
               NULL) < 0)
         return fault_system(f, -errno, "cannot confine rsync to %s", dir);
-    is_confined = true;
     return 0;
+}
+
+/* `other` may be NULL. */
+static int confine(const char *dir, const char *other, struct fault *f)
+{
+    static _Thread_local bool is_confined;
+    int rc;
+
+    if (is_confined)
+        return 0;
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
+        return fault_system(f, -errno, "cannot confine rsync to %s", dir);
+    rc = bind_confined(dir, f);
+    if (rc == 0 && other != NULL)
+        rc = bind_confined(other, f);
+    is_confined = rc == 0;
+    return rc;
 }
 
 /* Keeps the beginning of what it prints, until it has exited or the errand is cancelled. */
@@ -136,13 +147,15 @@ static int run(struct errand *e, const char *const argv[], const char *dir, stru
     return rc < 0 ? explain_spawn(&e->fault, rc) : judge(e, status, text);
 }
 
-int rsync_send(struct errand *e, const char *dir, enum rsync_files which, int list_fd, int socket)
+/* To the directory `to`, or if that is NULL through the socket. */
+static int transfer(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
+                    int socket, const char *to)
 {
     const char *argv[20] = { "rsync",   "-aHAXS",        "--numeric-ids", "--modify-window=-1",
                              "--force", "--blocking-io", "--rsh",         remote_shell };
     struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, list_fd } };
     size_t n = 8;
-    int rc = confine(dir, &e->fault);
+    int rc = confine(dir, to, &e->fault);
 
     if (rc < 0)
         return rc;
@@ -156,8 +169,21 @@ int rsync_send(struct errand *e, const char *dir, enum rsync_files which, int li
         argv[n++] = "--delete";
     }
     argv[n++] = "./";
-    argv[n] = "node::copy/";
-    return run(e, argv, dir, fds, which == RSYNC_LISTED ? 3 : 2);
+    argv[n] = str_or(to, "node::copy/");
+    if (to != NULL)
+        fds[1] = fds[2];
+    return run(e, argv, dir, fds, 1u + (to == NULL) + (which == RSYNC_LISTED));
+}
+
+int rsync_send(struct errand *e, const char *dir, enum rsync_files which, int list_fd, int socket)
+{
+    return transfer(e, dir, which, list_fd, socket, NULL);
+}
+
+int rsync_copy(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
+               const char *to)
+{
+    return transfer(e, dir, which, list_fd, -1, to);
 }
 
 int rsync_receive(struct errand *e, const char *staging, int socket)
@@ -170,6 +196,6 @@ int rsync_receive(struct errand *e, const char *staging, int socket)
 
     if (rc < 0)
         return fault_system(&e->fault, rc, "%s", staging);
-    rc = confine(path_of("%s/data", staging).text, &e->fault);
+    rc = confine(path_of("%s/data", staging).text, NULL, &e->fault);
     return rc < 0 ? rc : run(e, argv, staging, fds, ARRAY_LEN(fds));
 }

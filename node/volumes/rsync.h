@@ -21,6 +21,10 @@ enum { RSYNC_VANISHED = 1, RSYNC_PARTIAL = 2 };
 NODISCARD int rsync_send(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
                          int socket);
 
+/* The same to a directory of this node. */
+NODISCARD int rsync_copy(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
+                         const char *to);
+
 /* Writes to `staging`/data, in a chroot. */
 NODISCARD int rsync_receive(struct errand *e, const char *staging, int socket);
 

@@ -9,6 +9,7 @@
 #include "node/volumes/copier_impl.h"
 #include "node/volumes/freeze.h"
 #include "node/volumes/rsync.h"
+#include "node/volumes/staging.h"
 
 #define LIVE_ROUNDS_MAX 5
 #define SHORT_ROUND_NS  (500 * NS_PER_MS)
@@ -99,7 +100,27 @@ struct sender {
     struct copy_progress progress;
 };
 
-static int send_files(struct sender *s, enum rsync_files which, int list_fd, uint64_t room)
+/* For a backup, the copy stays on this node. */
+static bool is_local(const struct sender *s)
+{
+    return s->c->report.order.action == COPY_SAVE;
+}
+
+static int copy_files(struct sender *s, enum rsync_files which, int list_fd, uint64_t room)
+{
+    struct errand *e = &s->c->errand;
+    int rc = staging_prepare(s->c->dir.text, room, &e->fault);
+
+    if (rc == 0)
+        rc = rsync_copy(e, s->dir.text, which, list_fd, path_of("%s/data", s->c->dir.text).text);
+    return rc != -ENOSPC
+               ? rc
+               : fault_set(
+                     &e->fault, rc,
+                     "no space left on its disk for a second copy of the volume; make room there");
+}
+
+static int send_to_peer(struct sender *s, enum rsync_files which, int list_fd, uint64_t room)
 {
     struct errand *e = &s->c->errand;
     int rc = errand_call(e, open_relay, &(struct volume_files){ s->c->id, room }), outcome;
@@ -112,6 +133,11 @@ static int send_files(struct sender *s, enum rsync_files which, int list_fd, uin
     if (rc == -ENOSPC)
         return explain_peer(e, rc);
     return outcome < 0 && rc != -ENOENT ? explain_peer(e, outcome) : rc;
+}
+
+static int send_files(struct sender *s, enum rsync_files which, int list_fd, uint64_t room)
+{
+    return (is_local(s) ? copy_files : send_to_peer)(s, which, list_fd, room);
 }
 
 /* *is_whole: every file that was found has been sent, or has vanished. */
@@ -162,7 +188,7 @@ static int send_round(struct sender *s, enum changes_use use)
         rc = send_changes(s, &found, list, &is_whole);
     (void)fclose(list);
     if (rc >= 0 && use == CHANGES_WITH_BASELINE)
-        rc = errand_call(e, sync_round, NULL);
+        rc = is_local(s) ? 0 : errand_call(e, sync_round, NULL);
     changes_end(&found, &s->c->baseline, rc == 0 && is_whole && use == CHANGES_WITH_BASELINE);
     return rc > 0 ? -EIO : rc;
 }
@@ -211,5 +237,5 @@ int run_send(struct errand *e)
                                                     .limit = (mono_ns)order->max_pause,
                                                     .pass = send_last,
                                                     .arg = &s });
-    return rc < 0 ? rc : errand_call(e, complete_copy, NULL);
+    return rc < 0 || is_local(&s) ? rc : errand_call(e, complete_copy, NULL);
 }

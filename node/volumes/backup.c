@@ -1,0 +1,245 @@
+/* The orders that use a repository. A snapshot has two entries of the copy's directory: data/, and the
+ * volume's labels. What is fetched becomes a complete copy (staging.h), which is installed like any other. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "node/object/secret.h"
+#include "node/volumes/btrfs.h"
+#include "node/volumes/copier_impl.h"
+#include "node/volumes/restic.h"
+#include "node/volumes/staging.h"
+#include "runtime/host/tree.h"
+#include "runtime/runtime.h"
+
+#define SECRET_POLL_US 100000
+#define LABELS_LEN_MAX MIB
+
+#define RESTIC(r, ...) restic_run(r, (const char *const[]){ __VA_ARGS__, NULL }, NULL)
+
+/* --- On the loop */
+
+struct secret_call {
+    const struct id *id;
+    struct secret *out;
+};
+
+static void copy_secret(struct errand *e, void *arg)
+{
+    const struct copier_config *cfg = &copy_of(e)->copier->cfg;
+    const struct secret_call *call = arg;
+    const struct secret *s = cfg->secret(cfg->ctx, call->id);
+
+    errand_return(e, s == NULL ? ERR_NOT_FOUND : fields_copy(&secret_type, s, call->out));
+}
+
+struct labels_call {
+    struct copy *c;
+    struct buf bytes;
+};
+
+static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
+{
+    struct labels_call *call = owner;
+
+    if (err == 0)
+        err = fields_encode(&volume_sync_type,
+                            &(struct volume_sync){ .copy_id = call->c->id, .labels = *v->labels },
+                            &call->bytes, NULL);
+    errand_on_done(&call->c->errand, err, str_or(message, err_text(err)));
+}
+
+static void encode_labels(struct errand *e, void *call)
+{
+    const struct copy *c = copy_of(e);
+
+    runtime_volume_inspect(c->copier->cfg.runtime, c->report.order.volume, on_inspected, call);
+}
+
+static void swap_listing(struct errand *e, void *arg)
+{
+    struct backup_snapshot_list *list = arg, old = copy_of(e)->report.snapshots;
+
+    copy_of(e)->report.snapshots = *list;
+    *list = old;
+    errand_return(e, 0);
+}
+
+/* --- On the thread */
+
+/* A daemon that has just started has its orders from disk, but secrets only from a manager. */
+static int await_secret(struct errand *e, const struct id *id, struct secret *out)
+{
+    int rc = 0;
+
+    while (!id_is_none(id) &&
+           (rc = errand_call(e, copy_secret, &(struct secret_call){ id, out })) == ERR_NOT_FOUND &&
+           !e->is_cancelled)
+        (void)usleep(SECRET_POLL_US);
+    return rc;
+}
+
+static int list(struct copy *c, const struct restic *r)
+{
+    struct volume_backup all = { 0 };
+    int rc = restic_list(r, "", &all.snapshots);
+
+    if (rc == 0)
+        rc = errand_call(&c->errand, swap_listing, &all.snapshots);
+    fields_deinit(&volume_backup_type, &all);
+    return rc;
+}
+
+static int write_labels(struct copy *c)
+{
+    struct labels_call call = { .c = c };
+    int rc;
+
+    buf_init(&call.bytes, LABELS_LEN_MAX);
+    rc = errand_call(&c->errand, encode_labels, &call);
+    if (rc == 0)
+        rc = file_write(path_of("%s/labels", c->dir.text).text, buf_slice(&call.bytes), 0600);
+    buf_deinit(&call.bytes);
+    return rc;
+}
+
+static int apply_retention(const struct restic *r, const struct backup_settings *s)
+{
+    if (s->keep_last + s->keep_daily + s->keep_weekly + s->keep_monthly == 0)
+        return 0;
+    return RESTIC(r, "forget", "--prune", "--host", "shoal", "--group-by", "host",
+                  path_of("--keep-last=%" PRIu32, s->keep_last).text,
+                  path_of("--keep-daily=%" PRIu32, s->keep_daily).text,
+                  path_of("--keep-weekly=%" PRIu32, s->keep_weekly).text,
+                  path_of("--keep-monthly=%" PRIu32, s->keep_monthly).text);
+}
+
+static int make_consistent(struct copy *c)
+{
+    c->taken_at = clock_wall_exact();
+    return btrfs_snapshot(copy_data_dir(c, c->report.order.volume).text, c->dir.text)
+               ? 0
+               : run_send(&c->errand);
+}
+
+static int upload(struct copy *c, const struct restic *r)
+{
+    int rc = RESTIC(r, "backup", "--host", "shoal", "data", "labels");
+    struct fault cause = c->errand.fault;
+
+    /* What was written of it would keep the repository full. */
+    if (rc == -ENOSPC)
+        IGNORE(RESTIC(r, "prune", "--max-repack-size", "0"));
+    c->errand.fault = cause;
+    return rc;
+}
+
+/* The repository is tried first, so that nothing is frozen in vain. Only stale locks are removed. */
+static int save(struct copy *c, const struct restic *r)
+{
+    const struct backup_settings *s = &c->report.order.backup->settings;
+    int rc = RESTIC(r, "unlock");
+
+    if (rc == ERR_NOT_FOUND)
+        rc = RESTIC(r, "init");
+    if (rc == 0) {
+        c->errand.fault.text[0] = '\0';
+        rc = write_labels(c);
+    }
+    if (rc == 0 && !str_is_empty(s->hook))
+        rc = run_hook(&c->errand);
+    if (rc == 0)
+        rc = make_consistent(c);
+    if (rc == 0)
+        rc = upload(c, r);
+    if (rc < 0) {
+        c->taken_at = 0;
+        return rc;
+    }
+    rc = apply_retention(r, s);
+    return rc < 0 ? fault_prefix(&c->errand.fault, rc, "it is saved, but old ones were not removed")
+                  : list(c, r);
+}
+
+static int complete_fetched(struct copy *c)
+{
+    struct volume_sync meta = { 0 };
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, LABELS_LEN_MAX);
+    rc = file_read(AT_FDCWD, path_of("%s/labels", c->dir.text).text, &bytes);
+    if (rc == 0)
+        rc = fields_decode(&volume_sync_type, buf_slice(&bytes), &meta, NULL);
+    buf_deinit(&bytes);
+    if (rc < 0)
+        return fault_system(&c->errand.fault, rc, "the labels in the backup");
+    meta.taken_at = c->taken_at;
+    rc = staging_sync(c->dir.text, &meta, &c->errand.fault);
+    fields_deinit(&volume_sync_type, &meta);
+    return rc;
+}
+
+static int fetch(struct copy *c, const struct restic *r)
+{
+    const char *id = c->report.order.backup->snapshot;
+    struct volume_backup found = { 0 };
+    int rc = restic_list(r, id, &found.snapshots);
+
+    if (rc == 0 && found.snapshots.count == 0) {
+        rc = fault_set(&c->errand.fault, ERR_NOT_FOUND, "repository %.400s has no backup %s",
+                       r->repository.text, id);
+    } else if (rc == 0) {
+        const struct backup_snapshot *s = &found.snapshots.items[found.snapshots.count - 1];
+
+        c->taken_at = MAX(s->time, 1);
+        /* Without a lock, so that a repository that is full or read-only will do. */
+        rc = RESTIC(r, "restore", "--no-lock", "--verify", "--target", c->dir.text, s->id);
+    }
+    fields_deinit(&volume_backup_type, &found);
+    if (rc == -ENOSPC)
+        return fault_set(&c->errand.fault, rc, "no space left on its disk; make room there");
+    return rc < 0 ? rc : complete_fetched(c);
+}
+
+static int use_repository(struct copy *c, const struct secret *password,
+                          const struct secret *credentials)
+{
+    const struct copy_order *order = &c->report.order;
+    struct restic r;
+    int rc = restic_open(&r, &c->errand, &order->backup->settings, order->volume, c->dir.text,
+                         bytes_slice(&password->spec.data), bytes_slice(&credentials->spec.data));
+
+    if (rc == 0)
+        rc = order->action == COPY_SAVE    ? save(c, &r)
+             : order->action == COPY_FETCH ? fetch(c, &r)
+                                           : list(c, &r);
+    restic_close(&r);
+    return rc;
+}
+
+int run_backup(struct errand *e)
+{
+    struct copy *c = copy_of(e);
+    const struct backup_order *order = c->report.order.backup;
+    struct secret password = { 0 }, credentials = { 0 };
+    int rc = order == NULL ? ERR_MALFORMED : await_secret(e, &order->password_id, &password);
+
+    c->taken_at = 0;
+    baseline_clear(&c->baseline);
+    btrfs_snapshot_remove(c->dir.text);
+    if (rc == 0)
+        rc = await_secret(e, &order->credentials_id, &credentials);
+    if (rc == 0)
+        rc = tree_remove(c->dir.text); /* of an attempt that was cut short */
+    if (rc == 0)
+        rc = dir_make(c->dir.text, 0700);
+    if (rc == 0)
+        rc = use_repository(c, &password, &credentials);
+    fields_deinit(&secret_type, &password);
+    fields_deinit(&secret_type, &credentials);
+    return rc;
+}

@@ -1,0 +1,14 @@
+/* node/volumes/btrfs.h - A volume as a crash could have left it, without a copy or a freeze. Blocks. */
+#ifndef NODE_VOLUMES_BTRFS_H
+#define NODE_VOLUMES_BTRFS_H
+
+#include <stdbool.h>
+
+/* For the thread of an errand, which it leaves in a mount namespace of its own: there `dir`/data shows a
+ * snapshot of `data_dir`. False: it is not on btrfs, has subvolumes, or the snapshot has failed. */
+bool btrfs_snapshot(const char *data_dir, const char *dir);
+
+/* If there is one; also that of a daemon that was killed. */
+void btrfs_snapshot_remove(const char *dir);
+
+#endif /* NODE_VOLUMES_BTRFS_H */

@@ -1,0 +1,34 @@
+/* node/volumes/restic.h - Runs restic on the repository of one volume: docs/decisions/restic.md. Blocks.
+ *
+ * Secrets are files in memory, which restic and ssh open through /proc. */
+#ifndef NODE_VOLUMES_RESTIC_H
+#define NODE_VOLUMES_RESTIC_H
+
+#include "base/sys/file.h"
+#include "node/object/volume_backup.h"
+#include "node/volumes/errand.h"
+
+struct restic {
+    struct errand *errand;
+    const char *dir; /* in which it runs, and keeps its temporary files */
+    struct path repository;
+    enum repository_kind kind;
+    struct slice server;
+    int password_fd, credentials_fd, host_key_fd;
+};
+
+/* Borrows `s` and `dir`. restic_close() also after an error. Errors are explained in the errand's fault. */
+NODISCARD int restic_open(struct restic *r, struct errand *e, const struct backup_settings *s,
+                          const char *volume, const char *dir, struct slice password,
+                          struct slice credentials);
+void restic_close(struct restic *r);
+
+/* `args` ends with NULL. `output` gets its standard output, unless NULL.
+ *   ERR_NOT_FOUND: there is no repository, as far as restic can tell; -ENOSPC, -EIO, .. */
+NODISCARD int restic_run(const struct restic *r, const char *const *args, struct buf *output);
+
+/* The newest BACKUP_SNAPSHOTS_MAX, or those that `id` names, oldest first. *out is owned, also after an
+ * error. */
+NODISCARD int restic_list(const struct restic *r, const char *id, struct backup_snapshot_list *out);
+
+#endif /* NODE_VOLUMES_RESTIC_H */

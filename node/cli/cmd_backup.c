@@ -134,6 +134,38 @@ static int run_backup(struct invocation *in)
 
 /* --- restore */
 
+static void print_volume(const struct volume *v)
+{
+    (void)printf("  volume %s, which was on ", v->name);
+    printable_put(v->node_name, stdout);
+    if (v->backup.settings == NULL) {
+        (void)printf(", has no backup: put its files back, or `shoal volume abandon %s`\n",
+                     v->name);
+        return;
+    }
+    (void)printf(": `shoal volume restore %s` fetches it from ", v->name);
+    printable_put(v->backup.settings->repository, stdout);
+    (void)putchar('\n');
+}
+
+static void print_missing(const struct store *s)
+{
+    struct store_iter it;
+
+    if (store_count(s, OBJECT_VOLUME) + store_count(s, OBJECT_SERVICE) > 0)
+        (void)puts("Not in this backup; unless a node still has them, services wait for:");
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (v->state != VOLUME_ABANDONED)
+            print_volume(v);
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+        if (service->spec.task.container == NULL)
+            continue;
+        (void)fputs("  image ", stdout);
+        printable_put(service->spec.task.container->image, stdout);
+        (void)printf(" of service %s: load it, unless a registry has it\n", service->spec.name);
+    }
+}
+
 static int upload(struct invocation *in, int fd, const uint8_t key[BACKUP_KEY_LEN])
 {
     char path[PATH_MAX_LEN], text[BACKUP_KEY_TEXT_LEN], header[sizeof(text) + 32], *address;
@@ -184,6 +216,7 @@ static int restore_from(struct invocation *in, int fd)
     if (backup_file_read(fd, key, &b, &why) < 0)
         return refuse_file(in, why.text);
     print_contents(&b);
+    print_missing(b.store);
     result = args_flag(&in->args, "check") ? EXIT_OK : restore(in, fd, key, &b);
     backup_deinit(&b);
     return result;

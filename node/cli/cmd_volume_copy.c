@@ -86,7 +86,7 @@ static int print_outcome(const json_t *v, const char *id)
 }
 
 /* A leader may be elected meanwhile; the move goes on. */
-static json_t *poll_volume(struct invocation *in)
+json_t *poll_volume(struct invocation *in)
 {
     char path[PATH_MAX_LEN + 32], why[256];
 

@@ -7,11 +7,15 @@
 /* Each file's commands. */
 extern const struct command cluster_commands[], node_commands[], service_commands[],
     network_commands[], secret_commands[], image_commands[], container_commands[],
-    volume_commands[], volume_copy_commands[], exec_commands[], run_commands[], system_commands[],
-    chaos_commands[], stack_commands[], https_commands[], backup_commands[], recover_commands[];
+    volume_commands[], volume_copy_commands[], volume_backup_commands[], exec_commands[],
+    run_commands[], system_commands[], chaos_commands[], stack_commands[], https_commands[],
+    backup_commands[], recover_commands[];
 
 /* The containers of this node: `ps`, also as `container ps`. */
 extern const struct option_def ps_options[];
 int run_ps(struct invocation *in);
+
+/* The claim that the first argument names, also during an election. NULL: the error has been printed. */
+json_t *poll_volume(struct invocation *in);
 
 #endif /* NODE_CLI_COMMANDS_H */

@@ -196,6 +196,21 @@ static void print_cluster(struct metrics *m, const struct store *s,
     print_services(m, s);
 }
 
+static void print_backups(struct metrics *m, const struct store *s)
+{
+    static const char name[] = "shoal_volume_backup_timestamp_seconds";
+    struct store_iter it;
+
+    describe(m, name, "gauge", "When the last good backup of a volume was taken; 0: never.");
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        if (v->backup.settings == NULL)
+            continue;
+        PRINT(m, "%s{volume=", name);
+        quote(m, v->name);
+        PRINT(m, "} %" PRIu64 "\n", (uint64_t)v->backup.good_at / NS_PER_S);
+    }
+}
+
 void handle_metrics(struct request *r)
 {
     const struct store *store = request_store(r);
@@ -212,8 +227,10 @@ void handle_metrics(struct request *r)
         print_process(&m);
         print_node(&m, r);
         print_findings(&m, &health);
-        if (store != NULL)
+        if (store != NULL) {
             print_cluster(&m, store, &health);
+            print_backups(&m, store);
+        }
         buf_put_byte(&m.text, '\0');
         rc = buf_error(&m.text);
     }

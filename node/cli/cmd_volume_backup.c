@@ -1,0 +1,234 @@
+/* volume backup, backups and restore. Each begins a job on a node, and waits for it. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/text/parse.h"
+#include "node/cli/commands.h"
+
+#define POLL_US 200000
+
+static const struct option_def repository_options[] = {
+    { .name = "repository",
+      .placeholder = "PLACE",
+      .help = "/DIRECTORY, sftp://USER@HOST[:PORT]//DIRECTORY or s3:https://HOST/BUCKET" },
+    { .name = "password-secret",
+      .placeholder = "SECRET",
+      .help = "secret with the password that encrypts the repository" },
+    { .name = "credentials-secret",
+      .placeholder = "SECRET",
+      .help = "secret with the private key for SFTP, or the credentials file for S3" },
+    { .name = "host-key", .placeholder = "KEY", .help = "public key of the SFTP server" },
+    { .name = "detach", .letter = 'd', .kind = OPTION_FLAG, .help = "do not wait for the result" },
+    OPTIONS_END,
+};
+
+#define KEEP_OPTION(option, text)                                                  \
+    {                                                                              \
+        .name = (option), .kind = OPTION_COUNT, .placeholder = "N", .help = (text) \
+    }
+
+static const struct option_def backup_options[] = {
+    { .include = repository_options },
+    { .name = "schedule",
+      .placeholder = "CRON",
+      .help = "times of further backups, as in crontab(5) and in UTC, or \"@every 6h\"" },
+    { .name = "hook",
+      .placeholder = "COMMAND",
+      .help = "shell command that runs first, in a container that mounts the volume" },
+    KEEP_OPTION("keep-last", "keep the last N backups (default: all are kept)"),
+    KEEP_OPTION("keep-daily", "keep the last backup of each of N days"),
+    KEEP_OPTION("keep-weekly", "keep the last backup of each of N weeks"),
+    KEEP_OPTION("keep-monthly", "keep the last backup of each of N months"),
+    { .name = "off",
+      .kind = OPTION_FLAG,
+      .help = "forget the settings and cancel what runs; the repository stays" },
+    OPTIONS_END,
+};
+
+static const struct option_def backups_options[] = {
+    { .name = "node", .placeholder = "NODE", .help = "node that reads the repository" },
+    { .include = list_options },
+    OPTIONS_END,
+};
+
+static const struct option_def restore_options[] = {
+    { .include = repository_options },
+    { .name = "node", .placeholder = "NODE", .help = "node that gets the volume" },
+    { .name = "replace",
+      .kind = OPTION_FLAG,
+      .help = "restore although the volume has data, which is kept under another name" },
+    OPTIONS_END,
+};
+
+/* Those of a restore come first. */
+static const struct {
+    const char *option, *member;
+    bool is_count;
+} settings[] = {
+    { "repository", "Repository", false },
+    { "password-secret", "PasswordSecret", false },
+    { "credentials-secret", "CredentialsSecret", false },
+    { "host-key", "HostKey", false },
+    { "schedule", "Schedule", false },
+    { "hook", "Hook", false },
+    { "keep-last", "KeepLast", true },
+    { "keep-daily", "KeepDaily", true },
+    { "keep-weekly", "KeepWeekly", true },
+    { "keep-monthly", "KeepMonthly", true },
+};
+#define RESTORE_SETTINGS 4
+
+/* False: the error has been printed. */
+static bool add_settings(const struct invocation *in, size_t count, json_t *body)
+{
+    json_auto_t *all = json_object();
+
+    for (size_t i = 0; i < count; i++) {
+        const char *text = args_text(&in->args, settings[i].option, NULL);
+
+        if (text == NULL)
+            continue;
+        if ((settings[i].is_count &&
+             (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0')) ||
+            json_object_set_new(all, settings[i].member,
+                                settings[i].is_count ? json_integer((json_int_t)leading_uint(text))
+                                                     : json_string(text)) < 0) {
+            (void)fprintf(stderr, "shoal: --%s: invalid value\n", settings[i].option);
+            return false;
+        }
+    }
+    if (json_object_size(all) == 0)
+        return true;
+    if (at(all, "Repository") != NULL && at(all, "PasswordSecret") != NULL)
+        return json_object_set(body, "Settings", all) == 0;
+    (void)fputs(
+        "shoal: settings need --repository and --password-secret, and replace all earlier ones\n",
+        stderr);
+    return false;
+}
+
+/* The volume after the job, owned. NULL: an error has been printed. */
+static json_t *await_job(struct invocation *in, const char *what, const char *id)
+{
+    for (;; (void)usleep(POLL_US)) {
+        json_auto_t *v = poll_volume(in);
+        const char *error = text_at(v, "Backup.LastJobError");
+
+        if (v == NULL)
+            return NULL;
+        if (id[0] != '\0' && strcmp(text_at(v, "Backup.Job.ID"), id) == 0)
+            continue;
+        if (id[0] != '\0' && strcmp(text_at(v, "Backup.LastJob"), id) != 0)
+            error = "it was cancelled, or another has followed it";
+        if (id[0] == '\0' || error[0] == '\0')
+            return json_incref(v);
+        (void)fprintf(stderr, "shoal: the %s of volume %s failed: %s\n", what, text_at(v, "Name"),
+                      error);
+        return NULL;
+    }
+}
+
+static int begin(struct invocation *in, const char *action, const json_t *body, json_t **out)
+{
+    return exit_of(call(in, "POST", body, out, "/volumes/%s/%s",
+                        in_url(in, in->args.positional[0]).text, action));
+}
+
+static int run_backup(struct invocation *in)
+{
+    bool is_off = args_flag(&in->args, "off");
+    json_auto_t *body = json_pack("{s:b}", "Off", is_off), *begun = NULL, *v = NULL;
+
+    if (!add_settings(in, ARRAY_LEN(settings), body))
+        return EXIT_USAGE;
+    if (begin(in, "backup", body, &begun) != EXIT_OK)
+        return EXIT_ERROR;
+    if (is_off || args_flag(&in->args, "detach"))
+        return EXIT_OK;
+    v = await_job(in, "backup", text_at(begun, "ID"));
+    if (v == NULL)
+        return EXIT_ERROR;
+    (void)printf("volume %s is backed up as of %s\n", text_at(v, "Name"),
+                 text_at(v, "Backup.GoodAt"));
+    if (at(v, "Backup.NextAt") != NULL)
+        (void)printf("the next backup is at %s\n", text_at(v, "Backup.NextAt"));
+    return EXIT_OK;
+}
+
+static int run_backups(struct invocation *in)
+{
+    static const char *const titles[] = { "ID", "TIME", "AGE", NULL };
+    json_auto_t *body = json_pack("{s:s}", "Node", args_text(&in->args, "node", ""));
+    json_auto_t *begun = NULL, *v = NULL;
+    const json_t *all;
+    struct listing t;
+    char age[64];
+
+    if (begin(in, "backups", body, &begun) != EXIT_OK ||
+        (v = await_job(in, "list of backups", text_at(begun, "ID"))) == NULL)
+        return EXIT_ERROR;
+    if (text_at(begun, "ID")[0] == '\0')
+        (void)fputs("shoal: a backup or restore is in progress; this list is from before\n",
+                    stderr);
+    all = at(v, "Backup.Snapshots");
+    listing_init(&t, titles);
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *s = json_array_get(all, i);
+
+        listing_addf(&t, "%.8s", text_at(s, "ID"));
+        listing_addf(&t, "%.19sZ", text_at(s, "Time"));
+        listing_add(&t, ago(text_at(s, "Time"), age, sizeof(age)));
+    }
+    listing_print(&t, format_of(in));
+    listing_deinit(&t);
+    return EXIT_OK;
+}
+
+static int run_restore(struct invocation *in)
+{
+    json_auto_t *body = json_pack("{s:s,s:s,s:b}", "Node", args_text(&in->args, "node", ""),
+                                  "Snapshot", in->args.count > 1 ? in->args.positional[1] : "",
+                                  "Replace", args_flag(&in->args, "replace"));
+    json_auto_t *begun = NULL, *v = NULL;
+
+    if (!add_settings(in, RESTORE_SETTINGS, body))
+        return EXIT_USAGE;
+    if (begin(in, "restore", body, &begun) != EXIT_OK)
+        return EXIT_ERROR;
+    if (args_flag(&in->args, "detach"))
+        return EXIT_OK;
+    v = await_job(in, "restore", text_at(begun, "ID"));
+    if (v == NULL)
+        return EXIT_ERROR;
+    (void)printf("volume %s is restored on %s, as of %s\n"
+                 "any data that it had is kept as volume %s.diverged-*\n",
+                 text_at(v, "Name"), text_at(v, "Node"), text_at(v, "Backup.RestoredFrom"),
+                 text_at(v, "Name"));
+    return EXIT_OK;
+}
+
+const struct command volume_backup_commands[] = {
+    { .name = "volume backup",
+      .usage = "VOLUME",
+      .help = "back up a volume now, and set where and when it is backed up",
+      .options = backup_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_backup },
+    { .name = "volume backups",
+      .usage = "VOLUME",
+      .help = "list the backups of a volume",
+      .options = backups_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_backups },
+    { .name = "volume restore",
+      .usage = "VOLUME [BACKUP]",
+      .help = "bring back the data of a volume from its newest backup, or another",
+      .options = restore_options,
+      .min_args = 1,
+      .max_args = 2,
+      .run = run_restore },
+    COMMANDS_END,
+};

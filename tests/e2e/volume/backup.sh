@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# A volume is backed up under a writer, and its cluster is rebuilt on new hosts as docs/volumes.md says.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_volume.sh
+
+need jq restic rsync
+
+# No crash leaves z ahead of a.
+WRITER='cd /data; [ ! -e z ] || exec sleep 1d; echo kept >rows; i=0
+    while :; do i=$((i + 1)); echo $i >>a; echo $i >>z; sleep 0.02; done'
+backup_to() { shoal 1 volume backup --repository "$1" --password-secret "$2" "${@:3}" data; }
+
+mkdir "$WORK/repository"
+cluster_up 2
+make_image
+expect_exit 0 shoal 1 init --advertise-addr eth0
+db_create 1 "$WRITER"
+expect_within 30 test -s "$(data_on 1)/z"
+chown 70:71 "$(data_on 1)"
+expect_exit 0 shoal 1 secret create word - <<<"hidden-word"
+expect_exit 0 shoal 1 secret create other - <<<"another"
+
+say "-- a backup, and what can go wrong"
+expect_error 'it has no repository' shoal 1 volume backup data
+expect_error 'create or mount it' backup_to "$WORK/absent" word
+expect_match_within 30 'no good backup; its backups fail' shoal 1 doctor
+expect_success 'is backed up' backup_to "$WORK/repository" word --schedule '@every 24h' --hook 'echo dumped >/data/dump'
+expect_match_within 30 'volume data has a good backup that is .* old' shoal 1 doctor
+expect_success '^shoal_volume_backup_timestamp_seconds\{volume="data"\} [1-9]' api 1 GET /metrics
+expect_error 'in use by the backups of volume data' shoal 1 secret rm word
+expect_error 'h1 has its data; --replace' shoal 1 volume restore data
+expect_exit 0 shoal 1 backup "$WORK/cluster.backup"
+expect_exit 0 shoal 1 image save -o "$WORK/saved.tar" web:1
+shoal 1 backup-key >"$WORK/key"
+expect_error 'wrong password' backup_to "$WORK/repository" other
+expect_within 30 has_no_copies 1
+! grep -q hidden-word "$WORK/1/log" || fail "the password is in the log"
+
+say "-- on a new host, the service waits for its volume"
+host_kill 1
+expect_exit 0 shoal 2 restore --yes --force --advertise-addr eth0 "$WORK/cluster.backup" <"$WORK/key"
+expect_match 'shoal volume restore data'
+expect_match 'image web:1.* of service db'
+expect_match_within 60 'waiting for volume data' shoal 2 service why db
+[ ! -e "$(data_on 2)" ] || fail "an empty volume was created"
+expect_exit 0 shoal 2 image load -i "$WORK/saved.tar"
+expect_success '^[0-9a-f]{8} ' shoal 2 volume backups data
+expect_success 'is restored on h2' shoal 2 volume restore data
+expect_running 2 db 1
+expect_prints $'kept\ndumped' shoal 2 exec db.1 cat /data/rows /data/dump
+expect_prints 70:71 stat -c %u:%g "$(data_on 2)"
+ahead=$(($(wc -l <"$(data_on 2)/a") - $(wc -l <"$(data_on 2)/z")))
+[ "$ahead" = 0 ] || [ "$ahead" = 1 ] || fail "a is $ahead lines ahead of z"
+expect_success '"kind": *"rows"' shoal 2 volume inspect data
+
+say "-- a restore over data keeps that data"
+echo newer >"$(data_on 2)/rows"
+expect_exit 0 shoal 2 volume restore --replace data
+expect_prints newer cat "$(volumes_of 2)"/data.diverged-*/_data/rows
+expect_match_within 60 '^kept$' shoal 2 exec db.1 cat /data/rows
+expect_within 30 has_no_copies 2

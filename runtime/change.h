@@ -17,4 +17,9 @@ void runtime_container_update(struct runtime *rt, const char *id,
                               const struct container_limits *change, runtime_done done,
                               void *owner);
 
+/* The network namespace that its next start joins.
+ *   ERR_INVALID  the path is too long */
+void runtime_container_set_netns(struct runtime *rt, const char *id, const char *path,
+                                 runtime_done done, void *owner);
+
 #endif /* RUNTIME_CHANGE_H */

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/local/local_impl.h"
+#include "runtime/change.h"
 
 #define ANSWER_NS (20 * NS_PER_S) /* for the managers; enough for an election */
 
@@ -154,6 +155,29 @@ static int take_ports(struct call *call)
     return rc;
 }
 
+/* The namespace is below the run directory, which may be another one than at the creation. */
+static int follow_namespace(struct call *call)
+{
+    const struct standalone *c = call->container;
+    struct runtime *runtime = c->local->cfg.runtime;
+    const char *shared = record_shared_container(&c->record), *path = NULL;
+    const struct container_info *own = standalone_info(c);
+    const struct container_info *other =
+        shared == NULL ? NULL : runtime_container_inspect(runtime, shared);
+    char sandbox[OVERLAY_PATH_MAX];
+
+    if (other != NULL) {
+        path = other->spec->netns_path;
+    } else if (!id_is_none(&c->record.sandbox_id)) {
+        overlay_sandbox_netns(c->local->overlay, &c->record.sandbox_id, sandbox);
+        path = sandbox;
+    }
+    if (own == NULL || path == NULL || strcmp(path, own->spec->netns_path) == 0)
+        return 0;
+    runtime_container_set_netns(runtime, c->record.id, path, call_continue, call);
+    return STEP_WAITS;
+}
+
 static int start_container(struct call *call)
 {
     struct standalone *c = call->container;
@@ -191,7 +215,7 @@ static int try_again(struct call *call)
 
 #define START                                                                             \
     check_shared_network, take_ports, lease, await_answers, save, set_sandbox, set_names, \
-        set_resolver, start_container
+        set_resolver, follow_namespace, start_container
 
 static const struct call_kind start = { STEPS(skip_if_running, reset_policy, START),
                                         STEPS(keep_error, stay_stopped) };

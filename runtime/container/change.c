@@ -77,6 +77,59 @@ void runtime_container_rename(struct runtime *rt, const char *id, const char *na
     container_enqueue_steps(rt, id, &r->op);
 }
 
+/* --- The network namespace */
+
+struct move {
+    struct op op;
+    char wanted[CONTAINER_PATH_LEN_MAX + 2]; /* one that is too long stays too long */
+    char *path;                              /* owned from begin to finish */
+};
+
+static int begin_move(struct op *op)
+{
+    struct move *m = CONTAINER_OF(op, struct move, op);
+
+    if (strlen(m->wanted) > CONTAINER_PATH_LEN_MAX)
+        return fault_set(&op->fault, ERR_INVALID, "network namespace: must be at most %d bytes",
+                         CONTAINER_PATH_LEN_MAX);
+    return str_set(&m->path, m->wanted) < 0 ? fault_system(&op->fault, -ENOMEM, "network namespace")
+                                            : 0;
+}
+
+static int run_move(struct op *op)
+{
+    struct container_record record = op->container->record; /* borrows */
+
+    record.spec.netns_path = CONTAINER_OF(op, struct move, op)->path;
+    return record_write(op->container->state_dir.text, &record, &op->fault);
+}
+
+static void finish_move(struct op *op)
+{
+    struct move *m = CONTAINER_OF(op, struct move, op);
+    struct container_spec *spec = &op->container->record.spec;
+    char *unused = op->err == 0 ? spec->netns_path : m->path;
+
+    if (op->err == 0)
+        spec->netns_path = m->path;
+    str_clear(&unused);
+}
+
+void runtime_container_set_netns(struct runtime *rt, const char *id, const char *path,
+                                 runtime_done done, void *owner)
+{
+    static const struct op_steps steps = { begin_move, run_move, finish_move };
+    struct move *m = calloc(1, sizeof(*m));
+
+    if (m == NULL) {
+        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct fault){ "out of memory" });
+        return;
+    }
+    m->op = (struct op){ .steps = &steps, .done = done, .owner = owner };
+    (void)snprintf(m->wanted, sizeof(m->wanted), "%s", path);
+    container_enqueue_steps(rt, id, &m->op);
+}
+
 /* --- Limits */
 
 #define RESOURCES_JSON_MAX (64 * KIB)

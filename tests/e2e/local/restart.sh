@@ -86,6 +86,10 @@ say "-- the machine shuts down and boots"
 expect_exit 0 docker stop app
 daemon_stop 1 PWR
 boot
-say "-- the power fails"
+say "-- the power fails; the next daemon has another run directory"
+expect_exit 0 docker create --name guest --network container:web web:1 curl -sf http://127.0.0.1/
 host_kill 1
+# shellcheck disable=SC2034 # lib_cluster.sh uses it
+DAEMON_OPTIONS=(--run-dir "$WORK/1/run/moved" --socket "$WORK/1/run/shoal.sock")
 boot
+expect_success '^web ' docker start -a guest

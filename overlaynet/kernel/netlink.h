@@ -65,7 +65,7 @@ NODISCARD int netlink_set_neighbour(struct netlink *nl, uint32_t index, const st
                                     const uint8_t *mac);
 int netlink_delete_neighbour(struct netlink *nl, uint32_t index, const struct ip_addr *addr);
 
-/* An address with the length of its subnet; IPv6 without duplicate detection. */
+/* An address with the route to its subnet; IPv6 without duplicate detection. */
 NODISCARD int netlink_set_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
                                uint8_t bits);
 /* The interface's IPv4 address; none = it has none. */

@@ -3,6 +3,7 @@
 
 #include <linux/fib_rules.h>
 #include <netinet/in.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "base/err.h"
@@ -10,6 +11,30 @@
 #define MARKED_RULE_PRIORITY  5380  /* after the table of local addresses, before the main one */
 #define LAST_RULE_PRIORITY    40000 /* after all that exist from the start */
 #define LOOPBACK_ROUTE_METRIC 1024
+
+/* The route that the kernel adds with a new IPv4 address; unlike with IPv6, it does not add it again
+ * when the address is replaced. */
+static int add_subnet_route(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
+                            uint8_t bits)
+{
+    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_APPEND);
+    struct rtmsg *r = mnl_nlmsg_put_extra_header(h, sizeof(*r));
+    uint32_t own;
+    int rc;
+
+    memcpy(&own, addr->bytes, sizeof(own));
+    r->rtm_family = AF_INET;
+    r->rtm_dst_len = bits;
+    r->rtm_table = RT_TABLE_MAIN;
+    r->rtm_protocol = RTPROT_KERNEL;
+    r->rtm_scope = RT_SCOPE_LINK;
+    r->rtm_type = RTN_UNICAST;
+    mnl_attr_put_u32(h, RTA_DST, own & htonl(UINT32_MAX << (32 - bits)));
+    mnl_attr_put_u32(h, RTA_PREFSRC, own);
+    mnl_attr_put_u32(h, RTA_OIF, index);
+    rc = netlink_request(nl, h);
+    return rc == ERR_EXISTS || rc == -ENETDOWN ? 0 : rc; /* down: it comes with the link */
+}
 
 int netlink_set_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr, uint8_t bits)
 {
@@ -25,7 +50,10 @@ int netlink_set_addr(struct netlink *nl, uint32_t index, const struct ip_addr *a
     if (addr->len == IP6_LEN)
         mnl_attr_put_u32(h, IFA_FLAGS, IFA_F_NODAD | IFA_F_PERMANENT);
     rc = netlink_request(nl, h);
-    return rc == ERR_EXISTS ? 0 : rc;
+    if (rc < 0 && rc != ERR_EXISTS)
+        return rc;
+    return addr->len == IP4_LEN && bits > 0 && bits < 32 ? add_subnet_route(nl, index, addr, bits)
+                                                         : 0;
 }
 
 int netlink_set_route(struct netlink *nl, const struct ip_prefix *to, const struct ip_addr *gateway,

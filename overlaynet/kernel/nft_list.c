@@ -36,6 +36,30 @@ bool nft_has_table(const char *name)
     return nfnetlink_exchange(&r, NULL, NULL) == 0;
 }
 
+static int count_rule(UNUSED const struct nlmsghdr *h, void *ctx)
+{
+    ++*(int *)ctx;
+    return MNL_CB_OK;
+}
+
+int nft_count_rules(const char *table)
+{
+    struct nfnetlink_request r;
+    int count = 0, rc;
+
+    nfnetlink_begin(&r, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETRULE, NFPROTO_INET, NLM_F_DUMP);
+    mnl_attr_put_strz(r.header, NFTA_RULE_TABLE, table);
+    rc = nfnetlink_exchange(&r, count_rule, &count);
+    return rc < 0 ? rc : count;
+}
+
+bool nft_has_lost_rules(const char *table, int count)
+{
+    int now = nft_count_rules(table);
+
+    return now >= 0 && (now < count || count < 0);
+}
+
 /* --- Chains ---------------------------------------------------------------------------------- */
 
 static bool is_text(struct slice text, const char *other)

@@ -1,4 +1,4 @@
-/* overlaynet/kernel/nft_list.h - Reads nf_tables rules of others in the thread's network namespace. */
+/* overlaynet/kernel/nft_list.h - Reads nf_tables rules in the thread's network namespace. */
 #ifndef OVERLAYNET_KERNEL_NFT_LIST_H
 #define OVERLAYNET_KERNEL_NFT_LIST_H
 
@@ -20,5 +20,12 @@ void nft_tables_deinit(struct nft_tables *t);
 
 /* Whether there is a table of that name in the family inet. */
 bool nft_has_table(const char *name);
+
+/* The number of rules in that table; 0 if there is none.  -EINTR (as above), errors of the kernel */
+int nft_count_rules(const char *table);
+
+/* Whether it has fewer than `count`, the result of nft_count_rules() after it was loaded; true if that
+ * was an error. False while it cannot be read. */
+bool nft_has_lost_rules(const char *table, int count);
 
 #endif /* OVERLAYNET_KERNEL_NFT_LIST_H */

@@ -109,25 +109,30 @@ struct ip_prefix uplink_subnet4(const struct uplink *u)
 
 /* --- Bridge ---------------------------------------------------------------------------------- */
 
+int uplink_set_gateways(struct uplink *u)
+{
+    struct ip_addr gateway4 = ip_prefix_at(&u->subnet4, 1);
+    struct ip_addr gateway6 = ip_prefix_at(&u->subnet6, 1);
+    int rc = netlink_set_addr(u->nl, u->bridge, &gateway4, u->subnet4.bits);
+
+    if (rc == 0 && netns_sysctl("ipv6/conf/" EGRESS_BRIDGE "/disable_ipv6", "0") == 0)
+        rc = netlink_set_addr(u->nl, u->bridge, &gateway6, u->subnet6.bits);
+    return rc;
+}
+
 static int make_bridge(struct uplink *u)
 {
     /* Without a fixed one a bridge has the lowest MAC of its ports, and changes it when they come and
      * go: sandboxes would have a wrong neighbour for seconds. */
     static const uint8_t mac[OVERLAY_MAC_LEN] = { 0x02, 's', 'h', 'o', 'a', 'l' };
     struct netlink_link link = { .name = EGRESS_BRIDGE, .mac = mac, .up = true };
-    struct ip_addr gateway4 = ip_prefix_at(&u->subnet4, 1);
-    struct ip_addr gateway6 = ip_prefix_at(&u->subnet6, 1);
     int rc = netlink_add_bridge(u->nl, &link);
 
     if (rc < 0 && rc != ERR_EXISTS)
         return rc;
     u->bridge = netlink_index(u->nl, EGRESS_BRIDGE);
     rc = netlink_set_link(u->nl, u->bridge, &(struct netlink_link){ .mac = mac, .up = true });
-    if (rc == 0)
-        rc = netlink_set_addr(u->nl, u->bridge, &gateway4, u->subnet4.bits);
-    if (rc == 0 && netns_sysctl("ipv6/conf/" EGRESS_BRIDGE "/disable_ipv6", "0") == 0)
-        rc = netlink_set_addr(u->nl, u->bridge, &gateway6, u->subnet6.bits);
-    return rc;
+    return rc < 0 ? rc : uplink_set_gateways(u);
 }
 
 /* The lease of a sandbox of an earlier run is the address that it has. */

@@ -27,6 +27,7 @@ struct uplink {
     bool is_stale;    /* the maps of ports are out of date: the next change rewrites them */
     bool is_settled;  /* the maps have no ports of an earlier run that are to be kept */
     struct buf rules; /* the text of the table that is loaded */
+    int rule_count;   /* of that table in the kernel */
     struct firewalls firewalls;
 };
 
@@ -34,7 +35,10 @@ struct uplink {
 struct ip_addr uplink_addr4(const struct uplink *u, const struct id *sandbox_id);
 struct ip_addr uplink_addr6(const struct uplink *u, const struct ip_addr *addr4);
 
-/* uplink_rules.c: loads the table if it is missing or differs. */
+/* The bridge's addresses, with the routes to their subnets. */
+NODISCARD int uplink_set_gateways(struct uplink *u);
+
+/* uplink_rules.c: loads the table if it is missing, differs or has lost rules. */
 NODISCARD int uplink_load_rules(struct uplink *u, unsigned *changes, struct fault *why);
 
 /* uplink_ports.c */

@@ -62,7 +62,7 @@ static int declare_maps(struct fault *why)
 
 int uplink_load_rules(struct uplink *u, unsigned *changes, struct fault *why)
 {
-    bool is_there = u->rules.len > 0 && nft_has_table(EGRESS_TABLE);
+    bool is_there = u->rules.len > 0 && !nft_has_lost_rules(EGRESS_TABLE, u->rule_count);
     struct buf text;
     int rc;
 
@@ -81,6 +81,7 @@ int uplink_load_rules(struct uplink *u, unsigned *changes, struct fault *why)
             goto out;
         }
         (*changes)++;
+        u->rule_count = nft_count_rules(EGRESS_TABLE);
         buf_deinit(&u->rules);
         u->rules = text;
         buf_init(&text, 0);
@@ -101,6 +102,7 @@ int uplink_check(struct uplink *u, unsigned *changes, struct fault *why)
 
     if (rc < 0)
         return rc;
+    IGNORE(uplink_set_gateways(u)); /* without the bridge, the checks of sandboxes report it */
     rc = forwarding_enable();
     if (rc < 0)
         return fault_system(why, rc,

@@ -234,6 +234,7 @@ static void on_op_done(struct work *work, bool is_cancelled)
         target->loaded = op->hash;
         target->loaded_text = op->text_hash;
         target->loaded_slots = op->plan.slots;
+        target->counts = op->counts;
         if (target->is_dirty && uv_is_active((const uv_handle_t *)&target->services->flush) == 0)
             flush_soon(target->services);
     } else if (op->done == NULL) {
@@ -264,6 +265,8 @@ static struct rules_op *new_op(struct rule_target *target, overlay_done done, vo
     op->done = done;
     op->ctx = ctx;
     op->sockets = target->ports;
+    op->counts = target->counts;
+    op->apply.counts = op->host.counts = &op->counts;
     op->apply.out_netlink = op->host.out_netlink = &op->netlink;
     return op;
 }
@@ -290,7 +293,11 @@ static void flush_target(struct rule_target *target)
     rc = op == NULL        ? -ENOMEM
          : is_host(target) ? services_write_host(target, op)
                            : services_write_sandbox(target, op);
-    if (rc == 0 && op->hash != target->loaded) {
+    if (rc == 0 && (op->hash != target->loaded || target->is_check_due)) {
+        op->apply.is_check = op->host.is_check = op->hash == target->loaded;
+        if (op->apply.is_check)
+            target->is_check_due = false;
+        target->is_dirty = target->is_check_due; /* the check follows the change */
         submit(op);
         return;
     }
@@ -329,12 +336,32 @@ static void on_host_changed(void *ctx)
 {
     struct overlay_services *s = ctx;
 
-    if (s->is_closing || s->host.pending > 0 || !s->has_host_rules || nft_has_table(INGRESS_TABLE))
+    if (s->is_closing || s->host.pending > 0 || !s->has_host_rules ||
+        !nft_has_lost_rules(INGRESS_TABLE, s->host.counts.main))
         return;
     log_info("services", "restoring the rules of published ports");
     s->host.loaded = 0;
     set_dirty(&s->host);
     flush_soon(s);
+}
+
+void services_check(struct overlay_services *s)
+{
+    struct map_iter it = { 0 };
+
+    while (map_next(&s->targets, &it)) {
+        struct rule_target *target = it.value;
+
+        target->is_dirty = target->is_check_due = true;
+    }
+    if (s->has_host_rules)
+        s->host.is_dirty = s->host.is_check_due = true;
+    flush_after(s, 0);
+}
+
+static void on_check(uv_timer_t *timer)
+{
+    services_check(CONTAINER_OF(timer, struct overlay_services, check));
 }
 
 /* `network_id` NULL: all. */
@@ -380,6 +407,9 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
     services_table_init(&s->table, &s->seed);
     map_init(&s->targets, &s->seed, OVERLAY_SANDBOXES_MAX);
     (void)uv_timer_init(cfg->loop, &s->flush);
+    (void)uv_timer_init(cfg->loop, &s->check);
+    s->flush.data = s->check.data = s;
+    (void)uv_timer_start(&s->check, on_check, OVERLAY_RECONCILE_MS, OVERLAY_RECONCILE_MS);
     if (rc == 0 && !cfg->no_ingress) {
         rc = host_watch_new(cfg->loop, on_host_changed, s, &s->watch);
         if (rc < 0)
@@ -411,9 +441,9 @@ static void on_part_closed(void *ctx)
     free(s);
 }
 
-static void on_flush_closed(uv_handle_t *handle)
+static void on_timer_closed(uv_handle_t *handle)
 {
-    on_part_closed(CONTAINER_OF((uv_timer_t *)handle, struct overlay_services, flush));
+    on_part_closed(handle->data);
 }
 
 void overlay_services_close(struct overlay_services *s, void (*done)(void *ctx), void *ctx)
@@ -421,10 +451,11 @@ void overlay_services_close(struct overlay_services *s, void (*done)(void *ctx),
     s->is_closing = true;
     s->closed = done;
     s->closed_ctx = ctx;
-    s->open_parts = s->resolver == NULL ? 3 : 4;
+    s->open_parts = s->resolver == NULL ? 4 : 5;
     worker_close(s->worker, on_part_closed, s);
     host_watch_close(s->watch, on_part_closed, s);
-    uv_close((uv_handle_t *)&s->flush, on_flush_closed);
+    uv_close((uv_handle_t *)&s->flush, on_timer_closed);
+    uv_close((uv_handle_t *)&s->check, on_timer_closed);
     if (s->resolver != NULL)
         resolver_close(s->resolver, on_part_closed, s);
 }

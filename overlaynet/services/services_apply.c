@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "overlaynet/kernel/conntrack.h"
 #include "overlaynet/kernel/forwarding.h"
 #include "overlaynet/kernel/netlink.h"
@@ -123,7 +124,30 @@ static int load(const struct services_apply_sandbox *a, struct fault *why)
     }
     if (a->plan->count > 0)
         remember_resets_for("0");
-    return a->has_text ? load_text(a, why) : 0;
+    if (a->is_whole)
+        a->counts->main = nft_count_rules(VIP_TABLE);
+    if (a->clears_text)
+        a->counts->marks = a->counts->datagrams = 0;
+    if (!a->has_text)
+        return 0;
+    rc = load_text(a, why);
+    a->counts->marks = nft_count_rules(SERVICES_MARKS_TABLE);
+    a->counts->datagrams = nft_count_rules(SERVICES_DATAGRAMS_TABLE);
+    return rc;
+}
+
+static int restore_rules(const struct services_apply_sandbox *a, struct fault *why)
+{
+    struct services_apply_sandbox whole = *a;
+
+    if (!nft_has_lost_rules(VIP_TABLE, a->counts->main) &&
+        (a->clears_text || (!nft_has_lost_rules(SERVICES_MARKS_TABLE, a->counts->marks) &&
+                            !nft_has_lost_rules(SERVICES_DATAGRAMS_TABLE, a->counts->datagrams))))
+        return 0;
+    log_info("services", "restoring the rules in %s", a->netns_path);
+    whole.is_whole = true;
+    whole.has_text = !a->clears_text;
+    return load(&whole, why);
 }
 
 static int apply_inside(const struct services_apply_sandbox *a, struct fault *why)
@@ -134,8 +158,8 @@ static int apply_inside(const struct services_apply_sandbox *a, struct fault *wh
         (void)fault_set(why, rc, "resolver at " OVERLAY_RESOLVER_ADDRESS ": %s", err_text(rc));
         return rc;
     }
-    rc = load(a, why);
-    if (rc == 0 && a->has_text) {
+    rc = a->is_check ? restore_rules(a, why) : load(a, why);
+    if (rc == 0 && (a->has_text || (a->is_check && !a->clears_text))) {
         rc = make_marked_routes(a);
         if (rc < 0)
             (void)fault_set(why, rc, "routes back to gateways: %s", err_text(rc));
@@ -227,9 +251,15 @@ static int renew_flows(const struct services_apply_host *a)
 
 static int load_host(const struct services_apply_host *a, struct fault *why)
 {
-    if (a->contents != NULL && nft_send_keeping(a->contents, a->out_netlink) == 0)
+    bool is_intact = !nft_has_lost_rules(INGRESS_TABLE, a->counts->main);
+    int rc;
+
+    if (is_intact && (a->is_check ||
+                      (a->contents != NULL && nft_send_keeping(a->contents, a->out_netlink) == 0)))
         return 0;
-    return nft_load((const char *)a->rules->ptr, why);
+    rc = nft_load((const char *)a->rules->ptr, why);
+    a->counts->main = nft_count_rules(INGRESS_TABLE);
+    return rc;
 }
 
 int services_apply_host(const struct services_apply_host *a, struct fault *why)

@@ -21,8 +21,17 @@
 #define SERVICES_INGRESS_NETWORKS_MAX 16
 #define SERVICES_RULES_MAX            (64u << 20) /* bytes of one table, as text or as a batch */
 #define SERVICES_MARKS_TABLE          "shoal_gateways"
+#define SERVICES_DATAGRAMS_TABLE      "shoal_datagrams"
+
+/* What the tables of a namespace had when they were loaded: fewer rules mean that another program
+ * has removed some. */
+struct services_rule_counts {
+    int main, marks, datagrams;
+};
 
 struct services_apply_sandbox {
+    struct services_rule_counts *counts; /* read, and updated */
+    bool is_check;                       /* nothing has changed: only restore what is missing */
     const char *netns_path;
     const struct vip_plan *plan;
     bool is_whole;          /* replace the table, not only the contents of its maps */
@@ -44,6 +53,8 @@ struct services_apply_sandbox {
 NODISCARD int services_apply_sandbox(const struct services_apply_sandbox *a, struct fault *why);
 
 struct services_apply_host {
+    struct services_rule_counts *counts; /* as for a sandbox */
+    bool is_check;
     const struct buf *rules;          /* ingress_write_host() */
     const struct nft_batch *contents; /* tried first; NULL: the table must be replaced */
     struct mnl_socket **out_netlink;  /* the caller's, for nft_close() */

@@ -38,6 +38,8 @@ struct rule_target {
     uint64_t loaded;      /* hash of the applied rules; 0 = unknown */
     uint64_t loaded_text; /* that of what only nft(8) can change; 0 also if there is none */
     unsigned loaded_slots;
+    struct services_rule_counts counts;
+    bool is_check_due;
     uint64_t behind;  /* number of the first change that it lacks; 0: none */
     uint64_t loading; /* likewise, of what is being loaded */
 };
@@ -56,7 +58,7 @@ struct overlay_services {
     size_t neighbour_count;
     struct ingress_udp_target *udp; /* that published UDP ports lead to */
     size_t udp_count;
-    uv_timer_t flush;
+    uv_timer_t flush, check;
     uint64_t flushed_ms; /* when the last flush was, by the loop's clock */
     uint64_t changes;    /* counted */
     uint64_t awaited;    /* on_applied is called when this one and all before it are in force */
@@ -77,6 +79,7 @@ struct rules_op {
     struct mnl_socket *netlink; /* that a batch was sent through */
     struct vip_plan plan;
     uint64_t hash, text_hash;
+    struct services_rule_counts counts;
     char path[OVERLAY_PATH_MAX];
     struct services_apply_sandbox apply;
     struct resolver_sockets sockets;
@@ -97,6 +100,9 @@ struct rules_op {
  * -ENOMEM */
 NODISCARD int services_write_sandbox(struct rule_target *b, struct rules_op *op);
 NODISCARD int services_write_host(struct rule_target *b, struct rules_op *op);
+
+/* Restores the rules and routes that other programs have removed; a timer calls it. */
+void services_check(struct overlay_services *s);
 
 /* Those whose names and virtual IPs the sandbox has; `out` has room for OVERLAY_ATTACHMENTS_MAX. */
 size_t services_named_networks(const struct rule_target *target, struct id *out);

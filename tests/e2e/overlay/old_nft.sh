@@ -28,6 +28,10 @@ say "-- the rules return after a flush"
 host 1 nft flush ruleset
 ports_answer 'tcp dport 8080'
 
+say "-- and after chains were emptied"
+host 1 nft 'flush chain inet shoal_egress from_outside; flush table inet shoal_ingress'
+ports_answer 'tcp dport 8080'
+
 say "-- a newer nft takes over"
 daemon_stop 1 TERM
 daemon_return 1

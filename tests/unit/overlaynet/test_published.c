@@ -1,17 +1,21 @@
 /* Published ports of a real host, in front of real sandboxes: who answers, and whose address it
  * sees. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/rules/ingress.h"
+#include "overlaynet/services/services_impl.h"
 #include "support_sandboxes.h"
+#include "tests/support/loop.h"
 #include "tests/support/unit.h"
 
 #define WORLD4   "192.0.2.10"
@@ -278,6 +282,61 @@ TEST(test_a_change_keeps_the_table_and_restores_a_missing_one)
     sandboxes_stop(&server);
 }
 
+/* Whether a shell command succeeds in a sandbox; NULL: in the host. */
+static bool succeeds(const struct id *sandbox, const char *command)
+{
+    int netns = sandbox == NULL ? -1 : sandboxes_open_netns(sandbox), home = -1, status;
+
+    if (netns >= 0)
+        assert_int_equal(netns_enter(netns, &home), 0);
+    status = system(command); /* NOLINT(cert-env33-c): fixed commands */
+    if (netns >= 0) {
+        netns_leave(home);
+        (void)close(netns);
+    }
+    return status == 0;
+}
+
+/* A reconciliation passes over a sandbox whose last one has not been reported yet. */
+static bool is_repaired(const struct id *sandbox, const char *command)
+{
+    overlay_reconcile(sandboxes.overlay);
+    return succeeds(sandbox, command);
+}
+
+TEST(test_rules_and_routes_that_were_removed_come_back)
+{
+    static const struct {
+        const struct id *sandbox;
+        const char *remove, *is_there;
+    } rows[] = {
+        { NULL, "ip route del 10.78.0.0/24", "ip route | grep -q ^10.78.0.0/24" },
+        { NULL, "ip -6 route del fd78::/64", "ip -6 route | grep -q ^fd78::/64" },
+        { NULL, "nft flush table inet " INGRESS_TABLE,
+          "nft list table inet " INGRESS_TABLE " | grep -q dnat" },
+        { &sandboxes.carol_id, "ip route del 10.78.0.0/24", "ip route | grep -q ^10.78.0.0/24" },
+        { &sandboxes.carol_id, "ip rule del priority 5380", "ip rule | grep -q ^5380" },
+        { &sandboxes.carol_id, "nft flush table inet " SERVICES_MARKS_TABLE,
+          "nft list table inet " SERVICES_MARKS_TABLE " | grep -q 'mark set'" },
+        { &sandboxes.carol_id, "nft flush table inet " VIP_TABLE,
+          "nft list table inet " VIP_TABLE " | grep -q 127.0.0.11" },
+    };
+    struct server server;
+
+    sandboxes_need();
+    sandboxes_serve(&server, &sandboxes.carol_id, SOCK_STREAM);
+    publish(IPPROTO_TCP);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        print_message("%s\n", rows[i].remove);
+        assert_true(succeeds(rows[i].sandbox, rows[i].remove));
+        assert_false(succeeds(rows[i].sandbox, rows[i].is_there));
+        services_check(sandboxes.services);
+        LOOP_UNTIL(&sandboxes.loop, 20, is_repaired(rows[i].sandbox, rows[i].is_there));
+    }
+    check_all(/*over_udp=*/false);
+    sandboxes_stop(&server);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +344,7 @@ int main(void)
         cmocka_unit_test(test_the_interface_is_no_way_into_the_host),
         cmocka_unit_test(test_published_udp_port_keeps_the_client_s_address_too),
         cmocka_unit_test(test_a_change_keeps_the_table_and_restores_a_missing_one),
+        cmocka_unit_test(test_rules_and_routes_that_were_removed_come_back),
     };
 
     return cmocka_run_group_tests_name("published", tests, set_up, sandboxes_tear_down);

@@ -138,6 +138,33 @@ int admit_resolve(const struct store *s, unsigned kind, const char *reference,
 
 /* --- Nodes */
 
+#define MANAGERS_MAX 32 /* Raft takes no more members */
+
+static int check_room_for_manager(struct admit *a)
+{
+    if (nodes_count_managers(a->store) < MANAGERS_MAX)
+        return 0;
+    return refuse(a, ERR_INVALID, "a cluster has at most %d managers; demote one first",
+                  MANAGERS_MAX);
+}
+
+static int check_may_demote(struct admit *a, const struct node *n)
+{
+    struct store_iter it;
+
+    if (nodes_count_managers(a->store) == 1)
+        return refuse(a, ERR_INVALID, "attempting to demote the last manager of the swarm");
+    if (n->status.state != NODE_READY)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, other)
+        if (other->spec.role == ROLE_MANAGER && other->status.state == NODE_READY &&
+            !id_equal(&other->id, &n->id))
+            return 0;
+    return refuse(a, ERR_INVALID,
+                  "cannot demote %s: no other manager is ready; start one, or promote another node",
+                  node_name(n));
+}
+
 int admit_node_join(struct admit *a, const struct node *node)
 {
     struct node new = *node; /* borrowed */
@@ -146,6 +173,8 @@ int admit_node_join(struct admit *a, const struct node *node)
         return refuse(a, ERR_REMOVED, "node %s was removed from the cluster", node->id.text);
     if (node->spec.role == ROLE_MANAGER && check_stores_volumes(a, node) < 0)
         return ERR_CONFLICT;
+    if (node->spec.role == ROLE_MANAGER && check_room_for_manager(a) < 0)
+        return ERR_INVALID;
     new.spec_since = 1;
     return transaction_create(a->out, OBJECT_NODE, node_object(&new));
 }
@@ -162,11 +191,10 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
     rc = check_spec_version(a, &n->version, n->spec_since, version);
     if (rc < 0)
         return rc;
-    if (n->spec.role == ROLE_MANAGER && spec->role == ROLE_WORKER &&
-        nodes_count_managers(a->store) == 1)
-        return refuse(a, ERR_INVALID, "attempting to demote the last manager of the swarm");
+    if (n->spec.role == ROLE_MANAGER && spec->role == ROLE_WORKER)
+        rc = check_may_demote(a, n);
     if (n->spec.role == ROLE_WORKER && spec->role == ROLE_MANAGER)
-        rc = check_may_promote(a, n);
+        rc = check_room_for_manager(a) < 0 ? ERR_INVALID : check_may_promote(a, n);
     if (rc == 0)
         rc = fields_copy(&node_type, n, &copy);
     if (rc < 0)
@@ -180,7 +208,8 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
     return rc;
 }
 
-/* Its tasks are orphaned; its certificate is rejected until it expires. */
+/* Its tasks are orphaned; it is rejected for good, because a former manager can renew its own
+ * certificate. */
 int admit_node_remove(struct admit *a, const struct id *id, enum admit_force force)
 {
     const struct node *n = store_node(a->store, id);

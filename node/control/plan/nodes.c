@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#define FIRST_CONTACT_NS (600 * NS_PER_S) /* a join gives up after a tenth of it */
+
 struct heard {
     enum control_hearing what;
     mono_ns since;
@@ -162,10 +164,27 @@ static void assign_raft_id(struct plan *p, const struct node *seen)
         p->err = -ENOMEM;
 }
 
+/* Whether the node was admitted long ago and has never been heard of. The leader must have listened
+ * all that time, because the clocks of managers differ. */
+static bool has_failed_to_join(const struct liveness *l, struct plan *p, const struct node *n)
+{
+    mono_ns listened = mono_after(l->started, FIRST_CONTACT_NS);
+    wall_ns due = n->created_at + (wall_ns)FIRST_CONTACT_NS;
+
+    if (n->status.state != NODE_UNKNOWN || omap_get(&l->by_node, id_slice(&n->id)) != NULL ||
+        (n->spec.role == ROLE_MANAGER && nodes_count_managers(p->store) == 1))
+        return false;
+    if (p->now.mono < listened)
+        p->deadline = MIN(p->deadline, listened);
+    else if (p->now.wall < due)
+        plan_wake_at(p, due);
+    return p->now.mono >= listened && p->now.wall >= due;
+}
+
 bool nodes_reconcile(struct liveness *l, struct plan *p)
 {
     struct objects_view nodes = plan_all(p, OBJECT_NODE);
-    bool changed = false;
+    bool changed = false, has_removed = false;
 
     for (size_t i = 0; i < nodes.count; i++) {
         const struct node *n = object_node(nodes.items[i]);
@@ -173,6 +192,12 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         enum node_state state = state_of(l, p, n, &at);
         struct id id = n->id;
 
+        if (!has_removed && has_failed_to_join(l, p, n)) { /* one a turn: a manager must remain */
+            plan_remove(p, OBJECT_NODE, &id);
+            (void)plan_create_as(p, OBJECT_REMOVAL, &id); /* p->err says if it failed */
+            has_removed = true;
+            continue;
+        }
         if (at != MONO_NEVER && at > p->now.mono)
             p->deadline = MIN(p->deadline, at);
         assign_raft_id(p, n);

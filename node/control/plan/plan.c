@@ -157,16 +157,24 @@ struct object *plan_edit(struct plan *p, unsigned kind, const struct id *id)
 
 struct object *plan_create(struct plan *p, unsigned kind)
 {
-    struct object *object = object_new(kind);
     uint8_t bits[ID_RANDOM_LEN];
+    struct id id;
+
+    prng_bytes(p->rng, bits, sizeof(bits));
+    id = id_from_random(bits);
+    return plan_create_as(p, kind, &id);
+}
+
+struct object *plan_create_as(struct plan *p, unsigned kind, const struct id *id)
+{
+    struct object *object = object_new(kind);
     struct plan_entry *e;
 
     if (object == NULL) {
         p->err = -ENOMEM;
         return NULL;
     }
-    prng_bytes(p->rng, bits, sizeof(bits));
-    object->id = id_from_random(bits);
+    object->id = *id;
     object->created_at = object->updated_at = p->now.wall;
     e = add(p, kind, &object->id, CHANGE_CREATE, object);
     return e == NULL ? NULL : e->object;

@@ -47,6 +47,8 @@ struct object *plan_edit(struct plan *p, unsigned kind, const struct id *id);
 
 /* A new object with a fresh id, all else zero. NULL: no memory. */
 struct object *plan_create(struct plan *p, unsigned kind);
+/* The same with an id that no object of that kind has. */
+struct object *plan_create_as(struct plan *p, unsigned kind, const struct id *id);
 void plan_remove(struct plan *p, unsigned kind, const struct id *id);
 
 #define PLAN_TYPED(KIND, number, type, text)                                                    \

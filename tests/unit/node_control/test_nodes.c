@@ -1,4 +1,6 @@
 /* Nodes: the version that clients update the spec with, and the part of managers in Raft. */
+#include <string.h>
+
 #include "base/err.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
@@ -156,6 +158,81 @@ TEST(test_a_node_with_a_full_disk_keeps_its_tasks_and_gets_no_more)
     world_deinit(&w);
 }
 
+static int set_role(struct world *w, const struct id *id, enum node_role role)
+{
+    uint64_t version = store_node(w->store, id)->version.index;
+    int rc = world_apply(
+        w, admit_node_update(world_admit(w), id, version, &(struct node_spec){ .role = role }));
+
+    (void)world_settle(w);
+    return rc;
+}
+
+/* A node that is admitted, and of which nothing has been heard since. */
+static int join(struct world *w, uint8_t number, enum node_role role, struct id *out)
+{
+    const uint8_t bits[ID_RANDOM_LEN] = { number };
+    struct node n = { .id = id_from_random(bits), .spec.role = role };
+    int rc = world_apply(w, admit_node_join(world_admit(w), &n));
+
+    *out = n.id;
+    (void)world_settle(w);
+    return rc;
+}
+
+TEST(test_the_only_running_manager_is_not_demoted)
+{
+    struct world w;
+    struct id other;
+
+    world_init(&w, 1);
+    assert_int_equal(join(&w, 1, ROLE_MANAGER, &other), 0);
+    assert_int_equal(set_role(&w, &w.nodes[0], ROLE_WORKER), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "no other manager is ready"));
+    control_heard(w.control, &other, CONTROL_ALIVE, w.now);
+    (void)world_settle(&w);
+    assert_int_equal(set_role(&w, &w.nodes[0], ROLE_WORKER), 0);
+    world_deinit(&w);
+}
+
+TEST(test_the_node_of_a_failed_join_is_removed)
+{
+    struct id worker, manager, slow;
+    struct world w;
+
+    world_init(&w, 1);
+    world_advance(&w, 3600 * SECOND);
+    assert_int_equal(join(&w, 1, ROLE_WORKER, &worker), 0);
+    assert_int_equal(join(&w, 2, ROLE_MANAGER, &manager), 0);
+    assert_int_equal(join(&w, 3, ROLE_WORKER, &slow), 0);
+    world_advance(&w, 599 * SECOND);
+    (void)world_settle(&w);
+    assert_non_null(store_node(w.store, &worker));
+    control_heard(w.control, &slow, CONTROL_ALIVE, w.now);
+    world_advance(&w, SECOND);
+    (void)world_settle(&w);
+    assert_null(store_node(w.store, &worker));
+    assert_null(store_node(w.store, &manager));
+    assert_non_null(store_removal(w.store, &manager)); /* it may have its certificate */
+    assert_non_null(store_node(w.store, &slow));
+    world_deinit(&w);
+}
+
+TEST(test_no_more_managers_than_raft_takes)
+{
+    struct world w;
+    struct id id;
+
+    world_init(&w, 2);
+    for (uint8_t i = 1; i < 32; i++)
+        assert_int_equal(join(&w, i, ROLE_MANAGER, &id), 0);
+    assert_int_equal(join(&w, 32, ROLE_MANAGER, &id), ERR_INVALID);
+    assert_int_equal(set_role(&w, &w.nodes[1], ROLE_MANAGER), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "at most 32 managers"));
+    assert_int_equal(join(&w, 32, ROLE_WORKER, &id), 0);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -164,6 +241,9 @@ int main(void)
         cmocka_unit_test(test_a_daemon_that_is_stopped_for_a_moment_keeps_its_tasks),
         cmocka_unit_test(test_a_node_with_a_full_disk_keeps_its_tasks_and_gets_no_more),
         cmocka_unit_test(test_a_manager_that_lost_its_log_becomes_another_member_of_raft),
+        cmocka_unit_test(test_the_only_running_manager_is_not_demoted),
+        cmocka_unit_test(test_the_node_of_a_failed_join_is_removed),
+        cmocka_unit_test(test_no_more_managers_than_raft_takes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

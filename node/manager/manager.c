@@ -182,6 +182,7 @@ static int open_parts(struct manager *m, struct fault *why)
         rc = dispatcher_new(&m->dispatcher);
     if (rc < 0)
         return fault_set(why, rc, "%s", err_text(rc));
+    dispatcher_set_node(m->dispatcher, &m->cfg.node_id);
     (void)snprintf(path, sizeof(path), "%s/store", m->cfg.state_dir);
     rc = open_store(m, path, why);
     return rc == ERR_CORRUPT ? replace_store(m, path, why) : rc;

@@ -243,8 +243,6 @@ static void change_role(struct world *w)
 
     if (n == NULL)
         return;
-    if (n->spec.role == ROLE_MANAGER && joins_has_lost_manager(w, manager_store(manager_of(at))))
-        return; /* only nodes that have left might remain as managers */
     spec = n->spec;
     spec.role = spec.role == ROLE_MANAGER ? ROLE_WORKER : ROLE_MANAGER;
     sim_trace_line(&w->trace, w->clock.now, "admin: make %u a %s", computer_by_id(w, &n->id)->index,

@@ -53,6 +53,11 @@ struct dispatcher {
     bool is_due; /* some may: by the sets of changes, or after a HELLO */
 };
 
+void dispatcher_set_node(struct dispatcher *d, const struct id *node)
+{
+    d->members.leader = *node;
+}
+
 int dispatcher_new(struct dispatcher **out)
 {
     struct dispatcher *d = calloc(1, sizeof(*d));

@@ -26,6 +26,9 @@ struct dispatcher_output {
 NODISCARD int dispatcher_new(struct dispatcher **out); /* -ENOMEM */
 void dispatcher_free(struct dispatcher *d);
 
+/* The node that it runs on, which it lists as a manager even after a demotion. Before the first turn. */
+void dispatcher_set_node(struct dispatcher *d, const struct id *node);
+
 /* A node's agent sent HELLO; it is connected until dispatcher_gone.
  *   ERR_FULL (16384 nodes are known), -ENOMEM */
 NODISCARD int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct hello *h);

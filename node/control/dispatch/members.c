@@ -23,6 +23,7 @@ void member_rows_init(struct member_rows *m)
 
 void member_rows_clear(struct member_rows *m)
 {
+    const struct id leader = m->leader;
     for (const struct omap_node *n = omap_first(&m->by_key); n != NULL; n = omap_next(n)) {
         struct member_row *r = omap_value(n);
 
@@ -31,6 +32,7 @@ void member_rows_clear(struct member_rows *m)
     }
     omap_deinit(&m->by_key);
     member_rows_init(m);
+    m->leader = leader;
 }
 
 static struct member_row *add(struct member_rows *m, const char *key)
@@ -88,7 +90,7 @@ int member_rows_update(struct member_rows *m, const struct store *s, const struc
                        const struct omap *nodes)
 {
     const struct derivation rows = {
-        .store = s, .unreachable = unreachable, .ctx = m, .on_row = set
+        .store = s, .unreachable = unreachable, .leader = &m->leader, .ctx = m, .on_row = set
     };
     struct store_iter it;
 

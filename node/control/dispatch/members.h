@@ -11,6 +11,7 @@
 #include "node/store/store.h"
 
 struct member_rows {
+    struct id leader;   /* the node that sends them; may be none */
     struct omap by_key; /* owned; those of removed nodes stay, as `gone` */
     struct list by_serial;
     uint64_t serial; /* of the last change */

@@ -399,6 +399,13 @@ static void offer_cluster(const struct derivation *d)
     offer(d, &(struct assigned){ .key = key, .cluster = &r });
 }
 
+/* A demoted leader leads until another manager can take over. Workers that forgot it before that
+ * would not hear who does. */
+static enum node_role listed_role(const struct derivation *d, const struct node *n)
+{
+    return id_equal(&n->id, d->leader) ? ROLE_MANAGER : n->spec.role;
+}
+
 static void offer_peer(const struct derivation *d, const struct node *n)
 {
     struct peer r = { .id = n->id,
@@ -406,7 +413,7 @@ static void offer_peer(const struct derivation *d, const struct node *n)
                       .link_addrs = n->description.link_addrs,
                       .gossip_addr = n->description.gossip_addr,
                       .data_addrs = n->description.data_addrs,
-                      .role = n->spec.role,
+                      .role = listed_role(d, n),
                       .reachable = is_up(d, &n->id),
                       .stopped = n->description.stopped };
     char key[DISPATCHER_KEY_MAX];

@@ -20,6 +20,7 @@ struct derivation {
     const struct store *store;
     const struct omap *unreachable; /* by gossip: their endpoints are ready only for themselves */
     const struct id *node;
+    const struct id *leader;     /* for dispatcher_member_rows() */
     const struct omap *networks; /* from dispatcher_networks() */
     void *ctx;
     /* Borrows `row`, whose key is set, for the call. A row may come more than once. */

@@ -37,7 +37,16 @@ static bool needs_draining(const struct member *m)
 
 void member_depart(struct member *m, member_done done, void *owner)
 {
-    if (m->departure.done != NULL || !needs_draining(m)) {
+    member_done leave = m->departure.done;
+    void *leave_owner = m->departure.owner;
+
+    if (leave != NULL) { /* the host shuts down meanwhile, and takes the draining over */
+        m->departure.done = done;
+        m->departure.owner = owner;
+        leave(leave_owner, ERR_CLOSED, "the host is shutting down; leave again after its start");
+        return;
+    }
+    if (!needs_draining(m)) {
         done(owner, 0, "");
         return;
     }

@@ -184,6 +184,8 @@ void recover_on_leading(struct member *m);
  * knows a leader. */
 void join_on_manager(struct member *m);
 void join_is_late(struct member *m);
+/* The program stops. While tasks have containers the node stays a member: no one else would remove them. */
+void leave_on_close(struct member *m);
 void leave_on_removed(struct member *m); /* raft has removed this manager */
 
 /* member_volumes.c: keeps m->description.volumes up to date. */

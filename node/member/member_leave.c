@@ -154,6 +154,12 @@ static void on_leave_timer(uv_timer_t *timer)
     }
 }
 
+void leave_on_close(struct member *m)
+{
+    if (m->state == MEMBER_LEAVING && !m->is_closing && has_tasks(m))
+        m->forgets = false;
+}
+
 void leave_on_removed(struct member *m)
 {
     m->leave.is_let_go = true;

@@ -529,5 +529,6 @@ void member_close(struct member *m, void (*on_closed)(void *ctx), void *ctx)
     member_finish(m, ERR_CLOSED, "the daemon is stopping"); /* a join, for example */
     if (m->state == MEMBER_PENDING)
         m->forgets = true; /* an incomplete init or join is undone */
+    leave_on_close(m);
     member_close_parts(m);
 }

@@ -66,6 +66,8 @@ int __wrap_identity_save_membership(const char *dir, const struct identity *id)
         joins_on_grant(c, &id->cert);
     if (rc < 0 || d->loop.dead)
         return rc;
+    if (!c->is_outside && !id->is_member && !list_is_empty(&c->containers))
+        world_fail(d->world, "%u forgets its membership, but keeps containers of tasks", c->index);
     if (c->is_outside)
         c->joined_at = now;
     else if (!id->is_member)
@@ -250,7 +252,7 @@ static void send_signal(struct computer *c, sim_action *handler, const char *wha
 {
     struct daemon *d = c->daemon;
 
-    if (d == NULL || d->member == NULL || d->stopping || joins_is_leaving(c))
+    if (d == NULL || d->member == NULL || d->stopping)
         return;
     sim_trace_line(&c->world->trace, c->world->clock.now, "%u: is asked to %s", c->index, what);
     d->stopping = true;

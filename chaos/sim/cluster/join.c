@@ -148,17 +148,6 @@ static const struct node *abandoned_node(const struct world *w, const struct sto
     return NULL;
 }
 
-bool joins_has_lost_manager(const struct world *w, const struct store *s)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (n->spec.role == ROLE_MANAGER && n->status.state == NODE_DOWN &&
-            computer_by_id(w, &n->id) == NULL)
-            return true;
-    return false;
-}
-
 const char *joins_unsettled(const struct world *w, const struct store *s)
 {
     for (unsigned i = 0; i < w->computer_count; i++)
@@ -309,11 +298,6 @@ static bool can_spare_manager(struct world *w)
 
     return leader != NULL && w->options.roles == 0 && manager_voter_count(leader) >= 3 &&
            joins_unsettled(w, manager_store(leader)) == NULL;
-}
-
-bool joins_is_leaving(const struct computer *c)
-{
-    return c->world->joins->joiners[c->index].is_leaving;
 }
 
 void joins_leave(struct computer *c)

@@ -217,8 +217,6 @@ void operators_verify(struct world *w, struct daemon *d);
 void joins_init(struct world *w);
 void joins_begin(struct computer *c, uint64_t within_ms);
 void joins_leave(struct computer *c); /* if it can be spared; it joins again later */
-bool joins_has_lost_manager(const struct world *w, const struct store *s); /* by role only */
-bool joins_is_leaving(const struct computer *c);
 void joins_deinit(struct world *w);
 void joins_tidy(struct world *w); /* one step in removing what failed commands have left */
 void joins_on_store(struct world *w, const struct store *s);

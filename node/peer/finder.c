@@ -1,5 +1,7 @@
 #include "node/peer/finder.h"
 
+#include <string.h>
+
 void finder_init(struct finder *f)
 {
     *f = (struct finder){ .deadline = MONO_NEVER };
@@ -16,8 +18,13 @@ static size_t find(const struct finder *f, const struct id *manager)
 
 void finder_add(struct finder *f, const struct id *manager)
 {
-    if (find(f, manager) < f->manager_count || f->manager_count == FINDER_MANAGERS_MAX)
+    if (find(f, manager) < f->manager_count)
         return;
+    if (f->manager_count ==
+        FINDER_MANAGERS_MAX) { /* twice what a cluster has: most are former ones */
+        f->manager_count--;
+        memmove(&f->managers[0], &f->managers[1], f->manager_count * sizeof(*f->managers));
+    }
     f->managers[f->manager_count++] = *manager;
     if (f->state == FINDER_IDLE)
         f->deadline = 0;

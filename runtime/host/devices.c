@@ -10,7 +10,7 @@
 #include "base/sys/file.h"
 #include "runtime/host/cdi.h"
 
-#define DEPTH_MAX 8
+#define DEPTH_MAX 16
 
 /* Devices at or below `source`. */
 struct mapping {
@@ -51,8 +51,8 @@ static int add_mapped(struct mapping *m, const struct stat *st)
 {
     struct device_node *n;
 
-    if (S_ISDIR(st->st_mode) && st->st_dev == m->file_system && m->depth < DEPTH_MAX)
-        return dir_each(m->source, add_entry, m);
+    if (S_ISDIR(st->st_mode) && st->st_dev == m->file_system)
+        return m->depth < DEPTH_MAX ? dir_each(m->source, add_entry, m) : -ELOOP;
     if (!is_device(st))
         return 0;
     if (m->out->nodes.count >= DEVICE_EDITS_MAX)
@@ -90,6 +90,10 @@ static int add_path(struct mapping m, struct fault *f)
     m.file_system = st.st_dev;
     m.target = str_or(m.target, m.source);
     rc = add_mapped(&m, &st);
+    if (rc == -ELOOP)
+        return fault_set(f, ERR_INVALID,
+                         "device \"%.300s\" has more than %d levels of folders; name a deeper one",
+                         m.source, DEPTH_MAX);
     return rc < 0 || m.out->nodes.count == before ? missing(f, m.source, rc) : 0;
 }
 

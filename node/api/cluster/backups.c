@@ -129,10 +129,16 @@ static int check_managers_are_gone(const struct store *s, struct fault *why)
     size_t count = 0;
     int alive;
 
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (n->spec.role == ROLE_MANAGER && n->description.link_addrs.count > 0 &&
-            count < LINK_PROBES_MAX)
-            addresses[count++] = n->description.link_addrs.items[0];
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        if (n->spec.role != ROLE_MANAGER || n->description.link_addrs.count == 0)
+            continue;
+        if (count == LINK_PROBES_MAX)
+            return fault_set(why, ERR_CONFLICT,
+                             "the backup has more than %d managers, too many to ask; make sure "
+                             "that none is running, and use --force",
+                             LINK_PROBES_MAX);
+        addresses[count++] = n->description.link_addrs.items[0];
+    }
     alive = link_probe(addresses, count);
     if (alive < 0)
         return 0;

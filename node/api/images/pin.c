@@ -15,7 +15,7 @@
 #include "node/object/sidecar.h"
 
 #define DIGEST_TEXT_MAX 160
-#define PLATFORMS_MAX   32
+#define PLATFORMS_MAX   256
 
 /* Kept by the request: a change that lost a race is decided again, with the same digest. */
 struct pin {
@@ -27,14 +27,18 @@ struct pin {
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
 };
 
-static void note_platforms(struct pin *p, const char *const *platforms)
+/* False: there are too many. */
+static bool note_platforms(struct pin *p, const char *const *platforms)
 {
-    for (; *platforms != NULL && p->platform_count < PLATFORMS_MAX; platforms++) {
+    for (; *platforms != NULL; platforms++) {
         const char *os = *platforms, *architecture = strchr(os, '/');
-        char(*names)[33] = p->names[p->platform_count];
+        char(*names)[33];
 
         if (architecture == NULL || strncmp(os, "unknown/", 8) == 0)
             continue; /* an attestation */
+        if (p->platform_count == PLATFORMS_MAX)
+            return false;
+        names = p->names[p->platform_count];
         architecture++;
         (void)snprintf(names[0], sizeof(names[0]), "%.*s", (int)strcspn(architecture, "/"),
                        architecture);
@@ -42,6 +46,7 @@ static void note_platforms(struct pin *p, const char *const *platforms)
         p->platforms[p->platform_count++] =
             (struct platform){ .architecture = names[0], .os = names[1] };
     }
+    return true;
 }
 
 static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
@@ -64,9 +69,15 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
         (void)snprintf(warning, sizeof(warning), "the service keeps the image that it has: %s",
                        why);
     } else if (info != NULL) {
+        if (p->next == MAIN_CONTAINER && !note_platforms(p, info->platforms)) {
+            (void)snprintf(warning, sizeof(warning),
+                           "the image has more than %d platforms; name the digest of one of them",
+                           PLATFORMS_MAX);
+            reply_error(r, ERR_INVALID, warning);
+            request_release(r);
+            return;
+        }
         (void)snprintf(p->digests[p->next], DIGEST_TEXT_MAX, "%s", info->digest);
-        if (p->next == MAIN_CONTAINER)
-            note_platforms(p, info->platforms);
         (void)snprintf(warning, sizeof(warning), "%s%s",
                        err < 0 ? "using an image that may be outdated: " : "", why);
     } else {

@@ -312,7 +312,10 @@ static int write_etc(const struct container *c, struct fault *f)
     rc = write_text(c, "hosts", &text, rc, f);
     if (rc == 0)
         rc = write_text(c, "hostname", &text, spec_hostname_text(spec, &text), f);
-    IGNORE(file_read(AT_FDCWD, "/etc/resolv.conf", &resolv)); /* the host may have none */
+    if (rc == 0 && file_read(AT_FDCWD, "/etc/resolv.conf", &resolv) == ERR_TOO_LARGE) /* or none */
+        rc = fault_set(f, ERR_INVALID,
+                       "the host's /etc/resolv.conf is larger than %d KiB; shorten it",
+                       (int)(RESOLV_BYTES_MAX / KIB));
     if (rc == 0)
         rc = write_text(c, "resolv.conf", &text, spec_resolv_text(spec, buf_slice(&resolv), &text),
                         f);

@@ -8,6 +8,10 @@ cd "$(dirname "$0")"
 [ -c /dev/loop-control ] || skip "the kernel lacks loop devices" # a device that containers do not have
 host_up
 on_host sh -ec 'mount -t tmpfs none /run; mkdir /run/cdi; mount -t tmpfs none /dev/shm; echo host >/dev/shm/note'
+echo 'nameserver 127.0.0.1' >"$WORK/resolv.conf"
+on_host sh -ec 'to=$(realpath -m /etc/resolv.conf)
+    case $to in /run/*) install -D /dev/null "$to" ;; esac
+    mount --bind "$0" "$to"' "$WORK/resolv.conf"
 daemon_restart 1 TERM
 mkdir -p "$WORK/devices/sub"
 mknod "$WORK/devices/sub/zero" c 1 5
@@ -86,3 +90,7 @@ expect_error 'not a device node' once --device "$WORK/library" web:1 echo
 expect_error 'unresolvable CDI device nvidia.com/gpu=none' once --gpus device=none web:1 echo
 expect_error 'No such container' once --pid container:none web:1 echo
 expect_error 'IpcMode.*must be' shoal 1 container run --ipc odd web:1 echo
+mkdir -p "$WORK/devices/$(seq -s / 16)"
+expect_error 'more than 16 levels' once --device "$WORK/devices" web:1 echo
+seq -f '# %g' 20000 >>"$WORK/resolv.conf"
+expect_error 'resolv.conf.* 64 KiB' once web:1 echo

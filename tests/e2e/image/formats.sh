@@ -29,6 +29,13 @@ expect_content 1 "$REGISTRY/app:all" native
 expect_exit 0 d service create -d --name app --replicas 0 "$REGISTRY/app:all"
 expect_exit 0 d service inspect app
 expect_json ".[0].Spec.TaskTemplate | (.ContainerSpec.Image | endswith(\"$(digest_of "$index")\")) and (.Placement.Platforms | length) == 3"
+foreign=$(version foreign s390x)
+set_tag many "$(add_index "$(for _ in $(seq 40); do echo "$foreign"; done)" "$native")"
+expect_exit 0 shoal 1 service create -d --name many "$REGISTRY/app:many" busybox sleep 1d
+expect_within 60 running 1 many 1
+expect_exit 0 shoal 1 service rm many
+set_tag most "$(add_index "$(for _ in $(seq 256); do echo "$foreign"; done)" "$native")"
+expect_error 'more than 256 platforms' shoal 1 service create -d "$REGISTRY/app:most"
 expect_error "this host supports only linux/$ARCH" d pull --platform linux/s390x "$REGISTRY/app:all"
 
 expect_exit 0 api 1 POST "/images/create?fromImage=$REGISTRY/app&tag=absent"

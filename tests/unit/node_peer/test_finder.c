@@ -68,6 +68,22 @@ TEST(test_a_leader_that_is_being_asked_is_not_asked_twice)
     assert_false(finder_turn(&f, 5));
 }
 
+TEST(test_a_leader_is_asked_also_when_the_list_is_full)
+{
+    struct id leader = manager(1000);
+    struct finder f;
+
+    finder_init(&f);
+    for (unsigned i = 0; i < FINDER_MANAGERS_MAX; i++) {
+        struct id former = manager(i);
+
+        finder_add(&f, &former);
+    }
+    finder_redirect(&f, &leader, 5);
+    assert_true(finder_turn(&f, 5));
+    assert_true(id_equal(&f.target, &leader));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -75,6 +91,7 @@ int main(void)
         cmocka_unit_test(test_a_redirect_is_followed_at_once),
         cmocka_unit_test(test_the_same_leader_elected_anew_is_asked_again),
         cmocka_unit_test(test_a_leader_that_is_being_asked_is_not_asked_twice),
+        cmocka_unit_test(test_a_leader_is_asked_also_when_the_list_is_full),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/sys/clock.h"
 #include "node/api/http/events.h"
 #include "tests/unit/node_api/support_api.h"
 
@@ -68,7 +69,8 @@ TEST(test_kept_events_are_bounded_by_bytes_and_can_be_read)
     for (int i = 0; i < 200; i++)
         events_daemon_reload(w.api, "setting", value);
     events_daemon_reload(w.api, "setting", "the last");
-    (void)snprintf(path, sizeof(path), "/events?since=1&until=%lld", (long long)time(NULL) + 1);
+    (void)snprintf(path, sizeof(path), "/events?since=1&until=%lld",
+                   (long long)(clock_wall() / (wall_ns)NS_PER_S) + 1);
     a = ask(&w, "GET", path, NULL);
     assert_non_null(strstr(a.body, "the last"));
     assert_true(a.body_len < MIB);

@@ -306,7 +306,11 @@ web_server() { # TEXT
 
 group_dirs() { find /sys/fs/cgroup -maxdepth 4 -type d -path "*$1" 2>/dev/null; }
 group_pids() { group_dirs "$1" | while read -r dir; do find "$dir" -name cgroup.procs -exec cat {} +; done | sort -un; }
-group_kill() { local pid; for pid in $(group_pids "$1"); do kill -9 "$pid" 2>/dev/null || true; done; }
+group_kill() { # with cgroup v1, a frozen process dies only when it is thawed
+    local pid state
+    for pid in $(group_pids "$1"); do kill -9 "$pid" 2>/dev/null || true; done
+    for state in $(group_dirs "$1" | xargs -r -I{} find {} -name freezer.state); do echo THAWED >"$state" || true; done
+}
 group_gone() {
     local dir
     group_kill "$1"

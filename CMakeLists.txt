@@ -394,7 +394,8 @@ target_link_libraries(sim_raft PRIVATE shoal_sim_raft)
 file(GLOB sim_cluster_sources CONFIGURE_DEPENDS chaos/sim/cluster/*.c)
 list(FILTER sim_cluster_sources EXCLUDE REGEX "/memory\\.c$")
 add_executable(sim_cluster ${sim_cluster_sources}
-  chaos/sim/clock.c chaos/sim/disk_mem.c chaos/sim/net.c chaos/sim/program.c chaos/sim/trace.c)
+  chaos/sim/clock.c chaos/sim/disk_mem.c chaos/sim/nat.c chaos/sim/net.c chaos/sim/program.c
+  chaos/sim/trace.c)
 target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_chaos_scenario)
 foreach(function wal_config_defaults setsockopt rows_assign nftw host_address_broadcast link_send

@@ -31,11 +31,7 @@ static void arrive(void *ctx, uint64_t arg)
     struct sim_net *n = p->net;
 
     (void)arg;
-    if (n->is_behind_nat[p->to] && p->from != p->to &&
-        n->clock->now >= n->mapped_until[p->to][p->from])
-        n->lost++;
-    else
-        n->deliver(n->ctx, p->from, p->to, slice_of(p->bytes, p->len));
+    n->deliver(n->ctx, p->from, p->to, slice_of(p->bytes, p->len));
     free(p);
 }
 
@@ -63,7 +59,6 @@ static void launch(struct sim_net *n, unsigned from, unsigned to, struct slice b
 void sim_net_send(struct sim_net *n, unsigned from, unsigned to, struct slice bytes)
 {
     n->sent++;
-    n->mapped_until[from][to] = n->clock->now + SIM_NET_MAPPING_S * NS_PER_S;
     if (n->cut[from][to] || prng_chance(&n->prng, n->loss)) {
         n->lost++;
         return;

@@ -1,5 +1,5 @@
-/* chaos/sim/net.h - A network between numbered endpoints with loss, delay, repetition,
- * partitions and NAT.
+/* chaos/sim/net.h - A network between numbered endpoints with loss, delay, repetition
+ * and partitions.
  *
  * Each direction of each pair is a separate path. Packets are copied. Each one is lost or arrives
  * after its own random delay, so packets may also overtake each other. */
@@ -12,7 +12,7 @@
 #include "base/slice.h"
 #include "chaos/sim/clock.h"
 
-enum { SIM_NET_MAX = 16, SIM_NET_MAPPING_S = 30 };
+enum { SIM_NET_MAX = 16 };
 
 /* Bytes that arrived; borrowed for the call. */
 typedef void sim_net_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes);
@@ -29,8 +29,6 @@ struct sim_net {
 
     bool cut[SIM_NET_MAX][SIM_NET_MAX];
     mono_ns clogged_until[SIM_NET_MAX][SIM_NET_MAX]; /* arrives then at the earliest */
-    bool is_behind_nat[SIM_NET_MAX]; /* gets packets only from those that it has sent to lately */
-    mono_ns mapped_until[SIM_NET_MAX][SIM_NET_MAX];
     uint64_t sent, lost;
 };
 

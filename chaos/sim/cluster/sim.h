@@ -12,6 +12,7 @@
 #include "chaos/sim/cluster/uv.h"
 #include "chaos/sim/cluster/world.h"
 #include "chaos/sim/disk_mem.h"
+#include "chaos/sim/nat.h"
 #include "chaos/sim/net.h"
 #include "chaos/sim/trace.h"
 #include "node/member/member_impl.h"
@@ -108,7 +109,9 @@ struct world {
     struct cluster_result result;
     struct sim_clock clock;
     struct sim_trace trace;
-    struct sim_net net; /* gossip's packets; its cuts are also those of links */
+    struct sim_net net;              /* gossip's packets; its cuts are also those of links */
+    bool is_behind_nat[SIM_NET_MAX]; /* by computer, each with a gateway of its own */
+    struct sim_nat nats[SIM_NET_MAX];
     struct prng adversary, workload, lives, links_prng;
     struct computer computers[COMPUTERS_MAX];
     unsigned computer_count;
@@ -152,6 +155,9 @@ struct daemon *leading_daemon(struct world *w); /* of the highest term; NULL: no
 
 /* --- tcp.c, udp.c */
 int address_of(const struct computer *c, uint16_t port, struct sockaddr *out, int *len);
+/* Computer N has 10.0.0.N, and its gateway, if it has one, 10.0.1.N. */
+enum { GATEWAY_BIT = 0x100 };
+bool passes_gateway(const struct computer *c, const struct computer *peer); /* that of `c` */
 struct computer *computer_at(struct world *w, const struct sockaddr *address);
 void udp_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes);
 void sockets_on_process_gone(struct computer *c, bool kernel_lives);

@@ -185,7 +185,7 @@ static void on_dialled(void *ctx, uint64_t arg)
     if (s->handle == NULL)
         return;
     if (!reaches(s->here, s->there) || !reaches(s->there, s->here) ||
-        (s->there != s->here && s->here->world->net.is_behind_nat[s->there->index])) {
+        passes_gateway(s->there, s->here)) {
         loop_after(&s->here->daemon->loop, NS_PER_S, on_dialled, s, 0);
         return;
     }
@@ -238,6 +238,11 @@ void sockets_deinit(struct world *w)
 
 /* --- Addresses */
 
+bool passes_gateway(const struct computer *c, const struct computer *peer)
+{
+    return c != peer && c->world->is_behind_nat[c->index];
+}
+
 struct computer *computer_at(struct world *w, const struct sockaddr *address)
 {
     const struct sockaddr_in *in = (const void *)address;
@@ -263,7 +268,13 @@ int uv_tcp_getsockname(const uv_tcp_t *handle, struct sockaddr *name, int *namel
 
 int uv_tcp_getpeername(const uv_tcp_t *handle, struct sockaddr *name, int *namelen)
 {
-    return address_of(socket_of(handle)->there, LINK_PORT, name, namelen);
+    const struct sim_socket *s = socket_of(handle);
+    struct sockaddr_in *in = (void *)name;
+    int rc = address_of(s->there, LINK_PORT, name, namelen);
+
+    if (passes_gateway(s->there, s->here))
+        in->sin_addr.s_addr |= htonl(GATEWAY_BIT);
+    return rc;
 }
 
 struct lookup {

@@ -1,9 +1,14 @@
 /* chaos/sim/cluster/udp.c - UDP of <uv.h> over lossy packets: a daemon's one socket, for gossip. */
 #include <arpa/inet.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"
+
+struct header { /* before the bytes of a packet */
+    struct sockaddr_in from, to;
+};
 
 static void on_closing(uv_handle_t *handle)
 {
@@ -38,6 +43,27 @@ int uv_udp_recv_start(uv_udp_t *handle, UNUSED uv_alloc_cb alloc_cb, uv_udp_recv
     return 0;
 }
 
+static void send_packet(struct computer *c, const struct sockaddr *to, const uv_buf_t *bytes)
+{
+    struct world *w = c->world;
+    const struct computer *peer = computer_at(w, to);
+    struct header h;
+    struct buf packet;
+
+    (void)address_of(c, GOSSIP_PORT, (struct sockaddr *)&h.from, &(int){ 0 });
+    memcpy(&h.to, to, sizeof(h.to));
+    if (passes_gateway(c, peer)) {
+        h.from.sin_addr.s_addr |= htonl(GATEWAY_BIT);
+        h.from.sin_port =
+            htons(sim_nat_out(&w->nats[c->index], GOSSIP_PORT, peer->index, w->clock.now));
+    }
+    buf_init(&packet, MIB);
+    CHECK(buf_append(&packet, &h, sizeof(h)) == 0 &&
+          buf_append(&packet, bytes->base, bytes->len) == 0);
+    sim_net_send(&w->net, c->index, peer->index, buf_slice(&packet));
+    buf_deinit(&packet);
+}
+
 int uv_udp_try_send(uv_udp_t *handle, const uv_buf_t bufs[], unsigned nbufs,
                     const struct sockaddr *addr)
 {
@@ -45,24 +71,33 @@ int uv_udp_try_send(uv_udp_t *handle, const uv_buf_t bufs[], unsigned nbufs,
 
     CHECK(nbufs == 1);
     if (!d->loop.dead)
-        sim_net_send(&d->world->net, d->computer->index, computer_at(d->world, addr)->index,
-                     slice_of(bufs[0].base, bufs[0].len));
+        send_packet(d->computer, addr, &bufs[0]);
     return (int)bufs[0].len;
+}
+
+/* An address behind a gateway has no route from outside. */
+static bool gets_in(struct world *w, unsigned from, unsigned to, const struct sockaddr_in *address)
+{
+    return !passes_gateway(&w->computers[to], &w->computers[from]) ||
+           ((ntohl(address->sin_addr.s_addr) & GATEWAY_BIT) != 0 &&
+            sim_nat_in(&w->nats[to], ntohs(address->sin_port), from, w->clock.now) == GOSSIP_PORT);
 }
 
 void udp_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes)
 {
     struct world *w = ctx;
     struct daemon *d = w->over ? NULL : w->computers[to].daemon;
-    uv_buf_t buf = { .base = unconst(bytes.ptr), .len = bytes.len };
-    struct sockaddr_in sender;
+    struct header h;
+    uv_buf_t buf = { .base = unconst(bytes.ptr + sizeof(h)), .len = bytes.len - sizeof(h) };
     struct sim_loop *before;
 
     if (d == NULL || d->udp == NULL || d->loop.paused_until > w->clock.now)
         return; /* a socket buffer that overflows loses packets as networks do */
-    (void)address_of(&w->computers[from], GOSSIP_PORT, (struct sockaddr *)&sender, &(int){ 0 });
+    memcpy(&h, bytes.ptr, sizeof(h));
+    if (!gets_in(w, from, to, &h.to))
+        return;
     before = loop_enter(&d->loop);
-    d->udp->recv_cb(d->udp, (ssize_t)bytes.len, &buf, (struct sockaddr *)&sender, 0);
+    d->udp->recv_cb(d->udp, (ssize_t)buf.len, &buf, (struct sockaddr *)&h.from, 0);
     loop_leave(before);
     loop_poke(&d->loop);
 }

@@ -259,7 +259,7 @@ static struct world *world_new(const struct cluster_options *o)
     w->founder_count =
         w->computer_count - (unsigned)MIN(o->joiners, (uint64_t)w->computer_count - 1);
     for (unsigned i = 1; i < w->computer_count; i++)
-        w->net.is_behind_nat[i] = w->computer_count - i <= o->nat;
+        w->is_behind_nat[i] = w->computer_count - i <= o->nat;
     for (unsigned i = 0; i < w->computer_count; i++)
         computer_init(w, i);
     checks_init(w);

@@ -51,40 +51,42 @@ void names_learn(struct lab *lab)
     json_decref(services);
 }
 
-/* Which argument names a service or a task. Others may be the same word: an image, a user, a part of
- * the command for `exec`. Returns 0 for none. */
-static size_t find_name(const struct lab *lab, const struct arguments *a)
+/* Whether the word after this option of `exec` or `service VERB` is its value. */
+static bool takes_value(const char *verb, const char *option)
 {
-    bool is_exec = strcmp(arguments_at(a, 0), "exec") == 0;
-    size_t found = 0;
+    static const char *const flags[] = { "--",          "--detach",   "--follow",
+                                         "--force",     "--init",     "--interactive",
+                                         "--pretty",    "--quiet",    "--read-only",
+                                         "--rebalance", "--rollback", "--timestamps",
+                                         "--tty" };
+    const char *letters = strcmp(verb, "logs") == 0 ? "dfiqt" : "diqt";
 
-    if (!is_exec &&
-        (strcmp(arguments_at(a, 0), "service") != 0 || strcmp(arguments_at(a, 1), "create") == 0))
-        return 0;
-    for (size_t i = is_exec ? 1 : 2; i < a->count && !(is_exec && found != 0); i++) {
-        const char *word = arguments_at(a, i), *before = arguments_at(a, i - 1);
-
-        if (is_exec && strncmp(word, STACK "_", strlen(STACK "_")) == 0)
-            break;
-        if (is_of_stack(lab, word, strcspn(word, ".")) && strcmp(before, "-u") != 0 &&
-            strcmp(before, "--user") != 0 && strcmp(before, "--image") != 0)
-            found = i;
-    }
-    return found;
+    if (option[1] != '-')
+        return strlen(option + 1 + strspn(option + 1, letters)) == 1;
+    for (size_t i = 0; i < ARRAY_LEN(flags); i++)
+        if (strcmp(option, flags[i]) == 0)
+            return false;
+    return strchr(option, '=') == NULL && strncmp(option, "--no-", strlen("--no-")) != 0;
 }
 
+/* Operands name services or tasks. Other words may be the same: the value of an option, or a part
+ * of the command for `exec`. */
 void names_translate(const struct lab *lab, const struct arguments *a, struct arguments *out)
 {
-    bool scales =
-        strcmp(arguments_at(a, 0), "service") == 0 && strcmp(arguments_at(a, 1), "scale") == 0;
-    size_t name = find_name(lab, a);
+    bool is_exec = strcmp(arguments_at(a, 0), "exec") == 0, is_value = false;
+    size_t first = is_exec ? 1 : 2;
+    const char *verb = arguments_at(a, first - 1);
+    bool has_names =
+        is_exec || (strcmp(arguments_at(a, 0), "service") == 0 && strcmp(verb, "create") != 0);
 
     for (size_t i = 0; i < a->count; i++) {
         const char *word = arguments_at(a, i);
-        bool prefixed =
-            i > 0 && (i == name || (scales && is_of_stack(lab, word, strcspn(word, "="))));
+        bool is_operand = has_names && i >= first && !is_value && word[0] != '-';
+        bool prefixed = is_operand && is_of_stack(lab, word, strcspn(word, ".="));
 
         arguments_add(out, "%s%s", prefixed ? STACK "_" : "", word);
+        is_value = !is_value && word[0] == '-' && takes_value(verb, word);
+        has_names = has_names && !(is_exec && is_operand);
     }
     out->overflowed |= a->overflowed;
 }

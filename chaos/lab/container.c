@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -77,12 +78,13 @@ pid_t container_process(const struct lab *lab, size_t node, const char *containe
  * Not by `shoal exec`: a client must go on while its node's daemon is killed or stands still. */
 
 struct entry { /* prepared before the fork, since the lab has threads */
-    int process, root, output;
+    int process, root, output, errors;
     uid_t user;
     gid_t group;
     char **env;
     char *argv[4];
     unsigned timeout_ms;
+    struct rlimit file_size; /* its output is a file in the lab's memory */
 };
 
 /* The image's programs get the container's user, and none of root's capabilities. */
@@ -90,6 +92,8 @@ NORETURN static void be_shell(const struct entry *e)
 {
     (void)setsid();
     (void)signal(SIGPIPE, SIG_DFL);
+    (void)signal(SIGXFSZ, SIG_IGN);               /* writes fail instead, without a core file */
+    (void)setrlimit(RLIMIT_FSIZE, &e->file_size); /* fails only if the limit is lower already */
     for (unsigned long capability = 0; prctl(PR_CAPBSET_DROP, capability) == 0;)
         capability++;
     if (prctl(PR_CAPBSET_READ, 0UL) == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) == 0 &&
@@ -106,7 +110,7 @@ NORETURN static void be_parent(const struct entry *e)
     pid_t pid;
 
     (void)setsid(); /* a terminal's Ctrl-C is for the lab */
-    if (dup2(input, 0) != 0 || dup2(e->output, 1) != 1 || dup2(e->output, 2) != 2 ||
+    if (dup2(input, 0) != 0 || dup2(e->output, 1) != 1 || dup2(e->errors, 2) != 2 ||
         setns(e->process, CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWPID) <
             0 ||
         fchdir(e->root) < 0 || chroot(".") < 0)
@@ -142,9 +146,21 @@ static char **environment_of(pid_t container, const struct arguments *more, stru
     return env;
 }
 
-static int run_entry(const struct entry *e, struct buf *output)
+static bool take_output(int fd, struct buf *output)
 {
     char path[64];
+
+    if (lseek(fd, 0, SEEK_END) > (off_t)(output->limit - output->len)) {
+        buf_clear(output);
+        buf_putf(output, "it printed more than %zu MiB", (size_t)(output->limit / MIB));
+        return false;
+    }
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    return file_read(AT_FDCWD, path, output) == 0;
+}
+
+static int run_entry(const struct entry *e, struct buf *output)
+{
     int status = 0;
     pid_t pid = fork();
 
@@ -154,8 +170,12 @@ static int run_entry(const struct entry *e, struct buf *output)
         continue;
     if (pid < 0 || (WIFEXITED(status) && WEXITSTATUS(status) == NOT_STARTED))
         return ERR_UNAVAILABLE;
-    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", e->output);
-    return file_read(AT_FDCWD, path, output) == 0 && status == 0 ? 0 : ERR_UNKNOWN_OUTCOME;
+    if (!take_output(e->output, output))
+        return ERR_UNKNOWN_OUTCOME;
+    if (status == 0) /* a warning can have digits that look like a value */
+        return 0;
+    (void)take_output(e->errors, output); /* it has failed anyway */
+    return ERR_UNKNOWN_OUTCOME;
 }
 
 int container_run(pid_t container, const char *command, const struct arguments *variables,
@@ -170,11 +190,14 @@ int container_run(pid_t container, const char *command, const struct arguments *
     (void)snprintf(line, sizeof(line), "%s", command);
     (void)snprintf(path, sizeof(path), "/proc/%d/root", (int)container);
     buf_init(&text, MIB);
+    e.file_size = (struct rlimit){ output->limit + 1, output->limit + 1 };
     e.env = environment_of(container, variables, &text);
     e.process = (int)syscall(SYS_pidfd_open, container, 0);
     e.root = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     e.output = memfd_create("output", MFD_CLOEXEC);
-    if (e.env != NULL && e.process >= 0 && e.root >= 0 && e.output >= 0 && lstat(path, &st) == 0) {
+    e.errors = memfd_create("errors", MFD_CLOEXEC);
+    if (e.env != NULL && e.process >= 0 && e.root >= 0 && e.output >= 0 && e.errors >= 0 &&
+        lstat(path, &st) == 0) {
         e.user = st.st_uid;
         e.group = st.st_gid;
         rc = run_entry(&e, output);
@@ -182,6 +205,7 @@ int container_run(pid_t container, const char *command, const struct arguments *
     (void)close(e.process); /* handles only, and -1 does no harm */
     (void)close(e.root);
     (void)close(e.output);
+    (void)close(e.errors);
     free(e.env);
     buf_deinit(&text);
     return rc;

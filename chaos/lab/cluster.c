@@ -250,7 +250,7 @@ static int load_archive(struct lab *lab, const char *path, struct fault *why)
     (void)munmap(bytes, (size_t)st.st_size);
     return text[0] == '\0'
                ? 0
-               : fault_set(why, ERR_UNAVAILABLE, "cannot load %s: %s%s", path, text,
+               : fault_set(why, ERR_INVALID, "cannot load %s: %s%s", path, text,
                            strstr(text, "No space") == NULL
                                ? ""
                                : "; give the nodes more room, such as: cluster disk=8g");

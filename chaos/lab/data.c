@@ -72,8 +72,8 @@ int data_clients_make(struct lab *lab, struct fault *why)
 
         if (service == NULL)
             rc = fault_set(why, ERR_INVALID, "data: there is no service '%s'", d->service);
-        else if (needs_containers(d))
-            rc = cluster_post(lab, "/services/create", spec, why);
+        else if (needs_containers(d) && cluster_post(lab, "/services/create", spec, why) < 0)
+            rc = ERR_INVALID; /* such as the name of an image: no network is to blame */
         json_decref(service);
         json_decref(spec);
     }
@@ -85,6 +85,7 @@ int data_clients_make(struct lab *lab, struct fault *why)
 static enum outcome send_request(struct lab *lab, size_t probe, size_t node, const char *command,
                                  const struct data_variables *v, struct buf *output)
 {
+    bool is_get = command == data_of(lab, probe)->commands[DATA_GET];
     struct api_request r = { .timeout_ms = (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS),
                              .answer = output };
     char url[512], why[120] = "", *path, *body;
@@ -107,7 +108,9 @@ static enum outcome send_request(struct lab *lab, size_t probe, size_t node, con
         status = api_call(&r, NULL, why, sizeof(why));
     }
     buf_deinit(&line);
-    if (status >= 200 && status < 300)
+    if (status == 404 && is_get) /* the register is empty */
+        buf_clear(output);
+    if ((status >= 200 && status < 300) || (status == 404 && is_get))
         return OUTCOME_OK;
     if (status < 0)
         buf_putf(output, "\n%s", why);
@@ -123,6 +126,26 @@ static pid_t client_on(struct lab *lab, size_t probe, size_t node)
 
     (void)snprintf(name, sizeof(name), DATA_CLIENT_PREFIX "%s", data_of(lab, probe)->service);
     return host_process_of(lab, node, name);
+}
+
+/* A node that is off or drained has no client. */
+static bool has_client(struct lab *lab, size_t probe, size_t node)
+{
+    return !needs_containers(data_of(lab, probe)) || client_on(lab, probe, node) != 0;
+}
+
+/* The first node from that one on that has a client and no fault; if there is none, that one. */
+static size_t sound_node(struct lab *lab, size_t probe, size_t turn)
+{
+    uint64_t faulted = faulted_nodes(lab);
+
+    for (size_t i = 0; i < lab->node_count; i++) {
+        size_t node = (turn + i) % lab->node_count;
+
+        if ((faulted >> node & 1) == 0 && has_client(lab, probe, node))
+            return node;
+    }
+    return turn % lab->node_count;
 }
 
 static enum outcome run_command(struct lab *lab, size_t probe, size_t node, const char *command,
@@ -225,14 +248,15 @@ static void *keep_listing(void *ctx)
 
     buf_init(&output, OUTPUT_MAX);
     for (size_t turn = 0; !lab->stopping; turn++) {
-        uint64_t faulted = faulted_nodes(lab);
+        for (size_t i = 0; i < lab->scenario->probe_count; i++) {
+            size_t node;
 
-        for (size_t i = 0; i < lab->node_count && faulted >> turn % lab->node_count & 1; i++)
-            turn++;
-        for (size_t i = 0; i < lab->scenario->probe_count; i++)
-            if (lab->scenario->probes[i].kind == PROBE_VALUES &&
-                list_values(lab, i, turn % lab->node_count, &output) != OUTCOME_OK)
-                (void)prepare(lab, i, turn % lab->node_count, &output); /* the next list tells */
+            if (lab->scenario->probes[i].kind != PROBE_VALUES)
+                continue;
+            node = sound_node(lab, i, turn);
+            if (list_values(lab, i, node, &output) != OUTCOME_OK)
+                (void)prepare(lab, i, node, &output); /* the next list tells */
+        }
         lab_sleep(lab, LIST_EVERY_S * NS_PER_S);
     }
     buf_deinit(&output);
@@ -241,117 +265,151 @@ static void *keep_listing(void *ctx)
 
 /* --- Registers: a fresh key after some operations, since a history is checked as a whole */
 
-static enum outcome use_register(struct lab *lab, struct record_op *op, struct prng *p,
-                                 struct buf *output)
+static struct data_variables next_variables(struct lab *lab, size_t probe)
 {
-    static const enum data_verb verbs[] = { DATA_GET, DATA_GET, DATA_SET, DATA_SWAP };
-    struct data_register *state = &lab->registers[op->probe];
-    enum data_verb verb = verbs[prng_below(p, ARRAY_LEN(verbs))];
+    struct data_register *state = &lab->registers[probe];
     struct data_variables v;
-    enum outcome outcome;
-    struct slice answer;
 
     (void)pthread_mutex_lock(&lab->lock);
     v.key = state->ops / OPS_OF_KEY;
     v.value = LEDGER_FIRST + state->ops++;
     v.old = state->last_read;
     (void)pthread_mutex_unlock(&lab->lock);
-    if (verb == DATA_SWAP &&
-        (v.old == 0 || data_of(lab, op->probe)->commands[DATA_SWAP][0] == '\0'))
-        verb = DATA_SET;
-    outcome = perform(lab, op->probe, op->node, verb, &v, output);
+    return v;
+}
+
+static void use_register(struct lab *lab, struct record_op *op, enum data_verb verb,
+                         const struct data_variables *v, struct buf *output)
+{
+    struct slice answer;
+
+    op->outcome = (uint8_t)perform(lab, op->probe, op->node, verb, v, output);
     answer = buf_slice(output);
     op->kind = verb == DATA_GET ? OP_READ : verb == DATA_SET ? OP_SET : OP_CHANGE;
-    op->key = (uint32_t)v.key;
-    op->expected = v.old;
-    op->value = verb == DATA_GET ? ledger_next_value(&answer) : v.value;
+    op->key = (uint32_t)v->key;
+    op->expected = v->old;
+    op->value = verb == DATA_GET ? ledger_next_value(&answer) : v->value;
     while (verb == DATA_SWAP && answer.len > 0 && !op->matched)
-        op->matched = ledger_next_value(&answer) == v.value;
-    (void)pthread_mutex_lock(&lab->lock);
-    if (verb == DATA_GET && outcome == OUTCOME_OK)
-        state->last_read = op->value;
-    (void)pthread_mutex_unlock(&lab->lock);
-    return outcome;
+        op->matched = ledger_next_value(&answer) == v->value;
 }
 
 /* --- A client's turn */
 
-static enum outcome operate(struct lab *lab, size_t probe, unsigned client, struct prng *p,
-                            struct buf *output)
+/* Returns the operation as it was recorded. `v` is for registers. */
+static struct record_op operate(struct lab *lab, size_t probe, size_t client, enum data_verb verb,
+                                struct data_variables v, struct buf *output)
 {
     struct record_op op = { .called = clock_mono(),
                             .probe = (uint16_t)probe,
                             .client = (uint16_t)client,
                             .node = (uint8_t)(client % lab->node_count) };
-    enum outcome outcome = lab->scenario->probes[probe].kind == PROBE_VALUES
-                               ? write_value(lab, &op, output)
-                               : use_register(lab, &op, p, output);
 
-    op.outcome = (uint8_t)outcome;
+    if (verb == DATA_WRITE)
+        op.outcome = (uint8_t)write_value(lab, &op, output);
+    else
+        use_register(lab, &op, verb, &v, output);
     (void)pthread_mutex_lock(&lab->lock);
     op.returned = clock_mono();
     record_op(lab->record, &op);
+    if (verb == DATA_GET && op.outcome == OUTCOME_OK)
+        lab->registers[probe].last_read = op.value;
     (void)pthread_mutex_unlock(&lab->lock);
-    return outcome;
+    return op;
+}
+
+static bool has_swap(const struct lab *lab, size_t probe)
+{
+    return data_of(lab, probe)->commands[DATA_SWAP][0] != '\0';
 }
 
 void data_turn(struct lab *lab, size_t probe, unsigned client, struct prng *p)
 {
+    static const enum data_verb verbs[] = { DATA_GET, DATA_GET, DATA_SET, DATA_SWAP };
+    struct data_variables v = { 0 };
+    enum data_verb verb = DATA_WRITE;
     struct buf output;
 
-    if (needs_containers(data_of(lab, probe)) &&
-        client_on(lab, probe, client % lab->node_count) == 0)
-        return; /* it went down with its node */
+    if (!has_client(lab, probe, client % lab->node_count))
+        return;
+    if (lab->scenario->probes[probe].kind != PROBE_VALUES) {
+        v = next_variables(lab, probe);
+        verb = verbs[prng_below(p, ARRAY_LEN(verbs))];
+    }
+    if (verb == DATA_SWAP && (v.old == 0 || !has_swap(lab, probe)))
+        verb = DATA_SET;
     buf_init(&output, OUTPUT_MAX);
-    (void)operate(lab, probe, client, p, &output); /* it is recorded */
+    (void)operate(lab, probe, client, verb, v, &output); /* it is recorded */
     buf_deinit(&output);
 }
 
-/* --- Before and after the faults */
+/* --- Before the faults
+ *
+ * Each command must have worked once: a wrong command would otherwise pass as an outage. These
+ * functions return the one that has not, or DATA_VERBS. */
 
-/* Each command must have worked once: a wrong command would otherwise pass as an outage. */
-static enum outcome try_step(struct lab *lab, size_t probe, enum data_verb step, struct prng *p,
-                             struct buf *output)
+static enum data_verb try_values(struct lab *lab, size_t probe, size_t node, struct buf *output)
 {
-    if (step == DATA_PREPARE) /* the two loads of one service share it */
-        return probe > 0 && lab->scenario->probes[probe - 1].kind >= PROBE_VALUES &&
-                       data_of(lab, probe - 1) == data_of(lab, probe)
-                   ? OUTCOME_OK
-                   : prepare(lab, probe, 0, output);
-    if (step == DATA_WRITE)
-        return operate(lab, probe, 0, p, output);
-    if (lab->scenario->probes[probe].kind != PROBE_VALUES)
-        return OUTCOME_OK;
-    if (list_values(lab, probe, 0, output) != OUTCOME_OK)
-        return OUTCOME_FAILED;
-    if (lab->ledgers[probe].values[lab->ledgers[probe].count - 1].copies > 0)
-        return OUTCOME_OK;
+    const struct ledger *l = &lab->ledgers[probe];
+
+    if (operate(lab, probe, node, DATA_WRITE, (struct data_variables){ 0 }, output).outcome !=
+        OUTCOME_OK)
+        return DATA_WRITE;
+    if (list_values(lab, probe, node, output) != OUTCOME_OK)
+        return DATA_LIST;
+    for (size_t i = 0; i < l->count; i++)
+        if (l->values[i].copies > 0)
+            return DATA_VERBS;
     buf_put_str(output, "\n(the value that was just written is not in this list)");
-    return OUTCOME_FAILED;
+    return DATA_LIST;
+}
+
+static enum data_verb try_register(struct lab *lab, size_t probe, size_t node, struct buf *output)
+{
+    struct data_variables v = next_variables(lab, probe);
+    struct record_op op = operate(lab, probe, node, DATA_SET, v, output);
+
+    if (op.outcome != OUTCOME_OK)
+        return DATA_SET;
+    op = operate(lab, probe, node, DATA_GET, v, output);
+    if (op.outcome == OUTCOME_OK && op.value != v.value)
+        buf_put_str(output, "\n(this is not the value that was just set)");
+    if (op.outcome != OUTCOME_OK || op.value != v.value)
+        return DATA_GET;
+    if (!has_swap(lab, probe))
+        return DATA_VERBS;
+    v.old = v.value;
+    v.value = next_variables(lab, probe).value;
+    op = operate(lab, probe, node, DATA_SWAP, v, output);
+    if (op.outcome == OUTCOME_OK && !op.matched)
+        buf_put_str(output, "\n(the register had $OLD, but $N was not printed)");
+    return op.outcome == OUTCOME_OK && op.matched ? DATA_VERBS : DATA_SWAP;
 }
 
 static int try_out(struct lab *lab, size_t probe, struct buf *output, struct fault *why)
 {
+    const struct scenario_probe *p = &lab->scenario->probes[probe];
     mono_ns until = mono_after(clock_mono(), lab->scenario->recovery);
+    /* The two loads of one service share it. */
+    bool is_prepared = probe > 0 && p[-1].kind >= PROBE_VALUES && p[-1].data == p->data;
     char text[SAID_MAX + 1];
-    struct prng p;
 
-    prng_init(&p, lab->options->seed);
-    for (enum data_verb step = DATA_PREPARE; step <= DATA_LIST; step++)
-        while (try_step(lab, probe, step, &p, output) != OUTCOME_OK) {
-            if (lab_is_interrupted())
-                return -EINTR;
-            if (clock_mono() > until)
-                return fault_set(
-                    why, ERR_UNAVAILABLE, "'data %s %s' does not work, before any fault: %s",
-                    data_of(lab, probe)->service,
-                    step == DATA_WRITE && lab->scenario->probes[probe].kind != PROBE_VALUES
-                        ? "get/set"
-                        : data_verb_word(step),
-                    said(output, text));
-            lab_sleep(lab, RETRY_MS * NS_PER_MS);
-        }
-    return 0;
+    while (!lab_is_interrupted()) {
+        size_t node = sound_node(lab, probe, 0);
+        enum data_verb failed = DATA_PREPARE;
+
+        is_prepared = is_prepared || prepare(lab, probe, node, output) == OUTCOME_OK;
+        if (is_prepared)
+            failed =
+                (p->kind == PROBE_VALUES ? try_values : try_register)(lab, probe, node, output);
+        if (failed == DATA_VERBS)
+            return 0;
+        if (clock_mono() > until)
+            return fault_set(why, ERR_INVALID, "'data %s %s' does not work, before any fault: %s",
+                             data_of(lab, probe)->service, data_verb_word(failed),
+                             said(output, text));
+        lab_sleep(lab, RETRY_MS * NS_PER_MS);
+    }
+    return -EINTR;
 }
 
 /* HTTP requests move a thread into another network, which the main thread must not. */
@@ -393,24 +451,34 @@ int data_start(struct lab *lab, struct fault *why)
     return rc < 0 || lab->scenario->data_count == 0 ? rc : lab_thread(lab, keep_listing, lab);
 }
 
-static void list_at_end(struct lab *lab, size_t probe, struct buf *output)
+/* --- After the faults */
+
+/* Reads the list, or that register, through one node after the other. Returns whether it could. */
+static bool read_at_end(struct lab *lab, size_t probe, uint64_t key, struct buf *output)
 {
     mono_ns until = mono_after(clock_mono(), lab->scenario->recovery);
+    bool lists = lab->scenario->probes[probe].kind == PROBE_VALUES;
+    struct data_variables v = { .key = key };
     char text[SAID_MAX + 1];
 
-    for (size_t turn = 0; list_values(lab, probe, turn % lab->node_count, output) != OUTCOME_OK;
-         turn++) {
+    for (size_t turn = 0;; turn++) {
+        size_t node = sound_node(lab, probe, turn);
+
+        if (lists ? list_values(lab, probe, node, output) == OUTCOME_OK
+                  : operate(lab, probe, node, DATA_GET, v, output).outcome == OUTCOME_OK)
+            return true;
         if (lab_is_interrupted())
-            return;
-        if (clock_mono() > until) {
-            record_finding(lab->record, RULE_RECOVERY, clock_mono(),
-                           "%s: the values cannot be listed at the end: %s",
-                           data_of(lab, probe)->service, said(output, text));
-            return;
-        }
-        (void)prepare(lab, probe, turn % lab->node_count, output); /* the next list tells */
+            return false;
+        if (clock_mono() > until)
+            break;
+        (void)prepare(lab, probe, node, output); /* the next read tells */
         (void)usleep(RETRY_MS * 1000);
     }
+    record_finding(lab->record, RULE_RECOVERY, clock_mono(), "%s: the %s at the end: %s",
+                   data_of(lab, probe)->service,
+                   lists ? "values cannot be listed" : "registers cannot be read",
+                   said(output, text));
+    return false;
 }
 
 static void *verify_all(void *ctx)
@@ -420,12 +488,15 @@ static void *verify_all(void *ctx)
 
     buf_init(&output, OUTPUT_MAX);
     for (size_t i = 0; i < lab->scenario->probe_count; i++) {
-        if (lab->scenario->probes[i].kind == PROBE_DATA_REGISTER)
+        if (lab->scenario->probes[i].kind == PROBE_VALUES) {
+            (void)read_at_end(lab, i, 0, &output); /* the ledger knows */
+            judge_ledger(lab->record, i, &lab->ledgers[i]);
+        } else if (lab->scenario->probes[i].kind == PROBE_DATA_REGISTER) {
+            for (uint64_t key = 0; key * OPS_OF_KEY < lab->registers[i].ops; key++)
+                if (!read_at_end(lab, i, key, &output))
+                    break;
             judge_data_register(lab->record, i);
-        if (lab->scenario->probes[i].kind != PROBE_VALUES)
-            continue;
-        list_at_end(lab, i, &output);
-        judge_ledger(lab->record, i, &lab->ledgers[i]);
+        }
     }
     buf_deinit(&output);
     return NULL;

@@ -25,42 +25,50 @@ static wall_ns wall_of(struct statx_timestamp t)
     return (wall_ns)t.tv_sec * (wall_ns)NS_PER_S + t.tv_nsec;
 }
 
-/* Whether there is a file below the folder that was made or written before that time. */
-static bool has_file(int parent, const char *path, wall_ns before,
-                     unsigned depth) /* NOLINT(misc-no-recursion): bounded */
+struct survey {
+    wall_ns lab_began, started; /* of the container */
+    bool had_data, has_data, was_written;
+    wall_ns filled; /* the last change before `started` */
+    bool is_quick;  /* ends at the first file that was written */
+};
+
+static void survey_entry(struct survey *s, const struct statx *st)
 {
-    int fd = openat(parent, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+    wall_ns written = wall_of(st->stx_mtime), changed = wall_of(st->stx_ctime);
+    wall_ns born = (st->stx_mask & STATX_BTIME) != 0 ? wall_of(st->stx_btime) : changed;
+
+    if (MIN(born, changed) < s->started)
+        s->filled = MAX(s->filled, changed < s->started ? changed : born);
+    if (!S_ISREG(st->stx_mode) || written < s->lab_began) /* a new volume gets the image's files */
+        return;
+    s->has_data = true;
+    s->had_data = s->had_data || MIN(written, born) < s->started;
+    s->was_written = s->was_written || written >= s->started;
+}
+
+static void survey_path(struct survey *s, int parent, const char *path,
+                        unsigned depth) /* NOLINT(misc-no-recursion): bounded */
+{
     const struct dirent *e;
-    bool found = false;
+    struct statx st;
+    DIR *folder;
+    int fd;
 
+    if (statx(parent, path, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, &st) < 0)
+        return;
+    survey_entry(s, &st);
+    if (!S_ISDIR(st.stx_mode) || depth > DEPTH_MAX)
+        return;
+    fd = openat(parent, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    folder = fd < 0 ? NULL : fdopendir(fd);
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream */
-    while (folder != NULL && !found && (e = readdir(folder)) != NULL) {
-        struct statx st;
-
-        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
-            statx(fd, e->d_name, AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_MTIME | STATX_BTIME, &st) <
-                0)
-            continue;
-        if (S_ISDIR(st.stx_mode))
-            found = depth < DEPTH_MAX && has_file(fd, e->d_name, before, depth + 1);
-        else if (S_ISREG(st.stx_mode))
-            found = wall_of(st.stx_mtime) < before ||
-                    ((st.stx_mask & STATX_BTIME) != 0 && wall_of(st.stx_btime) < before);
-    }
+    while (folder != NULL && !(s->is_quick && s->was_written) && (e = readdir(folder)) != NULL)
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
+            survey_path(s, fd, e->d_name, depth + 1);
     if (folder != NULL)
         (void)closedir(folder); /* read only */
     else if (fd >= 0)
         (void)close(fd);
-    return found;
-}
-
-static bool volume_has_file(const struct host_container *c, size_t volume, wall_ns before)
-{
-    char path[320];
-
-    (void)snprintf(path, sizeof(path), "/proc/%d/root%.255s", (int)c->pid, c->targets[volume]);
-    return has_file(AT_FDCWD, path, before, 0);
 }
 
 static wall_ns start_of(const struct host_container *c)
@@ -73,7 +81,49 @@ static wall_ns start_of(const struct host_container *c)
 }
 
 /* A server fills an empty volume before anyone can look, so the age of the files tells. */
-static void take_volumes(const json_t *mounts, struct host_container *c, struct record_run *run)
+static void look_at_volume(const struct lab *lab, const struct host_container *c,
+                           struct record_volume *v, bool is_first)
+{
+    const struct record *r = lab->record;
+    struct survey s = { .lab_began = r->wall, .started = start_of(c), .is_quick = !is_first };
+    char path[320];
+
+    (void)snprintf(path, sizeof(path), "/proc/%d/root%.255s/.", (int)c->pid, v->target);
+    survey_path(&s, AT_FDCWD, path, 0);
+    v->has_data = v->has_data || s.has_data;
+    v->was_written = s.was_written;
+    if (!is_first)
+        return;
+    v->had_data = s.had_data;
+    v->filled = r->began + (mono_ns)(MAX(s.filled, r->wall) - r->wall);
+}
+
+static bool is_cache(const json_t *labels)
+{
+    const json_t *label = json_object_get(labels, "shoal.volume.cache");
+
+    return strcmp(str_or_empty(json_string_value(label)), "true") == 0;
+}
+
+/* A volume that the node had before the service can have options that no mount names. */
+static bool is_made_unclaimed(const struct lab *lab, size_t node, const char *name)
+{
+    char url[160];
+    struct api_request r = {
+        .socket = lab->nodes[node].socket, .method = "GET", .url = url, .timeout_ms = ASK_MS
+    };
+    json_t *volume = NULL;
+    bool is_so;
+
+    (void)snprintf(url, sizeof(url), "/volumes/%.127s", name);
+    IGNORE(api_call(&r, &volume, NULL, 0)); /* then only the specs tell */
+    is_so = json_object_size(api_at(volume, "Options")) > 0 || is_cache(api_at(volume, "Labels"));
+    json_decref(volume);
+    return is_so;
+}
+
+static void take_volumes(const struct lab *lab, const json_t *mounts,
+                         const struct host_container *c, struct record_run *run)
 {
     for (size_t i = 0; i < json_array_size(mounts) && run->volume_count < RUN_VOLUMES_MAX; i++) {
         const json_t *m = json_array_get(mounts, i);
@@ -81,10 +131,39 @@ static void take_volumes(const json_t *mounts, struct host_container *c, struct 
 
         if (strcmp(api_text(m, "Type"), "volume") != 0 || !json_is_true(api_at(m, "RW")))
             continue;
+        run->volume_count++;
         (void)snprintf(v->name, sizeof(v->name), "%s", api_text(m, "Name"));
-        (void)snprintf(c->targets[run->volume_count], sizeof(c->targets[0]), "%s",
-                       api_text(m, "Destination"));
-        v->has_data = v->had_data = volume_has_file(c, run->volume_count++, start_of(c));
+        (void)snprintf(v->target, sizeof(v->target), "%s", api_text(m, "Destination"));
+        look_at_volume(lab, c, v, true);
+        v->is_unclaimed = is_made_unclaimed(lab, run->node, v->name);
+    }
+}
+
+/* NULL: it is a sidecar's, or the image's. */
+static const json_t *mount_at(const json_t *task, const char *target)
+{
+    const json_t *mounts = api_at(task, "Spec.ContainerSpec.Mounts");
+
+    for (size_t i = 0; i < json_array_size(mounts); i++)
+        if (strcmp(api_text(json_array_get(mounts, i), "Target"), target) == 0)
+            return json_array_get(mounts, i);
+    return NULL;
+}
+
+void run_take_specs(struct record_run *run, const json_t *service, const json_t *task)
+{
+    bool has_slots = api_number(service, "Spec.Mode.Replicated.Replicas") > 1 ||
+                     api_number(service, "Spec.Mode.ReplicatedJob.TotalCompletions") > 1 ||
+                     api_number(service, "Spec.Mode.ReplicatedJob.MaxConcurrent") > 1;
+
+    run->starts_first |= strcmp(api_text(service, "Spec.UpdateConfig.Order"), "start-first") == 0 ||
+                         strcmp(api_text(service, "Spec.RollbackConfig.Order"), "start-first") == 0;
+    for (struct record_volume *v = run->volumes; v < run->volumes + run->volume_count; v++) {
+        const json_t *m = mount_at(task, v->target);
+
+        v->is_unclaimed |= (has_slots && strstr(api_text(m, "Source"), ".Task.Slot") == NULL) ||
+                           is_cache(api_at(m, "VolumeOptions.Labels")) ||
+                           json_object_size(api_at(m, "VolumeOptions.DriverConfig.Options")) > 0;
     }
 }
 
@@ -136,7 +215,7 @@ static void add_container(struct lab *lab, size_t node, const json_t *listed,
                    label(listed, "com.docker.swarm.service.name"));
     (void)snprintf(run.task, sizeof(run.task), "%s", label(listed, "com.docker.swarm.task.id"));
     run.slot = slot_of(label(listed, "com.docker.swarm.task.name"), run.service);
-    take_volumes(api_at(listed, "Mounts"), &c, &run);
+    take_volumes(lab, api_at(listed, "Mounts"), &c, &run);
     if (run.task[0] == '\0' || !is_alive(&c)) /* then its volumes only seemed to be empty */
         return;
     (void)pthread_mutex_lock(&lab->lock);
@@ -183,7 +262,8 @@ static void follow(struct lab *lab, struct host_container *c)
     if (alive)
         run->seen = now;
     for (size_t i = 0; alive && i < run->volume_count; i++)
-        run->volumes[i].has_data = run->volumes[i].has_data || volume_has_file(c, i, INT64_MAX);
+        if (!run->volumes[i].was_written)
+            look_at_volume(lab, c, &run->volumes[i], false);
     if (!alive)
         c->pid = 0;
     (void)pthread_mutex_unlock(&lab->lock);

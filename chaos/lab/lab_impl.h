@@ -43,7 +43,7 @@ struct host_container {
     pid_t pid;      /* of its first process; 0 = unused */
     uint64_t ticks; /* when that started */
     size_t run;     /* in the record */
-    char id[72], targets[RUN_VOLUMES_MAX][256];
+    char id[72];
 };
 
 struct data_register {
@@ -55,6 +55,7 @@ struct lab_node {
     char address[48];    /* "" = none */
     bool leads, manages; /* as managers report it */
     bool is_down;        /* .. */
+    bool is_drained;     /* .. */
     bool was_drained;    /* at some time in this run */
     uint64_t services;   /* bit per service of the record that has a running task here */
     struct host_container containers[HOST_CONTAINERS_MAX]; /* changed only by its watcher */
@@ -108,6 +109,8 @@ void names_translate(const struct lab *lab, const struct arguments *a,
 /* --- hosts.c: containers as the kernel has them. `answers`: the daemon can be asked for new ones. */
 void host_look(struct lab *lab, size_t node, bool answers);
 pid_t host_process_of(struct lab *lab, size_t node, const char *service); /* 0 = none */
+/* What the specs say of the task's volumes. Under the lock. */
+void run_take_specs(struct record_run *run, const json_t *service, const json_t *task);
 
 /* --- opinion.c */
 NODISCARD int opinions_start(struct lab *lab);
@@ -120,7 +123,8 @@ NODISCARD int data_verify(struct lab *lab, struct fault *why); /* after the clie
 
 /* --- container.c */
 /* Runs `sh -c command` beside that first process, with more variables ("NAME=value"); appends what it
- * prints.  ERR_UNAVAILABLE (it did not start), ERR_UNKNOWN_OUTCOME (it failed, or took too long) */
+ * prints, to standard error only if it fails.
+ *   ERR_UNAVAILABLE (it did not start), ERR_UNKNOWN_OUTCOME (it failed, or took too long) */
 NODISCARD int container_run(pid_t container, const char *command, const struct arguments *variables,
                             unsigned timeout_ms, struct buf *output);
 

@@ -132,7 +132,7 @@ static bool may_run(const json_t *task)
     return should_run(task) || strcmp(api_text(task, "DesiredState"), "complete") == 0;
 }
 
-/* That have or had a task of the service. */
+/* That have or had a task of the service, and are not drained. */
 static uint32_t count_nodes_of(const struct lab *lab, const json_t *service, const json_t *tasks)
 {
     bool seen[CLUSTER_NODES_MAX] = { false };
@@ -142,7 +142,7 @@ static uint32_t count_nodes_of(const struct lab *lab, const json_t *service, con
         const json_t *task = json_array_get(tasks, t);
         size_t node = node_by_id(lab, api_text(task, "NodeID"));
 
-        if (node < lab->node_count && !seen[node] &&
+        if (node < lab->node_count && !seen[node] && !lab->nodes[node].is_drained &&
             strcmp(api_text(task, "ServiceID"), api_text(service, "ID")) == 0) {
             seen[node] = true;
             count++;
@@ -154,11 +154,14 @@ static uint32_t count_nodes_of(const struct lab *lab, const json_t *service, con
 static uint32_t wanted_replicas(const struct lab *lab, const json_t *service, const json_t *tasks)
 {
     const json_t *replicas = api_at(service, "Spec.Mode.Replicated.Replicas");
+    uint32_t active = 0;
 
+    for (size_t i = 0; i < lab->node_count; i++)
+        active += !lab->nodes[i].is_drained;
     if (api_at(service, "Spec.Mode.Global") != NULL)
         return json_array_size(api_at(service, "Spec.TaskTemplate.Placement.Constraints")) > 0
                    ? count_nodes_of(lab, service, tasks)
-                   : (uint32_t)lab->node_count;
+                   : active;
     return (uint32_t)json_integer_value(replicas); /* 0 for a job */
 }
 
@@ -182,18 +185,20 @@ static bool may_overlap(const struct lab *lab, const json_t *service, const json
 }
 
 /* Also a task that is scaled away gives up its slot at once, and the runs of a job may overlap. */
-static void note_planned_overlap(struct lab *lab, const json_t *service, const json_t *task)
+static void note_specs(struct lab *lab, const json_t *service, const json_t *task)
 {
     struct record *r = lab->record;
-    const json_t *replicas = api_at(service, "Spec.Mode.Replicated.Replicas");
+    bool planned = api_at(service, "Spec.Mode.Replicated.Replicas") == NULL ||
+                   may_overlap(lab, service, task, task) ||
+                   strcmp(api_text(service, "Spec.RollbackConfig.Order"), "start-first") == 0 ||
+                   strcmp(api_text(task, "DesiredState"), "remove") == 0;
+    const char *id = api_text(task, "ID");
 
-    if (replicas != NULL && !may_overlap(lab, service, task, task) &&
-        strcmp(api_text(service, "Spec.RollbackConfig.Order"), "start-first") != 0 &&
-        strcmp(api_text(task, "DesiredState"), "remove") != 0)
-        return;
-    for (size_t i = r->run_count; i-- > 0;)
-        if (strcmp(r->runs[i].task, api_text(task, "ID")) == 0)
-            r->runs[i].may_overlap = true;
+    for (size_t i = 0; i < r->run_count; i++)
+        if (strcmp(r->runs[i].task, id) == 0) {
+            r->runs[i].may_overlap |= planned;
+            run_take_specs(&r->runs[i], service, task);
+        }
 }
 
 /* Managers need a moment to notice that a node is off. */
@@ -273,7 +278,7 @@ static void take_tasks(struct lab *lab, const json_t *services, const json_t *ta
 
             if (strcmp(api_text(task, "ServiceID"), api_text(service, "ID")) != 0)
                 continue;
-            note_planned_overlap(lab, service, task);
+            note_specs(lab, service, task);
             if (!runs(task) || !should_run(task) || !has_power(lab, node))
                 continue;
             c.running++;
@@ -297,8 +302,10 @@ static void note_drained(struct lab *lab, const json_t *nodes)
         const json_t *n = json_array_get(nodes, i);
         size_t node = node_by_id(lab, api_text(n, "ID"));
 
-        if (node < lab->node_count && strcmp(api_text(n, "Spec.Availability"), "drain") == 0)
-            lab->nodes[node].was_drained = true;
+        if (node == lab->node_count)
+            continue;
+        lab->nodes[node].is_drained = strcmp(api_text(n, "Spec.Availability"), "drain") == 0;
+        lab->nodes[node].was_drained |= lab->nodes[node].is_drained;
     }
 }
 
@@ -383,6 +390,8 @@ static bool service_is_unsettled(const struct lab *lab, const json_t *service, c
         state = should_run(task) && !runs(task) ? api_text(task, "Status.State") : state;
     }
     update = api_text(service, "UpdateStatus.State");
+    if (data_is_client(name) && lab->record->phase_count > 0) /* needed to begin, but not judged */
+        return false;
     if (running != wanted)
         return (void)snprintf(why, len, "%s: %u of %u replicas run%s%s%s%s", name, running, wanted,
                               state[0] == '\0' ? "" : "; a task is ", state,
@@ -508,8 +517,11 @@ bool cluster_is_unsettled(struct lab *lab, char *why, size_t len)
     if (unsettled)
         (void)snprintf(why, len, "no manager answers");
     unsettled = unsettled || nodes_are_unsettled(lab, nodes, why, len);
+    (void)pthread_mutex_lock(&lab->lock);
+    note_drained(lab, nodes);
     for (size_t i = 0; i < json_array_size(services) && !unsettled; i++)
         unsettled = service_is_unsettled(lab, json_array_get(services, i), tasks, why, len);
+    (void)pthread_mutex_unlock(&lab->lock);
     unsettled = unsettled || containers_are_unsettled(lab, tasks, why, len);
     for (size_t i = 0; i < json_array_size(services) && !unsettled; i++)
         unsettled = service_is_unknown(lab, json_array_get(services, i), tasks, why, len);

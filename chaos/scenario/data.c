@@ -16,6 +16,11 @@ const char *data_verb_word(enum data_verb verb)
     return words[verb];
 }
 
+bool data_is_client(const char *service)
+{
+    return strncmp(service, DATA_CLIENT_PREFIX, strlen(DATA_CLIENT_PREFIX)) == 0;
+}
+
 bool data_is_http(const char *command)
 {
     size_t len = strspn(command, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");

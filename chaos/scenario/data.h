@@ -35,6 +35,8 @@ struct data_variables {
     uint64_t key, old, value;
 };
 
+bool data_is_client(const char *service);
+
 const char *data_verb_word(enum data_verb verb);
 
 /* Whether it has the form "POST /path BODY". */

@@ -148,11 +148,27 @@ static void judge_register(struct record *r, enum rule rule, size_t probe, uint3
         r->incomplete = true;
 }
 
+/* Clients leave a key after some operations, so only a read at the end shows that it was wiped. */
+static bool is_read_at_end(const struct record *r, size_t probe, uint32_t key)
+{
+    bool is_used = false;
+
+    for (const struct record_op *op = r->ops; op < r->ops + r->op_count; op++) {
+        if (op->probe != probe || op->key != key || op->outcome != OUTCOME_OK)
+            continue;
+        if (op->kind == OP_READ && op->called >= r->ended)
+            return true;
+        is_used = true;
+    }
+    return !is_used;
+}
+
 static void judge_load(struct record *r, enum rule rule, size_t probe)
 {
     struct linear_op *ops = calloc(LINEAR_OPS_MAX, sizeof(*ops));
     size_t reads = 0, changes = 0;
     uint32_t last = 0;
+    bool is_complete = true;
 
     if (ops == NULL) {
         r->incomplete = true;
@@ -165,9 +181,11 @@ static void judge_load(struct record *r, enum rule rule, size_t probe)
         reads += op->outcome == OUTCOME_OK && op->kind == OP_READ;
         changes += op->outcome == OUTCOME_OK && op->kind != OP_READ;
     }
-    for (uint32_t key = 0; key < last; key++)
+    for (uint32_t key = 0; key < last; key++) {
         judge_register(r, rule, probe, key, ops);
-    if (reads > 0 && changes > 0)
+        is_complete = is_complete && (rule == RULE_REGISTER || is_read_at_end(r, probe, key));
+    }
+    if (reads > 0 && changes > 0 && is_complete)
         record_checked(r, rule, "%zu reads, %zu changes", reads, changes);
     else if (rule == RULE_DATA_REGISTER)
         r->incomplete = true;
@@ -337,6 +355,8 @@ void judge_replicas(struct record *r)
     for (size_t s = 0; s < r->service_count && r->scenario->replicas > 0; s++) {
         mono_ns missing = 0; /* since then; 0: none are */
 
+        if (data_is_client(r->services[s]))
+            continue;
         for (size_t i = 0; i < r->replicas_count; i++) {
             const struct record_replicas *c = &r->replicas[i];
 

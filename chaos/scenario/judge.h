@@ -11,7 +11,7 @@ void judge_writes(struct record *r, size_t probe,
 /* All histories of registers must be linearizable. */
 void judge_registers(struct record *r);
 
-/* The same for the registers of one `data` load. */
+/* The same for the registers of one `data` load; checked only if each was read after the end. */
 void judge_data_register(struct record *r, size_t probe);
 
 /* Tasks that ran twice, and their volumes. */

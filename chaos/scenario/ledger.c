@@ -169,7 +169,7 @@ void judge_ledger(struct record *r, size_t probe, const struct ledger *l)
     sum->resurrected = report_fate(r, probe, l, FATE_BACK);
     sum->resurrected += report_fate(r, probe, l, FATE_REFUSED);
     sum->duplicated = report_fate(r, probe, l, FATE_DOUBLED);
-    sum->is_complete = sum->acknowledged > 0 && l->listed >= last;
+    sum->is_complete = sum->acknowledged > 0 && l->listed >= MAX(last, r->ended);
     if (!sum->is_complete) {
         r->incomplete = true;
         return;

@@ -41,7 +41,7 @@ void ledger_list(struct ledger *l, mono_ns called, mono_ns returned, struct slic
 uint64_t ledger_next_value(struct slice *text);
 
 /* Adds findings and totals to the record. The rules count as checked only if a value was
- * acknowledged, and a list was asked for after the last one. */
+ * acknowledged, and a list was asked for after the last one and after the end of the run. */
 void judge_ledger(struct record *r, size_t probe, const struct ledger *l);
 
 #endif /* CHAOS_SCENARIO_LEDGER_H */

@@ -47,8 +47,8 @@ static const struct {
     [RULE_VOLUME_WRITER] = { "volume-writer", "a volume has one writer",
                              "no replica with a volume was seen" },
     [RULE_VOLUME_EMPTY] = { "volume-empty",
-                            "no task starts on an empty volume while its data is elsewhere",
-                            "no task with a volume was replaced" },
+                            "no task starts on an empty or old volume while its data is elsewhere",
+                            "no task with a claimed volume was replaced" },
     [RULE_HEALTH] = { "health", "doctor and /health notice when requests fail for long",
                       "no requests failed for 20 s" },
 };
@@ -233,4 +233,14 @@ size_t record_findings_of(const struct record *r, enum rule rule)
     for (size_t i = 0; i < r->finding_count; i++)
         count += r->findings[i].rule == rule;
     return count;
+}
+
+const struct record_finding *record_earliest_finding(const struct record *r)
+{
+    const struct record_finding *first = NULL;
+
+    for (size_t i = 0; i < r->finding_count; i++)
+        if (first == NULL || r->findings[i].at < first->at)
+            first = &r->findings[i];
+    return first;
 }

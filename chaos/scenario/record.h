@@ -99,8 +99,11 @@ struct record_replicas {
 enum { RECORD_SERVICES_MAX = 64, RUN_VOLUMES_MAX = 8, RECORD_COMMAND_MAX = 2048 };
 
 struct record_volume { /* that a container may write to */
-    char name[128];
-    bool had_data, has_data; /* files: when the container started; at any time */
+    char name[128], target[256];
+    bool had_data, has_data; /* files that are not the image's: at the start; at any time */
+    bool was_written;        /* since the start */
+    bool is_unclaimed;       /* tasks need not stay with it: docs/volumes.md */
+    mono_ns filled;          /* the last change on this node before the start */
 };
 
 /* A container of a task, as its host shows it. Runs are recorded in the order of `began`. */
@@ -110,6 +113,7 @@ struct record_run {
     size_t node;
     mono_ns began, seen; /* when its process was first and last seen */
     bool may_overlap;    /* its successor is meant to start before it stops */
+    bool starts_first;   /* .. because the user has chosen that order */
     struct record_volume volumes[RUN_VOLUMES_MAX];
     size_t volume_count;
 };
@@ -178,6 +182,7 @@ void record_harm(struct record *r, const struct record_harm *h);
 void record_checked(struct record *r, enum rule rule, const char *format, ...) PRINTF_LIKE(3, 4);
 
 size_t record_findings_of(const struct record *r, enum rule rule);
+const struct record_finding *record_earliest_finding(const struct record *r); /* NULL = none */
 
 /* When clients began: the start of the first phase. Times for people count from there. */
 mono_ns record_load_began(const struct record *r);

@@ -140,11 +140,6 @@ static void draw_nodes(struct drawing *d)
 
 /* --- Services */
 
-static bool is_shown(const char *service)
-{
-    return strncmp(service, DATA_CLIENT_PREFIX, strlen(DATA_CLIENT_PREFIX)) != 0;
-}
-
 static bool ran_on(const struct record_run *run, const char *service, size_t node)
 {
     return run->node == node && strcmp(run->service, service) == 0;
@@ -444,7 +439,7 @@ static double rows_height(const struct record *r)
     double height = NODE_ROW * (double)r->nodes + 10;
 
     for (size_t i = 0; i < r->service_count; i++) {
-        if (!is_shown(r->services[i]))
+        if (data_is_client(r->services[i]))
             continue;
         height += SERVICE_ROW;
         for (size_t node = 0; node < r->nodes; node++)
@@ -469,7 +464,7 @@ int put_timeline(const struct record *r, struct buf *out)
     draw_bands(&d, bottom);
     draw_nodes(&d);
     for (size_t i = 0; i < r->service_count; i++)
-        if (is_shown(r->services[i]))
+        if (!data_is_client(r->services[i]))
             draw_service(&d, i, r->services[i]);
     for (size_t i = 0; i < s->probe_count; i++)
         draw_client(&d, i);

@@ -69,7 +69,7 @@ int chaos_shrink(const struct lab_options *options, struct slice text, const str
         s->options.scenario = &s->scenario;
         s->options.progress = NULL;
         s->options.logs = NULL; /* those of the reported run stay */
-        s->rule = failed->findings[0].rule;
+        s->rule = record_earliest_finding(failed)->rule;
         (void)printf("\nShrinking, as long as this is broken: %s\n", rule_text(s->rule));
         (void)fflush(stdout); /* people watch it */
         rc = scenario_shrink(text, failed, try_in_lab, s, &smallest);

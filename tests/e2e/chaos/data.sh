@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The lab writes to a stack's services by a command and by HTTP, and tells which of them lost values.
+# A drained node has no client, which is no finding; a number in a warning is no value.
 set -eu
 : "${SHOAL_BUILD:?build directory}" "${SHOAL_SOURCE:?source directory}"
 shoal=$SHOAL_BUILD/shoal
@@ -29,11 +30,12 @@ services:
 configs: {add: {file: add}}
 EOT
 sed 's/$/\r/' <<'EOT' | iconv -t UTF-16 >night.txt
-cluster managers=1 workers=0
+cluster managers=1 workers=1
+setup shoal node update --availability drain h2
 data careless timeout=60s
 data careless write wget -q -O - $STORE/cgi-bin/add?$N
-data careless list wget -q -O - $STORE/values
-data careful timeout=60s
+data careless list wget -q -O - $STORE/values && echo "warning 1000001 1000001" >&2
+data careful timeout=60s clients=1
 data careful write GET /cgi-bin/add?$N
 data careful list GET /values
 at 0s shoal exec careless.1 sh -c "echo >/www/values"

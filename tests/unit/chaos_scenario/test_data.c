@@ -138,7 +138,7 @@ TEST(test_unknown_values_may_be_there_or_not)
     write_at(1, OUTCOME_FAILED);
     write_at(2, OUTCOME_OK);
     list_at(2, ""); /* at the same time as the write */
-    list_at(3, "[{\"id\":1,\"n\":1000002},{\"n\":1000004,\"time\":21000004}]");
+    list_at(60, "[{\"id\":1,\"n\":1000002},{\"n\":1000004,\"time\":21000004}]");
     judge_ledger(&r, VALUES, &ledger);
     assert_true(record_passed(&r));
     assert_true(is_checked(RULE_DATA_LOST));
@@ -215,11 +215,12 @@ TEST(test_a_register_that_forgets_is_found_among_many_unknown_writes)
     for (unsigned i = 0; i < 60; i++)
         operate(2, OP_SET, 100 + i, OUTCOME_UNKNOWN);
     operate(3, OP_READ, 130, OUTCOME_OK);
+    operate(60, OP_READ, 130, OUTCOME_OK);
     judge_data_register(&r, REGISTER);
     assert_true(record_passed(&r));
-    operate(20, OP_READ, 7, OUTCOME_OK);
+    operate(61, OP_READ, 7, OUTCOME_OK);
     judge_data_register(&r, REGISTER);
-    assert_only_finding(RULE_DATA_REGISTER, "register 0 of db: no order of its 4 operations "
+    assert_only_finding(RULE_DATA_REGISTER, "register 0 of db: no order of its 5 operations "
                                             "explains what was read, after 'cut h2' on h2");
 }
 
@@ -229,15 +230,17 @@ enum volume { NONE, EMPTY, FILLED };
 
 static void run_on(size_t node, unsigned from, unsigned to, enum volume volume)
 {
-    struct record_run run = {
-        .service = "db",
-        .slot = 1,
-        .node = node,
-        .began = at(from),
-        .seen = at(to),
-        .volumes = { { .name = "data", .had_data = volume == FILLED, .has_data = true } },
-        .volume_count = volume != NONE
-    };
+    struct record_run run = { .service = "db",
+                              .slot = 1,
+                              .node = node,
+                              .began = at(from),
+                              .seen = at(to),
+                              .volumes = { { .name = "data",
+                                             .had_data = volume == FILLED,
+                                             .has_data = true,
+                                             .was_written = true,
+                                             .filled = at(from) } },
+                              .volume_count = volume != NONE };
 
     (void)snprintf(run.task, sizeof(run.task), "task%zu", r.run_count);
     assert_true(record_run(&r, &run));
@@ -272,7 +275,7 @@ TEST(test_two_databases_break_three_rules)
     assert_int_equal(record_findings_of(&r, RULE_VOLUME_EMPTY), 1);
 }
 
-TEST(test_start_first_does_not_excuse_two_writers)
+TEST(test_a_drain_does_not_excuse_two_writers)
 {
     run_on(0, 0, 16, EMPTY);
     run_on(0, 9, 60, FILLED);
@@ -289,6 +292,147 @@ TEST(test_a_volume_that_moved_with_its_task_breaks_no_rule)
     judge_runs(&r);
     assert_true(record_passed(&r));
     assert_true(is_checked(RULE_VOLUME_EMPTY));
+}
+
+TEST(test_a_fault_that_is_long_over_excuses_nothing)
+{
+    record_state(&r, &(struct record_state){ at(8), 1, NODE_DOWN });
+    record_state(&r, &(struct record_state){ at(16), 1, NODE_WORKER });
+    run_on(1, 0, 50, NONE);
+    run_on(2, 40, 60, NONE);
+    judge_runs(&r);
+    assert_int_equal(record_findings_of(&r, RULE_TASKS), 1);
+}
+
+TEST(test_a_node_that_stays_down_is_out_of_reach)
+{
+    record_state(&r, &(struct record_state){ at(8), 1, NODE_DOWN });
+    run_on(1, 0, 50, NONE);
+    run_on(2, 40, 60, NONE);
+    judge_runs(&r);
+    assert_true(record_passed(&r));
+}
+
+TEST(test_tasks_need_not_stay_with_an_unclaimed_volume)
+{
+    run_on(1, 0, 16, EMPTY);
+    run_on(2, 9, 60, EMPTY);
+    r.runs[0].volumes[0].is_unclaimed = r.runs[1].volumes[0].is_unclaimed = true;
+    judge_runs(&r);
+    assert_true(record_passed(&r));
+    assert_false(is_checked(RULE_VOLUME_EMPTY));
+}
+
+TEST(test_a_user_may_choose_start_first_on_one_node)
+{
+    run_on(0, 0, 16, EMPTY);
+    run_on(0, 9, 60, FILLED);
+    r.runs[1].may_overlap = r.runs[1].starts_first = true;
+    judge_runs(&r);
+    assert_true(record_passed(&r));
+}
+
+TEST(test_only_a_command_that_gives_up_the_volume_excuses_its_loss)
+{
+    static const struct {
+        const char *text, *failure;
+        unsigned second;
+        bool excuses;
+    } commands[] = {
+        { "shoal volume abandon data", "", 8, true },
+        { "shoal volume failover --yes data", "", 8, true },
+        { "shoal volume failover data", "", 8, false },
+        { "shoal volume abandon data2", "", 8, false },
+        { "shoal volume abandon data", "refused", 8, false },
+        { "shoal volume abandon data", "", 0, false },
+        { "shoal volume abandon data", "", 30, false },
+    };
+    size_t number = record_fault(&r, &(struct record_fault){ .is_command = true });
+    struct record_fault *f = &r.faults[number];
+
+    run_on(1, 1, 16, EMPTY);
+    run_on(2, 9, 60, EMPTY);
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
+        (void)snprintf(f->text, sizeof(f->text), "%s", commands[i].text);
+        (void)snprintf(f->failure, sizeof(f->failure), "%s", commands[i].failure);
+        f->began = at(commands[i].second);
+        r.finding_count = 0;
+        judge_runs(&r);
+        assert_int_equal(r.finding_count, commands[i].excuses ? 0 : 3);
+    }
+}
+
+TEST(test_an_empty_start_on_a_former_holder_is_found)
+{
+    run_on(1, 0, 8, EMPTY);
+    run_on(2, 9, 20, FILLED);
+    run_on(1, 21, 60, EMPTY);
+    judge_runs(&r);
+    assert_only_finding(RULE_VOLUME_EMPTY, "db.1 started on h2 with an empty volume data, whose "
+                                           "data is on h3, after 'cut h2' on h2");
+}
+
+TEST(test_a_start_on_the_copy_that_a_move_has_left_is_found)
+{
+    run_on(1, 0, 8, EMPTY);
+    run_on(2, 9, 20, FILLED);
+    run_on(1, 21, 60, FILLED);
+    judge_runs(&r);
+    assert_true(record_passed(&r)); /* it was moved back */
+    r.runs[2].volumes[0].filled = at(8);
+    r.runs[1].volumes[0].was_written = false;
+    judge_runs(&r);
+    assert_true(record_passed(&r)); /* the copies are equal */
+    r.runs[1].volumes[0].was_written = true;
+    judge_runs(&r);
+    assert_only_finding(RULE_VOLUME_EMPTY, "db.1 started on h2 with an old copy of volume data, "
+                                           "whose data is on h3, after 'cut h2' on h2");
+}
+
+/* --- The end of a run */
+
+TEST(test_a_list_from_before_the_end_ticks_nothing)
+{
+    write_at(1, OUTCOME_OK);
+    list_at(2, "1000001");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_false(is_checked(RULE_DATA_LOST));
+    assert_true(r.incomplete);
+}
+
+TEST(test_a_register_is_ticked_only_if_each_key_was_read_at_the_end)
+{
+    operate(1, OP_SET, 7, OUTCOME_OK);
+    operate(2, OP_READ, 7, OUTCOME_OK);
+    operate(60, OP_READ, 0, OUTCOME_OK);
+    r.ops[2].key = 1;
+    judge_data_register(&r, REGISTER);
+    assert_false(is_checked(RULE_DATA_REGISTER));
+    assert_true(r.incomplete);
+    operate(61, OP_READ, 7, OUTCOME_OK);
+    judge_data_register(&r, REGISTER);
+    assert_true(is_checked(RULE_DATA_REGISTER));
+}
+
+TEST(test_the_labs_clients_are_no_missing_replicas)
+{
+    scenario.replicas = NS_PER_S;
+    r.service_count = 2;
+    (void)snprintf(r.services[0], sizeof(r.services[0]), DATA_CLIENT_PREFIX "db");
+    (void)snprintf(r.services[1], sizeof(r.services[1]), "db");
+    record_replicas(&r, &(struct record_replicas){ at(5), 0, 2, 3 });
+    record_replicas(&r, &(struct record_replicas){ at(5), 1, 0, 1 });
+    judge_replicas(&r);
+    assert_only_finding(RULE_RECOVERY, "db: replicas were missing for 55s, allowed are 1s");
+}
+
+TEST(test_the_earliest_finding_need_not_be_the_first_recorded)
+{
+    assert_null(record_earliest_finding(&r));
+    record_finding(&r, RULE_RECOVERY, at(9), "late");
+    record_finding(&r, RULE_DATA_LOST, at(3), "early");
+    record_finding(&r, RULE_TASKS, at(4), "between");
+    assert_int_equal(record_earliest_finding(&r)->rule, RULE_DATA_LOST);
 }
 
 /* --- Health */
@@ -344,12 +488,34 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_task_within_reach_must_stop_first, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_two_databases_break_three_rules, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_start_first_does_not_excuse_two_writers, set_up,
+        cmocka_unit_test_setup_teardown(test_a_drain_does_not_excuse_two_writers, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_volume_that_moved_with_its_task_breaks_no_rule,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_requests_that_fail_for_long_must_be_noticed, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_a_fault_that_is_long_over_excuses_nothing, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_node_that_stays_down_is_out_of_reach, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_tasks_need_not_stay_with_an_unclaimed_volume, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_user_may_choose_start_first_on_one_node, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_only_a_command_that_gives_up_the_volume_excuses_its_loss, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_an_empty_start_on_a_former_holder_is_found, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_start_on_the_copy_that_a_move_has_left_is_found,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_list_from_before_the_end_ticks_nothing, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_register_is_ticked_only_if_each_key_was_read_at_the_end, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_the_labs_clients_are_no_missing_replicas, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_the_earliest_finding_need_not_be_the_first_recorded,
+                                        set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

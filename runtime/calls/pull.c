@@ -26,7 +26,7 @@ struct pull {
     char text[REFERENCE_LEN_MAX + 1];
     struct reference reference;
     struct registry_set registries;
-    int attempts; /* 0 = the default */
+    bool is_inquiry;
     struct credentials credentials;
     struct progress *progress;
     runtime_image_done done;
@@ -244,7 +244,8 @@ static int open_registries(struct pull *p)
     const struct registry_auth auth = credentials_auth(&p->credentials);
     const struct registry_set_options options = { .config_path = p->job.rt->config.registry_config,
                                                   .cancel = &p->job.rt->closing,
-                                                  .attempts = p->attempts };
+                                                  .attempts = p->is_inquiry ? INQUIRY_ATTEMPTS : 0,
+                                                  .is_inquiry = p->is_inquiry };
     int rc = reference_parse(p->text, &p->reference, &p->job.fault);
 
     return rc < 0
@@ -400,7 +401,7 @@ static int run_inquiry(struct job *job)
     struct blob_use use;
     int rc;
 
-    q->pull.attempts = INQUIRY_ATTEMPTS;
+    q->pull.is_inquiry = true;
     rc = open_registries(&q->pull);
     if (rc < 0)
         return rc;

@@ -26,7 +26,9 @@ struct registry {
     char host[600];   /* "registry-1.docker.io"; of a mirror "user:password@host/path" */
     bool is_insecure; /* may be spoken to in plain HTTP, or without a certificate that is trusted */
     bool is_mirror;
-    int attempts;                               /* at most, of each request */
+    bool
+        is_inquiry; /* an HTTP error is final: a pause before another try would look like silence */
+    int attempts;   /* at most, of each request */
     char *username, *password, *identity_token; /* NULL = none */
     const atomic_bool *cancel;
     atomic_long status; /* HTTP, of the last request; 0 = it got no answer */

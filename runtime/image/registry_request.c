@@ -158,6 +158,8 @@ int registry_perform(struct registry *r, const struct registry_request *q,
             break;
         }
         rc = transfer_judge(&t, code, status, f);
+        if (rc == 0 && r->is_inquiry && code == CURLE_HTTP_RETURNED_ERROR)
+            rc = ERR_UNAVAILABLE;
         if (rc < 0)
             break;
         if (++attempt == r->attempts) {

@@ -9,7 +9,7 @@
 #define MIRROR_ATTEMPTS 1 /* there is another source */
 
 static int open_source(struct registry_set *set, const struct registry_source *source, int attempts,
-                       struct fault *f)
+                       bool is_inquiry, struct fault *f)
 {
     struct registry *r = &set->items[set->count];
     int rc = registry_init(r, source, f);
@@ -18,6 +18,7 @@ static int open_source(struct registry_set *set, const struct registry_source *s
         return rc;
     if (attempts > 0)
         r->attempts = attempts;
+    r->is_inquiry = is_inquiry;
     set->count++;
     return 0;
 }
@@ -42,12 +43,12 @@ int registry_set_open(struct registry_set *set, const struct reference *referenc
         rc = fault_system(f, -ENOMEM, "registry %s", reference->registry);
     for (size_t i = 0; rc == 0 && i < mirrors; i++) {
         source.mirror = set->config.mirrors.items[i];
-        rc = open_source(set, &source, MIRROR_ATTEMPTS, f);
+        rc = open_source(set, &source, MIRROR_ATTEMPTS, options->is_inquiry, f);
     }
     source.mirror = NULL;
     source.auth = auth;
     if (rc == 0)
-        rc = open_source(set, &source, options->attempts, f);
+        rc = open_source(set, &source, options->attempts, options->is_inquiry, f);
     if (rc < 0)
         registry_set_close(set);
     return rc;

@@ -19,6 +19,7 @@ struct registry_set_options {
     const char *config_path;
     const atomic_bool *cancel;
     int attempts;
+    bool is_inquiry; /* see struct registry */
 };
 /* After an error nothing is open. */
 NODISCARD int registry_set_open(struct registry_set *set, const struct reference *reference,

@@ -124,7 +124,9 @@ static void run_program(struct fault *f)
     struct confinement c = { 0 };
     int rc = read_plan(&c, f);
 
-    if (rc == 0 && !str_is_empty(c.netns) && setns(NETNS_FD, CLONE_NEWNET) < 0)
+    if (rc == 0 && !str_is_empty(c.netns) &&
+        (strcmp(c.netns, CONFINE_EMPTY_NETNS) == 0 ? unshare(CLONE_NEWNET)
+                                                   : setns(NETNS_FD, CLONE_NEWNET)) < 0)
         rc = fault_system(f, err_errno(), "%s", c.netns);
     close(NETNS_FD);
     if (rc == 0)

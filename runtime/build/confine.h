@@ -17,7 +17,8 @@
 #include "base/fields/fields.h"
 
 /* Inside: takes the arguments of `oci_runtime`, and runs it if the step's mounts are harmless. */
-#define CONFINE_RUNTIME "/shoal/checked-runtime"
+#define CONFINE_EMPTY_NETNS "/dev/null" /* as `netns`: a new one, without any link */
+#define CONFINE_RUNTIME     "/shoal/checked-runtime"
 
 #define CONFINEMENT_FIELDS(X, S)                                                                   \
     X(S, 1, LIST_STR, COUNT(4096), argv, NULL, OPTIONAL)                                           \

@@ -190,6 +190,11 @@ static void on_connected(void *owner, int err, const char *message)
 
     if (b->handle == NULL) {
         end(r, ERR_CLOSED, NULL);
+    } else if (err < 0 && b->options.no_network) {
+        if (!b->is_quiet)
+            print(r, json_pack("s++", "ADD URL has no network: ", message, "\n"));
+        runtime_build_set_network(b->handle, NULL, NULL);
+        run(r);
     } else if (err < 0) {
         fault_set(&r->err, err, "%s; to build without a network of its own, use --network host",
                   message);

@@ -11,6 +11,7 @@
 #include "node/identity/ca.h"
 #include "node/member/member_impl.h"
 
+#define DOUBTED_MAX 64 /* strangers who hang up leave their requests behind */
 #define WRONG_TOKEN \
     "the join token is not valid any more: get the current one with `shoal token` on a manager"
 
@@ -32,6 +33,7 @@ int cert_sign(const struct cluster *cluster, struct cert *cert)
 /* Lives until the request is answered. */
 struct enrolment {
     struct member *member;
+    struct enrolment *next;         /* that shares a read with it */
     struct link_enrollment request; /* without address and certificate */
     struct enroll_grant grant;
     uint8_t description[]; /* of the request */
@@ -237,19 +239,54 @@ static void renew(struct member *m, const struct link_enrollment *request, struc
     grant_or_refuse(e, rc, err_text(rc));
 }
 
-/* A token that looks wrong may be newer than this manager's store. One read a second finds that out;
- * more would let strangers fill Raft's queue. */
-static bool is_worth_a_read(struct member *m, const struct link_enrollment *request)
+static void answer_all(struct enrolment *e, int err, const struct fault *why)
 {
+    for (struct enrolment *next; e != NULL; e = next) {
+        next = e->next;
+        on_up_to_date(e, err, why);
+    }
+}
+
+static struct enrolment *take_doubted(struct member *m)
+{
+    struct enrolment *first = m->doubted.waiting;
+
+    m->doubted.waiting = NULL;
+    m->doubted.count = 0;
+    return first;
+}
+
+static void on_shared_read(void *owner, int err, const struct fault *why)
+{
+    struct member *m = ((struct enrolment *)owner)->member;
+
+    answer_all(owner, err, why);
+    if (err < 0 || member_manager(m) == NULL)
+        answer_all(take_doubted(m), err, why);
+    m->doubted.is_reading = m->doubted.waiting != NULL;
+    if (m->doubted.is_reading)
+        manager_read(member_manager(m), on_shared_read, take_doubted(m));
+}
+
+/* A token that looks wrong may be newer than this manager's store. Such requests share one read at a
+ * time; a read for each would let strangers fill Raft's queue. */
+static void read_for_join(struct member *m, struct enrolment *e)
+{
+    const struct cluster *cluster = store_the_cluster(manager_store(member_manager(m)));
     enum node_role role;
 
-    if (role_of_secret(store_the_cluster(manager_store(member_manager(m))), request->secret,
-                       &role) == 0)
-        return true;
-    if (uv_hrtime() < m->next_doubt_at)
-        return false;
-    m->next_doubt_at = mono_after(uv_hrtime(), NS_PER_S);
-    return true;
+    if (role_of_secret(cluster, e->request.secret, &role) == 0) {
+        manager_read(member_manager(m), on_up_to_date, e);
+    } else if (!m->doubted.is_reading) {
+        m->doubted.is_reading = true;
+        manager_read(member_manager(m), on_shared_read, e);
+    } else if (m->doubted.count < DOUBTED_MAX) {
+        e->next = m->doubted.waiting;
+        m->doubted.waiting = e;
+        m->doubted.count++;
+    } else {
+        grant_or_refuse(e, ENROLL_TRY_AGAIN, "too many joins are waiting");
+    }
 }
 
 void enroll_on_request(void *ctx, const struct link_enrollment *request)
@@ -260,10 +297,6 @@ void enroll_on_request(void *ctx, const struct link_enrollment *request)
     if (member_manager(m) == NULL || store_the_cluster(manager_store(member_manager(m))) == NULL) {
         link_enrollment_refuse(m->links, request->ticket, ERR_UNAVAILABLE,
                                "this node is not a manager; use a manager's address");
-        return;
-    }
-    if (request->kind == ENROLL_JOIN && !is_worth_a_read(m, request)) {
-        link_enrollment_refuse(m->links, request->ticket, ERR_UNAUTHENTICATED, WRONG_TOKEN);
         return;
     }
     e = calloc(1, sizeof(*e) + request->description.len);
@@ -279,7 +312,7 @@ void enroll_on_request(void *ctx, const struct link_enrollment *request)
     if (request->description.len > 0)
         memcpy(e->description, request->description.ptr, request->description.len);
     if (request->kind == ENROLL_JOIN)
-        manager_read(member_manager(m), on_up_to_date, e);
+        read_for_join(m, e);
     else
         renew(m, request, e);
 }

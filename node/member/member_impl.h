@@ -115,8 +115,11 @@ struct member {
     uv_timer_t renew_timer;  /* of the certificate */
     uv_timer_t settle_timer; /* once, when the start is complete */
     struct renewal renewal;
-    mono_ns
-        next_doubt_at; /* from then on, a token that looks wrong is worth a read of Raft again */
+    struct {
+        struct enrolment *waiting; /* for the next read of Raft */
+        size_t count;
+        bool is_reading;
+    } doubted;                            /* joins whose token looks wrong */
     char duplicate[GOSSIP_ADDR_TEXT_LEN]; /* where this node's identity was also seen ... */
     mono_ns duplicate_at;                 /* ... and when */
 

@@ -179,10 +179,10 @@ static void fetch_image(void *ctx, const char *reference, const struct registry_
     member_fetch_image(ctx, reference, auth, on_progress, done, owner);
 }
 
-static void resolve_image(void *ctx, const char *reference, const struct registry_auth *auth,
-                          api_image_resolved done, void *owner)
+static void resolve_image(void *ctx, const char *reference, const char *present,
+                          const struct registry_auth *auth, api_image_resolved done, void *owner)
 {
-    member_resolve_image(ctx, reference, auth, done, owner);
+    member_resolve_image(ctx, reference, present, auth, done, owner);
 }
 
 void backend_init(struct api_backend *out, struct member *m)

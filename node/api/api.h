@@ -130,8 +130,8 @@ struct api_backend {
                         runtime_progress on_progress, api_done done, void *owner);
     /* What a reference means in the cluster now: its registry decides, else the nodes that have it.
      * Called only while status says that this node is active. NULL: only the registry is asked. */
-    void (*resolve_image)(void *ctx, const char *reference, const struct registry_auth *auth,
-                          api_image_resolved done, void *owner);
+    void (*resolve_image)(void *ctx, const char *reference, const char *present,
+                          const struct registry_auth *auth, api_image_resolved done, void *owner);
 };
 
 struct api_config {

@@ -133,13 +133,13 @@ void member_fetch_image(struct member *m, const char *reference, const struct re
         images_fetch(m->images, reference, auth, on_progress, done, owner);
 }
 
-void member_resolve_image(struct member *m, const char *reference, const struct registry_auth *auth,
-                          member_image_resolved done, void *owner)
+void member_resolve_image(struct member *m, const char *reference, const char *present,
+                          const struct registry_auth *auth, member_image_resolved done, void *owner)
 {
     if (m->images == NULL)
         done(owner, ERR_UNAVAILABLE, "this node is in no cluster", NULL);
     else
-        images_resolve(m->images, reference, auth, done, owner);
+        images_resolve(m->images, reference, present, auth, done, owner);
 }
 
 void member_container(struct member *m, enum container_event_kind kind,

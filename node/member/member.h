@@ -148,8 +148,9 @@ void member_fetch_image(struct member *m, const char *reference, const struct re
 /* What it means in the cluster: images_resolve() of node/peer/images.h. */
 typedef void (*member_image_resolved)(void *owner, int err, const char *message,
                                       const struct distribution_info *info);
-void member_resolve_image(struct member *m, const char *reference, const struct registry_auth *auth,
-                          member_image_resolved done, void *owner);
+void member_resolve_image(struct member *m, const char *reference, const char *present,
+                          const struct registry_auth *auth, member_image_resolved done,
+                          void *owner);
 
 /* As images_find_keeper() there. */
 typedef void (*member_keeper_found)(void *owner, int err, enum image_origin origin);

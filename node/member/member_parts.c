@@ -308,6 +308,15 @@ int member_describe(const struct member *m, struct node_description *out)
     return rc < 0 ? rc : member_describe_claims(m, out);
 }
 
+static bool is_listed_manager(void *ctx, const struct id *node)
+{
+    const struct member_list *l = &((struct member *)ctx)->members;
+    enum node_role role = ROLE_MANAGER;
+
+    return member_list_has(l, node) && member_list_admit(l, node, &role) == 0 &&
+           role == ROLE_MANAGER;
+}
+
 static const char *host_name_of(void *ctx, const struct id *node)
 {
     return member_list_name(&((struct member *)ctx)->members, node);
@@ -332,6 +341,7 @@ int member_activate(struct member *m)
                                               .runtime = m->cfg.runtime,
                                               .self = m->identity.cert.node,
                                               .host_name = host_name_of,
+                                              .is_manager = is_listed_manager,
                                               .ctx = m },
                      &m->images);
     if (rc < 0)

@@ -6,6 +6,10 @@ bool image_fallback_is_allowed(const struct image_fallback *f)
 {
     if (f->has_digest || f->err == ERR_NOT_FOUND || f->err == ERR_INVALID)
         return true;
+    if (f->is_trusted && (f->err == ERR_UNAVAILABLE || f->err == ERR_TIMEOUT))
+        return true;
+    if (f->is_present_pulled && !f->is_trusted)
+        return false;
     if (f->err == ERR_UNAUTHENTICATED && f->is_hub)
         return !(f->has_login && f->is_pulled);
     if (f->err == ERR_UNAUTHENTICATED)

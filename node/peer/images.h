@@ -23,6 +23,7 @@ struct images_config {
     struct runtime *runtime;
     struct id self;
     const char *(*host_name)(void *ctx, const struct id *node); /* for messages; never NULL */
+    bool (*is_manager)(void *ctx, const struct id *node);
     void *ctx;
 };
 
@@ -49,9 +50,10 @@ void images_fetch(struct images *im, const char *reference, const struct registr
  *   ERR_NOT_FOUND  neither has it; or the registry's error */
 typedef void (*images_resolved)(void *owner, int err, const char *message,
                                 const struct distribution_info *info);
-/* `done` exactly once, perhaps before it returns. */
-void images_resolve(struct images *im, const char *reference, const struct registry_auth *auth,
-                    images_resolved done, void *owner);
+/* `present` is the digest that a service has for this tag, or "". `done` exactly once, perhaps before it
+ * returns. */
+void images_resolve(struct images *im, const char *reference, const char *present,
+                    const struct registry_auth *auth, images_resolved done, void *owner);
 
 /* Looks for another node that allows this one to remove its copy of an image: one that has the original,
  * has pulled it, or has a copy and a lower id. `origin` is that node's. No registry is asked. `done`

@@ -5,7 +5,11 @@
  *     it is silent for PATIENCE_NS     the same, if a node has the image and none has pulled it
  *     it is silent for GIVE_UP_NS      it has failed
  *
- * image_fallback.h decides whether the answer of the nodes comes with the registry's error.
+ * A registry on the loopback address is waited for until GIVE_UP_NS: no firewall keeps it silent.
+ *
+ * If a worker's answer would replace the digest that a service has, all nodes are asked a second time:
+ * whether they have pulled that digest. image_fallback.h decides whether the answer of the nodes comes
+ * with the registry's error.
  *
  * A registry that was silent is hardly waited for again for a minute: clusters without access to the
  * internet use images whose names mean a public registry. */
@@ -30,6 +34,9 @@ struct resolution {
     struct list link;
     struct images *images; /* NULL: `done` was called */
     char reference[IMAGES_REFERENCE_MAX];
+    char present[IMAGES_REFERENCE_MAX + IMAGES_DIGEST_MAX +
+                 1];        /* name@digest of the service; or "" */
+    bool is_asking_present; /* `nodes` and `has_own_answer` are about it */
     char registry[256];
     images_resolved done;
     images_keeper_found on_keeper; /* instead of `done`: images_find_keeper() */
@@ -57,6 +64,14 @@ static void registry_of(const char *reference, char *out, size_t cap)
     struct slice name = reference_registry(reference);
 
     (void)snprintf(out, cap, "%.*s", (int)MIN(name.len, cap), (const char *)name.ptr);
+}
+
+static bool is_loopback(const char *registry)
+{
+    return slice_equal(slice_of(registry, strcspn(registry, ":")), slice_of_str("localhost")) ||
+           strncmp(registry, "[::1]", 5) == 0 ||
+           (strncmp(registry, "127.", 4) == 0 &&
+            registry[strspn(registry, "0123456789.:")] == '\0');
 }
 
 static bool is_known_silent(const struct images *im, const char *registry)
@@ -217,7 +232,9 @@ static void on_own_answer(void *owner, int err, const struct image_answer *answe
         return;
     }
     r->has_own_answer = true;
-    if (err == 0 && fields_copy(&image_answer_type, answer, &copy) == 0) {
+    if (r->is_asking_present) {
+        r->fallback.is_present_pulled |= err == 0 && answer->origin == IMAGE_FROM_REGISTRY;
+    } else if (err == 0 && fields_copy(&image_answer_type, answer, &copy) == 0) {
         (void)snprintf(r->own_digest, sizeof(r->own_digest), "%s", copy.digest);
         consider(r, &r->images->cfg.self, &copy);
         fields_deinit(&image_answer_type, &copy);
@@ -250,29 +267,48 @@ static void on_registry(void *owner, int err, const char *message,
     advance(r);
 }
 
-static void on_answer(void *owner, const struct id *node, int reason, void *answer)
+static void take_answer(struct resolution *r, bool is_of_present, const struct id *node, int reason,
+                        struct image_answer *a)
 {
-    struct resolution *r = owner;
     /* Nodes of older versions refuse the question. */
     bool has_answered = reason == 0 || reason == ERR_NOT_FOUND || reason == ERR_UNSUPPORTED;
 
     r->calls--;
-    if (r->images != NULL) {
-        if (reason == 0)
-            consider(r, node, answer);
-        image_search_answer(&r->nodes, node, has_answered ? ANSWER_NO : ANSWER_NONE);
-        advance(r);
-    } else {
+    if (r->images == NULL || is_of_present != r->is_asking_present) { /* too late */
         free_if_over(r);
+        return;
     }
+    if (reason == 0 && is_of_present)
+        r->fallback.is_present_pulled |= a->origin == IMAGE_FROM_REGISTRY;
+    else if (reason == 0)
+        consider(r, node, a);
+    image_search_answer(&r->nodes, node, has_answered ? ANSWER_NO : ANSWER_NONE);
+    advance(r);
+}
+
+static void on_answer(void *owner, const struct id *node, int reason, void *answer)
+{
+    take_answer(owner, false, node, reason, answer);
+}
+
+static void on_present_answer(void *owner, const struct id *node, int reason, void *answer)
+{
+    take_answer(owner, true, node, reason, answer);
 }
 
 /* --- Questions */
 
+static void ask_self(struct resolution *r, const char *reference)
+{
+    r->has_own_answer = image_answer_find(r->images->cfg.runtime, reference, on_own_answer, r) < 0;
+    r->calls += !r->has_own_answer;
+}
+
 static int ask(struct resolution *r, const struct id *node)
 {
-    int rc = peer_ask(r->images->cfg.links, node, PEER_RESOLVE, &(struct peer_text){ r->reference },
-                      on_answer, r, NULL);
+    int rc = peer_ask(r->images->cfg.links, node, PEER_RESOLVE,
+                      &(struct peer_text){ r->is_asking_present ? r->present : r->reference },
+                      r->is_asking_present ? on_present_answer : on_answer, r, NULL);
 
     if (rc == 0)
         r->calls++;
@@ -300,6 +336,38 @@ static bool ask_nodes(struct resolution *r)
     }
 }
 
+static bool is_best_trusted(const struct resolution *r)
+{
+    const struct images_config *cfg = &r->images->cfg;
+
+    return !str_is_empty(r->best.digest) &&
+           (strcmp(r->own_digest, r->best.digest) == 0 || cfg->is_manager(cfg->ctx, &r->best_node));
+}
+
+static bool must_ask_present(const struct resolution *r)
+{
+    const char *at = strchr(r->present, '@');
+
+    return at != NULL && !r->is_asking_present && !r->fallback.is_trusted &&
+           r->fallback.err != ERR_NOT_FOUND && !str_is_empty(r->best.digest) &&
+           strcmp(at + 1, r->best.digest) != 0;
+}
+
+/* This node's answer comes later, and goes on with the others. */
+static void ask_present(struct resolution *r)
+{
+    struct image_search nodes;
+
+    if (images_list_candidates(r->images, &nodes) < 0) {
+        end(r, -ENOMEM, "out of memory", NULL);
+        return;
+    }
+    image_search_deinit(&r->nodes);
+    r->nodes = nodes;
+    r->is_asking_present = true;
+    ask_self(r, r->present);
+}
+
 static void advance(struct resolution *r)
 {
     if (r->on_keeper != NULL) {
@@ -309,9 +377,15 @@ static void advance(struct resolution *r)
     }
     if (!ask_nodes(r) || !r->has_own_answer)
         return;
+    r->fallback.is_trusted = is_best_trusted(r);
+    if (must_ask_present(r)) {
+        ask_present(r);
+        return;
+    }
     if (r->is_registry_silent) {
-        bool is_needed =
-            str_is_empty(r->best.digest) || (r->fallback.is_pulled && !r->fallback.has_digest);
+        bool is_needed = str_is_empty(r->best.digest) || is_loopback(r->registry) ||
+                         r->fallback.is_present_pulled ||
+                         (r->fallback.is_pulled && !r->fallback.has_digest);
 
         if (uv_hrtime() < (is_needed ? r->give_up_at : r->patience_end))
             return;
@@ -359,8 +433,8 @@ void images_find_keeper(struct images *im, const char *reference, images_keeper_
     advance(r);
 }
 
-void images_resolve(struct images *im, const char *reference, const struct registry_auth *auth,
-                    images_resolved done, void *owner)
+void images_resolve(struct images *im, const char *reference, const char *present,
+                    const struct registry_auth *auth, images_resolved done, void *owner)
 {
     struct resolution *r;
     bool is_silent;
@@ -380,6 +454,8 @@ void images_resolve(struct images *im, const char *reference, const struct regis
     r->owner = owner;
     r->is_registry_silent = true;
     (void)snprintf(r->reference, sizeof(r->reference), "%s", reference); /* length checked */
+    if (present[0] != '\0')
+        (void)snprintf(r->present, sizeof(r->present), "%s@%s", reference, present);
     registry_of(reference, r->registry, sizeof(r->registry));
     r->fallback.is_hub = strcmp(r->registry, "docker.io") == 0;
     r->fallback.has_digest = strchr(reference, '@') != NULL;
@@ -393,9 +469,6 @@ void images_resolve(struct images *im, const char *reference, const struct regis
     images_run_timer(im);
     r->calls++;
     runtime_image_distribution(im->cfg.runtime, reference, auth, on_registry, r);
-    if (image_answer_find(im->cfg.runtime, reference, on_own_answer, r) == 0)
-        r->calls++;
-    else
-        r->has_own_answer = true;
+    ask_self(r, reference);
     advance(r);
 }

@@ -54,7 +54,8 @@ int member_report(UNUSED void *member, UNUSED struct node_report *out)
 }
 
 void images_resolve(UNUSED struct images *im, UNUSED const char *reference,
-                    UNUSED const struct registry_auth *auth, images_resolved done, void *owner)
+                    UNUSED const char *present, UNUSED const struct registry_auth *auth,
+                    images_resolved done, void *owner)
 {
     done(owner, ERR_UNSUPPORTED, "no registry", NULL);
 }

@@ -312,7 +312,7 @@ void handle_distribution(struct request *r)
     request_status(r, &st);
     request_hold(r);
     if (b->resolve_image != NULL && st.membership == API_ACTIVE)
-        b->resolve_image(b->ctx, r->args[0], &auth, on_distribution, r);
+        b->resolve_image(b->ctx, r->args[0], "", &auth, on_distribution, r);
     else
         runtime_image_distribution(rt, r->args[0], &auth, on_distribution, r);
     json_decref(held);

@@ -159,7 +159,8 @@ bool images_keep_login(struct request *r, const struct service *now, struct serv
     return false;
 }
 
-static void resolve(struct request *r, const struct service_spec *spec, const char *image)
+static void resolve(struct request *r, const struct service_spec *spec, const char *image,
+                    const char *present)
 {
     const struct api_backend *b = &r->api->cfg.backend;
     struct image_login login = { 0 };
@@ -170,7 +171,7 @@ static void resolve(struct request *r, const struct service_spec *spec, const ch
                              NULL)); /* on an error the registry decides without a login */
     auth = login_auth(&login);
     request_hold(r);
-    b->resolve_image(b->ctx, image, &auth, on_resolved, r);
+    b->resolve_image(b->ctx, image, present, &auth, on_resolved, r);
     fields_deinit(&image_login_type, &login);
 }
 
@@ -243,7 +244,7 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
 
     if (image != NULL) {
         note_present(p, now, image);
-        resolve(r, spec, image);
+        resolve(r, spec, image, p->present);
     } else if (rc == 0 && !keeps_tasks) {
         rc = write_pin(p, &sidecars, &spec->task);
     }

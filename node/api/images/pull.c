@@ -162,7 +162,7 @@ static void on_inspected(void *owner, int err, const char *message, const struct
         (void)snprintf(p->before, sizeof(p->before), "%s", digest_of(image));
     request_status(p->r, &st);
     if (b->resolve_image != NULL && b->fetch_image != NULL && st.membership == API_ACTIVE)
-        b->resolve_image(b->ctx, p->name, &p->auth, on_resolved, p);
+        b->resolve_image(b->ctx, p->name, "", &p->auth, on_resolved, p);
     else
         runtime_image_pull(p->r->api->cfg.runtime, p->name, &p->auth, on_progress, on_pulled, p);
 }

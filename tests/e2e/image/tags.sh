@@ -57,11 +57,23 @@ docker_on 2 import "$WORK/image.tar" other:1 >/dev/null
 expect_exit 0 d pull other:1
 expect_match 'using that of node h2$'
 
+say "-- without a registry, a worker's newer image replaces one that was not pulled"
+expect_exit 0 d service create -d --no-resolve-image --replicas 0 --name other other:1 sleep 1d
+pinned=$(image_of other)
+echo newer >"$WORK/root/version"
+tar -C "$WORK/root" -c . | docker_on 2 import - other:1 >/dev/null
+expect_exit 0 d service update -d --no-resolve-image --image other:1 other
+expect_match 'using that of node h2'
+[ "$(image_of other)" != "$pinned" ] || fail "service other still has $pinned"
+
 say "-- a registry that fails is not replaced by a worker"
 host 1 python3 -c '
 import http.server as h
 class Busy(h.BaseHTTPRequestHandler):
-    def do_GET(self): self.send_error(429)
+    def do_GET(self):
+        self.send_response(429)
+        self.send_header("Retry-After", "10")
+        self.end_headers()
 h.HTTPServer(("127.0.0.1", 5000), Busy).serve_forever()' 2>/dev/null &
 within 20 host 1 curl -s 127.0.0.1:5000 || fail "the registry does not start"
 busy=127.0.0.1:5000/app

@@ -251,8 +251,9 @@ static void *fake_logs_open(void *ctx, const struct task *task, const struct log
 }
 
 /* There is no registry, and no other node. */
-static void fake_resolve_image(void *ctx, const char *reference, const struct registry_auth *auth,
-                               api_image_resolved done, void *owner)
+static void fake_resolve_image(void *ctx, const char *reference, UNUSED const char *present,
+                               const struct registry_auth *auth, api_image_resolved done,
+                               void *owner)
 {
     char platform[64], digest[80];
     const char *const platforms[] = { platform, NULL };

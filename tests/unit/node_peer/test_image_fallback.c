@@ -33,12 +33,30 @@ TEST(test_a_digest_means_the_same_everywhere)
     assert_true(ALLOWED(.err = -EREMOTEIO, .is_pulled = true, .has_digest = true));
 }
 
+TEST(test_a_worker_does_not_replace_a_digest_from_a_registry)
+{
+    assert_false(ALLOWED(.err = ERR_UNAVAILABLE, .is_present_pulled = true));
+    assert_false(ALLOWED(.err = ERR_UNAUTHENTICATED, .is_hub = true, .is_present_pulled = true));
+    assert_true(ALLOWED(.err = ERR_NOT_FOUND, .is_present_pulled = true));
+    assert_true(ALLOWED(.err = ERR_UNAVAILABLE, .is_present_pulled = true, .is_trusted = true));
+}
+
+TEST(test_a_manager_stands_in_for_a_registry_that_is_out_of_reach)
+{
+    assert_true(ALLOWED(.err = ERR_TIMEOUT, .is_pulled = true, .is_trusted = true));
+    assert_false(USUAL(.err = ERR_TIMEOUT, .is_hub = true, .is_pulled = true, .is_trusted = true));
+    assert_false(ALLOWED(.err = -EREMOTEIO, .is_trusted = true));
+    assert_false(ALLOWED(.err = ERR_FORBIDDEN, .is_pulled = true, .is_trusted = true));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names_that_are_only_local_need_no_registry),
         cmocka_unit_test(test_a_registry_that_refuses_or_fails_is_not_replaced),
         cmocka_unit_test(test_a_digest_means_the_same_everywhere),
+        cmocka_unit_test(test_a_worker_does_not_replace_a_digest_from_a_registry),
+        cmocka_unit_test(test_a_manager_stands_in_for_a_registry_that_is_out_of_reach),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,6 +20,7 @@
 #include "node/agent/unit_status.h"
 #include "node/object/work.h"
 
+#define PLACE_NS           (10 * NS_PER_S) /* a longer operation waits for a server, and loads nothing */
 #define REPORT_INTERVAL_NS (20 * NS_PER_MS)
 #define UNITS_MAX          65536
 #define LEAVE_NS_MAX       (1 * NS_PER_S) /* then tasks stop although the routing is not in force */
@@ -44,7 +45,10 @@ struct agent {
     struct map tokens;              /* token -> struct unit *, of operations in progress */
     struct list queued, handed_out; /* row operations: waiting, and borrowed by the last turn */
     uint64_t next_token;
-    size_t preparing; /* operations in progress that count against AGENT_OPERATIONS_MAX */
+    struct place {
+        uint64_t token;
+        mono_ns until; /* from then on it is free */
+    } places[AGENT_OPERATIONS_MAX];
 
     struct agent_operation *operations; /* of the last turn */
     size_t operation_count, operation_cap;
@@ -316,14 +320,25 @@ static bool counts_as_preparing(enum agent_operation_kind kind)
            kind == AGENT_CONTAINER_CREATE || kind == AGENT_CONTAINER_START;
 }
 
+static struct place *next_place(struct agent *a)
+{
+    struct place *next = a->places;
+
+    for (size_t i = 1; i < ARRAY_LEN(a->places); i++)
+        if (a->places[i].until < next->until)
+            next = &a->places[i];
+    return next;
+}
+
 void agent_result(struct agent *a, const struct agent_result *r, mono_ns now, wall_ns wall)
 {
     struct unit *u = map_remove_u64(&a->tokens, r->token);
 
     if (u == NULL)
         return; /* of a network row or a cancellation: nothing waits for it */
-    if (counts_as_preparing(u->operation))
-        a->preparing--;
+    for (size_t i = 0; i < ARRAY_LEN(a->places); i++)
+        if (a->places[i].token == r->token)
+            a->places[i].until = 0;
     unit_result(u, r, now, wall);
 }
 
@@ -501,8 +516,8 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
     if (kind == UNIT_NOTHING || (kind == AGENT_CONTAINER_STOP && must_leave_first(a, u, now)))
         return 0;
     op.kind = (enum agent_operation_kind)kind;
-    if (counts_as_preparing(op.kind) && a->preparing >= AGENT_OPERATIONS_MAX)
-        return 0; /* the next one to complete makes room */
+    if (counts_as_preparing(op.kind) && next_place(a)->until > now)
+        return 0; /* the next one to complete or grow old makes room */
     op.task_id = u->id;
     op.container = u->current;
     op.token = ++a->next_token;
@@ -516,7 +531,7 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
             return rc;
         }
         if (counts_as_preparing(op.kind))
-            a->preparing++;
+            *next_place(a) = (struct place){ op.token, mono_after(now, PLACE_NS) };
     }
     unit_begin(u, op.kind, op.token);
     return 0;
@@ -541,6 +556,8 @@ static int turn_units(struct agent *a, mono_ns now, wall_ns wall, mono_ns *deadl
         if (unit_is_gone(u))
             remove_unit(a, u);
     }
+    if (next_place(a)->until > now)
+        *deadline = MIN(*deadline, next_place(a)->until);
     return 0;
 }
 

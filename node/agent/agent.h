@@ -17,7 +17,7 @@
  *     agent_shut_down       before the host goes down
  *
  * A task's operations are strictly one after the other; those of different tasks run at the same
- * time, at most AGENT_OPERATIONS_MAX of them. Pure. Not thread-safe. */
+ * time, at most AGENT_OPERATIONS_MAX of them, not counting old ones. Pure. Not thread-safe. */
 #ifndef NODE_AGENT_AGENT_H
 #define NODE_AGENT_AGENT_H
 

@@ -95,6 +95,9 @@ TEST(test_so_many_are_prepared_at_once)
     bench_answer(&b, 0, 0);
     bench_turn(&b);
     assert_int_equal(b.count, 1);
+    b.now += 10 * NS_PER_S; /* those that stall give up their places */
+    bench_turn(&b);
+    assert_int_equal(b.count, 4);
     bench_close(&b);
 }
 

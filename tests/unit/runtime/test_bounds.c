@@ -60,11 +60,10 @@ TEST(test_a_check_for_which_the_node_lacks_resources_does_not_count)
     spec.health_check->interval = 50 * (int64_t)NS_PER_MS;
     start(&spec);
     info = runtime_container_inspect(fx.rt, "checked");
-    while (info->health != HEALTH_HEALTHY)
-        (void)uv_run(&fx.loop, UV_RUN_ONCE);
+    /* Now, while no check is on a thread. */
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &whole), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 3, whole.rlim_max }), 0);
-    while (strstr(info->health_output, err_text(-EMFILE)) == NULL)
+    while (strstr(str_or_empty(info->health_output), err_text(-EMFILE)) == NULL)
         (void)uv_run(&fx.loop, UV_RUN_ONCE);
     streak = info->failing_streak;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &whole), 0);

@@ -80,6 +80,8 @@ struct runtime {
     struct list containers; /* in order of creation */
     struct omap by_id, by_name;
     size_t container_count;
+    bool is_sizing;                 /* a walk over the containers' layers is under way */
+    struct size_asker *size_askers; /* they share the next one */
     struct shutdown shutdown;
     struct list later; /* completions that wait for the next turn of the loop */
     uv_async_t later_async;

@@ -3,8 +3,8 @@
  * `pending` counts work that was submitted and not yet reported, and holds: closing waits until it
  * is zero, then joins the threads.
  *
- * The slow pool starts a thread whenever none is idle. One that finds enough others idle ends, and the
- * loop joins it. */
+ * The slow pool starts a thread whenever none is idle, up to its ceiling. One that finds enough others
+ * idle ends, and the loop joins it. */
 #include "runtime/host/work.h"
 
 #include <stdbool.h>
@@ -19,6 +19,7 @@ struct pool {
     uv_cond_t ready;
     size_t queued, idle; /* pieces of work; threads that have none */
     size_t size;         /* so many threads stay */
+    size_t count;        /* of its threads */
 };
 
 struct thread {
@@ -67,6 +68,7 @@ static bool hand_back(struct thread *t, struct work *w)
     if (is_needed) {
         t->pool->idle++;
     } else {
+        t->pool->count--;
         list_remove(&t->link);
         list_push_back(&pools->ended, &t->link);
     }
@@ -107,6 +109,7 @@ static int add_thread(struct work_pools *pools, struct pool *pool)
     }
     list_push_back(&pools->threads, &t->link);
     pool->idle++;
+    pool->count++;
     return 0;
 }
 
@@ -217,6 +220,7 @@ int work_pools_new(uv_loop_t *loop, const uint32_t threads[POOL_COUNT], void (*e
 void work_submit(struct work_pools *pools, enum work_pool kind, struct work *w)
 {
     struct pool *pool = &pools->each[kind];
+    bool needs_thread, is_full;
     int rc = 0;
 
     CHECK(!pools->stopping);
@@ -224,10 +228,17 @@ void work_submit(struct work_pools *pools, enum work_pool kind, struct work *w)
     uv_mutex_lock(&pools->mutex);
     list_init(&w->link);
     list_push_back(&pool->queue, &w->link);
-    if (++pool->queued > pool->idle && kind == POOL_SLOW)
+    needs_thread = ++pool->queued > pool->idle && kind == POOL_SLOW;
+    is_full = pool->count >= WORK_SLOW_THREADS_MAX;
+    if (needs_thread && !is_full)
         rc = add_thread(pools, pool);
     uv_cond_signal(&pool->ready);
     uv_mutex_unlock(&pools->mutex);
+    if (needs_thread && is_full)
+        log_warn_limited(
+            "slow threads", "runtime",
+            "%d operations on images, volumes and files are running; more wait for their turn",
+            WORK_SLOW_THREADS_MAX);
     if (rc < 0)
         log_warn_limited("threads", "runtime",
                          "cannot start a thread: %s; work waits for another one", err_text(rc));

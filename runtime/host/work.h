@@ -3,7 +3,7 @@
  * A pull can stall for minutes and an OCI command for seconds; neither may hold the few threads
  * of libuv's pool, which others need to flush logs. Quick work waits only for this host, and shares a
  * fixed number of threads. Slow work may wait for a client, a registry or a file server: each piece has a
- * thread at once, so that none waits for another. */
+ * thread at once, so that none waits for another, up to WORK_SLOW_THREADS_MAX; more are queued. */
 #ifndef RUNTIME_HOST_WORK_H
 #define RUNTIME_HOST_WORK_H
 
@@ -13,6 +13,8 @@
 
 #include "base/attr.h"
 #include "base/collections/list.h"
+
+#define WORK_SLOW_THREADS_MAX 128
 
 enum work_pool { POOL_QUICK, POOL_SLOW, POOL_COUNT };
 

@@ -105,7 +105,7 @@ TEST(test_a_mount_that_waits_delays_only_the_users_of_its_volume)
 {
     struct waited starts[WAITERS], listed = { .fixture = &fx };
     char out[64];
-    int server;
+    int server, reader;
 
     NEED_CONTAINERS();
     for (size_t i = 0; i < WAITERS; i++)
@@ -115,6 +115,9 @@ TEST(test_a_mount_that_waits_delays_only_the_users_of_its_volume)
         runtime_container_start(fx.rt, path_of("user%zu", i).text, on_waited, &starts[i]);
     }
     server = open(path_of("%s/server", fx.dir).text, O_WRONLY | O_CLOEXEC); /* waits for mount */
+    /* Keeps what is written between two mounts. */
+    reader = open(path_of("%s/server", fx.dir).text, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    assert_true(reader >= 0);
     runtime_volume_list(fx.rt, note_share, on_waited, &listed);
     assert_int_equal(wait_call(&listed), 0);
     start_with_volume("other");
@@ -128,6 +131,7 @@ TEST(test_a_mount_that_waits_delays_only_the_users_of_its_volume)
         assert_true(wait_call(&starts[i]) < 0);
         assert_non_null(strstr(starts[i].message, "volume share: no answer"));
     }
+    close(reader);
     close(server);
 }
 
@@ -143,6 +147,15 @@ static void wait_for_disk(struct work *w)
 static void do_nothing(struct work *w)
 {
     (void)w;
+}
+
+static void skip_size(UNUSED void *owner, UNUSED const char *id, UNUSED uint64_t bytes)
+{
+}
+
+static void note_turn(struct work *w)
+{
+    w->run = NULL;
 }
 
 static void on_exec_end(void *owner, int err, const char *message, int exit_code)
@@ -182,6 +195,37 @@ static int set_up(void **state)
     return rc;
 }
 
+TEST(test_slow_work_beyond_the_ceiling_is_queued)
+{
+    static struct work busy[WORK_SLOW_THREADS_MAX + 2];
+
+    NEED_CONTAINERS();
+    assert_int_equal(sem_init(&disk, 0, 0), 0);
+    for (size_t i = 0; i < ARRAY_LEN(busy); i++) {
+        busy[i] = (struct work){ .run = wait_for_disk, .done = note_turn };
+        work_submit(fx.rt->pools, POOL_SLOW, &busy[i]);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(busy); i++)
+        assert_int_equal(sem_post(&disk), 0);
+    for (size_t i = 0; i < ARRAY_LEN(busy); i++)
+        while (busy[i].run != NULL)
+            (void)uv_run(&fx.loop, UV_RUN_ONCE);
+}
+
+TEST(test_all_who_ask_for_sizes_at_once_get_an_answer)
+{
+    struct waited asked[3];
+
+    NEED_CONTAINERS();
+    for (size_t i = 0; i < ARRAY_LEN(asked); i++) {
+        asked[i] = (struct waited){ .fixture = &fx };
+        runtime_container_sizes(fx.rt, skip_size, on_waited, &asked[i]);
+    }
+    assert_non_null(fx.rt->size_askers);
+    for (size_t i = 0; i < ARRAY_LEN(asked); i++)
+        assert_int_equal(wait_call(&asked[i]), 0);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -189,6 +233,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_uploads_that_pause_do_not_delay_another_one),
         cmocka_unit_test(test_a_mount_that_waits_delays_only_the_users_of_its_volume),
         cmocka_unit_test(test_an_exec_that_is_being_prepared_outlives_its_container),
+        cmocka_unit_test(test_slow_work_beyond_the_ceiling_is_queued),
+        cmocka_unit_test(test_all_who_ask_for_sizes_at_once_get_an_answer),
     };
 
     (void)mallopt(M_PERTURB, 0xa5); /* freed memory is overwritten, also without a sanitizer */

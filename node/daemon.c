@@ -510,5 +510,6 @@ int daemon_main(int argc, char **argv, const char *commit)
     if (rc < 0)
         log_warn("daemon", "traffic between nodes pauses until the next start: %s", err_text(rc));
     (void)uv_loop_close(&d->loop); /* the process exits anyway */
+    log_output_flush();
     return d->exit_code;
 }

@@ -3,12 +3,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdatomic.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define PIPE_BYTES (1 * MIB) /* for bursts; systemd gives its socket 8 MiB */
+#define FLUSH_MS   1000
 
 static bool is_socket;
 static atomic_bool is_mid_line; /* a terminal took only a part of the last one */
@@ -49,6 +51,24 @@ static bool put(struct slice bytes)
     return n == (ssize_t)bytes.len;
 }
 
+static void report_dropped(void)
+{
+    reporting = atomic_exchange(&dropped, 0);
+    if (reporting > 0)
+        log_error("daemon",
+                  "dropped %" PRIu64 " lines of this log: they could not be written in time",
+                  reporting);
+    reporting = 0;
+}
+
+void log_output_flush(void)
+{
+    struct pollfd out = { .fd = STDERR_FILENO, .events = POLLOUT };
+
+    if (atomic_load(&dropped) > 0 && poll(&out, 1, FLUSH_MS) > 0)
+        report_dropped();
+}
+
 void log_output_write(void *arg, enum log_level level, struct slice line)
 {
     int saved = errno;
@@ -57,11 +77,8 @@ void log_output_write(void *arg, enum log_level level, struct slice line)
     (void)level;
     if ((atomic_load(&is_mid_line) && !put(slice_of_str("\n"))) || !put(line)) {
         atomic_fetch_add(&dropped, MAX(reporting, 1));
-    } else if (reporting == 0 && (reporting = atomic_exchange(&dropped, 0)) > 0) {
-        log_error("daemon",
-                  "dropped %" PRIu64 " lines of this log: they could not be written in time",
-                  reporting);
-        reporting = 0;
+    } else if (reporting == 0) {
+        report_dropped();
     }
     errno = saved;
 }

@@ -9,6 +9,9 @@
 
 void log_output_open(void); /* before there are other threads */
 
+/* At the end: waits up to a second for room to report lines that were dropped. */
+void log_output_flush(void);
+
 /* A sink for log_config. */
 void log_output_write(void *arg, enum log_level level, struct slice line);
 

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -36,7 +37,7 @@ static int save(void)
 static void on_fatal(int number, siginfo_t *info, UNUSED void *context)
 {
     /* Other threads and child processes do other work. */
-    if (gettid() == loop_thread && work_count_crash())
+    if (gettid() == loop_thread && work_count_crash((uint64_t)time(NULL)))
         (void)save(); /* nobody is left to tell */
     for (size_t i = 0; i < ARRAY_LEN(fatal); i++)
         (void)sigaction(fatal[i], &earlier[i], NULL);

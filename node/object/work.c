@@ -71,7 +71,7 @@ void work_end(void)
         work.present.service = (struct id){ 0 };
 }
 
-bool work_count_crash(void)
+bool work_count_crash(uint64_t now_s)
 {
     struct work_record *records;
     size_t i;
@@ -85,6 +85,9 @@ bool work_count_crash(void)
         i = 0;
         records[i] = work.present;
     }
+    if (now_s - records[i].crashed_at_s > WORK_FORGET_S && now_s > records[i].crashed_at_s)
+        records[i].crashes = 0;
+    records[i].crashed_at_s = now_s;
     records[i].crashes++;
     return true;
 }

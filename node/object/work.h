@@ -13,7 +13,8 @@
 #include "node/object/node.h"
 
 #define WORK_CRASHES_MAX 2
-#define WORK_RECORDS_MAX 32 /* a further one replaces the oldest */
+#define WORK_FORGET_S    3600 /* a crash that follows later is counted as the first */
+#define WORK_RECORDS_MAX 32   /* a further one replaces the oldest */
 
 enum work_area {
     WORK_CONTROL,
@@ -27,7 +28,8 @@ enum work_area {
 
 struct work_record {
     uint64_t version;
-    uint32_t area; /* enum work_area */
+    uint64_t crashed_at_s; /* the last time, by the wall clock */
+    uint32_t area;         /* enum work_area */
     uint16_t crashes;
     struct id service;
 };
@@ -46,7 +48,7 @@ void work_end(void);
 
 /* Adds a crash of the present work to the history. False: there is no such work. Safe in a signal
  * handler. */
-bool work_count_crash(void);
+bool work_count_crash(uint64_t now_s);
 
 /* "set aside: the daemon crashed twice while it .."; static. */
 const char *work_set_aside_text(enum work_area area);

@@ -11,7 +11,7 @@ static void set_aside(enum work_area area)
 {
     for (int i = 0; i < WORK_CRASHES_MAX; i++) {
         assert_true(work_begin(area, &web, store_service(w.store, &web)->spec_version));
-        assert_true(work_count_crash());
+        assert_true(work_count_crash(0));
     }
     work_end();
 }

@@ -107,12 +107,27 @@ static int remove_dir(UNUSED void **state)
     return rmdir(dir);
 }
 
+TEST(test_crashes_far_apart_do_not_add_up)
+{
+    static struct work_history history;
+    const uint64_t times[] = { 1, 2 + WORK_FORGET_S, 2 + 2 * WORK_FORGET_S };
+
+    work_setup(&history);
+    for (size_t i = 0; i < ARRAY_LEN(times); i++) {
+        assert_true(work_begin(WORK_AGENT, &service, 1));
+        assert_true(work_count_crash(times[i]));
+    }
+    assert_false(work_begin(WORK_AGENT, &service, 1));
+    work_setup(NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_two_crashes_set_aside_that_work_only, make_dir,
                                         remove_dir),
         cmocka_unit_test_setup_teardown(test_other_deaths_do_not_count, make_dir, remove_dir),
+        cmocka_unit_test(test_crashes_far_apart_do_not_add_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

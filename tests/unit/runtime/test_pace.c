@@ -172,7 +172,6 @@ TEST(test_an_exec_that_is_being_prepared_outlives_its_container)
 
     NEED_CONTAINERS();
     start_with_volume("brief");
-    assert_int_equal(sem_init(&disk, 0, 0), 0);
     for (size_t i = 0; i < POOL_THREADS; i++) {
         busy[i] = (struct work){ .run = wait_for_disk, .done = do_nothing };
         work_submit(fx.rt->pools, POOL_QUICK, &busy[i]);
@@ -190,6 +189,8 @@ static int set_up(void **state)
 {
     int rc = group_set_up(state);
 
+    assert_int_equal(sem_init(&disk, 0, 0),
+                     0); /* once: threads of an earlier test may still wait */
     if (fixture_missing() == NULL)
         install_mount();
     return rc;
@@ -200,7 +201,6 @@ TEST(test_slow_work_beyond_the_ceiling_is_queued)
     static struct work busy[WORK_SLOW_THREADS_MAX + 2];
 
     NEED_CONTAINERS();
-    assert_int_equal(sem_init(&disk, 0, 0), 0);
     for (size_t i = 0; i < ARRAY_LEN(busy); i++) {
         busy[i] = (struct work){ .run = wait_for_disk, .done = note_turn };
         work_submit(fx.rt->pools, POOL_SLOW, &busy[i]);

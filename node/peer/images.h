@@ -47,7 +47,8 @@ void images_fetch(struct images *im, const char *reference, const struct registr
  * registry, else by the nodes whose users have loaded, built, tagged or pulled it, the latest first.
  * When `err` is 0, `message` is "" or a warning. An error with `info`: the registry has refused or
  * failed, and `info` is only what the node in `message` claims.
- *   ERR_NOT_FOUND  neither has it; or the registry's error */
+ *   ERR_NOT_FOUND  neither has it; or the registry's error
+ *   -EREMOTEIO     no node has it, and the registry is overloaded or broken */
 typedef void (*images_resolved)(void *owner, int err, const char *message,
                                 const struct distribution_info *info);
 /* `present` is the digest that a service has for this tag, or "". `done` exactly once, perhaps before it

@@ -188,7 +188,7 @@ static void end_with_nothing(struct resolution *r)
     else
         (void)snprintf(text, sizeof(text), "%zu nodes did not answer, no other has it, and %.500s",
                        silent, r->registry_message);
-    end(r, error_of(r), text, NULL);
+    end(r, r->fallback.err, text, NULL);
 }
 
 static void advance(struct resolution *r);

@@ -1,6 +1,7 @@
 /* node/api/images/pull.c - In a cluster: inspect, resolve, fetch by digest, tag. Else: inspect, pull. */
 #include "node/api/images/pull.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -108,12 +109,19 @@ static void on_fetched(void *owner, int err, const char *why)
 }
 
 /* By digest, so that the nodes that have it are asked first. */
+static void on_pulled(void *owner, int err, const char *message, const struct image_info *image);
+
 static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
 {
     struct pull *p = owner;
     const struct api_backend *b = &p->r->api->cfg.backend;
     bool has_digest = strchr(p->name, '@') != NULL;
 
+    if (err == -EREMOTEIO &&
+        p->r->conn != NULL) { /* unlike an inquiry, a pull waits and tries again */
+        runtime_image_pull(p->r->api->cfg.runtime, p->name, &p->auth, on_progress, on_pulled, p);
+        return;
+    }
     /* A build that only lacks its base has not asked for the registry's present one. */
     if (info != NULL && p->policy == PULL_IF_MISSING)
         err = 0;

@@ -8,6 +8,7 @@
 #include "base/text/reference.h"
 #include "node/api/http/server.h"
 #include "node/api/images/auth.h"
+#include "node/api/images/pin.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 
@@ -293,7 +294,8 @@ static json_t *distribution_json(const struct distribution_info *info)
 static void on_distribution(void *owner, int err, const char *message,
                             const struct distribution_info *info)
 {
-    reply_result_json(owner, err, message, MHD_HTTP_OK, err < 0 ? NULL : distribution_json(info));
+    reply_result_json(owner, err == -EREMOTEIO ? ERR_UNAVAILABLE : err, message, MHD_HTTP_OK,
+                      err < 0 ? NULL : distribution_json(info));
 }
 
 /* Clients ask this to fix a service's image to a digest, so that a tag must be looked up again each
@@ -312,7 +314,8 @@ void handle_distribution(struct request *r)
     request_status(r, &st);
     request_hold(r);
     if (b->resolve_image != NULL && st.membership == API_ACTIVE)
-        b->resolve_image(b->ctx, r->args[0], "", &auth, on_distribution, r);
+        b->resolve_image(b->ctx, r->args[0], images_digest_in_use(r, r->args[0]), &auth,
+                         on_distribution, r);
     else
         runtime_image_distribution(rt, r->args[0], &auth, on_distribution, r);
     json_decref(held);

@@ -220,6 +220,23 @@ static void note_present(struct pin *p, const struct service *now, const char *i
     sidecars_clear(&sidecars);
 }
 
+const char *images_digest_in_use(const struct request *r, const char *image)
+{
+    const struct store *store = request_store(r);
+    struct store_iter it;
+
+    if (store == NULL || strchr(image, '@') != NULL)
+        return "";
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+        const char *old = s->spec.task.container == NULL ? "" : s->spec.task.container->image;
+        const char *at = strchr(old, '@');
+
+        if (at != NULL && slice_equal(short_name(old), short_name(image)))
+            return at + 1;
+    }
+    return "";
+}
+
 static int write_pin(const struct pin *p, struct sidecar_list *sidecars, struct task_spec *task)
 {
     int rc = write_digest(p->digests[MAIN_CONTAINER], &task->container->image);

@@ -19,4 +19,8 @@ bool images_keep_login(struct request *r, const struct service *now, struct serv
  * request has been answered. Needs request_state(). */
 bool images_pin(struct request *r, const struct service *now, struct service_spec *spec);
 
+/* The digest that a service has for this name, borrowed from the store; "": none, or no manager. The
+ * docker client resolves a tag itself before an update, without saying for which service. */
+const char *images_digest_in_use(const struct request *r, const char *image);
+
 #endif /* NODE_API_IMAGES_PIN_H */

@@ -61,6 +61,9 @@ expect_exit 0 d service update -q --force app
 expect_everywhere two 2
 expect_error "no node of the cluster has it, and .*$REGISTRY/other:live" d pull "$REGISTRY/other:live"
 
+set_tag only "$(version only)" # no node pulls this tag, only its digest
+expect_exit 0 shoal 1 service create --name kept --stop-grace-period 0s --update-monitor 1ms "$REGISTRY/app:only" sleep 1d
+
 say "-- a cache that is slow to begin"
 wait "$slow" || fail "$(cat "$WORK/slow")"
 
@@ -70,4 +73,11 @@ wait "$REGISTRY_PID" || true
 set_availability 3 active
 expect_everywhere two 3
 expect_error "no node of the cluster has it, and .*registry $REGISTRY" d pull "$REGISTRY/app:new"
+
+say "-- a worker's image does not replace a service's digest from the registry"
+tar -C "$WORK" -c registries.json | docker_on 2 import - "$REGISTRY/app:only" >/dev/null
+expect_exit 0 d service update -d --image "$REGISTRY/app:only" kept
+expect_match 'keeps the image that it has: .*node h2 has it'
+expect_exit 0 d service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' kept
+expect_match "@$(cat "$LAYOUT/tags/only")\$"
 say "ok"

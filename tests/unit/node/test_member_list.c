@@ -172,17 +172,17 @@ TEST(test_a_certificate_counts_only_with_the_keys_and_id_of_a_member)
 
 /* --- Strangers */
 
-TEST(test_wrong_tokens_cause_no_further_read_within_a_second)
+TEST(test_tokens_that_look_wrong_wait_for_a_shared_read)
 {
     struct member *m = hosts.nodes[0].member;
     const struct link_enrollment request = { .kind = ENROLL_JOIN, .ticket = UINT64_MAX };
-    mono_ns before = uv_hrtime(), next;
 
-    enroll_on_request(m, &request);
-    assert_true(m->next_doubt_at >= before + NS_PER_S);
-    next = m->next_doubt_at = MONO_NEVER; /* however slow this machine is */
-    enroll_on_request(m, &request);
-    assert_true(m->next_doubt_at == next);
+    for (int i = 0; i < 100; i++)
+        enroll_on_request(m, &request);
+    assert_true(m->doubted.is_reading);
+    assert_int_equal(m->doubted.count, 64); /* the rest is told to try again */
+    HOSTS_UNTIL(&hosts, !m->doubted.is_reading);
+    assert_int_equal(m->doubted.count, 0);
 }
 
 /* --- Demoted */
@@ -263,7 +263,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_a_certificate_counts_only_with_the_keys_and_id_of_a_member, open_cluster,
             close_cluster),
-        cmocka_unit_test_setup_teardown(test_wrong_tokens_cause_no_further_read_within_a_second,
+        cmocka_unit_test_setup_teardown(test_tokens_that_look_wrong_wait_for_a_shared_read,
                                         open_cluster, close_cluster),
         cmocka_unit_test_setup_teardown(test_a_demoted_manager_may_not_read_logs_on_workers,
                                         open_cluster, close_cluster),

@@ -159,7 +159,8 @@ bool images_keep_login(struct request *r, const struct service *now, struct serv
     return false;
 }
 
-static void resolve(struct request *r, const struct service_spec *spec, const char *image)
+static void resolve(struct request *r, const struct service_spec *spec, const char *image,
+                    const char *present)
 {
     const struct api_backend *b = &r->api->cfg.backend;
     struct image_login login = { 0 };
@@ -170,7 +171,7 @@ static void resolve(struct request *r, const struct service_spec *spec, const ch
                              NULL)); /* on an error the registry decides without a login */
     auth = login_auth(&login);
     request_hold(r);
-    b->resolve_image(b->ctx, image, &auth, on_resolved, r);
+    b->resolve_image(b->ctx, image, present, &auth, on_resolved, r);
     fields_deinit(&image_login_type, &login);
 }
 
@@ -219,6 +220,23 @@ static void note_present(struct pin *p, const struct service *now, const char *i
     sidecars_clear(&sidecars);
 }
 
+const char *images_digest_in_use(const struct request *r, const char *image)
+{
+    const struct store *store = request_store(r);
+    struct store_iter it;
+
+    if (store == NULL || strchr(image, '@') != NULL)
+        return "";
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+        const char *old = s->spec.task.container == NULL ? "" : s->spec.task.container->image;
+        const char *at = strchr(old, '@');
+
+        if (at != NULL && slice_equal(short_name(old), short_name(image)))
+            return at + 1;
+    }
+    return "";
+}
+
 static int write_pin(const struct pin *p, struct sidecar_list *sidecars, struct task_spec *task)
 {
     int rc = write_digest(p->digests[MAIN_CONTAINER], &task->container->image);
@@ -243,7 +261,7 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
 
     if (image != NULL) {
         note_present(p, now, image);
-        resolve(r, spec, image);
+        resolve(r, spec, image, p->present);
     } else if (rc == 0 && !keeps_tasks) {
         rc = write_pin(p, &sidecars, &spec->task);
     }

@@ -277,14 +277,14 @@ int services_make(struct lab *lab, struct fault *why)
     const struct scenario *s = lab->scenario;
     json_t *network = json_pack("{s:s, s:s}", "Name", NETWORK, "Driver", "overlay");
     bool needs_image = s->service_count > 0 || s->setup_count > 0 ||
-                       (lab->options->stack != NULL && lab->options->image == NULL);
+                       (lab->options->stack != NULL && lab->options->images.count == 0);
     int rc = needs_image ? load_image(lab, why) : 0;
 
     if (rc == 0 && needs_image)
         rc = call(lab, 0, "POST", "/networks/create", network, NULL, why);
     json_decref(network);
-    if (rc == 0 && lab->options->image != NULL)
-        rc = load_archive(lab, lab->options->image, why);
+    for (size_t i = 0; i < lab->options->images.count && rc == 0; i++)
+        rc = load_archive(lab, lab->options->images.items[i], why);
     for (size_t i = 0; i < s->setup_count && rc == 0; i++)
         rc = lab_command_run(lab, s->setups[i].text, &s->setups[i].arguments, why);
     for (size_t i = 0; i < s->service_count && rc == 0; i++)

@@ -107,11 +107,16 @@ static int start_keeper(struct lab *lab, struct keeper_config *config, struct fa
     return keeper_start(config, &lab->keeper, why);
 }
 
-static uint64_t room_for_images(const char *archive)
+static uint64_t room_for_images(const struct str_list *archives)
 {
+    uint64_t room = 0;
     struct stat st;
 
-    return archive != NULL && stat(archive, &st) == 0 ? IMAGE_GROWTH * (uint64_t)st.st_size : 0;
+    for (size_t i = 0; i < archives->count; i++) {
+        if (stat(archives->items[i], &st) == 0)
+            room += IMAGE_GROWTH * (uint64_t)st.st_size;
+    }
+    return room;
 }
 
 static int find_program(const char *given, char *out, size_t len, struct fault *why)
@@ -136,7 +141,7 @@ static int start_machines(struct lab *lab, struct fault *why)
     if (rc < 0)
         return rc;
     config.dir = lab->dir;
-    config.disk += room_for_images(lab->options->image);
+    config.disk += room_for_images(&lab->options->images);
     config.topology = lab->scenario->topology;
     config.daemon_options = lab->scenario->daemon_options;
     for (size_t i = 0; i < lab->scenario->fault_count; i++)

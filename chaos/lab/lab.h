@@ -8,21 +8,22 @@
 
 #include "base/attr.h"
 #include "base/fault.h"
+#include "base/fields/fields.h"
 #include "chaos/scenario/record.h"
 #include "chaos/scenario/scenario.h"
 
 struct lab_options {
     const struct scenario *scenario; /* borrowed until lab_run() returns */
     uint64_t seed;
-    const char *attach;  /* socket of a running cluster's manager, to be broken instead of
+    const char *attach;     /* socket of a running cluster's manager, to be broken instead of
                                         a lab's own; NULL = a lab */
-    bool majority;       /* .. also when too few managers remain */
-    const char *folder;  /* of the scenario: its commands run there */
-    const char *image;   /* an archive that the nodes get; NULL = none */
-    const char *stack;   /* a compose file whose services are deployed; NULL = none */
-    const char *program; /* that the nodes run; NULL = this one */
-    const char *logs;    /* a folder for the nodes' logs; NULL = none */
-    bool keep;           /* wait for Ctrl-C before the lab is taken away */
+    bool majority;          /* .. also when too few managers remain */
+    const char *folder;     /* of the scenario: its commands run there */
+    struct str_list images; /* archives that the nodes get; borrowed */
+    const char *stack;      /* a compose file whose services are deployed; NULL = none */
+    const char *program;    /* that the nodes run; NULL = this one */
+    const char *logs;       /* a folder for the nodes' logs; NULL = none */
+    bool keep;              /* wait for Ctrl-C before the lab is taken away */
     void (*progress)(const char *text); /* a line about what happens; NULL = none */
 };
 

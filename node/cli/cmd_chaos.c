@@ -39,7 +39,7 @@ static const struct option_def lab_options[] = {
       .placeholder = "FILE",
       .help = "deploy a compose file, whose services the scenario names" },
     { .name = "image",
-      .kind = OPTION_TEXT,
+      .kind = OPTION_LIST,
       .placeholder = "FILE",
       .help = "archive of `docker save` with the images of the services" },
     { .name = "program",
@@ -165,7 +165,8 @@ static void name_run(struct record *r, const char *command, const char *path,
     buf_putf(&line, " chaos %s%s --seed %llu", command, o->majority ? " --majority" : "",
              (unsigned long long)o->seed);
     put_argument(&line, "--stack ", o->stack);
-    put_argument(&line, "--image ", o->image);
+    for (size_t i = 0; i < o->images.count; i++)
+        put_argument(&line, "--image ", o->images.items[i]);
     put_argument(&line, "--program ", o->program);
     put_argument(&line, "", path);
     if (line.len > 0)
@@ -298,7 +299,7 @@ out:
 static int run_lab(struct invocation *in)
 {
     struct lab_options options = { .stack = args_text(&in->args, "stack", NULL),
-                                   .image = args_text(&in->args, "image", NULL),
+                                   .images = *args_list(&in->args, "image"),
                                    .program = args_text(&in->args, "program", NULL),
                                    .logs = args_text(&in->args, "logs", NULL),
                                    .keep = args_flag(&in->args, "keep") };

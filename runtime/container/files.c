@@ -158,7 +158,7 @@ static int compare(struct copy *c)
 
     if (trees.upper_fd < 0)
         return fault_system(&c->fault, -errno, "%s", upper.text);
-    rc = changes_find(&trees, &c->changes, &c->fault);
+    rc = changes_from_image(&trees, &c->changes, &c->fault);
     close(trees.upper_fd);
     return rc;
 }

@@ -84,7 +84,7 @@ static int compare(void *arg, const struct walk_entry *e)
     return rc == 0 && S_ISDIR(e->st.st_mode) ? find_deleted(s, e->path) : rc;
 }
 
-int changes_find(const struct changes_trees *trees, struct omap *out, struct fault *f)
+int changes_from_image(const struct changes_trees *trees, struct omap *out, struct fault *f)
 {
     struct search s = { .trees = trees, .found = out, .f = f };
 

@@ -78,7 +78,7 @@ catches() { # catches CHECK TEXT WHAT
 }
 
 fresh && compile
-for check in includes purity floor format headers words shell length cppcheck; do passes "$check"; done
+for check in includes purity symbols floor format headers words shell length cppcheck; do passes "$check"; done
 
 fresh && printf '#include "gossip/gossip.h"\n' >>raft/raft.c
 catches includes raft/raft.c "a forbidden include"
@@ -106,6 +106,9 @@ fresh && printf 'int drive(void);\nint f(void) { return drive(); }\n' >>runtime/
 catches purity 'runtime/plan.c: calls drive' "a pure file that calls a driver of its folder"
 fresh && compile && printf 'int g;\n' >raft/new.c
 catches purity 'raft/new.c: not built' "an object that was not built"
+
+fresh && printf 'int twice;\n' | tee -a base/sum.c >>runtime/drive.c && compile
+catches symbols 'runtime/drive.c: defines twice, as base/sum.c' "a name in two libraries"
 
 fresh && printf 'long n = strtol("1", 0, 10);\n' >>base/sum.c && printf '/* Errors of fork(2) */\n' >>raft/raft.c
 passes floor

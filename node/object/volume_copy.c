@@ -96,6 +96,8 @@ bool volume_is_paused(const struct volume *v)
     /* Without a holder, a task would start empty while the backup is fetched. */
     if (job != NULL && job->step >= (id_is_none(&v->node_id) ? BACKUP_FETCHING : BACKUP_STOPPING))
         return true;
+    if (v->backup.drop_at != 0 && id_is_none(&v->node_id))
+        return true; /* it would not look for a node with a copy */
     return v->move != NULL && v->move->copy.phase >= PHASE_STOPPING;
 }
 

@@ -6,18 +6,24 @@
 #include "node/control/copies/backups.h"
 #include "node/control/volumes/claim.h"
 
-int check_backups_spare(struct admit *a, const char *secret)
+/* Settings name their secrets; a job has looked them up, and may have other settings. */
+static bool uses_secret(const struct volume_backup *b, const struct id *id, const char *name)
+{
+    if (b->settings != NULL &&
+        (strcmp(b->settings->password, name) == 0 || strcmp(b->settings->credentials, name) == 0))
+        return true;
+    return b->job != NULL && (id_equal(&b->job->order.password_id, id) ||
+                              id_equal(&b->job->order.credentials_id, id));
+}
+
+int check_backups_spare(struct admit *a, const struct id *secret, const char *name)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v) {
-        const struct backup_settings *s =
-            v->backup.job != NULL ? &v->backup.job->order.settings : v->backup.settings;
-
-        if (s != NULL && (strcmp(s->password, secret) == 0 || strcmp(s->credentials, secret) == 0))
-            return refuse(a, ERR_INVALID, "secret '%s' is in use by the backups of volume %s",
-                          secret, v->name);
-    }
+    STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v)
+        if (uses_secret(&v->backup, secret, name))
+            return refuse(a, ERR_INVALID, "secret '%s' is in use by the backups of volume %s", name,
+                          v->name);
     return 0;
 }
 
@@ -28,7 +34,7 @@ static bool has_foreign_members(enum backup_step step, const struct backup_reque
     if (step == BACKUP_FETCHING)
         return r->is_off;
     if (step == BACKUP_LISTING)
-        return is_of_restore || r->is_off || r->settings != NULL;
+        return is_of_restore || r->is_off;
     return is_of_restore || !str_is_empty(r->node) || (r->is_off && r->settings != NULL);
 }
 
@@ -39,14 +45,14 @@ static int ask(struct plan *p, enum backup_step step, const char *name, const st
 
     if (has_foreign_members(step, r))
         return fault_set(why, ERR_INVALID, "the options of the request do not go together");
-    if (v == NULL && (step != BACKUP_FETCHING || r->settings == NULL))
+    if (v == NULL && (step == BACKUP_SAVING || r->settings == NULL))
         return fault_set(why, ERR_NOT_FOUND, "it has no claim; %s",
-                         step == BACKUP_FETCHING ? "give --repository and --password-secret"
-                                                 : "`shoal volume ls --cluster` lists all volumes");
+                         step != BACKUP_SAVING ? "give --repository and --password-secret"
+                                               : "`shoal volume ls --cluster` lists all volumes");
     if (step == BACKUP_FETCHING)
         return backup_request_restore(p, name, on, r, why);
     return step == BACKUP_SAVING ? backup_request_save(p, v, r, why)
-                                 : backup_request_list(p, v, on, why);
+                                 : backup_request_list(p, name, on, r, why);
 }
 
 int admit_volume_backup(struct admit *a, enum backup_step step, const char *name,

@@ -288,7 +288,7 @@ int admit_data_remove(struct admit *a, unsigned kind, const struct id *id)
         if (data_is_used_by(&s->spec.task, kind, id))
             return refuse(a, ERR_INVALID, "%s '%s' is in use by the following service: %s", what,
                           stored->spec.name, s->spec.name);
-    if (kind == OBJECT_SECRET && check_backups_spare(a, stored->spec.name) < 0)
+    if (kind == OBJECT_SECRET && check_backups_spare(a, id, stored->spec.name) < 0)
         return ERR_INVALID;
     return transaction_remove(a->out, kind, &stored->head);
 }

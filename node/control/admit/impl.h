@@ -46,7 +46,8 @@ NODISCARD int check_cluster_policies(struct admit *a, const struct cluster_spec 
 /* Any manager may become the leader, so all must have `c`. The error names `feature`. */
 NODISCARD int check_managers_have(struct admit *a, enum capability c, const char *feature);
 NODISCARD int check_stores_volumes(struct admit *a, const struct node *n); /* volume.c */
-NODISCARD int check_backups_spare(struct admit *a, const char *secret);    /* backups.c */
+NODISCARD int check_backups_spare(struct admit *a, const struct id *secret,
+                                  const char *name); /* backups.c */
 NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 
 #endif /* NODE_CONTROL_ADMIT_IMPL_H */

@@ -1,6 +1,7 @@
 /* Requests about the claims of volumes. */
 #include "base/err.h"
 #include "node/control/admit/impl.h"
+#include "node/control/copies/backups.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/volumes/claim.h"
 
@@ -24,6 +25,8 @@ int admit_volume_abandon(struct admit *a, const char *name)
         return refuse(a, ERR_NOT_FOUND,
                       "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes",
                       name);
+    if (backup_check_not_installing(a->store, v, a->err) < 0)
+        return ERR_CONFLICT;
     STORE_EACH_OF_NODE (&it, a->store, &v->node_id, t)
         if (task_volume_find(&t->volumes, name) != NULL && task_is_settled(a->store, t))
             return refuse(a, ERR_IN_USE,

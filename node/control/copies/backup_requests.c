@@ -59,6 +59,12 @@ static int check_settings(const struct plan *p, const struct backup_settings *s,
     return kind == REPOSITORY_S3 ? check_s3_credentials(p, s->credentials, why) : 0;
 }
 
+static const struct backup_settings *settings_of(const struct volume *v,
+                                                 const struct backup_request *r)
+{
+    return r->settings != NULL ? r->settings : v->backup.settings;
+}
+
 static int check_idle(const struct volume *v, struct fault *why)
 {
     if (v->backup.job != NULL)
@@ -81,9 +87,12 @@ static int set_settings(struct volume_backup *b, const struct backup_settings *s
 
 static int turn_off(struct volume *v, struct fault *why)
 {
+    wall_ns drop_at = v->backup.drop_at;
+
     if (v->backup.job != NULL && v->backup.job->step == BACKUP_INSTALLING)
         return fault_set(why, ERR_CONFLICT, "its restore is being installed; try again");
     fields_deinit(&volume_backup_type, &v->backup);
+    v->backup.drop_at = drop_at;
     return 0;
 }
 
@@ -96,13 +105,14 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
         return -ENOMEM;
     if (r->is_off)
         return turn_off(v, why);
-    if (check_settings(p, r->settings != NULL ? r->settings : v->backup.settings, why) < 0)
+    if (check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
     if (check_idle(v, why) < 0 || backup_check_source(p, v, why) < 0)
         return ERR_CONFLICT;
     if (r->settings != NULL && set_settings(&v->backup, r->settings) < 0)
         return -ENOMEM;
     v->backup.abandoned_at = v->abandoned_at;
+    v->backup.was_missing = false;
     return backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", why);
 }
 
@@ -132,17 +142,58 @@ static const struct node *choose_node(struct plan *p, const struct volume *v, co
     return NULL;
 }
 
-int backup_request_list(struct plan *p, const struct volume *v, const struct node *on,
-                        struct fault *why)
+/* The claim, being edited. A new one has no holder until a restore is complete. */
+static int claim_for_job(struct plan *p, const char *name, struct volume **out, struct fault *why)
 {
-    if (check_settings(p, v->backup.settings, why) < 0)
+    const struct volume *seen = volume_named(p, name);
+    struct store_iter it;
+
+    *out = seen == NULL ? NULL : plan_edit_volume(p, &seen->id);
+    if (seen != NULL)
+        return *out == NULL ? -ENOMEM : 0;
+    if (!volume_may_be_claimed(p, name))
+        return fault_set(why, ERR_CONFLICT,
+                         "it cannot be claimed: a manager is too old, or a node has a volume of "
+                         "that name with mount options");
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (*out == NULL)
+            *out = volume_create(p, name, n);
+    if (*out == NULL)
+        return -ENOMEM;
+    volume_abandon(*out, p->now.wall);
+    (*out)->backup.drop_at = p->now.wall;
+    return 0;
+}
+
+int backup_request_list(struct plan *p, const char *name, const struct node *on,
+                        const struct backup_request *r, struct fault *why)
+{
+    struct volume *v;
+    int rc = claim_for_job(p, name, &v, why);
+
+    if (rc < 0)
+        return rc;
+    if (check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
-    if (v->backup.job != NULL)
-        return 0; /* the last list has to do */
+    if (v->backup.job != NULL) /* the last list has to do, but not for another repository */
+        return r->settings == NULL ? 0 : check_idle(v, why);
     on = choose_node(p, v, NULL, on, why);
     return on == NULL
                ? ERR_CONFLICT
-               : backup_begin(p, &v->id, v->backup.settings, BACKUP_LISTING, &on->id, "", why);
+               : backup_begin(p, &v->id, settings_of(v, r), BACKUP_LISTING, &on->id, "", why);
+}
+
+/* NULL: none. */
+static const struct node *node_with_data(const struct plan *p, const struct volume *v)
+{
+    struct store_iter it;
+
+    if (v->backup.drop_at == 0)
+        return v->state == VOLUME_MISSING ? NULL : plan_get_node(p, &v->node_id);
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (node_copy(n, v->name) != NULL)
+            return n;
+    return NULL;
 }
 
 static int check_restore(const struct plan *p, const struct volume *v,
@@ -150,55 +201,39 @@ static int check_restore(const struct plan *p, const struct volume *v,
 {
     const char *snapshot = str_or_empty(r->snapshot);
     size_t len = strspn(snapshot, "0123456789abcdef");
+    const struct node *with_data = node_with_data(p, v);
 
     if (snapshot[len] != '\0' || (len > 0 && len < SNAPSHOT_ID_LEN_MIN))
         return fault_set(why, ERR_INVALID, "name a backup by its id from `shoal volume backups`");
-    if (check_settings(p, r->settings != NULL ? r->settings : v->backup.settings, why) < 0)
+    if (check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
     if (check_idle(v, why) < 0)
         return ERR_CONFLICT;
-    if (!r->replaces && v->state != VOLUME_MISSING && plan_get_node(p, &v->node_id) != NULL)
+    if (!r->replaces && with_data != NULL)
         return fault_set(why, ERR_CONFLICT,
                          "%s has its data; --replace stops its tasks, and keeps that data under "
                          "another name",
-                         v->node_name);
+                         node_name(with_data));
     return 0;
-}
-
-/* Without a holder until the restore is complete. */
-static struct volume *claim_for_restore(struct plan *p, const char *name)
-{
-    struct store_iter it;
-    struct volume *v = NULL;
-
-    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
-        if (v == NULL)
-            v = volume_create(p, name, n);
-    if (v != NULL)
-        volume_abandon(v, p->now.wall);
-    return v;
 }
 
 int backup_request_restore(struct plan *p, const char *name, const struct node *on,
                            const struct backup_request *r, struct fault *why)
 {
-    const struct volume *seen = volume_named(p, name);
     struct volume *v;
     struct group g;
-    int rc;
+    int rc = claim_for_job(p, name, &v, why);
 
-    if (seen == NULL && !volume_may_be_claimed(p, name))
-        return fault_set(why, ERR_CONFLICT,
-                         "it cannot be claimed: a manager is too old, or a node has a volume of "
-                         "that name with mount options");
-    v = seen == NULL ? claim_for_restore(p, name) : plan_edit_volume(p, &seen->id);
-    rc = v == NULL ? -ENOMEM : check_restore(p, v, r, why);
     if (rc < 0)
         return rc;
-    g = seen == NULL ? (struct group){ 0 } : group_by_tasks(p, v);
+    if (v->backup.job != NULL && v->backup.job->step == BACKUP_SAVING)
+        backup_end(p, v, "it was cancelled by a restore");
+    rc = check_restore(p, v, r, why);
+    if (rc < 0)
+        return rc;
+    g = v->backup.drop_at != 0 ? (struct group){ 0 } : group_by_tasks(p, v);
     on = choose_node(p, v, &g, on, why);
     if (on == NULL)
         return ERR_CONFLICT;
-    return backup_begin(p, &v->id, r->settings != NULL ? r->settings : v->backup.settings,
-                        BACKUP_FETCHING, &on->id, r->snapshot, why);
+    return backup_begin(p, &v->id, settings_of(v, r), BACKUP_FETCHING, &on->id, r->snapshot, why);
 }

@@ -10,7 +10,8 @@
 #include "node/control/copies/impl.h"
 #include "node/control/volumes/claim.h"
 
-#define RETRY_NS (300 * (int64_t)NS_PER_S)
+#define RETRY_NS       (300 * (int64_t)NS_PER_S)
+#define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
 
 /* 0: never. */
 static wall_ns next_time(const struct backup_settings *s, wall_ns now)
@@ -48,6 +49,8 @@ int backup_begin(struct plan *p, const struct id *volume, const struct backup_se
         return ERR_NOT_FOUND;
     job.order.settings = *settings;
     job.order.snapshot = unconst(snapshot);
+    job.order.cluster_id = store_the_cluster(p->store)->id;
+    job.order.must_exist = v != NULL && v->backup.good_at != 0;
     job.epoch = v == NULL ? 0 : v->epoch;
     job.max_pause = group_max_pause(p, &g);
     if (v == NULL || (v->backup.job = calloc(1, sizeof(job))) == NULL ||
@@ -68,6 +71,21 @@ int backup_check_source(const struct plan *p, const struct volume *v, struct fau
                : 0;
 }
 
+int backup_check_not_installing(const struct store *s, const struct volume *v, struct fault *why)
+{
+    const struct backup_job *job = v->backup.job;
+    const struct node *n =
+        job != NULL && job->step == BACKUP_INSTALLING ? store_node(s, &job->node_id) : NULL;
+
+    if (n == NULL)
+        return 0;
+    return fault_set(
+        why, ERR_CONFLICT,
+        "a restore of volume %.100s is being installed on %.64s; wait for that node, or "
+        "give it up with `shoal node rm %.64s`",
+        v->name, node_name(n), node_name(n));
+}
+
 /* A backup that takes longer than its interval is not followed by the next at once. */
 static void note_attempt(struct plan *p, struct volume_backup *b, const char *error)
 {
@@ -83,6 +101,8 @@ void backup_end(struct plan *p, struct volume *v, const char *error)
 
     if (b->job->step == BACKUP_SAVING)
         note_attempt(p, b, error);
+    if (b->drop_at != 0)
+        b->drop_at = p->now.wall + RESULT_KEPT_NS;
     b->last_job = b->job->id;
     copy_set_error(p, &b->last_job_error, error);
     fields_deinit(&backup_job_type, b->job);
@@ -108,6 +128,7 @@ static void hand_over(struct plan *p, struct volume *v)
     volume_hand_over(p, v, to);
     v->state = VOLUME_HELD;
     v->backup.abandoned_at = v->abandoned_at;
+    v->backup.was_missing = false;
     v->backup.restored_from = job->taken_at;
 }
 
@@ -131,12 +152,14 @@ void backup_reported(struct plan *p, const struct volume *seen, const struct cop
     struct fault why = { "" };
     struct backup_job *job;
     struct volume *v;
+    bool is_saved;
 
     if (n == NULL || !r->has_ended || r->order.action == COPY_KEEP ||
         (v = plan_edit_volume(p, &seen->id)) == NULL)
         return;
     job = v->backup.job;
-    if (job->step == BACKUP_SAVING && r->taken_at > 0) /* also if the retention has failed */
+    is_saved = job->step == BACKUP_SAVING && r->taken_at > 0; /* also if the retention has failed */
+    if (is_saved)
         v->backup.good_at = MIN(r->taken_at, p->now.wall);
     if (!str_is_empty(r->error)) {
         fault_set(&why, 0, "node %.64s: %.560s", node_name(n), r->error);
@@ -150,6 +173,8 @@ void backup_reported(struct plan *p, const struct volume *seen, const struct cop
         take_listing(p, &v->backup, r);
     }
     backup_end(p, v, why.text);
+    if (is_saved) /* a retry would only add snapshots */
+        v->backup.next_at = next_time(v->backup.settings, p->now.wall);
 }
 
 /* --- Turns */
@@ -198,15 +223,32 @@ static void begin_due(struct plan *p, const struct volume *seen)
     if (v == NULL)
         return;
     /* Backups of the new, empty volume would push those of the data out of the retention. */
-    if (v->abandoned_at != v->backup.abandoned_at)
+    if (v->abandoned_at != v->backup.abandoned_at || v->backup.was_missing)
         fault_set(&why, 0,
-                  "its data was abandoned; restore it, or back up the new data with `shoal volume "
+                  "its data was %s; restore it, or back up the new data with `shoal volume "
                   "backup %s`",
-                  v->name);
+                  v->backup.was_missing ? "missing" : "abandoned", v->name);
     else if (backup_check_source(p, v, &why) == 0 &&
              backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why) == 0)
         return;
     note_attempt(p, &v->backup, why.text);
+}
+
+/* Left in place, it would keep a node's volume of that name from being adopted. True: it is removed. */
+static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
+{
+    struct volume *v;
+
+    if (seen->state != VOLUME_ABANDONED) {
+        if ((v = plan_edit_volume(p, &seen->id)) != NULL)
+            v->backup.drop_at = 0;
+    } else if (seen->backup.job == NULL && p->now.wall >= seen->backup.drop_at) {
+        plan_remove(p, OBJECT_VOLUME, &seen->id);
+        return true;
+    } else if (seen->backup.job == NULL) {
+        plan_wake_at(p, seen->backup.drop_at);
+    }
+    return false;
 }
 
 bool backup_advance(struct plan *p, const struct volume *v)
@@ -215,6 +257,8 @@ bool backup_advance(struct plan *p, const struct volume *v)
     bool concerns_tasks = v->backup.job != NULL && advance_job(p, v);
 
     v = plan_get_volume(p, &id);
+    if (v->backup.drop_at != 0)
+        return drop_claim_of_job(p, v) || concerns_tasks;
     if (v->backup.job != NULL || v->backup.next_at == 0 || v->move != NULL)
         return concerns_tasks;
     if (p->now.wall >= v->backup.next_at)

@@ -15,17 +15,23 @@
 
 NODISCARD int backup_request_save(struct plan *p, const struct volume *v,
                                   const struct backup_request *r, struct fault *why);
-NODISCARD int backup_request_list(struct plan *p, const struct volume *v, const struct node *on,
-                                  struct fault *why);
-/* Makes a claim if there is none. */
+/* These two make a claim if there is none. It ends soon after the job, unless it has a holder by then. */
+NODISCARD int backup_request_list(struct plan *p, const char *name, const struct node *on,
+                                  const struct backup_request *r, struct fault *why);
 NODISCARD int backup_request_restore(struct plan *p, const char *name, const struct node *on,
                                      const struct backup_request *r, struct fault *why);
+
+/* Before anything else changes the holder: the job's node may have exchanged the data already, and would put
+ * it aside when it returns.  ERR_CONFLICT */
+NODISCARD int backup_check_not_installing(const struct store *s, const struct volume *v,
+                                          struct fault *why);
 
 /* --- Turns */
 
 /* `r` is of the order that the volume's job has now. */
 void backup_reported(struct plan *p, const struct volume *v, const struct copy_report *r);
-bool backup_advance(struct plan *p, const struct volume *v); /* as copies_reconcile() */
+/* As copies_reconcile(). May remove the volume. */
+bool backup_advance(struct plan *p, const struct volume *v);
 
 /* --- For this folder */
 

@@ -30,6 +30,14 @@ static void lift_limit(struct plan *p, const struct id *move_id)
     }
 }
 
+static int check_no_install(const struct plan *p, const struct group *g, struct fault *why)
+{
+    for (size_t i = 0; i < g->count; i++)
+        if (backup_check_not_installing(p->store, plan_get_volume(p, &g->volumes[i]), why) < 0)
+            return ERR_CONFLICT;
+    return 0;
+}
+
 int move_request(struct plan *p, const struct volume *v, const struct node *to, struct id *out_id,
                  struct fault *why)
 {
@@ -48,6 +56,8 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     if (id_equal(&v->node_id, &to->id))
         return 0;
     g = group_by_tasks(p, v);
+    if (check_no_install(p, &g, why) < 0)
+        return ERR_CONFLICT;
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
@@ -84,7 +94,7 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
     struct volume_move like = { .is_failover = true };
     struct group g = group_by_tasks(p, v);
 
-    if (check_standby_on(v, NULL, why) < 0)
+    if (check_no_install(p, &g, why) < 0 || check_standby_on(v, NULL, why) < 0)
         return ERR_CONFLICT;
     like.copy.node_id = v->standby->copy.node_id;
     if (id_equal(&like.copy.node_id, &v->node_id))
@@ -234,10 +244,8 @@ static bool reconcile_volume(struct plan *p, const struct id *id)
     v = plan_get_volume(p, id);
     if (v->standby != NULL)
         standby_advance(p, v);
-    if (backup_advance(p, plan_get_volume(p, id)))
-        concerns_tasks = true;
     forget_removed_nodes(p, plan_get_volume(p, id));
-    return concerns_tasks;
+    return backup_advance(p, plan_get_volume(p, id)) || concerns_tasks;
 }
 
 bool copies_reconcile(struct plan *p)

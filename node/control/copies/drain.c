@@ -75,7 +75,7 @@ static bool is_idle(const struct plan *p, const struct group *g)
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
 
-        if (v->move != NULL || v->state != VOLUME_HELD)
+        if (v->move != NULL || v->state != VOLUME_HELD || volume_is_paused(v))
             return false;
     }
     return g->count > 0;

@@ -245,9 +245,11 @@ static void note_volume(struct dispatcher *d, const struct volume *v)
         volume_orders(v, note_order, d);
 }
 
-static bool has_backup_job(const struct object *volume)
+static bool backup_job_ended(const struct volume *before, const struct volume *after)
 {
-    return volume != NULL && object_volume(volume)->backup.job != NULL;
+    return before != NULL && before->backup.job != NULL &&
+           (after == NULL || after->backup.job == NULL ||
+            !id_equal(&before->backup.job->id, &after->backup.job->id));
 }
 
 /* Tasks and nodes change all the time, and cost only their own rows. */
@@ -274,7 +276,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
     case OBJECT_VOLUME: /* nodes get claims with their tasks, and orders for copies */
         note_volume(d, object_volume(c->before));
         note_volume(d, object_volume(c->after));
-        if (has_backup_job(c->before) && !has_backup_job(c->after))
+        if (backup_job_ended(object_volume(c->before), object_volume(c->after)))
             d->dirty = true; /* only a whole pass takes its secrets back */
         break;
     case OBJECT_REMOVAL:

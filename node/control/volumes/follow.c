@@ -15,8 +15,11 @@ static void set_state(struct plan *p, const struct volume *seen, enum volume_sta
 {
     struct volume *v = seen->state == state ? NULL : plan_edit_volume(p, &seen->id);
 
-    if (v != NULL)
-        v->state = state;
+    if (v == NULL)
+        return;
+    v->state = state;
+    if (state == VOLUME_MISSING)
+        v->backup.was_missing = true;
 }
 
 /* A node also creates the volume for a task that it then rejects. */

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/control/copies/copies.h"
 #include "node/control/explain/volumes.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
@@ -44,17 +45,23 @@ static void note_order(void *ctx, const struct id *node, const struct copy_order
     a->node = *node;
 }
 
-static void answer(struct world *w, enum copy_action action, const char *error)
+static void answer_with(struct world *w, const char *name, enum copy_action action,
+                        const char *error, wall_ns taken_at)
 {
     struct answer a = { .report = { .has_ended = true, .error = unconst(error) } };
 
-    a.report.taken_at = str_is_empty(error) ? w->now.wall : 0;
-    volume_orders(claim_of(w, "data"), note_order, &a);
+    a.report.taken_at = taken_at;
+    volume_orders(claim_of(w, name), note_order, &a);
     assert_int_equal(a.report.order.action, action);
     assert_int_equal(control_reported(w->control, &a.node,
                                       &(struct report){ .copies = { &a.report, 1 } }, w->now),
                      0);
     (void)world_settle(w);
+}
+
+static void answer(struct world *w, enum copy_action action, const char *error)
+{
+    answer_with(w, "data", action, error, str_is_empty(error) ? w->now.wall : 0);
 }
 
 static void wait_minutes(struct world *w, int64_t minutes)
@@ -219,6 +226,154 @@ static void test_a_volume_without_a_claim_holds_its_tasks_while_it_is_fetched(UN
     world_deinit(&w);
 }
 
+static void assert_names_node_rm(int rc, const struct fault *why)
+{
+    assert_int_equal(rc, ERR_CONFLICT);
+    assert_non_null(strstr(why->text, "`shoal node rm h2`"));
+}
+
+static void test_the_holder_stays_while_a_restore_is_installed(UNUSED void **state)
+{
+    struct fault why;
+    struct world w;
+    struct plan p;
+    struct id id;
+
+    (void)begin(&w);
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "data", (struct backup_request){ .replaces = true }),
+                     0);
+    answer(&w, COPY_FETCH, "");
+    pass(&w, 15);
+    lose_h2(&w);
+    assert_int_equal(backup(&w)->job->step, BACKUP_INSTALLING);
+    assert_names_node_rm(world_apply(&w, admit_volume_abandon(world_admit(&w), "data")),
+                         &world_error);
+    plan_init(&p, w.store, w.now, world_admit(&w)->ids);
+    assert_names_node_rm(failover_request(&p, claim_of(&w, "data"), &id, &why), &why);
+    assert_names_node_rm(
+        move_request(&p, claim_of(&w, "data"), store_node(w.store, &w.nodes[0]), &id, &why), &why);
+    plan_deinit(&p);
+    world_deinit(&w);
+}
+
+static void test_the_schedule_does_not_back_up_what_replaced_missing_data(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    list_volume(&w, &w.nodes[1], NULL);
+    pass(&w, 2);
+    list_volume(&w, &w.nodes[1], &(struct node_volume){ .name = unconst("data"), .made_at = 6 });
+    wait_minutes(&w, 61);
+    assert_null(backup(&w)->job);
+    assert_finding(&w, SEVERITY_WARNING, "was missing");
+    assert_int_equal(save(&w, NULL), 0);
+    answer(&w, COPY_SAVE, "");
+    wait_minutes(&w, 61);
+    assert_non_null(backup(&w)->job);
+    world_deinit(&w);
+}
+
+static void test_a_failed_retention_brings_no_early_backup(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    wait_minutes(&w, 60);
+    answer_with(&w, "data", COPY_SAVE, "locked", w.now.wall);
+    wait_minutes(&w, 6);
+    assert_null(backup(&w)->job);
+    assert_finding(&w, SEVERITY_WARNING, "locked");
+    world_deinit(&w);
+}
+
+static void test_a_repository_is_made_only_before_its_first_good_backup(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    assert_int_equal(save(&w, HOURLY), 0);
+    assert_true(backup(&w)->job->order.must_exist);
+    assert_false(id_is_none(&backup(&w)->job->order.cluster_id));
+    answer(&w, COPY_SAVE, "");
+    assert_int_equal(save(&w, SETTINGS("/c", .keep_last = 0)), 0);
+    assert_false(backup(&w)->job->order.must_exist);
+    world_deinit(&w);
+}
+
+static void test_a_failed_restore_leaves_no_claim_of_its_own(UNUSED void **state)
+{
+    struct backup_request r = { .settings = HOURLY };
+    struct world w;
+
+    (void)begin(&w);
+    list_volume(&w, &w.nodes[0], &(struct node_volume){ .name = unconst("new"), .made_at = 5 });
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "new", r), ERR_CONFLICT);
+    r.replaces = true;
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "new", r), 0);
+    answer_with(&w, "new", COPY_FETCH, "wrong password", 0);
+    assert_non_null(strstr(claim_of(&w, "new")->backup.last_job_error, "wrong password"));
+    assert_true(volume_is_paused(claim_of(&w, "new")));
+    wait_minutes(&w, 1);
+    assert_null(claim_of(&w, "new"));
+
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "new", r), 0);
+    wait_minutes(&w, 1);
+    answer_with(&w, "new", COPY_FETCH, "", 1);
+    pass(&w, 2);
+    answer_with(&w, "new", COPY_INSTALL, "", 0);
+    wait_minutes(&w, 1);
+    assert_int_equal(claim_of(&w, "new")->state, VOLUME_HELD);
+    world_deinit(&w);
+}
+
+static void test_a_repository_is_listed_without_a_claim(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    assert_int_equal(ask(&w, BACKUP_LISTING, "new", (struct backup_request){ .settings = HOURLY }),
+                     0);
+    answer_with(&w, "new", COPY_LIST, "", 0);
+    wait_minutes(&w, 1);
+    assert_null(claim_of(&w, "new"));
+    world_deinit(&w);
+}
+
+static void test_a_restore_cancels_a_backup(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    assert_int_equal(save(&w, NULL), 0);
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "data", (struct backup_request){ .replaces = true }),
+                     0);
+    assert_int_equal(backup(&w)->job->step, BACKUP_FETCHING);
+    assert_non_null(strstr(backup(&w)->last_job_error, "cancelled"));
+    world_deinit(&w);
+}
+
+static void test_the_secrets_of_the_settings_and_of_the_job_stay(UNUSED void **state)
+{
+    struct secret_spec other = { .name = unconst("other"), .data = { unconst("x"), 1 } };
+    struct backup_settings s = { .repository = unconst("/c"), .password = other.name };
+    struct id ids[2];
+    struct world w;
+
+    (void)begin(&w);
+    ids[0] = store_find_name(w.store, OBJECT_SECRET, "word")->id;
+    assert_int_equal(
+        world_apply(&w, admit_data_create(world_admit(&w), OBJECT_SECRET, &other, &ids[1])), 0);
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "data",
+                         (struct backup_request){ .settings = &s, .replaces = true }),
+                     0);
+    for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+        assert_int_equal(
+            world_apply(&w, admit_data_remove(world_admit(&w), OBJECT_SECRET, &ids[i])),
+            ERR_INVALID);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +383,14 @@ int main(void)
         cmocka_unit_test(test_a_restore_stops_tasks_only_after_the_fetch_and_begins_an_epoch),
         cmocka_unit_test(test_a_lost_holder_has_to_put_its_data_aside),
         cmocka_unit_test(test_a_volume_without_a_claim_holds_its_tasks_while_it_is_fetched),
+        cmocka_unit_test(test_the_holder_stays_while_a_restore_is_installed),
+        cmocka_unit_test(test_the_schedule_does_not_back_up_what_replaced_missing_data),
+        cmocka_unit_test(test_a_failed_retention_brings_no_early_backup),
+        cmocka_unit_test(test_a_repository_is_made_only_before_its_first_good_backup),
+        cmocka_unit_test(test_a_failed_restore_leaves_no_claim_of_its_own),
+        cmocka_unit_test(test_a_repository_is_listed_without_a_claim),
+        cmocka_unit_test(test_a_restore_cancels_a_backup),
+        cmocka_unit_test(test_the_secrets_of_the_settings_and_of_the_job_stay),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

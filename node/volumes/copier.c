@@ -104,9 +104,10 @@ int copy_start(struct copy *c, int (*run)(struct errand *e),
 }
 
 /* Managers wait for these to succeed. */
-static bool is_repeated(enum copy_action action)
+static bool is_repeated(enum copy_action action, int err)
 {
-    return action == COPY_UNINSTALL || action == COPY_RETIRE || action == COPY_DIVERGE;
+    return action == COPY_UNINSTALL || action == COPY_RETIRE || action == COPY_DIVERGE ||
+           (action == COPY_INSTALL && err == -EINPROGRESS);
 }
 
 static void on_order_done(struct errand *e, int err)
@@ -116,7 +117,7 @@ static void on_order_done(struct errand *e, int err)
 
     if (err < 0 && !e->is_cancelled)
         log_warn("volumes", "volume %s: %s", c->report.order.volume, why);
-    if (e->is_cancelled || (err < 0 && (is_repeated(c->report.order.action) ||
+    if (e->is_cancelled || (err < 0 && (is_repeated(c->report.order.action, err) ||
                                         copy_error_set(&c->report.error, why) < 0))) {
         fields_deinit(&copy_report_type, &c->report);
         c->report = (struct copy_report){ 0 };

@@ -63,18 +63,24 @@ static void remove_if_empty(struct errand *e, const char *data_dir)
         (void)errand_call(e, remove_volume, NULL);
 }
 
+static struct path aside_name(const struct copy *c, enum copy_action how)
+{
+    return path_of("%.200s.%s-%.8s", c->report.order.volume,
+                   how == COPY_RETIRE ? "moved" : "diverged", c->id.text);
+}
+
 static int set_aside(struct errand *e, const char *data_dir, enum copy_action how)
 {
     const struct copy *c = copy_of(e);
-    char name[256], key[] = LABEL_EXPIRES, expires[24];
+    const struct path aside = aside_name(c, how);
+    const char *name = aside.text;
+    char key[] = LABEL_EXPIRES, expires[24];
     struct str_map_item label = { key, expires };
     struct str_map labels = { &label, how == COPY_RETIRE ? 1 : 0 };
     int rc;
 
     if (is_empty(data_dir))
         return 0;
-    (void)snprintf(name, sizeof(name), "%.200s.%s-%.8s", c->report.order.volume,
-                   how == COPY_RETIRE ? "moved" : "diverged", c->id.text);
     (void)snprintf(expires, sizeof(expires), "%" PRIu64,
                    (uint64_t)clock_wall_exact() / NS_PER_S + RETIRED_KEPT_S);
     rc = errand_call(e, create_volume, &(struct creation){ name, &labels });
@@ -108,7 +114,7 @@ static int install(void *errand)
     return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &e->fault);
 }
 
-int run_install(struct errand *e)
+static int try_install(struct errand *e, bool *has_volume)
 {
     const struct copy *c = copy_of(e);
     struct volume_sync meta = { 0 };
@@ -120,10 +126,25 @@ int run_install(struct errand *e)
     fields_deinit(&volume_sync_type, &meta);
     if (rc < 0)
         return rc;
+    *has_volume = true;
     return freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
                                                       .volume = c->report.order.volume,
                                                       .pass = install,
                                                       .arg = e });
+}
+
+/* A restore that has made the volume, or put its data aside, may not give up: tasks would start on an empty
+ * directory. */
+int run_install(struct errand *e)
+{
+    const struct copy *c = copy_of(e);
+    bool has_volume = false;
+    int rc = try_install(e, &has_volume);
+
+    if (rc < 0 && c->report.order.backup != NULL &&
+        (has_volume || !is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
+        return fault_prefix(&e->fault, -EINPROGRESS, "its restore will be tried again");
+    return rc;
 }
 
 int run_uninstall(struct errand *e)

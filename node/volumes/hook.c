@@ -8,6 +8,7 @@
 #include "node/volumes/freeze.h"
 
 #define CANCEL_CHECK_MS 100
+#define LIMIT_MINUTES   60
 
 struct hook {
     struct copy *c;
@@ -16,6 +17,8 @@ struct hook {
     uv_timer_t timer;
     char errors[300];
     size_t errors_len;
+    uint64_t deadline_ms; /* of the loop's clock */
+    bool is_late;
     int result;
 };
 
@@ -50,7 +53,10 @@ static void on_end(void *owner, int err, const char *message, int exit_code)
     struct hook *h = owner;
     struct fault *f = &h->c->errand.fault;
 
-    if (err < 0)
+    if (h->is_late)
+        h->result = fault_set(f, -ETIMEDOUT, "the hook was killed at its time limit of %d minutes",
+                              LIMIT_MINUTES);
+    else if (err < 0)
         h->result = fault_set(f, err, "the hook cannot run: %s", message);
     else if (exit_code != 0)
         h->result = fault_set(f, -EIO, "the hook exited with code %d: %s", exit_code, h->errors);
@@ -61,7 +67,8 @@ static void on_tick(uv_timer_t *timer)
 {
     struct hook *h = timer->data;
 
-    if (!h->c->errand.is_cancelled)
+    h->is_late = uv_now(timer->loop) >= h->deadline_ms;
+    if (!h->is_late && !h->c->errand.is_cancelled)
         return;
     (void)uv_timer_stop(timer);
     runtime_stream_close(h->stream);
@@ -81,6 +88,7 @@ static void start(struct errand *e, void *arg)
     }
     CHECK(uv_timer_init(cfg->loop, &h->timer) == 0);
     h->timer.data = h;
+    h->deadline_ms = uv_now(cfg->loop) + LIMIT_MINUTES * UINT64_C(60000);
     CHECK(uv_timer_start(&h->timer, on_tick, CANCEL_CHECK_MS, CANCEL_CHECK_MS) == 0);
     h->stream = runtime_exec(
         cfg->runtime, h->container, &(struct exec_spec){ .argv = argv },

@@ -16,6 +16,7 @@
 #include "runtime/runtime.h"
 
 #define SECRET_POLL_US 100000
+#define SECRET_WAIT_S  300
 #define LABELS_LEN_MAX MIB
 
 #define RESTIC(r, ...) restic_run(r, (const char *const[]){ __VA_ARGS__, NULL }, NULL)
@@ -73,19 +74,30 @@ static void swap_listing(struct errand *e, void *arg)
 /* A daemon that has just started has its orders from disk, but secrets only from a manager. */
 static int await_secret(struct errand *e, const struct id *id, struct secret *out)
 {
+    mono_ns deadline = uv_hrtime() + SECRET_WAIT_S * (mono_ns)NS_PER_S;
     int rc = 0;
 
     while (!id_is_none(id) &&
            (rc = errand_call(e, copy_secret, &(struct secret_call){ id, out })) == ERR_NOT_FOUND &&
-           !e->is_cancelled)
+           !e->is_cancelled) {
+        if (uv_hrtime() >= deadline)
+            return fault_set(&e->fault, rc, "no manager has sent secret %s within %d s; try again",
+                             id->text, SECRET_WAIT_S);
         (void)usleep(SECRET_POLL_US);
+    }
     return rc;
+}
+
+/* Clusters may share a repository. */
+static struct path cluster_tag(const struct copy *c)
+{
+    return path_of("cluster-%s", c->report.order.backup->cluster_id.text);
 }
 
 static int list(struct copy *c, const struct restic *r)
 {
     struct volume_backup all = { 0 };
-    int rc = restic_list(r, "", &all.snapshots);
+    int rc = restic_list(r, NULL, "", &all.snapshots);
 
     if (rc == 0)
         rc = errand_call(&c->errand, swap_listing, &all.snapshots);
@@ -106,12 +118,13 @@ static int write_labels(struct copy *c)
     return rc;
 }
 
-static int apply_retention(const struct restic *r, const struct backup_settings *s)
+static int apply_retention(const struct copy *c, const struct restic *r,
+                           const struct backup_settings *s)
 {
     if (s->keep_last + s->keep_daily + s->keep_weekly + s->keep_monthly == 0)
         return 0;
-    return RESTIC(r, "forget", "--prune", "--host", "shoal", "--group-by", "host",
-                  path_of("--keep-last=%" PRIu32, s->keep_last).text,
+    return RESTIC(r, "forget", "--prune", "--host", "shoal", "--group-by", "host", "--tag",
+                  cluster_tag(c).text, path_of("--keep-last=%" PRIu32, s->keep_last).text,
                   path_of("--keep-daily=%" PRIu32, s->keep_daily).text,
                   path_of("--keep-weekly=%" PRIu32, s->keep_weekly).text,
                   path_of("--keep-monthly=%" PRIu32, s->keep_monthly).text);
@@ -127,12 +140,18 @@ static int make_consistent(struct copy *c)
 
 static int upload(struct copy *c, const struct restic *r)
 {
-    int rc = RESTIC(r, "backup", "--host", "shoal", "data", "labels");
+    const struct path job = path_of("job-%s", c->id.text);
+    int rc = RESTIC(r, "backup", "--host", "shoal", "--tag", cluster_tag(c).text, "--tag", job.text,
+                    "data", "labels");
     struct fault cause = c->errand.fault;
 
     /* What was written of it would keep the repository full. */
     if (rc == -ENOSPC)
         IGNORE(RESTIC(r, "prune", "--max-repack-size", "0"));
+    /* It would be restored as the newest, and count for the retention. */
+    if (rc == -ENODATA && RESTIC(r, "forget", "--tag", job.text, "latest") < 0)
+        fault_prefix(&cause, rc,
+                     "remove the incomplete snapshot with the tag %s by `restic forget`", job.text);
     c->errand.fault = cause;
     return rc;
 }
@@ -143,6 +162,11 @@ static int save(struct copy *c, const struct restic *r)
     const struct backup_settings *s = &c->report.order.backup->settings;
     int rc = RESTIC(r, "unlock");
 
+    if (rc == ERR_NOT_FOUND && c->report.order.backup->must_exist)
+        return fault_prefix(
+            &c->errand.fault, rc,
+            "its earlier backups are not found; mount or reach their disk, or begin "
+            "anew after `shoal volume backup --off`");
     if (rc == ERR_NOT_FOUND)
         rc = RESTIC(r, "init");
     if (rc == 0) {
@@ -159,7 +183,7 @@ static int save(struct copy *c, const struct restic *r)
         c->taken_at = 0;
         return rc;
     }
-    rc = apply_retention(r, s);
+    rc = apply_retention(c, r, s);
     return rc < 0 ? fault_prefix(&c->errand.fault, rc, "it is saved, but old ones were not removed")
                   : list(c, r);
 }
@@ -187,8 +211,10 @@ static int fetch(struct copy *c, const struct restic *r)
 {
     const char *id = c->report.order.backup->snapshot;
     struct volume_backup found = { 0 };
-    int rc = restic_list(r, id, &found.snapshots);
+    int rc = str_is_empty(id) ? restic_list(r, cluster_tag(c).text, id, &found.snapshots) : 0;
 
+    if (rc == 0 && found.snapshots.count == 0)
+        rc = restic_list(r, NULL, id, &found.snapshots);
     if (rc == 0 && found.snapshots.count == 0) {
         rc = fault_set(&c->errand.fault, ERR_NOT_FOUND, "repository %.400s has no backup %s",
                        r->repository.text, id);

@@ -18,6 +18,7 @@
 #define ARGS_MAX        40
 #define CANCEL_CHECK_MS 100
 #define EXIT_WAIT_MS    10000
+#define EXIT_INCOMPLETE 3
 #define EXIT_NOT_FOUND  127
 #define LISTING_LEN_MAX (16 * MIB)
 #define ERRORS_LEN      400
@@ -134,6 +135,8 @@ static int explain(const struct restic *r, int status, int errors_fd)
         text[i] = text[i] >= ' ' && text[i] <= '~' ? text[i] : ' ';
     if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_NOT_FOUND)
         return fault_set(f, -ENOENT, "restic is not installed; install the package restic");
+    if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE)
+        return fault_set(f, -ENODATA, "restic could not read all files: %.*s", ERRORS_LEN, text);
     if (strstr(text, "wrong password") != NULL)
         return fault_set(f, ERR_FORBIDDEN,
                          "wrong password for repository %.400s; name the secret that it was made "
@@ -205,11 +208,12 @@ static int read_listing(json_t *all, const char *id, struct backup_snapshot_list
     return 0;
 }
 
-int restic_list(const struct restic *r, const char *id, struct backup_snapshot_list *out)
+int restic_list(const struct restic *r, const char *tag, const char *id,
+                struct backup_snapshot_list *out)
 {
-    static const char *const args[] = {
-        "snapshots", "--no-lock", "--host", "shoal", "--json", NULL
-    };
+    const char *const args[] = { "snapshots", "--no-lock", "--host",
+                                 "shoal",     "--json",    tag == NULL ? NULL : "--tag",
+                                 tag,         NULL };
     struct buf text;
     int rc;
 

@@ -24,11 +24,13 @@ NODISCARD int restic_open(struct restic *r, struct errand *e, const struct backu
 void restic_close(struct restic *r);
 
 /* `args` ends with NULL. `output` gets its standard output, unless NULL.
- *   ERR_NOT_FOUND: there is no repository, as far as restic can tell; -ENOSPC, -EIO, .. */
+ *   ERR_NOT_FOUND: there is no repository, as far as restic can tell
+ *   -ENODATA: it has made a snapshot that lacks files; -ENOSPC, -EIO, .. */
 NODISCARD int restic_run(const struct restic *r, const char *const *args, struct buf *output);
 
-/* The newest BACKUP_SNAPSHOTS_MAX, or those that `id` names, oldest first. *out is owned, also after an
- * error. */
-NODISCARD int restic_list(const struct restic *r, const char *id, struct backup_snapshot_list *out);
+/* The newest BACKUP_SNAPSHOTS_MAX, or those that `id` names, oldest first. `tag` NULL: of all clusters.
+ * *out is owned, also after an error. */
+NODISCARD int restic_list(const struct restic *r, const char *tag, const char *id,
+                          struct backup_snapshot_list *out);
 
 #endif /* NODE_VOLUMES_RESTIC_H */

@@ -19,6 +19,11 @@ static const struct option_def repository_options[] = {
       .placeholder = "SECRET",
       .help = "secret with the private key for SFTP, or the credentials file for S3" },
     { .name = "host-key", .placeholder = "KEY", .help = "public key of the SFTP server" },
+    OPTIONS_END,
+};
+
+static const struct option_def job_options[] = {
+    { .include = repository_options },
     { .name = "detach", .letter = 'd', .kind = OPTION_FLAG, .help = "do not wait for the result" },
     OPTIONS_END,
 };
@@ -29,7 +34,7 @@ static const struct option_def repository_options[] = {
     }
 
 static const struct option_def backup_options[] = {
-    { .include = repository_options },
+    { .include = job_options },
     { .name = "schedule",
       .placeholder = "CRON",
       .help = "times of further backups, as in crontab(5) and in UTC, or \"@every 6h\"" },
@@ -47,13 +52,14 @@ static const struct option_def backup_options[] = {
 };
 
 static const struct option_def backups_options[] = {
+    { .include = repository_options },
     { .name = "node", .placeholder = "NODE", .help = "node that reads the repository" },
     { .include = list_options },
     OPTIONS_END,
 };
 
 static const struct option_def restore_options[] = {
-    { .include = repository_options },
+    { .include = job_options },
     { .name = "node", .placeholder = "NODE", .help = "node that gets the volume" },
     { .name = "replace",
       .kind = OPTION_FLAG,
@@ -61,7 +67,7 @@ static const struct option_def restore_options[] = {
     OPTIONS_END,
 };
 
-/* Those of a restore come first. */
+/* Those of repository_options come first. */
 static const struct {
     const char *option, *member;
     bool is_count;
@@ -77,7 +83,7 @@ static const struct {
     { "keep-weekly", "KeepWeekly", true },
     { "keep-monthly", "KeepMonthly", true },
 };
-#define RESTORE_SETTINGS 4
+#define REPOSITORY_SETTINGS 4
 
 /* False: the error has been printed. */
 static bool add_settings(const struct invocation *in, size_t count, json_t *body)
@@ -165,6 +171,8 @@ static int run_backups(struct invocation *in)
     struct listing t;
     char age[64];
 
+    if (!add_settings(in, REPOSITORY_SETTINGS, body))
+        return EXIT_USAGE;
     if (begin(in, "backups", body, &begun) != EXIT_OK ||
         (v = await_job(in, "list of backups", text_at(begun, "ID"))) == NULL)
         return EXIT_ERROR;
@@ -192,7 +200,7 @@ static int run_restore(struct invocation *in)
                                   "Replace", args_flag(&in->args, "replace"));
     json_auto_t *begun = NULL, *v = NULL;
 
-    if (!add_settings(in, RESTORE_SETTINGS, body))
+    if (!add_settings(in, REPOSITORY_SETTINGS, body))
         return EXIT_USAGE;
     if (begin(in, "restore", body, &begun) != EXIT_OK)
         return EXIT_ERROR;

@@ -11,6 +11,7 @@ need jq restic rsync
 WRITER='cd /data; [ ! -e z ] || exec sleep 1d; echo kept >rows; i=0
     while :; do i=$((i + 1)); echo $i >>a; echo $i >>z; sleep 0.02; done'
 backup_to() { shoal 1 volume backup --repository "$1" --password-secret "$2" "${@:3}" data; }
+restic_on_data() { RESTIC_PASSWORD=hidden-word restic -q --no-cache -r "$WORK/repository/data" "$@"; }
 
 mkdir "$WORK/repository"
 cluster_up 2
@@ -34,6 +35,9 @@ expect_error 'h1 has its data; --replace' shoal 1 volume restore data
 expect_exit 0 shoal 1 backup "$WORK/cluster.backup"
 expect_exit 0 shoal 1 image save -o "$WORK/saved.tar" web:1
 shoal 1 backup-key >"$WORK/key"
+mv "$WORK/repository/data" "$WORK/unmounted"
+expect_error 'earlier backups are not found' shoal 1 volume backup data
+mv "$WORK/unmounted" "$WORK/repository/data"
 expect_error 'wrong password' backup_to "$WORK/repository" other
 expect_within 30 has_no_copies 1
 ! grep -q hidden-word "$WORK/1/log" || fail "the password is in the log"
@@ -47,6 +51,8 @@ expect_match_within 60 'waiting for volume data' shoal 2 service why db
 [ ! -e "$(data_on 2)" ] || fail "an empty volume was created"
 expect_exit 0 shoal 2 image load -i "$WORK/saved.tar"
 expect_success '^[0-9a-f]{8} ' shoal 2 volume backups data
+# The newest snapshot is another cluster's, and could not be restored.
+restic_on_data backup --host shoal --tag cluster-other "$WORK/key"
 expect_success 'is restored on h2' shoal 2 volume restore data
 expect_running 2 db 1
 expect_prints $'kept\ndumped' shoal 2 exec db.1 cat /data/rows /data/dump
@@ -61,3 +67,9 @@ expect_exit 0 shoal 2 volume restore --replace data
 expect_prints newer cat "$(volumes_of 2)"/data.diverged-*/_data/rows
 expect_match_within 60 '^kept$' shoal 2 exec db.1 cat /data/rows
 expect_within 30 has_no_copies 2
+
+say "-- the retention spares another cluster's snapshots; a repository is listed without a claim"
+expect_exit 0 shoal 2 volume backup --repository "$WORK/repository" --password-secret word --keep-last 1 data
+mv "$WORK/repository/data" "$WORK/repository/former"
+ids=$(shoal 2 volume backups --repository "$WORK/repository" --password-secret word former)
+expect_prints 2 grep -cE '^[0-9a-f]{8} ' <<<"$ids"

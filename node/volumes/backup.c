@@ -166,7 +166,7 @@ static int save(struct copy *c, const struct restic *r)
         return fault_prefix(
             &c->errand.fault, rc,
             "its earlier backups are not found; mount or reach their disk, or begin "
-            "anew after `shoal volume backup --off`");
+            "again after `shoal volume backup --off`");
     if (rc == ERR_NOT_FOUND)
         rc = RESTIC(r, "init");
     if (rc == 0) {

@@ -19,6 +19,7 @@ int admit_volume_abandon(struct admit *a, const char *name)
     const struct volume *v = object_volume(store_find_name(a->store, OBJECT_VOLUME, name));
     struct volume changed;
     struct store_iter it;
+    int rc;
 
     if (v == NULL)
         return refuse(a, ERR_NOT_FOUND,
@@ -30,9 +31,12 @@ int admit_volume_abandon(struct admit *a, const char *name)
                           "volume %.100s is in use by service %s on %.64s; scale the service to 0, "
                           "or drain the node",
                           name, t->service_name, v->node_name);
-    changed = *v;                              /* borrows */
-    changed.services = (struct str_list){ 0 }; /* or they would be freed */
+    rc = fields_copy(&volume_type, v, &changed);
+    if (rc < 0)
+        return rc;
     if (v->state != VOLUME_ABANDONED)
         volume_abandon(&changed, a->wall);
-    return transaction_update(a->out, OBJECT_VOLUME, volume_object(&changed));
+    rc = transaction_update(a->out, OBJECT_VOLUME, volume_object(&changed));
+    fields_deinit(&volume_type, &changed);
+    return rc;
 }

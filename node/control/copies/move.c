@@ -1,6 +1,7 @@
 /* The phases of a move. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "node/control/copies/impl.h"
@@ -90,7 +91,9 @@ void move_end(struct plan *p, const struct group *g, const char *error)
         if (error == NULL)
             hand_over(p, v);
         else if (v->move->copy.phase == PHASE_INSTALLING)
-            add_leftover(p, v, v->move->copy.node_id, COPY_UNINSTALL);
+            add_leftover(p, v, v->move->copy.node_id,
+                         v->state == VOLUME_ABANDONED && !v->move->is_failover ? COPY_DIVERGE
+                                                                               : COPY_UNINSTALL);
         v->last_move.id = v->move->id;
         v->last_move.node_id = v->move->copy.node_id;
         v->last_move.ended_at = p->now.wall;
@@ -133,12 +136,14 @@ static int check_volume(struct plan *p, const struct volume *v, struct fault *wh
 {
     const struct node *source = plan_get_node(p, &v->node_id);
     const struct volume_move *m = v->move;
+    bool needs_source = m->copy.phase != PHASE_INSTALLING; /* else the target has every write */
 
     if (check_copies(plan_get_node(p, &m->copy.node_id), why) < 0)
         return fault_prefix(why, ERR_CONFLICT, "the target");
-    if (v->epoch != m->copy.epoch || (!m->is_failover && v->state != VOLUME_HELD))
+    if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_HELD) ||
+        (!m->is_failover && v->state == VOLUME_ABANDONED))
         return fault_set(why, ERR_CONFLICT, "volume %s was abandoned or is missing", v->name);
-    if (!m->is_failover && check_copies(source, why) < 0)
+    if (needs_source && check_copies(source, why) < 0)
         return fault_prefix(why, ERR_CONFLICT, "the source");
     if (!str_is_empty(m->copy.error))
         return fault_set(why, ERR_CONFLICT, "%s", m->copy.error);
@@ -183,6 +188,28 @@ static void enter(struct plan *p, const struct group *g, enum copy_phase phase)
     }
 }
 
+/* A move stops only the tasks that have the claim. */
+static int check_other_users(const struct plan *p, const struct volume *v, struct fault *why)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &v->node_id, t) {
+        const struct task_container *c = t->spec.container;
+
+        if (c == NULL || !task_is_live(t) || task_state_is_terminal(t->status.state) ||
+            task_volume_find(&t->volumes, v->name) != NULL)
+            continue;
+        for (size_t i = 0; i < c->mounts.count; i++)
+            if (mount_is_named_volume(&c->mounts.items[i]) &&
+                strcmp(c->mounts.items[i].source, v->name) == 0)
+                return fault_set(
+                    why, ERR_CONFLICT,
+                    "service %s uses volume %s without a claim; stop its task on %s first",
+                    t->service_name, v->name, v->node_name);
+    }
+    return 0;
+}
+
 /* The target may have changed while the data was copied. */
 static int check_before_stop(struct plan *p, const struct volume *v, struct fault *why)
 {
@@ -194,6 +221,8 @@ static int check_before_stop(struct plan *p, const struct volume *v, struct faul
         if (other->move == NULL || !id_equal(&other->move->id, &v->move->id))
             return fault_set(why, ERR_CONFLICT, "a service has begun to mount volume %s too",
                              other->name);
+        if (check_other_users(p, other, why) < 0)
+            return ERR_CONFLICT;
     }
     return check_target(p, &now, plan_get_node(p, &v->move->copy.node_id), why);
 }

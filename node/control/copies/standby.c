@@ -109,7 +109,7 @@ void standby_advance(struct plan *p, const struct volume *v)
     } else if (v->move != NULL || v->state != VOLUME_HELD ||
                volume_has_leftover_on(v, &c->node_id)) {
         if (c->phase != PHASE_IDLE)
-            enter(p, v, PHASE_IDLE, NULL);
+            enter(p, v, PHASE_IDLE, str_or_empty(c->error)); /* it is still due */
     } else if (c->phase == PHASE_PREPARING && c->is_done) {
         enter(p, v, PHASE_COPYING, NULL);
     } else if (c->phase == PHASE_IDLE && (c->since == 0 || p->now.wall >= due)) {

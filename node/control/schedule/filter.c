@@ -88,13 +88,19 @@ const struct task *schedule_port_holder(struct plan *p, const struct task *t, co
     return port_holder(p, t, &(struct candidate){ .node = n }, NOW, port);
 }
 
+static bool is_only_drained(const struct node *n)
+{
+    return n->spec.availability == AVAILABILITY_DRAIN && n->status.state == NODE_READY &&
+           !n->description.stopped && !n->description.is_departing;
+}
+
 enum filter filter_refusal(struct plan *p, const struct task *t, const struct candidate *c,
                            enum moment when)
 {
     const struct placement *placement = t->spec.placement;
     const struct port *port;
 
-    if (!node_takes_tasks(c->node))
+    if (!node_takes_tasks(c->node) && !(c->ignores_drain && is_only_drained(c->node)))
         return FILTER_READY;
     if (!has_resources(t, c))
         return FILTER_RESOURCES;

@@ -25,6 +25,7 @@ struct candidate {
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;
+    bool ignores_drain; /* only in a copy that is asked for one task */
     struct block *block;
     struct candidate *next; /* in its block */
 };
@@ -52,6 +53,7 @@ struct home {
     struct candidate *shunned;             /* the task goes there only if no other node suits */
     struct id predecessor_id;
     bool has_volume, predecessor_stops;
+    bool move_has_failed; /* of its volume: it runs on a drained holder rather than nowhere */
     bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
 };
 

@@ -53,6 +53,7 @@ enum homing room_at_home(struct plan *p, const struct task *t, const struct home
     struct candidate c = *h->candidate;
     enum homing how;
 
+    c.ignores_drain = h->move_has_failed;
     if (h->has_volume)
         c.service_tasks -= c.replaced; /* with start-first, the two are one replica */
     *out_refusal = refusal(p, t, &c);

@@ -458,6 +458,8 @@ static struct choice choose_from(struct schedule *s, struct plan *p, const struc
     if (v != NULL) {
         h.candidate = schedule_candidate(s, &v->node_id);
         h.has_volume = true;
+        h.move_has_failed = v == tie->volume && !id_is_none(&v->last_move.node_id) &&
+                            !str_is_empty(v->last_move.error);
     }
     if (h.candidate == NULL ||
         (!h.has_volume && c.candidate != NULL && compare_loads(s, c.candidate, h.candidate) < 0))

@@ -39,6 +39,10 @@ void volume_abandon(struct volume *v, wall_ns now)
     v->state = VOLUME_ABANDONED;
     v->abandoned_at = now;
     str_list_clear(&v->services);
+    /* What a move has left may now be the only data. That of a failover remains the standby copy. */
+    for (size_t i = 0; i < v->leftovers.count; i++)
+        if (v->standby == NULL || !id_equal(&v->leftovers.items[i].copy_id, &v->standby->copy.id))
+            v->leftovers.items[i].action = COPY_DIVERGE;
 }
 
 bool volume_may_be_claimed(const struct plan *p, const char *name)

@@ -32,6 +32,9 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
     v = plan_edit_volume(p, &seen->id);
     if (v == NULL)
         return;
+    if (v->standby != NULL &&
+        (v->state == VOLUME_MISSING || (v->made_at != 0 && v->made_at != made_at)))
+        v->standby->copy.epoch = 0; /* of other data, so no refresh overwrites it */
     v->state = state;
     v->size = listed->size;
     v->made_at = made_at;
@@ -293,5 +296,7 @@ bool volume_changed(const struct volume *before, const struct volume *after)
         log_warn("volumes", "volume %s: its data is missing on %s; its tasks wait", after->name,
                  after->node_name);
     return !id_equal(&before->node_id, &after->node_id) ||
+           (after->state == VOLUME_ABANDONED &&
+            before->leftovers.count != after->leftovers.count) ||
            (before->state == VOLUME_MISSING) != (after->state == VOLUME_MISSING);
 }

@@ -4,6 +4,18 @@
 
 #include "node/control/volumes/claim.h"
 
+/* Without a holder, the task could go to a node that is about to put data of that name aside. */
+static bool awaits_leftover(const struct plan *p, const struct volume *v)
+{
+    for (size_t i = 0; v != NULL && v->state == VOLUME_ABANDONED && i < v->leftovers.count; i++) {
+        const struct node *n = plan_get_node(p, &v->leftovers.items[i].node_id);
+
+        if (n != NULL && n->status.state == NODE_READY)
+            return true;
+    }
+    return false;
+}
+
 static const struct volume *volume_holding_task(struct plan *p, const struct task *t)
 {
     struct wanted_volumes all = { 0 };
@@ -13,7 +25,7 @@ static const struct volume *volume_holding_task(struct plan *p, const struct tas
     for (size_t i = 0; i < all.count; i++) {
         const struct volume *v = volume_named(p, all.items[i].name);
 
-        if (volume_holds_tasks(v))
+        if (volume_holds_tasks(v) || awaits_leftover(p, v))
             return v;
     }
     return NULL;
@@ -27,8 +39,14 @@ bool task_wait_for_move(struct plan *p, const struct task *t)
 
     if (edited == NULL)
         return v != NULL;
-    fault_set(&why, 0, "waiting for volume %s, which is being %s", v->name,
-              v->move == NULL && volume_is_paused(v) ? "restored" : "moved");
+    if (!volume_is_paused(v))
+        fault_set(
+            &why, 0,
+            "waiting for volume %s, whose old copy a node puts aside once no container uses it",
+            v->name);
+    else
+        fault_set(&why, 0, "waiting for volume %s, which is being %s", v->name,
+                  v->move == NULL ? "restored" : "moved");
     if (str_set(&edited->status.err, why.text) < 0)
         p->err = -ENOMEM;
     return true;

@@ -174,7 +174,8 @@ static void test_a_failure_in_any_phase_leaves_one_holder_with_every_write(UNUSE
         assert_int_equal(request(l, REQUEST_MOVE, names[i % 2], to), 0);
         steps(l, (int)(prng_u64(&rng) % 8));
         seen[fault][phase(l)] = true;
-        has_moved = phase(l) == PHASE_IDLE || fault == LEADER;
+        has_moved = phase(l) == PHASE_IDLE || fault == LEADER ||
+                    (fault == SOURCE && phase(l) == PHASE_INSTALLING);
         if (fault == LEADER)
             change_leader(&l->w);
         else if (fault == DISK)
@@ -250,6 +251,117 @@ static void test_a_failover_continues_from_the_standby_copy(UNUSED void **state)
     world_deinit(&l->w);
 }
 
+static void step_to(struct lab *l, enum copy_phase wanted)
+{
+    for (int i = 0; i < 20 && phase(l) != wanted; i++)
+        step(l);
+    assert_int_equal(phase(l), wanted);
+}
+
+static void test_a_volume_that_is_made_again_spares_the_standby_copy(UNUSED void **state)
+{
+    for (int was_missed = 0; was_missed < 2; was_missed++) {
+        struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
+        struct lab *l = &lab;
+        size_t from, to;
+        uint64_t staged;
+
+        lab_init(l);
+        from = holder(l);
+        to = (from + 1) % NODES;
+        list_volume(&l->w, &l->w.nodes[from], &listed);
+        assert_int_equal(request(l, REQUEST_STANDBY, "a", to), 0);
+        assert_int_equal(request(l, REQUEST_STANDBY, "b", to), 0);
+        steps(l, 10);
+        staged = l->disks[to][0].staged;
+        if (was_missed)
+            list_volume(&l->w, &l->w.nodes[from], NULL);
+        listed.made_at++;
+        list_volume(&l->w, &l->w.nodes[from], &listed);
+        steps(l, 20);
+        assert_int_equal(l->disks[to][0].staged, staged);
+        assert_int_equal(request(l, REQUEST_FAILOVER, "a", to), 0);
+        world_deinit(&l->w);
+    }
+}
+
+static void test_what_a_move_has_left_is_kept_after_an_abandon(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t from, to;
+
+    lab_init(l);
+    from = holder(l);
+    to = (from + 1) % NODES;
+    set_node(&l->w, NODES - from - to, AVAILABILITY_PAUSE);
+    assert_int_equal(request(l, REQUEST_MOVE, "a", to), 0);
+    step_to(l, PHASE_INSTALLING);
+    step_to(l, PHASE_IDLE);
+    set_down(l, from, true);
+    set_down(l, to, true);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        assert_int_equal(world_apply(&l->w, admit_volume_abandon(world_admit(&l->w), names[i])), 0);
+    assert_int_equal(claim_of(&l->w, "a")->leftovers.items[0].action, COPY_DIVERGE);
+    set_down(l, from, false);
+    pass(&l->w, 20);
+    assert_int_equal(claim_of(&l->w, "a")->state, VOLUME_ABANDONED);
+    l->writes = 0;
+    assert_true(l->disks[from][0].named > 0);
+    steps(l, 10);
+    assert_int_equal(holder(l), from);
+    assert_true(l->writes > 0);
+    world_deinit(&l->w);
+}
+
+static void test_a_task_returns_to_its_drained_holder_if_the_move_fails(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t from;
+
+    lab_init(l);
+    from = holder(l);
+    set_node(&l->w, from, AVAILABILITY_DRAIN);
+    step_to(l, PHASE_LAST_PASS);
+    l->failing = from;
+    step_to(l, PHASE_IDLE);
+    assert_settled_on(l, from);
+    world_deinit(&l->w);
+}
+
+static void test_a_move_stops_nothing_if_a_user_would_remain(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    struct id other;
+
+    lab_init(l);
+    assert_int_equal(create_from(&l->w,
+                                 "'Name':'all','Mode':{'Replicated':null,'Global':{}},'"
+                                 "TaskTemplate':{'ContainerSpec':{'Mounts':[" MOUNT("a") "]}}",
+                                 &other),
+                     0);
+    steps(l, 4);
+    assert_int_equal(request(l, REQUEST_MOVE, "a", (holder(l) + 1) % NODES), 0);
+    step_to(l, PHASE_IDLE);
+    assert_non_null(strstr(claim_of(&l->w, "a")->last_move.error, "service all"));
+    assert_int_equal(claim_of(&l->w, "a")->last_move.pause, 0);
+    world_deinit(&l->w);
+}
+
+static void test_a_refresh_that_a_move_interrupts_is_still_due(UNUSED void **state)
+{
+    struct lab *l = &lab;
+
+    lab_init(l);
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", (holder(l) + 1) % NODES), 0);
+    step(l);
+    assert_int_not_equal(claim_of(&l->w, "a")->standby->copy.phase, PHASE_IDLE);
+    assert_int_equal(request(l, REQUEST_MOVE, "a", (holder(l) + 2) % NODES), 0);
+    (void)world_settle(&l->w);
+    assert_int_equal(claim_of(&l->w, "a")->standby->copy.phase, PHASE_IDLE);
+    assert_int_equal(claim_of(&l->w, "a")->standby->copy.since, 0);
+    world_deinit(&l->w);
+}
+
 static void test_an_old_node_is_refused_by_name(UNUSED void **state)
 {
     struct lab *l = &lab;
@@ -273,6 +385,11 @@ int main(void)
         cmocka_unit_test(test_a_failure_in_any_phase_leaves_one_holder_with_every_write),
         cmocka_unit_test(test_a_drain_waits_above_the_limit_until_the_pause_is_accepted),
         cmocka_unit_test(test_a_failover_continues_from_the_standby_copy),
+        cmocka_unit_test(test_a_volume_that_is_made_again_spares_the_standby_copy),
+        cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
+        cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),
+        cmocka_unit_test(test_a_move_stops_nothing_if_a_user_would_remain),
+        cmocka_unit_test(test_a_refresh_that_a_move_interrupts_is_still_due),
         cmocka_unit_test(test_an_old_node_is_refused_by_name),
     };
 

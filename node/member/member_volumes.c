@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/member/member_impl.h"
+#include "runtime/volume/retired.h"
 
 #define MEASURE_NS_MIN (60 * NS_PER_S)
 #define MEASURE_SHARE  100 /* the pause is this many times as long as measuring took */
@@ -94,7 +95,7 @@ static void on_volume(void *owner, const struct volume_info *v)
     struct volume_call *c = owner;
     const struct node_volume *known;
 
-    if (c->member == NULL || v->anonymous)
+    if (c->member == NULL || v->anonymous || retired_is_vacant(v->mountpoint))
         return;
     if (c->found.list.count == NODE_VOLUMES_MAX) {
         c->found.is_complete = false;

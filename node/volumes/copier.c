@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
@@ -12,6 +13,7 @@
 #include "node/volumes/copier_impl.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
+#include "runtime/volume/retired.h"
 
 #define TICK_MS        1000
 #define RETRY_NS       (30 * NS_PER_S)
@@ -113,14 +115,16 @@ static void on_order_done(struct errand *e, int err)
 {
     struct copy *c = copy_of(e);
     const char *why = e->fault.text[0] != '\0' ? e->fault.text : err_text(err);
+    /* A former holder's tasks are about to stop, so this is tried at each tick, and logged once. */
+    bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.order.action);
 
-    if (err < 0 && !e->is_cancelled)
+    if (err < 0 && !e->is_cancelled && !(awaits_stop && c->retry_at != 0))
         log_warn("volumes", "volume %s: %s", c->report.order.volume, why);
     if (e->is_cancelled || (err < 0 && (is_repeated(c->report.order.action) ||
                                         copy_error_set(&c->report.error, why) < 0))) {
         fields_deinit(&copy_report_type, &c->report);
         c->report = (struct copy_report){ 0 };
-        c->retry_at = e->is_cancelled ? 0 : uv_hrtime() + RETRY_NS;
+        c->retry_at = e->is_cancelled ? 0 : uv_hrtime() + (awaits_stop ? NS_PER_S / 2 : RETRY_NS);
     } else {
         c->report.has_ended = true;
         c->report.taken_at = c->taken_at;
@@ -220,7 +224,7 @@ void copy_ended(struct copy *c)
     finish_close(copier);
 }
 
-/* --- Volumes that were retired a day ago */
+/* --- Volumes that a move has left */
 
 static void on_call_done(void *owner, UNUSED int err, UNUSED const char *message)
 {
@@ -230,16 +234,29 @@ static void on_call_done(void *owner, UNUSED int err, UNUSED const char *message
     finish_close(c);
 }
 
+static bool has_order_for(const struct copier *c, const char *volume)
+{
+    EACH_COPY(c, copy)
+    {
+        if (copy->is_wanted && copy->wanted.action != COPY_KEEP &&
+            strcmp(str_or_empty(copy->wanted.volume), volume) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void remove_if_expired(void *owner, const struct volume_info *v)
 {
     const char *text = v->labels == NULL ? NULL : str_map_get(v->labels, LABEL_EXPIRES);
     uint64_t expires = text == NULL ? 0 : leading_uint(text);
+    bool is_due = expires != 0 && expires <= (uint64_t)clock_wall_exact() / NS_PER_S;
     struct copier *c = owner;
 
-    if (c->on_closed != NULL || expires == 0 || v->container_count > 0 ||
-        expires > (uint64_t)clock_wall_exact() / NS_PER_S)
+    if (c->on_closed != NULL || v->container_count > 0 || has_order_for(c, v->name) ||
+        !(is_due ? retired_is_set(v->mountpoint) : retired_is_vacant(v->mountpoint)))
         return;
-    log_info("volumes", "removing volume %s: it was kept for a day after its move", v->name);
+    log_info("volumes", "removing volume %s: a move has left it, and nothing has used it since",
+             v->name);
     c->calls++;
     runtime_volume_remove(c->cfg.runtime, v->name, on_call_done, c);
 }

@@ -10,6 +10,7 @@
 #include "node/volumes/copier_impl.h"
 #include "node/volumes/freeze.h"
 #include "node/volumes/staging.h"
+#include "runtime/volume/retired.h"
 
 #define RETIRED_KEPT_S (UINT64_C(24) * 3600)
 
@@ -56,11 +57,26 @@ static bool is_empty(const char *dir)
     return rc == 0 || rc == -ENOENT;
 }
 
-/* It stays, empty, while a stopped container refers to it. */
-static void remove_if_empty(struct errand *e, const char *data_dir)
+/* It stays, marked, while a stopped container refers to it. */
+static int remove_if_empty(struct errand *e, const char *data_dir)
 {
-    if (is_empty(data_dir))
-        (void)errand_call(e, remove_volume, NULL);
+    int rc;
+
+    if (!is_empty(data_dir))
+        return 0;
+    rc = retired_set(data_dir);
+    (void)errand_call(e, remove_volume, NULL);
+    return rc < 0 && rc != -ENOENT ? fault_system(&e->fault, rc, "cannot mark %s", data_dir) : 0;
+}
+
+static int while_unused(struct errand *e, int (*pass)(void *errand))
+{
+    const struct copy *c = copy_of(e);
+
+    return freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                      .volume = c->report.order.volume,
+                                                      .pass = pass,
+                                                      .arg = e });
 }
 
 static int set_aside(struct errand *e, const char *data_dir, enum copy_action how)
@@ -83,19 +99,27 @@ static int set_aside(struct errand *e, const char *data_dir, enum copy_action ho
     rc = data_dir_move(data_dir, copy_data_dir(c, name).text);
     if (rc < 0)
         return fault_system(&e->fault, rc, "cannot move %s to volume %s", data_dir, name);
+    if (how == COPY_RETIRE)
+        IGNORE(retired_set(copy_data_dir(c, name).text)); /* without the mark it is kept */
     log_info("volumes", "volume %s: this node's data is kept as %s", c->report.order.volume, name);
     return 0;
 }
 
-int run_retire(struct errand *e)
+static int retire(void *errand)
 {
+    struct errand *e = errand;
     const struct copy_order *order = &copy_of(e)->report.order;
     struct path data_dir = copy_data_dir(copy_of(e), order->volume);
     int rc = set_aside(e, data_dir.text, order->action);
 
     if (rc == 0)
-        remove_if_empty(e, data_dir.text);
+        rc = remove_if_empty(e, data_dir.text);
     return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
+}
+
+int run_retire(struct errand *e)
+{
+    return while_unused(e, retire);
 }
 
 static int install(void *errand)
@@ -126,13 +150,23 @@ int run_install(struct errand *e)
                                                       .arg = e });
 }
 
-int run_uninstall(struct errand *e)
+static int uninstall(void *errand)
 {
+    struct errand *e = errand;
     const struct copy *c = copy_of(e);
     struct path data_dir = copy_data_dir(c, c->report.order.volume);
     int rc = staging_uninstall(c->dir.text, data_dir.text, &e->fault);
 
+    return rc == 1 ? remove_if_empty(e, data_dir.text) : rc;
+}
+
+int run_uninstall(struct errand *e)
+{
+    struct volume_sync meta = { 0 };
+    int rc = staging_describe(copy_of(e)->dir.text, &meta, &(struct fault){ "" });
+
     if (rc == 1)
-        remove_if_empty(e, data_dir.text);
-    return MIN(rc, 0);
+        fields_deinit(&volume_sync_type, &meta);
+    /* If it was never installed, whoever uses the volume has other data. */
+    return rc == 0 ? while_unused(e, uninstall) : 0;
 }

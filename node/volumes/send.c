@@ -2,6 +2,7 @@
  * what has no contents: directories, links, deletions. */
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -77,12 +78,40 @@ static void sync_round(struct errand *e, UNUSED void *arg)
 static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
 {
     struct copy *c = owner;
+    struct volume_sync request = { .copy_id = c->id, .taken_at = c->taken_at };
 
-    if (err < 0)
+    if (err < 0) {
         errand_on_done(&c->errand, err, message);
+        return;
+    }
+    for (size_t i = 0; i < v->labels->count && err == 0; i++)
+        if (strcmp(v->labels->items[i].key, LABEL_EXPIRES) != 0)
+            err = str_map_set(&request.labels, v->labels->items[i].key, v->labels->items[i].value);
+    if (err < 0)
+        errand_return(&c->errand, err);
     else
-        ask_sync(c, &(struct volume_sync){
-                        .copy_id = c->id, .taken_at = c->taken_at, .labels = *v->labels });
+        ask_sync(c, &request);
+    str_map_clear(&request.labels);
+}
+
+static void note_standalone(void *errand, const struct container_info *user)
+{
+    struct errand *e = errand;
+    const char *volume = copy_of(e)->report.order.volume;
+
+    if ((user->state == CONTAINER_RUNNING || user->state == CONTAINER_PAUSED) &&
+        container_mounts_volume(user, volume) &&
+        str_map_get(&user->spec->labels, "com.docker.swarm.task.id") == NULL)
+        fault_set(&e->fault, ERR_IN_USE, "container %s uses volume %s; stop it first",
+                  user->spec->name, volume);
+}
+
+/* A move stops only tasks, so its last pass would fail. */
+static void refuse_standalone(struct errand *e, UNUSED void *arg)
+{
+    e->fault.text[0] = '\0';
+    runtime_container_list(copy_of(e)->copier->cfg.runtime, note_standalone, e);
+    errand_return(e, e->fault.text[0] == '\0' ? 0 : ERR_IN_USE);
 }
 
 static void complete_copy(struct errand *e, UNUSED void *arg)
@@ -227,10 +256,14 @@ int run_send(struct errand *e)
     struct copy *c = copy_of(e);
     const struct copy_order *order = &c->report.order;
     struct sender s = { .c = c, .dir = copy_data_dir(c, order->volume) };
-    int rc = order->action == COPY_SEND_LAST ? 0 : send_live(&s);
+    int rc = order->action == COPY_SEND_LIVE ? errand_call(e, refuse_standalone, NULL) : 0;
 
-    if (rc < 0 || order->action == COPY_SEND_LIVE)
+    if (rc == 0 && order->action != COPY_SEND_LAST)
+        rc = send_live(&s);
+    if (rc < 0)
         return rc;
+    if (order->action == COPY_SEND_LIVE)
+        return errand_call(e, refuse_standalone, NULL);
     rc = freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
                                                     .run_dir = c->copier->cfg.run_dir,
                                                     .volume = order->volume,

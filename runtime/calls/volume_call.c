@@ -101,9 +101,10 @@ static void report_plain(struct job *job)
     free_job(j);
 }
 
+/* Also after a failure: a volume that cannot be removed may have been retired. */
 static void tell_watcher(const struct job *job)
 {
-    if (job->err == 0 && job->rt->on_volumes != NULL)
+    if (job->rt->on_volumes != NULL)
         job->rt->on_volumes(job->rt->volumes_owner);
 }
 

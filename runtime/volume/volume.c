@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "runtime/limits.h"
 #include "runtime/spec/names.h"
+#include "runtime/volume/retired.h"
 #include "runtime/volume/volume_mount.h"
 
 FIELDS_DEFINE(volume_meta, VOLUME_META_FIELDS);
@@ -244,11 +245,23 @@ static bool same_options(const struct str_map *a, const struct str_map *b)
     return true;
 }
 
+/* False: a move has emptied it. Else it is in service again. */
+static bool revive(const struct volume_store *store, const char *name, bool must_exist)
+{
+    struct path mountpoint = path_of("%s/%s/_data", store->dir.text, name);
+
+    if (must_exist && retired_is_vacant(mountpoint.text))
+        return false;
+    retired_clear(mountpoint.text);
+    return true;
+}
+
 int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
                   char out_name[CONTAINER_NAME_LEN_MAX + 1], struct fault *f)
 {
     unsigned char random[32];
     struct volume *v;
+    bool is_vacant;
     int rc = 0;
 
     if (str_is_empty(wish->name)) {
@@ -263,9 +276,10 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
     } else {
         (void)snprintf(out_name, CONTAINER_NAME_LEN_MAX + 1, "%s", wish->name); /* checked */
     }
+    is_vacant = !revive(store, out_name, wish->must_exist);
     uv_mutex_lock(&store->mutex);
     v = find_settled(store, out_name);
-    if (v == NULL && wish->must_exist)
+    if ((v == NULL || is_vacant) && wish->must_exist)
         rc = fault_set(f, ERR_NOT_FOUND,
                        "volume %s: its data is missing on this node; put it back, or start without "
                        "it: `shoal volume abandon %s`",
@@ -414,6 +428,8 @@ int volume_use(struct volume_store *store, const char *name, int image_fd, struc
         *out = v->mountpoint;
     }
     uv_mutex_unlock(&store->mutex);
+    if (rc == 0)
+        retired_clear(out->text);
     return rc;
 }
 

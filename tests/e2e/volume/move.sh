@@ -54,6 +54,15 @@ expect_prints "$task" rows 1 db
 expect_within 30 prints_no . nsenter -t "$(cat "$WORK/3/mounts.pid")" -m ls "$(volumes_of 3)/.copies"
 nsenter -t "$(cat "$WORK/3/mounts.pid")" -m umount -l "$(volumes_of 3)/.copies"
 
+say "-- a standalone container ends the move before anything stops"
+expect_exit 0 shoal 2 image import "$WORK/image.tar" web:1
+expect_exit 0 shoal 2 run -d --name reader --network none -v data:/data web:1 \
+    sh -c 'until [ -e /data/quit ]; do sleep 0.1; done'
+expect_error 'container reader uses volume data' shoal 1 volume move data h3
+expect_prints "$task" rows 1 db
+: >"$(data_on 2)/quit"
+expect_within 30 runs_no_command 2 /data/quit # stopped, it still refers to the volume
+
 say "-- the target dies in the last pass"
 : >"$WORK/hold"
 expect_exit 0 shoal 1 volume move -d data h3
@@ -77,6 +86,10 @@ expect_within 30 test ! -e "$(data_on 2)/count"
 kept=$(echo "$(volumes_of 2)"/data.moved-*/_data)
 cmp "$kept/big" "$(data_on 3)/big" || fail "the large file differs"
 cmp -n "$(stat -c %s "$kept/count")" "$kept/count" "$(data_on 3)/count" || fail "a write was lost"
+expect_within 30 prints_no '^data +h2' shoal 1 volume ls --cluster
+expect_exit 0 test -e "$kept/../retired"
+expect_exit 0 shoal 2 run --rm --network none -v "$(basename "$(dirname "$kept")"):/data" web:1 sh -c :
+expect_exit 0 test ! -e "$kept/../retired" # it no longer expires
 
 say "-- a drain moves it back"
 expect_exit 0 shoal 1 node update --availability pause h1

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "runtime/volume/retired.h"
 #include "support_group.h"
 #include "tests/support/unit.h"
 
@@ -70,6 +71,27 @@ TEST(test_a_volume_that_must_exist_is_not_created)
     assert_int_equal(access(path, F_OK), -1);
 }
 
+TEST(test_a_volume_that_a_move_has_emptied_counts_as_absent)
+{
+    struct container_spec spec;
+    char message[1024], path[256];
+
+    NEED_CONTAINERS();
+    (void)snprintf(path, sizeof(path), "%s/volumes/left/_data", fx.state_dir);
+    spec_init(&spec, "first", "true");
+    add_mount(&spec, CONTAINER_MOUNT_VOLUME, "left", "/nothing");
+    assert_int_equal(create_and_start(&fx, &spec, message), 0);
+    assert_int_equal(retired_set(path), 0);
+    assert_int_equal(str_set(&spec.id, "second"), 0);
+    spec.mounts.items[0].must_exist = true;
+    assert_int_equal(create_and_start(&fx, &spec, message), ERR_NOT_FOUND);
+    assert_non_null(strstr(message, "volume left: its data is missing"));
+    spec.mounts.items[0].must_exist = false;
+    assert_int_equal(create_and_start(&fx, &spec, message), 0);
+    assert_false(retired_is_set(path));
+    fields_deinit(&container_spec_type, &spec);
+}
+
 /* Else the next start would take half of the image's files for the user's own. */
 TEST(test_a_volume_is_filled_wholly_or_not_at_all)
 {
@@ -100,6 +122,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_volume_that_cannot_be_filled_is_not_left_mounted),
         cmocka_unit_test(test_a_volume_that_must_exist_is_not_created),
+        cmocka_unit_test(test_a_volume_that_a_move_has_emptied_counts_as_absent),
         cmocka_unit_test(test_a_volume_is_filled_wholly_or_not_at_all),
     };
 

@@ -6,6 +6,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "node/api/containers/target.h"
@@ -49,13 +50,17 @@ static uint32_t go_mode(mode_t mode)
 static void add_path_header(struct request *r, const struct path_info *info)
 {
     char modified[TIME_TEXT_MAX], *text, *base64;
+    struct json_builder b = { 0 };
     json_t *json;
     size_t cap;
 
     time_format(info->modified, modified);
-    json = json_pack("{s:o,s:I,s:I,s:s,s:o}", "name", name_json(info->name), "size",
-                     (json_int_t)info->size, "mode", (json_int_t)go_mode(info->mode), "mtime",
-                     modified, "linkTarget", name_json(info->link_target));
+    json_put(&b, "name", name_json(info->name));
+    json_put_int(&b, "size", (int64_t)info->size);
+    json_put_int(&b, "mode", go_mode(info->mode));
+    json_put_text(&b, "mtime", modified);
+    json_put(&b, "linkTarget", name_json(info->link_target));
+    json = json_built(&b);
     text = json_dumps(json, JSON_COMPACT);
     json_decref(json);
     if (text == NULL)

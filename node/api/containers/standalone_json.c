@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "node/api/json/list.h"
 #include "node/local/subnets.h"
@@ -131,16 +132,18 @@ static void add_member(void *owner, const struct container_info *info)
     const struct local_record *r = local_record(s->local, info->spec->id);
     const struct local_endpoint *e =
         r == NULL || !r->is_connected ? NULL : record_endpoint(r, s->network->spec.name);
+    struct json_builder b = { 0 };
     struct interface i;
 
     if (e == NULL)
         return;
     i = interface_of(r, e, s->network);
-    put(s->found, r->id,
-        json_pack("{s:s,s:s,s:o,s:o,s:o}", "Name", str_or(info->spec->name, r->id), "EndpointID",
-                  i.at.endpoint_id.text, "MacAddress", mac_json(&i.at), "IPv4Address",
-                  cidr_json(&i.at.ip4, &i.subnets.subnet4), "IPv6Address",
-                  cidr_json(&i.at.ip6, &i.subnets.subnet6)));
+    json_put_text(&b, "Name", str_or(info->spec->name, r->id));
+    json_put_text(&b, "EndpointID", i.at.endpoint_id.text);
+    json_put(&b, "MacAddress", mac_json(&i.at));
+    json_put(&b, "IPv4Address", cidr_json(&i.at.ip4, &i.subnets.subnet4));
+    json_put(&b, "IPv6Address", cidr_json(&i.at.ip6, &i.subnets.subnet6));
+    put(s->found, r->id, json_built(&b));
 }
 
 json_t *standalone_members_json(const struct local *l, struct runtime *rt, const struct network *n)

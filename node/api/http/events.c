@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 
 #include "base/err.h"
+#include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"
 #include "base/text/reference.h"
@@ -159,10 +160,17 @@ static void publish(struct api *api, const char *type, const char *action, const
                     const char *scope, json_t *attributes)
 {
     wall_ns now = clock_wall();
-    json_t *event = json_pack("{s:s,s:s,s:{s:s,s:o},s:s,s:I,s:I}", "Type", type, "Action", action,
-                              "Actor", "ID", id, "Attributes", attributes, "scope", scope, "time",
-                              (json_int_t)(now / (wall_ns)NS_PER_S), "timeNano", (json_int_t)now);
+    struct json_builder b = { 0 };
+    json_t *event;
 
+    json_put_text(&b, "Type", type);
+    json_put_text(&b, "Action", action);
+    json_put_text(&b, "Actor.ID", id);
+    json_put(&b, "Actor.Attributes", attributes);
+    json_put_text(&b, "scope", scope);
+    json_put_int(&b, "time", now / (wall_ns)NS_PER_S);
+    json_put_int(&b, "timeNano", now);
+    event = json_built(&b);
     if (event == NULL)
         return; /* out of memory: clients look at the state anyway */
     add_old_members(event);

@@ -9,6 +9,7 @@
 #include "base/slice.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
+#include "node/cli/client/held_volumes.h"
 #include "node/cli/commands.h"
 #include "node/cli/prompt.h"
 #include "node/cli/spec/policy.h"
@@ -196,12 +197,11 @@ static int run_join(struct invocation *in)
 
 static int run_leave(struct invocation *in)
 {
-    int status = call(in, "POST", NULL, NULL, "/swarm/leave%s",
-                      args_flag(&in->args, "force") ? "?force=1" : "");
+    int status = leave_with_warning(in, args_flag(&in->args, "force") ? "?force=1" : "");
 
-    if (exit_of(status) == EXIT_OK)
+    if (status == EXIT_OK)
         (void)puts("This node left the cluster.");
-    return exit_of(status);
+    return status;
 }
 
 /* Sends back the Spec of `swarm`, which is NULL after an error that has been printed. */

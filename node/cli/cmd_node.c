@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/cli/client/drain_progress.h"
+#include "node/cli/client/held_volumes.h"
 #include "node/cli/commands.h"
 
 static const struct option_def remove_options[] = {
@@ -116,7 +117,13 @@ static int run_inspect(struct invocation *in)
 
 static int run_remove(struct invocation *in)
 {
-    return remove_each(in, "/nodes", args_flag(&in->args, "force") ? "?force=1" : "");
+    const char *query = args_flag(&in->args, "force") ? "?force=1" : "";
+    int result = EXIT_OK;
+
+    for (size_t i = 0; i < in->args.count; i++)
+        if (remove_node_with_warning(in, in->args.positional[i], query) != EXIT_OK)
+            result = EXIT_ERROR;
+    return result;
 }
 
 /* Reads the node, lets `change` alter its spec, writes it back at the same version. */

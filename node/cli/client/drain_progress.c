@@ -4,6 +4,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "node/cli/client/held_volumes.h"
+
 #define POLL_NS 300000000
 
 enum { GOES_ON = -1 };
@@ -12,6 +14,8 @@ struct drain {
     struct invocation *in;
     const char *name; /* of the node, as the user gave it */
     size_t shown;     /* the number of tasks that was printed last */
+    size_t volumes_shown;
+    unsigned idle_looks; /* in a row, at which none of its volumes was being moved */
 };
 
 static bool may_run(const json_t *task)
@@ -63,6 +67,59 @@ static size_t count_blocked(const struct drain *d, const json_t *tasks)
     return count;
 }
 
+/* Prints the reason. */
+static bool stays(const struct drain *d, const char *name, bool *is_moving)
+{
+    json_auto_t *claim = get_json(d->in, "/cluster/volumes/%s", in_url(d->in, name).text);
+    const char *obstacle = held_volume_obstacle(claim, d->idle_looks);
+
+    *is_moving = *is_moving || text_at(claim, "Move.Copy.Phase")[0] != '\0';
+    if (obstacle != NULL)
+        (void)fprintf(stderr, "shoal: volume %s is still on %s: %s\n", name, d->name, obstacle);
+    return claim == NULL || obstacle != NULL;
+}
+
+static int judge_held(struct drain *d, const json_t *node, const json_t *names)
+{
+    size_t left = json_array_size(names), staying = 0;
+    bool is_up = strcmp(text_at(node, "Status.State"), "ready") == 0, is_moving = false;
+
+    for (size_t i = 0; i < left; i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+
+        if (!is_up)
+            (void)fprintf(stderr, "shoal: volume %s is still on %s, which is down\n", name,
+                          d->name);
+        else if (left != d->volumes_shown)
+            (void)printf("waiting for volume %s to leave %s\n", name, d->name);
+        staying += !is_up || stays(d, name, &is_moving);
+    }
+    (void)fflush(stdout); /* people watch it */
+    d->volumes_shown = left;
+    d->idle_looks = is_moving ? 0 : d->idle_looks + 1;
+    return staying > 0 ? EXIT_ERROR : GOES_ON;
+}
+
+/* A move stops the tasks before its last pass, and a volume may have no task at all. */
+static int judge_volumes(struct drain *d, const json_t *node)
+{
+    json_auto_t *rows = NULL, *names = NULL;
+    char why[512];
+    int status =
+        client_try(d->in->client, "GET", "/cluster/volumes", NULL, &rows, why, sizeof(why));
+
+    if (status != 200 && status != 404) { /* 404: a daemon from before claims */
+        if (status > 0)
+            (void)fprintf(stderr, "shoal: %s\n", why);
+        return EXIT_ERROR;
+    }
+    names = held_volumes(rows, text_at(node, "ID"));
+    if (json_array_size(names) > 0)
+        return judge_held(d, node, names);
+    (void)printf("%s runs no task and holds no claimed volume\n", d->name);
+    return EXIT_OK;
+}
+
 static int judge(struct drain *d, const json_t *node, const json_t *tasks)
 {
     size_t left = 0;
@@ -73,10 +130,8 @@ static int judge(struct drain *d, const json_t *node, const json_t *tasks)
         (void)fprintf(stderr, "shoal: node %s is no longer drained\n", d->name);
         return EXIT_ERROR;
     }
-    if (left == 0) {
-        (void)printf("%s runs no task\n", d->name);
-        return EXIT_OK;
-    }
+    if (left == 0)
+        return judge_volumes(d, node);
     if (strcmp(text_at(node, "Status.State"), "ready") != 0) {
         (void)fprintf(stderr, "shoal: node %s is down, so its tasks may still run there\n",
                       d->name);

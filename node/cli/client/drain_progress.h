@@ -4,8 +4,8 @@
 
 #include "node/cli/client/calls.h"
 
-/* EXIT_OK once the node has reported the end of all its tasks. EXIT_ERROR, with the reason printed, when
- * the managers say that one cannot leave, or the node is down or no longer drained. */
+/* EXIT_OK once the node has reported the end of all its tasks and holds no claimed volume. EXIT_ERROR,
+ * with the reason printed, when one of them cannot leave, or the node is down or no longer drained. */
 int drain_wait(struct invocation *in, const char *node);
 
 #endif /* NODE_CLI_CLIENT_DRAIN_PROGRESS_H */

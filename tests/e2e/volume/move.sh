@@ -81,7 +81,15 @@ cmp -n "$(stat -c %s "$kept/count")" "$kept/count" "$(data_on 3)/count" || fail 
 say "-- a drain moves it back"
 expect_exit 0 shoal 1 node update --availability pause h1
 expect_exit 0 shoal 1 node update --availability drain --wait h3
+expect_success '^data +h2 +held' shoal 1 volume ls --cluster
 expect_within 60 db_is_on 2
 expect_prints "$before" describe "$(data_on 2)"
 counts_up "$(data_on 2)" || fail "a write was lost"
 expect_error 'h3 takes no tasks' shoal 1 volume move data h3
+
+say "-- a volume without a task, and with nowhere to go"
+expect_exit 0 shoal 1 service scale db=0
+expect_error 'volume data is still on h2: no node can take it' \
+    shoal 1 node update --availability drain --wait h2
+expect_success 'may be claimed:.* data' shoal 2 leave
+expect_success 'h2 held claimed volumes: data' shoal 1 node rm --force h2

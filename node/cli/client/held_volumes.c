@@ -1,0 +1,120 @@
+#include "node/cli/client/held_volumes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* The leader begins a move a little after the drain, and an error may be that of an earlier move. */
+enum { LOOKS_AFTER_ERROR = 10, LOOKS_WITHOUT_ERROR = 50 };
+enum { ANONYMOUS_NAME_LEN = 64 };
+
+json_t *held_volumes(const json_t *rows, const char *node_id)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *state = text_at(row, "State");
+
+        if (strcmp(text_at(row, "NodeID"), node_id) == 0 &&
+            (strcmp(state, "held") == 0 || strcmp(state, "new") == 0 ||
+             strcmp(state, "missing") == 0))
+            (void)json_array_append_new(names, json_string(text_at(row, "Name")));
+    }
+    return names;
+}
+
+const char *held_volume_obstacle(const json_t *claim, unsigned idle_looks)
+{
+    const char *phase = text_at(claim, "Move.Copy.Phase"),
+               *error = text_at(claim, "LastMove.Error");
+
+    if (strcmp(phase, "waiting") == 0)
+        return "its move would pause the tasks for too long; `shoal volume move` accepts that";
+    if (phase[0] != '\0' || idle_looks < LOOKS_AFTER_ERROR)
+        return NULL;
+    if (strcmp(text_at(claim, "State"), "missing") == 0)
+        return "its data is missing; restore or abandon it";
+    if (error[0] != '\0')
+        return error;
+    return idle_looks < LOOKS_WITHOUT_ERROR
+               ? NULL
+               : "the drain does not move it, as with a cache; move or abandon it";
+}
+
+/* --- Warnings */
+
+/* A refusal is not printed: it must not get in the way of the command. False: no daemon answers. */
+static bool ask(struct invocation *in, const char *path, json_t **out)
+{
+    char why[256];
+
+    return client_try(in->client, "GET", path, NULL, out, why, sizeof(why)) >= 0;
+}
+
+static bool may_be_claimed(const json_t *volume)
+{
+    const char *name = text_at(volume, "Name");
+
+    return strspn(name, "0123456789abcdef") != ANONYMOUS_NAME_LEN &&
+           strstr(name, ".moved-") == NULL && strstr(name, ".diverged-") == NULL &&
+           text_at(volume, "Options.device")[0] == '\0';
+}
+
+static json_t *named_volumes(const json_t *volumes)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        if (may_be_claimed(json_array_get(volumes, i)))
+            (void)json_array_append_new(names,
+                                        json_string(text_at(json_array_get(volumes, i), "Name")));
+    return names;
+}
+
+static void warn(const char *node, const json_t *names, bool are_claimed)
+{
+    if (json_array_size(names) == 0)
+        return;
+    (void)fprintf(stderr, "shoal: warning: %s %s:", node,
+                  are_claimed ? "held claimed volumes" : "has volumes that may be claimed");
+    for (size_t i = 0; i < json_array_size(names); i++)
+        (void)fprintf(stderr, " %s", json_string_value(json_array_get(names, i)));
+    (void)fprintf(stderr,
+                  "\n%sThe data stays on that host, and tasks wait for it. Join the host again and "
+                  "use `shoal volume move`, or use `shoal volume failover` or `shoal volume "
+                  "restore`.\n",
+                  are_claimed ? "" : "`shoal volume ls --cluster` on a manager shows which are. ");
+}
+
+/* Only managers know the claims. */
+int leave_with_warning(struct invocation *in, const char *query)
+{
+    json_auto_t *info = NULL, *rows = NULL, *own = NULL, *names = NULL;
+
+    if (!ask(in, "/info", &info) || !ask(in, "/volumes", &own))
+        return EXIT_ERROR;
+    if (json_array_size(at(own, "Volumes")) > 0 && !ask(in, "/cluster/volumes", &rows))
+        return EXIT_ERROR;
+    if (exit_of(call(in, "POST", NULL, NULL, "/swarm/leave%s", query)) != EXIT_OK)
+        return EXIT_ERROR;
+    names = rows != NULL ? held_volumes(rows, text_at(info, "Swarm.NodeID"))
+                         : named_volumes(at(own, "Volumes"));
+    warn("this node", names, rows != NULL);
+    return EXIT_OK;
+}
+
+int remove_node_with_warning(struct invocation *in, const char *node, const char *query)
+{
+    json_auto_t *found = NULL, *rows = NULL, *names = NULL;
+    char path[PATH_MAX_LEN + 32];
+
+    (void)snprintf(path, sizeof(path), "/nodes/%s", in_url(in, node).text);
+    if (!ask(in, path, &found) || (found != NULL && !ask(in, "/cluster/volumes", &rows)))
+        return EXIT_ERROR;
+    if (exit_of(call(in, "DELETE", NULL, NULL, "%s%s", path, query)) != EXIT_OK)
+        return EXIT_ERROR;
+    (void)puts(node);
+    names = held_volumes(rows, text_at(found, "ID"));
+    warn(node, names, /*are_claimed=*/true);
+    return EXIT_OK;
+}

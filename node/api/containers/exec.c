@@ -64,10 +64,27 @@ static void announce(const struct exec *e, const char *kind)
     events_exec(e->upgraded.api, action, e->container, json_pack("{s:s}", "execID", e->id));
 }
 
+/* By its host name, if it has one. */
+static const char *node_title(const struct exec *e)
+{
+    const struct api_backend *b = &e->upgraded.api->cfg.backend;
+    const struct store *store = id_is_none(&e->task) ? NULL : b->store(b->ctx);
+    const struct node *n = store == NULL ? NULL : store_node(store, &e->node);
+
+    return n == NULL ? e->node.text : str_or(n->description.hostname, e->node.text);
+}
+
 static void on_end(void *owner, int err, const char *message, int exit_code)
 {
     const struct exec *e = CONTAINER_OF(owner, struct exec, upgraded);
+    const char *id = id_is_none(&e->task) ? NULL : strstr(str_or_empty(message), e->node.text);
+    char named[1024];
 
+    if (id != NULL) { /* the links know nodes only by id */
+        (void)snprintf(named, sizeof(named), "%.*s%s%s", (int)(id - message), message,
+                       node_title(e), id + strlen(e->node.text));
+        message = named;
+    }
     events_exec(e->upgraded.api, "exec_die", e->container,
                 json_pack("{s:s,s:o}", "execID", e->id, "exitCode", json_sprintf("%d", exit_code)));
     upgraded_on_end(owner, err, message, exit_code);
@@ -134,9 +151,9 @@ static void run_argv(struct exec *e, const char **argv, const char **env)
             why, sizeof(why),
             "command and environment are too long to send to node %s; put the command in "
             "a script in the image",
-            e->node.text);
+            node_title(e));
     else
-        (void)snprintf(why, sizeof(why), "cannot reach node %s: %s", e->node.text, err_text(rc));
+        (void)snprintf(why, sizeof(why), "cannot reach node %s: %s", node_title(e), err_text(rc));
     if (rc == 0)
         upgraded_begun(&e->upgraded,
                        id_is_none(&e->task) ? &upgraded_local_ops

@@ -124,10 +124,18 @@ static void free_source(struct source *s)
 
 static void report_failure(struct source *s, int err, const char *why)
 {
+    const struct store *store = id_is_none(&s->task) ? NULL : request_store(s->r);
+    const struct node *node = store == NULL ? NULL : store_node(store, &s->node);
+    const char *cause = str_or(why, err_text(err));
     char text[512];
-    int n = snprintf(text, sizeof(text), "error from daemon: %s: %s\n",
-                     id_is_none(&s->task) ? s->r->args[0] : s->task.text,
-                     why != NULL && why[0] != '\0' ? why : err_text(err));
+    int n = id_is_none(&s->task)
+                ? snprintf(text, sizeof(text), "error from daemon: %s: %s\n", s->r->args[0], cause)
+                : snprintf(text, sizeof(text),
+                           "error from daemon: cannot read the log of task %s on node %s: %s\n",
+                           s->task.text,
+                           node == NULL ? s->node.text
+                                        : str_or(node->description.hostname, s->node.text),
+                           err == ERR_UNAVAILABLE ? "the node cannot be reached" : cause);
 
     ((struct log_request *)s->r->state)->outcome = err;
     memset(s->mid_line, 0, sizeof(s->mid_line));
@@ -207,7 +215,7 @@ static void open_source(struct source *s)
         b->ctx, &where, &options,
         &(struct task_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
     if (s->handle == NULL) {
-        report_failure(s, ERR_UNAVAILABLE, "its node cannot be reached");
+        report_failure(s, ERR_UNAVAILABLE, NULL);
         drop_source(s);
     } else if (r->stream.out.is_held) {
         s->ops->hold(s->handle, /*is_held=*/true);

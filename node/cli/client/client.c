@@ -19,6 +19,7 @@
 #define HOST           "http://shoal"
 
 struct client {
+    const char *cut_text; /* NULL: no cut of a stream is expected */
     CURL *curl;
     enum api_scheme scheme;
     char socket[API_URL_MAX];
@@ -361,6 +362,11 @@ static size_t on_piece(char *bytes, size_t size, size_t count, void *ctx)
     return s->on_data(s->ctx, (const uint8_t *)bytes, len) ? len : 0;
 }
 
+void client_expect_cut(struct client *c, const char *text)
+{
+    c->cut_text = text;
+}
+
 int client_stream(struct client *c, const char *path,
                   bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len), void *ctx)
 {
@@ -380,6 +386,10 @@ int client_stream(struct client *c, const char *path,
         (void)fprintf(stderr, "shoal: %s\n", why);
     }
     buf_deinit(&s.error);
+    if (code == CURLE_PARTIAL_FILE && c->cut_text != NULL) {
+        (void)fprintf(stderr, "shoal: %s\n", c->cut_text);
+        return ERR_UNAVAILABLE;
+    }
     if (code != CURLE_OK && code != CURLE_WRITE_ERROR)
         return report(c, code);
     return (int)status;

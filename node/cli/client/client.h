@@ -42,6 +42,10 @@ NODISCARD int client_put(struct client *c, const char *path, int fd, const char 
  * Prints only errors of the connection. */
 NODISCARD int client_head(struct client *c, const char *path, const char *name, struct buf *out);
 
+/* From on_data: the daemon has said why it will cut the stream. `text` is then printed instead of a
+ * complaint about the connection; it is borrowed. */
+void client_expect_cut(struct client *c, const char *text);
+
 /* Passes the answer on as it arrives; on_data returns false to stop. */
 NODISCARD int client_stream(struct client *c, const char *path,
                             bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len),

@@ -1,6 +1,7 @@
 #include "node/cli/client/logs.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "base/slice.h"
@@ -8,6 +9,7 @@
 
 #define FRAME_HEADER_LEN 8
 #define FRAME_STDERR     2
+#define DAEMON_ERROR     "error from daemon: "
 
 const struct option_def logs_options[] = {
     { .name = "follow", .letter = 'f', .kind = OPTION_FLAG, .help = "follow new output" },
@@ -46,19 +48,28 @@ bool logs_print(struct buf *b, const uint8_t *bytes, size_t len)
     return true;
 }
 
+struct printing {
+    struct client *client;
+    struct buf rest;
+};
+
 static bool on_data(void *ctx, const uint8_t *bytes, size_t len)
 {
-    return logs_print(ctx, bytes, len);
+    struct printing *p = ctx;
+
+    if (memmem(bytes, len, DAEMON_ERROR, strlen(DAEMON_ERROR)) != NULL)
+        client_expect_cut(p->client, "the logs are incomplete, for the reason above");
+    return logs_print(&p->rest, bytes, len);
 }
 
 static int print_all(struct invocation *in, const char *path)
 {
-    struct buf rest;
+    struct printing p = { .client = in->client };
     int status;
 
-    buf_init(&rest, 64 * MIB);
-    status = client_stream(in->client, path, on_data, &rest);
-    buf_deinit(&rest);
+    buf_init(&p.rest, 64 * MIB);
+    status = client_stream(in->client, path, on_data, &p);
+    buf_deinit(&p.rest);
     return exit_of(status);
 }
 

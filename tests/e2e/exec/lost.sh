@@ -47,6 +47,6 @@ ip -n "$CLUSTER-2" link set eth0 down
 status=0
 wait $client || status=$?
 [ $status = 255 ] || fail "the lost command ends with $status: $(cat "$WORK/lost")"
-grep -q lost "$WORK/lost" || fail "its message: $(cat "$WORK/lost")"
+grep -q 'lost connection to node h2' "$WORK/lost" || fail "its message: $(cat "$WORK/lost")"
 within 10 runs_no_command 2 'sleep 3456' || fail "a command outlives the link"
 say "commands end with those who asked for them"

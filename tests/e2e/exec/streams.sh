@@ -56,5 +56,6 @@ daemon_kill 2
 cat <&9 >/dev/null
 exec 9<&-
 if wait $reader; then fail "a part of the logs looks like all of them"; fi
-grep -q 'error from daemon' "$WORK/cut-errors" || fail "no cause is given: $(cat "$WORK/cut-errors")"
+grep -q 'error from daemon.* on node h2' "$WORK/cut-errors" || fail "no cause is given: $(cat "$WORK/cut-errors")"
+grep -q 'the logs are incomplete' "$WORK/cut-errors" || fail "it looks like a crash: $(cat "$WORK/cut-errors")"
 say "nothing is lost on the way"

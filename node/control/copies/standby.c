@@ -71,10 +71,15 @@ static int check_standby(const struct plan *p, const struct volume *v, struct fa
 {
     const struct volume_copy *c = &v->standby->copy;
 
-    if (c->epoch != v->epoch || v->state == VOLUME_ABANDONED || v->state == VOLUME_MISSING)
+    if (v->state == VOLUME_ABANDONED || v->state == VOLUME_MISSING)
         return fault_set(why, ERR_CONFLICT,
                          "the data of which it is a copy was abandoned or is missing; use `shoal "
                          "volume failover`, or overwrite the copy with `shoal volume standby`");
+    if (c->epoch != v->epoch)
+        return fault_set(
+            why, ERR_CONFLICT,
+            "it keeps the data from before the volume was restored or replaced; `shoal "
+            "volume standby` overwrites it with the present data");
     if (check_copies(plan_get_node(p, &c->node_id), why) < 0)
         return ERR_CONFLICT;
     return check_copies(plan_get_node(p, &v->node_id), why);

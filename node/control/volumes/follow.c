@@ -25,15 +25,19 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
     enum volume_state state =
         seen->state == VOLUME_NEW && listed->size == 0 ? VOLUME_NEW : VOLUME_HELD;
     wall_ns made_at = MAX(listed->made_at, 1);
+    /* A new holder lists 0 until it has measured. */
+    uint64_t size = listed->size == 0 && seen->state == VOLUME_HELD && seen->epoch > 1
+                        ? seen->size
+                        : listed->size;
     struct volume *v;
 
-    if (seen->state == state && seen->size == listed->size && seen->made_at == made_at)
+    if (seen->state == state && seen->size == size && seen->made_at == made_at)
         return;
     v = plan_edit_volume(p, &seen->id);
     if (v == NULL)
         return;
     v->state = state;
-    v->size = listed->size;
+    v->size = size;
     v->made_at = made_at;
 }
 

@@ -3,10 +3,12 @@
 
 #include "base/time/time_text.h"
 #include "node/control/explain/volumes.h"
+#include "node/control/volumes/recovery.h"
 
 #define LATE_NS (600 * (int64_t)NS_PER_S) /* after the time of the next one */
 
-static int check_backup(const struct volume *v, wall_ns now, struct cluster_health *out)
+static int check_backup(const struct store *s, const struct volume *v, wall_ns now,
+                        struct cluster_health *out)
 {
     const struct volume_backup *b = &v->backup;
     bool is_late = b->next_at != 0 && now > b->next_at + LATE_NS;
@@ -18,7 +20,13 @@ static int check_backup(const struct volume *v, wall_ns now, struct cluster_heal
         (void)snprintf(good, sizeof(good), "a good backup that is %s old", age);
     (void)snprintf(message, sizeof(message), "volume %s has %s%s%.640s", v->name, good,
                    str_is_empty(trouble) ? "" : "; its backups fail: ", trouble);
-    (void)snprintf(remedy, sizeof(remedy), "`shoal volume backup %s` makes one now", v->name);
+    if (volume_is_lost(s, v) && b->good_at != 0)
+        (void)snprintf(remedy, sizeof(remedy), "`shoal volume restore %s%s` brings it back",
+                       volume_restore_option(s, v), v->name);
+    else if (volume_is_lost(s, v))
+        (void)snprintf(remedy, sizeof(remedy), "none can be made until its data is back");
+    else
+        (void)snprintf(remedy, sizeof(remedy), "`shoal volume backup %s` makes one now", v->name);
     return finding_add(out, FINDING_VOLUME_BACKUP,
                        str_is_empty(trouble) ? SEVERITY_NOTE : SEVERITY_WARNING, &v->id, message,
                        remedy);
@@ -31,6 +39,6 @@ int health_check_backups(const struct store *s, wall_ns now, struct cluster_heal
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (rc == 0 && v->backup.settings != NULL)
-            rc = check_backup(v, now, out);
+            rc = check_backup(s, v, now, out);
     return rc;
 }

@@ -292,7 +292,7 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
         if (!service->pending_delete)
             check_service(&c, service);
     if (c.rc == 0)
-        c.rc = health_check_volumes(s, &health);
+        c.rc = health_check_volumes(s, now, &health);
     if (c.rc == 0)
         c.rc = health_check_backups(s, now, &health);
     if (c.rc < 0)

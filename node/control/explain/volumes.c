@@ -5,6 +5,7 @@
 
 #include "node/control/plan/nodes.h"
 #include "node/control/volumes/claim.h"
+#include "node/control/volumes/recovery.h"
 
 #define TEXT_LEN_MAX 1024 /* two names of volumes, or one and two of nodes */
 
@@ -18,21 +19,49 @@ bool node_holds_volumes(const struct store *s, const struct id *node)
     return false;
 }
 
-static int check_holder(const struct store *s, const struct volume *v, struct cluster_health *out)
+/* What an earlier move has left on a node that is up; "": nothing. */
+static void describe_kept(const struct store *s, const struct volume *v, char out[TEXT_LEN_MAX])
+{
+    char prefix[VOLUME_NAME_LEN_MAX + sizeof(".moved-")];
+    struct store_iter it;
+
+    out[0] = '\0';
+    (void)snprintf(prefix, sizeof(prefix), "%s.moved-", v->name);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct node_volume_list *all = &n->description.volumes.list;
+
+        for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++)
+            if (!all->items[i].is_removed &&
+                strncmp(all->items[i].name, prefix, strlen(prefix)) == 0)
+                (void)snprintf(out, TEXT_LEN_MAX,
+                               "; %s keeps the data from before a move as %s, for a day after it",
+                               node_name(n), all->items[i].name);
+    }
+}
+
+static int check_holder(const struct store *s, const struct volume *v, wall_ns now,
+                        struct cluster_health *out)
 {
     bool is_removed = store_node(s, &v->node_id) == NULL;
-    char message[TEXT_LEN_MAX], remedy[TEXT_LEN_MAX];
+    bool is_down = !is_removed && v->state != VOLUME_MISSING;
+    char message[TEXT_LEN_MAX], ways[RECOVERY_TEXT_MAX], kept[TEXT_LEN_MAX];
+    char remedy[3 * TEXT_LEN_MAX];
 
-    if (v->state == VOLUME_ABANDONED || (v->state != VOLUME_MISSING && !is_removed))
+    if (!volume_is_lost(s, v))
         return 0;
+    volume_recovery_text(s, v, now, ways);
+    describe_kept(s, v, kept);
+    if (is_down && ways[0] == '\0' && kept[0] == '\0')
+        return 0; /* the node's finding says all */
     (void)snprintf(message, sizeof(message),
                    is_removed ? "volume %s was on %s, which was removed from the cluster"
+                   : is_down  ? "volume %s is on %s, which is down"
                               : "volume %s is missing on %s",
                    v->name, v->node_name);
-    (void)snprintf(remedy, sizeof(remedy),
-                   "put its data back as docs/volumes.md describes, or give it up: `shoal volume "
-                   "abandon %s`",
-                   v->name);
+    (void)snprintf(remedy, sizeof(remedy), "%s%s, or give it up: `shoal volume abandon %s`%s", ways,
+                   is_down ? "bring the node back"
+                           : "put its data back as docs/volumes.md describes",
+                   v->name, kept);
     return finding_add(out, FINDING_VOLUME_LOST, SEVERITY_WARNING, &v->node_id, message, remedy);
 }
 
@@ -70,6 +99,9 @@ static int check_copies(const struct store *s, const struct node *n, struct clus
             (void)snprintf(remedy, sizeof(remedy),
                            "save what you need from it, then run `shoal volume rm %s` on %s", name,
                            node_name(n));
+        else if (all->items[i].size == 0)
+            (void)snprintf(remedy, sizeof(remedy),
+                           "do not continue with it: it is empty, or has not been measured yet");
         else
             (void)snprintf(remedy, sizeof(remedy),
                            "keep it, as it may be the only copy; to continue with it, scale the "
@@ -95,14 +127,14 @@ static int check_standby(const struct volume *v, struct cluster_health *out)
                        message, remedy);
 }
 
-int health_check_volumes(const struct store *s, struct cluster_health *out)
+int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
     int rc = 0;
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (rc == 0)
-            rc = check_holder(s, v, out);
+            rc = check_holder(s, v, now, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (rc == 0)
             rc = check_standby(v, out);

@@ -5,7 +5,7 @@
 #include "node/control/explain/health.h"
 
 /* Data that is lost, and other nodes' volumes with the name of a claim.  -ENOMEM */
-NODISCARD int health_check_volumes(const struct store *s, struct cluster_health *out);
+NODISCARD int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out);
 
 bool node_holds_volumes(const struct store *s, const struct id *node);
 NODISCARD int health_check_backups(const struct store *s, wall_ns now, struct cluster_health *out);

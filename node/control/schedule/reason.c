@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/control/schedule/constraint.h"
+#include "node/control/volumes/recovery.h"
 
 #define WAITING "waiting for a task to stop on "
 #define TIED    "waiting for volume "
@@ -123,7 +124,9 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
                        const struct volume *apart, enum filter refusal, char out[TIE_TEXT_MAX])
 {
     struct obstacle o = obstacle_of(t, v, plan_get_node(p, &v->node_id), refusal);
+    char ways[RECOVERY_TEXT_MAX];
 
+    volume_recovery_text(p->store, v, 0, ways);
     if (apart != NULL)
         (void)snprintf(out, TIE_TEXT_MAX,
                        TIED "%s on %s, but volume %s is on %s; mount only one of them, or start "
@@ -136,9 +139,10 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
                        v->name, v->node_name, o.cause, str_or_empty(o.detail), o.remedy);
     else
         (void)snprintf(out, TIE_TEXT_MAX,
-                       TIED "%s on %s, which %s%s; %s, or start without the data: `shoal volume "
+                       TIED "%s on %s, which %s%s; %s%s, or start without the data: `shoal volume "
                             "abandon %s`",
-                       v->name, v->node_name, o.cause, str_or_empty(o.detail), o.remedy, v->name);
+                       v->name, v->node_name, o.cause, str_or_empty(o.detail), ways, o.remedy,
+                       v->name);
 }
 
 void schedule_set_tied(struct plan *p, const struct task *t, const struct volume *v,

@@ -7,6 +7,7 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/volumes/follow.h"
+#include "node/control/volumes/recovery.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
 
@@ -593,7 +594,8 @@ TEST(test_doctor_advises_to_remove_a_copy_only_while_the_holder_has_the_data)
     id = create_on_h2(&w, DATA);
     change(&w, &id, SCALE(0));
     list_volume(&w, &w.nodes[1], LISTED(.size = 7));
-    list_volume(&w, &w.nodes[2], &(struct node_volume){ .name = (char[]){ "data" }, .made_at = 6 });
+    list_volume(&w, &w.nodes[2],
+                &(struct node_volume){ .name = (char[]){ "data" }, .made_at = 6, .size = 3 });
     assert_non_null(strstr(advice_for(&w, 2), "volume rm"));
     list_volume(&w, &w.nodes[1], NULL);
     assert_sentence("volume_only_copy", advice_for(&w, 2));
@@ -602,6 +604,39 @@ TEST(test_doctor_advises_to_remove_a_copy_only_while_the_holder_has_the_data)
     assert_sentence("volume_only_copy", advice_for(&w, 2));
     remove_h2(&w);
     assert_sentence("volume_only_copy", advice_for(&w, 2));
+    list_volume(&w, &w.nodes[2], &(struct node_volume){ .name = (char[]){ "data" }, .made_at = 6 });
+    assert_non_null(strstr(advice_for(&w, 2), "do not continue with it"));
+    world_deinit(&w);
+}
+
+TEST(test_failover_and_restore_are_named_once_the_holder_is_lost)
+{
+    const wall_ns second = (wall_ns)NS_PER_S;
+    struct volume_standby standby = { .taken_at = 95 * second };
+    struct backup_settings settings = { 0 };
+    char text[RECOVERY_TEXT_MAX];
+    struct volume v;
+    struct world w;
+
+    world_init_current(&w, 3);
+    (void)create_on_h2(&w, DATA);
+    standby.copy.node_id = w.nodes[2];
+    v = (struct volume){ .name = (char[]){ "data" },
+                         .node_id = w.nodes[1],
+                         .state = VOLUME_HELD,
+                         .standby = &standby,
+                         .backup = { .settings = &settings, .good_at = 70 * second } };
+    volume_recovery_text(w.store, &v, 100 * second, text);
+    assert_string_equal(text, "");
+    lose_h2(&w);
+    volume_recovery_text(w.store, &v, 100 * second, text);
+    assert_string_equal(text,
+                        "use the standby copy of 5s ago: `shoal volume failover data`, or "
+                        "use the backup of 30s ago: `shoal volume restore --replace data`, or ");
+    standby.taken_at = 0;
+    volume_recovery_text(w.store, &v, 0, text);
+    assert_null(strstr(text, "failover"));
+    assert_non_null(strstr(text, "backup of 1970-01-01T00:01:10"));
     world_deinit(&w);
 }
 
@@ -633,6 +668,8 @@ TEST(test_a_claim_follows_its_volume_to_a_node_that_has_joined_again)
         assert_true(world_task(&w, &id, 1)->volumes.items[0].must_exist);
         assert_int_equal(claim_of(&w, "data")->abandoned_at, 0);
         assert_string_equal(advice_for(&w, 1), "");
+        list_volume(&w, &w.nodes[2], LISTED(.size = 0)); /* not measured yet */
+        assert_int_equal(claim_of(&w, "data")->size, 7);
         world_deinit(&w);
     }
 }
@@ -699,6 +736,7 @@ int main(void)
         cmocka_unit_test(test_the_plan_that_places_a_task_claims_its_volumes),
         cmocka_unit_test(test_a_claim_outlives_tasks_services_and_leaders),
         cmocka_unit_test(test_a_task_waits_for_a_holder_that_is_away),
+        cmocka_unit_test(test_failover_and_restore_are_named_once_the_holder_is_lost),
         cmocka_unit_test(test_a_task_that_may_have_started_keeps_its_claim),
         cmocka_unit_test(test_a_rejected_first_task_gives_its_empty_volume_up),
         cmocka_unit_test(test_a_constraint_does_not_part_a_task_from_its_volume),

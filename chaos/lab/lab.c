@@ -205,7 +205,8 @@ static int wait_for_services(struct lab *lab, struct fault *why)
         best = MAX(best, points);
         if (clock_mono() - moved > START_S * NS_PER_S)
             return fault_set(why, ERR_UNAVAILABLE,
-                             "the services do not start (--keep leaves the lab to look at): %s",
+                             "the services do not start (--image FILE loads a missing image, "
+                             "--keep leaves the lab to look at): %s",
                              missing);
         lab_progress(lab, "waiting: %s", missing);
     }

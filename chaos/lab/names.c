@@ -116,6 +116,16 @@ static int find_port(struct lab *lab, size_t probe, struct fault *why)
                      p->target);
 }
 
+static int check_service(struct lab *lab, const struct scenario_fault *f, const char *name,
+                         struct fault *why)
+{
+    json_auto_t *service = name[0] == '\0' ? json_null() : lab_service_get(lab, name);
+
+    return service != NULL
+               ? 0
+               : fault_set(why, ERR_INVALID, "%s: there is no service '%s'", f->text, name);
+}
+
 int names_check(struct lab *lab, struct fault *why)
 {
     const struct scenario *s = lab->scenario;
@@ -126,11 +136,12 @@ int names_check(struct lab *lab, struct fault *why)
     /* From the first command on there may be other services. */
     for (size_t i = 0; i < s->fault_count && rc == 0 && s->faults[i].kind != FAULT_COMMAND; i++) {
         const struct scenario_fault *f = &s->faults[i];
-        json_t *service = f->service[0] == '\0' ? json_null() : lab_service_get(lab, f->service);
 
-        if (service == NULL)
-            rc = fault_set(why, ERR_INVALID, "%s: there is no service '%s'", f->text, f->service);
-        json_decref(service);
+        rc = check_service(lab, f, f->service, why);
+        for (size_t k = 0; k < f->nodes.count && rc == 0; k++)
+            rc = check_service(lab, f, f->nodes.terms[k].service, why);
+        for (size_t k = 0; k < f->from.count && rc == 0; k++)
+            rc = check_service(lab, f, f->from.terms[k].service, why);
     }
     return rc;
 }

@@ -103,7 +103,7 @@ static void put_figures(const struct record *r, struct buf *out)
         put_figure(out, time_text(outage, text), "longest without a write", false);
     (void)snprintf(text, sizeof(text), "%zu", lost);
     if (sent > 0)
-        put_figure(out, text, "requests lost", lost > 0 && r->scenario->lost == 0);
+        put_figure(out, text, "requests unanswered", lost > 0 && r->scenario->lost == 0);
     buf_put_str(out, "</section>\n");
 }
 

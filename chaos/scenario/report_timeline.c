@@ -313,7 +313,7 @@ static void draw_columns(struct drawing *d, const struct column *columns, size_t
         if (columns[i].lost > 0)
             put(d,
                 "<rect class=\"gone\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"7\"><title>%zu "
-                "lost, "
+                "unanswered, "
                 "%zu answered</title></rect>",
                 x, bottom + 2, max_of(width - 1, 2), columns[i].lost, columns[i].ok);
     }

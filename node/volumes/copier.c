@@ -117,7 +117,7 @@ static void on_order_done(struct errand *e, int err)
     struct copy *c = copy_of(e);
     const char *why = e->fault.text[0] != '\0' ? e->fault.text : err_text(err);
     /* A former holder's tasks are about to stop, so this is tried at each tick, and logged once. */
-    bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.order.action);
+    bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.order.action, err);
 
     if (err < 0 && !e->is_cancelled && !(awaits_stop && c->retry_at != 0))
         log_warn("volumes", "volume %s: %s", c->report.order.volume, why);

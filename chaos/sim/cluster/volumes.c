@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
+#include "runtime/volume/retired.h"
 
 #define LISTING_NS (2 * NS_PER_MS)
 
@@ -95,6 +96,12 @@ static void on_listed(uv_work_t *req, UNUSED int status)
     }
     l->done(l->owner, 0, "");
     free(l);
+}
+
+/* The real one would look at this machine's files. */
+bool retired_is_vacant(UNUSED const char *mountpoint)
+{
+    return false;
 }
 
 void runtime_volume_list(struct runtime *rt,

@@ -12,7 +12,8 @@ uint64_t tree_size(const char *path, const atomic_bool *cancel)
     uint64_t bytes = 0;
     const FTSENT *entry;
 
-    while (tree != NULL && !atomic_load(cancel) && (entry = fts_read(tree)) != NULL)
+    /* Reads first: glibc leaks the root of a tree that is closed unread. */
+    while (tree != NULL && (entry = fts_read(tree)) != NULL && !atomic_load(cancel))
         if (entry->fts_info == FTS_F) /* a file with several names counts once */
             bytes += (uint64_t)entry->fts_statp->st_size / (uint64_t)entry->fts_statp->st_nlink;
     if (tree != NULL)

@@ -166,7 +166,7 @@ void judge_runs(struct record *r)
                 judge_start(r, next, &next->volumes[i]);
             }
         tasks += next->slot != 0;
-        writers += next->slot != 0 && next->volume_count > 0;
+        writers += next->slot != 0 && next->volume_count > 0 && (claims || !next->starts_first);
         restarts += follows && claims;
     }
     if (tasks > 0)

@@ -292,6 +292,6 @@ int services_make(struct lab *lab, struct fault *why)
     if (rc == 0 && lab->options->stack != NULL)
         rc = deploy(lab, why);
     if (rc == 0 && lab->options->stack != NULL)
-        names_learn(lab);
+        rc = names_learn(lab, why);
     return rc < 0 ? rc : data_clients_make(lab, why);
 }

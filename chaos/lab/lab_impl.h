@@ -99,7 +99,7 @@ json_t *cluster_get_within(struct lab *lab, const char *path,
 NODISCARD int cluster_post(struct lab *lab, const char *url, const json_t *body, struct fault *why);
 
 /* --- names.c: services by the names that the scenario uses */
-void names_learn(struct lab *lab);                             /* once the stack is deployed */
+NODISCARD int names_learn(struct lab *lab, struct fault *why); /* once the stack is deployed */
 NODISCARD int names_check(struct lab *lab, struct fault *why); /* and finds the probes' ports */
 const char *service_prefix(const struct lab *lab, const char *name); /* "" = none */
 json_t *lab_service_get(struct lab *lab, const char *name);          /* owned; NULL = none */

@@ -33,10 +33,14 @@ json_t *lab_service_get(struct lab *lab, const char *name)
 }
 
 /* A service of the scenario keeps its name, even if the stack has one of the same. */
-void names_learn(struct lab *lab)
+int names_learn(struct lab *lab, struct fault *why)
 {
     json_t *services = cluster_get_within(lab, "/services", ASK_MS);
 
+    if (services == NULL)
+        return fault_set(
+            why, ERR_UNAVAILABLE,
+            "cannot list the services of the stack: no manager answers; see the nodes' logs");
     lab->record->stack_prefix = STACK "_";
     for (size_t i = 0; i < json_array_size(services); i++) {
         const char *full = api_text(json_array_get(services, i), "Spec.Name");
@@ -49,6 +53,10 @@ void names_learn(struct lab *lab)
             arguments_add(&lab->stack_services, "%s", name);
     }
     json_decref(services);
+    if (lab->stack_services.overflowed)
+        return fault_set(why, ERR_TOO_LARGE,
+                         "the names of the stack's services do not fit: use fewer or shorter ones");
+    return 0;
 }
 
 /* Whether the word after this option of `exec` or `service VERB` is its value. */

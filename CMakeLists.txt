@@ -400,6 +400,7 @@ add_executable(sim_cluster ${sim_cluster_sources}
 target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_chaos_scenario)
 foreach(function wal_config_defaults setsockopt rows_assign nftw host_address_broadcast link_send
+    link_drop gossip_step uname sysconf
     enroll_on_request identity_save_membership) # each has a __wrap_ in chaos/sim/cluster
   target_link_options(sim_cluster PRIVATE -Wl,--wrap=${function})
 endforeach()

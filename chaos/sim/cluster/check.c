@@ -133,6 +133,34 @@ int __wrap_link_send(struct links *l, const struct id *to, enum link_channel cha
     return __real_link_send(l, to, channel, message);
 }
 
+/* --- Refusals that a member only logs or counts: here every peer is our own code */
+
+__typeof__(link_drop) __real_link_drop, __wrap_link_drop;
+
+void __wrap_link_drop(struct links *l, const struct id *node, int reason)
+{
+    const struct daemon *d = running_daemon();
+
+    if (reason != ERR_FULL && !d->loop.dead)
+        world_fail(d->world, "%u: a frame of ours is refused or does not decode: %s",
+                   d->computer->index, err_text(reason));
+    __real_link_drop(l, node, reason);
+}
+
+__typeof__(gossip_step) __real_gossip_step, __wrap_gossip_step;
+
+int __wrap_gossip_step(struct gossip *g, const struct gossip_event *event, mono_ns now,
+                       struct gossip_output *out)
+{
+    const struct daemon *d = running_daemon();
+    int rc = __real_gossip_step(g, event, now, out);
+
+    if (rc < 0 && !d->loop.dead)
+        world_fail(d->world, "%u: gossip refuses event %d: %s", d->computer->index,
+                   (int)event->kind, err_text(rc));
+    return rc;
+}
+
 /* --- Stores */
 
 static uint64_t hash_object(struct checks *c, unsigned kind, const struct object *o)
@@ -229,6 +257,13 @@ static void trace_change(struct daemon *d, const struct store_change *c)
                        enum_text(&availability_names, (int)n->spec.availability),
                        enum_text(&node_role_names, (int)n->spec.role));
     }
+}
+
+void check_reset(struct daemon *d, const struct store *s)
+{
+    d->store_hash = 0;
+    if (!d->loop.dead && manager_of(d) != NULL && manager_store(manager_of(d)) == s)
+        compare_store(d, NULL);
 }
 
 void check_changes(struct daemon *d, const struct store_changes *changes)

@@ -1,8 +1,11 @@
 /* chaos/sim/cluster/daemon.c - One life of the program: it starts and stops a member, as node/daemon.c
  * does, or is killed. */
+#include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
+#include "base/err.h"
 #include "base/sys/clock.h"
 #include "chaos/sim/cluster/sim.h"
 
@@ -95,6 +98,13 @@ static void on_failed_later(void *ctx, UNUSED uint64_t arg)
     }
 }
 
+/* The failure may be reported after the disk has recovered, so the time does not tell. */
+static bool is_disk_fault(const struct computer *c, const char *why)
+{
+    return c->disk_fails_until != 0 && (strstr(why, err_text(-EIO)) != NULL ||
+                                        strstr(why, "cannot save the new certificate") != NULL);
+}
+
 static void on_failed(void *ctx, const char *why)
 {
     struct daemon *d = ctx;
@@ -103,7 +113,7 @@ static void on_failed(void *ctx, const char *why)
     if (d->loop.dead)
         return;
     w->calm_since = MAX(w->calm_since, w->clock.now);
-    if (d->computer->disk_fails_until == 0)
+    if (!is_disk_fault(d->computer, why))
         world_fail(w, "%u: the daemon gives up: %s", d->computer->index, why);
     sim_clock_after(&w->clock, NS_PER_MS, on_failed_later, d, 0);
 }

@@ -312,7 +312,7 @@ int store_batch_replace(struct store_batch *b, const struct store *s)
 
     clear_batch(b);
     b->replaces = true;
-    running_daemon()->store_hash = 0;
+    check_reset(running_daemon(), s);
     for (unsigned kind = 1; kind <= OBJECT_KIND_MAX; kind++)
         for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it))
             (void)add_row(b, kind, &o->id, o);

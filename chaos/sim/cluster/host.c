@@ -2,6 +2,8 @@
  * and the services of node/peer, which need a real runtime. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/err.h"
@@ -10,6 +12,8 @@
 #include "node/host/priority.h"
 #include "node/member/member_report.h"
 #include "node/peer/requests.h"
+
+enum { PROCESSORS = 4 };
 
 void priority_raise(void)
 {
@@ -26,9 +30,25 @@ void memory_drop_start_pages(void)
 #if UV_VERSION_HEX >= 0x012c00 /* 1.44 */
 unsigned uv_available_parallelism(void)
 {
-    return 4;
+    return PROCESSORS;
 }
 #endif
+
+__typeof__(sysconf) __real_sysconf, __wrap_sysconf;
+
+/* With an older libuv, processors are counted this way. */
+long __wrap_sysconf(int name)
+{
+    return name == _SC_NPROCESSORS_ONLN ? PROCESSORS : __real_sysconf(name);
+}
+
+__typeof__(uname) __wrap_uname;
+
+int __wrap_uname(struct utsname *out)
+{
+    *out = (struct utsname){ .sysname = "Linux", .nodename = "simulated", .machine = "x86_64" };
+    return 0;
+}
 
 uint64_t uv_get_total_memory(void)
 {

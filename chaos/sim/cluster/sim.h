@@ -200,6 +200,7 @@ void store_wipe(struct computer *c);
 void checks_init(struct world *w);
 void checks_deinit(struct world *w);
 void check_changes(struct daemon *d, const struct store_changes *changes);
+void check_reset(struct daemon *d, const struct store *s); /* it is written as a whole */
 void check_container_started(struct computer *c, struct sim_container *k);
 void check_container_stopping(struct computer *c, const struct sim_container *k);
 void check_periodically(struct world *w);

@@ -101,7 +101,7 @@ json_t *poll_volume(struct invocation *in)
         json_decref(v);
         if (status < 500)
             break;
-        (void)usleep(5 * POLL_US);
+        (void)usleep(4 * POLL_US);
     }
     return get_volume(in);
 }

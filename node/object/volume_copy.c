@@ -106,7 +106,7 @@ int copy_error_set(char **error, const char *text)
     char plain[COPY_ERROR_MAX + 1];
     size_t len = 0;
 
-    for (; text[len] != '\0' && len < COPY_ERROR_MAX; len++)
+    for (; len < COPY_ERROR_MAX && text[len] != '\0'; len++)
         plain[len] = (char)(text[len] >= ' ' && text[len] <= '~' ? text[len] : '?');
     plain[len] = '\0';
     return str_set(error, plain);

@@ -53,7 +53,9 @@ static int open_path(const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    return fd < 0 ? err_errno() : fd;
+    if (fd < 0)
+        return err_errno();
+    return fd;
 }
 
 int confine_spawn(const struct confinement *c, int out_fd, int err_fd, pid_t *out)

@@ -64,7 +64,8 @@ int overlay_open(const struct overlay_config *cfg, struct overlay **out, UNUSED 
 
 void overlay_close(UNUSED struct overlay *o, void (*done)(void *ctx), void *ctx)
 {
-    done(ctx);
+    if (done != NULL)
+        done(ctx);
 }
 
 void overlay_stop_events(UNUSED struct overlay *o)

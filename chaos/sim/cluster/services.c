@@ -65,7 +65,8 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
 
 void overlay_services_close(UNUSED struct overlay_services *s, void (*done)(void *ctx), void *ctx)
 {
-    done(ctx);
+    if (done != NULL)
+        done(ctx);
 }
 
 void overlay_services_follow(struct overlay_services *s)

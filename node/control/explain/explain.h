@@ -16,41 +16,41 @@
 #define WHY_SLOTS_MAX   256 /* explained; further slots are only counted */
 #define WHY_FILTERS_MAX 64  /* of one slot */
 
-#define WHY_CODE_LIST(E)                                                                       \
-    E(WHY_OTHER, 0, "other")                                                                   \
-    /* of slots */                                                                             \
-    E(WHY_WAITS_FOR_MANAGERS, 1, "waits_for_managers") /* for their next decision */           \
-    E(WHY_NO_FREE_PORT, 2, "no_free_port")             /* to publish */                        \
-    E(WHY_NO_FREE_ADDRESS, 3, "no_free_address")       /* on a network */                      \
-    E(WHY_NO_SUITABLE_NODE, 4, "no_suitable_node")     /* see Filters */                       \
-    E(WHY_WAITS_FOR_PREDECESSOR, 5, "waits_for_predecessor")                                   \
-    E(WHY_WAITS_FOR_NODE, 6, "waits_for_node") /* that prepares or starts the task */          \
-    E(WHY_WAITS_FOR_HEALTH, 7, "waits_for_health")                                             \
-    E(WHY_NOT_READY, 50, "not_ready") /* its readiness check fails */                          \
-    E(WHY_WAITS_FOR_SIDECAR, 51, "waits_for_sidecar")                                          \
-    E(WHY_WAITS_FOR_VOLUME, 60, "waits_for_volume") /* its holder cannot take the task */      \
-    E(WHY_IMAGE_MISSING, 8, "image_missing")                                                   \
-    E(WHY_BACKS_OFF, 9, "backs_off")  /* the task failed; restarted at Until */                \
-    E(WHY_GIVEN_UP, 10, "given_up")   /* it ended and the restart policy allows no restart */  \
-    E(WHY_NODE_LOST, 11, "node_lost") /* its task is replaced or waits for the node */         \
-    E(WHY_OUTDATED, 12, "outdated")   /* still runs the previous spec */                       \
-    /* of the service */                                                                       \
-    E(WHY_STOPPING, 20, "stopping") /* tasks that were told to stop still run */               \
-    E(WHY_UPDATING, 21, "updating")                                                            \
-    E(WHY_UPDATE_MONITORED, 22, "update_monitored") /* all tasks are updated; ends at Until */ \
-    E(WHY_UPDATE_PAUSED, 23, "update_paused")                                                  \
-    E(WHY_ROLLING_BACK, 24, "rolling_back")                                                    \
-    E(WHY_ROLLBACK_PAUSED, 25, "rollback_paused")                                              \
-    E(WHY_MOVING, 70, "moving")             /* a task has yet to leave the node */             \
-    E(WHY_MOVE_BLOCKED, 71, "move_blocked") /* and needs help; at Until it is stopped */       \
-    E(WHY_SET_ASIDE, 34, "set_aside") /* by a daemon that crashed while it worked on it */     \
-    E(WHY_REFUSED_BY_NODE, 35, "refused_by_node") /* a name or a port */                       \
-    /* of a service that has converged: worth knowing */                                       \
-    E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                \
-    E(WHY_ROLLED_BACK, 31, "rolled_back")                                                      \
-    E(WHY_REBALANCING, 44, "rebalancing")                                                      \
-    E(WHY_SCHEDULED, 45, "scheduled") /* the next run is at Until */                           \
-    E(WHY_RUN, 46, "run")             /* of a scheduled job */                                 \
+#define WHY_CODE_LIST(E)                                                                         \
+    E(WHY_OTHER, 0, "other")                                                                     \
+    /* of slots */                                                                               \
+    E(WHY_WAITS_FOR_MANAGERS, 1, "waits_for_managers") /* for their next decision */             \
+    E(WHY_NO_FREE_PORT, 2, "no_free_port")             /* to publish */                          \
+    E(WHY_NO_FREE_ADDRESS, 3, "no_free_address")       /* on a network */                        \
+    E(WHY_NO_SUITABLE_NODE, 4, "no_suitable_node")     /* see Filters */                         \
+    E(WHY_WAITS_FOR_PREDECESSOR, 5, "waits_for_predecessor")                                     \
+    E(WHY_WAITS_FOR_NODE, 6, "waits_for_node") /* that prepares or starts the task */            \
+    E(WHY_WAITS_FOR_HEALTH, 7, "waits_for_health")                                               \
+    E(WHY_NOT_READY, 50, "not_ready") /* its readiness check fails */                            \
+    E(WHY_WAITS_FOR_SIDECAR, 51, "waits_for_sidecar")                                            \
+    E(WHY_WAITS_FOR_VOLUME, 60, "waits_for_volume") /* its holder cannot take the task */        \
+    E(WHY_IMAGE_MISSING, 8, "image_missing")                                                     \
+    E(WHY_BACKS_OFF, 9, "backs_off")  /* the task failed; restarted at Until */                  \
+    E(WHY_GIVEN_UP, 10, "given_up")   /* it ended and the restart policy allows no restart */    \
+    E(WHY_NODE_LOST, 11, "node_lost") /* its task is replaced or waits for the node */           \
+    E(WHY_OUTDATED, 12, "outdated")   /* still runs the previous spec */                         \
+    /* of the service */                                                                         \
+    E(WHY_STOPPING, 20, "stopping") /* tasks that were told to stop still run */                 \
+    E(WHY_UPDATING, 21, "updating")                                                              \
+    E(WHY_UPDATE_MONITORED, 22, "update_monitored") /* all tasks are updated; ends at Until */   \
+    E(WHY_UPDATE_PAUSED, 23, "update_paused")                                                    \
+    E(WHY_ROLLING_BACK, 24, "rolling_back")                                                      \
+    E(WHY_ROLLBACK_PAUSED, 25, "rollback_paused")                                                \
+    E(WHY_MOVING, 70, "moving")             /* a task has yet to leave the node */               \
+    E(WHY_MOVE_BLOCKED, 71, "move_blocked") /* and needs help; at Until it is stopped */         \
+    E(WHY_SET_ASIDE, 34, "set_aside")       /* by a daemon that crashed while it worked on it */ \
+    E(WHY_REFUSED_BY_NODE, 35, "refused_by_node") /* a name or a port */                         \
+    /* of a service that has converged: worth knowing */                                         \
+    E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                  \
+    E(WHY_ROLLED_BACK, 31, "rolled_back")                                                        \
+    E(WHY_REBALANCING, 44, "rebalancing")                                                        \
+    E(WHY_SCHEDULED, 45, "scheduled") /* the next run is at Until */                             \
+    E(WHY_RUN, 46, "run")             /* of a scheduled job */                                   \
     E(WHY_AUTOSCALED, 47, "autoscaled")
 FIELDS_ENUM(why_code, WHY_CODE_LIST);
 

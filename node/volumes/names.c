@@ -165,6 +165,8 @@ int run_install(struct errand *e)
     bool has_volume = false;
     int rc = try_install(e, &has_volume);
 
+    if (rc == ERR_IN_USE && !is_empty(copy_data_dir(c, c->report.order.volume).text))
+        has_volume = false; /* its data is untouched */
     if (rc < 0 && c->report.order.backup != NULL &&
         (has_volume || !is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
         return fault_prefix(&e->fault, -EINPROGRESS, "its restore will be tried again");

@@ -7,6 +7,7 @@
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/schedule.h"
 #include "node/control/volumes/claim.h"
+#include "node/control/volumes/wanted.h"
 
 static struct group group_new(struct plan *p)
 {
@@ -152,6 +153,23 @@ static int check_services(const struct plan *p, const struct group *g, const str
     return 0;
 }
 
+/* A task of a service that the claim does not serve, which has used the node's own copy. */
+static const struct task *user_of_copy(struct plan *p, const struct volume *v, const struct node *n)
+{
+    struct store_iter it;
+
+    if (node_copy(n, v->name) == NULL)
+        return NULL;
+    STORE_EACH_OF_NODE (&it, p->store, &n->id, t) {
+        struct wanted_volumes all = volumes_of_task(p, t);
+
+        if (t->running_since != 0 && wanted_find(&all, v->name) != NULL &&
+            !volume_serves(v, t->service_name))
+            return t;
+    }
+    return NULL;
+}
+
 int check_target(struct plan *p, const struct group *g, const struct node *n, struct fault *why)
 {
     if (check_copies(n, why) < 0)
@@ -161,7 +179,12 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
                          "node %s takes no tasks; set its availability to active", node_name(n));
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+        const struct task *user = user_of_copy(p, v, n);
 
+        if (user != NULL)
+            return fault_set(why, ERR_CONFLICT,
+                             "service %s has its own volume %s on %s; choose another node",
+                             user->service_name, v->name, node_name(n));
         if (volume_has_leftover_on(v, &n->id))
             return fault_set(why, ERR_CONFLICT,
                              "node %s has not yet put its old copy of volume %s aside; try again",

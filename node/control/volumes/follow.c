@@ -106,6 +106,8 @@ static bool is_forgotten(const struct plan *p, const struct volume *v)
 
     if (v->state != VOLUME_ABANDONED || p->now.wall < v->abandoned_at + ABANDONED_KEPT_NS)
         return false;
+    if (v->standby != NULL || v->move != NULL || v->backup.job != NULL || v->leftovers.count > 0)
+        return false; /* nodes delete the copies that no claim names */
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (node_copy(n, v->name) != NULL)
             return false;

@@ -347,6 +347,51 @@ static void test_a_move_stops_nothing_if_a_user_would_remain(UNUSED void **state
     world_deinit(&l->w);
 }
 
+static void test_a_move_does_not_displace_the_copy_of_another_service(UNUSED void **state)
+{
+    struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
+    struct lab *l = &lab;
+    struct id other;
+    char spec[512];
+    size_t to;
+
+    lab_init(l);
+    to = (holder(l) + 1) % NODES;
+    list_volume(&l->w, &l->w.nodes[to], &listed);
+    (void)snprintf(spec, sizeof(spec),
+                   "'Name':'other','TaskTemplate':{'Placement':{'Constraints':['node.id==%s']},"
+                   "'ContainerSpec':{'Mounts':[" MOUNT("a") "]}}",
+                   l->w.nodes[to].text);
+    assert_int_equal(create_from(&l->w, spec, &other), 0);
+    pass(&l->w, 4);
+    assert_int_equal(request(l, REQUEST_MOVE, "a", to), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "service other has its own volume a"));
+    world_deinit(&l->w);
+}
+
+static void test_an_abandoned_claim_keeps_its_standby_copy(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t from, to;
+
+    lab_init(l);
+    from = holder(l);
+    to = (from + 1) % NODES;
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", to), 0);
+    steps(l, 10);
+    for (size_t i = 0; i < NODES; i++)
+        set_node(&l->w, i, AVAILABILITY_PAUSE);
+    set_down(l, from, true);
+    assert_int_equal(world_apply(&l->w, admit_volume_abandon(world_admit(&l->w), "a")), 0);
+    pass(&l->w, 2);
+    l->w.now.wall += INT64_C(25) * 3600 * SECOND;
+    set_node(&l->w, from, AVAILABILITY_ACTIVE); /* claims are looked at when a node changes */
+    pass(&l->w, 2);
+    assert_non_null(claim_of(&l->w, "a"));
+    assert_non_null(claim_of(&l->w, "a")->standby);
+    world_deinit(&l->w);
+}
+
 static void test_a_refresh_that_a_move_interrupts_is_still_due(UNUSED void **state)
 {
     struct lab *l = &lab;
@@ -389,6 +434,8 @@ int main(void)
         cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),
         cmocka_unit_test(test_a_move_stops_nothing_if_a_user_would_remain),
+        cmocka_unit_test(test_a_move_does_not_displace_the_copy_of_another_service),
+        cmocka_unit_test(test_an_abandoned_claim_keeps_its_standby_copy),
         cmocka_unit_test(test_a_refresh_that_a_move_interrupts_is_still_due),
         cmocka_unit_test(test_an_old_node_is_refused_by_name),
     };

@@ -189,7 +189,6 @@ static void run_closes(struct sim_loop *l)
             on_close(handle);
     }
 }
-/* NOLINTEND(clang-analyzer-unix.Malloc) */
 
 static mono_ns next_timer(const struct sim_loop *l)
 {
@@ -203,6 +202,7 @@ static mono_ns next_timer(const struct sim_loop *l)
     }
     return at;
 }
+/* NOLINTEND(clang-analyzer-unix.Malloc) */
 
 static void run_turn(struct sim_loop *l)
 {

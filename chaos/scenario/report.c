@@ -167,7 +167,7 @@ int report_text(const struct record *r, struct buf *out)
     if (r->incomplete)
         buf_put_str(
             out, "\n  INCOMPLETE: not everything was done or checked, so the run has not passed\n");
-    if (!record_passed(r))
+    if (r->command[0] != '\0')
         buf_putf(out, "\n  again: %s\n", r->command);
     return buf_error(out);
 }

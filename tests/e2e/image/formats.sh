@@ -31,7 +31,8 @@ expect_exit 0 d service inspect app
 expect_json ".[0].Spec.TaskTemplate | (.ContainerSpec.Image | endswith(\"$(digest_of "$index")\")) and (.Placement.Platforms | length) == 3"
 foreign=$(version foreign s390x)
 set_tag many "$(add_index "$(for _ in $(seq 40); do echo "$foreign"; done)" "$native")"
-expect_exit 0 shoal 1 service create -d --name many "$REGISTRY/app:many" busybox sleep 1d
+# On host 1: the next part needs host 2 to lack the layers.
+expect_exit 0 shoal 1 service create -d --name many --constraint node.role==manager "$REGISTRY/app:many" busybox sleep 1d
 expect_within 60 running 1 many 1
 expect_exit 0 shoal 1 service rm many
 set_tag most "$(add_index "$(for _ in $(seq 256); do echo "$foreign"; done)" "$native")"

@@ -189,7 +189,7 @@ static void update_hash(struct daemon *d, const struct store_changes *changes)
     struct checks *c = d->world->checks;
     const struct store *s = manager_store(d->member->manager);
 
-    if (d->store_hash == 0) {
+    if (changes == NULL || d->store_hash == 0) {
         d->store_hash = hash_store(c, s);
         return;
     }

@@ -11,6 +11,7 @@
 #include "base/slice.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/container.h"
+#include "runtime/spec/names.h"
 
 /* --- Memory and handles */
 
@@ -33,12 +34,17 @@ int container_new(struct runtime *rt, struct container **out)
 
 void container_set_paths(struct container *c, const char *id)
 {
-    const char *parent = str_or_empty(c->record.spec.cgroup_parent);
+    char parent[NORMAL_PATH_MAX];
 
     c->state_dir = path_of("%s/containers/%s", c->rt->state_dir.text, id);
     c->run_dir = path_of("%s/containers/%s", c->rt->run_dir.text, id);
-    (void)snprintf(c->cgroup_path, sizeof(c->cgroup_path), "%.300s/%s",
-                   parent[0] != '\0' ? parent : c->rt->cgroup_parent, id);
+    /* Below a name of its own, no parent can be a group that is removed with all its processes. */
+    if (path_normalize_in_root(str_or_empty(c->record.spec.cgroup_parent), PATH_REFUSE_PARENTS,
+                               parent))
+        (void)snprintf(c->cgroup_path, sizeof(c->cgroup_path), "%.200s/_parents%.101s/%.64s",
+                       c->rt->cgroup_parent, parent, id);
+    else
+        (void)snprintf(c->cgroup_path, sizeof(c->cgroup_path), "%s/%s", c->rt->cgroup_parent, id);
 }
 
 void container_release(struct container *c)

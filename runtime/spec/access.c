@@ -73,6 +73,7 @@ static int bad_mode(struct fault *f, const char *field, const char *mode, const 
 int access_check(const struct container_spec *spec, struct fault *f)
 {
     const struct container_access *a = &spec->access;
+    char parent[NORMAL_PATH_MAX];
 
     if (!is_default_or_host(a->pid_mode) && access_joined(a->pid_mode) == NULL)
         return bad_mode(f, "PidMode", a->pid_mode, "host or container:NAME");
@@ -83,6 +84,9 @@ int access_check(const struct container_spec *spec, struct fault *f)
                         "private, shareable, none, host or container:NAME");
     if (!is_default_or_host(a->cgroup_mode) && !access_mode_is(a->cgroup_mode, "private"))
         return bad_mode(f, "CgroupnsMode", a->cgroup_mode, "host or private");
+    if (!path_normalize(str_or_empty(spec->cgroup_parent), PATH_REFUSE_PARENTS, parent) ||
+        strpbrk(parent, "\r\n") != NULL)
+        return bad_mode(f, "CgroupParent", spec->cgroup_parent, "a path without \"..\"");
     if (!is_default_or_host(a->uts_mode))
         return bad_mode(f, "UTSMode", a->uts_mode, "host");
     if (!str_is_empty(a->uts_mode) &&

@@ -186,7 +186,7 @@ FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
     X(S, 80, STR, LEN(255), apparmor, "AppArmor", OPTIONAL)                                        \
     X(S, 81, STRUCT, container_access, access, "Access", OPTIONAL)                                 \
     X(S, 58, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)                      \
-    X(S, 59, STR, LEN(1024), cgroup_parent, "CgroupParent", OPTIONAL) /* "" = the runtime's */     \
+    X(S, 59, STR, LEN(100), cgroup_parent, "CgroupParent", OPTIONAL) /* below the runtime's */     \
     /* logs; 0 = the runtime's */                                                                  \
     X(S, 60, BOOL, ANY, log_none, "LogNone", OPTIONAL) /* keep no logs */                          \
     X(S, 61, U64, ANY, log_file_bytes_max, "LogMaxSize", OPTIONAL)                                 \

@@ -89,6 +89,7 @@ FIELDS_STRUCT(create_log, CREATE_LOG_FIELDS);
     X(S, 57, STR, LEN(300), ipc_mode, "IpcMode", ALWAYS)                                      \
     X(S, 58, STR, LEN(16), uts_mode, "UTSMode", ALWAYS)                                       \
     X(S, 59, STR, LEN(16), cgroup_mode, "CgroupnsMode", ALWAYS)                               \
+    X(S, 60, STR, LEN(100), cgroup_parent, "CgroupParent", ALWAYS)                            \
     X(S, 27, I64, RANGE(-1, INT64_MAX), pids, "PidsLimit", ALWAYS)                            \
     X(S, 28, LIST, OF(container_ulimit, 64), ulimits, "Ulimits", ALWAYS)                      \
     X(S, 29, OPT_BOOL, ANY, init, "Init", ALWAYS)                                             \

@@ -66,7 +66,6 @@ const struct api_member members_remove_query[] = {
 const struct api_member members_create_query[] = { SERVED("name"), SERVED("platform"), END };
 
 static const struct api_member resource_rows[] = {
-    REFUSED("CgroupParent", "is not configurable; limit the container with Memory and NanoCpus"),
     REFUSED("BlkioWeight", NO_BLOCK_LIMITS),
     REFUSED("BlkioWeightDevice", NO_BLOCK_LIMITS),
     REFUSED("BlkioDeviceReadBps", NO_BLOCK_LIMITS),
@@ -88,6 +87,7 @@ static const struct api_member resource_rows[] = {
 
 const struct api_member members_container_update_body[] = {
     INCLUDE("", resource_rows),
+    REFUSED("CgroupParent", FIXED_AT_CREATION),
     REFUSED("Devices", FIXED_AT_CREATION),
     REFUSED("DeviceCgroupRules", FIXED_AT_CREATION),
     REFUSED("DeviceRequests", FIXED_AT_CREATION),

@@ -64,6 +64,9 @@ story() {
     done
     expect_exit 0 namespace cgroup --cgroupns private
     [ "$OUT" != "$(readlink /proc/self/ns/cgroup)" ] || fail "the cgroup namespace is not private"
+    expect_exit 0 once --cgroupns host --cgroup-parent /docker/buildx web:1 cat /proc/self/cgroup
+    expect_match ":/$GROUP/h1/_parents/docker/buildx/[0-9a-f]{64}"
+    expect_error 'CgroupParent.*must be' once --cgroup-parent a/../.. web:1 echo
     expect_prints host once --ipc host web:1 cat /dev/shm/note
     expect_exit 0 once --pid host web:1 sh -c 'sleep 4321 & exit 0'
     within 20 runs_no_command 1 'sleep 4321' || fail "a process outlives its container"

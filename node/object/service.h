@@ -4,6 +4,7 @@
 
 #include "node/object/image_login.h"
 #include "node/object/policy.h"
+#include "node/object/revision.h"
 #include "node/object/task_spec.h"
 
 #define SERVICE_TASKS_MAX 65536 /* replicas, or completions of a job */
@@ -126,7 +127,8 @@ FIELDS_STRUCT(job_status, JOB_STATUS_FIELDS);
     X(S, 12, U64, ANY, spec_since, NULL, OPTIONAL) /* `spec` is the same since this version */ \
     X(S, 44, OPT, schedule_status, schedule, "ScheduleStatus", OPTIONAL)                       \
     X(S, 45, OPT, autoscale_status, autoscale, "AutoscaleStatus", OPTIONAL)                    \
-    X(S, 46, TIME, ANY, move_failed_at, NULL, OPTIONAL) /* pauses rebalancing */
+    X(S, 46, TIME, ANY, move_failed_at, NULL, OPTIONAL) /* pauses rebalancing */               \
+    X(S, 50, LIST, OF(revision, OBJECT_LIST_MAX), revisions, NULL, OPTIONAL)
 FIELDS_STRUCT(service, SERVICE_FIELDS);
 
 static inline bool service_is_job(const struct service_spec *spec)

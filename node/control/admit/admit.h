@@ -22,6 +22,7 @@ struct admit {
     wall_ns wall;
     struct transaction *out;
     struct fault *err;
+    const char *author; /* for the history of services; NULL: the cluster itself */
 };
 
 /* By id, by name, or by an id's unambiguous prefix, as Docker accepts them.
@@ -69,6 +70,9 @@ NODISCARD int admit_service_create(struct admit *a, const struct service_spec *s
 NODISCARD int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
                                    const struct service_spec *spec);
 NODISCARD int admit_service_rollback(struct admit *a, const struct id *id, uint64_t version);
+/* To a spec of its history. Secrets and configs that are gone are taken by their names. */
+NODISCARD int admit_service_restore(struct admit *a, const struct id *id, uint64_t version,
+                                    uint64_t revision);
 NODISCARD int admit_service_remove(struct admit *a, const struct id *id);
 
 /* --- Networks. One whose last tasks still stop is only marked (pending_delete): it counts as gone, its

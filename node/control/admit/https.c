@@ -227,5 +227,5 @@ int admit_https_refresh(struct admit *a)
     held = held_variable(proxy);
     is_current = held != NULL && strcmp(*held, json_string_value(wanted)) == 0;
     json_decref(wanted);
-    return is_current ? 0 : admit_service_update(a, &proxy->id, proxy->version.index, &proxy->spec);
+    return is_current ? 0 : admit_service_refresh(a, proxy);
 }

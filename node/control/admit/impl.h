@@ -34,9 +34,19 @@ NODISCARD int check_runs(struct admit *a, const struct service *s);
 /* No other object of that kind has the name. */
 NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
 
-/* service.c: an update to `spec` that is not checked and does not run a job again. */
+/* service.c: what any spec must meet; and giving it to `s`, which has none. */
+NODISCARD int check_service_spec(struct admit *a, const struct service_spec *spec,
+                                 const struct id *self);
+NODISCARD int check_data_references(struct admit *a, const struct task_container *c);
+NODISCARD int service_take_spec(struct admit *a, const struct service_spec *spec,
+                                struct service *s);
+NODISCARD int service_begin_iteration(struct admit *a, struct service *s);
+
+/* service_change.c: changes that no user has made to the service. The first is not checked and does not
+ * run a job again; the second gives the proxy its routes. */
 NODISCARD int admit_service_follow(struct admit *a, const struct service *s,
                                    const struct service_spec *spec);
+NODISCARD int admit_service_refresh(struct admit *a, const struct service *s);
 
 /* policy.c: checks the labels of node/object/policy.h and sets what follows from them. `s` has
  * its new spec, which is `asked` with defaults. */

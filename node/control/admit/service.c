@@ -1,4 +1,4 @@
-/* Requests about services. */
+/* What the spec of a service must meet; creating and removing one. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "node/control/plan/names.h"
 #include "node/control/schedule/constraint.h"
 #include "node/control/tasks/periodic.h"
-#include "node/control/tasks/replica_count.h"
+#include "node/control/tasks/revisions.h"
 #include "node/object/log_options.h"
 
 #define MEMORY_MIN (INT64_C(4) * 1024 * 1024)
@@ -82,7 +82,7 @@ static int check_cache_label(struct admit *a, const struct mount *m)
                   str_or_empty(m->target));
 }
 
-static int check_references(struct admit *a, const struct task_container *c)
+int check_data_references(struct admit *a, const struct task_container *c)
 {
     for (size_t i = 0; i < c->secrets.count; i++) {
         struct id id;
@@ -136,7 +136,7 @@ int check_container(struct admit *a, const struct task_container *c)
         rc = check_lengths(a, &c->command, "Command");
     if (rc == 0)
         rc = check_lengths(a, &c->args, "Args");
-    return rc < 0 ? rc : check_references(a, c);
+    return rc < 0 ? rc : check_data_references(a, c);
 }
 
 static int check_placement(struct admit *a, const struct placement *p)
@@ -250,7 +250,7 @@ static int check_networks(struct admit *a, const struct service_spec *spec)
         TASK_NETWORKS_MAX, count, service_uses_ingress(spec) ? " (with the ingress network)" : "");
 }
 
-static int check_spec(struct admit *a, const struct service_spec *spec, const struct id *self)
+int check_service_spec(struct admit *a, const struct service_spec *spec, const struct id *self)
 {
     int rc = check_name(a, "service", spec->name);
 
@@ -333,7 +333,7 @@ static int complete_mode(struct service_mode *mode)
 }
 
 /* Every change of a job starts its next iteration, unless a schedule does that. */
-static int begin_iteration(struct admit *a, struct service *s)
+int service_begin_iteration(struct admit *a, struct service *s)
 {
     if (!service_is_job(&s->spec))
         return 0;
@@ -350,18 +350,16 @@ static int begin_iteration(struct admit *a, struct service *s)
     return periodic_admit(s, a->wall);
 }
 
-static int set_spec(struct admit *a, const struct service_spec *spec, struct service *s)
+int service_take_spec(struct admit *a, const struct service_spec *spec, struct service *s)
 {
     int rc = fields_copy(&service_spec_type, spec, &s->spec);
 
     if (rc < 0)
         return rc;
     move_networks(&s->spec);
-    s->spec_version++;
-    s->spec_since = s->version.index + 1;
     rc = complete_mode(&s->spec.mode);
     if (rc == 0)
-        rc = begin_iteration(a, s);
+        rc = service_begin_iteration(a, s);
     if (rc == 0)
         rc = admit_policies(a, spec, s);
     if (rc == 0)
@@ -395,141 +393,19 @@ int admit_service_create(struct admit *a, const struct service_spec *wanted, str
         find_name(a, name);
         named.name = name;
     }
-    rc = check_spec(a, spec, &s.id);
+    rc = check_service_spec(a, spec, &s.id);
     if (rc == 0)
         rc = check_free_name(a, OBJECT_SERVICE, spec->name);
     if (rc == 0)
-        rc = set_spec(a, spec, &s);
+        rc = revision_begin(&s, NULL,
+                            (struct revision_start){
+                                .cause = REVISION_CREATE, .author = a->author, .at = a->wall });
+    if (rc == 0)
+        rc = service_take_spec(a, spec, &s);
     if (rc == 0)
         rc = transaction_create(a->out, OBJECT_SERVICE, service_object(&s));
     *out_id = s.id;
     fields_deinit(&service_type, &s);
-    return rc;
-}
-
-static bool same_mode(const struct service_mode *a, const struct service_mode *b)
-{
-    return (a->global == NULL) == (b->global == NULL) &&
-           (a->replicated_job == NULL) == (b->replicated_job == NULL) &&
-           (a->global_job == NULL) == (b->global_job == NULL);
-}
-
-static int keep_previous(struct service *s)
-{
-    if (s->previous_spec != NULL)
-        fields_deinit(&service_spec_type, s->previous_spec);
-    else
-        s->previous_spec = calloc(1, sizeof(*s->previous_spec));
-    if (s->previous_spec == NULL)
-        return -ENOMEM;
-    *s->previous_spec = s->spec;
-    s->spec = (struct service_spec){ 0 };
-    return 0;
-}
-
-static void forget_update(struct service *s)
-{
-    if (s->update_status == NULL)
-        return;
-    fields_deinit(&update_status_type, s->update_status);
-    free(s->update_status);
-    s->update_status = NULL;
-}
-
-static int find(struct admit *a, const struct id *id, uint64_t version, const struct service **out)
-{
-    *out = store_service(a->store, id);
-    if (*out == NULL)
-        return refuse(a, ERR_NOT_FOUND, "service %s not found", id->text);
-    return check_spec_version(a, &(*out)->version, (*out)->spec_since, version);
-}
-
-int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
-                         const struct service_spec *spec)
-{
-    const struct service *s;
-    struct service copy;
-    int rc = find(a, id, version, &s);
-
-    if (rc == 0)
-        rc = check_spec(a, spec, id);
-    if (rc == 0 && strcmp(spec->name, s->spec.name) != 0)
-        rc = refuse(a, ERR_INVALID, "renaming services is not supported");
-    if (rc == 0 && !same_mode(&spec->mode, &s->spec.mode))
-        rc = refuse(a, ERR_INVALID, "service mode change is not allowed");
-    if (rc == 0)
-        rc = fields_copy(&service_type, s, &copy);
-    if (rc < 0)
-        return rc;
-    rc = keep_previous(&copy);
-    forget_update(&copy);
-    if (rc == 0)
-        rc = set_spec(a, spec, &copy);
-    if (rc == 0)
-        rc = transaction_update(a->out, OBJECT_SERVICE, service_object(&copy));
-    fields_deinit(&service_type, &copy);
-    return rc;
-}
-
-int admit_service_follow(struct admit *a, const struct service *s, const struct service_spec *spec)
-{
-    struct service next = *s; /* borrows everything */
-    struct service_spec previous = s->spec;
-
-    next.previous_spec = &previous;
-    next.spec = *spec;
-    next.spec_version++;
-    next.spec_since = s->version.index + 1;
-    next.update_status = NULL;
-    return transaction_update(a->out, OBJECT_SERVICE, service_object(&next));
-}
-
-static int check_previous(struct admit *a, const struct service *s)
-{
-    if (s->previous_spec == NULL)
-        return refuse(a, ERR_INVALID, "service %s does not have a previous spec", s->id.text);
-    if (check_references(a, s->previous_spec->task.container) < 0)
-        return refuse(a, ERR_INVALID,
-                      "cannot roll back %s: its previous spec uses a secret or config that was "
-                      "removed or replaced; update the service, secret or config instead",
-                      s->spec.name);
-    return 0;
-}
-
-static int begin_rollback(struct admit *a, struct service *s)
-{
-    s->update_status = calloc(1, sizeof(*s->update_status));
-    if (s->update_status == NULL)
-        return -ENOMEM;
-    s->update_status->state = UPDATE_ROLLBACK_STARTED;
-    s->update_status->started_at = s->update_status->progressed_at = a->wall;
-    return str_set(&s->update_status->message, "rollback in progress");
-}
-
-int admit_service_rollback(struct admit *a, const struct id *id, uint64_t version)
-{
-    const struct service *s;
-    struct service copy;
-    struct service_spec previous;
-    int rc = find(a, id, version, &s);
-
-    if (rc == 0)
-        rc = check_previous(a, s);
-    if (rc == 0)
-        rc = fields_copy(&service_type, s, &copy);
-    if (rc < 0)
-        return rc;
-    previous = *copy.previous_spec;
-    *copy.previous_spec = copy.spec; /* a second rollback reverts the first */
-    copy.spec = previous;
-    autoscale_keep_replicas(&s->spec, &copy.spec);
-    copy.spec_version++;
-    copy.spec_since = copy.version.index + 1;
-    forget_update(&copy);
-    rc = service_is_job(&copy.spec) ? begin_iteration(a, &copy) : begin_rollback(a, &copy);
-    if (rc == 0)
-        rc = transaction_update(a->out, OBJECT_SERVICE, service_object(&copy));
-    fields_deinit(&service_type, &copy);
     return rc;
 }
 

@@ -199,7 +199,7 @@ wall_ns replace_deadline(const struct service *s, wall_ns since)
 }
 
 /* `running_since` is by the node's clock; the managers' own times bound it. */
-static wall_ns proven_at(const struct plan *p, const struct service *s, const struct task *t)
+wall_ns replace_proven_at(const struct plan *p, const struct service *s, const struct task *t)
 {
     const struct task *stored = store_task(p->store, &t->id);
 
@@ -313,7 +313,7 @@ struct replacement replace_state(struct plan *p, const struct service *s, const 
         r.deadline = now.since + SHUTDOWN_WAIT_NS;
     else if (r.cause != REPLACE_UPDATE && r.cause != REPLACE_LOST)
         r.deadline = replace_deadline(s, now.since);
-    r.proven_at = proven_at(p, s, plan_get_task(p, &slot->live));
+    r.proven_at = replace_proven_at(p, s, plan_get_task(p, &slot->live));
     r.outcome = judge(p, s, slot, &r);
     return r;
 }

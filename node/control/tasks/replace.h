@@ -52,6 +52,9 @@ struct replacement replace_state(struct plan *p, const struct service *s, const 
 /* Whether the new task starts before the old one stops. */
 bool replace_starts_first(struct plan *p, const struct service *s, enum replace_cause cause);
 
+/* When the task has run for the monitor time; 0: it is not ready in the store. */
+wall_ns replace_proven_at(const struct plan *p, const struct service *s, const struct task *t);
+
 /* When a move that began at `since` is overdue; 0: never. */
 wall_ns replace_deadline(const struct service *s, wall_ns since);
 

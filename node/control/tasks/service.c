@@ -8,6 +8,7 @@
 #include "node/control/schedule/constraint.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replace.h"
+#include "node/control/tasks/verdict.h"
 
 uint64_t service_replicas(const struct service_spec *spec)
 {
@@ -166,7 +167,7 @@ static struct slot *slot_on(struct slots *slots, const struct id *node)
     return NULL;
 }
 
-static bool keeps_tasks(const struct service *s, const struct node *n)
+bool service_suits_node(const struct service *s, const struct node *n)
 {
     const struct placement *placement = s->spec.task.placement;
 
@@ -192,7 +193,7 @@ static void reconcile_global_node(struct plan *p, const struct service *s, struc
     struct slot *at = slot_on(slots, &n->id);
     struct slot fresh = { .node_id = n->id };
 
-    if (!keeps_tasks(s, n)) {
+    if (!service_suits_node(s, n)) {
         if (at != NULL)
             close_slot(p, s, at, TASK_SHUTDOWN);
         return;
@@ -375,5 +376,6 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
         block_tasks(p, service_id, why.text);
     replace_make_room(p, s, *schedule, &slots);
     replace_advance(p, s, &slots); /* new tasks have their nodes now */
+    verdict_record(p, service_id);
     history_trim(p, service_id);
 }

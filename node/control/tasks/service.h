@@ -59,6 +59,7 @@ uint64_t restart_attempts_max(const struct service *s); /* 0: no limit */
 /* service.c: what a spec asks for. */
 uint64_t service_replicas(const struct service_spec *spec); /* 1 unless it is replicated */
 bool service_uses_host_network(const struct service_spec *spec);
+bool service_suits_node(const struct service *s, const struct node *n); /* of a global one */
 
 /* service.c: new tasks for the `count` lowest free slots up to `last`. */
 void service_open_slots(struct plan *p, const struct service *s, const struct slots *slots,

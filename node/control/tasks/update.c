@@ -10,6 +10,7 @@
 
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/replica_count.h"
+#include "node/control/tasks/revisions.h"
 
 #define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
 #define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
@@ -52,6 +53,11 @@ int64_t update_deadline(const struct service *s)
 int64_t update_pause(const struct service *s)
 {
     return MAX(config_of(s)->delay, monitor_of(config_of(s)));
+}
+
+bool update_ignores_failures(const struct service *s)
+{
+    return config_of(s)->failure_action == FAILURE_CONTINUE;
 }
 
 /* Two tasks on one node cannot both have its port. */
@@ -198,6 +204,7 @@ static void set_status(struct plan *p, const struct id *service_id, enum update_
 static void roll_back(struct plan *p, const struct id *service_id, const char *why)
 {
     struct service *s = plan_edit_service(p, service_id);
+    struct change_verdict failed = { .state = VERDICT_ROLLED_BACK };
     struct service_spec *previous;
 
     if (s == NULL)
@@ -206,14 +213,19 @@ static void roll_back(struct plan *p, const struct id *service_id, const char *w
         set_status(p, service_id, UPDATE_PAUSED, why);
         return;
     }
+    verdict_blame(p, s, why, &failed);
+    if (revision_begin(s, &failed,
+                       (struct revision_start){ .cause = REVISION_REVERT, .at = p->now.wall }) <
+        0) {
+        p->err = -ENOMEM;
+        return;
+    }
     previous = s->previous_spec;
     s->previous_spec = NULL;
     autoscale_keep_replicas(&s->spec, previous);
     fields_deinit(&service_spec_type, &s->spec);
     s->spec = *previous;
     free(previous);
-    s->spec_version++;
-    s->spec_since = s->version.index + 1;
     set_status(p, service_id, UPDATE_ROLLBACK_STARTED, why);
 }
 

@@ -1,0 +1,27 @@
+/* Changes of one service, and their verdicts. */
+#ifndef TESTS_UNIT_NODE_CONTROL_SUPPORT_CHANGE_H
+#define TESTS_UNIT_NODE_CONTROL_SUPPORT_CHANGE_H
+
+#include "node/control/tasks/verdict.h"
+#include "tests/unit/node_control/support_cluster.h"
+
+/* Time passes in seconds. Tasks do what is desired, but those whose image is "bad" fail a second after
+ * their start, "slow" ones never start, and "endless" ones never complete. */
+void change_run(struct world *w, unsigned seconds);
+
+/* A copy to change. change_submit() takes it, settles, and returns admit's result. */
+struct service_spec change_spec(struct world *w, const struct id *service);
+int change_submit(struct world *w, const struct id *service, struct service_spec *spec);
+/* To the previous spec if `revision` is 0. */
+int change_roll_back(struct world *w, const struct id *service, uint64_t revision);
+
+struct change_verdict change_verdict_of(struct world *w, const struct id *service,
+                                        uint64_t revision);
+#define assert_verdict(w, service, wanted) \
+    assert_string_equal(                   \
+        enum_text(&verdict_state_names, (int)change_verdict_of(w, service, 0).state), wanted)
+
+/* Tasks that run, and are meant to. */
+size_t change_running(struct world *w, const struct id *service, const char *image);
+
+#endif /* TESTS_UNIT_NODE_CONTROL_SUPPORT_CHANGE_H */

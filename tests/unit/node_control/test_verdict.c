@@ -1,0 +1,182 @@
+/* Each change of a service ends, and says how. */
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_change.h"
+
+static struct id create(struct world *w, const char *image, struct service_mode mode,
+                        struct task_spec task)
+{
+    char text[16];
+    struct task_container container = { .image = text };
+    struct service_spec spec = { .task = task, .mode = mode };
+    struct id id;
+
+    (void)snprintf(text, sizeof(text), "%s", image);
+    spec.task.container = &container;
+    assert_int_equal(world_apply(w, admit_service_create(world_admit(w), &spec, &id)), 0);
+    assert_verdict(w, &id, "in_progress"); /* before the leader has looked */
+    (void)world_settle(w);
+    return id;
+}
+
+static struct id converged(struct world *w)
+{
+    struct id web;
+
+    world_init(w, 2);
+    web = world_service(w, "web", 2);
+    change_run(w, 10);
+    assert_verdict(w, &web, "done");
+    return web;
+}
+
+TEST(test_done_comes_after_the_monitor_time_and_is_final)
+{
+    struct world w;
+    struct id web;
+
+    world_init(&w, 2);
+    web = world_service(&w, "web", 2);
+    change_run(&w, 4);
+    assert_int_equal(change_verdict_of(&w, &web, 0).done, 2);
+    assert_verdict(&w, &web, "in_progress");
+    change_run(&w, 4);
+    assert_verdict(&w, &web, "done");
+    world_report(&w, world_task(&w, &web, 1), TASK_FAILED, 1);
+    (void)world_settle(&w);
+    assert_verdict(&w, &web, "done");
+    world_change(&w, &web, 0, "web:1", NULL);
+    assert_verdict(&w, &web, "done");
+    world_deinit(&w);
+}
+
+TEST(test_a_crash_loop_at_creation_fails_and_never_looks_done)
+{
+    struct world w;
+    struct id web;
+
+    world_init(&w, 1);
+    web = create(&w, "bad", (struct service_mode){ 0 }, (struct task_spec){ 0 });
+    for (int i = 0; i < 80; i++) {
+        change_run(&w, 1);
+        assert_int_not_equal(change_verdict_of(&w, &web, 0).state, VERDICT_DONE);
+        if (i > 30)
+            assert_verdict(&w, &web, "failed");
+    }
+    world_change(&w, &web, 1, "web:2", NULL); /* the failures were those of another spec */
+    assert_verdict(&w, &web, "in_progress");
+    change_run(&w, 15);
+    assert_verdict(&w, &web, "done");
+    world_deinit(&w);
+}
+
+TEST(test_what_never_starts_fails_at_the_deadline_and_may_improve)
+{
+    char constraint[] = "node.hostname==nobody", *list[] = { constraint };
+    struct placement nowhere = { .constraints = { list, 1 } };
+    struct global global = { 0 };
+    struct id slow, unplaced, job;
+    struct world w;
+
+    world_init(&w, 1);
+    slow = create(&w, "slow", (struct service_mode){ .global = &global }, (struct task_spec){ 0 });
+    unplaced =
+        create(&w, "web", (struct service_mode){ 0 }, (struct task_spec){ .placement = &nowhere });
+    job = create(&w, "web", (struct service_mode){ .global_job = &global },
+                 (struct task_spec){ .placement = &nowhere });
+    change_run(&w, 590);
+    assert_verdict(&w, &unplaced, "in_progress");
+    change_run(&w, 20);
+    assert_verdict(&w, &slow, "failed");
+    assert_verdict(&w, &job, "failed");
+    assert_verdict(&w, &unplaced, "failed");
+    assert_non_null(strstr(change_verdict_of(&w, &unplaced, 0).reason, "no suitable node"));
+    world_agents(&w); /* the image has come */
+    change_run(&w, 6);
+    assert_verdict(&w, &slow, "done");
+    world_deinit(&w);
+}
+
+TEST(test_a_job_completes_fails_or_is_at_work)
+{
+    struct restart_policy never = { .condition = RESTART_NONE };
+    struct replicated_job job = { 0 };
+    struct service_mode mode = { .replicated_job = &job };
+    struct id good, bad, endless;
+    struct world w;
+
+    world_init(&w, 1);
+    good = create(&w, "web", mode, (struct task_spec){ 0 });
+    bad = create(&w, "bad", mode, (struct task_spec){ .restart = &never });
+    endless = create(&w, "endless", mode, (struct task_spec){ 0 });
+    change_run(&w, 4);
+    assert_verdict(&w, &good, "done");
+    assert_verdict(&w, &bad, "failed");
+    world_advance(&w, 3600 * SECOND);
+    assert_verdict(&w, &endless, "in_progress");
+    world_deinit(&w);
+}
+
+TEST(test_each_failure_action_has_its_verdict_also_when_repeated)
+{
+    static const char *const wanted[] = { [FAILURE_PAUSE] = "paused",
+                                          [FAILURE_CONTINUE] = "failed",
+                                          [FAILURE_ROLLBACK] = "rolled_back" };
+
+    for (size_t i = 0; i < 2 * ARRAY_LEN(wanted); i++) {
+        struct update_config config = { .parallelism = 1,
+                                        .failure_action = (enum failure_action)(i / 2),
+                                        .order = (enum update_order)(i % 2) };
+        struct world w;
+        struct id web = converged(&w);
+
+        world_change(&w, &web, 2, "bad", &config);
+        change_run(&w, 60);
+        assert_verdict(&w, &web, wanted[i / 2]);
+        world_change(&w, &web, 2, "bad", &config);
+        change_run(&w, 120);
+        assert_true(verdict_is_bad(change_verdict_of(&w, &web, 0).state));
+        if (config.failure_action != FAILURE_ROLLBACK)
+            assert_int_equal(change_roll_back(&w, &web, 0), 0);
+        change_run(&w, 30);
+        assert_int_equal(change_running(&w, &web, "web:1"), 2);
+        assert_verdict(&w, &web,
+                       config.failure_action == FAILURE_ROLLBACK ? "rolled_back" : "done");
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_change_does_not_get_the_verdict_of_another)
+{
+    struct world w;
+    struct id web = converged(&w);
+
+    world_change(&w, &web, 2, "slow", NULL);
+    assert_int_equal(change_roll_back(&w, &web, 0), 0);
+    world_change(&w, &web, 2, "web:4", NULL);
+    world_change(&w, &web, 2, "web:5", NULL);
+    world_change(&w, &web, 3, "web:5", NULL);
+    assert_int_equal(change_verdict_of(&w, &web, 5).state, VERDICT_IN_PROGRESS);
+    change_run(&w, 30);
+    assert_int_equal(change_verdict_of(&w, &web, 1).state, VERDICT_DONE);
+    assert_int_equal(change_verdict_of(&w, &web, 2).state, VERDICT_ROLLED_BACK);
+    assert_int_equal(change_verdict_of(&w, &web, 4).state, VERDICT_REPLACED);
+    assert_int_equal(change_verdict_of(&w, &web, 5).state, VERDICT_DONE);
+    world_deinit(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_done_comes_after_the_monitor_time_and_is_final),
+        cmocka_unit_test(test_a_crash_loop_at_creation_fails_and_never_looks_done),
+        cmocka_unit_test(test_what_never_starts_fails_at_the_deadline_and_may_improve),
+        cmocka_unit_test(test_a_job_completes_fails_or_is_at_work),
+        cmocka_unit_test(test_each_failure_action_has_its_verdict_also_when_repeated),
+        cmocka_unit_test(test_a_change_does_not_get_the_verdict_of_another),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

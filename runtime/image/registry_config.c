@@ -1,6 +1,7 @@
 #include "runtime/image/registry_config.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -33,6 +34,13 @@ static int check_mirrors(const char *path, const struct registry_config *c, stru
     return 0;
 }
 
+static bool is_blank(struct slice text)
+{
+    while (text.len > 0 && isspace(text.ptr[text.len - 1]))
+        text.len--;
+    return text.len == 0;
+}
+
 int registry_config_read(const char *path, struct registry_config *out, struct fault *f)
 {
     struct fault error;
@@ -44,7 +52,7 @@ int registry_config_read(const char *path, struct registry_config *out, struct f
         return 0;
     buf_init(&text, CONFIG_BYTES_MAX);
     rc = file_read(AT_FDCWD, path, &text);
-    if (rc == -ENOENT) {
+    if (rc == -ENOENT || (rc == 0 && is_blank(buf_slice(&text)))) { /* as with daemon.json */
         buf_deinit(&text);
         return 0;
     }

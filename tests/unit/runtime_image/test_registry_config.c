@@ -34,6 +34,8 @@ TEST(test_a_missing_file_is_an_empty_one)
     assert_int_equal(registry_config_read("/nonexistent/registries.json", &config, &f), 0);
     assert_int_equal(config.mirrors.count, 0);
     assert_int_equal(registry_config_read(NULL, &config, &f), 0);
+    assert_int_equal(read_config("", &config, &f), 0);
+    assert_int_equal(read_config(" \r\n", &config, &f), 0);
 }
 
 TEST(test_mistakes_are_named_with_the_file)

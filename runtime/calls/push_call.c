@@ -116,7 +116,10 @@ static int run_push(struct job *job)
     if (rc == 0)
         rc = registry_set_open(&registries, &p->reference, &auth, &options, &job->fault);
     if (rc == 0) {
-        rc = push_image(p, &registries.items[registries.count - 1], buf_slice(&text));
+        struct registry *origin = &registries.items[registries.count - 1];
+
+        origin->is_pushing = true;
+        rc = push_image(p, origin, buf_slice(&text));
         registry_set_close(&registries);
     }
     blob_use_end(&job->rt->images.blobs, &use);

@@ -17,7 +17,12 @@
 #include "runtime/image/registry_config.h"
 #include "runtime/runtime.h"
 
-#define REGISTRY_TOKEN_MAX 16384
+#define REGISTRY_AUTHORIZATION_MAX (32 * KIB) /* holds the longest login of a service, in base64 */
+
+struct auth_challenge {
+    bool is_bearer, is_basic;
+    char realm[1024], service[256], scope[512];
+};
 
 struct registry {
     struct reference reference;
@@ -26,6 +31,7 @@ struct registry {
     char host[600];   /* "registry-1.docker.io"; of a mirror "user:password@host/path" */
     bool is_insecure; /* may be spoken to in plain HTTP, or without a certificate that is trusted */
     bool is_mirror;
+    bool is_pushing; /* tokens are asked for with that right, from the first one on */
     bool
         is_inquiry; /* an HTTP error is final: a pause before another try would look like silence */
     int attempts;   /* at most, of each request */
@@ -34,8 +40,9 @@ struct registry {
     atomic_long status; /* HTTP, of the last request; 0 = it got no answer */
     uv_mutex_t mutex;   /* guards what follows */
     enum { REGISTRY_UNKNOWN, REGISTRY_HTTPS, REGISTRY_HTTP } protocol;
-    char authorization[REGISTRY_TOKEN_MAX]; /* header line, "" = none yet */
-    uint64_t authorization_number;          /* counts changes, so that one 401 renews it once */
+    char authorization[REGISTRY_AUTHORIZATION_MAX]; /* header line, "" = none yet */
+    uint64_t authorization_number; /* counts changes, so that one 401 renews it once */
+    struct auth_challenge bearer;  /* the last one that named a token server */
 };
 
 /* `mirror` is the URL of a mirror of the reference's registry, or NULL for the registry itself. */
@@ -73,10 +80,6 @@ NODISCARD int registry_get_blob(struct registry *r, struct blob_store *store,
                                 const struct registry_blob *blob, struct fault *f);
 
 /* Takes a WWW-Authenticate header apart: exposed for its tests. */
-struct auth_challenge {
-    bool is_bearer, is_basic;
-    char realm[1024], service[256], scope[512];
-};
 void registry_parse_challenge(struct slice header, struct auth_challenge *out);
 
 #endif /* RUNTIME_IMAGE_REGISTRY_H */

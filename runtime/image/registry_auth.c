@@ -120,15 +120,15 @@ int registry_set_authorization(struct registry *r, const char *scheme, const cha
 
 static int use_basic(struct registry *r)
 {
-    char pair[1024], encoded[2048];
+    char pair[REGISTRY_AUTHORIZATION_MAX / 4 * 3], encoded[REGISTRY_AUTHORIZATION_MAX + 1];
     int len = snprintf(pair, sizeof(pair), "%s:%s", r->username, r->password);
-    int rc;
+    int rc = ERR_TOO_LARGE;
 
-    if (len < 0 || len >= (int)sizeof(pair))
-        return ERR_TOO_LARGE;
-    (void)sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair, (size_t)len,
-                            sodium_base64_VARIANT_ORIGINAL);
-    rc = registry_set_authorization(r, "Basic", encoded);
+    if (len >= 0 && len < (int)sizeof(pair)) {
+        (void)sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair, (size_t)len,
+                                sodium_base64_VARIANT_ORIGINAL);
+        rc = registry_set_authorization(r, "Basic", encoded);
+    }
     sodium_memzero(pair, sizeof(pair));
     sodium_memzero(encoded, sizeof(encoded));
     return rc;
@@ -166,7 +166,8 @@ static int write_token_request(struct transfer *t, const struct auth_challenge *
         append_query(t->curl, form, '&', "refresh_token", identity_token);
     } else {
         append_query(t->curl, url, separator, "service", challenge->service);
-        append_query(t->curl, url, '&', "scope", challenge->scope);
+        append_query(t->curl, url, challenge->service[0] == '\0' ? separator : '&', "scope",
+                     challenge->scope);
     }
     if (rc == 0)
         rc = buf_append_byte(url, '\0');
@@ -232,19 +233,39 @@ static int ask_token(struct registry *r, const struct auth_challenge *challenge,
     return rc;
 }
 
+/* A push begins by reading, so its first challenge names only "pull". Quay creates a repository when a
+ * token for pushing is asked for, and refuses all reads before. */
+static void add_push_scope(const struct registry *r, struct auth_challenge *c)
+{
+    const char *actions = strrchr(c->scope, ':');
+    size_t len = strlen(c->scope);
+
+    if (actions == NULL)
+        (void)snprintf(c->scope, sizeof(c->scope), "repository:%s:pull,push",
+                       r->reference.repository);
+    else if (strcmp(actions, ":pull") == 0)
+        (void)snprintf(c->scope + len, sizeof(c->scope) - len, ",push");
+}
+
 int registry_authorize(struct registry *r, const struct auth_challenge *challenge, uint64_t used,
                        struct fault *f)
 {
+    struct auth_challenge bearer;
     bool renewed;
     int rc;
 
     uv_mutex_lock(&r->mutex);
     renewed = r->authorization_number != used;
+    if (challenge->is_bearer && challenge->realm[0] != '\0')
+        r->bearer = *challenge;
+    bearer = r->bearer; /* Harbor answers an expired token with a Basic challenge */
     uv_mutex_unlock(&r->mutex);
     if (renewed)
         return 0;
-    if (challenge->is_bearer && challenge->realm[0] != '\0')
-        return ask_token(r, challenge, f);
+    if (r->is_pushing)
+        add_push_scope(r, &bearer);
+    if (bearer.is_bearer)
+        return ask_token(r, &bearer, f);
     if (challenge->is_basic && r->username != NULL && used == 0) {
         rc = use_basic(r);
         return rc < 0 ? fault_system(f, rc, "registry %s: credentials", registry_host(r)) : 0;

@@ -18,19 +18,33 @@
 #include "runtime/image/registry_auth.h"
 #include "runtime/image/transfer.h"
 
+/* HOST[:PORT] at the start of `text`, without the port that the protocol has anyway. */
+static struct slice authority_of(const char *text, bool is_http)
+{
+    const char *port = is_http ? ":80" : ":443";
+    size_t len = strcspn(text, "/?"), port_len = strlen(port);
+
+    if (len > port_len && strncmp(text + len - port_len, port, port_len) == 0)
+        len -= port_len;
+    return slice_of(text, len);
+}
+
 /* An upload may go to a URL of another host, which must not see the credentials. */
-static bool is_of_registry(const struct registry *r, const char *path)
+static bool is_of_registry(struct registry *r, const char *path)
 {
     const char *host = strstr(path, "://");
+    bool is_http = registry_is_http(r); /* else write_url() turns http into https */
 
-    return host == NULL || (strncmp(host + 3, r->host, strlen(r->host)) == 0 &&
-                            strchr("/?", host[3 + strlen(r->host)]) != NULL);
+    return host == NULL ||
+           slice_equal(authority_of(host + 3, is_http && strncmp(path, "http:", 5) == 0),
+                       authority_of(r->host, is_http));
 }
 
 static struct curl_slist *headers_of(struct registry *r, const struct registry_request *q,
                                      uint64_t *out_authorization)
 {
     struct curl_slist *list = NULL, *more;
+    bool is_own = is_of_registry(r, q->path);
 
     for (size_t i = 0; q->headers != NULL && q->headers[i] != NULL; i++) {
         more = curl_slist_append(list, q->headers[i]);
@@ -38,7 +52,7 @@ static struct curl_slist *headers_of(struct registry *r, const struct registry_r
     }
     uv_mutex_lock(&r->mutex);
     *out_authorization = r->authorization_number;
-    if (r->authorization[0] != '\0' && is_of_registry(r, q->path)) {
+    if (r->authorization[0] != '\0' && is_own) {
         more = curl_slist_append(list, r->authorization);
         list = more == NULL ? list : more;
     }

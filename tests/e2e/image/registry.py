@@ -8,7 +8,10 @@ The repository's name selects a behaviour:
     closed   refuses every token
     slow     sends nothing of a large blob for 32 s, like a cache that fetches it first
     busy     answers its first request with a rate limit that has a date, and refuses clients that return early
+    scoped   takes pushes, with tokens that were asked for with "push"; refuses others with a Basic challenge
+    basic    takes pushes, with a password of 4000 characters; its upload addresses have the port
 """
+import base64
 import email.utils
 import http.server
 import itertools
@@ -44,8 +47,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
             valid.discard(token)
         return accepted
 
+    def take_push(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        name, shown = self.path.split("/")[2], self.headers.get("Authorization", "")
+        wanted = "Bearer push" if name == "scoped" else "Basic " + base64.b64encode(b"ann:" + b"x" * 4000).decode()
+        bearer = f'Bearer realm="http://{ADDRESS}:{PORT}/scoped-token",scope="repository:scoped:pull"'
+        if shown != wanted:
+            return self.answer(401, b"", [("WWW-Authenticate", bearer if name == "scoped" and not shown else "Basic")])
+        status = {"HEAD": 404, "POST": 202, "PUT": 201}[self.command]
+        return self.answer(status, b"", [("Location", f"http://{ADDRESS}:{PORT}/v2/{name}/blobs/uploads/1")])
+
+    do_HEAD = do_POST = do_PUT = take_push
+
     def do_GET(self):
         path = urllib.parse.urlsplit(self.path).path
+        if path == "/scoped-token":  # the first one has expired
+            is_good = "push" in self.path and next(serials) > 0
+            return self.answer(200, json.dumps({"token": "push" if is_good else "none"}).encode())
         if path == "/token":
             token = str(next(serials))
             valid.add(token)

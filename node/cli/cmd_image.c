@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/slice.h"
+#include "node/cli/client/docker_login.h"
 #include "node/cli/commands.h"
 #include "node/cli/image_build.h"
 
@@ -99,10 +100,13 @@ static int run_pull(struct invocation *in)
 {
     char path[PATH_MAX_LEN];
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC), status;
+    json_auto_t *login = docker_login_for_pull(in->args.positional[0]);
 
     (void)snprintf(path, sizeof(path), "/images/create?fromImage=%s",
                    in_url(in, in->args.positional[0]).text);
+    client_set_header(in->client, json_string_value(login));
     status = client_upload(in->client, path, null, "Content-Type: text/plain");
+    client_set_header(in->client, NULL);
     if (null >= 0)
         (void)close(null); /* read only */
     return exit_of(status);

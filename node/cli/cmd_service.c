@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/text/parse.h"
+#include "node/cli/client/docker_login.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/client/service_progress.h"
 #include "node/cli/commands.h"
@@ -66,12 +67,24 @@ static void print_warnings(const json_t *answer)
     }
 }
 
+/* `*held` must outlive the command's requests. */
+static int use_login(struct invocation *in, const json_t *spec, json_t **held)
+{
+    if (!docker_login_for_service(&in->args, text_at(spec, "TaskTemplate.ContainerSpec.Image"),
+                                  held))
+        return EXIT_ERROR;
+    client_set_header(in->client, json_string_value(*held));
+    return EXIT_OK;
+}
+
 static int run_create(struct invocation *in)
 {
     struct spec_names names = { find_named, in };
-    json_auto_t *spec = new_spec(&in->args), *answer = NULL;
+    json_auto_t *spec = new_spec(&in->args), *answer = NULL, *login = NULL;
     int result = exit_of_spec(service_spec_create(&in->args, &names, spec));
 
+    if (result == EXIT_OK)
+        result = use_login(in, spec, &login);
     if (result == EXIT_OK)
         result = exit_of(call(in, "POST", spec, &answer, "/services/create"));
     if (result == EXIT_OK) {
@@ -125,6 +138,7 @@ static int rollback_alone(struct invocation *in)
 static int run_update(struct invocation *in)
 {
     struct spec_names names = { find_named, in };
+    json_auto_t *login = NULL;
     json_t *service, *spec;
     int result;
 
@@ -133,6 +147,8 @@ static int run_update(struct invocation *in)
     service = service_get(in, in->args.positional[0]);
     spec = json_object_get(service, "Spec");
     result = spec == NULL ? EXIT_ERROR : exit_of_spec(service_spec_update(&in->args, &names, spec));
+    if (result == EXIT_OK)
+        result = use_login(in, spec, &login);
     if (result == EXIT_OK)
         result = put_service(in, service, "");
     json_decref(service);

@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/sys/process.h"
+#include "node/cli/client/docker_login.h"
 
 const struct option_def image_build_options[] = {
     { .name = "tag",
@@ -135,6 +136,7 @@ static bool pack(const char *dir, int fd)
 
 static int send_context(struct invocation *in, const char *dir, const char *path)
 {
+    json_auto_t *logins = docker_login_for_build();
     FILE *context = tmpfile();
     int result = EXIT_ERROR;
 
@@ -142,11 +144,13 @@ static int send_context(struct invocation *in, const char *dir, const char *path
         perror("shoal: cannot create a temporary file");
         return EXIT_ERROR;
     }
+    client_set_header(in->client, json_string_value(logins));
     if (pack(dir, fileno(context)))
         result = exit_of(
             client_upload(in->client, path, fileno(context), "Content-Type: application/x-tar"));
     else
         (void)fprintf(stderr, "shoal: cannot pack the build context %s\n", dir);
+    client_set_header(in->client, NULL);
     (void)fclose(context); /* deletes it */
     return result;
 }

@@ -311,6 +311,8 @@ static int upload(struct client *c, const char *method, const char *path, int fd
 
     headers = curl_slist_append(headers, "Transfer-Encoding: chunked");
     headers = curl_slist_append(headers, "Expect:");
+    if (c->header != NULL)
+        headers = curl_slist_append(headers, c->header);
     buf_init(&answer, ANSWER_LEN_MAX);
     prepare(c, method, path);
     (void)curl_easy_setopt(c->curl, CURLOPT_POST, 1L);

@@ -17,7 +17,7 @@ NODISCARD int client_open(const char *socket, struct client **out);
 void client_close(struct client *c);
 const char *client_socket(const struct client *c); /* where it calls; borrowed */
 
-/* One more header line for the following requests of client_call and client_try. Borrows; NULL: none. */
+/* One more header line for the following requests of client_call, client_try and client_upload. Borrows; NULL: none. */
 void client_set_header(struct client *c, const char *line);
 
 /* One request with a JSON body (borrowed; NULL: none). `*out` (may be NULL) is the decoded answer,

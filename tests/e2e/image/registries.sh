@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq docker docker-registry skopeo openssl perl socat
+need jq docker docker-registry skopeo openssl perl socat python3
 export DOCKER_CONFIG=$WORK/docker-config
 REGISTRY=$(address 100):5000 PRIVATE=$(address 100):5443 MIRROR=$(address 100):5001 BUSY=$(address 100):5002
 d() { docker_on 1 "$@"; }
@@ -47,8 +47,8 @@ expect_error "registry $PRIVATE: its certificate is not trusted; put its CA's ce
 
 say "-- a private CA; changes count without a restart"
 cp "$WORK/crt" "$WORK/certs.d/$PRIVATE/ca.crt"
-jq -n --arg c "$WORK/certs.d" --arg r "$REGISTRY" --arg b "$BUSY" --arg m "http://$MIRROR" \
-    '{certificates: $c, "insecure-registries": [$r, $b], "registry-mirrors": [$m]}' >"$WORK/registries.json"
+jq -n --arg c "$WORK/certs.d" --arg r "$REGISTRY" --arg b "$BUSY" --arg h "$(address 100)" --arg m "http://$MIRROR" \
+    '{certificates: $c, "insecure-registries": [$r, $b, $h], "registry-mirrors": [$m]}' >"$WORK/registries.json"
 expect_exit 0 d pull "$PRIVATE/team/web:1"
 expect_match 'Status: Downloaded newer image'
 expect_exit 0 d pull "$PRIVATE/team/web:1"
@@ -79,6 +79,16 @@ expect_error 'registry .*: (wants a login|refuses the credentials)' env DOCKER_C
 expect_exit 0 d tag "$PRIVATE/team/web:1" "$PRIVATE/team/pushed:1"
 expect_exit 0 d push "$PRIVATE/team/pushed:1"
 
+say "-- pushes: the right to push is asked for, a token is renewed; a long password; the default port spelled out"
+outside setsid python3 registry.py "$(address 100)" 80 "$WORK" </dev/null >"$WORK/strict.out" 2>&1 &
+disown
+within 30 outside curl -s --noproxy '*' "http://$(address 100)/v2/" || fail "registry.py: $(tail -n 3 "$WORK/strict.out")"
+expect_exit 0 d login -u ann -p "$(perl -e 'print "x" x 4000')" "$(address 100)"
+for name in scoped basic; do
+    expect_exit 0 d tag "$PRIVATE/team/web:1" "$(address 100)/$name:1"
+    expect_exit 0 d push "$(address 100)/$name:1"
+done
+
 say "-- credentials go with the service to the nodes that run it, and nowhere else"
 for i in 1 2; do docker_on "$i" image prune -af >/dev/null; done
 expect_exit 0 d service create -q -d --with-registry-auth --name web --constraint node.hostname==h2 \
@@ -101,6 +111,28 @@ expect_exit 0 shoal 1 stack deploy --with-registry-auth --timeout 60s -c "$WORK/
 expect_exit 0 shoal 1 stack diff --with-registry-auth --exit-code -c "$WORK/stack.yml" private
 expect_errors ""
 expect_exit 0 shoal 1 stack rm private
+
+say "-- shoal's commands ask credential helpers"
+mkdir "$WORK/helped"
+cat >"$WORK/helped/docker-credential-test" <<END
+#!/bin/sh
+echo a notice >&2
+[ "\$1 \$(cat)" = "get $REGISTRY" ] || { echo credentials not found in native keychain; exit 1; }
+echo '{"Username": "ann", "Secret": "secret"}'
+END
+chmod +x "$WORK/helped/docker-credential-test"
+echo '{"credsStore": "test"}' >"$WORK/helped/config.json"
+helped() { DOCKER_CONFIG=$WORK/helped PATH=$WORK/helped:$PATH shoal 1 "$@"; }
+expect_exit 0 helped image pull "$REGISTRY/team/pushed:2"
+expect_exit 0 helped image pull "$PRIVATE/team/web:1"
+! grep -q warning <<<"$OUT$ERR" || fail "a helper without that login is no fault: $ERR"
+expect_exit 0 helped service create -d --replicas 0 --name helped --with-registry-auth "$REGISTRY/team/pushed:2"
+expect_errors "a notice"
+expect_exit 0 helped service create -d --replicas 0 --name later "$PRIVATE/team/web:1"
+expect_exit 0 helped service update -d --with-registry-auth --image "$REGISTRY/team/pushed:3" later
+expect_errors "a notice"
+DOCKER_CONFIG=$WORK/helped expect_error 'docker-credential-test, which has the login .*check PATH' \
+    shoal 1 service update -d --with-registry-auth later
 
 say "-- without credentials: the reason is given"
 expect_exit 0 d service create -q -d --name closed --no-resolve-image "$REGISTRY/team/closed:1" sleep 1d

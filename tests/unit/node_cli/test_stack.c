@@ -291,11 +291,12 @@ TEST(test_a_login_is_sent_only_for_its_own_registry)
         { "team/web", 0, true },
         { "a.test:5000/web", 0, true },
         { "a.test/web", 0, false },
-        { "helper.test/web", ERR_UNSUPPORTED, false },
+        { "helper.test/web", ERR_UNAVAILABLE, false },
         { "bad.test/web", ERR_INVALID, false },
     };
     json_t *config =
-        parse("{'auths':{'https://index.docker.io/v1/':{'auth':'YTpi'},"
+        parse("{'credHelpers':{'helper.test':'absent'},"
+              "'auths':{'https://index.docker.io/v1/':{'auth':'YTpi'},"
               "'a.test:5000':{'auth':'YTpi'},'helper.test':{},'bad.test':{'auth':'YWJj'}}}");
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

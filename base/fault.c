@@ -1,4 +1,5 @@
-/* Sentences that are too long are truncated. */
+/* Sentences that are too long are truncated. Each is left as valid UTF-8, whatever it quotes and wherever
+ * it is cut, because neither JSON nor a message to another node can carry other text. */
 #include "base/fault.h"
 
 #include <stdarg.h>
@@ -6,6 +7,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/utf8.h"
 
 int fault_set(struct fault *f, int err, const char *format, ...)
 {
@@ -14,6 +16,7 @@ int fault_set(struct fault *f, int err, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(f->text, sizeof(f->text), format, args); /* cut is fine */
     va_end(args);
+    utf8_repair(f->text);
     return err;
 }
 
@@ -25,6 +28,7 @@ static void append(struct fault *f, const char *text)
     more = MIN(more, sizeof(f->text) - 1 - len);
     memcpy(f->text + len, text, more);
     f->text[len + more] = '\0';
+    utf8_repair(f->text);
 }
 
 int fault_system(struct fault *f, int err, const char *what_format, ...)

@@ -76,3 +76,14 @@ int utf8_clean(struct slice text, struct buf *out)
     }
     return rc;
 }
+
+void utf8_repair(char *text)
+{
+    for (size_t at = 0, end = strlen(text); at < end;) {
+        size_t len = utf8_sequence_len(slice_of(text + at, end - at));
+
+        if (len == 0)
+            text[at++] = '?';
+        at += len;
+    }
+}

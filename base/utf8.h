@@ -18,4 +18,7 @@ bool utf8_is_valid(struct slice bytes);
  *   ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int utf8_clean(struct slice text, struct buf *out);
 
+/* Puts '?' in place of each such byte, for a message in a buffer of a fixed size. */
+void utf8_repair(char *text);
+
 #endif /* BASE_UTF8_H */

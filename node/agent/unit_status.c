@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/slice.h"
+#include "base/utf8.h"
 
 #define TEXT_MAX 1024
 
@@ -15,9 +16,14 @@ void status_changed(struct unit *u)
     u->acknowledged = false;
 }
 
-static void set_text(struct unit *u, char **member, const char *text)
+/* A text that cannot be encoded would hold back the reports of all tasks. */
+static void set_text(struct unit *u, char **member, const char *raw)
 {
-    if (strcmp(str_or_empty(*member), str_or_empty(text)) == 0)
+    char text[TEXT_MAX];
+
+    (void)snprintf(text, sizeof(text), "%s", str_or_empty(raw));
+    utf8_repair(text);
+    if (strcmp(str_or_empty(*member), text) == 0)
         return;
     status_changed(u);
     if (str_set(member, text) < 0)

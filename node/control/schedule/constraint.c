@@ -47,9 +47,8 @@ int constraint_parse(const char *text, struct constraint *out, struct fault *err
             return 0;
     }
     if (err != NULL)
-        (void)snprintf(err->text, sizeof(err->text),
-                       "invalid placement constraint '%.100s': expected node.<key> ==|!= value",
-                       text);
+        fault_set(err, ERR_INVALID,
+                  "invalid placement constraint '%.100s': expected node.<key> ==|!= value", text);
     return ERR_INVALID;
 }
 

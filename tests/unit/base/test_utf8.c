@@ -1,4 +1,6 @@
 /* UTF-8, compared with a decoder that computes and checks the code point. */
+#include "base/err.h"
+#include "base/fault.h"
 #include "base/utf8.h"
 
 #include "tests/support/unit.h"
@@ -53,11 +55,26 @@ TEST(test_whole_texts)
     assert_int_equal(utf8_sequence_len(slice_of(NULL, 0)), 0);
 }
 
+TEST(test_a_fault_that_is_cut_within_a_character_is_valid)
+{
+    struct fault f;
+    int room = (int)sizeof(f.text) - 2;
+
+    fault_set(&f, 0, "%*s\xc3\xa9", room, "");
+    assert_string_equal(f.text + room, "?");
+    fault_system(&f, ERR_INVALID, "%.1s", "\xc3\xa9");
+    assert_true(utf8_is_valid(slice_of_str(f.text)));
+    fault_set(&f, 0, "\xc3\xa9\xc3\xa9");
+    fault_prefix(&f, 0, "%*s", room - 4, "");
+    assert_string_equal(f.text + room - 4, ": \xc3\xa9?");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_start_of_three_bytes_matches_the_slow_decoder),
         cmocka_unit_test(test_whole_texts),
+        cmocka_unit_test(test_a_fault_that_is_cut_within_a_character_is_valid),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

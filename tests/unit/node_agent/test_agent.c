@@ -275,6 +275,23 @@ TEST(test_an_image_that_is_nowhere_rejects_the_task)
     bench_close(&b);
 }
 
+/* A report that cannot be encoded would hold back those of all other tasks, for good. */
+TEST(test_an_error_that_is_not_utf8_can_be_reported)
+{
+    struct bench b;
+
+    open_with_task(&b, TASK_RUNNING);
+    bench_turn(&b);
+    agent_result(b.agent,
+                 &(struct agent_result){ .token = b.seen[0].token,
+                                         .err = ERR_NOT_FOUND,
+                                         .message = "\xff, whole \xc3\xa9, cut \xe2\x82" },
+                 b.now, b.wall);
+    bench_turn_later(&b);
+    assert_string_equal(bench_status(&b, 1)->err, "?, whole \xc3\xa9, cut ??");
+    bench_close(&b);
+}
+
 /* A secret that has not arrived, a registry that is away: it may pass, but not for ever. */
 TEST(test_what_may_pass_is_tried_again_with_pauses)
 {
@@ -627,6 +644,7 @@ int main(void)
         cmocka_unit_test(test_what_is_shut_down_has_not_failed),
         cmocka_unit_test(test_an_unwanted_pull_is_cancelled),
         cmocka_unit_test(test_an_image_that_is_nowhere_rejects_the_task),
+        cmocka_unit_test(test_an_error_that_is_not_utf8_can_be_reported),
         cmocka_unit_test(test_what_may_pass_is_tried_again_with_pauses),
         cmocka_unit_test(test_what_is_tried_again_says_why),
         cmocka_unit_test(test_a_container_that_does_not_start_has_failed),

@@ -1,4 +1,8 @@
 /* Placement constraints. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
 #include "node/control/schedule/constraint.h"
 #include "tests/support/unit.h"
 
@@ -32,9 +36,21 @@ TEST(test_node_ip_matches_an_address_or_a_subnet_of_either_family)
     assert_false(holds("node.ip==0.0.0.0/0", "[fd00::a]"));
 }
 
+TEST(test_the_refusal_of_a_long_constraint_is_valid_text)
+{
+    struct constraint c;
+    struct fault why;
+    char text[128];
+
+    (void)snprintf(text, sizeof(text), "%99s\xc3\xa9", "");
+    assert_int_equal(constraint_parse(text, &c, &why), ERR_INVALID);
+    assert_non_null(strstr(why.text, "?': expected"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_refusal_of_a_long_constraint_is_valid_text),
         cmocka_unit_test(test_node_ip_matches_an_address_or_a_subnet_of_either_family),
     };
 

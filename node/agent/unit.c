@@ -210,7 +210,7 @@ static void operation_failed(struct unit *u, const struct agent_result *r, mono_
         u->operation == AGENT_IMAGE_ENSURE || u->operation == AGENT_SANDBOX_CREATE ||
         u->operation == AGENT_CONTAINER_CREATE || u->operation == AGENT_CONTAINER_START;
 
-    if (u->stopping)
+    if (u->stopping && towards_running)
         return; /* a cancelled pull: what it was for is not wanted any more */
     u->attempts++;
     if (towards_running) {

@@ -1,4 +1,5 @@
 /* What an agent does about its assignment, and what it says of it. */
+#include <errno.h>
 #include <stdlib.h>
 
 #include "base/err.h"
@@ -231,6 +232,31 @@ TEST(test_what_is_shut_down_has_not_failed)
     bench_answer(&b, 0, ERR_NOT_FOUND); /* somebody else removed it: as good */
     bench_turn(&b);
     assert_int_equal(b.count, 0);
+    bench_close(&b);
+}
+
+TEST(test_a_failed_stop_or_removal_is_tried_again_after_a_pause)
+{
+    static const enum agent_operation_kind steps[] = { AGENT_CONTAINER_STOP, AGENT_CONTAINER_REMOVE,
+                                                       AGENT_SANDBOX_DESTROY };
+    struct assign f = { 0 };
+    struct bench b;
+
+    bench_open(&b);
+    bench_start_task(&b, 1);
+    frame_gone(&f, "task", 1);
+    assert_int_equal(bench_assign(&b, &f), 0);
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        bench_turn(&b);
+        bench_answer(&b, 0, -EROFS);
+        bench_turn(&b);
+        assert_int_equal(b.count, 0);
+        b.now = b.deadline;
+        bench_turn(&b);
+        assert_int_equal(b.count, 1);
+        assert_int_equal(b.seen[0].kind, steps[i]);
+        bench_answer(&b, 0, 0);
+    }
     bench_close(&b);
 }
 
@@ -642,6 +668,7 @@ int main(void)
         cmocka_unit_test(test_a_task_stops_after_its_host_has_stopped_routing_to_it),
         cmocka_unit_test(test_a_task_stops_in_the_end_when_the_routing_cannot_be_changed),
         cmocka_unit_test(test_what_is_shut_down_has_not_failed),
+        cmocka_unit_test(test_a_failed_stop_or_removal_is_tried_again_after_a_pause),
         cmocka_unit_test(test_an_unwanted_pull_is_cancelled),
         cmocka_unit_test(test_an_image_that_is_nowhere_rejects_the_task),
         cmocka_unit_test(test_an_error_that_is_not_utf8_can_be_reported),

@@ -48,6 +48,7 @@ static const struct port *clashing_port(const struct task *a, const struct task 
         for (size_t j = 0; j < b->ports.count; j++)
             if (a->ports.items[i].publish_mode == PUBLISH_HOST &&
                 b->ports.items[j].publish_mode == PUBLISH_HOST &&
+                a->ports.items[i].published_port != 0 && /* else the node chooses a free one */
                 a->ports.items[i].published_port == b->ports.items[j].published_port &&
                 a->ports.items[i].protocol == b->ports.items[j].protocol)
                 return &a->ports.items[i];

@@ -75,25 +75,8 @@ static int create(struct invocation *in, const char *kind)
 
 static int await_service(struct invocation *in, const char *name)
 {
-    json_t *service = get_json(in, "/services/%s", name);
-    int result = EXIT_ERROR;
-
     (void)printf("updating service %s\n", name);
-    if (service != NULL)
-        result = service_progress_wait(in, text_at(service, "ID"));
-    json_decref(service);
-    service = result == EXIT_OK ? get_json(in, "/services/%s", name) : NULL;
-    if (service == NULL)
-        return EXIT_ERROR;
-    if (strcmp(text_at(service, "UpdateStatus.State"), "paused") == 0 ||
-        strstr(text_at(service, "UpdateStatus.State"), "rollback") != NULL) {
-        (void)fprintf(stderr,
-                      "shoal: service %s failed with the new version; see `shoal service why %s`\n",
-                      name, name);
-        result = EXIT_ERROR;
-    }
-    json_decref(service);
-    return result;
+    return service_progress_wait(in, name, 0);
 }
 
 static int update(struct invocation *in, const char *kind)

@@ -10,6 +10,7 @@
 #include "node/cli/client/service_progress.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
+#include "node/cli/service_history.h"
 #include "node/cli/service_listing.h"
 #include "node/cli/service_why.h"
 #include "node/cli/spec/service.h"
@@ -25,6 +26,16 @@ static const struct option_def wait_options[] = {
       .letter = 'd',
       .kind = OPTION_FLAG,
       .help = "return before the service has converged" },
+    OPTIONS_END,
+};
+static const struct option_def rollback_options[] = {
+    { .name = "detach",
+      .letter = 'd',
+      .kind = OPTION_FLAG,
+      .help = "return before the service has converged" },
+    { .name = "to",
+      .placeholder = "REVISION",
+      .help = "a revision that `service history` lists (default: the previous spec)" },
     OPTIONS_END,
 };
 
@@ -91,33 +102,57 @@ static int run_create(struct invocation *in)
         print_warnings(answer);
         (void)puts(text_at(answer, "ID"));
         if (!args_flag(&in->args, "detach"))
-            result = service_progress_wait(in, text_at(answer, "ID"));
+            result = service_progress_wait(in, text_at(answer, "ID"), 1);
     }
     return result;
 }
 
-static int put_service(struct invocation *in, json_t *service, const char *query)
+/* `query` continues "?version=N". */
+static int change(struct invocation *in, const json_t *service, const json_t *body,
+                  const char *action, const char *query)
 {
     json_auto_t *answer = NULL;
     int status =
-        call(in, "POST", at(service, "Spec"), &answer, "/services/%s/update?version=%lld%s",
-             text_at(service, "ID"), (long long)number_at(service, "Version.Index"), query);
+        call(in, "POST", body, &answer, "/services/%s/%s?version=%lld%s", text_at(service, "ID"),
+             action, (long long)number_at(service, "Version.Index"), query);
 
     print_warnings(answer);
     if (exit_of(status) != EXIT_OK)
         return EXIT_ERROR;
     (void)puts(text_at(service, "Spec.Name"));
-    return args_flag(&in->args, "detach") ? EXIT_OK
-                                          : service_progress_wait(in, text_at(service, "ID"));
+    if (args_flag(&in->args, "detach"))
+        return EXIT_OK;
+    return service_progress_wait(in, text_at(service, "ID"), number_at(answer, "Revision"));
+}
+
+static int put_service(struct invocation *in, const json_t *service, const char *query)
+{
+    return change(in, service, at(service, "Spec"), "update", query);
+}
+
+static int roll_back(struct invocation *in, const char *to)
+{
+    json_auto_t *service = NULL;
+    int64_t revision = 0;
+    char query[40];
+
+    if (to != NULL && !parse_int(to, 1, INT64_MAX, &revision)) {
+        (void)fprintf(stderr, "shoal: --to %s: must be a revision of `shoal service history`\n",
+                      to);
+        return EXIT_USAGE;
+    }
+    service = service_get(in, in->args.positional[0]);
+    if (service == NULL)
+        return EXIT_ERROR;
+    if (to == NULL)
+        return put_service(in, service, "&rollback=previous");
+    (void)snprintf(query, sizeof(query), "&revision=%lld", (long long)revision);
+    return change(in, service, NULL, "rollback", query);
 }
 
 static int run_rollback(struct invocation *in)
 {
-    json_auto_t *service = service_get(in, in->args.positional[0]);
-
-    if (service == NULL)
-        return EXIT_ERROR;
-    return put_service(in, service, "&rollback=previous");
+    return roll_back(in, args_text(&in->args, "to", NULL));
 }
 
 static int rollback_alone(struct invocation *in)
@@ -132,7 +167,7 @@ static int rollback_alone(struct invocation *in)
             return EXIT_USAGE;
         }
     }
-    return run_rollback(in);
+    return roll_back(in, NULL);
 }
 
 static int run_update(struct invocation *in)
@@ -265,10 +300,17 @@ const struct command service_commands[] = {
     { .name = "service rollback",
       .usage = "SERVICE",
       .help = "revert a service to its previous configuration",
-      .options = wait_options,
+      .options = rollback_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_rollback },
+    { .name = "service history",
+      .usage = "SERVICE",
+      .help = "list the last changes of a service, and how they ended",
+      .options = list_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = service_history_run },
     { .name = "service logs",
       .usage = "SERVICE",
       .help = "show the logs of a service's tasks",

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/cli/output/printable.h"
+#include "node/object/revision.h"
 
 static void add_reason(struct listing *t, const char *place, const json_t *reason)
 {
@@ -39,10 +40,17 @@ static void print_table(const json_t *why)
     const char *name = text_at(why, "Name");
     long long left_out = (long long)number_at(why, "PlacesLeftOut");
     struct listing t;
+    int verdict;
 
     (void)printf("%s: ", name);
     printable_put(text_at(why, "Message"), stdout);
     (void)putchar('\n');
+    if (enum_parse(&verdict_state_names, text_at(why, "Verdict"), &verdict) == 0 &&
+        verdict != VERDICT_DONE && verdict != VERDICT_IN_PROGRESS) {
+        (void)printf("its last change %s: ", verdict_phrase((enum verdict_state)verdict));
+        printable_put(text_at(why, "VerdictReason"), stdout);
+        (void)putchar('\n');
+    }
     if (json_array_size(reasons) + json_array_size(places) == 0)
         return;
     listing_init(&t, titles);

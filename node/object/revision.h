@@ -19,6 +19,9 @@
     E(VERDICT_REPLACED, 6, "replaced") /* by another change, before it had ended */
 FIELDS_ENUM(verdict_state, VERDICT_STATE_LIST);
 
+/* Continues "the change .."; static. */
+const char *verdict_phrase(enum verdict_state state);
+
 #define REVISION_CAUSE_LIST(E)                                                 \
     E(REVISION_UNKNOWN, 0, "unknown") /* made by a manager without history */  \
     E(REVISION_CREATE, 1, "create")                                            \

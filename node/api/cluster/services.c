@@ -169,7 +169,9 @@ void handle_service_update(struct request *r)
             rc = admit_service_update(&a, &s->id, version, &spec);
         fields_deinit(&service_spec_type, &spec);
     }
-    request_commit(r, rc, MHD_HTTP_OK, json_pack("{s:o}", "Warnings", request_warnings(r)));
+    request_commit(r, rc, MHD_HTTP_OK,
+                   json_pack("{s:o,s:I}", "Warnings", request_warnings(r), "Revision",
+                             (json_int_t)s->spec_version + 1));
 }
 
 void handle_service_remove(struct request *r)

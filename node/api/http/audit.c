@@ -91,6 +91,11 @@ int audit_begin(struct request *r)
     return 0;
 }
 
+const char *audit_user(const struct request *r)
+{
+    return r->audit == NULL ? NULL : r->audit->user;
+}
+
 /* As in a URL, so that it stays one word of the line and cannot pass for a field. */
 static void encode_argument(const char *text, char *out, size_t cap)
 {

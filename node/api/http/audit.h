@@ -13,6 +13,9 @@ struct request;
 /* Notes the client and writes the first line. Call when the route is known.  -ENOMEM */
 NODISCARD int audit_begin(struct request *r);
 
+/* As in the log; borrowed until audit_end(). NULL: the request is not audited. */
+const char *audit_user(const struct request *r);
+
 /* Writes the second line, unless that is done. Status 0: the request got no answer. */
 void audit_end(struct request *r);
 

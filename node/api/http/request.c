@@ -478,6 +478,7 @@ void request_admit(struct request *r, struct admit *a)
     fields_deinit(&transaction_type, &r->txn);
     r->err.text[0] = '\0';
     r->api->cfg.backend.admit(r->api->cfg.backend.ctx, a, &r->txn, &r->err);
+    a->author = audit_user(r);
 }
 
 /* A change that lost a race against another is decided again: the handler answers then,

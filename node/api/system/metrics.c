@@ -10,11 +10,13 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "base/version.h"
 #include "node/api/http/server.h"
 #include "node/api/system/health.h"
+#include "node/control/tasks/verdict.h"
 
 #define METRICS_LEN_MAX (16 * MIB)
 
@@ -168,6 +170,22 @@ static void print_services(struct metrics *m, const struct store *s)
     }
 }
 
+static void print_verdicts(struct metrics *m, const struct store *s)
+{
+    wall_ns now = clock_wall();
+    struct change_verdict v;
+    struct store_iter it;
+
+    describe(m, "shoal_service_change", "gauge", "1 for the verdict of a service's last change.");
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+        if (service->pending_delete || verdict_read(s, now, service, 0, &v) < 0)
+            continue;
+        PRINT(m, "%s{service=", "shoal_service_change");
+        quote(m, service->spec.name);
+        PRINT(m, ",verdict=\"%s\"} 1\n", enum_text(&verdict_state_names, (int)v.state));
+    }
+}
+
 static void print_findings(struct metrics *m, const struct cluster_health *health)
 {
     uint64_t count[SEVERITY_ERROR + 1] = { 0 };
@@ -194,6 +212,7 @@ static void print_cluster(struct metrics *m, const struct store *s,
     gauge(m, "shoal_tasks", "Tasks that the managers store, also stopped ones.",
           store_count(s, OBJECT_TASK));
     print_services(m, s);
+    print_verdicts(m, s);
 }
 
 static void print_backups(struct metrics *m, const struct store *s)

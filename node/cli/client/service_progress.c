@@ -7,10 +7,13 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "node/cli/output/printable.h"
 #include "node/cli/output/progress_display.h"
+#include "node/object/revision.h"
 
 #define WAIT_POLL_NS 200000000L
 #define QUIET_NS     NS_PER_S /* a shorter wait needs no explanation */
+#define MISSES_MAX   25       /* an election takes less; the API waits for it, too */
 #define REASONS_MAX  8        /* lines; `service why` has all */
 
 static bool is(const json_t *object, const char *path, const char *text)
@@ -153,10 +156,37 @@ static void discount(const json_t *service, const json_t *outdated, struct servi
     p->is_over = p->is_over && running == 0;
 }
 
-/* False: the error was printed. */
-static bool fetch_progress(struct invocation *in, const char *id, struct service_progress *out)
+/* --- The wait */
+
+struct wait {
+    struct invocation *in;
+    const char *id;
+    json_int_t revision; /* 0: the first that a manager names */
+    bool has_verdicts;   /* false: the manager is of 0.2.0 or earlier */
+    unsigned misses;     /* answers in a row that said there is no leader */
+    struct service_progress progress;
+    enum verdict_state state;
+    char reason[VERDICT_REASON_LEN_MAX + 1];
+};
+
+/* What an older manager's UpdateStatus amounts to. Only an automatic rollback leaves no previous spec. */
+static enum verdict_state state_without_verdict(const json_t *service, bool is_over)
 {
-    json_auto_t *service = get_json(in, "/services/%s", id), *outdated = NULL, *tasks = NULL;
+    if (is(service, "UpdateStatus.State", "paused"))
+        return VERDICT_PAUSED;
+    if (is(service, "UpdateStatus.State", "rollback_paused"))
+        return VERDICT_FAILED;
+    if (is(service, "UpdateStatus.State", "rollback_completed") &&
+        at(service, "PreviousSpec") == NULL)
+        return VERDICT_ROLLED_BACK;
+    return is_over ? VERDICT_DONE : VERDICT_IN_PROGRESS;
+}
+
+/* False: the error was printed. */
+static bool fetch_progress(struct wait *w)
+{
+    struct invocation *in = w->in;
+    json_auto_t *service = get_json(in, "/services/%s", w->id), *outdated = NULL, *tasks = NULL;
     bool fetched;
 
     if (service == NULL)
@@ -164,41 +194,105 @@ static bool fetch_progress(struct invocation *in, const char *id, struct service
     outdated = !is_job(service) && is(service, "UpdateStatus.State", "")
                    ? fetch_outdated(in, service)
                    : json_array();
-    tasks = outdated != NULL ? fetch_tasks(in, id, "") : NULL;
+    tasks = outdated != NULL ? fetch_tasks(in, w->id, "") : NULL;
     fetched = tasks != NULL;
-    *out = service_progress_of(service, tasks);
-    discount(service, outdated, out);
+    w->progress = service_progress_of(service, tasks);
+    discount(service, outdated, &w->progress);
+    w->state = state_without_verdict(service, w->progress.is_over);
+    (void)snprintf(w->reason, sizeof(w->reason), "%s", text_at(service, "UpdateStatus.Message"));
     return fetched;
 }
 
-int service_progress_wait(struct invocation *in, const char *id)
+/* False: the error was printed. */
+static bool fetch_verdict(struct wait *w)
+{
+    json_auto_t *v = NULL;
+    char path[160], query[32] = "", why[512];
+    int status, state;
+
+    if (w->revision != 0)
+        (void)snprintf(query, sizeof(query), "?revision=%lld", (long long)w->revision);
+    (void)snprintf(path, sizeof(path), "/services/%s/verdict%s", w->id, query);
+    status = client_try(w->in->client, "GET", path, NULL, &v, why, sizeof(why));
+    if (status == 503 && ++w->misses < MISSES_MAX)
+        return true;
+    if (status != 200 && status != 404) {
+        if (status > 0)
+            (void)fprintf(stderr, "shoal: %s\n", why);
+        return false;
+    }
+    if (enum_parse(&verdict_state_names, text_at(v, "State"), &state) < 0 ||
+        at(v, "State") == NULL) {
+        w->has_verdicts = false;
+        return fetch_progress(w); /* which says so if it is the service that is missing */
+    }
+    w->misses = 0;
+    w->state = (enum verdict_state)state;
+    w->revision = number_at(v, "Revision");
+    w->progress.done = (size_t)number_at(v, "Done");
+    w->progress.wanted = (size_t)number_at(v, "Wanted");
+    (void)snprintf(w->reason, sizeof(w->reason), "%s", text_at(v, "Reason"));
+    return true;
+}
+
+static void show(const struct wait *w, struct progress_display *display, mono_ns start)
+{
+    const struct service_progress *p = &w->progress;
+    mono_ns now = uv_hrtime();
+    bool explains = w->state == VERDICT_IN_PROGRESS && w->misses == 0 && now >= start + QUIET_NS;
+    json_auto_t *why = explains ? get_json(w->in, "/services/%s/why", w->id) : NULL;
+    json_auto_t *reasons = service_progress_reasons(why);
+    char headline[96];
+
+    if (p->next_run[0] != '\0')
+        (void)snprintf(headline, sizeof(headline), "next scheduled run: %.19sZ", p->next_run);
+    else
+        (void)snprintf(headline, sizeof(headline), "%zu of %zu tasks %s", p->done, p->wanted,
+                       p->reached);
+    display->columns = terminal_columns();
+    progress_display_show(display, headline, reasons, now);
+}
+
+static int report(const struct wait *w, const char *name)
+{
+    FILE *out = w->state == VERDICT_ON_HOLD ? stdout : stderr;
+
+    if (w->state == VERDICT_DONE)
+        return EXIT_OK;
+    (void)fflush(stdout); /* the progress comes first */
+    (void)fprintf(out, "%sservice %s: the change %s: ", out == stderr ? "shoal: " : "", name,
+                  verdict_phrase(w->state));
+    printable_put(w->reason, out);
+    if (w->state == VERDICT_ON_HOLD)
+        (void)fprintf(out, "; run `shoal service promote %s` or `shoal service rollback %s`\n",
+                      name, name);
+    else
+        (void)fprintf(out, "; see `shoal service why %s`\n", name);
+    return w->state == VERDICT_ON_HOLD ? EXIT_OK : EXIT_ERROR;
+}
+
+int service_progress_wait(struct invocation *in, const char *name, json_int_t revision)
 {
     const struct timespec pause = { .tv_nsec = WAIT_POLL_NS };
     struct progress_display display = { .out = stdout };
-    struct service_progress p;
+    json_auto_t *service = get_json(in, "/services/%s", in_url(in, name).text);
+    struct wait w = { .in = in,
+                      .id = text_at(service, "ID"),
+                      .revision = revision,
+                      .has_verdicts = true,
+                      .progress = service_progress_of(service, NULL) };
     mono_ns start = uv_hrtime();
-    int result = EXIT_ERROR;
 
-    while (fetch_progress(in, id, &p)) {
-        mono_ns now = uv_hrtime();
-        json_auto_t *why =
-            p.is_over || now < start + QUIET_NS ? NULL : get_json(in, "/services/%s/why", id);
-        json_auto_t *reasons = service_progress_reasons(why);
-        char headline[96];
-
-        if (p.next_run[0] != '\0')
-            (void)snprintf(headline, sizeof(headline), "next scheduled run: %.19sZ", p.next_run);
-        else
-            (void)snprintf(headline, sizeof(headline), "%zu of %zu tasks %s", p.done, p.wanted,
-                           p.reached);
-        display.columns = terminal_columns();
-        progress_display_show(&display, headline, reasons, now);
-        if (p.is_over) {
-            result = EXIT_OK;
-            break;
+    if (service == NULL)
+        return EXIT_ERROR;
+    while (w.has_verdicts ? fetch_verdict(&w) : fetch_progress(&w)) {
+        show(&w, &display, start);
+        if (w.state != VERDICT_IN_PROGRESS) {
+            progress_display_deinit(&display);
+            return report(&w, text_at(service, "Spec.Name"));
         }
         (void)nanosleep(&pause, NULL); /* a signal ends the program */
     }
     progress_display_deinit(&display);
-    return result;
+    return EXIT_ERROR;
 }

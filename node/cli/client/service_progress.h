@@ -1,10 +1,10 @@
-/* node/cli/client/service_progress.h - Waiting until a service has converged or a job has completed. */
+/* node/cli/client/service_progress.h - Waiting for the verdict of a change of a service. */
 #ifndef NODE_CLI_CLIENT_SERVICE_PROGRESS_H
 #define NODE_CLI_CLIENT_SERVICE_PROGRESS_H
 
 #include "node/cli/client/calls.h"
 
-/* Progress of the current spec. Pure. */
+/* Progress of the current spec, for managers without verdicts. Pure. */
 struct service_progress {
     size_t done, wanted;
     const char *reached; /* "running", of jobs "completed" */
@@ -17,7 +17,7 @@ struct service_progress service_progress_of(const json_t *service, const json_t 
  * takes them. Pure; returns owned. */
 json_t *service_progress_reasons(const json_t *why);
 
-/* Waits until then and prints the progress. Returns the exit status. */
-int service_progress_wait(struct invocation *in, const char *id);
+/* Prints the progress and the verdict of that revision; 0: of the present one. Returns the exit status. */
+int service_progress_wait(struct invocation *in, const char *name, json_int_t revision);
 
 #endif /* NODE_CLI_CLIENT_SERVICE_PROGRESS_H */

@@ -10,6 +10,7 @@
 #define NODE_CONTROL_EXPLAIN_EXPLAIN_H
 
 #include "node/object/common.h"
+#include "node/object/revision.h"
 #include "node/object/task.h"
 #include "node/store/store.h"
 
@@ -110,7 +111,9 @@ FIELDS_STRUCT(why_reason, WHY_REASON_FIELDS);
     X(S, 4, STR, ANY, message, "Message", ALWAYS)                                                  \
     X(S, 5, LIST, OF(why_reason, OBJECT_LIST_MAX), reasons, "Reasons", ALWAYS) /* the service's */ \
     X(S, 6, LIST, OF(why_reason, WHY_SLOTS_MAX), slots, "Places", ALWAYS)                          \
-    X(S, 7, U64, ANY, slots_left_out, "PlacesLeftOut", OPTIONAL)
+    X(S, 7, U64, ANY, slots_left_out, "PlacesLeftOut", OPTIONAL)                                   \
+    X(S, 8, ENUM, verdict_state, verdict, "Verdict", ALWAYS) /* of its last change */              \
+    X(S, 9, STR, ANY, verdict_reason, "VerdictReason", OPTIONAL)
 FIELDS_STRUCT(service_why, SERVICE_WHY_FIELDS);
 
 /* The caller owns *out (service_why_type).  ERR_NOT_FOUND, -ENOMEM */

@@ -253,6 +253,20 @@ static void check_moves(struct checkup *c, const struct service_why *why)
                    "service %s: %s", why->name, why->reasons.items[i].message);
 }
 
+static void check_change(struct checkup *c, const struct service_why *why)
+{
+    bool needs_help = why->verdict == VERDICT_PAUSED || why->verdict == VERDICT_FAILED;
+
+    if (why->verdict == VERDICT_IN_PROGRESS || why->verdict == VERDICT_DONE)
+        return;
+    report(c, FINDING_CHANGE, needs_help ? SEVERITY_WARNING : SEVERITY_NOTE, &why->service_id,
+           why->verdict == VERDICT_ON_HOLD
+               ? "run `shoal service promote` or `shoal service rollback`"
+               : "mend the cause and update the service; `shoal service history` lists its changes",
+           "service %s: its last change %s: %s", why->name, verdict_phrase(why->verdict),
+           why->verdict_reason);
+}
+
 static void check_service(struct checkup *c, const struct service *s)
 {
     struct service_why why = { 0 };
@@ -273,6 +287,7 @@ static void check_service(struct checkup *c, const struct service *s)
                "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
                str_is_empty(first) ? "" : ": ", str_or_empty(first));
     }
+    check_change(c, &why);
     check_moves(c, &why);
     fields_deinit(&service_why_type, &why);
 }

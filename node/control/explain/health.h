@@ -21,6 +21,7 @@
     E(FINDING_VERSIONS_DIFFER, 6, "versions_differ")                                           \
     E(FINDING_DISK_FULL, 7, "disk_full")                                                       \
     E(FINDING_MOVE_BLOCKED, 17, "move_blocked") /* a node does not become empty */             \
+    E(FINDING_CHANGE, 80, "service_change")     /* its verdict is not "done" */                \
     E(FINDING_SET_ASIDE, 14, "service_set_aside")                                              \
     E(FINDING_NOT_ACTIVE, 20, "not_active")                                                    \
     E(FINDING_NO_LEADER, 21, "no_leader")                                                      \

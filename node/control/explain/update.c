@@ -3,6 +3,7 @@
 
 #include "base/slice.h"
 #include "node/control/explain/impl.h"
+#include "node/control/tasks/verdict.h"
 
 /* The newest task that failed with the spec that was rolled back; counts them all. */
 static const struct task *failed_before(struct explainer *e, size_t *count)
@@ -105,7 +106,10 @@ static void explain_rolled_back(struct explainer *e)
 void explain_update(struct explainer *e, const struct slots *slots)
 {
     const struct update_status *u = e->s->update_status;
+    struct change_verdict v = service_verdict(&e->p, e->s);
 
+    e->out->verdict = v.state;
+    explain_text(e, &e->out->verdict_reason, "%s", v.reason);
     switch (u == NULL ? UPDATE_NONE : u->state) {
     case UPDATE_UPDATING:
         explain_running(e, slots, WHY_UPDATING);

@@ -1,4 +1,4 @@
-"""A manager whose leader is slow to begin an update: service_wait.py SHOAL DIRECTORY"""
+"""A manager without verdicts, whose leader is slow to begin an update: service_wait.py SHOAL DIRECTORY"""
 import json
 import socketserver
 import subprocess
@@ -28,6 +28,8 @@ class Manager(BaseHTTPRequestHandler):
         elif url.path == "/services/web":
             spec = {"Name": "web", "Mode": self.server.mode, "TaskTemplate": {"ContainerSpec": {"Image": "web:1"}}}
             self.answer({"ID": "web", "Spec": spec, "UpdateStatus": {"State": states.pop(0)}})
+        elif url.path == "/services/web/verdict":
+            self.wfile.write(b"HTTP/1.0 404 Not Found\r\n\r\n")
         else:
             self.answer({})
 
@@ -35,8 +37,14 @@ class Manager(BaseHTTPRequestHandler):
 server = socketserver.UnixStreamServer(sys.argv[2] + "/api.sock", Manager)
 threading.Thread(target=server.serve_forever, daemon=True).start()
 for mode in {"Replicated": {"Replicas": 1}}, {"Global": {}}:
-    server.mode, server.states = mode, ["", "", "", "updating", "completed"]
+    server.mode, server.states = mode, ["", "", "", "", "updating", "completed"]
     subprocess.run([sys.argv[1], "--socket", server.server_address, "service", "update", "--force", "web"],
                    check=True, timeout=60)
     if server.states:
         sys.exit("FAILED: %s: it returned before the states %s" % (mode, server.states))
+for end in "paused", "rollback_paused", "rollback_completed":
+    server.states = ["", "", "updating", end]
+    ran = subprocess.run([sys.argv[1], "--socket", server.server_address, "service", "update", "--force", "web"],
+                         stderr=subprocess.PIPE, text=True, timeout=60)
+    if ran.returncode != 1 or "service web: the change" not in ran.stderr:
+        sys.exit("FAILED: %s: exit status %d: %s" % (end, ran.returncode, ran.stderr))

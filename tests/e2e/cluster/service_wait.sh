@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `shoal service update` does not take the previous tasks for the result of an update that has not begun.
+# `shoal service update` waits for the verdict of its change, and exits by it; also with an older manager.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -12,7 +12,21 @@ cluster_up 1
 cluster_join
 make_image
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
-expect_exit 0 shoal 1 service create --name web --mode global web:1 sleep 1d
+expect_exit 0 shoal 1 service create --name web --mode global --update-monitor 1ms --stop-signal KILL web:1 sleep 1d
 expect_running 1 web 1
 expect_exit 0 shoal 1 node update --availability pause h1
 expect_exit 0 timeout 60 "$SHOAL" --socket "$WORK/1/run/shoal.sock" service update --force web
+expect_exit 0 shoal 1 node update --availability active h1
+
+say "-- an update that fails says so, also when it is repeated"
+expect_exit 0 shoal 1 service create --name app --update-monitor 1ms --restart-delay 100ms --stop-signal KILL web:1 sleep 1d
+expect_error 'the change is paused' shoal 1 service update --entrypoint /missing app
+expect_error 'the change has failed' shoal 1 service update --entrypoint /missing app
+shoal 1 service why app | grep -q '^its last change has failed' || fail "why names no verdict"
+expect_error 'must be a number from 1 to 3' shoal 1 service rollback --to 4 app
+expect_exit 0 shoal 1 service rollback --to 1 app
+expect_error 'the change was rolled back' shoal 1 service update --update-failure-action rollback --entrypoint /missing app
+history=$(shoal 1 service history --format json app | jq -rs 'map("\(.CAUSE // .Cause):\(.OUTCOME // .Outcome)") | join(" ")')
+[ "$history" = "create:done update:paused update:failed rollback:done update:rolled_back automatic_rollback:done" ] ||
+    fail "history: $history"
+shoal 1 service history app | grep -q '^1 .* uid:0' || fail "the history names no author"

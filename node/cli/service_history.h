@@ -1,0 +1,9 @@
+/* node/cli/service_history.h - `shoal service history`. */
+#ifndef NODE_CLI_SERVICE_HISTORY_H
+#define NODE_CLI_SERVICE_HISTORY_H
+
+#include "node/cli/client/calls.h"
+
+int service_history_run(struct invocation *in);
+
+#endif /* NODE_CLI_SERVICE_HISTORY_H */

@@ -29,6 +29,8 @@ struct receiver {
     struct archive_entry *entry;
     struct buf dir_times; /* of { struct timespec, path with NUL } */
     char temporary[32];
+    bool is_at_end; /* of the input */
+    bool has_ended; /* right after the contents of a file */
     uint8_t block[64 * KIB];
 };
 
@@ -41,10 +43,12 @@ struct place {
 static la_ssize_t on_input(struct archive *tar, void *arg, const void **out)
 {
     struct receiver *r = arg;
+    la_ssize_t n = channel_receive(r->from, r->block, sizeof(r->block));
 
     (void)tar;
     *out = r->block;
-    return channel_receive(r->from, r->block, sizeof(r->block));
+    r->is_at_end = n == 0;
+    return n;
 }
 
 static int input_fault(struct receiver *r)
@@ -162,7 +166,7 @@ static void set_dir_times(const struct receiver *r)
 static int write_contents(struct receiver *r, int fd)
 {
     const void *block;
-    la_int64_t offset;
+    la_int64_t offset, end = 0;
     size_t len;
     int got;
 
@@ -174,8 +178,11 @@ static int write_contents(struct receiver *r, int fd)
             rc = channel_check(r->from); /* little compressed input can be much output */
         if (rc < 0)
             return rc;
+        end = offset + (la_int64_t)len;
     }
-    if (got != ARCHIVE_EOF)
+    /* Go's reader does not need the last padding, so some clients do not send it. */
+    r->has_ended = got != ARCHIVE_EOF && r->is_at_end && end == archive_entry_size(r->entry);
+    if (got != ARCHIVE_EOF && !r->has_ended)
         return input_fault(r);
     return ftruncate(fd, archive_entry_size(r->entry)) < 0 ? -errno : 0; /* a hole at its end */
 }
@@ -323,7 +330,7 @@ static int put_entries(struct receiver *r)
     (void)archive_read_support_format_empty(r->tar);
     if (archive_read_open(r->tar, r, NULL, on_input, NULL) != ARCHIVE_OK)
         return input_fault(r);
-    while ((got = archive_read_next_header(r->tar, &r->entry)) != ARCHIVE_EOF) {
+    while (!r->has_ended && (got = archive_read_next_header(r->tar, &r->entry)) != ARCHIVE_EOF) {
         const char *name =
             got == ARCHIVE_OK || got == ARCHIVE_WARN ? archive_entry_pathname(r->entry) : NULL;
         int rc;

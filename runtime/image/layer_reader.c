@@ -40,12 +40,13 @@ static bool is_bomb(const struct layer_reader *r)
 la_ssize_t layer_reader_read(struct archive *a, void *arg, const void **out)
 {
     struct layer_reader *r = arg;
-    la_ssize_t n = archive_read_data(r->outer, r->plain, sizeof(r->plain));
+    la_ssize_t n = r->is_at_end ? 0 : archive_read_data(r->outer, r->plain, sizeof(r->plain));
 
     if (n < 0) {
         archive_set_error(a, EINVAL, "%s", archive_error_string(r->outer));
         return ARCHIVE_FATAL;
     }
+    r->is_at_end = n == 0;
     digest_update(&r->hash, slice_of(r->plain, (size_t)n));
     if (n > 0 && bytes_are_zero(r->plain, (size_t)n))
         r->zeros += (uint64_t)n;
@@ -62,6 +63,7 @@ la_ssize_t layer_reader_read(struct archive *a, void *arg, const void **out)
 int layer_reader_open(struct layer_reader *r)
 {
     struct archive_entry *entry;
+    int got;
 
     r->outer = archive_read_new();
     if (r->outer == NULL)
@@ -75,5 +77,7 @@ int layer_reader_open(struct layer_reader *r)
     (void)archive_read_support_format_empty(r->outer);
     if (archive_read_open(r->outer, r, NULL, read_packed, NULL) != ARCHIVE_OK)
         return ARCHIVE_FATAL;
-    return archive_read_next_header(r->outer, &entry);
+    got = archive_read_next_header(r->outer, &entry);
+    r->is_at_end = got == ARCHIVE_EOF;
+    return got;
 }

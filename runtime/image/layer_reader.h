@@ -16,6 +16,7 @@ struct layer_reader {
     uint64_t packed_read; /* bytes of `fd` */
     uint64_t zeros;       /* plain bytes in pieces that are all zero: they need no room on disk */
     int fd;
+    bool is_at_end;
     uint8_t packed[65536];
     uint8_t plain[65536];
 };

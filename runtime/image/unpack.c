@@ -80,7 +80,7 @@ static int read_entries(struct unpacker *p)
     struct archive_entry *entry;
     int got, rc = 0;
 
-    while (rc == 0) {
+    while (rc == 0 && !p->has_ended) {
         got = archive_read_next_header(p->tar, &entry);
         if (got == ARCHIVE_EOF)
             break;

@@ -101,11 +101,12 @@ static int make_dir(struct unpacker *p, struct archive_entry *entry, int dir, co
     return rc;
 }
 
-static int write_blocks(struct unpacker *p, int fd)
+static int write_blocks(struct unpacker *p, int fd, la_int64_t size)
 {
     const void *block;
     size_t len;
     la_int64_t offset;
+    uint64_t end = 0;
     int got;
 
     while ((got = archive_read_data_block(p->tar, &block, &len, &offset)) == ARCHIVE_OK) {
@@ -115,6 +116,7 @@ static int write_blocks(struct unpacker *p, int fd)
             return fault_set(p->f, ERR_TOO_LARGE, "the layer unpacks to more than %llu GiB",
                              (unsigned long long)(UNPACKED_BYTES_MAX / GIB));
         p->u->bytes += len;
+        end = (uint64_t)offset + len;
         if (p->u->cancel != NULL && atomic_load(p->u->cancel))
             return ERR_CLOSED;
         if (bytes_are_zero(from, len))
@@ -131,7 +133,9 @@ static int write_blocks(struct unpacker *p, int fd)
             len -= (size_t)n;
         }
     }
-    return got == ARCHIVE_EOF ? 0 : unpack_archive_fault(p, p->tar, "contents");
+    /* Docker's client leaves out the last padding, which Go's reader accepts. */
+    p->has_ended = got != ARCHIVE_EOF && p->r->is_at_end && end == (uint64_t)size;
+    return got == ARCHIVE_EOF || p->has_ended ? 0 : unpack_archive_fault(p, p->tar, "contents");
 }
 
 static int make_file(struct unpacker *p, struct archive_entry *entry, int dir, const char *base)
@@ -142,7 +146,7 @@ static int make_file(struct unpacker *p, struct archive_entry *entry, int dir, c
 
     if (fd < 0)
         return -errno;
-    rc = write_blocks(p, fd);
+    rc = write_blocks(p, fd, size);
     /* A sparse file may end in a hole. */
     if (rc == 0 && size > 0 && ((uint64_t)size > UNPACKED_BYTES_MAX || ftruncate(fd, size) < 0))
         rc = ERR_TOO_LARGE;

@@ -20,6 +20,7 @@ struct unpacker {
     struct buf dir_times; /* of { struct timespec, path with NUL } */
     int parent_fd;        /* of the last entry, or -1 */
     char parent[PATH_MAX];
+    bool has_ended; /* right after the contents of a file */
 };
 
 /* unpack.c: "`what`: libarchive's message". */

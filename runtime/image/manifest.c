@@ -51,10 +51,18 @@ static bool is_layer_type(const char *type)
            strncmp(type, "application/vnd.docker.image.rootfs.diff.tar", 44) == 0;
 }
 
+static int refuse_schema(struct fault *f)
+{
+    return fault_set(f, ERR_UNSUPPORTED,
+                     "manifest: schemaVersion must be 2; push the image again with a current tool");
+}
+
 static int check_manifest(const struct manifest *m, struct fault *f)
 {
     int rc;
 
+    if (m->schema_version == 1) /* Docker loads those that have none */
+        return refuse_schema(f);
     if ((m->config != NULL) == (m->manifests.count > 0))
         return fault_set(f, ERR_MALFORMED,
                          "manifest: must have either a config (an image) or manifests (an index)");
@@ -98,9 +106,7 @@ int manifest_parse(struct slice text, struct manifest *out, struct fault *f)
     if (rc == -ENOMEM)
         return fault_system(f, rc, "manifest");
     if (rc < 0 && strstr(error.text, "schemaVersion") != NULL)
-        return fault_set(f, ERR_UNSUPPORTED,
-                         "manifest: schemaVersion must be 2; push the image again with a current "
-                         "tool");
+        return refuse_schema(f);
     if (rc < 0)
         return fault_set(f, ERR_MALFORMED, "manifest: %s", error.text);
     drop_sha512_entries(out);
@@ -145,10 +151,18 @@ static const struct {
     { "arm64", "arm", "v6" }, { "arm64", "arm", "v5" }, { "arm64", "arm", "" },
 };
 
+/* Old tools wrote the kernel's names. */
+static const char *architecture_of(const struct image_platform *p)
+{
+    const char *name = str_or_empty(p->architecture);
+
+    return strcmp(name, "x86_64") == 0 ? "amd64" : strcmp(name, "aarch64") == 0 ? "arm64" : name;
+}
+
 /* 0 is the best; -1: does not run on the host. */
 static int platform_rank(const struct image_platform *host, const struct image_platform *p)
 {
-    const char *architecture = str_or_empty(p->architecture), *variant = str_or_empty(p->variant);
+    const char *architecture = architecture_of(p), *variant = str_or_empty(p->variant);
 
     if (strcmp(str_or_empty(p->os), host->os) != 0)
         return -1;

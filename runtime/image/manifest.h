@@ -38,7 +38,7 @@ FIELDS_STRUCT(descriptor, DESCRIPTOR_FIELDS);
 
 /* An image manifest (config and layers) or an index (manifests); never both. */
 #define MANIFEST_FIELDS(X, S)                                                  \
-    X(S, 1, U32, RANGE(2, 2), schema_version, "schemaVersion", REQUIRED)       \
+    X(S, 1, U32, RANGE(0, 2), schema_version, "schemaVersion", ALWAYS)         \
     X(S, 2, STR, LEN(256), media_type, "mediaType", OPTIONAL)                  \
     X(S, 3, OPT, descriptor, config, "config", OPTIONAL)                       \
     X(S, 4, LIST, OF(descriptor, LAYER_COUNT_MAX), layers, "layers", OPTIONAL) \

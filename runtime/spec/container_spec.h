@@ -85,7 +85,7 @@ FIELDS_STRUCT(container_ulimit, CONTAINER_ULIMIT_FIELDS);
     X(S, 3, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)              \
     X(S, 4, DURATION, RANGE(0, INT64_MAX), start_period, "StartPeriod", OPTIONAL)     \
     X(S, 5, DURATION, RANGE(0, INT64_MAX), start_interval, "StartInterval", OPTIONAL) \
-    X(S, 6, U32, RANGE(0, 1000), retries, "Retries", OPTIONAL)
+    X(S, 6, U32, RANGE(0, UINT32_MAX), retries, "Retries", OPTIONAL)
 FIELDS_STRUCT(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
 
 /* 0 = no limit. */

@@ -117,30 +117,47 @@ static int put_blob(struct save_job *s, const char *digest_text)
     return rc;
 }
 
-/* The image's entry in both indexes. */
+/* The image's entry in manifest.json, which has one for all its names. Borrowed; NULL: no memory. */
+static json_t *saved_entry(struct save_job *s, const struct image *image, const struct manifest *m)
+{
+    struct path config = path_of("blobs/sha256/%s", digest_hex(&image->config_digest));
+    json_t *entry, *layers;
+    size_t i;
+
+    json_array_foreach (s->saved, i, entry) {
+        if (strcmp(json_string_value(json_object_get(entry, "Config")), config.text) == 0)
+            return entry;
+    }
+    entry = json_pack("{s:s, s:[], s:[]}", "Config", config.text, "RepoTags", "Layers");
+    if (json_array_append_new(s->saved, entry) < 0)
+        return NULL;
+    layers = json_object_get(entry, "Layers");
+    for (i = 0; i < m->layers.count; i++)
+        if (json_array_append_new(
+                layers, json_sprintf("blobs/sha256/%s", m->layers.items[i].digest + 7)) < 0)
+            return NULL;
+    return entry;
+}
+
+/* The image's entry in both indexes. `name` has a tag, or is NULL. */
 static int describe(struct save_job *s, const struct image *image, const struct manifest *m,
                     uint64_t manifest_size, const char *name)
 {
-    json_t *annotations = name == NULL ? json_object()
-                                       : json_pack("{s:s, s:s}", "io.containerd.image.name", name,
-                                                   "org.opencontainers.image.ref.name", name);
-    json_t *layers = json_array();
-    json_t *tags = name == NULL ? json_array() : json_pack("[s]", name);
+    json_t *annotations =
+        name == NULL ? json_object()
+                     : json_pack("{s:s, s:s}", "io.containerd.image.name", name,
+                                 "org.opencontainers.image.ref.name", strrchr(name, ':') + 1);
+    json_t *saved = saved_entry(s, image, m);
     int rc = json_array_append_new(s->index, json_pack("{s:s, s:s, s:I, s:o}", "mediaType",
                                                        str_or(m->media_type, MEDIA_OCI_MANIFEST),
                                                        "digest", image->manifest.text, "size",
                                                        (json_int_t)manifest_size, "annotations",
                                                        annotations));
 
-    for (size_t i = 0; rc == 0 && i < m->layers.count; i++)
-        rc = json_array_append_new(layers,
-                                   json_sprintf("blobs/sha256/%s", m->layers.items[i].digest + 7));
-    if (rc == 0)
-        rc = json_array_append_new(
-            s->saved, json_pack("{s:o, s:o, s:o}", "Config",
-                                json_sprintf("blobs/sha256/%s", digest_hex(&image->config_digest)),
-                                "RepoTags", tags, "Layers", layers));
-    return rc < 0 ? fault_system(&s->job.fault, -ENOMEM, "save") : 0;
+    if (rc == 0 && name != NULL)
+        rc = json_array_append_new(json_object_get(saved, "RepoTags"),
+                                   json_string(reference_familiar(name)));
+    return rc < 0 || saved == NULL ? fault_system(&s->job.fault, -ENOMEM, "save") : 0;
 }
 
 /* The name as it is in full, or NULL when the image was named by its id. */
@@ -151,7 +168,7 @@ static const char *full_name(const char *text, char out[REFERENCE_TEXT_MAX])
     size_t hex = strspn(text, "0123456789abcdef");
 
     if (strncmp(text, "sha256:", 7) == 0 || text[hex] == '\0' ||
-        reference_parse(text, &ref, &ignored) < 0 || ref.tag[0] == '\0')
+        reference_parse(text, &ref, &ignored) < 0 || ref.digest.text[0] != '\0')
         return NULL;
     reference_format(&ref, out);
     return out;
@@ -186,6 +203,35 @@ static int save_one(struct save_job *s, const char *text)
     return rc;
 }
 
+/* A name without a tag means all tags of the repository. */
+static int save_named(struct save_job *s, const char *text)
+{
+    char repository[REFERENCE_TEXT_MAX];
+    struct image_references refs;
+    struct reference ref;
+    struct fault ignored;
+    size_t found = 0;
+    int rc;
+
+    if (reference_untagged(text).len != strlen(text) || reference_parse(text, &ref, &ignored) < 0)
+        return save_one(s, text);
+    reference_format_repository(&ref, repository);
+    rc = image_references_copy(&s->job.rt->images, &refs);
+    if (rc < 0)
+        return fault_system(&s->job.fault, rc, "save");
+    for (size_t i = 0; rc == 0 && i < refs.names.count; i++) {
+        const char *name = refs.names.items[i].key;
+
+        if (strchr(name, '@') == NULL &&
+            slice_equal(reference_untagged(name), slice_of_str(repository))) {
+            found++;
+            rc = save_one(s, name);
+        }
+    }
+    fields_deinit(&image_references_type, &refs);
+    return found == 0 ? save_one(s, text) : rc; /* an id, or nothing */
+}
+
 static int put_json(struct save_job *s, const char *name, const json_t *json)
 {
     char *text = json_dumps(json, JSON_COMPACT);
@@ -201,7 +247,7 @@ static int save_all(struct save_job *s)
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < s->names.count; i++)
-        rc = save_one(s, s->names.items[i]);
+        rc = save_named(s, s->names.items[i]);
     if (rc == 0)
         rc = put_text(s, "oci-layout", "{\"imageLayoutVersion\":\"1.0.0\"}");
     if (rc == 0)

@@ -295,7 +295,7 @@ shoal_library(node_api_http DIR node/api/http
   LIBS PkgConfig::UV PkgConfig::MHD)
 shoal_library(node_api_images DIR node/api/images
   USES base base_sys runtime_image runtime_build runtime node_object node_control_tasks node_agent
-       node_local node_api_json node_api_http)
+       node_local node_api_json node_api_http node_peer)
 shoal_library(node_api_containers DIR node/api/containers
   USES base base_sys runtime_spec runtime node_object node_control_plan node_local node_api_json
        node_api_http node_api_images node_peer)

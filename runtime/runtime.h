@@ -423,7 +423,8 @@ void runtime_image_load(struct runtime *rt, const char *path, int fd, runtime_pr
 void runtime_image_import(struct runtime *rt, const char *path, int fd, const char *name,
                           const char *config, runtime_image_done done, void *owner);
 
-/* Writes an OCI layout that `docker load` also reads. `names` is NULL-terminated; takes `fd`. */
+/* Writes an OCI layout that `docker load` also reads. `names` is NULL-terminated; one without a tag
+ * means all its tags. Takes `fd`. */
 void runtime_image_save(struct runtime *rt, const char *const *names, int fd, runtime_done done,
                         void *owner);
 
@@ -439,11 +440,16 @@ void runtime_image_tag(struct runtime *rt, const char *name, const char *new_nam
  *   ERR_IN_USE: a container uses it */
 void runtime_image_remove(struct runtime *rt, const char *name, runtime_done done, void *owner);
 
-enum image_prune { PRUNE_DANGLING, PRUNE_UNUSED }; /* without a name; without a container */
-void runtime_image_prune(struct runtime *rt, enum image_prune which,
-                         void (*done)(void *owner, int err, const char *message,
-                                      uint64_t removed_count, uint64_t freed_bytes),
-                         void *owner);
+/* The same, but an image that containers use loses its last name too: it stays, without a name, if one of them
+ * runs. Otherwise only their layers stay. */
+void runtime_image_remove_forced(struct runtime *rt, const char *name, runtime_done done,
+                                 void *owner);
+
+/* As runtime_image_remove() for each of `names`, which is copied; what is gone or in use is skipped. `each` is
+ * called for the others before `done`. `freed_bytes` are those of unpacked layers, like an image's size. */
+void runtime_image_prune(
+    struct runtime *rt, const struct str_list *names, void (*each)(void *owner, const char *name),
+    void (*done)(void *owner, int err, const char *message, uint64_t freed_bytes), void *owner);
 
 /* --- Blobs, for exchange with peers ---------------------------------------------------- */
 

@@ -39,6 +39,7 @@ struct api;
 struct files_call;
 struct local;
 struct node_report;
+struct service_images;
 struct store;
 struct store_changes;
 struct survey;
@@ -128,6 +129,10 @@ struct api_backend {
     /* An image by reference, from peers or a registry, as tasks get theirs. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner);
+    /* Which images a prune must spare: node/peer/service_images.h. NULL: none. */
+    void (*service_images)(void *ctx,
+                           void (*done)(void *owner, int err, const struct service_images *set),
+                           void *owner);
     /* What a reference means in the cluster now: its registry decides, else the nodes that have it.
      * Called only while status says that this node is active. NULL: only the registry is asked. */
     void (*resolve_image)(void *ctx, const char *reference, const char *present,

@@ -29,7 +29,15 @@ static const struct option_def prune_options[] = {
     { .name = "all",
       .letter = 'a',
       .kind = OPTION_FLAG,
-      .help = "also remove named images that no container uses" },
+      .help = "also remove named images that no container or service uses" },
+    OPTIONS_END,
+};
+
+static const struct option_def remove_options[] = {
+    { .name = "force",
+      .letter = 'f',
+      .kind = OPTION_FLAG,
+      .help = "also if an id has several names, or a stopped container uses the image" },
     OPTIONS_END,
 };
 
@@ -132,7 +140,7 @@ static int run_tag(struct invocation *in)
 
 static int run_remove(struct invocation *in)
 {
-    return remove_each(in, "/images", "");
+    return remove_each(in, "/images", args_flag(&in->args, "force") ? "?force=1" : "");
 }
 
 static bool write_piece(void *ctx, const uint8_t *bytes, size_t len)
@@ -237,6 +245,7 @@ const struct command image_commands[] = {
     { .name = "image rm",
       .usage = "IMAGE..",
       .help = "remove images",
+      .options = remove_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_remove },

@@ -157,6 +157,15 @@ typedef void (*member_keeper_found)(void *owner, int err, enum image_origin orig
 void member_find_image_keeper(struct member *m, const char *reference, member_keeper_found done,
                               void *owner);
 
+/* See node/peer/service_images.h. The first is for managers: ERR_UNAVAILABLE. Outside a cluster the second
+ * finds none. */
+struct service_images;
+NODISCARD int member_list_service_images(void *member, struct service_images *out);
+void member_find_service_images(void *member,
+                                void (*done)(void *owner, int err,
+                                             const struct service_images *set),
+                                void *owner);
+
 /* The next tick reports it to the managers. */
 void member_set_disk_full(struct member *m, bool is_full);
 void member_tick(struct member *m); /* call every few seconds */

@@ -351,6 +351,7 @@ int member_activate(struct member *m)
                                            .images = m->images,
                                            .ctx = m,
                                            .report = member_report,
+                                           .service_images = member_list_service_images,
                                            .serve_copy = copier_serve };
     rc = copier_open(&(struct copier_config){ .loop = m->cfg.loop,
                                               .links = m->links,

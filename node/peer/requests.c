@@ -10,6 +10,7 @@
 #include "node/peer/image_answer.h"
 #include "node/peer/images.h"
 #include "node/peer/reports.h"
+#include "node/peer/service_images.h"
 #include "node/peer/task_exec.h"
 #include "node/peer/task_files.h"
 #include "node/peer/task_logs.h"
@@ -39,6 +40,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                             serve_copy },
     [PEER_VOLUME_SYNC] = { "volume-sync", LINK_BLOBS, false, &volume_sync_type, &peer_text_type,
                            serve_copy },
+    [PEER_SERVICE_IMAGES] = { "service-images", LINK_BLOBS, false, NULL, &service_images_type,
+                              service_images_serve },
 };
 
 /* --- Headers */

@@ -25,6 +25,7 @@ enum peer_request {
     PEER_FILES,
     PEER_VOLUME_FILES,
     PEER_VOLUME_SYNC,
+    PEER_SERVICE_IMAGES,
     PEER_REQUEST_COUNT
 };
 
@@ -65,6 +66,7 @@ NODISCARD int peer_ask(struct links *links, const struct id *node, enum peer_req
 struct copier;
 struct node_report;
 struct peer_call;
+struct service_images;
 
 struct peer_server {
     uv_loop_t *loop;
@@ -73,7 +75,8 @@ struct peer_server {
     void *ctx;
     /* *out comes zeroed, and is freed after errors too. */
     int (*report)(void *ctx, struct node_report *out);
-    struct copier *copier; /* node/volumes/copier.h */
+    int (*service_images)(void *ctx, struct service_images *out); /* the same */
+    struct copier *copier;                                        /* node/volumes/copier.h */
     int (*serve_copy)(const struct peer_call *call);
     size_t command_count; /* exec and files, with a connected client */
 };

@@ -128,6 +128,11 @@ static int run_tag(struct job *job)
 
     if (rc == 0 && ref.digest.text[0] != '\0')
         rc = fault_set(&job->fault, ERR_INVALID, "tag %.300s: must not have a digest", j->other);
+    if (rc == 0 && strcmp(ref.repository, "library/sha256") == 0)
+        rc = fault_set(&job->fault, ERR_INVALID,
+                       "tag %.300s: refusing to create an ambiguous tag using digest algorithm as "
+                       "name; choose another name",
+                       j->other);
     if (rc == 0)
         rc = image_resolve(&job->rt->images, j->name, &image, &job->fault);
     if (rc < 0)

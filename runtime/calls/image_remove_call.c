@@ -10,22 +10,37 @@
 
 /* --- Remove */
 
-/* Manifests that containers use, for collections. */
 struct remove_job {
     struct image_job image; /* first */
-    struct digest *used;
-    size_t used_count;
-    enum image_prune which;
-    void (*prune_done)(void *owner, int err, const char *message, uint64_t removed_count,
-                       uint64_t freed_bytes);
+    struct digest *used;    /* manifests that containers use, those of running ones first */
+    size_t used_count, running_count;
+    bool is_forced;
     struct blob_prune result;
-    uint64_t removed_count;
+
+    /* of a prune */
+    struct str_list names, removed;
+    void (*each)(void *owner, const char *name);
+    void (*prune_done)(void *owner, int err, const char *message, uint64_t freed_bytes);
 };
 
 static void note_manifest(struct remove_job *r, const char *manifest)
 {
     if (manifest != NULL && digest_parse(slice_of_str(manifest), &r->used[r->used_count]) == 0)
         r->used_count++;
+}
+
+static void note_containers(struct runtime *rt, struct remove_job *r, bool running)
+{
+    LIST_EACH (it, &rt->containers) {
+        const struct container *c = CONTAINER_OF(it, struct container, link);
+        const struct str_map *mounted = image_mounts_of(c);
+
+        if ((c->info.pid != 0) != running)
+            continue;
+        note_manifest(r, c->record.manifest);
+        for (size_t i = 0; i < mounted->count; i++)
+            note_manifest(r, mounted->items[i].value);
+    }
 }
 
 static void note_used(struct runtime *rt, struct remove_job *r)
@@ -40,20 +55,15 @@ static void note_used(struct runtime *rt, struct remove_job *r)
         r->image.job.err = fault_system(&r->image.job.fault, -ENOMEM, "images");
         return;
     }
-    LIST_EACH (it, &rt->containers) {
-        const struct container *c = CONTAINER_OF(it, struct container, link);
-        const struct str_map *mounted = image_mounts_of(c);
-
-        note_manifest(r, c->record.manifest);
-        for (size_t i = 0; i < mounted->count; i++)
-            note_manifest(r, mounted->items[i].value);
-    }
+    note_containers(rt, r, true);
+    r->running_count = r->used_count;
+    note_containers(rt, r, false);
 }
 
-static bool is_used(const struct remove_job *r, const char *manifest)
+static bool is_among(const struct digest *all, size_t count, const struct digest *manifest)
 {
-    for (size_t i = 0; i < r->used_count; i++) {
-        if (strcmp(r->used[i].text, manifest) == 0)
+    for (size_t i = 0; i < count; i++) {
+        if (digest_equal(&all[i], manifest))
             return true;
     }
     return false;
@@ -65,7 +75,7 @@ static int remove_names(struct remove_job *r, const struct image *image, const c
     struct image_store *store = &r->image.job.rt->images;
     struct fault *f = &r->image.job.fault;
     struct image_references refs;
-    bool last = true;
+    bool last = true, is_running = is_among(r->used, r->running_count, &image->manifest);
     int rc = image_references_copy(store, &refs);
 
     if (rc < 0)
@@ -77,7 +87,7 @@ static int remove_names(struct remove_job *r, const struct image *image, const c
         last &= full == NULL || strcmp(item->value.manifest, image->manifest.text) != 0 ||
                 strcmp(item->key, full) == 0 || strchr(item->key, '@') != NULL;
     }
-    if (last && is_used(r, image->manifest.text))
+    if (last && !r->is_forced && is_among(r->used, r->used_count, &image->manifest))
         rc = fault_set(f, ERR_IN_USE,
                        "image %s: image is being used by a container; remove the container first",
                        r->image.name);
@@ -86,16 +96,20 @@ static int remove_names(struct remove_job *r, const struct image *image, const c
 
         if (strcmp(item->value.manifest, image->manifest.text) != 0)
             continue;
+        if (is_running && item->key[0] == '@')
+            continue;
         if (last || strcmp(item->key, full) == 0)
-            rc = image_remove_name(store, item->key, UNNAME_DROP_IMAGE, f);
+            rc = image_remove_name(store, item->key,
+                                   is_running ? UNNAME_KEEP_IMAGE : UNNAME_DROP_IMAGE, f);
     }
     fields_deinit(&image_references_type, &refs);
     return rc;
 }
 
-static int run_remove(struct job *job)
+/* Of r->image.name. */
+static int remove_named(struct remove_job *r)
 {
-    struct remove_job *r = CONTAINER_OF(job, struct remove_job, image.job);
+    struct job *job = &r->image.job;
     struct image_store *store = &job->rt->images;
     char full[REFERENCE_TEXT_MAX];
     struct fault ignored;
@@ -115,9 +129,17 @@ static int run_remove(struct job *job)
     }
     rc = remove_names(r, &image, by_name ? full : NULL);
     image_deinit(&image);
-    if (rc == 0)
-        rc = image_collect(store, r->used, r->used_count, &r->result, &job->fault);
     return rc;
+}
+
+static int run_remove(struct job *job)
+{
+    struct remove_job *r = CONTAINER_OF(job, struct remove_job, image.job);
+    int rc = remove_named(r);
+
+    return rc < 0
+               ? rc
+               : image_collect(&job->rt->images, r->used, r->used_count, &r->result, &job->fault);
 }
 
 static void report_remove(struct job *job)
@@ -129,15 +151,28 @@ static void report_remove(struct job *job)
     free(r);
 }
 
-void runtime_image_remove(struct runtime *rt, const char *name, runtime_done done, void *owner)
+static struct job *new_removal(struct runtime *rt, const char *name, runtime_done done, void *owner,
+                               bool is_forced)
 {
     struct remove_job *r = job_new(rt, sizeof(*r), run_remove, report_remove);
 
     (void)snprintf(r->image.name, sizeof(r->image.name), "%s", name);
     r->image.plain_done = done;
     r->image.owner = owner;
+    r->is_forced = is_forced;
     note_used(rt, r);
-    job_start(&r->image.job, POOL_SLOW);
+    return &r->image.job;
+}
+
+void runtime_image_remove(struct runtime *rt, const char *name, runtime_done done, void *owner)
+{
+    job_start(new_removal(rt, name, done, owner, /*is_forced=*/false), POOL_SLOW);
+}
+
+void runtime_image_remove_forced(struct runtime *rt, const char *name, runtime_done done,
+                                 void *owner)
+{
+    job_start(new_removal(rt, name, done, owner, /*is_forced=*/true), POOL_SLOW);
 }
 
 /* --- Prune */
@@ -145,45 +180,46 @@ void runtime_image_remove(struct runtime *rt, const char *name, runtime_done don
 static int run_prune(struct job *job)
 {
     struct remove_job *r = CONTAINER_OF(job, struct remove_job, image.job);
-    struct image_store *store = &job->rt->images;
-    struct image_references refs;
-    int rc = image_references_copy(store, &refs);
 
-    if (rc < 0)
-        return fault_system(&job->fault, rc, "images");
-    for (size_t i = 0; rc == 0 && i < refs.names.count; i++) {
-        const struct image_reference_map_item *item = &refs.names.items[i];
+    for (size_t i = 0; i < r->names.count; i++) {
+        int rc;
 
-        if (is_used(r, item->value.manifest) || (r->which == PRUNE_DANGLING && item->key[0] != '@'))
-            continue;
-        rc = image_remove_name(store, item->key, UNNAME_DROP_IMAGE, &job->fault);
-        r->removed_count += rc == 0;
+        (void)snprintf(r->image.name, sizeof(r->image.name), "%s", r->names.items[i]);
+        rc = remove_named(r);
+        if (rc == 0)
+            IGNORE(str_list_append(&r->removed, r->image.name)); /* else it is not reported */
+        else if (rc != ERR_IN_USE && rc != ERR_NOT_FOUND)
+            return rc;
     }
-    fields_deinit(&image_references_type, &refs);
-    if (rc == 0)
-        rc = image_collect(store, r->used, r->used_count, &r->result, &job->fault);
-    return rc;
+    job->fault.text[0] = '\0';
+    return image_collect(&job->rt->images, r->used, r->used_count, &r->result, &job->fault);
 }
 
 static void report_prune(struct job *job)
 {
     struct remove_job *r = CONTAINER_OF(job, struct remove_job, image.job);
 
-    r->prune_done(r->image.owner, job->err, job_message(job), r->removed_count, r->result.bytes);
+    for (size_t i = 0; r->each != NULL && i < r->removed.count; i++)
+        r->each(r->image.owner, r->removed.items[i]);
+    r->prune_done(r->image.owner, job->err, job_message(job), r->result.bytes);
+    str_list_clear(&r->names);
+    str_list_clear(&r->removed);
     free(r->used);
     free(r);
 }
 
-void runtime_image_prune(struct runtime *rt, enum image_prune which,
-                         void (*done)(void *owner, int err, const char *message,
-                                      uint64_t removed_count, uint64_t freed_bytes),
-                         void *owner)
+void runtime_image_prune(
+    struct runtime *rt, const struct str_list *names, void (*each)(void *owner, const char *name),
+    void (*done)(void *owner, int err, const char *message, uint64_t freed_bytes), void *owner)
 {
     struct remove_job *r = job_new(rt, sizeof(*r), run_prune, report_prune);
 
-    r->which = which;
+    r->each = each;
     r->prune_done = done;
     r->image.owner = owner;
+    for (size_t i = 0; i < names->count; i++)
+        if (str_list_append(&r->names, names->items[i]) < 0)
+            r->image.job.err = fault_system(&r->image.job.fault, -ENOMEM, "images");
     note_used(rt, r);
     job_start(&r->image.job, POOL_SLOW);
 }

@@ -320,8 +320,8 @@ int image_check_platform(struct image_store *store, const struct digest *manifes
                                  .variant = image.config.variant };
     if (!image_platform_matches(&p))
         rc = fault_set(f, ERR_UNSUPPORTED, "image %s is for %s/%s, this host is %s/%s",
-                       manifest->text, p.os, p.architecture, manifest_host_platform()->os,
-                       manifest_host_platform()->architecture);
+                       manifest->text, str_or(p.os, "linux"), str_or_empty(p.architecture),
+                       manifest_host_platform()->os, manifest_host_platform()->architecture);
     image_deinit(&image);
     return rc;
 }
@@ -546,7 +546,7 @@ int image_collect(struct image_store *store, const struct digest *also_kept, siz
         rc = layer_prune(&store->layers, is_kept, &layers, out);
     }
     if (rc == 0)
-        rc = blob_prune(&store->blobs, is_kept, &blobs, out);
+        rc = blob_prune(&store->blobs, is_kept, &blobs, &(struct blob_prune){ 0 });
     free(blobs.items);
     free(layers.items);
     return rc < 0 ? fault_system(f, rc, "image store") : 0;

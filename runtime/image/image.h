@@ -102,7 +102,8 @@ NODISCARD int image_choose_manifest(struct image_store *store, const struct dige
                                     struct digest *out_manifest, bool *out_is_index,
                                     struct fault *f);
 
-/* Removes blobs and layers that neither a name nor a digest of `also_kept` (manifests) refers to. */
+/* Removes blobs and layers that neither a name nor a digest of `also_kept` (manifests) refers to.
+ * `out` counts the layers. */
 NODISCARD int image_collect(struct image_store *store, const struct digest *also_kept,
                             size_t also_count, struct blob_prune *out, struct fault *f);
 

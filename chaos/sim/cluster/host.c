@@ -73,6 +73,11 @@ int member_report(UNUSED void *member, UNUSED struct node_report *out)
     return ERR_UNSUPPORTED;
 }
 
+int member_list_service_images(UNUSED void *member, UNUSED struct service_images *out)
+{
+    return ERR_UNSUPPORTED;
+}
+
 void images_resolve(UNUSED struct images *im, UNUSED const char *reference,
                     UNUSED const char *present, UNUSED const struct registry_auth *auth,
                     images_resolved done, void *owner)

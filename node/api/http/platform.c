@@ -35,6 +35,26 @@ static int read_json(const char *text, char *out, size_t len)
     return 0;
 }
 
+static bool is_listed(const char *word, const char *list)
+{
+    char padded[80];
+
+    (void)snprintf(padded, sizeof(padded), " %s ", word);
+    return strstr(list, padded) != NULL;
+}
+
+/* The first part is a system, or an architecture that stands alone. Clients match on Docker's phrases. */
+static const char *fault_of_first(const char *part)
+{
+    if (part[strspn(part, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")] != 0)
+        return "is an invalid OS component";
+    if (is_listed(part, " windows darwin macos freebsd netbsd openbsd solaris illumos wasi "))
+        return "operating system is not supported";
+    if (is_listed(part, " linux 386 amd64 x86_64 arm arm64 aarch64 ppc64le riscv64 s390x loong64 "))
+        return NULL;
+    return "unknown operating system or architecture";
+}
+
 int platform_check(const char *text, struct fault *err)
 {
     char copy[64], *save = NULL;
@@ -49,7 +69,12 @@ int platform_check(const char *text, struct fault *err)
         return fault_set(err, ERR_INVALID, "platform: must be JSON or OS/ARCHITECTURE");
     for (char *part = strtok_r(copy, "/", &save); part != NULL; part = strtok_r(NULL, "/", &save)) {
         bool is_variant = part[0] == 'v' && part[1] >= '0' && part[1] <= '9';
+        const char *fault = part == copy && strcmp(part, ours) != 0 ? fault_of_first(part) : NULL;
 
+        if (fault != NULL)
+            return fault_set(err, ERR_INVALID,
+                             "platform \"%.64s\": %s; this host supports only linux/%s", text,
+                             fault, ours);
         if (!is_variant && strcmp(part, "linux") != 0 && strcmp(part, ours) != 0)
             return fault_set(err, ERR_UNSUPPORTED,
                              "platform %.64s: this host supports only linux/%s", text, ours);

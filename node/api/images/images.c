@@ -1,6 +1,7 @@
 /* node/api/images/images.c - /images and /distribution: what is in this host's store. */
 #include <fnmatch.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/err.h"
 #include "base/fields/json_builder.h"
@@ -9,6 +10,7 @@
 #include "node/api/http/server.h"
 #include "node/api/images/auth.h"
 #include "node/api/images/pin.h"
+#include "node/api/images/query.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 
@@ -42,71 +44,142 @@ static json_t *with_manifests(const struct request *r, const struct image_info *
 
 /* --- List ----------------------------------------------------------------------------------- */
 
-struct listing {
-    json_t *list;
-    struct filters filters;
+struct listed {
+    wall_ns created;
+    json_t *json;
 };
 
-static bool has_reference(const struct filters *f, const struct image_info *image)
+struct listing {
+    struct filters filters;
+    size_t bounds_done;   /* the values of "before", then those of "since" */
+    wall_ns since, until; /* images were created between them */
+    struct listed *items;
+    size_t count;
+    int err;
+};
+
+static bool matches(const char *pattern, const char *name)
+{
+    char bare[REFERENCE_TEXT_MAX];
+
+    (void)snprintf(bare, sizeof(bare), "%.*s", (int)reference_untagged(name).len, name);
+    return fnmatch(pattern, name, FNM_PATHNAME) == 0 || fnmatch(pattern, bare, FNM_PATHNAME) == 0;
+}
+
+static bool is_wanted(const struct filters *f, const char *name)
 {
     for (size_t i = 0; i < filters_count(f, "reference"); i++) {
         const char *pattern = filters_value(f, "reference", i);
 
-        for (const char *const *name = image->names; *name != NULL; name++) {
-            const char *familiar = reference_familiar(*name);
-            size_t repository = strcspn(familiar, ":");
-            char bare[256];
-
-            (void)snprintf(bare, sizeof(bare), "%.*s", (int)repository, familiar);
-            if (fnmatch(pattern, familiar, FNM_PATHNAME) == 0 ||
-                fnmatch(pattern, bare, FNM_PATHNAME) == 0)
-                return true;
-        }
+        if (matches(pattern, reference_familiar(name)) || matches(pattern, name))
+            return true;
     }
-    return !filters_has(f, "reference");
+    return false;
+}
+
+/* Scripts remove what is listed, so other names of the image must not appear. Returns how many are left. */
+static size_t keep_wanted(const struct filters *f, const char *const *names, json_t *list)
+{
+    for (size_t i = json_array_size(list); i-- > 0;)
+        if (!is_wanted(f, names[i]))
+            (void)json_array_remove(list, i); /* it exists */
+    return json_array_size(list);
+}
+
+static bool passes(const struct listing *l, const struct image_info *image, json_t *json)
+{
+    const struct filters *f = &l->filters;
+
+    if (image->created <= l->since || image->created >= l->until ||
+        (filters_has(f, "dangling") && filters_flag(f, "dangling") != (image->names[0] == NULL)) ||
+        !filters_json_labels(f, "label", json_object_get(json, "Labels")))
+        return false;
+    return !filters_has(f, "reference") ||
+           keep_wanted(f, image->names, json_object_get(json, "RepoTags")) +
+                   keep_wanted(f, image->repo_digests, json_object_get(json, "RepoDigests")) >
+               0;
 }
 
 static void add_image(void *owner, const struct image_info *image)
 {
     struct request *r = owner;
     struct listing *l = r->state;
-    bool dangling = image->names[0] == NULL;
-    json_t *json;
+    json_auto_t *json = with_manifests(r, image, image_summary_json(image));
+    struct listed *items = realloc(l->items, (l->count + 1) * sizeof(*items));
 
-    if (l->list == NULL || !filters_exact(&l->filters, "dangling", dangling ? "true" : "false") ||
-        !has_reference(&l->filters, image))
-        return;
-    json = image_summary_json(image);
-    if (!filters_json_labels(&l->filters, "label", json_object_get(json, "Labels"))) {
-        json_decref(json);
-        return;
-    }
-    list_json_add(&l->list, with_manifests(r, image, json));
+    if (items != NULL)
+        l->items = items;
+    if (items == NULL || json == NULL)
+        l->err = -ENOMEM;
+    else if (passes(l, image, json))
+        items[l->count++] = (struct listed){ image->created, json_incref(json) };
+}
+
+static int compare_newest_first(const void *a, const void *b)
+{
+    const struct listed *x = a, *y = b;
+
+    return (x->created < y->created) - (x->created > y->created);
 }
 
 static void on_listed(void *owner, int err, const char *message)
 {
     struct request *r = owner;
     struct listing *l = r->state;
+    json_t *list = json_array();
 
+    if (l->count > 0)
+        qsort(l->items, l->count, sizeof(*l->items), compare_newest_first);
+    for (size_t i = 0; i < l->count; i++)
+        list_json_add(&list, l->items[i].json);
+    free(l->items);
     filters_deinit(&l->filters);
-    reply_result_json(r, err, message, MHD_HTTP_OK, l->list);
+    reply_result_json(r, err < 0 ? err : l->err, message, MHD_HTTP_OK, list);
+}
+
+static void find_bounds(struct request *r);
+
+static void on_bound(void *owner, int err, const char *message, const struct image_info *image)
+{
+    struct request *r = owner;
+    struct listing *l = r->state;
+
+    if (err < 0) {
+        on_listed(r, err, message);
+        return;
+    }
+    if (l->bounds_done++ < filters_count(&l->filters, "before"))
+        l->until = MIN(l->until, image->created);
+    else
+        l->since = MAX(l->since, image->created);
+    find_bounds(r);
+}
+
+static void find_bounds(struct request *r)
+{
+    const struct listing *l = r->state;
+    size_t before_count = filters_count(&l->filters, "before");
+    const char *name = l->bounds_done < before_count
+                           ? filters_value(&l->filters, "before", l->bounds_done)
+                           : filters_value(&l->filters, "since", l->bounds_done - before_count);
+
+    if (name != NULL)
+        runtime_image_inspect(r->api->cfg.runtime, name, on_bound, r);
+    else
+        runtime_image_list(r->api->cfg.runtime, add_image, on_listed, r);
 }
 
 void handle_image_list(struct request *r)
 {
-    static const char *const known[] = { "dangling", "label", "label!", "reference", NULL };
-    struct runtime *rt = request_runtime(r);
-    struct listing *l;
+    static const char *const known[] = { "dangling", "label", "label!", "reference",
+                                         "before",   "since", "until",  NULL };
+    struct listing *l = request_runtime(r) != NULL ? request_state(r, sizeof(*l)) : NULL;
 
-    if (rt == NULL)
+    if (l == NULL || !query_image_filters(r, known, &l->filters, &l->until))
         return;
-    l = request_state(r, sizeof(*l));
-    if (l == NULL || !request_filters(r, &l->filters, known))
-        return;
-    l->list = json_array();
+    l->since = INT64_MIN;
     request_hold(r);
-    runtime_image_list(rt, add_image, on_listed, r);
+    find_bounds(r);
 }
 
 /* --- One image ------------------------------------------------------------------------------ */
@@ -128,10 +201,9 @@ static void on_inspected(struct request *r, int err, const char *message,
 /* API 1.45 dropped ContainerConfig. docker-compose 1 reads the image's volumes there, whatever the version. */
 static json_t *inspection_json(const struct image_info *image)
 {
-    json_t *json = image_detail_json(image), *config = json_object_get(json, "Config");
+    json_t *json = image_detail_json(image);
 
-    (void)json_object_set_new(json, "ContainerConfig",
-                              json_is_object(config) ? json_incref(config) : json_object());
+    (void)json_object_set(json, "ContainerConfig", json_object_get(json, "Config"));
     return json;
 }
 
@@ -211,63 +283,6 @@ void handle_image_tag(struct request *r)
                    tag != NULL && tag[0] != '\0' ? ":" : "", str_or_empty(tag));
     request_hold(r);
     runtime_image_tag(rt, r->args[0], t->name, on_tagged, r);
-}
-
-/* --- Removal: the answer is composed before the image is gone ------------------------------- */
-
-struct untagging {
-    json_t *removed; /* the answer */
-};
-
-static void on_removed(void *owner, int err, const char *message)
-{
-    struct request *r = owner;
-    struct untagging *s = r->state;
-
-    if (err == 0)
-        events_removed_images(r->api, s->removed);
-    reply_result_json(r, err, message, MHD_HTTP_OK, s->removed);
-}
-
-static size_t name_count(const struct image_info *image)
-{
-    size_t n = 0;
-
-    while (image->names[n] != NULL)
-        n++;
-    return n;
-}
-
-static void on_found(void *owner, int err, const char *message, const struct image_info *image)
-{
-    struct request *r = owner;
-    struct untagging *s = r->state;
-    bool by_id;
-
-    if (request_is_over(r) || err < 0) {
-        on_inspected(r, err, message, image, image_detail_json);
-        return;
-    }
-    by_id = strncmp(r->args[0], "sha256:", 7) == 0 ||
-            strncmp(r->args[0], image->id + 7, strlen(r->args[0])) == 0;
-    s->removed = json_array();
-    for (const char *const *name = image->names; by_id && *name != NULL; name++)
-        list_json_add(&s->removed, json_pack("{s:s}", "Untagged", reference_familiar(*name)));
-    if (!by_id)
-        list_json_add(&s->removed, json_pack("{s:s}", "Untagged", r->args[0]));
-    if (by_id || name_count(image) <= 1)
-        list_json_add(&s->removed, json_pack("{s:s}", "Deleted", image->id));
-    runtime_image_remove(r->api->cfg.runtime, r->args[0], on_removed, r);
-}
-
-void handle_image_remove(struct request *r)
-{
-    struct runtime *rt = request_runtime(r);
-
-    if (rt == NULL || request_state(r, sizeof(struct untagging)) == NULL)
-        return;
-    request_hold(r);
-    runtime_image_inspect(rt, r->args[0], on_found, r);
 }
 
 /* --- What a reference means ----------------------------------------------------------------- */

@@ -63,6 +63,38 @@ bool query_number(struct request *r, const char *parameter, uint64_t *out)
     return false;
 }
 
+static int check_filters(const struct filters *f, wall_ns *until, struct fault *err)
+{
+    *until = INT64_MAX;
+    for (size_t i = 0; i < filters_count(f, "until"); i++) {
+        const char *text = filters_value(f, "until", i);
+        wall_ns at;
+
+        if (!moment_parse(text, &at))
+            return fault_set(err, ERR_INVALID,
+                             "invalid filter until=%.64s: must be a time, or an age such as 24h",
+                             text);
+        *until = MIN(*until, at);
+    }
+    if (!filters_flag(f, "dangling") && !filters_exact(f, "dangling", "false") &&
+        !filters_exact(f, "dangling", "0"))
+        return fault_set(err, ERR_INVALID, "invalid filter 'dangling=%.64s': must be true or false",
+                         str_or_empty(filters_value(f, "dangling", 0)));
+    return 0;
+}
+
+bool query_image_filters(struct request *r, const char *const *known, struct filters *out,
+                         wall_ns *until)
+{
+    if (!request_filters(r, out, known))
+        return false;
+    if (check_filters(out, until, &r->err) == 0)
+        return true;
+    filters_deinit(out);
+    reply_error(r, ERR_INVALID, r->err.text);
+    return false;
+}
+
 char *query_changed_config(struct request *r, json_t *config)
 {
     struct str_list changes = { 0 };

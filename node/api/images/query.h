@@ -12,6 +12,9 @@ bool query_image_name(struct request *r, const char *parameter, char out[IMAGE_N
 bool query_values(struct request *r, const char *parameter, struct str_list *out);
 /* Absent is 0. */
 bool query_number(struct request *r, const char *parameter, uint64_t *out);
+/* "filters", with "dangling" checked. *until is the earliest value of "until", or the end of time. */
+bool query_image_filters(struct request *r, const char *const *known, struct filters *out,
+                         wall_ns *until);
 /* Takes an image's "config" object, applies "changes", and returns it as owned text. */
 char *query_changed_config(struct request *r, json_t *config);
 

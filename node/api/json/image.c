@@ -101,10 +101,12 @@ json_t *image_detail_json(const struct image_info *image)
     json_put_text(&b, "Comment", text_member(config, "comment"));
     json_put_text(&b, "Created", created);
     json_put_text(&b, "Author", text_member(config, "author"));
-    json_put(&b, "Config", member(config, "config"));
+    json_put(&b, "Config",
+             json_is_object(json_object_get(config, "config")) ? member(config, "config")
+                                                               : json_object());
     json_put_text(&b, "Architecture", image->architecture);
     json_put_text(&b, "Variant", str_or_empty(image->variant));
-    json_put_text(&b, "Os", image->os);
+    json_put_text(&b, "Os", str_or(image->os, "linux"));
     json_put_int(&b, "Size", (json_int_t)image->size);
     json_put_int(&b, "VirtualSize", (json_int_t)image->size);
     json_put_text(&b, "GraphDriver.Name", "overlayfs");

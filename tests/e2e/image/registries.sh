@@ -99,6 +99,17 @@ expect_exit 0 d service inspect web
 ! grep -qiE 'secret|ann|auth' <<<"$OUT" || fail "the service shows its credentials: $OUT"
 expect_exit 1 grep -rla secret "$WORK/2/state/agent" # the password is not on the worker's disk
 
+say "-- pruning spares the images of services, also on a worker, and those for a rollback"
+for name in job:1 job:2 spare:1; do expect_exit 0 docker_on 2 import "$WORK/image.tar" "localhost:1/$name"; done
+expect_exit 0 shoal 1 service create -d --name job --replicas 0 localhost:1/job:1
+expect_exit 0 shoal 1 service update -d --image localhost:1/job:2 job
+expect_exit 0 d pull localhost:1/job:2
+for i in 1 2; do expect_exit 0 docker_on "$i" image prune -af; done
+expect_exit 0 has_image 1 localhost:1/job:2
+expect_exit 0 has_image 2 localhost:1/job:1
+expect_exit 0 has_image 2 localhost:1/job:2
+expect_exit 1 has_image 2 localhost:1/spare:1
+
 say "-- an update without credentials keeps them"
 push --dest-creds ann:secret "$ARCHIVE" "docker://$REGISTRY/team/other:1"
 DOCKER_HOST="unix://$WORK/1/run/shoal.sock" expect_exit 0 timeout 60 docker service update -q --image "$REGISTRY/team/other:1" web

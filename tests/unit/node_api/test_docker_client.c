@@ -70,6 +70,78 @@ TEST(test_cluster_commands)
     world_close(&w);
 }
 
+#define NAMES "docker images --format '{{.Repository}}:{{.Tag}}'"
+
+TEST(test_lists_of_images_have_only_what_was_asked_for)
+{
+    struct world w;
+
+    NEEDS_HOST();
+    world_open_host(&w);
+    assert_says(
+        &w,
+        "for n in old new; do docker import - $n </dev/null; done; "
+        "docker tag old a.test:5000/app:1; docker tag old old:2; "
+        "list() { echo \"<$(" NAMES " \"$@\" | xargs)>\"; }; list a.test:5000/app; "
+        "list docker.io/library/old:2; list -f since=old; list -f before=old -f dangling=0; "
+        "list -f until=24h; " NAMES " | sed -n '1p;$p'",
+        "<a.test:5000/app:1>\n<old:2>\n<new:latest>\n<busybox:latest>\n<>\n"
+        "new:latest\nbusybox:latest\n");
+    assert_says(&w, "exec 2>&1; ! docker images -f dangling=maybe", "must be true or false");
+    assert_says(&w, "exec 2>&1; ! docker images -f since=absent", "No such image: absent");
+    assert_says(&w, "exec 2>&1; ! docker tag old sha256:1", "ambiguous");
+    assert_says(&w, "exec 2>&1; ! docker import --platform windows - </dev/null",
+                "is not supported");
+    assert_says(&w, "curl -s --unix-socket ${DOCKER_HOST#unix://} http://x/images/old/json",
+                "\"Config\":{}");
+    assert_says(&w, "docker save old | tar -xO manifest.json | grep -o '\"old:[a-z0-9]*\"' | sort",
+                "\"old:2\"\n\"old:latest\"\n");
+    world_close(&w);
+}
+
+TEST(test_force_decides_what_rmi_may_take)
+{
+    struct world w;
+
+    NEEDS_HOST();
+    world_open_host(&w);
+    assert_says(
+        &w,
+        "docker tag busybox a:1; docker tag busybox z:1; ! docker rmi $(docker images -q a) 2>&1",
+        "(must be forced)");
+    assert_says(&w,
+                "docker run -d --name user a:1 sleep 1d; docker image prune -af; echo \"<$(" NAMES
+                ")>\"",
+                "<a:1>");
+    assert_says(&w, "exec 2>&1; ! docker rmi a:1", "(must force)");
+    assert_says(&w, "exec 2>&1; ! docker rmi -f $(docker images -q a)", "(cannot be forced)");
+    assert_says(&w, "docker rmi -f a:1; " NAMES, "Untagged: a:1\n<none>:<none>\n");
+    assert_says(&w, "docker stop -t 0 user; ! docker rmi $(docker images -q) 2>&1",
+                "stopped container");
+    assert_says(&w,
+                "docker rmi -f $(docker images -q); docker start user; "
+                "docker exec user echo \"<$(docker images -q)>\"; docker rm -f user",
+                "<>");
+    world_close(&w);
+}
+
+TEST(test_a_tar_may_end_after_the_contents_of_its_last_file)
+{
+    struct world w;
+
+    NEEDS_HOST();
+    world_open_host(&w);
+    assert_says(&w,
+                "cd $DIR; echo whole >f; tar -cf f.tar f; docker create --name c busybox cat /f; "
+                "head -c 518 f.tar | docker import -; head -c 518 f.tar | docker cp - c:/; "
+                "docker start -a c",
+                "whole");
+    assert_says(&w, "exec 2>&1; ! head -c 517 $DIR/f.tar | docker import -", "Truncated");
+    assert_says(&w, "exec 2>&1; ! head -c 517 $DIR/f.tar | docker cp - c:/", "Truncated");
+    assert_says(&w, "docker import -c 'HEALTHCHECK --retries=9999 CMD x' $DIR/f.tar", "sha256:");
+    world_close(&w);
+}
+
 TEST(test_image_commands)
 {
     struct world w;
@@ -139,7 +211,7 @@ TEST(test_container_commands)
     (void)snprintf(script, sizeof(script), "docker exec %s sh -c 'exit 7' || echo code $?",
                    task.text);
     assert_says(&w, script, "code 7");
-    (void)snprintf(script, sizeof(script), "! docker exec %s nothing 2>&1", task.text);
+    (void)snprintf(script, sizeof(script), "exec 2>&1; ! docker exec %s nothing 2>&1", task.text);
     assert_says(&w, script, "not found");
     (void)snprintf(script, sizeof(script),
                    "docker exec %s sh -c 'busybox head -c 3000000 /dev/zero' | wc -c", task.text);
@@ -175,7 +247,8 @@ TEST(test_prune_commands)
                 "until=1h && docker ps -aq | wc -l",
                 "1");
     assert_says(&w, "docker container prune -f --filter label=x && docker ps -aq | wc -l", "1");
-    assert_says(&w, "! docker container prune -f --filter until=soon 2>&1", "such as 24h");
+    assert_says(&w, "exec 2>&1; ! docker container prune -f --filter until=soon 2>&1",
+                "such as 24h");
     assert_says(&w,
                 "docker run -d --name runs busybox sh -c 'sleep 1d' && docker container prune -f",
                 "Deleted Containers");
@@ -278,6 +351,11 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_cluster_commands, world_sweep_host),
+        cmocka_unit_test_teardown(test_lists_of_images_have_only_what_was_asked_for,
+                                  world_sweep_host),
+        cmocka_unit_test_teardown(test_force_decides_what_rmi_may_take, world_sweep_host),
+        cmocka_unit_test_teardown(test_a_tar_may_end_after_the_contents_of_its_last_file,
+                                  world_sweep_host),
         cmocka_unit_test_teardown(test_image_commands, world_sweep_host),
         cmocka_unit_test_teardown(test_container_commands, world_sweep_host),
         cmocka_unit_test_teardown(test_prune_commands, world_sweep_host),

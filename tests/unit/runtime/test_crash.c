@@ -274,17 +274,22 @@ static void on_found(void *owner, int err, const char *message, const struct ima
     on_waited(owner, err, message);
 }
 
-static void on_pruned(void *owner, int err, const char *message, uint64_t count, uint64_t bytes)
+static void on_pruned(void *owner, int err, const char *message, UNUSED uint64_t bytes)
 {
-    (void)count;
-    (void)bytes;
     on_waited(owner, err, message);
+}
+
+static struct str_list image_ids;
+
+static void note_image(UNUSED void *owner, const struct image_info *image)
+{
+    assert_int_equal(str_list_append(&image_ids, image->id), 0);
 }
 
 /* An image that was there is there, whole; and nothing stays of those that were half there. */
 static void judge_images(const char *journal)
 {
-    struct waited pruned = { .fixture = &fx };
+    struct waited pruned = { .fixture = &fx }, listed = { .fixture = &fx };
     char what[32], name[64], path[256];
     int used;
 
@@ -300,7 +305,10 @@ static void judge_images(const char *journal)
         runtime_image_remove(fx.rt, name, on_waited, &removed);
         (void)wait_call(&removed); /* it may be gone */
     }
-    runtime_image_prune(fx.rt, PRUNE_UNUSED, on_pruned, &pruned);
+    runtime_image_list(fx.rt, note_image, on_waited, &listed);
+    assert_int_equal(wait_call(&listed), 0);
+    runtime_image_prune(fx.rt, &image_ids, NULL, on_pruned, &pruned);
+    str_list_clear(&image_ids);
     assert_int_equal(wait_call(&pruned), 0);
     (void)snprintf(path, sizeof(path), "%s/layers", fx.state_dir);
     assert_int_equal(count_entries(path), 2); /* the directory of their names; the lowest of all */

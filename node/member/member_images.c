@@ -1,0 +1,57 @@
+/* Which images the services need: from the store of this manager, or from the one that serves this worker. */
+#include "base/err.h"
+#include "node/member/member_impl.h"
+#include "node/object/sidecar.h"
+#include "node/peer/service_images.h"
+
+static int add_spec(struct service_images *set, const struct service_spec *spec)
+{
+    struct sidecar_list sidecars;
+    struct fault ignored;
+    int rc;
+
+    if (spec == NULL || spec->task.container == NULL)
+        return 0;
+    rc = sidecars_read(&spec->task, &sidecars, &ignored);
+    if (rc == 0)
+        rc = service_images_add(set, spec->task.container->image);
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = service_images_add(set, sidecars.items[i].container.image);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
+int member_list_service_images(void *member, struct service_images *out)
+{
+    const struct manager *manager = member_manager(member);
+    struct store_iter it;
+
+    if (manager == NULL)
+        return ERR_UNAVAILABLE;
+    STORE_EACH (&it, manager_store(manager), OBJECT_SERVICE, struct service, s) {
+        int rc = add_spec(out, &s->spec);
+
+        if (rc == 0)
+            rc = add_spec(out, s->previous_spec); /* for a rollback */
+        if (rc < 0)
+            return rc;
+    }
+    return 0;
+}
+
+void member_find_service_images(void *member, service_images_found done, void *owner)
+{
+    struct member *m = member;
+    struct service_images set = { 0 };
+    struct id manager = finder_leader(&m->finder);
+
+    if (m->state == MEMBER_NONE)
+        done(owner, 0, &set);
+    else if (member_manager(m) != NULL)
+        done(owner, member_list_service_images(m, &set), &set);
+    else if (member_links(m) == NULL || id_is_none(&manager))
+        done(owner, ERR_UNAVAILABLE, NULL);
+    else
+        service_images_ask(m->cfg.loop, member_links(m), &manager, done, owner);
+    fields_deinit(&service_images_type, &set);
+}

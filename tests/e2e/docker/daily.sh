@@ -326,7 +326,7 @@ progress_names_the_cause() {
         >"$WORK/progress" 2>&1 &
     within 60 grep -q '^  [2-5] tasks: .*registry.invalid' "$WORK/progress" || fail "it printed $(cat "$WORK/progress")"
     grep -q 'warning: .*registry.invalid' "$WORK/progress" || fail "no warning in $(cat "$WORK/progress")"
-    kill $!
+    kill $! 2>/dev/null || true # it ends by itself after three failures
     expect_exit 0 docker service rm typo
 }
 store_is_not_inherited() {

@@ -32,7 +32,7 @@ expect_error 'larger than 0' shoal 1 secret update key /dev/null
 expect_error 'not found' shoal 1 secret update other <<<two
 
 say "-- a version that breaks the service is rolled back"
-expect_error 'app failed with the new version' shoal 1 secret update key <<<bad
+expect_error 'app: the change was rolled back' shoal 1 secret update key <<<bad
 expect_running 1 app 1
 names_are secret 'key key.v2' || fail "$(shoal 1 secret ls)"
 expect_exit 0 shoal 1 secret update key <<<three

@@ -155,6 +155,13 @@ static int run_rollback(struct invocation *in)
     return roll_back(in, args_text(&in->args, "to", NULL));
 }
 
+static int run_promote(struct invocation *in)
+{
+    json_auto_t *service = service_get(in, in->args.positional[0]);
+
+    return service == NULL ? EXIT_ERROR : change(in, service, NULL, "promote", "");
+}
+
 static int rollback_alone(struct invocation *in)
 {
     for (size_t i = 0; i < in->args.options.count; i++) {
@@ -304,6 +311,13 @@ const struct command service_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_rollback },
+    { .name = "service promote",
+      .usage = "SERVICE",
+      .help = "let an update continue after its canaries",
+      .options = wait_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_promote },
     { .name = "service history",
       .usage = "SERVICE",
       .help = "list the last changes of a service, and how they ended",

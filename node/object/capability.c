@@ -42,6 +42,7 @@ static const struct {
     [CAPABILITY_SIDECARS] = { .name = "sidecars", .is_needed = uses_sidecars },
     [CAPABILITY_HEARTBEAT] = { .name = "heartbeat" },
     [CAPABILITY_VOLUMES] = { .name = "volumes" },
+    [CAPABILITY_CANARIES] = { .name = "canaries" },
 };
 
 const char *capability_name(enum capability c)

@@ -21,7 +21,8 @@ enum capability {
     /* Since 0.2. */
     CAPABILITY_HEARTBEAT, /* as a leader, it follows the cluster's HeartbeatPeriod */
     /* Since 0.2.0 */
-    CAPABILITY_VOLUMES, /* volume.h: it stores claims, and lists its volumes */
+    CAPABILITY_VOLUMES,  /* volume.h: it stores claims, and lists its volumes */
+    CAPABILITY_CANARIES, /* after 0.2.0: as a leader, it holds an update */
 
     CAPABILITY_COUNT
 };

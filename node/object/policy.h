@@ -17,6 +17,8 @@
 #define LABEL_AUTOSCALE_CPU      LABEL_AUTOSCALE ".cpu"
 #define LABEL_AUTOSCALE_REQUESTS LABEL_AUTOSCALE ".requests"
 #define LABEL_AUTOSCALE_DELAY    LABEL_AUTOSCALE ".down-delay"
+#define LABEL_CANARY             "shoal.canary" /* docs/updates.md */
+#define LABEL_CANARY_CHECK       LABEL_CANARY ".check"
 
 #define TIME_ZONE_LEN_MAX (16 * 1024) /* of a file of tzdata */
 #define JOB_RUNS_MAX      20

@@ -115,6 +115,14 @@ FIELDS_STRUCT(service_spec, SERVICE_SPEC_FIELDS);
     X(S, 2, TIME, ANY, last_execution, "LastExecution", OPTIONAL)
 FIELDS_STRUCT(job_status, JOB_STATUS_FIELDS);
 
+/* The held phase of an update: node/control/tasks/canary.h. The old tasks have the previous spec. */
+#define CANARY_STATUS_FIELDS(X, S)                                                           \
+    X(S, 1, U64, ANY, base_version, NULL, OPTIONAL) /* tasks of later specs are canaries */  \
+    X(S, 2, BOOL, ANY, is_proven, NULL, OPTIONAL)   /* they have run for the monitor time */ \
+    X(S, 3, BOOL, ANY, is_over, NULL, OPTIONAL)     /* the leader has yet to clear up */     \
+    X(S, 4, ID, ANY, check_id, NULL, OPTIONAL)      /* the job that checks them */
+FIELDS_STRUCT(canary_status, CANARY_STATUS_FIELDS);
+
 #define SERVICE_FIELDS(X, S)                                                                   \
     OBJECT_HEAD_FIELDS(X, S)                                                                   \
     X(S, 5, STRUCT, service_spec, spec, "Spec", ALWAYS)                                        \
@@ -128,7 +136,9 @@ FIELDS_STRUCT(job_status, JOB_STATUS_FIELDS);
     X(S, 44, OPT, schedule_status, schedule, "ScheduleStatus", OPTIONAL)                       \
     X(S, 45, OPT, autoscale_status, autoscale, "AutoscaleStatus", OPTIONAL)                    \
     X(S, 46, TIME, ANY, move_failed_at, NULL, OPTIONAL) /* pauses rebalancing */               \
-    X(S, 50, LIST, OF(revision, OBJECT_LIST_MAX), revisions, NULL, OPTIONAL)
+    X(S, 50, LIST, OF(revision, OBJECT_LIST_MAX), revisions, NULL, OPTIONAL)                   \
+    X(S, 51, OPT, canary_status, canary, NULL, OPTIONAL)                                       \
+    X(S, 52, ID, ANY, checks, NULL, OPTIONAL) /* a job: the canaries of that service */
 FIELDS_STRUCT(service, SERVICE_FIELDS);
 
 static inline bool service_is_job(const struct service_spec *spec)

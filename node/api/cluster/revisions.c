@@ -1,4 +1,4 @@
-/* Not in Docker: the verdict of a service's change, its history, and the way back to a revision. */
+/* Not in Docker: the verdict of a service's change, its history, rollbacks to it, and promotion. */
 #include "node/control/tasks/revisions.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
@@ -111,4 +111,17 @@ void handle_service_rollback(struct request *r)
     request_admit(r, &a);
     request_commit(r, admit_service_restore(&a, &s->id, version, revision), MHD_HTTP_OK,
                    json_pack("{s:I}", "Revision", (json_int_t)s->spec_version + 1));
+}
+
+void handle_service_promote(struct request *r)
+{
+    const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
+    struct admit a = { 0 };
+    uint64_t version;
+
+    if (s == NULL || !request_version(r, &version))
+        return;
+    request_admit(r, &a);
+    request_commit(r, admit_service_promote(&a, &s->id, version), MHD_HTTP_OK,
+                   json_pack("{s:I}", "Revision", (json_int_t)s->spec_version));
 }

@@ -59,6 +59,7 @@ static const struct route routes[] = {
     { "GET", "services/*/verdict", ROUTE_MANAGER, handle_service_verdict },
     { "GET", "services/*/history", ROUTE_MANAGER, handle_service_history },
     { "POST", "services/*/rollback", ROUTE_MANAGER, handle_service_rollback },
+    { "POST", "services/*/promote", ROUTE_MANAGER, handle_service_promote },
     { "GET", "services/*/logs", ROUTE_MANAGER | ROUTE_STREAM, handle_service_logs },
     { "GET", "tasks/*/logs", ROUTE_MANAGER | ROUTE_STREAM, handle_task_logs },
     { "GET", "tasks", ROUTE_MANAGER, handle_task_list },

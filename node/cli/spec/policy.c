@@ -30,6 +30,14 @@ const struct option_def service_policy_options[] = {
       .placeholder = "TIME",
       .help = "time that the load must stay low before replicas are removed (default 5m)" },
     { .name = "no-autoscale", .kind = OPTION_FLAG, .help = "remove all autoscaling settings" },
+    { .name = "canary",
+      .placeholder = "N",
+      .help = "updates first start N tasks beside the old ones, and wait for `service promote` (0 "
+              "= none)" },
+    { .name = "canary-check",
+      .placeholder = "COMMAND",
+      .help = "shell command whose exit status promotes the canaries or rolls them back (empty = "
+              "none)" },
     OPTIONS_END,
 };
 
@@ -58,6 +66,21 @@ static int set_rebalance(const struct args *a, json_t *spec)
                      args_flag(a, "rebalance") ? "true" : "false");
 }
 
+static int set_canary(const struct args *a, json_t *spec)
+{
+    const char *count = args_text(a, "canary", NULL), *check = args_text(a, "canary-check", NULL);
+    bool is_off = count != NULL && strcmp(count, "0") == 0;
+    int rc = count == NULL || is_off ? 0 : set_label(spec, "canary", LABEL_CANARY, count);
+
+    if (is_off)
+        (void)json_object_del(spec_at(spec, "Labels"), LABEL_CANARY); /* may be absent */
+    if (is_off || check != NULL)
+        (void)json_object_del(spec_at(spec, "Labels"), LABEL_CANARY_CHECK); /* the same */
+    return rc < 0 || str_is_empty(check)
+               ? rc
+               : set_label(spec, "canary-check", LABEL_CANARY_CHECK, check);
+}
+
 int spec_policy_of_service(const struct args *a, json_t *spec)
 {
     static const struct {
@@ -73,6 +96,8 @@ int spec_policy_of_service(const struct args *a, json_t *spec)
     };
     int rc = set_rebalance(a, spec);
 
+    if (rc == 0)
+        rc = set_canary(a, spec);
     for (size_t i = 0; i < ARRAY_LEN(rows) && rc == 0; i++) {
         bool dropped =
             args_flag(a, "no-autoscale") && strstr(rows[i].label, LABEL_AUTOSCALE) != NULL;

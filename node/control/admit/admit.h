@@ -73,6 +73,8 @@ NODISCARD int admit_service_rollback(struct admit *a, const struct id *id, uint6
 /* To a spec of its history. Secrets and configs that are gone are taken by their names. */
 NODISCARD int admit_service_restore(struct admit *a, const struct id *id, uint64_t version,
                                     uint64_t revision);
+/* Lets an update continue after its canaries. */
+NODISCARD int admit_service_promote(struct admit *a, const struct id *id, uint64_t version);
 NODISCARD int admit_service_remove(struct admit *a, const struct id *id);
 
 /* --- Networks. One whose last tasks still stop is only marked (pending_delete): it counts as gone, its

@@ -42,6 +42,15 @@ NODISCARD int service_take_spec(struct admit *a, const struct service_spec *spec
                                 struct service *s);
 NODISCARD int service_begin_iteration(struct admit *a, struct service *s);
 
+/* canary.c. The second begins, continues or ends them for an update of `s`, whose previous spec is that
+ * of the old tasks. */
+NODISCARD int check_canary_labels(struct admit *a, const struct service_spec *spec);
+NODISCARD int admit_canaries(struct admit *a, struct service *s, uint64_t base_version);
+
+/* service_change.c: the service, if its spec is still that of `version`. */
+NODISCARD int service_find(struct admit *a, const struct id *id, uint64_t version,
+                           const struct service **out);
+
 /* service_change.c: changes that no user has made to the service. The first is not checked and does not
  * run a job again; the second gives the proxy its routes. */
 NODISCARD int admit_service_follow(struct admit *a, const struct service *s,

@@ -39,6 +39,9 @@ static const char *unsupported(const struct service *s, const struct node *n)
         if (https_is_proxy(&s->spec))
             return "HTTPS proxy";
     }
+    if (str_map_get(&s->spec.labels, LABEL_CANARY) != NULL &&
+        !node_has(&n->description, CAPABILITY_CANARIES))
+        return "canaries";
     return capability_missing(&s->spec.task, &n->description);
 }
 

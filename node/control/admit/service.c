@@ -268,6 +268,8 @@ int check_service_spec(struct admit *a, const struct service_spec *spec, const s
         rc = check_placement(a, spec->task.placement);
     if (rc == 0)
         rc = check_networks(a, spec);
+    if (rc == 0)
+        rc = check_canary_labels(a, spec);
     return rc < 0 ? rc : check_endpoint(a, spec->endpoint, self);
 }
 
@@ -413,8 +415,14 @@ int admit_service_create(struct admit *a, const struct service_spec *wanted, str
 int admit_service_remove(struct admit *a, const struct id *id)
 {
     const struct service *s = store_service(a->store, id);
+    struct store_iter it;
+    int rc;
 
     if (s == NULL)
         return refuse(a, ERR_NOT_FOUND, "service %s not found", id->text);
-    return transaction_remove(a->out, OBJECT_SERVICE, service_object(s));
+    rc = transaction_remove(a->out, OBJECT_SERVICE, service_object(s));
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, job)
+        if (rc == 0 && id_equal(&job->checks, id)) /* it would hold networks and secrets */
+            rc = transaction_remove(a->out, OBJECT_SERVICE, service_object(job));
+    return rc;
 }

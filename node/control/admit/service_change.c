@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "node/control/admit/impl.h"
 #include "node/control/policy/data_versions.h"
+#include "node/control/tasks/canary.h"
 #include "node/control/tasks/replica_count.h"
 #include "node/control/tasks/revisions.h"
 #include "node/control/tasks/update.h"
@@ -17,7 +18,7 @@ struct change_of {
     struct service next; /* a copy; end() frees it */
 };
 
-static int find(struct admit *a, const struct id *id, uint64_t version, const struct service **out)
+int service_find(struct admit *a, const struct id *id, uint64_t version, const struct service **out)
 {
     *out = store_service(a->store, id);
     if (*out == NULL)
@@ -83,6 +84,10 @@ static int begin(struct admit *a, struct change_of *c, enum revision_cause cause
     s->spec = (struct service_spec){ 0 };
     if (!is_automatic || !keeps_pause(c->old, cause))
         forget_update(s);
+    if (s->canary != NULL) {
+        s->canary->is_proven = false;
+        s->canary->is_over = s->canary->is_over || cause == REVISION_ROLLBACK;
+    }
     return 0;
 }
 
@@ -134,7 +139,7 @@ int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
                          const struct service_spec *spec)
 {
     struct change_of c = { 0 };
-    int rc = find(a, id, version, &c.old);
+    int rc = service_find(a, id, version, &c.old);
 
     if (rc == 0)
         rc = check_service_spec(a, spec, id);
@@ -147,8 +152,12 @@ int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
                    !service_is_job(spec) && !update_specs_differ(&c.old->spec.task, &spec->task));
     if (rc == 0)
         rc = service_take_spec(a, spec, &c.next);
-    if (rc == 0 && fields_equal(&service_spec_type, &c.old->spec, &c.next.spec))
-        rc = spare_target(&c); /* another attempt */
+    if (rc == 0 &&
+        (canary_is_active(c.old) || fields_equal(&service_spec_type, &c.old->spec, &c.next.spec)))
+        rc = spare_target(&c); /* other canaries, or another attempt */
+    if (rc == 0 &&
+        (canary_is_active(c.old) || update_specs_differ(&c.old->spec.task, &c.next.spec.task)))
+        rc = admit_canaries(a, &c.next, c.old->spec_version);
     return end(a, &c, rc);
 }
 
@@ -203,7 +212,7 @@ static int begin_rollback(struct admit *a, struct service *s)
 int admit_service_rollback(struct admit *a, const struct id *id, uint64_t version)
 {
     struct change_of c = { 0 };
-    int rc = find(a, id, version, &c.old);
+    int rc = service_find(a, id, version, &c.old);
 
     if (rc == 0)
         rc = check_previous(a, c.old);
@@ -267,7 +276,7 @@ int admit_service_restore(struct admit *a, const struct id *id, uint64_t version
 {
     struct service_spec spec = { 0 };
     struct change_of c = { 0 };
-    int rc = find(a, id, version, &c.old);
+    int rc = service_find(a, id, version, &c.old);
 
     if (rc == 0)
         rc = read_revision(a, c.old, revision, &spec);

@@ -1,4 +1,5 @@
 #include "node/control/explain/explain.h"
+#include "node/control/tasks/canary.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -346,7 +347,8 @@ static void explain_running(struct explainer *e, struct why_reason *r, const str
     r->code = WHY_OUTDATED;
     explain_text(e, &r->message, "still runs the previous spec on %s; %s", r->node,
                  state == UPDATE_PAUSED || state == UPDATE_ROLLBACK_PAUSED ? "the update is paused"
-                                                                           : "queued for update");
+                 : canary_is_active(e->s) ? "it stays until the canaries are promoted"
+                                          : "queued for update");
 }
 
 static void explain_not_ready(struct explainer *e, struct why_reason *r, const struct task *t)
@@ -491,6 +493,8 @@ static void explain_replicas(struct explainer *e, const struct slots *slots)
         if (r != NULL)
             explain_text(e, &r->message, "the service is scaled to 0 tasks");
     }
+    if (canary_is_active(e->s))
+        wanted += canary_count(&e->s->spec);
     if (live == wanted)
         return;
     r = explain_service_reason(e, WHY_WAITS_FOR_MANAGERS);

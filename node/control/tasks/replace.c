@@ -73,7 +73,7 @@ static bool keeps_data(const struct task_container *c)
 }
 
 /* Either kind of mount may be storage that the nodes share. */
-static bool task_keeps_data(struct plan *p, const struct task_spec *spec)
+bool replace_keeps_data(struct plan *p, const struct task_spec *spec)
 {
     bool found = keeps_data(spec->container);
     struct sidecar_list sidecars;
@@ -95,7 +95,7 @@ bool replace_starts_first(struct plan *p, const struct service *s, enum replace_
         return update_starts_first(s);
     if (s->spec.update != NULL)
         return s->spec.update->order == ORDER_START_FIRST;
-    return !task_keeps_data(p, &s->spec.task);
+    return !replace_keeps_data(p, &s->spec.task);
 }
 
 /* --- The beginning */

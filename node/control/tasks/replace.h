@@ -49,6 +49,9 @@ struct replacement {
 
 struct replacement replace_state(struct plan *p, const struct service *s, const struct slot *slot);
 
+/* It mounts a named volume or a writable host path. Sets only p->err. */
+bool replace_keeps_data(struct plan *p, const struct task_spec *spec);
+
 /* Whether the new task starts before the old one stops. */
 bool replace_starts_first(struct plan *p, const struct service *s, enum replace_cause cause);
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/control/schedule/constraint.h"
+#include "node/control/tasks/canary.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/verdict.h"
@@ -343,12 +344,28 @@ static void reconcile_slots(struct plan *p, const struct service *s, struct slot
     migrate_tasks(p, s, slots);
 }
 
+static struct slots reconcile_tasks(struct plan *p, const struct service *s)
+{
+    struct slots slots;
+
+    if (s->canary != NULL)
+        canary_finish(p, s);
+    jobs_retire(p, s);
+    slots = slots_of(p, s);
+    replace_advance(p, s, &slots);
+    if (!periodic_is_waiting(p, s))
+        reconcile_slots(p, s, &slots);
+    if (!service_is_job(&s->spec))
+        update_reconcile(p, &s->id, &slots);
+    return slots;
+}
+
 void service_reconcile(struct plan *p, struct allocator *a, struct schedule **schedule,
                        const struct id *service_id)
 {
     const struct service *s = plan_get_service(p, service_id);
     struct fault why = { "" };
-    struct slots slots;
+    struct slots slots = { 0 };
     bool allocated;
 
     if (s == NULL || s->pending_delete) {
@@ -359,13 +376,10 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     }
     allocated = allocate_service(a, p, service_id, &why);
     s = plan_get_service(p, service_id);
-    jobs_retire(p, s);
-    slots = slots_of(p, s);
-    replace_advance(p, s, &slots);
-    if (!periodic_is_waiting(p, s))
-        reconcile_slots(p, s, &slots);
-    if (!service_is_job(&s->spec))
-        update_reconcile(p, service_id, &slots);
+    if (canary_is_active(s))
+        canary_reconcile(p, s);
+    else
+        slots = reconcile_tasks(p, s);
     s = plan_get_service(p, service_id);
     tasks_leave(p, service_id);
     start_prepared(p, s);
@@ -378,4 +392,6 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     replace_advance(p, s, &slots); /* new tasks have their nodes now */
     verdict_record(p, service_id);
     history_trim(p, service_id);
+    if (!id_is_none(&s->checks))
+        canary_check_expire(p, s);
 }

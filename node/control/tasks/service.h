@@ -88,6 +88,12 @@ bool jobs_may_finish(struct plan *p, const struct service *s, const struct task 
 /* update.c: replaces dirty tasks, at most `parallelism` slots at a time. */
 void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots);
 
+/* update.c: for canary.c. `cause` continues Docker's sentence. */
+void update_set_status(struct plan *p, const struct id *service_id, enum update_state state,
+                       const char *message);
+void update_fail(struct plan *p, const struct service *s, enum failure_action action,
+                 const char *cause);
+
 /* update.c: an update or rollback is in progress or paused, or begins when the service has its turn. */
 bool update_is_unfinished(const struct plan *p, const struct service *s);
 

@@ -177,7 +177,7 @@ bool update_is_unfinished(const struct plan *p, const struct service *s)
     return false;
 }
 
-static void set_status(struct plan *p, const struct id *service_id, enum update_state state,
+void update_set_status(struct plan *p, const struct id *service_id, enum update_state state,
                        const char *message)
 {
     struct service *s = plan_edit_service(p, service_id);
@@ -210,7 +210,7 @@ static void roll_back(struct plan *p, const struct id *service_id, const char *w
     if (s == NULL)
         return;
     if (s->previous_spec == NULL) {
-        set_status(p, service_id, UPDATE_PAUSED, why);
+        update_set_status(p, service_id, UPDATE_PAUSED, why);
         return;
     }
     verdict_blame(p, s, why, &failed);
@@ -220,19 +220,20 @@ static void roll_back(struct plan *p, const struct id *service_id, const char *w
         p->err = -ENOMEM;
         return;
     }
+    if (s->canary != NULL)
+        s->canary->is_over = true;
     previous = s->previous_spec;
     s->previous_spec = NULL;
     autoscale_keep_replicas(&s->spec, previous);
     fields_deinit(&service_spec_type, &s->spec);
     s->spec = *previous;
     free(previous);
-    set_status(p, service_id, UPDATE_ROLLBACK_STARTED, why);
+    update_set_status(p, service_id, UPDATE_ROLLBACK_STARTED, why);
 }
 
-/* `cause` continues Docker's sentence. */
-static void fail_update(struct plan *p, const struct service *s, const char *cause)
+void update_fail(struct plan *p, const struct service *s, enum failure_action action,
+                 const char *cause)
 {
-    enum failure_action action = config_of(s)->failure_action;
     struct id id = s->id;
     char why[256];
 
@@ -242,9 +243,9 @@ static void fail_update(struct plan *p, const struct service *s, const char *cau
                                                 : "update paused",
                    cause);
     if (is_rolling_back(s))
-        set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);
+        update_set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);
     else if (action == FAILURE_PAUSE)
-        set_status(p, &id, UPDATE_PAUSED, why);
+        update_set_status(p, &id, UPDATE_PAUSED, why);
     else if (action == FAILURE_ROLLBACK)
         roll_back(p, &id, why);
 }
@@ -296,9 +297,9 @@ static void complete(struct plan *p, const struct service *s, const struct updat
         return;
     }
     if (is_rolling_back(s))
-        set_status(p, &id, UPDATE_ROLLBACK_COMPLETED, "rollback completed");
+        update_set_status(p, &id, UPDATE_ROLLBACK_COMPLETED, "rollback completed");
     else
-        set_status(p, &id, UPDATE_COMPLETED, "update completed");
+        update_set_status(p, &id, UPDATE_COMPLETED, "update completed");
 }
 
 static size_t parallelism_of(const struct update_config *c)
@@ -319,7 +320,7 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots)
         (void)snprintf(cause, sizeof(cause),
                        "due to failure or early termination of task (%zu of %zu)", now.failed,
                        now.total);
-        fail_update(p, s, cause);
+        update_fail(p, s, c->failure_action, cause);
         return;
     }
     if (now.dirty == 0 && now.busy == 0) {
@@ -335,7 +336,7 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots)
         (void)snprintf(cause, sizeof(cause),
                        "due to no progress within the deadline: %zu of %zu tasks do not run",
                        now.busy, now.total);
-        fail_update(p, s, cause);
+        update_fail(p, s, c->failure_action, cause);
     }
 }
 
@@ -374,7 +375,7 @@ void update_reconcile(struct plan *p, const struct id *service_id, struct slots 
     case UPDATE_NONE:
         if (!has_dirty(p, s, slots))
             return;
-        set_status(p, service_id, UPDATE_UPDATING, "update in progress");
+        update_set_status(p, service_id, UPDATE_UPDATING, "update in progress");
         break;
     case UPDATE_UPDATING:
     case UPDATE_ROLLBACK_STARTED:

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/control/plan/nodes.h"
+#include "node/control/tasks/canary.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/revisions.h"
@@ -245,6 +246,15 @@ static void judge_update(struct plan *p, const struct census *c, struct change_v
 {
     const struct update_status *u = c->s->update_status;
 
+    if (canary_is_active(c->s) &&
+        (u == NULL || u->state == UPDATE_UPDATING)) { /* canary.c ends it */
+        bool is_held = c->s->canary->is_proven && !canary_has_check(&c->s->spec);
+
+        v->wanted = canary_count(&c->s->spec);
+        conclude(v, is_held ? VERDICT_ON_HOLD : VERDICT_IN_PROGRESS, "%s",
+                 u == NULL ? "the canaries are starting" : str_or_empty(u->message));
+        return;
+    }
     switch (u == NULL ? UPDATE_NONE : u->state) {
     case UPDATE_NONE:
         judge_tasks(p, c, v);

@@ -1,0 +1,257 @@
+/* The held phase of an update. The leader changes at each step. */
+#include <string.h>
+
+#include "base/err.h"
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_change.h"
+#include "tests/unit/node_control/support_policy.h"
+
+struct trial {
+    struct world w;
+    struct id web, old[3];
+};
+
+static void run(struct trial *t, unsigned seconds)
+{
+    for (unsigned i = 0; i < seconds; i++) {
+        change_leader(&t->w);
+        change_run(&t->w, 1);
+    }
+}
+
+static struct service_spec canary_spec(struct trial *t, const char *image, const char *check)
+{
+    struct service_spec spec = change_spec(&t->w, &t->web);
+
+    assert_int_equal(str_set(&spec.task.container->image, image), 0);
+    assert_int_equal(str_map_set(&spec.labels, LABEL_CANARY, "2"), 0);
+    if (check != NULL)
+        assert_int_equal(str_map_set(&spec.labels, LABEL_CANARY_CHECK, check), 0);
+    return spec;
+}
+
+static void deploy(struct trial *t, const char *image, const char *check)
+{
+    struct service_spec spec = canary_spec(t, image, check);
+
+    if (change_submit(&t->w, &t->web, &spec) < 0)
+        fail_msg("%s", world_error.text);
+}
+
+static void start(struct trial *t)
+{
+    world_init(&t->w, 3);
+    world_upgrade(&t->w);
+    t->web = world_service(&t->w, "web", 3);
+    run(t, 10);
+    for (uint64_t i = 0; i < 3; i++)
+        t->old[i] = world_task(&t->w, &t->web, i + 1)->id;
+}
+
+static int promote(struct trial *t)
+{
+    uint64_t version = store_service(t->w.store, &t->web)->version.index;
+
+    return world_apply(&t->w, admit_service_promote(world_admit(&t->w), &t->web, version));
+}
+
+static void assert_only_old_tasks_run(struct trial *t)
+{
+    for (size_t i = 0; i < 3; i++) {
+        const struct task *task = store_task(t->w.store, &t->old[i]);
+
+        assert_true(task != NULL && task_is_live(task));
+    }
+    assert_int_equal(world_count(&t->w, &t->web, TASK_RUNNING), 3);
+}
+
+static const struct service *check_of(struct trial *t)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, t->w.store, OBJECT_SERVICE, struct service, s)
+        if (id_equal(&s->checks, &t->web))
+            return s;
+    return NULL;
+}
+
+TEST(test_canaries_hold_for_ever_and_count_after_the_promotion)
+{
+    struct trial t;
+    struct id canary;
+
+    start(&t);
+    assert_int_equal(promote(&t), ERR_CONFLICT);
+    deploy(&t, "web:2", NULL);
+    assert_int_equal(promote(&t), ERR_CONFLICT);
+    run(&t, 10);
+    world_advance(&t.w, 7200 * SECOND);
+    run(&t, 2);
+    assert_verdict(&t.w, &t.web, "held");
+    assert_int_equal(change_running(&t.w, &t.web, "web:1"), 3);
+    assert_int_equal(change_running(&t.w, &t.web, "web:2"), 2);
+    canary = world_task(&t.w, &t.web, 4)->id;
+    assert_int_equal(promote(&t), 0);
+    assert_verdict(&t.w, &t.web, "in_progress");
+    run(&t, 15);
+    assert_verdict(&t.w, &t.web, "done");
+    assert_int_equal(change_running(&t.w, &t.web, "web:2"), 3);
+    assert_int_equal(world_count(&t.w, &t.web, TASK_RUNNING), 3);
+    assert_true(task_is_live(store_task(t.w.store, &canary)));
+    world_deinit(&t.w);
+}
+
+TEST(test_a_rollback_removes_only_the_canaries_also_of_a_second_update)
+{
+    struct trial t;
+
+    start(&t);
+    deploy(&t, "bad", NULL);
+    run(&t, 10);
+    assert_verdict(&t.w, &t.web, "paused");
+    assert_int_equal(promote(&t), ERR_CONFLICT);
+    deploy(&t, "web:3", NULL);
+    run(&t, 12);
+    assert_verdict(&t.w, &t.web, "held");
+    assert_int_equal(change_running(&t.w, &t.web, "web:3"), 2);
+    assert_int_equal(change_roll_back(&t.w, &t.web, 0), 0);
+    run(&t, 3);
+    assert_verdict(&t.w, &t.web, "done");
+    assert_only_old_tasks_run(&t);
+    world_deinit(&t.w);
+}
+
+TEST(test_old_tasks_fail_move_and_scale_with_the_old_spec)
+{
+    struct trial t;
+
+    start(&t);
+    deploy(&t, "web:2", NULL);
+    run(&t, 10);
+    world_report(&t.w, store_task(t.w.store, &t.old[0]), TASK_FAILED, 1);
+    (void)world_settle(&t.w);
+    set_node(&t.w, 1, AVAILABILITY_DRAIN);
+    world_change(&t.w, &t.web, 4, "web:2", NULL);
+    run(&t, 30);
+    assert_verdict(&t.w, &t.web, "held");
+    assert_int_equal(change_running(&t.w, &t.web, "web:1"), 4);
+    assert_int_equal(change_running(&t.w, &t.web, "web:2"), 2);
+    assert_false(task_is_live(store_task(t.w.store, &t.old[1])));
+    world_deinit(&t.w);
+}
+
+TEST(test_canaries_that_never_start_pause_the_update)
+{
+    struct trial t;
+
+    start(&t);
+    deploy(&t, "slow", NULL);
+    world_advance(&t.w, 610 * SECOND);
+    run(&t, 1);
+    assert_verdict(&t.w, &t.web, "paused");
+    assert_only_old_tasks_run(&t);
+    world_deinit(&t.w);
+}
+
+TEST(test_a_check_that_passes_promotes)
+{
+    struct trial t;
+
+    start(&t);
+    deploy(&t, "web:2", "true");
+    for (int i = 0; i < 30; i++) {
+        run(&t, 1);
+        assert_int_not_equal(change_verdict_of(&t.w, &t.web, 0).state, VERDICT_ON_HOLD);
+    }
+    assert_verdict(&t.w, &t.web, "done");
+    assert_int_equal(change_running(&t.w, &t.web, "web:2"), 3);
+    assert_null(check_of(&t));
+    world_deinit(&t.w);
+}
+
+TEST(test_a_check_that_fails_or_hangs_rolls_back)
+{
+    for (int hangs = 0; hangs < 2; hangs++) {
+        struct store_iter it;
+        struct trial t;
+
+        start(&t);
+        deploy(&t, "endless", "false");
+        run(&t, 15);
+        assert_verdict(&t.w, &t.web, "in_progress");
+        assert_string_equal(check_of(&t)->spec.task.container->command.items[2], "false");
+        STORE_EACH_OF_SERVICE (&it, t.w.store, &check_of(&t)->id, task)
+            if (hangs)
+                world_advance(&t.w, 600 * SECOND);
+            else
+                world_report(&t.w, task, TASK_FAILED, 1);
+        change_run(&t.w, 5);
+        assert_verdict(&t.w, &t.web, "rolled_back");
+        assert_non_null(strstr(change_verdict_of(&t.w, &t.web, 0).reason, check_of(&t)->spec.name));
+        assert_only_old_tasks_run(&t);
+        if (hangs)
+            assert_int_equal(world_apply(&t.w, admit_service_remove(world_admit(&t.w), &t.web)), 0);
+        else
+            world_advance(&t.w, 3600 * SECOND);
+        (void)world_settle(&t.w);
+        assert_null(check_of(&t));
+        world_deinit(&t.w);
+    }
+}
+
+static void assert_refused(struct trial *t, struct service_spec *spec, const char *text)
+{
+    assert_int_equal(change_submit(&t->w, &t->web, spec), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, text));
+}
+
+TEST(test_what_cannot_run_twice_is_refused)
+{
+    struct service_spec spec;
+    struct mount *m;
+    struct trial t;
+
+    world_init(&t.w, 1);
+    t.web = world_service(&t.w, "web", 1);
+    spec = canary_spec(&t, "web:2", NULL);
+    assert_refused(&t, &spec, "upgrade all managers");
+    world_upgrade(&t.w);
+    spec = canary_spec(&t, "web:2", NULL);
+    m = LIST_ADD(&spec.task.container->mounts);
+    assert_non_null(m);
+    m->type = MOUNT_VOLUME;
+    assert_int_equal(str_set(&m->source, "data") + str_set(&m->target, "/data"), 0);
+    assert_refused(&t, &spec, "named volume");
+    for (int host = 0; host < 2; host++) {
+        struct port port = { .target_port = 80,
+                             .publish_mode = host ? PUBLISH_HOST : PUBLISH_INGRESS };
+        struct endpoint_spec endpoint = { .ports = { &port, 1 } };
+        struct service_spec own = canary_spec(&t, "web:2", NULL), borrowed = own;
+
+        borrowed.endpoint = &endpoint;
+        assert_int_equal(fields_copy(&service_spec_type, &borrowed, &spec), 0);
+        fields_deinit(&service_spec_type, &own);
+        assert_refused(&t, &spec, host ? "host mode" : "other ports");
+    }
+    spec = canary_spec(&t, "web:2", "");
+    assert_refused(&t, &spec, "must be a shell command");
+    spec = canary_spec(&t, "web:2", NULL);
+    assert_int_equal(str_map_set(&spec.labels, LABEL_CANARY, "many"), 0);
+    assert_refused(&t, &spec, "must be a number");
+    world_deinit(&t.w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_canaries_hold_for_ever_and_count_after_the_promotion),
+        cmocka_unit_test(test_a_rollback_removes_only_the_canaries_also_of_a_second_update),
+        cmocka_unit_test(test_old_tasks_fail_move_and_scale_with_the_old_spec),
+        cmocka_unit_test(test_canaries_that_never_start_pause_the_update),
+        cmocka_unit_test(test_a_check_that_passes_promotes),
+        cmocka_unit_test(test_a_check_that_fails_or_hangs_rolls_back),
+        cmocka_unit_test(test_what_cannot_run_twice_is_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

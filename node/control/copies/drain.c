@@ -61,12 +61,13 @@ static void note_no_target(struct plan *p, const struct volume *seen, struct fau
     struct volume *v;
 
     fault_prefix(why, 0, "no node can take it");
-    if (strcmp(str_or_empty(seen->last_move.error), why->text) == 0)
+    if (!seen->last_move.is_past && strcmp(str_or_empty(seen->last_move.error), why->text) == 0)
         return;
     v = plan_edit_volume(p, &seen->id);
     if (v == NULL)
         return;
     v->last_move.node_id = (struct id){ "" };
+    v->last_move.is_past = false;
     copy_set_error(p, &v->last_move.error, why->text);
 }
 
@@ -81,6 +82,16 @@ static bool is_idle(const struct plan *p, const struct group *g)
     return g->count > 0;
 }
 
+/* A later drain neither waits because of that failure, nor reports it as its own. */
+static void outdate_error(struct plan *p, const struct volume *seen)
+{
+    struct volume *v =
+        move_has_just_failed(&seen->last_move) ? plan_edit_volume(p, &seen->id) : NULL;
+
+    if (v != NULL)
+        v->last_move.is_past = true;
+}
+
 void drain_volume(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id), *target;
@@ -88,10 +99,13 @@ void drain_volume(struct plan *p, const struct volume *v)
     struct fault why = { "" };
     struct group g;
 
-    if (holder == NULL || holder->spec.availability != AVAILABILITY_DRAIN ||
-        v->state != VOLUME_HELD || check_copies(holder, &why) < 0 || is_cache(p, v))
+    if (holder == NULL || holder->spec.availability != AVAILABILITY_DRAIN) {
+        outdate_error(p, v);
         return;
-    if (!str_is_empty(v->last_move.error) && p->now.wall < retry_at) {
+    }
+    if (v->state != VOLUME_HELD || check_copies(holder, &why) < 0 || is_cache(p, v))
+        return;
+    if (move_has_just_failed(&v->last_move) && p->now.wall < retry_at) {
         plan_wake_at(p, retry_at);
         return;
     }

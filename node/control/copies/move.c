@@ -96,6 +96,7 @@ void move_end(struct plan *p, const struct group *g, const char *error)
                                                                                : COPY_UNINSTALL);
         v->last_move.id = v->move->id;
         v->last_move.node_id = v->move->copy.node_id;
+        v->last_move.is_past = false;
         v->last_move.ended_at = p->now.wall;
         v->last_move.pause = v->move->paused_at == 0 ? 0 : MAX(p->now.wall - v->move->paused_at, 0);
         copy_set_error(p, &v->last_move.error, error == NULL ? "" : error);

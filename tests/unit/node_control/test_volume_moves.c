@@ -328,6 +328,29 @@ static void test_a_task_returns_to_its_drained_holder_if_the_move_fails(UNUSED v
     world_deinit(&l->w);
 }
 
+static void test_a_drain_does_not_wait_because_of_a_failure_before_it(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t from;
+
+    lab_init(l);
+    from = holder(l);
+    l->failing = (from + 1) % NODES;
+    assert_int_equal(request(l, REQUEST_MOVE, "a", l->failing), 0);
+    step_to(l, PHASE_IDLE);
+    l->failing = from;
+    steps(l, 2);
+    for (int drains = 0; drains < 2; drains++) {
+        set_node(&l->w, from, AVAILABILITY_DRAIN);
+        assert_int_not_equal(phase(l), PHASE_IDLE);
+        step_to(l, PHASE_IDLE);
+        steps(l, 5);
+        assert_int_equal(phase(l), PHASE_IDLE); /* its own failure is not tried again at once */
+        set_node(&l->w, from, AVAILABILITY_ACTIVE);
+    }
+    world_deinit(&l->w);
+}
+
 static void test_a_move_stops_nothing_if_a_user_would_remain(UNUSED void **state)
 {
     struct lab *l = &lab;
@@ -433,6 +456,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_that_is_made_again_spares_the_standby_copy),
         cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),
+        cmocka_unit_test(test_a_drain_does_not_wait_because_of_a_failure_before_it),
         cmocka_unit_test(test_a_move_stops_nothing_if_a_user_would_remain),
         cmocka_unit_test(test_a_move_does_not_displace_the_copy_of_another_service),
         cmocka_unit_test(test_an_abandoned_claim_keeps_its_standby_copy),

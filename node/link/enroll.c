@@ -48,6 +48,7 @@ struct enroll {
     struct identity identity;
     struct join_token token;
     struct buf description;
+    uint32_t availability;
 
     uv_getaddrinfo_t resolve;
     bool is_resolving;
@@ -95,6 +96,7 @@ static void fill_grant(const struct enroll_answer *a, struct enroll_grant *g)
     trust_from_roots(&a->roots, &a->cert.cluster, &g->trust);
     g->gossip_keys = bytes_slice(&a->gossip_keys);
     g->data_port = a->data_port;
+    g->availability = a->availability;
     g->manager_count = MIN(a->managers.count, ENROLL_MANAGERS_MAX);
     for (size_t i = 0; i < g->manager_count; i++) {
         g->managers[i].node = a->managers.items[i].node;
@@ -239,7 +241,7 @@ static void on_open(void *ctx, struct conn *c)
 static size_t next_frame(void *ctx, struct conn *c, uint8_t *out)
 {
     struct enroll *e = ctx;
-    struct enroll_request r = { 0 };
+    struct enroll_request r = { .availability = e->availability };
     struct fault err;
     struct buf body;
     size_t len = 0;
@@ -453,6 +455,7 @@ static int check_config(const struct enroll_config *cfg)
 static void copy_config(struct enroll *e, const struct enroll_config *cfg)
 {
     e->kind = cfg->kind;
+    e->availability = cfg->availability;
     e->give_up_at = mono_after(uv_hrtime(), cfg->patience);
     e->address_count = cfg->address_count;
     for (size_t i = 0; i < cfg->address_count; i++)

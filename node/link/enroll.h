@@ -47,6 +47,7 @@ struct link_enrollment {
     uint8_t secret[TOKEN_SECRET_LEN]; /* JOIN: compare with token_secret_equal() */
     const struct cert *cert;          /* RENEW: signed by a trusted root, in date or in grace */
     struct slice description;         /* of the node, opaque here */
+    uint32_t availability;            /* JOIN: what the node asks for; opaque here */
 };
 
 struct enroll_manager {
@@ -59,6 +60,7 @@ struct enroll_grant {
     struct trust trust;
     struct slice gossip_keys; /* opaque here; secret */
     unsigned data_port;       /* of the cluster's container traffic; 0: not known */
+    uint32_t availability;    /* as requested; 0 from a manager that does not know of it */
     size_t manager_count;
     struct enroll_manager managers[ENROLL_MANAGERS_MAX];
 };
@@ -84,7 +86,8 @@ struct enroll_config {
     const struct identity *identity; /* JOIN: the keys; RENEW: also certificate and roots */
     const struct join_token *token;  /* JOIN only */
     struct slice description;
-    mono_ns patience; /* for so long it asks again while managers are busy; 0: once */
+    uint32_t availability; /* JOIN only */
+    mono_ns patience;      /* for so long it asks again while managers are busy; 0: once */
 };
 
 struct enroll_result {

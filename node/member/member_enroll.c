@@ -139,6 +139,7 @@ static int make_node(const struct link_enrollment *request, enum node_role role,
     (void)crypto_generichash(bits, sizeof(bits), request->identity_key, CLUSTER_KEY_LEN, NULL, 0);
     out->id = id_from_random(bits);
     out->spec.role = role;
+    out->spec.availability = (enum availability)request->availability;
     out->role = role;
     out->status.state = NODE_UNKNOWN;
     memcpy(out->identity_key, request->identity_key, CLUSTER_KEY_LEN);
@@ -173,11 +174,14 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
     rc = role_of_secret(cluster, request->secret, &role);
     if (rc < 0)
         return fault_set(why, rc, WRONG_TOKEN);
+    if (request->availability > AVAILABILITY_DRAIN)
+        return fault_set(why, ERR_INVALID, "availability: must be active, pause or drain");
     rc = make_node(request, role, &node);
     if (rc == 0) {
         begin_grant(e);
         e->grant.cert.node = node.id;
         e->grant.cert.role = role;
+        e->grant.availability = request->availability;
         rc = cert_sign(cluster, &e->grant.cert);
         memcpy(node.description.issuer, e->grant.cert.issuer, CLUSTER_KEY_LEN);
     }

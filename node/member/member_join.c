@@ -55,7 +55,11 @@ static void on_granted(void *ctx, const struct enroll_result *result)
     log_info("member", "joined cluster %s as node %s", m->identity.cert.cluster.text,
              m->identity.cert.node.text);
     member_serve(m);
-    if (m->identity.cert.role != ROLE_MANAGER)
+    if (result->grant->availability != (uint32_t)m->joins_as)
+        member_finish(m, ERR_UNSUPPORTED,
+                      "This node joined, but is active: the manager's version ignores "
+                      "--availability. Set it with `shoal node update --availability`.");
+    else if (m->identity.cert.role != ROLE_MANAGER)
         member_finish(m, 0, "");
 }
 
@@ -109,6 +113,7 @@ static int start_join(struct member *m, const struct join_params *join)
                                                    .address_count = join->remote_count,
                                                    .identity = &m->identity,
                                                    .token = &token,
+                                                   .availability = join->availability,
                                                    .patience = JOIN_PATIENCE_NS,
                                                    .description = buf_slice(&bytes) },
                           on_granted, m, &m->enroll);
@@ -124,6 +129,7 @@ void member_join(struct member *m, const struct join_params *join, member_done d
     if (member_begin(m, done, owner) < 0)
         return;
     m->file.raft_id = 0;
+    m->joins_as = join->availability;
     rc = member_set_addresses(m, &(struct member_address_request){ .advertise = join->advertise,
                                                                    .listen = join->listen,
                                                                    .data_addr = join->data_addr });

@@ -21,7 +21,9 @@ expect_success 'Swarm initialized: current node \([a-z0-9]{25}\) is now a manage
 expect_error 'already part of a swarm' d swarm init
 expect_success "docker swarm join --token [^ ]+ $(address 1):2377" d swarm join-token worker
 expect_success 'This node joined a swarm as a manager' docker_on 2 swarm join --token "$(d swarm join-token -q manager)" "$(address 1):2377"
-expect_success 'This node joined a swarm as a worker' docker_on 3 swarm join --token "$(d swarm join-token -q worker)" "$(address 1):2377"
+expect_success 'This node joined a swarm as a worker' docker_on 3 swarm join --availability drain --token "$(d swarm join-token -q worker)" "$(address 1):2377"
+expect_success '^drain$' d node inspect --format '{{.Spec.Availability}}' h3
+expect_success '^h3$' d node update --availability active h3
 expect_success 'Swarm: active' d info
 expect_success 'docker swarm unlock' d swarm update --autolock=true
 expect_success 'SWMKEY-1-' d swarm unlock-key

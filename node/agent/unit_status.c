@@ -142,7 +142,7 @@ static void find_outcome(struct unit *u)
         const struct unit_container *c = &u->containers[i];
 
         if (c->unhealthy)
-            status_fail(u, i, TASK_CAUSE_UNKNOWN, "unhealthy container");
+            status_fail(u, i, TASK_CAUSE_UNKNOWN, "dockerexec: unhealthy container"); /* as Swarm */
         if (c->exited && (first == NULL || c->exited_at < first->exited_at))
             first = c;
     }

@@ -222,6 +222,13 @@ static int on_hello(void *ctx, struct conn *c, const struct link_hello *hello)
     e->has_met_manager = e->has_met_manager || rc == 0;
     if (rc == ERR_EXPIRED)
         explain_expiry(e, hello->cert);
+    if (rc == ERR_WRONG_CLUSTER && e->kind == ENROLL_JOIN) {
+        explain(e,
+                "%s: %s: the remote CA does not match fingerprint in the token; `shoal token` on "
+                "that manager prints the right one",
+                e->addresses[e->next_address], err_text(rc));
+        e->is_explained = true;
+    }
     return rc;
 }
 

@@ -12,8 +12,9 @@
 #include "node/member/member_impl.h"
 
 #define DOUBTED_MAX 64 /* strangers who hang up leave their requests behind */
-#define WRONG_TOKEN \
-    "the join token is not valid any more: get the current one with `shoal token` on a manager"
+#define WRONG_TOKEN                                                                             \
+    "a valid join token is necessary, and this one is not valid any more: get the current one " \
+    "with `shoal token` on a manager"
 
 int cert_sign(const struct cluster *cluster, struct cert *cert)
 {

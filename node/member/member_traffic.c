@@ -321,7 +321,9 @@ int traffic_open_links(struct member *m)
     rc = links_listen(m->links, m->listen);
     if (rc < 0)
         (void)snprintf(m->error, sizeof(m->error), "cannot listen on %s: %s", m->listen,
-                       err_text(rc));
+                       rc == -EADDRINUSE ? "address already in use; stop the other program, or "
+                                           "choose another port with --listen-addr"
+                                         : err_text(rc));
     return rc;
 }
 

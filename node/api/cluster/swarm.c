@@ -14,6 +14,7 @@
 #include "node/identity/ca.h"
 #include "node/identity/token.h"
 #include "node/identity/unlock_key.h"
+#include "overlaynet/address/ip.h"
 
 #define SUBNET_SIZE_DEFAULT  24
 #define ADDRESS_POOL_DEFAULT "10.0.0.0/8"
@@ -79,6 +80,23 @@ static const char *without_port(char *addr)
     return addr;
 }
 
+/* Other nodes would send their traffic to themselves. True: answered. */
+static bool refuse_data_addr(struct request *r, const char *text)
+{
+    struct slice host = slice_of_str(str_or_empty(text));
+    struct endpoint_text e;
+    struct ip_addr addr;
+
+    if (!str_is_empty(text) && ip_parse(host, &addr) < 0 && endpoint_split(text, &e))
+        host = e.host;
+    if (ip_parse(host, &addr) < 0 || !ip_is_unspecified(&addr))
+        return false;
+    reply_status(r, MHD_HTTP_BAD_REQUEST,
+                 "data path address must be a non-zero IP address, or an interface; omit it to use "
+                 "the advertised one");
+    return true;
+}
+
 void handle_swarm_init(struct request *r)
 {
     const struct api_backend *b = &r->api->cfg.backend;
@@ -96,7 +114,8 @@ void handle_swarm_init(struct request *r)
         reply_error(r, rc, r->err.text);
         return;
     }
-    if (!msg.force_new_cluster && is_member(r)) { /* else the backend recovers the cluster */
+    /* When forced, the backend recovers the cluster. */
+    if ((!msg.force_new_cluster && is_member(r)) || refuse_data_addr(r, msg.data_addr)) {
         fields_deinit(&swarm_init_type, &msg);
         return;
     }
@@ -118,6 +137,15 @@ void handle_swarm_init(struct request *r)
     fields_deinit(&swarm_init_type, &msg);
 }
 
+static bool refuse_without_token(struct request *r, const char *token)
+{
+    if (str_is_empty(token))
+        reply_status(
+            r, MHD_HTTP_BAD_REQUEST,
+            "JoinToken: a valid join token is necessary; `shoal token` on a manager prints it");
+    return str_is_empty(token);
+}
+
 void handle_swarm_join(struct request *r)
 {
     const struct api_backend *b = &r->api->cfg.backend;
@@ -125,7 +153,8 @@ void handle_swarm_join(struct request *r)
 
     if (!request_parse(r, &swarm_join_type, &msg))
         return;
-    if (is_member(r)) {
+    if (refuse_without_token(r, msg.join_token) || is_member(r) ||
+        refuse_data_addr(r, msg.data_addr)) {
         fields_deinit(&swarm_join_type, &msg);
         return;
     }
@@ -154,6 +183,9 @@ void handle_swarm_leave(struct request *r)
     request_status(r, &st);
     if (st.membership == API_INACTIVE)
         no = "This node is not part of a swarm";
+    else if (st.membership == API_LOCKED && !forced)
+        no = "Swarm is encrypted and locked. Unlock it with `docker swarm unlock` first, or leave "
+             "with `--force`.";
     else if (st.is_manager && !forced)
         no = "You are attempting to leave the swarm on a node that is participating as a manager. "
              "Removing the last manager erases all current state of the swarm. Use `--force` to "

@@ -24,7 +24,7 @@ FIELDS_STRUCT(swarm_init, SWARM_INIT_FIELDS);
     X(S, 2, STR, LEN(256), advertise_addr, "AdvertiseAddr", OPTIONAL)            \
     X(S, 3, STR, LEN(256), data_addr, "DataPathAddr", OPTIONAL)                  \
     X(S, 4, LIST_STR, COUNT_LEN(64, 256), remote_addrs, "RemoteAddrs", REQUIRED) \
-    X(S, 5, STR, LEN(1, 256), join_token, "JoinToken", SECRET(REQUIRED))         \
+    X(S, 5, STR, LEN(256), join_token, "JoinToken", SECRET(OPTIONAL))            \
     X(S, 6, ENUM, availability, availability, "Availability", OPTIONAL)
 FIELDS_STRUCT(swarm_join, SWARM_JOIN_FIELDS);
 

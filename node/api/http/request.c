@@ -51,7 +51,8 @@ static void refuse_version(struct request *r)
     (void)snprintf(r->message, sizeof(r->message), "client version %s is too %s", version,
                    strverscmp(version, API_VERSION) > 0
                        ? "new. Maximum supported API version is " API_VERSION
-                       : "old. Minimum supported API version is " API_VERSION_MIN);
+                       : "old. Minimum supported API version is " API_VERSION_MIN
+                         ", please upgrade your client to a newer version");
     r->refusal = MHD_HTTP_BAD_REQUEST;
 }
 

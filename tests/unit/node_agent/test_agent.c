@@ -127,7 +127,7 @@ TEST(test_with_a_health_check_running_means_healthy)
     exit_task(&b, 1, 143);
     bench_turn_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_FAILED);
-    assert_string_equal(bench_status(&b, 1)->err, "unhealthy container");
+    assert_string_equal(bench_status(&b, 1)->err, "dockerexec: unhealthy container");
     bench_close(&b);
 }
 

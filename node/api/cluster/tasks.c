@@ -52,6 +52,9 @@ static json_t *task_json(const struct store *store, const struct task *t)
     if (fields_to_json(&task_type, t, FIELDS_JSON_PLAIN, &b.root) < 0)
         return NULL;
     image_platforms_hide(json_object_get(b.root, "Spec"));
+    /* Clients take a container's id as the sign that they can run commands in it. */
+    if (t->status.state < TASK_STARTING)
+        (void)json_object_del(json_object_get(b.root, "Status"), "ContainerStatus"); /* if any */
     b.has_failed = set_job_slot(b.root, t) < 0;
     if (t->attachments.count > 0)
         json_put(&b, "NetworksAttachments", attachments_json(store, t));

@@ -96,6 +96,31 @@ TEST(test_slots_of_jobs_begin_at_0)
     world_close(&w);
 }
 
+TEST(test_a_task_shows_its_container_once_it_starts)
+{
+    char id[] = "c";
+    struct container_status container = { .container_id = id };
+    struct world w;
+
+    world_open_member(&w);
+    for (uint8_t starts = 0; starts <= 1; starts++) {
+        struct task task = { .id = id_from_random((const uint8_t[ID_RANDOM_LEN]){ 9, starts }),
+                             .status = { .state = starts ? TASK_STARTING : TASK_READY,
+                                         .container = &container } };
+        struct transaction t = { 0 };
+        json_auto_t *json = NULL;
+        char path[64];
+
+        assert_int_equal(transaction_create(&t, OBJECT_TASK, task_object(&task)), 0);
+        assert_int_equal(world_apply(&w, &t), 0);
+        (void)snprintf(path, sizeof(path), "/tasks/%s", task.id.text);
+        json = ask_json(&w, "GET", path, NULL, 200);
+        assert_int_equal(
+            json_object_get(json_object_get(json, "Status"), "ContainerStatus") != NULL, starts);
+    }
+    world_close(&w);
+}
+
 /* --- Placements */
 
 #define PLACED(image, placement) \
@@ -216,6 +241,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_task_is_up_to_date_until_a_change_concerns_it),
         cmocka_unit_test(test_slots_of_jobs_begin_at_0),
+        cmocka_unit_test(test_a_task_shows_its_container_once_it_starts),
         cmocka_unit_test(test_a_placement_comes_back_as_it_was_sent),
         cmocka_unit_test(test_the_platforms_of_the_image_restrict_nodes_through_updates),
         cmocka_unit_test(test_stored_platforms_replace_no_task_and_follow_the_image),

@@ -30,6 +30,29 @@ static bool uses_sidecars(const struct task_spec *spec)
     return has_label(spec, SIDECARS_LABEL);
 }
 
+static bool has_parent(const struct file_target *file)
+{
+    const char *path;
+
+    if (file == NULL || str_is_empty(file->name))
+        return false;
+    (void)sidecar_of_file(file->name, &path); /* whichever container it is for */
+    return strncmp(path, "../", 3) == 0 || strstr(path, "/../") != NULL;
+}
+
+static bool uses_parent_targets(const struct task_spec *spec)
+{
+    const struct task_container *c = spec->container;
+
+    for (size_t i = 0; c != NULL && i < c->secrets.count; i++)
+        if (has_parent(c->secrets.items[i].file))
+            return true;
+    for (size_t i = 0; c != NULL && i < c->configs.count; i++)
+        if (has_parent(c->configs.items[i].file))
+            return true;
+    return false;
+}
+
 static const struct {
     const char *name;                                /* stored: it never changes */
     bool (*is_needed)(const struct task_spec *spec); /* NULL: by no task */
@@ -43,6 +66,7 @@ static const struct {
     [CAPABILITY_HEARTBEAT] = { .name = "heartbeat" },
     [CAPABILITY_VOLUMES] = { .name = "volumes" },
     [CAPABILITY_CANARIES] = { .name = "canaries" },
+    [CAPABILITY_PARENT_TARGETS] = { .name = "parent-targets", .is_needed = uses_parent_targets },
 };
 
 const char *capability_name(enum capability c)

@@ -21,8 +21,9 @@ enum capability {
     /* Since 0.2. */
     CAPABILITY_HEARTBEAT, /* as a leader, it follows the cluster's HeartbeatPeriod */
     /* Since 0.2.0 */
-    CAPABILITY_VOLUMES,  /* volume.h: it stores claims, and lists its volumes */
-    CAPABILITY_CANARIES, /* after 0.2.0: as a leader, it holds an update */
+    CAPABILITY_VOLUMES,        /* volume.h: it stores claims, and lists its volumes */
+    CAPABILITY_CANARIES,       /* after 0.2.0: as a leader, it holds an update */
+    CAPABILITY_PARENT_TARGETS, /* ".." in the target of a secret or config */
 
     CAPABILITY_COUNT
 };

@@ -183,19 +183,20 @@ static int parse_owner(const char *text, uint32_t *out)
 
 static int set_path(const struct data_ref *ref, const char *name, char **out, struct fault *err)
 {
-    char path[CONTAINER_PATH_LEN_MAX + 1];
+    char path[CONTAINER_PATH_LEN_MAX + 1], resolved[NORMAL_PATH_MAX];
     int len = snprintf(path, sizeof(path), "%s%s", name[0] == '/' ? "" : ref->directory, name);
 
-    if (path_has_parent(path))
-        return fault_set(err, ERR_INVALID,
-                         "%s %.64s: target \"%.150s\": must be a path without \"..\"", ref->kind,
-                         text_of(ref), name);
-    if (len < (int)sizeof(path))
+    if (len >= (int)sizeof(path))
+        return fault_set(err, ERR_INVALID, "%s %.64s: the path of its file is longer than %d bytes",
+                         ref->kind, text_of(ref), CONTAINER_PATH_LEN_MAX);
+    if (!path_has_parent(path))
         return str_set(out, path);
-    (void)snprintf(err->text, sizeof(err->text),
-                   "%s %.64s: the path of its file is longer than %d bytes", ref->kind,
-                   text_of(ref), CONTAINER_PATH_LEN_MAX);
-    return ERR_INVALID;
+    if (strcmp(strrchr(path, '/'), "/..") != 0 &&
+        path_normalize_in_root(path, PATH_RESOLVE_PARENTS, resolved))
+        return str_set(out, resolved);
+    return fault_set(err, ERR_INVALID,
+                     "%s %.64s: target \"%.150s\": must be a file inside the container", ref->kind,
+                     text_of(ref), name);
 }
 
 static int set_owner(const struct file_target *target, struct container_file *out,

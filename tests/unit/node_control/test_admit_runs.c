@@ -91,6 +91,8 @@ static const char *with_config(const char *name, const char *template, const cha
 TEST(test_files_are_checked)
 {
     assert_refused(with_config("a", "text", "../key"), "config a: target \"../key\": ");
+    assert_refused(with_config("up", "text", "a/b/.."), "config up: target \"a/b/..\": ");
+    assert_admitted(with_config("beside", "text", "/etc/a/../key"));
     assert_refused(with_config("b", "{{secret \"none\"}}", "key"), "config b: {{secret \"none\"}}");
     assert_admitted(with_config(
         "c", "{{if eq .Node.Hostname \"h1\"}}{{else}}{{secret \"none\"}}{{end}}", "key"));

@@ -67,6 +67,7 @@ static const struct {
     [CAPABILITY_VOLUMES] = { .name = "volumes" },
     [CAPABILITY_CANARIES] = { .name = "canaries" },
     [CAPABILITY_PARENT_TARGETS] = { .name = "parent-targets", .is_needed = uses_parent_targets },
+    [CAPABILITY_RAFT_SETTINGS] = { .name = "raft-settings" },
 };
 
 const char *capability_name(enum capability c)

@@ -24,6 +24,7 @@ enum capability {
     CAPABILITY_VOLUMES,        /* volume.h: it stores claims, and lists its volumes */
     CAPABILITY_CANARIES,       /* after 0.2.0: as a leader, it holds an update */
     CAPABILITY_PARENT_TARGETS, /* ".." in the target of a secret or config */
+    CAPABILITY_RAFT_SETTINGS,  /* it accepts a cluster spec that has them */
 
     CAPABILITY_COUNT
 };

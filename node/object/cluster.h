@@ -19,6 +19,13 @@ FIELDS_STRUCT(orchestration, ORCHESTRATION_FIELDS);
     X(S, 5, I64, ANY, heartbeat_tick, "HeartbeatTick", ALWAYS)
 FIELDS_STRUCT(raft_spec, RAFT_SPEC_FIELDS);
 
+/* These are stored for clients that compare them, and have no effect. */
+static inline bool raft_spec_is_set(const struct raft_spec *r)
+{
+    return r->snapshot_interval != 0 || r->trailing_entries != 0 || r->election_tick != 0 ||
+           r->heartbeat_tick != 0 || (r->keep_old_snapshots != NULL && *r->keep_old_snapshots != 0);
+}
+
 /* As in Swarm, a node is down after this many periods of silence. */
 #define HEARTBEATS_UNTIL_DOWN 3
 

@@ -12,7 +12,6 @@
     "cluster volumes (CSI) are not supported; use a local volume with NFS options"
 #define NO_EXTERNAL_CA \
     "external CAs are not supported; `shoal ca --rotate` replaces the root CA key"
-#define RAFT_FIXED "is not configurable; omit it"
 
 /* --- Shared by several routes */
 
@@ -136,7 +135,9 @@ static const struct api_member network_disconnect_body[] = {
 };
 
 static const struct api_member swarm_spec_rows[] = {
-    REFUSED("Raft", RAFT_FIXED),
+    /* The answers have no place for warnings: /info has them. */
+    WARNED("Raft", "has no effect"),
+    WARNED("TaskDefaults.LogDriver", "has no effect; give each service its log driver"),
     REFUSED("CAConfig.ExternalCAs", NO_EXTERNAL_CA),
     REFUSED("CAConfig.SigningCACert", NO_EXTERNAL_CA),
     REFUSED("CAConfig.SigningCAKey", NO_EXTERNAL_CA),
@@ -194,6 +195,11 @@ static const struct api_member service_update_query[] = {
 };
 static const struct api_member service_list_query[] = { SERVED("filters"), SERVED("status"), END };
 static const struct api_member service_inspect_query[] = { SERVED("insertDefaults"), END };
+
+static const struct api_member secret_create_body[] = {
+    REFUSED("Driver", "secret drivers (plugins) are not supported; give the secret its data"),
+    END,
+};
 
 static const struct api_member plugin_list_query[] = {
     HARMLESS("filters", "there are no plugins to list"),
@@ -272,6 +278,7 @@ const struct members members_table[] = {
     ROW("GET /tasks", filter_query, NULL),
     ROW("GET /tasks/{id}/logs", logs_query, NULL),
     ROW("GET /secrets", filter_query, NULL),
+    ROW("POST /secrets/create", NULL, secret_create_body),
     ROW("POST /secrets/{id}/update", version_query, NULL),
     ROW("GET /configs", filter_query, NULL),
     ROW("POST /configs/{id}/update", version_query, NULL),

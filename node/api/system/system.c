@@ -154,6 +154,26 @@ static json_t *swarm_info_json(const struct request *r, const struct api_status 
     return json_built(&b);
 }
 
+static json_t *warnings_json(const struct request *r)
+{
+    const struct store *store = request_store(r);
+    const struct cluster *c = store != NULL ? store_the_cluster(store) : NULL;
+    const struct driver *log = c != NULL ? c->spec.task_defaults.log_driver : NULL;
+    json_t *list = json_array();
+
+    if (c != NULL && raft_spec_is_set(&c->spec.raft))
+        list_json_add(
+            &list, json_string("WARNING: the Raft settings of the swarm have no effect: snapshots "
+                               "follow the size of the log, and timeouts are not configurable"));
+    if (log != NULL && !str_is_empty(log->name))
+        list_json_add(&list, json_string("WARNING: the default log driver of the swarm has no "
+                                         "effect: give each service its log driver"));
+    if (list == NULL || json_array_size(list) > 0)
+        return list;
+    json_decref(list);
+    return json_null();
+}
+
 /* An answer under way that still needs the number of images. */
 struct info {
     json_int_t images;
@@ -236,7 +256,7 @@ static json_t *info_json(struct request *r, json_int_t images)
                        "name=seccomp,profile=builtin"));
     json_put_text(&b, "IndexServerAddress", "");
     json_put_bool(&b, "ExperimentalBuild", false);
-    json_put(&b, "Warnings", json_null());
+    json_put(&b, "Warnings", warnings_json(r));
     return json_built(&b);
 }
 

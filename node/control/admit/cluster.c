@@ -69,19 +69,14 @@ static int edit_cluster(struct admit *a, struct cluster *copy)
     return fields_copy(&cluster_type, c, copy);
 }
 
-/* Docker's settings that this cluster does not have are refused rather than ignored. */
-static int refuse_unsupported(struct admit *a, const struct cluster_spec *spec)
+/* Clients send back what they read, and an older manager would refuse that. */
+static int check_raft(struct admit *a, const struct raft_spec *raft)
 {
-    const struct raft_spec *raft = &spec->raft;
+    const struct cluster *c = a->store == NULL ? NULL : store_the_cluster(a->store);
 
-    if (raft->snapshot_interval != 0 || raft->trailing_entries != 0 ||
-        (raft->keep_old_snapshots != NULL && *raft->keep_old_snapshots != 0))
-        return refuse(a, ERR_INVALID,
-                      "Raft snapshots are not configurable, they follow the size of the log; omit "
-                      "SnapshotInterval, KeepOldSnapshots and LogEntriesForSlowFollowers");
-    if (raft->election_tick != 0 || raft->heartbeat_tick != 0)
-        return refuse(a, ERR_INVALID, "Raft tick intervals are not configurable; omit them");
-    return 0;
+    if (c == NULL || !raft_spec_is_set(raft) || raft_spec_is_set(&c->spec.raft))
+        return 0;
+    return check_managers_have(a, CAPABILITY_RAFT_SETTINGS, "Raft settings");
 }
 
 static int check_heartbeat(struct admit *a, int64_t period)
@@ -100,7 +95,7 @@ int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
         return refuse(a, ERR_INVALID, "swarm spec must be named \"default\"");
     if (spec->ca.node_cert_expiry != 0 && spec->ca.node_cert_expiry < ADMIT_CERT_EXPIRY_MIN_NS)
         return refuse(a, ERR_INVALID, "minimum certificate expiry time is 1h0m0s");
-    if (check_cluster_policies(a, spec) < 0 || refuse_unsupported(a, spec) < 0)
+    if (check_cluster_policies(a, spec) < 0 || check_raft(a, &spec->raft) < 0)
         return ERR_INVALID;
     return check_heartbeat(a, spec->dispatcher.heartbeat_period);
 }
@@ -135,6 +130,20 @@ static int add_root(struct admit *a, struct cluster *c, const struct ca_root *ro
     return 0;
 }
 
+static void merge_raft(const struct raft_spec *request, struct raft_spec *merged)
+{
+    if (request->snapshot_interval != 0)
+        merged->snapshot_interval = request->snapshot_interval;
+    if (request->keep_old_snapshots != NULL)
+        merged->keep_old_snapshots = request->keep_old_snapshots;
+    if (request->trailing_entries != 0)
+        merged->trailing_entries = request->trailing_entries;
+    if (request->election_tick != 0)
+        merged->election_tick = request->election_tick;
+    if (request->heartbeat_tick != 0)
+        merged->heartbeat_tick = request->heartbeat_tick;
+}
+
 /* Docker's rule: what a request leaves out, or gives as 0, stays as it is. */
 static int merge_spec(const struct cluster_spec *request, struct cluster_spec *stored)
 {
@@ -155,6 +164,7 @@ static int merge_spec(const struct cluster_spec *request, struct cluster_spec *s
         merged.ca.force_rotate = request->ca.force_rotate;
     if (request->task_defaults.log_driver != NULL)
         merged.task_defaults = request->task_defaults;
+    merge_raft(&request->raft, &merged.raft);
     merged.encryption = request->encryption; /* a client sends what it read */
     rc = fields_copy(&cluster_spec_type, &merged, &copy);
     if (rc < 0)

@@ -1,4 +1,4 @@
-/* Settings of the cluster: what is not obeyed is refused, with the reason. */
+/* Settings of the cluster: what is kept, and what is refused. */
 #include "base/err.h"
 #include "node/object/capability.h"
 #include "tests/support/unit.h"
@@ -39,32 +39,22 @@ TEST(test_a_validity_below_an_hour_is_refused)
     world_deinit(&w);
 }
 
-TEST(test_what_is_not_a_setting_here_is_refused)
+TEST(test_settings_are_kept_until_they_are_given_again)
 {
-    uint64_t one = 1;
-    const struct {
-        struct cluster_spec spec;
-        const char *names;
-    } rows[] = {
-        { { .raft = { .snapshot_interval = 100 } }, "snapshot" },
-        { { .raft = { .keep_old_snapshots = &one } }, "snapshot" },
-        { { .raft = { .trailing_entries = 500 } }, "snapshot" },
-        { { .raft = { .election_tick = 10 } }, "tick" },
-        { { .raft = { .heartbeat_tick = 1 } }, "tick" },
-        { { .dispatcher = { .heartbeat_period = 9 * SECOND * 3600 } }, "heartbeat" },
-    };
-    struct cluster_spec nothing = { 0 };
-    uint64_t none = 0;
+    const struct cluster_spec first = { .raft = { .snapshot_interval = 100 } },
+                              second = { .raft = { .election_tick = 10 } },
+                              slow = { .dispatcher = { .heartbeat_period = 9 * SECOND * 3600 } };
     struct world w;
 
     world_init(&w, 1);
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        assert_int_equal(update(&w, &rows[i].spec), ERR_INVALID);
-        assert_non_null(strstr(world_error.text, rows[i].names));
-    }
-    assert_int_equal(update(&w, &nothing), 0);
-    nothing.raft.keep_old_snapshots = &none; /* clients send it */
-    assert_int_equal(update(&w, &nothing), 0);
+    assert_int_equal(update(&w, &first), ERR_INVALID); /* the manager is too old */
+    world_upgrade(&w);
+    assert_int_equal(update(&w, &first), 0);
+    assert_int_equal(update(&w, &second), 0);
+    assert_int_equal(store_the_cluster(w.store)->spec.raft.snapshot_interval, 100);
+    assert_int_equal(store_the_cluster(w.store)->spec.raft.election_tick, 10);
+    assert_int_equal(update(&w, &slow), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "heartbeat"));
     world_deinit(&w);
 }
 
@@ -145,7 +135,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_autolock_follows_the_request),
         cmocka_unit_test(test_a_validity_below_an_hour_is_refused),
-        cmocka_unit_test(test_what_is_not_a_setting_here_is_refused),
+        cmocka_unit_test(test_settings_are_kept_until_they_are_given_again),
         cmocka_unit_test(test_a_request_keeps_what_it_leaves_out),
         cmocka_unit_test(test_settings_and_tokens_change_together),
         cmocka_unit_test(test_a_node_is_down_after_three_heartbeat_periods),

@@ -1,4 +1,5 @@
 /* node/api/system/system.c - /_ping, /version, /info, /auth, /plugins. */
+#include <sodium.h>
 #include <stdio.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -56,6 +57,7 @@ void handle_version(struct request *r)
     json_put_text(&engine, "Details.MinAPIVersion", API_VERSION_MIN);
     json_put_text(&engine, "Details.Arch", arch);
     json_put_text(&engine, "Details.Os", "linux");
+    json_put_text(&engine, "Details.Experimental", "false");
     json_put_text(&engine, "Details.KernelVersion", u.release);
 
     json_put_text(&b, "Platform.Name", "Shoal");
@@ -118,6 +120,24 @@ static void read_os_name(char *out, size_t len)
     }
     if (f != NULL)
         (void)fclose(f); /* was only read */
+}
+
+/* Outside a cluster the daemon has no id of its own, but clients tell hosts apart by one. */
+static struct id host_id(const char *hostname, const char *state_dir)
+{
+    uint8_t bits[ID_RANDOM_LEN];
+    char machine[64] = "", text[1024];
+    FILE *f = fopen("/etc/machine-id", "re");
+
+    if (f != NULL) {
+        if (fgets(machine, (int)sizeof(machine), f) == NULL)
+            machine[0] = '\0';
+        (void)fclose(f); /* was only read */
+    }
+    (void)snprintf(text, sizeof(text), "%s %s %s", machine, hostname, state_dir);
+    (void)crypto_generichash(bits, sizeof(bits), (const uint8_t *)text, strlen(text), NULL,
+                             0); /* cannot fail */
+    return id_from_random(bits);
 }
 
 static json_t *remotes_json(const struct api_status *st)
@@ -199,6 +219,7 @@ static json_t *info_json(struct request *r, json_int_t images)
     char os_name[256], now[TIME_TEXT_MAX], oci_name[64];
     struct api_status st;
     struct utsname u;
+    struct id id;
 
     if (cfg->runtime != NULL)
         runtime_container_list(cfg->runtime, count_container, &c);
@@ -208,7 +229,8 @@ static json_t *info_json(struct request *r, json_int_t images)
     read_os_name(os_name, sizeof(os_name));
     time_format(clock_wall(), now);
     (void)snprintf(oci_name, sizeof(oci_name), "%.*s", (int)strcspn(oci, " "), oci);
-    json_put_text(&b, "ID", st.node_id.text);
+    id = id_is_none(&st.node_id) ? host_id(u.nodename, cfg->state_dir) : st.node_id;
+    json_put_text(&b, "ID", id.text);
     json_put_int(&b, "Containers", (json_int_t)c.all);
     json_put_int(&b, "ContainersRunning", (json_int_t)c.running);
     json_put_int(&b, "ContainersPaused", (json_int_t)c.paused);
@@ -217,8 +239,9 @@ static json_t *info_json(struct request *r, json_int_t images)
     json_put_text(&b, "Driver", "overlayfs");
     json_put(&b, "DriverStatus", json_pack("[[s,s]]", "OCI Runtime", oci));
     json_put(&b, "Plugins.Volume", json_pack("[s]", "local"));
-    json_put(&b, "Plugins.Network", json_pack("[s]", "overlay"));
-    json_put(&b, "Plugins.Log", json_pack("[s]", "json-file"));
+    json_put(&b, "Plugins.Network", json_pack("[ssss]", "bridge", "host", "null", "overlay"));
+    json_put(&b, "Plugins.Log",
+             json_pack("[ssssss]", "fluentd", "gelf", "journald", "json-file", "local", "syslog"));
     json_put_bool(&b, "MemoryLimit", limits_memory);
     json_put_bool(&b, "SwapLimit", limits_memory);
     json_put_bool(&b, "CpuCfsPeriod", true);

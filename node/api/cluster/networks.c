@@ -219,13 +219,18 @@ static bool is_for_host(const struct request *r, const struct network_spec *s)
            (!str_is_empty(s->scope) && strcmp(s->scope, "local") == 0);
 }
 
+static void refuse_predefined(struct request *r, const char *name)
+{
+    reply_status(r, MHD_HTTP_FORBIDDEN, "operation is not permitted on predefined %s network",
+                 name);
+}
+
 static void create_for_host(struct request *r, const struct network_spec *spec)
 {
     const struct store *store = request_store(r);
 
-    if (builtin_driver(spec->name) != NULL || strcmp(spec->name, "default") == 0)
-        reply_status(r, MHD_HTTP_FORBIDDEN, "operation is not permitted on predefined %s network",
-                     spec->name);
+    if (strcmp(spec->name, "default") == 0)
+        refuse_predefined(r, spec->name);
     else if (store != NULL && store_find_name(store, OBJECT_NETWORK, spec->name) != NULL)
         reply_status(r, MHD_HTTP_CONFLICT, "network with name %s already exists", spec->name);
     else
@@ -255,11 +260,15 @@ void handle_network_create(struct request *r)
 
     if (!request_parse(r, &network_spec_type, &spec))
         return;
-    if (is_for_host(r, &spec))
+    if (builtin_driver(spec.name) != NULL || strcmp(spec.name, LOCAL_DEFAULT_NETWORK) == 0)
+        refuse_predefined(r, spec.name);
+    else if (is_for_host(r, &spec))
         create_for_host(r, &spec);
     else if (!str_is_empty(spec.driver) && strcmp(spec.driver, "overlay") != 0)
         reply_status(r, MHD_HTTP_BAD_REQUEST,
-                     "network driver %s is not supported: must be bridge or overlay", spec.driver);
+                     "network driver %s is not supported in swarm mode or outside it: must be "
+                     "bridge or overlay",
+                     spec.driver);
     else if (!request_refuse_without_manager(r))
         create_for_cluster(r, &spec);
     fields_deinit(&network_spec_type, &spec);

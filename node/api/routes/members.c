@@ -119,7 +119,7 @@ static const struct api_member network_create_body[] = {
     REFUSED("IPAM.Options", "IPAM options are not supported"),
     { .path = "EnableIPv4",
       .class = MEMBER_REFUSED,
-      .text = "networks without IPv4 are not supported",
+      .text = "IPv4 cannot be disabled in a Swarm scoped network, nor in a local one; omit it",
       .defaults = "true",
       .presence_counts = true },
     END,

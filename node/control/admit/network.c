@@ -8,7 +8,42 @@
 #include "node/control/allocate/claims.h"
 #include "overlaynet/address/ip.h"
 
+/* Of older versions, a cluster may have several. `except` may be NULL. */
+static const struct network *find_ingress(const struct admit *a, const struct network *except)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_NETWORK, struct network, n)
+        if (n->spec.ingress && !n->pending_delete && n != except)
+            return n;
+    return NULL;
+}
+
+int check_has_ingress(struct admit *a, const struct service_spec *spec, const struct id *service)
+{
+    const struct service *now = store_service(a->store, service);
+
+    if (!service_uses_ingress(spec) || (now != NULL && service_uses_ingress(&now->spec)) ||
+        find_ingress(a, NULL) != NULL)
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "EndpointSpec.Ports: no ingress network is present; create one with `docker "
+                  "network create -d overlay --ingress ingress`, or publish with mode=host");
+}
+
 /* --- Creation */
+
+static int check_is_new(struct admit *a, const struct network_spec *spec)
+{
+    const struct network *ingress = spec->ingress ? find_ingress(a, NULL) : NULL;
+
+    if (store_find_name(a->store, OBJECT_NETWORK, spec->name) != NULL)
+        return refuse(a, ERR_EXISTS, "network with name %s already exists", spec->name);
+    if (ingress != NULL)
+        return refuse(a, ERR_EXISTS, "ingress network %s is already present; remove it first",
+                      ingress->spec.name);
+    return 0;
+}
 
 /* A network that is about to be removed does not count: the new one gets its subnet afterwards. */
 static int check_subnets(struct admit *a, const struct network_spec *spec)
@@ -51,7 +86,7 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
     int rc = check_name(a, "network", spec->name);
 
     if (rc == 0)
-        rc = check_free_name(a, OBJECT_NETWORK, spec->name);
+        rc = check_is_new(a, spec);
     if (rc == 0 && !str_is_empty(spec->driver) && strcmp(spec->driver, "overlay") != 0)
         rc = refuse(a, ERR_INVALID,
                     "network driver %.60s is not supported: a network of the cluster must be an "
@@ -86,11 +121,29 @@ static bool targets_have(const struct network_target_list *targets, const struct
     return false;
 }
 
-/* Its service may have left the network, but the update has not reached this task yet. */
-static bool is_wanted_on(const struct admit *a, const struct task *t, const struct id *network)
+/* Its service may have left the network, but the update has not reached this task yet. It needs
+ * the ingress network only as long as the service publishes ports. */
+static bool is_wanted_on(const struct admit *a, const struct task *t, const struct network *n)
 {
-    return task_is_live(t) && store_service(a->store, &t->service_id) != NULL &&
-           task_is_attached(t, network);
+    const struct service *s = store_service(a->store, &t->service_id);
+
+    return task_is_live(t) && s != NULL && task_is_attached(t, &n->id) &&
+           (!n->spec.ingress || service_uses_ingress(&s->spec));
+}
+
+static int check_ingress_is_spare(struct admit *a, const struct network *n)
+{
+    struct store_iter it;
+
+    if (!n->spec.ingress || find_ingress(a, n) != NULL)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (service_uses_ingress(&s->spec))
+            return refuse(a, ERR_IN_USE,
+                          "ingress network cannot be removed because service %s publishes ports: "
+                          "it is in use",
+                          s->spec.name);
+    return 0;
 }
 
 /* The name becomes free at once: it is replaced by the id. */
@@ -121,12 +174,14 @@ int admit_network_remove(struct admit *a, const struct id *id)
     if (holder != NULL)
         return refuse(a, ERR_IN_USE, "network %s is in use by a container on node %s", n->spec.name,
                       holder->id.text);
+    if (check_ingress_is_spare(a, n) < 0)
+        return ERR_IN_USE;
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
         if (targets_have(&s->spec.task.networks, id) || targets_have(&s->spec.networks, id))
             return refuse(a, ERR_IN_USE, "network %s is in use by service %s", n->spec.name,
                           s->spec.name);
     STORE_EACH (&it, a->store, OBJECT_TASK, struct task, t) {
-        if (is_wanted_on(a, t, id))
+        if (is_wanted_on(a, t, n))
             return refuse(a, ERR_IN_USE, "network %s is in use by task %s", n->spec.name,
                           t->id.text);
         has_tasks = has_tasks || task_is_attached(t, id);

@@ -422,7 +422,7 @@ static const struct network *ingress_network(struct plan *p)
     for (size_t i = 0; i < networks.count; i++) {
         const struct network *n = object_network(networks.items[i]);
 
-        if (n->spec.ingress)
+        if (n->spec.ingress && !n->pending_delete)
             return n;
     }
     return NULL;

@@ -17,17 +17,18 @@ FIELDS_STRUCT(subnet_config, SUBNET_CONFIG_FIELDS);
     X(S, 3, MAP_STR, COUNT(OBJECT_LABELS_MAX), options, "Options", OPTIONAL)
 FIELDS_STRUCT(ipam_options, IPAM_OPTIONS_FIELDS);
 
-#define NETWORK_SPEC_FIELDS(X, S)                                                    \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                \
-    X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", OPTIONAL)           \
-    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), driver, "Driver", OPTIONAL) /* overlay */ \
-    X(S, 4, MAP_STR, COUNT(OBJECT_LABELS_MAX), options, "Options", OPTIONAL)         \
-    X(S, 5, BOOL, ANY, enable_ipv6, "EnableIPv6", OPTIONAL)                          \
-    X(S, 6, BOOL, ANY, internal, "Internal", OPTIONAL)                               \
-    X(S, 7, BOOL, ANY, attachable, "Attachable", OPTIONAL)                           \
-    X(S, 8, BOOL, ANY, ingress, "Ingress", OPTIONAL)                                 \
-    X(S, 9, OPT, ipam_options, ipam, "IPAM", OPTIONAL)                               \
-    X(S, 10, STR, LEN(16), scope, "Scope", OPTIONAL)                                 \
+/* In the cluster, one without a driver is an overlay network that containers can always join. */
+#define NETWORK_SPEC_FIELDS(X, S)                                            \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)        \
+    X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", OPTIONAL)   \
+    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), driver, "Driver", OPTIONAL)       \
+    X(S, 4, MAP_STR, COUNT(OBJECT_LABELS_MAX), options, "Options", OPTIONAL) \
+    X(S, 5, BOOL, ANY, enable_ipv6, "EnableIPv6", OPTIONAL)                  \
+    X(S, 6, BOOL, ANY, internal, "Internal", OPTIONAL)                       \
+    X(S, 7, BOOL, ANY, attachable, "Attachable", OPTIONAL)                   \
+    X(S, 8, BOOL, ANY, ingress, "Ingress", OPTIONAL)                         \
+    X(S, 9, OPT, ipam_options, ipam, "IPAM", OPTIONAL)                       \
+    X(S, 10, STR, LEN(16), scope, "Scope", OPTIONAL)                         \
     X(S, 11, BOOL, ANY, check_duplicate, "CheckDuplicate", OPTIONAL)
 FIELDS_STRUCT(network_spec, NETWORK_SPEC_FIELDS);
 

@@ -100,8 +100,6 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
         n.mtu = (uint32_t)MIN(leading_uint(mtu), 65535ul);
     rc = fields_copy(&network_spec_type, spec, &n.spec);
     n.spec.enable_ipv6 = n.spec.enable_ipv6 || n.spec.ingress; /* as create_ingress() */
-    if (rc == 0 && str_is_empty(n.spec.driver))
-        rc = str_set(&n.spec.driver, "overlay");
     if (rc == 0)
         rc = str_set(&n.spec.scope, "swarm");
     if (rc == 0)

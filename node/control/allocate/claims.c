@@ -26,7 +26,8 @@ int claims_network(const struct store *s, const char *key, const struct network 
     *out = n;
     if (n == NULL || n->pending_delete)
         return fault_set(why, ERR_NOT_FOUND, "network %s not found", key);
-    if (!n->spec.attachable || n->spec.ingress)
+    /* Without a driver, Docker would have made it a network for containers. */
+    if ((!n->spec.attachable && !str_is_empty(n->spec.driver)) || n->spec.ingress)
         return fault_set(why, ERR_FORBIDDEN,
                          "network %s not manually attachable; create it with --attachable", key);
     return 0;

@@ -39,6 +39,10 @@ for i in 2 1; do
     works
 done
 
+say "-- a network without a driver takes containers"
+expect_exit 0 api 1 POST /networks/create '{"Name": "plain"}'
+expect_exit 0 docker run --rm --network plain web:1 echo
+
 say "-- refusals"
 for i in 1 2; do
     ON=$i expect_error 'not manually attachable' docker run --rm --network closed web:1 echo

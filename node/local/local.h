@@ -97,7 +97,7 @@ void local_disconnect(struct local *l, const char *id, struct local_endpoint *e,
 /* --- Reading. These accept NULL for `l`, which has nothing. */
 
 const struct network_list *local_networks(const struct local *l);
-/* By name, id, or a unique prefix of the id; NULL = none. */
+/* By id, name, or a unique prefix of the id, in this order; NULL = none. */
 const struct network *local_network(const struct local *l, const char *key);
 /* NULL: it has been removed, or is of the cluster and not in use on this node. */
 const struct network *local_endpoint_network(const struct local *l, const struct local_endpoint *e);

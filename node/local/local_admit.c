@@ -49,7 +49,7 @@ int local_admit_endpoint(const struct local *l, struct local_record *r, struct l
         return fault_set(why, ERR_INVALID,
                          "a container with network mode %s cannot be connected to a network",
                          r->mode);
-    if (strlen(e->network) > OBJECT_NAME_LEN_MAX || !names_is_word(e->network))
+    if (n == NULL && (strlen(e->network) > OBJECT_NAME_LEN_MAX || !names_is_word(e->network)))
         return fault_set(why, ERR_NOT_FOUND, "network %.100s not found", e->network);
     if (n == NULL)
         rc = use_cluster_network(l, e, &n, why);

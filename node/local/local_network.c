@@ -38,6 +38,9 @@ const struct network *local_network(const struct local *l, const char *key)
     const struct network *found = local_network_named(l, key);
     size_t len = strlen(key);
 
+    for (size_t i = 0; i < all->count; i++) /* a whole id comes before a name */
+        if (strcmp(all->items[i].id.text, key) == 0)
+            return &all->items[i];
     if (found != NULL || len < ID_PREFIX_MIN)
         return found;
     for (size_t i = 0; i < all->count; i++) {

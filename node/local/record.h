@@ -43,7 +43,7 @@ FIELDS_STRUCT(local_addrs, LOCAL_ADDRS_FIELDS);
 
 /* A container's place on a network; in JSON, Docker's EndpointSettings. A link is "container:alias". */
 #define LOCAL_ENDPOINT_FIELDS(X, S)                                                                \
-    X(S, 1, STR, LEN(OBJECT_NAME_LEN_MAX), network, NULL, OPTIONAL) /* its name */                 \
+    X(S, 1, STR, LEN(NETWORK_NAME_LEN_MAX), network, NULL, OPTIONAL) /* its name */                \
     X(S, 2, STRUCT, local_addrs, fixed, "IPAMConfig", OPTIONAL)                                    \
     X(S, 3, LIST_STR, COUNT_LEN(LOCAL_ALIASES_MAX, 253), aliases, "Aliases", OPTIONAL)             \
     X(S, 4, LIST_STR, COUNT_LEN(LOCAL_LINKS_MAX, 512), links, "Links", OPTIONAL)                   \

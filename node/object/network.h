@@ -4,6 +4,8 @@
 
 #include "node/object/common.h"
 
+#define NETWORK_NAME_LEN_MAX 255 /* of a host's own; in the cluster, OBJECT_NAME_LEN_MAX */
+
 #define SUBNET_CONFIG_FIELDS(X, S)                       \
     X(S, 1, STR, LEN(64), subnet, "Subnet", OPTIONAL)    \
     X(S, 2, STR, LEN(64), ip_range, "IPRange", OPTIONAL) \
@@ -19,7 +21,7 @@ FIELDS_STRUCT(ipam_options, IPAM_OPTIONS_FIELDS);
 
 /* In the cluster, one without a driver is an overlay network that containers can always join. */
 #define NETWORK_SPEC_FIELDS(X, S)                                            \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)        \
+    X(S, 1, STR, LEN(1, NETWORK_NAME_LEN_MAX), name, "Name", REQUIRED)       \
     X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", OPTIONAL)   \
     X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), driver, "Driver", OPTIONAL)       \
     X(S, 4, MAP_STR, COUNT(OBJECT_LABELS_MAX), options, "Options", OPTIONAL) \

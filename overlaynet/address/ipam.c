@@ -279,7 +279,7 @@ static int admit_network(const struct ipam *t, struct slice id, struct ipam_netw
 {
     int rc;
 
-    if (id.len == 0 || id.len > IPAM_OWNER_LEN_MAX)
+    if (id.len == 0 || id.len > IPAM_KEY_LEN_MAX)
         return ERR_INVALID;
     if (map_get(&t->networks, id) != NULL)
         return ERR_EXISTS;

@@ -35,6 +35,7 @@
 #include "overlaynet/address/ip.h"
 
 #define IPAM_OWNER_LEN_MAX      64
+#define IPAM_KEY_LEN_MAX        255
 #define IPAM_NETWORKS_MAX       65536
 #define IPAM_SUBNET4_BITS_MIN   12 /* the largest subnet: a million addresses */
 #define IPAM_SUBNET4_BITS_MAX   29 /* the smallest: five addresses and the gateway */
@@ -78,7 +79,7 @@ struct ip_prefix ipam_ula(const uint8_t random[5]);
 
 /* Adds a network. `want` names what the user asked for; what is none or 0 is chosen. `want6`
  * asks for an automatic IPv6 subnet. The result is what must be stored. Borrows `network` (the
- * key: its id, up to IPAM_OWNER_LEN_MAX bytes) and copies it. Networks whose `subnet4` and
+ * key: its id, up to IPAM_KEY_LEN_MAX bytes) and copies it. Networks whose `subnet4` and
  * `subnet6` are both none get an automatic IPv4 subnet.
  *   ERR_EXISTS (the id), ERR_CONFLICT (overlaps another network; VNI in use),
  *   ERR_INVALID (size, family, gateway outside), ERR_EXHAUSTED (no free piece in the pool, no

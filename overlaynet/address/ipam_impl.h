@@ -20,7 +20,7 @@ struct network {
     struct ip_range range[FAMILIES];
     struct map leases; /* owner -> struct lease */
     size_t name_len;
-    uint8_t name[IPAM_OWNER_LEN_MAX];
+    uint8_t name[IPAM_KEY_LEN_MAX];
 };
 
 struct ipam {

@@ -209,12 +209,12 @@ void handle_network_list(struct request *r)
 /* --- Creation */
 
 /* Without a driver Docker creates a bridge network, which Compose relies on. For other clients a manager
- * has always created one of the cluster. */
+ * has always created one of the cluster, if the name allows it. */
 static bool is_for_host(const struct request *r, const struct network_spec *s)
 {
     if (!str_is_empty(s->driver))
         return is_bridge(s);
-    return request_store(r) == NULL ||
+    return request_store(r) == NULL || strlen(s->name) > OBJECT_NAME_LEN_MAX ||
            str_map_get(&s->labels, "com.docker.compose.network") != NULL ||
            (!str_is_empty(s->scope) && strcmp(s->scope, "local") == 0);
 }

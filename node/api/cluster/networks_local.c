@@ -40,7 +40,7 @@ void networks_local_create(struct request *r, const struct network_spec *spec)
 /* `names` may be NULL. */
 static int remove_network(struct request *r, const struct network *n, json_t *names)
 {
-    char name[OBJECT_NAME_LEN_MAX + 1];
+    char name[NETWORK_NAME_LEN_MAX + 1];
     struct id id = n->id;
     int rc;
 

@@ -75,6 +75,14 @@ if [ -d /proc/sys/net/ipv6 ]; then
     expect_within 30 host_reaches 1 '[fd00:6::66]' db
 fi
 
+say "-- a long name; a name that is another network's id"
+long=job-$(printf 'x%.0s' {1..100})
+expect_exit 0 docker network create "$long"
+id=$OUT
+expect_exit 0 docker run --rm --network "$long" web:1 echo
+expect_exit 0 docker network create "$id"
+expect_prints "$long" docker network inspect --format '{{.Name}}' "$id"
+
 say "-- bad input creates nothing"
 expect_error 'network nowhere not found' docker run --network nowhere web:1 echo
 expect_error 'no configured subnet' docker run --network front --ip 172.26.0.1 web:1 echo

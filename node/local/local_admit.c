@@ -39,10 +39,19 @@ static int use_cluster_network(const struct local *l, struct local_endpoint *e,
     return rc;
 }
 
+static void replace_endpoint(struct local_endpoint *old, struct local_endpoint *e)
+{
+    e->interface = old->interface;
+    fields_deinit(&local_endpoint_type, old);
+    *old = *e;
+    *e = (struct local_endpoint){ 0 };
+}
+
 int local_admit_endpoint(const struct local *l, struct local_record *r, struct local_endpoint *e,
-                         struct fault *why)
+                         bool replaces, struct fault *why)
 {
     const struct network *n = local_network(l, e->network);
+    struct local_endpoint *old;
     int rc = 0;
 
     if (id_is_none(&r->sandbox_id))
@@ -55,17 +64,22 @@ int local_admit_endpoint(const struct local *l, struct local_record *r, struct l
         rc = use_cluster_network(l, e, &n, why);
     if (rc == 0 && n != NULL)
         rc = str_set(&e->network, n->spec.name);
-    if (rc == 0 && record_endpoint(r, e->network) != NULL)
-        rc = fault_set(why, ERR_FORBIDDEN,
-                       "endpoint of container %.12s already exists in network %s", r->id,
-                       e->network);
+    old = rc == 0 ? record_endpoint(r, e->network) : NULL;
+    if (old != NULL && !(replaces && e->is_of_cluster))
+        rc =
+            fault_set(why, ERR_FORBIDDEN,
+                      e->is_of_cluster ? "container %.12s is already attached to network %s"
+                                       : "endpoint of container %.12s already exists in network %s",
+                      r->id, e->network);
     if (rc == 0 && n != NULL && n->subnets.count > 0)
         rc = subnets_check(n, e, why);
     if (rc == 0)
         rc = check_aliases(e, why);
     if (rc == 0)
         rc = names_check_links(l, e, why);
-    if (rc == 0)
+    if (rc == 0 && old != NULL)
+        replace_endpoint(old, e);
+    else if (rc == 0)
         rc = record_add_endpoint(r, e);
     return rc == ERR_FULL
                ? fault_set(why, ERR_INVALID, "networks of a container: must be at most %d",
@@ -80,7 +94,7 @@ static int admit_endpoints(const struct local *l, struct local_record *r, struct
 
     r->endpoints = (struct local_endpoint_list){ 0 };
     for (size_t i = 0; rc == 0 && i < given.endpoints.count; i++)
-        rc = local_admit_endpoint(l, r, &given.endpoints.items[i], why);
+        rc = local_admit_endpoint(l, r, &given.endpoints.items[i], /*replaces=*/false, why);
     fields_deinit(&local_record_type, &given);
     return rc == ERR_NOT_FOUND ? ERR_INVALID : rc;
 }

@@ -243,9 +243,11 @@ void local_container_renamed(struct local *l, const char *id)
 static int add_endpoint(struct call *call)
 {
     struct standalone *c = call->container;
-    int rc = local_admit_endpoint(c->local, &c->record, &call->endpoint, &call->why);
+    size_t count = c->record.endpoints.count;
+    int rc = local_admit_endpoint(c->local, &c->record, &call->endpoint,
+                                  /*replaces=*/!c->record.is_connected, &call->why);
 
-    call->has_added = rc == 0;
+    call->has_added = c->record.endpoints.count > count;
     return rc;
 }
 

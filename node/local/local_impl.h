@@ -80,7 +80,9 @@ NODISCARD int local_admit_container(struct local *l, struct container_spec *spec
                                     struct local_record *r, struct fault *why);
 /* Takes the contents of `e`; it becomes the last endpoint of `r`. */
 NODISCARD int local_admit_endpoint(const struct local *l, struct local_record *r,
-                                   struct local_endpoint *e, struct fault *why);
+                                   struct local_endpoint *e,
+                                   bool replaces /* one on the same network of the cluster */,
+                                   struct fault *why);
 
 /* --- local_sandbox.c */
 int sandbox_check_port(void *local, const struct overlay_publish *port, struct fault *why);

@@ -43,6 +43,13 @@ say "-- a network without a driver takes containers"
 expect_exit 0 api 1 POST /networks/create '{"Name": "plain"}'
 expect_exit 0 docker run --rm --network plain web:1 echo
 
+say "-- a container that does not run takes new settings for a network that it names"
+expect_exit 0 docker create --name later --network app web:1 echo
+expect_exit 0 docker network connect --alias soon app later
+expect_has later '.NetworkSettings.Networks.app.Aliases[0] == "soon"'
+expect_exit 0 docker rm later
+expect_error 'is already attached to network app' docker network connect app near
+
 say "-- refusals"
 for i in 1 2; do
     ON=$i expect_error 'not manually attachable' docker run --rm --network closed web:1 echo

@@ -42,6 +42,9 @@ int subnets_parse(const struct subnet_config_list *configs, struct ipam_network 
             return fault_set(
                 why, ERR_INVALID,
                 "subnet %s: a network must have at most one subnet of each address family", text);
+        if (ipam_range_parse(c->ip_range, &subnet,
+                             subnet.addr.len == IP4_LEN ? &out->range4 : &out->range6, why) < 0)
+            return ERR_INVALID;
         *slot = subnet;
         *(subnet.addr.len == IP4_LEN ? &out->gateway4 : &out->gateway6) = gateway;
     }
@@ -163,7 +166,7 @@ static int create_automatic(struct ipam *ipam, const struct network_spec *s,
 }
 
 static int add_config(struct network *n, const struct ip_prefix *subnet,
-                      const struct ip_addr *gateway)
+                      const struct ip_prefix *range, const struct ip_addr *gateway)
 {
     char text[IP_PREFIX_TEXT_MAX];
     struct subnet_config *c;
@@ -172,6 +175,8 @@ static int add_config(struct network *n, const struct ip_prefix *subnet,
         return 0;
     c = LIST_ADD(&n->subnets);
     if (c == NULL || str_set(&c->subnet, ip_prefix_format(subnet, text)) < 0)
+        return -ENOMEM;
+    if (!ip_is_none(&range->addr) && str_set(&c->ip_range, ip_prefix_format(range, text)) < 0)
         return -ENOMEM;
     return str_set(&c->gateway, ip_format(gateway, text));
 }
@@ -196,8 +201,8 @@ int subnets_admit(struct ipam *ipam, struct network *n, const struct ip_prefix *
                             "Pool overlaps with other one on this address space");
     if (rc < 0)
         return rc;
-    if (add_config(n, &got.subnet4, &got.gateway4) == 0 &&
-        add_config(n, &got.subnet6, &got.gateway6) == 0)
+    if (add_config(n, &got.subnet4, &got.range4, &got.gateway4) == 0 &&
+        add_config(n, &got.subnet6, &got.range6, &got.gateway6) == 0)
         return 0;
     ipam_network_remove(ipam, key);
     return fault_system(why, -ENOMEM, "network %s", n->spec.name);

@@ -68,6 +68,7 @@ static const struct {
     [CAPABILITY_CANARIES] = { .name = "canaries" },
     [CAPABILITY_PARENT_TARGETS] = { .name = "parent-targets", .is_needed = uses_parent_targets },
     [CAPABILITY_RAFT_SETTINGS] = { .name = "raft-settings" },
+    [CAPABILITY_IP_RANGE] = { .name = "ip-range" },
 };
 
 const char *capability_name(enum capability c)

@@ -25,6 +25,7 @@ enum capability {
     CAPABILITY_CANARIES,       /* after 0.2.0: as a leader, it holds an update */
     CAPABILITY_PARENT_TARGETS, /* ".." in the target of a secret or config */
     CAPABILITY_RAFT_SETTINGS,  /* it accepts a cluster spec that has them */
+    CAPABILITY_IP_RANGE,       /* as a leader, it gives out only the IPRange of a subnet */
 
     CAPABILITY_COUNT
 };

@@ -15,12 +15,20 @@ void ip_range_init(struct ip_range *r, const struct ip_prefix *subnet,
 {
     uint64_t size = ip_prefix_size(subnet);
 
-    *r = (struct ip_range){ .first = 1, .gateway = IP_RANGE_NONE };
+    *r = (struct ip_range){ .first = 1, .from = 1, .gateway = IP_RANGE_NONE };
     if (subnet->addr.len == 0)
         return; /* first > last: nothing to lease */
     r->last = subnet->addr.len == IP4_LEN ? size - 2 : MIN(size, IPAM_SUBNET6_LEASES_MAX) - 1;
     r->gateway = ip_prefix_offset(subnet, gateway);
+    r->to = r->last;
     r->cursor = r->first;
+}
+
+void ip_range_narrow(struct ip_range *r, uint64_t from, uint64_t count)
+{
+    r->from = r->cursor = MAX(from, r->first);
+    if (from <= r->last && count <= r->last - from)
+        r->to = from + count - 1;
 }
 
 void ip_range_deinit(struct ip_range *r)
@@ -91,11 +99,12 @@ uint64_t ip_range_next(const struct ip_range *r)
 
     if (r->leased >= ip_range_size(r))
         return IP_RANGE_NONE;
-    found = search(r, r->cursor, r->last);
-    return found != IP_RANGE_NONE ? found : search(r, r->first, r->cursor - 1);
+    found = search(r, r->cursor, r->to);
+    return found != IP_RANGE_NONE ? found : search(r, r->from, MIN(r->cursor - 1, r->to));
 }
 
 void ip_range_advance(struct ip_range *r, uint64_t taken)
 {
-    r->cursor = taken >= r->last ? r->first : taken + 1;
+    if (taken >= r->from && taken <= r->to)
+        r->cursor = taken == r->to ? r->from : taken + 1;
 }

@@ -15,8 +15,9 @@
 /* The leasable offsets of a subnet are first..last; the gateway is skipped. */
 struct ip_range {
     uint64_t first, last;
-    uint64_t gateway; /* offset, or IP_RANGE_NONE when outside first..last */
-    uint64_t cursor;  /* where the next search starts */
+    uint64_t gateway;  /* offset, or IP_RANGE_NONE when outside first..last */
+    uint64_t from, to; /* the part that is given out; the rest only to who asks for an offset */
+    uint64_t cursor;   /* where the next search starts */
     uint64_t leased;
     uint64_t *words; /* bitmap; offsets beyond it are free */
     size_t word_count;
@@ -25,6 +26,7 @@ struct ip_range {
 /* Nothing can be leased from a subnet without an address. */
 void ip_range_init(struct ip_range *r, const struct ip_prefix *subnet,
                    const struct ip_addr *gateway);
+void ip_range_narrow(struct ip_range *r, uint64_t from, uint64_t count); /* what is given out */
 void ip_range_deinit(struct ip_range *r);
 
 uint64_t ip_range_size(const struct ip_range *r); /* all that can be leased, without the gateway */

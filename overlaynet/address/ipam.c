@@ -143,6 +143,38 @@ static int check_gateway(struct slice network, const struct ip_prefix *subnet,
     return ERR_INVALID;
 }
 
+int ipam_range_parse(const char *text, const struct ip_prefix *subnet, struct ip_prefix *out,
+                     struct fault *why)
+{
+    struct ip_prefix range;
+
+    *out = (struct ip_prefix){ 0 };
+    if (str_is_empty(text))
+        return 0;
+    if (ip_prefix_parse(slice_of_str(text), &range) < 0 || !ip_prefix_has(subnet, &range.addr) ||
+        range.bits < subnet->bits) {
+        ipam_explain(
+            why, "IP range %.64s: must be a part of its subnet, such as 10.1.5.0/24 of 10.1.0.0/16",
+            text);
+        return ERR_INVALID;
+    }
+    if (range.addr.len == IP6_LEN &&
+        ip_prefix_offset(subnet, &range.addr) >= IPAM_SUBNET6_LEASES_MAX) {
+        ipam_explain(why, "IP range %.64s: must begin in the lowest 2^20 addresses of its subnet",
+                     text);
+        return ERR_INVALID;
+    }
+    *out = range;
+    return 0;
+}
+
+static void narrow(struct ip_range *r, const struct ip_prefix *subnet,
+                   const struct ip_prefix *range)
+{
+    if (!ip_is_none(&range->addr) && ip_prefix_has(subnet, &range->addr))
+        ip_range_narrow(r, ip_prefix_offset(subnet, &range->addr), ip_prefix_size(range));
+}
+
 static int check_network(struct slice network, struct ipam_network *n, struct fault *why)
 {
     int rc;
@@ -258,6 +290,8 @@ static int insert_network(struct ipam *t, struct slice id, const struct ipam_net
     map_init(&n->leases, &t->seed, 2 * IPAM_SUBNET6_LEASES_MAX);
     ip_range_init(&n->range[FAMILY4], &subnets->subnet4, &subnets->gateway4);
     ip_range_init(&n->range[FAMILY6], &subnets->subnet6, &subnets->gateway6);
+    narrow(&n->range[FAMILY4], &subnets->subnet4, &subnets->range4);
+    narrow(&n->range[FAMILY6], &subnets->subnet6, &subnets->range6);
     rc = map_set(&t->networks, id, n);
     if (rc < 0)
         goto out;

@@ -61,8 +61,13 @@ struct ipam_network {
     struct ip_addr gateway4;  /* none = the first address */
     struct ip_prefix subnet6; /* none or IPv6 */
     struct ip_addr gateway6;
-    uint32_t vni; /* 0 = choose one */
+    struct ip_prefix range4, range6; /* what ipam_allocate() gives out; none = the subnet */
+    uint32_t vni;                    /* 0 = choose one */
 };
+
+/* Reads the range of a subnet, which may be none; an empty text is no range.  ERR_INVALID */
+NODISCARD int ipam_range_parse(const char *text, const struct ip_prefix *subnet,
+                               struct ip_prefix *out, struct fault *why);
 
 struct ipam_usage {
     uint64_t size4, leased4; /* leasable addresses and how many of them are leased */

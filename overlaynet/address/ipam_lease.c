@@ -42,6 +42,22 @@ static void drop_lease_if_empty(struct network *n, struct slice owner, struct le
     free(l);
 }
 
+static void explain_full(const struct network *n, struct slice network, int family,
+                         struct fault *why)
+{
+    const struct ip_prefix *range = family == FAMILY4 ? &n->subnets.range4 : &n->subnets.range6;
+    const struct ip_range *r = &n->range[family];
+    char text[IP_PREFIX_TEXT_MAX];
+
+    if (!ip_is_none(&range->addr))
+        ipam_explain(why, "network %.*s: all addresses of its range %s are leased", TEXT(network),
+                     ip_prefix_format(range, text));
+    else
+        ipam_explain(why, "network %.*s: %" PRIu64 " of %" PRIu64 " addresses of %s are leased",
+                     TEXT(network), r->leased, ip_range_size(r),
+                     ip_prefix_format(subnet_of(n, family), text));
+}
+
 int ipam_allocate(struct ipam *t, struct slice network, struct slice owner, uint8_t family_len,
                   struct ip_addr *out, struct fault *why)
 {
@@ -66,11 +82,7 @@ int ipam_allocate(struct ipam *t, struct slice network, struct slice owner, uint
         offset = ip_range_next(r);
         rc = offset == IP_RANGE_NONE ? ERR_EXHAUSTED : ip_range_mark(r, offset);
         if (rc < 0) {
-            char text[IP_PREFIX_TEXT_MAX];
-
-            ipam_explain(why, "network %.*s: %" PRIu64 " of %" PRIu64 " addresses of %s are leased",
-                         TEXT(network), r->leased, ip_range_size(r),
-                         ip_prefix_format(subnet_of(n, family), text));
+            explain_full(n, network, family, why);
             drop_lease_if_empty(n, owner, l);
             return rc;
         }
@@ -164,8 +176,8 @@ struct ipam_position ipam_position(const struct ipam *t, struct slice network)
 
 static void set_cursor(struct ip_range *r, uint64_t next)
 {
-    if (r->last >= r->first)
-        r->cursor = r->first + (next - r->first) % (r->last - r->first + 1);
+    if (r->to >= r->from)
+        r->cursor = r->from + (next - r->from) % (r->to - r->from + 1);
 }
 
 void ipam_set_position(struct ipam *t, struct slice network, struct ipam_position at)

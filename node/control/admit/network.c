@@ -6,7 +6,7 @@
 #include "base/text/parse.h"
 #include "node/control/admit/impl.h"
 #include "node/control/allocate/claims.h"
-#include "overlaynet/address/ip.h"
+#include "overlaynet/address/ipam.h"
 
 /* Of older versions, a cluster may have several. `except` may be NULL. */
 static const struct network *find_ingress(const struct admit *a, const struct network *except)
@@ -72,6 +72,24 @@ static int check_subnets(struct admit *a, const struct network_spec *spec)
     return 0;
 }
 
+static int check_ranges(struct admit *a, const struct network_spec *spec)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && spec->ipam != NULL && i < spec->ipam->configs.count; i++) {
+        const struct subnet_config *c = &spec->ipam->configs.items[i];
+        struct ip_prefix subnet = { 0 }, range;
+
+        if (str_is_empty(c->ip_range))
+            continue;
+        IGNORE(ip_prefix_parse(slice_of_str(str_or_empty(c->subnet)), &subnet)); /* or none */
+        rc = ipam_range_parse(c->ip_range, &subnet, &range, a->err);
+        if (rc == 0)
+            rc = check_managers_have(a, CAPABILITY_IP_RANGE, "IP ranges");
+    }
+    return rc;
+}
+
 static bool is_switched_off(const struct network_spec *spec)
 {
     const char *value = str_map_get(&spec->options, "encrypted");
@@ -94,6 +112,8 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
                     spec->driver);
     if (rc == 0)
         rc = check_subnets(a, spec);
+    if (rc == 0)
+        rc = check_ranges(a, spec);
     if (rc < 0)
         return rc;
     if (mtu != NULL)

@@ -75,6 +75,14 @@ static int set_cidr(char **member, const struct ip_addr *addr, const struct ip_p
 
 /* --- Rebuilding */
 
+static void read_range(const struct subnet_config *c, const struct ip_prefix *subnet,
+                       struct ipam_network *out)
+{
+    /* Admission has checked it. */
+    IGNORE(ipam_range_parse(c->ip_range, subnet,
+                            subnet->addr.len == IP4_LEN ? &out->range4 : &out->range6, NULL));
+}
+
 static void to_ipam(const struct network *n, struct ipam_network *out)
 {
     *out = (struct ipam_network){ .vni = n->vni };
@@ -87,6 +95,7 @@ static void to_ipam(const struct network *n, struct ipam_network *out)
             continue;
         if (!str_is_empty(c->gateway) && parse_cidr_addr(c->gateway, &gateway) < 0)
             continue;
+        read_range(c, &prefix, out);
         if (prefix.addr.len == IP4_LEN) {
             out->subnet4 = prefix;
             out->gateway4 = gateway;
@@ -269,7 +278,7 @@ void allocator_changed(struct allocator *a, const struct store_changes *changes)
 /* --- Networks */
 
 static int set_subnet(struct network *n, const struct ip_prefix *subnet,
-                      const struct ip_addr *gateway)
+                      const struct ip_prefix *range, const struct ip_addr *gateway)
 {
     char text[IP_PREFIX_TEXT_MAX], ip[IP_TEXT_MAX];
     struct subnet_config *c = LIST_ADD(&n->subnets);
@@ -278,6 +287,8 @@ static int set_subnet(struct network *n, const struct ip_prefix *subnet,
     if (c == NULL)
         return -ENOMEM;
     rc = str_set(&c->subnet, ip_prefix_format(subnet, text));
+    if (rc == 0 && !ip_is_none(&range->addr))
+        rc = str_set(&c->ip_range, ip_prefix_format(range, text));
     if (rc == 0)
         rc = str_set(&c->gateway, ip_format(gateway, ip));
     return rc;
@@ -298,6 +309,7 @@ static void allocate_network(struct allocator *a, struct plan *p, const struct i
 
         if (str_is_empty(c->subnet) || ip_prefix_parse(slice_of_str(c->subnet), &prefix) < 0)
             continue;
+        read_range(c, &prefix, &want);
         if (prefix.addr.len == IP4_LEN)
             want.subnet4 = prefix;
         else
@@ -311,9 +323,9 @@ static void allocate_network(struct allocator *a, struct plan *p, const struct i
     if (rc < 0)
         return; /* the tasks of the network report it: it has no subnet */
     n->vni = got.vni;
-    rc = set_subnet(n, &got.subnet4, &got.gateway4);
+    rc = set_subnet(n, &got.subnet4, &got.range4, &got.gateway4);
     if (rc == 0 && !ip_is_none(&got.subnet6.addr))
-        rc = set_subnet(n, &got.subnet6, &got.gateway6);
+        rc = set_subnet(n, &got.subnet6, &got.range6, &got.gateway6);
     if (rc < 0)
         p->err = rc;
 }

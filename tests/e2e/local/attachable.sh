@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 local_up 2
 cluster_join 1
 worker() { ON=2 "$@"; }
-expect_exit 0 docker network create -d overlay --attachable --subnet 10.50.0.0/24 app
+expect_exit 0 docker network create -d overlay --attachable --subnet 10.50.0.0/24 --ip-range 10.50.0.64/27 app
 expect_exit 0 docker network create -d overlay closed
 expect_exit 0 shoal 1 service create -d --name site --network app --constraint node.hostname==h1 \
     --stop-grace-period 0s web:1 sh -c "$(web_server site)"
@@ -25,6 +25,8 @@ works() {
     expect_within 30 reaches near tool far
     expect_within 30 worker reaches far near near
     expect_within 30 host_reaches client "$(address 2):8080" far
+    expect_exit 0 address_of near app
+    expect_match '^10\.50\.0\.(6[4-9]|[78][0-9]|9[0-5])$'
     expect_prints 10.50.0.200 worker address_of far app
 }
 works

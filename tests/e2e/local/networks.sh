@@ -48,8 +48,9 @@ host client ip route add 172.25.0.0/24 via "$(address 1)"
 blocked 172.25.0.10 docker exec plain
 blocked 172.25.0.10 host client
 expect_exit 0 unknown plain web
-expect_exit 0 docker network create --internal back
+expect_exit 0 docker network create --internal --subnet 172.27.0.0/16 --ip-range 172.27.5.8/29 back
 serve db --network back
+expect_prints 172.27.5.8 address_of db back
 blocked 10.99.0.100 docker exec db
 
 say "-- connect and disconnect"

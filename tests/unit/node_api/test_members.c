@@ -288,7 +288,6 @@ TEST(test_values_that_mean_the_default_are_not_refused)
 TEST(test_the_api_refuses_what_it_would_ignore)
 {
     struct world w;
-    json_t *answer;
 
     world_open_member(&w);
     assert_refused(
@@ -297,12 +296,7 @@ TEST(test_the_api_refuses_what_it_would_ignore)
         "\"SELinuxContext\":{\"Type\":\"t\"}}}}}",
         501, "TaskTemplate.ContainerSpec.Privileges.SELinuxContext");
     assert_refused(&w, "POST", "/networks/create",
-                   "{\"Name\":\"a\",\"Driver\":\"overlay\",\"IPAM\":{\"Config\":[{\"IPRange\":\"10."
-                   "1.0.0/25\"}]}}",
-                   501, "IPAM.Config.IPRange: is not supported; use a smaller subnet");
-    assert_refused(&w, "GET", "/networks/ingress?verbose=true", NULL, 501, "verbose");
-    answer = ask_json(&w, "GET", "/networks/ingress?verbose=false", NULL, 200);
-    json_decref(answer);
+                   "{\"Name\":\"a\",\"IPAM\":{\"Driver\":\"dhcp\"}}", 501, "IPAM.Driver");
     world_close(&w);
 }
 

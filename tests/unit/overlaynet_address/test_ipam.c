@@ -318,6 +318,31 @@ TEST(test_a_slash_12_fills_completely)
     ipam_free(t);
 }
 
+TEST(test_only_the_range_is_given_out_and_the_rest_can_be_asked_for)
+{
+    struct ipam *t = new_table(&(struct ipam_config){ 0 });
+    struct ipam_network want = { .subnet4 = prefix("10.7.0.0/16") }, got;
+    struct ip_addr fixed = addr("10.7.9.9"), a;
+    struct slice net = slice_of_str("net");
+    struct fault why;
+
+    assert_int_equal(ipam_range_parse("10.7.5.0/31", &want.subnet4, &want.range4, &why), 0);
+    assert_int_equal(ipam_network_create(t, net, &want, false, &got, &why), 0);
+    assert_int_equal(ipam_reserve(t, net, slice_of_str("fixed"), &fixed, &why), 0);
+    ipam_set_position(t, net, (struct ipam_position){ .next4 = 12345 }); /* as a new leader */
+    assert_int_equal(ipam_allocate(t, net, slice_of_str("a"), IP4_LEN, &a, &why), 0);
+    assert_addr(&a, "10.7.5.1");
+    assert_int_equal(ipam_allocate(t, net, slice_of_str("b"), IP4_LEN, &a, &why), 0);
+    assert_addr(&a, "10.7.5.0");
+    assert_int_equal(ipam_allocate(t, net, slice_of_str("c"), IP4_LEN, &a, &why), ERR_EXHAUSTED);
+    assert_non_null(strstr(why.text, "10.7.5.0/31"));
+    want.subnet6 = prefix("fd00::/64");
+    assert_int_equal(ipam_range_parse("fd00::1:0/112", &want.subnet6, &want.range6, &why), 0);
+    assert_int_equal(ipam_range_parse("fd00::1:0:0/96", &want.subnet6, &want.range6, &why),
+                     ERR_INVALID);
+    ipam_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -331,6 +356,7 @@ int main(void)
         cmocka_unit_test(test_a_rebuilt_table_keeps_leases_and_goes_on_behind_them),
         cmocka_unit_test(test_both_families_belong_to_one_owner),
         cmocka_unit_test(test_a_slash_12_fills_completely),
+        cmocka_unit_test(test_only_the_range_is_given_out_and_the_rest_can_be_asked_for),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

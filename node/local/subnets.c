@@ -8,9 +8,10 @@
 #include "base/text/parse.h"
 #include "overlaynet/address/egress_subnet.h"
 
-#define MTU_OPTION "com.docker.network.driver.mtu"
-#define MTU_MIN    1280
-#define MTU_MAX    65521
+#define DOCKER_OPTIONS "com.docker."
+#define MTU_OPTION     "com.docker.network.driver.mtu"
+#define MTU_MIN        1280
+#define MTU_MAX        65521
 
 struct ip_addr subnets_addr(const char *text)
 {
@@ -74,13 +75,19 @@ static bool is_always_so(const struct str_map_item *option)
            strcmp(option->value, "true") == 0;
 }
 
+bool subnets_is_foreign_option(const char *key)
+{
+    return strncmp(key, DOCKER_OPTIONS, strlen(DOCKER_OPTIONS)) != 0 &&
+           strcmp(key, "encrypted") != 0;
+}
+
 static int read_options(struct network *n, struct fault *why)
 {
     for (size_t i = 0; i < n->spec.options.count; i++) {
         const struct str_map_item *option = &n->spec.options.items[i];
         int64_t mtu;
 
-        if (is_always_so(option))
+        if (is_always_so(option) || subnets_is_foreign_option(option->key))
             continue;
         if (strcmp(option->key, MTU_OPTION) != 0)
             return fault_set(why, ERR_UNSUPPORTED,

@@ -15,6 +15,9 @@ struct ip_addr subnets_addr(const char *text);
 NODISCARD int subnets_parse(const struct subnet_config_list *configs, struct ipam_network *out,
                             struct fault *why);
 
+/* It means nothing to Docker either, which only stores it. */
+bool subnets_is_foreign_option(const char *key);
+
 /* Checks n->spec, sets n->subnets and n->mtu, and adds the network to `ipam`.
  *   ERR_INVALID, ERR_UNSUPPORTED, ERR_FORBIDDEN (overlap), ERR_EXHAUSTED, -ENOMEM */
 NODISCARD int subnets_admit(struct ipam *ipam, struct network *n, const struct ip_prefix *routes,

@@ -13,7 +13,8 @@
 #include "node/api/json/map.h"
 #include "node/control/allocate/claims.h"
 
-#define VNI_OPTION "com.docker.network.driver.overlay.vxlanid_list"
+#define SERIAL_OPTION "com.docker.network.ipam.serial"
+#define VNI_OPTION    "com.docker.network.driver.overlay.vxlanid_list"
 
 static json_t *subnets_json(const struct network *n)
 {
@@ -34,6 +35,22 @@ static json_t *subnets_json(const struct network *n)
 static bool is_bridge(const struct network_spec *s)
 {
     return !str_is_empty(s->driver) && strcmp(s->driver, "bridge") == 0;
+}
+
+/* As Swarm, it adds to given ones that addresses are given out in turn. */
+static json_t *ipam_options_json(const struct network_spec *s)
+{
+    json_t *json;
+
+    if (s->ipam == NULL || s->ipam->options.count == 0)
+        return json_null();
+    json = map_json(&s->ipam->options);
+    if (!is_bridge(s) && json_object_get(json, SERIAL_OPTION) == NULL &&
+        json_object_set_new(json, SERIAL_OPTION, json_string("true")) < 0) {
+        json_decref(json);
+        return NULL;
+    }
+    return json;
 }
 
 static json_t *network_json(const struct network *n)
@@ -57,7 +74,7 @@ static json_t *network_json(const struct network *n)
     json_put_bool(&b, "EnableIPv4", true);
     json_put_bool(&b, "EnableIPv6", s->enable_ipv6);
     json_put_text(&b, "IPAM.Driver", "default");
-    json_put(&b, "IPAM.Options", json_null());
+    json_put(&b, "IPAM.Options", ipam_options_json(s));
     json_put(&b, "IPAM.Config", subnets_json(n));
     json_put_bool(&b, "Internal", s->internal);
     json_put_bool(&b, "Attachable", s->attachable);
@@ -251,7 +268,7 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
         rc = fault_set(&r->err, ERR_EXISTS, "network with name %s already exists", spec->name);
     else
         rc = admit_network_create(&a, spec, &id);
-    request_commit(r, rc, MHD_HTTP_CREATED, json_pack("{s:s,s:s}", "Id", id.text, "Warning", ""));
+    request_commit(r, rc, MHD_HTTP_CREATED, networks_created_json(r, &id));
 }
 
 void handle_network_create(struct request *r)

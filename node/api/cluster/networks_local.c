@@ -6,8 +6,26 @@
 #include "base/err.h"
 #include "node/api/containers/standalone.h"
 #include "node/local/local.h"
+#include "node/local/subnets.h"
 
 /* --- Networks */
+
+json_t *networks_created_json(const struct request *r, const struct id *id)
+{
+    const char *warning = json_string_value(json_array_get(r->warnings, 0));
+
+    return json_pack("{s:s,s:s}", "Id", id->text, "Warning", str_or_empty(warning));
+}
+
+/* False: answered. */
+static bool warn_of_options(struct request *r, const struct str_map *options)
+{
+    for (size_t i = 0; i < options->count; i++)
+        if (subnets_is_foreign_option(options->items[i].key))
+            return request_warn(r,
+                                "Options: those that do not begin with com.docker. have no effect");
+    return true;
+}
 
 static void on_created(void *owner, int err, const char *message)
 {
@@ -18,7 +36,7 @@ static void on_created(void *owner, int err, const char *message)
     if (err == 0 && n != NULL)
         events_network(r->api, "create", id, n->spec.name, NULL);
     reply_result_json(r, err, message, MHD_HTTP_CREATED,
-                      err < 0 ? NULL : json_pack("{s:s,s:s}", "Id", id->text, "Warning", ""));
+                      err < 0 ? NULL : networks_created_json(r, id));
 }
 
 void networks_local_create(struct request *r, const struct network_spec *spec)
@@ -30,7 +48,7 @@ void networks_local_create(struct request *r, const struct network_spec *spec)
                      "this daemon has no local networks; use --driver overlay");
         return;
     }
-    id = request_state(r, sizeof(*id));
+    id = warn_of_options(r, &spec->options) ? request_state(r, sizeof(*id)) : NULL;
     if (id == NULL)
         return;
     request_hold(r);

@@ -4,6 +4,9 @@
 
 #include "node/api/http/server.h"
 
+/* The answer to a creation, here or in the cluster. */
+json_t *networks_created_json(const struct request *r, const struct id *id);
+
 /* Both answer the request. */
 void networks_local_create(struct request *r, const struct network_spec *spec);
 void networks_local_remove(struct request *r, const struct network *n);

@@ -115,7 +115,7 @@ static const struct api_member network_create_body[] = {
     REFUSED_UNLESS("IPAM.Driver", "default", "IPAM drivers other than default are not supported"),
     REFUSED("IPAM.Config.AuxiliaryAddresses",
             "is not supported; choose an IPRange without addresses of other machines"),
-    REFUSED("IPAM.Options", "IPAM options are not supported"),
+    WARNED("IPAM.Options", "have no effect; omit them"),
     { .path = "EnableIPv4",
       .class = MEMBER_REFUSED,
       .text = "IPv4 cannot be disabled in a Swarm scoped network, nor in a local one; omit it",

@@ -7,6 +7,7 @@
 #include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/api/cluster/networks_local.h"
+#include "node/api/cluster/networks_tasks.h"
 #include "node/api/containers/standalone_json.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
@@ -314,8 +315,9 @@ void handle_network_inspect(struct request *r)
 {
     const char *scope = request_query(r, "scope");
     bool of_service = scope != NULL && strcmp(scope, "swarm") == 0;
+    struct json_builder b = { 0 };
     const struct network *n;
-    json_t *json;
+    json_t *containers;
 
     if (builtin_driver(r->args[0]) != NULL && (!of_service || strcmp(r->args[0], "host") == 0)) {
         reply_json(r, MHD_HTTP_OK, builtin_json(r->args[0], of_service ? "swarm" : "local"));
@@ -326,10 +328,14 @@ void handle_network_inspect(struct request *r)
         n = find_network(r);
     if (n == NULL)
         return;
-    json = network_json(n);
-    (void)json_object_set_new(json, "Containers",
-                              standalone_members_json(r->api->cfg.local, r->api->cfg.runtime, n));
-    reply_json(r, MHD_HTTP_OK, json);
+    containers = standalone_members_json(r->api->cfg.local, r->api->cfg.runtime, n);
+    networks_add_tasks(r, n, containers);
+    b.root = network_json(n);
+    b.has_failed = b.root == NULL;
+    json_put(&b, "Containers", containers);
+    if (request_flag(r, "verbose") && !is_bridge(&n->spec))
+        json_put(&b, "Services", networks_services_json(request_store(r), n));
+    reply_json(r, MHD_HTTP_OK, json_built(&b));
 }
 
 void handle_network_remove(struct request *r)

@@ -104,7 +104,7 @@ static const struct api_member volume_create_body[] = {
 /* --- The cluster */
 
 static const struct api_member network_inspect_query[] = {
-    REFUSED("verbose", "is not supported; `docker service inspect` has the addresses of a service"),
+    SERVED("verbose"),
     SERVED("scope"),
     END,
 };

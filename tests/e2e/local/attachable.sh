@@ -12,6 +12,8 @@ expect_exit 0 docker network create -d overlay closed
 expect_exit 0 shoal 1 service create -d --name site --network app --constraint node.hostname==h1 \
     --stop-grace-period 0s web:1 sh -c "$(web_server site)"
 expect_running 1 site 1
+expect_exit 0 docker network inspect --verbose app
+expect_json '.[0] | [.Containers[].Name] == [.Services.site.Tasks[].Name] and (.Services.site.VIP | startswith("10.50.0."))'
 
 say "-- a container reaches a service from a node that had no part in its network"
 expect_exit 0 worker docker run --rm --network app web:1 curl -sf -m 20 --retry 5 --retry-all-errors http://site/

@@ -1,0 +1,13 @@
+/* node/api/cluster/networks_tasks.h - The tasks on a network of the cluster, for its inspection. */
+#ifndef NODE_API_CLUSTER_NETWORKS_TASKS_H
+#define NODE_API_CLUSTER_NETWORKS_TASKS_H
+
+#include "node/api/http/server.h"
+
+/* Adds this host's to the object `containers`. What memory lacks for is missing. */
+void networks_add_tasks(const struct request *r, const struct network *n, json_t *containers);
+
+/* By name, each with its running tasks on all nodes. Returns owned; NULL: no memory. */
+json_t *networks_services_json(const struct store *store, const struct network *n);
+
+#endif /* NODE_API_CLUSTER_NETWORKS_TASKS_H */

@@ -22,4 +22,7 @@ void runtime_container_update(struct runtime *rt, const char *id,
 void runtime_container_set_netns(struct runtime *rt, const char *id, const char *path,
                                  runtime_done done, void *owner);
 
+/* Changes nothing: done when the operations that were called before it are, such as a start. */
+void runtime_container_settle(struct runtime *rt, const char *id, runtime_done done, void *owner);
+
 #endif /* RUNTIME_CHANGE_H */

@@ -130,6 +130,30 @@ void runtime_container_set_netns(struct runtime *rt, const char *id, const char 
     container_enqueue_steps(rt, id, &m->op);
 }
 
+/* --- Waiting for its turn */
+
+static int no_step(UNUSED struct op *op)
+{
+    return 0;
+}
+
+static void no_finish(UNUSED struct op *op)
+{
+}
+
+void runtime_container_settle(struct runtime *rt, const char *id, runtime_done done, void *owner)
+{
+    static const struct op_steps steps = { no_step, no_step, no_finish };
+    struct op *op = malloc(sizeof(*op));
+
+    if (op == NULL) {
+        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct fault){ "out of memory" });
+        return;
+    }
+    *op = (struct op){ .steps = &steps, .done = done, .owner = owner };
+    container_enqueue_steps(rt, id, op);
+}
+
 /* --- Limits */
 
 #define RESOURCES_JSON_MAX (64 * KIB)

@@ -17,6 +17,7 @@
 #include "node/api/http/messages.h"
 #include "node/api/http/upgraded.h"
 #include "node/api/json/list.h"
+#include "runtime/change.h"
 
 #define EXEC_ID_LEN 64
 
@@ -274,12 +275,35 @@ static void create(struct request *r, const struct target *at, struct exec_creat
     }
 }
 
+static void on_settled(void *owner, UNUSED int err, UNUSED const char *message)
+{
+    struct request *r = owner;
+
+    if (!request_is_over(r))
+        request_ready(r); /* it finds what has become of the container */
+    request_release(r);
+}
+
+/* A task shows its container while that starts. True: answered, or the handler is called again. */
+static bool await_start(struct request *r, const struct target *at)
+{
+    bool has_waited = r->state != NULL;
+
+    if (has_waited || at->local == NULL || at->local->state != CONTAINER_CREATED)
+        return false;
+    if (request_state(r, 1) != NULL) {
+        request_hold(r);
+        runtime_container_settle(r->api->cfg.runtime, at->local->spec->id, on_settled, r);
+    }
+    return true;
+}
+
 void handle_exec_create(struct request *r)
 {
     struct exec_create spec = { 0 };
     struct target at;
 
-    if (target_find(r, &at) && request_parse(r, &exec_create_type, &spec)) {
+    if (target_find(r, &at) && !await_start(r, &at) && request_parse(r, &exec_create_type, &spec)) {
         create(r, &at, &spec);
         fields_deinit(&exec_create_type, &spec);
     }

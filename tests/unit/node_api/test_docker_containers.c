@@ -50,6 +50,29 @@ TEST(test_a_killed_container_can_be_removed_at_once)
     world_close(&w);
 }
 
+static void on_started(UNUSED void *owner, int err, UNUSED const char *message)
+{
+    assert_int_equal(err, 0);
+}
+
+TEST(test_a_command_waits_for_a_start_in_progress)
+{
+    static const char command[] = "{\"Cmd\":[\"true\"]}";
+    struct answer a;
+    struct world w;
+
+    NEEDS_HOST();
+    world_open_host(&w);
+    free(run_script(&w, "docker create --name c busybox sleep 1d"));
+    assert_refused(&w, "POST", "/containers/c/exec", command, 409, "is not running");
+    runtime_container_start(w.rt, runtime_container_inspect(w.rt, "c")->spec->id, on_started, NULL);
+    a = ask(&w, "POST", "/containers/c/exec", command);
+    assert_int_equal(a.status, 201);
+    answer_free(&a);
+    free(run_script(&w, "docker rm -f c"));
+    world_close(&w);
+}
+
 TEST(test_filters_of_lists)
 {
     struct world w;
@@ -125,6 +148,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_inspection_tells_what_was_asked_for, world_sweep_host),
         cmocka_unit_test_teardown(test_a_killed_container_can_be_removed_at_once, world_sweep_host),
+        cmocka_unit_test_teardown(test_a_command_waits_for_a_start_in_progress, world_sweep_host),
         cmocka_unit_test_teardown(test_filters_of_lists, world_sweep_host),
         cmocka_unit_test_teardown(test_events_have_the_members_that_older_clients_read,
                                   world_sweep_host),

@@ -111,7 +111,7 @@ static int translate_hosts(const struct str_list *hosts, struct container_spec *
     for (size_t i = 0; i < hosts->count; i++) {
         const char *line = hosts->items[i];
         const char *colon = strchr(line, ':');
-        char turned[512];
+        char turned[512], *blank;
 
         if (strchr(line, ' ') == NULL && colon != NULL) {
             (void)snprintf(turned, sizeof(turned), "%s %.*s", colon + 1, (int)(colon - line), line);
@@ -119,6 +119,9 @@ static int translate_hosts(const struct str_list *hosts, struct container_spec *
         }
         if (str_list_append(&out->hosts, line) < 0)
             return -ENOMEM;
+        blank = strchr(out->hosts.items[out->hosts.count - 1], ' ');
+        if (blank != NULL)
+            *blank = '\t'; /* as Docker writes it: scripts cut the line there */
     }
     return 0;
 }

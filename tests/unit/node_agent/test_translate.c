@@ -139,7 +139,7 @@ TEST(test_each_field_has_its_place)
         { "\"Healthcheck\":{\"Test\":[\"CMD\",\"x\"],\"Interval\":5,\"Retries\":9}", "",
           "\"Healthcheck\":{\"Test\":[\"CMD\",\"x\"],\"Interval\":5,\"Retries\":9}" },
         { "\"Hosts\":[\"10.0.0.1 a b\",\"c:10.0.0.2\"]", "",
-          "\"Hosts\":[\"10.0.0.1 a b\",\"10.0.0.2 c\"]" },
+          "\"Hosts\":[\"10.0.0.1\\ta b\",\"10.0.0.2\\tc\"]" },
         { "\"DNSConfig\":{\"Search\":[\"x\"]}", "",
           "\"DNSServers\":[\"127.0.0.11\"],\"DNSSearch\":[\"x\"]" },
         { "\"DNSConfig\":{\"Nameservers\":[\"9.9.9.9\"],\"Search\":[\"x\"]}", "",

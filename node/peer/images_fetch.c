@@ -128,13 +128,18 @@ static bool is_wanted(struct fetch *f)
 
 /* --- pull */
 
-static void explain_missing(const struct fetch *f, const char *registry, char *out, size_t len)
+static void explain_missing(const struct fetch *f, int err, const char *registry, char *out,
+                            size_t len)
 {
     size_t silent = image_search_silent_count(&f->candidates);
 
     if (f->failure[0] != '\0')
         (void)snprintf(out, len, "image %.120s: %s, and %.200s", f->reference, f->failure,
                        registry);
+    else if (silent == 0 && (err == ERR_UNAUTHENTICATED || err == ERR_FORBIDDEN)) /* it may exist */
+        (void)snprintf(out, len,
+                       "pull access denied for %.120s: no node of the cluster has it, and %.300s",
+                       f->reference, registry);
     else if (silent == 0)
         (void)snprintf(out, len, "No such image: %.120s: no node of the cluster has it, and %.300s",
                        f->reference, registry);
@@ -167,7 +172,7 @@ static void on_pulled(void *owner, int err, const char *message, const struct im
         search(f);
         return;
     }
-    explain_missing(f, message, text, sizeof(text));
+    explain_missing(f, err, message, text, sizeof(text));
     end(f, image_search_silent_count(&f->candidates) > 0 ? ERR_UNAVAILABLE : err, text);
 }
 

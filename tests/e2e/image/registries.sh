@@ -148,6 +148,7 @@ DOCKER_CONFIG=$WORK/helped expect_error 'docker-credential-test, which has the l
 say "-- without credentials: the reason is given"
 expect_exit 0 d service create -q -d --name closed --no-resolve-image "$REGISTRY/team/closed:1" sleep 1d
 expect_match 'wants a login'
+expect_task_error closed 'pull access denied.*wants a login'
 
 say "-- a rate limit, in the registry's own words"
 cat >"$WORK/busy" <<'END'

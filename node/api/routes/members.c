@@ -136,7 +136,7 @@ static const struct api_member network_disconnect_body[] = {
 static const struct api_member swarm_spec_rows[] = {
     /* The answers have no place for warnings: /info has them. */
     WARNED("Raft", "has no effect"),
-    WARNED("TaskDefaults.LogDriver", "has no effect; give each service its log driver"),
+    WARNED("TaskDefaults.LogDriver", "has no effect; set one for each service"),
     REFUSED("CAConfig.ExternalCAs", NO_EXTERNAL_CA),
     REFUSED("CAConfig.SigningCACert", NO_EXTERNAL_CA),
     REFUSED("CAConfig.SigningCAKey", NO_EXTERNAL_CA),

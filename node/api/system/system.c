@@ -187,7 +187,7 @@ static json_t *warnings_json(const struct request *r)
                                "follow the size of the log, and timeouts are not configurable"));
     if (log != NULL && !str_is_empty(log->name))
         list_json_add(&list, json_string("WARNING: the default log driver of the swarm has no "
-                                         "effect: give each service its log driver"));
+                                         "effect; set one for each service"));
     if (list == NULL || json_array_size(list) > 0)
         return list;
     json_decref(list);

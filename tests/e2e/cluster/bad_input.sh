@@ -23,12 +23,12 @@ shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 say "-- who may join"
 expect_error SHTKN-1- shoal 2 join --token nonsense "$(address 1):2377"
 expect_error 'token' shoal 2 join --token "${token%?????}aaaaa" "$(address 1):2377"
-expect_error cluster shoal 2 join --token "$(shoal 4 token worker -q)" "$(address 1):2377"
+expect_error 'another cluster.*does not match fingerprint' shoal 2 join --token "$(shoal 4 token worker -q)" "$(address 1):2377"
 expect_error 'already part of a swarm' shoal 4 join --token "$token" "$(address 1):2377"
 expect_error "$(address 77)" timeout 30 "$SHOAL" --socket "$WORK/2/run/shoal.sock" join --token "$token" "$(address 77):2377"
 old=$token
 token=$(shoal 1 token worker -q --rotate)
-expect_error 'token' shoal 2 join --token "$old" "$(address 1):2377"
+expect_error 'join token is necessary' shoal 2 join --token "$old" "$(address 1):2377"
 shoal 2 join --token "$(shoal 1 token manager -q)" "$(address 1):2377" >/dev/null || fail "join after refusals"
 shoal 3 join --token "$token" "$(address 1):2377" >/dev/null || fail "join after refusals"
 expect_ready 1 1 2 3

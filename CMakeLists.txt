@@ -292,7 +292,7 @@ shoal_library(node_local DIR node/local
 shoal_library(node_api_json DIR node/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/api/http
   USES base base_sys node_object node_remote node_store node_control_admit node_backup node_api_json
-  LIBS PkgConfig::UV PkgConfig::MHD)
+  LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO)
 shoal_library(node_api_images DIR node/api/images
   USES base base_sys runtime_image runtime_build runtime node_object node_control_tasks node_agent
        node_local node_api_json node_api_http node_peer)

@@ -60,6 +60,14 @@ enum container_health {
 /* exit_code of a container whose exit status was lost: the host went down, or conmon was killed. */
 #define CONTAINER_EXIT_UNKNOWN 255
 
+#define HEALTH_LOG_MAX 5
+
+struct health_result {
+    wall_ns started, ended;
+    int exit_code; /* -1: the check timed out or could not be started */
+    char *output;  /* cut at HEALTH_OUTPUT_MAX; any bytes */
+};
+
 struct container_info {
     const struct container_spec *spec;     /* as given to create; spec->id is the key */
     const char *image_id;                  /* config digest, "sha256:.." */
@@ -70,14 +78,19 @@ struct container_info {
     const char *apparmor_profile;          /* NULL = none */
     enum container_state state;
     enum container_health health;
-    uint32_t failing_streak;   /* health checks failed in a row */
-    const char *health_output; /* of the last check, cut at HEALTH_OUTPUT_MAX; "" before it */
-    pid_t pid;                 /* of the container's first process; 0 unless running or paused */
-    int exit_code;             /* as in a shell: 128 + signal when a signal killed it */
-    int signal;                /* that signal, 0 = it exited normally */
-    bool oom_killed;           /* the kernel killed one of its processes because memory ran out */
+    uint32_t failing_streak; /* health checks failed in a row */
+    pid_t pid;               /* of the container's first process; 0 unless running or paused */
+    int exit_code;           /* as in a shell: 128 + signal when a signal killed it */
+    int signal;              /* that signal, 0 = it exited normally */
+    bool oom_killed;         /* the kernel killed one of its processes because memory ran out */
     const char *error; /* why the last start failed, or why the exit status is unknown; else "" */
     wall_ns created, started, finished; /* 0 = not yet */
+
+    int stop_signal;     /* the spec's, or else the image's, or SIGTERM */
+    bool is_restart_due; /* see runtime_container_stop_to_restart() */
+
+    const struct health_result *health_log; /* the last checks of this run, oldest first */
+    size_t health_log_count;
 
     enum container_health readiness; /* as `health`, by spec->readiness_check */
     const char *readiness_output;
@@ -159,6 +172,11 @@ NODISCARD int runtime_container_set_hosts(struct runtime *rt, const char *id, st
 void runtime_container_stop(struct runtime *rt, const char *id, int signal, uint64_t grace_ns,
                             runtime_done done, void *owner);
 
+/* The same, but a container that runs has is_restart_due from before the signal until its next start,
+ * also for the next daemon. */
+void runtime_container_stop_to_restart(struct runtime *rt, const char *id, int signal,
+                                       uint64_t grace_ns, runtime_done done, void *owner);
+
 /* Sends one signal.  ERR_CONFLICT: not running */
 void runtime_container_kill(struct runtime *rt, const char *id, int signal, runtime_done done,
                             void *owner);
@@ -203,6 +221,8 @@ void runtime_container_list(struct runtime *rt,
                             void (*each)(void *owner, const struct container_info *info),
                             void *owner);
 
+#define STATS_CPUS_MAX 256
+
 struct container_stats {
     wall_ns read_at;
     uint64_t cpu_ns;                                               /* used since the start */
@@ -212,6 +232,9 @@ struct container_stats {
     uint64_t block_read_bytes, block_write_bytes;
     uint64_t net_rx_bytes, net_tx_bytes, net_rx_packets, net_tx_packets; /* without loopback */
     uint64_t tcp_accepted; /* connections, in its network namespace */
+
+    size_t cpu_count; /* 0: not cgroup v1, or too many */
+    uint64_t each_cpu_ns[STATS_CPUS_MAX];
 };
 void runtime_container_stats(struct runtime *rt, const char *id,
                              void (*done)(void *owner, int err, const char *message,
@@ -245,6 +268,8 @@ struct stream_callbacks {
      * code is 127 or 126 as above. attach: the container exited or runtime_stream_close() was
      * called, exit_code 0. The stream is freed on return. */
     void (*on_end)(void *owner, int err, const char *message, int exit_code);
+    /* May be NULL. Of exec: the command runs, or has run. Not called if it cannot be started. */
+    void (*on_started)(void *owner);
 };
 
 struct exec_spec {
@@ -431,6 +456,8 @@ void runtime_image_save(struct runtime *rt, const char *const *names, int fd, ru
 /* `name`: reference, id, or unique prefix of an id. */
 void runtime_image_inspect(struct runtime *rt, const char *name, runtime_image_done done,
                            void *owner);
+/* Whether `name` no longer stands for the image `id`. Never waits: false while names are being stored. */
+bool runtime_image_name_has_moved(struct runtime *rt, const char *name, const char *id);
 void runtime_image_list(struct runtime *rt,
                         void (*each)(void *owner, const struct image_info *image),
                         runtime_done done, void *owner);

@@ -31,6 +31,11 @@ void runtime_image_inspect(struct runtime *rt, const char *name, runtime_image_d
     job_start(&j->job, POOL_QUICK);
 }
 
+bool runtime_image_name_has_moved(struct runtime *rt, const char *name, const char *id)
+{
+    return image_name_has_moved(&rt->images, name, id);
+}
+
 /* --- List */
 
 struct list_job {

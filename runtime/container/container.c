@@ -49,6 +49,7 @@ void container_set_paths(struct container *c, const char *id)
 
 void container_release(struct container *c)
 {
+    health_clear_log(c);
     fields_deinit(&container_record_type, &c->record);
     fields_deinit(&container_state_record_type, &c->state);
     fields_deinit(&container_state_record_type, &c->next);
@@ -176,7 +177,9 @@ void container_refresh(struct container *c)
     i->created = c->record.created;
     i->started = s->started;
     i->finished = s->finished;
-    i->health_output = c->health_output;
+    i->stop_signal = spec_stop_signal(&c->record.spec, &c->image);
+    i->is_restart_due = s->restart_due;
+    i->health_log = c->health_log;
     i->readiness_output = c->readiness_output;
 }
 

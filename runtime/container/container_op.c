@@ -163,17 +163,33 @@ int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice
     return bytes_set(&c->more_hosts, lines);
 }
 
+static void enqueue_stop(struct container *c, struct op *op, int signal, uint64_t grace_ns)
+{
+    op->signal = signal > 0 ? signal : c->info.stop_signal;
+    op->grace_ns = grace_ns != UINT64_MAX ? grace_ns : spec_stop_grace_ns(&c->record.spec);
+    container_enqueue(c, op);
+}
+
 void runtime_container_stop(struct runtime *rt, const char *id, int signal, uint64_t grace_ns,
                             runtime_done done, void *owner)
 {
     struct container *c;
     struct op *op = new_op(rt, id, OP_STOP, done, owner, &c);
 
+    if (op != NULL)
+        enqueue_stop(c, op, signal, grace_ns);
+}
+
+void runtime_container_stop_to_restart(struct runtime *rt, const char *id, int signal,
+                                       uint64_t grace_ns, runtime_done done, void *owner)
+{
+    struct container *c;
+    struct op *op = new_op(rt, id, OP_STOP, done, owner, &c);
+
     if (op == NULL)
         return;
-    op->signal = signal > 0 ? signal : spec_stop_signal(&c->record.spec, &c->image);
-    op->grace_ns = grace_ns != UINT64_MAX ? grace_ns : spec_stop_grace_ns(&c->record.spec);
-    container_enqueue(c, op);
+    op->to_restart = true;
+    enqueue_stop(c, op, signal, grace_ns);
 }
 
 void runtime_container_pause(struct runtime *rt, const char *id, runtime_done done, void *owner)

@@ -47,6 +47,28 @@ static void end_op(struct op *op, int err)
 
 /* --- Operations that need a thread */
 
+static int set_paused(struct op *op, bool is_paused)
+{
+    struct container *c = op->container;
+    int rc =
+        oci_command(&c->rt->oci, is_paused ? "pause" : "resume", c->record.spec.id, &op->fault);
+
+    if (rc < 0)
+        return rc;
+    c->next.paused = is_paused;
+    return record_write_state(c->state_dir.text, &c->next, &op->fault);
+}
+
+/* The signal follows, also after an error. */
+static int prepare_stop(struct op *op)
+{
+    struct container *c = op->container;
+
+    c->next.restart_due = op->to_restart;
+    return c->next.paused ? set_paused(op, /*is_paused=*/false)
+                          : record_write_state(c->state_dir.text, &c->next, &op->fault);
+}
+
 static void run_op(struct work *w)
 {
     struct op *op = CONTAINER_OF(w, struct op, work);
@@ -61,13 +83,10 @@ static void run_op(struct work *w)
         return;
     case OP_PAUSE:
     case OP_UNPAUSE:
-    case OP_STOP: /* of a paused one */
-        op->err = oci_command(&c->rt->oci, op->kind == OP_PAUSE ? "pause" : "resume",
-                              c->record.spec.id, &op->fault);
-        if (op->err == 0) {
-            c->next.paused = op->kind == OP_PAUSE;
-            op->err = record_write_state(c->state_dir.text, &c->next, &op->fault);
-        }
+        op->err = set_paused(op, op->kind == OP_PAUSE);
+        return;
+    case OP_STOP:
+        op->err = prepare_stop(op);
         return;
     case OP_REMOVE:
         op->err = launch_remove(c, op->how, &op->fault);
@@ -142,6 +161,7 @@ static void on_op_run(struct work *w)
 {
     struct op *op = CONTAINER_OF(w, struct op, work);
     struct container *c = op->container;
+    bool was_paused = container_is_paused(c);
 
     container_take_state(c);
     switch (op->kind) {
@@ -153,7 +173,8 @@ static void on_op_run(struct work *w)
         after_start(op);
         break;
     case OP_STOP:
-        container_emit(c, CONTAINER_EVENT_UNPAUSED);
+        if (was_paused)
+            container_emit(c, CONTAINER_EVENT_UNPAUSED);
         begin_stop(op);
         if (c->end_seen)
             container_collect(c);
@@ -305,8 +326,8 @@ static bool begin_op(struct op *op)
             end_op(op, 0);
             return true;
         }
-        if (container_is_paused(c))
-            submit(op); /* resumes; the signal follows */
+        if (container_is_paused(c) || op->to_restart != c->state.restart_due)
+            submit(op);
         else
             begin_stop(op);
         return false;
@@ -328,7 +349,8 @@ static bool begin_op(struct op *op)
     case OP_REMOVE:
         if (container_is_running(c) && op->how < REMOVE_FORCE) {
             refuse(op, ERR_CONFLICT,
-                   "is running: stop the container before removing or force remove");
+                   "cannot be removed: container is running: stop the container before removing "
+                   "or force remove");
             return true;
         }
         if (container_is_running(c))

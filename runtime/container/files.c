@@ -85,6 +85,8 @@ static int find_path(struct copy *c, const struct view *v, struct fault *f)
     if (c->path_fd == -ENOENT)
         return fault_set(f, ERR_NOT_FOUND, "Could not find the file %.300s in container %s",
                          c->path.text, c->id);
+    if (c->path_fd == -ENOTDIR) /* clients look for it in lower case */
+        return fault_set(f, ERR_INVALID, "%.300s: not a directory", c->path.text);
     if (c->path_fd < 0)
         return fault_set(f, ERR_INVALID, "%.300s: %s", c->path.text, err_text(c->path_fd));
     if (walk_is_kernel_file(c->path_fd))
@@ -144,7 +146,7 @@ static int receive(struct copy *c)
     }
     rc = tar_receive(&target, &c->channel, &c->fault);
     return rc == -EROFS ? fault_prefix(&c->fault, ERR_FORBIDDEN,
-                                       "container rootfs or mount is marked read-only")
+                                       "a mount or the container rootfs is marked read-only")
                         : rc;
 }
 

@@ -4,18 +4,19 @@
  *
  * During the start period failures do not count, and checks come at the start interval until
  * the first success, as with Docker. The next check begins an interval after the last ended. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
+#include "base/time/time_text.h"
 #include "runtime/container/stream/stream.h"
 
 /* Where the results of a check go. Points into the container. */
 struct results {
     enum container_health *state;
-    char *output;
     enum container_event_kind event;
 };
 
@@ -29,6 +30,7 @@ struct health {
     struct runtime_stream *running;
     bool closed;
     mono_ns started;
+    wall_ns check_started;
     size_t output_len;
     char output[HEALTH_OUTPUT_MAX + 1];
 };
@@ -63,10 +65,36 @@ static void set_state(struct health *h, enum container_health state)
     container_emit(h->container, h->results.event);
 }
 
-static void show_output(struct health *h)
+void health_clear_log(struct container *c)
 {
-    memcpy(h->results.output, h->output, h->output_len);
-    h->results.output[h->output_len] = '\0';
+    while (c->info.health_log_count > 0)
+        str_clear(&c->health_log[--c->info.health_log_count].output);
+}
+
+static void add_to_log(const struct health *h, int exit_code)
+{
+    struct health_result *log = h->container->health_log;
+    size_t *count = &h->container->info.health_log_count;
+    struct health_result result = { .started = h->check_started,
+                                    .ended = clock_wall_exact(),
+                                    .exit_code = exit_code };
+
+    if (str_set(&result.output, h->output) < 0)
+        return; /* the state still changes */
+    if (*count == HEALTH_LOG_MAX) {
+        str_clear(&log[0].output);
+        memmove(log, log + 1, --*count * sizeof(*log));
+    }
+    log[(*count)++] = result;
+}
+
+static void show_output(struct health *h, int exit_code)
+{
+    h->output[h->output_len] = '\0';
+    if (h == h->container->health)
+        add_to_log(h, exit_code);
+    else
+        memcpy(h->container->readiness_output, h->output, h->output_len + 1);
 }
 
 /* Then the check says nothing about the container, and a replacement could not start either. */
@@ -77,7 +105,6 @@ static bool is_shortage(int err)
 
 static void take_result(struct health *h, bool ok)
 {
-    show_output(h);
     if (!ok && *h->results.state == HEALTH_STARTING && in_start_period(h))
         return;
     h->failures = ok ? 0 : h->failures + 1;
@@ -101,6 +128,19 @@ static void on_output(void *owner, enum stream_source source, struct slice bytes
     h->output_len += len;
 }
 
+/* In Docker's words, before what the check has printed. */
+static void note_timeout(struct health *h)
+{
+    char limit[DURATION_TEXT_MAX], text[sizeof(h->output)];
+    int len;
+
+    duration_format((int64_t)h->check.timeout_ns, limit);
+    len = snprintf(text, sizeof(text), "Health check exceeded timeout (%s)%s%.*s", limit,
+                   h->output_len > 0 ? ": " : "", (int)h->output_len, h->output);
+    h->output_len = 0;
+    on_output(h, STREAM_STDERR, slice_of(text, MIN((size_t)len, sizeof(text) - 1)));
+}
+
 static void on_end(void *owner, int err, const char *message, int exit_code)
 {
     struct health *h = owner;
@@ -110,13 +150,16 @@ static void on_end(void *owner, int err, const char *message, int exit_code)
         free_if_unused(h);
         return;
     }
-    if (err < 0 && err != ERR_CLOSED)
+    if (err == ERR_TIMEOUT)
+        note_timeout(h);
+    else if (err < 0 && err != ERR_CLOSED)
         on_output(h, STREAM_STDERR, slice_of_str(message));
     if (is_shortage(err)) {
-        show_output(h);
+        show_output(h, -1);
         log_warn_limited("health", "runtime", "container %s: cannot start its check: %s",
                          h->container->record.spec.id, message);
     } else if (err != ERR_CLOSED && err != ERR_CONFLICT) { /* not paused or stopping */
+        show_output(h, err < 0 ? -1 : exit_code);
         take_result(h, err == 0 && exit_code == 0);
     }
     if (h->container != NULL)
@@ -154,6 +197,7 @@ static void on_timer(uv_timer_t *timer)
             argv[n++] = str_or_empty(test->items[i]);
     }
     h->output_len = 0;
+    h->check_started = clock_wall_exact();
     h->running = stream_exec(c, &spec, MAX(h->check.timeout_ns / NS_PER_MS, 1), &callbacks);
     free(argv);
 }
@@ -190,13 +234,13 @@ static bool readiness_check(const struct container_spec *spec, struct spec_healt
 
 void health_start(struct container *c)
 {
-    const struct results health = { &c->info.health, c->health_output, CONTAINER_EVENT_HEALTH };
-    const struct results readiness = { &c->info.readiness, c->readiness_output,
-                                       CONTAINER_EVENT_READINESS };
+    const struct results health = { &c->info.health, CONTAINER_EVENT_HEALTH };
+    const struct results readiness = { &c->info.readiness, CONTAINER_EVENT_READINESS };
     struct spec_health check;
 
     c->info.failing_streak = 0;
-    c->health_output[0] = c->readiness_output[0] = '\0';
+    health_clear_log(c);
+    c->readiness_output[0] = '\0';
     c->info.health = c->info.readiness = HEALTH_NONE;
     if (spec_health_check(&c->record.spec, &c->image, &check))
         start(c, &check, health, &c->health);

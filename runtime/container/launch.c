@@ -369,6 +369,7 @@ int launch_start(struct container *c, struct fault *f)
     bool volumes_used = false;
     int exit_code, rc;
 
+    c->next.restart_due = false;
     launch_clean_up(c); /* whatever an earlier run left */
     rc = dir_make(c->run_dir.text, 0711);
     if (rc < 0)

@@ -42,7 +42,8 @@ FIELDS_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
     X(S, 9, STR, LEN(1024), error, "Error", OPTIONAL)                                        \
     X(S, 10, TIME, ANY, started, "Started", OPTIONAL)                                        \
     X(S, 11, TIME, ANY, finished, "Finished", OPTIONAL)                                      \
-    X(S, 12, BOOL, ANY, paused, "Paused", OPTIONAL)
+    X(S, 12, BOOL, ANY, paused, "Paused", OPTIONAL)                                          \
+    X(S, 13, BOOL, ANY, restart_due, "RestartDue", OPTIONAL)
 FIELDS_STRUCT(container_state_record, CONTAINER_STATE_FIELDS);
 
 /* `dir` is STATE/containers/ID. */

@@ -134,6 +134,7 @@ struct op {
     enum container_op kind;
     int signal;        /* STOP */
     uint64_t grace_ns; /* STOP */
+    bool to_restart;   /* STOP */
     enum container_remove how;
     const struct op_steps *steps;
     runtime_done done;
@@ -194,7 +195,8 @@ struct container {
     struct health *health, *readiness;
     struct view *view;    /* while its files are being copied */
     atomic_bool removing; /* for threads too: cancels those copies */
-    char health_output[HEALTH_OUTPUT_MAX + 1], readiness_output[HEALTH_OUTPUT_MAX + 1];
+    struct health_result health_log[HEALTH_LOG_MAX];
+    char readiness_output[HEALTH_OUTPUT_MAX + 1];
 };
 
 struct container *runtime_find_id(const struct runtime *rt, const char *id);
@@ -234,6 +236,7 @@ void launch_netns_path(const struct container *c, char out[PATH_TEXT_MAX]);
 /* health.c */
 void health_start(struct container *c); /* when the container has started */
 void health_stop(struct container *c);
+void health_clear_log(struct container *c);
 
 /* attach.c: streams from the beginning of a start */
 void attach_before_start(struct container *c);         /* loop, before the thread begins */

@@ -169,12 +169,28 @@ static void stats_v2(const struct cgroup_host *host, const char *path, struct co
     }
 }
 
+/* "12 0 345 " */
+static void add_cpus(const char *text, struct container_stats *s)
+{
+    uint64_t ns;
+
+    while (take_uint(&text, 0, UINT64_MAX, &ns)) {
+        if (s->cpu_count == STATS_CPUS_MAX) {
+            s->cpu_count = 0; /* clients take their number from the list */
+            return;
+        }
+        s->each_cpu_ns[s->cpu_count++] = ns;
+        text += strspn(text, " ");
+    }
+}
+
 static void stats_v1(const struct cgroup_host *host, const char *path, struct container_stats *s,
                      struct buf *text)
 {
     const char *t;
 
     s->cpu_ns = read_number(host, "cpuacct", path, "cpuacct.usage", text);
+    add_cpus(read_text(host, "cpuacct", path, "cpuacct.usage_percpu", text), s);
     s->throttled_ns =
         number_after(read_text(host, "cpu", path, "cpu.stat", text), "throttled_time");
     s->memory_bytes = read_number(host, "memory", path, "memory.usage_in_bytes", text);

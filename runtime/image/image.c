@@ -346,6 +346,7 @@ static void take_meaning(const struct image_reference *r, struct image *out)
 {
     out->manifest = digest_from(r->manifest);
     out->index = digest_from(str_or_empty(r->index));
+    out->config_digest = digest_from(r->config);
     out->named_at = r->named_at;
 }
 
@@ -422,6 +423,18 @@ int image_resolve(struct image_store *store, const char *name, struct image *out
         out->named_at = found.named_at;
     }
     return rc;
+}
+
+bool image_name_has_moved(struct image_store *store, const char *name, const char *id)
+{
+    struct image found = { .manifest = { "" } };
+    int rc;
+
+    if (uv_mutex_trylock(&store->mutex) != 0)
+        return false;
+    rc = find_by_name(store, name, &found);
+    uv_mutex_unlock(&store->mutex);
+    return rc == 0 ? strcmp(found.config_digest.text, id) != 0 : id_prefix(name) == NULL;
 }
 
 /* --- Garbage */

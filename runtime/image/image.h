@@ -54,6 +54,8 @@ void image_deinit(struct image *image);
  *   ERR_NOT_FOUND, ERR_CONFLICT (an ambiguous prefix), ERR_CORRUPT */
 NODISCARD int image_resolve(struct image_store *store, const char *name, struct image *out,
                             struct fault *f);
+/* As runtime_image_name_has_moved(); reads no file. */
+bool image_name_has_moved(struct image_store *store, const char *name, const char *id);
 NODISCARD int image_open(struct image_store *store, const struct digest *manifest,
                          struct image *out, struct fault *f);
 /* Whether this host can run it, by its config. Not for an image that an index has for this platform:

@@ -67,7 +67,6 @@ static const struct container_info *describe(struct runtime *rt, const struct si
         .spec = &k->spec,
         .image_id = "sha256:0",
         .state = k->state,
-        .health_output = "",
         .pid = k->state == CONTAINER_RUNNING ? 100 : 0,
         .exit_code = k->exit_code,
         .error = "",

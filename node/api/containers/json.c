@@ -9,11 +9,24 @@
 #include "base/slice.h"
 #include "base/text/reference.h"
 #include "base/time/time_text.h"
+#include "base/utf8.h"
 #include "node/api/containers/mounts_json.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
 #include "runtime/limits.h"
+
+json_t *text_json(struct slice text)
+{
+    json_t *json = NULL;
+    struct buf clean;
+
+    buf_init(&clean, 3 * text.len + 1);
+    if (utf8_clean(text, &clean) == 0)
+        json = json_stringn(clean.len == 0 ? "" : (const char *)clean.ptr, clean.len);
+    buf_deinit(&clean);
+    return json;
+}
 
 const char *container_state_text(const struct container_info *info)
 {
@@ -138,6 +151,24 @@ json_t *container_summary_json(const struct container_info *info, wall_ns now)
     return json_built(&b);
 }
 
+static json_t *health_json(const struct container_info *info)
+{
+    json_t *log = json_array();
+
+    for (size_t i = 0; i < info->health_log_count; i++) {
+        const struct health_result *check = &info->health_log[i];
+        char started[TIME_TEXT_MAX], ended[TIME_TEXT_MAX];
+
+        time_format(check->started, started);
+        time_format(check->ended, ended);
+        list_json_add(&log, json_pack("{s:s,s:s,s:i,s:o}", "Start", started, "End", ended,
+                                      "ExitCode", check->exit_code, "Output",
+                                      text_json(slice_of_str(str_or_empty(check->output)))));
+    }
+    return json_pack("{s:s,s:i,s:o}", "Status", health_text(info->health), "FailingStreak",
+                     (int)info->failing_streak, "Log", log);
+}
+
 static json_t *state_json(const struct container_info *info)
 {
     struct json_builder b = { 0 };
@@ -158,10 +189,7 @@ static json_t *state_json(const struct container_info *info)
     json_put_text(&b, "StartedAt", started);
     json_put_text(&b, "FinishedAt", finished);
     if (info->health != HEALTH_NONE)
-        json_put_optional(&b, "Health",
-                          json_pack("{s:s,s:i,s:[{s:s}]}", "Status", health_text(info->health),
-                                    "FailingStreak", (int)info->failing_streak, "Log", "Output",
-                                    str_or_empty(info->health_output)));
+        json_put_optional(&b, "Health", health_json(info));
     return json_built(&b);
 }
 
@@ -202,13 +230,21 @@ json_t *container_detail_json(const struct container_info *info, const struct im
 static json_t *cpu_json(const struct container_stats *s)
 {
     struct json_builder b = { 0 };
-    long count = sysconf(_SC_NPROCESSORS_ONLN);
+    uint64_t count = s->read_at == 0 ? 0 : (uint64_t)sysconf(_SC_NPROCESSORS_ONLN);
+    json_t *each = json_array();
 
-    /* Clients divide by the progress of the whole machine: its processors times wall time. */
+    for (size_t i = 0; i < s->cpu_count; i++)
+        list_json_add(&each, json_integer((json_int_t)s->each_cpu_ns[i]));
+    if (s->cpu_count > 0)
+        json_put(&b, "cpu_usage.percpu_usage", each);
+    else
+        json_decref(each);
     json_put_int(&b, "cpu_usage.total_usage", (json_int_t)s->cpu_ns);
     json_put_int(&b, "cpu_usage.usage_in_kernelmode", 0);
     json_put_int(&b, "cpu_usage.usage_in_usermode", 0);
-    json_put_int(&b, "system_cpu_usage", (json_int_t)s->read_at * (json_int_t)count);
+    /* Clients divide by the progress of the whole machine: its processors times wall time. That product
+     * may wrap; they use only differences. */
+    json_put_int(&b, "system_cpu_usage", (json_int_t)(((uint64_t)s->read_at * count) & INT64_MAX));
     json_put_int(&b, "online_cpus", (json_int_t)count);
     json_put_int(&b, "throttling_data.periods", 0);
     json_put_int(&b, "throttling_data.throttled_periods", 0);

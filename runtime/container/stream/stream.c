@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,6 +19,11 @@
 #include "base/err.h"
 
 #define DRAIN_MS 500 /* for output of what the command left running */
+#define LOOK_MS  5   /* between looks for the start of a command */
+
+/* The OCI runtime can need longer than such a time limit, so it counts from the command's start. That
+ * start is awaited for this long at most. */
+#define SHORT_LIMIT_MS 1000
 
 static void add_handle(struct runtime_stream *s)
 {
@@ -33,15 +39,33 @@ static void keep_words(struct runtime_stream *s, struct slice bytes)
     s->words[len + more] = '\0';
 }
 
+/* Clients know runc's phrase for a missing program, not crun's. */
+static struct slice reword(const struct runtime_stream *s, struct slice bytes, struct fault *room)
+{
+    const char *program = str_or_empty(s->argv.items[0]);
+
+    (void)snprintf(room->text, sizeof(room->text), "executable file `%.300s` not found", program);
+    if (memmem(bytes.ptr, bytes.len, room->text, strlen(room->text)) == NULL)
+        return bytes;
+    (void)snprintf(room->text, sizeof(room->text),
+                   "exec: \"%.300s\": executable file not found in $PATH\n", program);
+    return slice_of_str(room->text);
+}
+
 static void deliver(struct runtime_stream *s, int index, struct slice bytes)
 {
     enum stream_source source = index == 2 ? STREAM_STDERR : STREAM_STDOUT;
+    struct fault room;
 
     if (s->kind == KIND_ATTACH) {
         source = bytes.ptr[0] == 3 ? STREAM_STDERR : STREAM_STDOUT;
         bytes = slice_of(bytes.ptr + 1, bytes.len - 1);
     } else if (index == 2) {
+        bool is_first = s->words[0] == '\0';
+
         keep_words(s, bytes);
+        if (is_first)
+            bytes = reword(s, bytes, &room);
     }
     if (bytes.len > 0 && s->callbacks.on_output != NULL)
         s->callbacks.on_output(s->callbacks.owner, source, bytes);
@@ -67,10 +91,39 @@ static void drain_now(struct runtime_stream *s)
         drain_pipe(s, i);
 }
 
+static int start_timer(struct runtime_stream *s, uint64_t ms);
+
+/* The OCI runtime writes the pid once it has prepared everything and found the program. */
+static bool has_command_begun(const struct runtime_stream *s)
+{
+    uint64_t pid;
+
+    return file_read_number(s->pid_path.text, &pid) == 0;
+}
+
+static void look_for_command(struct runtime_stream *s)
+{
+    bool has_begun = has_command_begun(s);
+
+    s->awaits_command =
+        !has_begun && !s->exited && (s->timeout_ms == 0 || ++s->looks < SHORT_LIMIT_MS / LOOK_MS);
+    (void)uv_timer_stop(&s->timer); /* cannot fail, nor can starting it again */
+    if (s->awaits_command)
+        (void)start_timer(s, LOOK_MS);
+    else if (s->timeout_ms > 0 && !s->exited)
+        (void)start_timer(s, s->timeout_ms);
+    if (has_begun && s->callbacks.on_started != NULL)
+        s->callbacks.on_started(s->callbacks.owner);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct runtime_stream *s = timer->data;
 
+    if (s->awaits_command) {
+        look_for_command(s);
+        return;
+    }
     if (!s->exited && s->timeout_ms > 0) {
         s->timed_out = true;
         s->err = fault_set(&s->fault, ERR_TIMEOUT, "exec in container %s timed out after %llu ms",
@@ -120,6 +173,8 @@ static void on_process(uv_poll_t *poll, int status, int events)
     (void)uv_poll_stop(&s->process); /* cannot fail */
     s->exited = true;
     s->exit_code = WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how);
+    if (s->awaits_command)
+        look_for_command(s);
     stream_finish_if_done(s);
 }
 
@@ -199,8 +254,11 @@ static int go_on(struct runtime_stream *s)
     }
     if (rc == 0 && s->kind == KIND_EXEC)
         rc = open_process(s);
-    if (rc == 0 && s->timeout_ms > 0)
-        rc = start_timer(s, s->timeout_ms);
+    s->awaits_command =
+        s->kind == KIND_EXEC &&
+        (s->callbacks.on_started != NULL || (s->timeout_ms > 0 && s->timeout_ms < SHORT_LIMIT_MS));
+    if (rc == 0 && (s->awaits_command || s->timeout_ms > 0))
+        rc = start_timer(s, s->awaits_command ? LOOK_MS : s->timeout_ms);
     return rc < 0 ? fault_system(&s->fault, rc, "exec in container %s", s->id) : 0;
 }
 

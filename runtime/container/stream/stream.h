@@ -43,6 +43,8 @@ struct runtime_stream {
     uint64_t timeout_ms;
     unsigned reading; /* outputs not at their end */
     bool held, input_shut, close_wanted, exited, timed_out, killing;
+    bool awaits_command; /* the timer looks for its start */
+    unsigned looks;
     bool holds_pool; /* while open: when the command exits, a thread gets work */
     int exit_code, err;
     char words[REFUSAL_WORDS_MAX]; /* beginning of its stderr: may come from the OCI runtime */

@@ -71,7 +71,7 @@ static void keep_spec(const struct container_spec *spec)
 {
     fields_deinit(&container_spec_type, &fake_spec);
     assert_int_equal(fields_copy(&container_spec_type, spec, &fake_spec), 0);
-    fake_info = (struct container_info){ .spec = &fake_spec, .health_output = "", .error = "" };
+    fake_info = (struct container_info){ .spec = &fake_spec, .error = "" };
     fake_exists = true;
 }
 

@@ -63,7 +63,8 @@ TEST(test_a_check_for_which_the_node_lacks_resources_does_not_count)
     /* Now, while no check is on a thread. */
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &whole), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 3, whole.rlim_max }), 0);
-    while (strstr(str_or_empty(info->health_output), err_text(-EMFILE)) == NULL)
+    while (info->health_log_count == 0 ||
+           strstr(info->health_log[info->health_log_count - 1].output, err_text(-EMFILE)) == NULL)
         (void)uv_run(&fx.loop, UV_RUN_ONCE);
     streak = info->failing_streak;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &whole), 0);

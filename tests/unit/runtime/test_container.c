@@ -349,7 +349,8 @@ TEST(test_health_check_tells_healthy_from_unhealthy)
     fields_deinit(&container_spec_type, &spec);
     while (runtime_container_inspect(fx.rt, "health")->health != HEALTH_HEALTHY)
         uv_run(&fx.loop, UV_RUN_ONCE);
-    assert_string_equal(runtime_container_inspect(fx.rt, "health")->health_output, "checked\n");
+    assert_string_equal(runtime_container_inspect(fx.rt, "health")->health_log[0].output,
+                        "checked\n");
     assert_int_equal(exec_output(&fx, "health", "rm /ok", message, sizeof(message)), 0);
     while (runtime_container_inspect(fx.rt, "health")->health != HEALTH_UNHEALTHY)
         uv_run(&fx.loop, UV_RUN_ONCE);

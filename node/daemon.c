@@ -295,8 +295,10 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     member_start(d->member);
     if (!d->stopping && upkeep_open(&d->loop, &d->options, d->runtime, d->member, &d->upkeep) < 0)
         on_failed(d, "out of memory");
-    if (!d->stopping)
+    if (!d->stopping) {
+        api_resume_restarts(d->api);
         api_start(d->api);
+    }
     sd_notify_state("READY=1");
     watchdog_ready(&d->watchdog);
     if (d->shutting_down) /* the signal came before the runtime was ready */

@@ -160,6 +160,9 @@ NODISCARD int api_open(const struct api_config *cfg, struct api **out, struct fa
 /* Call when the runtime is ready, so that the first request does not fail. */
 void api_start(struct api *api);
 
+/* Call with it, once containers can be started: completes restarts that an earlier daemon began. */
+void api_resume_restarts(struct api *api);
+
 /* Ends every stream, refuses new requests, frees `api` once no call to the backend is pending. */
 void api_close(struct api *api, void (*on_closed)(void *ctx), void *ctx);
 

@@ -121,6 +121,7 @@ void handle_container_changes(struct request *r);
 void handle_container_wait(struct request *r);
 /* attach.c */
 void handle_container_attach(struct request *r);
+void handle_container_attach_websocket(struct request *r);
 /* exec.c */
 void handle_exec_create(struct request *r);
 void handle_exec_start(struct request *r);

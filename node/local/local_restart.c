@@ -166,7 +166,7 @@ static void take_over(struct standalone *c)
     bool has_exited = info != NULL && info->state == CONTAINER_EXITED;
 
     c->is_removed = info == NULL;
-    if (has_exited && c->record.auto_remove)
+    if (has_exited && c->record.auto_remove && !info->is_restart_due)
         runtime_container_remove(c->local->cfg.runtime, c->record.id, REMOVE_FORCE_VOLUMES,
                                  on_removed, NULL);
     if (has_exited && info->started != 0 &&

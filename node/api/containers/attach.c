@@ -1,4 +1,4 @@
-/* node/api/containers/attach.c - POST /containers/ID/attach.
+/* node/api/containers/attach.c - POST /containers/ID/attach, and the same over a WebSocket.
  *
  * The upgraded connection (upgraded.h) carries the container's own input and output. A container that
  * is not running is attached to before its next start, so that no output is lost: clients attach,
@@ -156,31 +156,54 @@ static const struct container_info *find_container(struct request *r)
     return NULL;
 }
 
-void handle_container_attach(struct request *r)
+static void on_detach(struct upgraded *s)
 {
-    const struct container_info *info = find_container(r);
-    struct attached *a;
+    events_of_container(s->api, "detach", CONTAINER_OF(s, struct attached, upgraded)->id,
+                        json_object());
+}
 
-    if (info == NULL)
-        return;
-    a = calloc(1, sizeof(*a));
+static void serve(struct request *r, const struct container_info *info, bool is_websocket)
+{
+    bool wants_all = is_websocket && r->minor < 42; /* it had no parameters for them */
+    struct attached *a = calloc(1, sizeof(*a));
+
     if (a == NULL) {
         reply_error(r, -ENOMEM, NULL);
         return;
     }
     if (detach_keys_parse(request_query(r, "detachKeys"), &a->upgraded.keys) < 0) {
-        reply_status(r, MHD_HTTP_BAD_REQUEST,
-                     "invalid detachKeys '%.64s': must be keys such as ctrl-p,ctrl-q or a",
-                     request_query(r, "detachKeys"));
+        reply_status(
+            r, MHD_HTTP_BAD_REQUEST,
+            "Invalid detach keys (%.64s) provided: must be keys such as ctrl-p,ctrl-q or a",
+            request_query(r, "detachKeys"));
         free(a);
         return;
     }
     (void)snprintf(a->id, sizeof(a->id), "%s", info->spec->id);
     a->stream = request_flag(r, "stream");
-    a->out = request_flag(r, "stdout");
-    a->err = request_flag(r, "stderr");
+    a->out = wants_all || request_flag(r, "stdout");
+    a->err = wants_all || request_flag(r, "stderr");
     a->upgraded.tty = info->spec->tty;
-    a->upgraded.input = request_flag(r, "stdin") && a->stream;
+    a->upgraded.input = (wants_all || request_flag(r, "stdin")) && a->stream;
+    a->upgraded.is_websocket = is_websocket;
+    a->upgraded.on_detach = on_detach;
     a->upgraded.on_idle = on_idle;
+    events_container(r->api, "attach", info, NULL, NULL);
     begin(r, a, info);
+}
+
+void handle_container_attach(struct request *r)
+{
+    const struct container_info *info = find_container(r);
+
+    if (info != NULL)
+        serve(r, info, /*is_websocket=*/false);
+}
+
+void handle_container_attach_websocket(struct request *r)
+{
+    const struct container_info *info = find_container(r);
+
+    if (info != NULL && upgraded_check_websocket(r))
+        serve(r, info, /*is_websocket=*/true);
 }

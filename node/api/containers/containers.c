@@ -4,12 +4,15 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
-#include "node/api/containers/create.h"
+#include "node/api/containers/ancestors.h"
+#include "node/api/containers/exec.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/networks.h"
 #include "node/api/containers/sizes.h"
@@ -17,9 +20,15 @@
 #include "node/api/containers/target.h"
 #include "node/api/http/server.h"
 
+#define GRACE_UNLIMITED_NS (UINT64_MAX / 2)
+
 /* --- Reading -------------------------------------------------------------------------------- */
 
+static const char *const healths[] = { "none", "starting", "healthy", "unhealthy", NULL };
+
 struct listing {
+    struct runtime *rt;
+    const struct descendants *descendants; /* NULL: no filter by ancestor */
     json_t *list;
     struct filters filters;
     bool all;
@@ -60,7 +69,6 @@ static bool has_volume(const struct filters *f, const struct container_info *inf
 
 static bool has_state(const struct listing *l, const struct container_info *info)
 {
-    static const char *const healths[] = { "none", "starting", "healthy", "unhealthy" };
     const struct filters *f = &l->filters;
     bool restarting = local_is_restarting(l->local, info->spec->id);
     bool running =
@@ -84,9 +92,8 @@ static bool is_wanted(const struct listing *l, const struct container_info *info
 
     return has_state(l, info) && info->created > l->after && info->created < l->before &&
            filters_prefix(f, "id", s->id) && has_name(f, s) && has_volume(f, info) &&
-           filters_part(f, "ancestor", s->image) &&
-           filters_exact(f, "is-task", is_task ? "true" : "false") &&
-           filters_labels(f, "label", &s->labels);
+           (l->descendants == NULL || descendants_have(l->descendants, info->image_id)) &&
+           filters_truth(f, "is-task", is_task) && filters_labels(f, "label", &s->labels);
 }
 
 static void add_container(void *owner, const struct container_info *info)
@@ -97,6 +104,10 @@ static void add_container(void *owner, const struct container_info *info)
     if (l->list == NULL || !is_wanted(l, info))
         return;
     summary = container_summary_json(info, l->now);
+    if (!str_is_empty(info->image_id) &&
+        runtime_image_name_has_moved(l->rt, info->spec->image, info->image_id))
+        (void)json_object_set_new(summary, "Image",
+                                  json_string(info->image_id)); /* else the name */
     networks_add_summary(summary, l->backend, info);
     standalone_add_summary(summary, l->local, info);
     if (!networks_match(&l->filters, summary)) {
@@ -129,13 +140,37 @@ static bool find_created(struct request *r, const struct filters *f, const char 
     return info != NULL;
 }
 
-static void answer_list(struct request *r, const struct container_sizes *sizes)
+/* False: answered. */
+static bool read_filters(struct request *r, struct filters *out)
 {
+    static const char *const states[] = { "created", "restarting", "running", "removing",
+                                          "paused",  "exited",     "dead",    NULL };
     static const char *const known[] = { "ancestor", "before", "exited",  "expose",
                                          "health",   "id",     "is-task", "label",
                                          "label!",   "name",   "network", "publish",
                                          "since",    "status", "volume",  NULL };
-    struct listing l = { .all = request_flag(r, "all"),
+    int64_t code;
+
+    if (!request_filters(r, out, known))
+        return false;
+    for (size_t i = 0; i < filters_count(out, "exited"); i++) {
+        if (parse_int(filters_value(out, "exited", i), INT32_MIN, INT32_MAX, &code))
+            continue;
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "invalid filter 'exited=%.64s': must be an exit code",
+                     filters_value(out, "exited", i));
+        filters_deinit(out);
+        return false;
+    }
+    return request_filter_values(r, out, "status", states) &&
+           request_filter_values(r, out, "health", healths) &&
+           request_filter_values(r, out, "is-task", filters_truth_values);
+}
+
+static void answer_list(struct request *r, const struct container_sizes *sizes)
+{
+    struct listing l = { .rt = r->api->cfg.runtime,
+                         .descendants = r->state,
+                         .all = request_flag(r, "all"),
                          .now = clock_wall(),
                          .before = INT64_MAX,
                          .backend = &r->api->cfg.backend,
@@ -144,7 +179,7 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
     const char *text = request_query(r, "limit");
     long limit = text != NULL ? leading_int(text) : 0; /* no number: no limit */
 
-    if (!request_filters(r, &l.filters, known))
+    if (!read_filters(r, &l.filters))
         return;
     if (!find_created(r, &l.filters, "since", &l.after) ||
         !find_created(r, &l.filters, "before", &l.before)) {
@@ -160,14 +195,25 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
     reply_json(r, MHD_HTTP_OK, l.list);
 }
 
-void handle_container_list(struct request *r)
+static void list(struct request *r)
 {
-    if (request_runtime(r) == NULL)
-        return;
     if (request_flag(r, "size"))
         sizes_find(r, answer_list);
     else
         answer_list(r, NULL);
+}
+
+void handle_container_list(struct request *r)
+{
+    struct filters f;
+
+    if (request_runtime(r) == NULL || !read_filters(r, &f))
+        return;
+    if (filters_has(&f, "ancestor"))
+        descendants_find(r, &f, list);
+    else
+        list(r);
+    filters_deinit(&f);
 }
 
 const struct container_info *request_container(struct request *r)
@@ -204,6 +250,7 @@ static void on_image(void *owner, int err, const char *message, const struct ima
         details = container_detail_json(info, err < 0 ? NULL : image);
         networks_add_details(details, &r->api->cfg.backend, info);
         standalone_add_details(details, r->api->cfg.local, info);
+        (void)json_object_set_new(details, "ExecIDs", execs_ids_json(r->api, i->id));
         if (i->written >= 0)
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));
         if (i->total >= 0)
@@ -261,27 +308,22 @@ static void on_done(void *owner, int err, const char *message)
     reply_result_empty(owner, err, message, MHD_HTTP_NO_CONTENT);
 }
 
-static void on_resized(void *owner, int err, const char *message)
+/* `signal` 0 is its stop signal. */
+static void tell_signal(struct api *api, const struct container_info *info, int signal)
 {
-    reply_result_empty(owner, err, message, MHD_HTTP_OK);
-}
-
-/* An event of the request's container, which is returned; NULL: it is gone. */
-static const struct container_info *tell(struct request *r, const char *action, const char *name,
-                                         const char *value)
-{
-    const struct container_info *info = runtime_container_inspect(r->api->cfg.runtime, r->args[0]);
-
-    if (info != NULL)
-        events_container(r->api, action, info, name, value);
-    return info;
+    if (info->state == CONTAINER_RUNNING || info->state == CONTAINER_PAUSED)
+        events_of_container(api, "kill", info->spec->id,
+                            json_pack("{s:o}", "signal",
+                                      json_sprintf("%d", signal > 0 ? signal : info->stop_signal)));
 }
 
 static void on_stopped(void *owner, int err, const char *message)
 {
+    struct request *r = owner;
+
     if (err == 0)
-        (void)tell(owner, "stop", NULL, NULL);
-    on_done(owner, err, message);
+        events_of_container(r->api, "stop", r->args[0], json_object());
+    on_done(r, err, message);
 }
 
 /* No request waits for this; the runtime logs failures. */
@@ -292,32 +334,23 @@ static void on_dropped(void *owner, int err, const char *message)
     (void)message;
 }
 
-/* Of a request to restart. By id: the container may be renamed meanwhile. */
-struct restart {
-    char id[CONTAINER_ID_LEN_MAX + 1];
-    bool is_over;
-};
-
-static bool has_restart_request(struct api *api, const char *id)
+static bool has_auto_remove(const struct container_info *info)
 {
-    LIST_EACH (it, &api->requests) {
-        const struct request *r = CONTAINER_OF(it, struct request, link);
-        const struct restart *restart = r->state;
+    return str_map_get(&info->spec->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL;
+}
 
-        if (restart != NULL && r->route->handle == handle_container_restart && !restart->is_over &&
-            strcmp(restart->id, id) == 0)
-            return true;
-    }
-    return false;
+static void remove_if_over(struct api *api, const struct container_info *info)
+{
+    if ((info->state == CONTAINER_CREATED || info->state == CONTAINER_EXITED) &&
+        has_auto_remove(info))
+        runtime_container_remove(api->cfg.runtime, info->spec->id, REMOVE_FORCE_VOLUMES, on_dropped,
+                                 NULL);
 }
 
 void containers_auto_remove(struct api *api, const struct container_info *info)
 {
-    if ((info->state == CONTAINER_CREATED || info->state == CONTAINER_EXITED) &&
-        str_map_get(&info->spec->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL &&
-        !has_restart_request(api, info->spec->id))
-        runtime_container_remove(api->cfg.runtime, info->spec->id, REMOVE_FORCE_VOLUMES, on_dropped,
-                                 NULL);
+    if (!info->is_restart_due)
+        remove_if_over(api, info);
 }
 
 static void on_started(void *owner, int err, const char *message)
@@ -330,20 +363,20 @@ static void on_started(void *owner, int err, const char *message)
     on_done(r, err, message);
 }
 
-/* Seconds of "t", or the container's own grace. False: answered. */
+/* Seconds of "t", no limit if that is negative, or the container's own grace. False: answered. */
 static bool parse_grace(struct request *r, uint64_t *out)
 {
     const char *text = request_query(r, "t");
     int64_t seconds;
 
     *out = UINT64_MAX;
-    if (text == NULL || text[0] == '\0' || text[0] == '-')
+    if (text == NULL || text[0] == '\0')
         return true;
     if (!parse_int(text, INT64_MIN, 1000000, &seconds)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST, "invalid t '%.32s': must be in seconds", text);
         return false;
     }
-    *out = (uint64_t)seconds * NS_PER_S;
+    *out = seconds < 0 ? GRACE_UNLIMITED_NS : (uint64_t)seconds * NS_PER_S;
     return true;
 }
 
@@ -368,12 +401,12 @@ static bool stop_restarts(struct request *r, const struct container_info *info)
     return was_restarting;
 }
 
-static void start(struct request *r, const char *id, runtime_done done)
+static void start(struct api *api, const char *id, runtime_done done, void *owner)
 {
-    if (local_record(r->api->cfg.local, id) != NULL)
-        local_container_start(r->api->cfg.local, id, done, r);
+    if (local_record(api->cfg.local, id) != NULL)
+        local_container_start(api->cfg.local, id, done, owner);
     else
-        runtime_container_start(r->api->cfg.runtime, id, done, r);
+        runtime_container_start(api->cfg.runtime, id, done, owner);
 }
 
 void handle_container_stop(struct request *r)
@@ -389,6 +422,7 @@ void handle_container_stop(struct request *r)
         reply_empty(r, MHD_HTTP_NOT_MODIFIED);
         return;
     }
+    tell_signal(r->api, info, signal);
     request_hold(r);
     runtime_container_stop(r->api->cfg.runtime, info->spec->id, signal, grace_ns, on_stopped, r);
 }
@@ -408,67 +442,103 @@ void handle_container_start(struct request *r)
         return;
     }
     request_hold(r);
-    start(r, info->spec->id, on_started);
+    start(r->api, info->spec->id, on_started, r);
 }
+
+struct restart {
+    struct api *api;
+    struct request *request;           /* NULL: an earlier daemon began it */
+    char id[CONTAINER_ID_LEN_MAX + 1]; /* the container may be renamed meanwhile */
+};
 
 static void on_restarted(void *owner, int err, const char *message)
 {
-    struct request *r = owner;
-    struct restart *restart = r->state;
-    const struct container_info *info = runtime_container_inspect(r->api->cfg.runtime, restart->id);
+    struct restart *s = owner;
+    struct api *api = s->api;
+    const struct container_info *info = runtime_container_inspect(api->cfg.runtime, s->id);
 
-    restart->is_over = true;
     if (info != NULL && err == 0)
-        events_container(r->api, "restart", info, NULL, NULL);
-    if (info != NULL) /* it may not have started, or have exited again already */
-        containers_auto_remove(r->api, info);
-    on_done(r, err, message);
+        events_container(api, "restart", info, NULL, NULL);
+    else if (info != NULL && !api->closing && err != ERR_CLOSED) /* else the next daemon goes on */
+        remove_if_over(api, info);
+    if (s->request != NULL)
+        on_done(s->request, err, message);
+    else if (err < 0)
+        log_warn("api", "container %s: cannot complete its restart: %s", s->id,
+                 str_or(message, err_text(err)));
+    free(s);
+    api_forget(api);
 }
 
 /* Also if the client has hung up, as in Docker: it did not ask for a stopped container. */
 static void start_again(void *owner, int err, const char *message)
 {
-    struct request *r = owner;
-    const struct restart *restart = r->state;
+    struct restart *s = owner;
 
-    if (err < 0 || r->api->closing)
-        on_restarted(r, err < 0 ? err : ERR_CLOSED, message);
+    if (err < 0 || s->api->closing)
+        on_restarted(s, err < 0 ? err : ERR_CLOSED, message);
     else
-        start(r, restart->id, on_restarted);
+        start(s->api, s->id, on_restarted, s);
+}
+
+static void on_stopped_to_restart(void *owner, int err, const char *message)
+{
+    const struct restart *s = owner;
+
+    if (err == 0)
+        events_of_container(s->api, "stop", s->id, json_object());
+    start_again(owner, err, message);
+}
+
+/* False: no memory. The exit of a container with AutoRemove must not look like its end. */
+static bool restart(struct api *api, struct request *r, const struct container_info *info,
+                    int signal, uint64_t grace_ns)
+{
+    struct restart *s = calloc(1, sizeof(*s));
+    bool runs = info->state == CONTAINER_RUNNING || info->state == CONTAINER_PAUSED;
+
+    if (s == NULL)
+        return false;
+    *s = (struct restart){ .api = api, .request = r };
+    (void)snprintf(s->id, sizeof(s->id), "%s", info->spec->id);
+    api->pending++;
+    local_container_stopping(api->cfg.local, s->id);
+    tell_signal(api, info, signal);
+    (has_auto_remove(info) ? runtime_container_stop_to_restart : runtime_container_stop)(
+        api->cfg.runtime, s->id, signal, grace_ns, runs ? on_stopped_to_restart : start_again, s);
+    return true;
 }
 
 void handle_container_restart(struct request *r)
 {
     const struct container_info *info = request_container(r);
-    struct restart *restart;
     uint64_t grace_ns;
     int signal;
 
     if (info == NULL || !parse_grace(r, &grace_ns) || !parse_signal(r, &signal))
         return;
-    restart = request_state(r, sizeof(*restart));
-    if (restart == NULL)
-        return;
-    (void)snprintf(restart->id, sizeof(restart->id), "%s", info->spec->id);
     request_hold(r);
-    (void)stop_restarts(r, info);
-    runtime_container_stop(r->api->cfg.runtime, info->spec->id, signal, grace_ns, start_again, r);
+    if (!restart(r->api, r, info, signal, grace_ns))
+        on_done(r, -ENOMEM, NULL);
 }
 
-static void on_signal(void *owner, int err, const char *message)
+static void resume_restart(void *owner, const struct container_info *info)
 {
-    struct request *r = owner;
+    if (info->is_restart_due)
+        (void)restart(owner, NULL, info, 0, UINT64_MAX); /* else it stays, and can be started */
+}
 
-    if (err == 0)
-        (void)tell(r, "kill", "signal", request_query(r, "signal"));
-    on_done(r, err, message);
+void api_resume_restarts(struct api *api)
+{
+    runtime_container_list(api->cfg.runtime, resume_restart, api);
 }
 
 /* The answer waits until the container has exited: clients remove it next. */
 static void on_killed(void *owner, int err, const char *message)
 {
     struct request *r = owner;
-    const struct container_info *info = err < 0 ? NULL : tell(r, "kill", "signal", "9");
+    const struct container_info *info =
+        err < 0 ? NULL : runtime_container_inspect(r->api->cfg.runtime, r->args[0]);
 
     if (info != NULL && !request_is_over(r))
         runtime_container_wait(r->api->cfg.runtime, info->spec->id, on_done, r);
@@ -477,13 +547,9 @@ static void on_killed(void *owner, int err, const char *message)
 }
 
 /* Others, such as SIGHUP to reload, leave the restart policy in force. */
-static bool is_stop_signal(const struct container_spec *spec, int signal)
+static bool is_stop_signal(const struct container_info *info, int signal)
 {
-    int own = SIGTERM;
-
-    if (!str_is_empty(spec->stop_signal))
-        IGNORE(container_signal_parse(spec->stop_signal, &own)); /* checked at its creation */
-    return signal == 0 || signal == SIGKILL || signal == SIGINT || signal == own;
+    return signal == 0 || signal == SIGKILL || signal == SIGINT || signal == info->stop_signal;
 }
 
 void handle_container_kill(struct request *r)
@@ -493,13 +559,14 @@ void handle_container_kill(struct request *r)
 
     if (info == NULL || !parse_signal(r, &signal))
         return;
+    tell_signal(r->api, info, signal == 0 ? SIGKILL : signal);
     request_hold(r);
-    if (is_stop_signal(info->spec, signal) && stop_restarts(r, info))
+    if (is_stop_signal(info, signal) && stop_restarts(r, info))
         runtime_container_stop(r->api->cfg.runtime, info->spec->id, SIGKILL, 0, on_done, r);
     else if (signal == 0 || signal == SIGKILL)
         runtime_container_kill(r->api->cfg.runtime, info->spec->id, SIGKILL, on_killed, r);
     else
-        runtime_container_kill(r->api->cfg.runtime, info->spec->id, signal, on_signal, r);
+        runtime_container_kill(r->api->cfg.runtime, info->spec->id, signal, on_done, r);
 }
 
 static void act(struct request *r,
@@ -524,6 +591,17 @@ void handle_container_unpause(struct request *r)
     act(r, runtime_container_unpause, on_done);
 }
 
+static void on_resized(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+
+    if (err == 0 && !request_is_over(r))
+        events_of_container(r->api, "resize", r->args[0],
+                            json_pack("{s:s,s:s}", "height", request_query(r, "h"), "width",
+                                      request_query(r, "w")));
+    reply_result_empty(r, err, message, MHD_HTTP_OK);
+}
+
 void handle_container_resize(struct request *r)
 {
     const struct container_info *info = request_container(r);
@@ -546,6 +624,7 @@ void handle_container_remove(struct request *r)
     if (request_flag(r, "force")) {
         how = volumes ? REMOVE_FORCE_VOLUMES : REMOVE_FORCE;
         (void)stop_restarts(r, info);
+        tell_signal(r->api, info, SIGKILL);
     } else if (local_is_restarting(r->api->cfg.local, info->spec->id)) {
         reply_status(
             r, MHD_HTTP_CONFLICT,

@@ -5,7 +5,7 @@
 #include "node/api/api.h"
 
 /* After an exit or a failed start: removes a container with AutoRemove and its anonymous volumes,
- * unless it runs or a request is restarting it. */
+ * unless it runs or is being restarted. */
 void containers_auto_remove(struct api *api, const struct container_info *info);
 
 #endif /* NODE_API_CONTAINERS_CONTAINERS_H */

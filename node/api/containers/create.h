@@ -8,6 +8,7 @@
 #ifndef NODE_API_CONTAINERS_CREATE_H
 #define NODE_API_CONTAINERS_CREATE_H
 
+#include "node/api/http/events.h"
 #include "node/object/task_spec.h"
 #include "runtime/runtime.h"
 
@@ -122,9 +123,6 @@ FIELDS_STRUCT(create_empty, CREATE_EMPTY_FIELDS);
     X(S, 16, BOOL, ANY, stdin_once, "StdinOnce", ALWAYS)                         \
     X(S, 17, MAP, OF(create_empty, 1024), volumes, "Volumes", OPTIONAL) /* targets */
 FIELDS_STRUCT(container_create, CONTAINER_CREATE_FIELDS);
-
-/* A container with this label is removed when it stops. */
-#define CONTAINER_LABEL_AUTO_REMOVE "shoal.auto-remove"
 
 /* Makes a new spec of `msg`. `name` may be NULL. VolumesFrom, Runtime and a
  * platform are left to the request, which knows the host.

@@ -29,6 +29,8 @@ struct exec {
     struct id task, node; /* none: of this host */
     struct exec_create spec;
     bool started, detached;
+    bool is_reported;        /* a client has read its exit code */
+    struct request *starter; /* with Detach: answered once the command runs, or cannot */
 };
 
 static struct exec *find(const struct api *api, const char *id)
@@ -62,7 +64,7 @@ static void announce(const struct exec *e, const char *kind)
     for (size_t i = 0;
          i < e->spec.argv.count && len + 1 + strlen(e->spec.argv.items[i]) < sizeof(action); i++)
         len += (size_t)snprintf(action + len, sizeof(action) - len, " %s", e->spec.argv.items[i]);
-    events_exec(e->upgraded.api, action, e->container, json_pack("{s:s}", "execID", e->id));
+    events_of_container(e->upgraded.api, action, e->container, json_pack("{s:s}", "execID", e->id));
 }
 
 /* By its host name, if it has one. */
@@ -75,9 +77,44 @@ static const char *node_title(const struct exec *e)
     return n == NULL ? e->node.text : str_or(n->description.hostname, e->node.text);
 }
 
-static void on_end(void *owner, int err, const char *message, int exit_code)
+static void on_detach(struct upgraded *upgraded)
+{
+    const struct exec *e = CONTAINER_OF(upgraded, struct exec, upgraded);
+
+    events_of_container(upgraded->api, "exec_detach", e->container,
+                        json_pack("{s:s}", "execID", e->id));
+}
+
+static void answer_starter(struct exec *e, int err, const char *message)
+{
+    struct request *r = e->starter;
+
+    e->starter = NULL;
+    if (r != NULL)
+        reply_result_empty(r, err, message, MHD_HTTP_OK);
+}
+
+static void on_started(void *owner)
+{
+    answer_starter(CONTAINER_OF(owner, struct exec, upgraded), 0, NULL);
+}
+
+static void on_output(void *owner, enum stream_source source, struct slice bytes)
 {
     const struct exec *e = CONTAINER_OF(owner, struct exec, upgraded);
+    char *why = e->starter != NULL ? e->starter->err.text : NULL;
+
+    if (why != NULL && why[0] == '\0') { /* perhaps the OCI runtime's reason */
+        (void)snprintf(why, sizeof(e->starter->err.text), "%.*s", (int)bytes.len, bytes.ptr);
+        why[strcspn(why, "\r\n")] = '\0';
+    }
+    if (source == STREAM_STDERR && !e->spec.tty ? e->spec.attach_stderr : e->spec.attach_stdout)
+        upgraded_on_output(owner, source, bytes);
+}
+
+static void on_end(void *owner, int err, const char *message, int exit_code)
+{
+    struct exec *e = CONTAINER_OF(owner, struct exec, upgraded);
     const char *id = id_is_none(&e->task) ? NULL : strstr(str_or_empty(message), e->node.text);
     char named[1024];
 
@@ -86,8 +123,13 @@ static void on_end(void *owner, int err, const char *message, int exit_code)
                        node_title(e), id + strlen(e->node.text));
         message = named;
     }
-    events_exec(e->upgraded.api, "exec_die", e->container,
-                json_pack("{s:s,s:o}", "execID", e->id, "exitCode", json_sprintf("%d", exit_code)));
+    if (e->starter != NULL)
+        answer_starter(e, err < 0 ? err : ERR_INVALID,
+                       err < 0 ? message
+                               : str_or(e->starter->err.text, "the command cannot be started"));
+    events_of_container(
+        e->upgraded.api, "exec_die", e->container,
+        json_pack("{s:s,s:o}", "execID", e->id, "exitCode", json_sprintf("%d", exit_code)));
     upgraded_on_end(owner, err, message, exit_code);
 }
 
@@ -104,8 +146,10 @@ static int open_process(struct exec *e, const struct exec_spec *spec, void **out
     const struct api *api = e->upgraded.api;
     const struct api_backend *b = &api->cfg.backend;
     const struct stream_callbacks callbacks = { .owner = &e->upgraded,
-                                                .on_output = upgraded_on_output,
-                                                .on_end = on_end };
+                                                .on_output = on_output,
+                                                .on_end = on_end,
+                                                .on_started =
+                                                    e->starter != NULL ? on_started : NULL };
 
     if (id_is_none(&e->task)) {
         *out = runtime_exec(api->cfg.runtime, e->container, spec, &callbacks);
@@ -230,9 +274,11 @@ static struct exec *new_exec(struct api *api, const struct target *at, struct ex
     (void)sodium_bin2hex(e->id, sizeof(e->id), random, sizeof(random));
     e->spec = *spec;
     *spec = (struct exec_create){ 0 };
-    e->upgraded = (struct upgraded){
-        .api = api, .tty = e->spec.tty, .input = e->spec.attach_stdin, .outlives_detach = true
-    };
+    e->upgraded = (struct upgraded){ .api = api,
+                                     .tty = e->spec.tty,
+                                     .input = e->spec.attach_stdin,
+                                     .outlives_detach = true,
+                                     .on_detach = on_detach };
     list_push_back(&api->execs, &e->link);
     api->exec_count++;
     return e;
@@ -246,11 +292,23 @@ static bool is_running(const struct target *at)
                : at->task->status.state == TASK_RUNNING || at->task->status.state == TASK_STARTING;
 }
 
+/* True: answered. `info` may be NULL. */
+static bool refuse_paused(struct request *r, const struct container_info *info, const char *name)
+{
+    if (info == NULL || info->state != CONTAINER_PAUSED)
+        return false;
+    reply_status(r, MHD_HTTP_CONFLICT, "Container %s is paused, unpause the container before exec",
+                 name);
+    return true;
+}
+
 static void create(struct request *r, const struct target *at, struct exec_create *spec)
 {
     struct detach_keys keys;
     struct exec *e;
 
+    if (refuse_paused(r, at->local, r->args[0]))
+        return;
     if (spec->argv.count == 0) {
         reply_status(r, MHD_HTTP_BAD_REQUEST, "No exec command specified");
     } else if (detach_keys_parse(spec->detach_keys, &keys) < 0) {
@@ -309,6 +367,67 @@ void handle_exec_create(struct request *r)
     }
 }
 
+/* NULL: it is on another node, or has been removed. */
+static const struct container_info *container_of(const struct exec *e)
+{
+    return id_is_none(&e->task)
+               ? runtime_container_inspect(e->upgraded.api->cfg.runtime, e->container)
+               : NULL;
+}
+
+/* Compose starts a command twice, and does not read the second answer. dockerd complains in the stream. */
+static void refuse_again(struct request *r, const struct exec *e, const struct exec_start *msg)
+{
+    char text[160];
+    int len = snprintf(text, sizeof(text), "exec %s has been started already", e->id);
+    const uint8_t frame[8] = { STREAM_STDOUT, [7] = (uint8_t)(len + 2) };
+    struct buf body;
+
+    if (msg->detach || request_header(r, "Upgrade") != NULL) {
+        reply_status(r, MHD_HTTP_CONFLICT, "%s", text);
+        return;
+    }
+    buf_init(&body, 2 * sizeof(text));
+    if (buf_append(&body, frame, msg->tty ? 0 : sizeof(frame)) < 0 ||
+        buf_printf(&body, "%s\r\n", text) < 0)
+        reply_error(r, -ENOMEM, NULL);
+    else
+        reply_buffer(r, "application/vnd.docker.raw-stream", &body);
+    buf_deinit(&body);
+}
+
+/* Another node does not tell when a command has started. */
+static void start_detached(struct request *r, struct exec *e)
+{
+    request_hold(r);
+    if (id_is_none(&e->task)) {
+        e->starter = r;
+        run(&e->upgraded);
+    } else {
+        run(&e->upgraded);
+        reply_result_empty(r, 0, NULL, MHD_HTTP_OK);
+    }
+    if (e->upgraded.process == NULL)
+        answer_starter(e, -ENOMEM, NULL); /* on_end will not come */
+}
+
+static void start(struct request *r, struct exec *e, struct exec_start *msg)
+{
+    e->started = true;
+    e->detached = msg->detach;
+    e->upgraded.tty = msg->tty; /* how this client reads the output; the command has spec.tty */
+    if (msg->console_size.count > 0) { /* newer than that of the creation */
+        struct u64_list older = e->spec.console_size;
+
+        e->spec.console_size = msg->console_size;
+        msg->console_size = older;
+    }
+    if (msg->detach)
+        start_detached(r, e);
+    else
+        upgraded_take(r, &e->upgraded, run);
+}
+
 void handle_exec_start(struct request *r)
 {
     struct exec *e = find_exec(r);
@@ -316,37 +435,22 @@ void handle_exec_start(struct request *r)
 
     if (e == NULL || !request_parse(r, &exec_start_type, &msg))
         return;
-    if (e->started) {
-        reply_status(r, MHD_HTTP_CONFLICT, "exec %s has been started already", e->id);
-        fields_deinit(&exec_start_type, &msg);
-        return;
-    }
-    e->started = true;
-    e->detached = msg.detach;
-    e->upgraded.tty = msg.tty; /* how this client reads the output; the command has spec.tty */
-    if (msg.console_size.count > 0) { /* newer than that of the creation */
-        struct u64_list older = e->spec.console_size;
-
-        e->spec.console_size = msg.console_size;
-        msg.console_size = older;
-    }
-    if (msg.detach) {
-        run(&e->upgraded);
-        reply_empty(r, MHD_HTTP_OK);
-    } else {
-        upgraded_take(r, &e->upgraded, run);
-    }
+    if (e->started)
+        refuse_again(r, e, &msg);
+    else if (!refuse_paused(r, container_of(e), e->container))
+        start(r, e, &msg);
     fields_deinit(&exec_start_type, &msg);
 }
 
 void handle_exec_inspect(struct request *r)
 {
     struct json_builder b = { 0 };
-    const struct exec *e = find_exec(r);
+    struct exec *e = find_exec(r);
     json_t *arguments;
 
     if (e == NULL)
         return;
+    e->is_reported = e->upgraded.ended;
     arguments = json_array();
     for (size_t i = 1; i < e->spec.argv.count; i++)
         list_json_add(&arguments, json_string(e->spec.argv.items[i]));
@@ -370,17 +474,54 @@ void handle_exec_inspect(struct request *r)
 
 void handle_exec_resize(struct request *r)
 {
-    const struct exec *e = find_exec(r);
     uint16_t rows, columns;
+    const struct exec *e = request_window(r, &rows, &columns) ? find_exec(r) : NULL;
+    const struct container_info *info = e != NULL ? container_of(e) : NULL;
 
-    if (e == NULL || !request_window(r, &rows, &columns))
+    if (e == NULL)
         return;
+    if (info != NULL && info->state == CONTAINER_EXITED) {
+        reply_status(r, MHD_HTTP_CONFLICT, "container %s is not running", e->container);
+        return;
+    }
     if (e->upgraded.process != NULL)
         e->upgraded.ops->resize(e->upgraded.process, rows, columns);
     reply_empty(r, MHD_HTTP_OK);
 }
 
 /* --- Of the server -------------------------------------------------------------------------- */
+
+json_t *execs_ids_json(const struct api *api, const char *container)
+{
+    json_t *ids = json_array();
+
+    LIST_EACH (it, &api->execs) {
+        const struct exec *e = CONTAINER_OF(it, struct exec, link);
+
+        if ((!e->started || e->upgraded.process != NULL || e->upgraded.awaited) &&
+            strcmp(e->container, container) == 0)
+            list_json_add(&ids, json_string(e->id));
+    }
+    if (ids == NULL || json_array_size(ids) > 0)
+        return ids;
+    json_decref(ids);
+    return json_null();
+}
+
+/* A command may have ended its container, and with --rm removed it: its client still gets the exit code. */
+void execs_on_container(struct api *api, enum container_event_kind kind,
+                        const struct container_info *info)
+{
+    if (kind != CONTAINER_EVENT_EXITED && kind != CONTAINER_EVENT_REMOVED)
+        return;
+    LIST_EACH_SAFE (it, &api->execs) {
+        struct exec *e = CONTAINER_OF(it, struct exec, link);
+        bool is_over = kind == CONTAINER_EVENT_REMOVED && e->is_reported && !e->upgraded.listed;
+
+        if ((!e->started || is_over) && strcmp(e->container, info->spec->id) == 0)
+            free_exec(api, e);
+    }
+}
 
 void execs_free(struct api *api)
 {

@@ -2,9 +2,18 @@
 #ifndef NODE_API_CONTAINERS_EXEC_H
 #define NODE_API_CONTAINERS_EXEC_H
 
-struct api;
+#include <jansson.h>
+
+#include "node/api/api.h"
 
 #define EXECS_MAX 1024 /* kept; the oldest that has ended makes room */
+
+/* "ExecIDs" of a container: commands that have not ended, or null. NULL: out of memory. */
+json_t *execs_ids_json(const struct api *api, const char *container);
+
+/* Forgets the commands that can no longer start, and those that nobody will ask about. */
+void execs_on_container(struct api *api, enum container_event_kind kind,
+                        const struct container_info *info);
 
 void execs_free(struct api *api);
 

@@ -8,24 +8,11 @@
 #include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
-#include "base/utf8.h"
+#include "node/api/containers/json.h"
 #include "node/api/containers/target.h"
 #include "node/api/http/download.h"
 #include "node/api/json/list.h"
 #include "node/peer/files_call.h"
-
-/* Names of files can be in any encoding. */
-static json_t *name_json(const char *name)
-{
-    json_t *json = NULL;
-    struct buf clean;
-
-    buf_init(&clean, 3 * strlen(name) + 1);
-    if (utf8_clean(slice_of_str(name), &clean) == 0 && buf_append_byte(&clean, 0) == 0)
-        json = json_string((const char *)clean.ptr);
-    buf_deinit(&clean);
-    return json;
-}
 
 /* Go's fs.FileMode. */
 static uint32_t go_mode(mode_t mode)
@@ -55,11 +42,11 @@ static void add_path_header(struct request *r, const struct path_info *info)
     size_t cap;
 
     time_format(info->modified, modified);
-    json_put(&b, "name", name_json(info->name));
+    json_put(&b, "name", text_json(slice_of_str(info->name)));
     json_put_int(&b, "size", (int64_t)info->size);
     json_put_int(&b, "mode", go_mode(info->mode));
     json_put_text(&b, "mtime", modified);
-    json_put(&b, "linkTarget", name_json(info->link_target));
+    json_put(&b, "linkTarget", text_json(slice_of_str(info->link_target)));
     json = json_built(&b);
     text = json_dumps(json, JSON_COMPACT);
     json_decref(json);
@@ -118,6 +105,12 @@ static void on_done(void *owner, int err, const char *message)
     reply_result_empty(owner, err, message, MHD_HTTP_OK);
 }
 
+/* Containers of other nodes have no events here. */
+static void tell(struct request *r, const char *action)
+{
+    events_of_container(r->api, action, r->args[0], json_object());
+}
+
 static void on_path(void *owner, const struct path_info *info)
 {
     if (request_is_over(owner))
@@ -141,6 +134,7 @@ void handle_container_path(struct request *r)
 
 static void on_source(void *owner, const struct path_info *info)
 {
+    tell(owner, "archive-path");
     if (!request_is_over(owner) && stream_open(owner, DOWNLOAD_TYPE))
         add_path_header(owner, info);
 }
@@ -155,9 +149,16 @@ void handle_container_copy_out(struct request *r)
         begin(r, &target, &call);
 }
 
+static void on_extracted(void *owner, int err, const char *message)
+{
+    if (err == 0)
+        tell(owner, "extract-to-dir");
+    on_done(owner, err, message);
+}
+
 void handle_container_copy_in(struct request *r)
 {
-    struct files_call call = { .kind = FILES_WRITE, .done = on_done };
+    struct files_call call = { .kind = FILES_WRITE, .done = on_extracted };
     struct target target;
 
     r->is_fresh = true; /* the body is arriving, and cannot wait for a read barrier */
@@ -172,9 +173,16 @@ void handle_container_copy_in(struct request *r)
     begin(r, &target, &call);
 }
 
+static void on_exported(void *owner, int err, const char *message)
+{
+    if (err == 0)
+        tell(owner, "export");
+    download_done(owner, err, message);
+}
+
 void handle_container_export(struct request *r)
 {
-    struct files_call call = { .kind = FILES_EXPORT, .done = download_done };
+    struct files_call call = { .kind = FILES_EXPORT, .done = on_exported };
     struct target target;
 
     call.socket = target_find(r, &target) ? download_open(r) : -1;
@@ -190,7 +198,8 @@ static void add_change(void *owner, const char *path, enum file_change change)
 {
     struct changes *c = ((struct request *)owner)->state;
 
-    list_json_add(&c->list, json_pack("{s:o,s:i}", "Path", name_json(path), "Kind", (int)change));
+    list_json_add(&c->list, json_pack("{s:o,s:i}", "Path", text_json(slice_of_str(path)), "Kind",
+                                      (int)change));
 }
 
 static void on_compared(void *owner, int err, const char *message)

@@ -335,15 +335,12 @@ static void let_go(struct request *r)
 
 /* --- Requests ------------------------------------------------------------------------------- */
 
-/* "all", "" or a number. False: neither. */
-static bool parse_tail(const char *text, uint64_t *out)
+/* As in Docker, whatever is not a number of lines means all. */
+static uint64_t parse_tail(const char *text)
 {
-    *out = LOGS_TAIL_ALL;
-    if (text == NULL || text[0] == '\0' || strcmp(text, "all") == 0)
-        return true;
-    if (text[0] == '-')
-        return true; /* Docker: negative is all */
-    return parse_uint(text + strspn(text, " +"), 0, UINT64_MAX, out);
+    uint64_t count;
+
+    return parse_uint(text + strspn(text, " +"), 0, UINT64_MAX, &count) ? count : LOGS_TAIL_ALL;
 }
 
 /* Opens the stream. NULL: answered. */
@@ -363,14 +360,14 @@ static struct log_request *begin(struct request *r, bool tty)
     l->framed = !tty;
     if (!l->options.out && !l->options.err) {
         reply_status(r, MHD_HTTP_BAD_REQUEST,
-                     "Bad parameters: you must choose at least one stream");
+                     "Bad parameters: must specify at least one of 'stdout' or 'stderr'");
         return NULL;
     }
-    if (!parse_tail(request_query(r, "tail"), &l->options.tail) ||
-        !request_moment(r, "since", &l->options.since) ||
+    l->options.tail = parse_tail(str_or_empty(request_query(r, "tail")));
+    if (!request_moment(r, "since", &l->options.since) ||
         !request_moment(r, "until", &l->options.until)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST,
-                     "invalid tail, since or until: tail must be a number of lines, the others "
+                     "invalid since or until: must be "
                      "seconds, a time such as 2026-11-23T10:00:00Z, or an age such as 10m");
         return NULL;
     }

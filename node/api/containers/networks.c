@@ -7,7 +7,9 @@
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/text/parse.h"
+#include "node/api/http/server.h"
 #include "node/api/json/list.h"
+#include "node/local/local.h"
 
 static const struct task *find_task(const struct api_backend *b, const struct container_info *info)
 {
@@ -81,6 +83,28 @@ static json_t *networks_json(const struct api_backend *b, const struct container
                                   endpoint_json(a->network_id.text, a));
     }
     return networks;
+}
+
+void networks_publish(struct api *api, const char *action, const struct container_info *info)
+{
+    const struct api_backend *b = &api->cfg.backend;
+    const struct local_record *record = local_record(api->cfg.local, info->spec->id);
+    const struct task *task = plain_network(info) == NULL ? find_task(b, info) : NULL;
+
+    for (size_t i = 0; record != NULL && i < record->endpoints.count; i++) {
+        const struct local_endpoint *e = &record->endpoints.items[i];
+        const struct network *n = local_endpoint_network(api->cfg.local, e);
+
+        if (n != NULL)
+            events_endpoint(api, action, n, e->is_of_cluster, info->spec->id);
+    }
+    for (size_t i = 0; task != NULL && b->local_network != NULL && i < task->attachments.count;
+         i++) {
+        const struct network *n = b->local_network(b->ctx, &task->attachments.items[i].network_id);
+
+        if (n != NULL)
+            events_endpoint(api, action, n, /*is_overlay=*/true, info->spec->id);
+    }
 }
 
 /* --- Ports */

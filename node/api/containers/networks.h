@@ -13,6 +13,9 @@ void networks_add_summary(json_t *container, const struct api_backend *b,
 void networks_add_details(json_t *container, const struct api_backend *b,
                           const struct container_info *info);
 
+/* An event for each network of a task's or a standalone container. */
+void networks_publish(struct api *api, const char *action, const struct container_info *info);
+
 /* The filters "network" (a name or an id), "publish" and "expose" ("80", "80/udp", "8000-8010"). */
 bool networks_match(const struct filters *f, const json_t *summary);
 

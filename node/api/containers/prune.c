@@ -72,6 +72,7 @@ static struct pruning *begin(struct request *r, const char *list_name, const cha
     struct pruning *p = request_runtime(r) != NULL ? request_state(r, sizeof(*p)) : NULL;
 
     if (p == NULL || !request_filters(r, &p->filters, known) ||
+        !request_filter_values(r, &p->filters, "all", filters_truth_values) ||
         !prune_until(r, &p->filters, &p->until))
         return NULL;
     p->local = r->api->cfg.local;

@@ -88,6 +88,15 @@ static void tell(struct sampling *s, const struct container_stats *now)
         (void)stream_json(s->request, json); /* false: it was cut off */
 }
 
+/* An empty reading, not an error: monitors ask about all that they have listed. */
+static void tell_not_running(struct sampling *s)
+{
+    s->before = (struct container_stats){ 0 };
+    tell(s, &s->before);
+    if (s->streams)
+        stream_end(s->request, 0);
+}
+
 static void on_stats(void *owner, int err, const char *message, const struct container_stats *stats)
 {
     struct sampling *s = owner;
@@ -96,6 +105,10 @@ static void on_stats(void *owner, int err, const char *message, const struct con
     s->asked = false;
     if (s->request == NULL) {
         free_when_done(s);
+        return;
+    }
+    if (err == ERR_CONFLICT && (!s->streams || !s->has_before)) {
+        tell_not_running(s);
         return;
     }
     if (err < 0) {

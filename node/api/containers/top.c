@@ -1,24 +1,11 @@
 /* node/api/containers/top.c - /containers/ID/top: the table of ps, cut into cells. */
 #include <string.h>
 
-#include "base/utf8.h"
+#include "node/api/containers/json.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
 
 #define BLANK " \t"
-
-/* Programs can give themselves names in any encoding. */
-static json_t *cell(struct slice text)
-{
-    json_t *json = NULL;
-    struct buf clean;
-
-    buf_init(&clean, 3 * text.len);
-    if (utf8_clean(text, &clean) == 0)
-        json = json_stringn((const char *)clean.ptr, clean.len);
-    buf_deinit(&clean);
-    return json;
-}
 
 /* The last column has the rest of the line. `max` = 0: as many as there are. */
 static json_t *cells(const char *line, size_t len, size_t max)
@@ -34,7 +21,7 @@ static json_t *cells(const char *line, size_t len, size_t max)
             return list;
         word =
             count == max ? (size_t)(end - line) : MIN(strcspn(line, BLANK), (size_t)(end - line));
-        list_json_add(&list, cell(slice_of(line, word)));
+        list_json_add(&list, text_json(slice_of(line, word)));
         line += word;
     }
 }
@@ -54,7 +41,11 @@ static json_t *table_json(const char *table)
 
 static void on_listed(void *owner, int err, const char *message, const char *table)
 {
-    reply_result_json(owner, err, message, MHD_HTTP_OK, err < 0 ? NULL : table_json(table));
+    struct request *r = owner;
+
+    if (err == 0)
+        events_of_container(r->api, "top", r->args[0], json_object());
+    reply_result_json(r, err, message, MHD_HTTP_OK, err < 0 ? NULL : table_json(table));
 }
 
 void handle_container_top(struct request *r)

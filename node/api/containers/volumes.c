@@ -44,7 +44,7 @@ static void add_volume(void *owner, const struct volume_info *v)
 
     if (l->list == NULL || !filters_pattern(f, "name", v->name) ||
         !filters_exact(f, "driver", v->driver) ||
-        !filters_exact(f, "dangling", v->container_count > 0 ? "false" : "true") ||
+        !filters_truth(f, "dangling", v->container_count == 0) ||
         !filters_labels(f, "label", v->labels == NULL ? &none : v->labels))
         return;
     list_json_add(&l->list, volume_json(v));
@@ -66,7 +66,8 @@ void handle_volume_list(struct request *r)
     struct runtime *rt = request_runtime(r);
     struct listing *l = rt != NULL ? request_state(r, sizeof(*l)) : NULL;
 
-    if (l == NULL || !request_filters(r, &l->filters, known))
+    if (l == NULL || !request_filters(r, &l->filters, known) ||
+        !request_filter_values(r, &l->filters, "dangling", filters_truth_values))
         return;
     l->list = json_array();
     request_hold(r);

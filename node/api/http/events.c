@@ -2,6 +2,7 @@
  *
  * The last API_EVENTS_KEPT are kept for "since", fewer if they are large. A listener that does not read is cut off by
  * its stream's limit instead of growing. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/utsname.h>
@@ -220,15 +221,29 @@ static bool describe_node(json_t *attributes, const struct node *old, const stru
            !fields_equal(&node_spec_type, &old->spec, &new->spec);
 }
 
+/* "" unless it is replicated. */
+static void format_replicas(const struct service *s, char out[24])
+{
+    const struct replicated *mode = s->spec.mode.replicated;
+
+    out[0] = '\0';
+    if (mode != NULL && mode->replicas != NULL)
+        (void)snprintf(out, 24, "%" PRIu64, *mode->replicas);
+}
+
 static bool describe_service(json_t *attributes, const struct service *old,
                              const struct service *new)
 {
     const struct update_status *a = old != NULL ? old->update_status : NULL;
     const struct update_status *b = new->update_status;
+    char before[24], after[24];
 
     add_text(attributes, "name", str_or(new->spec.name, NULL));
     if (old == NULL)
         return true;
+    format_replicas(old, before);
+    format_replicas(new, after);
+    add_change(attributes, "replicas", before, after);
     add_change(attributes, "updatestate",
                enum_text(&update_state_names, a != NULL ? (int)a->state : 0),
                enum_text(&update_state_names, b != NULL ? (int)b->state : 0));
@@ -302,8 +317,10 @@ static void publish_container(struct api *api, const char *action,
 {
     const struct str_map *labels = &info->spec->labels;
 
-    for (size_t i = 0; i < labels->count; i++)
-        add_text(attributes, labels->items[i].key, labels->items[i].value);
+    for (size_t i = 0; i < labels->count; i++) {
+        if (strcmp(labels->items[i].key, CONTAINER_LABEL_AUTO_REMOVE) != 0)
+            add_text(attributes, labels->items[i].key, labels->items[i].value);
+    }
     add_text(attributes, "name", str_or(info->spec->name, NULL));
     add_text(attributes, "image", reference_familiar(info->spec->image));
     publish(api, "container", action, info->spec->id, "local", attributes);
@@ -319,7 +336,8 @@ void events_container(struct api *api, const char *action, const struct containe
     publish_container(api, action, info, attributes);
 }
 
-void events_exec(struct api *api, const char *action, const char *container, json_t *attributes)
+void events_of_container(struct api *api, const char *action, const char *container,
+                         json_t *attributes)
 {
     const struct container_info *info =
         api->cfg.runtime == NULL ? NULL : runtime_container_inspect(api->cfg.runtime, container);
@@ -335,6 +353,14 @@ void events_network(struct api *api, const char *action, const struct id *id, co
 {
     publish(api, "network", action, id->text, "local",
             json_pack("{s:s,s:s,s:s*}", "name", name, "type", "bridge", "container", container));
+}
+
+void events_endpoint(struct api *api, const char *action, const struct network *n, bool is_overlay,
+                     const char *container)
+{
+    publish(api, "network", action, n->id.text, "local",
+            json_pack("{s:s,s:s,s:s}", "name", n->spec.name, "type",
+                      is_overlay ? "overlay" : "bridge", "container", container));
 }
 
 void events_volume(struct api *api, const char *action, const char *volume)
@@ -453,11 +479,19 @@ void handle_events(struct request *r)
     struct listener *l;
     struct filters f;
     wall_ns since, until;
+    bool wants_past =
+        !str_is_empty(request_query(r, "since")) || !str_is_empty(request_query(r, "until"));
 
     if (!request_moment(r, "since", &since) || !request_moment(r, "until", &until)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST,
                      "invalid since or until: must be seconds, a time such as "
                      "2026-11-23T10:00:00Z, or an age such as 10m");
+        return;
+    }
+    if (until != 0 && since > until) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "`since` time (%.64s) cannot be after `until` time (%.64s)",
+                     str_or_empty(request_query(r, "since")), request_query(r, "until"));
         return;
     }
     if (!request_filters(r, &f, known))
@@ -476,7 +510,7 @@ void handle_events(struct request *r)
         let_go(r);
         return;
     }
-    for (size_t i = 0; since > 0 && i < API_EVENTS_KEPT; i++) {
+    for (size_t i = 0; wants_past && i < API_EVENTS_KEPT; i++) {
         json_t *event = e->kept[(e->next + i) % API_EVENTS_KEPT];
 
         if (event != NULL && event_time(event) >= since &&

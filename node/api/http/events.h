@@ -7,6 +7,10 @@
 #include "base/collections/list.h"
 #include "node/api/api.h"
 
+/* Marks a container that is removed when it exits. Not the user's: events leave it out. */
+#define CONTAINER_LABEL_AUTO_REMOVE "shoal.auto-remove"
+
+struct network;
 struct store_change;
 
 struct events {
@@ -27,14 +31,18 @@ void events_container(struct api *api, const char *action, const struct containe
                       const char *name, const char *value);
 void events_network(struct api *api, const char *action, const struct id *id, const char *name,
                     const char *container);
+/* A container joins or leaves a network because it starts or exits. */
+void events_endpoint(struct api *api, const char *action, const struct network *n, bool is_overlay,
+                     const char *container);
 void events_volume(struct api *api, const char *action, const char *volume);
 /* One event for each volume in `mounts`, as mounts_json() makes them. Takes `mounts`. */
 void events_mounts(struct api *api, const char *action, const struct container_info *info,
                    json_t *mounts);
 /* A setting of the running daemon has changed. */
 void events_daemon_reload(struct api *api, const char *setting, const char *value);
-/* Of a command, if its container is on this host. Takes `attributes`. */
-void events_exec(struct api *api, const char *action, const char *container, json_t *attributes);
+/* Of the container with that id or name, if it is on this host. Takes `attributes`. */
+void events_of_container(struct api *api, const char *action, const char *container,
+                         json_t *attributes);
 
 /* Of an image in this host's store; `name` is its new name or its id. */
 void events_image(struct api *api, const char *action, const char *id, const char *name);

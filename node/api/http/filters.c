@@ -105,6 +105,27 @@ void filters_deinit(struct filters *f)
     f->map = NULL;
 }
 
+const char *const filters_truth_values[] = { "true", "false", "1", "0", NULL };
+
+int filters_check(const struct filters *f, const char *key, const char *const *values,
+                  struct fault *err)
+{
+    for (size_t i = 0; i < filters_count(f, key); i++) {
+        if (is_known(values, filters_value(f, key, i)))
+            continue;
+        (void)snprintf(err->text, sizeof(err->text), "invalid filter '%s=%.64s': must be one of",
+                       key, filters_value(f, key, i));
+        for (const char *const *v = values; *v != NULL; v++) {
+            size_t len = strlen(err->text);
+
+            (void)snprintf(err->text + len, sizeof(err->text) - len, "%s %s",
+                           v == values ? "" : ",", *v);
+        }
+        return ERR_INVALID;
+    }
+    return 0;
+}
+
 bool filters_has(const struct filters *f, const char *key)
 {
     return filters_count(f, key) > 0;
@@ -192,7 +213,13 @@ bool filters_pattern(const struct filters *f, const char *key, const char *value
 
 bool filters_flag(const struct filters *f, const char *key)
 {
-    return filters_has(f, key) && (filters_exact(f, key, "true") || filters_exact(f, key, "1"));
+    return filters_has(f, key) && filters_truth(f, key, true);
+}
+
+bool filters_truth(const struct filters *f, const char *key, bool value)
+{
+    return filters_exact(f, key, value ? "true" : "false") ||
+           filters_exact(f, key, value ? "1" : "0");
 }
 
 typedef const char *(*label_value)(const void *labels, const char *name, size_t len);

@@ -22,6 +22,11 @@ NODISCARD int filters_parse(const char *text, const char *const *known, struct f
                             struct fault *err);
 void filters_deinit(struct filters *f);
 
+/* Whether every value of `key` is one of `values`, NULL-terminated.  ERR_INVALID, with a sentence */
+NODISCARD int filters_check(const struct filters *f, const char *key, const char *const *values,
+                            struct fault *err);
+extern const char *const filters_truth_values[];
+
 bool filters_has(const struct filters *f, const char *key);
 size_t filters_count(const struct filters *f, const char *key);
 const char *filters_value(const struct filters *f, const char *key, size_t i); /* borrowed */
@@ -35,6 +40,8 @@ bool filters_part(const struct filters *f, const char *key, const char *value);
 bool filters_pattern(const struct filters *f, const char *key, const char *value);
 /* Whether a flag such as "all" was given as true or 1. */
 bool filters_flag(const struct filters *f, const char *key);
+/* Whether such a flag, if it was given, says `value`. */
+bool filters_truth(const struct filters *f, const char *key, bool value);
 /* "label" or "label=value", and here all of them must hold; none of those of "label!" may. */
 bool filters_labels(const struct filters *f, const char *key, const struct str_map *labels);
 bool filters_json_labels(const struct filters *f, const char *key, const struct json_t *labels);

@@ -39,7 +39,7 @@ FIELDS_STRUCT(swarm_unlock, SWARM_UNLOCK_FIELDS);
     X(S, 5, BOOL, ANY, attach_stderr, "AttachStderr", OPTIONAL)  \
     X(S, 6, LIST_STR, COUNT(1024), env, "Env", OPTIONAL)         \
     X(S, 7, STR, LEN(4096), dir, "WorkingDir", OPTIONAL)         \
-    X(S, 8, LIST_STR, COUNT(1024), argv, "Cmd", REQUIRED)        \
+    X(S, 8, LIST_STR, COUNT(1024), argv, "Cmd", OPTIONAL)        \
     X(S, 9, BOOL, ANY, privileged, "Privileged", OPTIONAL)       \
     X(S, 10, STR, LEN(256), detach_keys, "DetachKeys", OPTIONAL) \
     X(S, 11, LIST_U64, COUNT(2), console_size, "ConsoleSize", OPTIONAL) /* rows, columns */

@@ -89,11 +89,17 @@ void reply_text(struct request *r, unsigned status, const char *content_type, co
     reply_header(r, "Content-Type", content_type);
 }
 
-void reply_upgrade(struct request *r, MHD_UpgradeHandler handler, const char *content_type)
+void reply_upgrade(struct request *r, MHD_UpgradeHandler handler, const char *protocol)
 {
     answer(r, MHD_HTTP_SWITCHING_PROTOCOLS, MHD_create_response_for_upgrade(handler, r));
-    reply_header(r, "Upgrade", "tcp");
-    reply_header(r, "Content-Type", content_type);
+    reply_header(r, "Upgrade", protocol);
+}
+
+/* The shoal commands ask for an upgrade, and read JSON. */
+static bool wants_text_errors(const struct request *r)
+{
+    return r->route != NULL && (r->route->flags & ROUTE_TEXT_ERRORS) != 0 &&
+           request_header(r, "Upgrade") == NULL;
 }
 
 void reply_status(struct request *r, unsigned status, const char *format, ...)
@@ -105,6 +111,13 @@ void reply_status(struct request *r, unsigned status, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(message, sizeof(message), format, args);
     va_end(args);
+    if (wants_text_errors(r)) {
+        char line[MESSAGE_MAX + 2];
+
+        (void)snprintf(line, sizeof(line), "%s\r\n", message);
+        reply_text(r, status, "application/vnd.docker.raw-stream", line);
+        return;
+    }
     text = json_string(message);
     for (size_t len = strlen(message); text == NULL && len > 0; len--) {
         message[len - 1] = '\0'; /* it was cut inside a character */

@@ -377,18 +377,26 @@ bool request_moment(const struct request *r, const char *name, wall_ns *out)
     return text == NULL || text[0] == '\0' || moment_parse(text, out);
 }
 
+/* False: answered, in Docker's words. */
+static bool read_extent(struct request *r, const char *parameter, const char *name, uint16_t *out)
+{
+    const char *text = str_or_empty(request_query(r, parameter)), *at = text;
+    int64_t n;
+    bool is_number = take_int(&at, INT64_MIN, INT64_MAX, &n);
+
+    if (is_number && n >= 0 && n <= UINT16_MAX) {
+        *out = (uint16_t)n;
+        return true;
+    }
+    reply_status(r, MHD_HTTP_BAD_REQUEST, "invalid resize %s \"%.32s\": %s: %s must be 0 to %d",
+                 name, text, is_number ? "value out of range" : "invalid syntax", parameter,
+                 UINT16_MAX);
+    return false;
+}
+
 bool request_window(struct request *r, uint16_t *rows, uint16_t *columns)
 {
-    const char *h = request_query(r, "h"), *w = request_query(r, "w");
-    long high = h != NULL ? leading_int(h) : 0, wide = w != NULL ? leading_int(w) : 0;
-
-    if (high <= 0 || high > UINT16_MAX || wide <= 0 || wide > UINT16_MAX) {
-        reply_status(r, MHD_HTTP_BAD_REQUEST, "h and w must be between 1 and %d", UINT16_MAX);
-        return false;
-    }
-    *rows = (uint16_t)high;
-    *columns = (uint16_t)wide;
-    return true;
+    return read_extent(r, "h", "height", rows) && read_extent(r, "w", "width", columns);
 }
 
 bool request_filters(struct request *r, struct filters *out, const char *const *known)
@@ -397,6 +405,18 @@ bool request_filters(struct request *r, struct filters *out, const char *const *
 
     if (rc < 0)
         reply_error(r, rc, r->err.text);
+    return rc == 0;
+}
+
+bool request_filter_values(struct request *r, struct filters *f, const char *key,
+                           const char *const *values)
+{
+    int rc = filters_check(f, key, values, &r->err);
+
+    if (rc < 0) {
+        reply_error(r, rc, r->err.text);
+        filters_deinit(f);
+    }
     return rc == 0;
 }
 

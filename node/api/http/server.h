@@ -153,6 +153,9 @@ bool request_moment(const struct request *r, const char *name, wall_ns *out);
 /* "h" and "w" of a terminal's window. False: answered. */
 bool request_window(struct request *r, uint16_t *rows, uint16_t *columns);
 bool request_filters(struct request *r, struct filters *out, const char *const *known);
+/* As filters_check(). False: answered, and `f` is empty. */
+bool request_filter_values(struct request *r, struct filters *f, const char *key,
+                           const char *const *values);
 /* The filter "until": only what is older goes; absent is now. False: answered, and `f` is empty. */
 bool prune_until(struct request *r, struct filters *f, wall_ns *out);
 
@@ -189,7 +192,7 @@ void reply_empty(struct request *r, unsigned status);
 void reply_buffer(struct request *r, const char *content_type, struct buf *body); /* takes; 200 */
 void reply_text(struct request *r, unsigned status, const char *content_type, const char *text);
 /* Hands the connection over: `handler` gets `r`. */
-void reply_upgrade(struct request *r, MHD_UpgradeHandler handler, const char *content_type);
+void reply_upgrade(struct request *r, MHD_UpgradeHandler handler, const char *protocol);
 void reply_status(struct request *r, unsigned status, const char *format, ...) PRINTF_LIKE(3, 4);
 /* By code; `why` may be NULL or "". */
 void reply_error(struct request *r, int err, const char *why);

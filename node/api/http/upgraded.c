@@ -3,12 +3,14 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <sys/socket.h>
 
 #include "base/check.h"
 #include "base/err.h"
 #include "base/sys/socket.h"
 #include "node/api/http/server.h"
+#include "node/api/http/websocket.h"
 
 #define OUT_MAX    (4 * MIB)
 #define OUT_HIGH   (256 * KIB)
@@ -23,6 +25,7 @@ struct upgraded_conn {
     uv_timer_t retry;
     unsigned open_handles;
     struct pump in, out;
+    struct websocket websocket;
     bool starting; /* inside a callback of libmicrohttpd, which does not allow closing */
     bool closing;
 };
@@ -182,28 +185,68 @@ static void on_input_end(struct pump *p, UNUSED int outcome)
         s->ops->shut_input(s->process);
 }
 
-static void take_input(struct upgraded_conn *c)
+/* The connection closes once the rest is sent. */
+static void finish_output(struct upgraded_conn *c)
+{
+    uint8_t last[WEBSOCKET_HEAD_MAX];
+
+    if (c->upgraded->is_websocket && !c->out.is_finished)
+        (void)pump_put(&c->out, slice_of(last, websocket_head(WEBSOCKET_CLOSE, 0, last)),
+                       slice_of("", 0)); /* a failure ends the output too */
+    pump_finish(&c->out, 0);
+}
+
+static void take_typed(struct upgraded_conn *c, struct slice input)
 {
     struct upgraded *s = c->upgraded;
-    uint8_t bytes[READ_BYTES];
-    ssize_t n = recv(c->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
-    struct slice input = slice_of(bytes, n > 0 ? (size_t)n : 0);
     bool has_detached = false;
     struct buf typed;
     int rc = 0;
 
     buf_init(&typed, 2 * READ_BYTES);
-    if (n > 0 && s->tty && s->input) {
+    if (s->tty && s->input && !c->starting) {
         has_detached = detach_keys_filter(&s->keys, input, &typed, &rc);
         input = buf_slice(&typed);
     }
-    if (n == 0 || rc < 0)
+    if (rc < 0)
         pump_finish(&c->in, rc);
     else
         (void)pump_put(&c->in, slice_of("", 0), input); /* a failure ends the input */
     buf_deinit(&typed);
+    if (has_detached && s->on_detach != NULL)
+        s->on_detach(s);
     if (has_detached)
         close_conn(c, !s->outlives_detach);
+}
+
+static void take_frames(struct upgraded_conn *c, struct slice frames)
+{
+    struct buf data, answers;
+    int rc;
+
+    buf_init(&data, frames.len + 1);
+    buf_init(&answers, frames.len + WEBSOCKET_HEAD_MAX + WEBSOCKET_CONTROL_MAX);
+    rc = websocket_read(&c->websocket, frames, &data, &answers);
+    take_typed(c, buf_slice(&data));
+    if (answers.len > 0)
+        (void)pump_put(&c->out, slice_of("", 0), buf_slice(&answers)); /* a failure ends it */
+    if (rc < 0)
+        finish_output(c);
+    buf_deinit(&data);
+    buf_deinit(&answers);
+}
+
+static void take_input(struct upgraded_conn *c)
+{
+    uint8_t bytes[READ_BYTES];
+    ssize_t n = recv(c->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+
+    if (n == 0)
+        pump_finish(&c->in, 0);
+    else if (n > 0 && c->upgraded->is_websocket)
+        take_frames(c, slice_of(bytes, (size_t)n));
+    else if (n > 0)
+        take_typed(c, slice_of(bytes, (size_t)n));
 }
 
 static int write_output(struct pump *p, struct slice bytes)
@@ -261,7 +304,7 @@ static void advance(struct upgraded_conn *c)
     if (c->out.is_over)
         close_conn(c, /*close_process=*/true);
     else if (s->ended)
-        pump_finish(&c->out, 0);
+        finish_output(c);
     else
         pump_run(&c->out);
     if (!c->closing)
@@ -274,11 +317,13 @@ void upgraded_on_output(void *owner, enum stream_source source, struct slice byt
 {
     struct upgraded *s = owner;
     struct upgraded_conn *c = s->conn;
-    uint8_t frame[8] = { (uint8_t)source };
-    size_t frame_len = s->tty ? 0 : sizeof(frame);
+    uint8_t frame[WEBSOCKET_HEAD_MAX] = { (uint8_t)source };
+    size_t frame_len = s->tty ? 0 : 8;
 
     for (size_t i = 0; i < 4; i++)
         frame[4 + i] = (uint8_t)(bytes.len >> (8 * (3 - i)));
+    if (s->is_websocket)
+        frame_len = websocket_head(WEBSOCKET_BINARY, bytes.len, frame);
     if (s->plain != NULL)
         (void)stream_write(s->plain, slice_of(frame, frame_len), bytes); /* false: it was cut off */
     if (c != NULL && !c->closing && pump_put(&c->out, slice_of(frame, frame_len), bytes))
@@ -366,8 +411,11 @@ static bool open_conn(struct upgraded *s, struct MHD_UpgradeResponseHandle *urh,
         return false;
     }
     c->starting = true;
-    (void)pump_put(&c->in, slice_of("", 0), extra);  /* a failure ends the input */
-    (void)uv_timer_start(&c->retry, on_start, 0, 0); /* not closing, callback set */
+    if (s->is_websocket)
+        take_frames(c, extra);
+    else
+        (void)pump_put(&c->in, slice_of("", 0), extra); /* a failure ends the input */
+    (void)uv_timer_start(&c->retry, on_start, 0, 0);    /* not closing, callback set */
     return true;
 }
 
@@ -436,11 +484,31 @@ static void take_plain(struct request *r, struct upgraded *s, const char *conten
     end_if_idle(s);
 }
 
+static bool accept_websocket(const struct request *r, char out[WEBSOCKET_ACCEPT_MAX])
+{
+    return strcasecmp(str_or_empty(request_header(r, "Upgrade")), "websocket") == 0 &&
+           strcmp(str_or_empty(request_header(r, "Sec-WebSocket-Version")), "13") == 0 &&
+           websocket_accept(str_or_empty(request_header(r, "Sec-WebSocket-Key")), out);
+}
+
+bool upgraded_check_websocket(struct request *r)
+{
+    char accept[WEBSOCKET_ACCEPT_MAX];
+
+    if (accept_websocket(r, accept))
+        return true;
+    reply_status(r, MHD_HTTP_BAD_REQUEST,
+                 "not a WebSocket handshake: needs the headers Upgrade: websocket, "
+                 "Sec-WebSocket-Version: 13 and Sec-WebSocket-Key");
+    return false;
+}
+
 void upgraded_take(struct request *r, struct upgraded *s, void (*on_taken)(struct upgraded *s))
 {
     const char *content_type = s->tty || r->minor < 42
                                    ? "application/vnd.docker.raw-stream"
                                    : "application/vnd.docker.multiplexed-stream";
+    char accept[WEBSOCKET_ACCEPT_MAX];
 
     s->api = r->api;
     if (!s->listed)
@@ -453,7 +521,11 @@ void upgraded_take(struct request *r, struct upgraded *s, void (*on_taken)(struc
     }
     r->upgraded = s;
     r->on_taken = on_taken;
-    reply_upgrade(r, on_upgrade, content_type);
+    reply_upgrade(r, on_upgrade, s->is_websocket ? "websocket" : "tcp");
+    if (!s->is_websocket)
+        reply_header(r, "Content-Type", content_type);
+    else if (accept_websocket(r, accept))
+        reply_header(r, "Sec-WebSocket-Accept", accept);
 }
 
 void upgraded_lost(struct upgraded *s)

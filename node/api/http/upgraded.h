@@ -7,7 +7,7 @@
  *     process -> conn.out -> fd -> client     the process is held while the client is slow
  *
  * A client that did not ask for an upgrade gets the same output as the body of a plain answer (200), as from
- * dockerd; it cannot send input.
+ * dockerd; it cannot send input. Over a WebSocket both outputs are raw, in binary messages.
  *
  * The process ends first, then what is left of its output is sent, then the connection closes.
  * A client that disconnects closes the process; the detach keys do so unless `outlives_detach`. */
@@ -33,11 +33,13 @@ struct upgraded {
     bool tty;             /* raw, not framed */
     bool input;           /* the client may send input */
     bool outlives_detach; /* the detach keys do not close the process */
+    bool is_websocket;
     struct detach_keys keys;
     bool ended;
     int exit_code;
-    char message[512];                   /* the error, until a client can read it */
-    void (*on_idle)(struct upgraded *s); /* no process and no connection is left; the last call */
+    char message[512];                     /* the error, until a client can read it */
+    void (*on_detach)(struct upgraded *s); /* the client has typed the keys; may be NULL */
+    void (*on_idle)(struct upgraded *s);   /* no process and no connection is left; the last call */
 };
 
 /* Of the runtime: struct runtime_stream, and struct runtime_logs. */
@@ -50,6 +52,9 @@ void upgraded_begun(struct upgraded *s, const struct process_ops *ops, void *pro
 void upgraded_not_begun(struct upgraded *s, int err, const char *why);
 void upgraded_on_output(void *owner, enum stream_source source, struct slice bytes);
 void upgraded_on_end(void *owner, int err, const char *message, int exit_code);
+
+/* Whether the request opens a WebSocket, as upgraded_take() needs it with `is_websocket`. False: answered. */
+bool upgraded_check_websocket(struct request *r);
 
 /* Answers 101, or 200 without an upgrade, and then uses the connection. on_taken (may be NULL) is called once it is ready. */
 void upgraded_take(struct request *r, struct upgraded *s, void (*on_taken)(struct upgraded *s));

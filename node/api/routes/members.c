@@ -230,6 +230,7 @@ const struct members members_table[] = {
     ROW("POST /containers/{id}/rename", rename_query, NULL),
     ROW("POST /containers/{id}/update", NULL, members_container_update_body),
     ROW("POST /containers/{id}/attach", members_attach_query, NULL),
+    ROW("GET /containers/{id}/attach/ws", members_attach_query, NULL),
     ROW("POST /containers/{id}/wait", members_wait_query, NULL),
     ROW("DELETE /containers/{id}", members_remove_query, NULL),
     ROW("POST /containers/prune", filter_query, NULL),

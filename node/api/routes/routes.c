@@ -118,7 +118,8 @@ static const struct route routes[] = {
     { "POST", "containers/*/pause", ROUTE_LOCAL, handle_container_pause },
     { "POST", "containers/*/unpause", ROUTE_LOCAL, handle_container_unpause },
     { "POST", "containers/*/wait", ROUTE_UNAUDITED | ROUTE_STREAM, handle_container_wait },
-    { "POST", "containers/*/attach", ROUTE_STREAM, handle_container_attach },
+    { "POST", "containers/*/attach", ROUTE_STREAM | ROUTE_TEXT_ERRORS, handle_container_attach },
+    { "GET", "containers/*/attach/ws", ROUTE_STREAM, handle_container_attach_websocket },
     { "POST", "containers/*/resize", ROUTE_UNAUDITED, handle_container_resize },
     { "POST", "containers/*/rename", ROUTE_LOCAL, handle_container_rename },
     { "POST", "containers/*/update", ROUTE_LOCAL, handle_container_update },
@@ -258,8 +259,6 @@ static const struct {
 } unserved[] = {
     { "POST", "session", NO_BUILD },
     { "POST", "grpc", NO_BUILD },
-    { "GET", "containers/*/attach/ws",
-      "attaching over a WebSocket is not supported; use POST /containers/ID/attach" },
     { "PUT", "volumes/*", "cluster volumes (CSI) are not supported" },
     { "GET", "images/search", "searching registries is not supported; pull by name" },
     { NULL, "plugins/**", "plugins are not supported" },

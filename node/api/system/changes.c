@@ -2,8 +2,10 @@
 #include <stdio.h>
 
 #include "node/api/containers/containers.h"
+#include "node/api/containers/exec.h"
 #include "node/api/containers/logs.h"
 #include "node/api/containers/mounts_json.h"
+#include "node/api/containers/networks.h"
 #include "node/api/containers/wait.h"
 #include "node/api/http/server.h"
 
@@ -65,7 +67,10 @@ void api_on_container(struct api *api, enum container_event_kind kind,
     const char *action = container_action(kind, info);
     char code[16];
 
+    if (kind == CONTAINER_EVENT_STARTED || kind == CONTAINER_EVENT_EXITED)
+        networks_publish(api, kind == CONTAINER_EVENT_STARTED ? "connect" : "disconnect", info);
     publish_volumes(api, kind, info);
+    execs_on_container(api, kind, info);
     if (kind == CONTAINER_EVENT_EXITED)
         containers_auto_remove(api, info);
     waits_on_container(api, kind, info);

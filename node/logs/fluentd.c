@@ -1,5 +1,6 @@
 /* Fluentd's forward protocol, version 1: an array of the tag, the time and the record in MessagePack. */
 #include <errno.h>
+#include <inttypes.h>
 #include <msgpack.h>
 #include <string.h>
 
@@ -48,6 +49,19 @@ static void add_time(msgpack_packer *pk, const struct log_collector *to, wall_ns
     (void)msgpack_pack_ext_body(pk, bytes, sizeof(bytes));
 }
 
+/* Docker's members, by which Fluentd and Fluent Bit join the parts. */
+static void add_part(msgpack_packer *pk, const struct log_origin *from, const struct log_line *line)
+{
+    char id[64], number[16];
+
+    (void)snprintf(id, sizeof(id), "%.32s%d%016" PRIx64, from->id, line->is_error, line->part.line);
+    (void)snprintf(number, sizeof(number), "%u", line->part.number);
+    add(pk, "partial_message", slice_of_str("true"));
+    add(pk, "partial_id", slice_of_str(id));
+    add(pk, "partial_ordinal", slice_of_str(number));
+    add(pk, "partial_last", slice_of_str(line->part.is_last ? "true" : "false"));
+}
+
 int fluentd_message(const struct log_collector *to, const struct log_origin *from,
                     const struct log_line *line, struct buf *out)
 {
@@ -60,13 +74,13 @@ int fluentd_message(const struct log_collector *to, const struct log_origin *fro
     (void)msgpack_pack_array(&pk, 3);
     add_text(&pk, slice_of_str(from->tag));
     add_time(&pk, to, line->time);
-    (void)msgpack_pack_map(&pk, 4 + line->is_partial + from->extra.count);
+    (void)msgpack_pack_map(&pk, (line->part.number > 0 ? 8 : 4) + from->extra.count);
     add(&pk, "container_id", slice_of_str(from->id));
     add(&pk, "container_name", slice_of_str(name));
     add(&pk, "source", slice_of_str(line->is_error ? "stderr" : "stdout"));
     add(&pk, "log", line->text);
-    if (line->is_partial)
-        add(&pk, "partial_message", slice_of_str("true"));
+    if (line->part.number > 0)
+        add_part(&pk, from, line);
     for (size_t i = 0; i < from->extra.count; i++)
         add(&pk, from->extra.items[i].key, slice_of_str(from->extra.items[i].value));
     return p.rc;

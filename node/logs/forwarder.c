@@ -28,6 +28,8 @@ struct forward {
     struct log_origin origin;
     struct log_queue queue;
     struct log_lines lines;
+    struct log_part parts[STREAM_STDERR + 1];
+    bool is_at_end;            /* of the log: what comes ends its line */
     struct log_sender *sender; /* NULL: everything is sent */
     bool is_sender_closing;
     struct runtime_logs *logs; /* NULL: everything is read */
@@ -229,13 +231,15 @@ static void on_line(void *owner, enum stream_source source, wall_ns time, struct
     time_t seconds = (time_t)(time / (wall_ns)NS_PER_S);
     struct tm local = { 0 };
     bool is_whole = text.len > 0 && text.ptr[text.len - 1] == '\n';
-    const struct log_line line = { .is_error = source == STREAM_STDERR,
-                                   .is_partial = !is_whole,
-                                   .time = time,
-                                   .offset_s =
-                                       localtime_r(&seconds, &local) == NULL ? 0 : local.tm_gmtoff,
-                                   .text = slice_of(text.ptr, text.len - is_whole) };
+    struct log_line line = { .is_error = source == STREAM_STDERR,
+                             .is_partial = !is_whole,
+                             .time = time,
+                             .offset_s =
+                                 localtime_r(&seconds, &local) == NULL ? 0 : local.tm_gmtoff,
+                             .text = slice_of(text.ptr, text.len - is_whole) };
 
+    log_part_advance(&w->parts[source], time, is_whole || w->is_at_end);
+    line.part = w->parts[source];
     if (log_message_send(&w->collector, &w->origin, &line, add_packet, w) < 0)
         w->queue.dropped++;
 }
@@ -264,7 +268,9 @@ static void on_read(void *owner, int err, const char *message)
                          w->origin.name, message);
     w->logs = NULL;
     f->open--;
+    w->is_at_end = true;
     log_lines_finish(&w->lines);
+    w->is_at_end = false;
     info = f->closing ? NULL : runtime_container_inspect(f->runtime, w->origin.id);
     if (err == 0 && info != NULL && info->state == CONTAINER_EXITED)
         w->read_until =
@@ -325,7 +331,7 @@ static int new_forward(struct log_forwarder *f, const struct container_info *inf
     }
     w->forwarder = f;
     w->read_until = w->sent_until = log_positions_find(&f->saved, info->spec->id);
-    log_queue_init(&w->queue, w->collector.buffer_max);
+    log_queue_init(&w->queue, w->collector.buffer_max, w->collector.lines_max);
     log_lines_init(&w->lines, on_line, w);
     list_push_back(&f->forwards, &w->link);
     *out = w;

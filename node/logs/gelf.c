@@ -58,10 +58,11 @@ int gelf_message(const struct log_origin *from, const struct log_line *line, str
     return rc;
 }
 
-int gelf_compress(struct slice message, struct buf *out)
+int gelf_compress(struct slice message, int level, struct buf *out)
 {
     struct archive *a = archive_write_new();
     struct archive_entry *entry = archive_entry_new();
+    const char digit[2] = { (char)('0' + level) };
     uint8_t *room;
     size_t used = 0, most = message.len + message.len / 100 + 1024;
     int rc = a == NULL || entry == NULL ? -ENOMEM : buf_extend(out, most, &room);
@@ -69,6 +70,8 @@ int gelf_compress(struct slice message, struct buf *out)
     if (rc == 0) {
         archive_entry_set_filetype(entry, AE_IFREG);
         if (archive_write_add_filter_gzip(a) != ARCHIVE_OK ||
+            (level >= 0 && archive_write_set_filter_option(a, "gzip", "compression-level", digit) !=
+                               ARCHIVE_OK) ||
             archive_write_set_format_raw(a) != ARCHIVE_OK ||
             archive_write_set_bytes_in_last_block(a, 1) != ARCHIVE_OK ||
             archive_write_open_memory(a, room, most, &used) != ARCHIVE_OK ||

@@ -2,6 +2,16 @@
 
 #include "base/err.h"
 
+void log_part_advance(struct log_part *part, wall_ns time, bool ends_line)
+{
+    if (part->number == 0 || part->is_last)
+        *part =
+            (struct log_part){ .line = MAX((uint64_t)time, part->line + 1), .number = !ends_line };
+    else
+        part->number++;
+    part->is_last = ends_line;
+}
+
 static int write_message(const struct log_collector *to, const struct log_origin *from,
                          const struct log_line *line, struct buf *out)
 {
@@ -33,7 +43,7 @@ static int send_gelf(const struct log_collector *to, const struct log_line *line
     if (!to->is_gzip)
         return gelf_packets(buf_slice(message), (uint64_t)line->time, each, ctx);
     buf_init(&compressed, 2 * LOG_MESSAGE_MAX);
-    rc = gelf_compress(buf_slice(message), &compressed);
+    rc = gelf_compress(buf_slice(message), to->gzip_level, &compressed);
     if (rc == 0)
         rc = gelf_packets(buf_slice(&compressed), (uint64_t)line->time, each, ctx);
     buf_deinit(&compressed);
@@ -47,6 +57,8 @@ int log_message_send(const struct log_collector *to, const struct log_origin *fr
     struct buf message;
     int rc;
 
+    if (to->driver == LOG_GELF && line->text.len == 0)
+        return 0; /* Graylog logs an error for each */
     buf_init(&message, LOG_MESSAGE_MAX);
     rc = write_message(to, from, line, &message);
     if (rc == 0 && to->driver == LOG_GELF)

@@ -19,9 +19,20 @@ struct log_origin {
     struct str_map extra; /* the labels and variables that the user chose */
 };
 
+/* Of a line that is sent in several messages. */
+struct log_part {
+    uint64_t line;   /* the same for all its parts */
+    unsigned number; /* from 1; 0: the line is whole */
+    bool is_last;
+};
+
+/* Moves `part`, which starts as zero, on to the next text of its stream. */
+void log_part_advance(struct log_part *part, wall_ns time, bool ends_line);
+
 struct log_line {
-    bool is_error; /* from stderr */
-    bool is_partial;
+    bool is_error;   /* from stderr */
+    bool is_partial; /* it had no newline */
+    struct log_part part;
     wall_ns time;
     int64_t offset_s;  /* of the local time, east of Greenwich */
     struct slice text; /* without its newline */
@@ -41,7 +52,7 @@ NODISCARD int fluentd_message(const struct log_collector *to, const struct log_o
  * messages of the last seconds.  ERR_TOO_LARGE: more than 128 packets */
 NODISCARD int gelf_packets(struct slice message, uint64_t number,
                            void (*each)(void *ctx, struct slice packet), void *ctx);
-NODISCARD int gelf_compress(struct slice message, struct buf *out);
+NODISCARD int gelf_compress(struct slice message, int level, struct buf *out);
 
 /* The message in the packets that are sent, or with the end that marks it in a stream. */
 NODISCARD int log_message_send(const struct log_collector *to, const struct log_origin *from,

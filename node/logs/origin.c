@@ -5,46 +5,39 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/sys/pattern.h"
 #include "base/unconst.h"
 #include "node/object/log_tag.h"
 
 #define TAG_LEN_MAX     4096
 #define COMMAND_LEN_MAX 65536
 
-/* `env` is "NAME=value" or, without a value, what the image has. */
-static const char *find_variable(const struct str_list *env, const char *name, size_t len)
-{
-    for (size_t i = 0; i < env->count; i++)
-        if (strncmp(env->items[i], name, len) == 0 && env->items[i][len] == '=')
-            return env->items[i] + len + 1;
-    return NULL;
-}
-
-static const char *find_label(const struct str_map *labels, const char *name, size_t len)
-{
-    for (size_t i = 0; i < labels->count; i++)
-        if (strncmp(labels->items[i].key, name, len) == 0 && labels->items[i].key[len] == '\0')
-            return labels->items[i].value;
-    return NULL;
-}
-
-/* `names` is "a,b". */
-static int add_chosen(struct log_origin *o, const struct container_spec *spec, const char *names,
-                      bool are_labels)
+static int add_labels(struct log_origin *o, const struct str_map *labels,
+                      const struct log_collector *to)
 {
     int rc = 0;
 
-    for (size_t len; *names != '\0' && rc == 0; names += len + (names[len] == ',')) {
-        const char *value;
-        char *name;
+    for (size_t i = 0; i < labels->count && rc == 0; i++) {
+        if (pattern_selects(labels->items[i].key, to->labels, to->labels_pattern))
+            rc = str_map_set(&o->extra, labels->items[i].key, labels->items[i].value);
+    }
+    return rc;
+}
 
-        len = strcspn(names, ",");
-        value = are_labels ? find_label(&spec->labels, names, len)
-                           : find_variable(&spec->env, names, len);
-        if (value == NULL)
-            continue;
-        name = strndup(names, len);
-        rc = name == NULL ? -ENOMEM : str_map_set(&o->extra, name, value);
+/* An entry of `env` is "NAME=value" or, without a value, what the image has. */
+static int add_variables(struct log_origin *o, const struct str_list *env,
+                         const struct log_collector *to)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < env->count && rc == 0; i++) {
+        size_t len = strcspn(env->items[i], "=");
+        char *name = strndup(env->items[i], len);
+
+        if (name == NULL)
+            return -ENOMEM;
+        if (env->items[i][len] == '=' && pattern_selects(name, to->env, to->env_pattern))
+            rc = str_map_set(&o->extra, name, env->items[i] + len + 1);
         free(name);
     }
     return rc;
@@ -107,9 +100,9 @@ int log_origin_init(struct log_origin *o, const struct container_info *info,
              ? -ENOMEM
              : 0;
     if (rc == 0)
-        rc = add_chosen(o, spec, to->labels, /*are_labels=*/true);
+        rc = add_labels(o, &spec->labels, to);
     if (rc == 0)
-        rc = add_chosen(o, spec, to->env, /*are_labels=*/false);
+        rc = add_variables(o, &spec->env, to);
     if (rc < 0)
         log_origin_deinit(o);
     return rc;

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-void log_queue_init(struct log_queue *q, size_t bytes_max)
+void log_queue_init(struct log_queue *q, size_t bytes_max, uint64_t count_max)
 {
-    *q = (struct log_queue){ .bytes_max = bytes_max };
+    *q = (struct log_queue){ .bytes_max = bytes_max, .count_max = count_max };
     list_init(&q->packets);
 }
 
@@ -20,7 +20,7 @@ void log_queue_push(struct log_queue *q, wall_ns time, struct slice packet)
     struct log_packet *p = NULL;
 
     /* One packet always fits, or a small buffer would never send a long line. */
-    if (q->bytes == 0 || q->bytes + packet.len <= q->bytes_max)
+    if (q->bytes == 0 || (q->bytes + packet.len <= q->bytes_max && q->count != q->count_max))
         p = malloc(sizeof(*p) + packet.len);
     if (p == NULL) {
         q->dropped++;
@@ -31,6 +31,7 @@ void log_queue_push(struct log_queue *q, wall_ns time, struct slice packet)
     memcpy(p->bytes, packet.ptr, packet.len);
     list_push_back(&q->packets, &p->link);
     q->bytes += packet.len;
+    q->count++;
 }
 
 const struct log_packet *log_queue_first(const struct log_queue *q)
@@ -46,5 +47,6 @@ void log_queue_pop(struct log_queue *q)
     struct log_packet *p = first == NULL ? NULL : CONTAINER_OF(first, struct log_packet, link);
 
     q->bytes -= p == NULL ? 0 : p->len;
+    q->count -= p != NULL;
     free(p);
 }

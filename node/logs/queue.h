@@ -18,10 +18,11 @@ struct log_packet {
 struct log_queue {
     struct list packets;
     size_t bytes, bytes_max;
+    uint64_t count, count_max; /* 0: any number */
     uint64_t dropped;
 };
 
-void log_queue_init(struct log_queue *q, size_t bytes_max);
+void log_queue_init(struct log_queue *q, size_t bytes_max, uint64_t count_max);
 void log_queue_deinit(struct log_queue *q);
 
 void log_queue_push(struct log_queue *q, wall_ns time, struct slice packet);

@@ -5,6 +5,7 @@
 
 #include "node/object/dispatch.h"
 #include "node/object/generic.h"
+#include "node/object/log_collector.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
 
@@ -53,6 +54,13 @@ static bool uses_parent_targets(const struct task_spec *spec)
     return false;
 }
 
+static bool uses_log_options(const struct task_spec *spec)
+{
+    const struct driver *d = spec->log_driver;
+
+    return d != NULL && log_collector_has_new_option(d->name, &d->options);
+}
+
 static const struct {
     const char *name;                                /* stored: it never changes */
     bool (*is_needed)(const struct task_spec *spec); /* NULL: by no task */
@@ -69,6 +77,7 @@ static const struct {
     [CAPABILITY_PARENT_TARGETS] = { .name = "parent-targets", .is_needed = uses_parent_targets },
     [CAPABILITY_RAFT_SETTINGS] = { .name = "raft-settings" },
     [CAPABILITY_IP_RANGE] = { .name = "ip-range" },
+    [CAPABILITY_LOG_OPTIONS] = { .name = "log-options", .is_needed = uses_log_options },
 };
 
 const char *capability_name(enum capability c)

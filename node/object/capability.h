@@ -26,6 +26,7 @@ enum capability {
     CAPABILITY_PARENT_TARGETS, /* ".." in the target of a secret or config */
     CAPABILITY_RAFT_SETTINGS,  /* it accepts a cluster spec that has them */
     CAPABILITY_IP_RANGE,       /* as a leader, it gives out only the IPRange of a subnet */
+    CAPABILITY_LOG_OPTIONS,    /* after 0.2.0: see log_collector_has_new_option() */
 
     CAPABILITY_COUNT
 };

@@ -8,7 +8,8 @@
 #include "base/text/parse.h"
 #include "node/object/log_tag.h"
 
-#define BUFFER_DEFAULT  (UINT64_C(1) << 20) /* Docker's */
+#define BUFFER_DEFAULT  (UINT64_C(1) << 20)  /* Docker's */
+#define BUFFER_OF_LINES (UINT64_C(64) << 20) /* the default where lines are counted */
 #define FACILITY_DAEMON 3
 
 /* --- Addresses */
@@ -18,17 +19,24 @@ static int refuse_address(const char *text, const char *must, struct fault *err)
     return fault_set(err, ERR_INVALID, "log address '%.80s': must be %s", text, must);
 }
 
+/* ":24224" */
+static bool is_only_port(const char *address)
+{
+    return address[0] == ':' && strchr(address + 1, ':') == NULL;
+}
+
 /* "[::1]:514", "host:514", "host" */
 static int read_host(const char *text, const char *address, struct log_collector *out,
                      struct fault *err)
 {
+    bool has_default_host = out->driver == LOG_FLUENTD && is_only_port(address);
     struct endpoint_text e;
     uint16_t port;
 
     if (!endpoint_split(address, &e))
         return refuse_address(text, "PROTOCOL://[ADDRESS]:PORT", err);
-    if (!endpoint_host(&e, out->host, sizeof(out->host)) ||
-        (!e.has_brackets && strchr(out->host, ':') != NULL))
+    if (!has_default_host && (!endpoint_host(&e, out->host, sizeof(out->host)) ||
+                              (!e.has_brackets && strchr(out->host, ':') != NULL)))
         return refuse_address(text, "PROTOCOL://HOST:PORT", err);
     if (e.port != NULL) {
         if (!endpoint_port(&e, &port) || port == 0)
@@ -126,12 +134,35 @@ static int read_compression(const char *text, struct log_collector *out, struct 
                      "log option gelf-compression-type '%.32s': must be gzip or none", text);
 }
 
+static int read_level(const char *text, struct log_collector *out, struct fault *err)
+{
+    int64_t level;
+
+    if (!parse_int(text, -1, 9, &level))
+        return fault_set(err, ERR_INVALID,
+                         "log option gelf-compression-level '%.32s': must be -1 to 9", text);
+    out->gzip_level = (int)level;
+    return 0;
+}
+
 static int read_buffer(const char *text, struct log_collector *out, struct fault *err)
 {
     if (parse_size(text, &out->buffer_max) && out->buffer_max != 0)
         return 0;
     return fault_set(err, ERR_INVALID,
                      "log option max-buffer-size '%.32s': must be a size such as 4m", text);
+}
+
+/* Lines, as in Docker, which knows no units here. */
+static int read_buffer_limit(const char *text, struct log_collector *out, struct fault *err)
+{
+    if (parse_uint(text, 1, UINT64_MAX, &out->lines_max) || read_buffer(text, out, err) == 0)
+        return 0;
+    return fault_set(
+        err, ERR_INVALID,
+        "log option fluentd-buffer-limit '%.32s': must be a number of lines, or a size "
+        "such as 4m",
+        text);
 }
 
 /* A container never waits for its collector, so both modes do the same. */
@@ -172,6 +203,20 @@ static int read_env(const char *text, struct log_collector *out, struct fault *e
     return 0;
 }
 
+static int read_labels_pattern(const char *text, struct log_collector *out, struct fault *err)
+{
+    (void)err;
+    out->labels_pattern = text;
+    return 0;
+}
+
+static int read_env_pattern(const char *text, struct log_collector *out, struct fault *err)
+{
+    (void)err;
+    out->env_pattern = text;
+    return 0;
+}
+
 static int read_fractions(const char *text, struct log_collector *out, struct fault *err)
 {
     out->has_fractions = strcmp(text, "true") == 0;
@@ -182,7 +227,7 @@ static int read_fractions(const char *text, struct log_collector *out, struct fa
                      text);
 }
 
-/* Connecting never blocks a container here, and is retried until it succeeds. */
+/* Connecting and writing never block a container here, and are retried until they succeed. */
 static int read_retries(const char *text, struct log_collector *out, struct fault *err)
 {
     (void)text;
@@ -203,6 +248,7 @@ static const struct {
     { "syslog-format", 1 << LOG_SYSLOG, read_format },
     { "gelf-address", 1 << LOG_GELF, read_address },
     { "gelf-compression-type", 1 << LOG_GELF, read_compression },
+    { "gelf-compression-level", 1 << LOG_GELF, read_level },
     { "gelf-tcp-max-reconnect", 1 << LOG_GELF, read_retries },
     { "gelf-tcp-reconnect-delay", 1 << LOG_GELF, read_retries },
     { "fluentd-address", 1 << LOG_FLUENTD, read_address },
@@ -211,11 +257,14 @@ static const struct {
     { "fluentd-async-reconnect-interval", 1 << LOG_FLUENTD, read_retries },
     { "fluentd-max-retries", 1 << LOG_FLUENTD, read_retries },
     { "fluentd-retry-wait", 1 << LOG_FLUENTD, read_retries },
-    { "fluentd-buffer-limit", 1 << LOG_FLUENTD, read_buffer },
+    { "fluentd-buffer-limit", 1 << LOG_FLUENTD, read_buffer_limit },
+    { "fluentd-write-timeout", 1 << LOG_FLUENTD, read_retries },
     { "fluentd-sub-second-precision", 1 << LOG_FLUENTD, read_fractions },
     { "tag", EVERY, read_tag },
     { "labels", EVERY, read_labels },
     { "env", EVERY, read_env },
+    { "labels-regex", EVERY, read_labels_pattern },
+    { "env-regex", EVERY, read_env_pattern },
     { "mode", EVERY, read_mode },
     { "max-buffer-size", EVERY, read_buffer },
 };
@@ -246,7 +295,7 @@ int log_collector_read(const char *driver, const struct str_map *options, struct
           { .driver = LOG_JOURNALD,
             .transport = LOG_UNIX_DATAGRAM,
             .host = "/run/systemd/journal/socket" } },
-        { "gelf", { .driver = LOG_GELF, .is_gzip = true } },
+        { "gelf", { .driver = LOG_GELF, .is_gzip = true, .gzip_level = -1 } },
         { "fluentd",
           { .driver = LOG_FLUENTD, .transport = LOG_TCP, .host = "127.0.0.1", .port = "24224" } },
     };
@@ -263,13 +312,30 @@ int log_collector_read(const char *driver, const struct str_map *options, struct
             driver);
     *out = drivers[i].defaults;
     out->facility = FACILITY_DAEMON;
-    out->buffer_max = BUFFER_DEFAULT;
     out->tag = LOG_TAG_DEFAULT;
-    out->labels = out->env = "";
+    out->labels = out->env = out->labels_pattern = out->env_pattern = "";
     for (size_t k = 0; k < options->count && rc == 0; k++)
         rc = read_option(driver, options->items[k].key, options->items[k].value, out, err);
+    if (out->buffer_max == 0)
+        out->buffer_max = out->lines_max > 0 ? BUFFER_OF_LINES : BUFFER_DEFAULT;
     if (rc == 0 && out->host[0] == '\0')
         return fault_set(err, ERR_INVALID,
                          "log option gelf-address: is required, such as udp://HOST:12201");
     return rc;
+}
+
+bool log_collector_has_new_option(const char *driver, const struct str_map *options)
+{
+    static const char *const names[] = { "labels-regex", "env-regex", "gelf-compression-level",
+                                         "fluentd-write-timeout" };
+    const char *address = str_or_empty(str_map_get(options, "fluentd-address"));
+
+    if (str_is_empty(driver) || strcmp(driver, "json-file") == 0 || strcmp(driver, "local") == 0 ||
+        strcmp(driver, "none") == 0)
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (str_map_get(options, names[i]) != NULL)
+            return true;
+    }
+    return is_only_port(address) || strncmp(address, "tcp://:", 7) == 0;
 }

@@ -24,15 +24,21 @@ struct log_collector {
     enum syslog_format format;
     unsigned facility;   /* of syslog */
     bool is_gzip;        /* GELF datagrams */
+    int gzip_level;      /* 0 to 9; -1: the default */
     bool has_fractions;  /* Fluentd's times */
     uint64_t buffer_max; /* bytes that wait while the collector does not take them */
+    uint64_t lines_max;  /* of them; 0: any number */
     const char *tag;
     const char *labels, *env; /* "a,b": names whose values are sent too; "" = none */
+    const char *labels_pattern, *env_pattern; /* the same, as regular expressions */
 };
 
 /* Options have the names and meanings of Docker's.
  *   ERR_UNSUPPORTED  there is no such driver; ERR_INVALID  an option: `err` has the sentence */
 NODISCARD int log_collector_read(const char *driver, const struct str_map *options,
                                  struct log_collector *out, struct fault *err);
+
+/* Whether 0.2.0 refuses one of these options. */
+bool log_collector_has_new_option(const char *driver, const struct str_map *options);
 
 #endif /* NODE_OBJECT_LOG_COLLECTOR_H */

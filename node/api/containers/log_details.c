@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/api/http/filters.h"
+#include "base/sys/pattern.h"
 
 #define NAME_LEN_MAX 256
 
@@ -45,17 +45,6 @@ static void add_pair(char out[LOG_DETAILS_MAX], const char *name, struct slice v
     buf_deinit(&pair);
 }
 
-/* `names` is "a,b". Either may be NULL. */
-static bool is_selected(const char *name, const char *names, const char *pattern)
-{
-    for (size_t len; names != NULL && *names != '\0'; names += len + (names[len] == ',')) {
-        len = strcspn(names, ",");
-        if (strncmp(name, names, len) == 0 && name[len] == '\0')
-            return true;
-    }
-    return pattern != NULL && pattern[0] != '\0' && pattern_matches(pattern, name);
-}
-
 static void add_tag(char out[LOG_DETAILS_MAX], const struct log_subject *of)
 {
     const char *tag = str_map_get(of->options, "tag");
@@ -79,13 +68,13 @@ void log_details_append(char out[LOG_DETAILS_MAX], const struct log_subject *of)
 
         (void)snprintf(name, sizeof(name), "%.*s", (int)len, entry);
         if (entry[len] == '=' &&
-            is_selected(name, str_map_get(o, "env"), str_map_get(o, "env-regex")))
+            pattern_selects(name, str_map_get(o, "env"), str_map_get(o, "env-regex")))
             add_pair(out, name, slice_of_str(entry + len + 1));
     }
     for (size_t i = 0; i < of->labels->count; i++) {
         const struct str_map_item *label = &of->labels->items[i];
 
-        if (is_selected(label->key, str_map_get(o, "labels"), str_map_get(o, "labels-regex")))
+        if (pattern_selects(label->key, str_map_get(o, "labels"), str_map_get(o, "labels-regex")))
             add_pair(out, label->key, slice_of_str(label->value));
     }
     add_tag(out, of);

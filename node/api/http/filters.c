@@ -2,13 +2,13 @@
 #include "node/api/http/filters.h"
 
 #include <jansson.h>
-#include <regex.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/fields/jansson_compat.h"
 #include "base/slice.h"
+#include "base/sys/pattern.h"
 
 static bool is_known(const char *const *known, const char *key)
 {
@@ -164,33 +164,6 @@ static bool is_prefix(const char *wanted, const char *value)
     return strncmp(wanted, value, strlen(wanted)) == 0;
 }
 
-static bool is_part(const char *wanted, const char *value)
-{
-    return strstr(value, wanted) != NULL;
-}
-
-/* What the C library matches in linear time. */
-static bool is_safe_pattern(const char *text)
-{
-    for (const char *p = text; *p != '\0'; p++) {
-        if (*p == '{' || (*p == '\\' && p[1] >= '0' && p[1] <= '9'))
-            return false;
-    }
-    return strlen(text) <= FILTERS_PATTERN_LEN_MAX;
-}
-
-bool pattern_matches(const char *wanted, const char *value)
-{
-    regex_t pattern;
-    bool found;
-
-    if (!is_safe_pattern(wanted) || regcomp(&pattern, wanted, REG_EXTENDED | REG_NOSUB) != 0)
-        return is_part(wanted, value);
-    found = regexec(&pattern, value, 0, NULL, 0) == 0;
-    regfree(&pattern);
-    return found;
-}
-
 bool filters_exact(const struct filters *f, const char *key, const char *value)
 {
     return any(f, key, value, is_equal);
@@ -199,11 +172,6 @@ bool filters_exact(const struct filters *f, const char *key, const char *value)
 bool filters_prefix(const struct filters *f, const char *key, const char *value)
 {
     return any(f, key, value, is_prefix);
-}
-
-bool filters_part(const struct filters *f, const char *key, const char *value)
-{
-    return any(f, key, value, is_part);
 }
 
 bool filters_pattern(const struct filters *f, const char *key, const char *value)

@@ -7,10 +7,9 @@
 
 #include "base/fields/fields.h"
 
-#define FILTERS_MAX             32 /* keys */
-#define FILTERS_VALUES_MAX      1024
-#define FILTERS_TEXT_LEN_MAX    (64 * 1024)
-#define FILTERS_PATTERN_LEN_MAX 256
+#define FILTERS_MAX          32 /* keys */
+#define FILTERS_VALUES_MAX   1024
+#define FILTERS_TEXT_LEN_MAX (64 * 1024)
 
 struct filters {
     struct json_t *map; /* {"key": ["value", ..]}, or NULL: none */
@@ -34,7 +33,6 @@ const char *filters_value(const struct filters *f, const char *key, size_t i); /
 /* All are true when the key was not given. */
 bool filters_exact(const struct filters *f, const char *key, const char *value);
 bool filters_prefix(const struct filters *f, const char *key, const char *value);
-bool filters_part(const struct filters *f, const char *key, const char *value);
 /* Names of containers, volumes and networks: an extended regular expression, which may match
  * anywhere. One with repeat counts or back references, which can take very long, is plain text. */
 bool filters_pattern(const struct filters *f, const char *key, const char *value);
@@ -45,8 +43,5 @@ bool filters_truth(const struct filters *f, const char *key, bool value);
 /* "label" or "label=value", and here all of them must hold; none of those of "label!" may. */
 bool filters_labels(const struct filters *f, const char *key, const struct str_map *labels);
 bool filters_json_labels(const struct filters *f, const char *key, const struct json_t *labels);
-
-/* `wanted` is a regular expression; one that is invalid or too costly counts as plain text. */
-bool pattern_matches(const char *wanted, const char *value);
 
 #endif /* NODE_API_HTTP_FILTERS_H */

@@ -28,7 +28,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
                 CHECK(value != NULL);
                 CHECK(filters_exact(&f, known[i], value));
                 CHECK(filters_prefix(&f, known[i], value));
-                CHECK(filters_part(&f, known[i], value));
             }
         }
         (void)filters_labels(&f, "label", &labels);

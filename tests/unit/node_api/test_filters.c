@@ -47,7 +47,6 @@ TEST(test_both_forms_mean_the_same)
         assert_false(filters_exact(&f, "name", "web"));
         assert_true(filters_exact(&f, "name", "x"));
         assert_false(filters_prefix(&f, "name", "no"));
-        assert_true(filters_part(&f, "name", "owe"));
         assert_true(filters_exact(&f, "id", "anything")); /* was not asked for */
         filters_deinit(&f);
     }

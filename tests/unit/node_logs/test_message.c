@@ -2,6 +2,7 @@
 #include <jansson.h>
 
 #include "node/logs/message.h"
+#include "node/logs/origin.h"
 #include "node/logs/queue.h"
 #include "tests/support/unit.h"
 
@@ -131,7 +132,7 @@ TEST(test_a_full_queue_drops_the_newest_and_counts)
 {
     struct log_queue q;
 
-    log_queue_init(&q, 10);
+    log_queue_init(&q, 10, 0);
     log_queue_push(&q, 1, slice_of_str("longer than it all"));
     log_queue_push(&q, 2, slice_of_str("a"));
     assert_int_equal(q.dropped, 1);
@@ -146,6 +147,86 @@ TEST(test_a_full_queue_drops_the_newest_and_counts)
     log_queue_deinit(&q);
 }
 
+TEST(test_a_queue_may_count_lines)
+{
+    struct log_queue q;
+
+    log_queue_init(&q, 100, 2);
+    for (int i = 0; i < 3; i++)
+        log_queue_push(&q, i, slice_of_str("line"));
+    log_queue_pop(&q);
+    log_queue_push(&q, 3, slice_of_str("line"));
+    assert_int_equal(q.dropped, 1);
+    log_queue_deinit(&q);
+}
+
+static void add_len(void *ctx, struct slice packet)
+{
+    *(size_t *)ctx += packet.len;
+}
+
+static size_t gelf_len(const char *text, int level)
+{
+    const struct log_collector to = { .driver = LOG_GELF, .is_gzip = true, .gzip_level = level };
+    struct log_line line = line_of(text);
+    size_t len = 0;
+
+    assert_int_equal(log_message_send(&to, &origin, &line, add_len, &len), 0);
+    return len;
+}
+
+TEST(test_gelf_leaves_out_empty_lines_and_compresses_as_asked)
+{
+    assert_int_equal(gelf_len("", -1), 0);
+    assert_true(gelf_len("text", 9) < gelf_len("text", 0));
+}
+
+TEST(test_fluentd_can_join_the_parts_of_a_line)
+{
+    static const char last[] = "\xafpartial_ordinal\xa1"
+                               "2\xacpartial_last\xa4true";
+    struct log_line line = line_of("text");
+    struct buf got;
+
+    log_part_advance(&line.part, 5, /*ends_line=*/true);
+    assert_int_equal(line.part.number, 0);
+    log_part_advance(&line.part, 7, /*ends_line=*/false);
+    assert_true(line.part.line == 7 && line.part.number == 1 && !line.part.is_last);
+    log_part_advance(&line.part, 8, /*ends_line=*/true);
+    assert_int_equal(line.part.line, 7);
+    buf_init(&got, 1000);
+    assert_int_equal(fluentd_message(&(struct log_collector){ 0 }, &origin, &line, &got), 0);
+    assert_int_equal(got.ptr[10], 0x89); /* members */
+    assert_non_null(memmem(got.ptr, got.len, last, sizeof(last) - 1));
+    buf_deinit(&got);
+    log_part_advance(&line.part, 7, /*ends_line=*/false);
+    assert_true(line.part.line != 7 && line.part.number == 1);
+}
+
+TEST(test_labels_and_variables_are_chosen_by_name_or_pattern)
+{
+    const struct log_collector to = {
+        .tag = "t", .labels = "x,b", .labels_pattern = "^com", .env_pattern = "^APP_"
+    };
+    struct container_spec spec = { 0 };
+    struct log_origin o;
+
+    assert_true(str_set(&spec.id, "1") == 0 && str_set(&spec.image, "web") == 0);
+    assert_true(str_map_set(&spec.labels, "b", "1") == 0 &&
+                str_map_set(&spec.labels, "com.a", "2") == 0 &&
+                str_map_set(&spec.labels, "a.com", "no") == 0);
+    assert_true(str_list_append(&spec.env, "APP_A=3") == 0 &&
+                str_list_append(&spec.env, "APP_B") == 0 &&
+                str_list_append(&spec.env, "KEY=APP_") == 0);
+    assert_int_equal(
+        log_origin_init(&o, &(struct container_info){ .spec = &spec, .image_id = "" }, &to), 0);
+    assert_int_equal(o.extra.count, 3);
+    assert_string_equal(str_map_get(&o.extra, "com.a"), "2");
+    assert_string_equal(str_map_get(&o.extra, "APP_A"), "3");
+    log_origin_deinit(&o);
+    fields_deinit(&container_spec_type, &spec);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +234,10 @@ int main(void)
         cmocka_unit_test(test_journald),
         cmocka_unit_test(test_fluentd),
         cmocka_unit_test(test_gelf),
+        cmocka_unit_test(test_gelf_leaves_out_empty_lines_and_compresses_as_asked),
+        cmocka_unit_test(test_fluentd_can_join_the_parts_of_a_line),
+        cmocka_unit_test(test_labels_and_variables_are_chosen_by_name_or_pattern),
+        cmocka_unit_test(test_a_queue_may_count_lines),
         cmocka_unit_test(test_a_full_queue_drops_the_newest_and_counts),
     };
 

@@ -1,8 +1,11 @@
 /* Options of the log drivers that send to a collector. */
 #include "base/err.h"
+#include "base/units.h"
+#include "node/object/capability.h"
 #include "node/object/log_collector.h"
 #include "node/object/log_options.h"
 #include "node/object/log_tag.h"
+#include "node/object/task_spec.h"
 #include "tests/support/unit.h"
 
 static int read_one(const char *driver, const char *name, const char *value,
@@ -42,6 +45,9 @@ TEST(test_addresses)
         { "gelf", "tag", "x", 0, NULL, NULL },
         { "fluentd", "tag", "x", LOG_TCP, "127.0.0.1", "24224" },
         { "fluentd", "fluentd-address", "logs", LOG_TCP, "logs", "24224" },
+        { "fluentd", "fluentd-address", ":1", LOG_TCP, "127.0.0.1", "1" },
+        { "fluentd", "fluentd-address", "tcp://:1", LOG_TCP, "127.0.0.1", "1" },
+        { "fluentd", "fluentd-address", "::1", 0, NULL, NULL },
         { "fluentd", "fluentd-address", "logs:1", LOG_TCP, "logs", "1" },
         { "fluentd", "fluentd-address", "udp://logs:1", 0, NULL, NULL },
         { "journald", "tag", "x", LOG_UNIX_DATAGRAM, "/run/systemd/journal/socket", "" },
@@ -79,6 +85,9 @@ TEST(test_options)
         { "syslog", "cache-max-size", "10m", "" },
         { "syslog", "cache-max-size", "x", "such as 10m" },
         { "fluentd", "fluentd-async", "true", "" },
+        { "fluentd", "fluentd-write-timeout", "5s", "" },
+        { "fluentd", "fluentd-buffer-limit", "0", "a number of lines" },
+        { "gelf", "gelf-compression-level", "10", "-1 to 9" },
         { "fluentd", "mode", "non-blocking", "" },
         { "fluentd", "mode", "fast", "non-blocking" },
         { "fluentd", "max-buffer-size", "4m", "" },
@@ -131,11 +140,49 @@ TEST(test_tags)
     }
 }
 
+TEST(test_a_buffer_limit_without_a_unit_counts_lines)
+{
+    struct fault err = { "" };
+    struct log_collector to;
+
+    assert_int_equal(read_one("fluentd", "fluentd-buffer-limit", "8192", &to, &err), 0);
+    assert_true(to.lines_max == 8192 && to.buffer_max == 64 * MIB);
+    assert_int_equal(read_one("fluentd", "fluentd-buffer-limit", "8m", &to, &err), 0);
+    assert_true(to.lines_max == 0 && to.buffer_max == 8 * MIB);
+}
+
+TEST(test_only_options_that_older_nodes_refuse_need_a_capability)
+{
+    const struct {
+        const char *driver, *option, *value;
+        bool needs;
+    } rows[] = {
+        { "syslog", "env-regex", "a", true },
+        { "json-file", "env-regex", "a", false },
+        { "fluentd", "fluentd-address", ":1", true },
+        { "fluentd", "fluentd-address", "a:1", false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct driver d = { 0 };
+
+        assert_int_equal(str_set(&d.name, rows[i].driver), 0);
+        assert_int_equal(str_map_set(&d.options, rows[i].option, rows[i].value), 0);
+        assert_int_equal(
+            task_needs(&(struct task_spec){ .log_driver = &d }, CAPABILITY_LOG_OPTIONS),
+            rows[i].needs);
+        fields_deinit(&driver_type, &d);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(test_addresses),
-                                        cmocka_unit_test(test_options),
-                                        cmocka_unit_test(test_tags) };
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_addresses), cmocka_unit_test(test_options),
+        cmocka_unit_test(test_a_buffer_limit_without_a_unit_counts_lines),
+        cmocka_unit_test(test_only_options_that_older_nodes_refuse_need_a_capability),
+        cmocka_unit_test(test_tags)
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

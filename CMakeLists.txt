@@ -201,7 +201,7 @@ shoal_library(runtime_host DIR runtime/host USES base base_sys runtime_spec
 shoal_library(runtime_image DIR runtime/image USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::SSL PkgConfig::ARCHIVE)
 shoal_library(runtime_build DIR runtime/build USES base base_sys runtime_spec runtime_host runtime_image
-  PURE_FILES bases.c build_args.c dockerfile.c image_change.c)
+  PURE_FILES bases.c build_args.c dockerfile.c image_change.c rewrite.c stage.c)
 shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
   LIBS PkgConfig::MHD crypt PURE_FILES logins.c route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)

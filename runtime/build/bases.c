@@ -3,47 +3,47 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
 #include "runtime/build/dockerfile.h"
 
 struct scan {
     struct dockerfile file;
     const struct str_map *args;
-    struct str_map variables;       /* ARG before the first FROM */
-    struct slice stages[BASES_MAX]; /* their names; may be empty */
-    size_t stage_count;
+    struct str_map variables; /* ARG before the first FROM */
     struct bases *out;
 };
 
-static bool is_stage(const struct scan *s, const char *name)
+/* Among the first `count`, by name or number. Else `count`. */
+static size_t find_stage(const struct bases *b, size_t count, const char *name)
 {
-    for (size_t i = 0; i < s->stage_count; i++)
-        if (word_is(s->stages[i], name))
-            return true;
-    return strlen(name) <= 3 && name[strspn(name, "0123456789")] == '\0'; /* by number */
+    size_t number = strlen(name) <= 3 && name[strspn(name, "0123456789")] == '\0'
+                        ? (size_t)leading_uint(name)
+                        : count;
+
+    for (size_t i = count; i-- > 0;)
+        if (word_is(b->stages[i].name, name))
+            return i;
+    return MIN(number, count);
 }
 
-static int add_use(struct bases *b, struct slice word, const char *image)
-{
-    size_t i = 0;
-
-    if (b->use_count == BASES_MAX)
-        return ERR_TOO_LARGE;
-    while (i < b->images.count && strcmp(b->images.items[i], image) != 0)
-        i++;
-    b->uses[b->use_count].word = word;
-    b->uses[b->use_count++].image = i;
-    return i < b->images.count ? 0 : str_list_append(&b->images, image);
-}
-
+/* In the last stage so far. */
 static int scan_source(struct scan *s, struct slice word)
 {
+    struct bases *b = s->out;
     char *name = NULL;
     int rc = dockerfile_expand(&s->file, word, &s->variables, &name);
 
-    if (rc == 0 && name[0] != '\0' && strcmp(name, "scratch") != 0 && !is_stage(s, name))
-        rc = add_use(s->out, word, name);
-    free(name);
-    return rc;
+    if (rc == 0 && b->use_count == BASES_MAX)
+        rc = ERR_TOO_LARGE;
+    if (rc < 0 || name[0] == '\0' || strcmp(name, "scratch") == 0) {
+        free(name);
+        return rc;
+    }
+    b->uses[b->use_count].word = word;
+    b->uses[b->use_count].stage = b->stage_count - 1;
+    b->uses[b->use_count].name = name;
+    b->uses[b->use_count++].is_stage = find_stage(b, b->stage_count, name) < b->stage_count;
+    return 0;
 }
 
 static int define(struct scan *s, struct slice word)
@@ -76,19 +76,21 @@ static int scan_arg(struct scan *s)
 }
 
 /* FROM [--flag..] SOURCE [AS NAME] */
-static int scan_from(struct scan *s)
+static int scan_from(struct scan *s, struct slice keyword)
 {
+    struct bases *b = s->out;
     struct slice source, as;
     int rc;
 
     while (dockerfile_next_word(&s->file, &source) && word_strip(&source, "--"))
         continue;
     if (dockerfile_next_word(&s->file, &as) && !word_is(as, "AS"))
-        return 0; /* a mistake, or a line of a here-document */
-    if (s->stage_count == BASES_MAX)
+        return 0; /* a mistake */
+    if (b->stage_count == BASES_MAX)
         return ERR_TOO_LARGE;
+    b->stages[b->stage_count++].start = (const char *)keyword.ptr;
     rc = scan_source(s, source);
-    s->stages[s->stage_count++] = dockerfile_rest(&s->file);
+    b->stages[b->stage_count - 1].name = dockerfile_rest(&s->file);
     return rc;
 }
 
@@ -103,8 +105,12 @@ static int scan_flags(struct scan *s)
         while (rc == 0 && flag.len > 0) {
             struct slice option = word_cut(&flag, ',');
 
+            if (!word_strip(&option, "from="))
+                continue;
             /* Variables of a stage are only known to the builder; they can name stages. */
-            if (word_strip(&option, "from=") && memchr(option.ptr, '$', option.len) == NULL)
+            if (memchr(option.ptr, '$', option.len) != NULL)
+                s->out->stages[s->out->stage_count - 1].needs_all = true;
+            else
                 rc = scan_source(s, option);
         }
     }
@@ -127,8 +133,44 @@ static int explain(int err, const char *line, struct fault *f)
     return fault_set(
         f, err, "%.*s: %s", (int)MIN(strcspn(line, "\r\n"), 200u), line,
         err == ERR_INVALID     ? "quotes and ${..} must be closed; modifiers must be :- or :+"
-        : err == ERR_TOO_LARGE ? "exceeds 256 stages, images or arguments, or 32 KiB per word"
+        : err == ERR_TOO_LARGE ? "exceeds 1024 stages, images or arguments, or 32 KiB per word"
                                : err_text(err));
+}
+
+/* A stage uses only earlier ones, so one pass backwards is enough. */
+static void mark_needed(struct bases *b)
+{
+    size_t use = b->use_count;
+    bool needs_all = false;
+
+    for (size_t i = b->stage_count; i-- > 0;) {
+        b->stages[i].is_needed |= needs_all || i + 1 == b->stage_count;
+        needs_all |= b->stages[i].is_needed && b->stages[i].needs_all;
+        for (; use > 0 && b->uses[use - 1].stage == i; use--)
+            if (b->stages[i].is_needed && b->uses[use - 1].is_stage)
+                b->stages[find_stage(b, i, b->uses[use - 1].name)].is_needed = true;
+    }
+}
+
+static size_t find_image(const struct bases *b, const char *name)
+{
+    size_t i = 0;
+
+    while (i < b->images.count && strcmp(b->images.items[i], name) != 0)
+        i++;
+    return i;
+}
+
+static int list_images(struct bases *b)
+{
+    int rc = 0;
+
+    mark_needed(b);
+    for (size_t i = 0; rc == 0 && i < b->use_count; i++)
+        if (!b->uses[i].is_stage && b->stages[b->uses[i].stage].is_needed &&
+            find_image(b, b->uses[i].name) == b->images.count)
+            rc = str_list_append(&b->images, b->uses[i].name);
+    return rc;
 }
 
 int bases_find(const char *text, const struct str_map *args, const char *target, struct bases *out,
@@ -139,22 +181,26 @@ int bases_find(const char *text, const struct str_map *args, const char *target,
     bool is_empty = true;
     int rc = define_platform(&s);
 
-    *out = (struct bases){ .use_count = 0 };
+    *out = (struct bases){ .end = text + strlen(text) };
     while (rc == 0 && dockerfile_next_instruction(&s.file, &keyword)) {
-        bool in_target = !str_is_empty(target) && s.stage_count > 0 &&
-                         word_is(s.stages[s.stage_count - 1], target);
+        bool in_target = !str_is_empty(target) && out->stage_count > 0 &&
+                         word_is(out->stages[out->stage_count - 1].name, target);
 
         is_empty = false;
-        if (word_is(keyword, "FROM") && in_target)
+        if (word_is(keyword, "FROM") && in_target) {
+            out->end = (const char *)keyword.ptr;
             break;
+        }
         if (word_is(keyword, "FROM"))
-            rc = scan_from(&s);
-        else if (word_is(keyword, "ARG") && s.stage_count == 0)
-            rc = scan_arg(&s);
+            rc = scan_from(&s, keyword);
+        else if (out->stage_count == 0)
+            rc = word_is(keyword, "ARG") ? scan_arg(&s) : 0;
         else if (word_is(keyword, "COPY") || word_is(keyword, "RUN"))
             rc = scan_flags(&s);
     }
     str_map_clear(&s.variables);
+    if (rc == 0)
+        rc = list_images(out);
     if (rc < 0)
         return explain(rc, (const char *)keyword.ptr, f);
     if (is_empty) /* clients look for Docker's words */
@@ -165,19 +211,39 @@ int bases_find(const char *text, const struct str_map *args, const char *target,
 
 void bases_deinit(struct bases *b)
 {
+    for (size_t i = 0; i < b->use_count; i++)
+        free(b->uses[i].name);
+    b->use_count = 0;
     str_list_clear(&b->images);
+}
+
+static void put_stage(const struct bases *b, size_t stage, const struct str_list *ids,
+                      struct buf *out)
+{
+    const char *text = b->stages[stage].start;
+    const char *end = stage + 1 < b->stage_count ? b->stages[stage + 1].start : b->end;
+
+    for (size_t i = 0; i < b->use_count; i++) {
+        const char *word = (const char *)b->uses[i].word.ptr, *name = b->uses[i].name;
+
+        if (b->uses[i].stage != stage)
+            continue;
+        buf_putf(out, "%.*s%s", (int)(word - text), text,
+                 b->uses[i].is_stage ? name : ids->items[find_image(b, name)]);
+        text = word + b->uses[i].word.len;
+    }
+    buf_put(out, text, (size_t)(end - text));
 }
 
 int bases_replace(const struct bases *b, const char *text, const struct str_list *ids,
                   struct buf *out)
 {
-    for (size_t i = 0; i < b->use_count; i++) {
-        const char *word = (const char *)b->uses[i].word.ptr;
-        int rc = buf_printf(out, "%.*s%s", (int)(word - text), text, ids->items[b->uses[i].image]);
-
-        if (rc < 0)
-            return rc;
-        text = word + b->uses[i].word.len;
+    buf_put(out, text, (size_t)((b->stage_count > 0 ? b->stages[0].start : b->end) - text));
+    for (size_t i = 0; i < b->stage_count; i++) {
+        if (b->stages[i].is_needed)
+            put_stage(b, i, ids, out);
+        else
+            buf_putf(out, "FROM scratch\n"); /* the others keep their numbers */
     }
-    return buf_append_str(out, text);
+    return buf_error(out);
 }

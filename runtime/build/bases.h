@@ -6,15 +6,26 @@
 #include "base/fault.h"
 #include "base/fields/fields.h"
 
-#define BASES_MAX 256 /* uses of images; also stages, and arguments before the first stage */
+#define BASES_MAX \
+    1024 /* uses of images and stages; also stages, and arguments before the first one */
 
 struct bases {
-    struct str_list images; /* each once, with variables replaced */
+    struct str_list images; /* of the needed stages, each once, with variables replaced */
     struct {
         struct slice word; /* in the text */
-        size_t image;      /* index of `images` */
+        size_t stage;      /* that has it */
+        char *name;        /* expanded */
+        bool is_stage;     /* else an image */
     } uses[BASES_MAX];
     size_t use_count;
+    struct {
+        const char *start; /* its FROM */
+        struct slice name; /* may be empty */
+        bool is_needed;    /* by the target */
+        bool needs_all;    /* before it: it names one by a variable */
+    } stages[BASES_MAX];
+    size_t stage_count;
+    const char *end; /* of the target */
 };
 
 /* Reads the stages up to `target` (NULL: all). `args` are the build's. *out borrows `text`; call
@@ -23,7 +34,8 @@ NODISCARD int bases_find(const char *text, const struct str_map *args, const cha
                          struct bases *out, struct fault *f);
 void bases_deinit(struct bases *b);
 
-/* Appends the text with ids->items[i] in place of image i. */
+/* Appends the text with ids->items[i] in place of image i, and without variables in the names of stages.
+ * Stages that are not needed are left empty. */
 NODISCARD int bases_replace(const struct bases *b, const char *text, const struct str_list *ids,
                             struct buf *out);
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -10,8 +11,10 @@
 
 #include "base/err.h"
 #include "base/sys/process.h"
+#include "base/text/parse.h"
 #include "runtime/limits.h"
 
+#define MINOR_MIN      27 /* for --build-context */
 #define CANCEL_POLL_MS 100
 #define TAIL_BYTES     (16 * KIB) /* of its output: errors quote the whole instruction */
 #define CAUSE_BYTES    240        /* kept of each end of a long error */
@@ -45,19 +48,34 @@ void buildah_print(const struct buildah *b, struct slice text)
     }
 }
 
-int buildah_check_installed(struct fault *f)
+/* It prints "buildah version 1.28.2 (..)". Anything else is taken to be new enough. */
+static unsigned minor_of(const char *text)
 {
-    pid_t pid;
-    int status;
-    int rc =
-        process_spawn((const char *[]){ "buildah", "--version", NULL }, NULL, NULL, NULL, 0, &pid);
+    const char *version = strstr(text, "buildah version 1.");
 
+    return version == NULL ? UINT_MAX
+                           : (unsigned)leading_uint(version + strlen("buildah version 1."));
+}
+
+int buildah_check_installed(unsigned *out_minor, struct fault *f)
+{
+    struct buf said;
+    int status, rc;
+
+    buf_init(&said, 4 * KIB);
+    rc = process_run((const char *[]){ "buildah", "--version", NULL }, NULL, -1, COMMAND_TIMEOUT_MS,
+                     &said, &status);
+    *out_minor = minor_of(buf_append_byte(&said, 0) < 0 ? "" : (const char *)said.ptr);
+    buf_deinit(&said);
     if (rc == -ENOENT)
         return fault_set(
             f, ERR_UNSUPPORTED,
             "building images needs buildah on this host; install it with `apt install buildah`");
-    if (rc == 0)
-        rc = process_wait(pid, COMMAND_TIMEOUT_MS, &status);
+    if (rc == 0 && *out_minor < MINOR_MIN)
+        return fault_set(f, ERR_UNSUPPORTED,
+                         "building images needs buildah 1.%d or later, and this host has 1.%u; "
+                         "install a newer one, or build on another node",
+                         MINOR_MIN, *out_minor);
     return rc < 0 ? fault_system(f, rc, "buildah") : 0;
 }
 

@@ -19,7 +19,8 @@ struct buildah {
     const struct confinement *extras; /* what else it gets; or NULL */
 };
 
-NODISCARD int buildah_check_installed(struct fault *f); /* ERR_UNSUPPORTED */
+/* *out_minor is N of version 1.N.  ERR_UNSUPPORTED: it is missing or too old */
+NODISCARD int buildah_check_installed(unsigned *out_minor, struct fault *f);
 
 /* `args` is NULL-terminated. With `result`, its standard output goes to that file of `work`.
  *   ERR_INVALID (it failed; `f` has its own words), ERR_CLOSED (cancelled), errno */

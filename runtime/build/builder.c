@@ -1,7 +1,8 @@
 /* The working directory of a build:
  *
  *     steps/context/      as the client sent it
- *     steps/Dockerfile    with ids in place of the names of images
+ *     steps/Dockerfile    with ids in place of the names of images, and rewritten (rewrite.h)
+ *     steps/heredocs/     the files of COPY <<NAME
  *     steps/ignore        a copy of .dockerignore, which may be a link that leads out of the context
  *     steps/id, id        of the result
  *
@@ -21,9 +22,11 @@
 #include "runtime/build/build_args.h"
 #include "runtime/build/dockerfile.h"
 #include "runtime/build/exchange.h"
+#include "runtime/build/rewrite.h"
 #include "runtime/image/compose.h"
 
-#define ARGUMENTS_MAX 2400 /* more than the lists of build_options can hold */
+#define ARGUMENTS_MAX        2400 /* more than the lists of build_options can hold */
+#define START_INTERVAL_MINOR 37   /* the first buildah that has it */
 
 FIELDS_DEFINE(build_options, BUILD_OPTIONS_FIELDS);
 
@@ -56,6 +59,8 @@ static int read_dockerfile(struct builder *b, int root_fd, struct fault *f)
 
     buf_init(&b->dockerfile, DOCKERFILE_BYTES_MAX);
     rc = read_in_context(root_fd, name, &b->dockerfile);
+    if (rc == -ENOENT && strcmp(name, "Dockerfile") == 0)
+        rc = read_in_context(root_fd, "dockerfile", &b->dockerfile);
     if (rc == 0)
         rc = buf_append_byte(&b->dockerfile, 0);
     if (rc == -ENOENT)
@@ -68,6 +73,21 @@ static int read_dockerfile(struct builder *b, int root_fd, struct fault *f)
     return rc < 0 ? fault_system(f, rc, "%.200s", name) : 0;
 }
 
+/* Docker reads "! src" as "!src"; buildah does not. */
+static void trim_exceptions(struct buf *text)
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < text->len; i++) {
+        bool follows_mark =
+            len > 0 && text->ptr[len - 1] == '!' && (len == 1 || text->ptr[len - 2] == '\n');
+
+        if (!follows_mark || (text->ptr[i] != ' ' && text->ptr[i] != '\t'))
+            text->ptr[len++] = text->ptr[i];
+    }
+    text->len = len;
+}
+
 static int copy_ignore_file(struct builder *b, int root_fd, struct fault *f)
 {
     struct buf text;
@@ -75,6 +95,7 @@ static int copy_ignore_file(struct builder *b, int root_fd, struct fault *f)
 
     buf_init(&text, DOCKERFILE_BYTES_MAX);
     rc = read_in_context(root_fd, ".dockerignore", &text);
+    trim_exceptions(&text);
     rc = rc < 0 && rc != -ENOENT ? fault_system(f, rc, ".dockerignore")
                                  : buildah_write(&b->buildah, "steps/ignore", buf_slice(&text), f);
     buf_deinit(&text);
@@ -107,17 +128,15 @@ static int find_bases(struct builder *b, struct fault *f)
                                         { "TARGETOS", host->os },
                                         { "TARGETARCH", host->architecture } };
     const struct str_map *given = &b->options.args;
-    struct str_map args = { 0 };
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(platform); i++)
-        rc = str_map_set(&args, platform[i][0], platform[i][1]);
+        rc = str_map_set(&b->args, platform[i][0], platform[i][1]);
     for (size_t i = 0; rc == 0 && i < given->count; i++)
-        rc = str_map_set(&args, given->items[i].key, given->items[i].value);
-    rc = rc < 0
-             ? fault_system(f, rc, "arguments")
-             : bases_find((const char *)b->dockerfile.ptr, &args, b->options.target, &b->bases, f);
-    str_map_clear(&args);
+        rc = str_map_set(&b->args, given->items[i].key, given->items[i].value);
+    rc = rc < 0 ? fault_system(f, rc, "arguments")
+                : bases_find((const char *)b->dockerfile.ptr, &b->args, b->options.target,
+                             &b->bases, f);
     return rc < 0 ? fault_prefix(f, rc, "%.200s", dockerfile_name(b)) : 0;
 }
 
@@ -126,7 +145,7 @@ int builder_prepare(struct builder *b, int context_fd, struct fault *f)
     int rc = compose_check_names(&b->options.names, f);
 
     if (rc == 0)
-        rc = buildah_check_installed(f);
+        rc = buildah_check_installed(&b->buildah_minor, f);
     if (rc == 0)
         rc = unpack_context(b, context_fd, f);
     return rc < 0 ? rc : find_bases(b, f);
@@ -228,6 +247,7 @@ static int run_instructions(struct builder *b, struct fault *f)
     add(&a, "--cgroup-parent=%s", b->cgroup.text);
     add(&a, "--file=%s/Dockerfile", work);
     add(&a, "--ignorefile=%s/ignore", work);
+    add(&a, "--build-context=" REWRITE_CONTEXT "=%s/heredocs", work);
     add_options(&a, &b->options);
     add(&a, "%s/context", work);
     rc = a.failed ? fault_system(f, -ENOMEM, "build")
@@ -235,39 +255,111 @@ static int run_instructions(struct builder *b, struct fault *f)
     for (size_t i = 0; i < a.count; i++)
         free(a.items[i]);
     fields_deinit(&confinement_type, &a.extras);
+    if (rc == ERR_INVALID && strstr(f->text, " only supports the ") != NULL)
+        fault_prefix(f, rc, "buildah 1.%u lacks an option; remove it, or install a newer buildah",
+                     b->buildah_minor);
     return rc < 0 ? rc : keep_id(b, work, f);
 }
 
 /* --- Running */
 
-static int provide_base(struct builder *b, const char *name, struct str_list *ids, struct fault *f)
+/* The images of the Dockerfile, in the order of b->bases.images. */
+struct provided {
+    struct str_list ids;
+    struct image_config *configs;
+    struct stage_base *bases;
+};
+
+static int provide_base(struct builder *b, size_t i, struct provided *p, struct fault *f)
 {
+    const char *name = b->bases.images.items[i];
     char line[512];
+    struct image image;
     struct digest id;
     int rc = exchange_export(&b->buildah, b->store, name, &id, f);
 
-    if (rc < 0)
+    if (rc == 0)
+        rc = image_resolve(b->store, name, &image, f);
+    if (rc != 0)
         return rc;
+    p->configs[i] = image.config; /* takes it */
     (void)snprintf(line, sizeof(line), "Using %.400s as %s\n", name, digest_hex(&id));
     buildah_print(&b->buildah, slice_of_str(line));
-    return str_list_append(ids, digest_hex(&id)) < 0 ? fault_system(f, -ENOMEM, "build") : 0;
+    if (str_list_append(&p->ids, digest_hex(&id)) < 0)
+        return fault_system(f, -ENOMEM, "build");
+    p->bases[i] = (struct stage_base){ .id = p->ids.items[i], .config = &p->configs[i].config };
+    return 0;
+}
+
+static int write_heredocs(const struct builder *b, const struct str_map *files, struct fault *f)
+{
+    struct path top = path_of("%s/steps/heredocs", b->buildah.work.text);
+    int rc = dir_make(top.text, 0755);
+
+    for (size_t i = 0; rc == 0 && i < files->count; i++) {
+        const char *name = files->items[i].key;
+        struct path path = path_of("%s/%s", top.text, name);
+
+        rc = dir_make(path_of("%s/%.*s", top.text, (int)strcspn(name, "/"), name).text, 0755);
+        if (rc == 0)
+            rc = file_write(path.text, slice_of_str(files->items[i].value), 0644);
+        if (rc == 0 && chmod(path.text, 0644) < 0) /* whatever the umask is */
+            rc = err_errno();
+    }
+    return rc < 0 ? fault_system(f, rc, "%s", top.text) : 0;
+}
+
+static int write_dockerfile(struct builder *b, const struct provided *p, struct fault *f)
+{
+    struct rewrite r = {
+        .stages = { .args = &b->args, .bases = p->bases, .base_count = p->ids.count },
+        .has_start_interval = b->buildah_minor >= START_INTERVAL_MINOR,
+        .has_host_network = b->netns.text[0] == '\0' && !b->options.no_network,
+    };
+    struct buf text;
+    int rc;
+
+    buf_init(&text, 2 * DOCKERFILE_BYTES_MAX);
+    rc = bases_replace(&b->bases, (const char *)b->dockerfile.ptr, &p->ids, &text);
+    if (rc == 0)
+        rc = buf_append_byte(&text, 0);
+    rc = rc < 0 ? fault_system(f, rc, "names of images")
+                : rewrite_dockerfile(&r, (const char *)text.ptr, f);
+    rc = rc < 0 ? fault_prefix(f, rc, "%.200s", dockerfile_name(b))
+                : buildah_write(&b->buildah, "steps/Dockerfile", buf_slice(&r.text), f);
+    if (rc == 0)
+        rc = write_heredocs(b, &r.files, f);
+    if (r.dropped_start_interval)
+        buildah_print(
+            &b->buildah,
+            slice_of_str("Warning: HEALTHCHECK --start-interval needs buildah 1.37, so the "
+                         "image gets the default of 5s; use --health-start-interval\n"));
+    rewrite_deinit(&r);
+    buf_deinit(&text);
+    return rc;
 }
 
 static int provide_bases(struct builder *b, struct fault *f)
 {
-    struct str_list ids = { 0 };
-    struct buf text;
+    size_t count = b->bases.images.count;
+    struct provided p = { .configs = calloc(count + 1, sizeof(*p.configs)),
+                          .bases = calloc(count + 1, sizeof(*p.bases)) };
     int rc = 0;
 
-    buf_init(&text, 2 * DOCKERFILE_BYTES_MAX);
-    for (size_t i = 0; rc == 0 && i < b->bases.images.count; i++)
-        rc = provide_base(b, b->bases.images.items[i], &ids, f);
-    if (rc == 0 && bases_replace(&b->bases, (const char *)b->dockerfile.ptr, &ids, &text) < 0)
-        rc = fault_system(f, -ENOMEM, "build");
+    if (p.configs == NULL || p.bases == NULL) {
+        free(p.configs);
+        free(p.bases);
+        return fault_system(f, -ENOMEM, "build");
+    }
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = provide_base(b, i, &p, f);
     if (rc == 0)
-        rc = buildah_write(&b->buildah, "steps/Dockerfile", buf_slice(&text), f);
-    buf_deinit(&text);
-    str_list_clear(&ids);
+        rc = write_dockerfile(b, &p, f);
+    for (size_t i = 0; i < count; i++)
+        fields_deinit(&image_config_type, &p.configs[i]);
+    free(p.configs);
+    free(p.bases);
+    str_list_clear(&p.ids);
     return rc;
 }
 
@@ -305,5 +397,6 @@ void builder_deinit(struct builder *b)
 {
     fields_deinit(&build_options_type, &b->options);
     buf_deinit(&b->dockerfile);
+    str_map_clear(&b->args);
     bases_deinit(&b->bases);
 }

@@ -21,7 +21,9 @@ struct builder {
 
     /* zeroed by the caller, set by builder_prepare() */
     struct buf dockerfile; /* ends with NUL */
+    struct str_map args;   /* those of the options, and about platforms */
     struct bases bases;
+    unsigned buildah_minor;
 };
 
 /* Unpacks the context and finds the images that the Dockerfile uses. */

@@ -17,6 +17,7 @@
 #include "base/sys/process.h"
 #include "base/units.h"
 #include "runtime/build/confine_root.h"
+#include "runtime/build/rewrite.h"
 
 #define COMMAND        "confine-build"
 #define EXECUTABLE_FD  3
@@ -150,24 +151,44 @@ static bool is_bind(const json_t *mount)
     return found;
 }
 
+/* For RUN --network=none. The runtime sets up the loopback interface. */
+static int add_network_namespace(const char *path, json_t *config, struct fault *f)
+{
+    json_t *namespaces = json_object_get(json_object_get(config, "linux"), "namespaces");
+
+    for (size_t i = 0; i < json_array_size(namespaces); i++) {
+        const json_t *type = json_object_get(json_array_get(namespaces, i), "type");
+
+        if (strcmp(str_or_empty(json_string_value(type)), "network") == 0)
+            return 0; /* the whole build has none */
+    }
+    if (json_array_append_new(namespaces, json_pack("{s:s}", "type", "network")) < 0 ||
+        json_dump_file(config, path, JSON_COMPACT) < 0)
+        return fault_set(f, -EIO, "cannot take the network from this step");
+    return 0;
+}
+
 static int check_mounts(const char *bundle, struct fault *f)
 {
-    json_auto_t *config = json_load_file(path_of("%s/config.json", bundle).text, 0, NULL);
+    struct path path = path_of("%s/config.json", bundle);
+    json_auto_t *config = json_load_file(path.text, 0, NULL);
     const json_t *mounts = json_object_get(config, "mounts");
+    bool has_network = true;
 
     if (config == NULL)
         return fault_set(f, ERR_MALFORMED, "cannot read the configuration of this step");
     for (size_t i = 0; i < json_array_size(mounts); i++) {
         const json_t *mount = json_array_get(mounts, i);
         const char *source = str_or_empty(json_string_value(json_object_get(mount, "source")));
+        const char *target = str_or_empty(json_string_value(json_object_get(mount, "destination")));
 
         if (is_bind(mount) && !confine_may_mount(source))
             return fault_set(
                 f, ERR_FORBIDDEN,
-                "mount at %.200s: its source must be in the context, a stage or a cache",
-                str_or_empty(json_string_value(json_object_get(mount, "destination"))));
+                "mount at %.200s: its source must be in the context, a stage or a cache", target);
+        has_network &= strcmp(target, REWRITE_NO_NETWORK) != 0;
     }
-    return 0;
+    return has_network ? 0 : add_network_namespace(path.text, config, f);
 }
 
 static void run_runtime(int argc, char **argv, struct fault *f)

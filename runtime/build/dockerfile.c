@@ -5,8 +5,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-#define BLANKS      " \t\r"
-#define NESTING_MAX 8 /* of ${A:-${B:-..}} */
+#define BLANKS            " \t\r"
+#define NESTING_MAX       8  /* of ${A:-${B:-..}} */
+#define OPEN_HEREDOCS_MAX 64 /* each costs a search to the end of the file */
 
 /* --- Lines and words */
 
@@ -83,13 +84,82 @@ struct slice dockerfile_rest(struct dockerfile *d)
     return rest;
 }
 
+/* `word` is the one before d->at. */
+static bool read_marker(struct dockerfile d, struct slice word, struct heredoc *out)
+{
+    struct slice name = word;
+
+    while (name.len > 0 && isdigit(name.ptr[0])) /* a file descriptor */
+        name = slice_of(name.ptr + 1, name.len - 1);
+    if (!word_strip(&name, "<<"))
+        return false;
+    *out = (struct heredoc){ .strips_tabs = word_strip(&name, "-") };
+    if (name.len == 0 && !dockerfile_next_word(&d, &name))
+        return false;
+    out->marker = slice_of(word.ptr, (size_t)(name.ptr - word.ptr) + name.len);
+    if (name.len > 2 && strchr("'\"", name.ptr[0]) != NULL && name.ptr[name.len - 1] == name.ptr[0])
+        out->name = slice_of(name.ptr + 1, name.len - 2);
+    else
+        out->name = name;
+    out->is_quoted = out->name.len < name.len || word_strip(&out->name, "\\");
+    return out->name.len > 0 && memchr(name.ptr, '<', name.len) == NULL;
+}
+
+/* False: no line ends it, so it is something else, such as $((1 << 2)). */
+static bool find_body(const char *first, struct heredoc *h)
+{
+    for (const char *line = first; *line != '\0'; line = next_line(line)) {
+        const char *text = line + (h->strips_tabs ? strspn(line, "\t") : 0);
+        size_t len = strcspn(text, "\n");
+
+        len -= len > 0 && text[len - 1] == '\r';
+        if (slice_equal(slice_of(text, len), h->name)) {
+            h->body = slice_of(first, (size_t)(line - first));
+            h->lines = slice_of(first, (size_t)(next_line(line) - first));
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t dockerfile_end_instruction(struct dockerfile *d, struct heredoc out[HEREDOCS_MAX])
+{
+    struct dockerfile words = *d;
+    struct slice word;
+    size_t count = 0;
+
+    if (d->words == NULL)
+        return 0;
+    words.at = d->words;
+    (void)dockerfile_rest(d);
+    d->at = next_line(d->at);
+    d->words = NULL;
+    while (d->may_have_heredocs && count < HEREDOCS_MAX && d->open_heredocs < OPEN_HEREDOCS_MAX &&
+           dockerfile_next_word(&words, &word)) {
+        if (!read_marker(words, word, &out[count]))
+            continue;
+        if (find_body(d->at, &out[count])) {
+            words.at = (const char *)out[count].marker.ptr + out[count].marker.len;
+            d->at += out[count++].lines.len;
+        } else {
+            d->open_heredocs++;
+        }
+    }
+    return count;
+}
+
 bool dockerfile_next_instruction(struct dockerfile *d, struct slice *keyword)
 {
-    if (d->in_instruction)
-        (void)dockerfile_rest(d);
+    struct heredoc skipped[HEREDOCS_MAX];
+    bool has_next;
+
+    (void)dockerfile_end_instruction(d, skipped);
     d->at = skip_comments(d->at);
-    d->in_instruction = true;
-    return dockerfile_next_word(d, keyword);
+    has_next = dockerfile_next_word(d, keyword);
+    d->words = d->at;
+    d->may_have_heredocs = word_is(*keyword, "RUN") || word_is(*keyword, "COPY") ||
+                           word_is(*keyword, "ADD") || word_is(*keyword, "ONBUILD");
+    return has_next;
 }
 
 bool word_is(struct slice word, const char *text)
@@ -129,6 +199,7 @@ struct expansion {
     struct slice rest;
     const struct str_map *variables;
     char escape;
+    bool keeps_quotes;
     unsigned depth;
     struct buf out;
 };
@@ -197,7 +268,7 @@ static int expand_until(struct expansion *e, char end)
             return 0;
         if (!is_literal && c == '$')
             rc = expand_variable(e);
-        else if (!is_literal && end != '"' && (c == '"' || c == '\''))
+        else if (!is_literal && !e->keeps_quotes && end != '"' && (c == '"' || c == '\''))
             rc = expand_until(e, c);
         else if (!is_literal && c == e->escape && is_escaped(e, end))
             rc = buf_append_byte(&e->out, (uint8_t)take(e));
@@ -223,5 +294,16 @@ int dockerfile_expand(const struct dockerfile *d, struct slice word,
     if (rc == 0)
         *out = (char *)buf_take(&e.out, &len);
     buf_deinit(&e.out);
+    return rc;
+}
+
+int dockerfile_expand_text(struct slice text, const struct str_map *variables, struct buf *out)
+{
+    struct expansion e = {
+        .rest = text, .variables = variables, .escape = '\\', .keeps_quotes = true, .out = *out
+    };
+    int rc = expand_until(&e, 0);
+
+    *out = e.out;
     return rc;
 }

@@ -16,7 +16,20 @@
 struct dockerfile {
     const char *at;
     char escape;
-    bool in_instruction;
+    const char *words; /* after the present keyword; NULL between instructions */
+    bool may_have_heredocs;
+    unsigned open_heredocs; /* seen so far: "<<WORD" without its last line */
+};
+
+#define HEREDOCS_MAX 16 /* of one instruction */
+
+/* "<<NAME", "<<-NAME" or "<<'NAME'" in RUN, COPY or ADD, if a line NAME follows. */
+struct heredoc {
+    struct slice marker; /* in the instruction */
+    struct slice name;
+    struct slice body;  /* whole lines */
+    struct slice lines; /* the body and the line that ends it */
+    bool strips_tabs, is_quoted;
 };
 
 struct dockerfile dockerfile_begin(const char *text); /* borrows it */
@@ -24,6 +37,8 @@ struct dockerfile dockerfile_begin(const char *text); /* borrows it */
 bool dockerfile_next_instruction(struct dockerfile *d, struct slice *keyword);
 bool dockerfile_next_word(struct dockerfile *d, struct slice *word);
 struct slice dockerfile_rest(struct dockerfile *d); /* all remaining words of the instruction */
+/* Moves to the line after the instruction and its here-documents, wherever in it `d` is. Returns their number. */
+size_t dockerfile_end_instruction(struct dockerfile *d, struct heredoc out[HEREDOCS_MAX]);
 
 bool word_is(struct slice word, const char *text); /* ignores case */
 bool word_strip(struct slice *word, const char *prefix);
@@ -34,5 +49,8 @@ struct slice word_cut(struct slice *word, char separator);
  *   ERR_INVALID (an open quote or brace, another modifier), ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int dockerfile_expand(const struct dockerfile *d, struct slice word,
                                 const struct str_map *variables, char **out);
+/* The same for the body of a here-document, in which quotes are text. Appends. */
+NODISCARD int dockerfile_expand_text(struct slice text, const struct str_map *variables,
+                                     struct buf *out);
 
 #endif /* RUNTIME_BUILD_DOCKERFILE_H */

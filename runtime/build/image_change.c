@@ -111,15 +111,17 @@ static int add_trigger(struct change *c)
 
 static int put_variable(json_t *env, const char *name, const char *value)
 {
-    size_t len = strlen(name);
+    size_t len = strlen(name), place = json_array_size(env);
 
     for (size_t i = json_array_size(env); i-- > 0;) {
         const char *entry = json_string_value(json_array_get(env, i));
 
-        if (entry != NULL && strncmp(entry, name, len) == 0 && entry[len] == '=')
+        if (entry != NULL && strncmp(entry, name, len) == 0 && entry[len] == '=') {
             (void)json_array_remove(env, i); /* it exists */
+            place = i;
+        }
     }
-    return json_array_append_new(env, json_sprintf("%s=%s", name, value)) == 0 ? 0 : -ENOMEM;
+    return json_array_insert_new(env, place, json_sprintf("%s=%s", name, value)) == 0 ? 0 : -ENOMEM;
 }
 
 static int put_pair(struct change *c, struct slice name_word, struct slice value_word)

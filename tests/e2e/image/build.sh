@@ -70,6 +70,29 @@ expect_match '^page$'
 expect_match '^10.99.0.77\s+mirror'
 expect_match '^67108864$'
 
+say "-- BuildKit's syntax; a Dockerfile from outside the context"
+expect_exit 0 d build -t syntax:1 -f - "$APP" <<'END'
+FROM localhost:1/absent AS unused
+FROM base:1
+ARG WORD=expanded
+WORKDIR /app
+COPY --link --chmod=600 page <<note ./
+$WORD 'text'
+note
+RUN --network=none --mount=type=bind,source=page,target=bound <<EOF
+# a comment
+cat bound >copy
+grep -c : /proc/net/dev >'interfaces'
+EOF
+RUN <<EOF
+#!/bin/sh -e
+cat <<'INNER' >>note
+a\nb
+INNER
+EOF
+END
+expect_prints $'page\npage\n1\nexpanded \'text\'\na\\nb\n600' run syntax:1 sh -c 'cat page copy interfaces note; stat -c %a note'
+
 say "-- errors"
 expect_error 'last words é' d build -t never - <<'END'
 FROM base:1
@@ -78,6 +101,7 @@ END
 grep -q 'RUN printf.*exit status 3' <<<"$ERR" || unexpected "did not name the step"
 expect_error 'Unknown instruction: "RUNN"$' build_text 'FROM base:1\nRUNN true' -t never
 expect_error 'base image localhost:1/absent: .*localhost:1' build_text 'FROM localhost:1/absent' -t never
+expect_error 'buildah 1.[0-9]+ lacks an option' build_text 'FROM base:1\nCOPY --future a b' -t never
 expect_error 'squash.*not supported' curl -s --fail-with-body --unix-socket "$WORK/1/run/shoal.sock" -d x 'http://shoal/build?squash=1'
 expect_error 'build context: ' curl -s --fail-with-body --unix-socket "$WORK/1/run/shoal.sock" -d 'not a tar' http://shoal/build
 expect_error 'must be \[registry/\]name' shoal 1 image build -t Wrong "$APP"

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "runtime/build/bases.h"
 #include "runtime/build/image_change.h"
+#include "runtime/build/rewrite.h"
 #include "tests/support/unit.h"
 
 /* `expected` has each image as <NAME>. */
@@ -38,13 +39,22 @@ static void expect_bases(const char *text, const char *expected)
 
 TEST(test_images_are_told_from_stages)
 {
-    expect_bases("FROM a AS a\nFROM a\nFROM scratch", "FROM <a> AS a\nFROM a\nFROM scratch");
-    expect_bases("from a as B\nCOPY --from=b x y\nCOPY --from=0 x y",
-                 "from <a> as B\nCOPY --from=b x y\nCOPY --from=0 x y");
-    expect_bases("COPY --chown=1 --from=c:1 x y", "COPY --chown=1 --from=<c:1> x y");
-    expect_bases("RUN --mount=from=c,target=/c x --from=d",
-                 "RUN --mount=from=<c>,target=/c x --from=d");
-    expect_bases("FROM a AS target\nFROM b", "FROM <a> AS target\nFROM b");
+    expect_bases("FROM a AS a\nFROM a", "FROM <a> AS a\nFROM a");
+    expect_bases("from a as B\nFROM scratch\nCOPY --from=b x y\nCOPY --from=0 x y",
+                 "from <a> as B\nFROM scratch\nCOPY --from=b x y\nCOPY --from=0 x y");
+    expect_bases("FROM a\nCOPY --chown=1 --from=c:1 x y",
+                 "FROM <a>\nCOPY --chown=1 --from=<c:1> x y");
+    expect_bases("FROM a\nRUN --mount=from=c,target=/c x --from=d",
+                 "FROM <a>\nRUN --mount=from=<c>,target=/c x --from=d");
+}
+
+TEST(test_only_the_stages_that_the_target_needs_stay)
+{
+    expect_bases("FROM a AS target\nFROM b", "FROM <a> AS target\n");
+    expect_bases("FROM a\nCOPY --from=c x y\nFROM b", "FROM scratch\nFROM <b>");
+    expect_bases("FROM a AS x-amd64\nFROM b AS x-arm64\nFROM x-$TARGETARCH",
+                 "FROM scratch\nFROM <b> AS x-arm64\nFROM x-arm64");
+    expect_bases("FROM a\nFROM b\nCOPY --from=$V x y", "FROM <a>\nFROM <b>\nCOPY --from=$V x y");
 }
 
 TEST(test_lines_continue_over_comments)
@@ -53,7 +63,7 @@ TEST(test_lines_continue_over_comments)
                  "FROM --platform=x \\ \r\n# b\r\n\r\n <a>\r\n");
     expect_bases("RUN echo it's \\\n FROM a\nFROM b", "RUN echo it's \\\n FROM a\nFROM <b>");
     expect_bases("# escape=`\nRUN c:\\\nFROM `\na", "# escape=`\nRUN c:\\\nFROM `\n<a>");
-    expect_bases("RUN <<E\nfrom a import b\nE", "RUN <<E\nfrom a import b\nE");
+    expect_bases("FROM a\nRUN <<E\nFROM b\nE", "FROM <a>\nRUN <<E\nFROM b\nE");
 }
 
 TEST(test_only_declared_arguments_are_replaced)
@@ -61,7 +71,7 @@ TEST(test_only_declared_arguments_are_replaced)
     expect_bases("ARG GIVEN=1 B=\"b:$GIVEN\"\nFROM $B", "ARG GIVEN=1 B=\"b:$GIVEN\"\nFROM <b:2>");
     expect_bases("FROM a:${GIVEN:-1}", "FROM <a:1>");
     expect_bases("FROM a${TARGETARCH:+-$TARGETARCH}${B:+x}", "FROM <a-arm64>");
-    expect_bases("FROM a\nARG B=1\nFROM b$B", "FROM <a>\nARG B=1\nFROM <b>");
+    expect_bases("FROM a\nARG B=1\nFROM b$B", "FROM scratch\nFROM <b>");
 }
 
 TEST(test_a_mistake_is_reported_with_its_line)
@@ -93,6 +103,77 @@ TEST(test_a_file_without_instructions_is_refused)
     }
 }
 
+#define EVAL(script) "eval \"$(printf %b '" script "')\"\n"
+
+/* The image "base" has a working directory and a variable. The caller calls rewrite_deinit(). */
+static int rewrite(const char *text, struct rewrite *r, struct fault *f)
+{
+    static char directory[] = "/srv", variable[] = "OF_BASE=b", *env[] = { variable };
+    static const struct image_run config = { .working_dir = directory,
+                                             .env = { .items = env, .count = 1 } };
+    static const struct stage_base base = { .id = "base", .config = &config };
+    static const struct str_map args = { 0 };
+
+    *r = (struct rewrite){ .stages = { .args = &args, .bases = &base, .base_count = 1 } };
+    return rewrite_dockerfile(r, text, f);
+}
+
+TEST(test_newer_syntax_is_said_in_old_words)
+{
+    static const char *const cases[][2] = {
+        { "RUN <<E\n# a\necho 'b'\nE\nUSER c",
+          "RUN " EVAL("# a\\necho \\0047b\\0047\\n") "USER c" },
+        { "\xef\xbb\xbfRUN <<-E\r\n\ta\r\n\tE\r\n", "\xef\xbb\xbfRUN " EVAL("a\\n") },
+        { "RUN a \\\n b << E\nc\nE", "RUN " EVAL("a  b \\0074\\0074 E\\nc\\nE") },
+        { "RUN <<E\n#!/bin/x -y\nE\n",
+          "RUN " EVAL("/bin/x -y /dev/fd/3 3\\0074\\0074\\0047E\\0047\\n#!/bin/x -y\\nE\\n") },
+        { "RUN echo $((1 << 2)) <<<a\nUSER a", "RUN echo $((1 << 2)) <<<a\nUSER a" },
+        { "COPY --link=true --chown=1 a --link", "COPY  --chown=1 a --link" },
+        { "FROM base AS a\nWORKDIR $OF_BASE\nFROM A\nRUN --mount=target=c --mount=dst=/d x",
+          "FROM base AS a\nWORKDIR $OF_BASE\nFROM A\nRUN --mount=target=/srv/b/c --mount=dst=/d "
+          "x" },
+        { "RUN --network=none a", "RUN --mount=type=tmpfs,target=" REWRITE_NO_NETWORK " a" },
+        { "RUN --network=host a", "RUN --network=host a" },
+        { "HEALTHCHECK --start-interval=1s CMD a", "HEALTHCHECK  CMD a" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct rewrite r;
+        struct fault f;
+
+        assert_int_equal(rewrite(cases[i][0], &r, &f), 0);
+        assert_int_equal(buf_append_byte(&r.text, 0), 0);
+        assert_string_equal(r.text.ptr, cases[i][1]);
+        rewrite_deinit(&r);
+    }
+}
+
+TEST(test_a_copied_here_document_has_the_variables_of_its_stage)
+{
+    static const char *const cases[][2] = {
+        { "ARG G=g H=h\nFROM base\nARG G\nENV A=1\nENV A=2 B=$A\nARG A=3\n"
+          "COPY <<E /a\n'$G' \"$H\" $A$B $OF_BASE \\$A\nE",
+          "'g' \"\" 21 b $A\n" },
+        { "FROM base\r\nCOPY <<-'E' /a\r\n\t$A\r\n\tE\r\n", "$A\r\n" },
+        { "COPY <<E /a\nE", "" },
+        { "COPY <<../E /a\n../E", NULL },
+        { "COPY a <<E\nE", NULL },
+        { "ONBUILD COPY <<E /a\nE", NULL },
+        { "COPY <<E /a\n${A\nE", NULL },
+        { "ENV A=${B#x}\nCOPY <<E /a\n$A\nE", NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct rewrite r;
+        struct fault f;
+
+        assert_int_equal(rewrite(cases[i][0], &r, &f), cases[i][1] == NULL ? ERR_INVALID : 0);
+        if (cases[i][1] != NULL)
+            assert_string_equal(r.files.items[0].value, cases[i][1]);
+        rewrite_deinit(&r);
+    }
+}
+
 TEST(test_changes_mean_what_they_do_in_a_dockerfile)
 {
     static const struct {
@@ -101,6 +182,7 @@ TEST(test_changes_mean_what_they_do_in_a_dockerfile)
         { "CMD a  $b", "{'Cmd':['/bin/sh','-c','a  $b']}" },
         { "entrypoint [\"a\", \"b c\"]", "{'Entrypoint':['a','b c']}" },
         { "ENV A 1 2\nENV A=\"$A 3\" B='$A' C=a\\ b", "{'Env':['A=1 2 3','B=$A','C=a b']}" },
+        { "ENV A=1 B=2\nENV A=3", "{'Env':['A=3','B=2']}" },
         { "LABEL \"a.b\"=c d=", "{'Labels':{'a.b':'c','d':''}}" },
         { "EXPOSE 80 7-8/udp", "{'ExposedPorts':{'80/tcp':{},'7/udp':{},'8/udp':{}}}" },
         { "VOLUME /a\nVOLUME [\"/b\"]", "{'Volumes':{'/a':{},'/b':{}}}" },
@@ -138,6 +220,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_images_are_told_from_stages),
+        cmocka_unit_test(test_only_the_stages_that_the_target_needs_stay),
+        cmocka_unit_test(test_newer_syntax_is_said_in_old_words),
+        cmocka_unit_test(test_a_copied_here_document_has_the_variables_of_its_stage),
         cmocka_unit_test(test_lines_continue_over_comments),
         cmocka_unit_test(test_only_declared_arguments_are_replaced),
         cmocka_unit_test(test_a_mistake_is_reported_with_its_line),

@@ -1,0 +1,362 @@
+/* The text is copied as it is, up to each place that changes. */
+#include "runtime/build/rewrite.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/hash.h"
+
+#define TEXT_BYTES_MAX (8 * DOCKERFILE_BYTES_MAX) /* of the result; also of all files */
+#define FILES_MAX      1024
+#define PIECE_BYTES    4096 /* of a script, on one line: buildah reads at most 64 KiB */
+#define NAME_LETTERS   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.+@"
+#define UNSURE         "an earlier ARG, ENV or WORKDIR has a form of ${..} other than :- and :+"
+
+struct pass {
+    struct rewrite *r;
+    struct dockerfile file;
+    const char *copied; /* the text before it is done */
+    size_t file_bytes;
+    struct fault *f;
+
+    /* of the present instruction */
+    struct slice keyword;
+    bool is_trigger; /* after ONBUILD: it runs in a stage that is not known */
+    struct heredoc heredocs[HEREDOCS_MAX];
+    size_t heredoc_count;
+    const char *end; /* after them */
+};
+
+static const char *end_of(struct slice s)
+{
+    return (const char *)s.ptr + s.len;
+}
+
+/* Copies what is before `part`, and skips it. */
+static void cut(struct pass *p, struct slice part)
+{
+    buf_put(&p->r->text, p->copied, (size_t)((const char *)part.ptr - p->copied));
+    p->copied = end_of(part);
+}
+
+static int refuse(struct pass *p, const char *why)
+{
+    const char *line = (const char *)p->keyword.ptr;
+
+    return fault_set(p->f, ERR_INVALID, "%.*s: %s", (int)MIN(strcspn(line, "\r\n"), 200u), line,
+                     why);
+}
+
+/* --- Options */
+
+static bool is_option(struct slice word, const char *prefix)
+{
+    return word_strip(&word, prefix);
+}
+
+static int rewrite_target(struct pass *p, struct slice value)
+{
+    const struct stage *stage = stages_present(&p->r->stages);
+    char *path = NULL;
+    int rc = dockerfile_expand(&p->file, value, &stage->variables, &path);
+    bool is_relative = rc == 0 && path[0] != '/' && path[0] != '\0';
+
+    free(path);
+    if (!is_relative || p->is_trigger)
+        return rc == -ENOMEM ? rc : 0;
+    if (stage->is_unsure || strpbrk(str_or_empty(stage->directory), " \t\r\n,$'\"\\`") != NULL)
+        return refuse(p, "the working directory cannot be put before the target; make it absolute");
+    cut(p, slice_of(value.ptr, 0));
+    buf_putf(&p->r->text, "%s/", str_or_empty(stage->directory));
+    return 0;
+}
+
+static int rewrite_mount(struct pass *p, struct slice options)
+{
+    int rc = 0;
+
+    while (rc == 0 && options.len > 0) {
+        struct slice value = word_cut(&options, ','), name = word_cut(&value, '=');
+
+        if (word_is(name, "target") || word_is(name, "dst") || word_is(name, "destination"))
+            rc = rewrite_target(p, value);
+    }
+    return rc;
+}
+
+static int rewrite_option(struct pass *p, struct slice option)
+{
+    struct slice value = option, name = word_cut(&value, '=');
+    bool is_network = word_is(name, "--network") && !p->is_trigger;
+
+    if (word_is(name, "--mount"))
+        return rewrite_mount(p, value);
+    if (is_network && word_is(value, "none")) {
+        cut(p, option);
+        buf_putf(&p->r->text, "--mount=type=tmpfs,target=" REWRITE_NO_NETWORK);
+    } else if (word_is(name, "--start-interval") && !p->r->has_start_interval) {
+        cut(p, option);
+        p->r->dropped_start_interval = true;
+    } else if (word_is(name, "--link") || (is_network && word_is(value, "default")) ||
+               (is_network && word_is(value, "host") && p->r->has_host_network)) {
+        cut(p, option);
+    }
+    return 0;
+}
+
+/* Leaves p->file before the first word that is none. */
+static int rewrite_options(struct pass *p)
+{
+    struct dockerfile ahead = p->file;
+    struct slice word;
+    int rc = 0;
+
+    while (rc == 0 && dockerfile_next_word(&ahead, &word) && is_option(word, "--")) {
+        p->file = ahead;
+        rc = rewrite_option(p, word);
+    }
+    return rc;
+}
+
+/* --- Here-documents */
+
+static void put_body(struct buf *out, struct slice lines, bool strips_tabs, bool strips_returns)
+{
+    bool at_start = true;
+
+    for (size_t i = 0; i < lines.len; i++) {
+        uint8_t c = lines.ptr[i];
+
+        if ((c == '\t' && at_start && strips_tabs) ||
+            (c == '\r' && strips_returns && (i + 1 == lines.len || lines.ptr[i + 1] == '\n')))
+            continue;
+        buf_put_byte(out, c);
+        at_start = c == '\n';
+    }
+}
+
+/* The remaining words, with the blanks between them but without continuations. */
+static void put_command(struct pass *p, struct buf *out)
+{
+    const char *gap = NULL;
+    struct slice word;
+
+    while (dockerfile_next_word(&p->file, &word)) {
+        const char *start = (const char *)word.ptr, *blank = start;
+
+        while (gap != NULL && blank > gap && (blank[-1] == ' ' || blank[-1] == '\t'))
+            blank--;
+        if (gap != NULL && blank > gap)
+            buf_put(out, gap, strspn(gap, " \t"));
+        buf_put(out, blank, (size_t)(start - blank) + word.len);
+        gap = end_of(word);
+    }
+}
+
+static void put_script(struct pass *p, struct slice command, struct buf *out)
+{
+    const struct heredoc *first = &p->heredocs[0];
+    struct slice body = first->body;
+
+    if (!slice_equal(command, first->marker)) {
+        put_command(p, out);
+        buf_put_byte(out, '\n');
+        for (size_t i = 0; i < p->heredoc_count; i++)
+            put_body(out, p->heredocs[i].lines, /*strips_tabs=*/false, /*strips_returns=*/true);
+        return;
+    }
+    while (first->strips_tabs && word_strip(&body, "\t"))
+        continue;
+    if (!word_strip(&body, "#!")) {
+        put_body(out, body, first->strips_tabs, /*strips_returns=*/true);
+        return;
+    }
+    put_body(out, word_cut(&body, '\n'), /*strips_tabs=*/false, /*strips_returns=*/true);
+    buf_putf(out, " /dev/fd/3 3<<'%.*s'\n", (int)first->name.len, (const char *)first->name.ptr);
+    put_body(out, first->lines, first->strips_tabs, /*strips_returns=*/true);
+}
+
+static void put_evaluation(struct pass *p, struct slice script)
+{
+    struct buf *out = &p->r->text;
+
+    buf_putf(out, "eval \"$(printf %%b '");
+    for (size_t i = 0; i < script.len; i++) {
+        uint8_t c = script.ptr[i];
+
+        if (i > 0 && i % PIECE_BYTES == 0)
+            buf_putf(out, "' %c\n'", p->file.escape);
+        if (c == '\n')
+            buf_putf(out, "\\n");
+        else if (c == '\'' || c == '\\' || c == '<' || c < ' ') /* a new buildah would see "<<" */
+            buf_putf(out, "\\0%03o", c);
+        else
+            buf_put_byte(out, c);
+    }
+    buf_putf(out, "')\"\n");
+}
+
+static int rewrite_run(struct pass *p)
+{
+    struct dockerfile ahead = p->file;
+    struct slice command = dockerfile_rest(&ahead);
+    struct buf script;
+    int rc;
+
+    buf_init(&script, 2 * DOCKERFILE_BYTES_MAX);
+    put_script(p, command, &script);
+    cut(p, slice_of(command.ptr, (size_t)(p->end - (const char *)command.ptr)));
+    put_evaluation(p, buf_slice(&script));
+    rc = buf_error(&script);
+    buf_deinit(&script);
+    return rc;
+}
+
+/* Appends NUL too. */
+static int read_file(struct pass *p, const struct heredoc *h, struct buf *out)
+{
+    const struct stage *stage = stages_present(&p->r->stages);
+    struct buf body;
+    int rc;
+
+    if (!h->is_quoted && stage->is_unsure && memchr(h->body.ptr, '$', h->body.len) != NULL)
+        return refuse(p, "its variables are unknown: " UNSURE);
+    buf_init(&body, 2 * DOCKERFILE_BYTES_MAX);
+    put_body(h->is_quoted ? out : &body, h->body, h->strips_tabs, /*strips_returns=*/false);
+    rc = buf_error(&body);
+    if (rc == 0 && !h->is_quoted)
+        rc = dockerfile_expand_text(buf_slice(&body), &stage->variables, out);
+    buf_deinit(&body);
+    if (rc == ERR_INVALID)
+        return refuse(p, "${..} must be closed, and modifiers must be :- or :+; to keep the text "
+                         "as it is, put the word after << in quotes");
+    buf_put_byte(out, 0);
+    return rc < 0 ? rc : buf_error(out);
+}
+
+/* The directory is named after the contents, so that the instruction changes with them. */
+static int add_file(struct pass *p, const struct heredoc *h)
+{
+    struct buf contents;
+    char path[300];
+    int rc;
+
+    if (h->name.len > 255 || strspn((const char *)h->name.ptr, NAME_LETTERS) < h->name.len ||
+        word_is(h->name, ".") || word_is(h->name, ".."))
+        return refuse(p, "the word after << must be a file name of letters, digits and _-.+@");
+    buf_init(&contents, TEXT_BYTES_MAX - p->file_bytes + 1);
+    rc = p->r->files.count == FILES_MAX ? ERR_TOO_LARGE : read_file(p, h, &contents);
+    if (rc == 0) {
+        p->file_bytes += contents.len - 1;
+        (void)snprintf(path, sizeof(path), "%016" PRIx64 "/%.*s",
+                       hash_bytes(&(struct hash_seed){ 0 }, buf_slice(&contents)), (int)h->name.len,
+                       (const char *)h->name.ptr);
+        buf_putf(&p->r->text, " %s", path);
+        rc = str_map_set(&p->r->files, path, (const char *)contents.ptr);
+    }
+    buf_deinit(&contents);
+    return rc;
+}
+
+static bool is_marker(const struct pass *p, struct slice word)
+{
+    for (size_t i = 0; i < p->heredoc_count; i++)
+        if (word.ptr >= p->heredocs[i].marker.ptr && end_of(word) <= end_of(p->heredocs[i].marker))
+            return true;
+    return false;
+}
+
+static void put_word(struct pass *p, struct slice word)
+{
+    buf_putf(&p->r->text, " %.*s", (int)word.len, (const char *)word.ptr);
+}
+
+/* The instruction without its here-documents. */
+static void put_other_sources(struct pass *p)
+{
+    struct dockerfile words = p->file;
+    struct slice word;
+
+    buf_put(&p->r->text, p->keyword.ptr, p->keyword.len);
+    while (dockerfile_next_word(&words, &word))
+        if (!is_marker(p, word) && !is_option(word, "--link"))
+            put_word(p, word);
+    buf_put_byte(&p->r->text, '\n');
+}
+
+static int rewrite_copy(struct pass *p)
+{
+    struct dockerfile words = p->file;
+    struct slice word, destination = p->keyword;
+    size_t path_count = 0;
+    int rc = 0;
+
+    for (; dockerfile_next_word(&words, &word); destination = word)
+        path_count += !is_marker(p, word) && !is_option(word, "--");
+    if (p->is_trigger || is_marker(p, destination) || path_count == 0)
+        return refuse(p, "needs a destination after its here-documents, and cannot follow ONBUILD");
+    cut(p, slice_of(p->keyword.ptr, (size_t)(p->end - (const char *)p->keyword.ptr)));
+    if (path_count > 1)
+        put_other_sources(p);
+    buf_putf(&p->r->text, "COPY --from=" REWRITE_CONTEXT);
+    while (dockerfile_next_word(&p->file, &word))
+        if (is_option(word, "--chown=") || is_option(word, "--chmod="))
+            put_word(p, word);
+    for (size_t i = 0; rc == 0 && i < p->heredoc_count; i++)
+        rc = add_file(p, &p->heredocs[i]);
+    put_word(p, destination);
+    buf_put_byte(&p->r->text, '\n');
+    return rc;
+}
+
+/* --- Instructions */
+
+static int rewrite_instruction(struct pass *p)
+{
+    struct dockerfile after = p->file;
+    struct slice keyword = p->keyword;
+    bool is_copy;
+    int rc;
+
+    p->heredoc_count = dockerfile_end_instruction(&after, p->heredocs);
+    p->end = after.at;
+    p->is_trigger = word_is(keyword, "ONBUILD") && dockerfile_next_word(&p->file, &keyword);
+    is_copy = word_is(keyword, "COPY") || word_is(keyword, "ADD");
+    if (is_copy && p->heredoc_count > 0)
+        rc = rewrite_copy(p);
+    else if (is_copy || word_is(keyword, "RUN") || word_is(keyword, "HEALTHCHECK"))
+        rc = rewrite_options(p);
+    else
+        rc = stages_follow(&p->r->stages, p->file, p->keyword);
+    if (rc == 0 && word_is(keyword, "RUN") && p->heredoc_count > 0)
+        rc = rewrite_run(p);
+    p->file = after;
+    return rc;
+}
+
+int rewrite_dockerfile(struct rewrite *r, const char *text, struct fault *f)
+{
+    struct pass p = { .r = r, .file = dockerfile_begin(text), .copied = text, .f = f };
+    int rc = 0;
+
+    buf_init(&r->text, TEXT_BYTES_MAX);
+    while (rc == 0 && dockerfile_next_instruction(&p.file, &p.keyword))
+        rc = rewrite_instruction(&p);
+    if (rc == 0) {
+        buf_put(&r->text, p.copied, strlen(p.copied));
+        rc = buf_error(&r->text);
+    }
+    if (rc == ERR_TOO_LARGE)
+        return fault_set(f, rc,
+                         "its here-documents exceed 8 MiB or 1024 files; use files of the context");
+    return rc == -ENOMEM ? fault_system(f, rc, "here-documents") : rc;
+}
+
+void rewrite_deinit(struct rewrite *r)
+{
+    stages_deinit(&r->stages);
+    buf_deinit(&r->text);
+    str_map_clear(&r->files);
+}

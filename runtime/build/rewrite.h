@@ -1,0 +1,34 @@
+/* runtime/build/rewrite.h - Says BuildKit's additions to Dockerfiles in words that every buildah reads. Pure.
+ *
+ *     RUN with here-documents      one line, which the stage's shell evaluates
+ *     COPY <<NAME                  COPY from the context REWRITE_CONTEXT, which has `files`
+ *     COPY --link                  COPY
+ *     --mount=target=RELATIVE      below the working directory
+ *     RUN --network=none           a mount at REWRITE_NO_NETWORK, which confine.c acts on
+ *     HEALTHCHECK --start-interval left out with a notice, if buildah lacks it */
+#ifndef RUNTIME_BUILD_REWRITE_H
+#define RUNTIME_BUILD_REWRITE_H
+
+#include "base/buf.h"
+#include "base/fault.h"
+#include "runtime/build/stage.h"
+
+#define REWRITE_CONTEXT    "shoal-heredocs"
+#define REWRITE_NO_NETWORK "/dev/.no-network"
+
+struct rewrite {
+    /* set by the caller; the rest is zero */
+    struct stages stages;
+    bool has_start_interval, has_host_network;
+
+    struct buf text;
+    struct str_map files; /* "DIRECTORY/NAME", both harmless -> contents */
+    bool dropped_start_interval;
+};
+
+/* `text` is the result of bases_replace(). Call rewrite_deinit() in any case.
+ *   ERR_INVALID, ERR_TOO_LARGE, -ENOMEM */
+NODISCARD int rewrite_dockerfile(struct rewrite *r, const char *text, struct fault *f);
+void rewrite_deinit(struct rewrite *r);
+
+#endif /* RUNTIME_BUILD_REWRITE_H */

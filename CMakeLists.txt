@@ -315,7 +315,7 @@ shoal_library(node_api DIR node/api
 shoal_library(node_options DIR node/options USES base)
 shoal_library(node_cli_output DIR node/cli/output USES base)
 shoal_library(node_cli_client DIR node/cli/client
-  USES base base_sys node_remote node_options node_cli_output LIBS PkgConfig::CURL)
+  USES base base_sys node_object node_remote node_options node_cli_output LIBS PkgConfig::CURL)
 shoal_library(node_cli_spec DIR node/cli/spec
   USES base base_sys node_object node_https node_options node_cli_output)
 shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgConfig::YAML)
@@ -326,7 +326,7 @@ shoal_library(node_stack_plan DIR node/stack/plan
        node_stack_file)
 shoal_library(node_cli DIR node/cli
   USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
-       node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan)
+       node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan)
 
 shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)

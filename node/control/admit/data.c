@@ -13,6 +13,7 @@
 #include "node/control/admit/https.h"
 #include "node/control/admit/impl.h"
 #include "node/control/policy/data_versions.h"
+#include "node/control/tasks/canary.h"
 #include "node/https/proxy.h"
 
 #define ROTATION_LEN_MAX (3 * MIB) /* of all objects: a log entry holds 4 MiB */
@@ -285,7 +286,8 @@ int admit_data_remove(struct admit *a, unsigned kind, const struct id *id)
     if (stored == NULL)
         return refuse(a, ERR_NOT_FOUND, "%s %s not found", what, id->text);
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
-        if (data_is_used_by(&s->spec.task, kind, id))
+        if (data_is_used_by(&s->spec.task, kind, id) ||
+            (canary_is_active(s) && data_is_used_by(&s->previous_spec->task, kind, id)))
             return refuse(a, ERR_INVALID, "%s '%s' is in use by the following service: %s", what,
                           stored->spec.name, s->spec.name);
     if (kind == OBJECT_SECRET && check_backups_spare(a, id, stored->spec.name) < 0)

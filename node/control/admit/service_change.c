@@ -112,9 +112,12 @@ static bool is_unproven(const struct change_of *c)
 }
 
 /* Last, because the checks of a spec compare it with the previous one. */
-static int spare_target(struct change_of *c)
+static int spare_target(const struct admit *a, struct change_of *c)
 {
-    if (!is_unproven(c) || service_is_job(&c->old->spec))
+    struct admit quiet = { .store = a->store, .err = &(struct fault){ "" } };
+
+    if (!is_unproven(c) || service_is_job(&c->old->spec) ||
+        check_data_references(&quiet, c->old->previous_spec->task.container) < 0)
         return 0;
     fields_deinit(&service_spec_type, c->next.previous_spec);
     return fields_copy(&service_spec_type, c->old->previous_spec, c->next.previous_spec);
@@ -154,7 +157,7 @@ int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
         rc = service_take_spec(a, spec, &c.next);
     if (rc == 0 &&
         (canary_is_active(c.old) || fields_equal(&service_spec_type, &c.old->spec, &c.next.spec)))
-        rc = spare_target(&c); /* other canaries, or another attempt */
+        rc = spare_target(a, &c); /* other canaries, or another attempt */
     if (rc == 0 &&
         (canary_is_active(c.old) || update_specs_differ(&c.old->spec.task, &c.next.spec.task)))
         rc = admit_canaries(a, &c.next, c.old->spec_version);
@@ -168,7 +171,7 @@ int admit_service_follow(struct admit *a, const struct service *s, const struct 
 
     if (rc == 0)
         rc = fields_copy(&service_spec_type, spec, &c.next.spec);
-    return end(a, &c, rc < 0 ? rc : spare_target(&c));
+    return end(a, &c, rc < 0 ? rc : spare_target(a, &c));
 }
 
 int admit_service_refresh(struct admit *a, const struct service *s)
@@ -180,7 +183,7 @@ int admit_service_refresh(struct admit *a, const struct service *s)
         rc = begin(a, &c, REVISION_ROUTES, false);
     if (rc == 0)
         rc = service_take_spec(a, &s->spec, &c.next);
-    return end(a, &c, rc < 0 ? rc : spare_target(&c));
+    return end(a, &c, rc < 0 ? rc : spare_target(a, &c));
 }
 
 /* --- Rollbacks */

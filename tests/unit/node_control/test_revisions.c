@@ -91,6 +91,37 @@ TEST(test_an_old_revision_keeps_no_secret_and_gets_its_present_version)
     world_deinit(&w);
 }
 
+TEST(test_the_old_tasks_beside_canaries_keep_their_secret)
+{
+    struct world w;
+    struct id web = with_secret(&w), key = store_find_name(w.store, OBJECT_SECRET, "key")->id;
+    struct service_spec spec = change_spec(&w, &web);
+
+    world_upgrade(&w);
+    fields_deinit(&secret_ref_type, &spec.task.container->secrets.items[0]);
+    spec.task.container->secrets.count = 0;
+    assert_int_equal(str_map_set(&spec.labels, LABEL_CANARY, "1"), 0);
+    assert_int_equal(change_submit(&w, &web, &spec), 0);
+    assert_int_equal(world_apply(&w, admit_data_remove(world_admit(&w), OBJECT_SECRET, &key)),
+                     ERR_INVALID);
+    world_deinit(&w);
+}
+
+TEST(test_a_target_whose_secret_is_gone_is_not_kept)
+{
+    struct world w;
+    struct id web = with_secret(&w), key = store_find_name(w.store, OBJECT_SECRET, "key")->id;
+    struct service_spec spec = change_spec(&w, &web);
+
+    fields_deinit(&secret_ref_type, &spec.task.container->secrets.items[0]);
+    spec.task.container->secrets.count = 0;
+    assert_int_equal(change_submit(&w, &web, &spec), 0);
+    assert_int_equal(world_apply(&w, admit_data_remove(world_admit(&w), OBJECT_SECRET, &key)), 0);
+    world_change(&w, &web, 3, "web:1", NULL); /* the same again */
+    assert_int_equal(store_service(w.store, &web)->previous_spec->task.container->secrets.count, 0);
+    world_deinit(&w);
+}
+
 TEST(test_the_history_is_bounded_and_spares_what_converged_last)
 {
     char large[5000] = "A=";
@@ -128,6 +159,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rotation_keeps_a_pause_and_the_target_of_a_rollback),
         cmocka_unit_test(test_an_old_revision_keeps_no_secret_and_gets_its_present_version),
+        cmocka_unit_test(test_the_old_tasks_beside_canaries_keep_their_secret),
+        cmocka_unit_test(test_a_target_whose_secret_is_gone_is_not_kept),
         cmocka_unit_test(test_the_history_is_bounded_and_spares_what_converged_last),
     };
 

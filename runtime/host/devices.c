@@ -97,8 +97,8 @@ static int add_path(struct mapping m, struct fault *f)
     return rc < 0 || m.out->nodes.count == before ? missing(f, m.source, rc) : 0;
 }
 
-/* A node with a type and numbers needs none on the host. */
-static int complete_from_host(struct device_node *n, struct fault *f)
+/* A node with a type and numbers needs none on the host. Without an owner it is the user's, as CDI has it. */
+static int complete_from_host(struct device_node *n, const struct user *user, struct fault *f)
 {
     const char *path = str_or(n->host_path, n->path);
     struct stat st = { .st_mode = 0666 };
@@ -106,16 +106,19 @@ static int complete_from_host(struct device_node *n, struct fault *f)
 
     if (!is_device(&st) && (str_is_empty(n->type) || n->major == 0))
         return missing(f, path, rc);
+    n->uid = n->uid != 0 ? n->uid : user->uid;
+    n->gid = n->gid != 0 ? n->gid : user->gid;
     rc = complete(n, &st);
     return rc < 0 ? missing(f, path, rc) : 0;
 }
 
-int devices_find(const struct container_access *access, struct device_edits *out, struct fault *f)
+int devices_find(const struct container_access *access, const struct user *user,
+                 struct device_edits *out, struct fault *f)
 {
     int rc = cdi_find(&access->cdi_devices, out, f);
 
     for (size_t i = 0; rc == 0 && i < out->nodes.count; i++)
-        rc = complete_from_host(&out->nodes.items[i], f);
+        rc = complete_from_host(&out->nodes.items[i], user, f);
     if (rc == 0 && access->privileged)
         rc = add_path((struct mapping){ .source = "/dev", .out = out }, f);
     for (size_t i = 0; rc == 0 && i < access->devices.count; i++) {

@@ -3,9 +3,10 @@
 #define RUNTIME_HOST_DEVICES_H
 
 #include "runtime/spec/device_edits.h"
+#include "runtime/spec/userdb.h"
 
 /* Adds them to `out`, the caller's to free in any case.  ERR_INVALID: one is missing */
-NODISCARD int devices_find(const struct container_access *access, struct device_edits *out,
-                           struct fault *f);
+NODISCARD int devices_find(const struct container_access *access, const struct user *user,
+                           struct device_edits *out, struct fault *f);
 
 #endif /* RUNTIME_HOST_DEVICES_H */

@@ -37,8 +37,9 @@ static int find_other(const struct runtime *rt, const char *id, const char *kind
         record_load(path_of("%s/containers/%s", rt->state_dir.text, id).text, &record, &state, f);
 
     if (rc == -ENOENT || (rc == 0 && !is_alive(rt, &state)))
-        rc = fault_set(f, ERR_CONFLICT,
-                       "cannot join the %s namespace of container %s: it is not running", kind, id);
+        rc = fault_set(f, -ESRCH,
+                       "failed to join %s namespace: container %s is not running; start it first",
+                       strcmp(kind, "pid") == 0 ? "PID" : "IPC", id);
     if (rc == 0)
         *out_ns = path_of("/proc/%d/ns/%s", (int)state.pid, kind);
     if (rc == 0 && out_shm != NULL)
@@ -86,7 +87,7 @@ int sharing_prepare(const struct container *c, struct sharing *s, struct spec_in
                     struct fault *f)
 {
     const char *other = access_joined(c->record.spec.access.pid_mode);
-    int rc = devices_find(&c->record.spec.access, &s->edits, f);
+    int rc = devices_find(&c->record.spec.access, in->user, &s->edits, f);
 
     if (rc == 0 && other != NULL)
         rc = find_other(c->rt, other, "pid", &s->pidns, NULL, f);

@@ -31,7 +31,8 @@ static int make_file(const char *path)
 int rootfs_make_lowest(const struct runtime *rt, struct fault *f)
 {
     static const char *const dirs[] = { "dev", "etc", "proc", "sys" };
-    static const char *const files[] = { "etc/hostname", "etc/hosts", "etc/resolv.conf" };
+    static const char *const files[] = { ".dockerenv", "etc/hostname", "etc/hosts",
+                                         "etc/resolv.conf" };
     struct path root = path_of("%s/layers/%llu/root", rt->state_dir.text, LOWEST_LAYER);
     int rc = dir_make(root.text, 0755);
 

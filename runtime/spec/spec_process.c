@@ -73,7 +73,7 @@ static void set_env_pair(struct spec_builder *b, json_t *env, const char *key, c
         spec_set_env(b, env, text);
 }
 
-static bool has_env(const json_t *env, const char *key)
+static bool has_value(const json_t *env, const char *key)
 {
     const json_t *item;
     size_t i;
@@ -82,7 +82,7 @@ static bool has_env(const json_t *env, const char *key)
         const char *have = json_string_value(item);
 
         if (key_len(have) == strlen(key) && memcmp(have, key, strlen(key)) == 0)
-            return true;
+            return have[strlen(key) + 1] != '\0';
     }
     return false;
 }
@@ -110,7 +110,7 @@ json_t *spec_env(struct spec_builder *b, const struct user *user, bool tty)
         spec_set_env(b, env, assignment);
     for (size_t i = 0; i < in->edits.env.count; i++)
         spec_set_env(b, env, in->edits.env.items[i]);
-    if (!has_env(env, "HOME"))
+    if (!has_value(env, "HOME"))
         set_env_pair(b, env, "HOME", user->home);
     return env;
 }
@@ -135,8 +135,12 @@ static json_t *user_json(struct spec_builder *b, const struct user *user)
 {
     json_t *groups = spec_checked(b, json_array());
 
-    for (size_t i = 0; i < user->group_count; i++)
-        spec_append(b, groups, json_integer((json_int_t)user->groups[i]));
+    /* Else a set-group-id program would shed the primary group, and any denial for it. */
+    spec_append(b, groups, json_integer((json_int_t)user->gid));
+    for (size_t i = 0; i < user->group_count; i++) {
+        if (user->groups[i] != user->gid)
+            spec_append(b, groups, json_integer((json_int_t)user->groups[i]));
+    }
     for (size_t i = 0; i < b->in->edits.groups.count; i++)
         spec_append(b, groups, json_integer((uint32_t)b->in->edits.groups.items[i]));
     return spec_checked(b, json_pack("{s:I, s:I, s:o}", "uid", (json_int_t)user->uid, "gid",

@@ -130,6 +130,24 @@ bool ports_overlap(const struct local_record *r, size_t count, const struct over
     return false;
 }
 
+/* One that is free to choose must leave the later ones their only port. */
+static bool is_fixed_later(const struct local_record *r, size_t index,
+                           const struct overlay_publish *port)
+{
+    for (size_t i = index + 1; i < r->ports.count && r->ports.items[i].is_bound; i++) {
+        const struct local_port *p = &r->ports.items[i];
+        struct overlay_publish other;
+
+        if (p->first != port->host_port || p->last != p->first)
+            continue;
+        other = ports_publish_of(p);
+        other.host_port = port->host_port;
+        if (overlay_publish_overlap(&other, port))
+            return true;
+    }
+    return false;
+}
+
 static int choose(struct local_record *r, size_t index, struct ports_host *host, struct fault *why)
 {
     struct local_port *p = &r->ports.items[index];
@@ -142,7 +160,7 @@ static int choose(struct local_record *r, size_t index, struct ports_host *host,
 
     for (uint32_t i = 0; i < count && rc == -EADDRINUSE; i++) {
         port.host_port = (uint16_t)(first + (start + i) % count);
-        if (ports_overlap(r, index, &port))
+        if (ports_overlap(r, index, &port) || (count > 1 && is_fixed_later(r, index, &port)))
             (void)fault_set(why, rc,
                             "port is already allocated: this container publishes it twice");
         else

@@ -96,6 +96,20 @@ TEST(test_a_port_stays_the_same_while_it_is_free)
     fields_deinit(&local_record_type, &r);
 }
 
+TEST(test_a_chosen_port_is_not_one_that_the_container_names)
+{
+    uint16_t taken = 0;
+    struct ports_host host = { .check = all_but_one, .ctx = &taken };
+    struct local_record r = { 0 };
+    struct fault why;
+
+    assert_int_equal(ports_bind(&r, "80", "", "", &why), 0);
+    assert_int_equal(ports_bind(&r, "81", "", "32768", &why), 0);
+    assert_int_equal(ports_choose(&r, &host, &why), 0);
+    assert_int_equal(r.ports.items[0].chosen, 32769);
+    fields_deinit(&local_record_type, &r);
+}
+
 static void assert_subnet(struct ipam *ipam, const char *name, const char *route,
                           const char *expected)
 {
@@ -147,6 +161,7 @@ int main(void)
         cmocka_unit_test(test_the_delay_doubles_up_to_a_minute_until_a_long_run),
         cmocka_unit_test(test_malformed_ports_are_refused),
         cmocka_unit_test(test_a_port_stays_the_same_while_it_is_free),
+        cmocka_unit_test(test_a_chosen_port_is_not_one_that_the_container_names),
         cmocka_unit_test(test_automatic_subnets_avoid_routes_and_each_other),
         cmocka_unit_test(test_the_file_keeps_its_tags),
     };

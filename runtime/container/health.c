@@ -171,7 +171,8 @@ static void on_timer(uv_timer_t *timer)
     struct health *h = timer->data;
     struct container *c = h->container;
     const struct str_list *test = h->check.test;
-    const char **argv = calloc(test->count + c->image.config.shell.count + 3, sizeof(*argv));
+    const struct str_list shell = spec_effective(&c->record.spec, &c->image.config).shell;
+    const char **argv = calloc(test->count + shell.count + 3, sizeof(*argv));
     const struct stream_callbacks callbacks = { .owner = h,
                                                 .on_output = on_output,
                                                 .on_end = on_end };
@@ -183,10 +184,8 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     if (strcmp(test->items[0], "CMD-SHELL") == 0) {
-        const struct str_list *shell = &c->image.config.shell;
-
-        for (size_t i = 0; i < shell->count; i++)
-            argv[n++] = shell->items[i];
+        for (size_t i = 0; i < shell.count; i++)
+            argv[n++] = shell.items[i];
         if (n == 0) {
             argv[n++] = "/bin/sh";
             argv[n++] = "-c";

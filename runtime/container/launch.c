@@ -28,6 +28,7 @@
 #include "base/sys/process.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/bundle/image_mount.h"
+#include "runtime/container/bundle/propagation.h"
 #include "runtime/container/launch.h"
 #include "runtime/host/tree.h"
 #include "runtime/spec/names.h"
@@ -135,40 +136,41 @@ static void note_anonymous(void *arg, const struct volume_info *v)
     *(bool *)arg = v->anonymous;
 }
 
-/* The container that it was created for may have been removed first. */
-static void remove_if_anonymous(struct volume_store *volumes, const char *name)
+/* The container that it was created for may have been removed first. The mounts of sidecars of
+ * older versions do not say whether it is anonymous. */
+static bool is_inherited_anonymous(struct container *c, const struct container_mount *m)
 {
-    bool anonymous = false;
+    bool anonymous = m->was_anonymous;
     struct fault ignored;
 
-    if (volume_find(volumes, name, note_anonymous, &anonymous, &ignored) == 0 && anonymous)
-        IGNORE(volume_remove(volumes, name, &ignored)); /* fails while a container refers to it */
+    if (m->origin == ORIGIN_INHERITED && c->record.spec.runs_once)
+        IGNORE(volume_find(&c->rt->volumes, m->source, note_anonymous, &anonymous, &ignored));
+    return anonymous;
+}
+
+static void detach_volume(struct container *c, const char *name, bool removes)
+{
+    struct fault ignored;
+
+    volume_unref(&c->rt->volumes, name);
+    if (removes &&
+        volume_remove(&c->rt->volumes, name, &ignored) == 0) /* unless another one mounts it */
+        IGNORE(str_list_append(&c->event_volumes, name));    /* only an event is lost */
 }
 
 static void detach_volumes(struct container *c, size_t mount_count, enum container_remove how)
 {
-    const struct container_spec *spec = &c->record.spec;
-    struct fault ignored;
+    bool removes = how == REMOVE_STOPPED_VOLUMES || how == REMOVE_FORCE_VOLUMES;
 
-    for (size_t i = 0; i < mount_count; i++) {
-        const struct container_mount *m = &spec->mounts.items[i];
-
-        if (m->kind != CONTAINER_MOUNT_VOLUME || str_is_empty(m->source))
-            continue;
-        volume_unref(&c->rt->volumes, m->source);
-        if (m->origin == ORIGIN_INHERITED && spec->runs_once && how == REMOVE_FORCE_VOLUMES)
-            remove_if_anonymous(&c->rt->volumes, m->source);
-    }
     str_list_clear(&c->event_volumes);
-    for (size_t i = 0; i < c->record.volumes.count; i++) {
-        const char *name = c->record.volumes.items[i].value;
+    for (size_t i = 0; i < mount_count; i++) {
+        const struct container_mount *m = &c->record.spec.mounts.items[i];
 
-        volume_unref(&c->rt->volumes, name);
-        if (how != REMOVE_STOPPED_VOLUMES && how != REMOVE_FORCE_VOLUMES)
-            continue;
-        if (volume_remove(&c->rt->volumes, name, &ignored) == 0) /* unless another one mounts it */
-            IGNORE(str_list_append(&c->event_volumes, name));    /* only an event is lost */
+        if (m->kind == CONTAINER_MOUNT_VOLUME && !str_is_empty(m->source))
+            detach_volume(c, m->source, removes && is_inherited_anonymous(c, m));
     }
+    for (size_t i = 0; i < c->record.volumes.count; i++)
+        detach_volume(c, c->record.volumes.items[i].value, removes);
 }
 
 int launch_load_image(struct container *c, struct fault *f)
@@ -350,6 +352,7 @@ static int run_start(struct container *c, struct fault *f)
     if (rc < 0)
         return fault_system(f, rc, "container %s", id_of(c));
     rc = create_process(c, f);
+    propagation_release(c);
     if (rc == 0)
         rc = record_write_state(c->state_dir.text, &c->next, f);
     if (rc == 0) {
@@ -449,6 +452,7 @@ static void remove_traces(struct container *c)
 
     cgroup_remove(&c->rt->cgroup, c->cgroup_path); /* kills the processes in it */
     (void)umount2(rootfs.text, MNT_DETACH);        /* it may not be mounted */
+    propagation_release(c);
     rc = tree_remove(c->run_dir.text);
     if (rc == -EBUSY) { /* images, subpaths of volumes or shared memory are mounted in it */
         IGNORE(dir_each(c->run_dir.text, detach_entry, c));

@@ -106,8 +106,12 @@ static int mount_sources(const char *rootfs, struct sources *sources, struct fau
 static int open_stopped(struct container *c, const char *rootfs, struct fault *f)
 {
     struct sources sources = { 0 };
-    int rc = bundle_find_sources(c, &sources, f);
+    struct fault ignored;
+    int rc;
 
+    if (c->next.phase == PHASE_CREATED) /* files are copied there before the first start */
+        IGNORE(bundle_make_working_dir(c, &ignored)); /* which reports a failure */
+    rc = bundle_find_sources(c, &sources, f);
     if (rc == 0) {
         rc = mount_sources(rootfs, &sources, f);
         bundle_unuse_volumes(c, SIZE_MAX, SIZE_MAX); /* the copies keep them mounted */

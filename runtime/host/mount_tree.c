@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/mount.h>
 #include <sched.h>
+#include <stdio.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -31,6 +32,8 @@ int mount_tree_copy(const char *path, unsigned flags)
 
     if (fd < 0)
         return -errno;
+    if ((flags & (MOUNT_TREE_SHARED | MOUNT_TREE_SLAVE)) != 0)
+        attr = (struct mount_attr){ .propagation = (flags & MOUNT_TREE_SLAVE) != 0 ? MS_SLAVE : 0 };
     if ((flags & MOUNT_TREE_READ_ONLY) != 0)
         attr.attr_set |= MOUNT_ATTR_RDONLY;
     if (syscall(SYS_mount_setattr, fd, "", AT_EMPTY_PATH | AT_RECURSIVE, &attr, sizeof(attr)) == 0)
@@ -41,7 +44,9 @@ int mount_tree_copy(const char *path, unsigned flags)
 }
 
 struct visit {
-    int pidfd;
+    int namespace_fd; /* or a pidfd */
+    const char *path;
+    unsigned flags;
     int result;
 };
 
@@ -50,16 +55,16 @@ static void visit_main(void *arg)
 {
     struct visit *v = arg;
 
-    if (unshare(CLONE_FS) < 0 || setns(v->pidfd, CLONE_NEWNS) < 0)
+    if (unshare(CLONE_FS) < 0 || setns(v->namespace_fd, CLONE_NEWNS) < 0)
         v->result = -errno;
     else
-        v->result = mount_tree_copy("/", MOUNT_TREE_RECURSIVE);
+        v->result = mount_tree_copy(v->path, v->flags);
 }
 
 /* The kernel copies only mounts of the caller's own namespace. */
-int mount_tree_of_process(int pidfd)
+static int copy_in(int namespace_fd, const char *path, unsigned flags)
 {
-    struct visit v = { .pidfd = pidfd };
+    struct visit v = { .namespace_fd = namespace_fd, .path = path, .flags = flags };
     uv_thread_t thread;
     int rc = uv_thread_create(&thread, visit_main, &v);
 
@@ -67,6 +72,25 @@ int mount_tree_of_process(int pidfd)
         return rc;
     CHECK(uv_thread_join(&thread) == 0);
     return v.result;
+}
+
+int mount_tree_of_process(int pidfd)
+{
+    return copy_in(pidfd, "/", MOUNT_TREE_RECURSIVE);
+}
+
+int mount_tree_of_host(pid_t daemon, const char *path, unsigned flags)
+{
+    char name[64];
+    int fd, rc;
+
+    (void)snprintf(name, sizeof(name), "/proc/%d/ns/mnt", (int)daemon);
+    fd = open(name, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    rc = copy_in(fd, path, flags);
+    close(fd);
+    return rc;
 }
 
 int mount_tree_attach(int tree_fd, int target_fd)

@@ -67,7 +67,7 @@ static bool is_default_or_host(const char *mode)
 
 static int bad_mode(struct fault *f, const char *field, const char *mode, const char *valid)
 {
-    return fault_set(f, ERR_INVALID, "%s: \"%.100s\": must be %s", field, mode, valid);
+    return fault_set(f, ERR_INVALID, "invalid %s: %.100s: must be %s", field, mode, valid);
 }
 
 int access_check(const struct container_spec *spec, struct fault *f)
@@ -76,19 +76,19 @@ int access_check(const struct container_spec *spec, struct fault *f)
     char parent[NORMAL_PATH_MAX];
 
     if (!is_default_or_host(a->pid_mode) && access_joined(a->pid_mode) == NULL)
-        return bad_mode(f, "PidMode", a->pid_mode, "host or container:NAME");
+        return bad_mode(f, "PID mode", a->pid_mode, "host or container:NAME");
     if (!is_default_or_host(a->ipc_mode) && access_joined(a->ipc_mode) == NULL &&
         !access_mode_is(a->ipc_mode, "private") && !access_mode_is(a->ipc_mode, "shareable") &&
         !access_mode_is(a->ipc_mode, "none"))
-        return bad_mode(f, "IpcMode", a->ipc_mode,
+        return bad_mode(f, "IPC mode", a->ipc_mode,
                         "private, shareable, none, host or container:NAME");
     if (!is_default_or_host(a->cgroup_mode) && !access_mode_is(a->cgroup_mode, "private"))
-        return bad_mode(f, "CgroupnsMode", a->cgroup_mode, "host or private");
+        return bad_mode(f, "cgroup namespace mode", a->cgroup_mode, "host or private");
     if (!path_normalize(str_or_empty(spec->cgroup_parent), PATH_REFUSE_PARENTS, parent) ||
         strpbrk(parent, "\r\n") != NULL)
         return bad_mode(f, "CgroupParent", spec->cgroup_parent, "a path without \"..\"");
     if (!is_default_or_host(a->uts_mode))
-        return bad_mode(f, "UTSMode", a->uts_mode, "host");
+        return bad_mode(f, "UTS mode", a->uts_mode, "host");
     if (!str_is_empty(a->uts_mode) &&
         (!str_is_empty(spec->hostname) || !str_is_empty(spec->domainname)))
         return fault_set(f, ERR_INVALID, "conflicting options: hostname and the UTS mode");

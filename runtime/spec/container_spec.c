@@ -24,6 +24,7 @@ FIELDS_DEFINE(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
 FIELDS_DEFINE(container_limits, CONTAINER_LIMITS_FIELDS);
 FIELDS_DEFINE(container_device, CONTAINER_DEVICE_FIELDS);
 FIELDS_DEFINE(container_access, CONTAINER_ACCESS_FIELDS);
+FIELDS_DEFINE(container_paths, CONTAINER_PATHS_FIELDS);
 FIELDS_DEFINE(container_spec, CONTAINER_SPEC_FIELDS);
 
 static int PRINTF_LIKE(2, 3) invalid(struct fault *err, const char *format, ...)
@@ -125,6 +126,11 @@ static bool is_hostname(const char *name)
     return true;
 }
 
+bool container_hostname_is_valid(const char *name)
+{
+    return is_hostname(name) && strlen(name) <= 64;
+}
+
 /* Absolute, and without "..". */
 static bool is_clean_absolute(const char *path)
 {
@@ -143,7 +149,7 @@ static int normalize_target(char **target)
 
 int container_spec_normalize(struct container_spec *s)
 {
-    int rc = 0;
+    int rc = normalize_target(&s->dir);
 
     for (size_t i = 0; rc == 0 && i < s->mounts.count; i++)
         rc = normalize_target(&s->mounts.items[i].target);
@@ -163,9 +169,13 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
 {
     const char *source = str_or_empty(m->source);
 
-    if (!is_clean_absolute(m->target) || strspn(m->target, "/") == strlen(m->target))
-        return invalid(err, "Mounts[%zu].Target: \"%.150s\": must be an absolute path below /", i,
-                       m->target);
+    if (!is_clean_absolute(m->target))
+        return invalid(
+            err, "Mounts[%zu].Target: \"%.150s\": mount path must be absolute, without \"..\"", i,
+            m->target);
+    if (strspn(m->target, "/") == strlen(m->target))
+        return invalid(err, "Mounts[%zu].Target: destination can't be '/'; name a path below it",
+                       i);
     switch (m->kind) {
     case CONTAINER_MOUNT_BIND:
         if (!is_clean_absolute(source))
@@ -185,8 +195,10 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
                            "and _.-, and begin with a letter or digit",
                            i, source);
         if (strstr(str_or_empty(m->subpath), "..") != NULL)
-            return invalid(err, "Mounts[%zu].Subpath: \"%.150s\": must stay inside the volume", i,
-                           m->subpath);
+            return invalid(err,
+                           "Mounts[%zu].Subpath: \"%.150s\": subpath must be a relative path "
+                           "within the volume",
+                           i, m->subpath);
         return 0;
     case CONTAINER_MOUNT_IMAGE:
         if (source[0] == '\0')
@@ -242,7 +254,7 @@ static int check_names(const struct container_spec *s, struct fault *err)
                        "Name: \"%.150s\": must be letters, digits and _.-, and begin with a "
                        "letter or digit",
                        s->name);
-    if (!is_hostname(str_or_empty(s->hostname)) || strlen(str_or_empty(s->hostname)) > 64)
+    if (!container_hostname_is_valid(str_or_empty(s->hostname)))
         return invalid(err,
                        "Hostname: \"%.150s\": must be letters, digits, dots and dashes, at most 64",
                        s->hostname);
@@ -273,7 +285,8 @@ static int check_process(const struct container_spec *s, struct fault *err)
                        s->stop_signal);
     for (size_t i = 0; i < s->env.count; i++) {
         if (str_is_empty(s->env.items[i]) || s->env.items[i][0] == '=')
-            return invalid(err, "Env[%zu]: \"%.100s\": must be NAME=value", i,
+            return invalid(err,
+                           "Env[%zu]: invalid environment variable: %.100s: must be NAME=value", i,
                            str_or_empty(s->env.items[i]));
     }
     if (s->health_check != NULL && s->health_check->test.count > 0) {
@@ -282,6 +295,16 @@ static int check_process(const struct container_spec *s, struct fault *err)
         if (strcmp(kind, "NONE") != 0 && strcmp(kind, "CMD") != 0 && strcmp(kind, "CMD-SHELL") != 0)
             return invalid(err, "Healthcheck.Test[0]: \"%.50s\": must be NONE, CMD or CMD-SHELL",
                            kind);
+    }
+    return 0;
+}
+
+static int check_paths(const struct container_paths *p, const char *what, struct fault *err)
+{
+    for (size_t i = 0; p != NULL && i < p->paths.count; i++) {
+        if (p->paths.items[i][0] != '/')
+            return invalid(err, "%s[%zu]: \"%.150s\": must be an absolute path", what, i,
+                           p->paths.items[i]);
     }
     return 0;
 }
@@ -311,6 +334,11 @@ static int check_rights(const struct container_spec *s, struct fault *err)
             return invalid(err, "Ulimits[%zu].Soft: %lld: must be at most the hard limit %lld", i,
                            (long long)u->soft, (long long)u->hard);
     }
+    if (check_paths(s->masked, "MaskedPaths", err) < 0 ||
+        check_paths(s->frozen, "ReadonlyPaths", err) < 0)
+        return ERR_INVALID;
+    if (str_map_get(&s->annotations, "") != NULL)
+        return invalid(err, "invalid Annotations: a key must not be empty");
     return resources_check(&s->limits, err);
 }
 

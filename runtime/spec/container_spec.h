@@ -59,7 +59,9 @@ FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
     X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */     \
     X(S, 16, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)      /* bind */     \
     X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)                            \
-    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL) /* volume: it is not created */
+    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL)    /* volume: it is not created */            \
+    X(S, 19, STR, LEN(255), words, NULL, OPTIONAL)     /* of -v, for inspections: "ro,z" */       \
+    X(S, 20, BOOL, ANY, was_anonymous, NULL, OPTIONAL) /* inherited volume */
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 
 /* A secret or a config. Secret bytes live on a tmpfs of their own and are mounted read-only. */
@@ -101,7 +103,8 @@ FIELDS_STRUCT(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
     X(S, 7, I64, RANGE(0, INT64_MAX / 1000000), cpu_quota_us, "CpuQuota", OPTIONAL)               \
     X(S, 8, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", OPTIONAL)                         \
     X(S, 9, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL) /* "0-3,8" */                    \
-    X(S, 10, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)
+    X(S, 10, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)                                 \
+    X(S, 11, BOOL, ANY, is_quota_lifted, NULL, OPTIONAL) /* given as -1, for inspections */
 FIELDS_STRUCT(container_limits, CONTAINER_LIMITS_FIELDS);
 
 #define CONTAINER_SECCOMP_ENUM(X)                    \
@@ -130,6 +133,10 @@ FIELDS_STRUCT(container_device, CONTAINER_DEVICE_FIELDS);
     X(S, 8, STR, LEN(16), cgroup_mode, "CgroupnsMode", ALWAYS)
 FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
 
+#define CONTAINER_PATHS_FIELDS(X, S) \
+    X(S, 1, LIST_STR, COUNT_LEN(4096, CONTAINER_PATH_LEN_MAX), paths, NULL, OPTIONAL)
+FIELDS_STRUCT(container_paths, CONTAINER_PATHS_FIELDS);
+
 #define CONTAINER_SPEC_FIELDS(X, S)                                                                \
     X(S, 1, STR, LEN(1, CONTAINER_ID_LEN_MAX), id, "ID", REQUIRED) /* [0-9a-z]+; never reused */   \
     X(S, 2, STR, LEN(CONTAINER_NAME_LEN_MAX), name, "Name", OPTIONAL) /* unique; "" = none */      \
@@ -154,6 +161,10 @@ FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
       OPTIONAL) /* its input ends when an attached stream's does */                                \
     X(S, 24, BOOL, ANY, runs_once, "RunsOnce",                                                     \
       OPTIONAL) /* it is not started again: its secrets are deleted when it stops */               \
+    X(S, 83, LIST_STR, COUNT(64), shell, "Shell", OPTIONAL)    /* of checks with CMD-SHELL */      \
+    X(S, 84, LIST_U64, COUNT(2), console_size, NULL, OPTIONAL) /* rows, columns at the start */    \
+    X(S, 85, MAP_STR, COUNT(1024), annotations, "Annotations", OPTIONAL) /* for the OCI runtime */ \
+    X(S, 86, STR, ANY, request, NULL, OPTIONAL) /* JSON, only for inspections */                   \
     /* names */                                                                                    \
     X(S, 30, STR, LEN(253), hostname, "Hostname", OPTIONAL) /* "" = first 12 characters of id */   \
     X(S, 31, STR, LEN(253), domainname, "Domainname", OPTIONAL)                                    \
@@ -185,6 +196,8 @@ FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
     /* a loaded profile or "unconfined"; "" = the default, where the host has AppArmor */          \
     X(S, 80, STR, LEN(255), apparmor, "AppArmor", OPTIONAL)                                        \
     X(S, 81, STRUCT, container_access, access, "Access", OPTIONAL)                                 \
+    X(S, 87, OPT, container_paths, masked, NULL, OPTIONAL) /* absent = Docker's */                 \
+    X(S, 88, OPT, container_paths, frozen, NULL, OPTIONAL) /* read-only; the same */               \
     X(S, 58, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)                      \
     X(S, 59, STR, LEN(100), cgroup_parent, "CgroupParent", OPTIONAL) /* below the runtime's */     \
     /* logs; 0 = the runtime's */                                                                  \
@@ -196,7 +209,7 @@ FIELDS_STRUCT(container_access, CONTAINER_ACCESS_FIELDS);
     X(S, 64, MAP_STR, COUNT(64), log_options, "LogOptions", OPTIONAL)
 FIELDS_STRUCT(container_spec, CONTAINER_SPEC_FIELDS);
 
-/* Brings the targets of mounts, secrets and configs to one form ("//data/" -> "/data"), in which they
+/* Brings the directory and the targets of mounts, secrets and configs to one form ("//data/" -> "/data"), in which they
  * are compared. Those that container_spec_validate() refuses stay as they are.  -ENOMEM */
 NODISCARD int container_spec_normalize(struct container_spec *spec);
 
@@ -204,6 +217,8 @@ NODISCARD int container_spec_normalize(struct container_spec *spec);
  * one target (of a normalized spec), known signal, ulimits, capabilities, "IP name" hosts. Runs fields_validate() too.
  *   ERR_INVALID: `err` names the field and the value */
 NODISCARD int container_spec_validate(const struct container_spec *spec, struct fault *err);
+
+bool container_hostname_is_valid(const char *name);
 
 /* 1..64 for "SIGTERM", "term", "15", "SIGRTMIN+3"; ERR_INVALID */
 NODISCARD int container_signal_parse(const char *text, int *out);

@@ -60,7 +60,9 @@ static int check_cpuset(const char *name, const char *list, struct fault *f)
 {
     if (str_is_empty(list) || resources_cpuset_within(list, CPUSET_ANY))
         return 0;
-    return fault_set(f, ERR_INVALID, "%s: \"%.100s\": must be a list such as 0-3,8", name, list);
+    return fault_set(f, ERR_INVALID,
+                     "Invalid value %.100s for cpuset %s: must be a list such as 0-3,8", list,
+                     name);
 }
 
 int resources_check(const struct container_limits *l, struct fault *f)
@@ -70,14 +72,16 @@ int resources_check(const struct container_limits *l, struct fault *f)
     if (l->memory_bytes > 0 && l->memory_bytes < MEMORY_BYTES_MIN)
         return fault_set(f, ERR_INVALID, "Limits.MemoryBytes: %lld: must be at least 4 MiB",
                          (long long)l->memory_bytes);
-    if (l->memory_swap_bytes > 0 &&
-        (l->memory_bytes == 0 || l->memory_swap_bytes < l->memory_bytes))
-        return fault_set(
-            f, ERR_INVALID,
-            "MemorySwap: %lld: needs a memory limit and must be at least as large; set both",
-            (long long)l->memory_swap_bytes);
-    rc = check_cpuset("CpusetCpus", l->cpuset_cpus, f);
-    return rc < 0 ? rc : check_cpuset("CpusetMems", l->cpuset_mems, f);
+    if (l->memory_swap_bytes > 0 && l->memory_bytes == 0)
+        return fault_set(f, ERR_INVALID, "MemorySwap: %lld: needs a memory limit; set both",
+                         (long long)l->memory_swap_bytes);
+    if (l->memory_swap_bytes > 0 && l->memory_swap_bytes < l->memory_bytes)
+        return fault_set(f, ERR_INVALID,
+                         "Minimum memoryswap limit should be larger than memory limit: MemorySwap "
+                         "counts memory and swap, so it must be at least as large as %lld",
+                         (long long)l->memory_bytes);
+    rc = check_cpuset("cpus", l->cpuset_cpus, f);
+    return rc < 0 ? rc : check_cpuset("mems", l->cpuset_mems, f);
 }
 
 static int64_t changed(int64_t old, int64_t change)
@@ -103,5 +107,6 @@ struct container_limits resources_merge(const struct container_limits *old,
 
     if (l.nano_cpus == 0 && change->cpu_quota_us >= 0)
         l.cpu_quota_us = changed(old->cpu_quota_us, change->cpu_quota_us);
+    l.is_quota_lifted = l.cpu_quota_us == 0 && (change->cpu_quota_us < 0 || old->is_quota_lifted);
     return l;
 }

@@ -29,8 +29,9 @@ static int inherit(const struct container_mount *from, const struct str_map *ano
 
     if (m == NULL)
         m = LIST_ADD(&spec->mounts);
-    else if (m->kind == CONTAINER_MOUNT_VOLUME && str_is_empty(m->source) &&
-             m->origin == ORIGIN_SHORT)
+    else if (m->origin == ORIGIN_INHERITED ||
+             (m->kind == CONTAINER_MOUNT_VOLUME && str_is_empty(m->source) &&
+              m->origin == ORIGIN_SHORT))
         fields_deinit(&container_mount_type, m);
     else
         return 0;
@@ -39,6 +40,7 @@ static int inherit(const struct container_mount *from, const struct str_map *ano
         return rc;
     m->origin = ORIGIN_INHERITED;
     m->read_only |= read_only;
+    m->was_anonymous |= m->kind == CONTAINER_MOUNT_VOLUME && str_is_empty(m->source);
     return !str_is_empty(m->source) ? 0 : str_set(&m->source, str_map_get(anonymous, m->target));
 }
 
@@ -55,7 +57,8 @@ int container_mounts_from(const struct container_spec *other, const struct str_m
         const struct container_mount m = { .kind = CONTAINER_MOUNT_VOLUME,
                                            .target = anonymous->items[i].key };
 
-        rc = inherit(&m, anonymous, read_only, spec);
+        if (container_mount_at(other, m.target) == NULL)
+            rc = inherit(&m, anonymous, read_only, spec);
     }
     return rc;
 }

@@ -53,6 +53,31 @@ static int finish(struct spec_builder *b, json_t *root, struct buf *out)
     return rc;
 }
 
+static void add_annotations(struct spec_builder *b, json_t *root)
+{
+    const struct container_spec *spec = b->in->spec;
+    json_t *object = spec_checked(b, json_object());
+
+    for (size_t i = 0; i < spec->annotations.count; i++)
+        spec_set(b, object, spec->annotations.items[i].key,
+                 json_string(spec->annotations.items[i].value));
+    if (spec->seccomp == CONTAINER_SECCOMP_DEFAULT && b->in->seccomp_program != NULL)
+        spec_set(b, object, SECCOMP_ANNOTATION, json_string(b->in->seccomp_program));
+    if (json_object_size(object) > 0)
+        spec_set(b, root, "annotations", object);
+    else
+        json_decref(object);
+}
+
+static void set_console_size(struct spec_builder *b, json_t *process, uint64_t rows,
+                             uint64_t columns)
+{
+    if (rows > 0 && columns > 0)
+        spec_set(b, process, "consoleSize",
+                 json_pack("{s:i, s:i}", "height", (int)MIN(rows, UINT16_MAX), "width",
+                           (int)MIN(columns, UINT16_MAX)));
+}
+
 int spec_config_json(const struct spec_input *in, struct buf *out, struct fault *f)
 {
     struct spec_builder b = { .in = in, .f = f };
@@ -80,6 +105,8 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
     }
     process = spec_process(&b, caps, in->user, spec->tty, spec_working_dir(spec, in->image), args,
                            spec_env(&b, in->user, spec->tty));
+    if (spec->tty && spec->console_size.count == 2)
+        set_console_size(&b, process, spec->console_size.items[0], spec->console_size.items[1]);
     root = spec_checked(
         &b,
         json_pack("{s:s, s:o, s:{s:s, s:b}, s:s*, s:o, s:o}", "ociVersion", "1.0.2", "process",
@@ -90,9 +117,7 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
         spec_set(&b, root, "domainname", json_string(spec->domainname));
     if (in->edits.hooks.count > 0)
         spec_set(&b, root, "hooks", spec_device_hooks(&b));
-    if (spec->seccomp == CONTAINER_SECCOMP_DEFAULT && in->seccomp_program != NULL && root != NULL)
-        spec_set(&b, root, "annotations",
-                 json_pack("{s:s}", SECCOMP_ANNOTATION, in->seccomp_program));
+    add_annotations(&b, root);
     return finish(&b, root, out);
 }
 
@@ -125,8 +150,7 @@ int spec_exec_json(const struct spec_input *in, const struct spec_exec *exec, st
         return rc;
     }
     process = spec_process(&b, caps, exec->user, exec->tty, dir, args, env);
-    if (exec->tty && exec->rows > 0 && exec->columns > 0)
-        spec_set(&b, process, "consoleSize",
-                 json_pack("{s:i, s:i}", "height", (int)exec->rows, "width", (int)exec->columns));
+    if (exec->tty)
+        set_console_size(&b, process, exec->rows, exec->columns);
     return finish(&b, process, out);
 }

@@ -83,8 +83,10 @@ NODISCARD int spec_exec_json(const struct spec_input *in, const struct spec_exec
                              struct buf *out, struct fault *f);
 
 /* Contents of /etc/hosts, /etc/hostname and /etc/resolv.conf; `host_resolv` is the host's, used
- * when the spec names no servers, without loopback addresses unless the network is the host's. */
-NODISCARD int spec_hosts_text(const struct container_spec *spec, struct buf *out);
+ * when the spec names no servers, without loopback addresses unless the network is the host's.
+ * `host_hosts`, if it is not empty, replaces the lines for localhost in the host's network. */
+NODISCARD int spec_hosts_text(const struct container_spec *spec, struct slice host_hosts,
+                              struct buf *out);
 NODISCARD int spec_hostname_text(const struct container_spec *spec, struct buf *out);
 NODISCARD int spec_resolv_text(const struct container_spec *spec, struct slice host_resolv,
                                struct buf *out);
@@ -106,6 +108,14 @@ uint64_t spec_stop_grace_ns(const struct container_spec *spec);
 const char *spec_program(const struct container_spec *spec, const struct image_config *image);
 const char *spec_user_text(const struct container_spec *spec, const struct image_config *image);
 const char *spec_working_dir(const struct container_spec *spec, const struct image_config *image);
+
+/* What it cannot see, and what it cannot change, in /proc and /sys. Borrows from the spec. */
+struct spec_paths {
+    const char *const *items;
+    size_t count;
+};
+struct spec_paths spec_masked_paths(const struct container_spec *spec);
+struct spec_paths spec_read_only_paths(const struct container_spec *spec);
 
 /* The health check in force; false: none. `test` borrows from the two. */
 struct spec_health {

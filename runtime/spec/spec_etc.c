@@ -20,14 +20,20 @@ int spec_hostname_text(const struct container_spec *spec, struct buf *out)
     return buf_printf(out, "%s\n", spec_hostname(spec, hostname));
 }
 
-int spec_hosts_text(const struct container_spec *spec, struct buf *out)
+int spec_hosts_text(const struct container_spec *spec, struct slice host_hosts, struct buf *out)
 {
+    struct slice first = slice_of_str("127.0.0.1\tlocalhost\n"
+                                      "::1\tlocalhost ip6-localhost ip6-loopback\n"
+                                      "fe00::0\tip6-localnet\nff00::0\tip6-mcastprefix\n"
+                                      "ff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n");
     char hostname[64];
-    int rc = buf_append_str(out, "127.0.0.1\tlocalhost\n"
-                                 "::1\tlocalhost ip6-localhost ip6-loopback\n"
-                                 "fe00::0\tip6-localnet\nff00::0\tip6-mcastprefix\n"
-                                 "ff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n");
+    int rc;
 
+    if (is_host_network(spec) && host_hosts.len > 0)
+        first = host_hosts;
+    rc = buf_append_slice(out, first);
+    if (rc == 0 && first.ptr[first.len - 1] != '\n')
+        rc = buf_append_byte(out, '\n');
     for (size_t i = 0; rc == 0 && i < spec->hosts.count; i++)
         rc = buf_printf(out, "%s\n", str_or_empty(spec->hosts.items[i]));
     if (rc == 0 && str_is_empty(spec->netns_path)) /* nothing but loopback */
@@ -157,6 +163,8 @@ struct image_run spec_effective(const struct container_spec *spec, const struct 
         run.working_dir = spec->dir;
     if (!str_is_empty(spec->stop_signal))
         run.stop_signal = spec->stop_signal;
+    if (spec->shell.count > 0)
+        run.shell = spec->shell;
     if (is_empty(image->health_check) || !is_empty(spec->health_check))
         run.health_check = spec->health_check;
     return run;

@@ -65,13 +65,44 @@ static json_t *sysctls_json(struct spec_builder *b)
 
 /* Paths below /proc and /sys that reveal or change the host. */
 static const char *const masked_paths[] = {
-    "/proc/acpi",        "/proc/asound",        "/proc/interrupts", "/proc/kcore",
-    "/proc/keys",        "/proc/latency_stats", "/proc/timer_list", "/proc/timer_stats",
-    "/proc/sched_debug", "/proc/scsi",          "/sys/firmware",    "/sys/devices/virtual/powercap",
+    "/proc/acpi",
+    "/proc/asound",
+    "/proc/interrupts",
+    "/proc/kcore",
+    "/proc/keys",
+    "/proc/latency_stats",
+    "/proc/sched_debug",
+    "/proc/scsi",
+    "/proc/timer_list",
+    "/proc/timer_stats",
+    "/sys/devices/virtual/powercap",
+    "/sys/firmware",
 };
 static const char *const read_only_paths[] = {
     "/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger",
 };
+
+static struct spec_paths paths_of(const struct container_spec *spec,
+                                  const struct container_paths *own, struct spec_paths otherwise)
+{
+    if (spec->access.privileged)
+        return (struct spec_paths){ 0 };
+    return own == NULL
+               ? otherwise
+               : (struct spec_paths){ (const char *const *)own->paths.items, own->paths.count };
+}
+
+struct spec_paths spec_masked_paths(const struct container_spec *spec)
+{
+    return paths_of(spec, spec->masked,
+                    (struct spec_paths){ masked_paths, ARRAY_LEN(masked_paths) });
+}
+
+struct spec_paths spec_read_only_paths(const struct container_spec *spec)
+{
+    return paths_of(spec, spec->frozen,
+                    (struct spec_paths){ read_only_paths, ARRAY_LEN(read_only_paths) });
+}
 
 static int add_seccomp(struct spec_builder *b, json_t *linux_object, cap_set caps)
 {
@@ -96,15 +127,17 @@ static int add_seccomp(struct spec_builder *b, json_t *linux_object, cap_set cap
     return rc;
 }
 
+/* The paths of this host's processors go with any list: an inspection does not have them. */
 static void add_hidden_paths(struct spec_builder *b, json_t *linux_object)
 {
-    json_t *masked = spec_str_array(b, masked_paths, ARRAY_LEN(masked_paths));
+    struct spec_paths hidden = spec_masked_paths(b->in->spec),
+                      frozen = spec_read_only_paths(b->in->spec);
+    json_t *masked = spec_str_array(b, hidden.items, hidden.count);
 
-    for (unsigned i = 0; i < b->in->host.thermal_cpu_count; i++)
+    for (unsigned i = 0; hidden.count > 0 && i < b->in->host.thermal_cpu_count; i++)
         spec_append(b, masked, json_sprintf("/sys/devices/system/cpu/cpu%u/thermal_throttle", i));
     spec_set(b, linux_object, "maskedPaths", masked);
-    spec_set(b, linux_object, "readonlyPaths",
-             spec_str_array(b, read_only_paths, ARRAY_LEN(read_only_paths)));
+    spec_set(b, linux_object, "readonlyPaths", spec_str_array(b, frozen.items, frozen.count));
 }
 
 int spec_linux(struct spec_builder *b, cap_set caps, json_t **out)

@@ -163,10 +163,10 @@ int user_resolve(const char *text, const struct str_list *extra, struct slice pa
     if (user.len == 0)
         user = slice_of_str("0");
     if (!find_user(user, passwd, &u, &name))
-        return fault_set(f, ERR_INVALID,
-                         "unable to find user %.*s: no matching entries in "
-                         "passwd file",
-                         (int)user.len, (const char *)user.ptr);
+        return fault_set(
+            f, ERR_INVALID, "unable to find user %.*s: %s", (int)user.len, (const char *)user.ptr,
+            strspn(text, "-0123456789") == user.len ? "uids and gids must be in range 0-4294967294"
+                                                    : "no matching entries in passwd file");
     if (group_name.len > 0) {
         if (!find_group(group_name, group, &u.gid))
             return fault_set(f, ERR_INVALID,

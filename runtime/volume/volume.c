@@ -196,6 +196,8 @@ static int write_volume(const struct volume_store *store, const struct volume_wi
     v->meta.anonymous = str_is_empty(wish->name);
     for (size_t i = 0; rc == 0 && wish->labels != NULL && i < wish->labels->count; i++)
         rc = str_map_set(labels, wish->labels->items[i].key, wish->labels->items[i].value);
+    if (rc == 0 && v->meta.anonymous && labels->count < VOLUME_LABELS_MAX)
+        rc = str_map_set(labels, "com.docker.volume.anonymous", "");
     for (size_t i = 0; rc == 0 && wish->options != NULL && i < wish->options->count; i++)
         rc = str_map_set(options, wish->options->items[i].key, wish->options->items[i].value);
     if (rc == 0)
@@ -312,7 +314,7 @@ int volume_ref(struct volume_store *store, const char *name, struct fault *f)
     if (v != NULL)
         v->refs++;
     uv_mutex_unlock(&store->mutex);
-    return v == NULL ? fault_set(f, ERR_NOT_FOUND, "No such volume: %s", name) : 0;
+    return v == NULL ? fault_set(f, ERR_NOT_FOUND, "get %s: no such volume", name) : 0;
 }
 
 void volume_unref(struct volume_store *store, const char *name)
@@ -334,21 +336,32 @@ static int note_entry(void *arg, int dir_fd, const char *name)
     return 0;
 }
 
-static int fill(const struct volume *v, int image_fd)
+static int fill_dir(int fd, int image_fd)
 {
+    struct path dir = path_of("/proc/self/fd/%d/.", fd);
     bool has_entries = false;
-    int rc = dir_each(v->mountpoint.text, note_entry, &has_entries);
-    int fd;
+    int rc = dir_each(dir.text, note_entry, &has_entries);
 
     if (rc < 0 || has_entries)
         return rc;
-    fd = open(v->mountpoint.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return -errno;
     rc = tree_copy(image_fd, fd);
-    close(fd);
     if (rc < 0) /* half a copy would look like the user's own files */
-        IGNORE(dir_clear(v->mountpoint.text));
+        IGNORE(dir_clear(dir.text));
+    return rc;
+}
+
+/* A subpath that is a file has nothing to fill; one that is missing is reported when it is mounted. */
+static int fill(const struct volume *v, int image_fd, const char *subpath)
+{
+    int root = open(v->mountpoint.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC), part, rc;
+
+    if (root < 0)
+        return -errno;
+    part = str_is_empty(subpath) ? -1 : file_open_in_root(root, subpath, O_RDONLY | O_DIRECTORY, 0);
+    rc = fill_dir(part >= 0 ? part : root, image_fd);
+    if (part >= 0)
+        close(part);
+    close(root);
     return rc;
 }
 
@@ -390,7 +403,8 @@ static int wait_for_turn(struct volume_store *store, struct volume *v, struct fa
     return v->mount_err;
 }
 
-static int use(struct volume_store *store, struct volume *v, int image_fd, struct fault *f)
+static int use(struct volume_store *store, struct volume *v, int image_fd, const char *subpath,
+               struct fault *f)
 {
     int rc = wait_for_turn(store, v, f);
 
@@ -402,7 +416,7 @@ static int use(struct volume_store *store, struct volume *v, int image_fd, struc
     if (image_fd < 0)
         return 0;
     begin_io(store, v, VOLUME_BUSY);
-    rc = fill(v, image_fd);
+    rc = fill(v, image_fd, subpath);
     end_io(store, v);
     if (rc < 0) {
         fault_system(f, rc, "volume %s: cannot copy the image's files into it", v->name);
@@ -411,8 +425,8 @@ static int use(struct volume_store *store, struct volume *v, int image_fd, struc
     return rc;
 }
 
-int volume_use(struct volume_store *store, const char *name, int image_fd, struct path *out,
-               struct fault *f)
+int volume_use(struct volume_store *store, const char *name, int image_fd, const char *subpath,
+               struct path *out, struct fault *f)
 {
     struct volume *v;
     int rc;
@@ -420,10 +434,10 @@ int volume_use(struct volume_store *store, const char *name, int image_fd, struc
     uv_mutex_lock(&store->mutex);
     v = find(store, name);
     if (v == NULL) {
-        rc = fault_set(f, ERR_NOT_FOUND, "No such volume: %s", name);
+        rc = fault_set(f, ERR_NOT_FOUND, "get %s: no such volume", name);
     } else {
         v->calls++;
-        rc = use(store, v, image_fd, f);
+        rc = use(store, v, image_fd, subpath, f);
         v->calls--;
         *out = v->mountpoint;
     }
@@ -483,7 +497,7 @@ int volume_remove(struct volume_store *store, const char *name, struct fault *f)
     uv_mutex_lock(&store->mutex);
     v = find(store, name);
     if (v == NULL)
-        rc = fault_set(f, ERR_NOT_FOUND, "No such volume: %.255s", name);
+        rc = fault_set(f, ERR_NOT_FOUND, "get %.255s: no such volume", name);
     else if (v->refs > 0)
         rc = fault_set(f, ERR_IN_USE,
                        "volume %s: volume is in use by %u container(s); remove them first", name,
@@ -538,5 +552,5 @@ int volume_find(struct volume_store *store, const char *name,
         found(arg, &info);
     }
     uv_mutex_unlock(&store->mutex);
-    return v == NULL ? fault_set(f, ERR_NOT_FOUND, "No such volume: %.255s", name) : 0;
+    return v == NULL ? fault_set(f, ERR_NOT_FOUND, "get %.255s: no such volume", name) : 0;
 }

@@ -18,10 +18,12 @@
 #include "base/sys/file.h"
 #include "runtime/runtime.h"
 
-#define VOLUME_META_FIELDS(X, S)                               \
-    X(S, 1, MAP_STR, COUNT(128), labels, "Labels", OPTIONAL)   \
-    X(S, 2, MAP_STR, COUNT(128), options, "Options", OPTIONAL) \
-    X(S, 3, TIME, ANY, created, "CreatedAt", OPTIONAL)         \
+#define VOLUME_LABELS_MAX 128
+
+#define VOLUME_META_FIELDS(X, S)                                           \
+    X(S, 1, MAP_STR, COUNT(VOLUME_LABELS_MAX), labels, "Labels", OPTIONAL) \
+    X(S, 2, MAP_STR, COUNT(128), options, "Options", OPTIONAL)             \
+    X(S, 3, TIME, ANY, created, "CreatedAt", OPTIONAL)                     \
     X(S, 4, BOOL, ANY, anonymous, "Anonymous", OPTIONAL)
 FIELDS_STRUCT(volume_meta, VOLUME_META_FIELDS);
 
@@ -52,9 +54,9 @@ NODISCARD int volume_ref(struct volume_store *store, const char *name, struct fa
 void volume_unref(struct volume_store *store, const char *name);
 
 /* Mounted when it has options, and filled from the directory `image_fd` when it is empty and
- * image_fd is not -1.  *out is the directory to mount. Unuse once per use. */
+ * image_fd is not -1; so is its directory `subpath` (may be NULL).  *out is the volume's directory. Unuse once per use. */
 NODISCARD int volume_use(struct volume_store *store, const char *name, int image_fd,
-                         struct path *out, struct fault *f);
+                         const char *subpath, struct path *out, struct fault *f);
 void volume_unuse(struct volume_store *store, const char *name);
 /* A running container that was found uses it already. */
 void volume_adopt_use(struct volume_store *store, const char *name);

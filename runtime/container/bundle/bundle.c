@@ -14,11 +14,13 @@
 #include "base/slice.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/bundle/image_mount.h"
+#include "runtime/container/bundle/propagation.h"
 #include "runtime/container/bundle/rootfs.h"
 #include "runtime/container/bundle/sharing.h"
 #include "runtime/container/launch.h"
 
 #define USERDB_BYTES_MAX      (4 * MIB)
+#define HOSTS_BYTES_MAX       (16 * MIB) /* of the host; some list the names to block */
 #define RESOLV_BYTES_MAX      (64 * KIB)
 #define CONFIG_JSON_BYTES_MAX (32 * MIB)
 
@@ -90,7 +92,7 @@ int launch_user(const struct container *c, const char *user_text, const struct s
 }
 
 /* Docker creates a working directory that is missing. */
-static int make_working_dir(const struct container *c, struct fault *f)
+int bundle_make_working_dir(const struct container *c, struct fault *f)
 {
     int root = open_root(c);
     int rc;
@@ -99,6 +101,9 @@ static int make_working_dir(const struct container *c, struct fault *f)
         return fault_system(f, root, "root file system");
     rc = dir_make_in_root(root, spec_working_dir(&c->record.spec, &c->image), 0755);
     close(root);
+    if (rc == -ENOTDIR)
+        return fault_set(f, ERR_INVALID, "working directory %.300s: not a directory",
+                         spec_working_dir(&c->record.spec, &c->image));
     return rc < 0 ? fault_system(f, rc, "cannot create working directory %s",
                                  spec_working_dir(&c->record.spec, &c->image))
                   : 0;
@@ -149,7 +154,8 @@ static int use_volume(struct container *c, const char *name, const struct contai
     int image_fd = root < 0 ? -1 : file_open_in_root(root, target, O_RDONLY | O_DIRECTORY, 0);
     int rc;
 
-    rc = volume_use(&c->rt->volumes, name, image_fd < 0 ? -1 : image_fd, out, f);
+    rc = volume_use(&c->rt->volumes, name, image_fd < 0 ? -1 : image_fd,
+                    m == NULL ? NULL : m->subpath, out, f);
     if (image_fd >= 0)
         close(image_fd);
     if (root >= 0)
@@ -298,6 +304,26 @@ static int write_text(const struct container *c, const char *name, struct buf *t
     return rc < 0 ? fault_system(f, rc, "%s", p.text) : 0;
 }
 
+static int write_hosts(const struct container *c, struct fault *f)
+{
+    const struct container_spec *spec = &c->record.spec;
+    struct buf text, host;
+    int rc;
+
+    buf_init(&text, HOSTS_BYTES_MAX + MIB);
+    buf_init(&host, HOSTS_BYTES_MAX);
+    if (strcmp(str_or_empty(spec->netns_path), "host") == 0 &&
+        file_read(AT_FDCWD, "/etc/hosts", &host) < 0)
+        buf_clear(&host); /* then it has the usual lines */
+    rc = spec_hosts_text(spec, buf_slice(&host), &text);
+    if (rc == 0)
+        rc = buf_append_slice(&text, bytes_slice(&c->more_hosts));
+    rc = write_text(c, "hosts", &text, rc, f);
+    buf_deinit(&text);
+    buf_deinit(&host);
+    return rc;
+}
+
 static int write_etc(const struct container *c, struct fault *f)
 {
     const struct container_spec *spec = &c->record.spec;
@@ -306,10 +332,7 @@ static int write_etc(const struct container *c, struct fault *f)
 
     buf_init(&text, MIB);
     buf_init(&resolv, RESOLV_BYTES_MAX);
-    rc = spec_hosts_text(spec, &text);
-    if (rc == 0)
-        rc = buf_append_slice(&text, bytes_slice(&c->more_hosts));
-    rc = write_text(c, "hosts", &text, rc, f);
+    rc = write_hosts(c, f);
     if (rc == 0)
         rc = write_text(c, "hostname", &text, spec_hostname_text(spec, &text), f);
     if (rc == 0 && file_read(AT_FDCWD, "/etc/resolv.conf", &resolv) == ERR_TOO_LARGE) /* or none */
@@ -507,7 +530,7 @@ int bundle_prepare(struct container *c, struct fault *f)
     if (rc == 0)
         rc = confinement_check(c, f);
     if (rc == 0)
-        rc = make_working_dir(c, f);
+        rc = bundle_make_working_dir(c, f);
     if (rc == 0)
         rc = write_etc(c, f);
     if (rc == 0)
@@ -515,7 +538,9 @@ int bundle_prepare(struct container *c, struct fault *f)
     if (rc == 0)
         rc = bundle_find_sources(c, &sources, f);
     if (rc == 0) {
-        rc = write_config_json(c, &sources, f);
+        rc = propagation_prepare(c, &sources, f);
+        if (rc == 0)
+            rc = write_config_json(c, &sources, f);
         if (rc < 0)
             bundle_unuse_volumes(c, SIZE_MAX, SIZE_MAX);
     }

@@ -87,12 +87,13 @@ story() {
 with_each_runtime story
 
 say "-- our own client, and bad input"
+expect_prints '7 8' shoal 1 container run --rm --network none --device nvidia.com/gpu=0 --user 7:8 web:1 busybox stat -c '%u %g' /dev/gpu0
 expect_exit 0 shoal 1 container run --rm --network none --device /dev/zero:/dev/own:r --device nvidia.com/gpu=0 web:1 sh -c ': </dev/own </dev/gpu0'
 expect_error 'adding custom device "/dev/none"' once --device /dev/none web:1 echo
 expect_error 'not a device node' once --device "$WORK/library" web:1 echo
 expect_error 'unresolvable CDI device nvidia.com/gpu=none' once --gpus device=none web:1 echo
 expect_error 'No such container' once --pid container:none web:1 echo
-expect_error 'IpcMode.*must be' shoal 1 container run --ipc odd web:1 echo
+expect_error 'IPC mode.*must be' shoal 1 container run --ipc odd web:1 echo
 mkdir -p "$WORK/devices/$(seq -s / 16)"
 expect_error 'more than 16 levels' once --device "$WORK/devices" web:1 echo
 seq -f '# %g' 20000 >>"$WORK/resolv.conf"

@@ -49,7 +49,7 @@ static inline int oci_config_of_spec(const struct container_spec *spec, struct f
     buf_init(&text, 64 * MIB);
     rc = spec_config_json(&in, &text, err);
     if (rc == 0)
-        rc = spec_hosts_text(spec, &text);
+        rc = spec_hosts_text(spec, slice_of_str(""), &text);
     if (rc == 0)
         rc = spec_resolv_text(spec, slice_of_str(""), &text);
     buf_deinit(&text);

@@ -287,7 +287,7 @@ shoal_library(node_agent DIR node/agent
   PURE_FILES agent.c footprint.c rows.c unit.c unit_status.c data.c)
 shoal_library(node_local DIR node/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
-  LIBS PkgConfig::UV PURE_FILES policy.c ports.c record.c subnets.c)
+  LIBS PkgConfig::UV PURE_FILES interface.c policy.c ports.c record.c subnets.c)
 
 shoal_library(node_api_json DIR node/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/api/http

@@ -110,6 +110,7 @@ void handle_container_create(struct request *r);
 void handle_container_remove(struct request *r);
 /* containers/change.c */
 void handle_container_rename(struct request *r);
+void handle_container_unlink(struct request *r);
 void handle_container_update(struct request *r);
 /* containers/files.c */
 void handle_container_path(struct request *r);

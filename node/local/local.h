@@ -80,7 +80,8 @@ void local_container_stopping(struct local *l, const char *id);
 /* The runtime has another name for it. Accepts any id. */
 void local_container_renamed(struct local *l, const char *id);
 
-/* Whether it may have that policy; setting checks it too. Both accept NULL for `l`.  ERR_INVALID */
+/* Whether it may have that policy; setting checks it too. Both accept NULL for `l`.
+ *   ERR_INVALID, ERR_CONFLICT (it is removed when it exits) */
 NODISCARD int local_container_check_restart(const struct local *l, const char *id,
                                             const struct local_restart *restart, struct fault *why);
 void local_container_set_restart(struct local *l, const char *id,
@@ -93,6 +94,20 @@ void local_connect(struct local *l, const char *id, struct local_endpoint *e, ru
                    void *owner);
 void local_disconnect(struct local *l, const char *id, struct local_endpoint *e, runtime_done done,
                       void *owner);
+
+/* --- Links on the default network, which Docker's API names CONTAINER/ALIAS. These accept NULL for `l`. */
+
+struct local_link {
+    const char *from, *alias, *to;       /* names */
+    const struct container_info *target; /* NULL: it has been removed */
+};
+typedef void (*local_link_visit)(void *arg, const struct local_link *link);
+void local_each_link(const struct local *l, const char *id, local_link_visit visit, void *arg);
+void local_each_link_of_all(const struct local *l, local_link_visit visit, void *arg);
+/* NULL = none. */
+const struct container_info *local_linked(const struct local *l, const char *id, const char *alias);
+/* From its next start on; on disk after local_save().  ERR_NOT_FOUND */
+NODISCARD int local_unlink(struct local *l, const char *id, const char *alias);
 
 /* --- Reading. These accept NULL for `l`, which has nothing. */
 

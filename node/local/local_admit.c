@@ -2,10 +2,13 @@
  * creation: clients take ERR_NOT_FOUND for a missing image, and pull it. */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/err.h"
+#include "node/local/interface.h"
 #include "node/local/local_impl.h"
 #include "node/local/policy.h"
+#include "runtime/spec/spec.h"
 
 static int check_aliases(const struct local_endpoint *e, struct fault *why)
 {
@@ -41,7 +44,8 @@ static int use_cluster_network(const struct local *l, struct local_endpoint *e,
 
 static void replace_endpoint(struct local_endpoint *old, struct local_endpoint *e)
 {
-    e->interface = old->interface;
+    if (!interface_is_named(e))
+        e->interface = old->interface;
     fields_deinit(&local_endpoint_type, old);
     *old = *e;
     *e = (struct local_endpoint){ 0 };
@@ -55,8 +59,12 @@ int local_admit_endpoint(const struct local *l, struct local_record *r, struct l
     int rc = 0;
 
     if (id_is_none(&r->sandbox_id))
-        return fault_set(why, ERR_INVALID,
-                         "a container with network mode %s cannot be connected to a network",
+        return fault_set(why, ERR_INVALID, "%s; create it again without network mode %s",
+                         strcmp(r->mode, "none") == 0
+                             ? "container cannot be connected to multiple networks with one of the "
+                               "networks in private (none) mode"
+                             : "container sharing network namespace with another container or host "
+                               "cannot be connected to any other network",
                          r->mode);
     if (n == NULL && (strlen(e->network) > OBJECT_NAME_LEN_MAX || !names_is_word(e->network)))
         return fault_set(why, ERR_NOT_FOUND, "network %.100s not found", e->network);
@@ -77,6 +85,8 @@ int local_admit_endpoint(const struct local *l, struct local_record *r, struct l
         rc = check_aliases(e, why);
     if (rc == 0)
         rc = names_check_links(l, e, why);
+    if (rc == 0)
+        rc = interface_admit(r, n, e, why);
     if (rc == 0 && old != NULL)
         replace_endpoint(old, e);
     else if (rc == 0)
@@ -93,8 +103,15 @@ static int admit_endpoints(const struct local *l, struct local_record *r, struct
     int rc = 0;
 
     r->endpoints = (struct local_endpoint_list){ 0 };
-    for (size_t i = 0; rc == 0 && i < given.endpoints.count; i++)
-        rc = local_admit_endpoint(l, r, &given.endpoints.items[i], /*replaces=*/false, why);
+    for (int pass = 0; pass < 2; pass++) { /* those that name their interface choose first */
+        for (size_t i = 0; rc == 0 && i < given.endpoints.count; i++) {
+            struct local_endpoint *e = &given.endpoints.items[i];
+
+            e->interface = 0;
+            if (pass == 0 ? interface_is_named(e) : !str_is_empty(e->network))
+                rc = local_admit_endpoint(l, r, e, /*replaces=*/false, why);
+        }
+    }
     fields_deinit(&local_record_type, &given);
     return rc == ERR_NOT_FOUND ? ERR_INVALID : rc;
 }
@@ -126,25 +143,46 @@ static int use_sandbox(const struct local *l, struct container_spec *spec, struc
     return rc;
 }
 
+/* Programs report under the name of the network stack that they share. */
+static int share_hostname(struct container_spec *spec, const char *name)
+{
+    if (!str_is_empty(spec->hostname) || !str_is_empty(spec->access.uts_mode) ||
+        !container_hostname_is_valid(name))
+        return 0;
+    return str_set(&spec->hostname, name);
+}
+
+static int use_host(struct container_spec *spec)
+{
+    char name[256] = "";
+    int rc = str_set(&spec->netns_path, "host");
+
+    return rc < 0 || gethostname(name, sizeof(name) - 1) < 0 ? rc : share_hostname(spec, name);
+}
+
 static int use_container(const struct local *l, struct container_spec *spec, struct local_record *r,
                          struct fault *why)
 {
     const char *key = record_shared_container(r);
     const struct container_info *other = runtime_container_inspect(l->cfg.runtime, key);
-    char mode[CONTAINER_ID_LEN_MAX + 16];
+    char mode[CONTAINER_ID_LEN_MAX + 16], hostname[64];
     int rc;
 
+    if (other == NULL && strcmp(key, str_or_empty(spec->name)) == 0)
+        return fault_set(why, ERR_INVALID,
+                         "network mode: cannot join own network namespace; name another container");
     if (other == NULL)
         return fault_set(why, ERR_INVALID, "network mode: No such container: %s", key);
     if (str_is_empty(other->spec->netns_path))
         return fault_set(why, ERR_INVALID,
                          "container %s has no network to share; give it an internal one", key);
-    if (ports_published_count(r) > 0 || spec->dns_servers.count > 0 || r->gateway_names.count > 0)
-        return fault_set(why, ERR_INVALID,
-                         "conflicting options: ports, name servers or host-gateway and the "
-                         "container type network mode; set them on container %s",
-                         key);
+    if (ports_published_count(r) > 0 || r->publishes_all)
+        return fault_set(why, ERR_INVALID, LOCAL_CONFLICT("port publishing"), key);
+    if (spec->dns_servers.count > 0 || r->gateway_names.count > 0)
+        return fault_set(why, ERR_INVALID, LOCAL_CONFLICT("dns or host-gateway"), key);
     rc = str_set(&spec->netns_path, other->spec->netns_path);
+    if (rc == 0)
+        rc = share_hostname(spec, spec_hostname(other->spec, hostname));
     for (size_t i = 0; rc == 0 && i < other->spec->dns_servers.count; i++)
         rc = str_list_append(&spec->dns_servers, other->spec->dns_servers.items[i]);
     (void)snprintf(mode, sizeof(mode), "container:%s", other->spec->id);
@@ -159,7 +197,7 @@ static int use_mode(struct local *l, struct container_spec *spec, struct local_r
     if (strcmp(r->mode, "none") == 0)
         return 0;
     if (strcmp(r->mode, "host") == 0)
-        return str_set(&spec->netns_path, "host");
+        return use_host(spec);
     if (record_shared_container(r) != NULL)
         return use_container(l, spec, r, why);
     rc = local_open_networks(l, why);

@@ -74,6 +74,78 @@ static void find_link(const struct local *l, const char *text, struct link *out)
     out->info = len == 0 ? NULL : runtime_container_inspect(l->cfg.runtime, out->name);
 }
 
+/* Legacy links are those of the default network. */
+static struct str_list *links_of(const struct local_record *r)
+{
+    struct local_endpoint *e = r == NULL ? NULL : record_endpoint(r, LOCAL_DEFAULT_NETWORK);
+
+    return e == NULL || e->links.count == 0 ? NULL : &e->links;
+}
+
+void local_each_link(const struct local *l, const char *id, local_link_visit visit, void *arg)
+{
+    const struct str_list *links = links_of(local_record(l, id));
+    const struct container_info *from =
+        links == NULL ? NULL : runtime_container_inspect(l->cfg.runtime, id);
+
+    for (size_t i = 0; from != NULL && i < links->count; i++) {
+        struct link link;
+
+        find_link(l, links->items[i], &link);
+        visit(arg, &(struct local_link){ .from = str_or(from->spec->name, id),
+                                         .alias = link.alias,
+                                         .to = link.info == NULL
+                                                   ? link.name
+                                                   : str_or(link.info->spec->name, link.name),
+                                         .target = link.info });
+    }
+}
+
+void local_each_link_of_all(const struct local *l, local_link_visit visit, void *arg)
+{
+    struct map_iter it = { 0 };
+
+    while (l != NULL && map_next(&l->containers, &it)) {
+        const struct standalone *c = it.value;
+
+        if (links_of(&c->record) != NULL)
+            local_each_link(l, c->record.id, visit, arg);
+    }
+}
+
+/* NULL: it has none with that alias. */
+static char **link_named(const struct local *l, const struct str_list *links, const char *alias,
+                         struct link *out)
+{
+    for (size_t i = 0; links != NULL && i < links->count; i++) {
+        find_link(l, links->items[i], out);
+        if (strcmp(out->alias, alias) == 0)
+            return &links->items[i];
+    }
+    return NULL;
+}
+
+const struct container_info *local_linked(const struct local *l, const char *id, const char *alias)
+{
+    struct link link;
+
+    return link_named(l, links_of(local_record(l, id)), alias, &link) == NULL ? NULL : link.info;
+}
+
+int local_unlink(struct local *l, const char *id, const char *alias)
+{
+    struct str_list *links = links_of(local_record(l, id));
+    struct link link;
+    char **item = link_named(l, links, alias, &link);
+
+    if (item == NULL)
+        return ERR_NOT_FOUND;
+    str_clear(item);
+    links->count--;
+    memmove(item, item + 1, (size_t)(links->items + links->count - item) * sizeof(*item));
+    return 0;
+}
+
 int names_check_links(const struct local *l, const struct local_endpoint *e, struct fault *why)
 {
     for (size_t i = 0; i < e->links.count; i++) {
@@ -99,6 +171,16 @@ static int add_lines(struct buf *out, const struct local_addrs *addrs, const cha
     return rc < 0 || str_is_empty(addrs->ip6) ? rc : buf_printf(out, "%s\t%s\n", addrs->ip6, name);
 }
 
+/* The record that has the endpoints of a container; NULL = none. Each joins one that is older. */
+static const struct local_record *network_owner(const struct local *l, const char *id)
+{
+    const struct local_record *r = local_record(l, id);
+
+    while (r != NULL && record_shared_container(r) != NULL)
+        r = local_record(l, record_shared_container(r));
+    return r;
+}
+
 /* As in Docker, the other container must run only on the default network. */
 static int add_link(const struct local *l, const struct local_endpoint *e, const char *text,
                     struct buf *out, struct fault *why)
@@ -111,7 +193,7 @@ static int add_link(const struct local *l, const struct local_endpoint *e, const
 
     find_link(l, text, &link);
     if (link.info != NULL)
-        other = local_record(l, link.info->spec->id);
+        other = network_owner(l, link.info->spec->id);
     if (other != NULL && other->is_connected)
         theirs = record_endpoint(other, e->network);
     if (theirs == NULL && is_default(e))
@@ -149,7 +231,7 @@ static struct ip_addr host_gateway(const struct standalone *c)
 static int add_hosts(const struct standalone *c, const struct container_spec *spec, struct buf *out,
                      struct fault *why)
 {
-    const struct local_record *r = &c->record;
+    const struct local_record *r = &c->record, *owner = network_owner(c->local, r->id);
     struct ip_addr gateway = host_gateway(c);
     char buffer[64], own[3 * 256], text[IP_TEXT_MAX];
     const char *hostname = spec_hostname(spec, buffer);
@@ -159,8 +241,10 @@ static int add_hosts(const struct standalone *c, const struct container_spec *sp
         (void)snprintf(own, sizeof(own), "%s.%s %s", hostname, spec->domainname, hostname);
         hostname = own;
     }
-    if (record_shared_container(r) != NULL)
+    if (owner != r && (owner == NULL || owner->endpoints.count == 0))
         rc = buf_printf(out, "127.0.0.1\t%s\n", hostname);
+    for (size_t i = 0; rc == 0 && owner != r && owner != NULL && i < owner->endpoints.count; i++)
+        rc = add_lines(out, &owner->endpoints.items[i].leased, hostname);
     for (size_t i = 0; rc == 0 && i < r->gateway_names.count; i++)
         rc = buf_printf(out, "%s\t%s\n", ip_format(&gateway, text), r->gateway_names.items[i]);
     for (size_t i = 0; rc == 0 && i < r->endpoints.count; i++) {

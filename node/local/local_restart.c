@@ -131,7 +131,13 @@ int local_container_check_restart(const struct local *l, const char *id,
 {
     const struct local_record *r = local_record(l, id);
 
-    return r == NULL ? fault_set(why, ERR_INVALID, LOCAL_NO_RECORD) : policy_check(r, restart, why);
+    if (r == NULL)
+        return fault_set(why, ERR_INVALID, LOCAL_NO_RECORD);
+    if (r->auto_remove && restart->policy != LOCAL_NEVER)
+        return fault_set(why, ERR_CONFLICT,
+                         "Restart policy cannot be updated because AutoRemove is enabled for the "
+                         "container; create it again without --rm");
+    return policy_check(r, restart, why);
 }
 
 void local_container_set_restart(struct local *l, const char *id,

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "node/local/interface.h"
 #include "node/local/local_impl.h"
 
 /* --- Ports */
@@ -68,6 +69,27 @@ int sandbox_check_port(void *local, const struct overlay_publish *port, struct f
 
 /* --- Addresses and names */
 
+static int check_mac(const struct standalone *c, const struct local_endpoint *e, struct fault *why)
+{
+    const struct network *n = local_network_named(c->local, e->network);
+    uint8_t mac[OVERLAY_MAC_LEN];
+    struct map_iter it = { 0 };
+
+    if (n == NULL || !interface_parse_mac(str_or_empty(e->mac), mac))
+        return 0;
+    while (map_next(&c->local->containers, &it)) {
+        const struct local_record *r = &((const struct standalone *)it.value)->record;
+        const struct local_endpoint *theirs = record_endpoint(r, e->network);
+
+        if (r != &c->record && r->is_connected && theirs != NULL &&
+            memcmp(local_attachment(r, theirs, n).mac, mac, sizeof(mac)) == 0)
+            return fault_set(why, ERR_CONFLICT,
+                             "MAC address %s: container %.12s has it on network %s; choose another",
+                             e->mac, r->id, e->network);
+    }
+    return 0;
+}
+
 /* Repeating it changes nothing for endpoints that have their addresses. */
 int sandbox_lease(struct standalone *c, struct fault *why)
 {
@@ -80,6 +102,8 @@ int sandbox_lease(struct standalone *c, struct fault *why)
         if (e->is_of_cluster)
             continue;
         rc = subnets_lease(l->ipam, &c->record.sandbox_id, e, why);
+        if (rc == 0)
+            rc = check_mac(c, e, why);
         if (rc == 0)
             rc = local_network_set(l, local_network_named(l, e->network), why);
     }
@@ -95,7 +119,8 @@ struct overlay_attachment local_attachment(const struct local_record *r,
                                     .ip4 = subnets_addr(e->leased.ip4),
                                     .ip6 = subnets_addr(e->leased.ip6) };
 
-    overlay_mac(&n->id, &a.ip4, a.generation, a.mac);
+    if (!interface_parse_mac(str_or_empty(e->mac), a.mac))
+        overlay_mac(&n->id, &a.ip4, a.generation, a.mac);
     (void)snprintf(a.ifname, sizeof(a.ifname), "eth%u", e->interface);
     return a;
 }

@@ -49,9 +49,12 @@ FIELDS_STRUCT(local_addrs, LOCAL_ADDRS_FIELDS);
     X(S, 4, LIST_STR, COUNT_LEN(LOCAL_LINKS_MAX, 512), links, "Links", OPTIONAL)                   \
     X(S, 5, U32, RANGE(0, LOCAL_ENDPOINTS_MAX), interface, NULL, OPTIONAL) /* N of ethN */         \
     X(S, 6, STRUCT, local_addrs, leased, NULL, OPTIONAL)                   /* at the last start */ \
-    X(S, 7, BOOL, ANY, is_of_cluster, NULL, OPTIONAL) /* the network; then also: */                \
-    X(S, 8, ID, ANY, network_id, NULL, OPTIONAL)      /* once it is known */                       \
-    X(S, 9, U64, ANY, generation, NULL, OPTIONAL)     /* of its claim; 0 = none */
+    X(S, 7, BOOL, ANY, is_of_cluster, NULL, OPTIONAL)   /* the network; then also: */              \
+    X(S, 8, ID, ANY, network_id, NULL, OPTIONAL)        /* once it is known */                     \
+    X(S, 9, U64, ANY, generation, NULL, OPTIONAL)       /* of its claim; 0 = none */               \
+    X(S, 10, STR, LEN(64), mac, "MacAddress", OPTIONAL) /* none = overlay_mac() */                 \
+    X(S, 11, MAP_STR, COUNT(16), options, "DriverOpts", OPTIONAL)                                  \
+    X(S, 12, STR, LEN(64), reported_ip4, "IPAddress", OPTIONAL) /* only in a request */
 FIELDS_STRUCT(local_endpoint, LOCAL_ENDPOINT_FIELDS);
 
 #define LOCAL_RECORD_FIELDS(X, S)                                                             \
@@ -80,10 +83,15 @@ bool record_has_networks(const struct local_record *r); /* its mode is a network
 /* The container whose network it uses, borrowed; NULL = none. */
 const char *record_shared_container(const struct local_record *r);
 
+/* The format of the message for what such a container cannot have; its argument is the other one. */
+#define LOCAL_CONFLICT(what)                                                                  \
+    "conflicting options: " what " and the container type network mode; set it on container " \
+    "%.100s"
+
 /* By the name of its network, or the id of one of the cluster; NULL = none. */
 struct local_endpoint *record_endpoint(const struct local_record *r, const char *network);
 
-/* Takes the contents of `e` and gives it the first free interface.  ERR_FULL, -ENOMEM */
+/* Takes the contents of `e` and gives it the first free interface, from the one that it has.  ERR_FULL, -ENOMEM */
 NODISCARD int record_add_endpoint(struct local_record *r, struct local_endpoint *e);
 void record_remove_endpoint(struct local_record *r, struct local_endpoint *e);
 

@@ -35,7 +35,7 @@ story() {
     start gpu --gpus 1 --device nvidia.com/gpu=all
     expect_prints 'yes library 0 44' docker exec gpu sh -c ': </dev/gpu0 </dev/gpus; echo $GPU $(cat /opt/library) $(busybox id -G)'
     expect_prints ran cat "$WORK/hook"
-    expect_has gpu '.HostConfig.DeviceRequests[0].DeviceIDs | sort == ["nvidia.com/gpu=0", "nvidia.com/gpu=all"]'
+    expect_has gpu '.HostConfig.DeviceRequests | any(.Count == 1) and any(.DeviceIDs == ["nvidia.com/gpu=all"])'
     expect_exit 0 docker rm -f gpu
 
     say "-- bind-recursive"

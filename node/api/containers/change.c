@@ -57,6 +57,28 @@ void handle_container_rename(struct request *r)
     runtime_container_rename(r->api->cfg.runtime, c->id, name, on_renamed, r);
 }
 
+static void on_unlinked(void *owner, int err, const char *message)
+{
+    reply_result_empty(owner, err, message, MHD_HTTP_NO_CONTENT);
+}
+
+void handle_container_unlink(struct request *r)
+{
+    const struct container_info *info = request_container(r);
+
+    if (info == NULL)
+        return;
+    if (!request_flag(r, "link")) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "%s/%s is the name of a link; remove it with --link",
+                     r->args[0], r->args[1]);
+    } else if (local_unlink(r->api->cfg.local, info->spec->id, r->args[1]) < 0) {
+        reply_status(r, MHD_HTTP_NOT_FOUND, "No such container: %s/%s", r->args[0], r->args[1]);
+    } else {
+        request_hold(r);
+        local_save(r->api->cfg.local, on_unlinked, r);
+    }
+}
+
 void container_warn_of_limits(struct request *r, const struct container_limits *limits)
 {
     const char *warning = runtime_host(r->api->cfg.runtime)->memory_warning;
@@ -111,6 +133,7 @@ void handle_container_update(struct request *r)
     const struct changing *c = begin_change(r);
     struct container_update msg = { 0 };
     struct container_limits limits;
+    int rc;
 
     if (c == NULL || !request_parse(r, &container_update_type, &msg))
         return;
@@ -127,8 +150,9 @@ void handle_container_update(struct request *r)
         limits.pids = *msg.pids > 0 ? *msg.pids : -1;
     container_warn_of_limits(r, &limits);
     request_hold(r);
-    if (take_restart(r, &msg.restart) < 0)
-        on_updated(r, ERR_INVALID, r->err.text);
+    rc = take_restart(r, &msg.restart);
+    if (rc < 0)
+        on_updated(r, rc, r->err.text);
     else
         runtime_container_update(r->api->cfg.runtime, c->id, &limits, on_limits_updated, r);
     fields_deinit(&container_update_type, &msg);

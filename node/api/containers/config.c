@@ -46,6 +46,15 @@ static json_t *table_json(const struct fields *type, const void *obj)
 
 /* --- Config */
 
+/* A container made from an inspection must not inherit the label that stands for AutoRemove. */
+json_t *container_labels_json(const struct container_spec *spec)
+{
+    json_t *labels = map_json(&spec->labels);
+
+    (void)json_object_del(labels, CONTAINER_LABEL_AUTO_REMOVE); /* most have none */
+    return labels;
+}
+
 static json_t *env_json(const struct container_spec *s, const struct image_run *run)
 {
     json_t *list = json_array();
@@ -61,7 +70,10 @@ static json_t *other_config_json(const struct container_spec *s, const struct im
 {
     struct json_builder b = { 0 };
     json_t *labels = map_json(&run->labels);
+    char hostname[64];
 
+    if (str_is_empty(s->access.uts_mode)) /* else it has the host's, which no request may name */
+        json_put_text(&b, "Hostname", spec_hostname(s, hostname));
     json_put_bool(&b, "AttachStdin", false);
     json_put_bool(&b, "AttachStdout", false);
     json_put_bool(&b, "AttachStderr", false);
@@ -70,7 +82,7 @@ static json_t *other_config_json(const struct container_spec *s, const struct im
     json_put_text(&b, "Image", reference_familiar(s->image));
     json_put(&b, "Entrypoint",
              run->entrypoint.count > 0 ? texts_json(&run->entrypoint) : json_null());
-    json_put(&b, "Labels", joined(labels, map_json(&s->labels)));
+    json_put(&b, "Labels", joined(labels, container_labels_json(s)));
     if (s->stop_grace != NULL)
         json_put_int(&b, "StopTimeout", *s->stop_grace / (int64_t)NS_PER_S);
     return json_built(&b);
@@ -151,6 +163,16 @@ static json_t *security_json(const struct container_spec *s)
     return list;
 }
 
+/* null for a privileged container, as in Docker. */
+static json_t *paths_json(const struct container_spec *s, struct spec_paths paths)
+{
+    json_t *list = s->access.privileged ? json_null() : json_array();
+
+    for (size_t i = 0; i < paths.count; i++)
+        list_json_add(&list, json_string(paths.items[i]));
+    return list;
+}
+
 /* The members that the request and the spec have in common. */
 static json_t *carried_json(const struct container_spec *s)
 {
@@ -161,7 +183,9 @@ static json_t *carried_json(const struct container_spec *s)
         CARRY(container_limits, &s->limits, create_host, &h, NULL) == 0 &&
         CARRY(container_access, &s->access, create_host, &h, NULL) == 0) {
         if (h.memory_swap_bytes == 0) /* as much swap as memory, and MemorySwap is the sum */
-            h.memory_swap_bytes = 2 * h.memory_bytes;
+            h.memory_swap_bytes = 2 * MIN(h.memory_bytes, INT64_MAX / 2);
+        if (s->limits.is_quota_lifted)
+            h.cpu_quota_us = -1;
         if (h.shm_bytes == 0)
             h.shm_bytes = CONTAINER_SHM_BYTES;
         h.auto_remove = str_map_get(&s->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL;
@@ -186,6 +210,8 @@ json_t *container_host_config_json(const struct container_info *info)
                                                : "default");
     json_put(&b, "ExtraHosts", hosts_json(&s->hosts));
     json_put(&b, "SecurityOpt", security_json(s));
+    json_put(&b, "MaskedPaths", paths_json(s, spec_masked_paths(s)));
+    json_put(&b, "ReadonlyPaths", paths_json(s, spec_read_only_paths(s)));
     if (s->access.cdi_devices.count > 0)
         json_put(&b, "DeviceRequests",
                  json_pack("[{s:s,s:i,s:o}]", "Driver", "cdi", "Count", 0, "DeviceIDs",

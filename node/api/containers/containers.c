@@ -15,6 +15,7 @@
 #include "node/api/containers/exec.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/networks.h"
+#include "node/api/containers/sent.h"
 #include "node/api/containers/sizes.h"
 #include "node/api/containers/standalone_json.h"
 #include "node/api/containers/target.h"
@@ -251,6 +252,7 @@ static void on_image(void *owner, int err, const char *message, const struct ima
         networks_add_details(details, &r->api->cfg.backend, info);
         standalone_add_details(details, r->api->cfg.local, info);
         (void)json_object_set_new(details, "ExecIDs", execs_ids_json(r->api, i->id));
+        sent_restore(info->spec->request, details);
         if (i->written >= 0)
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));
         if (i->total >= 0)

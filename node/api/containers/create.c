@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "node/api/containers/sent.h"
 #include "node/api/http/server.h"
 #include "node/object/log_options.h"
 #include "runtime/spec/carry.h"
@@ -26,6 +27,40 @@ FIELDS_DEFINE(create_empty, CREATE_EMPTY_FIELDS);
 FIELDS_DEFINE(create_host, CREATE_HOST_FIELDS);
 FIELDS_DEFINE(container_create, CONTAINER_CREATE_FIELDS);
 
+/* --- Numbers */
+
+#define AT_LEAST_1MS(name)                                                                      \
+    {                                                                                           \
+        "Healthcheck." name, 1000000, INT64_MAX, name " in Healthcheck cannot be less than 1ms" \
+    }
+
+int container_check_numbers(json_t *body, struct fault *err)
+{
+    static const struct {
+        const char *path;
+        json_int_t min, max; /* or 0 */
+        const char *rule;
+    } rows[] = {
+        { "HostConfig.OomScoreAdj", -1000, 1000, "range for oom score adj is [-1000, 1000]" },
+        { "HostConfig.CpuPeriod", 1000, 1000000,
+          "CPU cfs period can not be less than 1ms (i.e. 1000) or larger than 1s (i.e. 1000000)" },
+        { "Healthcheck.Retries", 0, INT64_MAX, "Retries in Healthcheck cannot be negative" },
+        AT_LEAST_1MS("Interval"),
+        AT_LEAST_1MS("Timeout"),
+        AT_LEAST_1MS("StartPeriod"),
+        AT_LEAST_1MS("StartInterval"),
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_int_t n = json_integer_value(sent_member(body, rows[i].path));
+
+        if (n != 0 && (n < rows[i].min || n > rows[i].max))
+            return fault_set(err, ERR_INVALID, "%s: Invalid value %lld, %s", rows[i].path,
+                             (long long)n, rows[i].rule);
+    }
+    return 0;
+}
+
 /* --- Logs */
 
 static int take_log(const struct create_log *log, struct container_spec *spec, struct fault *err)
@@ -33,12 +68,12 @@ static int take_log(const struct create_log *log, struct container_spec *spec, s
     struct log_options o;
     int rc = log_options_read(log->type, &log->config, &o, err);
 
+    if (rc < 0)
+        return fault_prefix(err, rc, "failed to initialize logging driver");
     spec->log_none = o.none;
     spec->log_file_bytes_max = o.file_bytes_max;
     spec->log_file_count_max = o.file_count_max;
-    return rc < 0 ? rc
-                  : log_options_keep(&o, log->type, &log->config, &spec->log_driver,
-                                     &spec->log_options);
+    return log_options_keep(&o, log->type, &log->config, &spec->log_driver, &spec->log_options);
 }
 
 /* --- Rights and limits */
@@ -133,6 +168,7 @@ static int take_limits(const struct create_host *h, struct container_limits *out
 
     out->memory_swap_bytes = h->memory_bytes > 0 ? h->memory_swap_bytes : 0;
     out->cpu_quota_us = h->nano_cpus > 0 ? 0 : MAX(h->cpu_quota_us, 0);
+    out->is_quota_lifted = h->cpu_quota_us < 0;
     out->pids = MAX(h->pids, 0);
     return rc;
 }
@@ -195,4 +231,25 @@ int container_create_spec(const struct container_create *msg, const char *id, co
     if (rc < 0)
         fields_deinit(&container_spec_type, out);
     return rc == -ENOMEM ? fault_set(err, rc, "out of memory") : rc;
+}
+
+static int take_paths(json_t *given, const struct str_list *paths, struct container_paths **out)
+{
+    if (!json_is_array(given))
+        return 0;
+    *out = malloc(sizeof(**out));
+    return *out == NULL
+               ? -ENOMEM
+               : fields_copy(&container_paths_type, &(struct container_paths){ *paths }, *out);
+}
+
+int container_create_sent(json_t *body, const struct create_host *host, struct container_spec *spec)
+{
+    int rc =
+        take_paths(sent_member(body, "HostConfig.MaskedPaths"), &host->masked_paths, &spec->masked);
+
+    if (rc == 0)
+        rc = take_paths(sent_member(body, "HostConfig.ReadonlyPaths"), &host->read_only_paths,
+                        &spec->frozen);
+    return rc < 0 ? rc : sent_keep(body, &spec->request);
 }

@@ -91,6 +91,10 @@ FIELDS_STRUCT(create_log, CREATE_LOG_FIELDS);
     X(S, 58, STR, LEN(16), uts_mode, "UTSMode", ALWAYS)                                       \
     X(S, 59, STR, LEN(16), cgroup_mode, "CgroupnsMode", ALWAYS)                               \
     X(S, 60, STR, LEN(100), cgroup_parent, "CgroupParent", ALWAYS)                            \
+    X(S, 61, MAP_STR, COUNT(1024), annotations, "Annotations", OPTIONAL)                      \
+    X(S, 62, LIST_U64, COUNT(2), console_size, "ConsoleSize", OPTIONAL)                       \
+    X(S, 63, LIST_STR, COUNT(4096), masked_paths, "MaskedPaths", OPTIONAL)                    \
+    X(S, 64, LIST_STR, COUNT(4096), read_only_paths, "ReadonlyPaths", OPTIONAL)               \
     X(S, 27, I64, RANGE(-1, INT64_MAX), pids, "PidsLimit", ALWAYS)                            \
     X(S, 28, LIST, OF(container_ulimit, 64), ulimits, "Ulimits", ALWAYS)                      \
     X(S, 29, OPT_BOOL, ANY, init, "Init", ALWAYS)                                             \
@@ -121,6 +125,7 @@ FIELDS_STRUCT(create_empty, CREATE_EMPTY_FIELDS);
     X(S, 14, STR, LEN(253), domainname, "Domainname", ALWAYS)                    \
     X(S, 15, STRUCT, create_host, host, "HostConfig", OPTIONAL)                  \
     X(S, 16, BOOL, ANY, stdin_once, "StdinOnce", ALWAYS)                         \
+    X(S, 18, LIST_STR, COUNT(64), shell, "Shell", OPTIONAL)                      \
     X(S, 17, MAP, OF(create_empty, 1024), volumes, "Volumes", OPTIONAL) /* targets */
 FIELDS_STRUCT(container_create, CONTAINER_CREATE_FIELDS);
 
@@ -130,6 +135,14 @@ FIELDS_STRUCT(container_create, CONTAINER_CREATE_FIELDS);
 NODISCARD int container_create_spec(const struct container_create *msg, const char *id,
                                     const char *name, struct container_spec *out,
                                     struct fault *err);
+
+/* What only the text of the request has (sent.h): members for inspections, and empty lists of paths.
+ *   -ENOMEM */
+NODISCARD int container_create_sent(struct json_t *body, const struct create_host *host,
+                                    struct container_spec *spec);
+
+/* Numbers whose limits Docker's clients know by a phrase; before the table reads them.  ERR_INVALID */
+NODISCARD int container_check_numbers(struct json_t *body, struct fault *err);
 
 /* Its devices and namespaces (access.c).  ERR_INVALID, -ENOMEM */
 NODISCARD int container_create_access(struct runtime *rt, const struct create_host *host,

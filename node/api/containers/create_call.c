@@ -6,6 +6,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "node/api/containers/change.h"
 #include "node/api/containers/create.h"
 #include "node/api/containers/standalone.h"
@@ -37,6 +38,18 @@ static void on_created(void *owner, int err, const char *message)
                               : json_pack("{s:s,s:O}", "Id", c->id, "Warnings", r->warnings));
 }
 
+/* Volumes are filled from the image at the first start of their owner; after it no other image may. */
+static void keep_contents(const struct container_info *owner, struct container_spec *spec)
+{
+    for (size_t i = 0; owner->started != 0 && i < spec->mounts.count; i++) {
+        struct container_mount *m = &spec->mounts.items[i];
+
+        if (m->origin == ORIGIN_INHERITED && (container_mount_at(owner->spec, m->target) != NULL ||
+                                              str_map_get(owner->volumes, m->target) != NULL))
+            m->no_copy = true;
+    }
+}
+
 /* "container", "container:ro" */
 static int take_volumes_from(struct runtime *rt, const struct str_list *names,
                              struct container_spec *spec, struct fault *err)
@@ -51,14 +64,34 @@ static int take_volumes_from(struct runtime *rt, const struct str_list *names,
 
         (void)snprintf(name, sizeof(name), "%.*s", (int)MIN(len, sizeof(name) - 1), text);
         info = runtime_container_inspect(rt, name);
-        if (info == NULL)
-            return fault_set(err, ERR_NOT_FOUND, "No such container: %s", name);
+        if (info == NULL) /* not 404, at which clients pull the image */
+            return fault_set(err, ERR_INVALID, "No such container: %s", name);
         if (strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0)
             return fault_set(err, ERR_INVALID,
-                             "HostConfig.VolumesFrom: '%.64s': mode must be ro or rw", text);
+                             "HostConfig.VolumesFrom: invalid mode: %.64s: must be ro or rw", mode);
         rc = container_mounts_from(info->spec, info->volumes, strcmp(mode, "ro") == 0, spec);
         if (rc < 0)
             return fault_set(err, rc, "out of memory");
+        keep_contents(info, spec);
+    }
+    return 0;
+}
+
+/* There the OCI runtime has its own mount namespace, from which only bind mounts lead to the host. */
+static int check_propagation(struct runtime *rt, const struct container_spec *spec,
+                             struct fault *err)
+{
+    for (size_t i = 0;
+         strcmp(runtime_host(rt)->cgroup_layout, "hybrid") == 0 && i < spec->mounts.count; i++) {
+        const struct container_mount *m = &spec->mounts.items[i];
+
+        if (m->kind == CONTAINER_MOUNT_VOLUME &&
+            (m->propagation == CONTAINER_SHARED || m->propagation == CONTAINER_RSHARED))
+            return fault_set(
+                err, ERR_INVALID,
+                "invalid mount config for type \"volume\": %.200s cannot be shared on a "
+                "host with hybrid cgroups; use a bind mount",
+                m->target);
     }
     return 0;
 }
@@ -81,6 +114,8 @@ static int check_host(struct request *r, struct runtime *rt, const struct create
 {
     int rc = check_runtime(rt, host->runtime, &r->err);
 
+    if (rc == 0)
+        rc = check_propagation(rt, spec, &r->err);
     if (rc == 0)
         rc = container_create_access(rt, host, &spec->access, &r->err);
     container_warn_of_limits(r, &spec->limits);
@@ -121,10 +156,23 @@ static int build_spec(struct request *r, struct runtime *rt, const char *id,
 
     if (rc < 0)
         return rc;
-    rc = check_host(r, rt, &msg->host, spec);
+    rc = container_create_sent(r->json, &msg->host, spec);
+    if (rc == 0)
+        rc = check_host(r, rt, &msg->host, spec);
     if (rc < 0)
         fields_deinit(&container_spec_type, spec);
     return rc;
+}
+
+/* An inspection has the image's volumes too, in spellings that a request may not have. */
+static void drop_volumes_of(const char *image_config, struct container_create *msg)
+{
+    json_t *image = json_loads(str_or_empty(image_config), 0, NULL);
+    json_t *volumes = json_object_get(json_object_get(image, "config"), "Volumes");
+
+    for (void *it = json_object_iter(volumes); it != NULL; it = json_object_iter_next(volumes, it))
+        fields_map_remove(&create_empty_type, &msg->volumes, json_object_iter_key(it));
+    json_decref(image);
 }
 
 /* On success on_created() follows. */
@@ -138,6 +186,7 @@ static int create(struct request *r, struct container_create *msg, const char *i
     int rc =
         local == NULL ? 0 : standalone_record(r->json, &msg->host, image_config, &record, &r->err);
 
+    drop_volumes_of(image_config, msg);
     if (rc == 0)
         rc = build_spec(r, rt, c->id, msg, &spec);
     if (rc == 0 && local != NULL)
@@ -154,9 +203,16 @@ static void on_image(void *owner, int err, const char *message, const struct ima
 {
     struct request *r = owner;
     struct container_create msg = ((struct creation *)r->state)->msg; /* the answer may free `r` */
-    int rc = request_is_over(r) ? ERR_CLOSED : create(r, &msg, err < 0 ? NULL : image->config);
+    struct reference name;
+    int rc;
 
     (void)message;
+    if (request_is_over(r))
+        rc = ERR_CLOSED;
+    else if (err == ERR_NOT_FOUND && reference_parse(msg.image, &name, &r->err) < 0)
+        rc = fault_set(&r->err, ERR_INVALID, "invalid reference format");
+    else
+        rc = create(r, &msg, err < 0 ? NULL : image->config);
     fields_deinit(&container_create_type, &msg);
     if (rc < 0)
         on_created(r, rc, r->err.text);
@@ -168,7 +224,13 @@ void handle_container_create(struct request *r)
     struct creation *c = rt != NULL ? request_state(r, sizeof(*c)) : NULL;
     unsigned char random[CONTAINER_ID_LEN_MAX / 2];
 
-    if (c == NULL || !request_parse(r, &container_create_type, &c->msg))
+    if (c == NULL || request_json(r) == NULL)
+        return;
+    if (container_check_numbers(r->json, &r->err) < 0) {
+        reply_error(r, ERR_INVALID, r->err.text);
+        return;
+    }
+    if (!request_parse(r, &container_create_type, &c->msg))
         return;
     randombytes_buf(random, sizeof(random));
     (void)sodium_bin2hex(c->id, sizeof(c->id), random, sizeof(random));

@@ -142,10 +142,12 @@ json_t *container_summary_json(const struct container_info *info, wall_ns now)
     json_put(&b, "Command", command_json(info));
     json_put_int(&b, "Created", (json_int_t)(info->created / (wall_ns)NS_PER_S));
     json_put(&b, "Ports", json_array());
-    json_put(&b, "Labels", map_json(&s->labels));
+    json_put(&b, "Labels", container_labels_json(s));
     json_put_text(&b, "State", container_state_text(info));
     json_put_text(&b, "Status", status);
     json_put_text(&b, "HostConfig.NetworkMode", "default");
+    if (s->annotations.count > 0)
+        json_put(&b, "HostConfig.Annotations", map_json(&s->annotations));
     json_put(&b, "NetworkSettings.Networks", json_object());
     json_put(&b, "Mounts", mounts_json(info));
     return json_built(&b);

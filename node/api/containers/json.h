@@ -25,6 +25,7 @@ json_t *container_stats_json(const struct container_info *info, const struct con
 
 /* --- config.c: parts of the details */
 json_t *container_config_json(const struct container_info *info, const struct image_info *image);
+json_t *container_labels_json(const struct container_spec *spec);
 json_t *container_host_config_json(const struct container_info *info);
 
 #endif /* NODE_API_CONTAINERS_JSON_H */

@@ -69,6 +69,8 @@ static int add_bind(struct container_spec *spec, const char *text, struct fault 
     if (rc < 0)
         return rc;
     m->create_mountpoint = m->kind == CONTAINER_MOUNT_BIND;
+    if (options != NULL && strlen(options) < 256 && str_set(&m->words, options) < 0)
+        return -ENOMEM;
     for (char *word = options == NULL ? NULL : strtok_r(options, ",", &save); word != NULL;
          word = strtok_r(NULL, ",", &save)) {
         if (!take_bind_option(m, word))
@@ -78,6 +80,11 @@ static int add_bind(struct container_spec *spec, const char *text, struct fault 
                 "mount propagation",
                 word);
     }
+    if (m->no_copy && m->kind == CONTAINER_MOUNT_BIND)
+        return fault_set(err, ERR_INVALID,
+                         "HostConfig.Binds: invalid mount config for type \"bind\": %.200s: nocopy "
+                         "is for volumes; leave it out",
+                         text);
     return 0;
 }
 
@@ -90,8 +97,8 @@ static int take_volume_options(struct container_mount *m, const struct create_vo
 
     if (driver[0] != '\0' && strcmp(driver, "local") != 0)
         return fault_set(
-            err, ERR_UNSUPPORTED,
-            "HostConfig.Mounts: volume driver '%.64s': volume drivers other than local "
+            err, ERR_NOT_FOUND,
+            "HostConfig.Mounts: plugin \"%.64s\" not found: volume drivers other than local "
             "are not supported",
             driver);
     for (size_t i = 0; i < v->driver.options.count; i++) {

@@ -19,7 +19,28 @@ static const char *propagation_text(const struct container_mount *m)
     return enum_text(&container_propagation_names, (int)m->propagation);
 }
 
+/* A service has only the long form. */
+static enum container_mount_origin origin_of(const struct container_spec *spec,
+                                             const struct container_mount *m)
+{
+    bool is_task = str_map_get(&spec->labels, "com.docker.swarm.task.id") != NULL;
+
+    return is_task && m->origin == ORIGIN_SHORT ? ORIGIN_LONG : m->origin;
+}
+
 /* --- What is mounted */
+
+/* The words of -v. For a volume without any, Docker shows its SELinux option. */
+static const char *mode_text(const struct container_spec *spec, const struct container_mount *m)
+{
+    bool is_long = origin_of(spec, m) == ORIGIN_LONG;
+
+    if (!str_is_empty(m->words))
+        return m->words;
+    if (m->read_only && !is_long)
+        return "ro";
+    return m->kind == CONTAINER_MOUNT_VOLUME && (is_long || !str_is_empty(m->source)) ? "z" : "";
+}
 
 static json_t *mount_json(const struct container_info *info, const struct container_mount *m)
 {
@@ -37,9 +58,9 @@ static json_t *mount_json(const struct container_info *info, const struct contai
                        : json_string(source));
     json_put_text(&b, "Destination", m->target);
     json_put_optional_text(&b, "Driver", is_volume ? "local" : NULL);
-    json_put_text(&b, "Mode", m->read_only ? "ro" : "");
+    json_put_text(&b, "Mode", mode_text(info->spec, m));
     json_put_bool(&b, "RW", !m->read_only);
-    json_put_text(&b, "Propagation", propagation_text(m));
+    json_put_text(&b, "Propagation", m->kind == CONTAINER_MOUNT_BIND ? propagation_text(m) : "");
     return json_built(&b);
 }
 
@@ -56,8 +77,12 @@ json_t *mounts_json(const struct container_info *info)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < info->spec->mounts.count; i++)
-        list_json_add(&list, mount_json(info, &info->spec->mounts.items[i]));
+    for (size_t i = 0; i < info->spec->mounts.count; i++) {
+        const struct container_mount *m = &info->spec->mounts.items[i];
+
+        if (m->kind != CONTAINER_MOUNT_TMPFS || origin_of(info->spec, m) == ORIGIN_LONG)
+            list_json_add(&list, mount_json(info, m));
+    }
     for (size_t i = 0; info->volumes != NULL && i < info->volumes->count; i++) { /* of its image */
         const struct container_mount m = { .kind = CONTAINER_MOUNT_VOLUME,
                                            .target = info->volumes->items[i].key };
@@ -139,7 +164,7 @@ json_t *mounts_requested_json(const struct container_spec *spec)
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
-        if (m->origin == ORIGIN_LONG) {
+        if (origin_of(spec, m) == ORIGIN_LONG) {
             list_json_add(&mounts, long_form_json(m));
         } else if (m->origin == ORIGIN_SHORT && !str_is_empty(m->source)) {
             list_json_add(&binds, bind_json(m));

@@ -48,7 +48,7 @@ static json_t *endpoint_json(const char *network_id, const struct attachment *a)
     char address[64], address6[64];
     int prefix = split_address(a == NULL ? NULL : a->addr, address);
     int prefix6 = split_address(a == NULL ? NULL : a->addr6, address6);
-    json_t *aliases = json_array();
+    json_t *aliases = a == NULL ? json_null() : json_array();
 
     for (size_t i = 0; a != NULL && i < a->aliases.count; i++)
         list_json_add(&aliases, json_string(a->aliases.items[i]));

@@ -5,7 +5,9 @@
 
 #include "base/err.h"
 #include "base/fields/impl.h"
+#include "base/fields/jansson_compat.h"
 #include "base/slice.h"
+#include "node/api/containers/sent.h"
 #include "node/local/ports.h"
 
 FIELDS_DEFINE(port_binding, PORT_BINDING_FIELDS);
@@ -19,7 +21,7 @@ FIELDS_DEFINE(network_connect, NETWORK_CONNECT_FIELDS);
 
 static int wrap_bindings(json_t *body)
 {
-    json_t *map = json_object_get(json_object_get(body, "HostConfig"), "PortBindings");
+    json_t *map = sent_member(body, "HostConfig.PortBindings");
 
     for (void *it = json_object_iter(map); it != NULL; it = json_object_iter_next(map, it))
         if (json_object_iter_set_new(
@@ -45,8 +47,9 @@ static int take_bindings(const struct port_bindings_map *map, struct local_recor
 }
 
 static int take_exposed(const struct create_empty_map *own, const char *image_config,
-                        struct local_record *out)
+                        struct local_record *out, struct fault *err)
 {
+    const char *shared = ports_published_count(out) == 0 ? record_shared_container(out) : NULL;
     json_t *image = json_loads(str_or_empty(image_config), 0, NULL);
     json_t *ports = json_object_get(json_object_get(image, "config"), "ExposedPorts");
     int rc = 0;
@@ -54,9 +57,16 @@ static int take_exposed(const struct create_empty_map *own, const char *image_co
     for (void *it = json_object_iter(ports); rc == 0 && it != NULL;
          it = json_object_iter_next(ports, it))
         rc = ports_expose(out, json_object_iter_key(it));
-    for (size_t i = 0; rc == 0 && i < own->count; i++)
-        if (json_object_get(ports, own->items[i].key) == NULL)
-            rc = ports_expose(out, own->items[i].key);
+    for (size_t i = 0; rc == 0 && i < own->count; i++) {
+        const char *key = own->items[i].key;
+
+        if (json_object_get(ports, key) != NULL)
+            continue;
+        if (shared != NULL && json_object_getn(ports, key, strcspn(key, "/")) == NULL)
+            rc = fault_set(err, ERR_INVALID, LOCAL_CONFLICT("port exposing"), shared);
+        else
+            rc = ports_expose(out, key);
+    }
     json_decref(image);
     return rc;
 }
@@ -112,6 +122,18 @@ static int take_links(const struct str_list *links, struct local_record *out, st
     return rc;
 }
 
+/* Older clients send it for the container, and mean its first endpoint. */
+static int take_mac(const char *mac, struct local_record *out, struct fault *err)
+{
+    if (str_is_empty(mac))
+        return 0;
+    if (out->endpoints.count == 0)
+        return fault_set(err, ERR_INVALID,
+                         "conflicting options: mac-address and the network mode %s", out->mode);
+    return str_is_empty(out->endpoints.items[0].mac) ? str_set(&out->endpoints.items[0].mac, mac)
+                                                     : 0;
+}
+
 static int take_gateway_names(struct str_list *hosts, struct local_record *out)
 {
     size_t kept = 0;
@@ -136,10 +158,12 @@ int standalone_record(json_t *body, struct create_host *host, const char *image_
                       struct local_record *out, struct fault *err)
 {
     struct standalone_create msg = { 0 };
-    int rc = wrap_bindings(body);
+    json_t *copy = json_deep_copy(body);
+    int rc = copy == NULL ? -ENOMEM : wrap_bindings(copy);
 
     if (rc == 0)
-        rc = fields_from_json(&standalone_create_type, body, FIELDS_JSON_PLAIN, &msg, err);
+        rc = fields_from_json(&standalone_create_type, copy, FIELDS_JSON_PLAIN, &msg, err);
+    json_decref(copy);
     *out = (struct local_record){ .publishes_all = msg.host.publishes_all,
                                   .restart = msg.host.restart,
                                   .auto_remove = host->auto_remove };
@@ -153,11 +177,13 @@ int standalone_record(json_t *body, struct create_host *host, const char *image_
     if (rc == 0)
         rc = take_links(&msg.host.links, out, err);
     if (rc == 0)
+        rc = take_mac(msg.mac, out, err);
+    if (rc == 0)
         rc = take_gateway_names(&host->extra_hosts, out);
     if (rc == 0)
         rc = take_bindings(&msg.host.bindings, out, err);
     if (rc == 0)
-        rc = take_exposed(&msg.exposed, image_config, out);
+        rc = take_exposed(&msg.exposed, image_config, out, err);
     fields_deinit(&standalone_create_type, &msg);
     if (rc < 0)
         fields_deinit(&local_record_type, out);

@@ -33,7 +33,8 @@ FIELDS_STRUCT(standalone_networks, STANDALONE_NETWORKS_FIELDS);
     X(S, 1, STRUCT, standalone_host, host, "HostConfig", OPTIONAL)                     \
     X(S, 2, STRUCT, standalone_networks, networks, "NetworkingConfig", OPTIONAL)       \
     X(S, 3, MAP, OF(create_empty, LOCAL_PORTS_MAX), exposed, "ExposedPorts", OPTIONAL) \
-    X(S, 4, BOOL, ANY, no_network, "NetworkDisabled", OPTIONAL)
+    X(S, 4, BOOL, ANY, no_network, "NetworkDisabled", OPTIONAL)                        \
+    X(S, 5, STR, LEN(64), mac, "MacAddress", OPTIONAL)
 FIELDS_STRUCT(standalone_create, STANDALONE_CREATE_FIELDS);
 
 /* POST /networks/ID/connect and disconnect */
@@ -42,7 +43,7 @@ FIELDS_STRUCT(standalone_create, STANDALONE_CREATE_FIELDS);
     X(S, 2, STRUCT, local_endpoint, endpoint, "EndpointConfig", OPTIONAL)
 FIELDS_STRUCT(network_connect, NETWORK_CONNECT_FIELDS);
 
-/* The record of a creation's `body`, which is changed. Moves the network mode and host-gateway entries out
+/* The record of a creation's `body`. Moves the network mode and host-gateway entries out
  * of `host`. `image_config` is the image's JSON text, or NULL.  ERR_INVALID, -ENOMEM */
 NODISCARD int standalone_record(json_t *body, struct create_host *host, const char *image_config,
                                 struct local_record *out, struct fault *err);

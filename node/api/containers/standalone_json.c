@@ -6,6 +6,8 @@
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "node/api/json/list.h"
+#include "node/api/json/map.h"
+#include "node/local/interface.h"
 #include "node/local/subnets.h"
 
 #define PORT_KEY_MAX 16
@@ -40,7 +42,7 @@ static json_t *table_json(const struct fields *type, const void *object)
 
 /* --- Networks */
 
-/* All zero while the container is not connected. */
+/* Only a fixed MAC address while the container is not connected. */
 struct interface {
     struct overlay_attachment at;
     struct ipam_network subnets;
@@ -52,6 +54,8 @@ static struct interface interface_of(const struct local_record *r, const struct 
     struct interface i = { 0 };
     struct fault why;
 
+    if (e != NULL)
+        (void)interface_parse_mac(str_or_empty(e->mac), i.at.mac); /* most have none */
     if (e == NULL || n == NULL)
         return i;
     if (r->is_connected && subnets_parse(&n->subnets, &i.subnets, &why) == 0)
@@ -78,9 +82,10 @@ static json_t *cidr_json(const struct ip_addr *addr, const struct ip_prefix *sub
 
 static json_t *mac_json(const struct overlay_attachment *at)
 {
+    static const uint8_t none[OVERLAY_MAC_LEN];
     const uint8_t *m = at->mac;
 
-    if (id_is_none(&at->endpoint_id))
+    if (memcmp(m, none, sizeof(none)) == 0)
         return json_string("");
     return json_sprintf("%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4], m[5]);
 }
@@ -112,6 +117,7 @@ static json_t *networks_json(const struct local *l, const struct local_record *r
         put(json, "IPAMConfig", table_json(&local_addrs_type, &e->fixed));
         put(json, "Links", str_list_json(&e->links));
         put(json, "Aliases", str_list_json(&e->aliases));
+        put(json, "DriverOpts", e->options.count == 0 ? json_null() : map_json(&e->options));
         put(json, "NetworkID", json_string(n == NULL ? e->network_id.text : n->id.text));
         put_interface(json, interface_of(r, e, n));
         put(json, "DNSNames", texts_json(names.items, names.count));
@@ -233,8 +239,38 @@ static void put_networks(json_t *container, const struct local *l, const struct 
                          const struct container_info *info)
 {
     put(json_object_get(container, "HostConfig"), "NetworkMode", json_string(r->mode));
-    if (record_has_networks(r))
+    if (record_has_networks(r) || record_shared_container(r) != NULL)
         put(json_object_get(container, "NetworkSettings"), "Networks", networks_json(l, r, info));
+}
+
+struct link_search {
+    const struct container_info *target;
+    json_t *names;
+};
+
+static void add_link_name(void *arg, const struct local_link *link)
+{
+    const struct link_search *s = arg;
+
+    if (link->target == s->target)
+        (void)json_array_append_new(s->names, json_sprintf("/%s/%s", link->from, link->alias));
+}
+
+static void add_link(void *links, const struct local_link *link)
+{
+    (void)json_array_append_new(links,
+                                json_sprintf("/%s:/%s/%s", link->to, link->from, link->alias));
+}
+
+static json_t *links_json(const struct local *l, const struct local_record *r)
+{
+    json_t *links = json_array();
+
+    local_each_link(l, r->id, add_link, links);
+    if (json_array_size(links) > 0)
+        return links;
+    json_decref(links);
+    return json_null();
 }
 
 void standalone_add_summary(json_t *container, const struct local *l,
@@ -247,21 +283,22 @@ void standalone_add_summary(json_t *container, const struct local *l,
         return;
     put_networks(container, l, r, info);
     put(container, "Ports", port_list_json(l, r));
+    local_each_link_of_all(l, add_link_name,
+                           &(struct link_search){ info, json_object_get(container, "Names") });
     if (local_is_restarting(l, r->id) && status != NULL) { /* "Exited (1) 2 seconds ago" */
         put(container, "State", json_string("restarting"));
         put(container, "Status", json_sprintf("Restarting%s", status + strcspn(status, " ")));
     }
 }
 
-static void put_host_config(json_t *host, const struct local_record *r)
+static void put_host_config(json_t *host, const struct local *l, const struct local_record *r)
 {
-    const struct local_endpoint *e = record_endpoint(r, LOCAL_DEFAULT_NETWORK);
-
     put(host, "RestartPolicy", table_json(&local_restart_type, &r->restart));
     put(host, "PublishAllPorts", json_boolean(r->publishes_all));
-    put(host, "Links", e == NULL ? json_null() : str_list_json(&e->links));
+    put(host, "Links", links_json(l, r));
     if (record_has_networks(r) || record_shared_container(r) != NULL)
-        put(host, "Dns", str_list_json(&r->name_servers));
+        put(host, "Dns",
+            r->name_servers.count == 0 ? json_array() : str_list_json(&r->name_servers));
     for (size_t i = 0; i < r->gateway_names.count; i++)
         (void)json_array_append_new(json_object_get(host, "ExtraHosts"),
                                     json_sprintf("%s:host-gateway", r->gateway_names.items[i]));
@@ -291,7 +328,9 @@ void standalone_add_details(json_t *container, const struct local *l,
                   interface_of(r, e, e == NULL ? NULL : local_endpoint_network(l, e)));
     put_networks(container, l, r, info);
     put_ports(container, l, r);
-    put_host_config(json_object_get(container, "HostConfig"), r);
+    put_host_config(json_object_get(container, "HostConfig"), l, r);
+    put(json_object_get(container, "NetworkSettings"), "SandboxID",
+        json_string(r->is_connected ? r->sandbox_id.text : ""));
     put_state(json_object_get(container, "State"), l, r->id);
     put(container, "RestartCount", json_integer(r->restart_count));
 }

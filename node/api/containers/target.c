@@ -7,6 +7,7 @@
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/time/time_text.h"
+#include "node/local/local.h"
 #include "node/object/sidecar.h"
 
 #define TASK_NAME_MAX 256
@@ -134,6 +135,16 @@ static bool find_sidecar(const struct store *s, const char *name, struct target 
     return true;
 }
 
+/* CONTAINER/ALIAS; `out` has that container. */
+static bool find_linked(struct request *r, struct target *out)
+{
+    if (out->local != NULL)
+        out->local = local_linked(r->api->cfg.local, out->local->spec->id, r->args[1]);
+    if (out->local == NULL)
+        reply_status(r, MHD_HTTP_NOT_FOUND, "No such container: %s/%s", r->args[0], r->args[1]);
+    return out->local != NULL;
+}
+
 bool target_find(struct request *r, struct target *out)
 {
     struct runtime *rt = r->api->cfg.runtime;
@@ -142,6 +153,8 @@ bool target_find(struct request *r, struct target *out)
     *out = (struct target){ 0 };
     if (rt != NULL)
         out->local = runtime_container_inspect(rt, r->args[0]);
+    if (r->args[1] != NULL)
+        return find_linked(r, out);
     if (out->local != NULL)
         return true;
     if (request_refresh(r))

@@ -257,6 +257,8 @@ static enum MHD_Result check_parameter(void *cls, enum MHD_ValueKind kind, const
                                &c->r->err);
     if (c->rc == 0 && strcmp(name, "platform") == 0)
         c->rc = platform_check(value, &c->r->err);
+    if (c->rc == ERR_UNSUPPORTED && strcmp(c->r->route->pattern, "containers/create") == 0)
+        c->rc = ERR_NOT_FOUND; /* there is no such image for that platform */
     return c->rc < 0 ? MHD_NO : MHD_YES;
 }
 

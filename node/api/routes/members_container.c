@@ -15,13 +15,10 @@ const struct api_member members_mount[] = {
 
 const struct api_member members_endpoint[] = {
     REFUSED("IPAMConfig.LinkLocalIPs", "link-local addresses are not supported"),
-    REFUSED("MacAddress", "MAC addresses are not configurable"),
-    REFUSED("DriverOpts", "options of an endpoint are not supported"),
     HARMLESS("GwPriority", "the default route does not lead through any of the networks"),
     HARMLESS("NetworkID", ONLY_REPORTED),
     HARMLESS("EndpointID", ONLY_REPORTED),
     HARMLESS("Gateway", ONLY_REPORTED),
-    HARMLESS("IPAddress", ONLY_REPORTED),
     HARMLESS("IPPrefixLen", ONLY_REPORTED),
     HARMLESS("IPv6Gateway", ONLY_REPORTED),
     HARMLESS("GlobalIPv6Address", ONLY_REPORTED),
@@ -60,7 +57,7 @@ const struct api_member members_wait_query[] = { SERVED("condition"), END };
 const struct api_member members_remove_query[] = {
     SERVED("v"),
     SERVED("force"),
-    REFUSED("link", "removing a link is not supported; create the container again"),
+    REFUSED("link", "needs the name of a link, CONTAINER/ALIAS"),
     END,
 };
 const struct api_member members_create_query[] = { SERVED("name"), SERVED("platform"), END };
@@ -103,14 +100,10 @@ static const struct api_member host_config_rows[] = {
     HARMLESS("ContainerIDFile", "the client writes this file"),
     REFUSED_UNLESS("VolumeDriver", "local", "volume drivers other than local are not supported"),
     INCLUDE("Mounts", members_mount),
-    HARMLESS("ConsoleSize", "clients set the size of the terminal after the start"),
-    REFUSED("Annotations", "is not supported; use Labels"),
     REFUSED("Cgroup", "sharing a cgroup is not supported"),
     REFUSED("StorageOpt", "limits of the writable layer are not supported; use a volume"),
     REFUSED_UNLESS("UsernsMode", "host", "user namespaces are not supported"),
     REFUSED_UNLESS("Isolation", "default", "is supported only on Windows"),
-    REFUSED_IF_PRESENT("MaskedPaths", "masked paths are not configurable"),
-    REFUSED_IF_PRESENT("ReadonlyPaths", "read-only paths are not configurable"),
     END,
 };
 
@@ -119,9 +112,7 @@ const struct api_member members_container_create_body[] = {
     HARMLESS("AttachStdout", "clients attach with a request of its own"),
     HARMLESS("AttachStderr", "clients attach with a request of its own"),
     HARMLESS("ArgsEscaped", "Windows only"),
-    REFUSED("MacAddress", "MAC addresses are not configurable"),
     HARMLESS("OnBuild", "only builds use it"),
-    REFUSED("Shell", "is not supported; name the shell in the health check: CMD, then the shell"),
     INCLUDE("HostConfig", host_config_rows),
     INCLUDE("NetworkingConfig.EndpointsConfig.*", members_endpoint),
     END,

@@ -24,10 +24,6 @@
     {                                                                                   \
         .path = (name), .class = MEMBER_REFUSED, .text = (way_out), .defaults = (words) \
     }
-#define REFUSED_IF_PRESENT(name, way_out)                                                   \
-    {                                                                                       \
-        .path = (name), .class = MEMBER_REFUSED, .text = (way_out), .presence_counts = true \
-    }
 #define INCLUDE(name, table)               \
     {                                      \
         .path = (name), .include = (table) \

@@ -103,6 +103,7 @@ static const struct route routes[] = {
     { "POST", "containers/create", ROUTE_LOCAL, handle_container_create },
     { "POST", "containers/prune", ROUTE_LOCAL, handle_container_prune },
     { "GET", "containers/*/json", ROUTE_LOCAL, handle_container_inspect },
+    { "GET", "containers/*/*/json", ROUTE_LOCAL, handle_container_inspect }, /* by a link */
     { "GET", "containers/*/logs", ROUTE_STREAM, handle_container_logs },
     { "GET", "containers/*/stats", ROUTE_STREAM, handle_container_stats },
     { "GET", "containers/*/top", ROUTE_LOCAL, handle_container_top },
@@ -124,6 +125,7 @@ static const struct route routes[] = {
     { "POST", "containers/*/rename", ROUTE_LOCAL, handle_container_rename },
     { "POST", "containers/*/update", ROUTE_LOCAL, handle_container_update },
     { "POST", "containers/*/exec", ROUTE_LOCAL, handle_exec_create },
+    { "DELETE", "containers/*/*", ROUTE_LOCAL, handle_container_unlink },
     { "DELETE", "containers/*", ROUTE_LOCAL, handle_container_remove },
     { "POST", "exec/*/start", ROUTE_STREAM, handle_exec_start },
     { "GET", "exec/*/json", ROUTE_LOCAL, handle_exec_inspect },

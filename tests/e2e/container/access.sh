@@ -48,7 +48,7 @@ story() {
     start gpu --gpus '"device=0,all"' # --device with a name: tests/clients/containers.sh
     expect_prints 'yes library 0 44' docker exec gpu sh -c ': </dev/gpu0 </dev/gpus; echo $GPU $(cat /opt/library) $(busybox id -G)'
     expect_prints ran cat "$WORK/hook"
-    expect_has gpu '.HostConfig.DeviceRequests[0].DeviceIDs | sort == ["nvidia.com/gpu=0", "nvidia.com/gpu=all"]'
+    expect_has gpu '.HostConfig.DeviceRequests[0].DeviceIDs == ["0", "all"]'
 
     say "-- privileged"
     start root --privileged -t

@@ -35,6 +35,7 @@ story() {
     expect_prints "$cpu" docker exec limited sed -n 's/^Cpus_allowed_list:.//p' /proc/1/status
     expect_exit 0 shoal 1 container update -m 64m --cpu-quota=-1 --pids-limit 0 limited
     expect_prints '67108864 max max' limits
+    expect_has limited '.HostConfig.CpuQuota == -1'
     expect_error 'CPUs are not available' docker update -m 1g --cpuset-cpus 60000 limited
     expect_error 'must be a list' docker update --cpuset-cpus 1-0 limited
     expect_error 'at least as large' docker update --memory-swap 8m limited

@@ -26,6 +26,12 @@ story() {
 say "-- bind mounts"
 with_each_runtime story
 
+say "-- the working directory"
+expect_exit 0 docker create --name fresh --network none -w /new/dir/ web:1 echo
+expect_has fresh '.Config.WorkingDir == "/new/dir"'
+expect_exit 0 docker cp "$WORK/single" fresh:/new/dir/
+expect_error 'not a directory' once -w /bin/busybox web:1 echo
+
 say "-- a copy leaves the host's shared mounts in place"
 expect_exit 0 docker create --name idle --network none -v "$WORK/dir:/m" web:1 cat /m/below/deep/file
 expect_exit 0 docker cp idle:/m/below/deep/file "$WORK/copied"
@@ -34,12 +40,38 @@ expect_prints deep docker start -a idle
 say "-- inspections, volumes of another container"
 expect_exit 0 docker run --name owner --network none -v /data -v /named -v named:/named/:nocopy --tmpfs /run:exec,size=1m \
     --mount type=tmpfs,dst=/tmp,tmpfs-size=4096 web:1 sh -c 'echo data >/data/file'
-expect_has owner '.HostConfig | .Binds == ["named:/named:nocopy"] and .Tmpfs == {"/run": "exec,size=1m"} and
+expect_has owner '.HostConfig | .Binds == ["named:/named/:nocopy"] and .Tmpfs == {"/run": "exec,size=1m"} and
     .Mounts == [{Type: "tmpfs", Target: "/tmp", TmpfsOptions: {SizeBytes: 4096}}]'
 expect_prints data cat "$(jq -r '.[0].Mounts[] | select(.Destination == "/data").Source' <<<"$OUT")/file"
 expect_error 'Read-only' docker run --name heir --network none -v /data/ --volumes-from owner:ro web:1 sh -c 'cat /data/file; : >/data/file'
 expect_output data
 expect_has heir '.HostConfig.VolumesFrom == ["owner:ro"] and .HostConfig.Binds == [] and [.Mounts[].RW] == [false, false]'
+
+expect_has owner '[.Mounts[] | [.Destination, .Mode]] | sort == [["/data", ""], ["/named", "nocopy"], ["/tmp", ""]]'
+expect_exit 0 docker run --name second --network none -v /data -v emptied:/lib web:1 sh -c 'busybox rm -r /lib/*'
+volume=$(docker inspect second | jq -r '.[0].Mounts[] | select(.Destination == "/data").Name')
+expect_prints '/data/* /lib/*' \
+    docker run --name last --network none --volumes-from owner --volumes-from second web:1 sh -c 'echo /data/* /lib/*'
+expect_exit 0 docker rm second
+expect_prints "$volume" docker volume ls -q -f dangling=false -f "name=$volume"
+expect_exit 0 docker rm -v last
+expect_error '[Nn]o such volume' docker volume inspect "$volume"
+expect_prints emptied docker volume ls -q -f dangling=true
+
+say "-- a part of a volume is filled from the image"
+expect_exit 0 once -v parts:/v web:1 mkdir /v/settings
+expect_exit 0 shoal 1 run --rm --network none --mount src=parts,dst=/etc,volume-subpath=settings web:1 cat /etc/nsswitch.conf /.dockerenv
+
+say "-- mounts pass both ways through a shared mount, which the daemon has not seen at its start"
+mkdir -p "$WORK/media"
+on_host sh -ec "mount -t tmpfs none $WORK/media; cd $WORK/media; mount --make-shared .; mkdir old in; mount -t tmpfs none old"
+start slave -v "$WORK/media:/media:rslave"
+expect_exit 0 once --privileged -v "$WORK/media:/media:rshared" web:1 sh -c 'busybox mount -t tmpfs none /media/in; echo in >/media/in/file'
+expect_prints in on_host cat "$WORK/media/in/file"
+expect_prints in docker exec slave cat /media/in/file
+expect_exit 0 docker rm -f slave
+expect_exit 0 on_host mountpoint "$WORK/media/old"
+expect_exit 0 on_host mountpoint "$WORK/media/in"
 
 say "-- images"
 mkdir -p "$WORK/pages/en"

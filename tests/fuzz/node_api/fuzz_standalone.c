@@ -1,6 +1,7 @@
 /* The networks and ports of a creation: whatever is accepted gets host ports from the requested range. */
 #include "base/check.h"
 #include "node/api/containers/standalone.h"
+#include "node/local/interface.h"
 #include "node/local/ports.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
@@ -31,6 +32,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
             CHECK(p->first == 0 || (p->chosen >= p->first && p->chosen <= p->last));
         }
+    }
+    for (size_t i = 0; i < record.endpoints.count; i++) {
+        struct local_endpoint *e = &record.endpoints.items[i];
+        uint8_t mac[OVERLAY_MAC_LEN];
+
+        if (interface_admit(&record, NULL, e, &why) == 0)
+            CHECK(str_is_empty(e->mac) || interface_parse_mac(e->mac, mac));
     }
     fields_deinit(&local_record_type, &record);
     fields_deinit(&container_create_type, &msg);

@@ -96,7 +96,8 @@ TEST(test_each_member_is_carried_by_its_name_or_translated)
 {
     assert_carried_except(&container_create_type, " stop_seconds host volumes ");
     assert_carried_except(&create_host_type, " binds tmpfs log network_mode auto_remove "
-                                             "extra_hosts security device_requests runtime ");
+                                             "extra_hosts security device_requests runtime "
+                                             "masked_paths read_only_paths ");
 }
 
 int main(void)

@@ -1,0 +1,19 @@
+/* node/local/interface.h - What a request says about an endpoint's interface: its address and name. Pure. */
+#ifndef NODE_LOCAL_INTERFACE_H
+#define NODE_LOCAL_INTERFACE_H
+
+#include "node/local/record.h"
+#include "overlaynet/overlay.h"
+
+/* "02:42:ac:11:00:02", also with dashes. False: it is none, or not one that an interface can have. */
+bool interface_parse_mac(const char *text, uint8_t out[OVERLAY_MAC_LEN]);
+
+bool interface_is_named(const struct local_endpoint *e);
+
+/* Checks both for a new endpoint of `r` on `n` (NULL: unknown), and sets e->interface if it is
+ * named. An address that is only repeated from an inspection is dropped.
+ *   ERR_INVALID, ERR_UNSUPPORTED */
+NODISCARD int interface_admit(const struct local_record *r, const struct network *n,
+                              struct local_endpoint *e, struct fault *why);
+
+#endif /* NODE_LOCAL_INTERFACE_H */

@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# Endpoints and links: what a request can say about them, and that an inspection is such a request.
+# shellcheck disable=SC2016 # jq and the shells inside expand
+set -eu
+cd "$(dirname "$0")"
+. ../lib_local.sh
+
+as_request() { docker inspect "$1" | jq -cS '.[0] | .Config + {HostConfig, NetworkingConfig: {EndpointsConfig: .NetworkSettings.Networks}}'; }
+recreate() { # NAME: as Watchtower does
+    local before
+    before=$(as_request "$1")
+    expect_exit 0 docker rm -f "$1"
+    expect_exit 0 api 1 POST "/containers/create?name=$1" "$before"
+    expect_json .Id
+    expect_exit 0 docker start "$1"
+    expect_prints "$(jq -cS 'del(.NetworkingConfig)' <<<"$before")" jq -cS 'del(.NetworkingConfig)' <<<"$(as_request "$1")"
+}
+idle() { expect_exit 0 docker run -d --stop-timeout 0 --name "$@" web:1 sleep 1d; }
+MAC=02:00:00:12:34:56
+
+local_up 1
+expect_exit 0 docker network create shop
+expect_exit 0 docker network create back
+
+say "-- MAC addresses and names of interfaces"
+serve db --network shop --mac-address $MAC --network-alias sql -p 127.0.0.1:8080:80 --restart always
+serve web --network shop
+expect_prints $MAC docker exec db cat /sys/class/net/eth0/address
+expect_error "MAC address $MAC: container" docker run --rm --network shop --mac-address $MAC web:1 echo
+expect_error 'must be a unicast address' docker create --mac-address 01:00:00:12:34:56 web:1 echo
+expect_exit 0 docker network connect --driver-opt com.docker.network.endpoint.ifname=eth7 back web
+expect_error 'must be eth0 to' docker network connect --driver-opt com.docker.network.endpoint.ifname=lan back db
+expect_error 'option odd of an endpoint' docker network connect --driver-opt odd=1 back db
+
+say "-- containers made from their inspections"
+recreate db
+recreate web
+expect_prints $MAC address_of db shop MacAddress
+expect_within 30 reaches web sql db
+expect_exit 0 docker exec web cat /sys/class/net/eth7/address
+expect_exit 0 docker stop web
+expect_prints '' address_of web shop MacAddress # a generated one has not become fixed
+
+say "-- shared networks"
+idle host --network host
+idle guest --network container:db
+recreate host
+recreate guest
+expect_prints h1 docker exec host hostname
+expect_prints "$(cat /etc/hosts)" docker exec host cat /etc/hosts
+expect_prints "$(docker exec db hostname)" docker exec guest hostname
+expect_error 'port publishing and the container type' docker create --network container:db -P web:1 echo
+expect_error 'port exposing and the container type' docker create --network container:db --expose 81 web:1 echo
+expect_error 'cannot join own network' docker create --name me --network container:me web:1 echo
+expect_error 'sharing network namespace' docker network connect back guest
+
+say "-- links"
+idle base
+idle inner --network container:base
+idle app --link inner:store
+recreate app
+expect_has app '.HostConfig.Links == ["/inner:/app/store"]'
+expect_exit 0 docker exec app cat /etc/hosts
+expect_match "^$(address_of base bridge).store"
+expect_prints inner,app/store docker ps --no-trunc --format '{{.Names}}' -f name=inner
+expect_prints /inner docker container inspect -f '{{.Name}}' app/store
+expect_error 'remove it with --link' docker rm app/store
+expect_exit 0 docker rm --link app/store
+expect_has app '.HostConfig.Links == null'
+expect_error 'No such container' docker container inspect app/store

@@ -132,7 +132,7 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     drain_now(s);
-    if (s->held)
+    if (s->held && !s->close_wanted)
         return;       /* runtime_stream_resume() restarts the wait */
     stream_finish(s); /* something the command started still holds its output open */
 }

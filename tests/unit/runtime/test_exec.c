@@ -154,7 +154,7 @@ TEST(test_exec_stdin_reaches_end_of_file)
     assert_non_null(strstr(t.out, "5\n"));
 }
 
-TEST(test_closing_an_exec_ends_its_command)
+static void close_an_exec(void **state, bool is_held)
 {
     static struct typed t;
     const char *argv[] = { "sh", "-c", "echo ready; exec sleep 4321", NULL };
@@ -170,11 +170,24 @@ TEST(test_closing_an_exec_ends_its_command)
     t.stream = runtime_exec(fx.rt, "exec2", &spec, &callbacks);
     while (strstr(t.out, "ready") == NULL)
         uv_run(&fx.loop, UV_RUN_ONCE);
+    if (is_held)
+        runtime_stream_hold(t.stream);
     runtime_stream_close(t.stream);
     assert_int_equal(wait_call(&t.waited), 0);
     assert_int_equal(t.exit_code, 137);
     (void)exec_output(&fx, "exec2", "ps", out, sizeof(out));
     assert_null(strstr(out, "sleep 4321"));
+}
+
+TEST(test_closing_an_exec_ends_its_command)
+{
+    close_an_exec(state, /*is_held=*/false);
+}
+
+/* Its client has stopped reading, and then gone away. */
+TEST(test_an_exec_that_is_held_ends_when_it_is_closed)
+{
+    close_an_exec(state, /*is_held=*/true);
 }
 
 TEST(test_attach_sees_output_and_gives_input)
@@ -240,6 +253,7 @@ int main(int argc, char **argv)
         CASE(output_on_a_terminal_of_a_command_that_is_gone_is_read),
         CASE(exec_stdin_reaches_end_of_file),
         CASE(closing_an_exec_ends_its_command),
+        CASE(an_exec_that_is_held_ends_when_it_is_closed),
         CASE(attach_sees_output_and_gives_input),
         CASE(the_runtime_closes_while_a_command_runs),
     };

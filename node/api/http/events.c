@@ -374,6 +374,17 @@ void events_image(struct api *api, const char *action, const char *id, const cha
             json_pack("{s:s}", "name", reference_familiar(name)));
 }
 
+void events_image_info(struct api *api, const char *action, const struct image_info *image,
+                       const char *name)
+{
+    json_auto_t *summary = image_summary_json(image);
+    json_t *attributes = json_object();
+
+    (void)json_object_update(attributes, json_object_get(summary, "Labels")); /* may be null */
+    add_text(attributes, "name", reference_familiar(name));
+    publish(api, "image", action, image->id, "local", attributes);
+}
+
 void events_repository(struct api *api, const char *action, const char *reference)
 {
     const char *familiar = reference_familiar(reference);
@@ -383,19 +394,12 @@ void events_repository(struct api *api, const char *action, const char *referenc
     publish(api, "image", action, familiar, "local", json_pack("{s:s}", "name", repository));
 }
 
-void events_removed_images(struct api *api, const json_t *removed)
+void events_removed_image(struct api *api, const char *id, const json_t *removed)
 {
-    const json_t *entry;
-    size_t i;
+    for (size_t i = 0; i < json_array_size(removed); i++) {
+        const char *untagged = text_of(json_array_get(removed, i), "Untagged");
 
-    json_array_foreach (removed, i, entry) {
-        const char *untagged = json_string_value(json_object_get(entry, "Untagged"));
-        const char *deleted = json_string_value(json_object_get(entry, "Deleted"));
-
-        if (untagged != NULL)
-            events_image(api, "untag", untagged, untagged);
-        else if (deleted != NULL)
-            events_image(api, "delete", deleted, deleted);
+        events_image(api, untagged[0] != '\0' ? "untag" : "delete", id, str_or(untagged, id));
     }
 }
 

@@ -46,9 +46,12 @@ void events_of_container(struct api *api, const char *action, const char *contai
 
 /* Of an image in this host's store; `name` is its new name or its id. */
 void events_image(struct api *api, const char *action, const char *id, const char *name);
+/* The same with its labels. */
+void events_image_info(struct api *api, const char *action, const struct image_info *image,
+                       const char *name);
 /* Of an image that went to or came from a registry. */
 void events_repository(struct api *api, const char *action, const char *reference);
-/* `removed` is the answer to the request: {"Untagged": NAME} and {"Deleted": ID}. */
-void events_removed_images(struct api *api, const json_t *removed);
+/* `removed` is what the request answers about that image: {"Untagged": NAME} and {"Deleted": ID}. */
+void events_removed_image(struct api *api, const char *id, const json_t *removed);
 
 #endif /* NODE_API_HTTP_EVENTS_H */

@@ -53,13 +53,14 @@ static void close_handle(struct build *b)
 }
 
 /* Clients look for these lines. */
-static void report_image(struct request *r, const struct build *b)
+static void report_image(struct request *r, const struct build *b, const struct image_info *image)
 {
     (void)stream_json(r, json_pack("{s:{s:s}}", "aux", "ID", b->id));
     print(r, b->is_quiet ? json_sprintf("%s\n", b->id)
                          : json_sprintf("Successfully built %.12s\n", b->id + strlen("sha256:")));
     for (size_t i = 0; i < b->options.names.count; i++) {
-        events_image(r->api, "tag", b->id, b->options.names.items[i]);
+        if (image != NULL) /* else it has been removed already */
+            events_image_info(r->api, "tag", image, b->options.names.items[i]);
         if (!b->is_quiet)
             print(r, json_sprintf("Successfully tagged %s\n",
                                   reference_familiar(b->options.names.items[i])));
@@ -67,18 +68,35 @@ static void report_image(struct request *r, const struct build *b)
     stream_end(r, 0);
 }
 
-static void end(struct request *r, int err, const char *message)
+static void release(struct request *r)
 {
     struct build *b = r->state;
 
-    if (err < 0)
-        progress_fail(r, err, message);
-    else
-        report_image(r, b);
     close_handle(b);
     local_guest_close(b->network);
     fields_deinit(&build_options_type, &b->options);
     request_release(r);
+}
+
+static void on_inspected(void *owner, int err, const char *message, const struct image_info *image)
+{
+    struct request *r = owner;
+
+    (void)message;
+    report_image(r, r->state, err < 0 ? NULL : image);
+    release(r);
+}
+
+static void end(struct request *r, int err, const char *message)
+{
+    const struct build *b = r->state;
+
+    if (err == 0) { /* events have the image's labels */
+        runtime_image_inspect(r->api->cfg.runtime, b->id, on_inspected, r);
+        return;
+    }
+    progress_fail(r, err, message);
+    release(r);
 }
 
 /* --- Output */

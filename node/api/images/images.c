@@ -249,7 +249,7 @@ static void on_tagged_found(void *owner, int err, const char *message,
 
     (void)message;
     if (err == 0 && !request_is_over(r))
-        events_image(r->api, "tag", image->id, ((struct tagging *)r->state)->name);
+        events_image_info(r->api, "tag", image, ((struct tagging *)r->state)->name);
     reply_result_empty(r, 0, "", MHD_HTTP_CREATED); /* it has its name in any case */
 }
 

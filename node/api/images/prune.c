@@ -19,14 +19,17 @@ struct pruning {
 
     struct str_list chosen; /* ids of images; spare names of those that containers use */
     json_t *lines;          /* of the answer, by what is chosen */
+    struct str_map ids;     /* of their images, the same */
     json_t *deleted;        /* NULL: no memory */
     int err;
 };
 
 /* Takes `lines`. */
-static void choose(struct pruning *p, const char *what, json_t *lines)
+static void choose(struct pruning *p, const struct image_info *image, const char *what,
+                   json_t *lines)
 {
-    if (json_object_set_new(p->lines, what, lines) < 0 || str_list_append(&p->chosen, what) < 0)
+    if (json_object_set_new(p->lines, what, lines) < 0 ||
+        str_map_set(&p->ids, what, image->id) < 0 || str_list_append(&p->chosen, what) < 0)
         p->err = -ENOMEM;
 }
 
@@ -42,7 +45,7 @@ static void choose_image(struct pruning *p, const struct image_info *image)
     for (const char *const *name = image->names; *name != NULL; name++)
         list_json_add(&lines, untagged(*name));
     list_json_add(&lines, json_pack("{s:s}", "Deleted", image->id));
-    choose(p, image->id, lines);
+    choose(p, image, image->id, lines);
 }
 
 struct name_search {
@@ -86,7 +89,7 @@ static void choose_spare_names(struct request *r, const struct image_info *image
     }
     for (const char *const *name = image->names; *name != NULL; name++)
         if (*name != kept && !is_name_used(r, *name))
-            choose(r->state, *name, json_pack("[o]", untagged(*name)));
+            choose(r->state, image, *name, json_pack("[o]", untagged(*name)));
 }
 
 static bool may_be_of_service(const struct pruning *p, const struct image_info *image)
@@ -113,8 +116,10 @@ static void on_image(void *owner, const struct image_info *image)
 
 static void on_removed(void *owner, const char *what)
 {
-    struct pruning *p = ((struct request *)owner)->state;
+    struct request *r = owner;
+    struct pruning *p = r->state;
 
+    events_removed_image(r->api, str_map_get(&p->ids, what), json_object_get(p->lines, what));
     if (json_array_extend(p->deleted, json_object_get(p->lines, what)) < 0)
         p->err = -ENOMEM;
 }
@@ -124,7 +129,7 @@ static void on_pruned(void *owner, int err, const char *message, uint64_t freed_
     struct request *r = owner;
     struct pruning *p = r->state;
 
-    events_removed_images(r->api, p->deleted);
+    str_map_clear(&p->ids);
     str_list_clear(&p->chosen);
     json_decref(p->lines);
     fields_deinit(&service_images_type, &p->services);

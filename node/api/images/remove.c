@@ -16,7 +16,8 @@
 struct untagging {
     const struct image_info *image;  /* while it is judged */
     const char *user, *running_user; /* the same; ids of containers, or NULL */
-    json_t *removed;                 /* the answer */
+    char id[DIGEST_TEXT_LEN + 1];
+    json_t *removed; /* the answer */
 };
 
 static void on_removed(void *owner, int err, const char *message)
@@ -25,7 +26,7 @@ static void on_removed(void *owner, int err, const char *message)
     struct untagging *s = r->state;
 
     if (err == 0)
-        events_removed_images(r->api, s->removed);
+        events_removed_image(r->api, s->id, s->removed);
     reply_result_json(r, err, message, MHD_HTTP_OK, s->removed);
 }
 
@@ -133,6 +134,7 @@ static void on_found(void *owner, int err, const char *message, const struct ima
         on_removed(r, err, r->err.text);
         return;
     }
+    (void)snprintf(s->id, sizeof(s->id), "%s", image->id);
     s->removed = answer_of(s, name);
     (is_forced ? runtime_image_remove_forced : runtime_image_remove)(rt, r->args[0], on_removed, r);
 }

@@ -65,8 +65,8 @@ static void on_imported(void *owner, int err, const char *message, const struct 
     struct request *r = owner;
 
     if (err == 0)
-        events_image(r->api, "import", image->id,
-                     image->names[0] != NULL ? image->names[0] : image->id);
+        events_image_info(r->api, "import", image,
+                          image->names[0] != NULL ? image->names[0] : image->id);
     reply_result_json(r, err, message, MHD_HTTP_OK,
                       err < 0 ? NULL : json_pack("{s:s}", "status", image->id));
 }
@@ -131,11 +131,26 @@ void handle_image_create(struct request *r)
 
 /* --- Save ----------------------------------------------------------------------------------- */
 
+static void on_saved_image(void *owner, int err, const char *message,
+                           const struct image_info *image)
+{
+    struct request *r = owner;
+
+    (void)message; /* the download reports it */
+    if (err == 0)
+        events_image_info(r->api, "save", image, image->id);
+    request_release(r);
+}
+
 static void save(struct request *r, const char *const *names)
 {
     struct runtime *rt = request_runtime(r);
     int fd = rt != NULL ? download_open(r) : -1;
 
+    for (const char *const *name = names; fd >= 0 && *name != NULL; name++) {
+        request_hold(r);
+        runtime_image_inspect(rt, *name, on_saved_image, r);
+    }
     if (fd >= 0)
         runtime_image_save(rt, names, fd, download_done, r);
 }

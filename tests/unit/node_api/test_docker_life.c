@@ -54,6 +54,23 @@ TEST(test_every_action_on_a_container_is_an_event)
     world_close(&w);
 }
 
+TEST(test_events_of_an_image_have_its_id_and_labels)
+{
+    struct world w;
+
+    NEEDS_HOST();
+    open_with_container(&w);
+    assert_says(&w,
+                TOOLS
+                "I=$(docker commit -c 'LABEL a=b' c); docker tag $I web:1; docker tag $I web:2; "
+                "docker save web:1 >/dev/null; "
+                "until past | grep -q save; do sleep 0.1; done; "
+                "{ docker rmi web:2; docker image prune -af; } >/dev/null; "
+                "past -f image=$I; past -f label=a=b",
+                "tag tag save untag untag delete\ntag tag save\n");
+    world_close(&w);
+}
+
 TEST(test_a_detached_command_is_answered_when_it_has_started)
 {
     struct world w;
@@ -244,6 +261,7 @@ TEST(test_a_websocket_carries_input_and_output)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_events_of_an_image_have_its_id_and_labels, world_sweep_host),
         cmocka_unit_test_teardown(test_every_action_on_a_container_is_an_event, world_sweep_host),
         cmocka_unit_test_teardown(test_a_detached_command_is_answered_when_it_has_started,
                                   world_sweep_host),

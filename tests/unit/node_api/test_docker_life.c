@@ -218,6 +218,49 @@ TEST(test_refusals_have_the_phrases_that_clients_look_for)
     world_close(&w);
 }
 
+TEST(test_parameters_have_their_effect)
+{
+    const struct {
+        const char *script, *says;
+    } rows[] = {
+        { "docker run -d --name d busybox sh -c 'trap \"exit 5\" USR1; echo out; echo err >&2; "
+          "echo 123 >/f; echo ready; sleep 1d & wait'; "
+          "until docker logs d 2>&1 | sort | xargs | grep 'err out ready'; do sleep 0.1; done",
+          "ready" },
+        { TOOLS "api '/containers/json?limit=1&size=1' | jq -c 'map(.Names[0], .SizeRw >= 4)'; "
+                "api '/containers/d/json?size=1' | jq '.SizeRw >= 4'",
+          "[\"/d\",true]\ntrue" },
+        { TOOLS "api '/containers/c/top?ps_args=-o+pid,comm' | jq -c .Titles",
+          "[\"PID\",\"COMMAND\"]" },
+        { TOOLS "for q in stdout=1 stderr=1 'stdout=1&tail=0' 'stdout=1&until=1' "
+                "'stdout=1&since=0s' 'stderr=1&timestamps=1'; do "
+                "echo $(api \"/containers/d/logs?$q\" | tr -cd a-zZ),; done | xargs",
+          "outready, err, , , , Zerr," },
+        { TOOLS
+          "for q in stdout stderr; do echo $(api \"/containers/d/attach?logs=1&$q=1\" -X POST | "
+          "tr -cd a-z),; done | xargs",
+          "outready, err," },
+        { "docker exec -e A=b -w /bin -u 7 c sh -c 'echo $A $PWD $(busybox id -u)'", "b /bin 7" },
+        { TOOLS
+          "E=$(post /containers/c/exec '{\"Tty\":true,\"AttachStdout\":true,\"Cmd\":[\"sh\",\"-c\","
+          "\"until busybox stty size | busybox grep 71; do sleep 0.1; done\"]}' | jq -rs .[0].Id); "
+          "post /exec/$E/start '{\"Tty\":true,\"ConsoleSize\":[9,71]}'",
+          "9 71" },
+        { TOOLS "api '/containers/d/stop?signal=USR1&t=600' -X POST; docker wait d", "5\n" },
+        { TOOLS "api '/containers/d/wait?condition=next-exit' -X POST -D $DIR/head & "
+                "until [ -s $DIR/head ]; do sleep 0.1; done; docker start d >/dev/null; "
+                "docker kill d >/dev/null; wait",
+          "\"StatusCode\":137" },
+    };
+    struct world w;
+
+    NEEDS_HOST();
+    open_with_container(&w);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        assert_says(&w, rows[i].script, rows[i].says);
+    world_close(&w);
+}
+
 /* The container needs longer to exit than its own grace period. */
 TEST(test_a_negative_timeout_waits_without_a_limit)
 {
@@ -274,6 +317,7 @@ int main(void)
         cmocka_unit_test_teardown(test_refusals_have_the_phrases_that_clients_look_for,
                                   world_sweep_host),
         cmocka_unit_test_teardown(test_a_negative_timeout_waits_without_a_limit, world_sweep_host),
+        cmocka_unit_test_teardown(test_parameters_have_their_effect, world_sweep_host),
         cmocka_unit_test_teardown(test_a_websocket_carries_input_and_output, world_sweep_host),
     };
 

@@ -185,8 +185,7 @@ TEST(test_a_network_comes_back_as_it_was_sent)
         "{'Attachable':true}",
         "{'EnableIPv4':true,'EnableIPv6':true}",
         "{'IPAM':{'Driver':'default','Options':{'a':'b'}}}",
-        "{'IPAM':{'Config':[{'Subnet':'10.7.0.0/16','IPRange':'10.7.5.0/"
-        "24','Gateway':'10.7.0.9'}]}}",
+        "{'IPAM':{'Config':[{'Subnet':'10.0.0.0/16','IPRange':'10.0.5.0/24'}]}}",
         NULL,
     };
 

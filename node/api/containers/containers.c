@@ -236,6 +236,21 @@ struct inspection {
     json_int_t written, total; /* -1: not asked for */
 };
 
+/* What a service leaves open is null in its task's container, not the default. */
+static void show_unset(json_t *details, const struct api_backend *b, const char *id)
+{
+    const struct task *t = b->local_task == NULL ? NULL : b->local_task(b->ctx, id);
+    json_t *host = json_object_get(details, "HostConfig");
+    const bool *init;
+
+    if (t == NULL || t->spec.container == NULL || strcmp(t->id.text, id) != 0)
+        return;
+    init = t->spec.container->init;
+    (void)json_object_set_new(host, "Init", init == NULL ? json_null() : json_boolean(*init));
+    if (json_integer_value(json_object_get(host, "PidsLimit")) == 0)
+        (void)json_object_set_new(host, "PidsLimit", json_null());
+}
+
 /* Without its image, which can be removed by force, the answer has the container's own part. */
 static void on_image(void *owner, int err, const char *message, const struct image_info *image)
 {
@@ -253,6 +268,7 @@ static void on_image(void *owner, int err, const char *message, const struct ima
         standalone_add_details(details, r->api->cfg.local, info);
         (void)json_object_set_new(details, "ExecIDs", execs_ids_json(r->api, i->id));
         sent_restore(info->spec->request, details);
+        show_unset(details, &r->api->cfg.backend, i->id);
         if (i->written >= 0)
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));
         if (i->total >= 0)

@@ -12,6 +12,7 @@ expect_exit 0 docker network create -d overlay closed
 expect_exit 0 shoal 1 service create -d --name site --network app --constraint node.hostname==h1 \
     --stop-grace-period 0s web:1 sh -c "$(web_server site)"
 expect_running 1 site 1
+expect_has "$(docker ps -qf name=site)" '.HostConfig | has("Init") and .Init == null and .PidsLimit == null'
 expect_exit 0 docker network inspect --verbose app
 expect_json '.[0] | [.Containers[].Name] == [.Services.site.Tasks[].Name] and (.Services.site.VIP | startswith("10.50.0."))'
 

@@ -178,21 +178,23 @@ shoal_library(gossip DIR gossip PURE USES base)
 
 shoal_library(overlaynet_address DIR overlaynet/address PURE USES base)
 shoal_library(overlaynet_wire DIR overlaynet/wire PURE USES base overlaynet_address)
+shoal_library(overlaynet_path DIR overlaynet/path PURE USES base overlaynet_address)
 shoal_library(overlaynet_names DIR overlaynet/names PURE USES base overlaynet_address)
 shoal_library(overlaynet_rules DIR overlaynet/rules PURE USES base overlaynet_address overlaynet_names)
 shoal_embed(overlaynet/rules/egress.c RULES_FILE ${CMAKE_SOURCE_DIR}/overlaynet/rules/egress.nft)
-shoal_library(overlaynet_lane DIR overlaynet/lane USES base base_sys overlaynet_address overlaynet_wire
+shoal_library(overlaynet_lane DIR overlaynet/lane USES base base_sys overlaynet_address overlaynet_wire overlaynet_path
   LIBS PkgConfig::SODIUM Threads::Threads ${IPSEC_MB})
 shoal_library(overlaynet_kernel DIR overlaynet/kernel
   USES base base_sys overlaynet_address overlaynet_wire overlaynet_rules overlaynet_lane
   LIBS PkgConfig::MNL PkgConfig::BPF Threads::Threads)
 shoal_library(overlaynet_control DIR overlaynet/control
-  USES base base_sys overlaynet_address overlaynet_wire overlaynet_lane overlaynet_kernel LIBS PkgConfig::UV)
+  USES base base_sys overlaynet_address overlaynet_wire overlaynet_path overlaynet_rules overlaynet_lane
+       overlaynet_kernel LIBS PkgConfig::UV)
 shoal_library(overlaynet_services DIR overlaynet/services
   USES base overlaynet_address overlaynet_names overlaynet_rules overlaynet_kernel overlaynet_control
   LIBS PkgConfig::UV PkgConfig::CARES)
 shoal_library(overlaynet DIR overlaynet
-  USES base overlaynet_address overlaynet_wire overlaynet_names overlaynet_rules overlaynet_lane
+  USES base overlaynet_address overlaynet_wire overlaynet_path overlaynet_names overlaynet_rules overlaynet_lane
        overlaynet_kernel overlaynet_control overlaynet_services)
 
 shoal_library(runtime_spec DIR runtime/spec PURE USES base)
@@ -275,9 +277,9 @@ shoal_library(node_control DIR node/control PURE
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity
   LIBS PkgConfig::UV PkgConfig::ZSTD PURE_FILES restore.c)
-shoal_library(node_driver DIR node/driver USES base raft gossip LIBS PkgConfig::UV)
+shoal_library(node_driver DIR node/driver USES base raft gossip LIBS PkgConfig::UV PURE_FILES gossip_detour.c)
 shoal_library(node_link DIR node/link USES base base_sys node_identity node_driver
-  LIBS PkgConfig::UV PURE_FILES attempts.c frame.c hello.c msg.c mux.c queue.c sched.c stream.c)
+  LIBS PkgConfig::UV PURE_FILES attempts.c frame.c hello.c msg.c mux.c queue.c relay_head.c sched.c stream.c)
 shoal_library(node_manager DIR node/manager
   USES base base_sys raft node_object node_store node_control_plan node_control_admit
        node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)
@@ -340,7 +342,7 @@ shoal_library(node_peer DIR node/peer
 shoal_library(node_volumes DIR node/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/member
-  USES base base_sys node_volumes gossip overlaynet runtime runtime_volume node_object node_store
+  USES base base_sys node_volumes gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
        node_control_explain node_identity node_backup node_driver node_link node_manager node_agent
        node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)

@@ -40,6 +40,7 @@
 #include "base/attr.h"
 #include "base/fault.h"
 #include "base/id.h"
+#include "base/slice.h"
 #include "overlaynet/address/ip.h"
 
 #define OVERLAY_PORT_DEFAULT    7947 /* udp; not 4789: network cards parse that as plain VXLAN */
@@ -66,6 +67,7 @@ struct uv_loop_s; /* uv_loop_t: <uv.h> brings macros that readers of this page d
 enum overlay_event_kind {
     OVERLAY_PEER_UP,        /* keys agreed and the peer answers */
     OVERLAY_PEER_DOWN,      /* no authentic packet arrived for 15 s although we sent */
+    OVERLAY_PEER_PATH,      /* packets to it take another route: overlay_peer_status() */
     OVERLAY_PEER_SILENT,    /* no data for 100 to 200 ms after a TCP SYN; at most ten a second */
     OVERLAY_NETWORK_READY,  /* its kernel objects exist */
     OVERLAY_NETWORK_FAILED, /* they could not be created; retried at the next reconciliation */
@@ -108,6 +110,13 @@ struct overlay_config {
     bool no_hardware_aes;      /* offer only ChaCha20-Poly1305 */
     overlay_on_event on_event; /* may be NULL */
     void *event_ctx;
+    bool no_relay;       /* forward no packets between other nodes */
+    uint64_t relay_rate; /* bytes a second that are forwarded at most; 0 = no limit */
+    /* May be NULL; with event_ctx. Takes a packet to a peer by other means than UDP, or drops it.
+     * `is_route`: all packets go this way now. It may be called from inside a call into this header, as
+     * may OVERLAY_PEER_PATH; they may only read from it. */
+    void (*carry)(void *ctx, const struct id *to, struct slice packet, bool is_route);
+    void (*on_message)(void *ctx, const struct id *from, struct slice message); /* overlay_send() */
 };
 
 /* Opens the data port, starts the data path and removes nothing. Copies `cfg`. The caller owns
@@ -121,7 +130,7 @@ NODISCARD int overlay_open(const struct overlay_config *cfg, struct overlay **ou
  * ERR_CLOSED before `done`. Accepts NULL (then `done` is not called). */
 void overlay_close(struct overlay *o, void (*done)(void *ctx), void *ctx);
 
-/* on_event is not called any more. */
+/* on_event, carry and on_message are not called any more. */
 void overlay_stop_events(struct overlay *o);
 
 /* All desired state of this start has been given: namespaces and interfaces of other networks and
@@ -133,6 +142,8 @@ struct overlay_identity {
     struct id node_id;
     const uint8_t *static_secret, *static_public;
     uint16_t port;
+    uint16_t link_port;   /* packets are also received at this number, if it is free; 0 = no */
+    bool hides_addresses; /* peers are not offered the other addresses of this host */
 };
 
 /* Without a node id an overlay has local networks only: no data port, no data path. Joining opens
@@ -175,6 +186,9 @@ struct overlay_peer {
     uint8_t static_public[OVERLAY_KEY_LEN];
     struct ip_endpoint addrs[OVERLAY_PEER_ADDRS_MAX]; /* hints, tried in turn; port 0 = default */
     size_t addr_count;
+    uint16_t link_port; /* at the first address; 0 = unknown */
+    bool is_down;       /* known to be: that it does not answer is no fault of the network */
+    bool has_paths;     /* its version answers pings and knows relays */
 };
 
 /* Sets a node and its key. Sessions are set up with peers that share a network with this node.
@@ -184,6 +198,16 @@ struct overlay_peer {
 NODISCARD int overlay_peer_set(struct overlay *o, const struct overlay_peer *peer);
 /* Nothing sent by that node is accepted from now on; its endpoints are unreachable. */
 void overlay_peer_remove(struct overlay *o, const struct id *node_id);
+
+/* A packet that a peer's `carry` was given. It is checked like any other. */
+void overlay_carried(struct overlay *o, struct slice packet);
+
+/* Whether such a packet may be forwarded between two other nodes now, by the limit of relays. */
+bool overlay_may_forward(struct overlay *o, struct slice packet);
+
+/* Sends a short message to the peer's on_message, encrypted, at most once. False: no UDP route to it
+ * works now, or the message does not fit one packet. */
+bool overlay_send(struct overlay *o, const struct id *to, struct slice message);
 
 struct overlay_endpoint {
     struct id network_id;
@@ -299,6 +323,9 @@ void overlay_sandbox_netns(const struct overlay *o, const struct id *sandbox_id,
     X(rx_forbidden, "protocol that the overlay does not carry")                                    \
     X(rx_bad_frame, "encrypted content is not a valid frame")                                      \
     X(rx_tap, "the network's interface rejected it")                                               \
+    X(rx_hatch, "the thread that it is for did not keep up")                                       \
+    X(relay_limit, "to be forwarded, but this node does not relay, or not so much")                \
+    X(relay_no_path, "to be forwarded to a node to which this one has no direct path")             \
     X(handshake_unknown_peer, "handshake of an unknown peer")                                      \
     X(handshake_replay, "handshake older than one already seen")                                   \
     X(handshake_failed, "handshake that failed verification")                                      \
@@ -311,6 +338,7 @@ struct overlay_counters {
     uint64_t rx_packets;
     uint64_t answered; /* ARP and neighbour requests answered from the table */
     uint64_t gathered; /* turns after which datagrams were left in their queue; of no network */
+    uint64_t relayed_packets, relayed_bytes; /* forwarded between other nodes; of no network */
     struct {
 #define OVERLAY_DROP_MEMBER(name, meaning) uint64_t name;
         OVERLAY_DROP_LIST(OVERLAY_DROP_MEMBER)
@@ -323,9 +351,21 @@ struct overlay_counters {
 NODISCARD int overlay_stats(const struct overlay *o, const struct id *network_id,
                             struct overlay_counters *out);
 
+enum overlay_route {
+    OVERLAY_ROUTE_NONE, /* none works, or none was needed yet */
+    OVERLAY_ROUTE_DIRECT,
+    OVERLAY_ROUTE_RELAY,
+    OVERLAY_ROUTE_CARRIED,
+};
+
 struct overlay_peer_status {
     bool up;
-    struct ip_endpoint addr; /* source of its last authentic packet */
+    enum overlay_route route;
+    struct id relay;         /* OVERLAY_ROUTE_RELAY */
+    bool is_configured;      /* the route is direct, to an address of overlay_peer_set() */
+    uint64_t cut_ns;         /* for so long no route has worked, though it is needed and not down */
+    uint64_t rtt_ns;         /* 0 = not measured */
+    struct ip_endpoint addr; /* of a direct route; else the configured one */
     uint32_t path_mtu;       /* largest UDP payload plus headers that reaches it */
     uint64_t session_age_ns; /* of the current keys; 0 = none */
     uint64_t handshakes;     /* completed since the start */
@@ -337,7 +377,7 @@ NODISCARD int overlay_peer_status(const struct overlay *o, const struct id *node
                                   struct overlay_peer_status *out);
 
 struct overlay_status {
-    size_t networks, peers, peers_up, endpoints, sandboxes, local_sandboxes;
+    size_t networks, peers, peers_up, peers_cut, endpoints, sandboxes, local_sandboxes;
     size_t memory_bytes; /* of the endpoint and peer tables */
     unsigned lanes;
     const char *cipher_engine; /* "libipsec-mb", "libsodium" */

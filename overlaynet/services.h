@@ -93,7 +93,8 @@ NODISCARD int overlay_backend_set(struct overlay_services *s,
 void overlay_backend_remove(struct overlay_services *s, const struct id *network_id,
                             const struct id *endpoint_id); /* unknown is no error */
 
-/* Backends of a node that gossip reports as unreachable get no new connections meanwhile. */
+/* Backends of a node that gossip reports as unreachable get no new connections meanwhile. Nor do those
+ * of a node to which the overlay has no path; that needs no call. */
 void overlay_services_reachable(struct overlay_services *s, const struct id *node_id,
                                 bool reachable);
 /* Those of a node that has only missed a probe get none if their service has others. */

@@ -29,6 +29,8 @@ mono_ns overlay_now(const struct overlay *o)
 void overlay_stop_events(struct overlay *o)
 {
     o->cfg.on_event = NULL;
+    o->cfg.carry = NULL;
+    o->cfg.on_message = NULL;
 }
 
 void overlay_emit(struct overlay *o, enum overlay_event_kind kind, const struct id *subject,
@@ -158,6 +160,24 @@ static int open_lanes(struct overlay *o, unsigned count)
     return rc;
 }
 
+/* Without it, the data port has to be open. */
+static void open_link_port(struct overlay *o, uint16_t port)
+{
+    struct ip_endpoint at = { .addr = o->cfg.bind.addr, .port = port };
+    struct underlay u;
+
+    o->link_port = 0;
+    if (port == 0 || port == o->cfg.bind.port || underlay_open(&at, o->fabric.lane_count, &u) < 0)
+        return;
+    o->link_port = port;
+    for (unsigned i = 0; i < u.lane_count; i++) {
+        if (lane_take_link_port(o->fabric.lanes[i], u.udp_fds[i]) < 0)
+            o->link_port = 0;
+        if (u.send_fds[i] != u.udp_fds[i])
+            (void)close(u.send_fds[i]); /* the lane has a port of its own already */
+    }
+}
+
 static int run_lanes(struct overlay *o)
 {
     int rc = 0;
@@ -168,8 +188,16 @@ static int run_lanes(struct overlay *o)
     return rc;
 }
 
+static void pause_lanes(struct overlay *o)
+{
+    for (unsigned i = 0; i < o->fabric.lane_count; i++)
+        if (o->fabric.lanes[i] != NULL)
+            lane_pause(o->fabric.lanes[i]);
+}
+
 static void free_lanes(struct overlay *o)
 {
+    pause_lanes(o); /* they use each other's hatches */
     for (unsigned i = 0; i < o->fabric.lane_count; i++) {
         lane_free(o->fabric.lanes[i]);
         o->fabric.lanes[i] = NULL;
@@ -183,6 +211,9 @@ static int open_data_path(struct overlay *o, struct fault *why)
 
     session_local_init(&o->local, o->cfg.static_secret, o->cfg.static_public, suites,
                        (uint8_t)o->fabric.lane_count, o->boot);
+    o->fabric.number = packet_number_read(o->local.key_id);
+    o->fabric.relays = !o->cfg.no_relay;
+    o->fabric.relay_rate = o->cfg.relay_rate;
     rc = open_lanes(o, o->fabric.lane_count);
     return rc < 0 ? fault_system(why, rc, "cannot open data port %u/udp", o->cfg.bind.port) : 0;
 }
@@ -312,6 +343,7 @@ static void close_data_path(struct overlay *o)
     (void)uv_timer_stop(&o->timer);
     reclaim_poll(&o->fabric.reclaim); /* wipes the keys of sessions */
     o->cfg.node_id = (struct id){ 0 };
+    memset(o->seen, 0, sizeof(o->seen));
     sodium_memzero(o->cfg.static_secret, sizeof(o->cfg.static_secret));
     sodium_memzero(&o->local, sizeof(o->local));
 }
@@ -330,6 +362,8 @@ int overlay_join(struct overlay *o, const struct overlay_identity *identity, str
     atomic_store(&o->fabric.is_settled, false);
     rc = open_data_path(o, why);
     if (rc == 0) {
+        o->hides_addresses = identity->hides_addresses;
+        open_link_port(o, identity->link_port);
         rc = run_lanes(o);
         if (rc < 0)
             (void)fault_system(why, rc, "cannot start threads");
@@ -360,9 +394,7 @@ void overlay_leave(struct overlay *o)
 
 void overlay_pause(struct overlay *o)
 {
-    for (unsigned i = 0; i < o->fabric.lane_count; i++)
-        if (o->fabric.lanes[i] != NULL)
-            lane_pause(o->fabric.lanes[i]);
+    pause_lanes(o);
     worker_pause(o->worker);
 }
 

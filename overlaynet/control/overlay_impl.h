@@ -21,6 +21,9 @@
 #define OVERLAY_IDLE_NS              (60 * NS_PER_S) /* .. and not renewed after so long without traffic */
 #define OVERLAY_HINTS                16              /* of unknown peers, for each lane .. */
 #define OVERLAY_HINTS_NS             (100 * NS_PER_MS) /* .. in so long */
+#define OVERLAY_CUT_NS               (4 * NS_PER_S) /* without a route: then a peer's backends are avoided */
+#define OVERLAY_RELAYS_TRIED         3              /* at a time */
+#define OVERLAY_SEEN_MAX             3              /* addresses of this node as peers see it */
 #define OVERLAY_UNDERLAY_MTU_DEFAULT 1500
 #define OVERLAY_HOST_RETRY_MS        2000
 #define OVERLAY_VXLAN_PORT_DEFAULT   4789
@@ -30,13 +33,22 @@
 struct peer {
     struct fabric_peer fabric;
     struct heap_node timer;
-    struct pmtu pmtu;   /* its size is fabric.path_mtu */
-    size_t shared;      /* networks in which both this node and the peer have endpoints */
-    mono_ns used_until; /* counts as in use, after its last traffic */
+    struct pmtu pmtu;
+    struct peer_path *path;     /* while it is up, if it has paths; else NULL */
+    struct path_route route;    /* in use, or last used; PATH_NONE: none yet */
+    struct path_route measured; /* that `pmtu` is about */
+    uint16_t link_port;
+    bool has_paths;  /* as stated */
+    bool has_pinged; /* so it has paths, whatever is stated */
+    bool is_cut;
+    bool is_down;          /* as stated .. */
+    mono_ns up_at;         /* .. until then */
+    mono_ns failing_since; /* it is wanted and no route works; 0: not so */
+    size_t shared;         /* networks in which both this node and the peer have endpoints */
+    mono_ns used_until;    /* counts as in use, after its last traffic */
     uint64_t key_number;
     struct fabric_tx *next_tx; /* installed, not active yet */
     uint16_t next_tx_block;
-    struct ip_endpoint path_to; /* what fabric.path says */
 };
 
 enum net_state { NET_DOWN, NET_RISING, NET_UP, NET_FAILED };
@@ -88,7 +100,18 @@ struct overlay {
     bool has_taken_hints; /* since then */
     mono_ns silence_at;   /* of the next check; 0: none is needed */
     struct heap timers;
-    size_t local_sandbox_count, endpoint_count, peers_up, endpoint_bytes;
+    uint16_t link_port; /* 0: not open */
+    bool hides_addresses;
+    struct path_address seen[OVERLAY_SEEN_MAX];     /* newest first */
+    struct ip_addr local_addrs[PATH_ADDRESSES_MAX]; /* of this host's interfaces .. */
+    size_t local_addr_count;
+    mono_ns local_addrs_until; /* .. until they are read again */
+    uint64_t relay_draw;       /* changes with each choice of relays */
+    uint64_t forwards_refused; /* by overlay_may_forward() */
+    /* For the table of services, also when events have stopped. May be NULL. */
+    void (*on_cut)(void *ctx, const struct id *node_id, bool is_cut);
+    void *cut_ctx;
+    size_t local_sandbox_count, endpoint_count, peers_up, peers_cut, endpoint_bytes;
     uint64_t next_serial;
     uint64_t drift_total;
     uint32_t block_used[PACKET_BLOCKS / 32];
@@ -124,6 +147,43 @@ void overlay_peer_want(struct overlay *o, struct peer *p);
 void overlay_peer_drop_sessions(struct overlay *o, struct peer *p);
 void overlay_take_notes(struct overlay *o);
 void overlay_run_timers(struct overlay *o);
+
+bool overlay_peer_is_wanted(const struct overlay *o, const struct peer *p, mono_ns now);
+
+/* overlay_send.c: packets of the control thread. What is lost is sent again by a timer. */
+void overlay_send_packet(struct overlay *o, struct peer *p, const struct path_route *route,
+                         struct slice packet);
+/* From the own port of `lane`, unless that is 0. A probe is padded instead of having a body. */
+void overlay_send_control(struct overlay *o, struct peer *p, const struct path_route *route,
+                          unsigned lane, const struct packet_control *c, struct slice body);
+void overlay_take_parcels(struct overlay *o, struct lane *l);
+struct peer *overlay_peer_of_number(const struct overlay *o, uint64_t number);
+
+/* overlay_path.c: routes, and their MTU */
+void overlay_path_send_hello(struct overlay *o, struct peer *p, struct slice packet);
+void overlay_path_on_handshake(struct overlay *o, struct peer *p, const struct fabric_note *note);
+void overlay_path_on_control(struct overlay *o, struct peer *p, const struct fabric_note *note);
+void overlay_path_on_timer(struct overlay *o, struct peer *p, mono_ns now);
+void overlay_path_configure(struct overlay *o, struct peer *p); /* its addresses have changed */
+void overlay_path_follow(struct overlay *o, struct peer *p);    /* after every event: publishes */
+mono_ns overlay_path_deadline(const struct peer *p);
+void overlay_path_status(const struct overlay *o, const struct peer *p,
+                         struct overlay_peer_status *out);
+
+static inline bool peer_has_paths(const struct peer *p)
+{
+    return p->has_paths || p->has_pinged;
+}
+
+static inline bool peer_is_working(const struct peer *p)
+{
+    return p->fabric.session.is_up && (p->path == NULL || p->path->is_working);
+}
+
+/* overlay_addresses.c: of this node */
+void overlay_note_seen(struct overlay *o, const struct path_address *seen);
+size_t overlay_own_addresses(struct overlay *o, struct path_address out[PATH_ADDRESSES_MAX]);
+uint32_t overlay_route_mtu(const struct ip_endpoint *to); /* 0: there is no route */
 
 /* overlay_silence.c: peers that do not answer new connections */
 void overlay_silence_watch(struct overlay *o, mono_ns now);

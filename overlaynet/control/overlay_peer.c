@@ -1,13 +1,11 @@
 /* Driver of the sessions: feeds the pure machine of each peer, and does what it says.
  *
  * Packets and hints come from the lanes through their rings; time from one timer that follows the
- * earliest deadline; randomness from the system. Handshake and control packets are sent from lane
- * 0's socket, which is the data port. */
+ * earliest deadline; randomness from the system. Where packets go is up to overlay_path.c. */
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "base/check.h"
 #include "base/err.h"
@@ -82,75 +80,6 @@ static void publish_tx(struct overlay *o, struct peer *p, struct fabric_tx *tx)
     reclaim_later(&o->fabric.reclaim, old, free_tx);
 }
 
-static size_t outer_len(const struct ip_endpoint *to)
-{
-    return to->addr.len == IP6_LEN ? PACKET_UDP6_OVERHEAD : PACKET_UDP4_OVERHEAD;
-}
-
-static void publish_path(struct overlay *o, struct peer *p)
-{
-    struct ip_endpoint to = session_addr(&p->fabric.session);
-    struct fabric_path *path, *old;
-
-    if (ip_is_none(&to.addr))
-        return;
-    path = calloc(1, sizeof(*path));
-    if (path == NULL || underlay_sockaddr(o->family, &to, &path->addr, &path->addr_len) < 0) {
-        free(path);
-        return; /* the earlier one stays */
-    }
-    path->piece_max = p->fabric.path_mtu - outer_len(&to) - PACKET_OVERHEAD;
-    p->path_to = to;
-    old = atomic_exchange_explicit(&p->fabric.path, path, memory_order_acq_rel);
-    reclaim_later(&o->fabric.reclaim, old, free);
-}
-
-static void follow_address(struct overlay *o, struct peer *p)
-{
-    struct ip_endpoint to = session_addr(&p->fabric.session);
-
-    if (to.port != p->path_to.port || !ip_equal(&to.addr, &p->path_to.addr))
-        publish_path(o, p);
-}
-
-/* --- Sending --------------------------------------------------------------------------------- */
-
-static void send_bytes(struct overlay *o, const uint8_t *bytes, size_t len,
-                       const struct ip_endpoint *to)
-{
-    struct sockaddr_storage addr;
-    socklen_t addr_len = 0;
-
-    if (underlay_sockaddr(o->family, to, &addr, &addr_len) < 0)
-        return;
-    /* A lost handshake or keep-alive is sent again by its timer. */
-    (void)sendto(o->fabric.lanes[0]->udp_fd, bytes, len, MSG_DONTWAIT | MSG_NOSIGNAL,
-                 (struct sockaddr *)&addr, addr_len);
-}
-
-/* A control packet of `len` encrypted bytes, of which those after the fixed part are zero. */
-static void send_control(struct overlay *o, struct peer *p, const struct packet_control *c,
-                         size_t len)
-{
-    struct fabric_tx *tx = atomic_load_explicit(&p->fabric.tx, memory_order_relaxed);
-    uint8_t packet[PACKET_CONTROL_LEN_MAX + PACKET_OVERHEAD] = { 0 };
-    struct packet_header h = { .type = PACKET_CONTROL };
-    struct ip_endpoint to = session_addr(&p->fabric.session);
-    struct aead_key key;
-
-    if (tx == NULL || ip_is_none(&to.addr))
-        return;
-    CHECK(len >= PACKET_CONTROL_LEN && len <= PACKET_CONTROL_LEN_MAX);
-    h.session = (uint16_t)((unsigned)tx->remote_block << PACKET_LANE_BITS | PACKET_LANE_CONTROL);
-    h.counter = tx->control_counter++;
-    packet_header_write(&h, packet);
-    packet_control_write(c, packet + PACKET_HEADER_LEN);
-    aead_prepare(&key, tx->suite, tx->control_key);
-    aead_seal(&key, h.counter, packet, packet + PACKET_HEADER_LEN, len, packet + PACKET_HEADER_LEN);
-    aead_wipe(&key);
-    send_bytes(o, packet, len + PACKET_OVERHEAD, &to);
-}
-
 /* --- Commands of the machine ----------------------------------------------------------------- */
 
 static struct fabric_rx *new_rx(struct overlay *o, struct peer *p, const struct session_keys *k)
@@ -160,6 +89,7 @@ static struct fabric_rx *new_rx(struct overlay *o, struct peer *p, const struct 
     if (rx == NULL)
         return NULL;
     rx->peer = &p->fabric;
+    rx->number = p->key_number;
     rx->block = k->local_block;
     rx->is_ready = true;
     rx->suite = k->suite;
@@ -214,7 +144,7 @@ static void activate(struct overlay *o, struct peer *p, uint16_t block)
 {
     if (p->next_tx == NULL || p->next_tx_block != block)
         return;
-    publish_path(o, p);
+    overlay_path_follow(o, p);
     publish_tx(o, p, p->next_tx);
     p->next_tx = NULL;
     for (unsigned i = 0; i < o->fabric.lane_count; i++)
@@ -233,48 +163,20 @@ static void retire_block(struct overlay *o, struct peer *p, uint16_t block)
         lane_purge_keys(o->fabric.lanes[i]);
 }
 
-static void use_path_mtu(struct overlay *o, struct peer *p)
-{
-    if (p->fabric.path_mtu == p->pmtu.size)
-        return;
-    p->fabric.path_mtu = p->pmtu.size;
-    publish_path(o, p);
-    overlay_emit(o, OVERLAY_PATH_MTU, &p->fabric.node_id, 0, p->pmtu.size, "");
-}
-
-static void send_probe(struct overlay *o, struct peer *p)
-{
-    struct ip_endpoint to = session_addr(&p->fabric.session);
-    size_t payload = p->pmtu.size - outer_len(&to);
-    struct packet_control c = { .kind = PACKET_PROBE, .size = (uint16_t)payload };
-
-    if (payload - PACKET_OVERHEAD <= PACKET_CONTROL_LEN_MAX)
-        send_control(o, p, &c, payload - PACKET_OVERHEAD);
-}
-
-static void on_probe_ack(struct overlay *o, struct peer *p, const struct fabric_note *note)
-{
-    struct ip_endpoint from = underlay_endpoint(&note->from);
-
-    pmtu_on_ack(&p->pmtu, (uint32_t)(note->control.size + outer_len(&from)), overlay_now(o));
-}
-
 static void peer_up(struct overlay *o, struct peer *p)
 {
-    pmtu_start(&p->pmtu, overlay_now(o));
-    use_path_mtu(o, p);
     o->peers_up++;
     overlay_emit(o, OVERLAY_PEER_UP, &p->fabric.node_id, 0, 0, "");
 }
 
 static void peer_down(struct overlay *o, struct peer *p)
 {
-    pmtu_stop(&p->pmtu);
-    use_path_mtu(o, p);
+    p->has_pinged = false;
     o->peers_up--;
     overlay_emit(o, OVERLAY_PEER_DOWN, &p->fabric.node_id, 0, 0, "");
 }
 
+/* Except sending its packet. */
 static void run_commands(struct overlay *o, struct peer *p, struct session_output *out)
 {
     const struct packet_control keepalive = { .kind = PACKET_KEEPALIVE };
@@ -302,15 +204,12 @@ static void run_commands(struct overlay *o, struct peer *p, struct session_outpu
             peer_down(o, p);
             break;
         case SESSION_KEEPALIVE:
-            send_control(o, p, &keepalive, PACKET_CONTROL_LEN);
+            overlay_send_control(o, p, &p->route, 0, &keepalive, slice_of(NULL, 0));
             break;
         }
     }
     sodium_memzero(&out->keys, sizeof(out->keys));
-    if (out->packet_len > 0)
-        send_bytes(o, out->packet, out->packet_len, &out->packet_to);
-    follow_address(o, p);
-    overlay_peer_retime(o, p);
+    overlay_path_follow(o, p);
 }
 
 /* The lanes must find the peer when the WELCOME to a HELLO of ours arrives. */
@@ -357,7 +256,7 @@ void overlay_peer_retime(struct overlay *o, struct peer *p)
     mono_ns at = MONO_NEVER;
 
     if (p->fabric.is_stated)
-        at = MIN(session_deadline(&p->fabric.session), pmtu_deadline(&p->pmtu));
+        at = MIN(session_deadline(&p->fabric.session), overlay_path_deadline(p));
     if (at == MONO_NEVER)
         heap_remove(&o->timers, &p->timer);
     else
@@ -366,10 +265,29 @@ void overlay_peer_retime(struct overlay *o, struct peer *p)
 }
 
 /* Sessions between all nodes of a large cluster would cost the square of its size. */
-static bool is_wanted(const struct overlay *o, const struct peer *p, mono_ns now)
+bool overlay_peer_is_wanted(const struct overlay *o, const struct peer *p, mono_ns now)
 {
-    return p->shared > 0 && (o->peers.count <= OVERLAY_MESH_PEERS_MAX || now < p->used_until ||
-                             atomic_load_explicit(&p->fabric.is_used, memory_order_relaxed));
+    if (now < p->used_until || atomic_load_explicit(&p->fabric.is_used, memory_order_relaxed))
+        return true;
+    /* Nothing is sent to a peer that is cut off, so only trying shows that it is back. */
+    return p->shared > 0 && (o->peers.count <= OVERLAY_MESH_PEERS_MAX || p->is_cut);
+}
+
+static void mark_used(struct peer *p, mono_ns now)
+{
+    p->used_until = mono_after(now, OVERLAY_IDLE_NS);
+    if (p->path != NULL)
+        path_on_used(p->path, now);
+}
+
+static void send_hello(struct overlay *o, struct peer *p, const struct session_output *out)
+{
+    struct path_route to = { .kind = PATH_DIRECT, .address.at = out->packet_to };
+
+    if (peer_has_paths(p))
+        overlay_path_send_hello(o, p, slice_of(out->packet, out->packet_len));
+    else
+        overlay_send_packet(o, p, &to, slice_of(out->packet, out->packet_len));
 }
 
 void overlay_run_timers(struct overlay *o)
@@ -383,19 +301,19 @@ void overlay_run_timers(struct overlay *o)
         struct session_output out;
 
         if (atomic_exchange_explicit(&p->fabric.is_used, false, memory_order_relaxed))
-            p->used_until = mono_after(now, OVERLAY_IDLE_NS);
-        session_set_wanted(&p->fabric.session, is_wanted(o, p, now), now);
+            mark_used(p, now);
+        overlay_path_on_timer(o, p, now);
+        session_set_wanted(&p->fabric.session, overlay_peer_is_wanted(o, p, now), now);
         draw_chance(o, &chance);
         session_on_timer(&p->fabric.session, &o->local, now, &chance, &out);
         if (out.block_used) {
             set_block_used(o, chance.block, /*used=*/true);
             mark_pending(o, p, (uint16_t)chance.block);
         }
-        if (pmtu_on_timer(&p->pmtu, now)) {
-            use_path_mtu(o, p);
-            send_probe(o, p);
-        }
         run_commands(o, p, &out);
+        if (out.packet_len > 0)
+            send_hello(o, p, &out);
+        overlay_peer_retime(o, p);
     }
     overlay_silence_check(o, now);
     refill_hints(o);
@@ -407,7 +325,9 @@ void overlay_peer_want(struct overlay *o, struct peer *p)
 {
     if (!p->fabric.is_stated)
         return;
-    session_set_wanted(&p->fabric.session, is_wanted(o, p, overlay_now(o)), overlay_now(o));
+    session_set_wanted(&p->fabric.session, overlay_peer_is_wanted(o, p, overlay_now(o)),
+                       overlay_now(o));
+    overlay_path_follow(o, p);
     overlay_peer_retime(o, p);
 }
 
@@ -430,6 +350,8 @@ void overlay_peer_drop_sessions(struct overlay *o, struct peer *p)
         peer_down(o, p);
     session_deinit(s);
     s->handshake_at = MONO_NEVER;
+    overlay_path_follow(o, p); /* it is neither up nor wanted */
+    p->route = (struct path_route){ 0 };
     heap_remove(&o->timers, &p->timer);
 }
 
@@ -455,7 +377,8 @@ static struct peer *peer_at(const struct overlay *o, const struct ip_endpoint *a
         const struct session *s = &p->fabric.session;
 
         for (size_t i = 0; p->fabric.is_stated && i <= s->addr_count; i++) {
-            const struct ip_endpoint *known = i < s->addr_count ? &s->addrs[i] : &s->addr;
+            const struct ip_endpoint *known =
+                i < s->addr_count ? &s->addrs[i] : &p->route.address.at;
 
             if (!ip_equal(&known->addr, &addr->addr))
                 continue;
@@ -467,10 +390,18 @@ static struct peer *peer_at(const struct overlay *o, const struct ip_endpoint *a
     return found;
 }
 
+/* The session of a peer without paths follows the source of its packets. None: it does not. */
+static struct ip_endpoint roaming_source(const struct peer *p, const struct fabric_note *note)
+{
+    bool roams = !peer_has_paths(p) && !note->from.address.is_link_port;
+
+    return roams ? note->from.address.at : (struct ip_endpoint){ 0 };
+}
+
 static void on_handshake(struct overlay *o, struct lane *l, struct peer *p,
                          const struct fabric_note *note)
 {
-    struct ip_endpoint from = underlay_endpoint(&note->from);
+    struct ip_endpoint from = roaming_source(p, note);
     struct session_chance chance;
     struct session_output out;
     int rc;
@@ -488,30 +419,32 @@ static void on_handshake(struct overlay *o, struct lane *l, struct peer *p,
         set_block_used(o, chance.block, /*used=*/true);
     atomic_store_explicit(&p->fabric.stamp_seen, p->fabric.session.stamp_seen,
                           memory_order_relaxed);
+    overlay_path_on_handshake(o, p, note);
     run_commands(o, p, &out);
+    if (out.packet_len > 0)
+        overlay_send_packet(o, p, &note->from, slice_of(out.packet, out.packet_len));
 }
 
 static void on_heard(struct overlay *o, struct peer *p, const struct fabric_note *note)
 {
-    struct ip_endpoint from = underlay_endpoint(&note->from);
+    struct ip_endpoint from;
     struct session_output out;
 
+    p->has_pinged =
+        p->has_pinged || (note->kind == FABRIC_CONTROL && note->control.kind == PACKET_PATH);
+    from = roaming_source(p, note);
+    if (p->path == NULL && note->kind == FABRIC_CONTROL && note->control.kind == PACKET_KEEPALIVE)
+        p->route = note->from; /* it is back, perhaps on another route */
     session_on_heard(&p->fabric.session, note->block, &from, overlay_now(o), &out);
     run_commands(o, p, &out);
-    if (note->kind == FABRIC_CONTROL && note->control.kind == PACKET_PROBE) {
-        struct packet_control ack = { .kind = PACKET_PROBE_ACK, .size = note->control.size };
-
-        send_control(o, p, &ack, PACKET_CONTROL_LEN);
-    } else if (note->kind == FABRIC_CONTROL && note->control.kind == PACKET_PROBE_ACK) {
-        on_probe_ack(o, p, note);
-        overlay_peer_retime(o, p);
-    }
+    if (note->kind == FABRIC_CONTROL)
+        overlay_path_on_control(o, p, note);
 }
 
 static void on_note(struct overlay *o, struct lane *l, const struct fabric_note *note)
 {
-    struct ip_endpoint from = underlay_endpoint(&note->from);
-    struct peer *p = note->kind == FABRIC_POKE ? peer_at(o, &from) : known_peer(o, note->peer);
+    struct peer *p =
+        note->kind == FABRIC_POKE ? peer_at(o, &note->from.address.at) : known_peer(o, note->peer);
 
     o->has_taken_hints = o->has_taken_hints || note->kind == FABRIC_POKE;
     if (note->kind == FABRIC_SYN)
@@ -521,19 +454,22 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
     switch (note->kind) {
     case FABRIC_HANDSHAKE:
         on_handshake(o, l, p, note);
-        return;
+        break;
     case FABRIC_CONTROL:
     case FABRIC_HEARD:
         on_heard(o, p, note);
-        return;
+        break;
     case FABRIC_SPENT:
         session_on_spent(&p->fabric.session, overlay_now(o));
         break;
     case FABRIC_POKE:
-        p->used_until = mono_after(overlay_now(o), OVERLAY_IDLE_NS); /* by the peer */
+        if (p->shared > 0)
+            p->used_until = mono_after(overlay_now(o), OVERLAY_IDLE_NS); /* by the peer */
         session_on_poke(&p->fabric.session, overlay_now(o));
         break;
     case FABRIC_USED:
+        mark_used(p, overlay_now(o));
+        break;
     case FABRIC_SYN:
         break;
     }
@@ -558,9 +494,11 @@ void overlay_take_notes(struct overlay *o)
 {
     struct fabric_note note;
 
-    for (unsigned i = 0; i < o->fabric.lane_count; i++)
+    for (unsigned i = 0; i < o->fabric.lane_count; i++) {
         while (lane_take_note(o->fabric.lanes[i], &note))
             on_note(o, o->fabric.lanes[i], &note);
+        overlay_take_parcels(o, o->fabric.lanes[i]);
+    }
     refill_hints(o);
     reclaim_poll(&o->fabric.reclaim);
     arm_timer(o);

@@ -37,6 +37,7 @@ int overlay_stats(const struct overlay *o, const struct id *network_id,
             add_network(&sum, it.value);
         for (unsigned i = 0; i < o->fabric.lane_count; i++)
             add_counters(&sum, &o->fabric.common[i]);
+        sum.drops.relay_limit += o->forwards_refused;
     }
     *out = sum;
     return 0;
@@ -53,12 +54,11 @@ int overlay_peer_status(const struct overlay *o, const struct id *node_id,
     s = &p->fabric.session;
     *out = (struct overlay_peer_status){
         .up = s->is_up,
-        .addr = session_addr(s),
-        .path_mtu = p->fabric.path_mtu,
         .session_age_ns = s->current.is_set ? overlay_now(o) - s->current.since : 0,
         .handshakes = s->handshakes,
         .cipher = s->current.is_set ? aead_suite_name(s->current.suite) : "",
     };
+    overlay_path_status(o, p, out);
     return 0;
 }
 
@@ -78,6 +78,7 @@ void overlay_status(const struct overlay *o, struct overlay_status *out)
         .networks = o->nets.count,
         .peers = o->peers.count,
         .peers_up = o->peers_up,
+        .peers_cut = o->peers_cut,
         .host_error = o->host_fault.text,
         .endpoints = o->endpoint_count,
         .sandboxes = o->sandboxes.count,

@@ -34,7 +34,6 @@ static int get_peer(struct overlay *o, const struct id *node_id, struct peer **o
         if (p == NULL)
             return -ENOMEM;
         p->fabric.node_id = *node_id;
-        p->fabric.path_mtu = o->underlay_mtu;
         pmtu_init(&p->pmtu, o->underlay_mtu);
         p->fabric.session.handshake_at = MONO_NEVER;
         rc = map_set(&o->peers, id_slice(node_id), p);
@@ -71,12 +70,9 @@ static void drop_peer_if_unused(struct overlay *o, struct peer *p)
 static uint64_t key_number(const uint8_t static_public[OVERLAY_KEY_LEN])
 {
     uint8_t key_id[SESSION_KEY_ID_LEN];
-    uint64_t number = 0;
 
     session_key_id(static_public, key_id);
-    for (int i = 0; i < SESSION_KEY_ID_LEN; i++)
-        number = number << 8 | key_id[i];
-    return number;
+    return packet_number_read(key_id);
 }
 
 static void forget_key(struct overlay *o, struct peer *p)
@@ -146,6 +142,14 @@ int overlay_peer_set(struct overlay *o, const struct overlay_peer *peer)
         }
     }
     session_set_addrs(&p->fabric.session, addrs, peer->addr_count);
+    p->link_port = peer->link_port;
+    p->has_paths = peer->has_paths;
+    if (p->is_down && !peer->is_down) {
+        p->up_at = overlay_now(o);
+        session_retry(&p->fabric.session, p->up_at);
+    }
+    p->is_down = peer->is_down;
+    overlay_path_configure(o, p);
     overlay_peer_want(o, p);
     sync_all_vxlan(o);
     return 0;

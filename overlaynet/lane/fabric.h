@@ -22,6 +22,7 @@
 #include "overlaynet/lane/reclaim.h"
 #include "overlaynet/lane/table.h"
 #include "overlaynet/overlay.h"
+#include "overlaynet/path/path.h"
 #include "overlaynet/wire/guard.h"
 #include "overlaynet/wire/packet.h"
 #include "overlaynet/wire/replay.h"
@@ -33,7 +34,13 @@ struct lane;
 struct fabric_path {
     struct sockaddr_storage addr;
     socklen_t addr_len;
-    size_t piece_max; /* largest inner frame that fits the path in one packet */
+    size_t piece_max;   /* largest inner frame that is known to fit the path in one packet */
+    size_t piece_limit; /* frames that cannot be divided are sent up to this length */
+    enum path_kind kind;
+    bool is_link_port; /* PATH_DIRECT: packets leave from that port .. */
+    uint8_t own_lanes; /* .. except those of lane i if bit i is set, which leave from its own */
+    uint64_t number;   /* of the peer's key */
+    uint64_t relay;    /* PATH_RELAY: of the relay's; its path is used */
 };
 
 /* Keys to send under. Each lane advances its own counter only. */
@@ -64,11 +71,13 @@ struct fabric_rx_lane {
 
 struct fabric_rx {
     struct fabric_peer *peer;
+    uint64_t number; /* of its key */
     uint16_t block;
     bool is_ready; /* false: only waiting for a WELCOME */
     enum aead_suite suite;
     uint8_t control_key[AEAD_KEY_LEN]; /* lane 0 only, as the next */
-    uint64_t control_next;             /* control packets never arrive late: one each second */
+    uint64_t control_next;             /* above every counter that has arrived */
+    uint64_t control_seen;             /* bit i: control_next - 1 - i has arrived */
     unsigned lane_count;
     struct fabric_rx_lane lanes[]; /* one for each lane of the peer */
 };
@@ -91,7 +100,6 @@ struct fabric_peer {
     bool is_stated;         /* the key below is valid */
     struct session session; /* control thread, except its immutable MAC keys */
     size_t endpoint_count;
-    uint32_t path_mtu;
 };
 
 struct fabric_endpoint {
@@ -101,9 +109,11 @@ struct fabric_endpoint {
     uint64_t generation;
 };
 
-#define FABRIC_COUNTER_LIST(X) \
-    X(tx_frames)               \
-    X(tx_bytes) X(tx_packets) X(rx_frames) X(rx_bytes) X(rx_packets) X(answered) X(gathered)
+#define FABRIC_COUNTER_LIST(X)                                                   \
+    X(tx_frames)                                                                 \
+    X(tx_bytes)                                                                  \
+    X(tx_packets) X(rx_frames) X(rx_bytes) X(rx_packets) X(answered) X(gathered) \
+        X(relayed_packets) X(relayed_bytes)
 
 /* Written by one lane; read by anyone. */
 struct fabric_counters {
@@ -145,7 +155,14 @@ struct fabric {
     _Atomic bool is_settled;        /* all endpoints are known: other addresses are refused */
     _Atomic bool has_sent_syn;      /* set by lanes; cleared by the check of all peers */
     bool udp_gro, tap_uso;
+    uint64_t number;           /* of this node's key */
+    bool relays;               /* it forwards packets between others .. */
+    uint64_t relay_rate;       /* .. up to so many bytes of data a second; 0: any number */
+    _Atomic uint64_t relay_at; /* the time at which all that was forwarded is paid for */
 };
+
+/* Any thread: whether a packet may be forwarded now. Only data counts against the rate. */
+bool fabric_may_relay(struct fabric *f, enum packet_type type, size_t len);
 
 static inline uint64_t fabric_mac_key(const uint8_t mac[FRAME_MAC_LEN])
 {
@@ -183,9 +200,16 @@ struct fabric_note {
     uint16_t block;
     struct packet_control control;
     struct fabric_peer *peer; /* compare before use, it may be gone */
-    struct sockaddr_storage from;
+    struct path_route from;
     uint16_t len;
-    uint8_t bytes[SESSION_HELLO_LEN];
+    uint8_t bytes[PATH_MESSAGE_LEN_MAX]; /* of a handshake, or of PACKET_PATH */
+};
+
+/* What is too long for a note. The bytes follow. */
+struct fabric_parcel {
+    uint64_t number; /* of the peer's key */
+    uint64_t
+        packet_len; /* packets for it over the links, the last one maybe shorter; 0: its message */
 };
 
 #endif /* OVERLAYNET_LANE_FABRIC_H */

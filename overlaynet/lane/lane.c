@@ -16,13 +16,16 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/unconst.h"
 
 #define EVENTS_MAX       64
 #define BACKLOG_CHECK_MS 250
 
 /* What an event is about: the VNI of a TAP, or one of these, which are no VNIs. */
-#define EVENT_UDP  UINT64_C(1)
-#define EVENT_WAKE UINT64_C(2)
+#define EVENT_UDP       UINT64_C(1)
+#define EVENT_WAKE      UINT64_C(2)
+#define EVENT_LINK_PORT (UINT64_C(1) << 32)
+#define EVENT_HATCH     (UINT64_C(2) << 32)
 
 /* --- Notes ----------------------------------------------------------------------------------- */
 
@@ -50,6 +53,45 @@ bool lane_take_note(struct lane *l, struct fabric_note *out)
     *out = l->ring.notes[head % LANE_NOTES];
     atomic_store_explicit(&l->ring.head, head + 1, memory_order_release);
     return true;
+}
+
+/* --- The hatch ------------------------------------------------------------------------------- */
+
+static bool send_both(int fd, struct slice head, struct slice bytes)
+{
+    struct iovec iov[2] = { { .iov_base = unconst(head.ptr), .iov_len = head.len },
+                            { .iov_base = unconst(bytes.ptr), .iov_len = bytes.len } };
+
+    return sendmsg(fd, &(struct msghdr){ .msg_iov = iov, .msg_iovlen = 2 }, MSG_NOSIGNAL) >= 0;
+}
+
+bool lane_send_parcel(struct lane *l, const struct fabric_parcel *parcel, struct slice bytes)
+{
+    if (!send_both(l->hatch_fd, slice_of(parcel, sizeof(*parcel)), bytes))
+        return false;
+    atomic_store(&l->has_parcels, true);
+    l->on_note(l->ctx);
+    return true;
+}
+
+size_t lane_take_parcel(struct lane *l, uint8_t *out)
+{
+    ssize_t len;
+
+    if (!atomic_exchange(&l->has_parcels, false))
+        return 0;
+    len = recv(l->outside_fd, out, LANE_PARCEL_MAX, 0);
+    if (len <= 0)
+        return 0;
+    atomic_store(&l->has_parcels, true);
+    return (size_t)len;
+}
+
+bool lane_hand_over(const struct fabric *f, const struct packet_header *h, struct slice packet,
+                    const struct path_route *from)
+{
+    return packet.len <= LANE_MESSAGE_ROOM &&
+           send_both(f->lanes[lane_of(f, h)]->outside_fd, slice_of(from, sizeof(*from)), packet);
 }
 
 /* --- Prepared keys --------------------------------------------------------------------------- */
@@ -107,7 +149,11 @@ static void turn(struct lane *l, const struct epoll_event *events, int count)
         struct fabric_network *n;
 
         if (what == EVENT_UDP) {
-            lane_read_udp(l);
+            lane_read_udp(l, l->udp_fd);
+        } else if (what == EVENT_LINK_PORT) {
+            lane_read_udp(l, l->link_port_fd);
+        } else if (what == EVENT_HATCH) {
+            lane_read_hatch(l);
         } else if (what == EVENT_WAKE) {
             drain_wake(l);
         } else {
@@ -136,6 +182,7 @@ static void wait_for_containers(struct lane *l, const struct timespec *at_most)
 static void wait_for_wire(struct lane *l, const struct timespec *at_most)
 {
     struct pollfd p[] = { { .fd = l->udp_fd, .events = POLLIN },
+                          { .fd = l->link_port_fd, .events = POLLIN },
                           { .fd = l->wake_fd, .events = POLLIN } };
 
     (void)ppoll(p, ARRAY_LEN(p), at_most, NULL);
@@ -200,6 +247,25 @@ void lane_unwatch(struct lane *l, struct fabric_port *port)
     (void)epoll_ctl(l->epoll_fd, EPOLL_CTL_DEL, port->tap_fd, NULL); /* not there is as good */
 }
 
+int lane_take_link_port(struct lane *l, int fd)
+{
+    l->link_port_fd = fd;
+    return watch(l, fd, EVENT_LINK_PORT);
+}
+
+static int open_hatch(struct lane *l)
+{
+    int pair[2], bytes = LANE_HATCH_BYTES;
+
+    if (socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) < 0)
+        return -errno;
+    l->hatch_fd = pair[0];
+    l->outside_fd = pair[1];
+    for (int i = 0; i < 2; i++) /* without the privilege, less may wait */
+        (void)setsockopt(pair[i], SOL_SOCKET, SO_SNDBUFFORCE, &bytes, sizeof(bytes));
+    return watch(l, l->hatch_fd, EVENT_HATCH);
+}
+
 int lane_new(const struct lane_config *cfg, struct lane **out)
 {
     struct lane *l = aligned_alloc(64, (sizeof(*l) + 63) / 64 * 64);
@@ -219,7 +285,7 @@ int lane_new(const struct lane_config *cfg, struct lane **out)
     l->on_note = cfg->on_note;
     l->ctx = cfg->ctx;
     l->poke_credit = 1; /* the first note makes the control thread refill it */
-    l->epoll_fd = l->wake_fd = -1;
+    l->epoll_fd = l->wake_fd = l->link_port_fd = l->hatch_fd = l->outside_fd = -1;
     l->tx_keys = aligned_alloc(64, LANE_KEYS * sizeof(*l->tx_keys));
     l->rx_keys = aligned_alloc(64, LANE_KEYS * sizeof(*l->rx_keys));
     l->frame = malloc(LANE_FRAME_ROOM);
@@ -238,6 +304,8 @@ int lane_new(const struct lane_config *cfg, struct lane **out)
     rc = watch(l, l->udp_fd, EVENT_UDP);
     if (rc == 0)
         rc = watch(l, l->wake_fd, EVENT_WAKE);
+    if (rc == 0)
+        rc = open_hatch(l);
     if (rc < 0)
         goto fail;
     *out = l;
@@ -283,6 +351,9 @@ void lane_free(struct lane *l)
     close_fd(l->epoll_fd);
     close_fd(l->wake_fd);
     close_fd(l->udp_fd);
+    close_fd(l->link_port_fd);
+    close_fd(l->hatch_fd);
+    close_fd(l->outside_fd);
     if (l->send_fd != l->udp_fd)
         close_fd(l->send_fd);
     backlog_deinit(&l->backlog);

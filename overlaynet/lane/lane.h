@@ -8,8 +8,12 @@
  *
  * The kernel steers packets to lanes by the session index in them (a socket filter on the
  * SO_REUSEPORT group), so the windows and counters of a session have one writer. Lane 0 sends from
- * the data port; the others from ports of their own, so that flows spread over the receiver's
- * queues and are gathered separately.
+ * the data port. The others send from ports of their own where those get through, so that flows
+ * spread over the receiver's queues and are gathered separately. Packets of several lanes that
+ * were gathered together are handed to the right one.
+ *
+ * A pair of Unix sockets is the lane's hatch: packets come in through it from other lanes and from
+ * the links, and parcels go out to the control thread.
  *
  * What a kernel does not offer is replaced by slower calls: without UDP segmentation each packet
  * is sent by itself (in batches), without gathering each is received so. */
@@ -36,6 +40,8 @@
 #define LANE_NICE            -10 /* before ordinary work of the host, behind the kernel's own */
 #define LANE_TIMER_SLACK_NS  1000UL
 #define LANE_NOTES           256
+#define LANE_HATCH_BYTES     (1 << 20) /* may wait in each direction; more are dropped */
+#define LANE_PARCEL_MAX      (sizeof(struct fabric_parcel) + LANE_MESSAGE_ROOM)
 #define LANE_SEND_WAIT_MS    5 /* for room in a full socket, then packets are dropped */
 
 /* Bounded, one writer (the lane), one reader (the control thread). */
@@ -53,7 +59,7 @@ struct lane_key {
 /* Packets of one size for one destination, encrypted and waiting to be sent. */
 struct lane_burst {
     const struct fabric_path *path; /* NULL = empty; lives as long as the turn */
-    struct fabric_port *port;
+    struct fabric_counters *counters;
     size_t packet_len; /* of all but the last */
     size_t len;
     unsigned count;
@@ -85,9 +91,12 @@ struct lane {
     pthread_t thread;
     bool has_thread;
     int epoll_fd, wake_fd;
-    int udp_fd;  /* receives; lane 0 sends from it too */
-    int send_fd; /* = udp_fd in lane 0 */
-    int family;  /* of both sockets */
+    int udp_fd;               /* receives; lane 0 sends from it too */
+    int send_fd;              /* = udp_fd in lane 0 */
+    int link_port_fd;         /* as udp_fd, at the port number of the links; -1: none */
+    int family;               /* of these sockets */
+    int hatch_fd, outside_fd; /* the lane's end, and that of all other threads */
+    _Atomic bool has_parcels;
     struct reclaim_reader *reader;
     struct fabric_counters *common;
     _Atomic bool is_stopping, purge_keys;
@@ -117,9 +126,10 @@ struct lane_config {
 
 /* Creates a lane, not running.  -ENOMEM, errors of epoll_create1 and eventfd */
 NODISCARD int lane_new(const struct lane_config *cfg, struct lane **out);
-NODISCARD int lane_run(struct lane *l); /* errors of pthread_create */
-void lane_pause(struct lane *l);        /* until lane_run(): packets wait in the kernel */
-void lane_free(struct lane *l);         /* stops and joins first; accepts NULL */
+NODISCARD int lane_take_link_port(struct lane *l, int fd); /* before it runs; takes `fd` */
+NODISCARD int lane_run(struct lane *l);                    /* errors of pthread_create */
+void lane_pause(struct lane *l); /* until lane_run(): packets wait in the kernel */
+void lane_free(struct lane *l);  /* stops and joins first; accepts NULL */
 
 /* Control thread: starts and stops watching a network's TAP queue; the descriptor may be closed
  * after the reclaimer's grace. */
@@ -135,7 +145,22 @@ void lane_wake(struct lane *l);
 /* Control thread: takes the oldest note; false when there is none. */
 bool lane_take_note(struct lane *l, struct fabric_note *out);
 
+/* Control thread: takes the oldest parcel into LANE_PARCEL_MAX bytes; its length, or 0. */
+size_t lane_take_parcel(struct lane *l, uint8_t *out);
+
+/* Any thread: gives a packet to the lane that keeps its window. False: there is no room. */
+bool lane_hand_over(const struct fabric *f, const struct packet_header *h, struct slice packet,
+                    const struct path_route *from);
+
 /* --- Between the files of the lane ------------------------------------------------------------ */
+
+/* The lane that keeps the window of a packet, as the kernel's steering finds it. */
+static inline unsigned lane_of(const struct fabric *f, const struct packet_header *h)
+{
+    unsigned lane = h->session & PACKET_LANE_MASK;
+
+    return lane == PACKET_LANE_CONTROL ? 0 : lane % f->lane_count;
+}
 
 bool lane_note(struct lane *l, const struct fabric_note *note); /* false: full; that is counted */
 const struct aead_key *lane_key(struct lane_key *keys, uint64_t serial, enum aead_suite suite,
@@ -144,7 +169,11 @@ void lane_read_tap(struct lane *l, struct fabric_port *port);
 void lane_send_backlog(struct lane *l);
 void lane_trim_backlog(struct lane *l);
 void lane_flush_burst(struct lane *l);
-void lane_read_udp(struct lane *l);
+void lane_read_udp(struct lane *l, int fd);
+void lane_read_hatch(struct lane *l);
+bool lane_send_parcel(struct lane *l, const struct fabric_parcel *parcel, struct slice bytes);
+/* Sends a packet of another node on to the one with that number. */
+void lane_forward(struct lane *l, uint64_t number, enum packet_type type, struct slice packet);
 struct fabric_endpoint *lane_find_ip(const struct fabric *f, const struct fabric_network *n,
                                      const struct ip_addr *a);
 

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "overlaynet/lane/lane.h"
+#include "overlaynet/lane/underlay.h"
 
 /* --- Handing over ---------------------------------------------------------------------------- */
 
@@ -178,21 +179,22 @@ static struct fabric_rx *find_session(struct lane *l, const struct packet_header
     return rx != NULL && rx->is_ready ? rx : NULL;
 }
 
-static void on_data(struct lane *l, const struct packet_header *h, uint8_t *packet, size_t len)
+/* Opens the first `len` bytes of a packet under the key of a data lane. NULL: it is dropped. */
+static struct fabric_rx *open_data(struct lane *l, const struct packet_header *h, uint8_t *packet,
+                                   size_t len)
 {
     unsigned lane = h->session & PACKET_LANE_MASK;
     struct fabric_rx *rx = find_session(l, h);
     struct fabric_rx_lane *k;
 
-    /* A lane that is not steered to us: the kernel gathered packets of two flows. */
-    if (rx == NULL || lane >= rx->lane_count || lane % l->fabric->lane_count != l->index) {
+    if (rx == NULL || lane >= rx->lane_count) {
         fabric_count(&l->common->drop_rx_unknown_session, 1);
-        return;
+        return NULL;
     }
     k = &rx->lanes[lane];
     if (!replay_is_new(&k->replay, h->counter)) {
         fabric_count(&l->common->drop_rx_replay, 1);
-        return;
+        return NULL;
     }
     if (k->forgeries >= SESSION_FORGERIES_MAX ||
         !aead_open(lane_key(l->rx_keys, k->serial, rx->suite, k->key), h->counter, packet,
@@ -200,35 +202,65 @@ static void on_data(struct lane *l, const struct packet_header *h, uint8_t *pack
                    packet + PACKET_HEADER_LEN)) {
         k->forgeries++;
         fabric_count(&l->common->drop_rx_forged, 1);
-        return;
+        return NULL;
     }
     replay_accept(&k->replay, h->counter);
-    if (atomic_load_explicit(&rx->peer->syn, memory_order_relaxed) != FABRIC_SYN_ANSWERED)
-        atomic_store(&rx->peer->syn, FABRIC_SYN_ANSWERED);
     if (!k->is_heard) {
         struct fabric_note note = { .kind = FABRIC_HEARD, .block = rx->block, .peer = rx->peer };
 
         k->is_heard = true;
         lane_note(l, &note);
     }
+    return rx;
+}
+
+static void on_data(struct lane *l, const struct packet_header *h, uint8_t *packet, size_t len)
+{
+    const struct fabric_rx *rx = open_data(l, h, packet, len);
+
+    if (rx == NULL)
+        return;
+    if (atomic_load_explicit(&rx->peer->syn, memory_order_relaxed) != FABRIC_SYN_ANSWERED)
+        atomic_store(&rx->peer->syn, FABRIC_SYN_ANSWERED);
     accept_frame(l, rx, h, packet + PACKET_HEADER_LEN, len - PACKET_OVERHEAD);
 }
 
-static void on_control(struct lane *l, const struct packet_header *h, uint8_t *packet, size_t len,
-                       const struct sockaddr_storage *from)
+/* Pings on several routes overtake each other, so the last 64 counters are remembered. */
+static bool is_new_control(const struct fabric_rx *rx, uint64_t counter)
 {
-    struct fabric_note note = { .kind = FABRIC_CONTROL, .from = *from };
+    uint64_t age = rx->control_next - 1 - counter;
+
+    if (counter >= rx->control_next)
+        return counter != UINT64_MAX;
+    return age < 64 && (rx->control_seen >> age & 1) == 0;
+}
+
+static void accept_control(struct fabric_rx *rx, uint64_t counter)
+{
+    if (counter >= rx->control_next) {
+        uint64_t step = counter + 1 - rx->control_next;
+
+        rx->control_seen = step < 64 ? rx->control_seen << step : 0;
+        rx->control_next = counter + 1;
+    }
+    rx->control_seen |= UINT64_C(1) << (rx->control_next - 1 - counter);
+}
+
+/* As open_data(), under the control key. */
+static struct fabric_rx *open_control(struct lane *l, const struct packet_header *h,
+                                      uint8_t *packet, size_t len)
+{
     struct fabric_rx *rx = find_session(l, h);
     struct aead_key key;
     bool is_open;
 
-    if (rx == NULL || l->index != 0) {
+    if (rx == NULL) {
         fabric_count(&l->common->drop_rx_unknown_session, 1);
-        return;
+        return NULL;
     }
-    if (h->counter < rx->control_next || h->counter == UINT64_MAX) {
+    if (!is_new_control(rx, h->counter)) {
         fabric_count(&l->common->drop_rx_replay, 1);
-        return;
+        return NULL;
     }
     aead_prepare(&key, rx->suite, rx->control_key);
     is_open = aead_open(&key, h->counter, packet, packet + PACKET_HEADER_LEN,
@@ -236,16 +268,53 @@ static void on_control(struct lane *l, const struct packet_header *h, uint8_t *p
     aead_wipe(&key);
     if (!is_open) {
         fabric_count(&l->common->drop_rx_forged, 1);
-        return;
+        return NULL;
     }
-    rx->control_next = h->counter + 1;
+    accept_control(rx, h->counter);
+    return rx;
+}
+
+static void on_control(struct lane *l, const struct packet_header *h, uint8_t *packet, size_t len,
+                       const struct path_route *from)
+{
+    struct fabric_note note = { .kind = FABRIC_CONTROL, .from = *from };
+    const struct fabric_rx *rx = open_control(l, h, packet, len);
+    struct slice body;
+
+    if (rx == NULL)
+        return;
     if (packet_control_read(packet + PACKET_HEADER_LEN, len - PACKET_OVERHEAD, &note.control) < 0) {
         fabric_count(&l->common->drop_rx_bad_frame, 1);
         return;
     }
+    body = slice_of(packet + PACKET_HEADER_LEN + PACKET_CONTROL_LEN,
+                    len - PACKET_OVERHEAD - PACKET_CONTROL_LEN);
+    if (note.control.kind == PACKET_MESSAGE) {
+        if (!lane_send_parcel(l, &(struct fabric_parcel){ .number = rx->number }, body))
+            fabric_count(&l->common->drop_rx_hatch, 1);
+        return;
+    }
+    if (note.control.kind == PACKET_PATH && body.len <= sizeof(note.bytes)) {
+        note.len = (uint16_t)body.len;
+        memcpy(note.bytes, body.ptr, body.len);
+    }
     note.block = rx->block;
     note.peer = rx->peer;
     lane_note(l, &note);
+}
+
+/* Only the request is opened: the packet behind it is for its receiver to judge. */
+static void on_relay(struct lane *l, const struct packet_header *h, uint8_t *packet, size_t len)
+{
+    bool is_control = (h->session & PACKET_LANE_MASK) == PACKET_LANE_CONTROL;
+    struct packet_header inner;
+    size_t at = 0;
+
+    if (packet_inner_read(h, packet, len, &inner, &at) < 0)
+        fabric_count(&l->common->drop_rx_malformed, 1);
+    else if ((is_control ? open_control(l, h, packet, at) : open_data(l, h, packet, at)) != NULL)
+        lane_forward(l, packet_number_read(packet + PACKET_HEADER_LEN), inner.type,
+                     slice_of(packet + at, len - at));
 }
 
 /* --- Handshakes: only those of known peers reach the control thread --------------------------- */
@@ -254,12 +323,11 @@ static struct fabric_peer *find_initiator(struct lane *l, struct slice packet, u
 {
     const uint8_t *key_id = session_hello_key_id(packet);
     struct fabric_peer *peer;
-    uint64_t number = 0;
+    uint64_t number;
 
     if (key_id == NULL)
         return NULL;
-    for (int i = 0; i < SESSION_KEY_ID_LEN; i++)
-        number = number << 8 | key_id[i];
+    number = packet_number_read(key_id);
     peer = number == 0 ? NULL : table_get(&l->fabric->key_ids, number);
     if (peer == NULL || !session_is_from(&peer->session, packet)) {
         fabric_count(&l->common->drop_handshake_unknown_peer, 1);
@@ -285,12 +353,12 @@ static struct fabric_peer *find_responder(struct lane *l, struct slice packet, u
 }
 
 static void on_handshake(struct lane *l, const struct packet_header *h, const uint8_t *packet,
-                         size_t len, const struct sockaddr_storage *from)
+                         size_t len, const struct path_route *from)
 {
     struct fabric_note note = { .kind = FABRIC_HANDSHAKE, .from = *from };
     struct slice bytes = slice_of(packet, len);
 
-    if (len > sizeof(note.bytes)) {
+    if (len > SESSION_HELLO_LEN) {
         fabric_count(&l->common->drop_rx_malformed, 1);
         return;
     }
@@ -305,7 +373,7 @@ static void on_handshake(struct lane *l, const struct packet_header *h, const ui
 
 /* --- Receiving ------------------------------------------------------------------------------- */
 
-static void poke(struct lane *l, const struct sockaddr_storage *from)
+static void poke(struct lane *l, const struct path_route *from)
 {
     struct fabric_note note = { .kind = FABRIC_POKE, .from = *from };
     uint32_t credit = atomic_load_explicit(&l->poke_credit, memory_order_relaxed);
@@ -316,28 +384,45 @@ static void poke(struct lane *l, const struct sockaddr_storage *from)
     lane_note(l, &note);
 }
 
-static void on_packet(struct lane *l, uint8_t *packet, size_t len,
-                      const struct sockaddr_storage *from)
+/* Takes away what a relay has put in front; *from becomes that relay. */
+static bool unwrap(struct packet_header *h, uint8_t **packet, size_t *len, struct path_route *from)
 {
-    struct packet_header h;
+    struct packet_header outer = *h;
+    size_t at = 0;
 
-    if (packet_header_read(packet, len, &h) < 0) {
-        fabric_count(&l->common->drop_rx_malformed, 1);
-        return;
+    if (packet_inner_read(&outer, *packet, *len, h, &at) < 0)
+        return false;
+    *from = (struct path_route){ .kind = PATH_RELAY, .relay = outer.counter };
+    *packet += at;
+    *len -= at;
+    return true;
+}
+
+static void on_packet(struct lane *l, uint8_t *packet, size_t len, const struct path_route *from)
+{
+    struct path_route relay;
+    struct packet_header h;
+    bool is_valid = packet_header_read(packet, len, &h) == 0;
+
+    if (is_valid && h.type == PACKET_RELAYED) {
+        is_valid = unwrap(&h, &packet, &len, &relay);
+        from = &relay;
     }
-    switch (h.type) {
-    case PACKET_DATA:
+    if (!is_valid) {
+        fabric_count(&l->common->drop_rx_malformed, 1);
+    } else if (lane_of(l->fabric, &h) != l->index) {
+        if (!lane_hand_over(l->fabric, &h, slice_of(packet, len), from))
+            fabric_count(&l->common->drop_rx_hatch, 1);
+    } else if (h.type == PACKET_DATA) {
         on_data(l, &h, packet, len);
-        return;
-    case PACKET_CONTROL:
-        if (find_session(l, &h) == NULL)
+    } else if (h.type == PACKET_RELAY) {
+        on_relay(l, &h, packet, len);
+    } else if (h.type == PACKET_CONTROL) {
+        if (from->kind == PATH_DIRECT && find_session(l, &h) == NULL)
             poke(l, from); /* sent every few seconds only: a hint, and cheap */
         on_control(l, &h, packet, len, from);
-        return;
-    case PACKET_HELLO:
-    case PACKET_WELCOME:
+    } else {
         on_handshake(l, &h, packet, len, from);
-        return;
     }
 }
 
@@ -356,8 +441,11 @@ static size_t gathered_size(struct msghdr *m, size_t len)
     return len;
 }
 
-static void on_message(struct lane *l, struct msghdr *m, uint8_t *bytes, size_t len)
+static void on_message(struct lane *l, int fd, struct msghdr *m, uint8_t *bytes, size_t len)
 {
+    struct path_route from = { .kind = PATH_DIRECT,
+                               .address = { .at = underlay_endpoint(m->msg_name),
+                                            .is_link_port = fd != l->udp_fd } };
     size_t size = gathered_size(m, len);
 
     if ((m->msg_flags & MSG_TRUNC) != 0 || size == 0) {
@@ -365,10 +453,26 @@ static void on_message(struct lane *l, struct msghdr *m, uint8_t *bytes, size_t 
         return;
     }
     for (size_t at = 0; at < len; at += size)
-        on_packet(l, bytes + at, MIN(size, len - at), m->msg_name);
+        on_packet(l, bytes + at, MIN(size, len - at), &from);
 }
 
-void lane_read_udp(struct lane *l)
+void lane_read_hatch(struct lane *l)
+{
+    for (size_t i = 0; i < LANE_MESSAGES; i++) {
+        uint8_t *packet = l->received + i * LANE_MESSAGE_ROOM;
+        struct path_route from;
+        struct iovec iov[2] = { { .iov_base = &from, .iov_len = sizeof(from) },
+                                { .iov_base = packet, .iov_len = LANE_MESSAGE_ROOM } };
+        ssize_t len = readv(l->hatch_fd, iov, 2);
+
+        if (len < (ssize_t)sizeof(from))
+            break;
+        on_packet(l, packet, (size_t)len - sizeof(from), &from);
+    }
+    flush_joins(l);
+}
+
+void lane_read_udp(struct lane *l, int fd)
 {
     _Alignas(struct cmsghdr) char controls[LANE_MESSAGES][CMSG_SPACE(sizeof(int))];
     struct sockaddr_storage from[LANE_MESSAGES];
@@ -388,8 +492,8 @@ void lane_read_udp(struct lane *l)
             .msg_controllen = sizeof(controls[i]),
         };
     }
-    count = recvmmsg(l->udp_fd, messages, LANE_MESSAGES, MSG_DONTWAIT, NULL);
+    count = recvmmsg(fd, messages, LANE_MESSAGES, MSG_DONTWAIT, NULL);
     for (int i = 0; i < count; i++)
-        on_message(l, &messages[i].msg_hdr, iov[i].iov_base, messages[i].msg_len);
+        on_message(l, fd, &messages[i].msg_hdr, iov[i].iov_base, messages[i].msg_len);
     flush_joins(l);
 }

@@ -27,13 +27,20 @@ static struct msghdr message_for(const struct fabric_path *path, struct iovec *i
     return m;
 }
 
+static int socket_for(const struct lane *l, const struct fabric_path *path)
+{
+    if ((path->own_lanes >> l->index & 1) != 0)
+        return l->send_fd;
+    return path->is_link_port ? l->link_port_fd : l->udp_fd;
+}
+
 /* True when the message went; waits a little for room, so that a burst is slowed and not lost. */
-static bool send_message(struct lane *l, const struct msghdr *m, int *out_errno)
+static bool send_message(int fd, const struct msghdr *m, int *out_errno)
 {
     for (int attempt = 0;; attempt++) {
-        struct pollfd p = { .fd = l->send_fd, .events = POLLOUT };
+        struct pollfd p = { .fd = fd, .events = POLLOUT };
 
-        if (sendmsg(l->send_fd, m, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
+        if (sendmsg(fd, m, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
             return true;
         *out_errno = errno;
         if ((errno != EAGAIN && errno != ENOBUFS) || attempt == 1)
@@ -60,14 +67,14 @@ static bool send_with_offload(struct lane *l, const struct lane_burst *b)
         c->cmsg_len = CMSG_LEN(sizeof(size));
         memcpy(CMSG_DATA(c), &size, sizeof(size));
     }
-    if (send_message(l, &m, &error))
+    if (send_message(socket_for(l, b->path), &m, &error))
         return true;
     if (b->count > 1 && (error == EIO || error == EINVAL || error == EOPNOTSUPP)) {
         /* A device without checksum offload refuses: for good, as the route may not change. */
         atomic_store_explicit(&l->fabric->udp_gso, false, memory_order_relaxed);
         return false;
     }
-    fabric_count(&b->port->counters.drop_tx_underlay, b->count);
+    fabric_count(&b->counters->drop_tx_underlay, b->count);
     return true;
 }
 
@@ -75,6 +82,7 @@ static void send_one_by_one(struct lane *l, const struct lane_burst *b)
 {
     struct mmsghdr messages[LANE_BURST_PACKETS];
     struct iovec iov[LANE_BURST_PACKETS];
+    int fd = socket_for(l, b->path);
     unsigned done = 0;
 
     for (unsigned i = 0; i < b->count; i++) {
@@ -85,15 +93,15 @@ static void send_one_by_one(struct lane *l, const struct lane_burst *b)
         messages[i] = (struct mmsghdr){ .msg_hdr = message_for(b->path, &iov[i]) };
     }
     while (done < b->count) {
-        int n = sendmmsg(l->send_fd, messages + done, b->count - done, MSG_DONTWAIT | MSG_NOSIGNAL);
+        int n = sendmmsg(fd, messages + done, b->count - done, MSG_DONTWAIT | MSG_NOSIGNAL);
         int error = 0;
 
         if (n > 0) {
             done += (unsigned)n;
             continue;
         }
-        if (!send_message(l, &messages[done].msg_hdr, &error))
-            fabric_count(&b->port->counters.drop_tx_underlay, 1);
+        if (!send_message(fd, &messages[done].msg_hdr, &error))
+            fabric_count(&b->counters->drop_tx_underlay, 1);
         done++;
     }
 }
@@ -104,7 +112,12 @@ void lane_flush_burst(struct lane *l)
 
     if (b->path == NULL)
         return;
-    if (b->count == 1 || atomic_load_explicit(&l->fabric->udp_gso, memory_order_relaxed)) {
+    if (b->path->kind == PATH_LINK) {
+        struct fabric_parcel parcel = { .number = b->path->number, .packet_len = b->packet_len };
+
+        if (!lane_send_parcel(l, &parcel, slice_of(b->bytes, b->len)))
+            fabric_count(&b->counters->drop_tx_underlay, b->count);
+    } else if (b->count == 1 || atomic_load_explicit(&l->fabric->udp_gso, memory_order_relaxed)) {
         if (!send_with_offload(l, b))
             send_one_by_one(l, b);
     } else {
@@ -114,8 +127,8 @@ void lane_flush_burst(struct lane *l)
 }
 
 /* Room for a packet behind those that wait; sends them first when it does not fit them. */
-static uint8_t *burst_room(struct lane *l, struct fabric_port *port, const struct fabric_path *path,
-                           size_t packet_len)
+static uint8_t *burst_room(struct lane *l, struct fabric_counters *counters,
+                           const struct fabric_path *path, size_t packet_len)
 {
     struct lane_burst *b = &l->burst;
 
@@ -129,7 +142,7 @@ static uint8_t *burst_room(struct lane *l, struct fabric_port *port, const struc
         b->count = 0;
         b->is_closed = false;
     }
-    b->port = port;
+    b->counters = counters;
     b->is_closed = packet_len < b->packet_len;
     b->len += packet_len;
     b->count++;
@@ -148,15 +161,67 @@ static void tell_spent(struct lane *l, struct fabric_peer *peer, struct fabric_t
     lane_note(l, &note);
 }
 
-static void seal_frame(struct lane *l, struct fabric_port *port, struct fabric_peer *peer,
-                       struct fabric_tx *tx, const struct fabric_path *path,
-                       struct segment_cut *cut)
+/* Sets the counter of this lane's next packet to a peer. False: its key is used up. */
+static bool next_counter(struct lane *l, struct fabric_peer *peer, struct fabric_tx_lane *key,
+                         struct packet_header *h)
 {
-    struct fabric_tx_lane *key = &tx->lanes[l->index];
+    if (key->counter >= SESSION_PACKETS_RENEW) {
+        tell_spent(l, peer, key);
+        if (key->counter >= SESSION_PACKETS_MAX)
+            return false;
+    }
+    h->counter = key->counter++;
+    return true;
+}
+
+/* A node that packets are sent to, and how. */
+struct hop {
+    struct fabric_peer *peer;
+    struct fabric_tx *tx;
+    const struct fabric_path *path;
+};
+
+static bool find_hop(struct fabric_peer *peer, struct hop *out)
+{
+    out->peer = peer;
+    out->tx = atomic_load_explicit(&peer->tx, memory_order_acquire);
+    out->path = atomic_load_explicit(&peer->path, memory_order_acquire);
+    return out->tx != NULL && out->path != NULL;
+}
+
+static uint16_t session_index(const struct lane *l, const struct fabric_tx *tx)
+{
+    return (uint16_t)((unsigned)tx->remote_block << PACKET_LANE_BITS | l->index);
+}
+
+/* Room for a packet behind the request to forward it. NULL: the key of the relay is used up. */
+static uint8_t *relay_room(struct lane *l, struct fabric_counters *c, const struct hop *relay,
+                           uint64_t number, size_t packet_len)
+{
+    struct fabric_tx_lane *key = &relay->tx->lanes[l->index];
+    struct packet_header h = { .type = PACKET_RELAY, .session = session_index(l, relay->tx) };
+    uint8_t *out;
+
+    if (!next_counter(l, relay->peer, key, &h))
+        return NULL;
+    out = burst_room(l, c, relay->path, PACKET_RELAY_LEN + packet_len);
+    packet_header_write(&h, out);
+    packet_number_write(number, out + PACKET_HEADER_LEN);
+    aead_seal(lane_key(l->tx_keys, key->serial, relay->tx->suite, key->key), h.counter, out,
+              out + PACKET_HEADER_LEN, PACKET_NUMBER_LEN, out + PACKET_HEADER_LEN);
+    return out + PACKET_RELAY_LEN;
+}
+
+/* `relay` is NULL without one. */
+static void seal_frame(struct lane *l, struct fabric_port *port, const struct hop *to,
+                       const struct hop *relay, struct segment_cut *cut)
+{
+    const struct fabric_tx *tx = to->tx;
+    struct fabric_tx_lane *key = &to->tx->lanes[l->index];
     const struct aead_key *prepared = lane_key(l->tx_keys, key->serial, tx->suite, key->key);
     struct packet_header h = {
         .type = PACKET_DATA,
-        .session = (uint16_t)((unsigned)tx->remote_block << PACKET_LANE_BITS | l->index),
+        .session = session_index(l, tx),
         .vni = port->network->vni,
         .flags = cut->checksum_partial ? PACKET_CHECKSUM_PARTIAL : 0,
     };
@@ -167,15 +232,19 @@ static void seal_frame(struct lane *l, struct fabric_port *port, struct fabric_p
     while ((len = segment_cut_next(cut, &piece)) != 0) {
         uint8_t *out;
 
-        if (key->counter >= SESSION_PACKETS_RENEW) {
-            tell_spent(l, peer, key);
-            if (key->counter >= SESSION_PACKETS_MAX) {
-                fabric_count(&port->counters.drop_tx_key_spent, 1);
-                break;
-            }
+        if (!next_counter(l, to->peer, key, &h)) {
+            out = NULL;
+        } else if (relay == NULL) {
+            out = burst_room(l, &port->counters, to->path, len + PACKET_OVERHEAD);
+        } else {
+            out = relay_room(l, &port->counters, relay, to->path->number, len + PACKET_OVERHEAD);
+            /* The relay's key may have taken its place. */
+            prepared = lane_key(l->tx_keys, key->serial, tx->suite, key->key);
         }
-        h.counter = key->counter++;
-        out = burst_room(l, port, path, len + PACKET_OVERHEAD);
+        if (out == NULL) {
+            fabric_count(&port->counters.drop_tx_key_spent, 1);
+            break;
+        }
         packet_header_write(&h, out);
         aead_seal(prepared, h.counter, out, piece, len, out + PACKET_HEADER_LEN);
         packets++;
@@ -251,7 +320,8 @@ static void answer_too_big(struct fabric_port *port, const uint8_t *frame,
 
     reply_to_sender(
         port, reply,
-        error_reply_too_big(frame, view, (uint32_t)path->piece_max - FRAME_ETH_LEN, reply));
+        error_reply_too_big(
+            frame, view, (uint32_t)MAX(path->piece_max, path->piece_limit) - FRAME_ETH_LEN, reply));
 }
 
 static struct ip_addr destination_of(const uint8_t *frame, const struct frame_view *view)
@@ -334,17 +404,78 @@ static void note_syn(struct lane *l, struct fabric_peer *peer)
     note_once(l, &l->fabric->has_sent_syn, FABRIC_SYN, peer);
 }
 
+/* A node to which this one has a direct path. If it has none yet, one is made. */
+static bool find_direct(struct lane *l, uint64_t number, struct hop *out)
+{
+    struct fabric_peer *peer = number == 0 ? NULL : table_get(&l->fabric->key_ids, number);
+
+    if (peer == NULL)
+        return false;
+    note_once(l, &peer->is_used, FABRIC_USED, peer);
+    return find_hop(peer, out) && out->path->kind == PATH_DIRECT;
+}
+
+/* Data goes on as it is: its receiver does not care where it comes from. */
+void lane_forward(struct lane *l, uint64_t number, enum packet_type type, struct slice packet)
+{
+    struct packet_header h = { .type = PACKET_RELAYED,
+                               .session = PACKET_LANE_CONTROL,
+                               .counter = l->fabric->number };
+    size_t head = type == PACKET_DATA ? 0 : PACKET_HEADER_LEN;
+    struct hop to;
+    uint8_t *out;
+
+    if (!fabric_may_relay(l->fabric, type, packet.len)) {
+        fabric_count(&l->common->drop_relay_limit, 1);
+        return;
+    }
+    if (!find_direct(l, number, &to)) {
+        fabric_count(&l->common->drop_relay_no_path, 1);
+        return;
+    }
+    out = burst_room(l, l->common, to.path, head + packet.len);
+    if (head > 0)
+        packet_header_write(&h, out);
+    memcpy(out + head, packet.ptr, packet.len);
+    fabric_count(&l->common->relayed_packets, 1);
+    fabric_count(&l->common->relayed_bytes, packet.len);
+}
+
+/* False: it has to wait for keys. */
+static bool send_to_peer(struct lane *l, struct fabric_port *port, struct fabric_peer *peer,
+                         uint8_t *frame, const struct frame_view *view,
+                         const struct vnet_header *vnet)
+{
+    struct fabric_counters *c = &port->counters;
+    struct segment_cut cut;
+    struct hop to, relay;
+    int rc;
+
+    if (!find_hop(peer, &to) ||
+        (to.path->kind == PATH_RELAY && !find_direct(l, to.path->relay, &relay)))
+        return false;
+    rc = segment_cut_start(&cut, frame, view, vnet, to.path->piece_max);
+    if (rc == ERR_TOO_LARGE && to.path->piece_limit > to.path->piece_max)
+        rc = segment_cut_start(&cut, frame, view, vnet, to.path->piece_limit);
+    if (rc < 0) {
+        fabric_count(rc == ERR_TOO_LARGE ? &c->drop_tx_too_large : &c->drop_tx_malformed, 1);
+        if (rc == ERR_TOO_LARGE)
+            answer_too_big(port, frame, view, to.path);
+        return true;
+    }
+    fabric_count(&c->tx_frames, 1);
+    fabric_count(&c->tx_bytes, view->len);
+    seal_frame(l, port, &to, to.path->kind == PATH_RELAY ? &relay : NULL, &cut);
+    return true;
+}
+
 /* False: it has to wait for keys. */
 static bool send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame, size_t len,
                        const struct vnet_header *vnet)
 {
     struct fabric_counters *c = &port->counters;
     const struct fabric_endpoint *dest;
-    const struct fabric_path *path;
     struct frame_view view;
-    struct segment_cut cut;
-    struct fabric_tx *tx;
-    int rc;
 
     if (frame_parse(frame, len, &view) < 0) {
         fabric_count(&c->drop_tx_malformed, 1);
@@ -366,21 +497,7 @@ static bool send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame,
     note_once(l, &dest->peer->is_used, FABRIC_USED, dest->peer);
     if (frame_is_syn(frame, &view))
         note_syn(l, dest->peer);
-    tx = atomic_load_explicit(&dest->peer->tx, memory_order_acquire);
-    path = atomic_load_explicit(&dest->peer->path, memory_order_acquire);
-    if (tx == NULL || path == NULL)
-        return false;
-    rc = segment_cut_start(&cut, frame, &view, vnet, path->piece_max);
-    if (rc < 0) {
-        fabric_count(rc == ERR_TOO_LARGE ? &c->drop_tx_too_large : &c->drop_tx_malformed, 1);
-        if (rc == ERR_TOO_LARGE)
-            answer_too_big(port, frame, &view, path);
-        return true;
-    }
-    fabric_count(&c->tx_frames, 1);
-    fabric_count(&c->tx_bytes, view.len);
-    seal_frame(l, port, dest->peer, tx, path, &cut);
-    return true;
+    return send_to_peer(l, port, dest->peer, frame, &view, vnet);
 }
 
 /* --- Frames that wait for keys */

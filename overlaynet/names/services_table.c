@@ -475,7 +475,8 @@ int services_table_remove_backend(struct services_table *t, const struct id *net
 
 bool services_table_takes(const struct services_table *t, const struct backend *b)
 {
-    return b->ready && !b->gateway && map_get(&t->unreachable, id_slice(&b->node_id)) == NULL;
+    return b->ready && !b->gateway && map_get(&t->unreachable, id_slice(&b->node_id)) == NULL &&
+           (t->cut.count == 0 || map_get(&t->cut, id_slice(&b->node_id)) == NULL);
 }
 
 static bool is_suspect(const struct services_table *t, const struct backend *b)
@@ -513,6 +514,11 @@ int services_table_reachable(struct services_table *t, const struct id *node_id,
     return set_member(&t->unreachable, node_id, !reachable);
 }
 
+int services_table_cut(struct services_table *t, const struct id *node_id, bool is_cut)
+{
+    return set_member(&t->cut, node_id, is_cut);
+}
+
 int services_table_suspect(struct services_table *t, const struct id *node_id, bool suspect)
 {
     return set_member(&t->suspect, node_id, suspect);
@@ -526,6 +532,7 @@ void services_table_init(struct services_table *t, const struct hash_seed *seed)
     map_init(&t->nets, seed, OVERLAY_NETWORKS_MAX);
     map_init(&t->unreachable, seed, NODES_MAX);
     map_init(&t->suspect, seed, NODES_MAX);
+    map_init(&t->cut, seed, NODES_MAX);
 }
 
 void services_table_forget(struct services_table *t, struct service_net *net)
@@ -553,4 +560,5 @@ void services_table_deinit(struct services_table *t)
     map_deinit(&t->nets);
     map_deinit(&t->unreachable);
     map_deinit(&t->suspect);
+    map_deinit(&t->cut);
 }

@@ -77,6 +77,7 @@ struct services_table {
     struct map nets;        /* struct service_net, by id */
     struct map unreachable; /* node ids; the values are not used */
     struct map suspect;     /* likewise */
+    struct map cut;         /* likewise: this node has no path to them */
 };
 
 void services_table_init(struct services_table *t, const struct hash_seed *seed);
@@ -94,6 +95,7 @@ int services_table_remove_backend(struct services_table *t, const struct id *net
 /* 1 when this is news.  ERR_FULL, -ENOMEM */
 NODISCARD int services_table_reachable(struct services_table *t, const struct id *node_id,
                                        bool reachable);
+NODISCARD int services_table_cut(struct services_table *t, const struct id *node_id, bool is_cut);
 NODISCARD int services_table_suspect(struct services_table *t, const struct id *node_id,
                                      bool suspect);
 

@@ -384,6 +384,14 @@ static void mark(struct overlay_services *s, const struct id *network_id)
 
 /* --- Life ------------------------------------------------------------------------------------ */
 
+static void on_cut(void *ctx, const struct id *node_id, bool is_cut)
+{
+    struct overlay_services *s = ctx;
+
+    if (services_table_cut(&s->table, node_id, is_cut) > 0) /* without memory it stays in use */
+        mark(s, NULL);
+}
+
 int overlay_services_open(const struct overlay_services_config *cfg, struct overlay_services **out,
                           struct fault *why)
 {
@@ -419,6 +427,8 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
         overlay_services_close(s, NULL, NULL);
         return rc;
     }
+    cfg->overlay->on_cut = on_cut;
+    cfg->overlay->cut_ctx = s;
     *out = s;
     return 0;
 }
@@ -448,6 +458,7 @@ static void on_timer_closed(uv_handle_t *handle)
 
 void overlay_services_close(struct overlay_services *s, void (*done)(void *ctx), void *ctx)
 {
+    s->cfg.overlay->on_cut = NULL;
     s->is_closing = true;
     s->closed = done;
     s->closed_ctx = ctx;

@@ -5,6 +5,21 @@
 
 #define VXLAN_I_BIT 0x08
 
+void packet_number_write(uint64_t number, uint8_t out[PACKET_NUMBER_LEN])
+{
+    for (int i = 0; i < PACKET_NUMBER_LEN; i++)
+        out[i] = (uint8_t)(number >> (56 - 8 * i));
+}
+
+uint64_t packet_number_read(const uint8_t bytes[PACKET_NUMBER_LEN])
+{
+    uint64_t number = 0;
+
+    for (int i = 0; i < PACKET_NUMBER_LEN; i++)
+        number = number << 8 | bytes[i];
+    return number;
+}
+
 void packet_header_write(const struct packet_header *h, uint8_t out[PACKET_HEADER_LEN])
 {
     out[0] = VXLAN_I_BIT;
@@ -15,8 +30,7 @@ void packet_header_write(const struct packet_header *h, uint8_t out[PACKET_HEADE
     out[5] = (uint8_t)(h->vni >> 8);
     out[6] = (uint8_t)h->vni;
     out[7] = h->flags;
-    for (int i = 0; i < 8; i++)
-        out[8 + i] = (uint8_t)(h->counter >> (56 - 8 * i));
+    packet_number_write(h->counter, out + 8);
 }
 
 int packet_header_read(const uint8_t *packet, size_t len, struct packet_header *out)
@@ -27,16 +41,15 @@ int packet_header_read(const uint8_t *packet, size_t len, struct packet_header *
     if (len < PACKET_OVERHEAD || packet[0] != VXLAN_I_BIT || packet[1] >> 4 != PACKET_VERSION)
         return ERR_MALFORMED;
     type = packet[1] & 0x0f;
-    if (type < PACKET_DATA || type > PACKET_CONTROL || (packet[7] & ~PACKET_FLAGS_KNOWN) != 0)
+    if (type < PACKET_DATA || type > PACKET_RELAYED || (packet[7] & ~PACKET_FLAGS_KNOWN) != 0)
         return ERR_MALFORMED;
     h = (struct packet_header){
         .type = (enum packet_type)type,
         .session = (uint16_t)(packet[2] << 8 | packet[3]),
         .vni = (uint32_t)packet[4] << 16 | (uint32_t)packet[5] << 8 | packet[6],
         .flags = packet[7],
+        .counter = packet_number_read(packet + 8),
     };
-    for (int i = 0; i < 8; i++)
-        h.counter = h.counter << 8 | packet[8 + i];
     /* The control lane carries control packets and nothing else does: each has its own counters. */
     if ((h.type == PACKET_CONTROL) != ((h.session & PACKET_LANE_MASK) == PACKET_LANE_CONTROL) &&
         (h.type == PACKET_CONTROL || h.type == PACKET_DATA))
@@ -44,6 +57,18 @@ int packet_header_read(const uint8_t *packet, size_t len, struct packet_header *
     if (h.type != PACKET_DATA && (h.vni != 0 || h.flags != 0))
         return ERR_MALFORMED;
     *out = h;
+    return 0;
+}
+
+int packet_inner_read(const struct packet_header *outer, const uint8_t *packet, size_t len,
+                      struct packet_header *out, size_t *out_at)
+{
+    size_t at = outer->type == PACKET_RELAY ? PACKET_RELAY_LEN : PACKET_HEADER_LEN;
+
+    if (len < at || packet_header_read(packet + at, len - at, out) < 0 ||
+        out->type >= PACKET_RELAY || (outer->type == PACKET_RELAYED && out->type == PACKET_DATA))
+        return ERR_MALFORMED;
+    *out_at = at;
     return 0;
 }
 
@@ -59,12 +84,13 @@ int packet_control_read(const uint8_t *bytes, size_t len, struct packet_control 
 {
     struct packet_control c;
 
-    if (len < PACKET_CONTROL_LEN || bytes[0] < PACKET_KEEPALIVE || bytes[0] > PACKET_PROBE_ACK ||
+    if (len < PACKET_CONTROL_LEN || bytes[0] < PACKET_KEEPALIVE || bytes[0] > PACKET_MESSAGE ||
         bytes[1] != 0)
         return ERR_MALFORMED;
     c.kind = (enum packet_control_kind)bytes[0];
     c.size = (uint16_t)(bytes[2] << 8 | bytes[3]);
-    if (c.kind == PACKET_PROBE ? c.size != len + PACKET_OVERHEAD : len != PACKET_CONTROL_LEN)
+    if (c.kind == PACKET_PROBE ? c.size != len + PACKET_OVERHEAD
+                               : (c.kind >= PACKET_PATH) != (len > PACKET_CONTROL_LEN))
         return ERR_MALFORMED;
     *out = c;
     return 0;

@@ -31,8 +31,13 @@ enum packet_type {
     PACKET_DATA = 1,    /* encrypted Ethernet frame */
     PACKET_HELLO = 2,   /* first handshake message; the index is the sender's own */
     PACKET_WELCOME = 3, /* second handshake message */
-    PACKET_CONTROL = 4, /* encrypted keep-alive or path probe */
+    PACKET_CONTROL = 4, /* encrypted keep-alive, probe or message */
+    PACKET_RELAY = 5,   /* to a relay: the encrypted number of a node's key, then a packet for it */
+    PACKET_RELAYED = 6, /* from a relay, whose number is the counter: a packet that is not data */
 };
+
+#define PACKET_NUMBER_LEN 8
+#define PACKET_RELAY_LEN  (PACKET_OVERHEAD + PACKET_NUMBER_LEN) /* in front of the packet */
 
 /* The low bits of a session index name the sender's lane: its key and counter. */
 #define PACKET_LANE_BITS    3
@@ -57,12 +62,22 @@ void packet_header_write(const struct packet_header *h, uint8_t out[PACKET_HEADE
  *   ERR_MALFORMED  shorter than header and tag, not ours, another version, unknown type or flag */
 NODISCARD int packet_header_read(const uint8_t *packet, size_t len, struct packet_header *out);
 
+/* The header of the packet inside a RELAY or RELAYED packet, and where that begins.
+ *   ERR_MALFORMED  as above, or it has another one inside, or it is data behind RELAYED */
+NODISCARD int packet_inner_read(const struct packet_header *outer, const uint8_t *packet,
+                                size_t len, struct packet_header *out, size_t *out_at);
+
+void packet_number_write(uint64_t number, uint8_t out[PACKET_NUMBER_LEN]);
+uint64_t packet_number_read(const uint8_t bytes[PACKET_NUMBER_LEN]);
+
 /* --- Control packets: encrypted content ------------------------------------------------------- */
 
 enum packet_control_kind {
     PACKET_KEEPALIVE = 1, /* also confirms a new session */
     PACKET_PROBE = 2,     /* padded to a size; answered by PACKET_PROBE_ACK without padding */
     PACKET_PROBE_ACK = 3,
+    PACKET_PATH = 4,    /* followed by a message of overlaynet/path/path_message.h */
+    PACKET_MESSAGE = 5, /* followed by the bytes of overlay_send() */
 };
 
 #define PACKET_CONTROL_LEN     4

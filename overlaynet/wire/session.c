@@ -208,6 +208,20 @@ void session_on_poke(struct session *s, mono_ns now)
     s->handshake_at = now;
 }
 
+void session_retry(struct session *s, mono_ns now)
+{
+    if (!s->is_pending)
+        return;
+    s->attempts = 0;
+    s->handshake_at = now;
+}
+
+/* A little later than usual, so that it does not race with the next of regular packets. */
+void session_on_sent(struct session *s, mono_ns now)
+{
+    s->keepalive_at = mono_after(now, SESSION_KEEPALIVE_NS + NS_PER_S);
+}
+
 void session_on_spent(struct session *s, mono_ns now)
 {
     if (!s->is_pending)

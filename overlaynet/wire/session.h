@@ -199,6 +199,12 @@ void session_on_heard(struct session *s, uint16_t block, const struct ip_endpoin
  */
 void session_on_poke(struct session *s, mono_ns now);
 
+/* The peer may be back: a HELLO that is under way is repeated now, as if it were the first. */
+void session_retry(struct session *s, mono_ns now);
+
+/* A control packet has gone to the peer: it replaces the next keep-alive. */
+void session_on_sent(struct session *s, mono_ns now);
+
 /* The active key has carried SESSION_PACKETS_RENEW packets. */
 void session_on_spent(struct session *s, mono_ns now);
 

@@ -51,16 +51,19 @@ static void feed_handshake(const uint8_t *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct packet_control control;
-    struct packet_header h;
+    struct packet_header h, inner;
+    size_t at;
     uint8_t again[PACKET_HEADER_LEN];
 
     start();
     if (packet_header_read(data, size, &h) == 0) {
         packet_header_write(&h, again);
         CHECK(memcmp(again, data, sizeof(again)) == 0);
+        if (h.type >= PACKET_RELAY && packet_inner_read(&h, data, size, &inner, &at) == 0)
+            CHECK(inner.type < PACKET_RELAY && at + PACKET_OVERHEAD <= size);
     }
     if (packet_control_read(data, size, &control) == 0)
-        CHECK(control.kind >= PACKET_KEEPALIVE && control.kind <= PACKET_PROBE_ACK);
+        CHECK(control.kind >= PACKET_KEEPALIVE && control.kind <= PACKET_MESSAGE);
     feed_handshake(data, size);
     return 0;
 }

@@ -143,7 +143,7 @@ TEST(test_header_refuses_what_is_not_ours)
         { "further flags of VXLAN", { 0x0c, 0x11, 0, 8, 0, 0x10, 0, 0 }, 64, ERR_MALFORMED },
         { "another version", { 8, 0x21, 0, 8, 0, 0x10, 0, 0 }, 64, ERR_MALFORMED },
         { "type 0", { 8, 0x10, 0, 8 }, 64, ERR_MALFORMED },
-        { "type 5", { 8, 0x15, 0, 8 }, 64, ERR_MALFORMED },
+        { "type 7", { 8, 0x17, 0, 8 }, 64, ERR_MALFORMED },
         { "unknown flag", { 8, 0x11, 0, 8, 0, 0x10, 0, 2 }, 64, ERR_MALFORMED },
         { "control on its lane", { 8, 0x14, 0, 15 }, 36, 0 },
         { "control on a data lane", { 8, 0x14, 0, 8 }, 36, ERR_MALFORMED },

@@ -14,12 +14,16 @@ static int run(struct pmtu *p, mono_ns *now, mono_ns length, uint32_t mtu)
     int sent = 0;
 
     while (pmtu_deadline(p) <= end) {
-        *now = pmtu_deadline(p) > *now ? pmtu_deadline(p) : *now;
-        if (!pmtu_on_timer(p, *now))
-            continue;
-        sent++;
-        if (p->size <= mtu)
-            pmtu_on_ack(p, p->size, *now + NS_PER_MS);
+        uint32_t sizes[PMTU_PROBES_MAX], before = p->size;
+        size_t count;
+
+        *now = MAX(pmtu_deadline(p), *now);
+        count = pmtu_on_timer(p, *now, sizes);
+        sent += (int)count;
+        for (size_t i = 0; i < count; i++)
+            if (sizes[i] <= mtu)
+                pmtu_on_ack(p, sizes[i], *now + NS_PER_MS);
+        assert_true(p->size <= MAX(before, mtu)); /* data never has a size that is only tried */
     }
     *now = end;
     return sent;
@@ -40,28 +44,24 @@ TEST(test_search_ends_at_what_passes)
         pmtu_init(&p, cases[i].top);
         assert_int_equal(pmtu_deadline(&p), MONO_NEVER);
         pmtu_start(&p, now);
-        (void)run(&p, &now, 30 * NS_PER_S, cases[i].path);
+        (void)run(&p, &now, 3 * NS_PER_S, cases[i].path);
         assert_int_equal(p.size, cases[i].found);
     }
 }
 
-TEST(test_one_lost_probe_changes_nothing)
+TEST(test_lost_probes_change_nothing_while_no_size_passes)
 {
     mono_ns now = 0;
     struct pmtu p;
 
     pmtu_init(&p, 1500);
+    assert_int_equal(p.size, PMTU_MIN);
+    assert_int_equal(p.limit, 1500);
     pmtu_start(&p, now);
-    for (int i = 1; i < PMTU_TRIES; i++) {
-        assert_true(pmtu_on_timer(&p, now));
-        assert_int_equal(p.size, 1500);
-        now = pmtu_deadline(&p);
-    }
-    pmtu_on_ack(&p, 1492, now); /* to an earlier size */
-    assert_true(pmtu_on_timer(&p, now));
-    pmtu_on_ack(&p, 1500, now);
-    (void)run(&p, &now, 300 * NS_PER_S, 1500);
+    assert_int_equal(run(&p, &now, NS_PER_S, 1500), 1);
+    (void)run(&p, &now, 100 * NS_PER_S, 0);
     assert_int_equal(p.size, 1500);
+    assert_int_equal(p.limit, 1500);
 }
 
 TEST(test_a_path_that_changes_is_followed_both_ways)
@@ -74,6 +74,8 @@ TEST(test_a_path_that_changes_is_followed_both_ways)
     (void)run(&p, &now, 10 * NS_PER_S, 1500);
     (void)run(&p, &now, 90 * NS_PER_S, 1400);
     assert_int_equal(p.size, 1400);
+    (void)run(&p, &now, 1300 * NS_PER_S, 1400); /* larger ones are tried twice */
+    assert_int_equal(p.limit, 1400);
     (void)run(&p, &now, 700 * NS_PER_S, 1500);
     assert_int_equal(p.size, 1500);
     assert_in_range(run(&p, &now, 600 * NS_PER_S, 1500), 5, 15); /* quiet when it is found */
@@ -159,7 +161,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_search_ends_at_what_passes),
-        cmocka_unit_test(test_one_lost_probe_changes_nothing),
+        cmocka_unit_test(test_lost_probes_change_nothing_while_no_size_passes),
         cmocka_unit_test(test_a_path_that_changes_is_followed_both_ways),
         cmocka_unit_test(test_the_sender_of_a_large_packet_is_told),
         cmocka_unit_test(test_what_is_refused_and_how),

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,6 +24,7 @@
 #include "node/link/address.h"
 #include "node/link/conn_priv.h"
 #include "node/link/handshake.h"
+#include "node/link/tunnel.h"
 
 static void arm_timer(struct conn *c);
 
@@ -49,6 +51,8 @@ void conn_close(struct conn *c)
     if (c->state == CONN_CLOSED)
         return;
     c->state = CONN_CLOSED;
+    if (c->tunnel != NULL)
+        tunnel_release(c->tunnel);
     uv_close((uv_handle_t *)&c->tcp, on_handle_closed);
     uv_close((uv_handle_t *)&c->timer, on_handle_closed);
 }
@@ -316,24 +320,29 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
     *out = uv_buf_init((char *)c->shared->scratch->in, sizeof(c->shared->scratch->in));
 }
 
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
+void conn_on_bytes(struct conn *c, uint8_t *bytes, size_t len)
 {
-    struct conn *c = stream->data;
     int rc;
 
-    if (n == 0 || is_over(c))
+    if (is_over(c))
         return;
-    if (n < 0) {
-        conn_fail(c, n == UV_EOF ? ERR_CLOSED : (int)n);
-        return;
-    }
     c->last_received = uv_hrtime();
-    c->bytes_in += (uint64_t)n;
-    rc = take_bytes(c, (uint8_t *)b->base, (size_t)n);
+    c->bytes_in += len;
+    rc = take_bytes(c, bytes, len);
     if (rc < 0)
         fail_and_report(c, rc);
     else
         conn_flush(c); /* answers to all that came, in one write */
+}
+
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
+{
+    struct conn *c = stream->data;
+
+    if (n > 0)
+        conn_on_bytes(c, (uint8_t *)b->base, (size_t)n);
+    else if (n < 0 && !is_over(c))
+        conn_fail(c, n == UV_EOF ? ERR_CLOSED : (int)n);
 }
 
 /* --- Time --- */
@@ -485,6 +494,29 @@ int conn_dial(struct conn_shared *shared, const struct sockaddr *address, enum l
     address_format(address, c->address_text);
     rc = uv_tcp_connect(&c->connect, &c->tcp, address, on_connected);
     conn_set_deadline(c, mono_after(uv_hrtime(), CONNECT_NS));
+    if (rc < 0) {
+        conn_close(c);
+        return rc;
+    }
+    *out = c;
+    return 0;
+}
+
+int conn_through(struct conn_shared *shared, struct tunnel *tunnel, const struct id *relay,
+                 bool is_dialler, struct conn **out)
+{
+    struct conn *c;
+    int rc = conn_new(shared, &c);
+
+    if (rc < 0)
+        return rc;
+    c->tunnel = tunnel;
+    c->is_dialler = is_dialler;
+    c->purpose = LINK_PURPOSE_MEMBER;
+    c->state = CONN_AWAITING_OFFER;
+    (void)snprintf(c->address_text, sizeof(c->address_text), "relay %s", relay->text);
+    conn_set_deadline(c, mono_after(uv_hrtime(), HANDSHAKE_NS));
+    rc = is_dialler ? begin_dialling(c) : 0;
     if (rc < 0) {
         conn_close(c);
         return rc;

@@ -30,6 +30,7 @@
 #include "node/link/msg.h"
 
 struct conn;
+struct tunnel;
 
 struct conn_events {
     int (*on_hello)(void *ctx, struct conn *c, const struct link_hello *hello);
@@ -74,6 +75,7 @@ enum conn_state {
 struct conn {
     struct conn_shared *shared;
     uv_tcp_t tcp;
+    struct tunnel *tunnel; /* not NULL: instead of `tcp`; valid until CONN_CLOSED */
     uv_timer_t timer;
     uv_connect_t connect;
     uv_write_t write;
@@ -112,6 +114,7 @@ struct conn {
     void *owner;
     struct cert cert;    /* what the peer showed, once admitted */
     enum node_role role; /* what it was granted */
+    bool knows_relays;
 };
 
 /* Starts to connect. A failure later is reported by on_down.  Negative errno, -ENOMEM */
@@ -120,6 +123,14 @@ NODISCARD int conn_dial(struct conn_shared *shared, const struct sockaddr *addre
 
 /* Takes one waiting connection of `listener`. */
 NODISCARD int conn_accept(struct conn_shared *shared, uv_stream_t *listener, struct conn **out);
+
+/* A connection between members whose bytes pass through `relay`. The tunnel reports with the next three. */
+NODISCARD int conn_through(struct conn_shared *shared, struct tunnel *tunnel,
+                           const struct id *relay, bool is_dialler, struct conn **out);
+void conn_on_bytes(struct conn *c, uint8_t *bytes,
+                   size_t len); /* at most WRITE_LEN; overwrites them */
+void conn_on_room(struct conn *c);
+void conn_fail(struct conn *c, int reason); /* closes, and reports it to the owner */
 
 /* There may be something to send. */
 void conn_flush(struct conn *c);

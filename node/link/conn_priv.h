@@ -4,9 +4,6 @@
 
 #include "node/link/conn.h"
 
-/* Closes for a reason found here, and reports it to the owner. */
-void conn_fail(struct conn *c, int reason);
-
 /* Gives bytes to the kernel; what it does not take now goes when it can.
  *   ERR_FULL (something is on its way already), -ENOMEM, errno of write */
 NODISCARD int conn_write(struct conn *c, struct slice bytes);

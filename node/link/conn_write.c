@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/link/conn_priv.h"
+#include "node/link/tunnel.h"
 
 static void on_written(uv_write_t *req, int status)
 {
@@ -23,6 +24,26 @@ static void on_written(uv_write_t *req, int status)
         conn_flush(c);
 }
 
+void conn_on_room(struct conn *c)
+{
+    int rc = c->is_writing ? tunnel_write(c->tunnel, buf_slice(&c->out)) : ERR_FULL;
+
+    if (rc != ERR_FULL)
+        on_written(&c->write, rc);
+}
+
+static int write_to_tunnel(struct conn *c, struct slice bytes)
+{
+    int rc = tunnel_write(c->tunnel, bytes);
+
+    c->bytes_out += bytes.len;
+    if (rc != ERR_FULL)
+        return rc;
+    rc = buf_append(&c->out, bytes.ptr, bytes.len);
+    c->is_writing = rc == 0;
+    return rc;
+}
+
 int conn_write(struct conn *c, struct slice bytes)
 {
     uv_buf_t b = uv_buf_init(unconst(bytes.ptr), (unsigned)bytes.len);
@@ -30,6 +51,8 @@ int conn_write(struct conn *c, struct slice bytes)
 
     if (c->is_writing)
         return ERR_FULL; /* a handshake fits into any empty socket; this peer plays tricks */
+    if (c->tunnel != NULL)
+        return write_to_tunnel(c, bytes);
     taken = uv_try_write((uv_stream_t *)&c->tcp, &b, 1);
     if (taken == UV_EAGAIN)
         taken = 0;

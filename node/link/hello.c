@@ -27,7 +27,7 @@ int offer_check(struct slice payload)
 int hello_encode(const struct identity *identity, enum link_purpose purpose, struct buf *out)
 {
     struct cert cert = identity->cert;
-    struct link_hello h = { .version = LINK_VERSION, .purpose = purpose };
+    struct link_hello h = { .version = LINK_VERSION, .purpose = purpose, .knows_relays = true };
     struct fault err;
     int rc;
 

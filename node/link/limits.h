@@ -25,6 +25,13 @@ static_assert(RECORD_LEN_MAX <= NOISE_MESSAGE_LEN_MAX, "one record is one Noise 
 #define WRITE_LEN     (64 * KIB) /* handed to the kernel at a time */
 #define NOTSENT_LEN   (64 * KIB) /* unsent in the kernel, ahead of what is urgent */
 
+/* --- Relays --- */
+#define DATAGRAM_QUEUE_LEN_MAX (256 * KIB) /* waiting for one link; more would only add delay */
+#define TUNNELS_MAX            2048        /* of one node; a link that it forwards takes two */
+#define RELAYS_MAX             8           /* managers that are tried in turn */
+#define UPGRADE_MIN_NS         (1 * NS_PER_S) /* until a link through a relay tries the direct way .. */
+#define UPGRADE_MAX_NS         (60 * NS_PER_S) /* .. and between such attempts */
+
 /* --- Time --- */
 #define CONNECT_NS     (2 * NS_PER_S)
 #define HANDSHAKE_NS   (5 * NS_PER_S) /* from the first byte to a usable link */

@@ -23,6 +23,7 @@
 #include "base/err.h"
 #include "node/link/address.h"
 #include "node/link/links.h"
+#include "node/link/tunnel.h"
 
 #define LISTEN_BACKLOG  128
 #define ECHO_FRAMES_MAX 64 /* that this node sends itself before others get a turn */
@@ -94,6 +95,9 @@ static void pump_peer(struct links *l, struct peer *p)
 {
     int reason = p->drop_reason;
 
+    if (p->is_dial_due && !p->is_forgotten)
+        peer_dial(p);
+    p->is_dial_due = false;
     p->drop_reason = 0;
     if (reason == 0 && p->is_check_due && p->conn != NULL)
         reason = peer_check(p);
@@ -122,11 +126,12 @@ static void on_pump(uv_prepare_t *prepare)
         return;
     }
     enrollments_pump(l);
+    tunnels_pump(l);
     list_init(&due); /* what becomes dirty meanwhile has its turn after the others' input */
     list_splice_back(&due, &l->dirty);
     for (struct list *it = list_pop_front(&due); it != NULL; it = list_pop_front(&due))
         pump_peer(l, CONTAINER_OF(it, struct peer, dirty));
-    if (list_is_empty(&l->dirty) && !l->has_answers)
+    if (list_is_empty(&l->dirty) && list_is_empty(&l->tunnels_due) && !l->has_answers)
         (void)uv_idle_stop(&l->wakeful); /* always 0 */
 }
 
@@ -219,6 +224,7 @@ void links_free(struct links *l)
     CHECK(l->open_handles == 0);
     if (l->self != NULL)
         peer_free(l->self); /* links_new() failed half-way */
+    tunnels_free(l);
     link_mux_deinit(&l->echo);
     omap_deinit(&l->peers);
     identity_deinit(&l->identity);
@@ -298,6 +304,8 @@ int links_new(struct uv_loop_s *loop, const struct links_config *cfg, struct lin
     if (l == NULL)
         return -ENOMEM;
     l->loop = loop;
+    list_init(&l->tunnels);
+    list_init(&l->tunnels_due);
     link_mux_init(&l->echo, &(struct link_mux_events){ 0 }, &l->seed);
     omap_init(&l->peers);
     l->shared.scratch = malloc(sizeof(*l->shared.scratch));
@@ -336,6 +344,14 @@ static void make_room(struct links *l)
     conn_close(c);
 }
 
+void links_add_handshake(struct links *l, struct conn *c)
+{
+    make_room(l);
+    list_push_back(&l->handshakes, &c->link);
+    l->handshake_count++;
+    l->counters.accepted++;
+}
+
 static void on_connection(uv_stream_t *listener, int status)
 {
     struct links *l = listener->data;
@@ -343,12 +359,9 @@ static void on_connection(uv_stream_t *listener, int status)
 
     if (status < 0 || l->is_closing)
         return;
-    make_room(l);
-    if (conn_accept(&l->shared, listener, &c) < 0)
-        return; /* it was closed again, or there is no memory */
-    list_push_back(&l->handshakes, &c->link);
-    l->handshake_count++;
-    l->counters.accepted++;
+    if (conn_accept(&l->shared, listener, &c) ==
+        0) /* else it was closed again, or there is no memory */
+        links_add_handshake(l, c);
 }
 
 int links_listen(struct links *l, const char *address)

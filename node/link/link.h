@@ -22,6 +22,9 @@
  * chosen by the weight of its channel, so that a blob of gigabytes delays a heartbeat by the
  * sending time of a few pieces.
  *
+ * A node that cannot be dialled is reached through a manager that has a link to it. That link has its
+ * own handshake, so the manager cannot read it. A direct one replaces it when it carries no stream.
+ *
  * The role of the peer that sends a message or opens a stream decides whether it may use the
  * channel: RAFT, FORWARD, LOGS and EXEC are for managers only, the others for every member. A
  * demoted manager may use RAFT until it has a worker's certificate: only there does it learn that
@@ -45,12 +48,13 @@
 #include "node/identity/cert.h"
 #include "node/identity/identity.h"
 
-#define LINK_PORT            2377
-#define LINK_ADDRESS_LEN     64 /* "10.0.0.1:2377", "[fd00::1]:2377", and a NUL */
-#define LINK_ADDRESSES_MAX   8  /* hints kept per node */
-#define LINK_MESSAGE_LEN_MAX (4 * MIB)
-#define LINK_HEADER_LEN_MAX  (16 * KIB)  /* of a stream */
-#define LINK_STREAM_WINDOW   (256 * KIB) /* bytes that a stream may send ahead of its reader */
+#define LINK_PORT             2377
+#define LINK_ADDRESS_LEN      64 /* "10.0.0.1:2377", "[fd00::1]:2377", and a NUL */
+#define LINK_ADDRESSES_MAX    8  /* hints kept per node */
+#define LINK_MESSAGE_LEN_MAX  (4 * MIB)
+#define LINK_DATAGRAM_LEN_MAX (10 * KIB)
+#define LINK_HEADER_LEN_MAX   (16 * KIB)  /* of a stream */
+#define LINK_STREAM_WINDOW    (256 * KIB) /* bytes that a stream may send ahead of its reader */
 
 /* As on the wire: never renumbered. In order of urgency. */
 enum link_channel {
@@ -61,8 +65,9 @@ enum link_channel {
     LINK_EXEC = 5,
     LINK_LOGS = 6,
     LINK_BLOBS = 7,
+    LINK_RELAY = 8, /* datagrams, and links through a manager; it takes no handler */
 };
-#define LINK_CHANNEL_MAX LINK_BLOBS
+#define LINK_CHANNEL_MAX LINK_RELAY
 
 struct uv_loop_s; /* uv_loop_t */
 struct links;
@@ -105,6 +110,11 @@ struct links_events {
     /* A connection was refused or dropped for what its peer did: for the log, which the
      * caller must rate-limit. `address` may be "". May be NULL. */
     void (*on_refused)(void *ctx, const char *address, int reason, const char *what);
+
+    /* link_send_datagram(). `from` is a manager's word if it has forwarded it. Borrow. May be NULL. */
+    void (*on_datagram)(void *ctx, const struct id *from, struct slice datagram);
+    /* On a manager: whether to forward one between two other nodes. NULL: all. */
+    bool (*may_forward)(void *ctx, struct slice datagram);
 };
 
 struct links_config {
@@ -215,6 +225,16 @@ void links_handle(struct links *l, enum link_channel channel, const struct link_
 NODISCARD int link_send(struct links *l, const struct id *to, enum link_channel channel,
                         struct slice message);
 
+/* For what is encrypted already and may be lost: sends it on a direct link if there is one, else through
+ * the hub. It waits for no link and behind no long queue. Copies. */
+void link_send_datagram(struct links *l, const struct id *to, struct slice datagram);
+
+/* The manager that has links to all nodes: the leader. */
+void links_set_hub(struct links *l, const struct id *node);
+
+/* Dials the node unless it has a link or has failed a moment ago. */
+void link_wish(struct links *l, const struct id *node);
+
 /* --- Streams ---
  * A handle is valid from open or accept until on_closed returns or link_stream_reset() is called.
  */
@@ -276,6 +296,8 @@ struct links_counters {
     uint64_t died_silent;       /* silent for three seconds */
     uint64_t enrolled, enroll_failed;
     uint64_t rekeys;
+    uint64_t forwarded_bytes; /* between other nodes */
+    uint64_t datagrams_dropped;
 };
 const struct links_counters *links_counters(const struct links *l);
 

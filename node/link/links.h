@@ -37,6 +37,10 @@ struct peer {
     size_t next_address; /* of this round */
     unsigned failures;   /* rounds in a row */
     struct heap_node retry;
+    bool is_dial_due;     /* though nothing is queued */
+    bool has_tried_relay; /* in this round */
+    bool was_relayed;     /* its last link: the next round begins with a relay */
+    mono_ns upgrade_at;   /* of a link through a relay: the next direct attempt */
 
     struct link_mux mux;
     struct list dirty; /* in links.dirty: the pump has work here */
@@ -85,6 +89,10 @@ struct links {
     struct prng jitter;
     struct hash_seed seed;
 
+    struct id hub;
+    struct list tunnels, tunnels_due;
+    size_t tunnel_count;
+
     struct list enrollments;
     size_t request_counts[ENROLL_RENEW + 1]; /* by kind: waiting for their answer */
     uint64_t last_ticket;
@@ -112,7 +120,15 @@ void links_refused(struct links *l, const char *address, int reason, const char 
 /* The connection has completed its handshake, or is closed. */
 void links_leave_handshakes(struct links *l, struct conn *c);
 
+/* --- relay.c --- */
+
+struct peer *relay_choose(const struct peer *p); /* for this round; NULL: there is none */
+NODISCARD int relay_on_message(struct peer *p, struct slice message);
+NODISCARD int relay_on_stream(struct peer *p, struct slice header, struct link_stream *stream);
+
 /* --- link.c --- */
+
+void links_add_handshake(struct links *l, struct conn *c); /* of a connection that came in */
 
 void links_check_closed(
     struct links *l); /* completes links_close() once all connections are released */

@@ -1,6 +1,6 @@
 /* node/link/peer.c - Peers: where they may be, when to dial, which link to keep.
  *
- * A round of dialling tries every address once; then comes a pause with back-off, in which
+ * A round of dialling tries every address and one relay; then comes a pause with back-off, in which
  * sending fails at once. What was queued before is kept for one round.
  *
  * Two nodes may dial each other at the same moment. Both must keep the same one of the two
@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "node/link/address.h"
+#include "node/link/tunnel.h"
 
 struct peer *peer_find(const struct links *l, const struct id *node)
 {
@@ -111,13 +112,52 @@ static mono_ns backoff(unsigned failures)
     return failures > 5 ? BACKOFF_MAX_NS : MIN(BACKOFF_MIN_NS << (failures - 1), BACKOFF_MAX_NS);
 }
 
-/* Every address has failed. */
+/* Every way has failed. */
 static void end_round(struct peer *p)
 {
     p->next_address = 0;
+    p->has_tried_relay = false;
+    if (p->conn != NULL)
+        return; /* the link through the relay stays */
     p->failures++;
     retry_after(p, backoff(p->failures)); /* before the callbacks: sending now fails */
     link_mux_abort(&p->mux, ERR_UNAVAILABLE);
+}
+
+/* A relay comes second, because each address that drops packets costs CONNECT_NS. */
+static bool dial_relay(struct peer *p)
+{
+    struct peer *relay;
+
+    if (p->conn != NULL || p->has_tried_relay || (p->next_address == 0 && !p->was_relayed))
+        return false;
+    p->has_tried_relay = true;
+    p->was_relayed = false;
+    relay = relay_choose(p);
+    return relay != NULL && tunnel_dial(relay, &p->about.node, &p->dial) == 0;
+}
+
+static bool dial_address(struct peer *p)
+{
+    struct sockaddr_storage address;
+
+    return address_parse(p->addresses[p->next_address++], &address) == 0 &&
+           conn_dial(&p->links->shared, (const struct sockaddr *)&address, LINK_PURPOSE_MEMBER,
+                     &p->dial) == 0;
+}
+
+static void dial_next(struct peer *p)
+{
+    while (!dial_relay(p)) {
+        if (p->next_address >= p->address_count) {
+            end_round(p);
+            return;
+        }
+        if (dial_address(p))
+            break;
+    }
+    p->dial->owner = p;
+    p->links->counters.dialled++;
 }
 
 void peer_dial_failed(struct peer *p, int reason)
@@ -125,37 +165,23 @@ void peer_dial_failed(struct peer *p, int reason)
     p->dial = NULL;
     if (p->links->is_closing)
         return;
-    if (reason == ERR_EXISTS) { /* the peer is dialling this node: give it time */
-        retry_after(p, 4 * BACKOFF_MIN_NS);
+    if (reason != ERR_EXISTS) {
+        dial_next(p);
         return;
     }
-    p->next_address++;
-    if (p->next_address < p->address_count)
-        peer_dial(p);
-    else
-        end_round(p);
+    p->next_address = 0;
+    p->has_tried_relay = false;
+    if (p->conn == NULL) /* the peer is dialling this node: give it time */
+        retry_after(p, 4 * BACKOFF_MIN_NS);
 }
 
 void peer_dial(struct peer *p)
 {
-    struct sockaddr_storage address;
-    int rc;
-
-    if (p->conn != NULL || p->dial != NULL || p->address_count == 0 || p == p->links->self)
+    if ((p->conn != NULL && p->conn->tunnel == NULL) || p->dial != NULL || p->address_count == 0 ||
+        p == p->links->self)
         return;
-    if (p->next_address >= p->address_count)
-        p->next_address = 0;
     heap_remove(&p->links->retries, &p->retry);
-    rc = address_parse(p->addresses[p->next_address], &address);
-    if (rc == 0)
-        rc = conn_dial(&p->links->shared, (const struct sockaddr *)&address, LINK_PURPOSE_MEMBER,
-                       &p->dial);
-    if (rc < 0) {
-        peer_dial_failed(p, rc);
-        return;
-    }
-    p->dial->owner = p;
-    p->links->counters.dialled++;
+    dial_next(p);
 }
 
 void peer_retry_due(struct links *l, mono_ns now)
@@ -191,14 +217,21 @@ static bool is_lower(const struct links *l, const struct peer *p)
     return id_cmp(&l->identity.cert.node, &p->about.node) < 0;
 }
 
+/* A direct connection replaces a link through a relay, unless that would break its streams. */
+static bool is_upgrade(const struct peer *p, const struct conn *c)
+{
+    return p->conn != NULL && p->conn->tunnel != NULL && c->tunnel == NULL;
+}
+
 /* Whether our own connection to `p` is the one to keep: see the top of this file. */
-static bool keeps_own(const struct links *l, const struct peer *p)
+static bool keeps_own(const struct links *l, const struct peer *p, const struct conn *c)
 {
     if (!is_lower(l, p))
         return false;
-    if (p->conn != NULL)
+    if (p->conn != NULL && !is_upgrade(p, c))
         return p->conn->is_dialler && uv_hrtime() - p->since < HANDSHAKE_NS;
-    return p->dial != NULL && p->dial->state != CONN_CONNECTING;
+    return p->dial != NULL && p->dial->state != CONN_CONNECTING &&
+           (p->dial->tunnel == NULL || c->tunnel != NULL);
 }
 
 int peer_claim(struct links *l, struct conn *c)
@@ -212,12 +245,13 @@ int peer_claim(struct links *l, struct conn *c)
         p = c->owner;
         if (!id_equal(&p->about.node, &c->cert.node))
             return ERR_NOT_FOUND;
-        return p->conn != NULL ? ERR_EXISTS : 0;
+        return p->conn == NULL || (is_upgrade(p, c) && link_mux_streams(&p->mux) == 0) ? 0
+                                                                                       : ERR_EXISTS;
     }
     rc = peer_get(l, &c->cert.node, &p);
     if (rc < 0)
         return rc;
-    if (keeps_own(l, p))
+    if (keeps_own(l, p, c) || (is_upgrade(p, c) && link_mux_streams(&p->mux) > 0))
         rc = ERR_EXISTS;
     else if (p->conn == NULL && l->link_count >= l->link_count_max)
         rc = ERR_FULL;
@@ -265,6 +299,9 @@ void peer_up(struct conn *c)
     p->conn = c;
     p->since = p->last_used = uv_hrtime();
     p->failures = 0;
+    p->has_tried_relay = false;
+    p->was_relayed = c->tunnel != NULL;
+    p->upgrade_at = mono_after(p->since, UPGRADE_MIN_NS);
     p->next_address = 0;
     heap_remove(&l->retries, &p->retry);
     if (c->is_dialler)

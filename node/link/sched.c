@@ -10,7 +10,7 @@
 #define WEIGHT_UNIT 64
 static const uint64_t weights[LINK_CHANNEL_MAX + 1] = {
     [LINK_RAFT] = 64, [LINK_GOSSIP] = 32, [LINK_DISPATCH] = 32, [LINK_FORWARD] = 16,
-    [LINK_EXEC] = 16, [LINK_LOGS] = 4,    [LINK_BLOBS] = 4,
+    [LINK_EXEC] = 16, [LINK_LOGS] = 4,    [LINK_BLOBS] = 4,     [LINK_RELAY] = 16,
 };
 
 void link_sched_init(struct link_sched *s)

@@ -78,6 +78,8 @@ static int on_message(void *ctx, enum link_channel channel, struct slice message
     struct peer *p = ctx;
     const struct link_handler *h = &p->links->handlers[channel];
 
+    if (channel == LINK_RELAY)
+        return relay_on_message(p, message);
     if (h->on_message == NULL) { /* a manager that was just demoted still gets raft's messages */
         p->links->counters.unhandled++;
         return 0;
@@ -92,6 +94,8 @@ static int on_stream(void *ctx, enum link_channel channel, struct slice header,
     struct peer *p = ctx;
     const struct link_handler *h = &p->links->handlers[channel];
 
+    if (channel == LINK_RELAY)
+        return relay_on_stream(p, header, stream);
     if (h->on_stream == NULL)
         return ERR_UNSUPPORTED;
     return h->on_stream(h->ctx, &p->about, channel, header, stream);
@@ -114,8 +118,9 @@ static int on_hello(void *ctx, struct conn *c, const struct link_hello *hello)
 
     if (rc < 0)
         return rc;
-    if (c->is_dialler && hello->purpose != LINK_PURPOSE_MEMBER)
+    if ((c->is_dialler || c->tunnel != NULL) && hello->purpose != LINK_PURPOSE_MEMBER)
         return ERR_MALFORMED;
+    c->knows_relays = hello->knows_relays;
     if (hello->cert != NULL)
         rc = peer_admit(l, c, hello->cert);
     if (rc < 0)
@@ -247,6 +252,11 @@ static int on_tick(void *ctx, struct conn *c, mono_ns now)
     if (c->is_dialler && p->want == LINK_ON_DEMAND && link_mux_is_empty(&p->mux) &&
         now - p->last_used >= IDLE_CLOSE_NS)
         return ERR_CLOSED;
+    if (c->tunnel != NULL && now >= p->upgrade_at && link_mux_streams(&p->mux) == 0) {
+        p->upgrade_at = mono_after(now, MIN(now - p->since, UPGRADE_MAX_NS));
+        p->is_dial_due = true;
+        links_mark_dirty(l, p);
+    }
     return refresh_role(l, c, &c->cert);
 }
 

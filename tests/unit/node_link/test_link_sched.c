@@ -48,7 +48,7 @@ TEST(test_nothing_starves)
 
     for (unsigned c = 1; c <= LINK_CHANNEL_MAX; c++) {
         link_sched_init(&s);
-        assert_true(share_of(&s, all, (enum link_channel)c, 200) >= 4);
+        assert_true(share_of(&s, all, (enum link_channel)c, 220) >= 4);
     }
 }
 

@@ -1,0 +1,28 @@
+/* node/link/relay_head.h - What is in front of messages on LINK_RELAY, and the header of its streams. Pure.
+ *
+ *     hop u8 | length u8 | node id */
+#ifndef NODE_LINK_RELAY_HEAD_H
+#define NODE_LINK_RELAY_HEAD_H
+
+#include "base/attr.h"
+#include "base/id.h"
+#include "base/slice.h"
+
+#define RELAY_HEAD_LEN_MAX (2 + sizeof(struct id))
+
+enum relay_hop {
+    RELAY_TO = 1,   /* for that node, which may be the receiver itself */
+    RELAY_FROM = 2, /* forwarded on behalf of that node */
+};
+
+struct relay_head {
+    enum relay_hop hop;
+    struct id node;
+};
+
+size_t relay_head_write(const struct relay_head *h, uint8_t out[RELAY_HEAD_LEN_MAX]);
+
+/* *rest borrows what follows.  ERR_MALFORMED */
+NODISCARD int relay_head_read(struct slice bytes, struct relay_head *out, struct slice *rest);
+
+#endif /* NODE_LINK_RELAY_HEAD_H */

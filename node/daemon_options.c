@@ -70,6 +70,11 @@ static const struct option_def options[] = {
       .kind = OPTION_TEXT,
       .placeholder = "PORT",
       .help = "UDP port for encrypted traffic between containers (default: the cluster's, 7947)" },
+    { .name = "relay-limit",
+      .kind = OPTION_TEXT,
+      .placeholder = "SIZE",
+      .help = "bytes a second of containers' traffic that this node forwards between other nodes, "
+              "such as 10m; 0 for none (default: no limit)" },
     { .name = "egress-subnet",
       .kind = OPTION_TEXT,
       .placeholder = "CIDR",
@@ -141,6 +146,17 @@ static int parse_port(const char *name, const char *text, unsigned *out)
     return 0;
 }
 
+static int parse_relay_limit(const char *text, struct daemon_options *out)
+{
+    uint64_t rate;
+
+    if (!parse_size(text, &rate))
+        return refuse("relay-limit", text, "a size such as 10m, or 0");
+    out->no_relay = rate == 0;
+    out->relay_rate = rate;
+    return 0;
+}
+
 static int parse_level(const char *text, enum log_level *out)
 {
     for (enum log_level level = LOG_LEVEL_DEBUG; level <= LOG_LEVEL_OFF; level++)
@@ -197,6 +213,8 @@ static int parse_values(const struct args *a, struct daemon_options *out)
 
     if (args_given(a, "data-port"))
         rc = parse_port("data-port", args_text(a, "data-port", ""), &out->data_port);
+    if (rc == 0 && args_given(a, "relay-limit"))
+        rc = parse_relay_limit(args_text(a, "relay-limit", ""), out);
     if (rc == 0 && args_given(a, "log-level"))
         rc = parse_level(args_text(a, "log-level", ""), &out->log_level);
     if (rc == 0 && args_given(a, "log-format"))

@@ -201,8 +201,13 @@ static int set_service(struct agent_driver *d, const struct service_record *s)
 
 static int set_peer(struct agent_driver *d, const struct peer *p)
 {
-    struct overlay_peer out = { .node_id = p->id };
+    struct overlay_peer out = { .node_id = p->id,
+                                .is_down = !p->reachable || p->stopped,
+                                .has_paths = p->has_paths };
+    struct ip_endpoint link;
 
+    if (p->link_addrs.count > 0 && parse_host_port(p->link_addrs.items[0], &link) == 0)
+        out.link_port = link.port;
     memcpy(out.static_public, p->static_key, sizeof(out.static_public));
     for (size_t i = 0; i < p->data_addrs.count && out.addr_count < OVERLAY_PEER_ADDRS_MAX; i++)
         if (parse_host_port(p->data_addrs.items[i], &out.addrs[out.addr_count]) == 0)

@@ -21,6 +21,7 @@
 
 #define INBOX_MAX  4096       /* notes of one turn; datagrams beyond are dropped */
 #define RECV_BATCH 20         /* datagrams per system call: libuv's own bound */
+#define TAGS_KEPT  32         /* of the last datagrams */
 #define RECV_SLOT  (64 * KIB) /* what libuv asks for each */
 
 struct note {
@@ -35,6 +36,8 @@ struct gossip_driver {
     struct gossip_transport transport;
     void *ctx;
     void (*on_notice)(void *ctx, const struct gossip_notice *notice);
+    bool (*also_send)(void *ctx, const struct gossip_addr *to, struct slice packet);
+    uint64_t tags[TAGS_KEPT];
     struct gossip *core;
     struct gossip_addr bound;
     int family;
@@ -112,7 +115,7 @@ static void send_packet(struct gossip_driver *d, const struct gossip_packet *p)
     memcpy(&buf.base, &p->bytes.ptr, sizeof(buf.base)); /* libuv does not write to it */
     gossip_addr_to_sockaddr(&p->to, d->family, &to);
     rc = uv_udp_try_send(&d->udp, &buf, 1, (const struct sockaddr *)&to);
-    if (rc >= 0) {
+    if ((d->also_send != NULL && d->also_send(d->ctx, &p->to, p->bytes)) || rc >= 0) {
         d->stats.datagrams_out++;
     } else if (rc == UV_EAGAIN || rc == UV_ENOBUFS || rc == UV_ENOMEM) {
         d->stats.dropped_out++;
@@ -240,22 +243,47 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     *buf = uv_buf_init((char *)d->recv_buf, d->recv_buf == NULL ? 0 : RECV_BATCH * RECV_SLOT);
 }
 
+/* A packet ends with its authentication tag, so its last bytes name it. */
+static uint64_t tag_of(struct slice packet)
+{
+    uint64_t tag = 0;
+
+    if (packet.len >= sizeof(tag))
+        memcpy(&tag, packet.ptr + packet.len - sizeof(tag), sizeof(tag));
+    return tag;
+}
+
+bool gossip_driver_has_received(const struct gossip_driver *d, struct slice packet)
+{
+    for (size_t i = 0; i < TAGS_KEPT; i++)
+        if (d->tags[i] == tag_of(packet))
+            return true;
+    return false;
+}
+
+void gossip_driver_receive(struct gossip_driver *d, const struct gossip_addr *from,
+                           struct slice packet)
+{
+    d->stats.silent_since = uv_hrtime();
+    if (d->inbox_count >= INBOX_MAX || packet.len > GOSSIP_PACKET_LEN_MAX)
+        d->stats.dropped_in++;
+    else
+        note_bytes(d, &(struct gossip_event){ .kind = GOSSIP_PACKET, .addr = *from }, packet);
+}
+
 static void on_recv(uv_udp_t *udp, ssize_t len, const uv_buf_t *buf, const struct sockaddr *from,
                     unsigned flags)
 {
     struct gossip_driver *d = udp->data;
-    struct gossip_event e = { .kind = GOSSIP_PACKET };
+    struct gossip_addr addr;
 
     if (len <= 0 || from == NULL || (flags & UV_UDP_PARTIAL) != 0 || d->closing)
         return; /* nothing, an error that the next datagram clears, or one too large to be ours */
-    d->stats.datagrams_in++;
-    d->stats.silent_since = uv_hrtime();
-    if (d->inbox_count >= INBOX_MAX || len > GOSSIP_PACKET_LEN_MAX ||
-        gossip_addr_from_sockaddr(from, &e.addr) < 0) {
+    d->tags[d->stats.datagrams_in++ % TAGS_KEPT] = tag_of(slice_of(buf->base, (size_t)len));
+    if (gossip_addr_from_sockaddr(from, &addr) < 0)
         d->stats.dropped_in++;
-        return;
-    }
-    note_bytes(d, &e, slice_of(buf->base, (size_t)len));
+    else
+        gossip_driver_receive(d, &addr, slice_of(buf->base, (size_t)len));
 }
 
 /* --- life */
@@ -350,6 +378,7 @@ int gossip_driver_open(const struct gossip_driver_config *cfg, struct gossip_dri
     d->transport = cfg->transport;
     d->ctx = cfg->ctx;
     d->on_notice = cfg->on_notice;
+    d->also_send = cfg->also_send;
     d->deadline = MONO_NEVER;
     d->stats.silent_since = uv_hrtime();
     list_init(&d->inbox);
@@ -433,6 +462,11 @@ void gossip_driver_contacts(struct gossip_driver *d, const struct gossip_contact
 
     if (n != NULL)
         n->event.contacts = (const void *)n->bytes; /* all bytes: no alignment */
+}
+
+void gossip_driver_address(struct gossip_driver *d, const struct gossip_addr *addr)
+{
+    note_plain(d, &(struct gossip_event){ .kind = GOSSIP_SET_ADDR, .addr = *addr });
 }
 
 void gossip_driver_link_alive(struct gossip_driver *d, const struct id *id)

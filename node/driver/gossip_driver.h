@@ -44,6 +44,8 @@ struct gossip_driver_config {
     struct gossip_transport transport;
     void *ctx;
     void (*on_notice)(void *ctx, const struct gossip_notice *notice); /* borrows; may be NULL */
+    /* Sees each packet after it was sent. True: it has also sent it another way. May be NULL. */
+    bool (*also_send)(void *ctx, const struct gossip_addr *to, struct slice packet);
 };
 
 /*   ERR_INVALID, -EADDRINUSE, .., -ENOMEM */
@@ -65,8 +67,14 @@ void gossip_driver_contacts(struct gossip_driver *d, const struct gossip_contact
                             size_t count);
 void gossip_driver_keys(struct gossip_driver *d, const struct gossip_key *keys, size_t count);
 void gossip_driver_meta(struct gossip_driver *d, struct slice meta);
+void gossip_driver_address(struct gossip_driver *d, const struct gossip_addr *addr);
 void gossip_driver_link_alive(struct gossip_driver *d, const struct id *id);
 void gossip_driver_link_lost(struct gossip_driver *d, const struct id *id);
+
+/* A packet that came another way; whether it is one of the last that came by UDP. */
+void gossip_driver_receive(struct gossip_driver *d, const struct gossip_addr *from,
+                           struct slice packet);
+bool gossip_driver_has_received(const struct gossip_driver *d, struct slice packet);
 
 /* What the transport reports. */
 uint64_t gossip_driver_stream_inbound(struct gossip_driver *d); /* the number of a new stream */

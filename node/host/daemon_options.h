@@ -31,6 +31,8 @@ struct daemon_options {
     const char *gossip;        /* "0.0.0.0:7946" */
     const char *advertise;     /* address, interface or host name; NULL = the same, or chosen */
     unsigned data_port;        /* encrypted container traffic, UDP; 0 = the cluster's */
+    bool no_relay;             /* forwards no traffic of other nodes' containers */
+    uint64_t relay_rate;       /* bytes a second of it; 0 = no limit */
     const char *egress_subnet; /* of containers on this host; NULL = 172.31.192.0/18 */
     const char *address_pool;  /* of a new cluster; NULL = 10.0.0.0/8 */
     const char *oci_runtime;

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "base/text/endpoint.h"
@@ -166,4 +167,22 @@ int host_address_broadcast(const char *address, char out[HOST_ADDRESS_LEN])
     }
     freeifaddrs(all);
     return rc;
+}
+
+bool host_address_is_own(const char *address)
+{
+    struct sockaddr_in in4 = { .sin_family = AF_INET };
+    struct sockaddr_in6 in6 = { .sin6_family = AF_INET6 };
+    bool is_ip4 = inet_pton(AF_INET, address, &in4.sin_addr) == 1, is_own;
+    int fd = is_ip4 || inet_pton(AF_INET6, address, &in6.sin6_addr) == 1
+                 ? socket(is_ip4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0)
+                 : -1;
+
+    if (fd < 0)
+        return true;
+    is_own = (is_ip4 ? bind(fd, (struct sockaddr *)&in4, sizeof(in4))
+                     : bind(fd, (struct sockaddr *)&in6, sizeof(in6))) == 0 ||
+             errno != EADDRNOTAVAIL;
+    (void)close(fd); /* nothing was written */
+    return is_own;
 }

@@ -3,6 +3,7 @@
 #ifndef NODE_HOST_HOST_ADDRESS_H
 #define NODE_HOST_HOST_ADDRESS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"
@@ -22,6 +23,9 @@ void host_address_with_port(const char *address, const char *text, unsigned port
  * for when none was given. `out` has `len` bytes.
  *   ERR_NOT_FOUND (none), ERR_CONFLICT (several: `out` lists them) */
 NODISCARD int host_address_only(char *out, size_t len);
+
+/* Whether an interface has it; also true if that cannot be found out. Quick. */
+bool host_address_is_own(const char *address);
 
 /* The broadcast address of the network that `address` of this machine is on.  ERR_NOT_FOUND */
 NODISCARD int host_address_broadcast(const char *address, char out[HOST_ADDRESS_LEN]);

@@ -169,6 +169,7 @@ void member_tick(struct member *m)
 {
     if (m->state != MEMBER_ACTIVE)
         return;
+    paths_tick(m);
     problems_tick(m);
     volumes_tick(m);
     restore_call_workers(m);

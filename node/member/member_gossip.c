@@ -8,6 +8,7 @@
 #include "base/sys/clock.h"
 #include "node/member/member_impl.h"
 
+#define EAGER_DETOURS_MAX  16               /* nodes; with more, only a suspicion begins a detour */
 #define DUPLICATE_SHOWN_NS (180 * NS_PER_S) /* gossip repeats its notice before that */
 
 /* A node that is not in the assignment yet has its certificate in its metadata. */
@@ -59,15 +60,27 @@ void member_set_contacts(struct member *m)
     if (m->gossip == NULL)
         return;
     memcpy(contacts, m->contacts, count * sizeof(contacts[0]));
+    for (size_t i = 0; i < count; i++)
+        detour_begin(m, &contacts[i].id, &contacts[i].addr);
     if (m->is_searching && add_neighbours(m, &contacts[count]))
         count++;
     gossip_driver_contacts(m->gossip, contacts, count);
+}
+
+static bool needs_detour(const struct member *m, const struct gossip_notice *notice)
+{
+    if (notice->kind == GOSSIP_NOTICE_JOINED)
+        return notice->status != GOSSIP_ALIVE || m->members.rows.count <= EAGER_DETOURS_MAX;
+    return notice->kind == GOSSIP_NOTICE_SUSPECT || notice->kind == GOSSIP_NOTICE_UNREACHABLE ||
+           notice->kind == GOSSIP_NOTICE_ADDR;
 }
 
 static void on_notice(void *ctx, const struct gossip_notice *notice)
 {
     struct member *m = ctx;
 
+    if (needs_detour(m, notice))
+        detour_begin(m, &notice->id, &notice->addr);
     switch (notice->kind) {
     case GOSSIP_NOTICE_JOINED:
         learn_address(m, notice);
@@ -203,6 +216,7 @@ void member_open_gossip(struct member *m, const struct cluster_record *record)
         .transport = gossip_link_transport(m->gossip_link),
         .ctx = m,
         .on_notice = on_notice,
+        .also_send = detour_send,
     };
     struct gossip_key keys[GOSSIP_KEYS_MAX];
     struct gossip_config core;

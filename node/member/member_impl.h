@@ -22,6 +22,7 @@
 #define DATA_KEY_LEN        32
 #define MEMBER_WHY_MAX      512
 #define MEMBER_MANAGERS_MAX 64
+#define NO_PATH_NS          (10 * NS_PER_S) /* until it is reported: by then a node that is down is known */
 #define MEMBER_DATA_KEY     "data-key" /* a file in member/ */
 
 /* Contents of the file "<state_dir>/member/member". */
@@ -109,6 +110,7 @@ struct member {
     struct member_list members;
     struct gossip_contact contacts[FINDER_MANAGERS_MAX];
     size_t contact_count;
+    struct omap detours;     /* member_detour.c */
     mono_ns lost_since;      /* no manager answers; 0: one does */
     bool is_searching;       /* gossip also asks all neighbours */
     uv_timer_t timer;        /* the finder's */
@@ -234,6 +236,22 @@ void traffic_turn(struct member *m);     /* the finder's deadline */
 /* A notice of gossip. A node with a live link counts as reachable. */
 void traffic_suspect(struct member *m, const struct id *id, bool suspect);
 void traffic_report_reachable(struct member *m, const struct id *node, enum control_hearing what);
+
+/* member_paths.c: callbacks of the overlay and of the links, with their parameters */
+void paths_carry(void *member, const struct id *to, struct slice packet, bool is_route);
+void paths_on_message(void *member, const struct id *from, struct slice message);
+void paths_on_datagram(void *member, const struct id *from, struct slice datagram);
+bool paths_may_forward(void *member, struct slice datagram);
+void paths_learn(struct member *m, const struct id *node); /* links try the address of its path */
+/* Appends ids of nodes that run and that containers' traffic does not reach.  -ENOMEM */
+NODISCARD int paths_list_missing(const struct member *m, struct str_list *out);
+void paths_tick(struct member *m);
+
+/* member_detour.c: gossip with that node also goes another way, until it is known to arrive */
+void detour_begin(struct member *m, const struct id *node, const struct gossip_addr *addr);
+void detour_end(struct member *m, const struct id *node); /* NULL: all */
+bool detour_send(void *member, const struct gossip_addr *to, struct slice packet);
+void detour_receive(struct member *m, const struct id *from, struct slice bytes);
 
 /* member_gossip.c: starts gossip with the first keys, and passes on the later ones */
 void member_open_gossip(struct member *m, const struct cluster_record *record);

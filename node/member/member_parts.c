@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/state_file.h"
+#include "base/text/endpoint.h"
 #include "node/host/description.h"
 #include "node/host/memory.h"
 #include "node/host/priority.h"
@@ -33,6 +34,8 @@ static void on_overlay_event(void *ctx, const struct overlay_event *event)
 
     if (event->kind == OVERLAY_PEER_SILENT && m->gossip != NULL)
         gossip_driver_link_lost(m->gossip, &event->subject); /* probes it now */
+    else if (event->kind == OVERLAY_PEER_PATH)
+        paths_learn(m, &event->subject);
     else if (event->kind == OVERLAY_NETWORK_FAILED)
         log_error("overlay", "network %s: %s", event->subject.text, event->detail);
     else if (event->detail[0] != '\0')
@@ -47,7 +50,11 @@ static int open_overlay(struct member *m, struct fault *why)
                                   .state_dir = member_dir(m, "overlay", state),
                                   .run_dir = m->cfg.options->run_dir,
                                   .on_event = on_overlay_event,
-                                  .event_ctx = m };
+                                  .event_ctx = m,
+                                  .no_relay = m->cfg.options->no_relay,
+                                  .relay_rate = m->cfg.options->relay_rate,
+                                  .carry = paths_carry,
+                                  .on_message = paths_on_message };
     const char *egress = m->cfg.options->egress_subnet;
     int rc = state_dir_make(state);
 
@@ -86,10 +93,15 @@ static int join_overlay(struct member *m)
     struct overlay_identity identity = { .node_id = m->identity.cert.node,
                                          .static_secret = m->identity.keys.static_secret,
                                          .static_public = m->identity.keys.static_key,
-                                         .port = (uint16_t)m->data_port };
+                                         .port = (uint16_t)m->data_port,
+                                         .hides_addresses = !str_is_empty(m->file.data_addr) };
     struct fault why = { "" };
+    struct endpoint_text listen;
     int rc = open_networks(m, &why);
 
+    if (!endpoint_split(m->listen, &listen) || listen.port == NULL ||
+        !endpoint_port(&listen, &identity.link_port))
+        identity.link_port = 0;
     if (rc == 0)
         rc = overlay_join(m->overlay, &identity, &why);
     if (rc == 0)
@@ -501,6 +513,7 @@ static void reset_membership(struct member *m)
 static void after_close(struct member *m)
 {
     init_forget(m);
+    detour_end(m, NULL);
     gossip_link_free(m->gossip_link);
     m->gossip_link = NULL;
     links_free(m->links);

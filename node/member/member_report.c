@@ -71,23 +71,90 @@ static bool is_gossip_silent(const struct member *m)
     return uv_hrtime() - gossip_driver_stats_get(m->gossip).silent_since > GOSSIP_SILENCE_NS;
 }
 
-static int read_overlay(const struct member *m, struct node_report *out)
+static int describe_route(const struct member *m, const struct overlay_peer_status *peer,
+                          const struct id *id, struct node_path *out)
 {
-    const struct omap_node *n = omap_first(&m->members.rows);
-    struct overlay_status status;
-    int rc;
+    char host[IP_TEXT_MAX], address[HOST_ADDRESS_LEN], reason[256];
+    const char *others = "nor does another address, a relay or the links";
 
-    overlay_status(m->overlay, &status);
-    out->data_port = m->data_port;
-    rc = str_set(&out->firewall_error, status.host_error);
-    for (; rc == 0 && n != NULL && out->peers_down.count < REPORT_PEERS_MAX; n = omap_next(n)) {
+    host_address_with_port(ip_format(&peer->addr.addr, host), "", peer->addr.port, address);
+    switch (peer->route) {
+    case OVERLAY_ROUTE_DIRECT:
+        out->route = ROUTE_DIRECT;
+        return str_set(&out->via, address);
+    case OVERLAY_ROUTE_RELAY:
+        out->route = ROUTE_RELAY;
+        others = "nor does another address: a firewall or NAT is between them";
+        if (str_set(&out->via, member_list_name(&m->members, &peer->relay)) < 0)
+            return -ENOMEM;
+        break;
+    case OVERLAY_ROUTE_CARRIED:
+        out->route = ROUTE_TCP;
+        others = "nor does another address or a relay";
+        break;
+    case OVERLAY_ROUTE_NONE:
+        if (!member_list_has_paths(&m->members, id))
+            others = "and relays need a later version on that node and on the leader";
+        break;
+    }
+    (void)snprintf(reason, sizeof(reason), "%s/udp does not answer, %s", address, others);
+    return str_set(&out->reason, reason);
+}
+
+static int add_path(const struct member *m, const struct id *id,
+                    const struct overlay_peer_status *peer, struct node_report *out)
+{
+    struct node_path *path;
+
+    out->peers_cut += peer->route == OVERLAY_ROUTE_NONE;
+    if (out->paths.count == REPORT_PATHS_MAX) {
+        out->paths_left_out++;
+        return 0;
+    }
+    path = LIST_ADD(&out->paths);
+    if (path == NULL || str_set(&path->name, member_list_name(&m->members, id)) < 0)
+        return -ENOMEM;
+    path->node = *id;
+    path->rtt_us = (peer->rtt_ns + NS_PER_US - 1) / NS_PER_US;
+    if (peer->route == OVERLAY_ROUTE_DIRECT || peer->route == OVERLAY_ROUTE_RELAY)
+        path->mtu = peer->path_mtu;
+    return describe_route(m, peer, id, path);
+}
+
+/* Peers that need no path are left out. */
+static int add_paths(const struct member *m, enum overlay_route route, struct node_report *out)
+{
+    int rc = 0;
+
+    for (const struct omap_node *n = omap_first(&m->members.rows); n != NULL && rc == 0;
+         n = omap_next(n)) {
         struct overlay_peer_status peer;
         struct id id;
 
         if (id_parse(omap_key(n), &id) == 0 && overlay_peer_status(m->overlay, &id, &peer) == 0 &&
-            !peer.up)
-            rc = str_list_append(&out->peers_down, id.text);
+            peer.route == route && (route != OVERLAY_ROUTE_NONE || peer.cut_ns >= NO_PATH_NS))
+            rc = add_path(m, &id, &peer, out);
     }
+    return rc;
+}
+
+static int read_overlay(const struct member *m, struct node_report *out)
+{
+    static const enum overlay_route worst_first[] = { OVERLAY_ROUTE_NONE, OVERLAY_ROUTE_CARRIED,
+                                                      OVERLAY_ROUTE_RELAY, OVERLAY_ROUTE_DIRECT };
+    struct overlay_counters counters;
+    struct overlay_status status;
+    int rc = overlay_stats(m->overlay, NULL, &counters);
+
+    if (rc < 0)
+        return rc;
+    overlay_status(m->overlay, &status);
+    out->data_port = m->data_port;
+    out->relayed_bytes = counters.relayed_bytes + links_counters(m->links)->forwarded_bytes;
+    out->relay_refused = counters.drops.relay_limit;
+    rc = str_set(&out->firewall_error, status.host_error);
+    for (size_t i = 0; i < ARRAY_LEN(worst_first) && rc == 0; i++)
+        rc = add_paths(m, worst_first[i], out);
     return rc;
 }
 

@@ -52,6 +52,8 @@ void traffic_turn(struct member *m)
         agent_driver_connected(m->agent);
     else if (m->serving && m->finder.state == FINDER_IDLE)
         agent_driver_disconnected(m->agent);
+    if (m->links != NULL && m->finder.state == FINDER_SERVED)
+        links_set_hub(m->links, &m->finder.target);
     note_lost(m);
     set_timer(m);
 }
@@ -307,7 +309,9 @@ int traffic_open_links(struct member *m)
                     .on_peer_up = on_peer_up,
                     .on_peer_down = on_peer_down,
                     .on_enroll = enroll_on_request,
-                    .on_refused = on_refused },
+                    .on_refused = on_refused,
+                    .on_datagram = paths_on_datagram,
+                    .may_forward = paths_may_forward },
     };
     int rc = links_new(m->cfg.loop, &cfg, &m->links);
 
@@ -361,6 +365,7 @@ static void remove_peer(struct member *m, const struct id *node)
     member_list_remove(&m->members, node);
     traffic_suspect(m, node, /*suspect=*/false);
     remove_manager(m, node);
+    detour_end(m, node);
     link_forget(m->links, node);
     if (m->gossip != NULL)
         gossip_driver_forget(m->gossip, node);

@@ -72,6 +72,7 @@ static const struct {
     [CAPABILITY_READINESS] = { .name = "readiness", .is_needed = uses_readiness },
     [CAPABILITY_SIDECARS] = { .name = "sidecars", .is_needed = uses_sidecars },
     [CAPABILITY_HEARTBEAT] = { .name = "heartbeat" },
+    [CAPABILITY_PATHS] = { .name = "paths" },
     [CAPABILITY_VOLUMES] = { .name = "volumes" },
     [CAPABILITY_CANARIES] = { .name = "canaries" },
     [CAPABILITY_PARENT_TARGETS] = { .name = "parent-targets", .is_needed = uses_parent_targets },

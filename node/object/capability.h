@@ -22,6 +22,7 @@ enum capability {
     CAPABILITY_HEARTBEAT, /* as a leader, it follows the cluster's HeartbeatPeriod */
     /* Since 0.2.0 */
     CAPABILITY_VOLUMES,        /* volume.h: it stores claims, and lists its volumes */
+    CAPABILITY_PATHS,          /* after 0.2.0: it answers pings on any route, and relays */
     CAPABILITY_CANARIES,       /* after 0.2.0: as a leader, it holds an update */
     CAPABILITY_PARENT_TARGETS, /* ".." in the target of a secret or config */
     CAPABILITY_RAFT_SETTINGS,  /* it accepts a cluster spec that has them */

@@ -55,17 +55,18 @@ FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
 FIELDS_STRUCT(service_record, SERVICE_RECORD_FIELDS);
 
 /* Another node: what the data path and image fetching need. */
-#define PEER_FIELDS(X, S)                                   \
-    X(S, 1, ID, ANY, id, NULL, REQUIRED)                    \
-    X(S, 2, STR, LEN(256), hostname, NULL, OPTIONAL)        \
-    X(S, 3, FIXED, SIZE(32), identity_key, NULL, OPTIONAL)  \
-    X(S, 4, FIXED, SIZE(32), static_key, NULL, OPTIONAL)    \
-    X(S, 5, LIST_STR, COUNT(8), link_addrs, NULL, OPTIONAL) \
-    X(S, 6, STR, LEN(64), gossip_addr, NULL, OPTIONAL)      \
-    X(S, 7, LIST_STR, COUNT(8), data_addrs, NULL, OPTIONAL) \
-    X(S, 8, ENUM, node_role, role, NULL, OPTIONAL)          \
-    X(S, 9, BOOL, ANY, reachable, NULL, OPTIONAL)           \
-    X(S, 10, BOOL, ANY, stopped, NULL, OPTIONAL) /* as in its description */
+#define PEER_FIELDS(X, S)                                                      \
+    X(S, 1, ID, ANY, id, NULL, REQUIRED)                                       \
+    X(S, 2, STR, LEN(256), hostname, NULL, OPTIONAL)                           \
+    X(S, 3, FIXED, SIZE(32), identity_key, NULL, OPTIONAL)                     \
+    X(S, 4, FIXED, SIZE(32), static_key, NULL, OPTIONAL)                       \
+    X(S, 5, LIST_STR, COUNT(8), link_addrs, NULL, OPTIONAL)                    \
+    X(S, 6, STR, LEN(64), gossip_addr, NULL, OPTIONAL)                         \
+    X(S, 7, LIST_STR, COUNT(8), data_addrs, NULL, OPTIONAL)                    \
+    X(S, 8, ENUM, node_role, role, NULL, OPTIONAL)                             \
+    X(S, 9, BOOL, ANY, reachable, NULL, OPTIONAL)                              \
+    X(S, 10, BOOL, ANY, stopped, NULL, OPTIONAL)   /* as in its description */ \
+    X(S, 20, BOOL, ANY, has_paths, NULL, OPTIONAL) /* CAPABILITY_PATHS */
 FIELDS_STRUCT(peer, PEER_FIELDS);
 
 /* What every node knows of the cluster: gossip keys, root CA keys, its own role. */

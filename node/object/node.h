@@ -57,10 +57,12 @@ FIELDS_STRUCT(engine, ENGINE_FIELDS);
     X(S, 4, STR, LEN(512), message, NULL, OPTIONAL)
 FIELDS_STRUCT(service_problem, SERVICE_PROBLEM_FIELDS);
 
+#define NO_PATH_MAX 4 /* other nodes that are named */
 #define NODE_PROBLEMS_FIELDS(X, S)                                                               \
     X(S, 1, BOOL, ANY, disk_full, "DiskFull", OPTIONAL) /* it gets no new tasks */               \
     X(S, 2, BOOL, ANY, log_lags, "LogLags", OPTIONAL)   /* a manager that cannot keep up */      \
     X(S, 3, BOOL, ANY, duplicate_identity, "DuplicateIdentity", OPTIONAL) /* a cloned machine */ \
+    X(S, 20, LIST_STR, COUNT(NO_PATH_MAX), no_path, "NoPathTo", OPTIONAL) /* ids of nodes */     \
     X(S, 34, LIST, OF(service_problem, SERVICE_PROBLEMS_MAX), services, NULL, OPTIONAL)
 FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
 

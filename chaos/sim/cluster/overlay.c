@@ -129,6 +129,27 @@ int overlay_peer_set(struct overlay *o, const struct overlay_peer *peer)
     return 0;
 }
 
+/* No peer has a path, so gossip's detours take the links. */
+int overlay_peer_status(UNUSED const struct overlay *o, UNUSED const struct id *node_id,
+                        UNUSED struct overlay_peer_status *out)
+{
+    return ERR_NOT_FOUND;
+}
+
+bool overlay_send(UNUSED struct overlay *o, UNUSED const struct id *to, UNUSED struct slice message)
+{
+    return false;
+}
+
+void overlay_carried(UNUSED struct overlay *o, UNUSED struct slice packet)
+{
+}
+
+bool overlay_may_forward(UNUSED struct overlay *o, UNUSED struct slice packet)
+{
+    return false;
+}
+
 void overlay_peer_remove(struct overlay *o, const struct id *node_id)
 {
     (void)o;

@@ -37,6 +37,12 @@ static void gauge(struct metrics *m, const char *name, const char *help, uint64_
     PRINT(m, "%s %" PRIu64 "\n", name, value);
 }
 
+static void counter(struct metrics *m, const char *name, const char *help, uint64_t value)
+{
+    describe(m, name, "counter", help);
+    PRINT(m, "%s %" PRIu64 "\n", name, value);
+}
+
 /* The value of a label, quoted. */
 static void quote(struct metrics *m, const char *text)
 {
@@ -132,6 +138,12 @@ static void print_report(struct metrics *m, const struct node_report *r)
     gauge(m, "shoal_disk_size_bytes", "Size of the disk of the state directory.", r->disk);
     gauge(m, "shoal_disk_free_bytes", "Free space on the disk of the state directory.",
           r->disk_free);
+    gauge(m, "shoal_nodes_without_path", "Running nodes that this node's containers cannot reach.",
+          r->peers_cut);
+    counter(m, "shoal_relayed_bytes_total", "Bytes forwarded between other nodes.",
+            r->relayed_bytes);
+    counter(m, "shoal_relay_refused_packets_total",
+            "Packets not forwarded because of --relay-limit.", r->relay_refused);
     if (r->cert_end > 0)
         gauge(m, "shoal_certificate_expiry_timestamp_seconds",
               "When the node's certificate expires.", (uint64_t)r->cert_end / NS_PER_S);

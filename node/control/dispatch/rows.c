@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/slice.h"
+#include "node/object/capability.h"
 #include "node/object/work.h"
 
 static void offer(const struct derivation *d, const struct assigned *row)
@@ -456,7 +457,8 @@ static void offer_peer(const struct derivation *d, const struct node *n)
                       .data_addrs = n->description.data_addrs,
                       .role = listed_role(d, n),
                       .reachable = is_up(d, &n->id),
-                      .stopped = n->description.stopped };
+                      .stopped = n->description.stopped,
+                      .has_paths = node_has(&n->description, CAPABILITY_PATHS) };
     char key[DISPATCHER_KEY_MAX];
 
     memcpy(r.identity_key, n->identity_key, sizeof(r.identity_key));

@@ -168,6 +168,24 @@ static void check_set_aside(struct checkup *c, const struct node *n)
     }
 }
 
+/* A node that is down explains it. */
+static void check_paths(struct checkup *c, const struct node *n)
+{
+    const struct str_list *ids = &n->description.problems.no_path;
+
+    for (size_t i = 0; i < ids->count; i++) {
+        struct id id;
+        const struct node *other =
+            id_parse(slice_of_str(ids->items[i]), &id) < 0 ? NULL : store_node(c->s, &id);
+
+        if (other == NULL || other->status.state != NODE_READY)
+            continue;
+        report(c, FINDING_TRAFFIC_BLOCKED, SEVERITY_ERROR, &n->id, NO_PATH_REMEDY,
+               "node %s: its containers cannot reach those of %s", node_name(n), node_name(other));
+        return;
+    }
+}
+
 static void check_node(struct checkup *c, const struct node *n)
 {
     bool is_manager = n->spec.role == ROLE_MANAGER;
@@ -175,8 +193,10 @@ static void check_node(struct checkup *c, const struct node *n)
 
     c->out->nodes++;
     c->out->nodes_ready += n->status.state == NODE_READY;
-    if (n->status.state == NODE_READY)
+    if (n->status.state == NODE_READY) {
         check_set_aside(c, n);
+        check_paths(c, n);
+    }
     if (is_manager) {
         is_reachable = c->view->reachability(c->view->ctx, &n->id) != REACHABILITY_UNREACHABLE;
         c->out->managers++;

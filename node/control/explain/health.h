@@ -11,6 +11,10 @@
 
 #define HEALTH_FINDINGS_MAX 128 /* of one report; the least severe others are only counted */
 
+#define NO_PATH_REMEDY                                                                           \
+    "allow UDP to the data port (default 7947) between them; `shoal node paths` shows what was " \
+    "tried"
+
 #define FINDING_CODE_LIST(E)                                                                   \
     E(FINDING_OTHER, 0, "other")                                                               \
     E(FINDING_NODE_DOWN, 1, "node_down")                                                       \
@@ -35,6 +39,7 @@
     E(FINDING_GOSSIP_BLOCKED, 29, "gossip_blocked")                                            \
     E(FINDING_TRAFFIC_BLOCKED, 30, "traffic_blocked")                                          \
     E(FINDING_LOG_LAGS, 31, "log_lags")                                                        \
+    E(FINDING_TRAFFIC_OVER_TCP, 32, "traffic_over_tcp")                                        \
     E(FINDING_VOLUME_LOST, 60, "volume_lost")                                                  \
     E(FINDING_VOLUME_COPY, 61, "volume_copy")                                                  \
     E(FINDING_VOLUME_STANDBY, 64, "volume_standby")                                            \

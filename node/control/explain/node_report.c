@@ -12,6 +12,8 @@
 #define DISK_FREE_MIN      (256 * MIB) /* the log, assignments and containers' files need some */
 #define LOG_LAG_MAX        100         /* entries */
 
+FIELDS_ENUM_DEFINE(node_route, NODE_ROUTE_LIST);
+FIELDS_DEFINE(node_path, NODE_PATH_FIELDS);
 FIELDS_DEFINE(node_report, NODE_REPORT_FIELDS);
 FIELDS_ENUM_DEFINE(probe_result, PROBE_RESULT_LIST);
 FIELDS_DEFINE(node_probe, NODE_PROBE_FIELDS);
@@ -158,11 +160,33 @@ static void check_ports(struct checkup *c, const struct node_report *r)
                "no packets for failure detection arrive at %s", r->silent_addr);
     for (size_t i = 0; i < r->peers_down.count && peer == NULL; i++)
         peer = answer_of(c->survey, r->peers_down.items[i]);
-    if (peer != NULL)
+    if (peer != NULL) /* only earlier versions list them, idle ones too: so it is no error */
         report(c, FINDING_TRAFFIC_BLOCKED, SEVERITY_WARNING,
                "allow that UDP port between all nodes",
                "its containers cannot reach those of %s over port %" PRIu32, name_of(peer),
                r->data_port);
+}
+
+static const struct node_path *first_path(const struct node_report *r, enum node_route route)
+{
+    for (size_t i = 0; i < r->paths.count; i++)
+        if (r->paths.items[i].route == route)
+            return &r->paths.items[i];
+    return NULL;
+}
+
+static void check_paths(struct checkup *c, const struct node_report *r)
+{
+    const struct node_path *none = first_path(r, ROUTE_NONE), *tcp = first_path(r, ROUTE_TCP);
+
+    if (none != NULL && c->has_leader &&
+        finding_find(c->out, FINDING_TRAFFIC_BLOCKED, &c->probe->node) == NULL)
+        report(c, FINDING_TRAFFIC_BLOCKED, SEVERITY_ERROR, NO_PATH_REMEDY,
+               "its containers cannot reach those of %s", none->name);
+    if (tcp != NULL)
+        report(c, FINDING_TRAFFIC_OVER_TCP, SEVERITY_NOTE,
+               "allow UDP to port 2377 or to the data port; `shoal node paths` lists all pairs",
+               "its containers reach those of %s only over TCP, which is slower", tcp->name);
 }
 
 static void check_answer(struct checkup *c, const struct node_probe *p)
@@ -173,6 +197,7 @@ static void check_answer(struct checkup *c, const struct node_probe *p)
     check_disk(c, r);
     check_identity(c, r);
     check_host(c, r);
+    check_paths(c, r);
     if (r->applied > 0 && p->applied > r->applied && p->applied - r->applied > LOG_LAG_MAX)
         report(c, FINDING_LOG_LAGS, SEVERITY_WARNING,
                "if this lasts, check its disk and its connection to the leader",

@@ -8,7 +8,26 @@
 #include "node/control/explain/health.h"
 
 #define REPORT_PEERS_MAX 16
+#define REPORT_PATHS_MAX 64 /* those that are not direct come first */
 #define SURVEY_NODES_MAX 16384
+
+#define NODE_ROUTE_LIST(E)       \
+    E(ROUTE_NONE, 0, "none")     \
+    E(ROUTE_DIRECT, 1, "direct") \
+    E(ROUTE_RELAY, 2, "relay")   \
+    E(ROUTE_TCP, 3, "tcp")
+FIELDS_ENUM(node_route, NODE_ROUTE_LIST);
+
+/* How containers' traffic reaches another node. */
+#define NODE_PATH_FIELDS(X, S)                                                        \
+    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)                                        \
+    X(S, 2, STR, LEN(256), name, "Hostname", ALWAYS)                                  \
+    X(S, 3, ENUM, node_route, route, "Route", ALWAYS)                                 \
+    X(S, 4, STR, LEN(256), via, "Via", OPTIONAL) /* its address, or a relay's name */ \
+    X(S, 5, U64, ANY, rtt_us, "RoundTripMicroseconds", OPTIONAL)                      \
+    X(S, 6, U32, ANY, mtu, "MTU", OPTIONAL)                                           \
+    X(S, 7, STR, LEN(256), reason, "Reason", OPTIONAL) /* why it is not direct */
+FIELDS_STRUCT(node_path, NODE_PATH_FIELDS);
 
 #define NODE_REPORT_FIELDS(X, S)                                                                 \
     X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                   \
@@ -27,7 +46,12 @@
     X(S, 14, STR, LEN(64), silent_addr, "SilentAddress", OPTIONAL)   /* gets no gossip */        \
     X(S, 15, LIST_STR, COUNT(REPORT_PEERS_MAX), peers_down, "PeersDown", OPTIONAL) /* ids */     \
     X(S, 16, U32, ANY, data_port, "DataPort", OPTIONAL)                                          \
-    X(S, 17, STR, LEN(1024), firewall_error, "FirewallError", OPTIONAL)
+    X(S, 17, STR, LEN(1024), firewall_error, "FirewallError", OPTIONAL)                          \
+    X(S, 30, LIST, OF(node_path, REPORT_PATHS_MAX), paths, "Paths", OPTIONAL)                    \
+    X(S, 31, U64, ANY, paths_left_out, "PathsLeftOut", OPTIONAL)                                 \
+    X(S, 32, U64, ANY, relayed_bytes, "RelayedBytes", OPTIONAL)        /* between other nodes */ \
+    X(S, 33, U64, ANY, relay_refused, "RelayRefusedPackets", OPTIONAL) /* by its limit */        \
+    X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 
 #define PROBE_RESULT_LIST(E)           \

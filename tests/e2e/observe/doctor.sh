@@ -34,7 +34,7 @@ expect_ready 1 4
 
 say "-- blocked ports, a wrong clock, a full disk"
 host 3 nft 'add table inet blocked; add chain inet blocked in { type filter hook input priority 0; }
-    add rule inet blocked in udp dport { 7946, 7947 } drop'
+    add rule inet blocked in meta l4proto udp drop'
 daemon_stop 4 KILL
 cp -a "$WORK/4/state" "$WORK/copy"
 on_host 4 sh -ec "mount -t tmpfs -o size=100m none $WORK/4/state; cp -a $WORK/copy/. $WORK/4/state"
@@ -49,8 +49,7 @@ SHOAL=$WORK/ahead daemon_start 4
 expect_finding 1 '^warning: node h4: its clock is 1[45][0-9] s ahead'
 expect_finding 1 '^error: node h4: the disk .* MiB left'
 expect_exit 1 shoal 4 doctor
-expect_finding 1 '^warning: node h3: no packets for failure detection arrive at 10.99.0.3:7946'
-expect_finding 1 '^warning: node h3: its containers cannot reach those of h. over port 7947'
+expect_finding 1 '^note: node h3: its containers reach those of h. only over TCP'
 
 say "-- findings go with their causes"
 host 3 nft delete table inet blocked

@@ -68,6 +68,7 @@ TEST(test_bad_values_are_refused)
         { "--data-port", "0" },
         { "--data-port", "65536" },
         { "--data-port", "x" },
+        { "--relay-limit", "fast" },
         { "--log-level", "loud" },
         { "--log-format", "xml" },
         { "--state-dir", "relative" },

@@ -35,6 +35,9 @@ static enum finding_code finding_of(struct node_probe *probes, size_t count)
 TEST(test_each_fault_has_one_finding)
 {
     static char text[] = "text";
+    static struct node_path paths[] = { { .name = text, .route = ROUTE_NONE },
+                                        { .name = text, .route = ROUTE_TCP },
+                                        { .name = text, .route = ROUTE_RELAY } };
     static const struct {
         struct node_report report;
         enum finding_code code;
@@ -57,6 +60,9 @@ TEST(test_each_fault_has_one_finding)
         { { .duplicate = text }, FINDING_DUPLICATE_IDENTITY },
         { { .foreign_addr = text }, FINDING_FOREIGN_ADDRESS },
         { { .firewall_error = text }, FINDING_FIREWALL },
+        { { .paths = { &paths[0], 1 } }, FINDING_TRAFFIC_BLOCKED },
+        { { .paths = { &paths[1], 1 } }, FINDING_TRAFFIC_OVER_TCP },
+        { { .paths = { &paths[2], 1 } }, NONE },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

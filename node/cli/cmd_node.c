@@ -49,6 +49,9 @@ static void add_problems(struct listing *t, const json_t *node)
         if (json_is_true(json_object_get(reported, problems[i].member)))
             len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s", len > 0 ? ", " : "",
                                     problems[i].text);
+    if (json_array_size(json_object_get(reported, "NoPathTo")) > 0 &&
+        strcmp(text_at(node, "Status.State"), "ready") == 0)
+        (void)snprintf(text + len, sizeof(text) - len, "%spaths missing", len > 0 ? ", " : "");
     listing_add(t, text);
 }
 
@@ -104,6 +107,61 @@ static int run_list(struct invocation *in)
         add_problems(&t, n);
         if (has_version)
             listing_add(&t, version_of(n));
+    }
+    listing_print(&t, format_of(in));
+    listing_deinit(&t);
+    return EXIT_OK;
+}
+
+static void add_path(struct listing *t, const char *from, const json_t *path)
+{
+    double rtt_us = (double)number_at(path, "RoundTripMicroseconds");
+
+    listing_add(t, from);
+    listing_add(t, text_at(path, "Hostname"));
+    listing_add(t, text_at(path, "Route"));
+    listing_add(t, text_at(path, "Via"));
+    if (rtt_us > 0)
+        listing_addf(t, "%.1f ms", rtt_us / 1000);
+    else
+        listing_add(t, "");
+    if (number_at(path, "MTU") > 0)
+        listing_addf(t, "%d", (int)number_at(path, "MTU"));
+    else
+        listing_add(t, "");
+    listing_add(t, text_at(path, "Reason"));
+}
+
+/* What is not known is a row too. */
+static void add_unknown_paths(struct listing *t, const char *from, const char *reason)
+{
+    const char *const cells[] = { from, "", "unknown", "", "", "", reason };
+
+    for (size_t i = 0; i < ARRAY_LEN(cells); i++)
+        listing_add(t, cells[i]);
+}
+
+static int run_paths(struct invocation *in)
+{
+    static const char *const titles[] = { "FROM",       "TO",  "ROUTE",  "VIA",
+                                          "ROUND TRIP", "MTU", "REASON", NULL };
+    json_auto_t *health = get_json(in, "/health/cluster");
+    const json_t *probes = at(health, "NodeReports");
+    struct listing t;
+
+    if (health == NULL)
+        return EXIT_ERROR;
+    listing_init(&t, titles);
+    for (size_t i = 0; i < json_array_size(probes); i++) {
+        const json_t *probe = json_array_get(probes, i), *paths = at(probe, "Report.Paths");
+        const char *from = text_at(probe, "Hostname");
+
+        for (size_t k = 0; k < json_array_size(paths); k++)
+            add_path(&t, from, json_array_get(paths, k));
+        if (strcmp(text_at(probe, "Result"), "answered") != 0)
+            add_unknown_paths(&t, from, "that node does not answer this manager");
+        else if (number_at(probe, "Report.PathsLeftOut") > 0)
+            add_unknown_paths(&t, from, "it has more paths; the worst are listed");
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
@@ -216,6 +274,10 @@ const struct command node_commands[] = {
       .help = "list the nodes, with their versions if these differ",
       .options = list_options,
       .run = run_list },
+    { .name = "node paths",
+      .help = "show how the containers of each node reach those of the others",
+      .options = list_options,
+      .run = run_paths },
     { .name = "node inspect",
       .usage = "NODE..",
       .help = "show details of one or more nodes",

@@ -262,17 +262,20 @@ shoal_library(node_control_admit DIR node/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
        node_control_schedule node_control_tasks node_control_policy node_control_keys node_control_volumes
        node_identity overlaynet_names runtime_spec node_translate node_control_copies)
+shoal_library(node_control_stacks DIR node/control/stacks PURE
+  USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
+       node_control_admit)
 shoal_library(node_control_explain DIR node/control/explain PURE
-  USES base node_object node_store node_control_plan node_control_schedule node_control_tasks
+  USES base node_object node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes)
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE USES base node_object node_store)
 shoal_library(node_control_turn DIR node/control/turn PURE
   USES base node_object node_control_plan node_control_allocate node_control_tasks node_control_policy
-       node_control_keys node_control_volumes node_control_copies)
+       node_control_keys node_control_volumes node_control_copies node_control_stacks)
 shoal_library(node_control DIR node/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
-       node_control_dispatch node_control_turn node_control_volumes node_control_copies)
+       node_control_dispatch node_control_turn node_control_volumes node_control_copies node_control_stacks)
 
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity
@@ -304,10 +307,10 @@ shoal_library(node_api_containers DIR node/api/containers
 shoal_library(node_api_cluster DIR node/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_store node_identity node_backup node_link node_local node_api_json
-       node_api_http node_api_images node_api_containers)
+       node_api_http node_api_images node_api_containers node_control_stacks)
 shoal_library(node_api_system DIR node/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
-       node_api_containers node_api_cluster)
+       node_api_containers node_api_cluster node_control_stacks)
 shoal_library(node_api_routes DIR node/api/routes
   USES base node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
 shoal_library(node_api DIR node/api
@@ -325,7 +328,7 @@ shoal_library(node_stack_file DIR node/stack/file
   USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)
 shoal_library(node_stack_plan DIR node/stack/plan
   USES base node_object node_control_explain node_https node_cli_output node_cli_client
-       node_stack_file)
+       node_stack_file node_control_stacks)
 shoal_library(node_cli DIR node/cli
   USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan)

@@ -79,6 +79,7 @@ static const struct {
     [CAPABILITY_RAFT_SETTINGS] = { .name = "raft-settings" },
     [CAPABILITY_IP_RANGE] = { .name = "ip-range" },
     [CAPABILITY_LOG_OPTIONS] = { .name = "log-options", .is_needed = uses_log_options },
+    [CAPABILITY_STACKS] = { .name = "stacks" },
 };
 
 const char *capability_name(enum capability c)

@@ -44,6 +44,8 @@ const char *object_name(unsigned kind, const struct object *object)
         return str_or(object_config(object)->spec.name, NULL);
     case OBJECT_VOLUME:
         return str_or(object_volume(object)->name, NULL);
+    case OBJECT_STACK:
+        return str_or(object_stack(object)->name, NULL);
     default:
         return NULL;
     }

@@ -11,6 +11,7 @@
 #include "node/object/node.h"
 #include "node/object/secret.h"
 #include "node/object/service.h"
+#include "node/object/stack.h"
 #include "node/object/task.h"
 #include "node/object/volume.h"
 
@@ -24,13 +25,15 @@
     X(OBJECT_SECRET, 6, secret, "secret")    \
     X(OBJECT_CONFIG, 7, config, "config")    \
     X(OBJECT_REMOVAL, 8, removal, "removal") \
-    X(OBJECT_VOLUME, 9, volume, "volume")
+    X(OBJECT_VOLUME, 9, volume, "volume")    \
+    X(OBJECT_STACK, 10, stack, "stack")      \
+    X(OBJECT_STACK_CONTENT, 11, stack_content, "content of a stack")
 
 enum object_kind {
 #define OBJECT_KIND_ENUM(KIND, number, type, text) KIND = (number),
     OBJECT_KIND_LIST(OBJECT_KIND_ENUM)
 #undef OBJECT_KIND_ENUM
-        OBJECT_KIND_MAX = 9
+        OBJECT_KIND_MAX = 11
 };
 
 /* Every object begins with the fields of struct object. For each kind:

@@ -302,7 +302,8 @@ void events_object(struct api *api, const struct store_change *c)
         events_claim(api, object_volume(c->before), object_volume(c->after));
         return;
     }
-    if (c->kind == OBJECT_TASK || c->kind == OBJECT_CLUSTER || c->kind == OBJECT_REMOVAL)
+    if (c->kind == OBJECT_TASK || c->kind == OBJECT_CLUSTER || c->kind == OBJECT_REMOVAL ||
+        c->kind == OBJECT_STACK || c->kind == OBJECT_STACK_CONTENT)
         return;
     attributes = json_object();
     if (describe(attributes, c))

@@ -75,6 +75,9 @@ NODISCARD int admit_service_restore(struct admit *a, const struct id *id, uint64
                                     uint64_t revision);
 /* Lets an update continue after its canaries. */
 NODISCARD int admit_service_promote(struct admit *a, const struct id *id, uint64_t version);
+/* An update to a spec that it had in a revision of its stack. */
+NODISCARD int admit_service_return(struct admit *a, const struct id *id, uint64_t version,
+                                   const struct service_spec *spec);
 NODISCARD int admit_service_remove(struct admit *a, const struct id *id);
 
 /* --- Networks. One whose last tasks still stop is only marked (pending_delete): it counts as gone, its

@@ -138,8 +138,8 @@ static bool only_scales(const struct service_spec *old, const struct service_spe
            !update_specs_differ(&old->task, &spec->task);
 }
 
-int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
-                         const struct service_spec *spec)
+static int update(struct admit *a, const struct id *id, uint64_t version,
+                  const struct service_spec *spec, enum revision_cause cause)
 {
     struct change_of c = { 0 };
     int rc = service_find(a, id, version, &c.old);
@@ -151,7 +151,9 @@ int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
     if (rc == 0 && !same_mode(&spec->mode, &c.old->spec.mode))
         rc = refuse(a, ERR_INVALID, "service mode change is not allowed");
     if (rc == 0)
-        rc = begin(a, &c, only_scales(&c.old->spec, spec) ? REVISION_SCALE : REVISION_UPDATE,
+        rc = begin(a, &c,
+                   cause == REVISION_UPDATE && only_scales(&c.old->spec, spec) ? REVISION_SCALE
+                                                                               : cause,
                    !service_is_job(spec) && !update_specs_differ(&c.old->spec.task, &spec->task));
     if (rc == 0)
         rc = service_take_spec(a, spec, &c.next);
@@ -162,6 +164,18 @@ int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
         (canary_is_active(c.old) || update_specs_differ(&c.old->spec.task, &c.next.spec.task)))
         rc = admit_canaries(a, &c.next, c.old->spec_version);
     return end(a, &c, rc);
+}
+
+int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
+                         const struct service_spec *spec)
+{
+    return update(a, id, version, spec, REVISION_UPDATE);
+}
+
+int admit_service_return(struct admit *a, const struct id *id, uint64_t version,
+                         const struct service_spec *spec)
+{
+    return update(a, id, version, spec, REVISION_ROLLBACK);
 }
 
 int admit_service_follow(struct admit *a, const struct service *s, const struct service_spec *spec)

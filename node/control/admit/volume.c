@@ -7,12 +7,18 @@
 
 int check_stores_volumes(struct admit *a, const struct node *n)
 {
-    if (store_count(a->store, OBJECT_VOLUME) == 0 || node_has(&n->description, CAPABILITY_VOLUMES))
+    const char *what = NULL;
+
+    if (store_count(a->store, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
+        what = "the history of stacks";
+    if (store_count(a->store, OBJECT_VOLUME) > 0 && !node_has(&n->description, CAPABILITY_VOLUMES))
+        what = "which node has a volume";
+    if (what == NULL)
         return 0;
     return refuse(a, ERR_CONFLICT,
-                  "the version of Shoal on %s cannot store which node has a volume, so it cannot "
+                  "the version of Shoal on %s cannot store %s, so it cannot "
                   "be a manager of this cluster; upgrade the node first",
-                  node_name(n));
+                  node_name(n), what);
 }
 
 int admit_volume_abandon(struct admit *a, const char *name)

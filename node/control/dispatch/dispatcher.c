@@ -280,6 +280,8 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
             d->dirty = true; /* only a whole pass takes its secrets back */
         break;
     case OBJECT_REMOVAL:
+    case OBJECT_STACK:
+    case OBJECT_STACK_CONTENT:
         break;
     default:
         d->dirty = true;

@@ -330,6 +330,8 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
         c.rc = health_check_volumes(s, now, &health);
     if (c.rc == 0)
         c.rc = health_check_backups(s, now, &health);
+    if (c.rc == 0)
+        c.rc = health_check_stacks(s, now, &health);
     if (c.rc < 0)
         fields_deinit(&cluster_health_type, &health);
     else

@@ -40,6 +40,7 @@
     E(FINDING_TRAFFIC_BLOCKED, 30, "traffic_blocked")                                          \
     E(FINDING_LOG_LAGS, 31, "log_lags")                                                        \
     E(FINDING_TRAFFIC_OVER_TCP, 32, "traffic_over_tcp")                                        \
+    E(FINDING_STACK_DEPLOY, 90, "stack_deploy")                                                \
     E(FINDING_VOLUME_LOST, 60, "volume_lost")                                                  \
     E(FINDING_VOLUME_COPY, 61, "volume_copy")                                                  \
     E(FINDING_VOLUME_STANDBY, 64, "volume_standby")                                            \
@@ -81,6 +82,9 @@ struct health_view {
 /* The caller owns *out (cluster_health_type).  -ENOMEM */
 NODISCARD int health_check(const struct store *s, const struct health_view *view, wall_ns now,
                            struct cluster_health *out);
+
+/* A part of that. */
+NODISCARD int health_check_stacks(const struct store *s, wall_ns now, struct cluster_health *out);
 
 /* Adds a finding of the caller's.  -ENOMEM */
 NODISCARD int finding_add(struct cluster_health *out, enum finding_code code,

@@ -142,6 +142,9 @@ static void assign_raft_id(struct plan *p, const struct node *seen)
     if (wanted && store_count(p->store, OBJECT_VOLUME) > 0 &&
         !node_has(&seen->description, CAPABILITY_VOLUMES))
         return; /* promoted while the first claim was written: it could not read the log */
+    if (wanted && store_count(p->store, OBJECT_STACK) > 0 &&
+        !node_has(&seen->description, CAPABILITY_STACKS))
+        return;
     n = plan_edit_node(p, &seen->id);
     if (n == NULL)
         return;

@@ -347,7 +347,8 @@ int plan_finish(struct plan *p, struct transaction *out)
     size_t len = 0;
     int rc = p->err;
 
-    static_assert(ARRAY_LEN(kinds) + 1 == OBJECT_KIND_MAX, "each kind has its turn");
+    static_assert(ARRAY_LEN(kinds) + 3 == OBJECT_KIND_MAX,
+                  "each kind has its turn; no plan changes a stack");
     if (rc == 0) /* no task gets its node without its claim */
         rc = finish_kind(p, OBJECT_VOLUME, FINISH_KNOWN, out, &len);
     if (rc == 0)

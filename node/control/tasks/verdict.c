@@ -22,6 +22,7 @@ static void conclude(struct change_verdict *v, enum verdict_state state, const c
     va_list args;
 
     v->state = state;
+    v->may_recover = false;
     va_start(args, format);
     (void)vsnprintf(v->reason, sizeof(v->reason), format, args);
     va_end(args);
@@ -219,6 +220,7 @@ static void judge_tasks(struct plan *p, const struct census *c, struct change_ve
         conclude(v, VERDICT_IN_PROGRESS, "%" PRIu64 " of %" PRIu64 " tasks %s", c->settled,
                  c->wanted,
                  service_is_job(&c->s->spec) ? "have completed" : "have run for the monitor time");
+    v->may_recover = v->state == VERDICT_FAILED && c->given_up == NULL;
 }
 
 /* --- The change */

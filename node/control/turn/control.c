@@ -22,6 +22,7 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/plan/plan.h"
 #include "node/control/policy/policies.h"
+#include "node/control/stacks/stacks.h"
 #include "node/control/tasks/service.h"
 #include "node/control/turn/agenda.h"
 #include "node/control/turn/report_bounds.h"
@@ -51,6 +52,8 @@ struct control {
     struct liveness *liveness;
     struct gossip_keys gossip_keys;
     struct policies policies;
+    struct stacks stacks;
+    bool stacks_went_last; /* they take turns with the plans */
     struct agenda agenda;
     bool is_agenda_complete; /* it knows all services */
     struct omap awaiting;    /* ids of services that wait for nodes to confirm their routing */
@@ -141,6 +144,8 @@ void control_start(struct control *c, const struct store *s, struct control_time
     c->planning = false;
     c->routed = 0;
     policies_clear(&c->policies);
+    stacks_start(&c->stacks, now.mono);
+    c->stacks_went_last = true; /* the last leader may not have acted on their last step */
     gossip_keys_start(&c->gossip_keys);
     drop_reports(c);
     drop_reporters(c);
@@ -162,6 +167,7 @@ void control_reset(struct control *c)
 {
     c->all_dirty = c->nodes_dirty = c->networks_dirty = true;
     c->is_agenda_complete = false;
+    c->stacks.due = 0;
     allocator_reset(c->allocator);
 }
 
@@ -186,6 +192,7 @@ static void mark_change(struct control *c, const struct store_change *change)
 
     if (c->started)
         policies_changed(&c->policies, change);
+    stacks_changed(&c->stacks, change);
     switch (change->kind) {
     case OBJECT_SERVICE:
         mark_dirty(c, &any->id);
@@ -538,16 +545,13 @@ static void continue_later(struct control *c)
     control_reset(c);
 }
 
-int control_turn(struct control *c, const struct store *s, struct control_time now,
-                 struct control_output *out)
+static int plan_turn(struct control *c, const struct store *s, struct control_time now,
+                     struct control_output *out)
 {
     struct plan plan;
     bool cut;
     int rc;
 
-    *out = (struct control_output){ .deadline_ns = MONO_NEVER };
-    if (!c->started || c->planning || store_the_cluster(s) == NULL)
-        return 0;
     if (now.mono < next_turn(c)) {
         out->deadline_ns = next_turn(c);
         return 0;
@@ -578,6 +582,36 @@ int control_turn(struct control *c, const struct store *s, struct control_time n
     else
         control_planned(c, 0); /* nothing has to be written */
     return 0;
+}
+
+/* A step of a deploy is a request like a user's, so it is an entry of its own. */
+static int deploy_turn(struct control *c, const struct store *s, struct control_time now,
+                       struct control_output *out)
+{
+    int rc = now.mono < c->stacks.due ? 0 : stacks_turn(&c->stacks, s, now, &c->rng, &out->plan);
+
+    if (rc < 0)
+        c->stacks.due = 0;
+    c->planning = c->stacks_went_last = out->plan.changes.count > 0;
+    return rc;
+}
+
+int control_turn(struct control *c, const struct store *s, struct control_time now,
+                 struct control_output *out)
+{
+    int rc = 0;
+
+    *out = (struct control_output){ .deadline_ns = MONO_NEVER };
+    if (!c->started || c->planning || store_the_cluster(s) == NULL)
+        return 0;
+    if (c->stacks_went_last)
+        c->stacks_went_last = false;
+    else
+        rc = deploy_turn(c, s, now, out);
+    if (rc == 0 && !c->planning)
+        rc = plan_turn(c, s, now, out);
+    out->deadline_ns = MAX(MIN(MIN(out->deadline_ns, next_turn(c)), c->stacks.due), now.mono);
+    return rc;
 }
 
 void control_planned(struct control *c, int err)

@@ -128,6 +128,12 @@ void handle_exec_create(struct request *r);
 void handle_exec_start(struct request *r);
 void handle_exec_inspect(struct request *r);
 void handle_exec_resize(struct request *r);
+/* stacks.c */
+void handle_stack_inspect(struct request *r);
+void handle_stack_revision(struct request *r);
+void handle_stack_resolve(struct request *r);
+void handle_stack_deploy(struct request *r);
+void handle_stack_remove(struct request *r);
 /* volumes.c */
 void handle_cluster_volume_list(struct request *r);
 void handle_volume_abandon(struct request *r);

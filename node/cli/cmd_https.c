@@ -85,13 +85,13 @@ static bool apply_options(struct stack_api *api, const struct args *a, json_t *s
 /* `held` is the spec that the proxy has, or NULL. */
 static bool deploy(struct stack_api *api, json_t *held, json_t *spec)
 {
-    const struct stack_pace pace = { .timeout_ns = START_TIMEOUT_NS };
+    const struct stack_settings settings = { .timeout = START_TIMEOUT_NS };
     struct stack_plan plan = {
         .wanted = json_pack("{s:{s:O}}", "services", HTTPS_PROXY, spec),
         .current = json_pack("{s:{s:O*}}", "services", HTTPS_PROXY, held),
         .changed = json_pack("{s:[]}", HTTPS_PROXY),
     };
-    bool is_good = stack_apply(api, &plan, &pace);
+    bool is_good = stack_apply(api, &plan, &settings);
 
     stack_plan_deinit(&plan);
     return is_good;

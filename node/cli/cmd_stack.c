@@ -1,19 +1,22 @@
-/* The commands of stacks: files become a wanted stack, which is planned, shown, recorded and applied. */
+/* The commands of stacks: files become a wanted stack, which is planned, shown and handed to the managers. */
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/cli/commands.h"
 #include "node/cli/service_listing.h"
 #include "node/cli/spec/text_file.h"
 #include "node/stack/file/file.h"
 #include "node/stack/plan/apply.h"
+#include "node/stack/plan/deploy.h"
 #include "node/stack/plan/record.h"
 
 #define EXIT_DIFFERENT 3
+#define ATTEMPTS_MAX   20 /* to begin a deploy while others change the stack */
 
 static const struct option_def login_options[] = {
     { .name = "with-registry-auth",
@@ -60,6 +63,9 @@ static const struct option_def deploy_options[] = {
     { .name = "no-rollback",
       .kind = OPTION_FLAG,
       .help = "leave the stack as it is after a failure, for example to read its logs" },
+    { .name = "replace",
+      .kind = OPTION_FLAG,
+      .help = "do not wait for a deploy that is in progress; take its place" },
     OPTIONS_END,
 };
 static const struct option_def diff_options[] = {
@@ -71,6 +77,10 @@ static const struct option_def rollback_options[] = {
     { .include = pace_options },
     { .include = login_options },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show the changes" },
+    { .name = "to",
+      .kind = OPTION_TEXT,
+      .placeholder = "N",
+      .help = "a revision of `stack history` (default: the one before the last deploy)" },
     OPTIONS_END,
 };
 
@@ -128,68 +138,106 @@ static json_t *read_files(const struct args *a)
 
 /* --- Changes */
 
-static bool read_pace(const struct args *a, struct stack_pace *pace)
+static bool read_settings(const struct args *a, struct stack_settings *out)
 {
     const char *text = args_text(a, "timeout", "10m");
-    int64_t ns;
 
-    if (duration_parse(slice_of_str(text), &ns) < 0 || ns < 0)
+    if (duration_parse(slice_of_str(text), &out->timeout) < 0 || out->timeout < 0)
         return stack_report("--timeout %s: must be a length of time, such as 90s or 10m", text);
-    pace->timeout_ns = (mono_ns)ns;
-    pace->detaches = args_flag(a, "detach");
+    out->detaches = args_flag(a, "detach");
     return true;
 }
 
-static bool show_plan(struct stack_api *api, struct stack_plan *plan, const struct args *a)
+/* A deploy that has failed may have sent all its specs. */
+static bool is_unfinished(const json_t *status)
 {
-    if (plan->wanted == NULL)
+    return json_is_true(at(status, "Partial")) && !stack_status_is_running(status);
+}
+
+static bool show_plan(struct stack_api *api, struct stack_plan *plan, const json_t *status,
+                      const struct args *a)
+{
+    if (plan->wanted == NULL || status == NULL)
         return false;
-    if (args_flag(a, "with-registry-auth") && !stack_api_read_logins(api, plan->wanted))
+    if (args_flag(a, "with-registry-auth") && api->logins == NULL &&
+        !stack_api_read_logins(api, plan->wanted))
         return false;
     if (!stack_plan_make(api, plan))
         return false;
     stack_plan_print(plan);
+    if (stack_plan_is_empty(plan))
+        (void)puts(is_unfinished(status) ? "no spec differs, but the last deploy has failed"
+                                         : "no changes");
     return true;
 }
 
-/* The record comes first, so that a deploy that is interrupted can be rolled back too. */
-static bool deploy(struct stack_api *api, const struct stack_plan *plan,
-                   const struct stack_pace *pace, const struct args *a)
+enum attempt { ATTEMPT_FAILED, ATTEMPT_DONE, ATTEMPT_OVERTAKEN };
+
+static enum attempt attempt_of(bool is_good)
+{
+    return is_good ? ATTEMPT_DONE : ATTEMPT_FAILED;
+}
+
+static enum attempt hand_over(struct stack_api *api, const struct stack_plan *plan,
+                              const json_t *status, struct stack_submission *s)
+{
+    json_int_t revision = stack_submit(api, plan, status, s);
+
+    if (revision <= 0)
+        return revision == 0 ? ATTEMPT_OVERTAKEN : ATTEMPT_FAILED;
+    return attempt_of(
+        stack_follow(api, text_at(plan->wanted, "Name"), revision, s->settings.detaches));
+}
+
+/* Frees what the attempts have shared. */
+static int exit_after(enum attempt last, struct stack_api *api, struct stack_submission *s)
+{
+    if (last == ATTEMPT_OVERTAKEN)
+        (void)stack_report("%s", api->why);
+    json_decref(api->logins);
+    json_decref(s->created);
+    return last == ATTEMPT_DONE ? EXIT_OK : EXIT_ERROR;
+}
+
+static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
+                               struct stack_submission *s, const struct args *a)
 {
     const char *name = text_at(plan->wanted, "Name");
-    bool is_new = json_object_size(at(plan->current, "services")) == 0;
+    bool replaces = args_flag(a, "replace");
+    json_auto_t *status = replaces ? stack_status(api, name) : stack_status_when_idle(api, name);
 
-    if (!stack_record_write(api, plan))
-        return false;
-    if (stack_apply(api, plan, pace)) {
-        stack_apply_clean(api, plan);
-        return true;
-    }
-    if (!args_flag(a, "no-rollback")) {
-        (void)puts("rolling back");
-        if (stack_apply_undo(api, plan, *pace))
-            return stack_report(
-                "stack %s was rolled back; --no-rollback keeps a failed deploy and its logs", name);
-    }
-    return stack_report("stack %s is deployed in part; deploy again, or run `shoal stack %s %s`",
-                        name, is_new ? "rm" : "rollback", name);
+    if (!show_plan(api, plan, status, a))
+        return ATTEMPT_FAILED;
+    if (!stack_status_is_managed(status))
+        return attempt_of(stack_plan_is_empty(plan) || stack_apply_deploy(api, plan, &s->settings));
+    if (!stack_plan_is_empty(plan) || is_unfinished(status) || json_is_true(at(status, "Busy")))
+        return hand_over(api, plan, status, s);
+    return attempt_of(!stack_status_is_running(status) || /* else it is to the same specs */
+                      stack_follow(api, name, number_at(stack_status_last(status), "Revision"),
+                                   s->settings.detaches));
 }
 
 static int run_deploy(struct invocation *in)
 {
     struct stack_api api = { .client = in->client };
-    struct stack_plan plan = { .prunes = args_flag(&in->args, "prune") };
-    struct stack_pace pace = { 0 };
-    bool is_good;
+    struct stack_submission s = { .settings = { .prunes = args_flag(&in->args, "prune"),
+                                                .keeps_failure =
+                                                    args_flag(&in->args, "no-rollback") } };
+    enum attempt last = ATTEMPT_OVERTAKEN;
+    json_auto_t *wanted = NULL;
 
-    if (!read_pace(&in->args, &pace))
+    if (!read_settings(&in->args, &s.settings))
         return EXIT_USAGE;
-    plan.wanted = read_files(&in->args);
-    is_good = show_plan(&api, &plan, &in->args) &&
-              (stack_plan_is_empty(&plan) || deploy(&api, &plan, &pace, &in->args));
-    stack_plan_deinit(&plan);
-    json_decref(api.logins);
-    return is_good ? EXIT_OK : EXIT_ERROR;
+    wanted = read_files(&in->args);
+    if (wanted == NULL)
+        return EXIT_ERROR;
+    for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
+        struct stack_plan plan = { .wanted = json_deep_copy(wanted), .prunes = s.settings.prunes };
+
+        last = try_deploy(&api, &plan, &s, &in->args);
+        stack_plan_deinit(&plan);
+    }
+    return exit_after(last, &api, &s);
 }
 
 static int run_diff(struct invocation *in)
@@ -197,7 +245,9 @@ static int run_diff(struct invocation *in)
     struct stack_api api = { .client = in->client };
     struct stack_plan plan = { .wanted = read_files(&in->args),
                                .prunes = args_flag(&in->args, "prune") };
-    int result = show_plan(&api, &plan, &in->args) ? EXIT_OK : EXIT_ERROR;
+    json_auto_t *status =
+        plan.wanted == NULL ? NULL : stack_status(&api, text_at(plan.wanted, "Name"));
+    int result = show_plan(&api, &plan, status, &in->args) ? EXIT_OK : EXIT_ERROR;
 
     if (result == EXIT_OK && args_flag(&in->args, "exit-code") && !stack_plan_is_empty(&plan))
         result = EXIT_DIFFERENT;
@@ -220,28 +270,76 @@ static json_t *fetch_existing(struct stack_api *api, const char *name)
     return NULL;
 }
 
-/* The record comes last, so that a rollback that is interrupted can be repeated. */
+/* A deploy that is done removes the record, so one that exists is newer than the history. */
+static json_t *read_target(struct stack_api *api, const char *name, const json_t *status,
+                           json_int_t *revision)
+{
+    json_auto_t *current = status == NULL ? NULL : fetch_existing(api, name);
+
+    if (current == NULL)
+        return NULL;
+    if (*revision != 0 && !stack_status_is_managed(status)) {
+        (void)stack_report("--to: a manager is too old to keep revisions; upgrade all managers");
+        return NULL;
+    }
+    if (*revision == 0 && (json_is_true(at(status, "Partial")) || !stack_record_exists(current)))
+        *revision = number_at(status, "RollbackTo");
+    return *revision == 0 ? stack_record_read(current) : stack_revision_read(api, name, *revision);
+}
+
+static enum attempt try_rollback(struct stack_api *api, struct stack_plan *plan,
+                                 struct stack_submission *s, const struct args *a)
+{
+    json_auto_t *status = stack_status(api, a->positional[0]);
+
+    plan->wanted = read_target(api, a->positional[0], status, &s->rollback_to);
+    if (!show_plan(api, plan, status, a))
+        return ATTEMPT_FAILED;
+    if (args_flag(a, "dry-run") ||
+        (stack_plan_is_empty(plan) && !json_is_true(at(status, "Partial"))))
+        return ATTEMPT_DONE;
+    return stack_status_is_managed(status)
+               ? hand_over(api, plan, status, s)
+               : attempt_of(stack_apply_rollback(api, plan, &s->settings));
+}
+
+static bool read_revision(const struct args *a, uint64_t *out)
+{
+    const char *text = args_text(a, "to", NULL), *end = text;
+
+    return text == NULL || (take_uint(&end, 1, INT64_MAX, out) && *end == '\0') ||
+           stack_report("--to %s: must be a revision that `shoal stack history` lists", text);
+}
+
 static int run_rollback(struct invocation *in)
 {
     struct stack_api api = { .client = in->client };
-    struct stack_plan plan = { .prunes = true };
-    struct stack_pace pace = { .restores = true };
-    json_auto_t *current = NULL;
-    bool is_good;
+    struct stack_submission s = { .settings.prunes = true, .is_rollback = true };
+    enum attempt last = ATTEMPT_OVERTAKEN;
+    uint64_t asked = 0;
 
-    if (!read_pace(&in->args, &pace))
+    if (!read_settings(&in->args, &s.settings) || !read_revision(&in->args, &asked))
         return EXIT_USAGE;
-    current = fetch_existing(&api, in->args.positional[0]);
-    plan.wanted = current == NULL ? NULL : stack_record_read(current);
-    is_good = show_plan(&api, &plan, &in->args);
-    if (is_good && !stack_plan_is_empty(&plan) && !args_flag(&in->args, "dry-run")) {
-        is_good = stack_apply(&api, &plan, &pace) && stack_record_write(&api, &plan);
-        if (is_good)
-            stack_apply_clean(&api, &plan);
+    for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
+        struct stack_plan plan = { .prunes = true };
+
+        s.rollback_to = (json_int_t)asked;
+        last = try_rollback(&api, &plan, &s, &in->args);
+        stack_plan_deinit(&plan);
     }
-    stack_plan_deinit(&plan);
-    json_decref(api.logins);
-    return is_good ? EXIT_OK : EXIT_ERROR;
+    return exit_after(last, &api, &s);
+}
+
+/* First, or a deploy would go on creating services. */
+static bool forget(struct stack_api *api, const char *name)
+{
+    json_auto_t *status = stack_status(api, name);
+    int code;
+
+    if (stack_status_last(status) == NULL)
+        return status != NULL;
+    code = stack_api_try(api, "DELETE", "stacks", name, "", NULL, NULL);
+    return code == HTTP_NOT_FOUND || stack_api_check(api, code, name);
 }
 
 static int run_remove(struct invocation *in)
@@ -250,7 +348,9 @@ static int run_remove(struct invocation *in)
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        json_auto_t *stack = fetch_existing(&api, in->args.positional[i]);
+        json_auto_t *stack = forget(&api, in->args.positional[i])
+                                 ? fetch_existing(&api, in->args.positional[i])
+                                 : NULL;
         bool is_gone = stack != NULL;
 
         EACH_MEMBER (objects, stack) { /* services come first */
@@ -307,6 +407,49 @@ static int run_list(struct invocation *in)
     listing_deinit(&t);
     str_map_clear(&names);
     return is_good ? EXIT_OK : EXIT_ERROR;
+}
+
+static void add_revision(struct listing *t, const json_t *r)
+{
+    char when[64];
+
+    listing_addf(t, "%lld", (long long)number_at(r, "Revision"));
+    listing_add(t, ago(text_at(r, "CreatedAt"), when, sizeof(when)));
+    listing_add(t, text_at(r, "Author"));
+    if (at(r, "RollbackTo") != NULL)
+        listing_addf(t, "rollback to %lld", (long long)number_at(r, "RollbackTo"));
+    else
+        listing_add(t, text_at(r, "Cause"));
+    listing_add(t, text_at(r, "State"));
+    listing_add(t, text_at(r, "Reason"));
+}
+
+static int run_history(struct invocation *in)
+{
+    static const char *const titles[] = { "REVISION", "CREATED", "AUTHOR", "CAUSE",
+                                          "OUTCOME",  "REASON",  NULL };
+    struct stack_api api = { .client = in->client };
+    const char *name = in->args.positional[0];
+    json_auto_t *status = stack_status(&api, name), *current = NULL;
+    struct listing t;
+
+    if (status == NULL)
+        return EXIT_ERROR;
+    if (!stack_status_is_managed(status)) {
+        (void)stack_report("a manager is too old to keep revisions; upgrade all managers");
+        return EXIT_ERROR;
+    }
+    if (stack_status_last(status) == NULL) {
+        current = fetch_existing(&api, name);
+        if (current == NULL)
+            return EXIT_ERROR;
+    }
+    listing_init(&t, titles);
+    EACH_ITEM (r, at(status, "Revisions"))
+        add_revision(&t, r.value);
+    listing_print(&t, format_of(in));
+    listing_deinit(&t);
+    return EXIT_OK;
 }
 
 static json_t *fetch_services(struct invocation *in)
@@ -370,6 +513,13 @@ const struct command stack_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_tasks },
+    { .name = "stack history",
+      .usage = "STACK",
+      .help = "list the last revisions of a stack, and how they ended",
+      .options = list_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_history },
     { .name = "stack rollback",
       .usage = "STACK",
       .help = "revert a stack to its state before the last deploy",

@@ -126,25 +126,28 @@ static bool is_anonymous(const struct registry_auth *auth)
     return auth->username == NULL && auth->identity_token == NULL && auth->registry_token == NULL;
 }
 
+int images_read_login(const char *header, struct service_spec *spec)
+{
+    struct registry_auth auth;
+    json_t *held = auth_parse(header, &auth);
+    int rc = is_anonymous(&auth) ? 0 : encode_login(&auth, &spec->image_login);
+
+    json_decref(held);
+    return rc;
+}
+
 static int keep_login(struct request *r, const struct service *now, struct service_spec *spec)
 {
     const char *header = request_header(r, "X-Registry-Auth");
     const char *from = request_query(r, "registryAuthFrom");
     bool previous = from != NULL && strcmp(from, "previous-spec") == 0;
     const struct service_spec *old = NULL;
-    struct registry_auth auth;
-    json_t *held;
-    int rc = 0;
 
     if (now != NULL)
         old = previous ? now->previous_spec : &now->spec;
     if (header == NULL || header[0] == '\0')
         return old == NULL ? 0 : bytes_set(&spec->image_login, bytes_slice(&old->image_login));
-    held = auth_parse(header, &auth);
-    if (!is_anonymous(&auth))
-        rc = encode_login(&auth, &spec->image_login);
-    json_decref(held);
-    return rc;
+    return images_read_login(header, spec);
 }
 
 bool images_keep_login(struct request *r, const struct service *now, struct service_spec *spec)

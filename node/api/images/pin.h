@@ -11,6 +11,9 @@
  * service. False: `spec` was freed and the request answered. */
 bool images_keep_login(struct request *r, const struct service *now, struct service_spec *spec);
 
+/* The same from a value of X-Registry-Auth.  ERR_TOO_LARGE, -ENOMEM */
+NODISCARD int images_read_login(const char *header, struct service_spec *spec);
+
 /* Finds out which digest the image's tag means now and writes it into `spec`, together with the
  * platforms that the image is for (platforms.h). An image that neither a registry nor a node has
  * keeps its tag, and the answer gets a warning. An update that leaves the tasks as they are, such as

@@ -65,6 +65,12 @@ static const struct route routes[] = {
     { "GET", "tasks", ROUTE_MANAGER, handle_task_list },
     { "GET", "tasks/*", ROUTE_MANAGER, handle_task_inspect },
 
+    { "POST", "stacks/resolve", ROUTE_MANAGER | ROUTE_UNAUDITED, handle_stack_resolve },
+    { "GET", "stacks/*", ROUTE_MANAGER, handle_stack_inspect },
+    { "GET", "stacks/*/revisions/*", ROUTE_MANAGER, handle_stack_revision },
+    { "POST", "stacks/*/deploy", ROUTE_MANAGER, handle_stack_deploy },
+    { "DELETE", "stacks/*", ROUTE_MANAGER, handle_stack_remove },
+
     { "GET", "networks", ROUTE_CLUSTER, handle_network_list },
     { "POST", "networks/create", ROUTE_CLUSTER, handle_network_create },
     { "POST", "networks/prune", ROUTE_CLUSTER, handle_network_prune },

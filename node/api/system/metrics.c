@@ -16,6 +16,7 @@
 #include "base/version.h"
 #include "node/api/http/server.h"
 #include "node/api/system/health.h"
+#include "node/control/stacks/stacks.h"
 #include "node/control/tasks/verdict.h"
 
 #define METRICS_LEN_MAX (16 * MIB)
@@ -242,6 +243,19 @@ static void print_backups(struct metrics *m, const struct store *s)
     }
 }
 
+static void print_stacks(struct metrics *m, const struct store *s)
+{
+    struct store_iter it;
+
+    describe(m, "shoal_stack_deploy", "gauge", "1 for the verdict of a stack's last deploy.");
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st) {
+        PRINT(m, "%s{stack=", "shoal_stack_deploy");
+        quote(m, st->name);
+        PRINT(m, ",verdict=\"%s\"} 1\n",
+              enum_text(&verdict_state_names, (int)stack_last(st)->state));
+    }
+}
+
 void handle_metrics(struct request *r)
 {
     const struct store *store = request_store(r);
@@ -261,6 +275,7 @@ void handle_metrics(struct request *r)
         if (store != NULL) {
             print_cluster(&m, store, &health);
             print_backups(&m, store);
+            print_stacks(&m, store);
         }
         buf_put_byte(&m.text, '\0');
         rc = buf_error(&m.text);

@@ -14,8 +14,8 @@
 #include "node/cli/client/calls.h"
 #include "node/cli/spec/value.h"
 #include "node/object/sidecar.h"
+#include "node/object/stack.h"
 
-#define STACK_LABEL       "com.docker.stack.namespace"
 #define STACK_IMAGE_LABEL "com.docker.stack.image"
 #define STACK_CONTAINER   "TaskTemplate.ContainerSpec"
 

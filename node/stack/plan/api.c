@@ -15,13 +15,6 @@
 #define UPDATE_ATTEMPTS 5               /* of a service that other clients change too */
 #define VERSIONS_MAX    999
 
-enum {
-    HTTP_NOT_FOUND = 404,
-    HTTP_CONFLICT = 409,
-    HTTP_OUT_OF_SEQUENCE = 500,
-    HTTP_UNAVAILABLE = 503
-};
-
 void stack_api_pause(void)
 {
     (void)fflush(stdout);
@@ -194,12 +187,12 @@ bool stack_api_read_logins(struct stack_api *api, const json_t *stack)
         is_good = is_good && docker_login_header(config, image, &value, &why) == 0;
         if (value != NULL)
             (void)json_object_set_new(api->logins, image,
-                                      json_sprintf("X-Registry-Auth: %s", text_at(value, "")));
+                                      json_sprintf(STACK_LOGIN_HEADER "%s", text_at(value, "")));
     }
     return is_good || stack_report("--with-registry-auth: %s", why.text);
 }
 
-static const char *login_for(const struct stack_api *api, const char *image)
+const char *stack_api_login(const struct stack_api *api, const char *image)
 {
     EACH_MEMBER (login, api->logins) {
         if (stack_is_same_tag(login.key, image))
@@ -213,7 +206,7 @@ json_t *stack_api_digest(struct stack_api *api, const char *image)
     struct stack_api once = { .client = api->client }; /* a registry may stay unavailable */
     json_auto_t *answer = NULL;
 
-    client_set_header(api->client, login_for(api, image));
+    client_set_header(api->client, stack_api_login(api, image));
     (void)stack_api_try(&once, "GET", "distribution", image, "/json", NULL, &answer);
     client_set_header(api->client, NULL);
     memcpy(api->why, once.why, sizeof(api->why));
@@ -222,23 +215,25 @@ json_t *stack_api_digest(struct stack_api *api, const char *image)
 
 /* --- Writing */
 
-static int post(struct stack_api *api, const char *collection, const char *name, const char *suffix,
-                const json_t *spec)
+int stack_api_post(struct stack_api *api, const char *collection, const char *name,
+                   const char *suffix, const json_t *spec, json_t **out)
 {
     json_auto_t *answer = NULL;
     int status;
 
-    client_set_header(api->client, login_for(api, text_at(spec, STACK_CONTAINER ".Image")));
+    client_set_header(api->client, stack_api_login(api, text_at(spec, STACK_CONTAINER ".Image")));
     status = stack_api_try(api, "POST", collection, name, suffix, spec, &answer);
     client_set_header(api->client, NULL);
     EACH_ITEM (warning, at(answer, "Warnings"))
         (void)stack_report("warning: %s: %s", text_at(spec, "Name"), text_at(warning.value, ""));
+    if (out != NULL)
+        *out = json_incref(answer);
     return status;
 }
 
 bool stack_api_create(struct stack_api *api, const char *collection, const json_t *spec)
 {
-    int status = post(api, collection, NULL, "/create", spec);
+    int status = stack_api_post(api, collection, NULL, "/create", spec, NULL);
     json_t *made = NULL;
 
     /* The refusal may be due to our own earlier attempt: its name or its ports are taken. */
@@ -260,7 +255,7 @@ int stack_api_update(struct stack_api *api, const char *collection, const json_t
 
     (void)snprintf(suffix, sizeof(suffix), "/update?version=%lld",
                    (long long)number_at(object, "Version.Index"));
-    return post(api, collection, text_at(object, "ID"), suffix, spec);
+    return stack_api_post(api, collection, text_at(object, "ID"), suffix, spec, NULL);
 }
 
 bool stack_api_remove(struct stack_api *api, const char *collection, const char *name)

@@ -7,6 +7,15 @@
 
 #include "node/stack/file/stack.h"
 
+#define STACK_LOGIN_HEADER "X-Registry-Auth: "
+
+enum {
+    HTTP_NOT_FOUND = 404,
+    HTTP_CONFLICT = 409,
+    HTTP_OUT_OF_SEQUENCE = 500,
+    HTTP_UNAVAILABLE = 503
+};
+
 struct stack_api {
     struct client *client;
     json_t *logins;    /* image -> its header X-Registry-Auth; may be NULL; the caller frees it */
@@ -33,6 +42,9 @@ json_t *stack_api_list(struct stack_api *api, const char *collection, const char
 bool stack_api_find(struct stack_api *api, const char *collection, const char *name, json_t **out);
 /* "BASE.2", or the next number that no object has. */
 json_t *stack_api_free_name(struct stack_api *api, const char *collection, const char *base);
+/* As stack_api_try(), with the login for the spec's image. Prints warnings. `out` may be NULL. */
+int stack_api_post(struct stack_api *api, const char *collection, const char *name,
+                   const char *suffix, const json_t *spec, json_t **out);
 bool stack_api_create(struct stack_api *api, const char *collection, const json_t *spec);
 /* Updates `object`, as it was read; returns as stack_api_try(). */
 int stack_api_update(struct stack_api *api, const char *collection, const json_t *object,
@@ -41,6 +53,7 @@ bool stack_api_remove(struct stack_api *api, const char *collection, const char 
 
 /* Fills `logins` for the images of a stack, from those of `docker login`. */
 bool stack_api_read_logins(struct stack_api *api, const json_t *stack);
+const char *stack_api_login(const struct stack_api *api, const char *image); /* a header, or NULL */
 /* The digest that a tag means now, as a string. NULL: see `why`; nothing has been printed. */
 json_t *stack_api_digest(struct stack_api *api, const char *image);
 

@@ -1,11 +1,5 @@
-/* One loop polls all services that are on their way:
- *
- *     BLOCKED --its dependencies are ready; the spec is sent--> WAITING <--> READY --> DONE
- *
- * A task that crashes at its start runs for a moment too. Managers monitor an update for that; a new
- * service is monitored here, in READY, while the services that depend on it proceed.
- *
- * A service without changes takes part only if a changed one depends on it. */
+/* One loop polls all services that are on their way. A task that crashes at its start runs for a moment
+ * too. Managers monitor an update for that; a new service is monitored here. */
 #include "node/stack/plan/apply.h"
 
 #include <stdlib.h>
@@ -13,31 +7,24 @@
 #include <uv.h>
 
 #include "node/cli/client/service_progress.h"
-#include "node/cli/output/printable.h"
 #include "node/control/explain/explain.h"
-#include "node/object/policy.h"
+#include "node/control/stacks/steps.h"
+#include "node/stack/plan/progress.h"
 #include "node/stack/plan/record.h"
 
-#define EXPLAIN_NS (5 * NS_PER_S) /* until the first line about a service; then ever longer */
 #define MONITOR_NS (5 * NS_PER_S) /* as the default of updates */
 
-enum step_state { STEP_DONE, STEP_BLOCKED, STEP_WAITING, STEP_READY };
-
-struct step {
-    const char *name;
-    const json_t *spec;
-    enum step_state state;
-    bool is_changed, is_needed;
-    size_t most, fewest; /* obstacles: the peak, and the low after it; a new record is progress */
-    mono_ns started_at, progressed_at, ready_at, explain_at;
+struct step_times {
+    mono_ns started_at, ready_at, explain_at;
 };
 
 struct rollout {
     struct stack_api *api;
     const struct stack_plan *plan;
-    const struct stack_pace *pace;
-    struct step *steps;
-    size_t count;
+    const struct stack_settings *settings;
+    bool restores; /* a rollback: a failed service does not hold up the others */
+    struct stack_deploy deploy;
+    struct step_times *times; /* of each step */
 };
 
 static enum why_code code_of(const json_t *reason)
@@ -83,18 +70,10 @@ struct stack_verdict stack_judge(const json_t *why, bool was_changed)
     return v;
 }
 
-static void say(const struct step *s, const char *text)
-{
-    printable_put(s->name, stdout);
-    (void)fputs(": ", stdout);
-    printable_put(text, stdout);
-    (void)putchar('\n');
-}
-
 /* --- Waiting */
 
 /* `why` is satisfied with a job that runs; we wait until it has completed. */
-static bool count_unfinished(struct stack_api *api, const struct step *s, size_t *count)
+static bool count_unfinished(struct stack_api *api, const struct stack_step *s, size_t *count)
 {
     json_auto_t *service = stack_api_get(api, "services", s->name, "");
     json_auto_t *tasks =
@@ -110,7 +89,7 @@ static bool count_unfinished(struct stack_api *api, const struct step *s, size_t
 
 /* Until the leader has acted on a new spec, `why` may describe a task of the previous one that has
  * ended. That task neither fails the deploy nor completes it. */
-static bool mark_outdated(struct stack_api *api, const struct step *s, json_t *why)
+static bool mark_outdated(struct stack_api *api, const struct stack_step *s, json_t *why)
 {
     json_auto_t *outdated = NULL;
 
@@ -131,142 +110,126 @@ static bool mark_outdated(struct stack_api *api, const struct step *s, json_t *w
     return true;
 }
 
-static mono_ns monitor_time(const struct rollout *r, const struct step *s)
+static const json_t *spec_of(const struct rollout *r, const struct stack_step *s)
 {
-    const json_t *given = at(s->spec, "UpdateConfig.Monitor");
+    return stack_get(r->plan->wanted, "services", s->name);
+}
 
-    if (r->pace->detaches || stack_is_job(s->spec) ||
-        stack_get(r->plan->current, "services", s->name) != NULL)
+static mono_ns monitor_time(const struct rollout *r, const struct stack_step *s)
+{
+    const json_t *given = at(spec_of(r, s), "UpdateConfig.Monitor");
+
+    if (r->settings->detaches || s->is_job || !s->is_new)
         return 0;
     return given == NULL ? MONITOR_NS : (mono_ns)json_integer_value(given);
 }
 
-static bool act_on(const struct rollout *r, struct step *s, const struct stack_verdict *v)
+static bool act_on(const struct rollout *r, struct stack_step *s, const struct stack_verdict *v)
 {
+    struct step_times *t = &r->times[s - r->deploy.steps.items];
+    struct step_news news = { STEP_WAITING, v->obstacles, v->message };
     mono_ns now = uv_hrtime();
+    struct fault why;
 
-    if (v->has_failed)
-        return stack_report("%s failed: %s", s->name, v->message);
-    if (v->obstacles > s->most || v->obstacles < s->fewest) {
-        s->most = MAX(s->most, v->obstacles);
-        s->fewest = v->obstacles;
-        s->progressed_at = now;
-    }
     if (s->state == STEP_WAITING)
-        s->ready_at = now;
-    s->state = v->obstacles == 0 ? STEP_READY : STEP_WAITING;
-    if (s->state == STEP_READY) {
-        if (now - s->ready_at < monitor_time(r, s))
-            return true;
-        s->state = STEP_DONE;
-        say(s, stack_is_job(s->spec) ? "completed" : "ready");
-    } else if (r->pace->timeout_ns > 0 && now - s->progressed_at > r->pace->timeout_ns) {
-        return stack_report("%s made no progress within --timeout: %s", s->name, v->message);
-    } else if (now > s->explain_at) {
-        s->explain_at = now + (now - s->started_at);
-        say(s, v->message);
+        t->ready_at = now;
+    if (v->has_failed)
+        news.state = STEP_FAILED;
+    else if (v->obstacles == 0)
+        news.state = now - t->ready_at < monitor_time(r, s) ? STEP_READY : STEP_DONE;
+    if (!step_observe(s, &news, r->settings->timeout, (wall_ns)now, &why))
+        return stack_report("%s", why.text);
+    if (s->state == STEP_DONE) {
+        stack_say_ready(s->name, s->is_job);
+    } else if (s->state == STEP_WAITING && now > t->explain_at) {
+        t->explain_at = now + (now - t->started_at);
+        stack_say(s->name, v->message);
     }
     return true;
 }
 
-static bool poll_step(const struct rollout *r, struct step *s)
+static bool poll_step(const struct rollout *r, struct stack_step *s)
 {
     json_auto_t *why = stack_api_get(r->api, "services", s->name, "/why");
     bool is_good = why != NULL && mark_outdated(r->api, s, why);
     struct stack_verdict v = stack_judge(why, s->is_changed);
 
-    return is_good && (!stack_is_job(s->spec) || count_unfinished(r->api, s, &v.obstacles)) &&
-           act_on(r, s, &v);
+    return is_good && (!s->is_job || count_unfinished(r->api, s, &v.obstacles)) && act_on(r, s, &v);
 }
 
-/* --- Order */
+/* --- The loop */
 
-static bool depends_on(const struct rollout *r, const struct step *s, const struct step *other)
+static bool start_step(const struct rollout *r, struct stack_step *s)
 {
-    return json_object_get(stack_get(r->plan->wanted, "After", s->name), other->name) != NULL;
-}
+    bool is_awaited = s->is_changed ? s->is_needed || !r->settings->detaches : !r->restores;
+    mono_ns now = uv_hrtime();
 
-static void include_step(struct rollout *r, struct step *s)
-{
-    if (s->state == STEP_BLOCKED)
-        return;
-    s->state = STEP_BLOCKED;
-    for (size_t i = 0; i < r->count; i++)
-        if (depends_on(r, s, &r->steps[i])) {
-            r->steps[i].is_needed = true;
-            include_step(r, &r->steps[i]);
-        }
-}
-
-static bool may_start(const struct rollout *r, const struct step *s)
-{
-    for (size_t i = 0; i < r->count; i++)
-        if (r->steps[i].state != STEP_DONE && r->steps[i].state != STEP_READY &&
-            depends_on(r, s, &r->steps[i]))
-            return false;
-    return true;
-}
-
-static bool start_step(const struct rollout *r, struct step *s)
-{
-    bool is_awaited = s->is_changed ? s->is_needed || !r->pace->detaches : !r->pace->restores;
-    bool is_scheduled = stack_get(s->spec, "Labels", LABEL_SCHEDULE) != NULL;
-
-    s->state = is_awaited && !is_scheduled ? STEP_WAITING : STEP_DONE;
-    s->started_at = uv_hrtime();
-    s->explain_at = s->started_at + EXPLAIN_NS;
+    step_start(s, is_awaited && stack_get(spec_of(r, s), "Labels", LABEL_SCHEDULE) == NULL,
+               (wall_ns)now);
+    r->times[s - r->deploy.steps.items] =
+        (struct step_times){ .started_at = now, .explain_at = now + STACK_EXPLAIN_NS };
     if (!s->is_changed)
         return true;
-    say(s, stack_get(r->plan->current, "services", s->name) == NULL ? "creating" : "updating");
-    return stack_api_put_service(r->api, s->spec);
-}
-
-static bool advance_step(const struct rollout *r, struct step *s)
-{
-    return s->state == STEP_BLOCKED ? start_step(r, s) : poll_step(r, s);
+    stack_say_started(s->name, s->is_new);
+    return stack_api_put_service(r->api, spec_of(r, s));
 }
 
 static bool roll_out(struct rollout *r)
 {
-    bool is_good = true, is_busy = true;
+    const struct stack_step_list *steps = &r->deploy.steps;
+    bool is_busy = true;
 
     while (is_busy) {
         is_busy = false;
-        for (struct step *s = r->steps; s < r->steps + r->count; s++) {
-            if (s->state == STEP_DONE || (s->state == STEP_BLOCKED && !may_start(r, s)))
+        for (size_t i = 0; i < steps->count; i++) {
+            struct stack_step *s = &steps->items[i];
+
+            if (!step_is_watched(s) && !steps_may_start(steps, s))
                 continue;
             is_busy = true;
-            if (!advance_step(r, s)) {
-                if (!r->pace->restores)
-                    return false;
-                s->state = STEP_DONE;
-                is_good = false;
-            }
+            if (step_is_watched(s) ? poll_step(r, s) : start_step(r, s))
+                continue;
+            if (!r->restores)
+                return false;
+            s->state = STEP_FAILED;
         }
         if (is_busy)
             stack_api_pause();
     }
-    return is_good;
+    return steps_count(steps, STEP_FAILED) == 0;
 }
 
-bool stack_apply(struct stack_api *api, const struct stack_plan *plan,
-                 const struct stack_pace *pace)
+static bool list_steps(struct rollout *r)
 {
-    const json_t *services = at(plan->wanted, "services");
-    struct rollout r = { api, plan, pace, calloc(json_object_size(services) + 1, sizeof(*r.steps)),
-                         0 };
-    bool is_good = true;
+    struct stack_step_list *steps = &r->deploy.steps;
 
-    if (r.steps == NULL)
-        return stack_report("out of memory");
-    EACH_MEMBER (m, services)
-        r.steps[r.count++] =
-            (struct step){ .name = m.key,
-                           .spec = m.value,
-                           .is_changed = json_object_get(plan->changed, m.key) != NULL };
-    for (size_t i = 0; i < r.count; i++)
-        if (r.steps[i].is_changed)
-            include_step(&r, &r.steps[i]);
+    EACH_MEMBER (m, at(r->plan->wanted, "services")) {
+        struct stack_step *s = steps_add(steps, m.key);
+
+        if (s == NULL)
+            return false;
+        s->is_changed = json_object_get(r->plan->changed, m.key) != NULL;
+        s->is_new = stack_get(r->plan->current, "services", m.key) == NULL;
+        s->is_job = stack_is_job(m.value);
+    }
+    for (size_t i = 0; i < steps->count; i++)
+        EACH_MEMBER (m, stack_get(r->plan->wanted, "After", steps->items[i].name)) {
+            if (steps_order(steps, &steps->items[i], m.key) < 0)
+                return false;
+        }
+    for (size_t i = 0; i < steps->count; i++)
+        if (steps->items[i].is_changed)
+            steps_include(steps, &steps->items[i]);
+    r->times = calloc(steps->count + 1, sizeof(*r->times));
+    return r->times != NULL;
+}
+
+static bool apply(struct stack_api *api, const struct stack_plan *plan,
+                  const struct stack_settings *settings, bool restores)
+{
+    struct rollout r = { .api = api, .plan = plan, .settings = settings, .restores = restores };
+    bool is_good = list_steps(&r) || stack_report("out of memory");
+
     EACH_MEMBER (objects, plan->created) {
         EACH_MEMBER (m, objects.value)
             is_good = is_good && stack_api_create(api, objects.key, m.value);
@@ -274,8 +237,15 @@ bool stack_apply(struct stack_api *api, const struct stack_plan *plan,
     EACH_MEMBER (m, plan->removed) /* first: a renamed service needs the ports */
         is_good = is_good && stack_api_remove(api, "services", m.key);
     is_good = is_good && roll_out(&r);
-    free(r.steps);
+    fields_deinit(&stack_deploy_type, &r.deploy);
+    free(r.times);
     return is_good;
+}
+
+bool stack_apply(struct stack_api *api, const struct stack_plan *plan,
+                 const struct stack_settings *settings)
+{
+    return apply(api, plan, settings, /*restores=*/false);
 }
 
 /* --- Afterwards */
@@ -293,7 +263,8 @@ static bool is_obsolete(const struct stack_plan *plan, const char *collection, c
     return plan->prunes;
 }
 
-void stack_apply_clean(struct stack_api *api, const struct stack_plan *plan)
+/* Older records, and what neither the stack nor its rollback needs. */
+static void clean(struct stack_api *api, const struct stack_plan *plan)
 {
     json_auto_t *recorded = stack_plan_references(plan->current),
                 *used = stack_plan_references(plan->wanted);
@@ -307,14 +278,13 @@ void stack_apply_clean(struct stack_api *api, const struct stack_plan *plan)
     }
 }
 
-bool stack_apply_undo(struct stack_api *api, const struct stack_plan *failed,
-                      struct stack_pace pace)
+/* Returns to the state before `failed`, without what it created and without its record. */
+static bool undo(struct stack_api *api, const struct stack_plan *failed,
+                 const struct stack_settings *settings)
 {
     struct stack_plan plan = { .wanted = stack_record_of(failed), .prunes = true };
-    bool is_good;
+    bool is_good = stack_plan_make(api, &plan) && apply(api, &plan, settings, /*restores=*/true);
 
-    pace.restores = true;
-    is_good = stack_plan_make(api, &plan) && stack_apply(api, &plan, &pace);
     EACH_MEMBER (objects, plan.current) {
         EACH_MEMBER (m, objects.value) {
             if (stack_get(plan.wanted, objects.key, m.key) == NULL)
@@ -323,4 +293,34 @@ bool stack_apply_undo(struct stack_api *api, const struct stack_plan *failed,
     }
     stack_plan_deinit(&plan);
     return is_good;
+}
+
+/* The record comes first, so that a deploy that is interrupted can be rolled back too. */
+bool stack_apply_deploy(struct stack_api *api, const struct stack_plan *plan,
+                        const struct stack_settings *settings)
+{
+    const char *name = text_at(plan->wanted, "Name");
+
+    if (!stack_record_write(api, plan))
+        return false;
+    if (stack_apply(api, plan, settings)) {
+        clean(api, plan);
+        return true;
+    }
+    if (!settings->keeps_failure) {
+        (void)puts("rolling back");
+        if (undo(api, plan, settings))
+            return stack_report_rolled_back(name);
+    }
+    return stack_report_partial(name, json_object_size(at(plan->current, "services")) == 0);
+}
+
+/* The record comes last, so that a rollback that is interrupted can be repeated. */
+bool stack_apply_rollback(struct stack_api *api, const struct stack_plan *plan,
+                          const struct stack_settings *settings)
+{
+    if (!apply(api, plan, settings, /*restores=*/true) || !stack_record_write(api, plan))
+        return false;
+    clean(api, plan);
+    return true;
 }

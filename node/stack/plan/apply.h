@@ -1,29 +1,20 @@
-/* node/stack/plan/apply.h - Carries out a plan: each service as soon as its dependencies are ready. */
+/* node/stack/plan/apply.h - A deploy in the client, while a manager is too old to run it. The order is
+ * that of the managers (node/control/stacks/steps.h); a record (record.h) stands in for the history.
+ * False: the reason has been printed. */
 #ifndef NODE_STACK_PLAN_APPLY_H
 #define NODE_STACK_PLAN_APPLY_H
 
-#include "base/units.h"
 #include "node/stack/plan/plan.h"
 
-struct stack_pace {
-    mono_ns timeout_ns; /* for which a service may make no progress; 0: no limit */
-    bool detaches;      /* wait only for dependencies */
-    bool restores;      /* a rollback: a failed service does not hold up the others */
-};
-
-/* False: the reason has been printed, and a part of the plan may have been carried out. */
+/* Only the changes, without a record or a rollback. */
 bool stack_apply(struct stack_api *api, const struct stack_plan *plan,
-                 const struct stack_pace *pace);
+                 const struct stack_settings *settings);
+bool stack_apply_deploy(struct stack_api *api, const struct stack_plan *plan,
+                        const struct stack_settings *settings);
+bool stack_apply_rollback(struct stack_api *api, const struct stack_plan *plan,
+                          const struct stack_settings *settings);
 
-/* After a plan was carried out and recorded: removes older records, and the networks, secrets and
- * configs that neither the stack nor its rollback needs. */
-void stack_apply_clean(struct stack_api *api, const struct stack_plan *plan);
-
-/* Returns to the state before `failed`, without what it created and without its record. */
-bool stack_apply_undo(struct stack_api *api, const struct stack_plan *failed,
-                      struct stack_pace pace);
-
-/* From the answer to /services/ID/why. Pure. */
+/* From the answer to /services/ID/why: such managers have no verdicts. Pure. */
 struct stack_verdict {
     size_t obstacles;    /* 0: the service is ready */
     bool has_failed;     /* it will not become ready by itself */

@@ -339,8 +339,6 @@ static void print_change(char sign, const char *collection, const char *name, co
 
 void stack_plan_print(const struct stack_plan *plan)
 {
-    if (stack_plan_is_empty(plan))
-        (void)puts("no changes");
     EACH_MEMBER (objects, plan->created) {
         EACH_MEMBER (m, objects.value)
             print_change('+', objects.key, m.key, NULL);

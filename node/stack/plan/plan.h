@@ -4,10 +4,6 @@
 
 #include "node/stack/plan/api.h"
 
-/* The data of a secret or config never changes. New data becomes a new object with this label, whose
- * value is the name in the file; the previous object stays for a rollback. */
-#define STACK_VERSION_LABEL "shoal.stack.version-of"
-
 struct stack_plan {
     json_t *wanted; /* set by the caller; owned */
     bool prunes;    /* set by the caller: what is not wanted is removed */
@@ -25,7 +21,8 @@ void stack_plan_deinit(struct stack_plan *plan);
 bool stack_plan_is_empty(const struct stack_plan *plan);
 void stack_plan_print(const struct stack_plan *plan);
 
-/* The name in the file of a secret or config. */
+/* The name in the file of a secret or config. Their data never changes: new data becomes a new object
+ * with STACK_VERSION_LABEL, and the previous one stays for a rollback. */
 const char *stack_plan_base_name(const json_t *spec);
 /* What the services of a stack refer to, as an owned object: collection -> name -> a service. */
 json_t *stack_plan_references(const json_t *stack);

@@ -24,6 +24,11 @@ static json_t *newest(const json_t *current)
     return found;
 }
 
+bool stack_record_exists(const json_t *current)
+{
+    return newest(current) != NULL;
+}
+
 json_t *stack_record_of(const struct stack_plan *plan)
 {
     json_t *record = stack_new(text_at(plan->current, "Name"));

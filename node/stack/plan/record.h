@@ -5,13 +5,13 @@
 
 #include "node/stack/plan/plan.h"
 
-#define STACK_RECORD_LABEL "shoal.stack.record" /* its value counts the records of a stack */
-
 /* The stack that undoes the plan: services in full, other objects only by name. Pure. */
 json_t *stack_record_of(const struct stack_plan *plan);
 
 /* Stores it, unless the stack has no services yet. Older records stay. */
 bool stack_record_write(struct stack_api *api, const struct stack_plan *plan);
+
+bool stack_record_exists(const json_t *current);
 
 /* The newest record among the configs of `current`. */
 json_t *stack_record_read(const json_t *current);

@@ -92,8 +92,8 @@ expect_output "- service shop_extra"
 expect_exit 0 stack rollback shop
 answers "v1 one blue"
 expect_error "not found" shoal 1 service ps shop_extra
-record=$(api 1 GET /configs 2>/dev/null | jq -r '.[].Spec.Data | @base64d')
-[[ $record == *shop_word.2* && $record != *swordfish* && $record != *c3dvcmRmaXNo* ]] || fail "the record: $record"
+record=$(api 1 GET /stacks/shop 2>/dev/null; api 1 GET "/stacks/shop/revisions/$(api 1 GET /stacks/shop 2>/dev/null | jq .RollbackTo)" 2>/dev/null)
+[[ $record == *shop_word.2* && $record != *swordfish* && $record != *c3dvcmRmaXNo* ]] || fail "the revision: $record"
 
 say "-- a failed update takes the rest of the deploy with it"
 before=$(objects)

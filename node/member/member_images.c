@@ -21,6 +21,20 @@ static int add_spec(struct service_images *set, const struct service_spec *spec)
     return rc;
 }
 
+static int add_revision(struct service_images *set, const struct revision *revision)
+{
+    struct service_spec spec = { 0 };
+    int rc = 0;
+
+    if (revision->spec.len > 0)
+        rc = fields_decode(&service_spec_type, slice_of(revision->spec.ptr, revision->spec.len),
+                           &spec, NULL);
+    if (rc == 0)
+        rc = add_spec(set, &spec);
+    fields_deinit(&service_spec_type, &spec);
+    return rc;
+}
+
 int member_list_service_images(void *member, struct service_images *out)
 {
     const struct manager *manager = member_manager(member);
@@ -33,6 +47,8 @@ int member_list_service_images(void *member, struct service_images *out)
 
         if (rc == 0)
             rc = add_spec(out, s->previous_spec); /* for a rollback */
+        for (size_t i = 0; rc == 0 && i < s->revisions.count; i++)
+            rc = add_revision(out, &s->revisions.items[i]);
         if (rc < 0)
             return rc;
     }

@@ -70,6 +70,13 @@ expect_match '^page$'
 expect_match '^10.99.0.77\s+mirror'
 expect_match '^67108864$'
 
+limits='cat /proc/mounts; cd /sys/fs/cgroup; cat cpu.max cpu.weight cpu/cpu.cfs_quota_us cpu/cpu.cfs_period_us cpu/cpu.shares; true'
+expect_exit 0 build_text "FROM base:1\nRUN $limits" --cpu-quota 70000 --cpu-period 80000 --cpu-shares 2 --shm-size 3m
+expect_match '^70000( |$)'
+expect_match '(^| )80000$'
+expect_match '^[12]$' # 2 shares are a weight of 1
+expect_match '/dev/shm .*size=3072k'
+
 say "-- BuildKit's syntax; a Dockerfile from outside the context"
 expect_exit 0 d build -t syntax:1 -f - "$APP" <<'END'
 FROM localhost:1/absent AS unused
@@ -138,6 +145,10 @@ expect_error 'No such image' d image inspect never
 say "-- pruning removes the cache and no image"
 expect_exit 0 d builder prune -f --filter until=1h
 [ -d "$STATE/build-cache" ] || fail "a recent cache was removed"
+for limit in keep-storage reserved-space max-used-space; do
+    expect_exit 0 api 1 POST "/build/prune?$limit=1000000000"
+    expect_json '.SpaceReclaimed == 0'
+done
 expect_exit 0 d builder prune -f
 [ ! -d "$STATE/build-cache" ] || fail "the cache is still there"
 expect_exit 0 run app:1 cat /word

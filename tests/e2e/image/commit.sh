@@ -29,6 +29,9 @@ expect_exit 0 d run --name second --network none saved:1 sh -ec 'echo $A $C; cat
     [ ! -e /bin/wget ]; [ ! -e /data/x ]; rm -r old; mkdir old; echo y >old/y'
 expect_output $'1 3\ntext\n2 33 4750'
 
+expect_exit 0 d commit --pause=false work
+expect_prints $'pause\ncommit\ncommit' d events --since 1 --until "$(date +%s.%N)" -f container=work -f event=pause -f event=commit --format '{{.Action}}'
+
 say "-- a stopped container, with settings in the body"
 expect_exit 0 curl -sf --unix-socket "$WORK/1/run/shoal.sock" 'http://shoal/commit?container=second&repo=saved&tag=2' \
     -H 'Content-Type: application/json' -d '{"Env": ["A=9"], "Cmd": ["sh", "-c", "echo $A $C; ls old"]}'

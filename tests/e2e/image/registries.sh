@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq docker docker-registry skopeo openssl perl socat python3
+need jq docker docker-registry skopeo openssl perl socat python3 buildah
 export DOCKER_CONFIG=$WORK/docker-config
 REGISTRY=$(address 100):5000 PRIVATE=$(address 100):5443 MIRROR=$(address 100):5001 BUSY=$(address 100):5002
 d() { docker_on 1 "$@"; }
@@ -100,9 +100,10 @@ expect_exit 0 d service inspect web
 expect_exit 1 grep -rla secret "$WORK/2/state/agent" # the password is not on the worker's disk
 
 say "-- pruning spares the images of services, also on a worker, and those for a rollback"
-for name in job:1 job:2 spare:1; do expect_exit 0 docker_on 2 import "$WORK/image.tar" "localhost:1/$name"; done
+for name in job:1 job:2 job:3 spare:1; do expect_exit 0 docker_on 2 import "$WORK/image.tar" "localhost:1/$name"; done
 expect_exit 0 shoal 1 service create -d --name job --replicas 0 localhost:1/job:1
 expect_exit 0 shoal 1 service update -d --image localhost:1/job:2 job
+expect_exit 0 shoal 1 service update -d --image localhost:1/job:3 job
 expect_exit 0 d pull localhost:1/job:2
 for i in 1 2; do expect_exit 0 docker_on "$i" image prune -af; done
 expect_exit 0 has_image 1 localhost:1/job:2
@@ -135,6 +136,9 @@ chmod +x "$WORK/helped/docker-credential-test"
 echo '{"credsStore": "test"}' >"$WORK/helped/config.json"
 helped() { DOCKER_CONFIG=$WORK/helped PATH=$WORK/helped:$PATH shoal 1 "$@"; }
 expect_exit 0 helped image pull "$REGISTRY/team/pushed:2"
+jq -n --arg r "$REGISTRY" '{credsStore: "test", auths: {($r): {}}}' >"$WORK/helped/config.json"
+echo "FROM $REGISTRY/team/pushed:3" >"$WORK/helped/Dockerfile"
+expect_exit 0 helped image build --pull "$WORK/helped"
 expect_exit 0 helped image pull "$PRIVATE/team/web:1"
 ! grep -q warning <<<"$OUT$ERR" || fail "a helper without that login is no fault: $ERR"
 expect_exit 0 helped service create -d --replicas 0 --name helped --with-registry-auth "$REGISTRY/team/pushed:2"

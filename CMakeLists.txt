@@ -303,7 +303,7 @@ shoal_library(node_api_images DIR node/api/images
        node_local node_api_json node_api_http node_peer)
 shoal_library(node_api_containers DIR node/api/containers
   USES base base_sys runtime_spec runtime node_object node_control_plan node_local node_api_json
-       node_api_http node_api_images node_peer)
+       node_api_http node_api_images node_peer PURE_FILES buildx.c)
 shoal_library(node_api_cluster DIR node/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_store node_identity node_backup node_link node_local node_api_json

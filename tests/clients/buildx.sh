@@ -6,9 +6,9 @@ cd "$(dirname "$0")"
 . ./lib_clients.sh
 
 need_plugin buildx
-need buildah
+need buildah python3 socat
 unset DOCKER_BUILDKIT {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
-local_up 1
+local_up 1 socat
 # buildx asks the daemon to pull BuildKit: the host's name server is a closed port of its own.
 echo 'nameserver 127.0.0.1' >"$WORK/resolv.conf"
 nsenter -t "$(cat "$WORK/1/mounts.pid")" -m mount --bind "$WORK/resolv.conf" /etc/resolv.conf
@@ -25,15 +25,32 @@ DOCKER_BUILDKIT=0 expect_exit 0 build -t classic:1 "$WORK/good"
 expect_prints built docker run --rm --network none classic:1 cat /word
 DOCKER_BUILDKIT=0 expect_error word build -t bad:1 "$WORK/bad"
 
-say "-- through buildx, a build that cannot work fails"
-expect_error ERROR build -t bad:1 "$WORK/bad"
-expect_prints '' docker images -q bad:1
+say "-- through buildx, without BuildKit's image: the way out is named"
+expect_error 'set DOCKER_BUILDKIT=0' build -t buildx:1 "$WORK/good"
 
-say "-- and one that reports success has made the image"
-run_command build -t buildx:1 "$WORK/good"
-if [ "$CODE" = 0 ]; then
-    expect_prints built docker run --rm --network none buildx:1 cat /word
-else
-    expect_match ERROR
-    expect_prints '' docker images -q buildx:1
-fi
+say "-- buildx starts its container; a build that would leave no image is stopped"
+printf '#!/bin/sh\n[ "$1" != dial-stdio ] || exec socat -t 5 - UNIX:/var/lib/buildkit/socket\n' >"$WORK/root/bin/buildctl"
+chmod +x "$WORK/root/bin/buildctl"
+tar -C "$WORK/root" -c . | docker import -c 'ENTRYPOINT ["sh", "-c", "exec sleep 1d"]' - moby/buildkit:buildx-stable-1 >/dev/null
+expect_exit 0 docker volume create buildx_buildkit_default_state
+STATE=$(docker volume inspect -f '{{.Mountpoint}}' buildx_buildkit_default_state)
+host 1 env -C "$STATE" python3 "$PWD/buildkit.py" socket </dev/null >"$WORK/buildkit.out" 2>&1 &
+expect_within 30 host 1 test -S "$STATE/socket"
+was_asked_for() { host 1 grep -qa "$1" "$STATE/socket.log"; }
+expect_error 'would leave no image.*--load.*DOCKER_BUILDKIT=0' build -t buildx:1 "$WORK/good"
+
+say "-- one that loads its image reaches BuildKit"
+expect_exit 0 build --load -t loaded:1 "$WORK/good"
+expect_exit 0 was_asked_for loaded:1
+
+say "-- so does any build on a builder that loads; another context has a builder of its own"
+client() { host 1 env -u DOCKER_HOST DOCKER_CONFIG="$WORK/docker" docker "$@"; }
+expect_exit 0 client context create shoal --docker "host=unix://$WORK/1/run/shoal.sock"
+expect_exit 0 client context use shoal
+expect_exit 0 client buildx create --name loading --driver-opt default-load=true
+for name in shoal loading0; do
+    expect_exit 0 docker volume create -o type=none -o o=bind -o "device=$STATE" "buildx_buildkit_${name}_state"
+done
+expect_error 'would leave no image' client build -t buildx:1 "$WORK/good"
+BUILDX_BUILDER=loading expect_exit 0 client build -t loaded:2 "$WORK/good"
+expect_exit 0 was_asked_for loaded:2

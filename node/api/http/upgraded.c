@@ -167,13 +167,26 @@ static void on_retry(uv_timer_t *timer)
     advance(timer->data);
 }
 
+static void check_input(struct upgraded *s, struct slice bytes)
+{
+    const char *refusal = s->process != NULL && s->input ? s->check_input(s, bytes) : NULL;
+
+    if (refusal == NULL)
+        return;
+    (void)snprintf(s->message, sizeof(s->message), "%s", refusal);
+    s->input = false;
+    s->ops->shut_input(s->process);
+}
+
 static int write_input(struct pump *p, struct slice bytes)
 {
-    const struct upgraded *s = CONTAINER_OF(p, struct upgraded_conn, in)->upgraded;
+    struct upgraded *s = CONTAINER_OF(p, struct upgraded_conn, in)->upgraded;
     bool is_full = s->conn->starting ||
                    (s->process != NULL && s->input &&
                     (s->ops->write == NULL || s->ops->write(s->process, bytes) == ERR_FULL));
 
+    if (!is_full && s->check_input != NULL)
+        check_input(s, bytes);
     return is_full ? ERR_FULL : (int)bytes.len; /* also when its input is closed */
 }
 

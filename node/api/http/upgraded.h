@@ -39,7 +39,9 @@ struct upgraded {
     int exit_code;
     char message[512];                     /* the error, until a client can read it */
     void (*on_detach)(struct upgraded *s); /* the client has typed the keys; may be NULL */
-    void (*on_idle)(struct upgraded *s);   /* no process and no connection is left; the last call */
+    /* May be NULL. Sees what the process was given. A text ends the input, and follows the last output. */
+    const char *(*check_input)(struct upgraded *s, struct slice bytes);
+    void (*on_idle)(struct upgraded *s); /* no process and no connection is left; the last call */
 };
 
 /* Of the runtime: struct runtime_stream, and struct runtime_logs. */

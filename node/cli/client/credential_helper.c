@@ -19,7 +19,7 @@ static int run_with(const char *program, const char *server, int in, int out, in
     const struct process_fds fds[] = { { STDIN_FILENO, in },
                                        { STDOUT_FILENO, out },
                                        { STDERR_FILENO, STDERR_FILENO } };
-    pid_t pid;
+    pid_t pid = 0;
     int rc = file_write_all(in, slice_of_str(server));
 
     (void)lseek(in, 0, SEEK_SET); /* a regular file */

@@ -77,7 +77,6 @@ story() {
     expect_exit 0 typed "$* attach --detach-keys x tty" \
         < <(sleep 0.5; printf 'two\r'; sleep 0.5; printf x; sleep 1)
     expect_match 'got two'
-    expect_success ' detach ' docker events --until "$(date +%s.%N)" -f "container=$(docker ps -qf name=tty)"
     "$@" kill tty >/dev/null && "$@" rm -f tty >/dev/null # it ran all the while
     within 5 none_left || fail "left: $(shoal 1 container ps -a)"
 

@@ -301,6 +301,29 @@ TEST(test_a_websocket_carries_input_and_output)
     world_close(&w);
 }
 
+TEST(test_the_detach_keys_are_an_event)
+{
+    struct answer a;
+    struct world w;
+    struct buf b;
+
+    NEEDS_HOST();
+    world_open_host(&w);
+    free(run_script(&w, "docker run -dit --name c busybox sh -c 'cat >/dev/null'"));
+    buf_init(&b, MIB);
+    buf_put_str(&b, "POST /containers/c/attach?stream=1&stdin=1&detachKeys=q HTTP/1.1\r\n"
+                    "Host: api\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
+    while (b.len < 40 * KIB) /* what is read together with the request is not looked at */
+        buf_put_str(&b, "a line of input\n");
+    buf_put_byte(&b, 'q');
+    a = ask_raw(&w, (const char *)b.ptr, b.len);
+    assert_int_equal(a.status, 101);
+    assert_says(&w, TOOLS "past -f container=c", "start attach detach\n");
+    answer_free(&a);
+    buf_deinit(&b);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -319,6 +342,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_negative_timeout_waits_without_a_limit, world_sweep_host),
         cmocka_unit_test_teardown(test_parameters_have_their_effect, world_sweep_host),
         cmocka_unit_test_teardown(test_a_websocket_carries_input_and_output, world_sweep_host),
+        cmocka_unit_test_teardown(test_the_detach_keys_are_an_event, world_sweep_host),
     };
 
     return cmocka_run_group_tests(tests, ignore_broken_pipes, NULL);

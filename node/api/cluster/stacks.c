@@ -40,11 +40,15 @@ void handle_stack_inspect(struct request *r)
     const struct store *store = request_store(r);
     const struct stack *st = stack_named(store, r->args[0]);
     struct json_builder b = { 0 };
+    struct stack shown = { 0 };
     json_t *json;
     int rc;
 
     json_put(&b, "Managed", json_boolean(manager_lacking(store, CAPABILITY_STACKS) == NULL));
-    rc = st == NULL ? 0 : put_status(store, st, &b);
+    rc = st == NULL ? 0 : stack_read(store, st, clock_wall(), &shown);
+    if (rc == 0 && st != NULL)
+        rc = put_status(store, &shown, &b);
+    fields_deinit(&stack_type, &shown);
     json = json_built(&b);
     if (rc == 0) {
         reply_json(r, MHD_HTTP_OK, json);

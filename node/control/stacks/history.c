@@ -80,6 +80,28 @@ int stack_is_partial(const struct store *s, const struct stack *st, wall_ns now,
     return rc;
 }
 
+int stack_read(const struct store *s, const struct stack *st, wall_ns now, struct stack *out)
+{
+    const struct stack_step_list *steps = &st->deploy.steps;
+    int rc = fields_copy(&stack_type, st, out);
+
+    for (size_t i = 0; rc == 0 && stack_last(out)->state == VERDICT_ON_HOLD && i < steps->count;
+         i++) {
+        const struct service *service = service_named(s, steps->items[i].name);
+        struct change_verdict v = { .state = VERDICT_FAILED };
+
+        if (steps->items[i].state != STEP_HELD)
+            continue;
+        if (service != NULL)
+            rc = verdict_read(s, now, service, steps->items[i].revision, &v);
+        if (v.state != VERDICT_ON_HOLD) {
+            history_last(out)->state = VERDICT_IN_PROGRESS;
+            str_clear(&history_last(out)->reason);
+        }
+    }
+    return rc;
+}
+
 int set_text(char **member, const char *text, size_t len_max)
 {
     char copy[STACK_REASON_LEN_MAX + 1];

@@ -47,6 +47,11 @@ uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
 NODISCARD int stack_is_partial(const struct store *s, const struct stack *st, wall_ns now,
                                bool *out);
 
+/* A copy for display, which the caller owns, also after an error. The leader notes the end of a hold a
+ * moment later, but whoever has promoted the canaries must not be told that they wait.  -ENOMEM */
+NODISCARD int stack_read(const struct store *s, const struct stack *st, wall_ns now,
+                         struct stack *out);
+
 /* --- The leader. All of this may be lost. */
 
 struct stacks {

@@ -431,6 +431,17 @@ static void submit_with_canary(struct world *w, int number, uint64_t *rollback_t
     fields_deinit(&stack_request_type, &request);
 }
 
+static enum verdict_state shown_state(const struct world *w)
+{
+    struct stack shown;
+    enum verdict_state state;
+
+    assert_int_equal(stack_read(w->store, the_stack(w), w->now.wall, &shown), 0);
+    state = stack_last(&shown)->state;
+    fields_deinit(&stack_type, &shown);
+    return state;
+}
+
 TEST(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted)
 {
     static struct world w;
@@ -450,9 +461,11 @@ TEST(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted)
 
     submit_with_canary(&w, 3, NULL);
     assert_int_equal(finish(&w), VERDICT_ON_HOLD);
+    assert_int_equal(shown_state(&w), VERDICT_ON_HOLD);
     db = service(&w, DB);
     assert_int_equal(
         world_apply(&w, admit_service_promote(world_admit(&w), &db->id, db->version.index)), 0);
+    assert_int_equal(shown_state(&w), VERDICT_IN_PROGRESS); /* before the leader has looked */
     assert_int_equal(finish(&w), VERDICT_DONE);
     assert_runs(&w, 3);
     world_deinit(&w);

@@ -157,8 +157,8 @@ TEST(test_image_commands)
     assert_says(
         &w,
         "docker events --since 1h --until $(($(date +%s) + 1)) --filter type=image --format "
-        "'{{.Action}}:{{index .Actor.Attributes \"name\"}}' | tr '\\n' ' '",
-        "tag:local/bb:1 untag:local/bb:1 load:local/bb:1 ");
+        "'{{.Action}}:{{index .Actor.Attributes \"name\"}}' | sed 's/:sha256:.*//' | tr '\\n' ' '",
+        "tag:local/bb:1 save untag:local/bb:1 load:local/bb:1 ");
     assert_says(&w, "docker save nobody 2>&1 >/dev/null || true", "nobody");
     assert_says(&w, "docker image history busybox", "IMAGE");
     assert_says(&w, "head -c 100000 /dev/zero | docker load 2>&1 || true", "Error");

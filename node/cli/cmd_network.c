@@ -22,6 +22,10 @@ static const struct option_def create_options[] = {
       .kind = OPTION_LIST,
       .placeholder = "ADDRESS",
       .help = "gateway address within the subnet (default: its first address)" },
+    { .name = "ip-range",
+      .kind = OPTION_LIST,
+      .placeholder = "CIDR",
+      .help = "part of the subnet from which addresses are given out (default: all of it)" },
     { .name = "internal", .kind = OPTION_FLAG, .help = "no external connectivity" },
     { .name = "ipv6", .kind = OPTION_FLAG, .help = "allocate IPv6 addresses as well" },
     { .name = "attachable",
@@ -39,40 +43,49 @@ static const struct option_def create_options[] = {
     OPTIONS_END,
 };
 
-/* The subnet of the same family that has no gateway yet. */
-static json_t *subnet_of(json_t *configs, const char *gateway)
+/* The subnet of the same family that has no such member yet. */
+static json_t *subnet_of(json_t *configs, const char *member, const char *address)
 {
-    bool wants_ip6 = strchr(gateway, ':') != NULL;
+    bool wants_ip6 = strchr(address, ':') != NULL;
 
     for (size_t i = 0; i < json_array_size(configs); i++) {
         json_t *config = json_array_get(configs, i);
         bool is_ip6 = strchr(text_at(config, "Subnet"), ':') != NULL;
 
-        if (json_object_get(config, "Gateway") == NULL && is_ip6 == wants_ip6)
+        if (json_object_get(config, member) == NULL && is_ip6 == wants_ip6)
             return config;
     }
     return NULL;
 }
 
+static int set_in_subnets(const struct args *a, const char *option, const char *member,
+                          json_t *body)
+{
+    const struct str_list *values = args_list(a, option);
+
+    for (size_t i = 0; i < values->count; i++) {
+        json_t *config = subnet_of(spec_at(body, "IPAM.Config"), member, values->items[i]);
+
+        if (config == NULL)
+            return spec_refuse(option, values->items[i],
+                               "must be in one of the subnets given with --subnet, one per subnet");
+        spec_put(config, member, json_string(values->items[i]));
+    }
+    return 0;
+}
+
 static int set_subnets(const struct args *a, json_t *body)
 {
-    const struct str_list *subnets = args_list(a, "subnet"), *gateways = args_list(a, "gateway");
+    const struct str_list *subnets = args_list(a, "subnet");
+    int rc;
 
     if (subnets->count > 0)
         spec_put(body, "IPAM.Driver", json_string("default"));
     for (size_t i = 0; i < subnets->count; i++)
         (void)json_array_append_new(spec_array(body, "IPAM.Config"),
                                     json_pack("{s:s}", "Subnet", subnets->items[i]));
-    for (size_t i = 0; i < gateways->count; i++) {
-        json_t *config = subnet_of(spec_at(body, "IPAM.Config"), gateways->items[i]);
-
-        if (config == NULL)
-            return spec_refuse(
-                "gateway", gateways->items[i],
-                "must be in one of the subnets given with --subnet, one gateway per subnet");
-        spec_put(config, "Gateway", json_string(gateways->items[i]));
-    }
-    return 0;
+    rc = set_in_subnets(a, "gateway", "Gateway", body);
+    return rc < 0 ? rc : set_in_subnets(a, "ip-range", "IPRange", body);
 }
 
 static json_t *network_body(const struct args *a)
@@ -96,6 +109,8 @@ static int run_create(struct invocation *in)
 
     if (result == EXIT_OK)
         result = exit_of(call(in, "POST", body, &answer, "/networks/create"));
+    if (result == EXIT_OK && text_at(answer, "Warning")[0] != '\0')
+        (void)fprintf(stderr, "shoal: warning: %s\n", text_at(answer, "Warning"));
     if (result == EXIT_OK)
         (void)puts(text_at(answer, "Id"));
     return result;

@@ -84,10 +84,11 @@ expect_error 'nosuch.*not found' shoal 1 service update -d --network-rm nosuch w
 expect_error '--env-add' shoal 1 service update -d --env A=1 web
 
 say "-- a network's own addresses"
-shoal 1 network create --subnet 10.77.0.0/24 --gateway 10.77.0.99 own >/dev/null || fail "network create"
-shoal 1 network inspect own | holds '.[0].IPAM.Config[0] | .Subnet == "10.77.0.0/24" and .Gateway == "10.77.0.99"' >/dev/null ||
+shoal 1 network create --subnet 10.77.0.0/24 --gateway 10.77.0.99 --ip-range 10.77.0.128/25 own >/dev/null || fail "network create"
+shoal 1 network inspect own | holds '.[0].IPAM.Config[0] | .Subnet == "10.77.0.0/24" and .Gateway == "10.77.0.99" and .IPRange == "10.77.0.128/25"' >/dev/null ||
     fail "$(shoal 1 network inspect own)"
 expect_error '--subnet' shoal 1 network create --gateway 10.78.0.1 none
+expect_error '--subnet' shoal 1 network create --ip-range 10.78.0.0/25 none
 
 say "-- a standalone container"
 shoal 1 container run --rm --ulimit nofile=55 --dns 192.0.2.55 --dns-search a.org --sysctl net.ipv4.ip_default_ttl=78 \

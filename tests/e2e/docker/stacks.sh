@@ -77,6 +77,15 @@ expect_match 'shop_node-agent +global +1/1'
 returns docker stack ps shop
 expect_match 'shop_web\.1 .*Running'
 
+say "-- without resolving images, a second deploy changes nothing"
+echo '{"version": "3.9", "services": {"a": {"image": "web:1", "deploy": {"replicas": 0}}}}' >idle.yml
+returns docker stack deploy --resolve-image never -c idle.yml idle
+first=$(docker service inspect -f '{{json .Spec}}' idle_a)
+[[ "$first" == *@sha256:* && "$first" != *Platforms* ]] || fail "the first spec: $first"
+returns docker stack deploy --resolve-image never -c idle.yml idle
+expect_prints "$first" docker service inspect -f '{{json .Spec}}' idle_a
+returns docker stack rm idle
+
 say "-- addresses and ports of its containers, on a worker too"
 for i in 1 2; do
     for c in $(DOCKER_HOST=unix://$WORK/$i/run/shoal.sock docker ps -q -f network=shop_back); do

@@ -176,7 +176,7 @@ static int use_container(const struct local *l, struct container_spec *spec, str
     if (str_is_empty(other->spec->netns_path))
         return fault_set(why, ERR_INVALID,
                          "container %s has no network to share; give it an internal one", key);
-    if (ports_published_count(r) > 0 || r->publishes_all)
+    if (ports_published_count(r) > 0)
         return fault_set(why, ERR_INVALID, LOCAL_CONFLICT("port publishing"), key);
     if (spec->dns_servers.count > 0 || r->gateway_names.count > 0)
         return fault_set(why, ERR_INVALID, LOCAL_CONFLICT("dns or host-gateway"), key);

@@ -29,11 +29,12 @@ FIELDS_DEFINE(container_create, CONTAINER_CREATE_FIELDS);
 
 /* --- Numbers */
 
-#define AT_LEAST_1MS(name)                                                                      \
-    {                                                                                           \
-        "Healthcheck." name, 1000000, INT64_MAX, name " in Healthcheck cannot be less than 1ms" \
+#define AT_LEAST_1MS(name)                                                                \
+    {                                                                                     \
+        "Healthcheck." name, 1, INT64_MAX, name " in Healthcheck cannot be less than 1ms" \
     }
 
+/* Times below 1 ms pass, whatever the phrases say: earlier versions took them. */
 int container_check_numbers(json_t *body, struct fault *err)
 {
     static const struct {
@@ -42,7 +43,7 @@ int container_check_numbers(json_t *body, struct fault *err)
         const char *rule;
     } rows[] = {
         { "HostConfig.OomScoreAdj", -1000, 1000, "range for oom score adj is [-1000, 1000]" },
-        { "HostConfig.CpuPeriod", 1000, 1000000,
+        { "HostConfig.CpuPeriod", 1, 1000000,
           "CPU cfs period can not be less than 1ms (i.e. 1000) or larger than 1s (i.e. 1000000)" },
         { "Healthcheck.Retries", 0, INT64_MAX, "Retries in Healthcheck cannot be negative" },
         AT_LEAST_1MS("Interval"),

@@ -77,23 +77,29 @@ static int take_volumes_from(struct runtime *rt, const struct str_list *names,
     return 0;
 }
 
-/* There the OCI runtime has its own mount namespace, from which only bind mounts lead to the host. */
-static int check_propagation(struct runtime *rt, const struct container_spec *spec,
-                             struct fault *err)
+/* Docker refuses these, but earlier versions ran such containers. Without memory a warning is lost. */
+static void warn_of_unused(struct request *r, const struct container_spec *spec,
+                           const struct local_record *record)
 {
-    for (size_t i = 0;
-         strcmp(runtime_host(rt)->cgroup_layout, "hybrid") == 0 && i < spec->mounts.count; i++) {
-        const struct container_mount *m = &spec->mounts.items[i];
+    /* There the OCI runtime has its own mount namespace, from which only binds lead to the host. */
+    bool is_hybrid = strcmp(runtime_host(r->api->cfg.runtime)->cgroup_layout, "hybrid") == 0;
 
-        if (m->kind == CONTAINER_MOUNT_VOLUME &&
-            (m->propagation == CONTAINER_SHARED || m->propagation == CONTAINER_RSHARED))
-            return fault_set(
-                err, ERR_INVALID,
-                "invalid mount config for type \"volume\": %.200s cannot be shared on a "
-                "host with hybrid cgroups; use a bind mount",
-                m->target);
+    for (size_t i = 0; i < spec->mounts.count; i++) {
+        const struct container_mount *m = &spec->mounts.items[i];
+        bool is_shared = m->propagation == CONTAINER_SHARED || m->propagation == CONTAINER_RSHARED;
+        const char *text = NULL;
+
+        if (m->kind == CONTAINER_MOUNT_BIND && m->no_copy && m->origin != ORIGIN_INHERITED)
+            text = "nocopy has no effect on a bind mount; leave it out";
+        if (m->kind == CONTAINER_MOUNT_VOLUME && is_shared && is_hybrid)
+            text = "mounts in a volume do not reach a host with hybrid cgroups; use a bind mount";
+        if (text != NULL)
+            (void)json_array_append_new(r->warnings, json_sprintf("%s: %s", m->target, text));
     }
-    return 0;
+    if (record->publishes_all && record_shared_container(record) != NULL)
+        (void)json_array_append_new(r->warnings,
+                                    json_string("PublishAllPorts has no effect in the network of "
+                                                "another container; publish the ports there"));
 }
 
 /* There is one OCI runtime; /info has its name. */
@@ -114,8 +120,6 @@ static int check_host(struct request *r, struct runtime *rt, const struct create
 {
     int rc = check_runtime(rt, host->runtime, &r->err);
 
-    if (rc == 0)
-        rc = check_propagation(rt, spec, &r->err);
     if (rc == 0)
         rc = container_create_access(rt, host, &spec->access, &r->err);
     container_warn_of_limits(r, &spec->limits);
@@ -189,6 +193,8 @@ static int create(struct request *r, struct container_create *msg, const char *i
     drop_volumes_of(image_config, msg);
     if (rc == 0)
         rc = build_spec(r, rt, c->id, msg, &spec);
+    if (rc == 0)
+        warn_of_unused(r, &spec, &record);
     if (rc == 0 && local != NULL)
         local_container_create(local, &spec, &record, on_created, r);
     else if (rc == 0)

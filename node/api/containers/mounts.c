@@ -80,11 +80,6 @@ static int add_bind(struct container_spec *spec, const char *text, struct fault 
                 "mount propagation",
                 word);
     }
-    if (m->no_copy && m->kind == CONTAINER_MOUNT_BIND)
-        return fault_set(err, ERR_INVALID,
-                         "HostConfig.Binds: invalid mount config for type \"bind\": %.200s: nocopy "
-                         "is for volumes; leave it out",
-                         text);
     return 0;
 }
 

@@ -5,7 +5,6 @@
 
 #include "base/err.h"
 #include "base/fields/impl.h"
-#include "base/fields/jansson_compat.h"
 #include "base/slice.h"
 #include "node/api/containers/sent.h"
 #include "node/local/ports.h"
@@ -47,9 +46,8 @@ static int take_bindings(const struct port_bindings_map *map, struct local_recor
 }
 
 static int take_exposed(const struct create_empty_map *own, const char *image_config,
-                        struct local_record *out, struct fault *err)
+                        struct local_record *out)
 {
-    const char *shared = ports_published_count(out) == 0 ? record_shared_container(out) : NULL;
     json_t *image = json_loads(str_or_empty(image_config), 0, NULL);
     json_t *ports = json_object_get(json_object_get(image, "config"), "ExposedPorts");
     int rc = 0;
@@ -57,16 +55,9 @@ static int take_exposed(const struct create_empty_map *own, const char *image_co
     for (void *it = json_object_iter(ports); rc == 0 && it != NULL;
          it = json_object_iter_next(ports, it))
         rc = ports_expose(out, json_object_iter_key(it));
-    for (size_t i = 0; rc == 0 && i < own->count; i++) {
-        const char *key = own->items[i].key;
-
-        if (json_object_get(ports, key) != NULL)
-            continue;
-        if (shared != NULL && json_object_getn(ports, key, strcspn(key, "/")) == NULL)
-            rc = fault_set(err, ERR_INVALID, LOCAL_CONFLICT("port exposing"), shared);
-        else
-            rc = ports_expose(out, key);
-    }
+    for (size_t i = 0; rc == 0 && i < own->count; i++)
+        if (json_object_get(ports, own->items[i].key) == NULL)
+            rc = ports_expose(out, own->items[i].key);
     json_decref(image);
     return rc;
 }
@@ -183,7 +174,7 @@ int standalone_record(json_t *body, struct create_host *host, const char *image_
     if (rc == 0)
         rc = take_bindings(&msg.host.bindings, out, err);
     if (rc == 0)
-        rc = take_exposed(&msg.exposed, image_config, out, err);
+        rc = take_exposed(&msg.exposed, image_config, out);
     fields_deinit(&standalone_create_type, &msg);
     if (rc < 0)
         fields_deinit(&local_record_type, out);

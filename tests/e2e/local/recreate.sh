@@ -49,8 +49,11 @@ recreate guest
 expect_prints h1 docker exec host hostname
 expect_prints "$(cat /etc/hosts)" docker exec host cat /etc/hosts
 expect_prints "$(docker exec db hostname)" docker exec guest hostname
-expect_error 'port publishing and the container type' docker create --network container:db -P web:1 echo
-expect_error 'port exposing and the container type' docker create --network container:db --expose 81 web:1 echo
+expect_error 'port publishing and the container type' docker create --network container:db -p 81 web:1 echo
+expect_exit 0 api 1 POST /containers/create '{"Image": "web:1", "Cmd": ["echo"], "ExposedPorts": {"81/tcp": {}},
+    "HostConfig": {"NetworkMode": "container:db", "Binds": ["/etc:/host:nocopy"]}}'
+expect_json '.Warnings[0] | contains("nocopy has no effect")'
+expect_exit 0 docker create --network container:db -P web:1 echo
 expect_error 'cannot join own network' docker create --name me --network container:me web:1 echo
 expect_error 'sharing network namespace' docker network connect back guest
 

@@ -283,14 +283,13 @@ TEST(test_refusals_have_the_phrases_that_clients_know)
 {
     static const char *const cases[][2] = {
         { "{'Env':['=a']}", "invalid environment variable: =a" },
-        { "{'Healthcheck':{'Timeout':5}}", "Timeout in Healthcheck cannot be less than 1ms" },
+        { "{'Healthcheck':{'Timeout':-5}}", "Timeout in Healthcheck cannot be less than 1ms" },
         { HOST("'OomScoreAdj':1001"), "Invalid value 1001, range for oom score adj" },
-        { HOST("'CpuPeriod':900"), "CPU cfs period can not be less than 1ms" },
+        { HOST("'CpuPeriod':1000001"), "CPU cfs period can not be less than 1ms" },
         { HOST("'CpusetMems':'1-'"), "Invalid value 1- for cpuset mems" },
         { HOST("'Memory':9000000,'MemorySwap':8000000"), "Minimum memoryswap limit" },
         { HOST("'Tmpfs':{'a':''}"), "mount path must be absolute" },
         { HOST("'Tmpfs':{'//':''}"), "destination can't be '/'" },
-        { HOST("'Binds':['/s:/t:nocopy']"), "invalid mount config" },
         { HOST("'PidMode':'odd'"), "invalid PID mode: odd" },
         { HOST("'Annotations':{'':'a'}"), "invalid Annotations" },
         { HOST("'MaskedPaths':['proc']"), "must be an absolute path" },
@@ -303,6 +302,26 @@ TEST(test_refusals_have_the_phrases_that_clients_know)
 
         if (spec_of(request, &spec, &err) != ERR_INVALID || strstr(err.text, cases[i][1]) == NULL)
             fail_msg("%s: %s", cases[i][0], err.text);
+        fields_deinit(&container_spec_type, &spec);
+        json_decref(request);
+    }
+}
+
+TEST(test_what_only_docker_refuses_stays_accepted)
+{
+    static const char *const cases[] = {
+        "{'Healthcheck':{'Interval':5,'Timeout':5,'StartPeriod':5,'StartInterval':5}}",
+        HOST("'CpuPeriod':900"),
+        HOST("'Binds':['/s:/t:nocopy']"),
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        json_t *request = request_with(cases[i]);
+        struct container_spec spec;
+        struct fault err = { "" };
+
+        if (spec_of(request, &spec, &err) < 0)
+            fail_msg("%s: %s", cases[i], err.text);
         fields_deinit(&container_spec_type, &spec);
         json_decref(request);
     }
@@ -426,6 +445,7 @@ int main(void)
         cmocka_unit_test(test_each_option_has_its_effect),
         cmocka_unit_test(test_each_served_member_is_among_the_options),
         cmocka_unit_test(test_refusals_have_the_phrases_that_clients_know),
+        cmocka_unit_test(test_what_only_docker_refuses_stays_accepted),
         cmocka_unit_test(test_a_container_comes_back_as_sent_and_can_be_made_from_its_inspection),
         cmocka_unit_test_teardown(
             test_a_volume_comes_back_as_sent_and_can_be_made_from_its_inspection, world_sweep_host),

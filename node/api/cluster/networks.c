@@ -237,18 +237,14 @@ static bool is_for_host(const struct request *r, const struct network_spec *s)
            (!str_is_empty(s->scope) && strcmp(s->scope, "local") == 0);
 }
 
-static void refuse_predefined(struct request *r, const char *name)
-{
-    reply_status(r, MHD_HTTP_FORBIDDEN, "operation is not permitted on predefined %s network",
-                 name);
-}
-
 static void create_for_host(struct request *r, const struct network_spec *spec)
 {
     const struct store *store = request_store(r);
 
-    if (strcmp(spec->name, "default") == 0)
-        refuse_predefined(r, spec->name);
+    if (builtin_driver(spec->name) != NULL || strcmp(spec->name, LOCAL_DEFAULT_NETWORK) == 0 ||
+        strcmp(spec->name, "default") == 0)
+        reply_status(r, MHD_HTTP_FORBIDDEN, "operation is not permitted on predefined %s network",
+                     spec->name);
     else if (store != NULL && store_find_name(store, OBJECT_NETWORK, spec->name) != NULL)
         reply_status(r, MHD_HTTP_CONFLICT, "network with name %s already exists", spec->name);
     else
@@ -261,6 +257,9 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
     struct id id = { 0 };
     int rc;
 
+    if (spec->ingress && admit_has_ingress(request_store(r)) &&
+        !request_warn(r, "an ingress network is already present, and only one is used; remove one"))
+        return;
     request_admit(r, &a);
     if (!str_is_empty(spec->scope) && strcmp(spec->scope, "swarm") != 0)
         rc = fault_set(&r->err, ERR_UNSUPPORTED,
@@ -278,9 +277,7 @@ void handle_network_create(struct request *r)
 
     if (!request_parse(r, &network_spec_type, &spec))
         return;
-    if (builtin_driver(spec.name) != NULL || strcmp(spec.name, LOCAL_DEFAULT_NETWORK) == 0)
-        refuse_predefined(r, spec.name);
-    else if (is_for_host(r, &spec))
+    if (is_for_host(r, &spec))
         create_for_host(r, &spec);
     else if (!str_is_empty(spec.driver) && strcmp(spec.driver, "overlay") != 0)
         reply_status(r, MHD_HTTP_BAD_REQUEST,

@@ -87,7 +87,9 @@ static void create(struct request *r, unsigned kind)
     if (rc == 0)
         rc = admit_data_create(&a, kind, &spec, &id);
     fields_deinit(spec_type(kind), &spec);
-    request_commit(r, rc, MHD_HTTP_CREATED, json_pack("{s:s}", "ID", id.text));
+    request_commit(r, rc, MHD_HTTP_CREATED,
+                   json_pack("{s:s,s:O*}", "ID", id.text, "Warnings",
+                             json_array_size(r->warnings) > 0 ? r->warnings : NULL));
 }
 
 static void update(struct request *r, unsigned kind)

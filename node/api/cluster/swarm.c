@@ -80,21 +80,18 @@ static const char *without_port(char *addr)
     return addr;
 }
 
-/* Other nodes would send their traffic to themselves. True: answered. */
-static bool refuse_data_addr(struct request *r, const char *text)
+/* Other nodes would send their traffic to themselves, so 0.0.0.0 counts as not given. */
+static void drop_unspecified(char **data_addr)
 {
+    const char *text = *data_addr;
     struct slice host = slice_of_str(str_or_empty(text));
     struct endpoint_text e;
     struct ip_addr addr;
 
     if (!str_is_empty(text) && ip_parse(host, &addr) < 0 && endpoint_split(text, &e))
         host = e.host;
-    if (ip_parse(host, &addr) < 0 || !ip_is_unspecified(&addr))
-        return false;
-    reply_status(r, MHD_HTTP_BAD_REQUEST,
-                 "data path address must be a non-zero IP address, or an interface; omit it to use "
-                 "the advertised one");
-    return true;
+    if (ip_parse(host, &addr) == 0 && ip_is_unspecified(&addr))
+        str_clear(data_addr);
 }
 
 void handle_swarm_init(struct request *r)
@@ -114,8 +111,8 @@ void handle_swarm_init(struct request *r)
         reply_error(r, rc, r->err.text);
         return;
     }
-    /* When forced, the backend recovers the cluster. */
-    if ((!msg.force_new_cluster && is_member(r)) || refuse_data_addr(r, msg.data_addr)) {
+    drop_unspecified(&msg.data_addr);
+    if (!msg.force_new_cluster && is_member(r)) { /* else the backend recovers the cluster */
         fields_deinit(&swarm_init_type, &msg);
         return;
     }
@@ -153,8 +150,8 @@ void handle_swarm_join(struct request *r)
 
     if (!request_parse(r, &swarm_join_type, &msg))
         return;
-    if (refuse_without_token(r, msg.join_token) || is_member(r) ||
-        refuse_data_addr(r, msg.data_addr)) {
+    drop_unspecified(&msg.data_addr);
+    if (refuse_without_token(r, msg.join_token) || is_member(r)) {
         fields_deinit(&swarm_join_type, &msg);
         return;
     }

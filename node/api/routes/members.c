@@ -196,7 +196,7 @@ static const struct api_member service_list_query[] = { SERVED("filters"), SERVE
 static const struct api_member service_inspect_query[] = { SERVED("insertDefaults"), END };
 
 static const struct api_member secret_create_body[] = {
-    REFUSED("Driver", "secret drivers (plugins) are not supported; give the secret its data"),
+    WARNED("Driver", "has no effect: tasks get the Data of the request; omit it"),
     END,
 };
 

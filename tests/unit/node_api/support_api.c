@@ -198,6 +198,7 @@ static void fake_init(void *ctx, const struct init_params *init, api_done done, 
 {
     struct world *w = ctx;
 
+    w->has_data_addr = init->data_addr != NULL;
     if (w->membership == API_ACTIVE && init->force_new_cluster)
         w->recoveries++;
     else

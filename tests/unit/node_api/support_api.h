@@ -23,6 +23,7 @@ struct world {
 
     /* What the fake was asked. */
     unsigned recoveries; /* from a lost majority */
+    bool has_data_addr;  /* at the creation of the cluster */
     char joined_token[128], joined_remote[128];
     unsigned reads, proposals;
     /* What it should do. */

@@ -151,6 +151,7 @@ TEST(test_the_unlock_key_is_rotated_on_request)
 
 TEST(test_info_warns_of_settings_without_effect)
 {
+    json_t *answer;
     struct world w;
 
     world_open(&w);
@@ -160,9 +161,10 @@ TEST(test_info_warns_of_settings_without_effect)
          200);
     assert_has(&w, "/info", "WARNING: the Raft settings");
     assert_has(&w, "/info", "WARNING: the default log driver");
-    assert_refused(&w, "POST", "/secrets/create",
-                   "{\"Name\":\"a\",\"Data\":\"a2V5\",\"Driver\":{\"Name\":\"vault\"}}", 501,
-                   "Driver");
+    answer = ask_json(&w, "POST", "/secrets/create",
+                      "{\"Name\":\"a\",\"Data\":\"a2V5\",\"Driver\":{\"Name\":\"vault\"}}", 201);
+    assert_int_equal(json_array_size(json_object_get(answer, "Warnings")), 1);
+    json_decref(answer);
     world_close(&w);
 }
 
@@ -183,16 +185,21 @@ TEST(test_info_names_the_host_and_its_drivers)
     world_close(&w);
 }
 
+TEST(test_a_data_path_address_of_zeros_counts_as_none)
+{
+    struct world w;
+
+    world_open(&w);
+    post(&w, "/swarm/init", "{\"DataPathAddr\":\"0.0.0.0:2000\"}", 200);
+    assert_false(w.has_data_addr);
+    world_close(&w);
+}
+
 TEST(test_refusals_about_membership_name_their_cause)
 {
     struct world w;
 
     world_open(&w);
-    assert_refused(&w, "POST", "/swarm/init", "{\"DataPathAddr\":\"0.0.0.0:2000\"}", 400,
-                   "must be a non-zero IP");
-    assert_refused(&w, "POST", "/swarm/join",
-                   "{\"RemoteAddrs\":[\"a\"],\"JoinToken\":\"SHTKN-1\",\"DataPathAddr\":\"::\"}",
-                   400, "must be a non-zero IP");
     assert_refused(&w, "POST", "/swarm/join", "{\"RemoteAddrs\":[\"a\"],\"JoinToken\":\"\"}", 400,
                    "join token is necessary");
     w.membership = API_LOCKED;
@@ -210,6 +217,7 @@ int main(void)
         cmocka_unit_test(test_the_unlock_key_is_rotated_on_request),
         cmocka_unit_test(test_info_warns_of_settings_without_effect),
         cmocka_unit_test(test_info_names_the_host_and_its_drivers),
+        cmocka_unit_test(test_a_data_path_address_of_zeros_counts_as_none),
         cmocka_unit_test(test_refusals_about_membership_name_their_cause),
     };
 

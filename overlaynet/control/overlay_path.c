@@ -118,15 +118,16 @@ void overlay_path_send_hello(struct overlay *o, struct peer *p, struct slice pac
 /* A HELLO proves only one direction; the path of a peer that is up has pings for that. */
 void overlay_path_on_handshake(struct overlay *o, struct peer *p, const struct fabric_note *note)
 {
+    if (note->from.kind != PATH_DIRECT || note->from.address.is_link_port)
+        p->has_pinged = true; /* only peers that have paths use these routes */
+    else if (p->path != NULL && !p->path->is_working)
+        p->has_pinged = false; /* it answers no pings: an earlier version may run there again */
     if (p->path == NULL)
         p->route = note->from;
     else if (note->len == SESSION_WELCOME_LEN)
         path_on_proof(p->path, &note->from, overlay_now(o));
     else
         path_suggest(p->path, &note->from, overlay_now(o));
-    /* Only peers that have paths use other routes. */
-    p->has_pinged =
-        p->has_pinged || note->from.kind != PATH_DIRECT || note->from.address.is_link_port;
 }
 
 /* --- What the lanes see ---------------------------------------------------------------------- */

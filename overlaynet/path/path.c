@@ -37,9 +37,14 @@ static struct path_candidate *chosen(struct peer_path *p)
     return &p->candidates[p->chosen];
 }
 
+/* One lost ping is reason enough for a route of the same rank: the peer has probably moved. */
 static bool is_better(struct peer_path *p, const struct path_candidate *c)
 {
-    return !p->is_working || rank_of(c) < rank_of(chosen(p));
+    const struct path_candidate *own = chosen(p);
+    bool has_lost_ping = own->is_asked && own->pings > 1;
+
+    return !p->is_working || rank_of(c) < rank_of(own) ||
+           (has_lost_ping && rank_of(c) == rank_of(own));
 }
 
 /* --- Candidates ------------------------------------------------------------------------------ */

@@ -9,7 +9,7 @@
  *     a relay
  *     the links, which are TCP
  *
- * It stays on a route until a better kind answers or three pings in a row are lost. Unless it has the
+ * It stays on a route until a better kind answers or its pings are lost. Unless it has the
  * best kind it searches, less and less often: both nodes offer their addresses and ping those of the
  * other at the same time, which opens the way through two NATs.
  *

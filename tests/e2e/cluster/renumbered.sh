@@ -38,3 +38,9 @@ must_be_whole 10.88.0 "--advertise with the new addresses"
 move 10.89.0 --advertise eth0
 must_be_whole 10.89.0 "--advertise with an interface"
 shoal 2 secret ls | grep -qw s || fail "the secret is gone"
+
+say "-- all managers get new addresses while they run"
+for i in 1 2 3; do host "$i" sh -c "ip addr flush dev eth0; ip addr add 10.89.0.1$i/24 dev eth0"; done
+has_moved() { [ "$(node_addresses)" = "10.89.0.11 10.89.0.12 10.89.0.13 10.89.0.4 " ]; }
+expect_within 90 has_moved
+expect_ready 1 1 2 3 4

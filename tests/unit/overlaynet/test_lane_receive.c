@@ -222,6 +222,91 @@ TEST(test_handshake_floods_stop_at_the_lane)
     bench_assert_works();
 }
 
+/* A request to forward a packet of data to the peer itself, whose number is 5. Returns its length. */
+static size_t make_relay_request(size_t inner_len)
+{
+    struct packet_header h = { .type = PACKET_RELAY,
+                               .session = BENCH_BLOCK << PACKET_LANE_BITS,
+                               .counter = bench->counter++ };
+    void *old = NULL;
+
+    assert_int_equal(table_set(&bench->fabric.key_ids, 5, &bench->peer, &old), 0);
+    packet_header_write(&h, bench_packet);
+    packet_number_write(5, bench_packet + PACKET_HEADER_LEN);
+    aead_seal(&bench->to_lane, h.counter, bench_packet, bench_packet + PACKET_HEADER_LEN,
+              PACKET_NUMBER_LEN, bench_packet + PACKET_HEADER_LEN);
+    randombytes_buf(bench_packet + PACKET_RELAY_LEN, inner_len);
+    packet_header_write(&(struct packet_header){ .type = PACKET_DATA },
+                        bench_packet + PACKET_RELAY_LEN);
+    return PACKET_RELAY_LEN + inner_len;
+}
+
+static void set_relay(bool relays, uint64_t rate)
+{
+    lane_pause(bench->lane);
+    bench->path.kind = PATH_DIRECT;
+    bench->fabric.relays = relays;
+    bench->fabric.relay_rate = rate;
+    assert_int_equal(lane_run(bench->lane), 0);
+}
+
+TEST(test_a_relay_forwards_each_authentic_request_once)
+{
+    size_t len = make_relay_request(100);
+    uint8_t got[2048];
+
+    set_relay(true, 0);
+    bench_packet[PACKET_HEADER_LEN] ^= 1;
+    bench_send_wire(bench_packet, len);
+    bench_await(&bench_lane_counters()->drop_rx_forged, 1);
+    bench_packet[PACKET_HEADER_LEN] ^= 1;
+    bench_send_wire(bench_packet, len);
+    bench_send_wire(bench_packet, len);
+    bench_await(&bench_lane_counters()->drop_rx_replay, 1);
+    assert_true(bench_is_readable(bench->wire, BENCH_WAIT_MS));
+    assert_int_equal(recv(bench->wire, got, sizeof(got), 0), 100);
+    assert_memory_equal(got, bench_packet + PACKET_RELAY_LEN, 100);
+    assert_int_equal(bench_read(&bench_lane_counters()->relayed_packets), 1);
+}
+
+TEST(test_a_relay_keeps_its_limit)
+{
+    set_relay(false, 0);
+    bench_send_wire(bench_packet, make_relay_request(1000));
+    bench_await(&bench_lane_counters()->drop_relay_limit, 1);
+    set_relay(true, 1); /* the first packet takes all of the next quarter of an hour */
+    for (int i = 0; i < 3; i++)
+        bench_send_wire(bench_packet, make_relay_request(1000));
+    bench_await(&bench_lane_counters()->drop_relay_limit, 3);
+    assert_int_equal(bench_read(&bench_lane_counters()->relayed_bytes), 1000);
+}
+
+TEST(test_control_packets_may_overtake_each_other_but_not_repeat)
+{
+    static const uint64_t counters[] = { 70, 69, 70, 7, 69, 6, 200 }; /* 70, 69 and 6 are refused */
+    struct fabric_note note;
+    struct aead_key key;
+    size_t notes = 0;
+
+    aead_prepare(&key, bench->rx->suite, bench->rx->control_key);
+    for (size_t i = 0; i < ARRAY_LEN(counters); i++) {
+        struct packet_header h = { .type = PACKET_CONTROL,
+                                   .session = BENCH_BLOCK << PACKET_LANE_BITS | PACKET_LANE_CONTROL,
+                                   .counter = counters[i] };
+        uint8_t *body = bench_packet + PACKET_HEADER_LEN;
+
+        packet_header_write(&h, bench_packet);
+        packet_control_write(&(struct packet_control){ .kind = PACKET_KEEPALIVE }, body);
+        aead_seal(&key, h.counter, bench_packet, body, PACKET_CONTROL_LEN, body);
+        bench_send_wire(bench_packet, PACKET_OVERHEAD + PACKET_CONTROL_LEN);
+    }
+    bench_assert_works();
+    while (lane_take_note(bench->lane, &note))
+        notes += note.kind == FABRIC_CONTROL;
+    assert_int_equal(notes, 4);
+    assert_int_equal(bench_read(&bench_lane_counters()->drop_rx_replay), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +320,9 @@ int main(void)
         BENCH_TEST(test_encrypted_nonsense_is_no_frame),
         BENCH_TEST(test_sessions_of_before_are_unknown_and_hints_are_few),
         BENCH_TEST(test_handshake_floods_stop_at_the_lane),
+        BENCH_TEST(test_a_relay_forwards_each_authentic_request_once),
+        BENCH_TEST(test_a_relay_keeps_its_limit),
+        BENCH_TEST(test_control_packets_may_overtake_each_other_but_not_repeat),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -227,10 +227,10 @@ static void ping_lanes(struct peer_path *p, mono_ns now, struct path_output *out
         return;
     p->own_lanes &= (uint8_t) ~(doubted & p->lanes_doubted);
     p->lanes_doubted = doubted;
-    for (uint8_t lane = 1; lane < p->lane_count; lane++) {
+    for (unsigned lane = 1; lane < p->lane_count; lane++) {
         struct path_message *m = add_send(out, path_route(p), PATH_PING);
 
-        m->lane = lane;
+        m->lane = (uint8_t)lane;
         m->stamp = now;
         p->lanes_pending |= (uint8_t)(1U << lane);
     }

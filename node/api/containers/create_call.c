@@ -77,24 +77,37 @@ static int take_volumes_from(struct runtime *rt, const struct str_list *names,
     return 0;
 }
 
+/* There the OCI runtime has its own mount namespace, from which only bind mounts lead to the host. */
+static int check_propagation(struct runtime *rt, const struct container_spec *spec,
+                             struct fault *err)
+{
+    if (strcmp(runtime_host(rt)->cgroup_layout, "hybrid") != 0)
+        return 0;
+    for (size_t i = 0; i < spec->mounts.count; i++) {
+        const struct container_mount *m = &spec->mounts.items[i];
+
+        if (m->kind == CONTAINER_MOUNT_VOLUME &&
+            (m->propagation == CONTAINER_SHARED || m->propagation == CONTAINER_RSHARED))
+            return fault_set(
+                err, ERR_INVALID,
+                "invalid mount config for type \"volume\": %.200s cannot be shared on a "
+                "host with hybrid cgroups; use a bind mount",
+                m->target);
+    }
+    return 0;
+}
+
 /* Docker refuses these, but earlier versions ran such containers. Without memory a warning is lost. */
 static void warn_of_unused(struct request *r, const struct container_spec *spec,
                            const struct local_record *record)
 {
-    /* There the OCI runtime has its own mount namespace, from which only binds lead to the host. */
-    bool is_hybrid = strcmp(runtime_host(r->api->cfg.runtime)->cgroup_layout, "hybrid") == 0;
-
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
-        bool is_shared = m->propagation == CONTAINER_SHARED || m->propagation == CONTAINER_RSHARED;
-        const char *text = NULL;
 
         if (m->kind == CONTAINER_MOUNT_BIND && m->no_copy && m->origin != ORIGIN_INHERITED)
-            text = "nocopy has no effect on a bind mount; leave it out";
-        if (m->kind == CONTAINER_MOUNT_VOLUME && is_shared && is_hybrid)
-            text = "mounts in a volume do not reach a host with hybrid cgroups; use a bind mount";
-        if (text != NULL)
-            (void)json_array_append_new(r->warnings, json_sprintf("%s: %s", m->target, text));
+            (void)json_array_append_new(
+                r->warnings,
+                json_sprintf("%s: nocopy has no effect on a bind mount; leave it out", m->target));
     }
     if (record->publishes_all && record_shared_container(record) != NULL)
         (void)json_array_append_new(r->warnings,
@@ -120,6 +133,8 @@ static int check_host(struct request *r, struct runtime *rt, const struct create
 {
     int rc = check_runtime(rt, host->runtime, &r->err);
 
+    if (rc == 0)
+        rc = check_propagation(rt, spec, &r->err);
     if (rc == 0)
         rc = container_create_access(rt, host, &spec->access, &r->err);
     container_warn_of_limits(r, &spec->limits);

@@ -257,9 +257,6 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
     struct id id = { 0 };
     int rc;
 
-    if (spec->ingress && admit_has_ingress(request_store(r)) &&
-        !request_warn(r, "an ingress network is already present, and only one is used; remove one"))
-        return;
     request_admit(r, &a);
     if (!str_is_empty(spec->scope) && strcmp(spec->scope, "swarm") != 0)
         rc = fault_set(&r->err, ERR_UNSUPPORTED,

@@ -95,17 +95,6 @@ void handle_service_list(struct request *r)
     reply_json(r, MHD_HTTP_OK, list);
 }
 
-/* Without memory the warning is lost. */
-static void warn_without_ingress(struct request *r, const struct service_spec *spec)
-{
-    if (service_uses_ingress(spec) && !admit_has_ingress(request_store(r)))
-        (void)json_array_append_new(
-            r->warnings,
-            json_string("no ingress network is present, so the published ports do not answer; "
-                        "create one with `docker network create -d overlay --ingress ingress` and "
-                        "update the service with --force, or publish with mode=host"));
-}
-
 void handle_service_create(struct request *r)
 {
     struct service_spec spec = { 0 };
@@ -116,7 +105,6 @@ void handle_service_create(struct request *r)
     if (!request_parse(r, &service_spec_type, &spec) || !images_keep_login(r, NULL, &spec) ||
         !images_pin(r, NULL, &spec))
         return;
-    warn_without_ingress(r, &spec);
     request_admit(r, &a);
     rc = zone_file_attach(&spec);
     if (rc == 0)
@@ -175,7 +163,6 @@ void handle_service_update(struct request *r)
         if (!request_parse(r, &service_spec_type, &spec) || !images_keep_login(r, s, &spec) ||
             !images_pin(r, s, &spec))
             return;
-        warn_without_ingress(r, &spec);
         request_admit(r, &a);
         rc = zone_file_attach(&spec);
         if (rc == 0)

@@ -82,7 +82,6 @@ NODISCARD int admit_service_remove(struct admit *a, const struct id *id);
 
 /* --- Networks. One whose last tasks still stop is only marked (pending_delete): it counts as gone, its
  * name is free, and control removes it after those tasks. */
-bool admit_has_ingress(const struct store *store);
 NODISCARD int admit_network_create(struct admit *a, const struct network_spec *spec,
                                    struct id *out_id);
 NODISCARD int admit_network_remove(struct admit *a, const struct id *id);

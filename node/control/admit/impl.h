@@ -25,6 +25,10 @@ NODISCARD int check_name_up_to(struct admit *a, const char *what, const char *na
 NODISCARD int check_container(struct admit *a, const struct task_container *c);
 NODISCARD int check_limits(struct admit *a, int64_t cpus, int64_t memory, const char *what);
 
+/* network.c: a service that begins to publish ports needs an ingress network. */
+NODISCARD int check_has_ingress(struct admit *a, const struct service_spec *spec,
+                                const struct id *service);
+
 /* task.c: sidecars, readiness and generic resources of a spec that has a container. */
 NODISCARD int check_task_features(struct admit *a, const struct service_spec *spec);
 

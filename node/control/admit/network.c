@@ -8,22 +8,40 @@
 #include "node/control/allocate/claims.h"
 #include "overlaynet/address/ipam.h"
 
-bool admit_has_ingress(const struct store *store)
+/* Of older versions, a cluster may have several. `except` may be NULL. */
+static const struct network *find_ingress(const struct admit *a, const struct network *except)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, store, OBJECT_NETWORK, struct network, n)
-        if (n->spec.ingress && !n->pending_delete)
-            return true;
-    return false;
+    STORE_EACH (&it, a->store, OBJECT_NETWORK, struct network, n)
+        if (n->spec.ingress && !n->pending_delete && n != except)
+            return n;
+    return NULL;
+}
+
+int check_has_ingress(struct admit *a, const struct service_spec *spec, const struct id *service)
+{
+    const struct service *now = store_service(a->store, service);
+
+    if (!service_uses_ingress(spec) || (now != NULL && service_uses_ingress(&now->spec)) ||
+        find_ingress(a, NULL) != NULL)
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "EndpointSpec.Ports: no ingress network is present; create one with `docker "
+                  "network create -d overlay --ingress ingress`, or publish with mode=host");
 }
 
 /* --- Creation */
 
 static int check_is_new(struct admit *a, const struct network_spec *spec)
 {
+    const struct network *ingress = spec->ingress ? find_ingress(a, NULL) : NULL;
+
     if (store_find_name(a->store, OBJECT_NETWORK, spec->name) != NULL)
         return refuse(a, ERR_EXISTS, "network with name %s already exists", spec->name);
+    if (ingress != NULL)
+        return refuse(a, ERR_EXISTS, "ingress network %s is already present; remove it first",
+                      ingress->spec.name);
     return 0;
 }
 
@@ -134,6 +152,21 @@ static bool is_wanted_on(const struct admit *a, const struct task *t, const stru
            (!n->spec.ingress || service_uses_ingress(&s->spec));
 }
 
+static int check_ingress_is_spare(struct admit *a, const struct network *n)
+{
+    struct store_iter it;
+
+    if (!n->spec.ingress || find_ingress(a, n) != NULL)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (service_uses_ingress(&s->spec))
+            return refuse(a, ERR_IN_USE,
+                          "ingress network cannot be removed because service %s publishes ports: "
+                          "it is in use",
+                          s->spec.name);
+    return 0;
+}
+
 /* The name becomes free at once: it is replaced by the id. */
 static int mark_removed(struct admit *a, const struct network *n)
 {
@@ -162,6 +195,8 @@ int admit_network_remove(struct admit *a, const struct id *id)
     if (holder != NULL)
         return refuse(a, ERR_IN_USE, "network %s is in use by a container on node %s", n->spec.name,
                       holder->id.text);
+    if (check_ingress_is_spare(a, n) < 0)
+        return ERR_IN_USE;
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
         if (targets_have(&s->spec.task.networks, id) || targets_have(&s->spec.networks, id))
             return refuse(a, ERR_IN_USE, "network %s is in use by service %s", n->spec.name,

@@ -270,6 +270,8 @@ int check_service_spec(struct admit *a, const struct service_spec *spec, const s
         rc = check_networks(a, spec);
     if (rc == 0)
         rc = check_canary_labels(a, spec);
+    if (rc == 0)
+        rc = check_has_ingress(a, spec, self);
     return rc < 0 ? rc : check_endpoint(a, spec->endpoint, self);
 }
 

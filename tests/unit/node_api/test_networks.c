@@ -53,18 +53,6 @@ static void add_task(struct world *w, const char *network)
     assert_int_equal(world_apply(w, &t), 0);
 }
 
-static void expect_warning(struct world *w, const char *path, const char *body, int status,
-                           const char *part)
-{
-    json_t *answer = ask_json(w, "POST", path, body, status);
-    char *text = json_dumps(answer, 0);
-
-    if (strstr(text, part) == NULL)
-        fail_msg("%s: %s", path, text);
-    free(text);
-    json_decref(answer);
-}
-
 TEST(test_names_that_are_taken)
 {
     struct world w;
@@ -78,23 +66,22 @@ TEST(test_names_that_are_taken)
     world_close(&w);
 }
 
-TEST(test_the_ingress_network_can_be_replaced)
+TEST(test_a_cluster_has_one_ingress_network)
 {
     char path[128];
     struct world w;
 
     world_open_member(&w);
-    expect_warning(&w, "/networks/create", OVERLAY("b", ",\"Ingress\":true"), 201,
-                   "already present");
-    json_decref(ask_json(&w, "DELETE", "/networks/b", NULL, 204));
+    refuse(&w, OVERLAY("b", ",\"Ingress\":true"), 409, "is already present");
     json_decref(ask_json(&w, "POST", "/services/create", SERVICE("", PUBLISHES), 201));
-    json_decref(ask_json(&w, "DELETE", "/networks/ingress", NULL, 204)); /* it has no tasks */
-    expect_warning(&w, update_path(&w, path), SERVICE("", PUBLISHES), 200, "no ingress network");
-    create(&w, OVERLAY("c", ",\"Ingress\":true"));
-    add_task(&w, "c");
-    assert_refused(&w, "DELETE", "/networks/c", NULL, 409, "in use by task");
+    assert_refused(&w, "DELETE", "/networks/ingress", NULL, 409, "because service web");
+    add_task(&w, "ingress");
     json_decref(ask_json(&w, "POST", update_path(&w, path), SERVICE("", ""), 200));
-    json_decref(ask_json(&w, "DELETE", "/networks/c", NULL, 204));
+    json_decref(ask_json(&w, "DELETE", "/networks/ingress", NULL, 204));
+    assert_refused(&w, "POST", update_path(&w, path), SERVICE("", PUBLISHES), 400,
+                   "no ingress network is present");
+    create(&w, OVERLAY("b", ",\"Ingress\":true"));
+    json_decref(ask_json(&w, "POST", update_path(&w, path), SERVICE("", PUBLISHES), 200));
     world_close(&w);
 }
 
@@ -173,7 +160,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names_that_are_taken),
-        cmocka_unit_test(test_the_ingress_network_can_be_replaced),
+        cmocka_unit_test(test_a_cluster_has_one_ingress_network),
         cmocka_unit_test(test_a_network_without_a_driver_takes_containers_and_services),
         cmocka_unit_test(test_a_range_lies_in_its_subnet_and_needs_managers_that_know_it),
         cmocka_unit_test(test_options_without_effect_give_a_warning),

@@ -16,6 +16,7 @@
 #define LABEL_AUTOSCALE_MAX      LABEL_AUTOSCALE ".max"
 #define LABEL_AUTOSCALE_CPU      LABEL_AUTOSCALE ".cpu"
 #define LABEL_AUTOSCALE_REQUESTS LABEL_AUTOSCALE ".requests"
+#define LABEL_AUTOSCALE_WARM_UP  LABEL_AUTOSCALE ".warm-up"
 #define LABEL_AUTOSCALE_DELAY    LABEL_AUTOSCALE ".down-delay"
 #define LABEL_CANARY             "shoal.canary" /* docs/updates.md */
 #define LABEL_CANARY_CHECK       LABEL_CANARY ".check"

@@ -29,6 +29,9 @@ const struct option_def service_policy_options[] = {
     { .name = "autoscale-down-delay",
       .placeholder = "TIME",
       .help = "time that the load must stay low before replicas are removed (default 5m)" },
+    { .name = "autoscale-warm-up",
+      .placeholder = "TIME",
+      .help = "time after a task's start in which its CPU use does not count (default 30s)" },
     { .name = "no-autoscale", .kind = OPTION_FLAG, .help = "remove all autoscaling settings" },
     { .name = "canary",
       .placeholder = "N",
@@ -93,6 +96,7 @@ int spec_policy_of_service(const struct args *a, json_t *spec)
         { "autoscale-cpu", LABEL_AUTOSCALE_CPU },
         { "autoscale-requests", LABEL_AUTOSCALE_REQUESTS },
         { "autoscale-down-delay", LABEL_AUTOSCALE_DELAY },
+        { "autoscale-warm-up", LABEL_AUTOSCALE_WARM_UP },
     };
     int rc = set_rebalance(a, spec);
 

@@ -144,9 +144,11 @@ static int admit_autoscale(struct admit *a, const struct service_spec *asked, st
 int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s)
 {
     static const char *const known[] = {
-        LABEL_REBALANCE,          LABEL_SCHEDULE,        LABEL_TIME_ZONE,
-        LABEL_AUTOSCALE_MIN,      LABEL_AUTOSCALE_MAX,   LABEL_AUTOSCALE_CPU,
-        LABEL_AUTOSCALE_REQUESTS, LABEL_AUTOSCALE_DELAY, NULL,
+        LABEL_REBALANCE,          LABEL_SCHEDULE,
+        LABEL_TIME_ZONE,          LABEL_AUTOSCALE_MIN,
+        LABEL_AUTOSCALE_MAX,      LABEL_AUTOSCALE_CPU,
+        LABEL_AUTOSCALE_REQUESTS, LABEL_AUTOSCALE_DELAY,
+        LABEL_AUTOSCALE_WARM_UP,  NULL,
     };
     int rc = check_keys(a, &s->spec.labels, known);
 

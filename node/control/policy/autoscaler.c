@@ -13,8 +13,9 @@
 
 struct sample {
     struct task_load counters;
-    double rate[LOAD_KINDS]; /* between the last two reports */
-    mono_ns expires;         /* of `rate` */
+    double rate[LOAD_KINDS];        /* between the last two reports */
+    mono_ns expires;                /* of `rate` */
+    mono_ns counted_at, rate_since; /* when the last two reports came */
 };
 
 struct watch {
@@ -66,6 +67,7 @@ void autoscaler_measured(struct autoscaler *a, const struct store *s, const stru
     const struct task *t = store_task(s, &load->task_id);
     struct sample *sample;
     struct task_load old;
+    mono_ns since;
     double ns;
 
     if (t == NULL || !t->measured || !id_equal(&t->node_id, node) ||
@@ -76,12 +78,15 @@ void autoscaler_measured(struct autoscaler *a, const struct store *s, const stru
         return; /* the task counts as not measured */
     old = sample->counters;
     sample->counters = *load;
+    since = sample->counted_at;
+    sample->counted_at = now;
     if (old.read_at == 0 || load->read_at <= old.read_at || load->cpu_ns < old.cpu_ns ||
         load->connections < old.connections)
         return;
     ns = (double)(load->read_at - old.read_at);
     sample->rate[LOAD_CPU] = (double)(load->cpu_ns - old.cpu_ns) / ns;
     sample->rate[LOAD_REQUESTS] = (double)(load->connections - old.connections) * 1e9 / ns;
+    sample->rate_since = since;
     sample->expires = now + SAMPLE_LIFE_NS;
 }
 
@@ -137,8 +142,18 @@ void autoscaler_reconcile(struct autoscaler *a, struct plan *p, const struct ser
 
 /* --- Decisions */
 
+/* What a task computes at its start is no reason for more tasks, which would compute the same. */
+static bool is_warming_up(const struct plan *p, const struct autoscale_rule *rule,
+                          const struct task *t, const struct sample *sample)
+{
+    wall_ns measured_from = p->now.wall - (wall_ns)(p->now.mono - sample->rate_since);
+
+    return rule->target[LOAD_CPU] > 0 && measured_from - t->running_since < (wall_ns)rule->warm_up;
+}
+
 static struct autoscale_load sum_load(const struct autoscaler *a, const struct plan *p,
-                                      const struct service *s, struct watch *w)
+                                      const struct service *s, const struct autoscale_rule *rule,
+                                      struct watch *w)
 {
     struct autoscale_load load = { .replicas = service_replicas(&s->spec) };
     struct store_iter it;
@@ -153,9 +168,11 @@ static struct autoscale_load sum_load(const struct autoscaler *a, const struct p
             complete = false;
             continue;
         }
+        load.sum[LOAD_REQUESTS] += sample->rate[LOAD_REQUESTS];
+        if (is_warming_up(p, rule, t, sample))
+            continue;
+        load.sum[LOAD_CPU] += sample->rate[LOAD_CPU];
         load.measured += task_is_ready(t); /* one that gets no requests only seems idle */
-        for (size_t k = 0; k < LOAD_KINDS; k++)
-            load.sum[k] += sample->rate[k];
     }
     if (complete || w->complete_at == 0)
         w->complete_at = p->now.mono;
@@ -191,7 +208,7 @@ static void decide(struct autoscaler *a, struct plan *p, const struct id *id,
         p->err = -ENOMEM;
         return;
     }
-    load = sum_load(a, p, s, w);
+    load = sum_load(a, p, s, rule, w);
     if (update_is_unfinished(p, s))
         w->trend.lower = 0; /* the delay begins after it */
     d = autoscale_decide(rule, &load, &w->trend, p->now.mono);

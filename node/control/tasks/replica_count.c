@@ -5,6 +5,7 @@
 #include "node/control/tasks/service.h"
 
 #define DOWN_DELAY_DEFAULT_NS (300 * NS_PER_S)
+#define WARM_UP_DEFAULT_NS    (30 * NS_PER_S)
 #define TOLERANCE             1.1 /* so a load near the target does not go up and down */
 #define STEP_MIN              4   /* a step up doubles the replicas at most, or adds so many */
 
@@ -17,11 +18,14 @@ int autoscale_read(const struct service_spec *spec, struct autoscale_rule *out, 
 {
     const struct str_map *labels = &spec->labels;
 
-    *out = (struct autoscale_rule){ .min = 1, .down_delay = DOWN_DELAY_DEFAULT_NS };
+    *out = (struct autoscale_rule){ .min = 1,
+                                    .down_delay = DOWN_DELAY_DEFAULT_NS,
+                                    .warm_up = WARM_UP_DEFAULT_NS };
     if (setting_replicas(labels, LABEL_AUTOSCALE_MIN, &out->min, why) < 0 ||
         setting_replicas(labels, LABEL_AUTOSCALE_MAX, &out->max, why) < 0 ||
         setting_amount(labels, LABEL_AUTOSCALE_CPU, &out->target[LOAD_CPU], why) < 0 ||
         setting_amount(labels, LABEL_AUTOSCALE_REQUESTS, &out->target[LOAD_REQUESTS], why) < 0 ||
+        setting_delay(labels, LABEL_AUTOSCALE_WARM_UP, &out->warm_up, why) < 0 ||
         setting_delay(labels, LABEL_AUTOSCALE_DELAY, &out->down_delay, why) < 0)
         return ERR_INVALID;
     if (service_is_global(spec) || service_is_job(spec) || spec->mode.replicated == NULL ||

@@ -13,7 +13,7 @@ enum load_kind { LOAD_CPU, LOAD_REQUESTS, LOAD_KINDS }; /* CPUs; new connections
 struct autoscale_rule {
     uint64_t min, max;
     double target[LOAD_KINDS]; /* for one task; 0 = none */
-    mono_ns down_delay;
+    mono_ns down_delay, warm_up;
 };
 
 struct autoscale_load {

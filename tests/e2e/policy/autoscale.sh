@@ -15,7 +15,7 @@ expect_error 'needs a target' shoal 1 service create --autoscale-max 3 web:1
 expect_error 'must be a number' shoal 1 service create --autoscale-max 3 --autoscale-cpu 50% web:1
 
 expect_exit 0 shoal 1 service create --name busy --limit-cpu 0.05 --autoscale-max 2 --autoscale-cpu 0.002 \
-    web:1 sh -c 'while :; do :; done'
+    --autoscale-warm-up 1s web:1 sh -c 'while :; do :; done'
 expect_exit 0 shoal 1 service create --name web --constraint node.role==worker -p 8080:80 web:1 \
     sh -c "$(web_server hello)"
 expect_exit 0 shoal 1 service update --autoscale-max 3 --autoscale-requests 0.2 --autoscale-down-delay 1s web

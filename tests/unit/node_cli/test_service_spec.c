@@ -33,6 +33,7 @@ static const struct row {
     { "--autoscale-max 3", "{\"shoal.autoscale.max\":\"3\"}" },
     { "--autoscale-cpu 0.5", "{\"shoal.autoscale.cpu\":\"0.5\"}" },
     { "--autoscale-requests 9", "{\"shoal.autoscale.requests\":\"9\"}" },
+    { "--autoscale-warm-up 2m", "{\"shoal.autoscale.warm-up\":\"2m\"}" },
     { "--autoscale-down-delay 1m", "{\"shoal.autoscale.down-delay\":\"1m\"}" },
     { "-l shoal.autoscale.max=3 -l a=b --no-autoscale", "\"Labels\":{\"a\":\"b\"}" },
     { "--mode global", "\"Mode\":{\"Global\":{}}" },

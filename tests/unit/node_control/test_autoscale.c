@@ -109,12 +109,55 @@ TEST(test_deployments_and_rollbacks_keep_the_replicas)
     world_deinit(&w);
 }
 
+/* Each task uses one CPU in its first `busy` seconds. Returns the replicas afterwards. */
+static uint64_t compute(struct world *w, const struct id *id, int busy, int seconds)
+{
+    while (seconds-- > 0) {
+        struct store_iter it;
+
+        pass(w, 1);
+        STORE_EACH_OF_SERVICE (&it, w->store, id, t) {
+            wall_ns used = MIN(w->now.wall - t->running_since, busy * (wall_ns)NS_PER_S);
+            struct task_load load = { t->id, w->now.mono, (uint64_t)used, 0 };
+
+            control_measured(w->control, w->store, &w->nodes[0],
+                             &(struct task_load_list){ &load, 1 }, w->now);
+        }
+    }
+    return service_replicas(&store_service(w->store, id)->spec);
+}
+
+TEST(test_cpu_counts_only_after_the_warm_up)
+{
+    static const struct {
+        const char *label;
+        int busy;
+        uint64_t replicas;
+    } rows[] = { { "", 25, 1 }, { "", 50, 8 }, { ",'shoal.autoscale.warm-up':'1m'", 50, 1 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        char json[200];
+        struct world w;
+        struct id id;
+
+        (void)snprintf(json, sizeof(json),
+                       "'Labels':{'shoal.autoscale.max':'8','shoal.autoscale.cpu':'0.2'%s}",
+                       rows[i].label);
+        world_init(&w, 1);
+        assert_int_equal(create_from(&w, json, &id), 0);
+        assert_int_equal(compute(&w, &id, rows[i].busy, 150), rows[i].replicas);
+        assert_false(why_says(&w, &id, "report no load"));
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_noisy_load_is_followed_in_one_direction_and_then_held),
         cmocka_unit_test(test_replicas_follow_the_reports_of_the_tasks_own_nodes),
         cmocka_unit_test(test_deployments_and_rollbacks_keep_the_replicas),
+        cmocka_unit_test(test_cpu_counts_only_after_the_warm_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -40,10 +40,11 @@ FIELDS_ENUM(run_state, RUN_STATE_LIST);
     X(S, 5, U64, ANY, skipped, "Skipped", OPTIONAL) /* runs that were due meanwhile */
 FIELDS_STRUCT(job_run, JOB_RUN_FIELDS);
 
-#define SCHEDULE_STATUS_FIELDS(X, S)                                                \
-    X(S, 1, TIME, ANY, next_run, "NextRun", OPTIONAL)                               \
-    X(S, 2, TIME, ANY, planned_at, NULL, OPTIONAL) /* when next_run was computed */ \
-    X(S, 3, LIST, OF(job_run, JOB_RUNS_MAX), runs, "Runs", ALWAYS) /* newest first */
+#define SCHEDULE_STATUS_FIELDS(X, S)                                                  \
+    X(S, 1, TIME, ANY, next_run, "NextRun", OPTIONAL)                                 \
+    X(S, 2, TIME, ANY, planned_at, NULL, OPTIONAL) /* when next_run was computed */   \
+    X(S, 3, LIST, OF(job_run, JOB_RUNS_MAX), runs, "Runs", ALWAYS) /* newest first */ \
+    X(S, 4, TIME, ANY, succeeded_at, "LastSuccess", OPTIONAL) /* outlasts its run in the list */
 FIELDS_STRUCT(schedule_status, SCHEDULE_STATUS_FIELDS);
 
 #define AUTOSCALE_STATUS_FIELDS(X, S)                                                           \

@@ -17,6 +17,7 @@
 #include "node/api/http/server.h"
 #include "node/api/system/health.h"
 #include "node/control/stacks/stacks.h"
+#include "node/control/tasks/periodic.h"
 #include "node/control/tasks/verdict.h"
 
 #define METRICS_LEN_MAX (16 * MIB)
@@ -163,8 +164,10 @@ static void print_services(struct metrics *m, const struct store *s)
     } columns[] = {
         { "shoal_service_tasks_running", "Running tasks of a service.",
           offsetof(struct service_counts, running) },
-        { "shoal_service_tasks_desired", "Tasks that a service should run.",
-          offsetof(struct service_counts, desired) },
+        { "shoal_service_tasks_ready", "Running tasks of a service that pass their checks.",
+          offsetof(struct service_counts, ready) },
+        { "shoal_service_tasks_desired", "Tasks that a service should run now.",
+          offsetof(struct service_counts, due) },
     };
     struct service_counts count;
     struct store_iter it;
@@ -179,6 +182,34 @@ static void print_services(struct metrics *m, const struct store *s)
             quote(m, service->spec.name);
             PRINT(m, "} %" PRIu64 "\n",
                   *(const uint64_t *)(const void *)((const char *)&count + columns[i].member));
+        }
+    }
+}
+
+static void print_jobs(struct metrics *m, const struct store *s)
+{
+    static const char *const columns[][2] = {
+        { "shoal_job_last_success_timestamp_seconds",
+          "When a run of a scheduled job last completed; 0: never." },
+        { "shoal_job_last_run_failed",
+          "1 if the last finished run of a scheduled job has failed." },
+        { "shoal_job_runs_skipped",
+          "Runs that were skipped because the present one has not ended." },
+    };
+    struct store_iter it;
+
+    for (size_t i = 0; i < ARRAY_LEN(columns); i++) {
+        describe(m, columns[i][0], "gauge", columns[i][1]);
+        STORE_EACH (&it, s, OBJECT_SERVICE, struct service, job) {
+            if (job->pending_delete || job->schedule == NULL)
+                continue;
+            const struct periodic_summary runs = periodic_summarize(job->schedule);
+            const uint64_t values[] = { (uint64_t)runs.succeeded_at / NS_PER_S, runs.has_failed,
+                                        runs.skipped };
+
+            PRINT(m, "%s{service=", columns[i][0]);
+            quote(m, job->spec.name);
+            PRINT(m, "} %" PRIu64 "\n", values[i]);
         }
     }
 }
@@ -225,6 +256,7 @@ static void print_cluster(struct metrics *m, const struct store *s,
     gauge(m, "shoal_tasks", "Tasks that the managers store, also stopped ones.",
           store_count(s, OBJECT_TASK));
     print_services(m, s);
+    print_jobs(m, s);
     print_verdicts(m, s);
 }
 

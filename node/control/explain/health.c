@@ -15,7 +15,9 @@
 #include "node/control/explain/explain.h"
 #include "node/control/explain/impl.h"
 #include "node/control/explain/volumes.h"
+#include "node/control/plan/leave.h"
 #include "node/control/plan/nodes.h"
+#include "node/control/tasks/periodic.h"
 #include "node/control/tasks/service.h"
 
 FIELDS_ENUM_DEFINE(finding_code, FINDING_CODE_LIST);
@@ -53,6 +55,8 @@ void health_count_tasks(const struct store *s, const struct service *service,
         if (t->status.state == TASK_RUNNING && is_on_lost_node(s, t))
             continue;
         out->running += is_wanted && t->status.state == TASK_RUNNING;
+        out->ready += is_wanted && task_is_ready(t);
+        out->due += is_wanted && !task_state_is_terminal(t->status.state);
         /* of a global service, what runs; of a global job, what has not completed */
         out->desired +=
             t->desired_state == TASK_RUNNING && !task_state_is_terminal(t->status.state);
@@ -71,6 +75,8 @@ void health_count_tasks(const struct store *s, const struct service *service,
         out->desired =
             m->replicated != NULL && m->replicated->replicas != NULL ? *m->replicated->replicas : 1;
     }
+    if (!service_is_job(&service->spec))
+        out->due = out->desired;
 }
 
 /* --- Findings */
@@ -287,6 +293,34 @@ static void check_change(struct checkup *c, const struct service_why *why)
            why->verdict_reason);
 }
 
+static void check_readiness(struct checkup *c, const struct service *s)
+{
+    struct service_counts count;
+
+    health_count_tasks(c->s, s, &count);
+    if (count.running > 0 && count.ready == 0 && !service_is_job(&s->spec))
+        report(c, FINDING_NONE_READY, SEVERITY_ERROR, &s->id,
+               "`shoal service why` has the output of the readiness check",
+               "service %s is unreachable: its tasks run, but none is ready", s->spec.name);
+}
+
+static void check_runs(struct checkup *c, const struct service *s)
+{
+    struct periodic_summary runs = periodic_summarize(s->schedule);
+
+    if (runs.skipped > 0)
+        report(c, FINDING_JOB_RUN, SEVERITY_WARNING, &s->id,
+               "see `shoal service logs`; if it hangs, `shoal service update --force` starts a new "
+               "run",
+               "job %s: its run has not ended, so %" PRIu64 " later run%s skipped", s->spec.name,
+               runs.skipped, runs.skipped == 1 ? " was" : "s were");
+    else if (runs.has_failed)
+        report(c, FINDING_JOB_RUN, SEVERITY_WARNING, &s->id,
+               "see `shoal service ps` and `shoal service logs`; `shoal service update --force` "
+               "runs it now",
+               "job %s: its last run has failed", s->spec.name);
+}
+
 static void check_service(struct checkup *c, const struct service *s)
 {
     struct service_why why = { 0 };
@@ -306,7 +340,10 @@ static void check_service(struct checkup *c, const struct service *s)
         report(c, FINDING_SERVICE_NOT_CONVERGED, SEVERITY_WARNING, &s->id,
                "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
                str_is_empty(first) ? "" : ": ", str_or_empty(first));
+        check_readiness(c, s);
     }
+    if (s->schedule != NULL)
+        check_runs(c, s);
     check_change(c, &why);
     check_moves(c, &why);
     fields_deinit(&service_why_type, &why);

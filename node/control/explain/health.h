@@ -26,6 +26,8 @@
     E(FINDING_DISK_FULL, 7, "disk_full")                                                       \
     E(FINDING_MOVE_BLOCKED, 17, "move_blocked") /* a node does not become empty */             \
     E(FINDING_CHANGE, 80, "service_change")     /* its verdict is not "done" */                \
+    E(FINDING_NONE_READY, 100, "service_not_ready")                                            \
+    E(FINDING_JOB_RUN, 101, "job_run")                                                         \
     E(FINDING_SET_ASIDE, 14, "service_set_aside")                                              \
     E(FINDING_NOT_ACTIVE, 20, "not_active")                                                    \
     E(FINDING_NO_LEADER, 21, "no_leader")                                                      \
@@ -97,6 +99,8 @@ const struct finding *finding_find(const struct cluster_health *health, enum fin
 
 struct service_counts {
     uint64_t running, desired, completed;
+    uint64_t ready; /* of those that run */
+    uint64_t due;   /* should run now: as `desired`, but of a job only its unfinished tasks */
 };
 
 /* The tasks of a service, as `service ls` shows them. */

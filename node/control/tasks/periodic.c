@@ -32,6 +32,23 @@ int periodic_read(const struct service_spec *spec, struct periodic *out, struct 
 
 /* --- The status */
 
+/* An older leader keeps only the list. */
+struct periodic_summary periodic_summarize(const struct schedule_status *status)
+{
+    struct periodic_summary sum = { .succeeded_at = status->succeeded_at };
+
+    for (size_t i = status->runs.count; i-- > 0;) {
+        const struct job_run *run = &status->runs.items[i];
+
+        if (run->state == RUN_COMPLETED)
+            sum.succeeded_at = MAX(sum.succeeded_at, run->finished_at);
+        if (run->state == RUN_COMPLETED || run->state == RUN_FAILED)
+            sum.has_failed = run->state == RUN_FAILED;
+        sum.skipped = run->state == RUN_ACTIVE ? run->skipped : 0;
+    }
+    return sum;
+}
+
 static bool is_active(const struct service *s)
 {
     return s->schedule != NULL && s->schedule->runs.count > 0 &&
@@ -44,6 +61,7 @@ static void finish_run(struct service *s, enum run_state state, wall_ns now)
         return;
     s->schedule->runs.items[0].state = state;
     s->schedule->runs.items[0].finished_at = now;
+    s->schedule->succeeded_at = periodic_summarize(s->schedule).succeeded_at;
 }
 
 /* The first run takes the iteration that came with the schedule: Docker's client waits for that one. */

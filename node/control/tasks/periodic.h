@@ -13,6 +13,14 @@ struct periodic {
     struct time_zone zone;
 };
 
+struct periodic_summary {
+    wall_ns succeeded_at; /* 0: never */
+    bool has_failed;      /* the last run that ended by itself */
+    uint64_t skipped;     /* because of the run in progress */
+};
+
+struct periodic_summary periodic_summarize(const struct schedule_status *status);
+
 bool periodic_is_wanted(const struct service_spec *spec);
 
 /* Of a spec that wants it; *out borrows from it.  ERR_INVALID */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/control/tasks/periodic.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_policy.h"
 
@@ -135,9 +136,33 @@ TEST(test_older_managers_and_schedules_exclude_each_other)
     world_deinit(&w);
 }
 
+TEST(test_the_last_success_outlasts_the_list_of_runs)
+{
+    struct periodic_summary first, last;
+    struct world w;
+    struct prng p;
+    struct id id;
+
+    prng_init(&p, 0);
+    world_init(&w, 1);
+    assert_int_equal(
+        create_from(&w, JOB ",'TaskTemplate':{'RestartPolicy':{'Condition':'none'}}", &id), 0);
+    while (runs_of(&w, &id)->count == 0 || runs_of(&w, &id)->items[0].state == RUN_ACTIVE)
+        work(&w, &p, 1, TASK_COMPLETE);
+    first = periodic_summarize(store_service(w.store, &id)->schedule);
+    assert_true(first.succeeded_at > 0 && !first.has_failed);
+    for (int i = 0; i < 60 * (JOB_RUNS_MAX + 2); i++)
+        work(&w, &p, 1, TASK_FAILED);
+    last = periodic_summarize(store_service(w.store, &id)->schedule);
+    assert_true(last.has_failed);
+    assert_int_equal(last.succeeded_at, first.succeeded_at);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_last_success_outlasts_the_list_of_runs),
         cmocka_unit_test(test_each_time_is_run_or_skipped_once_and_runs_never_overlap),
         cmocka_unit_test(test_missed_times_are_one_run_and_the_history_is_bounded),
         cmocka_unit_test(test_a_run_that_keeps_failing_gives_way_to_the_next),

@@ -242,7 +242,11 @@ shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
 shoal_embed(node/ui/server.c PAGE_FILE ${CMAKE_SOURCE_DIR}/node/ui/page.html)
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
 shoal_library(node_translate DIR node/translate PURE USES base node_object runtime_spec)
-shoal_library(node_https DIR node/https PURE USES base node_object)
+shoal_library(node_https DIR node/https PURE USES base node_object LIBS PkgConfig::CRYPTO)
+shoal_embed(node/https/scripts.c SCRIPTS_DIR ${CMAKE_SOURCE_DIR}/node/https
+  ${CMAKE_SOURCE_DIR}/node/https/start.sh ${CMAKE_SOURCE_DIR}/node/https/check.sh)
+shoal_library(node_https_watch DIR node/https/watch USES base runtime node_https
+  LIBS PkgConfig::UV PkgConfig::SSL)
 
 shoal_library(node_control_plan DIR node/control/plan PURE USES base node_object node_store)
 shoal_library(node_control_allocate DIR node/control/allocate PURE
@@ -266,7 +270,7 @@ shoal_library(node_control_stacks DIR node/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
        node_control_admit)
 shoal_library(node_control_explain DIR node/control/explain PURE
-  USES base node_object node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
+  USES base node_object node_https node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes)
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE USES base node_object node_store)
 shoal_library(node_control_turn DIR node/control/turn PURE
@@ -352,7 +356,7 @@ shoal_library(node_member DIR node/member
 shoal_library(node DIR node
   USES base base_sys overlaynet_address runtime runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
-       node_logs node_space node_host node_peer node_member node_volumes LIBS PkgConfig::UV)
+       node_logs node_https_watch node_space node_host node_peer node_member node_volumes LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)

@@ -9,6 +9,7 @@
 #include "node/backup/backup_timer.h"
 #include "node/control/admit/https.h"
 #include "node/host/memory.h"
+#include "node/https/watch/watch.h"
 #include "node/manager/manager.h"
 #include "node/space/image_gc.h"
 #include "runtime/serve.h"
@@ -22,6 +23,7 @@ struct upkeep {
     struct disk_watch disk;
     struct image_gc *images;
     struct backup_timer *backups; /* NULL: none are scheduled */
+    struct https_watch https;
     uv_timer_t tick;
     unsigned ticks;
     void (*on_closed)(void *ctx);
@@ -111,6 +113,7 @@ static void on_tick(uv_timer_t *timer)
     runtime_serve_set_disk_full(u->runtime, is_full);
     member_tick(u->member);
     refresh_https(member_manager(u->member));
+    https_watch_tick(&u->https, u->runtime);
     image_gc_tick(u->images);
     if (++u->ticks % TRIM_TICKS == 0)
         memory_trim();
@@ -130,6 +133,7 @@ int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct ru
     CHECK(uv_timer_init(loop, &u->tick) == 0);
     u->tick.data = u;
     u->runtime = runtime;
+    member_set_https(member, &u->https.served);
     rc = open_images(u, options, runtime);
     if (rc == 0)
         rc = open_backups(u, &options->backup);
@@ -160,6 +164,8 @@ void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx)
     u->on_closed = on_closed;
     u->closed_ctx = ctx;
     (void)uv_timer_stop(&u->tick); /* cannot fail */
+    member_set_https(u->member, NULL);
+    https_watch_deinit(&u->https);
     image_gc_close(u->images);
     if (u->backups != NULL)
         backup_timer_close(u->backups, close_tick, u);

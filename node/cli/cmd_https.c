@@ -1,7 +1,9 @@
 /* The commands of the HTTPS proxy. It is deployed like a stack of one service, but without a stack's
  * label; the managers keep its routes up to date. */
+#include <sodium.h>
 #include <string.h>
 
+#include "node/cli/certificates.h"
 #include "node/cli/commands.h"
 #include "node/cli/spec/list.h"
 #include "node/https/hosts.h"
@@ -39,7 +41,7 @@ static const struct option_def enable_options[] = {
     { .name = "image",
       .placeholder = "IMAGE",
       .path = STACK_CONTAINER ".Image",
-      .help = "image with caddy, sh and wget (default caddy:2)" },
+      .help = "image with caddy, sh, wget, mkdir and sleep (default caddy:2)" },
     OPTIONS_END,
 };
 
@@ -67,7 +69,13 @@ static bool apply_options(struct stack_api *api, const struct args *a, json_t *s
     static const char *const labels[][2] = { { "acme", HTTPS_ACME_LABEL },
                                              { "email", HTTPS_EMAIL_LABEL } };
     const struct spec_names names = { find_named, api };
+    uint8_t key[HTTPS_KEY_LEN];
 
+    if (sodium_init() < 0)
+        return stack_report("cannot get random numbers from the system");
+    randombytes_buf(key, sizeof(key));
+    if (https_proxy_renew(spec, key) < 0)
+        return stack_report("out of memory");
     for (size_t i = 0; i < ARRAY_LEN(labels); i++) {
         const char *text = args_text(a, labels[i][0], NULL);
 
@@ -162,13 +170,15 @@ static int run_disable(struct invocation *in)
 
 static int run_list(struct invocation *in)
 {
-    static const char *const titles[] = { "HOST", "SERVICE", "PORT", NULL };
+    static const char *const titles[] = { "HOST", "SERVICE", "PORT", "ISSUER", "EXPIRES", NULL };
     struct stack_api api = { .client = in->client };
-    json_auto_t *services = published_services(&api);
+    json_auto_t *services = published_services(&api), *health = NULL;
     struct listing t;
 
     if (services == NULL)
         return EXIT_ERROR;
+    if (json_array_size(services) > 0 && format_of(in) != LISTING_QUIET)
+        health = get_json(in, "/health/cluster"); /* without it, the certificates are unknown */
     listing_init(&t, titles);
     EACH_ITEM (s, services) {
         const char *label = stack_label(at(s.value, "Spec"), HTTPS_HOSTS_LABEL);
@@ -180,6 +190,7 @@ static int run_list(struct invocation *in)
             listing_add(&t, host.name);
             listing_add(&t, text_at(s.value, "Spec.Name"));
             listing_addf(&t, "%u", host.port);
+            certificates_add_worst(&t, at(health, "NodeReports"), host.name);
         }
         if (rc < 0)
             (void)stack_report("warning: %s: label " HTTPS_HOSTS_LABEL ": %s",
@@ -196,7 +207,7 @@ const struct command https_commands[] = {
       .options = enable_options,
       .run = run_enable },
     { .name = "https ls",
-      .help = "list the published host names",
+      .help = "list the published host names and their certificates",
       .options = list_options,
       .run = run_list },
     { .name = "https disable",

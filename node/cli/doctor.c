@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/units.h"
+#include "node/cli/certificates.h"
 #include "node/cli/output/printable.h"
 
 static void print_severity(const json_t *findings, const char *severity)
@@ -50,6 +51,7 @@ static void print_nodes(const json_t *probes)
     listing_print(&t, LISTING_ALIGNED);
     listing_deinit(&t);
     (void)putchar('\n');
+    certificates_print(probes);
 }
 
 static void print_report(const json_t *health)

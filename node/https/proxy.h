@@ -7,18 +7,30 @@
 
 #include <jansson.h>
 
+#include "node/https/served.h"
 #include "node/object/service.h"
 
-#define HTTPS_PROXY       "shoal-https"      /* its service, network and volume */
-#define HTTPS_ACME_LABEL  "shoal.https.acme" /* URL of the directory, or "off" */
-#define HTTPS_EMAIL_LABEL "shoal.https.email"
-#define HTTPS_VARIABLE    "SHOAL_HTTPS_CONFIG"
-#define HTTPS_HOSTS_MAX   200 /* of a cluster: their routes fit into one variable */
+#define HTTPS_PROXY        "shoal-https"      /* its service, network and volume */
+#define HTTPS_ACME_LABEL   "shoal.https.acme" /* URL of the directory, or "off" */
+#define HTTPS_EMAIL_LABEL  "shoal.https.email"
+#define HTTPS_VARIABLE     "SHOAL_HTTPS_CONFIG"
+#define HTTPS_KEY_VARIABLE "SHOAL_HTTPS_KEY" /* with it, tasks get each other's certificates */
+#define HTTPS_KEY_LEN      32
 
 bool https_is_proxy(const struct service_spec *spec);
 
 /* The spec of a new proxy, as the API's JSON. Returns owned; NULL: no memory. */
 json_t *https_proxy_spec(void);
+
+/* Gives a spec, also one of an earlier version, today's command and health check, and this random key
+ * unless it has one.  -ENOMEM */
+NODISCARD int https_proxy_renew(json_t *spec, const uint8_t key[HTTPS_KEY_LEN]);
+
+/* The value of a variable; borrowed. NULL: it is not set. */
+const char *https_proxy_setting(const struct str_list *env, const char *variable);
+
+/* Appends the host names of a task with these variables, of any version.  -ENOMEM */
+NODISCARD int https_proxy_hosts(const struct str_list *env, struct str_list *out);
 
 /* "SHOAL_HTTPS_CONFIG={..}". `routes` maps host names to "SERVICE:PORT". Returns an owned string; NULL:
  * no memory. */

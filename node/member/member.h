@@ -166,6 +166,10 @@ void member_find_service_images(void *member,
                                              const struct service_images *set),
                                 void *owner);
 
+/* For its health reports. Borrows it until the next call; NULL: nothing is known. */
+struct served;
+void member_set_https(struct member *m, const struct served *served);
+
 /* The next tick reports it to the managers. */
 void member_set_disk_full(struct member *m, bool is_full);
 void member_tick(struct member *m); /* call every few seconds */

@@ -158,6 +158,11 @@ static int read_overlay(const struct member *m, struct node_report *out)
     return rc;
 }
 
+void member_set_https(struct member *m, const struct served *served)
+{
+    m->https = served;
+}
+
 int member_report(void *member, struct node_report *out)
 {
     const struct member *m = member;
@@ -174,6 +179,8 @@ int member_report(void *member, struct node_report *out)
     rc = read_overlay(m, out);
     if (rc == 0 && uv_hrtime() - m->duplicate_at < DUPLICATE_KEPT_NS)
         rc = str_set(&out->duplicate, m->duplicate);
+    if (rc == 0 && m->https != NULL)
+        rc = fields_copy(&served_type, m->https, &out->https);
     if (rc == 0 && is_foreign(m->file.advertise))
         rc = str_set(&out->foreign_addr, m->file.advertise);
     if (rc == 0 && is_gossip_silent(m))

@@ -135,6 +135,21 @@ static void print_node(struct metrics *m, const struct request *r)
     gauge(m, "shoal_containers_running", "Running containers of the node.", containers.running);
 }
 
+static void print_https(struct metrics *m, const struct served_name_list *names)
+{
+    static const char name[] = "shoal_https_certificate_expiry_timestamp_seconds";
+
+    describe(m, name, "gauge",
+             "When the certificate that this node's proxy serves expires; 0: it has none.");
+    for (size_t i = 0; i < names->count; i++) {
+        PRINT(m, "%s{host=", name);
+        quote(m, names->items[i].host);
+        PRINT(m, ",issuer=");
+        quote(m, names->items[i].issuer);
+        PRINT(m, "} %" PRIu64 "\n", (uint64_t)names->items[i].end / NS_PER_S);
+    }
+}
+
 static void print_report(struct metrics *m, const struct node_report *r)
 {
     gauge(m, "shoal_disk_size_bytes", "Size of the disk of the state directory.", r->disk);
@@ -152,6 +167,8 @@ static void print_report(struct metrics *m, const struct node_report *r)
     if (r->applied > 0)
         gauge(m, "shoal_raft_applied_index",
               "Last entry of the cluster's log that this manager has applied.", r->applied);
+    if (r->https.names.count > 0)
+        print_https(m, &r->https.names);
 }
 
 /* --- The cluster, as this manager knows it */

@@ -221,9 +221,10 @@ static int follow(struct admit *a, unsigned kind, const struct service *s, const
         uses = is_version_of(a, kind, *ref.id, name);
     if (!uses)
         return 0;
-    if (kind == OBJECT_SECRET && https_is_proxy(&s->spec) &&
-        admit_https_certificate(a, name, data) < 0)
-        return ERR_INVALID;
+    rc = kind == OBJECT_SECRET && https_is_proxy(&s->spec) ? admit_https_certificate(a, name, data)
+                                                           : 0;
+    if (rc < 0)
+        return rc;
     rc = fields_copy(&service_spec_type, &s->spec, &spec);
     for (size_t i = 0; rc == 0 && data_reference_at(&spec.task, kind, i, &ref); i++)
         if (is_version_of(a, kind, *ref.id, name))

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
+#include "node/https/certificate.h"
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
 
@@ -121,20 +122,12 @@ static int publish(struct admit *a, struct service *s)
 
 /* --- The proxy */
 
-static bool contains(struct slice data, const char *text)
-{
-    for (size_t i = 0, len = strlen(text); i + len <= data.len; i++)
-        if (memcmp(data.ptr + i, text, len) == 0)
-            return true;
-    return false;
-}
-
 int admit_https_certificate(struct admit *a, const char *secret, struct slice data)
 {
-    if (contains(data, "-BEGIN CERTIFICATE-") && contains(data, " PRIVATE KEY-"))
-        return 0;
-    return refuse(a, ERR_INVALID,
-                  "secret %s must contain a certificate chain and its private key, as PEM", secret);
+    struct fault why;
+    int rc = https_certificate_check(data, &why);
+
+    return rc == ERR_INVALID ? refuse(a, rc, "secret %s %s", secret, why.text) : rc;
 }
 
 static int check_proxy(struct admit *a, const struct service_spec *spec)
@@ -153,8 +146,9 @@ static int check_proxy(struct admit *a, const struct service_spec *spec)
         if (rc < 0)
             return rc;
         secret = &object_secret(o)->spec;
-        if (admit_https_certificate(a, secret->name, bytes_slice(&secret->data)) < 0)
-            return ERR_INVALID;
+        rc = admit_https_certificate(a, secret->name, bytes_slice(&secret->data));
+        if (rc < 0)
+            return rc;
     }
     return find_proxy(a->store) != NULL
                ? 0

@@ -8,7 +8,7 @@
  * to the proxy's network; without them any more: detaches it. The proxy gets its configuration. */
 NODISCARD int admit_https(struct admit *a, struct service *s);
 
-/* Checks the data of a secret that the proxy uses.  ERR_INVALID */
+/* Checks the data of a secret that the proxy uses.  ERR_INVALID  -ENOMEM */
 NODISCARD int admit_https_certificate(struct admit *a, const char *secret, struct slice data);
 
 /* Updates the proxy if its configuration is outdated; otherwise a->out stays empty. */

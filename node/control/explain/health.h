@@ -28,6 +28,8 @@
     E(FINDING_CHANGE, 80, "service_change")     /* its verdict is not "done" */                \
     E(FINDING_NONE_READY, 100, "service_not_ready")                                            \
     E(FINDING_JOB_RUN, 101, "job_run")                                                         \
+    E(FINDING_HTTPS_MISSING, 102, "https_certificate_missing")                                 \
+    E(FINDING_HTTPS_EXPIRES, 103, "https_certificate_expires")                                 \
     E(FINDING_SET_ASIDE, 14, "service_set_aside")                                              \
     E(FINDING_NOT_ACTIVE, 20, "not_active")                                                    \
     E(FINDING_NO_LEADER, 21, "no_leader")                                                      \

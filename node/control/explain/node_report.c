@@ -119,6 +119,43 @@ static void check_identity(struct checkup *c, const struct node_report *r)
                "another daemon at %s has the same identity, as on a cloned machine", r->duplicate);
 }
 
+/* Caddy renews when a third of the time is left. One finding of each kind, however many names there are. */
+static void check_https(struct checkup *c, const struct node_report *r)
+{
+    const struct served_name *missing = NULL, *ending = NULL;
+    size_t missing_count = 0, ending_count = 0;
+    char text[TIME_TEXT_MAX];
+    bool is_over;
+
+    for (size_t i = 0; i < r->https.names.count; i++) {
+        const struct served_name *n = &r->https.names.items[i];
+
+        if (n->end == 0) {
+            missing = missing == NULL ? n : missing;
+            missing_count++;
+        } else if (seconds(n->end) - seconds(r->time) < (seconds(n->end) - seconds(n->start)) / 8) {
+            ending = ending == NULL || n->end < ending->end ? n : ending;
+            ending_count++;
+        }
+    }
+    if (missing != NULL)
+        report(
+            c, FINDING_HTTPS_MISSING, SEVERITY_WARNING,
+            "`shoal https ls` lists all names, and `shoal service logs shoal-https` has the cause",
+            "its HTTPS proxy has no certificate for %s%s", missing->host,
+            missing_count > 1 ? " and others" : "");
+    if (ending == NULL)
+        return;
+    is_over = ending->end <= r->time;
+    time_format(seconds(ending->end) * (wall_ns)NS_PER_S, text);
+    report(c, FINDING_HTTPS_EXPIRES, is_over ? SEVERITY_ERROR : SEVERITY_WARNING,
+           "renew your own certificate with `shoal secret update`; for one by ACME, `shoal service "
+           "logs shoal-https` has the cause",
+           "the certificate of %s, issued by %s, %s at %s%s", ending->host,
+           str_or_empty(ending->issuer), is_over ? "expired" : "expires", text,
+           ending_count > 1 ? "; `shoal https ls` lists others" : "");
+}
+
 static void check_host(struct checkup *c, const struct node_report *r)
 {
     if (!str_is_empty(r->foreign_addr))
@@ -196,6 +233,7 @@ static void check_answer(struct checkup *c, const struct node_probe *p)
     check_clock(c, p);
     check_disk(c, r);
     check_identity(c, r);
+    check_https(c, r);
     check_host(c, r);
     check_paths(c, r);
     if (r->applied > 0 && p->applied > r->applied && p->applied - r->applied > LOG_LAG_MAX)

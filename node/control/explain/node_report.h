@@ -6,6 +6,7 @@
 #define NODE_CONTROL_EXPLAIN_NODE_REPORT_H
 
 #include "node/control/explain/health.h"
+#include "node/https/served.h"
 
 #define REPORT_PEERS_MAX 16
 #define REPORT_PATHS_MAX 64 /* those that are not direct come first */
@@ -51,7 +52,8 @@ FIELDS_STRUCT(node_path, NODE_PATH_FIELDS);
     X(S, 31, U64, ANY, paths_left_out, "PathsLeftOut", OPTIONAL)                                 \
     X(S, 32, U64, ANY, relayed_bytes, "RelayedBytes", OPTIONAL)        /* between other nodes */ \
     X(S, 33, U64, ANY, relay_refused, "RelayRefusedPackets", OPTIONAL) /* by its limit */        \
-    X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)
+    X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)                                  \
+    X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 
 #define PROBE_RESULT_LIST(E)           \

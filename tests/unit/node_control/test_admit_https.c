@@ -1,4 +1,5 @@
 /* Host names are checked when they are asked for, and the proxy follows them. */
+#include <openssl/pem.h>
 #include <stdio.h>
 
 #include "base/err.h"
@@ -107,11 +108,46 @@ TEST(test_the_proxy_needs_managers_that_can_configure_it)
     world_deinit(&w);
 }
 
+#define PEM_LEN_MAX 2048
+
+static EVP_PKEY *key_of(uint8_t seed)
+{
+    const uint8_t bytes[32] = { seed };
+
+    return EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, bytes, sizeof(bytes));
+}
+
+/* A certificate for one key, and a key. `host` and `password` may be NULL. */
+static char *make_pem(uint8_t certified, uint8_t given, const char *host, const char *password,
+                      char out[PEM_LEN_MAX])
+{
+    EVP_PKEY *subject = key_of(certified), *key = key_of(given);
+    BIO *text = BIO_new(BIO_s_mem());
+    X509 *c = X509_new();
+
+    assert_true(host == NULL ||
+                X509_NAME_add_entry_by_txt(X509_get_subject_name(c), "CN", MBSTRING_ASC,
+                                           (const uint8_t *)host, -1, -1, 0));
+    assert_true(X509_gmtime_adj(X509_getm_notBefore(c), 0) &&
+                X509_gmtime_adj(X509_getm_notAfter(c), 60));
+    assert_true(X509_set_pubkey(c, subject) && X509_sign(c, subject, NULL) &&
+                PEM_write_bio_X509(text, c));
+    assert_true(PEM_write_bio_PrivateKey(text, key, password == NULL ? NULL : EVP_aes_128_cbc(),
+                                         NULL, 0, NULL, unconst(password)));
+    memset(out, 0, PEM_LEN_MAX);
+    assert_in_range(BIO_read(text, out, PEM_LEN_MAX), 1, PEM_LEN_MAX - 1);
+    BIO_free(text);
+    X509_free(c);
+    EVP_PKEY_free(subject);
+    EVP_PKEY_free(key);
+    return out;
+}
+
 TEST(test_a_renewed_certificate_needs_its_key)
 {
-    char pem[] = "-BEGIN CERTIFICATE- -BEGIN PRIVATE KEY-", json[200];
-    const struct secret_spec spec = { .name = (char[]){ "site" },
-                                      .data = { (uint8_t *)pem, strlen(pem) } };
+    char pem[PEM_LEN_MAX], json[200];
+    size_t len = strlen(make_pem(1, 1, "a.test", NULL, pem));
+    const struct secret_spec spec = { .name = (char[]){ "site" }, .data = { (uint8_t *)pem, len } };
     struct world w;
     struct id proxy = enable(&w), id;
 
@@ -124,7 +160,13 @@ TEST(test_a_renewed_certificate_needs_its_key)
     assert_int_equal(update_from(&w, &proxy, json), 0);
     assert_int_equal(rotate_secret(&w, &id, "-BEGIN CERTIFICATE-"), ERR_INVALID);
     assert_non_null(strstr(world_error.text, "secret site must contain"));
-    assert_int_equal(rotate_secret(&w, &id, pem), 0);
+    assert_int_equal(rotate_secret(&w, &id, make_pem(2, 1, "a.test", NULL, pem)), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "does not belong"));
+    assert_int_equal(rotate_secret(&w, &id, make_pem(2, 2, "a.test", "word", pem)), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "no readable key"));
+    assert_int_equal(rotate_secret(&w, &id, make_pem(2, 2, NULL, NULL, pem)), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "without a host name"));
+    assert_int_equal(rotate_secret(&w, &id, make_pem(2, 2, "a.test", NULL, pem)), 0);
     world_deinit(&w);
 }
 

@@ -104,6 +104,27 @@ TEST(test_consequences_of_a_lost_majority_are_not_repeated)
     fields_deinit(&cluster_health_type, &h);
 }
 
+TEST(test_a_certificate_of_the_proxy_is_reported_when_it_is_missing_or_ends)
+{
+    static const struct {
+        wall_ns start, end;
+        enum finding_code code;
+    } rows[] = { { AT(-700), AT(100), NONE },
+                 { AT(-701), AT(99), FINDING_HTTPS_EXPIRES },
+                 { AT(-800), AT(-1), FINDING_HTTPS_EXPIRES },
+                 { 0, 0, FINDING_HTTPS_MISSING } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct served_name name = { .host = (char[]){ "a.test" },
+                                    .start = rows[i].start,
+                                    .end = rows[i].end };
+        struct served_name names[] = { name, name };
+        struct node_probe p = answered((struct node_report){ .https.names = { names, 2 } });
+
+        assert_int_equal(finding_of(&p, 1), rows[i].code);
+    }
+}
+
 TEST(test_many_warnings_do_not_hide_an_error)
 {
     struct cluster_health h = { 0 };
@@ -135,6 +156,7 @@ TEST(test_the_encoding_of_a_report_stays)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_certificate_of_the_proxy_is_reported_when_it_is_missing_or_ends),
         cmocka_unit_test(test_each_fault_has_one_finding),
         cmocka_unit_test(test_a_port_counts_as_blocked_only_if_the_other_node_runs),
         cmocka_unit_test(test_consequences_of_a_lost_majority_are_not_repeated),

@@ -1,0 +1,12 @@
+/* node/https/certificate.h - Certificates that users provide. Pure. */
+#ifndef NODE_HTTPS_CERTIFICATE_H
+#define NODE_HTTPS_CERTIFICATE_H
+
+#include "base/fault.h"
+#include "base/slice.h"
+
+/* Whether the proxy could load it: PEM with a key, and a chain that begins with that key's certificate.
+ *   ERR_INVALID: `why` continues the sentence "secret NAME .."  -ENOMEM */
+NODISCARD int https_certificate_check(struct slice pem, struct fault *why);
+
+#endif /* NODE_HTTPS_CERTIFICATE_H */

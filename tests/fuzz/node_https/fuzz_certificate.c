@@ -1,0 +1,17 @@
+/* Any secret is accepted, or refused with a reason. */
+#include <stdint.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "node/https/certificate.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
+{
+    struct fault why = { "" };
+    int rc = https_certificate_check(slice_of(data, len), &why);
+
+    CHECK(rc == 0 || (rc == ERR_INVALID && why.text[0] != '\0'));
+    return 0;
+}

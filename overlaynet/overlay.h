@@ -264,8 +264,8 @@ struct overlay_sandbox {
     bool
         in_host; /* no namespace of its own: the interfaces are interfaces of the host, for a node's
                    * gateway on the ingress network; ifname must then be unique on the host */
-    bool egress; /* external connectivity through the host, masqueraded; refused together with an
-                   * internal network unless `local`. The interface is named "egress0" */
+    bool egress; /* external connectivity through the host, masqueraded; refused if all its
+                   * networks are internal, unless `local`. The interface is named "egress0" */
     const struct overlay_attachment *attachments;
     size_t attachment_count;
     const struct overlay_publish *publish; /* needs egress */

@@ -77,11 +77,13 @@ void overlay_service_remove(struct overlay_services *s, const struct id *network
 struct overlay_backend {
     struct id network_id, endpoint_id, service_id, node_id;
     struct ip_addr ip4, ip6;
-    uint64_t slot;         /* 0 = none */
-    const char *task_name; /* a DNS name of this backend alone; NULL = none */
+    uint64_t slot;                   /* 0 = none */
+    const char *task_name;           /* a DNS name of this backend alone; NULL = none */
+    const char *short_id, *hostname; /* likewise */
     const char *const *aliases;
     size_t alias_count;
-    bool ready; /* may get new connections */
+    bool ready;    /* may get new connections */
+    bool starting; /* not ready, but found by its own names and by its service's other backends */
     bool
         gateway; /* a node's interface on the ingress network: never a backend, but replies return to it */
     uint8_t mac[OVERLAY_MAC_LEN];

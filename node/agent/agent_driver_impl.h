@@ -116,6 +116,9 @@ NODISCARD int sandbox_of_task(const struct agent_driver *d, const struct task *t
 /* Appends the addresses at which others reach the task; loopback if there are none.  -ENOMEM */
 NODISCARD int task_addresses(const struct agent_driver *d, const struct task *task,
                              bool host_network, struct str_list *out);
+/* An address at which the task reaches this host. It may be in `out`. */
+const char *task_host_gateway(const struct agent_driver *d, bool host_network,
+                              char out[IP_TEXT_MAX]);
 
 /* The encrypted assignment on disk. */
 NODISCARD int assignment_load(const struct agent_driver *d, struct assign *out);

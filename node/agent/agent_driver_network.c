@@ -10,6 +10,7 @@
 #include "base/text/parse.h"
 #include "node/agent/agent_driver_impl.h"
 #include "node/object/work.h"
+#include "node/translate/translate.h"
 #include "overlaynet/names/services_table.h"
 
 /* --- Texts to addresses. An absent text is "none". */
@@ -99,6 +100,7 @@ static size_t valid_aliases(const struct str_list *all, const char *out[OVERLAY_
 static int set_backend(struct agent_driver *d, const struct endpoint *e)
 {
     const char *aliases[OVERLAY_ALIASES_MAX];
+    char short_id[HOSTNAME_ID_LEN + 1] = "";
     struct overlay_backend b = {
         .network_id = e->network_id,
         .endpoint_id = e->id,
@@ -106,13 +108,18 @@ static int set_backend(struct agent_driver *d, const struct endpoint *e)
         .node_id = e->node_id,
         .slot = e->slot,
         .task_name = e->task_name,
+        .short_id = short_id,
+        .hostname = services_is_name(e->hostname) ? e->hostname : NULL,
         .aliases = aliases,
         .alias_count = valid_aliases(&e->aliases, aliases),
         .ready = e->ready,
+        .starting = e->starting,
         .gateway = e->gateway,
     };
     int rc = endpoint_addresses(e, &b.ip4, &b.ip6, b.mac);
 
+    if (!id_is_none(&e->service_id))
+        (void)snprintf(short_id, sizeof(short_id), "%.*s", HOSTNAME_ID_LEN, e->id.text);
     return rc < 0 ? rc : overlay_backend_set(d->cfg.services, &b);
 }
 
@@ -385,10 +392,24 @@ static int add_attachment(const struct agent_driver *d, const struct task *task,
                 interface->generation, interface->mac);
     (void)snprintf(interface->ifname, sizeof(interface->ifname), "eth%zu",
                    out->sandbox.attachment_count);
-    if (row->network->spec.internal)
-        out->sandbox.egress = false;
     out->sandbox.attachment_count++;
     return 0;
+}
+
+/* As in Docker, one network that is not internal suffices. A published port is no such network. */
+static bool has_egress(const struct agent_driver *d, const struct task *task)
+{
+    bool is_confined = false;
+
+    for (size_t i = 0; i < task->attachments.count; i++) {
+        const struct assigned *row = network_of(d, &task->attachments.items[i]);
+
+        if (row == NULL || row->network->spec.internal)
+            is_confined = true;
+        else if (!row->network->spec.ingress)
+            return true;
+    }
+    return !is_confined;
 }
 
 /* The resolver asks these for names outside the cluster. */
@@ -414,7 +435,7 @@ static int add_name_servers(const struct task *task, struct task_sandbox *out, s
 int sandbox_of_task(const struct agent_driver *d, const struct task *task, struct task_sandbox *out,
                     struct fault *err)
 {
-    *out = (struct task_sandbox){ .sandbox = { .id = task->id, .egress = true } };
+    *out = (struct task_sandbox){ .sandbox = { .id = task->id, .egress = has_egress(d, task) } };
     out->sandbox.attachments = out->attachments;
     out->sandbox.publish = out->publish;
     for (size_t i = 0; i < task->attachments.count; i++) {
@@ -481,4 +502,17 @@ int task_addresses(const struct agent_driver *d, const struct task *task, bool h
         rc = append_address(out, &node.addr);
     }
     return rc == 0 && out->count == 0 ? str_list_append(out, "127.0.0.1") : rc;
+}
+
+const char *task_host_gateway(const struct agent_driver *d, bool host_network,
+                              char out[IP_TEXT_MAX])
+{
+    struct overlay_status status;
+    struct ip_addr bridge;
+
+    overlay_status(d->cfg.overlay, &status);
+    if (host_network || ip_is_none(&status.egress4.addr))
+        return "127.0.0.1";
+    bridge = ip_prefix_at(&status.egress4, 1);
+    return ip_format(&bridge, out);
 }

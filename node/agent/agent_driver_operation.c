@@ -134,7 +134,7 @@ static void destroy_sandbox(struct driver_operation *op)
 static int translate(struct driver_operation *op, struct container_spec *spec, struct fault *why)
 {
     struct agent_driver *d = op->driver;
-    char netns[NETNS_PATH_MAX];
+    char netns[NETNS_PATH_MAX], gateway[IP_TEXT_MAX];
     bool host_network = wants_host_network(&op->task);
     struct str_list addresses = { 0 };
     struct translate_input in = {
@@ -146,6 +146,7 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
         .netns_path = host_network ? "host" : netns,
         .resolver = host_network || d->cfg.services == NULL ? NULL : OVERLAY_RESOLVER_ADDRESS,
         .addresses = &addresses,
+        .host_gateway = task_host_gateway(d, host_network, gateway),
     };
     int rc = task_addresses(d, &op->task, host_network, &addresses);
 

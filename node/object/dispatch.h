@@ -39,7 +39,9 @@ FIELDS_ENUM(dispatch_kind, DISPATCH_KIND_LIST);
     X(S, 9, STR, LEN(256), task_name, NULL, OPTIONAL) /* web.3.<task id> */                     \
     X(S, 10, BOOL, ANY, ready, NULL, OPTIONAL)        /* may receive new connections */         \
     X(S, 11, BOOL, ANY, gateway, NULL, OPTIONAL)      /* a node's own address on the network */ \
-    X(S, 12, LIST_STR, COUNT(64), aliases, NULL, OPTIONAL)
+    X(S, 12, LIST_STR, COUNT(64), aliases, NULL, OPTIONAL)                                      \
+    X(S, 13, STR, LEN(256), hostname, NULL, OPTIONAL) /* if the task's spec has one */          \
+    X(S, 14, BOOL, ANY, starting, NULL, OPTIONAL)     /* meant to run, but not ready */
 FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
 
 /* A service as seen from a network. Keyed by service id and network id. */

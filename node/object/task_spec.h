@@ -8,6 +8,7 @@
 #define STOP_GRACE_DEFAULT_NS    (INT64_C(10) * 1000000000)
 #define RESTART_DELAY_DEFAULT_NS (INT64_C(5) * 1000000000)
 #define TASK_ARGUMENT_LEN_MAX    (128 * 1024 - 1) /* Linux: of one variable or argument */
+#define HOST_GATEWAY             "host-gateway"   /* in `Hosts`: the address of the node */
 
 /* --- Mounts */
 #define MOUNT_TYPE_LIST(E)       \

@@ -16,7 +16,6 @@
 #include "runtime/spec/spec.h"
 
 #define EXPANDED_LEN_MAX (TASK_ARGUMENT_LEN_MAX + 1)
-#define HOSTNAME_ID_LEN  12 /* by default, a host name is the beginning of the id */
 
 /* NULL: the main container is translated. */
 static const struct sidecar *sidecar_of(const struct translate_input *in)
@@ -106,16 +105,23 @@ static int translate_checks(const struct task_container *c, struct container_spe
 }
 
 /* Docker's form is "IP name.."; the older one of its API is "name:IP". */
-static int translate_hosts(const struct str_list *hosts, struct container_spec *out)
+static int translate_hosts(const struct translate_input *in, const struct str_list *hosts,
+                           struct container_spec *out)
 {
     for (size_t i = 0; i < hosts->count; i++) {
         const char *line = hosts->items[i];
         const char *colon = strchr(line, ':');
-        char turned[512], *blank;
+        char turned[512], resolved[OBJECT_TEXT_LEN_MAX], *blank;
 
         if (strchr(line, ' ') == NULL && colon != NULL) {
             (void)snprintf(turned, sizeof(turned), "%s %.*s", colon + 1, (int)(colon - line), line);
             line = turned;
+        }
+        if (in->host_gateway != NULL &&
+            strncmp(line, HOST_GATEWAY " ", sizeof(HOST_GATEWAY)) == 0) {
+            (void)snprintf(resolved, sizeof(resolved), "%s%s", in->host_gateway,
+                           line + strlen(HOST_GATEWAY));
+            line = resolved;
         }
         if (str_list_append(&out->hosts, line) < 0)
             return -ENOMEM;
@@ -155,7 +161,7 @@ static int translate_names(const struct translate_input *in, const struct task_c
     int rc = expand(in, c->hostname, &out->hostname, err);
 
     if (rc == 0)
-        rc = translate_hosts(&c->hosts, out);
+        rc = translate_hosts(in, &c->hosts, out);
     if (rc == 0)
         rc = add_own_name(in->addresses, out);
     if (rc == 0 && wants_resolver(in, c))

@@ -6,6 +6,8 @@
 #include "node/object/template.h"
 #include "runtime/spec/container_spec.h"
 
+#define HOSTNAME_ID_LEN 12 /* by default, a host name is the beginning of the id */
+
 /* An OBJECT_SECRET or OBJECT_CONFIG; NULL: there is none. It is borrowed until the next call, what it
  * points to until the translation ends. */
 typedef const struct object *(*translate_find)(void *owner, unsigned kind, const char *id);
@@ -18,6 +20,7 @@ struct translate_input {
     const char *resolver;   /* address of the resolver inside the sandbox; NULL = the host's. A
                                 * task on no network that names its own is given those instead */
     const struct str_list *addresses; /* what the container's host name resolves to; may be NULL */
+    const char *host_gateway;         /* the address for HOST_GATEWAY; may be NULL */
 
     struct sidecar_list sidecars; /* of the task; borrowed */
     unsigned container;           /* the number of the one to translate */

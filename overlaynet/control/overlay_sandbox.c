@@ -62,7 +62,7 @@ static bool is_ifname(const char *name)
 
 /* --- Specs ----------------------------------------------------------------------------------- */
 
-static int fill_interface(struct overlay *o, const struct overlay_attachment *a, bool egress,
+static int fill_interface(struct overlay *o, const struct overlay_attachment *a,
                           struct plumb_interface *out, struct fault *why)
 {
     const struct net *n = overlay_find_net(o, &a->network_id);
@@ -72,10 +72,6 @@ static int fill_interface(struct overlay *o, const struct overlay_attachment *a,
                          a->network_id.text);
     if (!is_ifname(a->ifname))
         return fault_set(why, ERR_INVALID, "'%.15s' is not a valid interface name", a->ifname);
-    if (egress && n->spec.internal)
-        return fault_set(why, ERR_INVALID,
-                         "network %.64s is internal and has no external connectivity",
-                         n->spec.name);
     *out = (struct plumb_interface){
         .network_id = a->network_id,
         .endpoint_id = a->endpoint_id,
@@ -124,6 +120,17 @@ static int fill_ports(const struct overlay_sandbox *s, struct plumb_sandbox *out
     return copy_ports(s->publish, s->publish_count, out);
 }
 
+static bool is_all_internal(struct overlay *o, const struct overlay_sandbox *s)
+{
+    for (size_t i = 0; i < s->attachment_count; i++) {
+        const struct net *n = overlay_find_net(o, &s->attachments[i].network_id);
+
+        if (n == NULL || !n->spec.internal)
+            return false;
+    }
+    return s->attachment_count > 0;
+}
+
 static int fill_spec(struct overlay *o, const struct overlay_sandbox *s, struct plumb_sandbox *out,
                      struct fault *why)
 {
@@ -141,10 +148,12 @@ static int fill_spec(struct overlay *o, const struct overlay_sandbox *s, struct 
         return fault_set(why, ERR_INVALID,
                          "a sandbox in the host's namespace cannot have external connectivity "
                          "of its own");
+    if (s->egress && !s->local && is_all_internal(o, s))
+        return fault_set(why, ERR_INVALID,
+                         "a sandbox with only internal networks has no external connectivity");
     rc = fill_ports(s, out, why);
     for (size_t i = 0; rc == 0 && i < s->attachment_count; i++) {
-        rc =
-            fill_interface(o, &s->attachments[i], s->egress && !s->local, &out->interfaces[i], why);
+        rc = fill_interface(o, &s->attachments[i], &out->interfaces[i], why);
         out->interface_count++;
     }
     return rc;

@@ -8,6 +8,7 @@
 
 struct choice {
     const struct services_table *table;
+    const struct id *asker; /* its endpoint */
     struct prng *random;
     uint8_t family; /* IP4_LEN or IP6_LEN; 0 = a type that is no address */
     bool is_known;
@@ -17,12 +18,12 @@ struct choice {
 };
 
 /* Algorithm R (Vitter 1985): every backend is among the chosen with the same probability. */
-static void choose(struct choice *c, const struct backend *b)
+static void add(struct choice *c, const struct backend *b)
 {
     const struct ip_addr *addr = c->family == IP6_LEN ? &b->ip6 : &b->ip4;
     uint64_t at;
 
-    if (c->family == 0 || ip_is_none(addr) || !services_table_takes(c->table, b))
+    if (c->family == 0 || ip_is_none(addr))
         return;
     c->seen++;
     if (c->count < RESOLVER_ANSWERS_MAX) {
@@ -32,6 +33,18 @@ static void choose(struct choice *c, const struct backend *b)
     at = prng_below(c->random, c->seen);
     if (at < RESOLVER_ANSWERS_MAX)
         c->addrs[at] = addr;
+}
+
+static void choose(struct choice *c, const struct backend *b)
+{
+    if (services_table_takes(c->table, b))
+        add(c, b);
+}
+
+static void choose_starting(struct choice *c, const struct backend *b)
+{
+    if (services_table_starts(c->table, b))
+        add(c, b);
 }
 
 static void choose_group(struct choice *c, const struct service_group *g)
@@ -79,6 +92,22 @@ static bool read_slot(struct slice name, uint64_t *slot, struct slice *rest)
     return *slot != 0;
 }
 
+/* An alias is shared like a service's name, so it never leads to a backend that is not ready. */
+static void choose_backends(struct choice *c, const struct name_entry *e)
+{
+    LIST_EACH (it, &e->owners)
+        choose(c, CONTAINER_OF(it, struct name_owner, link)->backend);
+    if (c->count > 0)
+        return;
+    LIST_EACH (it, &e->owners) {
+        const struct name_owner *o = CONTAINER_OF(it, struct name_owner, link);
+        const struct names *names = &o->backend->names;
+
+        if (o < names->owners + names->own_count)
+            choose_starting(c, o->backend);
+    }
+}
+
 /* Owners of the name itself: a service, or tasks by their names and aliases. */
 static bool choose_owners(struct choice *c, const struct service_net *net, struct slice name)
 {
@@ -88,8 +117,7 @@ static bool choose_owners(struct choice *c, const struct service_net *net, struc
     if (e == NULL)
         return false;
     if (g == NULL) {
-        LIST_EACH (it, &e->owners)
-            choose(c, CONTAINER_OF(it, struct name_owner, link)->backend);
+        choose_backends(c, e);
     } else if (g->mode == OVERLAY_VIP && !ip_is_none(&g->vip)) {
         if (g->vip.len == c->family)
             c->vip = g->vip;
@@ -102,12 +130,18 @@ static bool choose_owners(struct choice *c, const struct service_net *net, struc
 static bool choose_tasks(struct choice *c, const struct service_net *net, struct slice name)
 {
     const struct service_group *g = NULL;
+    const struct backend *asker;
 
     if (has_prefix(name, "tasks."))
         g = find_group(net, slice_of(name.ptr + 6, name.len - 6));
-    if (g != NULL)
-        choose_group(c, g);
-    return g != NULL;
+    if (g == NULL)
+        return false;
+    choose_group(c, g);
+    asker = map_get(&net->backends, id_slice(c->asker));
+    if (asker != NULL && asker->group == g)
+        LIST_EACH (it, &g->backends)
+            choose_starting(c, CONTAINER_OF(it, struct backend, link));
+    return true;
 }
 
 static bool choose_slot(struct choice *c, const struct service_net *net, struct slice name,
@@ -130,6 +164,12 @@ static bool choose_slot(struct choice *c, const struct service_net *net, struct 
             found = true;
             choose(c, b);
         }
+    }
+    LIST_EACH (it, &g->backends) {
+        const struct backend *b = CONTAINER_OF(it, struct backend, link);
+
+        if (b->slot == slot && c->count == 0)
+            choose_starting(c, b);
     }
     return found;
 }
@@ -247,7 +287,7 @@ enum resolver_verdict resolver_answer(const struct resolver_view *view, struct s
                                       struct prng *random, struct dns_query *q, uint8_t *out,
                                       size_t max, size_t *out_len)
 {
-    struct choice c = { .table = view->table, .random = random };
+    struct choice c = { .table = view->table, .asker = &view->endpoint_id, .random = random };
     struct dns_reply r;
 
     if (dns_query_read(query, q) < 0)

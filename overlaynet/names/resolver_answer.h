@@ -1,9 +1,10 @@
 /* overlaynet/names/resolver_answer.h - Answers to a sandbox's queries: query bytes in, reply bytes out. Pure.
  *
  *     web             the virtual IP of service "web", or with dnsrr its ready backends
- *     tasks.web       its ready backends, always
- *     3.web           the ready backend of slot 3
- *     web.3.<task id> a task by its name; aliases of services and tasks likewise
+ *     tasks.web       its ready backends, always; if one of them asks, also the starting ones
+ *     3.web           the ready backend of slot 3, else the starting one
+ *     web.3.<task id> likewise a task by its name, short id or host name
+ *     www             an alias: of a service as its name, of backends the ready ones
  *     web.shop        "web" in network "shop"; the same for all of the above
  *     10.0.1.5        in a reverse lookup: the task or service that has it, with its network
  *
@@ -29,6 +30,7 @@ struct resolver_view {
     const struct services_table *table;
     const struct id *networks; /* that the sandbox is attached to */
     size_t network_count;
+    struct id endpoint_id; /* of the sandbox, on all of them; may be none */
 };
 
 enum resolver_verdict { RESOLVER_DROP, RESOLVER_REPLY, RESOLVER_FORWARD };

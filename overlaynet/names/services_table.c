@@ -64,21 +64,22 @@ static char *lower_copy(const char *text)
     return out;
 }
 
-/* Copies; `first` may be NULL. They cannot be looked up yet. */
-static int names_copy(struct names *n, const char *first, const char *const *more, size_t count)
+/* Copies; an empty one of `own` is left out. They cannot be looked up yet. */
+static int names_copy(struct names *n, const char *const *own, size_t own_count,
+                      const char *const *aliases, size_t count)
 {
-    size_t max = count + 1;
+    size_t max = own_count + count;
 
-    if (count > OVERLAY_ALIASES_MAX || (first != NULL && !services_is_name(first)))
+    if (count > OVERLAY_ALIASES_MAX)
         return ERR_INVALID;
     n->texts = calloc(max, sizeof(*n->texts));
     n->owners = calloc(max, sizeof(*n->owners));
     if (n->texts == NULL || n->owners == NULL)
         goto fail;
     for (size_t i = 0; i < max; i++) {
-        const char *text = i == 0 ? first : more[i - 1];
+        const char *text = i < own_count ? own[i] : aliases[i - own_count];
 
-        if (text == NULL && i == 0)
+        if (i < own_count && str_is_empty(text))
             continue;
         if (!services_is_name(text)) {
             names_free(n);
@@ -89,6 +90,7 @@ static int names_copy(struct names *n, const char *first, const char *const *mor
             goto fail;
         list_init(&n->owners[n->count].link);
         n->count++;
+        n->own_count += i < own_count;
     }
     return 0;
 fail:
@@ -151,7 +153,7 @@ static int names_show(struct service_net *net, struct names *n, struct service_g
 
 static bool names_equal(const struct names *a, const struct names *b)
 {
-    if (a->count != b->count)
+    if (a->count != b->count || a->own_count != b->own_count)
         return false;
     for (size_t i = 0; i < a->count; i++)
         if (strcmp(a->texts[i], b->texts[i]) != 0)
@@ -267,7 +269,7 @@ static void drop_group_if_empty(struct service_group *g)
 
 static int check_service(const struct overlay_service *s)
 {
-    if (id_is_none(&s->service_id) || id_is_none(&s->network_id) || s->name == NULL ||
+    if (id_is_none(&s->service_id) || id_is_none(&s->network_id) || str_is_empty(s->name) ||
         s->port_count > OVERLAY_PORTS_MAX)
         return ERR_INVALID;
     for (size_t i = 0; i < s->port_count; i++) {
@@ -296,7 +298,7 @@ static int set_group(struct service_group *g, const struct overlay_service *s)
 {
     struct overlay_published *ports = NULL;
     struct names names = { 0 }, old = g->names;
-    int rc = names_copy(&names, s->name, s->aliases, s->alias_count);
+    int rc = names_copy(&names, &s->name, 1, s->aliases, s->alias_count);
 
     if (rc < 0)
         return rc;
@@ -381,13 +383,14 @@ static bool backend_equal(const struct backend *a, const struct backend *b)
 {
     return a->group == b->group && id_equal(&a->node_id, &b->node_id) &&
            ip_equal(&a->ip4, &b->ip4) && ip_equal(&a->ip6, &b->ip6) && a->slot == b->slot &&
-           a->ready == b->ready && a->gateway == b->gateway &&
+           a->ready == b->ready && a->starting == b->starting && a->gateway == b->gateway &&
            memcmp(a->mac, b->mac, OVERLAY_MAC_LEN) == 0 && names_equal(&a->names, &b->names);
 }
 
 static int make_backend(struct service_net *net, const struct overlay_backend *in,
                         struct backend **out)
 {
+    const char *const own[] = { in->task_name, in->short_id, in->hostname };
     struct backend *b = calloc(1, sizeof(*b));
     int rc;
 
@@ -399,12 +402,11 @@ static int make_backend(struct service_net *net, const struct overlay_backend *i
                            .ip6 = in->ip6,
                            .slot = in->slot,
                            .ready = in->ready,
+                           .starting = in->starting,
                            .gateway = in->gateway };
     list_init(&b->link);
     memcpy(b->mac, in->mac, OVERLAY_MAC_LEN);
-    rc = names_copy(&b->names,
-                    in->task_name == NULL || in->task_name[0] == '\0' ? NULL : in->task_name,
-                    in->aliases, in->alias_count);
+    rc = names_copy(&b->names, own, ARRAY_LEN(own), in->aliases, in->alias_count);
     if (rc == 0)
         rc = make_group(net, id_is_none(&in->service_id) ? &in->endpoint_id : &in->service_id,
                         &b->group);
@@ -477,6 +479,11 @@ bool services_table_takes(const struct services_table *t, const struct backend *
 {
     return b->ready && !b->gateway && map_get(&t->unreachable, id_slice(&b->node_id)) == NULL &&
            (t->cut.count == 0 || map_get(&t->cut, id_slice(&b->node_id)) == NULL);
+}
+
+bool services_table_starts(const struct services_table *t, const struct backend *b)
+{
+    return b->starting && map_get(&t->unreachable, id_slice(&b->node_id)) == NULL;
 }
 
 static bool is_suspect(const struct services_table *t, const struct backend *b)

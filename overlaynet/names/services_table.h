@@ -35,9 +35,9 @@ struct name_entry {
 };
 
 struct names {
-    char **texts; /* lower case; the first may be the own name */
+    char **texts; /* lower case; own names, then aliases */
     struct name_owner *owners;
-    size_t count;
+    size_t count, own_count;
 };
 
 struct backend {
@@ -46,7 +46,7 @@ struct backend {
     struct id endpoint_id, node_id;
     struct ip_addr ip4, ip6;
     uint64_t slot;
-    bool ready, gateway;
+    bool ready, starting, gateway;
     uint8_t mac[OVERLAY_MAC_LEN];
     struct names names;
 };
@@ -110,6 +110,8 @@ struct service_net *services_table_net(const struct services_table *t, const str
 
 /* Whether new connections may go to it. */
 bool services_table_takes(const struct services_table *t, const struct backend *b);
+/* Whether it is not ready, but its peers may connect to it. */
+bool services_table_starts(const struct services_table *t, const struct backend *b);
 /* Whether load balancing chooses it: on a suspect node only if the service has no other. */
 bool services_table_prefers(const struct services_table *t, const struct backend *b);
 

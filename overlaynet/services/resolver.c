@@ -47,6 +47,7 @@ struct resolver_seat {
     bool is_closing;
     size_t network_count;
     struct id networks[OVERLAY_ATTACHMENTS_MAX];
+    struct id endpoint_id;
 };
 
 struct connection {
@@ -208,7 +209,8 @@ static void answer(struct resolver_seat *seat, struct connection *c, const struc
 {
     const struct resolver_view view = { .table = seat->resolver->table,
                                         .networks = seat->networks,
-                                        .network_count = seat->network_count };
+                                        .network_count = seat->network_count,
+                                        .endpoint_id = seat->endpoint_id };
     struct resolver *r = seat->resolver;
     struct dns_query q;
     size_t len = 0, max = DNS_MESSAGE_MAX;
@@ -435,10 +437,12 @@ int resolver_seat_set_servers(struct resolver_seat *seat, const struct ip_addr *
     return rc;
 }
 
-void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *networks, size_t count)
+void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *endpoint_id,
+                                const struct id *networks, size_t count)
 {
     memcpy(seat->networks, networks, count * sizeof(*networks));
     seat->network_count = count;
+    seat->endpoint_id = *endpoint_id;
 }
 
 static void on_udp_closed(uv_handle_t *handle)

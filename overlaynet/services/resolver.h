@@ -45,7 +45,8 @@ NODISCARD int resolver_seat_new(struct resolver *r, struct resolver_sockets *soc
  * the call fails.  -ENOMEM, ERR_UNAVAILABLE */
 NODISCARD int resolver_seat_set_servers(struct resolver_seat *seat, const struct ip_addr *servers,
                                         size_t count, int netns);
-void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *networks,
+void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *endpoint_id,
+                                const struct id *networks,
                                 size_t count);        /* at most OVERLAY_ATTACHMENTS_MAX */
 void resolver_seat_close(struct resolver_seat *seat); /* accepts NULL */
 

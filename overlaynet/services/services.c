@@ -109,7 +109,8 @@ static void set_names(struct rule_target *target)
 {
     struct id named[OVERLAY_ATTACHMENTS_MAX];
 
-    resolver_seat_set_networks(target->seat, named, services_named_networks(target, named));
+    resolver_seat_set_networks(target->seat, &target->id, named,
+                               services_named_networks(target, named));
 }
 
 static int set_servers(const struct rule_target *target, struct resolver_seat *seat)

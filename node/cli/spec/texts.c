@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "node/cli/spec/list.h"
+#include "node/object/task_spec.h"
 
 static bool is_text(const json_t *entry, const json_t *text)
 {
@@ -53,12 +54,17 @@ static int read_host(const struct spec_names *names, const char *option, const c
                      json_t *out)
 {
     size_t len = strcspn(text, ":=");
-    char line[512];
+    const char *given = text + len + (text[len] != '\0');
+    size_t given_len = strlen(given);
+    bool has_brackets = given[0] == '[' && given[given_len - 1] == ']';
+    char line[512], address[64];
 
     (void)names;
-    if (len == 0 || text[len] == '\0' || !is_address(text + len + 1) || len > 253)
-        return spec_refuse(option, text, "must be NAME:ADDRESS");
-    (void)snprintf(line, sizeof(line), "%s %.*s", text + len + 1, (int)len, text);
+    (void)snprintf(address, sizeof(address), "%.*s", (int)given_len - 2 * has_brackets,
+                   given + has_brackets);
+    if (len == 0 || len > 253 || (!is_address(address) && strcmp(address, HOST_GATEWAY) != 0))
+        return spec_refuse(option, text, "must be NAME:ADDRESS or NAME:" HOST_GATEWAY);
+    (void)snprintf(line, sizeof(line), "%s %.*s", address, (int)len, text);
     return append_text(option, line, out);
 }
 

@@ -8,7 +8,10 @@
 #include "base/check.h"
 #include "base/slice.h"
 #include "node/object/capability.h"
+#include "node/object/template.h"
 #include "node/object/work.h"
+
+#define HOSTNAME_TEXT_MAX 254
 
 static void offer(const struct derivation *d, const struct assigned *row)
 {
@@ -129,16 +132,49 @@ static bool is_up(const struct derivation *d, const struct id *node)
 
 /* A node that may be down gets no connections from others, but its own clients still reach its own
  * tasks: a node that receives this row is up. */
+static bool is_reachable(const struct derivation *d, const struct task *t)
+{
+    return task_is_live(t) && (id_equal(&t->node_id, d->node) || is_up(d, &t->node_id));
+}
+
 static bool is_ready(const struct derivation *d, const struct task *t)
 {
-    return t->status.state == TASK_RUNNING && t->status.healthy && task_is_live(t) &&
-           (id_equal(&t->node_id, d->node) || is_up(d, &t->node_id));
+    return t->status.state == TASK_RUNNING && t->status.healthy && is_reachable(d, t);
+}
+
+/* Not one that waits for its predecessor to stop: its peers would count the slot twice. */
+static bool is_starting(const struct derivation *d, const struct task *t)
+{
+    return t->desired_state >= TASK_RUNNING && !is_ready(d, t) && is_reachable(d, t);
+}
+
+/* "": the spec has none, or one that its node will refuse. */
+static void find_hostname(const struct derivation *d, const struct task *t,
+                          char out[HOSTNAME_TEXT_MAX])
+{
+    struct template_context context = { .task = t, .node_id = &t->node_id };
+    const struct node *n;
+    struct buf text;
+
+    out[0] = '\0';
+    if (t->spec.container == NULL || str_is_empty(t->spec.container->hostname))
+        return;
+    n = store_node(d->store, &t->node_id);
+    if (n == NULL)
+        return;
+    context.node = &n->description;
+    buf_init(&text, HOSTNAME_TEXT_MAX - 1);
+    if (template_expand(&context, slice_of_str(t->spec.container->hostname), &text,
+                        &(struct fault){ "" }) == 0 &&
+        text.len > 0)
+        (void)snprintf(out, HOSTNAME_TEXT_MAX, "%.*s", (int)text.len, (const char *)text.ptr);
+    buf_deinit(&text);
 }
 
 static void offer_endpoint(const struct derivation *d, const struct task *t,
                            const struct attachment *at)
 {
-    char key[DISPATCHER_KEY_MAX], name[256];
+    char key[DISPATCHER_KEY_MAX], name[256], hostname[HOSTNAME_TEXT_MAX];
     struct endpoint e = { .id = t->id,
                           .network_id = at->network_id,
                           .node_id = t->node_id,
@@ -148,9 +184,12 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
                           .service_id = t->service_id,
                           .slot = t->slot,
                           .task_name = name,
+                          .hostname = hostname,
                           .ready = is_ready(d, t),
+                          .starting = is_starting(d, t),
                           .aliases = at->aliases };
 
+    find_hostname(d, t, hostname);
     if (t->slot != 0)
         (void)snprintf(name, sizeof(name), "%s.%llu.%s", t->service_name,
                        (unsigned long long)t->slot, t->id.text);

@@ -10,11 +10,13 @@
 
 static struct services_table table;
 static struct prng prng;
+static struct id asker;
 
 static int set_up(UNUSED void **state)
 {
     services_make(&table);
     prng_init(&prng, 1);
+    asker = (struct id){ "" };
     return 0;
 }
 
@@ -58,9 +60,9 @@ struct told {
 
 static struct told ask_of(const char *name, uint16_t type, const struct id *networks, size_t count)
 {
-    const struct resolver_view view = { .table = &table,
-                                        .networks = networks,
-                                        .network_count = count };
+    const struct resolver_view view = {
+        .table = &table, .networks = networks, .network_count = count, .endpoint_id = asker
+    };
     uint8_t query[512], reply[512];
     struct told t = { .rcode = -1 };
     struct dns_query q;
@@ -320,6 +322,45 @@ TEST(test_edns_size_is_read_and_answered)
     assert_int_equal(reply[3] & 15, DNS_SERVFAIL);
 }
 
+TEST(test_a_starting_task_is_found_by_its_own_names_and_by_its_peers)
+{
+    const struct id networks[] = { services_id("blue") };
+    struct overlay_backend b = { .network_id = networks[0],
+                                 .endpoint_id = services_id("new"),
+                                 .service_id = services_id("web"),
+                                 .ip4 = services_ip("10.0.0.77"),
+                                 .slot = 7,
+                                 .hostname = "web-7",
+                                 .aliases = (const char *const[]){ "shared" },
+                                 .alias_count = 1,
+                                 .starting = true };
+
+    assert_int_equal(services_table_set_backend(&table, &b), 1);
+    assert_string_equal(ask("web-7").first, "10.0.0.77");
+    assert_string_equal(ask("7.web").first, "10.0.0.77");
+    assert_int_equal(ask("shared").answers, 0);
+    assert_int_equal(ask("tasks.web").answers, 2);
+    asker = services_id("a");
+    assert_int_equal(ask("tasks.web").answers, 3);
+
+    b.service_id = services_id("db"); /* round robin; the asker is a client now */
+    assert_int_equal(services_table_set_backend(&table, &b), 1);
+    assert_int_equal(ask("tasks.db").answers, 1);
+    asker = b.endpoint_id;
+    assert_int_equal(ask("tasks.db").answers, 2);
+    assert_int_equal(ask("db").answers, 1);
+
+    b.endpoint_id = services_id("old"); /* a ready one hides it */
+    b.ip4 = services_ip("10.0.0.78");
+    b.starting = false;
+    b.ready = true;
+    assert_int_equal(services_table_set_backend(&table, &b), 1);
+    assert_int_equal(ask("web-7").answers, 1);
+    assert_string_equal(ask("web-7").first, "10.0.0.78");
+    assert_int_equal(ask("7.db").answers, 1);
+    assert_string_equal(ask("7.db").first, "10.0.0.78");
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -336,6 +377,7 @@ int main(void)
         CASE(test_addresses_have_names),
         CASE(test_addresses_of_ip6_in_reverse),
         CASE(test_edns_size_is_read_and_answered),
+        CASE(test_a_starting_task_is_found_by_its_own_names_and_by_its_peers),
     };
 
     return cmocka_run_group_tests_name("resolver", tests, NULL, NULL);

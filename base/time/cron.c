@@ -8,8 +8,8 @@
 #include "base/time/calendar.h"
 #include "base/time/time_text.h"
 
-#define SPACE     " \t"
-#define EVERY     "@every "
+#define SPACE     " \t\r\n"
+#define EVERY     "@every"
 #define SECOND    ((int64_t)NS_PER_S)
 #define YEAR_S    (INT64_C(366) * DAY_S)
 #define HORIZON_S (8 * YEAR_S) /* from one 29 February to the next, at most */
@@ -25,6 +25,7 @@ static const struct range {
     { "day of the month", 1, 31, "" },
     { "month", 1, 12, "janfebmaraprmayjunjulaugsepoctnovdec" },
     { "day of the week", 0, 7, "sunmontuewedthufrisat" },
+    { "second", 0, 59, "" },
 };
 
 /* --- Text */
@@ -54,37 +55,71 @@ static bool take_value(const char **at, const struct range *r, unsigned long *ou
 }
 
 /* A star, "5" or "1-5", with or without "/2". */
-static bool take_item(const char **at, const struct range *r, uint64_t *values)
+static bool take_item(const char **at, enum cron_field field, struct cron *c)
 {
+    const struct range *r = &ranges[field];
     const struct range steps = { "step", 1, r->high + 1, "" };
     unsigned long first = r->low, last = r->high, step = 1;
 
-    if (!skip(at, '*')) {
+    if ((field == CRON_DAY || field == CRON_WEEKDAY) && skip(at, '?')) {
+        c->is_extended = true;
+    } else if (!skip(at, '*')) {
         if (!take_value(at, r, &first))
             return false;
         last = **at == '/' ? r->high : first;
         if (skip(at, '-') && !take_value(at, r, &last))
             return false;
     }
-    if (r == &ranges[CRON_WEEKDAY] && first > 0 && last == 0)
-        last = 7; /* "sat-sun" */
+    if (field == CRON_WEEKDAY && first > last) { /* "sat-sun", "fri-mon" */
+        c->is_extended |= last > 0;
+        last += 7;
+    }
     if (first > last || (skip(at, '/') && !take_value(at, &steps, &step)))
         return false;
     for (unsigned long v = first; v <= last; v += step)
-        *values |= UINT64_C(1) << v;
+        c->values[field] |= UINT64_C(1)
+                            << (field == CRON_WEEKDAY ? v % 7 : v); /* Sunday is 0 and 7 */
     return true;
 }
 
-static bool take_field(const char **at, const struct range *r, uint64_t *values)
+static int take_field(const char **at, enum cron_field field, struct cron *c, struct fault *why)
 {
-    do {
-        if (!take_item(at, r, values))
-            return false;
-    } while (skip(at, ','));
-    return strcspn(*at, SPACE) == 0;
+    bool is_good;
+
+    if ((field == CRON_DAY || field == CRON_WEEKDAY) && (**at == '*' || **at == '?'))
+        c->either_day = false;
+    do
+        is_good = take_item(at, field, c);
+    while (is_good && skip(at, ','));
+    if (!is_good || strcspn(*at, SPACE) != 0)
+        return fault_set(why, ERR_INVALID,
+                         "the %s must be %lu to %lu, *, or a form such as 1,3 or 1-5 or */2",
+                         ranges[field].what, ranges[field].low, ranges[field].high);
+    *at += strspn(*at, SPACE);
+    return 0;
 }
 
-static const char *expand(const char *text)
+static struct slice first_word(const char *at)
+{
+    return slice_of(at, strcspn(at, SPACE));
+}
+
+static const char *next_word(const char *at)
+{
+    at += strcspn(at, SPACE);
+    return at + strspn(at, SPACE);
+}
+
+static size_t count_words(const char *at)
+{
+    size_t count = 0;
+
+    for (; *at != '\0'; at = next_word(at))
+        count++;
+    return count;
+}
+
+static const char *expand(const char *text, struct cron *c)
 {
     static const char *const forms[][2] = {
         { "@hourly", "0 * * * *" },   { "@daily", "0 0 * * *" },   { "@midnight", "0 0 * * *" },
@@ -92,45 +127,71 @@ static const char *expand(const char *text)
         { "@annually", "0 0 1 1 *" },
     };
 
-    for (size_t i = 0; i < ARRAY_LEN(forms); i++)
-        if (strcmp(text, forms[i][0]) == 0)
+    for (size_t i = 0; i < ARRAY_LEN(forms) && count_words(text) == 1; i++)
+        if (slice_equal(first_word(text), slice_of_str(forms[i][0]))) {
+            c->is_extended |= strcmp(text, forms[i][0]) != 0;
             return forms[i][1];
+        }
     return text;
 }
 
-static int parse_interval(const char *text, struct cron *out, struct fault *why)
+static int parse_interval(const char *at, struct cron *c, struct fault *why)
 {
     int64_t ns;
 
-    if (duration_parse(slice_of_str(text), &ns) < 0 || ns < SECOND || ns > YEAR_S * SECOND)
+    if (count_words(at) != 2 || duration_parse_days(first_word(next_word(at)), &c->every_ns) < 0 ||
+        c->every_ns < SECOND || c->every_ns > YEAR_S * SECOND)
         return fault_set(why, ERR_INVALID, "the interval must be 1s to a year, such as @every 90m");
-    *out = (struct cron){ .every_ns = ns };
+    c->is_extended |=
+        at[strlen(EVERY)] != ' ' || duration_parse(slice_of_str(at + strlen(EVERY) + 1), &ns) < 0;
     return 0;
+}
+
+static int parse_fields(const char *at, struct cron *c, struct fault *why)
+{
+    size_t count = count_words(at);
+    int rc = 0;
+
+    if (*at == '@' || (count != CRON_FIELDS && count != CRON_FIELDS - 1))
+        return fault_set(why, ERR_INVALID,
+                         "must be minute, hour, day, month and weekday, such as \"0 3 * * *\", or "
+                         "@hourly, @daily, @weekly, @monthly, @yearly or @every TIME");
+    c->either_day = true;
+    c->is_extended |= count == CRON_FIELDS;
+    if (count == CRON_FIELDS)
+        rc = take_field(&at, CRON_SECOND, c, why);
+    else
+        c->values[CRON_SECOND] = 1;
+    for (enum cron_field field = CRON_MINUTE; field <= CRON_WEEKDAY && rc == 0; field++)
+        rc = take_field(&at, field, c, why);
+    return rc;
+}
+
+struct slice cron_zone(const char *text)
+{
+    text += strspn(text, SPACE);
+    if (strncmp(text, "CRON_TZ=", 8) != 0 && strncmp(text, "TZ=", 3) != 0)
+        return slice_of_str("");
+    return first_word(text + strcspn(text, "=") + 1);
 }
 
 int cron_parse(const char *text, struct cron *out, struct fault *why)
 {
-    const char *at = expand(text + strspn(text, SPACE));
-    struct cron c = { .either_day = true };
-    size_t i = 0;
+    const char *at = text + strspn(text, SPACE);
+    struct cron c = { .is_extended = strpbrk(text, "\r\n") != NULL };
+    int rc;
 
-    if (strncmp(at, EVERY, strlen(EVERY)) == 0)
-        return parse_interval(at + strlen(EVERY), out, why);
-    for (; i < CRON_FIELDS && *at != '\0' && *at != '@'; i++, at += strspn(at, SPACE)) {
-        if ((i == CRON_DAY || i == CRON_WEEKDAY) && *at == '*')
-            c.either_day = false;
-        if (!take_field(&at, &ranges[i], &c.values[i]))
-            return fault_set(why, ERR_INVALID,
-                             "the %s must be %lu to %lu, *, or a form such as 1,3 or 1-5 or */2",
-                             ranges[i].what, ranges[i].low, ranges[i].high);
+    if (cron_zone(at).len > 0) {
+        c.is_extended = true;
+        at = next_word(at);
     }
-    if (i < CRON_FIELDS || *at != '\0')
-        return fault_set(why, ERR_INVALID,
-                         "must be minute, hour, day, month and weekday, such as \"0 3 * * *\", or "
-                         "@hourly, @daily, @weekly, @monthly, @yearly or @every TIME");
-    c.values[CRON_WEEKDAY] |= c.values[CRON_WEEKDAY] >> 7; /* Sunday is 0 and 7 */
-    *out = c;
-    return 0;
+    if (slice_equal(first_word(at), slice_of_str(EVERY)))
+        rc = parse_interval(at, &c, why);
+    else
+        rc = parse_fields(expand(at, &c), &c, why);
+    if (rc == 0)
+        *out = c;
+    return rc;
 }
 
 /* --- Times, in seconds */
@@ -182,14 +243,18 @@ static int64_t stride(const struct cron *c, const struct time_zone *z, int64_t a
 wall_ns cron_next(const struct cron *c, const struct time_zone *z, wall_ns after)
 {
     /* Local times must not be negative, also on a machine whose clock is not set. */
-    int64_t first = (MAX(after / SECOND, INT64_C(2) * DAY_S) / MINUTE_S + 1) * MINUTE_S;
+    int64_t first = MAX(after / SECOND, INT64_C(2) * DAY_S) + 1;
 
-    if (first > INT64_MAX / SECOND - HORIZON_S)
+    if (first > INT64_MAX / SECOND - HORIZON_S - MINUTE_S)
         return 0;
     if (c->every_ns != 0)
         return after + c->every_ns;
-    for (int64_t at = first; at < first + HORIZON_S; at += stride(c, z, at))
-        if (fires(c, z, at))
-            return at * SECOND;
+    for (int64_t at = first - first % MINUTE_S; at < first + HORIZON_S; at += stride(c, z, at)) {
+        if (!fires(c, z, at))
+            continue;
+        for (int64_t second = MAX(first - at, 0); second < MINUTE_S; second++)
+            if (has(c, CRON_SECOND, second))
+                return (at + second) * SECOND;
+    }
     return 0;
 }

@@ -1,5 +1,7 @@
 /* base/time/cron.h - Schedules as in crontab(5), and "@every 90s". Pure.
  *
+ * Also "?" for any day, "fri-mon", a sixth field for seconds in front, and "CRON_TZ=ZONE" before all.
+ *
  * When summer time begins, a time that is left out runs at the moment of the change; when it ends, a
  * time that is repeated runs once. A schedule for every hour follows the clock as it is. */
 #ifndef BASE_TIME_CRON_H
@@ -9,13 +11,25 @@
 #include "base/time/time_zone.h"
 #include "base/units.h"
 
-enum cron_field { CRON_MINUTE, CRON_HOUR, CRON_DAY, CRON_MONTH, CRON_WEEKDAY, CRON_FIELDS };
+enum cron_field {
+    CRON_MINUTE,
+    CRON_HOUR,
+    CRON_DAY,
+    CRON_MONTH,
+    CRON_WEEKDAY,
+    CRON_SECOND,
+    CRON_FIELDS
+};
 
 struct cron {
     int64_t every_ns;             /* not 0: an interval; the rest is not used */
     uint64_t values[CRON_FIELDS]; /* a bit for each */
     bool either_day;              /* both day and weekday are restricted: one of them suffices */
+    bool is_extended;             /* 0.2.0 cannot read it */
 };
+
+/* The ZONE of a schedule that begins with CRON_TZ=ZONE or TZ=ZONE, for the caller to load; else empty. */
+struct slice cron_zone(const char *text);
 
 NODISCARD int cron_parse(const char *text, struct cron *out, struct fault *why); /* ERR_INVALID */
 

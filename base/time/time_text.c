@@ -92,7 +92,7 @@ static bool skip_char(struct slice *text, char c)
     return true;
 }
 
-static uint64_t take_unit(struct slice *text)
+static uint64_t take_unit(struct slice *text, uint64_t unit_max)
 {
     static const struct {
         const char *name;
@@ -105,13 +105,16 @@ static uint64_t take_unit(struct slice *text)
                   { "ms", NS_PER_MS },
                   { "s", NS_PER_S },
                   { "m", NS_PER_MINUTE },
-                  { "h", NS_PER_HOUR }
+                  { "h", NS_PER_HOUR },
+                  { "d", 24 * NS_PER_HOUR },
+                  { "w", NS_PER_HOUR * 24 * 7 }
     };
 
     for (size_t i = 0; i < ARRAY_LEN(units); i++) {
         size_t len = strlen(units[i].name);
 
-        if (text->len >= len && memcmp(text->ptr, units[i].name, len) == 0) {
+        if (units[i].ns <= unit_max && text->len >= len &&
+            memcmp(text->ptr, units[i].name, len) == 0) {
             skip(text, len);
             return units[i].ns;
         }
@@ -120,7 +123,7 @@ static uint64_t take_unit(struct slice *text)
 }
 
 /* One term, such as "1.5h". Eighteen decimals are more than an hour has in nanoseconds. */
-static int take_term(struct slice *text, uint64_t *out_ns)
+static int take_term(struct slice *text, uint64_t unit_max, uint64_t *out_ns)
 {
     uint64_t whole = 0, fraction = 0, scale = 1, unit, ns;
     bool any = false, too_large = false;
@@ -136,7 +139,7 @@ static int take_term(struct slice *text, uint64_t *out_ns)
             scale *= 10;
         }
     }
-    unit = any ? take_unit(text) : 0;
+    unit = any ? take_unit(text, unit_max) : 0;
     if (unit == 0)
         return ERR_MALFORMED;
     if (too_large || __builtin_mul_overflow(whole, unit, &ns) ||
@@ -146,7 +149,7 @@ static int take_term(struct slice *text, uint64_t *out_ns)
     return 0;
 }
 
-int duration_parse(struct slice text, int64_t *out_ns)
+static int parse_terms(struct slice text, uint64_t unit_max, int64_t *out_ns)
 {
     bool is_negative = skip_char(&text, '-');
     uint64_t sum = 0, limit = (uint64_t)INT64_MAX + is_negative;
@@ -161,7 +164,7 @@ int duration_parse(struct slice text, int64_t *out_ns)
     }
     while (text.len > 0) {
         uint64_t term;
-        int rc = take_term(&text, &term);
+        int rc = take_term(&text, unit_max, &term);
 
         if (rc < 0)
             return rc;
@@ -171,6 +174,16 @@ int duration_parse(struct slice text, int64_t *out_ns)
     }
     *out_ns = is_negative ? (int64_t)(0 - sum) : (int64_t)sum;
     return 0;
+}
+
+int duration_parse(struct slice text, int64_t *out_ns)
+{
+    return parse_terms(text, NS_PER_HOUR, out_ns);
+}
+
+int duration_parse_days(struct slice text, int64_t *out_ns)
+{
+    return parse_terms(text, UINT64_MAX, out_ns);
 }
 
 /* --- Times. */

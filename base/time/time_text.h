@@ -18,6 +18,8 @@ void duration_format(int64_t ns, char out[DURATION_TEXT_MAX]);
  * Fractions of a nanosecond are dropped.
  *   ERR_MALFORMED (another form), ERR_TOO_LARGE (beyond int64 nanoseconds) */
 NODISCARD int duration_parse(struct slice text, int64_t *out_ns);
+/* The same, also with the units d (24h) and w (7d), which Docker's API lacks. */
+NODISCARD int duration_parse_days(struct slice text, int64_t *out_ns);
 
 /* RFC 3339 in UTC, with as many decimals as needed: "2026-11-23T00:40:07.25Z".
  * 0, which means not set, is "0001-01-01T00:00:00Z", as Docker's clients expect. */

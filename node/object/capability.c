@@ -77,6 +77,7 @@ static const struct {
     [CAPABILITY_CANARIES] = { .name = "canaries" },
     [CAPABILITY_PARENT_TARGETS] = { .name = "parent-targets", .is_needed = uses_parent_targets },
     [CAPABILITY_RAFT_SETTINGS] = { .name = "raft-settings" },
+    [CAPABILITY_SCHEDULE_FORMS] = { .name = "schedule-forms" },
     [CAPABILITY_IP_RANGE] = { .name = "ip-range" },
     [CAPABILITY_LOG_OPTIONS] = { .name = "log-options", .is_needed = uses_log_options },
     [CAPABILITY_STACKS] = { .name = "stacks" },

@@ -29,6 +29,7 @@ enum capability {
     CAPABILITY_IP_RANGE,       /* as a leader, it gives out only the IPRange of a subnet */
     CAPABILITY_LOG_OPTIONS,    /* after 0.2.0: see log_collector_has_new_option() */
     CAPABILITY_STACKS,         /* stack.h: it stores stacks, and deploys them as the leader */
+    CAPABILITY_SCHEDULE_FORMS, /* after 0.2.0: see `is_extended` in cron.h */
 
     CAPABILITY_COUNT
 };

@@ -118,7 +118,7 @@ static json_t *duration_of(const char *text)
 {
     int64_t ns;
 
-    return duration_parse(slice_of_str(text), &ns) < 0 || ns < 0 ? NULL : json_integer(ns);
+    return duration_parse_days(slice_of_str(text), &ns) < 0 || ns < 0 ? NULL : json_integer(ns);
 }
 
 static json_t *quantity_of(const char *text, int (*parse)(const char *, int64_t *))

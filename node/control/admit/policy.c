@@ -31,6 +31,8 @@ int check_managers_have(struct admit *a, enum capability c, const char *feature)
 /* What the node would ignore as the leader; NULL: nothing. */
 static const char *unsupported(const struct service *s, const struct node *n)
 {
+    struct periodic when;
+
     if (!node_has(&n->description, CAPABILITY_POLICIES)) {
         if (s->schedule != NULL)
             return "schedule";
@@ -42,6 +44,10 @@ static const char *unsupported(const struct service *s, const struct node *n)
     if (str_map_get(&s->spec.labels, LABEL_CANARY) != NULL &&
         !node_has(&n->description, CAPABILITY_CANARIES))
         return "canaries";
+    if (periodic_is_wanted(&s->spec) &&
+        periodic_read(&s->spec, &when, &(struct fault){ "" }) == 0 && when.cron.is_extended &&
+        !node_has(&n->description, CAPABILITY_SCHEDULE_FORMS))
+        return "schedule";
     return capability_missing(&s->spec.task, &n->description);
 }
 
@@ -114,6 +120,8 @@ static int admit_schedule(struct admit *a, struct service *s)
                     "label " LABEL_SCHEDULE ": no date matches; check the day and the month");
     if (rc == 0)
         rc = check_managers_have(a, CAPABILITY_POLICIES, "a schedule");
+    if (rc == 0 && when.cron.is_extended)
+        rc = check_managers_have(a, CAPABILITY_SCHEDULE_FORMS, "this form of a schedule");
     if (rc == 0 && s->previous_spec != NULL &&
         s->spec.task.force_update > s->previous_spec->task.force_update)
         rc = periodic_force(s, a->wall);

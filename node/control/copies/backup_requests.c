@@ -7,6 +7,7 @@
 #include "base/time/cron.h"
 #include "node/control/copies/backups.h"
 #include "node/control/copies/impl.h"
+#include "node/control/plan/nodes.h"
 #include "node/control/volumes/claim.h"
 
 #define SNAPSHOT_ID_LEN_MIN 8
@@ -40,7 +41,7 @@ static int check_settings(const struct plan *p, const struct backup_settings *s,
 {
     enum repository_kind kind;
     struct slice server;
-    struct cron cron;
+    struct cron cron = { 0 };
 
     if (s == NULL)
         return fault_set(why, ERR_INVALID,
@@ -54,6 +55,13 @@ static int check_settings(const struct plan *p, const struct backup_settings *s,
         return fault_set(why, ERR_INVALID, "SFTP needs --host-key, and nothing else takes it");
     if (!str_is_empty(s->schedule) && cron_parse(s->schedule, &cron, why) < 0)
         return fault_prefix(why, ERR_INVALID, "the schedule");
+    if (cron_zone(str_or_empty(s->schedule)).len > 0)
+        return fault_set(why, ERR_INVALID,
+                         "the schedule of a backup is in UTC; remove the time zone");
+    if (cron.is_extended && manager_lacking(p->store, CAPABILITY_SCHEDULE_FORMS) != NULL)
+        return fault_set(
+            why, ERR_INVALID,
+            "a manager cannot read this form of a schedule; upgrade all managers first");
     if (!str_is_empty(s->schedule) && cron_next(&cron, &(struct time_zone){ 0 }, p->now.wall) == 0)
         return fault_set(why, ERR_INVALID, "the schedule names a day that never comes");
     return kind == REPOSITORY_S3 ? check_s3_credentials(p, s->credentials, why) : 0;

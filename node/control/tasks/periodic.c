@@ -22,6 +22,17 @@ int periodic_read(const struct service_spec *spec, struct periodic *out, struct 
     *out = (struct periodic){ 0 };
     if (cron_parse(str_map_get(&spec->labels, LABEL_SCHEDULE), &out->cron, &cause) < 0)
         return fault_set(why, ERR_INVALID, "label " LABEL_SCHEDULE ": %s", cause.text);
+    if (cron_zone(str_map_get(&spec->labels, LABEL_SCHEDULE)).len > 0) {
+        if (str_map_get(&spec->labels, LABEL_TIME_ZONE) != NULL)
+            return fault_set(why, ERR_INVALID,
+                             "label " LABEL_TIME_ZONE
+                             ": the schedule names a zone too; remove one");
+        if (time_zone_parse(bytes_slice(&spec->time_zone), &out->zone) < 0)
+            return fault_set(why, ERR_INVALID,
+                             "label " LABEL_SCHEDULE
+                             ": CRON_TZ must be a time zone such as Europe/Berlin, from the "
+                             "manager's package tzdata");
+    }
     if (str_map_get(&spec->labels, LABEL_TIME_ZONE) != NULL &&
         time_zone_parse(bytes_slice(&spec->time_zone), &out->zone) < 0)
         return fault_set(why, ERR_INVALID,

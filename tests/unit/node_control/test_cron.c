@@ -72,6 +72,12 @@ TEST(test_next_times_in_berlin)
         { "0 0 29 feb *", "2096-03-01T00:00:00Z", "2104-02-29T00:00:00+01:00" },
         { "0 0 13 * FRI", "2027-01-02T00:00:00Z", "2027-01-08T00:00:00+01:00" },
         { "5/20 1,9 * * sat-sun", "2027-01-03T09:05:00+01:00", "2027-01-03T09:25:00+01:00" },
+        { "0 3 ? * fri-mon\n", "2027-01-03T04:00:00Z", "2027-01-04T03:00:00+01:00" },
+        { "0 3 ? * fri-mon", "2027-01-04T04:00:00Z", "2027-01-08T03:00:00+01:00" },
+        { "10,40 0 3 * * ?", "2027-01-04T03:00:10+01:00", "2027-01-04T03:00:40+01:00" },
+        { "10,40 0 3 * * ?", "2027-01-04T03:00:40+01:00", "2027-01-05T03:00:10+01:00" },
+        { "CRON_TZ=Europe/Berlin @daily ", "2027-06-02T00:00:00Z", "2027-06-03T00:00:00+02:00" },
+        { "@every 1w1d\n", "2027-06-02T00:00:01Z", "2027-06-10T00:00:01Z" },
         { "@monthly", "2027-06-02T00:00:00Z", "2027-07-01T00:00:00+02:00" },
         { "@every 90s", "2027-06-02T00:00:01Z", "2027-06-02T00:01:31Z" },
     };
@@ -119,15 +125,33 @@ TEST(test_a_daily_job_runs_when_the_clock_first_reaches_its_time)
 
 TEST(test_mistakes_are_refused)
 {
-    static const char *const cases[] = { "",           "* * * *",     "* * * * * *",
-                                         "60 * * * *", "*/0 * * * *", "5-1 * * * *",
-                                         "1, * * * *", "* * 0 * *",   "* * * * monday",
-                                         "@reboot",    "@every 0s" };
+    static const char *const cases[] = {
+        "",           "* * * *",        "* * * * * * *", "0 12 * * ? *",
+        "@daily x",   "@every 1d x",    "@every",        "CRON_TZ= 0 3 * * *",
+        "60 * * * *", "*/0 * * * *",    "5-1 * * * *",   "1, * * * *",
+        "* * 0 * *",  "* * * * monday", "@reboot",       "@every 0s"
+    };
     struct fault why;
     struct cron c;
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_int_equal(cron_parse(cases[i], &c, &why), ERR_INVALID);
+}
+
+TEST(test_forms_that_older_managers_cannot_read_are_marked)
+{
+    static const char *const old[] = { " 0 3 * * sat-sun ", "@daily", "@every 90m" };
+    static const char *const extended[] = { "0 3 ? * *",  "0 3 * * 5-1",     "0 0 3 * * *",
+                                            "@daily ",    "0 3 * * *\n",     "@every 1d",
+                                            "@every  1h", "TZ=UTC 0 3 * * *" };
+    struct fault why;
+    struct cron c;
+
+    for (size_t i = 0; i < ARRAY_LEN(old); i++)
+        assert_true(cron_parse(old[i], &c, &why) == 0 && !c.is_extended);
+    for (size_t i = 0; i < ARRAY_LEN(extended); i++)
+        assert_true(cron_parse(extended[i], &c, &why) == 0 && c.is_extended);
+    assert_true(slice_equal(cron_zone(" CRON_TZ=Asia/Tokyo @daily"), slice_of_str("Asia/Tokyo")));
 }
 
 int main(void)
@@ -137,6 +161,7 @@ int main(void)
         cmocka_unit_test(test_next_times_in_berlin),
         cmocka_unit_test(test_a_daily_job_runs_when_the_clock_first_reaches_its_time),
         cmocka_unit_test(test_mistakes_are_refused),
+        cmocka_unit_test(test_forms_that_older_managers_cannot_read_are_marked),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -124,13 +124,11 @@ static json_t *read_files(const struct args *a)
                                        .profiles = *args_list(a, "profile"),
                                        .environment = environ };
 
-    for (size_t i = 0; i < ARRAY_LEN(usual) && request.files.count == 0; i++)
+    for (size_t i = 0; i < ARRAY_LEN(usual) && request.usual_file == NULL; i++)
         if (access(usual[i], F_OK) == 0)
-            request.files = (struct str_list){ .items = unconst(&usual[i]), .count = 1 };
+            request.usual_file = usual[i];
     if (host.dir == NULL)
         (void)stack_report("cannot find the working directory; change to one that exists");
-    else if (request.files.count == 0)
-        (void)stack_report("no compose.yaml in this directory; name a file with -c");
     else
         return stack_file_read(&host, &request);
     return NULL;

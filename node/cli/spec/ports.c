@@ -5,6 +5,7 @@
  * port, the one with the same target port. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/err.h"
 #include "base/text/parse.h"
@@ -34,6 +35,17 @@ static bool read_range(const char **at, const char *ends, struct range *out)
         return false;
     *out = (struct range){ (unsigned)first, (unsigned)last };
     return strchr(ends, **at) != NULL;
+}
+
+/* The managers refuse other protocols. */
+static void lower_protocol(json_t *port)
+{
+    const char *given = str_or_empty(json_string_value(json_object_get(port, "Protocol")));
+
+    if (strcasecmp(given, "tcp") == 0)
+        spec_put(port, "Protocol", json_string("tcp"));
+    else if (strcasecmp(given, "udp") == 0)
+        spec_put(port, "Protocol", json_string("udp"));
 }
 
 static int read_short(const char *option, const char *text, json_t *out)
@@ -87,9 +99,11 @@ static int name_ports(const struct spec_names *names, const char *option, const 
         rc = spec_parts_read(option, text, parts, port);
         (void)json_array_append_new(out, port);
     }
-    for (size_t i = 0; i < json_array_size(out) && rc == 0; i++)
+    for (size_t i = 0; i < json_array_size(out) && rc == 0; i++) {
+        lower_protocol(json_array_get(out, i));
         if (!is_possible(json_array_get(out, i)))
             rc = spec_refuse(option, text, EXPECTED);
+    }
     return rc;
 }
 

@@ -11,6 +11,7 @@ struct splitting {
     size_t len;
     bool open; /* a text has started; it may be empty, as "" is */
     bool failed;
+    bool escapes_all;
 };
 
 static struct splitting begin(const char *line)
@@ -53,7 +54,8 @@ static const char *take_quoted(struct splitting *s, const char *at)
 
     s->open = true;
     for (; *at != quote; at++) {
-        if (quote == '"' && *at == '\\' && at[1] != '\0' && strchr("\"\\$`", at[1]) != NULL)
+        if (quote == '"' && *at == '\\' && at[1] != '\0' &&
+            (s->escapes_all || strchr("\"\\$`", at[1]) != NULL))
             at++;
         if (*at == '\0') {
             s->failed = true;
@@ -64,10 +66,11 @@ static const char *take_quoted(struct splitting *s, const char *at)
     return at;
 }
 
-json_t *spec_words(const char *line)
+static json_t *split_words(const char *line, bool escapes_all)
 {
     struct splitting s = begin(line);
 
+    s.escapes_all = escapes_all;
     for (const char *at = line; *at != '\0' && !s.failed; at++) {
         if (strchr(" \t\n", *at) != NULL)
             end_text(&s);
@@ -79,6 +82,16 @@ json_t *spec_words(const char *line)
             put(&s, *at);
     }
     return end(&s);
+}
+
+json_t *spec_words(const char *line)
+{
+    return split_words(line, /*escapes_all=*/false);
+}
+
+json_t *spec_words_of_compose(const char *line)
+{
+    return split_words(line, /*escapes_all=*/true);
 }
 
 /* As take_quoted, of a comma-separated part. */

@@ -8,6 +8,8 @@
 /* Splits a command line at blanks. 'single', "double" quotes and backslashes work as in a shell;
  * nothing is expanded. An owned array; NULL: a quote is not closed, or no memory. */
 json_t *spec_words(const char *line);
+/* As Compose does it: in double quotes too, a backslash escapes any character. */
+json_t *spec_words_of_compose(const char *line);
 
 /* Splits "a=1,b=2" at commas. A part in "double quotes" may hold commas; two quotes in it are one.
  * An owned array; NULL as above. */

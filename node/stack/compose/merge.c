@@ -137,6 +137,12 @@ int compose_normalize(struct compose *c, struct compose_value *document)
 
 /* --- Merging */
 
+static bool is_command(const struct compose_value *v)
+{
+    return strcmp(v->key, "command") == 0 || strcmp(v->key, "entrypoint") == 0 ||
+           strcmp(v->key, "test") == 0;
+}
+
 static bool replaces(const struct compose_value *over, const struct compose_value *base)
 {
     const char *driver = compose_get_text(over, "driver"),
@@ -145,8 +151,7 @@ static bool replaces(const struct compose_value *over, const struct compose_valu
     if (over->tag != COMPOSE_MERGE || base->tag == COMPOSE_RESET || over->kind != base->kind)
         return true;
     if (over->kind == COMPOSE_LIST)
-        return strcmp(over->key, "command") == 0 || strcmp(over->key, "entrypoint") == 0 ||
-               strcmp(over->key, "test") == 0;
+        return is_command(over);
     if (strcmp(over->key, "logging") == 0 && *driver != '\0' && *previous != '\0')
         return strcmp(driver, previous) != 0; /* options belong to one driver */
     return over->kind != COMPOSE_MAP;
@@ -159,7 +164,8 @@ int compose_merge(struct compose *c, struct compose_value *base, const struct co
     for (const struct compose_value *v = over->first; v != NULL && rc == 0; v = v->next) {
         struct compose_value *held = compose_get(base, v->key); /* NULL in a list */
 
-        if (held != NULL && held->count > 0 && v->kind == COMPOSE_NULL && v->tag == COMPOSE_MERGE)
+        if (held != NULL && held->count > 0 && v->kind == COMPOSE_NULL && v->tag == COMPOSE_MERGE &&
+            !is_command(v))
             continue; /* a key whose lines are all commented out */
         if (held == NULL || replaces(v, held))
             rc = compose_add(c, base, compose_copy(c, v));

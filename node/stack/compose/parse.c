@@ -187,6 +187,7 @@ static int read_value(struct parser *p, unsigned depth, struct compose_value *v)
         rc = read_map(p, depth, v);
     } else if (!is_null(&p->event)) {
         v->kind = COMPOSE_TEXT;
+        v->is_plain = p->event.data.scalar.plain_implicit != 0;
         rc = read_scalar(p, &v->text);
     }
     if (rc < 0 || anchor == NULL)

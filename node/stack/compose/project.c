@@ -18,6 +18,7 @@ struct loader {
     const char *dir;                               /* NULL: that of the first file */
     struct compose_scope given;                    /* the environment and .env */
     struct compose_scope scope; /* those, and the project's name from its files */
+    const char *env_dir;        /* whose .env is in `given.outer` already; may be NULL */
     unsigned depth;
 };
 
@@ -380,6 +381,9 @@ static int load_variables(struct loader *l)
     l->scope = (struct compose_scope){ &l->given, compose_new(l->c, COMPOSE_MAP, l->files) };
     if (l->given.variables == NULL || l->scope.variables == NULL)
         return ERR_TOO_LARGE;
+    if (l->env_dir != NULL &&
+        (compose_first(l->env_files) != NULL || strcmp(l->env_dir, l->dir) == 0))
+        return 0;
     if (compose_first(l->env_files) == NULL) {
         rc = read_variables(l->c, &standard, COMPOSE_ENV_DOTENV, &l->given);
         return rc == -ENOENT || rc == -EISDIR ? 0 : rc;
@@ -446,6 +450,34 @@ static int add_environment(struct compose *c, const struct compose_request *requ
     return rc;
 }
 
+/* No file was named: the variables of the working directory may name some. `here` gets those. */
+static int find_files(struct loader *here, const char *usual, struct compose_value *files)
+{
+    const char *list, *separator;
+    int rc;
+
+    here->dir = compose_path(here->c, here->c->host.dir, ".");
+    rc = here->dir == NULL ? ERR_TOO_LARGE : load_variables(here);
+    if (rc < 0)
+        return rc;
+    list = str_or_empty(compose_lookup(&here->given, slice_of_str("COMPOSE_FILE")));
+    separator = str_or(compose_lookup(&here->given, slice_of_str("COMPOSE_PATH_SEPARATOR")), ":");
+    while (*list != '\0' && rc == 0) {
+        size_t len = strcspn(list, separator);
+        const char *name = compose_copy_text(here->c, list, len);
+
+        rc = name == NULL ? ERR_TOO_LARGE
+                          : compose_add_text(here->c, files, files, slice_of_str(""), name);
+        list += len + (list[len] != '\0');
+    }
+    if (rc < 0 || files->count > 0)
+        return rc;
+    if (usual == NULL)
+        return fault_set(&here->c->why, ERR_INVALID,
+                         "no compose.yaml in this directory; name a file with -c");
+    return compose_add_text(here->c, files, files, slice_of_str(""), usual);
+}
+
 int compose_load(struct compose *c, const struct compose_request *request,
                  struct compose_project *out)
 {
@@ -458,12 +490,18 @@ int compose_load(struct compose *c, const struct compose_request *request,
                         .files = &files,
                         .env_files = &env_files,
                         .given.outer = &outer };
+    struct loader here = l;
     int rc = add_environment(c, request, &environment);
 
     if (rc == 0)
         rc = add_paths(c, &request->files, &files);
     if (rc == 0)
         rc = add_paths(c, &request->env_files, &env_files);
+    if (rc == 0 && files.count == 0) {
+        rc = find_files(&here, request->usual_file, &files);
+        l.given.outer = &here.given;
+        l.env_dir = here.dir;
+    }
     if (rc == 0)
         rc = load(&l, &out->root);
     if (rc < 0)

@@ -14,7 +14,8 @@
 
 struct compose_request {
     const char *name;          /* NULL: COMPOSE_PROJECT_NAME, or else the key `name` */
-    struct str_list files;     /* at least one */
+    struct str_list files;     /* none: those of COMPOSE_FILE, or else `usual_file` */
+    const char *usual_file;    /* in the working directory; may be NULL */
     struct str_list env_files; /* none: .env next to the first file, if it exists */
     struct str_list profiles;  /* none: those of COMPOSE_PROFILES */
     char *const *environment;  /* KEY=VALUE; ends with NULL */

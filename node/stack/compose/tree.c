@@ -142,6 +142,7 @@ static struct compose_value *copy_value(struct compose *c, const struct compose_
         return NULL;
     }
     copy->tag = v->tag;
+    copy->is_plain = v->is_plain;
     copy->text = v->text;
     COMPOSE_EACH (entry, v) {
         struct compose_value *child = copy_value(c, entry, depth + 1);

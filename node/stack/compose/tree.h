@@ -50,7 +50,8 @@ struct compose_value {
     const char *text; /* "" unless COMPOSE_TEXT */
     struct compose_value *first, *last, *next;
     size_t count;
-    bool is_used; /* for the reader of the tree, to find the keys that it has left out */
+    bool is_plain; /* a scalar without quotes and variables: YAML may take it for a number */
+    bool is_used;  /* for the reader of the tree, to find the keys that it has left out */
 };
 
 /* Accepts NULL. */

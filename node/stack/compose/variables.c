@@ -134,6 +134,7 @@ int compose_interpolate(struct compose *c, const struct compose_scope *scope,
         rc = compose_interpolate(c, scope, entry);
     if (strchr(v->text, '$') == NULL)
         return rc;
+    v->is_plain = false;
     buf_init(&e.out, COMPOSE_TEXT_MAX);
     rc = expand(&e, v->text, v->text + strlen(v->text), 0);
     if (rc == 0 && (v->text = compose_copy_text(c, (const char *)e.out.ptr, e.out.len)) == NULL)

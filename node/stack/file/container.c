@@ -32,11 +32,11 @@ static const struct spec_row container_rows[] = {
 static const struct spec_row resource_rows[] = {
     { "cpus", OPTION_CPUS, "Limits.NanoCPUs" },
     { "mem_limit", OPTION_BYTES, "Limits.MemoryBytes" },
-    { "pids_limit", OPTION_COUNT, "Limits.Pids" },
+    { "pids_limit", OPTION_INTEGER, "Limits.Pids" },
     { "mem_reservation", OPTION_BYTES, "Reservations.MemoryBytes" },
     { "deploy.resources.limits.cpus", OPTION_CPUS, "Limits.NanoCPUs" },
     { "deploy.resources.limits.memory", OPTION_BYTES, "Limits.MemoryBytes" },
-    { "deploy.resources.limits.pids", OPTION_COUNT, "Limits.Pids" },
+    { "deploy.resources.limits.pids", OPTION_INTEGER, "Limits.Pids" },
     { "deploy.resources.reservations.cpus", OPTION_CPUS, "Reservations.NanoCPUs" },
     { "deploy.resources.reservations.memory", OPTION_BYTES, "Reservations.MemoryBytes" },
     { NULL, OPTION_TEXT, NULL },
@@ -169,6 +169,23 @@ static void read_references(struct stack_reader *r, struct compose_value *servic
     reader_sort(list, kind->name);
 }
 
+/* In Compose an empty one removes the image's. In a spec it means the image's. */
+static void check_commands(struct stack_reader *r, const struct compose_value *service,
+                           const json_t *container)
+{
+    struct compose_value *entrypoint = compose_get(service, "entrypoint");
+    struct compose_value *command = compose_get(service, "command");
+
+    if (json_array_size(at(container, "Command")) > 0)
+        return;
+    if (entrypoint != NULL && entrypoint->kind != COMPOSE_NULL)
+        reader_ignore(r, entrypoint, "it cannot be empty; put the command here");
+    if (command != NULL && command->kind != COMPOSE_NULL &&
+        json_array_size(at(container, "Args")) == 0)
+        reader_ignore(r, command,
+                      "the image's command is used; to run without it, set `entrypoint`");
+}
+
 void stack_file_container(struct stack_reader *r, struct compose_value *service, json_t *spec)
 {
     json_t *container = spec_object(spec, STACK_CONTAINER);
@@ -178,9 +195,9 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
     reader_rows(r, service, resource_rows, spec_object(spec, "TaskTemplate.Resources"));
     if (stack_text_is(container, "Image", ""))
         READER_REFUSE(r, service, "needs an `image`");
-    if (json_array_size(at(container, "Command")) == 0)
-        reader_ignore(r, reader_any(r, service, "entrypoint"),
-                      "it cannot be empty; put the command here");
+    if (number_at(spec, "TaskTemplate.Resources.Limits.Pids") == -1) /* unlimited */
+        spec_put(spec, "TaskTemplate.Resources.Limits.Pids", NULL);
+    check_commands(r, service, container);
     (void)json_object_set_new(spec_object(container, "Labels"), STACK_LABEL,
                               json_string(r->project->name));
     read_environment(r, service, spec_array(container, "Env"));

@@ -2,6 +2,7 @@
 #include "node/stack/file/file.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -37,6 +38,19 @@ static void set_label(json_t *spec, const char *key, const char *text)
 
 /* --- Networks, volumes, secrets, configs */
 
+/* Whether a service has `key` among its networks, secrets or configs. */
+static bool is_in_use(const struct stack_reader *r, const char *section, const char *key)
+{
+    COMPOSE_EACH (service, compose_get(r->project->root, "services")) {
+        COMPOSE_EACH (v, compose_get(service, section)) {
+            if (strcmp(v->key, key) == 0 || strcmp(v->text, key) == 0 ||
+                strcmp(compose_get_text(v, "source"), key) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 static void read_network(struct stack_reader *r, struct compose_value *v, json_t *spec)
 {
     static const struct spec_row rows[] = {
@@ -59,7 +73,8 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
 
     if (driver != NULL && strcmp(driver->text, "bridge") == 0)
         reader_ignore(r, driver, "the network is created as an overlay network");
-    else if (driver != NULL && strcmp(driver->text, "overlay") != 0)
+    else if (driver != NULL && strcmp(driver->text, "overlay") != 0 &&
+             (strcmp(v->key, "default") == 0 || is_in_use(r, "networks", v->key)))
         READER_REFUSE(r, driver, "must be overlay");
     spec_put(spec, "Driver", json_string("overlay"));
     spec_put(spec, "Internal", json_false());
@@ -81,8 +96,15 @@ static void read_volume(struct stack_reader *r, struct compose_value *v, json_t 
         { "driver_opts", OPTION_PAIR, "DriverConfig.Options" },
         { NULL, OPTION_TEXT, NULL },
     };
+    const struct compose_value *options = compose_get(v, "driver_opts");
+    const struct compose_value *device = compose_get(options, "device");
 
     reader_rows(r, v, rows, spec);
+    if (device != NULL &&
+        strchr("/{", device->text[0]) == NULL && /* not empty, absolute or a template */
+        strstr(compose_get_text(options, "o"), "bind") != NULL)
+        spec_put(spec, "DriverConfig.Options.device",
+                 json_string(reader_path(r, device, device->text)));
 }
 
 static void read_data(struct stack_reader *r, struct compose_value *v, json_t *spec)
@@ -106,7 +128,9 @@ static void read_data(struct stack_reader *r, struct compose_value *v, json_t *s
     rc = file == NULL
              ? buf_append_str(&data, content->text)
              : r->c->host.read_bytes(r->c->host.ctx, reader_path(r, file, file->text), &data);
-    if (rc < 0)
+    if (rc == -ENOENT && !is_in_use(r, "secrets", v->key) && !is_in_use(r, "configs", v->key))
+        compose_warn(r->c, v, "ignored: its file is missing, and no service uses it");
+    else if (rc < 0)
         READER_REFUSE(r, v, "cannot read %s: %s", file == NULL ? "its content" : file->text,
                       err_text(rc));
     else if (data.len == 0)

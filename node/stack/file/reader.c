@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/cli/spec/words.h"
 
 bool reader_check(struct stack_reader *r, int rc)
 {
@@ -34,7 +35,7 @@ struct compose_value *reader_any(struct stack_reader *r, struct compose_value *m
     v->is_used = true;
     if (path[len] == '.')
         return reader_any(r, v, path + len + 1);
-    return v->kind == COMPOSE_NULL ? NULL : v;
+    return v->kind == COMPOSE_NULL || (v->kind == COMPOSE_TEXT && v->text[0] == '\0') ? NULL : v;
 }
 
 struct compose_value *reader_take(struct stack_reader *r, struct compose_value *map,
@@ -63,14 +64,24 @@ void reader_set(struct stack_reader *r, const struct compose_value *v, const str
         READER_REFUSE(r, v, "'%.100s' %s", text, expected);
 }
 
-/* In YAML 0440 and 0o440 are octal, and 288 is the same number. */
+/* In YAML 0440 and 0o440 are octal, and 288 is the same number. Text is octal, as in Compose. */
 static void set_mode(struct stack_reader *r, const struct compose_value *v,
                      const struct spec_row *row, json_t *spec)
 {
     const struct spec_row decimal = { row->option, OPTION_COUNT, row->path };
 
-    reader_set(r, v, v->text[0] == '0' ? row : &decimal,
+    reader_set(r, v, v->text[0] == '0' || !v->is_plain ? row : &decimal,
                v->text + (strncmp(v->text, "0o", 2) == 0 ? 2 : 0), spec);
+}
+
+static void set_words(struct stack_reader *r, const struct compose_value *v,
+                      const struct spec_row *row, json_t *spec)
+{
+    json_t *words = spec_words_of_compose(v->text);
+
+    if (words == NULL)
+        READER_REFUSE(r, v, "'%.100s' has an unclosed quote", v->text);
+    spec_put(spec, row->path, words);
 }
 
 static void set_collection(struct stack_reader *r, struct compose_value *v,
@@ -80,6 +91,8 @@ static void set_collection(struct stack_reader *r, struct compose_value *v,
         return;
     COMPOSE_EACH (entry, v) {
         entry->is_used = is_kind(r, entry, COMPOSE_TEXT);
+        if (row->kind == OPTION_MEMBER && entry->text[0] == '\0')
+            continue;
         if (row->kind == OPTION_PAIR)
             (void)json_object_set_new(spec_object(spec, row->path), entry->key,
                                       json_string(entry->text));
@@ -101,6 +114,8 @@ void reader_rows(struct stack_reader *r, struct compose_value *map, const struct
         if (row->kind == OPTION_PAIR || row->kind == OPTION_MEMBER ||
             (row->kind == OPTION_WORDS && v->kind != COMPOSE_TEXT))
             set_collection(r, v, row, spec);
+        else if (row->kind == OPTION_WORDS)
+            set_words(r, v, row, spec);
         else if (row->kind == OPTION_FLAG)
             spec_put(spec, row->path, json_boolean(reader_flag(r, map, row->option)));
         else if (row->kind == OPTION_MODE)
@@ -218,7 +233,7 @@ static const char *reason_to_ignore(const char *key)
     } rows[] = {
         { " build develop ", "build the image first, with `shoal build`" },
         { " container_name ", "containers are named after their tasks; use a network alias" },
-        { " links external_links expose ",
+        { " links external_links ",
           "services on a common network reach each other by name, on all ports" },
         { " privileged ", "services cannot be privileged; use `cap_add`" },
         { " devices gpus device_cgroup_rules ",
@@ -229,7 +244,7 @@ static const char *reason_to_ignore(const char *key)
           "the cluster assigns the addresses of tasks" },
         { " restart ", "a service is not restarted with its dependencies" },
         { " volumes_from ", "it is supported only for a sidecar and its main service" },
-        { " annotations app_protocol attach blkio_config cgroup cgroup_parent consistency cpu_count"
+        { " annotations blkio_config cgroup cgroup_parent cpu_count"
           " cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpuset "
           "credential_spec"
           " domainname enable_ipv4 gw_priority interface_name ipc mem_swappiness memswap_limit "
@@ -248,6 +263,14 @@ static const char *reason_to_ignore(const char *key)
     return NULL;
 }
 
+/* Nothing is lost without them: all ports are open on a network, and the others are hints for tools. */
+static bool is_harmless(const char *key)
+{
+    return strcmp(key, "expose") == 0 || strcmp(key, "attach") == 0 ||
+           strcmp(key, "app_protocol") == 0 || strcmp(key, "consistency") == 0 ||
+           strncmp(key, "x-", 2) == 0;
+}
+
 void reader_report_unused(struct stack_reader *r, const struct compose_value *parent)
 {
     COMPOSE_EACH (v, parent) {
@@ -255,7 +278,7 @@ void reader_report_unused(struct stack_reader *r, const struct compose_value *pa
             reader_report_unused(r, v);
         else if (reason_to_ignore(v->key) != NULL)
             reader_ignore(r, v, reason_to_ignore(v->key));
-        else if (strncmp(v->key, "x-", 2) != 0)
+        else if (!is_harmless(v->key))
             READER_REFUSE(r, v, "unknown key; check its spelling and indentation");
     }
 }

@@ -22,7 +22,8 @@ struct stack_reader {
 bool reader_check(struct stack_reader *r, int rc);
 #define READER_REFUSE(r, v, ...) ((void)reader_check(r, compose_refuse((r)->c, v, __VA_ARGS__)))
 
-/* The value at a dotted path, marked. NULL: absent, null, or (an error) not of that kind. */
+/* The value at a dotted path, marked. NULL: absent, null, an empty text (as from an optional
+ * variable), or (an error) not of that kind. */
 struct compose_value *reader_any(struct stack_reader *r, struct compose_value *map,
                                  const char *path);
 struct compose_value *reader_take(struct stack_reader *r, struct compose_value *map,

@@ -128,11 +128,8 @@ static void read_restart(struct stack_reader *r, struct compose_value *service, 
     if (at(spec, RESTART) != NULL) {
         reader_ignore(r, v, "`deploy.restart_policy` is used instead");
     } else if (v == NULL || strcmp(v->text, "no") == 0) {
-        if (must_complete(r, service))
+        if (v != NULL || must_complete(r, service))
             spec_put(spec, RESTART ".Condition", json_string("none"));
-        else
-            reader_ignore(
-                r, v, "as with `docker stack deploy`; use `deploy.restart_policy.condition: none`");
     } else if (strcmp(v->text, "always") == 0 || strcmp(v->text, "unless-stopped") == 0) {
         spec_put(spec, RESTART ".Condition", json_string("any"));
     } else if (strcmp(v->text, "on-failure") == 0 || strncmp(v->text, "on-failure:", 11) == 0) {

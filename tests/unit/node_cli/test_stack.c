@@ -19,6 +19,7 @@ struct row {
     const char *dotenv, *other;  /* .env and sub/other */
     const char *path, *expected; /* JSON with ' for "; no path: the files are refused */
     const char *message;         /* a part of what is printed; NULL: nothing is */
+    bool is_unnamed;             /* no -c; the usual file is a */
 };
 
 static int read_file(void *ctx, const char *path, struct buf *out)
@@ -67,10 +68,12 @@ static json_t *load(const struct row *row)
     char *names[] = { (char[]){ "a" }, (char[]){ "b" } }, printed[4096] = "";
     char *environment[] = { (char[]){ "SET=shell" }, (char[]){ "EMPTY=" }, NULL };
     const struct compose_host host = { "/app", unconst(row), read_file, read_file, warn };
-    const struct compose_request request = { .name = "s",
-                                             .files = { .items = names,
-                                                        .count = row->b == NULL ? 1 : 2 },
-                                             .environment = environment };
+    const struct compose_request request = {
+        .name = "s",
+        .files = { .items = names, .count = row->is_unnamed ? 0 : 1 + (row->b != NULL) },
+        .usual_file = "a",
+        .environment = environment
+    };
     FILE *errors = stderr;
     json_t *stack;
 
@@ -310,6 +313,55 @@ TEST(test_a_login_is_sent_only_for_its_own_registry)
     json_decref(config);
 }
 
+TEST(test_files_mean_what_they_mean_to_compose)
+{
+#define KEY(mode) WEB("secrets: [{source: k, mode: " mode "}]") "secrets: {k: {external: true}}"
+#define FILE_440 \
+    "[{'File':{'Name':'k','UID':'0','GID':'0','Mode':288},'SecretID':'unknown','SecretName':'k'}]"
+    static const struct
+        row
+            rows
+                [] = {
+                    { WEB("user: a"), WEB("user: $U"), "COMPOSE_FILE=a:b\nU=b",
+                      .path = CONTAINER "User", "'b'", .is_unnamed = true },
+                    { WEB("user: $U"), WEB("user: b"), "U=a", .path = CONTAINER "User", "'a'",
+                      .is_unnamed = true },
+                    { WEB("user: a"), .dotenv = "COMPOSE_FILE=b", .path = CONTAINER "User", "'a'" },
+                    { KEY("'440'"), .path = CONTAINER "Secrets", FILE_440 },
+                    { KEY("288"), .path = CONTAINER "Secrets", FILE_440 },
+                    { WEB("volumes: [{type: volume, source: v, target: /v, volume: {labels: {a: "
+                          "b}}}]") "volumes: {v: {driver_opts: {o: bind, device: ./d}}}",
+                      .path = CONTAINER "Mounts",
+                      "[{'Type':'volume','Source':'s_v','Target':'/"
+                      "v','VolumeOptions':{'Labels':{'a':'b','com.docker.stack.namespace':'s'},'"
+                      "DriverConfig':{'Options':{'o':'bind','device':'/app/d'}}}}]" },
+                    { WEB("command: []"), .path = CONTAINER "Args", "null",
+                      "a:4: command: ignored" },
+                    { WEB("command: [a]"), WEB("command: null"), .path = CONTAINER "Args", "null" },
+                    { WEB("command: x \"a\\.b\""), .path = CONTAINER "Args", "['x','a.b']" },
+                    { WEB("volumes: [/a:/d/]"), WEB("volumes: ['/b:/d:cached']"),
+                      .path = CONTAINER "Mounts", "[{'Type':'bind','Source':'/b','Target':'/d'}]" },
+                    { WEB("restart: 'no'\n    expose: [80]"),
+                      .path = SPEC "TaskTemplate.RestartPolicy.Condition", "'none'" },
+                    { WEB("restart: $EMPTY\n    network_mode: $EMPTY\n    mem_limit: $EMPTY\n    "
+                          "tty: $EMPTY") "networks: {default: {name: $EMPTY}}",
+                      .path = SPEC "TaskTemplate.Networks",
+                      "[{'Target':'s_default','Aliases':['web']}]" },
+                    { WEB("pids_limit: -1\n    stop_grace_period: 1d"),
+                      .path = CONTAINER "StopGracePeriod", "86400000000000" },
+                    { WEB("extra_hosts: ['db=[fd00::1]', 'h:host-gateway']"),
+                      .path = CONTAINER "Hosts", "['fd00::1 db','host-gateway h']" },
+                    { WEB("") "networks: {n: {driver: macvlan}}\nsecrets: {k: {file: no}}",
+                      .path = "secrets", "{}", "k: ignored: its file is missing" },
+                    { WEB("secrets: [k]") "secrets: {k: {file: no}}",
+                      .message = "k: cannot read no" },
+                    { WEB("networks: [n]") "networks: {n: {driver: macvlan}}",
+                      .message = "must be overlay" },
+                };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +374,7 @@ int main(void)
         cmocka_unit_test(test_a_diff_has_only_what_changes_the_meaning),
         cmocka_unit_test(test_a_deploy_waits_only_for_what_can_still_happen),
         cmocka_unit_test(test_a_login_is_sent_only_for_its_own_registry),
+        cmocka_unit_test(test_files_mean_what_they_mean_to_compose),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -226,6 +226,11 @@ void overlay_sandbox_destroy(struct overlay *o, const struct id *sandbox_id, ove
     answer_done(done, ctx, 0);
 }
 
+void overlay_status(UNUSED const struct overlay *o, struct overlay_status *out)
+{
+    *out = (struct overlay_status){ .host_error = "" };
+}
+
 void overlay_sandbox_netns(const struct overlay *o, const struct id *sandbox_id,
                            char out[OVERLAY_PATH_MAX])
 {

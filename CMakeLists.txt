@@ -250,7 +250,7 @@ shoal_library(node_https_watch DIR node/https/watch USES base runtime node_https
 
 shoal_library(node_control_plan DIR node/control/plan PURE USES base node_object node_store)
 shoal_library(node_control_allocate DIR node/control/allocate PURE
-  USES base overlaynet_address node_store node_control_plan)
+  USES base overlaynet_address node_object node_store node_control_plan)
 shoal_library(node_control_volumes DIR node/control/volumes PURE
   USES base node_object node_store node_control_plan)
 shoal_library(node_control_schedule DIR node/control/schedule PURE

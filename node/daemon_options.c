@@ -9,10 +9,12 @@
 #include "base/text/parse.h"
 #include "node/host/journal.h"
 #include "node/object/generic.h"
+#include "node/object/host_access.h"
 #include "node/options/help.h"
 #include "node/upkeep_options.h"
 #include "overlaynet/address/ip.h"
 
+#define DEVICES_MAX   256
 #define RUN_DIR       "/run/shoal"
 #define SOCKET_NAME   "shoal.sock"
 #define DOCKER_SOCKET "/var/run/docker.sock"
@@ -90,6 +92,13 @@ static const struct option_def options[] = {
       .placeholder = "KIND=COUNT|NAME",
       .help = "resource that tasks can reserve, such as licence=3 or the CDI device "
               "gpu=nvidia.com/gpu=0" },
+    { .name = "allow-device",
+      .kind = OPTION_LIST,
+      .placeholder = "PATH",
+      .help = "device that services may use, by its path or CDI name; a final * matches any rest" },
+    { .name = "allow-privileged",
+      .kind = OPTION_FLAG,
+      .help = "run privileged services, and services with any device" },
     { .name = "oci-runtime",
       .kind = OPTION_TEXT,
       .placeholder = "NAME",
@@ -207,6 +216,19 @@ static int check_generic(const struct str_list *texts)
     return rc;
 }
 
+static int check_devices(const struct str_list *patterns)
+{
+    if (patterns->count > DEVICES_MAX)
+        return refuse("allow-device", patterns->items[DEVICES_MAX],
+                      "given at most 256 times; use a final *");
+    for (size_t i = 0; i < patterns->count; i++)
+        if (!host_access_is_pattern(patterns->items[i]))
+            return refuse(
+                "allow-device", patterns->items[i],
+                "a path such as /dev/fuse or /dev/ttyUSB*, or a CDI name such as nvidia.com/gpu=*");
+    return 0;
+}
+
 static int parse_values(const struct args *a, struct daemon_options *out)
 {
     int rc = 0;
@@ -233,6 +255,8 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = check_subnet("egress-subnet", out->egress_subnet);
     if (rc == 0)
         rc = check_generic(out->generic_resources);
+    if (rc == 0)
+        rc = check_devices(out->allowed_devices);
     if (rc == 0)
         rc = upkeep_options_read(a, out);
     if (rc == 0)
@@ -272,6 +296,8 @@ static int fill(const struct args *a, struct daemon_options *out)
         .egress_subnet = args_text(a, "egress-subnet", NULL),
         .address_pool = args_text(a, "default-addr-pool", NULL),
         .generic_resources = args_list(a, "node-generic-resource"),
+        .allowed_devices = args_list(a, "allow-device"),
+        .allows_privileged = args_flag(a, "allow-privileged"),
         .oci_runtime = args_text(a, "oci-runtime", NULL),
         .cgroup_parent = args_text(a, "cgroup-parent", NULL),
         .registries = args_text(a, "registries", "/etc/shoal/registries.json"),

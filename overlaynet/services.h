@@ -53,6 +53,9 @@ enum overlay_service_mode { OVERLAY_VIP, OVERLAY_DNSRR };
 struct overlay_published {
     uint8_t protocol; /* IPPROTO_TCP or IPPROTO_UDP */
     uint16_t published_port, target_port;
+    struct ip_addr addr; /* only at this address of a host; none = all */
+    char ifname
+        [OVERLAY_IFNAME_MAX]; /* only through this interface, and for the host itself; "" = all */
 };
 
 struct overlay_service {

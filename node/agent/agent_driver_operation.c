@@ -10,6 +10,7 @@
 #include "node/agent/agent_driver_impl.h"
 #include "node/agent/data.h"
 #include "node/agent/login.h"
+#include "node/object/host_access.h"
 #include "runtime/spec/shared_mounts.h"
 
 #define NETNS_PATH_MAX OVERLAY_PATH_MAX
@@ -175,8 +176,12 @@ static void create_container(struct driver_operation *op)
 {
     struct container_spec spec = { 0 };
     struct fault why = { "" };
+    char option[ALLOW_OPTION_MAX];
     int rc = sidecars_read(&op->task.spec, &op->sidecars, &why);
 
+    /* The managers may have placed it before the daemon restarted with other options. */
+    if (rc == 0 && host_access_is_denied(&op->task.spec, op->driver->cfg.description, option))
+        rc = fault_set(&why, ERR_INVALID, "this node's daemon needs the option %s", option);
     if (rc == 0)
         rc = translate(op, &spec, &why);
     if (rc == 0)

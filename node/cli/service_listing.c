@@ -66,10 +66,10 @@ int service_listing_print(struct invocation *in, json_t *services)
         for (size_t p = 0; p < json_array_size(ports) && used < sizeof(text); p++) {
             const json_t *port = json_array_get(ports, p);
 
-            used += (size_t)snprintf(text + used, sizeof(text) - used, "%s*:%lld->%lld/%s",
-                                     p > 0 ? ", " : "", (long long)number_at(port, "PublishedPort"),
-                                     (long long)number_at(port, "TargetPort"),
-                                     text_at(port, "Protocol"));
+            used += (size_t)snprintf(
+                text + used, sizeof(text) - used, "%s%s:%lld->%lld/%s", p > 0 ? ", " : "",
+                str_or(text_at(port, "HostIP"), "*"), (long long)number_at(port, "PublishedPort"),
+                (long long)number_at(port, "TargetPort"), text_at(port, "Protocol"));
         }
         listing_add(&t, text);
     }

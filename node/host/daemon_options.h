@@ -47,6 +47,8 @@ struct daemon_options {
     const char *tls_listen, *metrics_listen; /* TCP addresses of the API; NULL = none */
     const char *tls_dir;
     const struct str_list *generic_resources; /* as given; they are valid. NULL = none */
+    const struct str_list *allowed_devices;   /* likewise */
+    bool allows_privileged;
 };
 
 #endif /* NODE_HOST_DAEMON_OPTIONS_H */

@@ -15,6 +15,7 @@
 #include "node/host/host_address.h"
 #include "node/object/capability.h"
 #include "node/object/generic.h"
+#include "node/object/host_access.h"
 
 static int64_t cpu_count(void)
 {
@@ -81,6 +82,8 @@ int description_of_machine(const struct machine_addresses *a, struct node_descri
         rc = generic_parse(a->generic, &out->resources.generic, &(struct fault){ "" });
     if (rc == 0)
         rc = describe_engine(out);
+    if (rc == 0)
+        rc = host_access_announce(a->allows_privileged, a->allowed_devices, out);
     if (rc == 0)
         rc = describe_addresses(a, out);
     if (rc < 0)

@@ -11,6 +11,8 @@ struct machine_addresses {
     const char *data;            /* address for container traffic, without port */
     unsigned data_port;
     const struct str_list *generic; /* resources, as generic_parse() takes them; NULL: none */
+    const struct str_list *allowed_devices; /* NULL: none */
+    bool allows_privileged;
 };
 
 /* Reads the machine. The caller owns *out (node_description_type).  -ENOMEM, negative errno */

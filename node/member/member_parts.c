@@ -312,6 +312,8 @@ int member_describe(const struct member *m, struct node_description *out)
                                      .listen = m->listen,
                                      .gossip = m->cfg.options->gossip,
                                      .generic = m->cfg.options->generic_resources,
+                                     .allowed_devices = m->cfg.options->allowed_devices,
+                                     .allows_privileged = m->cfg.options->allows_privileged,
                                      .data = m->data_addr,
                                      .data_port = m->data_port },
         out);

@@ -5,6 +5,7 @@
 
 #include "node/object/dispatch.h"
 #include "node/object/generic.h"
+#include "node/object/host_access.h"
 #include "node/object/log_collector.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
@@ -78,6 +79,7 @@ static const struct {
     [CAPABILITY_PARENT_TARGETS] = { .name = "parent-targets", .is_needed = uses_parent_targets },
     [CAPABILITY_RAFT_SETTINGS] = { .name = "raft-settings" },
     [CAPABILITY_SCHEDULE_FORMS] = { .name = "schedule-forms" },
+    [CAPABILITY_HOST_ACCESS] = { .name = "host-access", .is_needed = host_access_is_used },
     [CAPABILITY_IP_RANGE] = { .name = "ip-range" },
     [CAPABILITY_LOG_OPTIONS] = { .name = "log-options", .is_needed = uses_log_options },
     [CAPABILITY_STACKS] = { .name = "stacks" },

@@ -30,6 +30,7 @@ enum capability {
     CAPABILITY_LOG_OPTIONS,    /* after 0.2.0: see log_collector_has_new_option() */
     CAPABILITY_STACKS,         /* stack.h: it stores stacks, and deploys them as the leader */
     CAPABILITY_SCHEDULE_FORMS, /* after 0.2.0: see `is_extended` in cron.h */
+    CAPABILITY_HOST_ACCESS,    /* after 0.2.0: host_access.h, and seccomp modes */
 
     CAPABILITY_COUNT
 };

@@ -74,7 +74,8 @@ FIELDS_ENUM(publish_mode, PUBLISH_MODE_LIST);
     X(S, 2, ENUM, port_protocol, protocol, "Protocol", ALWAYS)                                  \
     X(S, 3, U32, RANGE(1, 65535), target_port, "TargetPort", REQUIRED)                          \
     X(S, 4, U32, RANGE(0, 65535), published_port, "PublishedPort", OPTIONAL) /* 0 = any free */ \
-    X(S, 5, ENUM, publish_mode, publish_mode, "PublishMode", ALWAYS)
+    X(S, 5, ENUM, publish_mode, publish_mode, "PublishMode", ALWAYS)                            \
+    X(S, 6, STR, LEN(64), address, "HostIP", OPTIONAL) /* not in a spec: host_access.h */
 FIELDS_STRUCT(port, PORT_FIELDS);
 
 /* A network that a service or task is to be attached to. */

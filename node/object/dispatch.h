@@ -53,7 +53,9 @@ FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
     X(S, 5, ENUM, endpoint_mode, mode, NULL, OPTIONAL)                                        \
     X(S, 6, STR, LEN(64), vip, NULL, OPTIONAL) /* address text without prefix; NULL = none */ \
     X(S, 7, LIST, OF(port, OBJECT_LIST_MAX), ports, NULL,                                     \
-      OPTIONAL) /* published, on the ingress network only */
+      OPTIONAL) /* published, on the ingress network only */                                  \
+    /* those with an address, which an older node must not open on all */                     \
+    X(S, 8, LIST, OF(port, OBJECT_LIST_MAX), bound_ports, NULL, OPTIONAL)
 FIELDS_STRUCT(service_record, SERVICE_RECORD_FIELDS);
 
 /* Another node: what the data path and image fetching need. */

@@ -108,9 +108,20 @@ FIELDS_ENUM(apparmor_mode, APPARMOR_MODE_ENUM);
 #define APPARMOR_OPTIONS_FIELDS(X, S) X(S, 1, ENUM, apparmor_mode, mode, "Mode", OPTIONAL)
 FIELDS_STRUCT(apparmor_options, APPARMOR_OPTIONS_FIELDS);
 
+#define SECCOMP_OPTION_ENUM(X)              \
+    X(SECCOMP_OPTION_DEFAULT, 0, "default") \
+    X(SECCOMP_OPTION_UNCONFINED, 1, "unconfined") X(SECCOMP_OPTION_CUSTOM, 2, "custom")
+FIELDS_ENUM(seccomp_option, SECCOMP_OPTION_ENUM);
+
+#define SECCOMP_OPTIONS_FIELDS(X, S)                      \
+    X(S, 1, ENUM, seccomp_option, mode, "Mode", OPTIONAL) \
+    X(S, 2, BYTES, LEN(128 * 1024), profile, "Profile", OPTIONAL) /* JSON, in Docker's format */
+FIELDS_STRUCT(seccomp_options, SECCOMP_OPTIONS_FIELDS);
+
 #define PRIVILEGES_FIELDS(X, S)                                        \
     X(S, 1, BOOL, ANY, no_new_privileges, "NoNewPrivileges", OPTIONAL) \
-    X(S, 2, STRUCT, apparmor_options, apparmor, "AppArmor", OPTIONAL)
+    X(S, 2, STRUCT, apparmor_options, apparmor, "AppArmor", OPTIONAL)  \
+    X(S, 3, STRUCT, seccomp_options, seccomp, "Seccomp", OPTIONAL)
 FIELDS_STRUCT(privileges, PRIVILEGES_FIELDS);
 
 #define TASK_CONTAINER_FIELDS(X, S)                                                             \

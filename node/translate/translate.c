@@ -10,6 +10,7 @@
 #include "base/slice.h"
 #include "node/object/log_options.h"
 #include "node/object/readiness.h"
+#include "node/translate/translate_access.h"
 #include "node/translate/translate_files.h"
 #include "node/translate/translate_generic.h"
 #include "runtime/spec/carry.h"
@@ -336,6 +337,8 @@ static int translate_container(const struct translate_input *in, const struct ta
         rc = translate_files(in, in->context.task->spec.container, out, err);
     if (rc == 0)
         rc = translate_rights(in, c, out);
+    if (rc == 0)
+        rc = translate_access(c, out);
     if (rc == 0)
         rc = translate_log(in->context.task->spec.log_driver, out, err);
     if (rc == 0)

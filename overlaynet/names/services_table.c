@@ -41,6 +41,12 @@ bool services_is_name(const char *name)
     return label > 0;
 }
 
+bool services_is_interface(const char *name)
+{
+    return strlen(name) < OVERLAY_IFNAME_MAX && services_is_name(name) && lower(name[0]) >= 'a' &&
+           lower(name[0]) <= 'z';
+}
+
 /* --- Names ----------------------------------------------------------------------------------- */
 
 static void names_free(struct names *n)
@@ -276,7 +282,7 @@ static int check_service(const struct overlay_service *s)
         const struct overlay_published *p = &s->ports[i];
 
         if ((p->protocol != 6 && p->protocol != 17) || p->published_port == 0 ||
-            p->target_port == 0)
+            p->target_port == 0 || (p->ifname[0] != '\0' && !services_is_interface(p->ifname)))
             return ERR_INVALID;
     }
     return 0;
@@ -289,7 +295,9 @@ static bool ports_equal(const struct service_group *g, const struct overlay_serv
     for (size_t i = 0; i < g->port_count; i++)
         if (g->ports[i].protocol != s->ports[i].protocol ||
             g->ports[i].published_port != s->ports[i].published_port ||
-            g->ports[i].target_port != s->ports[i].target_port)
+            g->ports[i].target_port != s->ports[i].target_port ||
+            !ip_equal(&g->ports[i].addr, &s->ports[i].addr) ||
+            strcmp(g->ports[i].ifname, s->ports[i].ifname) != 0)
             return false;
     return true;
 }

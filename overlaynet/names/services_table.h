@@ -120,5 +120,7 @@ const struct name_entry *service_net_find(const struct service_net *net, struct 
 
 /* "web.example" and the like: labels of letters, digits, '-' and '_'. */
 bool services_is_name(const char *name);
+/* "eth0.7" and the like: a name that begins with a letter and fits an interface. */
+bool services_is_interface(const char *name);
 
 #endif /* OVERLAYNET_NAMES_SERVICES_TABLE_H */

@@ -203,13 +203,73 @@ static int write_interface(const struct id *network, struct buf *out)
 #define INGRESS_CLEAR "table inet " INGRESS_TABLE "\ndelete table inet " INGRESS_TABLE "\n"
 #define SLOT_KEY      "meta l4proto . th dport . numgen random mod %d"
 
-/* Two chains: a packet that is under way while the table is replaced can pass the new chain before the
- * change and the old one after it, when each is empty. That cannot happen to it twice. */
-#define TO_PUBLISHED_AT(chain, hook, priority)                                \
-    "  chain " chain " {\n    type nat hook " hook " priority " priority "\n" \
-    "    fib daddr type local jump published\n  }\n"
-#define TO_PUBLISHED(chain, hook) \
-    TO_PUBLISHED_AT(chain, hook, "-102") TO_PUBLISHED_AT(chain "_again", hook, "-101")
+/* A neighbour can send packets to 127.0.0.1, and the kernel drops them only after the DNAT. */
+static int write_guard(const struct overlay_published *port, enum ingress_side side,
+                       struct buf *out)
+{
+    bool is_ip4 = port->addr.len == IP4_LEN, is_outside = side == INGRESS_FROM_OUTSIDE;
+    char match[32], text[IP_TEXT_MAX];
+
+    if (ip_is_none(&port->addr) && (port->ifname[0] == '\0' || !is_outside))
+        return 0;
+    (void)snprintf(match, sizeof(match), "%s dport %u",
+                   port->protocol == PROTOCOL_TCP ? "tcp" : "udp", port->published_port);
+    if (ip_is_none(&port->addr))
+        return buf_printf(out, "    iifname != \"%s\" %s return\n", port->ifname, match);
+    if (is_outside && is_ip4 && port->addr.bytes[0] == 127)
+        return buf_printf(out, "    %s return comment \"only %s\"\n", match,
+                          ip_format(&port->addr, text));
+    return buf_printf(out, "    meta nfproto %s %s return\n    %s daddr != %s %s return\n",
+                      is_ip4 ? "ipv6" : "ipv4", match, is_ip4 ? "ip" : "ip6",
+                      ip_format(&port->addr, text), match);
+}
+
+int ingress_write_guards(const struct services_table *table, const struct id *networks,
+                         size_t count, enum ingress_side side, struct buf *out)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct service_net *net = services_table_net(table, &networks[i]);
+        struct map_iter it = { 0 };
+
+        while (rc == 0 && net != NULL && map_next(&net->groups, &it)) {
+            const struct service_group *g = it.value;
+
+            for (size_t k = 0; rc == 0 && k < g->port_count; k++)
+                rc = write_guard(&g->ports[k], side, out);
+        }
+    }
+    return rc;
+}
+
+/* Two chains for each hook: a packet that is under way while the table is replaced can pass the new chain
+ * before the change and the old one after it, when each is empty. That cannot happen to it twice. */
+static int write_entrances(const struct services_table *table, const struct id *networks,
+                           size_t count, struct buf *out)
+{
+    static const struct {
+        const char *name, *hook;
+        int priority;
+        enum ingress_side side;
+    } chains[] = {
+        { "from_outside", "prerouting", -102, INGRESS_FROM_OUTSIDE },
+        { "from_outside_again", "prerouting", -101, INGRESS_FROM_OUTSIDE },
+        { "from_here", "output", -102, INGRESS_FROM_HERE },
+        { "from_here_again", "output", -101, INGRESS_FROM_HERE },
+    };
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(chains); i++) {
+        rc = buf_printf(out, "  chain %s {\n    type nat hook %s priority %d\n", chains[i].name,
+                        chains[i].hook, chains[i].priority);
+        if (rc == 0)
+            rc = ingress_write_guards(table, networks, count, chains[i].side, out);
+        if (rc == 0)
+            rc = buf_append_str(out, "    fib daddr type local jump published\n  }\n");
+    }
+    return rc;
+}
 
 /* Adds the ports of one family to the chain "published". */
 static int write_family(struct ports *p, const struct id *networks, size_t count)
@@ -246,14 +306,13 @@ int ingress_write_host(const struct services_table *table, const struct id *node
         rc = write_family(&p, networks, count);
     }
     if (rc == 0)
-        rc = buf_append_str(
-            out,
-            TO_PUBLISHED("from_outside", "prerouting") TO_PUBLISHED(
-                "from_here",
-                "output") "  chain source { type nat hook postrouting priority srcnat; }\n"
-                          "  chain loopback { type filter hook prerouting priority raw; }\n"
-                          "  chain to_host { type filter hook input priority filter; }\n"
-                          "  chain through_host { type filter hook forward priority filter; }\n");
+        rc = write_entrances(table, networks, count, out);
+    if (rc == 0)
+        rc = buf_append_str(out,
+                            "  chain source { type nat hook postrouting priority srcnat; }\n"
+                            "  chain loopback { type filter hook prerouting priority raw; }\n"
+                            "  chain to_host { type filter hook input priority filter; }\n"
+                            "  chain through_host { type filter hook forward priority filter; }\n");
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = write_interface(&networks[i], out);
     return rc < 0 ? rc : buf_append_str(out, "}\n");
@@ -449,7 +508,7 @@ int ingress_write_sandbox(const struct services_table *table,
         rc = write_gateways(table, &interfaces[i].network_id, out, &written);
     if (rc == 0 && written > 0)
         rc = buf_append_str(out, "\n    }\n  }\n"
-                                 "  chain arriving_first {\n" /* twice: see TO_PUBLISHED */
+                                 "  chain arriving_first {\n" /* twice: see write_entrances() */
                                  "    type filter hook prerouting priority -151\n"
                                  "    ct state new ct mark set ether saddr map @gateways\n"
                                  "  }\n"

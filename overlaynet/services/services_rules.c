@@ -175,13 +175,23 @@ static const struct backend *find_gateway(const struct overlay_services *s,
     return NULL;
 }
 
-/* While the networks stay the same, only the contents of the maps change. */
+/* While the networks and the addresses of ports stay the same, only the contents of the maps change. */
 static int write_contents(const struct rule_target *target, size_t network_count,
                           struct rules_op *op)
 {
     const struct overlay_services *s = target->services;
+    struct buf fixed;
+    int rc;
 
-    op->text_hash = hash_bytes(&s->seed, slice_of(op->networks, network_count * sizeof(struct id)));
+    buf_init(&fixed, SERVICES_RULES_MAX);
+    rc = buf_append(&fixed, op->networks, network_count * sizeof(struct id));
+    if (rc == 0)
+        rc = ingress_write_guards(&s->table, op->networks, network_count, INGRESS_FROM_OUTSIDE,
+                                  &fixed);
+    op->text_hash = hash_bytes(&s->seed, buf_slice(&fixed));
+    buf_deinit(&fixed);
+    if (rc < 0)
+        return rc;
     if (target->loaded == 0 || op->text_hash != target->loaded_text || network_count == 0 ||
         nft_is_old())
         return 0;

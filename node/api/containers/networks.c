@@ -134,12 +134,13 @@ static json_t *port_list_json(const struct task *task)
         const struct port *p = &task->ports.items[i];
         uint32_t published = host_port(task, p);
 
-        list_json_add(&list, published == 0
-                                 ? json_pack("{s:i,s:s}", "PrivatePort", (int)p->target_port,
-                                             "Type", protocol_of(p))
-                                 : json_pack("{s:s,s:i,s:i,s:s}", "IP", "0.0.0.0", "PrivatePort",
-                                             (int)p->target_port, "PublicPort", (int)published,
-                                             "Type", protocol_of(p)));
+        list_json_add(
+            &list,
+            published == 0
+                ? json_pack("{s:i,s:s}", "PrivatePort", (int)p->target_port, "Type", protocol_of(p))
+                : json_pack("{s:s,s:i,s:i,s:s}", "IP", str_or(p->address, "0.0.0.0"), "PrivatePort",
+                            (int)p->target_port, "PublicPort", (int)published, "Type",
+                            protocol_of(p)));
     }
     return list;
 }
@@ -155,10 +156,11 @@ static json_t *port_map_json(const struct task *task)
 
         (void)snprintf(key, sizeof(key), "%u/%s", p->target_port, protocol_of(p));
         (void)snprintf(number, sizeof(number), "%u", published);
-        (void)json_object_set_new(
-            map, key,
-            published == 0 ? json_null()
-                           : json_pack("[{s:s,s:s}]", "HostIp", "0.0.0.0", "HostPort", number));
+        (void)json_object_set_new(map, key,
+                                  published == 0 ? json_null()
+                                                 : json_pack("[{s:s,s:s}]", "HostIp",
+                                                             str_or(p->address, "0.0.0.0"),
+                                                             "HostPort", number));
     }
     return map;
 }

@@ -43,6 +43,9 @@ extern const struct spec_entry spec_mount_entry;
 extern const struct spec_entry spec_network_entry;
 extern const struct spec_entry spec_secret_entry, spec_config_entry;
 
+/* Brings protocol and address to one form. Returns the error message, or NULL: the address is valid. */
+const char *spec_port_settle(json_t *port);
+
 /* The error message, or NULL: the mount is valid. */
 const char *spec_mount_problem(const json_t *mount);
 

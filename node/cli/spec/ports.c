@@ -1,4 +1,4 @@
-/* Published ports: "8080:80/udp", "80", "8000-8002:80-82", or
+/* Published ports: "8080:80/udp", "80", "8000-8002:80-82", "127.0.0.1:8080:80", "eth1:8080:80", or
  * "published=8080,target=80,protocol=udp,mode=host".
  *
  * An added entry replaces the one with the same published port and protocol; without a published
@@ -15,11 +15,9 @@
 #define EXPECTED "must be 8080:80, 80 or published=8080,target=80"
 
 static const struct spec_row parts[] = {
-    { "published", OPTION_COUNT, "PublishedPort" },
-    { "target", OPTION_COUNT, "TargetPort" },
-    { "protocol", OPTION_TEXT, "Protocol" },
-    { "mode", OPTION_TEXT, "PublishMode" },
-    { NULL, OPTION_TEXT, NULL },
+    { "published", OPTION_COUNT, "PublishedPort" }, { "target", OPTION_COUNT, "TargetPort" },
+    { "protocol", OPTION_TEXT, "Protocol" },        { "address", OPTION_TEXT, "HostIP" },
+    { "mode", OPTION_TEXT, "PublishMode" },         { NULL, OPTION_TEXT, NULL },
 };
 
 struct range {
@@ -48,12 +46,35 @@ static void lower_protocol(json_t *port)
         spec_put(port, "Protocol", json_string("udp"));
 }
 
+const char *spec_port_settle(json_t *port)
+{
+    const char *address = str_or_empty(json_string_value(json_object_get(port, "HostIP")));
+    size_t len = strlen(address);
+
+    lower_protocol(port);
+    if (len == 0 || strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0 ||
+        strcmp(address, "[::]") == 0) {
+        spec_put(port, "HostIP", NULL);
+        return NULL;
+    }
+    if (address[0] >= '0' && address[0] <= '9' && strpbrk(address, ".:") == NULL)
+        return EXPECTED;
+    if (address[0] == '[' && address[len - 1] == ']')
+        spec_put(port, "HostIP", json_stringn(address + 1, len - 2));
+    return json_integer_value(json_object_get(port, "PublishedPort")) == 0
+               ? "an address needs a published port, as in 127.0.0.1:8080:80"
+               : NULL;
+}
+
 static int read_short(const char *option, const char *text, json_t *out)
 {
     struct range published = { 0, 0 }, target;
-    const char *at = text;
-    bool pair = strchr(text, ':') != NULL;
+    const char *last = strrchr(text, ':');
+    const char *colon = last == NULL ? NULL : memrchr(text, ':', (size_t)(last - text));
+    const char *at = colon == NULL ? text : colon + 1;
+    bool pair = last != NULL && (colon == NULL || at != last);
 
+    at += colon != NULL && !pair;
     if (pair && (!read_range(&at, ":", &published) || *at++ != ':'))
         return spec_refuse(option, text, EXPECTED);
     if (!read_range(&at, "/", &target) || (*at == '/' && at[1] == '\0'))
@@ -63,6 +84,8 @@ static int read_short(const char *option, const char *text, json_t *out)
     for (unsigned i = 0; i <= target.last - target.first; i++) {
         json_t *port = json_pack("{s:i}", "TargetPort", (int)(target.first + i));
 
+        if (colon != NULL)
+            spec_put(port, "HostIP", json_stringn(text, (size_t)(colon - text)));
         if (*at == '/')
             (void)json_object_set_new(port, "Protocol", json_string(at + 1));
         if (pair)
@@ -100,9 +123,10 @@ static int name_ports(const struct spec_names *names, const char *option, const 
         (void)json_array_append_new(out, port);
     }
     for (size_t i = 0; i < json_array_size(out) && rc == 0; i++) {
-        lower_protocol(json_array_get(out, i));
-        if (!is_possible(json_array_get(out, i)))
-            rc = spec_refuse(option, text, EXPECTED);
+        const char *problem = spec_port_settle(json_array_get(out, i));
+
+        if (problem != NULL || !is_possible(json_array_get(out, i)))
+            rc = spec_refuse(option, text, str_or(problem, EXPECTED));
     }
     return rc;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/cli/spec/access.h"
 #include "node/cli/spec/caps.h"
 #include "node/cli/spec/env.h"
 #include "node/cli/spec/health.h"
@@ -104,6 +105,8 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
     int rc = spec_options_apply(names, a, spec);
 
     if (rc == 0)
+        rc = spec_access_apply(a, spec);
+    if (rc == 0)
         rc = set_replicas(a, spec);
     if (rc == 0)
         rc = spec_https_apply(a, spec);
@@ -140,6 +143,7 @@ int service_spec_update(const struct args *a, const struct spec_names *names, js
 
     if (args_flag(a, "force"))
         spec_put(spec, "TaskTemplate.ForceUpdate", json_integer(force + 1));
+    spec_access_unfold(a, spec);
     rc = apply(a, names, spec);
     return rc < 0 ? rc : spec_sidecars_apply(a, "sidecar-add", "sidecar-rm", spec);
 }

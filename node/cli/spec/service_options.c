@@ -1,5 +1,6 @@
 /* Options of service create and update. A row says what --help prints and where the value goes in
  * the service's spec; those without a path are handled by service.c. */
+#include "node/cli/spec/access.h"
 #include "node/cli/spec/health.h"
 #include "node/cli/spec/policy.h"
 #include "node/cli/spec/readiness.h"
@@ -16,6 +17,13 @@ static const struct option_def value_options[] = {
       .placeholder = "COMMAND",
       .path = CONTAINER "Command",
       .help = "command to run instead of the image's entrypoint" },
+    { .name = "privileged",
+      .kind = OPTION_FLAG,
+      .path = CONTAINER "Privileged",
+      .help = "grant all capabilities and devices; a node needs --allow-privileged" },
+    { .name = "seccomp",
+      .placeholder = "FILE",
+      .help = "seccomp profile in Docker's format, or unconfined, or default" },
     { .name = "stop-grace-period",
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
@@ -160,7 +168,8 @@ static const struct option_def entry_options[] = {
       .placeholder = "[HOSTPORT:]PORT[/udp]",
       .entry = &spec_port_entry,
       .path = "EndpointSpec.Ports",
-      .help = "publish a port on every node; also takes published=,target=,protocol=,mode=host",
+      .help = "publish a port on every node, after ADDRESS: or INTERFACE: only there; also takes "
+              "published=,target=,protocol=,mode=host,address=",
       .removed_by = "[HOSTPORT:]PORT[/udp]",
       .remove_help = "remove a published port" },
     { .name = "publish-host",
@@ -187,6 +196,14 @@ static const struct option_def entry_options[] = {
               "volume-nocopy, volume-label=, tmpfs-size= and others",
       .removed_by = "TARGET",
       .remove_help = "remove the mount at a target path" },
+    { .name = "device",
+      .kind = OPTION_LIST,
+      .placeholder = "PATH[:TARGET][:rwm]",
+      .entry = &spec_device_entry,
+      .path = CONTAINER "Devices",
+      .help = "add a device of the node, also by a CDI name; a node needs --allow-device",
+      .removed_by = "PATH",
+      .remove_help = "remove a device" },
     { .name = "secret",
       .kind = OPTION_LIST,
       .placeholder = "NAME",

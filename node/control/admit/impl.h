@@ -73,4 +73,8 @@ NODISCARD int check_backups_spare(struct admit *a, const struct id *secret,
                                   const char *name); /* backups.c */
 NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 
+/* host_access.c */
+NODISCARD int check_container_access(struct admit *a, const struct task_container *c);
+NODISCARD int check_port_addresses(struct admit *a, const struct service_spec *spec);
+
 #endif /* NODE_CONTROL_ADMIT_IMPL_H */

@@ -5,16 +5,19 @@
 #include "node/control/admit/impl.h"
 #include "node/object/capability.h"
 #include "node/object/generic.h"
+#include "node/object/host_access.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
 
 /* For labels where ours would have no effect. */
-static int check_misplaced(struct admit *a, const struct str_map *labels)
+static int check_misplaced(struct admit *a, const struct str_map *labels, bool is_sidecar)
 {
     for (size_t i = 0; i < labels->count; i++) {
         const char *key = labels->items[i].key;
 
-        if (strcmp(key, SIDECARS_LABEL) == 0 ||
+        if (is_sidecar && (strcmp(key, PRIVILEGED_LABEL) == 0 || strcmp(key, DEVICES_LABEL) == 0))
+            continue;
+        if (strcmp(key, SIDECARS_LABEL) == 0 || host_access_is_label(key) ||
             strncmp(key, READINESS_LABEL_PREFIX, strlen(READINESS_LABEL_PREFIX)) == 0)
             return refuse(a, ERR_INVALID,
                           "label %.100s: must be a label of the main container: use "
@@ -29,7 +32,7 @@ static int check_misplaced(struct admit *a, const struct str_map *labels)
 static int check_sidecar(struct admit *a, const struct sidecar *s)
 {
     const struct task_container *c = &s->container;
-    int rc = check_misplaced(a, &c->labels);
+    int rc = check_misplaced(a, &c->labels, /*is_sidecar=*/true);
 
     if (rc == 0 && c->secrets.count + c->configs.count > 0)
         rc = refuse(
@@ -40,6 +43,8 @@ static int check_sidecar(struct admit *a, const struct sidecar *s)
         rc = refuse(a, ERR_INVALID, "Isolation: is supported only on Windows");
     if (rc == 0)
         rc = check_container(a, c);
+    if (rc == 0)
+        rc = check_container_access(a, c);
     if (rc == 0)
         rc = check_limits(a, s->limits.nano_cpus, s->limits.memory_bytes, "limits");
     return rc < 0 ? fault_prefix(a->err, rc, "sidecar %s", s->name) : 0;
@@ -95,7 +100,11 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
     int rc = generic_check_reserved(&reserved, a->err);
 
     if (rc == 0)
-        rc = check_misplaced(a, &spec->labels);
+        rc = check_misplaced(a, &spec->labels, /*is_sidecar=*/false);
+    if (rc == 0)
+        rc = check_container_access(a, spec->task.container);
+    if (rc == 0)
+        rc = check_port_addresses(a, spec);
     if (rc == 0)
         rc = check_readiness(a, spec->task.container);
     if (rc == 0)

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "node/control/allocate/claims.h"
 #include "node/control/allocate/port.h"
+#include "node/object/host_access.h"
 #include "overlaynet/address/ipam.h"
 
 struct allocator {
@@ -539,6 +540,8 @@ static bool is_allocated(const struct service *s, const struct network_wish *wis
 
         if (wanted->target_port != given->target_port || wanted->protocol != given->protocol ||
             wanted->publish_mode != given->publish_mode ||
+            strcmp(host_access_port_address(&s->spec.task, wanted), str_or_empty(given->address)) !=
+                0 ||
             (wanted->published_port != 0 && wanted->published_port != given->published_port) ||
             (given->published_port == 0 && given->publish_mode == PUBLISH_INGRESS))
             return false;

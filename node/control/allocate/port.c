@@ -1,5 +1,6 @@
 #include "node/control/allocate/port.h"
 
+#include "node/object/host_access.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,7 +62,8 @@ bool allocate_ports(struct plan *p, struct service *s, struct fault *why)
         const struct port *wanted = &s->spec.endpoint->ports.items[i];
         struct port *port = LIST_ADD(&s->endpoint.ports);
 
-        if (port == NULL || fields_copy(&port_type, wanted, port) < 0) {
+        if (port == NULL || fields_copy(&port_type, wanted, port) < 0 ||
+            str_set(&port->address, host_access_port_address(&s->spec.task, wanted)) < 0) {
             p->err = -ENOMEM;
             break;
         }

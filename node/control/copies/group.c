@@ -8,6 +8,7 @@
 #include "node/control/schedule/schedule.h"
 #include "node/control/volumes/claim.h"
 #include "node/control/volumes/wanted.h"
+#include "node/object/host_access.h"
 
 static struct group group_new(struct plan *p)
 {
@@ -137,12 +138,15 @@ static int check_services(const struct plan *p, const struct group *g, const str
         const struct service_spec *s = &store_service(p->store, &g->services[i])->spec;
         const struct placement *place = s->task.placement;
         const char *unmet = place == NULL ? NULL : constraints_refusing(&place->constraints, n);
+        char option[ALLOW_OPTION_MAX];
 
         reserve(&needed, &s->task);
         if (unmet == NULL && place != NULL && !node_has_platform(n, place))
             unmet = "the platform of its image";
         if (unmet == NULL)
             unmet = capability_missing(&s->task, &n->description);
+        if (unmet == NULL && host_access_is_denied(&s->task, &n->description, option))
+            unmet = "devices or privileges that the node does not allow";
         if (unmet == NULL && (needed.nano_cpus > n->description.resources.nano_cpus ||
                               needed.memory_bytes > n->description.resources.memory_bytes))
             unmet = "its reservations";

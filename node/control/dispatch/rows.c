@@ -351,10 +351,27 @@ static bool is_on(const struct service *s, const struct network *n)
     return false;
 }
 
+/* Both lists borrow `room`, which borrows from `all`. */
+static void split_ports(const struct port_list *all, struct port room[OBJECT_LIST_MAX],
+                        struct service_record *r)
+{
+    size_t count = MIN(all->count, OBJECT_LIST_MAX);
+
+    r->ports.items = room;
+    for (size_t i = 0; i < count; i++)
+        if (str_is_empty(all->items[i].address))
+            r->ports.items[r->ports.count++] = all->items[i];
+    r->bound_ports.items = room + r->ports.count;
+    for (size_t i = 0; i < count; i++)
+        if (!str_is_empty(all->items[i].address) && all->items[i].publish_mode == PUBLISH_INGRESS)
+            r->bound_ports.items[r->bound_ports.count++] = all->items[i];
+}
+
 static void offer_service(const struct derivation *d, const struct service *s,
                           const struct network *n)
 {
     char key[DISPATCHER_KEY_MAX], vip[64] = "";
+    struct port ports[OBJECT_LIST_MAX];
     struct service_record r = { .service_id = s->id,
                                 .network_id = n->id,
                                 .name = s->spec.name,
@@ -370,7 +387,7 @@ static void offer_service(const struct derivation *d, const struct service *s,
         }
     }
     if (n->spec.ingress)
-        r.ports = s->endpoint.ports;
+        split_ports(&s->endpoint.ports, ports, &r);
     (void)snprintf(key, sizeof(key), "service/%s/%s", s->id.text, n->id.text);
     offer(d, &(struct assigned){ .key = key, .service = &r });
 }

@@ -68,7 +68,8 @@ FIELDS_ENUM(why_code, WHY_CODE_LIST);
     E(WHY_FILTER_REPLICAS, 9, "max_replicas")     \
     E(WHY_FILTER_DISK, 10, "disk_full")           \
     E(WHY_FILTER_GENERIC, 50, "generic_resource") \
-    E(WHY_FILTER_VERSION, 51, "version")
+    E(WHY_FILTER_VERSION, 51, "version")          \
+    E(WHY_FILTER_ACCESS, 52, "not_allowed")
 FIELDS_ENUM(why_filter_kind, WHY_FILTER_KIND_LIST);
 
 /* Nodes that one filter excludes, and an example: for resources the node with most of them free. A

@@ -10,6 +10,7 @@
 #include "node/control/schedule/constraint.h"
 #include "node/object/capability.h"
 #include "node/object/generic.h"
+#include "node/object/host_access.h"
 
 #define AMOUNT_TEXT_MAX 32
 
@@ -43,6 +44,8 @@ static enum why_filter_kind kind_of(const struct verdict *v, const struct task *
         return kind_of_unready(v->node);
     case FILTER_VERSION:
         return WHY_FILTER_VERSION;
+    case FILTER_ACCESS:
+        return WHY_FILTER_ACCESS;
     case FILTER_RESOURCES:
         if (generic_pool_lacks(&v->generic, t) != NULL)
             return WHY_FILTER_GENERIC;
@@ -70,11 +73,15 @@ static const char *failing_constraint(const struct verdict *v, const struct task
                : NULL;
 }
 
-/* The generic resource or the feature that the node lacks; NULL: it is excluded for another reason. */
-static const char *lacking(const struct verdict *v, const struct task *t)
+/* The generic resource, feature or option that the node lacks; NULL: it is excluded for another reason. */
+static const char *lacking(const struct verdict *v, const struct task *t,
+                           char option[ALLOW_OPTION_MAX])
 {
     const struct generic_resource *r = generic_pool_lacks(&v->generic, t);
 
+    if (v->filter == FILTER_ACCESS &&
+        host_access_is_denied(&t->spec, &v->node->description, option))
+        return option;
     if (v->filter == FILTER_VERSION)
         return capability_missing(&t->spec, &v->node->description);
     return v->filter == FILTER_RESOURCES && r != NULL ? generic_kind(r) : NULL;
@@ -137,7 +144,8 @@ static bool has_more(const struct why_filter *f, const struct verdict *v)
 static void count_verdict(struct explainer *e, struct why_reason *r, const struct verdict *v,
                           const struct task *t)
 {
-    const char *constraint = failing_constraint(v, t), *lacks = lacking(v, t);
+    char option[ALLOW_OPTION_MAX];
+    const char *constraint = failing_constraint(v, t), *lacks = lacking(v, t, option);
     struct why_filter *f = find_filter(r, kind_of(v, t), constraint, lacks);
 
     if (f == NULL) {
@@ -243,6 +251,11 @@ static void describe_filter(struct explainer *e, struct why_filter *f, size_t al
     case WHY_FILTER_GENERIC:
     case WHY_FILTER_VERSION:
         describe_lack(e, f, all);
+        return;
+    case WHY_FILTER_ACCESS:
+        explain_text(e, &f->message,
+                     "the daemon needs the option %s on %" PRIu64 " of %zu nodes (for example %s)",
+                     f->lacks, f->nodes, all, f->node);
         return;
     case WHY_FILTER_CONSTRAINT:
         explain_text(e, &f->message,

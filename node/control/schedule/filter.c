@@ -4,6 +4,7 @@
 
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/impl.h"
+#include "node/object/host_access.h"
 
 /* Processors of 64 bits run programs of 32 bits. */
 static bool runs_32_bit(const struct node *n, const char *architecture)
@@ -100,6 +101,7 @@ enum filter filter_refusal(struct plan *p, const struct task *t, const struct ca
 {
     const struct placement *placement = t->spec.placement;
     const struct port *port;
+    char option[ALLOW_OPTION_MAX];
 
     if (!node_takes_tasks(c->node) && !(c->ignores_drain && is_only_drained(c->node)))
         return FILTER_READY;
@@ -116,5 +118,7 @@ enum filter filter_refusal(struct plan *p, const struct task *t, const struct ca
         return FILTER_DISK;
     if (capability_missing(&t->spec, &c->node->description) != NULL)
         return FILTER_VERSION;
+    if (host_access_is_denied(&t->spec, &c->node->description, option))
+        return FILTER_ACCESS;
     return FILTER_COUNT;
 }

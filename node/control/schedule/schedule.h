@@ -36,7 +36,8 @@ void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)
     X(HOST_PORT, "host-mode port already in use", AFTER)           \
     X(MAX_REPLICAS, "max replicas per node limit exceed", NOWHERE) \
     X(DISK, "disk full", AFTER)                                    \
-    X(VERSION, "version too old", AFTER)
+    X(VERSION, "version too old", AFTER)                           \
+    X(ACCESS, "devices or privileges not allowed", AFTER)
 
 enum filter {
 #define FILTER_ENUM(name, text, number) FILTER_##name,

@@ -2,8 +2,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/err.h"
+#include "node/cli/spec/access.h"
 #include "node/cli/spec/caps.h"
 #include "node/cli/spec/shared_options.h"
+#include "node/object/common.h"
 #include "node/stack/file/reader.h"
 
 static const struct spec_row container_rows[] = {
@@ -13,6 +16,7 @@ static const struct spec_row container_rows[] = {
     { "labels", OPTION_PAIR, "Labels" },
     SHARED_OPTIONS(AS_COMPOSE_ROW),
     { "group_add", OPTION_MEMBER, "Groups" },
+    { "privileged", OPTION_FLAG, "Privileged" },
     { "stdin_open", OPTION_FLAG, "OpenStdin" },
     { "isolation", OPTION_TEXT, "Isolation" },
     { "stop_grace_period", OPTION_DURATION, "StopGracePeriod" },
@@ -128,6 +132,43 @@ static const char *security_value(const char *text, const char *name)
     return text[len] == '\0' ? "true" : text + len + 1;
 }
 
+static void read_seccomp(struct stack_reader *r, const struct compose_value *v, const char *name,
+                         json_t *container)
+{
+    struct buf text;
+    int rc;
+
+    if (spec_seccomp_mode(name, container))
+        return;
+    buf_init(&text, COMPOSE_TEXT_MAX);
+    rc = r->c->host.read_text(r->c->host.ctx, reader_path(r, v, name), &text);
+    if (rc < 0)
+        READER_REFUSE(r, v, "cannot read %.200s: %s", name, err_text(rc));
+    else if (!spec_seccomp_profile((const char *)text.ptr, container))
+        READER_REFUSE(r, v, "%.200s must be a seccomp profile in JSON", name);
+    buf_deinit(&text);
+}
+
+static void read_devices(struct stack_reader *r, struct compose_value *service, json_t *container)
+{
+    COMPOSE_EACH (v, reader_take(r, service, "devices", COMPOSE_LIST)) {
+        static const char *const keys[] = { "source", "target", "permissions" };
+        char text[OBJECT_TEXT_LEN_MAX] = "";
+        size_t len = 0;
+
+        for (size_t i = 0; v->kind != COMPOSE_TEXT && i < ARRAY_LEN(keys); i++) {
+            const struct compose_value *part = reader_take(r, v, keys[i], COMPOSE_TEXT);
+
+            if (part != NULL)
+                len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%.1000s",
+                                        i == 0 ? "" : ":", part->text);
+        }
+        if (v->kind != COMPOSE_TEXT || v->text[0] != '\0')
+            reader_entry(r, v, &spec_device_entry, str_or(v->text, text), "Devices", container);
+    }
+    spec_access_fold_container(container);
+}
+
 static void read_security(struct stack_reader *r, struct compose_value *service, json_t *container)
 {
     static const struct spec_row row = { "no-new-privileges", OPTION_FLAG,
@@ -138,8 +179,11 @@ static void read_security(struct stack_reader *r, struct compose_value *service,
             reader_set(r, v, &row, security_value(v->text, row.option), container);
         else if (strcmp(security_value(v->text, "apparmor"), "unconfined") == 0)
             spec_put(container, "Privileges.AppArmor.Mode", json_string("disabled"));
+        else if (*security_value(v->text, "seccomp") != '\0')
+            read_seccomp(r, v, security_value(v->text, "seccomp"), container);
         else
-            reader_ignore(r, v, "services support only no-new-privileges and apparmor=unconfined");
+            reader_ignore(
+                r, v, "services support only no-new-privileges, seccomp and apparmor=unconfined");
     }
 }
 
@@ -207,6 +251,7 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
                       spec_array(container, "CapabilityDrop"));
     read_ulimits(r, service, container);
     read_security(r, service, container);
+    read_devices(r, service, container);
     COMPOSE_EACH (v, reader_take(r, service, "extra_hosts", COMPOSE_LIST))
         reader_entry(r, v, &spec_host_entry, v->text, "Hosts", container);
     for (size_t i = 0; i < STACK_DATA_KINDS; i++)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text/parse.h"
+#include "node/cli/spec/access.h"
 #include "node/object/service.h"
 #include "node/stack/file/reader.h"
 
@@ -190,32 +191,41 @@ static void read_networks(struct stack_reader *r, struct compose_value *service,
 
 /* --- Ports */
 
-/* A port that was meant for 127.0.0.1 must not become public. */
-static void check_address(struct stack_reader *r, const struct compose_value *v, size_t len)
+/* A service publishes a port once. Takes `port`. */
+static void add_port(struct stack_reader *r, const struct compose_value *v, json_t *port,
+                     json_t *list)
 {
-    if (!slice_equal(slice_of(v->text, len), slice_of_str("0.0.0.0")))
-        READER_REFUSE(r, v,
-                      "cannot publish on %.*s only: a service's port is open on all addresses; "
-                      "remove the address or the port",
-                      (int)len, v->text);
+    EACH_ITEM (held, list) {
+        if (!spec_port_entry.same(held.value, port))
+            continue;
+        if (number_at(held.value, "TargetPort") != number_at(port, "TargetPort") ||
+            !stack_text_is(held.value, "HostIP", text_at(port, "HostIP")))
+            compose_warn(
+                r->c, v,
+                "replaces an earlier entry for port %d, which has another target or address",
+                (int)number_at(port, "PublishedPort"));
+        (void)json_array_set_new(list, held.index, port);
+        return;
+    }
+    (void)json_array_append_new(list, port);
 }
 
-static void read_short_port(struct stack_reader *r, const struct compose_value *v, json_t *spec)
+static void read_short_port(struct stack_reader *r, const struct compose_value *v, json_t *list)
 {
     const char *last = strrchr(v->text, ':');
-    const char *colon = last == NULL ? NULL : memrchr(v->text, ':', (size_t)(last - v->text));
-    const char *text = colon == NULL ? v->text : colon + 1;
-    const char *target = last == NULL ? text : last + 1, *dash = strchr(target, '-');
+    const char *target = last == NULL ? v->text : last + 1, *dash = strchr(target, '-');
+    json_t *read = json_object();
 
-    if (colon != NULL)
-        check_address(r, v, (size_t)(colon - v->text));
-    if (json_array_size(at(spec, PORTS)) > SERVICE_PORTS_MAX ||
+    if (json_array_size(list) > SERVICE_PORTS_MAX ||
         (dash != NULL &&
          (double)leading_int(dash + 1) - (double)leading_int(target) >= SERVICE_PORTS_MAX))
         READER_REFUSE(r, v, "a service can publish at most %d ports; use `network_mode: host`",
                       SERVICE_PORTS_MAX);
     else
-        reader_entry(r, v, &spec_port_entry, text + (*text == ':'), PORTS, spec);
+        reader_entry(r, v, &spec_port_entry, v->text + (last == v->text), "Ports", read);
+    EACH_ITEM (port, at(read, "Ports"))
+        add_port(r, v, json_incref(json_array_get(spec_at(read, "Ports"), port.index)), list);
+    json_decref(read);
 }
 
 static void read_long_port(struct stack_reader *r, struct compose_value *v, json_t *list)
@@ -226,19 +236,18 @@ static void read_long_port(struct stack_reader *r, struct compose_value *v, json
         { "published", OPTION_COUNT, "PublishedPort" },
         { "protocol", OPTION_TEXT, "Protocol" },
         { "mode", OPTION_TEXT, "PublishMode" },
+        { "host_ip", OPTION_TEXT, "HostIP" },
         { NULL, OPTION_TEXT, NULL },
     };
-    const struct compose_value *address = reader_take(r, v, "host_ip", COMPOSE_TEXT);
     json_t *port = json_object();
+    const char *problem;
 
-    if (address != NULL)
-        check_address(r, address, strlen(address->text));
     reader_rows(r, v, rows, port);
+    problem = spec_port_settle(port);
+    if (problem != NULL)
+        READER_REFUSE(r, v, "%s", problem);
     reader_normalize(r, v, &port_type, port);
-    for (size_t i = json_array_size(list); i-- > 0;)
-        if (spec_port_entry.same(json_array_get(list, i), port))
-            (void)json_array_remove(list, i);
-    (void)json_array_append_new(list, port);
+    add_port(r, v, port, list);
 }
 
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec)
@@ -257,9 +266,10 @@ void stack_file_service(struct stack_reader *r, struct compose_value *service, j
     read_networks(r, service, spec_array(spec, "TaskTemplate.Networks"));
     COMPOSE_EACH (v, reader_take(r, service, "ports", COMPOSE_LIST)) {
         if (v->kind == COMPOSE_TEXT)
-            read_short_port(r, v, spec);
+            read_short_port(r, v, spec_array(spec, PORTS));
         else
             read_long_port(r, v, spec_array(spec, PORTS));
     }
     reader_sort(spec_array(spec, PORTS), "PublishedPort");
+    spec_access_fold_ports(spec);
 }

@@ -59,7 +59,7 @@ services:
     <<: *base
     command: sh -c 'sleep 2; echo >/data/up; exec sleep 1d'
     healthcheck: {test: cat /data/up, interval: 300ms, retries: 1000}
-  extra: {<<: *base, command: sleep 1d, profiles: [more], networks: [other], privileged: true}
+  extra: {<<: *base, command: sleep 1d, profiles: [more], networks: [other], container_name: extra}
 networks: {other: }
 volumes: {data: }
 secrets: {word: {file: word}}
@@ -83,7 +83,7 @@ printf swordfish >word
 echo COLOUR=red >.env
 expect_exit 3 stack diff --exit-code --profile more
 expect_match '^    \+ Args: .* red '
-expect_match 'compose.yaml:19: privileged: ignored'
+expect_match 'compose.yaml:19: container_name: ignored'
 expect_exit 0 stack deploy --profile more
 answers "v1 swordfish red"
 expect_exit 0 stack diff --exit-code --profile more

@@ -19,6 +19,10 @@ static const struct row {
     { "--read-only", "\"ReadOnly\":true" },
     { "--tty --init", "\"Init\":true,\"TTY\":true" },
     { "--init=false", "\"Init\":false" },
+    { "--privileged --device /dev/a --device v/c=0:1",
+      "{\"shoal.devices\":\"/dev/a,v/c=0:1\",\"shoal.privileged\":\"true\"}" },
+    { "--seccomp unconfined", "\"Seccomp\":{\"Mode\":\"unconfined\"}" },
+    { "--publish [fd00::1]:53:53/UDP", "{\"shoal.publish.53.udp\":\"fd00::1\"}" },
     { "--stop-signal INT", "\"StopSignal\":\"INT\"" },
     { "--oom-score-adj -5", "\"OomScoreAdj\":-5" },
     { "--label a=b -l c", "\"Labels\":{\"a\":\"b\",\"c\":\"\"}" },
@@ -178,7 +182,7 @@ static bool is_tried(const struct option_def *o)
 
 TEST(test_every_option_is_in_these_rows)
 {
-    static const char *const elsewhere[] = { "name", "detach", "env-file" };
+    static const char *const elsewhere[] = { "name", "detach", "env-file", "with-registry-auth" };
 
     struct options all;
 
@@ -224,7 +228,9 @@ TEST(test_values_that_make_no_sense_are_refused)
         "--publish :80",
         "--publish 80:",
         "--publish 80/",
-        "--publish 127.0.0.1:80:80",
+        "--publish 127.0.0.1::80",
+        "--publish 1:80:80",
+        "--device dev/a",
         "--publish 80-82:80",
         "--publish 82-80:82-80",
         "--publish target=80,colour=red",

@@ -217,6 +217,24 @@ TEST(test_a_whole_list_is_refused_with_the_way_out)
     args_deinit(&args);
 }
 
+TEST(test_labels_of_devices_and_addresses_follow_their_options)
+{
+    static const char before[] =
+        "{\"TaskTemplate\":{\"ContainerSpec\":{\"Labels\":{\"shoal.devices\":\"/dev/a:r,/dev/b\","
+        "\"shoal.privileged\":\"true\",\"shoal.publish.1.tcp\":\"eth1\",\"shoal.publish.2.tcp\":"
+        "\"eth2\"}}},"
+        "\"EndpointSpec\":{\"Ports\":[{\"Protocol\":\"tcp\",\"TargetPort\":1,\"PublishedPort\":1},"
+        "{\"Protocol\":\"tcp\",\"TargetPort\":2,\"PublishedPort\":2}]}}";
+    char *text = support_spec_text(
+        before, "--device-rm /dev/a --device-add /dev/c --privileged=false --publish-rm 1", true);
+
+    assert_non_null(strstr(
+        text,
+        "{\"Labels\":{\"shoal.devices\":\"/dev/b,/dev/c\",\"shoal.publish.2.tcp\":\"eth2\"}}"));
+    assert_null(strstr(text, "HostIP"));
+    free(text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +243,7 @@ int main(void)
         cmocka_unit_test(test_names_that_nobody_has_are_refused),
         cmocka_unit_test(test_each_list_has_both_forms),
         cmocka_unit_test(test_a_whole_list_is_refused_with_the_way_out),
+        cmocka_unit_test(test_labels_of_devices_and_addresses_follow_their_options),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

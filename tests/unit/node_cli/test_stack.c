@@ -175,8 +175,19 @@ TEST(test_a_key_is_served_or_named_with_file_and_line)
         { WEB(""), WEB("deploy:\n      replica: 2"), .message = "b:5: replica: unknown key" },
         { WEB("ports:\n    - {target: 1, publish: 2}"), .message = "a:5: publish: unknown key" },
         { WEB("ports: [\"\\e\"]"), .message = "shoal: a:4: ports: \\x1b: must be 8080:80" },
-        { WEB("ports: ['127.0.0.1:1:1']"),
-          .message = "a:4: ports: cannot publish on 127.0.0.1 only" },
+        { WEB("ports: ['127.0.0.1::1']"), .message = "an address needs a published port" },
+        { WEB("ports: ['127.0.0.1:1:1', {target: 2, published: 2, protocol: udp, host_ip: eth1}, "
+              "'[::]:3:3']\n"
+              "    privileged: true\n    devices: ['/dev/a:/dev/b', {source: /dev/c, permissions: "
+              "r}]"),
+          .path = CONTAINER "Labels",
+          "{'com.docker.stack.namespace':'s','shoal.publish.1.tcp':'127.0.0.1','shoal.publish.2."
+          "udp':'eth1','shoal.privileged':'true','shoal.devices':'/dev/a:/dev/b,/dev/c:r'}" },
+        { WEB("ports: ['$EMPTY:1:2/UDP', '1:3/udp']"), .path = SPEC "EndpointSpec.Ports",
+          "[{'Protocol':'udp','TargetPort':3,'PublishedPort':1,'PublishMode':'ingress'}]",
+          "a:4: ports: replaces an earlier entry" },
+        { WEB("security_opt: ['seccomp:sub/other']"), .other = "{ }",
+          CONTAINER "Privileges.Seccomp", "{'Mode':'custom','Profile':'e30='}" },
         { WEB("mem_limit: nan"), .message = "a:4: mem_limit: 'nan' must be a number of bytes" },
         { WEB("deploy: [a]"), .message = "a:4: deploy: must be a mapping, not a list" },
         { WEB("image: twice"), .message = "a:4: image: is already defined in line 3" },
@@ -318,46 +329,39 @@ TEST(test_files_mean_what_they_mean_to_compose)
 #define KEY(mode) WEB("secrets: [{source: k, mode: " mode "}]") "secrets: {k: {external: true}}"
 #define FILE_440 \
     "[{'File':{'Name':'k','UID':'0','GID':'0','Mode':288},'SecretID':'unknown','SecretName':'k'}]"
-    static const struct
-        row
-            rows
-                [] = {
-                    { WEB("user: a"), WEB("user: $U"), "COMPOSE_FILE=a:b\nU=b",
-                      .path = CONTAINER "User", "'b'", .is_unnamed = true },
-                    { WEB("user: $U"), WEB("user: b"), "U=a", .path = CONTAINER "User", "'a'",
-                      .is_unnamed = true },
-                    { WEB("user: a"), .dotenv = "COMPOSE_FILE=b", .path = CONTAINER "User", "'a'" },
-                    { KEY("'440'"), .path = CONTAINER "Secrets", FILE_440 },
-                    { KEY("288"), .path = CONTAINER "Secrets", FILE_440 },
-                    { WEB("volumes: [{type: volume, source: v, target: /v, volume: {labels: {a: "
-                          "b}}}]") "volumes: {v: {driver_opts: {o: bind, device: ./d}}}",
-                      .path = CONTAINER "Mounts",
-                      "[{'Type':'volume','Source':'s_v','Target':'/"
-                      "v','VolumeOptions':{'Labels':{'a':'b','com.docker.stack.namespace':'s'},'"
-                      "DriverConfig':{'Options':{'o':'bind','device':'/app/d'}}}}]" },
-                    { WEB("command: []"), .path = CONTAINER "Args", "null",
-                      "a:4: command: ignored" },
-                    { WEB("command: [a]"), WEB("command: null"), .path = CONTAINER "Args", "null" },
-                    { WEB("command: x \"a\\.b\""), .path = CONTAINER "Args", "['x','a.b']" },
-                    { WEB("volumes: [/a:/d/]"), WEB("volumes: ['/b:/d:cached']"),
-                      .path = CONTAINER "Mounts", "[{'Type':'bind','Source':'/b','Target':'/d'}]" },
-                    { WEB("restart: 'no'\n    expose: [80]"),
-                      .path = SPEC "TaskTemplate.RestartPolicy.Condition", "'none'" },
-                    { WEB("restart: $EMPTY\n    network_mode: $EMPTY\n    mem_limit: $EMPTY\n    "
-                          "tty: $EMPTY") "networks: {default: {name: $EMPTY}}",
-                      .path = SPEC "TaskTemplate.Networks",
-                      "[{'Target':'s_default','Aliases':['web']}]" },
-                    { WEB("pids_limit: -1\n    stop_grace_period: 1d"),
-                      .path = CONTAINER "StopGracePeriod", "86400000000000" },
-                    { WEB("extra_hosts: ['db=[fd00::1]', 'h:host-gateway']"),
-                      .path = CONTAINER "Hosts", "['fd00::1 db','host-gateway h']" },
-                    { WEB("") "networks: {n: {driver: macvlan}}\nsecrets: {k: {file: no}}",
-                      .path = "secrets", "{}", "k: ignored: its file is missing" },
-                    { WEB("secrets: [k]") "secrets: {k: {file: no}}",
-                      .message = "k: cannot read no" },
-                    { WEB("networks: [n]") "networks: {n: {driver: macvlan}}",
-                      .message = "must be overlay" },
-                };
+    static const struct row rows[] = {
+        { WEB("user: a"), WEB("user: $U"), "COMPOSE_FILE=a:b\nU=b", .path = CONTAINER "User", "'b'",
+          .is_unnamed = true },
+        { WEB("user: $U"), WEB("user: b"), "U=a", .path = CONTAINER "User", "'a'",
+          .is_unnamed = true },
+        { WEB("user: a"), .dotenv = "COMPOSE_FILE=b", .path = CONTAINER "User", "'a'" },
+        { KEY("'440'"), .path = CONTAINER "Secrets", FILE_440 },
+        { KEY("288"), .path = CONTAINER "Secrets", FILE_440 },
+        { WEB("volumes: [{type: volume, source: v, target: /v, volume: {labels: {a: "
+              "b}}}]") "volumes: {v: {driver_opts: {o: bind, device: ./d}}}",
+          .path = CONTAINER "Mounts",
+          "[{'Type':'volume','Source':'s_v','Target':'/"
+          "v','VolumeOptions':{'Labels':{'a':'b','com.docker.stack.namespace':'s'},'"
+          "DriverConfig':{'Options':{'o':'bind','device':'/app/d'}}}}]" },
+        { WEB("command: []"), .path = CONTAINER "Args", "null", "a:4: command: ignored" },
+        { WEB("command: [a]"), WEB("command: null"), .path = CONTAINER "Args", "null" },
+        { WEB("command: x \"a\\.b\""), .path = CONTAINER "Args", "['x','a.b']" },
+        { WEB("volumes: [/a:/d/]"), WEB("volumes: ['/b:/d:cached']"), .path = CONTAINER "Mounts",
+          "[{'Type':'bind','Source':'/b','Target':'/d'}]" },
+        { WEB("restart: 'no'\n    expose: [80]"),
+          .path = SPEC "TaskTemplate.RestartPolicy.Condition", "'none'" },
+        { WEB("restart: $EMPTY\n    network_mode: $EMPTY\n    mem_limit: $EMPTY\n    "
+              "tty: $EMPTY") "networks: {default: {name: $EMPTY}}",
+          .path = SPEC "TaskTemplate.Networks", "[{'Target':'s_default','Aliases':['web']}]" },
+        { WEB("pids_limit: -1\n    stop_grace_period: 1d"), .path = CONTAINER "StopGracePeriod",
+          "86400000000000" },
+        { WEB("extra_hosts: ['db=[fd00::1]', 'h:host-gateway']"), .path = CONTAINER "Hosts",
+          "['fd00::1 db','host-gateway h']" },
+        { WEB("") "networks: {n: {driver: macvlan}}\nsecrets: {k: {file: no}}", .path = "secrets",
+          "{}", "k: ignored: its file is missing" },
+        { WEB("secrets: [k]") "secrets: {k: {file: no}}", .message = "k: cannot read no" },
+        { WEB("networks: [n]") "networks: {n: {driver: macvlan}}", .message = "must be overlay" },
+    };
 
     check(rows, ARRAY_LEN(rows));
 }

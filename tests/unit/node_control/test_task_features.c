@@ -138,6 +138,11 @@ TEST(test_bad_resources_of_a_node_are_refused)
 TEST(test_bad_labels_are_refused)
 {
     static const char *const rows[][3] = {
+        { "shoal.privileged", "yes", "must be true or false" },
+        { "shoal.devices", "/dev/tty/../sda", "without \"..\"" },
+        { "shoal.publish.80.tcp", "127.0.0.1", "must name a published port" },
+        { "shoal.sidecars", SIDECAR(",\"Privileges\":{\"Seccomp\":{\"Mode\":\"custom\"}}"),
+          "needs a Profile" },
         { "shoal.sidecars", "proxy", "must be a JSON array" },
         { "shoal.sidecars", "[1,2,3,4,5,6,7,8,9]", "at most 8" },
         { "shoal.sidecars", "[{\"Name\":\"a\"}]", "ContainerSpec" },
@@ -254,6 +259,21 @@ TEST(test_an_older_worker_is_not_promoted_while_tasks_need_a_feature)
     world_deinit(&w);
 }
 
+TEST(test_a_privileged_sidecar_needs_a_capable_node_that_allows_it)
+{
+    struct world w;
+    struct id id;
+
+    world_init(&w, 1);
+    upgrade(&w, 0, NOTHING);
+    assert_int_equal(create_labelled(&w, "shoal.sidecars",
+                                     SIDECAR(",\"Labels\":{\"shoal.privileged\":\"true\"}"), &id),
+                     0);
+    assert_int_equal(world_count(&w, &id, TASK_PENDING), 1);
+    assert_true(task_needs(&store_service(w.store, &id)->spec.task, CAPABILITY_HOST_ACCESS));
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -265,6 +285,7 @@ int main(void)
         cmocka_unit_test(test_an_update_begins_with_unready_tasks_and_waits_for_readiness),
         cmocka_unit_test(test_scaling_down_keeps_the_ready_task),
         cmocka_unit_test(test_an_older_worker_is_not_promoted_while_tasks_need_a_feature),
+        cmocka_unit_test(test_a_privileged_sidecar_needs_a_capable_node_that_allows_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,6 +23,7 @@ static const struct row {
       "{\"shoal.devices\":\"/dev/a,v/c=0:1\",\"shoal.privileged\":\"true\"}" },
     { "--seccomp unconfined", "\"Seccomp\":{\"Mode\":\"unconfined\"}" },
     { "--publish [fd00::1]:53:53/UDP", "{\"shoal.publish.53.udp\":\"fd00::1\"}" },
+    { "--canary 2 --canary-check true", "\"shoal.canary\":\"2\",\"shoal.canary.check\":\"true\"" },
     { "--stop-signal INT", "\"StopSignal\":\"INT\"" },
     { "--oom-score-adj -5", "\"OomScoreAdj\":-5" },
     { "--label a=b -l c", "\"Labels\":{\"a\":\"b\",\"c\":\"\"}" },

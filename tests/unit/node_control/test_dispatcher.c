@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/object/capability.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
@@ -452,6 +453,48 @@ TEST(test_deriving_all_rows_finds_nothing_that_the_changes_missed)
     }
 }
 
+TEST(test_a_port_on_one_address_is_hidden_from_older_nodes)
+{
+    struct port ports[] = { { .target_port = 80, .published_port = 1 },
+                            { .target_port = 80, .published_port = 2 } };
+    char image[] = "web:1";
+    struct task_container c = { .image = image };
+    struct service_spec spec = { .task.container = &c,
+                                 .mode.global = &(struct global){ 0 },
+                                 .endpoint = &(struct endpoint_spec){ .ports = { ports, 2 } } };
+    const struct service_record *r;
+    struct node_description d;
+    struct bench b;
+    struct id id;
+
+    open_bench(&b);
+    assert_int_equal(str_map_set(&c.labels, "shoal.publish.1.tcp", "eth1"), 0);
+    assert_int_equal(world_apply(&b.w, admit_service_create(world_admit(&b.w), &spec, &id)),
+                     ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "upgrade all managers"));
+    assert_int_equal(
+        fields_copy(&node_description_type, &store_node(b.w.store, &b.w.nodes[0])->description, &d),
+        0);
+    assert_int_equal(capabilities_announce(&d), 0);
+    assert_int_equal(control_reported(b.w.control, &b.w.nodes[0],
+                                      &(struct report){ .sequence = 1, .description = &d },
+                                      b.w.now),
+                     0);
+    (void)world_settle(&b.w);
+    fields_deinit(&node_description_type, &d);
+    assert_int_equal(world_apply(&b.w, admit_service_create(world_admit(&b.w), &spec, &id)), 0);
+    (void)world_settle(&b.w);
+    hello(&b, 0, 0);
+    turn(&b);
+    r = row_of(&b, 0, "service", &id, &b.ingress)->service;
+    assert_int_equal(r->ports.count, 1);
+    assert_int_equal(r->ports.items[0].published_port, 2);
+    assert_int_equal(r->bound_ports.count, 1);
+    assert_string_equal(r->bound_ports.items[0].address, "eth1");
+    str_map_clear(&c.labels);
+    close_bench(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -466,6 +509,7 @@ int main(void)
         cmocka_unit_test(test_the_slowest_node_says_how_far_routing_is),
         cmocka_unit_test(test_nodes_that_never_confirm_are_not_waited_for),
         cmocka_unit_test(test_deriving_all_rows_finds_nothing_that_the_changes_missed),
+        cmocka_unit_test(test_a_port_on_one_address_is_hidden_from_older_nodes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -245,6 +245,25 @@ TEST(test_the_table_of_the_host)
     assert_string_equal((const char *)text.ptr, expected);
 }
 
+TEST(test_a_port_on_loopback_is_closed_to_neighbours)
+{
+    const struct overlay_published port = {
+        .protocol = 6, .published_port = 99, .target_port = 80, .addr = services_ip("127.0.0.1")
+    };
+    const struct overlay_service s = { .network_id = services_id("blue"),
+                                       .service_id = services_id("own"),
+                                       .name = "own",
+                                       .ports = &port,
+                                       .port_count = 1 };
+
+    assert_int_equal(services_table_set(&table, &s), 1);
+    write_host("far");
+    assert_int_equal(count_of("prerouting priority -102\n    tcp dport 99 return"), 1);
+    assert_int_equal(count_of("prerouting priority -101\n    tcp dport 99 return"), 1);
+    assert_int_equal(count_of("ip daddr != 127.0.0.1 tcp dport 99 return"), 2);
+    assert_int_equal(count_of("meta nfproto ipv6 tcp dport 99 return"), 2);
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -256,6 +275,7 @@ int main(void)
         CASE(test_each_family_leads_to_backends_that_have_it),
         CASE(test_ip6_backends_of_published_ports_are_neighbours),
         CASE(test_the_table_of_the_host),
+        CASE(test_a_port_on_loopback_is_closed_to_neighbours),
     };
 
     return cmocka_run_group_tests_name("ingress", tests, NULL, NULL);

@@ -72,7 +72,7 @@ static void explain_run(struct explainer *e, const struct job_run *run)
 
 static void explain_schedule(struct explainer *e, const struct schedule_status *status)
 {
-    const char *zone = str_map_get(&e->s->spec.labels, LABEL_TIME_ZONE);
+    struct slice zone = cron_zone(str_or_empty(str_map_get(&e->s->spec.labels, LABEL_SCHEDULE)));
     char left[DURATION_TEXT_MAX], local[TIME_TEXT_MAX];
     const int64_t second = (int64_t)NS_PER_S;
     struct periodic when;
@@ -86,11 +86,13 @@ static void explain_schedule(struct explainer *e, const struct schedule_status *
     r = status->next_run == 0 ? NULL : explain_service_reason(e, WHY_SCHEDULED);
     if (r == NULL)
         return;
+    if (zone.len == 0)
+        zone = slice_of_str(str_or(str_map_get(&e->s->spec.labels, LABEL_TIME_ZONE), "UTC"));
     r->until = status->next_run;
     explain_duration(r->until - e->p.now.wall, left);
     time_format(r->until + time_zone_offset(&when.zone, r->until / second) * second, local);
-    explain_text(e, &r->message, "next run in %s, at %.10s %.8s %s", left, local, local + 11,
-                 zone == NULL ? "UTC" : zone);
+    explain_text(e, &r->message, "next run in %s, at %.10s %.8s %.*s", left, local, local + 11,
+                 (int)zone.len, (const char *)zone.ptr);
     for (size_t i = 0; i < status->runs.count && i < RUNS_SHOWN; i++)
         explain_run(e, &status->runs.items[i]);
 }

@@ -25,6 +25,9 @@ expect_exit 0 shoal 1 service create --name often --schedule '@every 2s' web:1 e
 expect_exit 0 shoal 1 service create --name slow --schedule '@every 1s' web:1 sleep 300
 expect_exit 0 shoal 1 service create --name rare --schedule '0 3 29 2 *' --schedule-timezone Asia/Kathmandu web:1 echo
 expect_match 'next scheduled run: ....-02-28T21:15:00Z'
+expect_exit 0 shoal 1 service create --name inline --schedule 'CRON_TZ=Asia/Kathmandu 0 3 29 2 ?' web:1 echo
+expect_why inline '02-29 03:00:00 Asia/Kathmandu'
+expect_exit 0 shoal 1 service rm inline
 expect_exit 0 shoal 1 service update --env-add A=b rare
 expect_why rare '02-29 03:00:00 Asia/Kathmandu'
 within 60 has_ticked_twice || fail "$(shoal 1 service why often)"

@@ -123,9 +123,37 @@ static int retire(void *errand)
     return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
 }
 
+/* 1: the node had a complete copy that never got the volume's name. It may be all that is left of the data. */
+static int keep_staged(struct errand *e)
+{
+    const struct copy *c = copy_of(e);
+    const struct path name = path_of("%.200s.copied-%.8s", c->report.order.volume, c->id.text);
+    const struct path data_dir = copy_data_dir(c, name.text);
+    struct volume_sync meta = { 0 };
+    struct fault why = { "" };
+    int rc = staging_describe(c->dir.text, &meta, &why);
+
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        return !is_empty(data_dir.text); /* done before */
+    if (rc > 0)
+        fields_deinit(&volume_sync_type, &meta); /* damaged labels do not cost the files */
+    rc = errand_call(e, create_volume, &(struct creation){ name.text, &(struct str_map){ 0 } });
+    if (rc == 0)
+        rc = staging_install(c->dir.text, data_dir.text, &e->fault);
+    if (rc < 0)
+        return rc;
+    log_info("volumes", "volume %s: the copy of an unfinished move is kept as %s",
+             c->report.order.volume, name.text);
+    return 1;
+}
+
 int run_retire(struct errand *e)
 {
-    return while_unused(e, retire);
+    const struct copy *c = copy_of(e);
+    int rc = c->report.order.action == COPY_DIVERGE ? keep_staged(e) : 0;
+
+    /* If it was never installed, what has the name here is other data. */
+    return rc == 0 ? while_unused(e, retire) : MIN(rc, 0);
 }
 
 static int install(void *errand)

@@ -138,6 +138,21 @@ static void remove_leftover(struct plan *p, const struct id *volume, size_t inde
         v->leftovers.items[index] = v->leftovers.items[--v->leftovers.count];
 }
 
+/* A node deletes a copy that no order names. Without the source, that of a failed move may be the only one. */
+static void end_leftover(struct plan *p, const struct volume *seen, size_t index)
+{
+    const struct volume_leftover *l = &seen->leftovers.items[index];
+    bool is_standby = seen->standby != NULL && id_equal(&l->copy_id, &seen->standby->copy.id);
+    bool has_source = seen->state != VOLUME_MISSING &&
+                      check_copies(plan_get_node(p, &seen->node_id), &(struct fault){ "" }) == 0;
+    struct volume *v;
+
+    if (l->action != COPY_UNINSTALL || is_standby || has_source)
+        remove_leftover(p, &seen->id, index);
+    else if ((v = plan_edit_volume(p, &seen->id)) != NULL)
+        v->leftovers.items[index].action = COPY_DIVERGE;
+}
+
 /* The target's order to receive stands through several phases. */
 static bool is_awaited(const struct volume_copy *c, const struct copy_report *r)
 {
@@ -202,7 +217,7 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     for (size_t i = 0; i < seen->leftovers.count; i++) {
         if (id_equal(&seen->leftovers.items[i].copy_id, &r->order.copy_id)) {
             if (r->has_ended && str_is_empty(r->error))
-                remove_leftover(p, &seen->id, i);
+                end_leftover(p, seen, i);
             return;
         }
     }

@@ -1,0 +1,130 @@
+/* Orders that give data another name, against a real runtime. */
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/sys/file.h"
+#include "node/volumes/copier.h"
+#include "node/volumes/staging.h"
+#include "runtime/host/tree.h"
+#include "runtime/runtime.h"
+#include "tests/support/loop.h"
+#include "tests/support/skip.h"
+
+static const struct id copy = { "c000000000000000000000000" };
+
+static char dir[] = "/tmp/shoal-names.XXXXXX";
+static uv_loop_t loop;
+static struct runtime *runtime;
+static int opened = 1; /* then the result */
+static bool has_ended;
+
+static void on_ready(UNUSED void *owner, int err, UNUSED const char *message)
+{
+    opened = err;
+}
+
+static void on_event(UNUSED void *owner, UNUSED enum container_event_kind kind,
+                     UNUSED const struct container_info *info)
+{
+}
+
+static void on_frame(UNUSED void *ctx, const struct dispatch *frame)
+{
+    has_ended = frame->report->copies.items[0].has_ended;
+}
+
+static void note_closed(void *is_closed)
+{
+    *(bool *)is_closed = true;
+}
+
+/* As a daemon that has just started. */
+static void obey(const struct copy_order_list *orders, const char *until_gone)
+{
+    const struct copier_config cfg = {
+        .loop = &loop, .state_dir = dir, .runtime = runtime, .send = on_frame
+    };
+    bool is_closed = false;
+    struct copier *c;
+
+    has_ended = false;
+    assert_int_equal(copier_open(&cfg, &c), 0);
+    copier_order(c, orders);
+    LOOP_UNTIL(&loop, 60, until_gone == NULL ? has_ended : access(until_gone, F_OK) < 0);
+    copier_close(c, note_closed, &is_closed);
+    LOOP_UNTIL(&loop, 60, is_closed);
+}
+
+static uint64_t rows_of(const char *volume)
+{
+    struct path rows = path_of("%s/runtime/volumes/%s/_data/rows", dir, volume);
+    uint64_t count;
+
+    assert_int_equal(file_read_number(rows.text, &count), 0);
+    return count;
+}
+
+static void write_rows(const char *data_dir, const char *text)
+{
+    assert_int_equal(dir_make(data_dir, 0755), 0);
+    assert_int_equal(file_write(path_of("%s/rows", data_dir).text, slice_of_str(text), 0644), 0);
+}
+
+TEST(test_a_complete_copy_that_was_never_installed_becomes_a_volume)
+{
+    struct path staged = path_of("%s/runtime/volumes/.copies/%s", dir, copy.text);
+    char name[] = "db";
+    struct copy_order order = { .copy_id = copy, .volume = name, .action = COPY_DIVERGE };
+    struct fault f = { "" };
+
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    write_rows(path_of("%s/runtime/volumes/db/_data", dir).text, "1\n");
+    write_rows(path_of("%s/data", staged.text).text, "7\n");
+    assert_int_equal(
+        staging_sync(staged.text, &(struct volume_sync){ .copy_id = copy, .taken_at = 5 }, &f), 0);
+    obey(&(struct copy_order_list){ &order, 1 }, NULL);
+    obey(&(struct copy_order_list){ &order, 1 }, NULL);
+    obey(&(struct copy_order_list){ 0 }, staged.text);
+    assert_int_equal(rows_of("db.copied-c0000000"), 7);
+    assert_int_equal(rows_of("db"), 1); /* the node's own data is not the move's */
+}
+
+static int set_up(UNUSED void **state)
+{
+    struct path state_dir, run_dir, cgroup = path_of("/shoal-names-%d", (int)getpid());
+
+    assert_non_null(mkdtemp(dir));
+    state_dir = path_of("%s/runtime", dir);
+    run_dir = path_of("%s/run", dir);
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(runtime_open(&(struct runtime_config){ .loop = &loop,
+                                                            .state_dir = state_dir.text,
+                                                            .run_dir = run_dir.text,
+                                                            .cgroup_parent = cgroup.text,
+                                                            .on_ready = on_ready,
+                                                            .on_event = on_event },
+                                  &runtime),
+                     0);
+    LOOP_UNTIL(&loop, 60, opened <= 0);
+    return 0;
+}
+
+static int tear_down(UNUSED void **state)
+{
+    bool is_closed = false;
+
+    runtime_close(runtime, note_closed, &is_closed);
+    LOOP_UNTIL(&loop, 60, is_closed);
+    loop_end(&loop);
+    return tree_remove(dir);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_complete_copy_that_was_never_installed_becomes_a_volume),
+    };
+
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}

@@ -65,13 +65,15 @@ FIELDS_STRUCT(copy_progress, COPY_PROGRESS_FIELDS);
     X(S, 6, TIME, ANY, paused_at, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_move, VOLUME_MOVE_FIELDS);
 
-#define MOVE_OUTCOME_FIELDS(X, S)                                                             \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                      \
-    X(S, 2, ID, ANY, node_id, "NodeID", OPTIONAL)                                             \
-    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                         \
-    X(S, 4, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                               \
-    X(S, 5, DURATION, RANGE(0, INT64_MAX), pause, "Pause", OPTIONAL) /* until the handover */ \
-    X(S, 6, BOOL, ANY, is_past, NULL, OPTIONAL) /* the error is older than the holder's drain */
+#define MOVE_OUTCOME_FIELDS(X, S)                                                                \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                         \
+    X(S, 2, ID, ANY, node_id, "NodeID", OPTIONAL)                                                \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                            \
+    X(S, 4, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                  \
+    X(S, 5, DURATION, RANGE(0, INT64_MAX), pause, "Pause", OPTIONAL) /* until the handover */    \
+    X(S, 6, BOOL, ANY, is_past, NULL, OPTIONAL) /* the error is older than the holder's drain */ \
+    X(S, 7, U32, ANY, failed_stops, NULL,                                                        \
+      OPTIONAL) /* how often this drain stopped the tasks in vain */
 FIELDS_STRUCT(move_outcome, MOVE_OUTCOME_FIELDS);
 
 static inline bool move_has_just_failed(const struct move_outcome *last)

@@ -88,14 +88,17 @@ static void outdate_error(struct plan *p, const struct volume *seen)
     struct volume *v =
         move_has_just_failed(&seen->last_move) ? plan_edit_volume(p, &seen->id) : NULL;
 
-    if (v != NULL)
-        v->last_move.is_past = true;
+    if (v == NULL)
+        return;
+    v->last_move.is_past = true;
+    v->last_move.failed_stops = 0;
 }
 
 void drain_volume(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id), *target;
-    wall_ns retry_at = v->last_move.ended_at + COPY_RETRY_NS;
+    uint32_t stops = MIN(v->last_move.failed_stops, (uint32_t)DRAIN_FAILED_STOPS_MAX);
+    wall_ns retry_at = v->last_move.ended_at + (COPY_RETRY_NS << (stops == 0 ? 0 : stops - 1));
     struct fault why = { "" };
     struct group g;
 
@@ -103,7 +106,8 @@ void drain_volume(struct plan *p, const struct volume *v)
         outdate_error(p, v);
         return;
     }
-    if (v->state != VOLUME_HELD || check_copies(holder, &why) < 0 || is_cache(p, v))
+    if (v->state != VOLUME_HELD || stops == DRAIN_FAILED_STOPS_MAX ||
+        check_copies(holder, &why) < 0 || is_cache(p, v))
         return;
     if (move_has_just_failed(&v->last_move) && p->now.wall < retry_at) {
         plan_wake_at(p, retry_at);

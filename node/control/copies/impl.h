@@ -5,7 +5,8 @@
 #include "node/control/copies/copies.h"
 #include "node/control/plan/nodes.h"
 
-#define COPY_RETRY_NS (60 * (int64_t)NS_PER_S)
+#define COPY_RETRY_NS          (60 * (int64_t)NS_PER_S)
+#define DRAIN_FAILED_STOPS_MAX 5
 
 /* Volumes that move together, and the services that mount them. From the plan's arena. */
 struct group {

@@ -80,6 +80,30 @@ static void hand_over(struct plan *p, struct volume *v)
     standby_follow_holder(p, v, &former);
 }
 
+static void note_outcome(struct plan *p, struct volume *v, const char *error)
+{
+    const struct volume_move *m = v->move;
+    struct move_outcome *last = &v->last_move;
+    struct fault why;
+
+    last->id = m->id;
+    last->node_id = m->copy.node_id;
+    last->is_past = false;
+    last->ended_at = p->now.wall;
+    last->pause = m->paused_at == 0 ? 0 : MAX(p->now.wall - m->paused_at, 0);
+    last->failed_stops =
+        error == NULL || !m->is_drain ? 0 : last->failed_stops + (m->paused_at != 0);
+    if (last->failed_stops >= DRAIN_FAILED_STOPS_MAX) {
+        fault_set(
+            &why, 0,
+            "the drain has given up after %d attempts that stopped its tasks; mend the cause, "
+            "then use `shoal volume move`: %.500s",
+            DRAIN_FAILED_STOPS_MAX, error);
+        error = why.text;
+    }
+    copy_set_error(p, &last->error, error == NULL ? "" : error);
+}
+
 /* `error` NULL: the target becomes the holder. */
 void move_end(struct plan *p, const struct group *g, const char *error)
 {
@@ -94,12 +118,7 @@ void move_end(struct plan *p, const struct group *g, const char *error)
             add_leftover(p, v, v->move->copy.node_id,
                          v->state == VOLUME_ABANDONED && !v->move->is_failover ? COPY_DIVERGE
                                                                                : COPY_UNINSTALL);
-        v->last_move.id = v->move->id;
-        v->last_move.node_id = v->move->copy.node_id;
-        v->last_move.is_past = false;
-        v->last_move.ended_at = p->now.wall;
-        v->last_move.pause = v->move->paused_at == 0 ? 0 : MAX(p->now.wall - v->move->paused_at, 0);
-        copy_set_error(p, &v->last_move.error, error == NULL ? "" : error);
+        note_outcome(p, v, error);
         fields_deinit(&volume_move_type, v->move);
         free(v->move);
         v->move = NULL;

@@ -447,6 +447,66 @@ static void test_an_old_node_is_refused_by_name(UNUSED void **state)
     world_deinit(&l->w);
 }
 
+static void test_a_target_that_returns_keeps_its_copy_if_the_source_is_lost(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t from, to;
+
+    lab_init(l);
+    from = holder(l);
+    to = (from + 1) % NODES;
+    assert_int_equal(request(l, REQUEST_MOVE, "a", to), 0);
+    step_to(l, PHASE_INSTALLING);
+    set_down(l, from, true);
+    set_down(l, to, true);
+    assert_int_equal(claim_of(&l->w, "a")->leftovers.items[0].action, COPY_UNINSTALL);
+    set_down(l, to, false);
+    step(l);
+    assert_int_equal(claim_of(&l->w, "a")->leftovers.count, 1);
+    assert_int_equal(claim_of(&l->w, "a")->leftovers.items[0].action, COPY_DIVERGE);
+    step(l);
+    assert_int_equal(claim_of(&l->w, "a")->leftovers.count, 0);
+    world_deinit(&l->w);
+}
+
+static void fail_last_pass(struct lab *l)
+{
+    step_to(l, PHASE_LAST_PASS);
+    l->failing = holder(l);
+    step_to(l, PHASE_IDLE);
+    l->failing = NODES;
+}
+
+static void test_a_drain_whose_last_pass_fails_waits_longer_and_gives_up(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t from;
+
+    lab_init(l);
+    from = holder(l);
+    set_node(&l->w, from, AVAILABILITY_DRAIN);
+    for (int minutes = 1; minutes <= 8; minutes *= 2) {
+        fail_last_pass(l);
+        change_leader(&l->w);
+        for (size_t i = 0; i < NODES; i++)
+            set_down(l, i, false);
+        steps(l, minutes * 60 - 5);
+        assert_int_equal(phase(l), PHASE_IDLE);
+        assert_int_equal(holder(l), from);
+    }
+    fail_last_pass(l);
+    steps(l, 1200);
+    assert_settled_on(l, from);
+    assert_true(why_says(&l->w, &l->service, "the drain has given up after 5 attempts"));
+
+    set_node(&l->w, from, AVAILABILITY_ACTIVE);
+    set_node(&l->w, from, AVAILABILITY_DRAIN);
+    fail_last_pass(l);
+    steps(l, 80);
+    assert_int_not_equal(holder(l), from);
+    world_deinit(&l->w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -462,6 +522,8 @@ int main(void)
         cmocka_unit_test(test_an_abandoned_claim_keeps_its_standby_copy),
         cmocka_unit_test(test_a_refresh_that_a_move_interrupts_is_still_due),
         cmocka_unit_test(test_an_old_node_is_refused_by_name),
+        cmocka_unit_test(test_a_target_that_returns_keeps_its_copy_if_the_source_is_lost),
+        cmocka_unit_test(test_a_drain_whose_last_pass_fails_waits_longer_and_gives_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

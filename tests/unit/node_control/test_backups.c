@@ -374,6 +374,27 @@ static void test_the_secrets_of_the_settings_and_of_the_job_stay(UNUSED void **s
     world_deinit(&w);
 }
 
+static void test_an_abandoned_volume_is_restored_on_its_former_holder(UNUSED void **state)
+{
+    struct world w;
+    struct id db = begin(&w);
+
+    assert_int_equal(update_from(&w, &db, "'TaskTemplate':{'RestartPolicy':{'Condition':'none'}}"),
+                     0);
+    pass(&w, 15);
+    world_report(&w, world_task(&w, &db, 1), TASK_FAILED, 1);
+    pass(&w, 2);
+    set_node(&w, 0, AVAILABILITY_PAUSE);
+    assert_int_equal(world_apply(&w, admit_volume_abandon(world_admit(&w), "data")), 0);
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "data", (struct backup_request){ .replaces = true }),
+                     0);
+    answer(&w, COPY_FETCH, "");
+    pass(&w, 2);
+    answer(&w, COPY_INSTALL, "");
+    assert_string_equal(claim_of(&w, "data")->node_id.text, w.nodes[1].text);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -391,6 +412,7 @@ int main(void)
         cmocka_unit_test(test_a_repository_is_listed_without_a_claim),
         cmocka_unit_test(test_a_restore_cancels_a_backup),
         cmocka_unit_test(test_the_secrets_of_the_settings_and_of_the_job_stay),
+        cmocka_unit_test(test_an_abandoned_volume_is_restored_on_its_former_holder),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -208,8 +208,7 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
     return rc;
 }
 
-/* Its tasks are orphaned; it is rejected for good, because a former manager can renew its own
- * certificate. */
+/* Its tasks are orphaned. The record of its removal outlasts its certificate. */
 int admit_node_remove(struct admit *a, const struct id *id, enum admit_force force)
 {
     const struct node *n = store_node(a->store, id);

@@ -5,7 +5,9 @@
 
 #include <sodium.h>
 
-#define KEY_LEN 32
+#define KEY_LEN          32
+#define REMOVAL_KEPT_NS  (INT64_C(90) * 24 * 3600 * 1000000000) /* at least */
+#define REMOVALS_AT_ONCE 1024                                   /* keeps a plan small */
 
 void gossip_keys_init(struct gossip_keys *k, const uint8_t seed[CONTROL_KEY_SEED_LEN])
 {
@@ -159,6 +161,20 @@ static bool is_carried_out(struct gossip_keys *k, struct plan *p, enum gossip_ke
     return false;
 }
 
+/* A removed node that has neither the newest key nor a valid certificate is a stranger like any other. A
+ * former manager can sign itself one, but as well with an id that no record names. */
+static void forget_removals(struct plan *p, const struct cluster *c)
+{
+    int64_t kept = MAX(c->spec.ca.node_cert_expiry, REMOVAL_KEPT_NS);
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH (&it, p->store, OBJECT_REMOVAL, struct removal, r)
+        if (r->version.index <= c->gossip_key_index && p->now.wall >= r->expires_at &&
+            p->now.wall - r->created_at >= kept && count++ < REMOVALS_AT_ONCE)
+            plan_remove(p, OBJECT_REMOVAL, &r->id);
+}
+
 static bool is_due(struct gossip_keys *k, struct plan *p, const struct cluster *c)
 {
     enum gossip_key_step step = gossip_keys_step(c);
@@ -193,6 +209,7 @@ void gossip_keys_reconcile(struct gossip_keys *k, struct plan *p)
         break;
     case GOSSIP_KEYS_SETTLING:
         keep_first(c);
+        forget_removals(p, c);
         break;
     }
 }

@@ -261,6 +261,36 @@ TEST(test_a_clock_that_was_set_back_does_not_stop_rotation)
     world_deinit(&w);
 }
 
+static void pass_days(struct world *w, int days)
+{
+    for (int i = 0; i < days * 4; i++) {
+        world_advance(w, 6 * HOUR);
+        (void)world_settle(w);
+    }
+}
+
+TEST(test_a_removed_node_is_forgotten_once_its_certificate_has_expired)
+{
+    for (int days = 90; days <= 200; days += 110) {
+        struct cluster_spec spec = { .ca.node_cert_expiry = days == 90 ? HOUR : HOUR * 24 * days };
+        struct world w;
+
+        world_with_key(&w, 3);
+        assert_int_equal(
+            world_apply(&w, admit_cluster_change(world_admit(&w), cluster_of(&w)->version.index,
+                                                 &(struct cluster_change){ .spec = &spec })),
+            0);
+        remove_node(&w, 2);
+        pass_days(&w, days - 1);
+        assert_non_null(store_removal(w.store, &w.nodes[2]));
+        remove_node(&w, 1);
+        pass_days(&w, 3);
+        assert_null(store_removal(w.store, &w.nodes[2]));
+        assert_non_null(store_removal(w.store, &w.nodes[1]));
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +304,7 @@ int main(void)
         cmocka_unit_test(test_a_new_leader_goes_on_and_waits_anew),
         cmocka_unit_test(test_reports_of_older_and_newer_keys_are_no_steps),
         cmocka_unit_test(test_a_clock_that_was_set_back_does_not_stop_rotation),
+        cmocka_unit_test(test_a_removed_node_is_forgotten_once_its_certificate_has_expired),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

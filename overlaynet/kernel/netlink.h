@@ -82,6 +82,9 @@ NODISCARD int netlink_set_marked_route(struct netlink *nl, uint32_t mark,
 /* UDP that no other route takes goes by that routing table. `family`: IP4_LEN or IP6_LEN. */
 NODISCARD int netlink_set_last_udp_table(struct netlink *nl, uint32_t table, uint8_t family);
 
+/* A hash of the rules and default routes that the two above make, to notice a change. 0: unknown. */
+uint64_t netlink_hash_marked_routes(struct netlink *nl);
+
 /* Answers to ::1 may come in at this interface, once conntrack has led them back to it. What others
  * send to ::1 there is dropped by the kernel before. IPv4 has the sysctl route_localnet for this.
  */

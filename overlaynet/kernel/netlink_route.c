@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/err.h"
+#include "base/hash.h"
 
 #define MARKED_RULE_PRIORITY  5380  /* after the table of local addresses, before the main one */
 #define LAST_RULE_PRIORITY    40000 /* after all that exist from the start */
@@ -127,6 +128,51 @@ int netlink_set_marked_route(struct netlink *nl, uint32_t mark, const struct ip_
     mnl_attr_put(h, RTA_GATEWAY, gateway->len, gateway->bytes);
     rc = netlink_request(nl, h);
     return rc < 0 ? rc : add_marked_rule(nl, gateway->len, mark);
+}
+
+struct entry_hash {
+    bool is_rule;
+    uint64_t value;
+};
+
+static int hash_attribute(const struct nlattr *a, void *ctx)
+{
+    static const struct hash_seed seed = { { 0 } };
+    struct entry_hash *hash = ctx;
+    int type = mnl_attr_get_type(a);
+
+    if (hash->is_rule ? type == FRA_TABLE || type == FRA_FWMARK || type == FRA_PRIORITY
+                      : type == RTA_TABLE || type == RTA_GATEWAY)
+        hash->value = hash->value * 31 + hash_bytes(&seed, slice_of(a, a->nla_len));
+    return MNL_CB_OK;
+}
+
+/* The headers of rules and routes agree in size, family, length of the destination and table. */
+static int hash_marked(const struct nlmsghdr *h, void *sum)
+{
+    const struct rtmsg *r = mnl_nlmsg_get_payload(h);
+    struct entry_hash hash = { h->nlmsg_type == RTM_NEWRULE, r->rtm_family };
+
+    /* Tables with large numbers, such as marks, have this one in the header. */
+    if (r->rtm_table == RT_TABLE_COMPAT && r->rtm_dst_len == 0 &&
+        mnl_attr_parse(h, sizeof(*r), hash_attribute, &hash) >= 0)
+        *(uint64_t *)sum += hash.value;
+    return MNL_CB_OK;
+}
+
+uint64_t netlink_hash_marked_routes(struct netlink *nl)
+{
+    static const uint16_t dumps[] = { RTM_GETRULE, RTM_GETROUTE };
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < sizeof(dumps) / sizeof(dumps[0]); i++) {
+        struct nlmsghdr *h = netlink_begin(nl, dumps[i], NLM_F_DUMP);
+
+        (void)mnl_nlmsg_put_extra_header(h, sizeof(struct rtmsg)); /* all families */
+        if (netlink_exchange(nl, h, hash_marked, &sum) < 0)
+            return 0;
+    }
+    return sum;
 }
 
 int netlink_set_loopback_route(struct netlink *nl, uint32_t index)

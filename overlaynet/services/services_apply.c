@@ -68,10 +68,16 @@ static int make_marked_routes(const struct services_apply_sandbox *a)
         return 0;
     allow_marked_routes(a);
     rc = netlink_open(&nl);
+    if (rc == 0 && a->is_check && a->counts->routes != 0 &&
+        a->counts->routes == netlink_hash_marked_routes(nl)) {
+        netlink_close(nl);
+        return 0;
+    }
     for (size_t i = 0; rc == 0 && i < a->gateway_count; i++)
         rc = make_marked_route(nl, &a->gateways[i]);
     if (rc == 0)
         rc = make_last_routes(nl, a);
+    a->counts->routes = rc == 0 ? netlink_hash_marked_routes(nl) : 0;
     netlink_close(nl);
     return rc;
 }

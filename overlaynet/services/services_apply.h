@@ -27,6 +27,7 @@
  * has removed some. */
 struct services_rule_counts {
     int main, marks, datagrams;
+    uint64_t routes; /* hash of those back to gateways; 0: unknown */
 };
 
 struct services_apply_sandbox {

@@ -304,6 +304,22 @@ static bool is_repaired(const struct id *sandbox, const char *command)
     return succeeds(sandbox, command);
 }
 
+#define GATEWAY_ROUTE4 "ip -4 route show table all | grep '^default via " GATEWAY4 " '"
+#define GATEWAY_ROUTE6 "ip -6 route show table all | grep '^default via " GATEWAY6 " '"
+
+/* No repair that is under way comes between the two commands. */
+static void take_away(const struct id *sandbox, const char *remove, const char *is_there)
+{
+    bool is_gone;
+
+    worker_pause(sandboxes.overlay->worker);
+    worker_pause(sandboxes.services->worker);
+    is_gone = succeeds(sandbox, remove) && !succeeds(sandbox, is_there);
+    assert_int_equal(worker_resume(sandboxes.overlay->worker), 0);
+    assert_int_equal(worker_resume(sandboxes.services->worker), 0);
+    assert_true(is_gone);
+}
+
 TEST(test_rules_and_routes_that_were_removed_come_back)
 {
     static const struct {
@@ -316,6 +332,9 @@ TEST(test_rules_and_routes_that_were_removed_come_back)
           "nft list table inet " INGRESS_TABLE " | grep -q dnat" },
         { &sandboxes.carol_id, "ip route del 10.78.0.0/24", "ip route | grep -q ^10.78.0.0/24" },
         { &sandboxes.carol_id, "ip rule del priority 5380", "ip rule | grep -q ^5380" },
+        { &sandboxes.carol_id, "ip -6 rule del priority 40000", "ip -6 rule | grep -q ^40000" },
+        { &sandboxes.carol_id, "ip -4 route del $(" GATEWAY_ROUTE4 ")", GATEWAY_ROUTE4 },
+        { &sandboxes.carol_id, "ip -6 route del $(" GATEWAY_ROUTE6 ")", GATEWAY_ROUTE6 },
         { &sandboxes.carol_id, "nft flush table inet " SERVICES_MARKS_TABLE,
           "nft list table inet " SERVICES_MARKS_TABLE " | grep -q 'mark set'" },
         { &sandboxes.carol_id, "nft flush table inet " VIP_TABLE,
@@ -329,13 +348,32 @@ TEST(test_rules_and_routes_that_were_removed_come_back)
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         print_message("%s\n", rows[i].remove);
         assert_true(succeeds(rows[i].sandbox, rows[i].is_there));
-        /* That it is gone cannot be checked: a repair of the row before may still be running. */
-        assert_true(succeeds(rows[i].sandbox, rows[i].remove));
+        take_away(rows[i].sandbox, rows[i].remove, rows[i].is_there);
         services_check(sandboxes.services);
         LOOP_UNTIL(&sandboxes.loop, 20, is_repaired(rows[i].sandbox, rows[i].is_there));
     }
     check_all(/*over_udp=*/false);
     sandboxes_stop(&server);
+}
+
+static void check_carol(void)
+{
+    const struct rule_target *carol =
+        map_get(&sandboxes.services->targets, id_slice(&sandboxes.carol_id));
+
+    services_check(sandboxes.services);
+    LOOP_UNTIL(&sandboxes.loop, 20, !carol->is_check_due && carol->pending == 0);
+}
+
+/* A route that is written again loses its MTU. */
+TEST(test_a_check_writes_no_route_while_none_is_missing)
+{
+    sandboxes_need();
+    publish(IPPROTO_TCP);
+    check_carol();
+    assert_true(succeeds(&sandboxes.carol_id, "ip route change $(" GATEWAY_ROUTE4 ") mtu 1400"));
+    check_carol();
+    assert_true(succeeds(&sandboxes.carol_id, GATEWAY_ROUTE4 " | grep -q 'mtu 1400'"));
 }
 
 int main(void)
@@ -346,6 +384,7 @@ int main(void)
         cmocka_unit_test(test_published_udp_port_keeps_the_client_s_address_too),
         cmocka_unit_test(test_a_change_keeps_the_table_and_restores_a_missing_one),
         cmocka_unit_test(test_rules_and_routes_that_were_removed_come_back),
+        cmocka_unit_test(test_a_check_writes_no_route_while_none_is_missing),
     };
 
     return cmocka_run_group_tests_name("published", tests, set_up, sandboxes_tear_down);

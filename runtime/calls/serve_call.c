@@ -14,20 +14,50 @@ struct serving {
     struct open_call open;
     uv_timer_t timer;
     struct server *server; /* NULL: not configured */
+    bool is_expiring, is_closed;
 };
 
+static void end_if_idle(struct serving *s)
+{
+    if (!s->is_closed || s->is_expiring)
+        return;
+    server_stop(s->server);
+    runtime_handle_closed(s->job.rt);
+    free(s);
+}
+
+static int run_expire(struct job *job)
+{
+    server_expire(CONTAINER_OF(job, struct serving, job)->server);
+    return 0;
+}
+
+static void on_expired(struct job *job)
+{
+    struct serving *s = CONTAINER_OF(job, struct serving, job);
+
+    s->is_expiring = false;
+    end_if_idle(s);
+}
+
+/* Deleting a large upload takes long. */
 static void on_timer(uv_timer_t *timer)
 {
-    server_expire(CONTAINER_OF(timer, struct serving, timer)->server);
+    struct serving *s = CONTAINER_OF(timer, struct serving, timer);
+
+    if (s->is_expiring)
+        return;
+    s->is_expiring = true;
+    s->job = (struct job){ .rt = s->job.rt, .run = run_expire, .done = on_expired };
+    job_start(&s->job, POOL_SLOW);
 }
 
 static void on_timer_closed(uv_handle_t *handle)
 {
     struct serving *s = CONTAINER_OF(handle, struct serving, timer);
 
-    server_stop(s->server);
-    runtime_handle_closed(s->job.rt);
-    free(s);
+    s->is_closed = true;
+    end_if_idle(s);
 }
 
 static void abort_serving(struct open_call *call)

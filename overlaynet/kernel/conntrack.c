@@ -21,6 +21,7 @@ struct flow {
 };
 
 struct search {
+    const struct vip_leads *leads; /* NULL: published ports, by `was` and `is` */
     const struct ingress_udp_target *was, *is;
     size_t was_count, is_count;
     struct flow *flows;
@@ -29,25 +30,30 @@ struct search {
 
 /* What both directions of a flow have. */
 struct tuple {
-    struct ip_addr source;
+    struct ip_addr source, dest;
     uint16_t dest_port;
     uint8_t protocol;
 };
+
+static struct ip_addr read_address(const struct nlattr *ip4, const struct nlattr *ip6)
+{
+    struct ip_addr addr = { 0 };
+
+    if (ip4 != NULL || ip6 != NULL) {
+        addr.len = ip4 != NULL ? IP4_LEN : IP6_LEN;
+        memcpy(addr.bytes, mnl_attr_get_payload(ip4 != NULL ? ip4 : ip6), addr.len);
+    }
+    return addr;
+}
 
 static struct tuple read_tuple(const struct nlattr *a)
 {
     struct nfnetlink_attributes parts = nfnetlink_nested(a);
     struct nfnetlink_attributes ip = nfnetlink_nested(parts.items[CTA_TUPLE_IP]);
     struct nfnetlink_attributes proto = nfnetlink_nested(parts.items[CTA_TUPLE_PROTO]);
-    const struct nlattr *source = ip.items[CTA_IP_V4_SRC];
-    struct tuple t = { 0 };
+    struct tuple t = { .source = read_address(ip.items[CTA_IP_V4_SRC], ip.items[CTA_IP_V6_SRC]),
+                       .dest = read_address(ip.items[CTA_IP_V4_DST], ip.items[CTA_IP_V6_DST]) };
 
-    if (source == NULL)
-        source = ip.items[CTA_IP_V6_SRC];
-    if (source != NULL) {
-        t.source.len = ip.items[CTA_IP_V4_SRC] != NULL ? IP4_LEN : IP6_LEN;
-        memcpy(t.source.bytes, mnl_attr_get_payload(source), t.source.len);
-    }
     if (proto.items[CTA_PROTO_NUM] != NULL)
         t.protocol = mnl_attr_get_u8(proto.items[CTA_PROTO_NUM]);
     if (proto.items[CTA_PROTO_DST_PORT] != NULL)
@@ -80,6 +86,10 @@ static bool is_stale(const struct search *s, const struct tuple *original,
 {
     struct ingress_udp_target target = { .port = original->dest_port, .addr = reply->source };
 
+    if (s->leads != NULL)
+        return (original->protocol == IPPROTO_TCP || original->protocol == IPPROTO_UDP) &&
+               vip_leads_end(s->leads, &original->dest, &reply->source,
+                             original->protocol == IPPROTO_TCP);
     if (original->protocol != IPPROTO_UDP || has(s->is, s->is_count, &target, compare_target))
         return false;
     if ((status & IPS_DST_NAT) != 0)
@@ -127,10 +137,8 @@ static int forget(const struct flow *f)
     return rc == -ENOENT ? 0 : rc; /* it expired meanwhile */
 }
 
-int conntrack_forget_udp(const struct ingress_udp_target *was, size_t was_count,
-                         const struct ingress_udp_target *is, size_t is_count)
+static int forget_stale(struct search s)
 {
-    struct search s = { .was = was, .is = is, .was_count = was_count, .is_count = is_count };
     struct nfnetlink_request r;
     int rc;
 
@@ -140,6 +148,18 @@ int conntrack_forget_udp(const struct ingress_udp_target *was, size_t was_count,
         rc = forget(&s.flows[i]);
     free(s.flows);
     return rc;
+}
+
+int conntrack_forget_udp(const struct ingress_udp_target *was, size_t was_count,
+                         const struct ingress_udp_target *is, size_t is_count)
+{
+    return forget_stale(
+        (struct search){ .was = was, .is = is, .was_count = was_count, .is_count = is_count });
+}
+
+int conntrack_forget_leads(const struct vip_leads *leads)
+{
+    return forget_stale((struct search){ .leads = leads });
 }
 
 int conntrack_flush(void)

@@ -99,10 +99,16 @@ static void flush_soon(struct overlay_services *s)
     flush_after(s, due > now ? due - now : 0);
 }
 
+static void free_target(struct rule_target *target)
+{
+    free(target->leads.items);
+    free(target);
+}
+
 static void drop_target_if_done(struct rule_target *target)
 {
     if (target->is_gone && target->pending == 0 && !is_host(target))
-        free(target);
+        free_target(target);
 }
 
 static void set_names(struct rule_target *target)
@@ -174,6 +180,7 @@ static void free_op(struct rules_op *op)
     nft_batch_deinit(&op->contents);
     buf_deinit(&op->rules);
     vip_plan_deinit(&op->plan);
+    free(op->leads.items);
     free(op->gateways);
     free(op->neighbours);
     free(op->udp);
@@ -236,6 +243,9 @@ static void on_op_done(struct work *work, bool is_cancelled)
         target->loaded_text = op->text_hash;
         target->loaded_slots = op->plan.slots;
         target->counts = op->counts;
+        free(target->leads.items);
+        target->leads = op->leads;
+        op->leads.items = NULL;
         if (target->is_dirty && uv_is_active((const uv_handle_t *)&target->services->flush) == 0)
             flush_soon(target->services);
     } else if (op->done == NULL) {
@@ -442,7 +452,7 @@ static void on_part_closed(void *ctx)
     if (--s->open_parts > 0)
         return;
     while (map_next(&s->targets, &it))
-        free(it.value);
+        free_target(it.value);
     map_deinit(&s->targets);
     free(s->neighbours);
     free(s->udp);

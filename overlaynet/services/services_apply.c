@@ -2,6 +2,7 @@
 #include "overlaynet/services/services_apply.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -156,6 +157,31 @@ static int restore_rules(const struct services_apply_sandbox *a, struct fault *w
     return load(&whole, why);
 }
 
+/* Reading the flows costs 12 ms however few they are; counting them costs nothing. */
+static bool has_flows(void)
+{
+    char first = '1';
+    int fd = open("/proc/sys/net/netfilter/nf_conntrack_count", O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return true;
+    if (read(fd, &first, 1) != 1)
+        first = '1';
+    (void)close(fd); /* read only */
+    return first != '0';
+}
+
+/* A sandbox that is adopted may have lost backends while the daemon was stopped. */
+static int end_flows(const struct services_apply_sandbox *a, struct fault *why)
+{
+    bool is_due = a->leads->has_losses || (a->opens_sockets && a->leads->count > 0);
+    int rc = is_due && has_flows() ? conntrack_forget_leads(a->leads) : 0;
+
+    if (rc < 0)
+        (void)fault_system(why, rc, "flows to virtual IPs");
+    return rc;
+}
+
 static int apply_inside(const struct services_apply_sandbox *a, struct fault *why)
 {
     int rc = a->opens_sockets ? resolver_sockets_open(a->sockets) : 0;
@@ -170,6 +196,8 @@ static int apply_inside(const struct services_apply_sandbox *a, struct fault *wh
         if (rc < 0)
             (void)fault_set(why, rc, "routes back to gateways: %s", err_text(rc));
     }
+    if (rc == 0)
+        rc = end_flows(a, why);
     if (rc < 0 && a->opens_sockets)
         resolver_sockets_close(a->sockets);
     return rc;

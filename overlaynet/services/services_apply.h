@@ -16,6 +16,7 @@
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/rules/ingress.h"
 #include "overlaynet/rules/vip.h"
+#include "overlaynet/rules/vip_leads.h"
 #include "overlaynet/services/resolver.h"
 
 #define SERVICES_INGRESS_NETWORKS_MAX 16
@@ -35,6 +36,7 @@ struct services_apply_sandbox {
     bool is_check;                       /* nothing has changed: only restore what is missing */
     const char *netns_path;
     const struct vip_plan *plan;
+    const struct vip_leads *leads;
     bool is_whole;          /* replace the table, not only the contents of its maps */
     const struct buf *text; /* routes back to gateways; ends with NUL */
     size_t zones_len;       /* its beginning, which is for new sandboxes only */

@@ -38,6 +38,7 @@ struct rule_target {
     uint64_t loaded;      /* hash of the applied rules; 0 = unknown */
     uint64_t loaded_text; /* that of what only nft(8) can change; 0 also if there is none */
     unsigned loaded_slots;
+    struct vip_leads leads; /* in force */
     struct services_rule_counts counts;
     bool is_check_due;
     uint64_t behind;  /* number of the first change that it lacks; 0: none */
@@ -78,6 +79,7 @@ struct rules_op {
     struct nft_batch contents;  /* of the host's maps */
     struct mnl_socket *netlink; /* that a batch was sent through */
     struct vip_plan plan;
+    struct vip_leads leads;
     uint64_t hash, text_hash;
     struct services_rule_counts counts;
     char path[OVERLAY_PATH_MAX];

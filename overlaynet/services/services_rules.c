@@ -103,6 +103,8 @@ int services_write_sandbox(struct rule_target *target, struct rules_op *op)
     int rc = vip_plan_make(&s->table, named, count, salt, &op->plan);
 
     if (rc == 0)
+        rc = vip_leads_make(&s->table, named, count, &target->leads, &op->leads);
+    if (rc == 0)
         rc = write_text(target, &op->rules, &op->apply.zones_len);
     if (rc == 0)
         rc = collect_gateways(target, op);
@@ -111,10 +113,12 @@ int services_write_sandbox(struct rule_target *target, struct rules_op *op)
     if (op->rules.len > 0)
         op->text_hash = hash_of(s, hash_bytes(&s->seed, buf_slice(&op->rules)), op->gateways,
                                 op->apply.gateway_count * sizeof(*op->gateways));
-    op->hash = vip_plan_hash(&op->plan, &s->seed) ^ op->text_hash;
+    op->hash =
+        vip_plan_hash(&op->plan, &s->seed) ^ vip_leads_hash(&op->leads, &s->seed) ^ op->text_hash;
     overlay_sandbox_netns(s->cfg.overlay, &target->id, op->path);
     op->apply.netns_path = op->path;
     op->apply.plan = &op->plan;
+    op->apply.leads = &op->leads;
     op->apply.text = &op->rules;
     op->apply.has_text =
         op->rules.len > 0 && (target->loaded == 0 || op->text_hash != target->loaded_text);

@@ -171,6 +171,15 @@ static void find_hostname(const struct derivation *d, const struct task *t,
     buf_deinit(&text);
 }
 
+/* Others forget its address, and so reset the connections that would wait for it for ever. */
+static bool is_given_up(const struct derivation *d, const struct task *t)
+{
+    const struct node *n = store_node(d->store, &t->node_id);
+
+    return !task_is_live(t) && !id_equal(&t->node_id, d->node) && n != NULL &&
+           n->status.state == NODE_DOWN;
+}
+
 static void offer_endpoint(const struct derivation *d, const struct task *t,
                            const struct attachment *at)
 {
@@ -189,6 +198,8 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
                           .starting = is_starting(d, t),
                           .aliases = at->aliases };
 
+    if (is_given_up(d, t))
+        return;
     find_hostname(d, t, hostname);
     if (t->slot != 0)
         (void)snprintf(name, sizeof(name), "%s.%llu.%s", t->service_name,

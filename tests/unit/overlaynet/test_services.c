@@ -171,6 +171,72 @@ TEST(test_changes_reach_rules_that_are_there_and_repair_those_that_are_not)
     sandboxes_stop(&server);
 }
 
+static int connect_from_alice(int type)
+{
+    struct sockaddr_in to = { .sin_family = AF_INET, .sin_port = htons(SANDBOXES_PORT) };
+    const struct timeval limit = { .tv_sec = 10 };
+    int netns = sandboxes_open_netns(&sandboxes.alice_id), home, fd;
+
+    assert_int_equal(netns_enter(netns, &home), 0);
+    fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+    netns_leave(home);
+    (void)close(netns);
+    (void)inet_pton(AF_INET, "10.77.0.100", &to.sin_addr);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)), 0);
+    assert_int_equal(connect(fd, (const struct sockaddr *)&to, sizeof(to)), 0);
+    return fd;
+}
+
+static int bind_in_bob(int type)
+{
+    const struct sockaddr_in at = { .sin_family = AF_INET, .sin_port = htons(SANDBOXES_PORT) };
+    int netns = sandboxes_open_netns(&sandboxes.bob_id), home, fd, on = 1;
+
+    assert_int_equal(netns_enter(netns, &home), 0);
+    fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+    netns_leave(home);
+    (void)close(netns);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
+    assert_int_equal(bind(fd, (const struct sockaddr *)&at, sizeof(at)), 0);
+    return fd;
+}
+
+TEST(test_udp_leaves_a_backend_that_drains_and_tcp_one_that_is_gone)
+{
+    int listener, sink, tcp, udp, served;
+    char byte;
+
+    sandboxes_need();
+    listener = bind_in_bob(SOCK_STREAM);
+    sink = bind_in_bob(SOCK_DGRAM);
+    assert_int_equal(listen(listener, 1), 0);
+    state_bob(true);
+    attach(&sandboxes.alice_id, "10.77.0.2", false);
+    tcp = connect_from_alice(SOCK_STREAM);
+    udp = connect_from_alice(SOCK_DGRAM);
+    served = accept(listener, NULL, NULL);
+    assert_int_equal(send(udp, "a", 1, 0), 1);
+    assert_int_equal(recv(sink, &byte, 1, 0), 1);
+
+    state_bob(false);
+    attach(&sandboxes.alice_id, "10.77.0.2", false);
+    assert_int_equal(send(udp, "b", 1, 0), -1); /* there is no other backend */
+    assert_int_equal(send(served, "c", 1, 0), 1);
+    assert_int_equal(recv(tcp, &byte, 1, 0), 1);
+
+    overlay_backend_remove(sandboxes.services, &sandboxes.network_id, &sandboxes.bob_id);
+    attach(&sandboxes.alice_id, "10.77.0.2", false);
+    assert_int_equal(send(tcp, "d", 1, 0), 1);
+    assert_int_equal(recv(tcp, &byte, 1, 0) < 0 ? errno : 0, ECONNRESET);
+
+    state_bob(false);
+    (void)close(tcp);
+    (void)close(udp);
+    (void)close(served);
+    (void)close(sink);
+    (void)close(listener);
+}
+
 /* In each sandbox, nf_tables counts its transactions. */
 TEST(test_many_changes_are_few_transactions)
 {
@@ -274,6 +340,7 @@ int main(void)
         cmocka_unit_test(test_many_changes_are_few_transactions),
         cmocka_unit_test(test_other_names_are_asked_of_the_host_s_resolver),
         cmocka_unit_test(test_name_servers_of_a_container_are_asked_from_inside),
+        cmocka_unit_test(test_udp_leaves_a_backend_that_drains_and_tcp_one_that_is_gone),
     };
 
     return cmocka_run_group_tests_name("services", tests, sandboxes_set_up, sandboxes_tear_down);

@@ -1,0 +1,114 @@
+#include "overlaynet/rules/vip_leads.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+static int compare_vips(const void *a, const void *b)
+{
+    const struct vip_lead *x = a, *y = b;
+
+    return ip_cmp(&x->vip, &y->vip);
+}
+
+static int compare_leads(const void *a, const void *b)
+{
+    const struct vip_lead *x = a, *y = b;
+    int by_vip = compare_vips(a, b);
+
+    return by_vip != 0 ? by_vip : ip_cmp(&x->to, &y->to);
+}
+
+static const struct vip_lead *find(const struct vip_leads *l, const struct vip_lead *key,
+                                   int (*compare)(const void *, const void *))
+{
+    return l->count == 0 ? NULL : bsearch(key, l->items, l->count, sizeof(*key), compare);
+}
+
+static void sort(struct vip_leads *l)
+{
+    qsort(l->items, l->count, sizeof(*l->items), compare_leads);
+}
+
+static void add_group(const struct services_table *t, const struct service_group *g,
+                      const struct vip_leads *before, struct vip_leads *out)
+{
+    if (!g->is_stated || g->mode != OVERLAY_VIP || ip_is_none(&g->vip))
+        return;
+    LIST_EACH (it, &g->backends) {
+        const struct backend *b = CONTAINER_OF(it, struct backend, link);
+        struct vip_lead lead = { .vip = g->vip, .to = g->vip.len == IP4_LEN ? b->ip4 : b->ip6 };
+
+        if (!services_table_takes(t, b)) {
+            const struct vip_lead *was = find(before, &lead, compare_leads);
+
+            if (was == NULL || was->state == VIP_LEAD_GONE)
+                continue;
+            lead.state = VIP_LEAD_DRAINS;
+            out->has_losses = out->has_losses || was->state == VIP_LEAD_OPEN;
+        }
+        out->items[out->count++] = lead;
+    }
+}
+
+static void add_gone(const struct vip_leads *before, struct vip_leads *out)
+{
+    const struct vip_leads living = *out;
+
+    for (size_t i = 0; i < before->count; i++) {
+        struct vip_lead lead = before->items[i];
+
+        if (lead.state == VIP_LEAD_GONE || find(&living, &lead, compare_leads) != NULL)
+            continue;
+        lead.state = VIP_LEAD_GONE;
+        out->items[out->count++] = lead;
+        out->has_losses = true;
+    }
+}
+
+int vip_leads_make(const struct services_table *table, const struct id *networks, size_t count,
+                   const struct vip_leads *before, struct vip_leads *out)
+{
+    size_t most = before->count;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct service_net *net = services_table_net(table, &networks[i]);
+
+        most += net == NULL ? 0 : net->backends.count;
+    }
+    *out = (struct vip_leads){ .items = calloc(most + 1, sizeof(*out->items)) };
+    if (out->items == NULL)
+        return -ENOMEM;
+    for (size_t i = 0; i < count; i++) {
+        const struct service_net *net = services_table_net(table, &networks[i]);
+        struct map_iter it = { 0 };
+
+        while (net != NULL && map_next(&net->groups, &it))
+            add_group(table, it.value, before, out);
+    }
+    sort(out);
+    add_gone(before, out);
+    if (out->has_losses)
+        sort(out);
+    return 0;
+}
+
+uint64_t vip_leads_hash(const struct vip_leads *l, const struct hash_seed *seed)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < l->count; i++)
+        if (l->items[i].state != VIP_LEAD_GONE)
+            sum += hash_bytes(seed, slice_of(&l->items[i], sizeof(l->items[i])));
+    return sum;
+}
+
+bool vip_leads_end(const struct vip_leads *l, const struct ip_addr *vip, const struct ip_addr *to,
+                   bool is_tcp)
+{
+    const struct vip_lead key = { .vip = *vip, .to = *to };
+    const struct vip_lead *lead = find(l, &key, compare_leads);
+
+    if (lead == NULL) /* from before the daemon started; a TCP connection may still drain */
+        return !is_tcp && find(l, &key, compare_vips) != NULL;
+    return is_tcp ? lead->state == VIP_LEAD_GONE : lead->state != VIP_LEAD_OPEN;
+}

@@ -10,6 +10,7 @@
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/revisions.h"
+#include "node/object/readiness.h"
 #include "node/object/work.h"
 
 #define CRASHES_MAX 3 /* of one slot in a row: 15 s with the default restart delay */
@@ -58,8 +59,9 @@ struct census {
     wall_ns since;         /* of the change */
     wall_ns progressed_at; /* the last time that it came closer to its end */
     uint64_t wanted, live, done;
-    uint64_t settled; /* done, and have run for the monitor time; or have ended as they should */
-    uint64_t working; /* tasks of a job that run */
+    uint64_t settled;   /* done, and have run for the monitor time; or have ended as they should */
+    bool skips_monitor; /* for tasks that replace no failed one */
+    uint64_t working;   /* tasks of a job that run */
     const struct task *given_up, *crashed, *waiting; /* one of each; NULL: none */
 };
 
@@ -92,6 +94,51 @@ static const struct task *last_crash(struct plan *p, const struct census *c, str
     return count >= CRASHES_MAX && last->status.timestamp >= c->since ? last : NULL;
 }
 
+/* A monitor time that the user has given always counts. */
+static bool check_stands_for_monitor(const struct service_spec *spec)
+{
+    const struct task_container *c = spec->task.container;
+
+    if (c == NULL || (spec->update != NULL && spec->update->monitor != NULL))
+        return false;
+    return !str_is_empty(str_map_get(&c->labels, READINESS_CMD_LABEL)) ||
+           (c->health != NULL && c->health->test.count > 1 &&
+            strcmp(str_or_empty(c->health->test.items[0]), "NONE") != 0);
+}
+
+static bool only_scaled_since_done(const struct service *s)
+{
+    for (size_t i = s->revisions.count; i-- > 1 && s->revisions.items[i].cause == REVISION_SCALE;)
+        if (s->revisions.items[i - 1].outcome == VERDICT_DONE)
+            return true;
+    return false;
+}
+
+/* "Done" alone proves nothing: a service without replicas is done at once. */
+static bool has_proven_task(struct plan *p, const struct service *s, struct tasks_view tasks)
+{
+    for (size_t i = 0; i < tasks.count; i++) {
+        wall_ns at = replace_proven_at(p, s, tasks.items[i]);
+
+        if (at != 0 && at <= p->now.wall && is_current(p, s, tasks.items[i]))
+            return true;
+    }
+    return false;
+}
+
+/* The monitor time is there to show that a spec works, which may be known already. */
+static bool skips_monitor(struct plan *p, const struct service *s, struct tasks_view tasks)
+{
+    const struct revision *now = revision_present(s);
+
+    if (now == NULL)
+        return false;
+    if (now->cause == REVISION_CREATE)
+        return check_stands_for_monitor(&s->spec);
+    return only_scaled_since_done(s) &&
+           (check_stands_for_monitor(&s->spec) || has_proven_task(p, s, tasks));
+}
+
 /* Of a slot of a service that is no job. */
 static bool has_settled(struct plan *p, struct census *c, const struct task *t)
 {
@@ -100,6 +147,8 @@ static bool has_settled(struct plan *p, struct census *c, const struct task *t)
     c->done++;
     if (t->restart_count == 0 && at != 0)
         c->progressed_at = MAX(c->progressed_at, MIN(at, p->now.wall));
+    if (at != 0 && c->skips_monitor && t->restart_count == 0)
+        return true;
     if (at > p->now.wall)
         plan_wake_at(p, at);
     return at != 0 && at <= p->now.wall;
@@ -169,6 +218,7 @@ static struct census take_census(struct plan *p, const struct service *s)
     size_t next = 0;
 
     c.wanted = count_wanted(p, s);
+    c.skips_monitor = skips_monitor(p, s, tasks);
     c.progressed_at = MAX(c.since, s->update_status == NULL ? 0 : s->update_status->progressed_at);
     for (size_t i = 0, end; i < tasks.count && next < slots.count; i = end) {
         const struct slot *slot = &slots.items[next];

@@ -52,6 +52,51 @@ TEST(test_done_comes_after_the_monitor_time_and_is_final)
     world_deinit(&w);
 }
 
+TEST(test_scaling_waits_only_for_a_spec_that_no_task_has_proven)
+{
+    struct world w;
+    struct id web = converged(&w);
+
+    world_change(&w, &web, 4, "web:1", NULL);
+    assert_verdict(&w, &web, "in_progress");
+    change_run(&w, 3);
+    assert_verdict(&w, &web, "done");
+    world_change(&w, &web, 0, "web:1", NULL);
+    change_run(&w, 3);
+    world_change(&w, &web, 0, "bad", NULL);
+    change_run(&w, 10);
+    assert_verdict(&w, &web, "done");
+    world_change(&w, &web, 2, "bad", NULL);
+    change_run(&w, 40);
+    assert_verdict(&w, &web, "failed");
+    world_deinit(&w);
+}
+
+TEST(test_a_health_check_stands_for_the_default_monitor_time)
+{
+    static const char *const wanted[] = { "done", "in_progress", "in_progress" };
+    char image[] = "web", cmd[] = "CMD", none[] = "NONE";
+
+    for (size_t i = 0; i < ARRAY_LEN(wanted); i++) {
+        char *test[] = { i == 1 ? none : cmd, image };
+        struct health_config health = { .test = { test, i == 1 ? 1 : 2 } };
+        struct task_container container = { .image = image, .health = &health };
+        int64_t monitor = 5 * SECOND;
+        struct update_config update = { .monitor = &monitor };
+        struct service_spec spec = { .task.container = &container,
+                                     .update = i == 2 ? &update : NULL };
+        struct world w;
+        struct id web;
+
+        world_init(&w, 1);
+        assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &web)), 0);
+        (void)world_settle(&w);
+        change_run(&w, 3);
+        assert_verdict(&w, &web, wanted[i]);
+        world_deinit(&w);
+    }
+}
+
 TEST(test_a_crash_loop_at_creation_fails_and_never_looks_done)
 {
     struct world w;
@@ -171,6 +216,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_done_comes_after_the_monitor_time_and_is_final),
+        cmocka_unit_test(test_scaling_waits_only_for_a_spec_that_no_task_has_proven),
+        cmocka_unit_test(test_a_health_check_stands_for_the_default_monitor_time),
         cmocka_unit_test(test_a_crash_loop_at_creation_fails_and_never_looks_done),
         cmocka_unit_test(test_what_never_starts_fails_at_the_deadline_and_may_improve),
         cmocka_unit_test(test_a_job_completes_fails_or_is_at_work),

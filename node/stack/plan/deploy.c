@@ -279,6 +279,7 @@ static bool report(const struct display *d, const char *name, const json_t *stat
     if (stack_text_is(revision, "State", "done"))
         return true;
     if (stack_text_is(revision, "State", "held")) {
+        stack_say(name, "the deploy is held, and the old tasks still run");
         stack_say(name, reason);
         return true;
     }

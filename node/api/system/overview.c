@@ -7,6 +7,7 @@
 #include "node/api/json/list.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
+#include "node/control/stacks/stacks.h"
 #include "node/control/tasks/update.h"
 
 #define OVERVIEW_VOLUMES_MAX 5000
@@ -63,6 +64,18 @@ static json_t *why_json(const struct store *store, const struct service *s)
     return json;
 }
 
+static void put_stack(struct json_builder *b, const struct store *store, const struct service *s)
+{
+    const char *name = str_map_get(&s->spec.labels, STACK_LABEL);
+    const struct stack *st = str_is_empty(name) ? NULL : stack_named(store, name);
+    const struct stack_revision *last = st == NULL ? NULL : stack_last(st);
+
+    if (last == NULL)
+        return;
+    json_put_text(b, "Stack", name);
+    json_put_text_or_null(b, "StackVerdict", enum_text(&verdict_state_names, (int)last->state));
+}
+
 static json_t *service_row(const struct store *store, const struct service *s)
 {
     struct json_builder b = { 0 };
@@ -82,6 +95,7 @@ static json_t *service_row(const struct store *store, const struct service *s)
     json_put(&b, "Endpoint", object_json(&service_endpoint_type, &s->endpoint));
     json_put(&b, "Update", object_json(&update_status_type, s->update_status));
     json_put(&b, "Why", why_json(store, s));
+    put_stack(&b, store, s);
     return json_built(&b);
 }
 

@@ -74,6 +74,7 @@ expect_match 'shop_web failed: '
 run_command shoal 1 doctor
 expect_match 'stack shop: the last deploy has failed'
 expect_success 'shoal_stack_deploy\{stack="shop",verdict="failed"\} 1' api 1 GET /metrics
+expect_success '"StackVerdict": ?"failed"' api 1 GET /overview
 expect_error "stack shop was rolled back" stack deploy --timeout 3s
 [[ $OUT != *"no changes"* ]] || unexpected "called a failed deploy unchanged"
 has 3

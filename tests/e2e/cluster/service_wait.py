@@ -48,3 +48,8 @@ for end in "paused", "rollback_paused", "rollback_completed":
                          stderr=subprocess.PIPE, text=True, timeout=60)
     if ran.returncode != 1 or "service web: the change" not in ran.stderr:
         sys.exit("FAILED: %s: exit status %d: %s" % (end, ran.returncode, ran.stderr))
+server.mode, server.states = {"Replicated": {"Replicas": 1}}, [""]
+ran = subprocess.run([sys.argv[1], "--socket", server.server_address, "service", "update", "-d", "--canary", "1", "web"],
+                     stderr=subprocess.PIPE, text=True, timeout=60)
+if ran.returncode != 1 or "too old for canaries" not in ran.stderr:
+    sys.exit("FAILED: --canary: exit status %d: %s" % (ran.returncode, ran.stderr))

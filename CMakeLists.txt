@@ -235,7 +235,7 @@ set_source_files_properties(chaos/lab/fault_preload.c PROPERTIES OBJECT_DEPENDS 
 shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
   ${CMAKE_SOURCE_DIR}/chaos/lab/preload/preload.c ${CMAKE_SOURCE_DIR}/chaos/lab/preload/preload.h)
 
-shoal_library(node_object DIR node/object PURE USES base)
+shoal_library(node_object DIR node/object ROOMS text PURE USES base)
 shoal_library(node_remote DIR node/remote USES base base_sys
   LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c)
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)

@@ -7,7 +7,7 @@
 
 #include "base/sys/pattern.h"
 #include "base/unconst.h"
-#include "node/object/log_tag.h"
+#include "node/object/text/log_tag.h"
 
 #define TAG_LEN_MAX     4096
 #define COMMAND_LEN_MAX 65536

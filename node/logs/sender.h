@@ -6,7 +6,7 @@
 
 #include "base/attr.h"
 #include "node/logs/queue.h"
-#include "node/object/log_collector.h"
+#include "node/object/text/log_collector.h"
 
 struct log_sender;
 

@@ -6,9 +6,9 @@
 #include "node/object/dispatch.h"
 #include "node/object/generic.h"
 #include "node/object/host_access.h"
-#include "node/object/log_collector.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
+#include "node/object/text/log_collector.h"
 
 #define PLUGIN_TYPE "Task"
 

@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 #include "node/object/sidecar.h"
-#include "node/object/template.h"
+#include "node/object/text/template.h"
 
 static int check(const char *member, const char *text, struct fault *err)
 {

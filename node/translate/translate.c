@@ -8,8 +8,8 @@
 
 #include "base/err.h"
 #include "base/slice.h"
-#include "node/object/log_options.h"
 #include "node/object/readiness.h"
+#include "node/object/text/log_options.h"
 #include "node/translate/translate_access.h"
 #include "node/translate/translate_files.h"
 #include "node/translate/translate_generic.h"

@@ -3,7 +3,7 @@
 #define NODE_TRANSLATE_TRANSLATE_H
 
 #include "node/object/sidecar.h"
-#include "node/object/template.h"
+#include "node/object/text/template.h"
 #include "runtime/spec/container_spec.h"
 
 #define HOSTNAME_ID_LEN 12 /* by default, a host name is the beginning of the id */

@@ -13,7 +13,7 @@
 #include "base/slice.h"
 #include "node/api/containers/sent.h"
 #include "node/api/http/server.h"
-#include "node/object/log_options.h"
+#include "node/object/text/log_options.h"
 #include "runtime/spec/carry.h"
 
 FIELDS_DEFINE(create_bind, CREATE_BIND_FIELDS);

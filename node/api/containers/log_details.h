@@ -3,7 +3,7 @@
 #define NODE_API_CONTAINERS_LOG_DETAILS_H
 
 #include "base/fields/fields.h"
-#include "node/object/log_tag.h"
+#include "node/object/text/log_tag.h"
 
 #define LOG_DETAILS_MAX 4096
 

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/slice.h"
 #include "node/object/capability.h"
-#include "node/object/template.h"
+#include "node/object/text/template.h"
 #include "node/object/work.h"
 
 #define HOSTNAME_TEXT_MAX 254

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/object/sidecar.h"
-#include "node/object/template.h"
+#include "node/object/text/template.h"
 
 struct name {
     char text[VOLUME_NAME_LEN_MAX + 1];

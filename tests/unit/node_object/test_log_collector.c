@@ -2,10 +2,10 @@
 #include "base/err.h"
 #include "base/units.h"
 #include "node/object/capability.h"
-#include "node/object/log_collector.h"
-#include "node/object/log_options.h"
-#include "node/object/log_tag.h"
 #include "node/object/task_spec.h"
+#include "node/object/text/log_collector.h"
+#include "node/object/text/log_options.h"
+#include "node/object/text/log_tag.h"
 #include "tests/support/unit.h"
 
 static int read_one(const char *driver, const char *name, const char *value,

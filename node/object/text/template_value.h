@@ -1,8 +1,8 @@
-/* node/object/template_value.h - What stands between {{ and }} of a template. Pure. */
-#ifndef NODE_OBJECT_TEMPLATE_VALUE_H
-#define NODE_OBJECT_TEMPLATE_VALUE_H
+/* node/object/text/template_value.h - What stands between {{ and }} of a template. Pure. */
+#ifndef NODE_OBJECT_TEXT_TEMPLATE_VALUE_H
+#define NODE_OBJECT_TEXT_TEMPLATE_VALUE_H
 
-#include "node/object/template.h"
+#include "node/object/text/template.h"
 
 struct template_action {
     const struct template_context *context; /* NULL: only checked */
@@ -24,4 +24,4 @@ NODISCARD int template_end(struct template_action *a); /* nothing may follow */
 NODISCARD int template_append(struct template_action *a, struct buf *out);
 NODISCARD int template_is_true(struct template_action *a, bool *out);
 
-#endif /* NODE_OBJECT_TEMPLATE_VALUE_H */
+#endif /* NODE_OBJECT_TEXT_TEMPLATE_VALUE_H */

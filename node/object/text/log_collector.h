@@ -1,6 +1,6 @@
-/* node/object/log_collector.h - Where a log driver sends what a container prints. Pure. */
-#ifndef NODE_OBJECT_LOG_COLLECTOR_H
-#define NODE_OBJECT_LOG_COLLECTOR_H
+/* node/object/text/log_collector.h - Where a log driver sends what a container prints. Pure. */
+#ifndef NODE_OBJECT_TEXT_LOG_COLLECTOR_H
+#define NODE_OBJECT_TEXT_LOG_COLLECTOR_H
 
 #include "base/attr.h"
 #include "base/fault.h"
@@ -41,4 +41,4 @@ NODISCARD int log_collector_read(const char *driver, const struct str_map *optio
 /* Whether 0.2.0 refuses one of these options. */
 bool log_collector_has_new_option(const char *driver, const struct str_map *options);
 
-#endif /* NODE_OBJECT_LOG_COLLECTOR_H */
+#endif /* NODE_OBJECT_TEXT_LOG_COLLECTOR_H */

@@ -1,6 +1,6 @@
-/* node/object/log_tag.h - The option "tag" of log drivers: "{{.Name}}/{{.ID}}". Pure. */
-#ifndef NODE_OBJECT_LOG_TAG_H
-#define NODE_OBJECT_LOG_TAG_H
+/* node/object/text/log_tag.h - The option "tag" of log drivers: "{{.Name}}/{{.ID}}". Pure. */
+#ifndef NODE_OBJECT_TEXT_LOG_TAG_H
+#define NODE_OBJECT_TEXT_LOG_TAG_H
 
 #include "base/attr.h"
 #include "base/buf.h"
@@ -19,4 +19,4 @@ struct log_tag_values {
 NODISCARD int log_tag_expand(const char *tag, const struct log_tag_values *values, struct buf *out,
                              struct fault *err);
 
-#endif /* NODE_OBJECT_LOG_TAG_H */
+#endif /* NODE_OBJECT_TEXT_LOG_TAG_H */

@@ -1,4 +1,4 @@
-#include "node/object/log_tag.h"
+#include "node/object/text/log_tag.h"
 
 #include <string.h>
 

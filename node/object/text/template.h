@@ -1,4 +1,4 @@
-/* node/object/template.h - Docker's templates, as Swarm's users write them. Pure.
+/* node/object/text/template.h - Docker's templates, as Swarm's users write them. Pure.
  *
  *     {{.Service.ID}} {{.Service.Name}} {{index .Service.Labels "key"}}
  *     {{.Node.ID}} {{.Node.Hostname}} {{.Node.Platform.Architecture}} {{.Node.Platform.OS}}
@@ -10,8 +10,8 @@
  *
  * The rest of Go's template language (range, with, variables, numbers) is refused, by the API already
  * when an object is created. */
-#ifndef NODE_OBJECT_TEMPLATE_H
-#define NODE_OBJECT_TEMPLATE_H
+#ifndef NODE_OBJECT_TEXT_TEMPLATE_H
+#define NODE_OBJECT_TEXT_TEMPLATE_H
 
 #include "base/buf.h"
 #include "node/object/kind.h"
@@ -46,4 +46,4 @@ NODISCARD int template_check(struct slice text, enum template_use use, struct fa
 /* "<service>.<slot>.<task id>", of a global service "<service>.<node id>.<task id>".  -ENOMEM */
 NODISCARD int task_full_name(const struct task *task, const struct id *node_id, struct buf *out);
 
-#endif /* NODE_OBJECT_TEMPLATE_H */
+#endif /* NODE_OBJECT_TEXT_TEMPLATE_H */

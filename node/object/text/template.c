@@ -1,12 +1,12 @@
 /* Text is copied; actions between {{ and }} are evaluated by template_value.c. Conditions call the function
  * that handles text again for each branch; one that is not taken is only checked. */
-#include "node/object/template.h"
+#include "node/object/text/template.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "node/object/template_value.h"
+#include "node/object/text/template_value.h"
 
 #define DEPTH_MAX 32 /* of conditions in conditions */
 

@@ -1,11 +1,11 @@
-#include "node/object/log_options.h"
+#include "node/object/text/log_options.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/text/parse.h"
-#include "node/object/log_collector.h"
+#include "node/object/text/log_collector.h"
 
 #define FILES_MAX 1000
 

@@ -1,4 +1,4 @@
-#include "node/object/log_collector.h"
+#include "node/object/text/log_collector.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
-#include "node/object/log_tag.h"
+#include "node/object/text/log_tag.h"
 
 #define BUFFER_DEFAULT  (UINT64_C(1) << 20)  /* Docker's */
 #define BUFFER_OF_LINES (UINT64_C(64) << 20) /* the default where lines are counted */

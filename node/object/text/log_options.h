@@ -1,6 +1,6 @@
-/* node/object/log_options.h - What a log driver's name and options ask for. Pure. */
-#ifndef NODE_OBJECT_LOG_OPTIONS_H
-#define NODE_OBJECT_LOG_OPTIONS_H
+/* node/object/text/log_options.h - What a log driver's name and options ask for. Pure. */
+#ifndef NODE_OBJECT_TEXT_LOG_OPTIONS_H
+#define NODE_OBJECT_TEXT_LOG_OPTIONS_H
 
 #include "base/attr.h"
 #include "base/fields/fields.h"
@@ -24,4 +24,4 @@ NODISCARD int log_options_keep(const struct log_options *o, const char *driver,
                                const struct str_map *options, char **out_driver,
                                struct str_map *out_options);
 
-#endif /* NODE_OBJECT_LOG_OPTIONS_H */
+#endif /* NODE_OBJECT_TEXT_LOG_OPTIONS_H */

@@ -1,6 +1,6 @@
 /* A pipeline of commands, each a value or a function with its arguments. Every value is text; what
  * functions such as eq return is the text true or false, with its truth beside it. */
-#include "node/object/template_value.h"
+#include "node/object/text/template_value.h"
 
 #include <inttypes.h>
 #include <stdio.h>

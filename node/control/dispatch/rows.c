@@ -362,7 +362,7 @@ static bool is_on(const struct service *s, const struct network *n)
     return false;
 }
 
-/* Both lists borrow `room`, which borrows from `all`. */
+/* Only those of ingress. Both lists borrow `room`, which borrows from `all`. */
 static void split_ports(const struct port_list *all, struct port room[OBJECT_LIST_MAX],
                         struct service_record *r)
 {
@@ -370,7 +370,7 @@ static void split_ports(const struct port_list *all, struct port room[OBJECT_LIS
 
     r->ports.items = room;
     for (size_t i = 0; i < count; i++)
-        if (str_is_empty(all->items[i].address))
+        if (str_is_empty(all->items[i].address) && all->items[i].publish_mode == PUBLISH_INGRESS)
             r->ports.items[r->ports.count++] = all->items[i];
     r->bound_ports.items = room + r->ports.count;
     for (size_t i = 0; i < count; i++)

@@ -495,6 +495,27 @@ TEST(test_a_port_on_one_address_is_hidden_from_older_nodes)
     close_bench(&b);
 }
 
+TEST(test_a_port_in_host_mode_is_not_opened_by_ingress)
+{
+    struct port ports[] = {
+        { .target_port = 80, .published_port = 1, .publish_mode = PUBLISH_HOST },
+        { .target_port = 80, .published_port = 2 }
+    };
+    const struct service_record *r;
+    struct bench b;
+    struct id id;
+
+    open_bench(&b);
+    id = world_create(&b.w, "mixed", 1, (struct task_spec){ 0 },
+                      &(struct endpoint_spec){ .ports = { ports, 2 } });
+    hello(&b, 0, 0);
+    turn(&b);
+    r = row_of(&b, 0, "service", &id, &b.ingress)->service;
+    assert_int_equal(r->ports.count, 1);
+    assert_int_equal(r->ports.items[0].published_port, 2);
+    close_bench(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -510,6 +531,7 @@ int main(void)
         cmocka_unit_test(test_nodes_that_never_confirm_are_not_waited_for),
         cmocka_unit_test(test_deriving_all_rows_finds_nothing_that_the_changes_missed),
         cmocka_unit_test(test_a_port_on_one_address_is_hidden_from_older_nodes),
+        cmocka_unit_test(test_a_port_in_host_mode_is_not_opened_by_ingress),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

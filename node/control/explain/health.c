@@ -44,6 +44,9 @@ void health_count_tasks(const struct store *s, const struct service *service,
                         struct service_counts *out)
 {
     const struct service_mode *m = &service->spec.mode;
+    const struct restart_policy *restart = service->spec.task.restart;
+    bool may_end = m->global == NULL && restart != NULL && restart->condition != RESTART_ANY;
+    uint64_t ended = 0; /* as they should; they keep their slots */
     struct store_iter it;
 
     *out = (struct service_counts){ 0 };
@@ -63,6 +66,7 @@ void health_count_tasks(const struct store *s, const struct service *service,
         out->desired +=
             m->global_job != NULL && is_wanted && is_current && t->status.state != TASK_COMPLETE;
         out->completed += is_current && t->status.state == TASK_COMPLETE;
+        ended += may_end && is_wanted && t->status.state == TASK_COMPLETE;
     }
     if (m->replicated_job != NULL) {
         const struct replicated_job *j = m->replicated_job;
@@ -76,7 +80,7 @@ void health_count_tasks(const struct store *s, const struct service *service,
             m->replicated != NULL && m->replicated->replicas != NULL ? *m->replicated->replicas : 1;
     }
     if (!service_is_job(&service->spec))
-        out->due = out->desired;
+        out->due = out->desired - MIN(ended, out->desired);
 }
 
 /* --- Findings */
@@ -340,7 +344,8 @@ static void check_service(struct checkup *c, const struct service *s)
         report(c, FINDING_SERVICE_NOT_CONVERGED, SEVERITY_WARNING, &s->id,
                "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
                str_is_empty(first) ? "" : ": ", str_or_empty(first));
-        check_readiness(c, s);
+        if (why.verdict != VERDICT_IN_PROGRESS) /* a start takes time, and has its own deadline */
+            check_readiness(c, s);
     }
     if (s->schedule != NULL)
         check_runs(c, s);

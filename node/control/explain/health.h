@@ -102,7 +102,7 @@ const struct finding *finding_find(const struct cluster_health *health, enum fin
 struct service_counts {
     uint64_t running, desired, completed;
     uint64_t ready; /* of those that run */
-    uint64_t due;   /* should run now: as `desired`, but of a job only its unfinished tasks */
+    uint64_t due;   /* should run now: as `desired`, without tasks that have done their work */
 };
 
 /* The tasks of a service, as `service ls` shows them. */

@@ -110,6 +110,65 @@ TEST(test_a_service_that_cannot_run_is_named_with_the_reason)
     world_deinit(&w);
 }
 
+static bool is_unreachable(struct world *w)
+{
+    struct cluster_health health = check(w);
+    bool is_found = find(&health, FINDING_NONE_READY) != NULL;
+
+    fields_deinit(&cluster_health_type, &health);
+    return is_found;
+}
+
+static void report_ready(struct world *w, const struct id *service, bool is_ready)
+{
+    const struct task *t = world_task(w, service, 1);
+    struct reported status = {
+        .task_id = t->id,
+        .status = { .state = TASK_RUNNING, .timestamp = w->now.wall, .healthy = is_ready },
+    };
+    const struct report sent = { .sequence = 1, .tasks = { &status, 1 } };
+
+    assert_int_equal(control_reported(w->control, &t->node_id, &sent, w->now), 0);
+    (void)world_settle(w);
+}
+
+TEST(test_a_service_is_unreachable_only_after_its_start)
+{
+    struct world w;
+    struct id id;
+
+    world_init(&w, 1);
+    world_upgrade(&w);
+    id = world_create(&w, "web", 1, (struct task_spec){ 0 }, NULL);
+    report_ready(&w, &id, false);
+    assert_false(is_unreachable(&w));
+    report_ready(&w, &id, true);
+    world_advance(&w, 10 * SECOND);
+    (void)world_settle(&w);
+    report_ready(&w, &id, false);
+    assert_true(is_unreachable(&w));
+    world_deinit(&w);
+}
+
+TEST(test_a_task_that_has_run_once_with_success_is_no_longer_due)
+{
+    struct restart_policy once = { .condition = RESTART_NONE };
+    struct service_counts count;
+    struct world w;
+    struct id id;
+
+    world_init(&w, 1);
+    id = world_create(&w, "migrate", 2, (struct task_spec){ .restart = &once }, NULL);
+    run_all(&w);
+    world_report(&w, world_task(&w, &id, 1), TASK_COMPLETE, 0);
+    world_report(&w, world_task(&w, &id, 2), TASK_FAILED, 1);
+    (void)world_settle(&w);
+    health_count_tasks(w.store, store_service(w.store, &id), &count);
+    assert_int_equal(count.desired, 2);
+    assert_int_equal(count.due, 1);
+    world_deinit(&w);
+}
+
 static void make_manager(struct world *w, size_t i)
 {
     const struct node *n = store_node(w->store, &w->nodes[i]);
@@ -146,6 +205,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_cluster_that_works_has_no_findings),
+        cmocka_unit_test(test_a_service_is_unreachable_only_after_its_start),
+        cmocka_unit_test(test_a_task_that_has_run_once_with_success_is_no_longer_due),
         cmocka_unit_test(test_a_lost_node_is_a_warning_with_a_remedy),
         cmocka_unit_test(test_tasks_of_a_lost_node_do_not_count_as_running),
         cmocka_unit_test(test_a_service_that_cannot_run_is_named_with_the_reason),

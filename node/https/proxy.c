@@ -264,9 +264,21 @@ static void name_folder(const char *url, char *out, size_t size)
     out[len] = '\0';
 }
 
+/* What wget makes of the key in start.sh. */
+static json_t *credentials(const char *key)
+{
+    char pair[256],
+        encoded[sodium_base64_ENCODED_LEN(sizeof(pair), sodium_base64_VARIANT_ORIGINAL)];
+
+    (void)snprintf(pair, sizeof(pair), "task:%s", key);
+    (void)sodium_bin2base64(encoded, sizeof(encoded), (const uint8_t *)pair, strlen(pair),
+                            sodium_base64_VARIANT_ORIGINAL);
+    return json_sprintf("Basic %s", encoded);
+}
+
 /* All in one answer, because the next request may reach another task. Published services reach this port
  * too, hence the key. The usual delimiters would be taken for a template of the service. */
-static json_t *certificates_route(const char *acme)
+static json_t *certificates_route(const char *acme, const char *key)
 {
     static const char each[] =
         "<%range listFiles `/`%><%$f := print . `/` .%>"
@@ -277,12 +289,11 @@ static json_t *certificates_route(const char *acme)
     char folder[256];
 
     name_folder(acme, folder, sizeof(folder));
-    return json_pack("{s:[{s:[s], s:{s:[s]}}], s:[{s:s, s:s+, s:[s,s]}, {s:s, s:{s:[s]}, s:s+++}]}",
-                     "match", "path", "/certificates", "header", "Authorization",
-                     "{env." HTTPS_KEY_VARIABLE "}", "handle", "handler", "templates", "file_root",
-                     STORE, folder, "delimiters", "<%", "%>", "handler", "static_response",
-                     "headers", "Content-Type", "text/plain", "body", "@issuer ", folder, "\n",
-                     each);
+    return json_pack("{s:[{s:[s], s:{s:[o]}}], s:[{s:s, s:s+, s:[s,s]}, {s:s, s:{s:[s]}, s:s+++}]}",
+                     "match", "path", "/certificates", "header", "Proxy-Authorization",
+                     credentials(key), "handle", "handler", "templates", "file_root", STORE, folder,
+                     "delimiters", "<%", "%>", "handler", "static_response", "headers",
+                     "Content-Type", "text/plain", "body", "@issuer ", folder, "\n", each);
 }
 
 static json_t *peer_server(const struct service_spec *proxy, bool uses_acme)
@@ -292,7 +303,7 @@ static json_t *peer_server(const struct service_spec *proxy, bool uses_acme)
     json_t *list = json_pack("[o,o]", route("path", "/health", status(200)), handshake_route());
 
     if (uses_acme && !str_is_empty(key))
-        list = append(list, certificates_route(str_map_get(&proxy->labels, HTTPS_ACME_LABEL)));
+        list = append(list, certificates_route(str_map_get(&proxy->labels, HTTPS_ACME_LABEL), key));
     return json_pack("{s:[s], s:o}", "listen", ":" PEER_PORT, "routes",
                      append(list, json_pack("{s:[o]}", "handle", hang_up)));
 }

@@ -9,8 +9,10 @@ umask 077
 is_configured() { case $SHOAL_HTTPS_CONFIG in *"$1\""*) ;; *) return 1 ;; esac }
 
 # Fetches the certificates of a ready task. 2: it is unreachable. Some builds of wget crash on -T.
+# Only the password of a proxy keeps the key out of the arguments, which all users of the host can read.
 ask() {
-    wget --header "Authorization: $SHOAL_HTTPS_KEY" -O $got http://shoal-https:8080/certificates 2>$got.log &
+    no_proxy='' http_proxy=http://task:$SHOAL_HTTPS_KEY@shoal-https:8080 \
+        wget -O $got http://shoal-https:8080/certificates 2>$got.log &
     tenths=0
     while kill -0 $! 2>/dev/null; do
         [ $((tenths += 1)) -le 100 ] || kill -9 $!

@@ -118,7 +118,9 @@ if(SHOAL_SANITIZE) # four times as slow
   set(count 5)
 endif()
 shoal_add_test(scenario/sim/cluster 300 ${sim} --seed 1 --count ${count})
-list(APPEND sim --set volumes=0) # the seeds below were found without
+shoal_add_test(scenario/sim/cluster_mix 300 ${sim} --once --seed 1 --count ${count} --set mix=1 --set services=0
+  --set computers=3 --set duration_ms=15000 --set think_ms=1000 --set key_period_s=3600 --set joiners=0)
+list(APPEND sim --set volumes=0 --set mix=0) # the seeds below were found without
 foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
   shoal_add_test(scenario/sim/cluster_seeds_${period} 300 ${sim} --once --set key_period_s=${period}
     --set joiners=0 --seeds ${seeds}/cluster_seeds.txt)

@@ -5,13 +5,14 @@
 #
 # Uses the libraries of a build (BUILD, build/dev) that is up to date: of each bug only its file is
 # compiled, and linked before the library that has the sound one. Prints a table; exit code 1 if any
-# bug went unnoticed. SEEDS and SECONDS_MAX bound the share of each.
+# bug went unnoticed. SEEDS and SECONDS_MAX bound the share of each. SETS narrows the seeds: "--set mix=1".
 set -eu
 cd "$(dirname "$0")/../.."
 source=$PWD
 build=$(realpath "${BUILD:-build/dev}")
 seeds=${SEEDS:-1000}
 seconds=${SECONDS_MAX:-300}
+read -ra sets <<<"${SETS:-}"
 work=$(mktemp -d "${TMPDIR:-/tmp}/shoal-mutation.XXXXXX")
 trap 'rm -rf "$work"' EXIT INT TERM
 read -ra cc <<<"${CC:-cc} -std=c17 -D_GNU_SOURCE -DSHOAL_DCHECK=1 -Og -g -fno-strict-aliasing -w"
@@ -33,7 +34,7 @@ one() { # id file edit meaning
     fi
     "${cc[@]}" -I"$source" -c "$work/$file" -o "$work/bug.o"
     (cd "$build" && eval "${link/ -o sim_cluster / $work/bug.o -o $work/sim_cluster }")
-    if found=$("$work/sim_cluster" --once --seed 1 --count "$seeds" --seconds "$seconds" 2>&1); then
+    if found=$("$work/sim_cluster" --once --seed 1 --count "$seeds" --seconds "$seconds" "${sets[@]}" 2>&1); then
         found="NOT NOTICED"
         missed=$((missed + 1))
     else

@@ -274,7 +274,7 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
     if (d->loop.dead || d->member->manager == NULL)
         return;
     index = store_applied(manager_store(d->member->manager));
-    if (w->checks->stores[index % ENTRIES_MAX] == 0)
+    if (w->checks->stores[index % ENTRIES_MAX] == 0) {
         for (size_t i = 0; i < changes->count; i++) {
             const struct store_change *c = &changes->items[i];
 
@@ -286,6 +286,8 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
             if (c->kind == OBJECT_TASK && c->before != NULL && c->after != NULL)
                 check_task(w, object_task(c->before), object_task(c->after));
         }
+        check_change_rules(w, manager_store(d->member->manager), changes);
+    }
     compare_store(d, changes);
 }
 

@@ -51,6 +51,7 @@ void check_container_started(struct computer *c, struct sim_container *k)
     w->result.starts++;
     check_volumes(c, k);
     check_one_writer(c, k);
+    check_runs_once(c, k);
     if (w->clock.now > w->calm_since + CALM_NS)
         check_slot(w, k, c);
 }
@@ -155,6 +156,8 @@ void check_requests(struct computer *c)
     if (leader == NULL || w->over || is_new(c))
         return;
     STORE_EACH (&it, manager_store(manager_of(leader)), OBJECT_SERVICE, struct service, s) {
+        if (s->endpoint.ports.count == 0)
+            continue;
         watch_service(w, manager_store(manager_of(leader)), s, &since);
         if (w->clock.now > *since + SERVED_NS && !is_served(w, c, &s->id))
             world_fail(w, "%u: a request to %s finds no backend", c->index, s->spec.name);
@@ -308,8 +311,12 @@ const char *check_unsettled(struct world *w)
     for (unsigned i = 0; i < w->computer_count && off == NULL; i++)
         if (!w->computers[i].is_outside)
             off = computer_is_off(&w->computers[i], s);
+    if (off == NULL && w->mix != NULL)
+        off = verdicts_unsettled(leader);
+    if (off == NULL)
+        off = mix_unsettled(s);
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
-        if (off == NULL)
+        if (off == NULL && !service_is_job(&service->spec))
             off = service_is_off(w, s, service);
     if (off == NULL)
         off = managers_are_off(w, leader);

@@ -12,6 +12,7 @@ static struct cluster_result result;
 static struct {
     uint64_t events, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
     uint64_t joins, failed_joins, leaves, shutdowns, renewals, volume_starts, abandons;
+    uint64_t tallies[TALLIES];
     mono_ns slowest;
 } sum;
 
@@ -107,6 +108,8 @@ static void count(void)
     sum.renewals += result.renewals;
     sum.volume_starts += result.volume_starts;
     sum.abandons += result.abandons;
+    for (size_t i = 0; i < TALLIES; i++)
+        sum.tallies[i] += result.tallies[i];
     sum.slowest = MAX(sum.slowest, result.healed_in);
 }
 
@@ -121,6 +124,8 @@ static void totals(void)
            sum.events, sum.entries, sum.acknowledged, sum.refused, sum.unknown, sum.starts,
            sum.moves, sum.kills, sum.elections, sum.joins, sum.failed_joins, sum.leaves,
            sum.shutdowns, sum.renewals, sum.volume_starts, sum.abandons, sum.slowest / NS_PER_S);
+    for (size_t i = 0; i < TALLIES; i++)
+        printf("%" PRIu64 " %s%s", sum.tallies[i], tally_names[i], i + 1 < TALLIES ? ", " : "\n");
 }
 
 int main(int argc, char **argv)

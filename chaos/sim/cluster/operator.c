@@ -98,7 +98,7 @@ void operators_verify(struct world *w, struct daemon *d)
 
 /* --- Asking */
 
-static struct daemon *any_manager(struct world *w, struct prng *p)
+struct daemon *any_manager(struct world *w, struct prng *p)
 {
     unsigned first = (unsigned)prng_below(p, w->computer_count);
 

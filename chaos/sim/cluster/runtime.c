@@ -149,6 +149,29 @@ static void nothing(uv_work_t *req)
     (void)req;
 }
 
+/* By its image, its secret or its command. */
+static bool is_bad(const struct agent_driver *agent, const struct task_container *c)
+{
+    const struct secret *secret = NULL;
+    struct id id;
+
+    if (c->secrets.count > 0 && id_parse(slice_of_str(c->secrets.items[0].secret_id), &id) == 0)
+        secret = agent_driver_secret(agent, &id);
+    return strncmp(c->image, "bad", 3) == 0 ||
+           (secret != NULL && slice_equal(bytes_slice(&secret->spec.data), slice_of_str("bad"))) ||
+           (c->command.count > 0 && strcmp(c->command.items[c->command.count - 1], "false") == 0);
+}
+
+static void note_job(struct sim_container *k, const struct task *t)
+{
+    k->is_job = true;
+    k->runs_once = t->spec.restart != NULL && t->spec.restart->condition == RESTART_NONE;
+    k->run = (struct sim_run){ .service = t->service_id,
+                               .node = t->slot == 0 ? t->node_id : (struct id){ "" },
+                               .iteration = t->job_iteration->index,
+                               .slot = t->slot };
+}
+
 static void create(struct op *op)
 {
     struct computer *c = op->rt->computer;
@@ -173,12 +196,16 @@ static void create(struct op *op)
     k->spec = op->spec;
     op->spec = (struct container_spec){ 0 };
     k->state = CONTAINER_CREATED;
+    k->is_bad = strncmp(k->spec.image, "bad", 3) == 0;
     if (task != NULL) {
+        k->is_bad = is_bad(member_agent(m), task->spec.container);
         k->task = task->id;
         k->service = task->service_id;
         k->slot = task->slot;
         k->epoch = task->volumes.count == 0 ? 0 : task->volumes.items[0].epoch;
     }
+    if (task != NULL && task->job_iteration != NULL)
+        note_job(k, task);
     list_push_back(&c->containers, &k->link);
 }
 
@@ -187,7 +214,7 @@ struct early_end {
     char id[CONTAINER_ID_LEN_MAX + 1];
 };
 
-/* Programs in images named "bad" end soon. */
+/* Bad programs fail soon, and jobs complete. */
 static void on_early_end(void *ctx, uint64_t arg)
 {
     struct early_end *e = ctx;
@@ -196,7 +223,7 @@ static void on_early_end(void *ctx, uint64_t arg)
     (void)arg;
     k = e->computer->world->over ? NULL : container_find(e->computer, e->id);
     if (k != NULL)
-        container_exit(e->computer, k, 1);
+        container_exit(e->computer, k, k->is_bad ? 1 : 0);
     free(e);
 }
 
@@ -207,7 +234,8 @@ static void end_early(struct computer *c, const struct sim_container *k)
     CHECK(e != NULL);
     e->computer = c;
     memcpy(e->id, k->spec.id, strlen(k->spec.id) + 1);
-    sim_clock_after(&c->world->clock, prng_range(&c->prng, 1, 200) * NS_PER_MS, on_early_end, e, 0);
+    sim_clock_after(&c->world->clock, prng_range(&c->prng, 1, k->is_bad ? 200 : 3000) * NS_PER_MS,
+                    on_early_end, e, 0);
 }
 
 static void start(struct op *op)
@@ -227,7 +255,7 @@ static void start(struct op *op)
     k->started = c->world->clock.now;
     k->starts++;
     check_container_started(c, k);
-    if (strncmp(k->spec.image, "bad", 3) == 0)
+    if (k->is_bad || k->is_job)
         end_early(c, k);
 }
 

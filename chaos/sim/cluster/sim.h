@@ -63,6 +63,12 @@ struct computer {
     struct omap routes;           /* backends that requests from here go to: services.c */
 };
 
+/* What a task of a job does: another task with the same values repeats it. */
+struct sim_run {
+    struct id service, node; /* the node only of a global job */
+    uint64_t iteration, slot;
+};
+
 struct sim_container {
     struct list link;
     struct container_spec spec; /* owned */
@@ -74,6 +80,9 @@ struct sim_container {
     uint64_t slot;
     uint64_t epoch; /* of the claim of its volume; 0: none */
     mono_ns started;
+    bool is_bad; /* its program fails soon */
+    bool is_job, runs_once;
+    struct sim_run run;
 };
 
 struct daemon {
@@ -130,6 +139,8 @@ struct world {
     struct sim_data data[VOLUMES_MAX];
 
     struct checks *checks;
+    struct change_rules *change_rules;
+    struct mix *mix; /* NULL: no such users */
     struct joins *joins;
     struct operator* operators;
 };
@@ -212,7 +223,24 @@ void check_requests(struct computer *c); /* its routes have changed: planned cha
 /* --- one_writer.c */
 void check_one_writer(struct computer *c, const struct sim_container *k); /* it has started */
 
+/* --- change_rules.c */
+void change_rules_init(struct world *w);
+void change_rules_deinit(struct world *w);
+void check_change_rules(struct world *w, const struct store *store,
+                        const struct store_changes *changes);            /* once for each entry */
+void check_runs_once(struct computer *c, const struct sim_container *k); /* it has started */
+const char *verdicts_unsettled(struct daemon *leader);
+
+/* --- mix.c: users who mix all kinds of change */
+#define MIX_STACK "k"
+enum { MIX_STACK_SERVICES = 3 };
+extern const char *const mix_stack_services[MIX_STACK_SERVICES];
+void mix_begin(struct world *w);
+void mix_deinit(struct world *w);
+const char *mix_unsettled(const struct store *store);
+
 /* --- operator.c: users */
+struct daemon *any_manager(struct world *w, struct prng *p); /* NULL: none runs */
 void operators_init(struct world *w);
 void operators_begin(struct world *w);
 void operators_stop(struct world *w);

@@ -86,6 +86,8 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     o->joiners = maybe(&p, 0.3, 1, o->computers - 1);
     p = prng_fork(&root, "volumes");
     o->volumes = maybe(&p, 0.5, 1, 2);
+    p = prng_fork(&root, "mix");
+    o->mix = maybe(&p, 0.3, 1, 1);
 }
 
 #define COLUMN(name, text) { #name, offsetof(struct cluster_options, name) },
@@ -263,6 +265,7 @@ static struct world *world_new(const struct cluster_options *o)
     for (unsigned i = 0; i < w->computer_count; i++)
         computer_init(w, i);
     checks_init(w);
+    change_rules_init(w);
     joins_init(w);
     operators_init(w);
     set_log(w);
@@ -289,6 +292,8 @@ static void world_free(struct world *w)
     daemons_free(w);
     operators_deinit(w);
     joins_deinit(w);
+    mix_deinit(w);
+    change_rules_deinit(w);
     checks_deinit(w);
     set_log(NULL);
     free(w);
@@ -430,6 +435,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     w->net.repeat = (double)o->repeat / 1000;
     on_check(w, 0);
     operators_begin(w);
+    mix_begin(w);
     for (unsigned i = w->founder_count; i < w->computer_count; i++)
         joins_begin(&w->computers[i], o->duration_ms * 3 / 4);
     adversary_begin(w);

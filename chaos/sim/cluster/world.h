@@ -50,7 +50,35 @@
     X(leave, "weight: a node leaves, and joins again")                  \
     X(joiners, "the last computers: they join by token during the run") \
     X(volumes, "one more service has a volume: 1 by name, 2 per slot")  \
+    X(mix, "1: three more users mix all kinds of change")               \
     X(bad_images, "chance of 1000 that an update brings a bad image")
+
+/* What shows that seeds have tried each kind of change. X(constant, text) */
+#define TALLY_LIST(X)                                \
+    X(TALLY_UPDATES, "good updates")                 \
+    X(TALLY_BAD_UPDATES, "bad updates")              \
+    X(TALLY_CANARIES, "updates with canaries")       \
+    X(TALLY_PROMOTIONS, "promotions")                \
+    X(TALLY_CHECKS, "checks of canaries")            \
+    X(TALLY_ROLLBACKS, "rollbacks")                  \
+    X(TALLY_REVERTS, "automatic rollbacks")          \
+    X(TALLY_PAUSES, "pauses")                        \
+    X(TALLY_SECRETS, "secrets")                      \
+    X(TALLY_ROTATIONS, "rotations")                  \
+    X(TALLY_SCALINGS, "scalings")                    \
+    X(TALLY_DRAINS, "drains")                        \
+    X(TALLY_STOPS, "working tasks stopped")          \
+    X(TALLY_JOBS, "changes of jobs")                 \
+    X(TALLY_SCHEDULED_RUNS, "scheduled runs")        \
+    X(TALLY_JOB_STARTS, "starts of jobs")            \
+    X(TALLY_DEPLOYS, "deploys")                      \
+    X(TALLY_DEPLOYS_DONE, "deploys done")            \
+    X(TALLY_DEPLOYS_REVERTED, "deploys rolled back") \
+    X(TALLY_DEPLOYS_FAILED, "deploys whose rollback failed")
+
+#define TALLY_CONSTANT(constant, text) constant,
+enum tally { TALLY_LIST(TALLY_CONSTANT) TALLIES };
+extern const char *const tally_names[TALLIES];
 
 struct scenario;
 
@@ -76,6 +104,7 @@ struct cluster_result {
     uint64_t joins, failed_joins, leaves; /* commands */
     uint64_t shutdowns, renewals;
     uint64_t volume_starts, abandons;
+    uint64_t tallies[TALLIES];
 };
 
 void cluster_options_draw(struct cluster_options *o, uint64_t seed);

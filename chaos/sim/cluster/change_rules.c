@@ -1,0 +1,244 @@
+/* chaos/sim/cluster/change_rules.c - The rules of changes: each gets a verdict, none that the cluster
+ * makes costs a working task, a job that must not be restarted runs once, a deploy finishes or
+ * reverts. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/sys/clock.h"
+#include "chaos/sim/cluster/sim.h"
+#include "node/control/stacks/stacks.h"
+#include "node/control/tasks/replace.h"
+#include "node/control/tasks/verdict.h"
+
+#define TALLY_NAME(constant, text) text,
+const char *const tally_names[TALLIES] = { TALLY_LIST(TALLY_NAME) };
+
+enum { IMAGES_LEN = 64 };
+
+struct change_rules {
+    struct sim_run *runs; /* that have begun */
+    size_t run_count;
+    char good[IMAGES_LEN]; /* the images that a failed deploy has to bring back */
+};
+
+void change_rules_init(struct world *w)
+{
+    w->change_rules = calloc(1, sizeof(*w->change_rules));
+    CHECK(w->change_rules != NULL);
+}
+
+void change_rules_deinit(struct world *w)
+{
+    free(w->change_rules->runs);
+    free(w->change_rules);
+}
+
+/* --- A verdict in bounded time: that in which the healed cluster has to settle */
+
+const char *verdicts_unsettled(struct daemon *leader)
+{
+    static char why[VERDICT_REASON_LEN_MAX + 128];
+    const struct store *store = manager_store(manager_of(leader));
+    const struct stack *st = stack_named(store, MIX_STACK);
+    struct sim_loop *before = loop_enter(&leader->loop);
+    wall_ns now = clock_wall();
+    struct store_iter it;
+
+    loop_leave(before);
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+        struct change_verdict v;
+
+        CHECK(verdict_read(store, now, s, 0, &v) == 0);
+        if (v.state != VERDICT_IN_PROGRESS)
+            continue;
+        (void)snprintf(why, sizeof(why), "the change of %s has no verdict: %s", s->spec.name,
+                       v.reason);
+        return why;
+    }
+    return st != NULL && stack_is_deploying(st) ? "the deploy has no verdict" : NULL;
+}
+
+/* --- At most once */
+
+void check_runs_once(struct computer *c, const struct sim_container *k)
+{
+    struct change_rules *r = c->world->change_rules;
+
+    if (!k->runs_once)
+        return;
+    for (size_t i = 0; i < r->run_count; i++)
+        if (id_equal(&r->runs[i].service, &k->run.service) &&
+            id_equal(&r->runs[i].node, &k->run.node) && r->runs[i].slot == k->run.slot &&
+            r->runs[i].iteration == k->run.iteration)
+            world_fail(c->world, "%u: task %.6s repeats a job that must not be restarted", c->index,
+                       k->task.text);
+    r->runs = realloc(r->runs, (r->run_count + 1) * sizeof(*r->runs));
+    CHECK(r->runs != NULL);
+    r->runs[r->run_count++] = k->run;
+    c->world->result.tallies[TALLY_JOB_STARTS]++;
+}
+
+/* --- No working task is given up. Judged by what the managers know: they cannot see a crash on a node
+ * that is cut off. */
+
+static bool serves(const struct store *store, const struct task *t)
+{
+    const struct node *n = store_node(store, &t->node_id);
+
+    return t->status.state == TASK_RUNNING && t->status.healthy && n != NULL &&
+           n->status.state != NODE_DOWN && n->status.state != NODE_DISCONNECTED;
+}
+
+/* Started is not working. The time is the container's own, not the one that was reported. */
+static bool works(const struct world *w, const struct store *store, const struct service *s,
+                  const struct task *t)
+{
+    const struct computer *c = computer_by_id(w, &t->node_id);
+    const struct sim_container *k = c == NULL ? NULL : container_find(c, t->id.text);
+
+    return serves(store, t) &&
+           (k == NULL || w->clock.now >= k->started + (mono_ns)*s->spec.update->monitor);
+}
+
+/* A drain does not wait for ever. */
+static bool is_overdue(const struct service *s, const struct task *old, const struct task *next)
+{
+    const int64_t *deadline = s->spec.update->progress_deadline;
+
+    return next->succession.cause == REPLACE_DRAIN && deadline != NULL &&
+           old->updated_at >= next->succession.since + *deadline;
+}
+
+static const struct canary_status *canary_before(const struct store_changes *changes,
+                                                 const struct service *s)
+{
+    for (size_t i = 0; i < changes->count; i++)
+        if (changes->items[i].kind == OBJECT_SERVICE && changes->items[i].before != NULL &&
+            id_equal(&changes->items[i].before->id, &s->id))
+            return object_service(changes->items[i].before)->canary;
+    return s->canary;
+}
+
+/* `old` was told to stop. Either its slot has another task that works, or the slot is one too many. */
+static void check_stop(struct world *w, const struct store *store,
+                       const struct store_changes *changes, const struct task *old)
+{
+    const struct service *s = store_service(store, &old->service_id);
+    const struct canary_status *canary;
+    uint64_t serving = 0, live = 0; /* a bit for each slot */
+    struct store_iter it;
+
+    if (s == NULL || s->pending_delete || s->spec.mode.replicated == NULL ||
+        s->spec.update->order != ORDER_START_FIRST || old->spec.container->mounts.count > 0 ||
+        !works(w, store, s, old) || store_node(store, &old->node_id)->description.is_departing)
+        return;
+    w->result.tallies[TALLY_STOPS]++;
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        if (!task_is_live(t))
+            continue;
+        if (t->slot == old->slot && (works(w, store, s, t) || is_overdue(s, old, t)))
+            return;
+        live |= UINT64_C(1) << t->slot % 64;
+        serving |= (uint64_t)serves(store, t) << t->slot % 64;
+    }
+    canary = canary_before(changes, s);
+    if (canary != NULL && old->spec_version > canary->base_version)
+        return; /* a canary is one more than the replicas, and the next one may take its slot */
+    if (live >> old->slot % 64 & 1)
+        world_fail(w, "task %.6s of %s works, and is stopped before its successor does",
+                   old->id.text, s->spec.name);
+    else if ((uint64_t)__builtin_popcountll(canary != NULL ? live : serving) <
+             service_replicas(&s->spec))
+        world_fail(w, "task %.6s of %s works, and is stopped though too few others do",
+                   old->id.text, s->spec.name);
+}
+
+/* --- A deploy finishes or reverts */
+
+static void read_images(const struct store *store, char out[IMAGES_LEN])
+{
+    size_t len = 0;
+
+    out[0] = '\0';
+    for (size_t i = 0; i < MIX_STACK_SERVICES; i++) {
+        const struct service *s =
+            object_service(store_find_name(store, OBJECT_SERVICE, mix_stack_services[i]));
+
+        if (s != NULL && !s->pending_delete)
+            len += (size_t)snprintf(out + len, IMAGES_LEN - len, "%.15s ",
+                                    s->spec.task.container->image);
+    }
+}
+
+static void check_deploy(struct world *w, const struct store *store, const struct stack *before,
+                         const struct stack *st)
+{
+    const struct stack_revision *last = stack_last(st);
+    char images[IMAGES_LEN], *good = w->change_rules->good;
+
+    read_images(store, images);
+    sim_trace_line(&w->trace, w->clock.now, "   deploy %" PRIu64 " of %s: %s, has %s%s",
+                   last->number, last->token, enum_text(&verdict_state_names, (int)last->state),
+                   images, str_or_empty(last->reason));
+    if (before == NULL || before->good != st->good)
+        (void)snprintf(good, IMAGES_LEN, "%s", st->good == 0 ? "" : images);
+    if (before == NULL || !stack_is_deploying(before) || stack_is_deploying(st))
+        return;
+    w->result.tallies[last->state == VERDICT_DONE          ? TALLY_DEPLOYS_DONE
+                      : last->state == VERDICT_ROLLED_BACK ? TALLY_DEPLOYS_REVERTED
+                                                           : TALLY_DEPLOYS_FAILED]++;
+    if (last->state == VERDICT_DONE &&
+        (strncmp(last->token, images, strlen(images)) != 0 || last->token[strlen(images)] != '#'))
+        world_fail(w, "the deploy of %s is done, but the stack has %s", last->token, images);
+    if (last->state == VERDICT_ROLLED_BACK && strcmp(images, good) != 0)
+        world_fail(w, "a deploy is rolled back to %sinstead of %s", images,
+                   str_or(good, "nothing"));
+    if (last->state == VERDICT_FAILED && !st->deploy.is_undoing)
+        world_fail(w, "a deploy has failed, and no rollback was tried: %s", last->reason);
+}
+
+/* --- Each entry of the log, once */
+
+static void note_service(struct world *w, const struct service *before, const struct service *s)
+{
+    const struct update_status *was = before->update_status, *is = s->update_status;
+    uint64_t *tallies = w->result.tallies;
+
+    sim_trace_line(&w->trace, w->clock.now, "   service %s, revision %" PRIu64 " with %s: %s",
+                   s->spec.name, s->spec_version, s->spec.task.container->image,
+                   is == NULL ? "" : str_or_empty(is->message));
+    tallies[TALLY_REVERTS] += s->spec_version != before->spec_version &&
+                              s->revisions.items[s->revisions.count - 1].cause == REVISION_REVERT;
+    tallies[TALLY_PAUSES] +=
+        is != NULL && is->state == UPDATE_PAUSED && (was == NULL || was->state != UPDATE_PAUSED);
+    tallies[TALLY_SCHEDULED_RUNS] +=
+        s->schedule != NULL && s->spec_version == before->spec_version &&
+        s->job_status->last_execution != before->job_status->last_execution;
+}
+
+void check_change_rules(struct world *w, const struct store *store,
+                        const struct store_changes *changes)
+{
+    for (size_t i = 0; i < changes->count; i++) {
+        const struct store_change *c = &changes->items[i];
+
+        if (c->kind == OBJECT_STACK && c->after != NULL)
+            check_deploy(w, store, object_stack(c->before), object_stack(c->after));
+        if (c->kind == OBJECT_SERVICE && c->before == NULL && c->after != NULL)
+            w->result.tallies[TALLY_CHECKS] += !id_is_none(&object_service(c->after)->checks);
+        if (c->before == NULL || c->after == NULL)
+            continue;
+        if (c->kind == OBJECT_SERVICE)
+            note_service(w, object_service(c->before), object_service(c->after));
+        if (c->kind == OBJECT_NODE)
+            w->result.tallies[TALLY_DRAINS] +=
+                object_node(c->after)->spec.availability == AVAILABILITY_DRAIN &&
+                object_node(c->before)->spec.availability != AVAILABILITY_DRAIN;
+        if (c->kind == OBJECT_TASK && task_is_live(object_task(c->before)) &&
+            !task_is_live(object_task(c->after)))
+            check_stop(w, store, changes, object_task(c->after));
+    }
+}

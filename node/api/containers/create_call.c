@@ -160,8 +160,9 @@ static const char *choose_name(struct request *r)
     struct creation *c = r->state;
     unsigned attempt = 0;
 
-    if (given != NULL && given[0] != '\0')
-        return given;
+    /* An inspection has a slash before the name, and Watchtower and Portainer send it back. */
+    if (!str_is_empty(given))
+        return given + (given[0] == '/' && given[1] != '\0');
     do
         name_make(&r->api->ids, attempt++, c->name);
     while (is_name_taken(r, c->name));

@@ -6,11 +6,11 @@ cd "$(dirname "$0")"
 . ../lib_local.sh
 
 as_request() { docker inspect "$1" | jq -cS '.[0] | .Config + {HostConfig, NetworkingConfig: {EndpointsConfig: .NetworkSettings.Networks}}'; }
-recreate() { # NAME: as Watchtower does
+recreate() { # NAME: as Watchtower does, with the slash that the name has in an inspection
     local before
     before=$(as_request "$1")
     expect_exit 0 docker rm -f "$1"
-    expect_exit 0 api 1 POST "/containers/create?name=$1" "$before"
+    expect_exit 0 api 1 POST "/containers/create?name=/$1" "$before"
     expect_json .Id
     expect_exit 0 docker start "$1"
     expect_prints "$(jq -cS 'del(.NetworkingConfig)' <<<"$before")" jq -cS 'del(.NetworkingConfig)' <<<"$(as_request "$1")"

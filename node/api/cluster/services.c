@@ -9,6 +9,7 @@
 #include "node/api/json/list.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
+#include "node/local/local.h"
 #include "node/object/work.h"
 
 /* What `service ls` prints. */
@@ -95,6 +96,31 @@ void handle_service_list(struct request *r)
     reply_json(r, MHD_HTTP_OK, list);
 }
 
+/* Admission knows only the cluster's networks: it would call one that `network ls` shows unknown. */
+static int refuse_local_networks(struct request *r, const struct service_spec *spec)
+{
+    const struct network_target_list *targets =
+        spec->task.networks.count > 0 ? &spec->task.networks : &spec->networks;
+
+    for (size_t i = 0; i < targets->count; i++) {
+        const char *key = str_or_empty(targets->items[i].target);
+        const struct network *n;
+        const struct object *found;
+        struct fault ignored;
+
+        if (key[0] == '\0' || strcmp(key, "host") == 0)
+            continue;
+        n = local_network(r->api->cfg.local, key);
+        if (n != NULL &&
+            admit_resolve(request_store(r), OBJECT_NETWORK, key, &found, &ignored) == ERR_NOT_FOUND)
+            return fault_set(&r->err, ERR_FORBIDDEN,
+                             "network %.64s cannot be used with services: it exists only on this "
+                             "host; use a network with the driver overlay",
+                             n->spec.name);
+    }
+    return 0;
+}
+
 void handle_service_create(struct request *r)
 {
     struct service_spec spec = { 0 };
@@ -106,7 +132,9 @@ void handle_service_create(struct request *r)
         !images_pin(r, NULL, &spec))
         return;
     request_admit(r, &a);
-    rc = zone_file_attach(&spec);
+    rc = refuse_local_networks(r, &spec);
+    if (rc == 0)
+        rc = zone_file_attach(&spec);
     if (rc == 0)
         rc = admit_service_create(&a, &spec, &id);
     fields_deinit(&service_spec_type, &spec);
@@ -164,7 +192,9 @@ void handle_service_update(struct request *r)
             !images_pin(r, s, &spec))
             return;
         request_admit(r, &a);
-        rc = zone_file_attach(&spec);
+        rc = refuse_local_networks(r, &spec);
+        if (rc == 0)
+            rc = zone_file_attach(&spec);
         if (rc == 0)
             rc = admit_service_update(&a, &s->id, version, &spec);
         fields_deinit(&service_spec_type, &spec);

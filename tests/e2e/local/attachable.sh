@@ -61,6 +61,9 @@ for i in 1 2; do
     ON=$i expect_error 'network nowhere not found' docker run --rm --network nowhere web:1 echo
     ON=$i expect_error 'Address already in use' docker run --rm --network app --ip 10.50.0.200 web:1 echo
 done
+expect_exit 0 docker network create -d bridge here
+expect_error 'here cannot be used with services' shoal 1 service create -d --name lost --network here web:1
+expect_error 'here cannot be used with services' shoal 1 service update -d --network-add here site
 expect_exit 0 docker service rm site
 expect_error 'in use by a container' docker network rm app
 

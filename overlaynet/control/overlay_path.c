@@ -95,6 +95,13 @@ static bool send_hello_around(struct overlay *o, struct peer *p, struct slice pa
     return o->cfg.carry != NULL;
 }
 
+/* A relay that is asked for a peer tries to reach it too, and would ask further relays: in the end every
+ * node of a large cluster would keep searching for each dead one. */
+static bool is_worth_relays(const struct overlay *o, const struct peer *p)
+{
+    return !p->is_down || o->peers.count <= OVERLAY_MESH_PEERS_MAX;
+}
+
 /* Only the first copy of a HELLO is answered, on the route that it came on. So direct and other routes
  * take turns: a direct one may work in one direction only. */
 void overlay_path_send_hello(struct overlay *o, struct peer *p, struct slice packet)
@@ -103,7 +110,7 @@ void overlay_path_send_hello(struct overlay *o, struct peer *p, struct slice pac
     struct path_address addresses[CONFIGURED_MAX];
     size_t count = configured_addresses(o, p, addresses);
 
-    if (attempt % 2 == 0 && send_hello_around(o, p, packet))
+    if (attempt % 2 == 0 && is_worth_relays(o, p) && send_hello_around(o, p, packet))
         return;
     if (attempt == 1 || p->route.kind == PATH_DIRECT)
         overlay_send_packet(o, p, &p->route, packet);

@@ -1,0 +1,48 @@
+/* Which handshakes are sent by way of other nodes. */
+#include "overlaynet/control/overlay_impl.h"
+#include "tests/support/unit.h"
+
+static struct overlay overlay;
+static struct peer peers[OVERLAY_MESH_PEERS_MAX + 1];
+
+static void carry(void *count, UNUSED const struct id *to, UNUSED struct slice packet,
+                  UNUSED bool is_route)
+{
+    ++*(unsigned *)count;
+}
+
+/* Of the second to the fifth attempt. Relays get the same ones as the links. */
+static unsigned hellos_around(size_t peer_count, bool is_down)
+{
+    unsigned count = 0;
+
+    overlay.cfg.carry = carry;
+    overlay.cfg.event_ctx = &count;
+    map_init(&overlay.peers, &overlay.seed, ARRAY_LEN(peers));
+    for (size_t i = 0; i < peer_count; i++)
+        assert_int_equal(map_set_u64(&overlay.peers, i, &peers[i]), 0);
+    peers[0].is_down = is_down;
+    for (unsigned attempt = 2; attempt <= 5; attempt++) {
+        peers[0].fabric.session.attempts = attempt;
+        overlay_path_send_hello(&overlay, &peers[0], slice_of_str("hello"));
+    }
+    map_deinit(&overlay.peers);
+    overlay.cfg.event_ctx = NULL;
+    return count;
+}
+
+TEST(test_a_large_cluster_asks_no_relay_for_a_node_that_is_down)
+{
+    assert_int_equal(hellos_around(OVERLAY_MESH_PEERS_MAX + 1, /*is_down=*/false), 2);
+    assert_int_equal(hellos_around(OVERLAY_MESH_PEERS_MAX, /*is_down=*/true), 2);
+    assert_int_equal(hellos_around(OVERLAY_MESH_PEERS_MAX + 1, /*is_down=*/true), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_large_cluster_asks_no_relay_for_a_node_that_is_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -378,8 +378,18 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 
 static void on_event(void *ctx, const struct overlay_event *e)
 {
-    static const char *const names[] = { "peer-up", "peer-down", "network-ready", "network-failed",
-                                         "drift",   "path-mtu",  "host-repaired", "host-failed" };
+    static const char *const names[] = {
+        [OVERLAY_PEER_UP] = "peer-up",
+        [OVERLAY_PEER_DOWN] = "peer-down",
+        [OVERLAY_PEER_PATH] = "peer-path",
+        [OVERLAY_PEER_SILENT] = "peer-silent",
+        [OVERLAY_NETWORK_READY] = "network-ready",
+        [OVERLAY_NETWORK_FAILED] = "network-failed",
+        [OVERLAY_DRIFT] = "drift",
+        [OVERLAY_PATH_MTU] = "path-mtu",
+        [OVERLAY_HOST_REPAIRED] = "host-repaired",
+        [OVERLAY_HOST_FAILED] = "host-failed",
+    };
 
     (void)ctx;
     fprintf(stderr, "event %s %s %s %" PRIu32 " %s\n", names[e->kind], e->subject.text,

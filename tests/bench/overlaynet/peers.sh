@@ -58,24 +58,29 @@ wireguard_up() {
     done
 }
 
+nebula_start() { # HOST ADDRESS SETTINGS
+    (cd "$PEER_DIR" && peer_tool usr/bin/nebula-cert sign -name "$1" -ip "$2/24")
+    cat >"$PEER_DIR/nebula.$1.yml" <<EOT
+pki: {ca: $PEER_DIR/ca.crt, cert: $PEER_DIR/$1.crt, key: $PEER_DIR/$1.key}
+$3
+listen: {host: 0.0.0.0, port: 4242, batch: 64, read_buffer: 4194304, write_buffer: 4194304}
+cipher: aes
+tun: {dev: neb0, mtu: ${NEBULA_MTU:-1440}, tx_queue: 2000}
+logging: {level: warning}
+firewall:
+  # Only the measurements: the overlay would find this tunnel, and use it as a direct route.
+  outbound: &measured [{port: any, proto: icmp, host: any}, {port: 5201, proto: any, host: any}, {port: 7000, proto: any, host: any}]
+  inbound: *measured
+EOT
+    peer_daemon nebula "$1" usr/bin/nebula -config "$PEER_DIR/nebula.$1.yml"
+}
+
 nebula_up() {
     (cd "$PEER_DIR" && peer_tool usr/bin/nebula-cert ca -name bench >/dev/null)
     for h in a b; do
         o=$(other_of $h)
-        (cd "$PEER_DIR" && peer_tool usr/bin/nebula-cert sign -name $h -ip "10.202.0.$(index_of $h)/24")
-        cat >"$PEER_DIR/nebula.$h.yml" <<EOT
-pki: {ca: $PEER_DIR/ca.crt, cert: $PEER_DIR/$h.crt, key: $PEER_DIR/$h.key}
-static_host_map: {"10.202.0.$(index_of "$o")": ["$(host_ip "$o"):4242"]}
-lighthouse: {am_lighthouse: false, hosts: []}
-listen: {host: 0.0.0.0, port: 4242, batch: 64, read_buffer: 4194304, write_buffer: 4194304}
-cipher: aes
-tun: {dev: neb0, mtu: 1440, tx_queue: 2000}
-logging: {level: warning}
-firewall:
-  outbound: [{port: any, proto: any, host: any}]
-  inbound: [{port: any, proto: any, host: any}]
-EOT
-        peer_daemon nebula $h usr/bin/nebula -config "$PEER_DIR/nebula.$h.yml"
+        nebula_start $h "10.202.0.$(index_of $h)" "lighthouse: {am_lighthouse: false, hosts: []}
+static_host_map: {\"10.202.0.$(index_of "$o")\": [\"$(host_ip "$o"):4242\"]}"
     done
 }
 

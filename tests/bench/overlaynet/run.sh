@@ -1,27 +1,31 @@
 #!/bin/bash
-# ./dev bench overlay [--peers] [--quick] [--only=CASE,..] [--wire=WIRE]: the encrypted path against
+# ./dev bench overlay [--peers | --paths] [--quick] [--only=CASE,..] [--wire=WIRE]: the encrypted path against
 # plain kernel VXLAN, run by run in turn on the same two hosts (network namespaces joined by a veth pair),
 # as paired ratios.
 #   ideal   the wire passes 64 KB frames whole, as a network card with full offload does
 #   real    every frame on the wire is cut to the MTU
 # PAIRS (5) and SECS (3) may be set. --only takes some of rtt, tcp1, tcp8 and udp. --peers measures in
 # the same turns the wire without any overlay, and wireguard-go, nebula and tinc of Debian.
+# --paths measures something else: see paths.sh.
 . "${SHOAL_SOURCE:?}/tests/e2e/lib_overlay.sh"
 for tool in iperf3 ethtool jq; do command -v $tool >/dev/null || skip "needs $tool"; done
-PAIRS=${PAIRS:-5} SECS=${SECS:-3} PEERS=0 CASES=rtt,tcp1,tcp8,udp WIRES="ideal real"
+PAIRS=${PAIRS:-5} SECS=${SECS:-3} PEERS=0 PATHS=0 CASES=rtt,tcp1,tcp8,udp WIRES="ideal real"
 for arg in "$@"; do
     case $arg in
     --peers) PEERS=1 ;;
-    --quick) PAIRS=1 SECS=1 ;;
+    --paths) PATHS=1 ;;
+    --quick) PAIRS=1 SECS=1 IDLE_SECS=${IDLE_SECS:-6} ;;
     --only=*) CASES=${arg#--only=} ;;
     --wire=*) WIRES=${arg#--wire=} ;;
     *) echo "unknown option $arg" >&2; exit 2 ;;
     esac
 done
+[ $PEERS$PATHS != 11 ] || { echo "give --peers or --paths, not both" >&2; exit 2; }
 RTT=$SHOAL_BUILD/bench_overlaynet_rtt
 OUT=$(mktemp -d)
-SYSTEMS="encrypted vxlan"
+SYSTEMS="encrypted vxlan" BASE=vxlan # of the ratios
 . "$SHOAL_SOURCE/tests/bench/overlaynet/peers.sh"
+. "$SHOAL_SOURCE/tests/bench/overlaynet/paths.sh"
 
 direct_wire() { # hosts a and b, one veth
     LAB_DIR=$(mktemp -d)
@@ -49,8 +53,9 @@ direct_wire() { # hosts a and b, one veth
 set_wire() { # ideal | real
     offload=on
     [ "$1" = ideal ] || offload=off
-    for h in a b; do # a real wire has receive offload too: it is the kernel's own, of no card
+    for h in $HOSTS; do # a real wire has receive offload too: it is the kernel's own, of no card
         on_host $h ethtool -K w0 tso $offload gso $offload tx-udp-segmentation $offload gro on
+        [ $PATHS = 0 ] || on_host wire ethtool -K "$h" tso $offload gso $offload tx-udp-segmentation $offload
     done >/dev/null
 }
 
@@ -111,6 +116,8 @@ address() { # SYSTEM
     case $1 in
     encrypted) echo 10.0.9.2 ;;
     vxlan) echo 10.0.42.2 ;;
+    direct | 4490a00 | relayed) echo 10.0.9.2 ;;
+    nebula-relayed) peer_address nebula ;;
     *) peer_address "$1" ;;
     esac
 }
@@ -146,8 +153,8 @@ print_rows() { # LABEL COLUMN FORMAT [column of CPU seconds]
         [ -z "${4:-}" ] || cpu=$(printf '%.2f' "$(column "$4" "$OUT/$s" | median)")
         # shellcheck disable=SC2059
         printf "| %s | %s | $3 | **%.2f** | %s | %s |\n" "$1" "$(name_of "$s")" \
-            "$(column "$2" "$OUT/$s" | median)" "$(ratios "$OUT/$s" "$OUT/vxlan" "$2" | median)" "$cpu" \
-            "$(ratios "$OUT/$s" "$OUT/vxlan" "$2" | awk '{ printf "%.2f ", $1 }')"
+            "$(column "$2" "$OUT/$s" | median)" "$(ratios "$OUT/$s" "$OUT/$BASE" "$2" | median)" "$cpu" \
+            "$(ratios "$OUT/$s" "$OUT/$BASE" "$2" | awk '{ printf "%.2f ", $1 }')"
     done
 }
 name_of() {
@@ -170,12 +177,17 @@ round_trips() { # WIRE
     print_rows "round trip p99, us, $1" 2 %.0f
 }
 
-direct_wire
-# shellcheck disable=SC2086
-ours_up ${LANES:-lanes=2}
-vxlan_up
-serve encrypted
-serve vxlan
+if [ $PATHS = 1 ]; then
+    SYSTEMS="direct 4490a00 relayed nebula-relayed" BASE=direct
+    paths_up
+else
+    direct_wire
+    # shellcheck disable=SC2086
+    ours_up ${LANES:-lanes=2}
+    vxlan_up
+    serve encrypted
+    serve vxlan
+fi
 if [ $PEERS = 1 ]; then
     peers_up
     SYSTEMS="$SYSTEMS $PEER_SYSTEMS"
@@ -183,7 +195,7 @@ fi
 say a status
 echo "load before: $(cut -d' ' -f1-3 /proc/loadavg); $PAIRS rounds of $SECS s"
 echo
-echo "| case | system | median | to VXLAN | CPU s/GB | all ratios |"
+echo "| case | system | median | to $(name_of $BASE) | CPU s/GB | all ratios |"
 echo "|---|---|---|---|---|---|"
 wants() { case ,$CASES, in *",$1,"*) ;; *) return 1 ;; esac; }
 for wire in $WIRES; do
@@ -193,4 +205,5 @@ for wire in $WIRES; do
     if wants udp; then streams "UDP 1300 bytes, Gbit/s, $wire" -u -b 0 -l 1300; fi
     if wants rtt; then round_trips "$wire"; fi
 done
-for h in a b; do say $h stats; done
+for h in $HOSTS; do say "$h" stats; done
+[ $PATHS = 0 ] || check_relayed

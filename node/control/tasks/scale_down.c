@@ -32,10 +32,14 @@ static size_t position_of(const struct objects_view *nodes, const struct id *id)
     return nodes->count;
 }
 
-static int rank_of(const struct plan *p, const struct slot *slot, const struct task *t)
+static int rank_of(struct plan *p, const struct slot *slot, const struct task *t)
 {
+    const struct task *older = plan_get_task(p, &slot->older);
+
     if (t != NULL && (task_is_tied(p, t) || schedule_is_tied(t)))
         return RANK_TIED;
+    if (older != NULL && task_is_ready(older) && !task_is_dead(p, older))
+        return 2; /* it serves while its successor starts, or fails */
     return t == NULL || slot->live_is_dead ? 0 : task_is_ready(t) ? 2 : 1;
 }
 

@@ -372,6 +372,26 @@ TEST(test_a_deploy_without_changes_does_not_hurry_an_update)
     world_deinit(&w);
 }
 
+TEST(test_scaling_down_keeps_the_old_task_that_still_serves)
+{
+    const struct update_config all_at_once = { .order = ORDER_START_FIRST };
+    struct id web, first, second;
+    struct world w;
+
+    world_init(&w, 1);
+    web = world_service(&w, "web", 2);
+    run_all(&w);
+    first = world_task(&w, &web, 1)->id;
+    second = world_task(&w, &web, 2)->id;
+    world_change(&w, &web, 2, "web:2", &all_at_once); /* the new tasks do not start */
+    world_report(&w, store_task(w.store, &first), TASK_FAILED, 1);
+    (void)world_settle(&w);
+    assert_true(task_is_live(store_task(w.store, &second)));
+    world_change(&w, &web, 1, "web:2", NULL);
+    assert_true(task_is_live(store_task(w.store, &second)));
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -385,6 +405,7 @@ int main(void)
         cmocka_unit_test(test_a_new_grace_period_applies_to_tasks_that_the_update_stops),
         cmocka_unit_test(test_a_window_as_short_as_the_delay_limits_attempts),
         cmocka_unit_test(test_a_deploy_without_changes_does_not_hurry_an_update),
+        cmocka_unit_test(test_scaling_down_keeps_the_old_task_that_still_serves),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

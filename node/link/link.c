@@ -14,6 +14,8 @@
 #include "node/link/link.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -364,6 +366,18 @@ static void on_connection(uv_stream_t *listener, int status)
         links_add_handshake(l, c);
 }
 
+/* A tunnel may drop larger packets than 1280 bytes without a word, and TCP would repeat them for ever.
+ * Both ends of a connection keep to the size that its listener announces. */
+static void limit_segments(struct links *l)
+{
+    const int size = 1280 - 40 - 20; /* the headers of IPv6 and TCP */
+    uv_os_fd_t fd;
+
+    if (uv_fileno((const uv_handle_t *)&l->listener, &fd) == 0)
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &size,
+                         sizeof(size)); /* most paths need none */
+}
+
 int links_listen(struct links *l, const char *address)
 {
     struct sockaddr_storage a;
@@ -372,6 +386,8 @@ int links_listen(struct links *l, const char *address)
 
     if (rc == 0)
         rc = uv_tcp_bind(&l->listener, (const struct sockaddr *)&a, 0);
+    if (rc == 0)
+        limit_segments(l);
     if (rc == 0)
         rc = uv_listen((uv_stream_t *)&l->listener, LISTEN_BACKLOG, on_connection);
     if (rc == 0)

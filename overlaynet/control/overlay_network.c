@@ -8,6 +8,8 @@
 #include "base/err.h"
 #include "overlaynet/control/overlay_impl.h"
 
+#define IP6_MTU_MIN 1280u /* below it, Linux takes IPv6 off an interface */
+
 struct net *overlay_find_net(const struct overlay *o, const struct id *id)
 {
     return map_get(&o->nets, id_slice(id));
@@ -16,13 +18,16 @@ struct net *overlay_find_net(const struct overlay *o, const struct id *id)
 uint32_t overlay_net_mtu(const struct overlay *o, const struct net *n)
 {
     bool is_ip6 = o->cfg.bind.addr.len == IP6_LEN;
+    uint32_t overhead =
+        (uint32_t)((is_ip6 ? PACKET_UDP6_OVERHEAD : PACKET_UDP4_OVERHEAD) +
+                   (n->spec.encrypted ? PACKET_OVERHEAD : OVERLAY_VXLAN_HEADER_LEN) +
+                   FRAME_ETH_LEN);
 
     if (n->spec.mtu != 0)
-        return n->spec.mtu;
+        return n->spec.subnet6.addr.len != 0 ? MAX(n->spec.mtu, IP6_MTU_MIN) : n->spec.mtu;
     if (n->spec.local)
         return OVERLAY_UNDERLAY_MTU_DEFAULT;
-    return o->underlay_mtu - (is_ip6 ? PACKET_UDP6_OVERHEAD : PACKET_UDP4_OVERHEAD) -
-           (n->spec.encrypted ? PACKET_OVERHEAD : OVERLAY_VXLAN_HEADER_LEN) - FRAME_ETH_LEN;
+    return MAX(o->underlay_mtu, IP6_MTU_MIN + overhead) - overhead;
 }
 
 static int check_network(const struct overlay_network *s)

@@ -177,6 +177,21 @@ TEST(test_a_node_in_doubt_goes_on_serving_its_own_clients)
     close_bench(&b);
 }
 
+TEST(test_the_address_of_a_replaced_task_on_a_lost_node_is_withdrawn)
+{
+    struct bench b;
+    struct id task;
+
+    open_told(&b);
+    task = task_on(&b, 1)->id;
+    control_heard(b.w.control, &b.w.nodes[1], CONTROL_LEFT, b.w.now);
+    (void)world_settle(&b.w);
+    assert_non_null(store_task(b.w.store, &task));
+    turn(&b);
+    assert_true(row_of(&b, 0, "port", &task, &b.ingress)->gone);
+    close_bench(&b);
+}
+
 /* Its containers still answer: see docs/decisions/traffic-process.md. */
 TEST(test_others_send_requests_to_a_node_whose_daemon_is_stopped)
 {
@@ -523,6 +538,7 @@ int main(void)
         cmocka_unit_test(test_what_differs_is_told_alone),
         cmocka_unit_test(test_who_comes_back_at_its_version_is_told_the_difference),
         cmocka_unit_test(test_a_node_in_doubt_goes_on_serving_its_own_clients),
+        cmocka_unit_test(test_the_address_of_a_replaced_task_on_a_lost_node_is_withdrawn),
         cmocka_unit_test(test_others_send_requests_to_a_node_whose_daemon_is_stopped),
         cmocka_unit_test(test_credentials_for_a_registry_go_where_the_tasks_are),
         cmocka_unit_test(test_a_secret_is_withdrawn_with_its_last_task),

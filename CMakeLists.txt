@@ -271,8 +271,9 @@ shoal_library(node_control_stacks DIR node/control/stacks PURE
        node_control_admit)
 shoal_library(node_control_explain DIR node/control/explain PURE
   USES base node_object node_https node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
-       node_control_policy node_control_volumes)
-shoal_library(node_control_dispatch DIR node/control/dispatch PURE USES base node_object node_store)
+       node_control_policy node_control_volumes node_control_allocate)
+shoal_library(node_control_dispatch DIR node/control/dispatch PURE
+  USES base node_object node_store node_control_allocate)
 shoal_library(node_control_turn DIR node/control/turn PURE
   USES base node_object node_control_plan node_control_allocate node_control_tasks node_control_policy
        node_control_keys node_control_volumes node_control_copies node_control_stacks)
@@ -341,7 +342,7 @@ shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
 shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfig::UV
   PURE_FILES space_rules.c)
-shoal_library(node_host DIR node/host USES base base_sys overlaynet_rules node_object node_space
+shoal_library(node_host DIR node/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
   LIBS PkgConfig::UV)
 shoal_library(node_peer DIR node/peer
   USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
@@ -410,7 +411,7 @@ add_executable(sim_cluster ${sim_cluster_sources}
 target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_chaos_scenario)
 foreach(function wal_config_defaults setsockopt rows_assign nftw host_address_broadcast link_send
-    link_drop gossip_step uname sysconf
+    host_networks_read host_address_has_ip6 link_drop gossip_step uname sysconf
     enroll_on_request identity_save_membership) # each has a __wrap_ in chaos/sim/cluster
   target_link_options(sim_cluster PRIVATE -Wl,--wrap=${function})
 endforeach()

@@ -177,7 +177,7 @@ static int run_init(struct invocation *in)
 static int run_join(struct invocation *in)
 {
     struct json_builder b = { 0 };
-    json_auto_t *body = NULL, *info = NULL;
+    json_auto_t *body = NULL, *info = NULL, *answer = NULL;
 
     if (!args_given(&in->args, "token")) {
         (void)fputs(
@@ -188,8 +188,9 @@ static int run_join(struct invocation *in)
     json_put_text(&b, "JoinToken", args_text(&in->args, "token", ""));
     json_put(&b, "RemoteAddrs", positional_json(&in->args, 0));
     body = entry_body(&b, &in->args);
-    if (exit_of(call(in, "POST", body, NULL, "/swarm/join")) != EXIT_OK)
+    if (exit_of(call(in, "POST", body, &answer, "/swarm/join")) != EXIT_OK)
         return EXIT_ERROR;
+    print_warnings(answer);
     info = get_json(in, "/info");
     (void)printf("This node joined the cluster as node %s.\n", text_at(info, "Swarm.NodeID"));
     return EXIT_OK;

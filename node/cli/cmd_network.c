@@ -28,6 +28,9 @@ static const struct option_def create_options[] = {
       .help = "part of the subnet from which addresses are given out (default: all of it)" },
     { .name = "internal", .kind = OPTION_FLAG, .help = "no external connectivity" },
     { .name = "ipv6", .kind = OPTION_FLAG, .help = "allocate IPv6 addresses as well" },
+    { .name = "ingress",
+      .kind = OPTION_FLAG,
+      .help = "carry published ports; replaces an ingress network that overlaps a host's" },
     { .name = "attachable",
       .kind = OPTION_FLAG,
       .help = "let standalone containers join this overlay network" },
@@ -96,6 +99,7 @@ static json_t *network_body(const struct args *a)
     json_put_text(&b, "Driver", args_text(a, "driver", "overlay"));
     json_put_bool(&b, "Internal", args_flag(a, "internal"));
     json_put_bool(&b, "EnableIPv6", args_flag(a, "ipv6"));
+    json_put_bool(&b, "Ingress", args_flag(a, "ingress"));
     json_put_bool(&b, "Attachable", args_flag(a, "attachable"));
     json_put(&b, "Options", pairs_of(args_list(a, "opt")));
     json_put(&b, "Labels", pairs_of(args_list(a, "label")));

@@ -65,19 +65,6 @@ static json_t *new_spec(const struct args *a)
                      "ContainerSpec", container);
 }
 
-static void print_warnings(const json_t *answer)
-{
-    const json_t *warnings = at(answer, "Warnings");
-
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const char *text = json_string_value(json_array_get(warnings, i));
-
-        (void)fputs("shoal: warning: ", stderr);
-        printable_put(str_or_empty(text), stderr);
-        (void)fputc('\n', stderr);
-    }
-}
-
 /* `*held` must outlive the command's requests. */
 static int use_login(struct invocation *in, const json_t *spec, json_t **held)
 {

@@ -107,14 +107,14 @@ int host_address_resolve(const char *text, char out[HOST_ADDRESS_LEN])
 /* --- What this machine has */
 
 /* These interfaces stay while the daemon restarts. */
-static bool leads_to_containers(const char *name)
+bool host_leads_to_containers(const char *name)
 {
     return strcmp(name, EGRESS_BRIDGE) == 0 ||
            strncmp(name, INGRESS_IFNAME_PREFIX, strlen(INGRESS_IFNAME_PREFIX)) == 0 ||
            strncmp(name, LOCAL_IFNAME_PREFIX, strlen(LOCAL_IFNAME_PREFIX)) == 0;
 }
 
-int host_address_only(char *out, size_t len)
+static int only_of(int family, char *out, size_t len)
 {
     struct ifaddrs *all;
     size_t used = 0;
@@ -126,9 +126,9 @@ int host_address_only(char *out, size_t len)
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
         char text[HOST_ADDRESS_LEN];
 
-        if (i->ifa_addr == NULL || i->ifa_addr->sa_family != AF_INET ||
+        if (i->ifa_addr == NULL || i->ifa_addr->sa_family != family ||
             (i->ifa_flags & IFF_LOOPBACK) != 0 || is_link_local(i->ifa_addr) ||
-            leads_to_containers(i->ifa_name))
+            host_leads_to_containers(i->ifa_name))
             continue;
         format(i->ifa_addr, text);
         if (used + strlen(text) + 3 > len)
@@ -138,6 +138,20 @@ int host_address_only(char *out, size_t len)
     }
     freeifaddrs(all);
     return found == 1 ? 0 : found == 0 ? ERR_NOT_FOUND : ERR_CONFLICT;
+}
+
+int host_address_only(char *out, size_t len)
+{
+    int rc = only_of(AF_INET, out, len);
+
+    return rc == ERR_NOT_FOUND ? only_of(AF_INET6, out, len) : rc;
+}
+
+bool host_address_has_ip6(void)
+{
+    char found[HOST_ADDRESS_LEN];
+
+    return only_of(AF_INET6, found, sizeof(found)) != ERR_NOT_FOUND;
 }
 
 /* Not what the interface says: it may have been given none. */

@@ -20,9 +20,14 @@ void host_address_with_port(const char *address, const char *text, unsigned port
                             char out[HOST_ADDRESS_LEN]);
 
 /* The only address of this machine that is neither loopback, link-local nor on a network of containers,
- * for when none was given. `out` has `len` bytes.
+ * for when none was given; IPv6 only if there is no IPv4. `out` has `len` bytes.
  *   ERR_NOT_FOUND (none), ERR_CONFLICT (several: `out` lists them) */
 NODISCARD int host_address_only(char *out, size_t len);
+
+/* Whether other machines could reach this one by IPv6. */
+bool host_address_has_ip6(void);
+
+bool host_leads_to_containers(const char *name);
 
 /* Whether an interface has it; also true if that cannot be found out. Quick. */
 bool host_address_is_own(const char *address);

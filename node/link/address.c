@@ -36,6 +36,20 @@ int address_parse(const char *text, struct sockaddr_storage *out)
     return ERR_INVALID;
 }
 
+void address_unmap(struct sockaddr_storage *address)
+{
+    struct sockaddr_in6 six;
+    struct sockaddr_in four = { .sin_family = AF_INET };
+
+    memcpy(&six, address, sizeof(six));
+    if (six.sin6_family != AF_INET6 || IN6_IS_ADDR_V4MAPPED(&six.sin6_addr) == 0)
+        return;
+    four.sin_port = six.sin6_port;
+    memcpy(&four.sin_addr, &six.sin6_addr.s6_addr[12], sizeof(four.sin_addr));
+    memset(address, 0, sizeof(*address));
+    memcpy(address, &four, sizeof(four));
+}
+
 void address_format_host(const struct sockaddr *address, char out[LINK_ADDRESS_LEN])
 {
     out[0] = '\0';

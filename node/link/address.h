@@ -17,6 +17,9 @@ NODISCARD int address_parse(const char *text, struct sockaddr_storage *out);
 
 void address_format(const struct sockaddr *address, char out[LINK_ADDRESS_LEN]);
 
+/* A listener of both families sees IPv4 clients as ::ffff:10.0.0.1. */
+void address_unmap(struct sockaddr_storage *address);
+
 /* Without the port and its colon, and without brackets. */
 void address_format_host(const struct sockaddr *address, char out[LINK_ADDRESS_LEN]);
 

@@ -543,6 +543,7 @@ int conn_accept(struct conn_shared *shared, uv_stream_t *listener, struct conn *
         conn_close(c);
         return rc;
     }
+    address_unmap(&c->address);
     address_format((struct sockaddr *)&c->address, c->address_text);
     conn_set_deadline(c, mono_after(uv_hrtime(), HANDSHAKE_NS));
     *out = c;

@@ -62,7 +62,8 @@ struct enroll {
     int status;
     char why[ENROLL_WHY_LEN_MAX + ADDRESS_LEN];
     bool is_explained; /* `why` has more than the code of the present address's failure */
-    char local_address[LINK_ADDRESS_LEN];
+    char local_address[LINK_ADDRESS_LEN], manager_reached[LINK_ADDRESS_LEN];
+    struct id manager;
     struct enroll_answer answer; /* counts when status is 0 */
     void (*done)(void *ctx, const struct enroll_result *result);
     void *ctx;
@@ -113,6 +114,8 @@ static void deliver(struct enroll *e)
         .why = e->status == 0 ? "" : e->why,
         .grant = e->status == 0 ? &grant : NULL,
         .local_address = e->local_address,
+        .manager_reached = e->manager_reached,
+        .manager = e->manager,
         .manager_address = e->addresses[MIN(e->next_address, e->address_count - 1)],
     };
 
@@ -220,6 +223,10 @@ static int on_hello(void *ctx, struct conn *c, const struct link_hello *hello)
     int rc = check_hello(e, c, hello);
 
     e->has_met_manager = e->has_met_manager || rc == 0;
+    if (rc == 0 && hello->cert != NULL) {
+        e->manager = hello->cert->node;
+        memcpy(e->manager_reached, c->address_text, LINK_ADDRESS_LEN);
+    }
     if (rc == ERR_EXPIRED)
         explain_expiry(e, hello->cert);
     if (rc == ERR_WRONG_CLUSTER && e->kind == ENROLL_JOIN) {

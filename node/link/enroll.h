@@ -97,6 +97,8 @@ struct enroll_result {
     const char *local_address;        /* of this node, without port, as the manager reached us: the
                                        * default for an advertised address */
     const char *manager_address;      /* the one that answered */
+    const char *manager_reached;      /* the same, numeric and with its port */
+    struct id manager;                /* who answered there */
 };
 
 /* Starts. Copies `cfg`. `done` is called exactly once, from the loop, and borrows the result to the

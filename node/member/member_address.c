@@ -75,6 +75,10 @@ static int resolve_listen(struct member *m)
 
     wanted = wanted == NULL ? "0.0.0.0" : wanted;
     rc = resolve(m, wanted, "address to listen on", address);
+    /* Docker's client sends 0.0.0.0 when the user names nothing; the daemon's option is meant. */
+    if (rc == 0 && str_is_empty(m->cfg.options->listen) && strcmp(address, "0.0.0.0") == 0 &&
+        host_address_has_ip6())
+        (void)snprintf(address, sizeof(address), "::");
     if (rc == 0)
         host_address_with_port(address, wanted, LINK_PORT, m->listen);
     return rc;

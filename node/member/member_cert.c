@@ -105,6 +105,10 @@ static size_t choose_managers(const struct member *m, const char *out[ASKED_MAX]
 
     for (size_t i = 0; i < count; i++)
         out[i] = m->file.manager_addrs.items[(first + i) % known];
+    if (!str_is_empty(m->file.entrance_addr)) {
+        count = MIN(count + 1, (size_t)ASKED_MAX);
+        out[count - 1] = m->file.entrance_addr;
+    }
     return count;
 }
 

@@ -219,6 +219,7 @@ void member_open_gossip(struct member *m, const struct cluster_record *record)
         .also_send = detour_send,
     };
     struct gossip_key keys[GOSSIP_KEYS_MAX];
+    char both_families[HOST_ADDRESS_LEN];
     struct gossip_config core;
     struct buf meta;
     int rc;
@@ -232,6 +233,10 @@ void member_open_gossip(struct member *m, const struct cluster_record *record)
     buf_init(&meta, CERT_LEN_MAX);
     rc = fill_config(m, record, &core, &meta);
     cfg.core = &core;
+    if (strchr(m->file.advertise, ':') != NULL && strncmp(cfg.bind, "0.0.0.0:", 8) == 0) {
+        host_address_with_port("::", cfg.bind, GOSSIP_PORT, both_families);
+        cfg.bind = both_families;
+    }
     if (rc == 0)
         rc = gossip_driver_open(&cfg, &m->gossip);
     sodium_memzero(&core, sizeof(core));

@@ -43,7 +43,10 @@
     /* never used again: its log is lost */                                                    \
     X(S, 12, U64, ANY, lost_raft_id, NULL, OPTIONAL)                                           \
     X(S, 13, BOOL, ANY, recovers, NULL, OPTIONAL)    /* a recovery is not complete */          \
-    X(S, 14, TIME, ANY, restored_at, NULL, OPTIONAL) /* from a backup, on this node */
+    X(S, 14, TIME, ANY, restored_at, NULL, OPTIONAL) /* from a backup, on this node */         \
+    /* the manager that answered the join, and where, if it advertises another address */      \
+    X(S, 50, ID, ANY, entrance, NULL, OPTIONAL)                                                \
+    X(S, 51, STR, LEN(64), entrance_addr, NULL, OPTIONAL)
 FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
 
 enum leave_step { LEAVE_DEMOTING, LEAVE_LET_GO, LEAVE_STOPPING };
@@ -68,6 +71,7 @@ struct problems {
     bool is_disk_full, lags;
     mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
     mono_ns duplicate_until;
+    mono_ns next_host_check;
 };
 
 struct own_volumes {
@@ -189,7 +193,9 @@ void init_forget(struct member *m);
 void recover_on_leading(struct member *m);
 /* Completes the join of a manager once it can answer requests: it has its own node in the store and
  * knows a leader. */
-void join_on_manager(struct member *m);
+void join_on_contact(struct member *m); /* with the leader, or with this manager's store */
+/* link_set_peer(), with the address by which this node joined before those of that manager. */
+NODISCARD int join_set_peer(struct member *m, const struct id *node, struct link_peer_hint hint);
 void join_is_late(struct member *m);
 /* The program stops. While tasks have containers the node stays a member: no one else would remove them. */
 void leave_on_close(struct member *m);

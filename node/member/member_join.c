@@ -28,6 +28,32 @@ static int keep_grant(struct member *m, const struct enroll_grant *grant)
     return rc;
 }
 
+/* Behind NAT, a manager does not know the address at which others reach it. */
+static int keep_entrance(struct member *m, const struct enroll_result *result)
+{
+    const struct enroll_grant *grant = result->grant;
+
+    str_clear(&m->file.entrance_addr);
+    m->file.entrance = result->manager;
+    for (size_t i = 0; i < grant->manager_count; i++)
+        if (strcmp(grant->managers[i].address, result->manager_reached) == 0)
+            return 0;
+    return str_set(&m->file.entrance_addr, result->manager_reached);
+}
+
+int join_set_peer(struct member *m, const struct id *node, struct link_peer_hint hint)
+{
+    const char *addresses[LINK_ADDRESSES_MAX] = { m->file.entrance_addr };
+
+    if (!str_is_empty(m->file.entrance_addr) && id_equal(node, &m->file.entrance)) {
+        hint.address_count = MIN(hint.address_count + 1, ARRAY_LEN(addresses));
+        for (size_t i = 1; i < hint.address_count; i++)
+            addresses[i] = hint.addresses[i - 1];
+        hint.addresses = addresses;
+    }
+    return link_set_peer(m->links, node, &hint);
+}
+
 static void on_granted(void *ctx, const struct enroll_result *result)
 {
     struct member *m = ctx;
@@ -41,6 +67,8 @@ static void on_granted(void *ctx, const struct enroll_result *result)
         return;
     }
     rc = keep_grant(m, result->grant);
+    if (rc == 0)
+        rc = keep_entrance(m, result);
     if (rc == 0)
         rc = member_resolve_addresses(m); /* the cluster's data port is known now */
     if (rc == 0)
@@ -59,8 +87,6 @@ static void on_granted(void *ctx, const struct enroll_result *result)
         member_finish(m, ERR_UNSUPPORTED,
                       "This node joined, but is active: the manager's version ignores "
                       "--availability. Set it with `shoal node update --availability`.");
-    else if (m->identity.cert.role != ROLE_MANAGER)
-        member_finish(m, 0, "");
 }
 
 /* A recovery is the only other request that waits while the node is active. */
@@ -69,19 +95,42 @@ static bool is_joining(const struct member *m)
     return m->done != NULL && m->state == MEMBER_ACTIVE && !m->file.recovers;
 }
 
-void join_on_manager(struct member *m)
+void join_on_contact(struct member *m)
 {
     const struct id *self = &m->identity.cert.node;
     const struct manager *manager = member_manager(m);
 
-    if (is_joining(m) && manager != NULL && manager_leader(manager) != NULL &&
-        store_get(manager_store(manager), OBJECT_NODE, self) != NULL)
-        member_finish(m, 0, "");
+    if (!is_joining(m) || !m->has_record)
+        return;
+    if (m->identity.cert.role != ROLE_MANAGER ||
+        (manager != NULL && manager_leader(manager) != NULL &&
+         store_get(manager_store(manager), OBJECT_NODE, self) != NULL))
+        member_finish(m, 0, str_or_empty(m->record.overlap));
+}
+
+static void fail_without_contact(struct member *m)
+{
+    const struct str_list *managers = &m->file.manager_addrs;
+    char list[256] = "", why[512];
+    size_t used = 0;
+
+    for (size_t i = 0; i < managers->count && used < sizeof(list); i++)
+        used += (size_t)snprintf(list + used, sizeof(list) - used, "%s%s", i == 0 ? "" : ", ",
+                                 managers->items[i]);
+    (void)snprintf(
+        why, sizeof(why),
+        "This node joined, but is not ready: the leading manager does not answer at its "
+        "advertised address (managers: %s, TCP). Open that port, or advertise an address "
+        "that this node can reach. It keeps trying.",
+        list);
+    member_finish(m, ERR_TIMEOUT, why);
 }
 
 void join_is_late(struct member *m)
 {
-    if (is_joining(m))
+    if (is_joining(m) && !m->has_record)
+        fail_without_contact(m);
+    else if (is_joining(m))
         member_finish(m, ERR_TIMEOUT,
                       "This node joined and is being promoted to manager in the background. Check "
                       "progress with `shoal info`.");

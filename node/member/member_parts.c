@@ -17,6 +17,7 @@
 #include "base/sys/state_file.h"
 #include "base/text/endpoint.h"
 #include "node/host/description.h"
+#include "node/host/host_networks.h"
 #include "node/host/memory.h"
 #include "node/host/priority.h"
 #include "node/member/member_impl.h"
@@ -139,8 +140,12 @@ static void on_cluster(void *ctx, const struct cluster_record *record)
 
     if (m->peer_server.copier != NULL)
         copier_order(m->peer_server.copier, &record->copy_orders);
+    if (!str_is_empty(record->overlap) &&
+        strcmp(record->overlap, str_or_empty(m->record.overlap)) != 0)
+        log_warn("member", "%s", record->overlap);
     role_on_cluster(ctx, record);
     report_answers(ctx);
+    join_on_contact(ctx);
 }
 
 static int open_agent(struct member *m)
@@ -184,13 +189,13 @@ static void on_changed(void *ctx, const struct store_changes *changes)
 
     m->cfg.on_changed(m->cfg.ctx, changes);
     lock_follow(m);
-    join_on_manager(m);
+    join_on_contact(m);
 }
 
 static void on_reset(void *ctx)
 {
     lock_follow(ctx);
-    join_on_manager(ctx); /* other readers query the store */
+    join_on_contact(ctx); /* other readers query the store */
 }
 
 static void on_leader(void *ctx, const struct id *leader)
@@ -203,7 +208,7 @@ static void on_leader(void *ctx, const struct id *leader)
         restore_on_leading(m);
     }
     traffic_on_leader(ctx, leader);
-    join_on_manager(m);
+    join_on_contact(m);
 }
 
 int member_start_manager(struct member *m, bool bootstrap)
@@ -288,9 +293,8 @@ static void add_known_managers(struct member *m)
         int rc = id_parse(slice_of_str(m->file.managers.items[i]), &node);
 
         if (rc == 0)
-            rc = link_set_peer(
-                m->links, &node,
-                &(struct link_peer_hint){ .addresses = &address, .address_count = 1 });
+            rc = join_set_peer(
+                m, &node, (struct link_peer_hint){ .addresses = &address, .address_count = 1 });
         if (rc == 0)
             finder_add(&m->finder, &node);
     }
@@ -319,6 +323,8 @@ int member_describe(const struct member *m, struct node_description *out)
         out);
 
     out->lost_raft_id = m->file.lost_raft_id;
+    if (rc == 0)
+        IGNORE(host_networks_read(&out->host_networks)); /* problems_tick() tries again */
     return rc < 0 ? rc : member_describe_claims(m, out);
 }
 

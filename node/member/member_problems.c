@@ -1,10 +1,14 @@
 /* What this node knows about its own condition. It is part of its description, so every manager can show
  * it, and the scheduler can use it. */
+#include <string.h>
+
 #include "base/err.h"
+#include "node/host/host_networks.h"
 #include "node/member/member_impl.h"
 #include "node/object/work.h"
 
-#define LAG_CHECK_NS (10 * NS_PER_S)
+#define LAG_CHECK_NS  (10 * NS_PER_S)
+#define HOST_CHECK_NS (30 * NS_PER_S)
 
 /* A read succeeds only once this manager has applied all that was committed before. */
 static void on_read(void *owner, int err, const struct fault *why)
@@ -51,9 +55,32 @@ bool problems_describe(struct member *m)
     return has_changed;
 }
 
+/* True: they have changed. */
+static bool follow_host_networks(struct member *m)
+{
+    struct str_list now = { 0 }, *was = &m->description.host_networks;
+    bool is_same;
+
+    if (uv_hrtime() < m->problems.next_host_check)
+        return false;
+    m->problems.next_host_check = uv_hrtime() + HOST_CHECK_NS;
+    if (host_networks_read(&now) < 0) {
+        str_list_clear(&now);
+        return false;
+    }
+    is_same = now.count == was->count;
+    for (size_t i = 0; is_same && i < now.count; i++)
+        is_same = strcmp(now.items[i], was->items[i]) == 0;
+    str_list_clear(was);
+    *was = now;
+    return !is_same;
+}
+
 void problems_tick(struct member *m)
 {
+    bool has_moved = follow_host_networks(m);
+
     check_lag(m);
-    if (problems_describe(m))
+    if (problems_describe(m) || has_moved)
         traffic_describe(m);
 }

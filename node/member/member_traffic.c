@@ -381,7 +381,7 @@ static void set_link(struct member *m, const struct peer *peer)
 
     if (peer->role == ROLE_MANAGER && m->manager != NULL)
         hint.want = LINK_WANTED; /* managers keep links to each other */
-    rc = link_set_peer(m->links, &peer->id, &hint);
+    rc = join_set_peer(m, &peer->id, hint);
     if (rc < 0)
         log_warn("link", "no usable address for node %s: %s", peer->id.text, err_text(rc));
     link_check(m->links, &peer->id); /* its role may have changed */

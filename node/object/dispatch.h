@@ -84,7 +84,8 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)  /* of that node; 0 = no manager */               \
     X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL) /* the cluster knows that its daemon stops */    \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL) /* of that node, answered */   \
-    X(S, 24, LIST, OF(copy_order, COPY_ORDERS_MAX), copy_orders, NULL, OPTIONAL)
+    X(S, 24, LIST, OF(copy_order, COPY_ORDERS_MAX), copy_orders, NULL, OPTIONAL)                 \
+    X(S, 50, STR, ANY, overlap, NULL, OPTIONAL) /* a warning about that node's address */
 FIELDS_STRUCT(cluster_record, CLUSTER_RECORD_FIELDS);
 
 /* Exactly one member is set, or `gone`. The order of keys is the order in which rows are applied:

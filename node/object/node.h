@@ -66,6 +66,8 @@ FIELDS_STRUCT(service_problem, SERVICE_PROBLEM_FIELDS);
     X(S, 34, LIST, OF(service_problem, SERVICE_PROBLEMS_MAX), services, NULL, OPTIONAL)
 FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
 
+#define HOST_NETWORKS_MAX 64
+
 /* Reported by the node when it joins and when something changes. */
 #define NODE_DESCRIPTION_FIELDS(X, S)                                                             \
     X(S, 1, STR, LEN(256), hostname, "Hostname", OPTIONAL)                                        \
@@ -87,7 +89,9 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
     X(S, 15, BOOL, ANY, is_departing, NULL, OPTIONAL) /* about to leave or shut down */           \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                 \
     X(S, 30, STRUCT, node_volumes, volumes, NULL, OPTIONAL)                                       \
-    X(S, 44, BOOL, ANY, has_policies, NULL, OPTIONAL) /* only for capability.c */
+    X(S, 44, BOOL, ANY, has_policies, NULL, OPTIONAL) /* only for capability.c */                 \
+    /* its host's IPv4 addresses, and routes as CIDR */                                           \
+    X(S, 50, LIST_STR, COUNT_LEN(HOST_NETWORKS_MAX, 64), host_networks, NULL, OPTIONAL)
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);
 
 #define NODE_STATUS_FIELDS(X, S)                                         \

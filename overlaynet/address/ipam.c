@@ -258,6 +258,59 @@ static int choose_subnet(struct ipam *t, struct slice network, int family, struc
     return ERR_EXHAUSTED;
 }
 
+/* What is in the way of `subnet`, or NULL. */
+static const struct ip_prefix *find_obstacle(const struct ipam *t, const struct ip_prefix *subnet,
+                                             const struct ip_prefix *avoid, size_t avoid_count)
+{
+    const struct network *other;
+
+    for (size_t i = 0; i < avoid_count; i++)
+        if (ip_prefix_overlap(&avoid[i], subnet))
+            return &avoid[i];
+    other = find_overlap(t, subnet);
+    return other == NULL ? NULL : &other->subnets.subnet4;
+}
+
+static struct ip_prefix search_pool(struct ipam *t, const struct ip_prefix *pool, bool is_large,
+                                    const struct ip_prefix *avoid, size_t avoid_count)
+{
+    unsigned bits = t->cfg.subnet4_bits;
+    uint64_t pieces, first = MAX(t->pool_cursor[FAMILY4], 1);
+
+    if (is_large)
+        bits = MIN(bits, MAX(pool->bits + 4u, 16u));
+    if (bits < pool->bits)
+        return (struct ip_prefix){ 0 };
+    pieces = UINT64_C(1) << (bits - pool->bits);
+    for (uint64_t tries = 0; tries < pieces;) {
+        uint64_t piece = is_large ? pieces - 1 - tries : (first + tries) % pieces, covered = 1;
+        struct ip_prefix p = { ip_prefix_at(pool, piece << (32 - bits)), (uint8_t)bits };
+        const struct ip_prefix *obstacle = find_obstacle(t, &p, avoid, avoid_count);
+
+        if (obstacle == NULL) {
+            if (!is_large)
+                t->pool_cursor[FAMILY4] = (piece + 1) % pieces;
+            return p;
+        }
+        if (obstacle->bits < bits)
+            covered = UINT64_C(1) << (bits - obstacle->bits);
+        tries += is_large ? piece % covered + 1 : covered - piece % covered;
+    }
+    return (struct ip_prefix){ 0 };
+}
+
+struct ip_prefix ipam_subnet_avoiding(struct ipam *t, bool is_large, const struct ip_prefix *avoid,
+                                      size_t avoid_count)
+{
+    const struct ip_prefix usual = { ip4_of_u32(UINT32_C(10) << 24), 8 };
+    const struct ip_prefix spare = { ip4_of_u32(0xc6120000), 16 }; /* for benchmarks: RFC 2544 */
+    struct ip_prefix found = search_pool(t, &t->cfg.pool4, is_large, avoid, avoid_count);
+
+    if (ip_is_none(&found.addr) && ip_prefix_equal(&t->cfg.pool4, &usual))
+        return search_pool(t, &spare, is_large, avoid, avoid_count);
+    return found;
+}
+
 static int choose_vni(struct ipam *t, struct slice network, uint32_t *out, struct fault *why)
 {
     const uint32_t all = IPAM_VNI_MAX - IPAM_VNI_MIN + 1;

@@ -98,6 +98,13 @@ NODISCARD int ipam_network_create(struct ipam *t, struct slice network,
 NODISCARD int ipam_network_restore(struct ipam *t, struct slice network,
                                    const struct ipam_network *stored, struct fault *why);
 
+/* An IPv4 subnet for ipam_network_create() that overlaps no network and nothing in `avoid`. A large
+ * one is cut from the end of the pool: a sixteenth of it, at most a /16. Others begin with the second
+ * piece, because hosts are often in the first. If `avoid` covers the default pool, 198.18.0.0/16
+ * stands in. None: there is no such subnet. */
+struct ip_prefix ipam_subnet_avoiding(struct ipam *t, bool is_large, const struct ip_prefix *avoid,
+                                      size_t avoid_count);
+
 /* Forgets a network with all its leases; unknown is no error. Its VNI is reused late. */
 void ipam_network_remove(struct ipam *t, struct slice network);
 

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
+#include "node/host/host_networks.h"
 #include "node/host/memory.h"
 #include "node/host/priority.h"
 #include "node/member/member_report.h"
@@ -60,6 +61,20 @@ __typeof__(host_address_broadcast) __wrap_host_address_broadcast;
 int __wrap_host_address_broadcast(UNUSED const char *address, UNUSED char out[HOST_ADDRESS_LEN])
 {
     return ERR_NOT_FOUND; /* computers do not move */
+}
+
+__typeof__(host_networks_read) __wrap_host_networks_read;
+
+int __wrap_host_networks_read(UNUSED struct str_list *out)
+{
+    return 0; /* those of the real machine would change the run */
+}
+
+__typeof__(host_address_has_ip6) __wrap_host_address_has_ip6;
+
+bool __wrap_host_address_has_ip6(void)
+{
+    return false;
 }
 
 /* --- No user asks for logs, commands, health reports or the origin of an image */

@@ -33,6 +33,8 @@ static void on_membership(struct request *r, int err, const char *why, bool with
     } else if (with_id) {
         request_status(r, &st);
         reply_json(r, MHD_HTTP_OK, json_string(st.node_id.text));
+    } else if (!str_is_empty(why)) {
+        reply_json(r, MHD_HTTP_OK, json_pack("{s:[s]}", "Warnings", why));
     } else {
         reply_empty(r, MHD_HTTP_OK);
     }

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "base/time/time_text.h"
+#include "node/cli/output/printable.h"
 
 const struct option_def list_options[] = {
     { .name = "format",
@@ -226,4 +227,17 @@ int prune(struct invocation *in, const char *path, const char *list, const char 
     free(text);
     free(query);
     return result;
+}
+
+void print_warnings(const json_t *answer)
+{
+    const json_t *warnings = json_object_get(answer, "Warnings");
+
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *text = json_string_value(json_array_get(warnings, i));
+
+        (void)fputs("shoal: warning: ", stderr);
+        printable_put(str_or_empty(text), stderr);
+        (void)fputc('\n', stderr);
+    }
 }

@@ -18,6 +18,9 @@ json_t *get_json(struct invocation *in, const char *format, ...) PRINTF_LIKE(2, 
 int call(struct invocation *in, const char *method, const json_t *body, json_t **out,
          const char *format, ...) PRINTF_LIKE(5, 6);
 
+/* The "Warnings" of an answer, which may be NULL, to stderr. */
+void print_warnings(const json_t *answer);
+
 /* A text as a part of a path, for use inside one call: `in_url(in, name).text`. It is cut where the
  * whole path would be. */
 struct url_part {

@@ -6,6 +6,7 @@
 #include "base/text/parse.h"
 #include "node/control/admit/impl.h"
 #include "node/control/allocate/claims.h"
+#include "node/control/allocate/host_networks.h"
 #include "overlaynet/address/ipam.h"
 
 /* Of older versions, a cluster may have several. `except` may be NULL. */
@@ -33,11 +34,47 @@ int check_has_ingress(struct admit *a, const struct service_spec *spec, const st
 
 /* --- Creation */
 
-static int check_is_new(struct admit *a, const struct network_spec *spec)
+static int mark_removed(struct admit *a, const struct network *n);
+
+/* The ingress network, if it overlaps a host's addresses or routes: a new one replaces it. */
+static const struct network *find_replaced(const struct admit *a, const struct network_spec *spec)
 {
     const struct network *ingress = spec->ingress ? find_ingress(a, NULL) : NULL;
+    struct store_iter it;
 
-    if (store_find_name(a->store, OBJECT_NETWORK, spec->name) != NULL)
+    if (ingress == NULL)
+        return NULL;
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
+        if (host_overlap_find(n, ingress).kind != HOST_OVERLAP_NONE)
+            return ingress;
+    return NULL;
+}
+
+/* A task cannot change its networks, so those with ports are replaced; jobs are not run again. */
+static int retire_ingress(struct admit *a, const struct network *old)
+{
+    struct store_iter it;
+    int rc = mark_removed(a, old);
+
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s) {
+        struct service_spec spec = s->spec; /* borrowed */
+
+        spec.task.force_update++;
+        if (rc == 0 && !s->pending_delete && service_uses_ingress(&spec) &&
+            spec.mode.replicated_job == NULL && spec.mode.global_job == NULL)
+            rc = admit_service_update(a, &s->id, s->version.index, &spec);
+    }
+    return rc;
+}
+
+static int check_is_new(struct admit *a, const struct network_spec *spec,
+                        const struct network *replaced)
+{
+    const struct network *ingress = spec->ingress ? find_ingress(a, replaced) : NULL;
+    const struct network *named =
+        object_network(store_find_name(a->store, OBJECT_NETWORK, spec->name));
+
+    if (named != NULL && named != replaced)
         return refuse(a, ERR_EXISTS, "network with name %s already exists", spec->name);
     if (ingress != NULL)
         return refuse(a, ERR_EXISTS, "ingress network %s is already present; remove it first",
@@ -101,10 +138,11 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
 {
     struct network n = { .id = admit_fresh_id(a), .encrypted = !is_switched_off(spec) };
     const char *mtu = str_map_get(&spec->options, "com.docker.network.driver.mtu");
+    const struct network *replaced = find_replaced(a, spec);
     int rc = check_name(a, "network", spec->name);
 
     if (rc == 0)
-        rc = check_is_new(a, spec);
+        rc = check_is_new(a, spec, replaced);
     if (rc == 0 && !str_is_empty(spec->driver) && strcmp(spec->driver, "overlay") != 0)
         rc = refuse(a, ERR_INVALID,
                     "network driver %.60s is not supported: a network of the cluster must be an "
@@ -114,6 +152,8 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
         rc = check_subnets(a, spec);
     if (rc == 0)
         rc = check_ranges(a, spec);
+    if (rc == 0 && replaced != NULL)
+        rc = retire_ingress(a, replaced);
     if (rc < 0)
         return rc;
     if (mtu != NULL)

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "node/control/allocate/claims.h"
+#include "node/control/allocate/host_networks.h"
 #include "node/control/allocate/port.h"
 #include "node/object/host_access.h"
 #include "overlaynet/address/ipam.h"
@@ -295,6 +296,22 @@ static int set_subnet(struct network *n, const struct ip_prefix *subnet,
     return rc;
 }
 
+/* If the hosts leave no room, an overlap is better than no network; it becomes a finding. */
+static struct ip_prefix choose_subnet(struct allocator *a, struct plan *p, const struct network *n)
+{
+    struct ip_prefix *hosts, found = { 0 };
+    size_t count;
+
+    if (host_networks_list(p->store, &hosts, &count) < 0) {
+        p->err = -ENOMEM;
+        return found;
+    }
+    found = ipam_subnet_avoiding(a->ipam, n->spec.ingress, hosts, count);
+    free(hosts);
+    return ip_is_none(&found.addr) ? ipam_subnet_avoiding(a->ipam, n->spec.ingress, NULL, 0)
+                                   : found;
+}
+
 static void allocate_network(struct allocator *a, struct plan *p, const struct id *id)
 {
     struct network *n = plan_edit_network(p, id);
@@ -320,6 +337,8 @@ static void allocate_network(struct allocator *a, struct plan *p, const struct i
                             prefix.addr.len == IP4_LEN ? &want.gateway4 : &want.gateway6) < 0)
             continue;
     }
+    if (ip_is_none(&want.subnet4.addr) && ip_is_none(&want.subnet6.addr))
+        want.subnet4 = choose_subnet(a, p, n);
     rc = ipam_network_create(a->ipam, id_slice(id), &want, n->spec.enable_ipv6, &got, &why);
     if (rc < 0)
         return; /* the tasks of the network report it: it has no subnet */
@@ -357,6 +376,14 @@ static bool has_all_families(const struct attachment_ref *gateway, const struct 
     return !str_is_empty(gateway->addr6) || ip_is_none(&known->subnet6.addr);
 }
 
+/* An interface on the network would take the host's neighbours from it. */
+static bool can_have_gateway(struct plan *p, const struct node *node, const struct id *network)
+{
+    const struct network *n = plan_get_network(p, network);
+
+    return n != NULL && host_overlap_find(node, n).kind != HOST_OVERLAP_ADDRESS;
+}
+
 /* Gives a node its addresses on an ingress network. Older versions gave it an IPv4 address only. */
 static void allocate_gateway(struct allocator *a, struct plan *p, const struct node *node,
                              const struct id *network)
@@ -368,6 +395,7 @@ static void allocate_gateway(struct allocator *a, struct plan *p, const struct n
     struct node *n;
 
     if (known == NULL || (gateway != NULL && has_all_families(gateway, known)) ||
+        !can_have_gateway(p, node, network) ||
         allocate_pair(a, known, network, &node->id, &addr, &addr6, &why) < 0)
         return;
     n = plan_edit_node(p, &node->id);
@@ -387,18 +415,19 @@ static void allocate_gateway(struct allocator *a, struct plan *p, const struct n
         p->err = -ENOMEM;
 }
 
-/* Removes a node's addresses on networks that are gone; so are their leases. */
-static void drop_gateways(struct plan *p, const struct node *node)
+/* Removes a node's addresses on networks that are gone, or that its host is in. */
+static void drop_gateways(struct allocator *a, struct plan *p, const struct node *node)
 {
     struct node *n = NULL;
 
     for (size_t i = node->gateways.count; i-- > 0;) {
-        if (plan_get_network(p, &node->gateways.items[i].network_id) != NULL)
+        if (can_have_gateway(p, node, &node->gateways.items[i].network_id))
             continue;
         if (n == NULL)
             n = plan_edit_node(p, &node->id);
         if (n == NULL)
             return;
+        ipam_release(a->ipam, id_slice(&n->gateways.items[i].network_id), id_slice(&n->id));
         fields_deinit(&attachment_ref_type, &n->gateways.items[i]);
         n->gateways.count--;
         memmove(&n->gateways.items[i], &n->gateways.items[i + 1],
@@ -411,7 +440,7 @@ void allocate_networks(struct allocator *a, struct plan *p)
     struct objects_view networks = plan_all(p, OBJECT_NETWORK), nodes = plan_all(p, OBJECT_NODE);
 
     for (size_t i = 0; i < nodes.count; i++)
-        drop_gateways(p, object_node(nodes.items[i]));
+        drop_gateways(a, p, object_node(nodes.items[i]));
     for (size_t i = 0; i < networks.count; i++) {
         const struct network *n = object_network(networks.items[i]);
         bool ingress = n->spec.ingress;

@@ -1,4 +1,5 @@
 #include "node/control/dispatch/rows.h"
+#include "node/control/allocate/host_networks.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -473,6 +474,27 @@ static void add_order(void *ctx, const struct id *node, const struct copy_order 
         *added = *order;
 }
 
+static void find_overlap(const struct derivation *d, const struct node *n, char *out, size_t len)
+{
+    struct store_iter it;
+
+    out[0] = '\0';
+    if (n->gateways.count > 0)
+        return;
+    STORE_EACH (&it, d->store, OBJECT_NETWORK, struct network, network) {
+        struct host_overlap found;
+
+        if (!network->spec.ingress || network->pending_delete)
+            continue;
+        found = host_overlap_find(n, network);
+        if (found.kind == HOST_OVERLAP_ADDRESS)
+            (void)snprintf(out, len,
+                           "this node's address %s is in the ingress network (%s), so published "
+                           "ports are closed here; on a manager, " HOST_OVERLAP_REMEDY,
+                           found.hosts, found.subnet);
+    }
+}
+
 static void offer_cluster(const struct derivation *d)
 {
     const struct cluster *c = store_the_cluster(d->store);
@@ -481,7 +503,7 @@ static void offer_cluster(const struct derivation *d)
     struct orders_of_node orders = { .node = d->node };
     struct store_iter it;
     struct cluster_record r;
-    char key[DISPATCHER_KEY_MAX];
+    char key[DISPATCHER_KEY_MAX], overlap[384];
 
     if (c == NULL || n == NULL)
         return;
@@ -492,6 +514,8 @@ static void offer_cluster(const struct derivation *d)
                                  .claims = n->claims,
                                  .raft_id = n->manager == NULL ? 0 : n->manager->raft_id,
                                  .stopped = n->description.stopped };
+    find_overlap(d, n, overlap, sizeof(overlap));
+    r.overlap = overlap;
     r.roots.items = roots;
     for (size_t i = 0; i < c->roots.count && i < ARRAY_LEN(roots); i++) {
         roots[i] = c->roots.items[i];

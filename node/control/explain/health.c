@@ -12,6 +12,7 @@
 #include "base/fields/fields.h"
 #include "base/slice.h"
 #include "base/utf8.h"
+#include "node/control/allocate/host_networks.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/impl.h"
 #include "node/control/explain/volumes.h"
@@ -24,6 +25,8 @@ FIELDS_ENUM_DEFINE(finding_code, FINDING_CODE_LIST);
 FIELDS_ENUM_DEFINE(finding_severity, FINDING_SEVERITY_LIST);
 FIELDS_DEFINE(finding, FINDING_FIELDS);
 FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
+
+#define FIRST_CONTACT_LATE_NS INT64_C(20000000000)
 
 struct checkup {
     const struct store *s;
@@ -218,6 +221,11 @@ static void check_node(struct checkup *c, const struct node *n)
             "start its daemon, or check the network to it; if it is lost for good, run `shoal node "
             "demote` and `shoal node rm`",
             "manager %s is unreachable", node_name(n));
+    else if (n->status.state == NODE_UNKNOWN && c->now - n->created_at > FIRST_CONTACT_LATE_NS)
+        report(c, FINDING_NODE_DOWN, SEVERITY_WARNING, &n->id,
+               "it must reach the leader's advertised address (default port 2377/tcp); `shoal node "
+               "inspect` shows that address",
+               "node %s joined, but has never become ready", node_name(n));
     else if (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED)
         report(c, FINDING_NODE_DOWN, SEVERITY_WARNING, &n->id,
                "start its daemon, or check the network to it; if it is lost for good, run `shoal "
@@ -271,6 +279,37 @@ static void check_versions(struct checkup *c)
                first->description.engine.version, node_name(n), version);
         return;
     }
+}
+
+/* One finding for a network, about the node that suffers most. */
+static void check_overlap(struct checkup *c, const struct network *network)
+{
+    struct host_overlap worst = { HOST_OVERLAP_NONE, "", "" };
+    enum finding_severity severity = SEVERITY_WARNING;
+    const struct node *node = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, c->s, OBJECT_NODE, struct node, n) {
+        struct host_overlap found = host_overlap_find(n, network);
+
+        if (found.kind > worst.kind) {
+            worst = found;
+            node = n;
+        }
+    }
+    if (node == NULL)
+        return;
+    if (worst.kind == HOST_OVERLAP_WIDE_ROUTE)
+        severity = SEVERITY_NOTE;
+    if (worst.kind == HOST_OVERLAP_ADDRESS && network->spec.ingress)
+        severity = SEVERITY_ERROR;
+    report(c, FINDING_SUBNET_OVERLAP, severity, &node->id,
+           network->spec.ingress ? HOST_OVERLAP_REMEDY
+                                 : "if they need to, move its services to a new network",
+           "network %s (%s) overlaps the %s %s of node %s: %s", network->spec.name, worst.subnet,
+           worst.kind == HOST_OVERLAP_ADDRESS ? "address" : "route", worst.hosts, node_name(node),
+           severity == SEVERITY_ERROR ? "published ports are closed on that node"
+                                      : "its containers cannot reach machines in that subnet");
 }
 
 static void check_moves(struct checkup *c, const struct service_why *why)
@@ -365,6 +404,9 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
         check_node(&c, n);
     check_managers(&c);
     check_versions(&c);
+    STORE_EACH (&it, s, OBJECT_NETWORK, struct network, network)
+        if (!network->pending_delete)
+            check_overlap(&c, network);
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (!service->pending_delete)
             check_service(&c, service);

@@ -49,6 +49,25 @@ TEST(test_a_cluster_that_works_has_no_findings)
     world_deinit(&w);
 }
 
+TEST(test_a_node_that_never_became_ready_is_a_warning)
+{
+    struct cluster_health health;
+    struct world w;
+    struct node n;
+
+    world_init(&w, 2);
+    assert_int_equal(fields_copy(&node_type, store_node(w.store, &w.nodes[1]), &n), 0);
+    n.status.state = NODE_UNKNOWN;
+    assert_int_equal(
+        world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_NODE, node_object(&n))), 0);
+    w.now.wall += 60 * SECOND;
+    health = check(&w);
+    assert_non_null(finding_find(&health, FINDING_NODE_DOWN, &n.id));
+    fields_deinit(&node_type, &n);
+    fields_deinit(&cluster_health_type, &health);
+    world_deinit(&w);
+}
+
 TEST(test_a_lost_node_is_a_warning_with_a_remedy)
 {
     struct world w;
@@ -205,6 +224,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_cluster_that_works_has_no_findings),
+        cmocka_unit_test(test_a_node_that_never_became_ready_is_a_warning),
         cmocka_unit_test(test_a_service_is_unreachable_only_after_its_start),
         cmocka_unit_test(test_a_task_that_has_run_once_with_success_is_no_longer_due),
         cmocka_unit_test(test_a_lost_node_is_a_warning_with_a_remedy),

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/control/explain/health.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 
@@ -153,6 +154,85 @@ TEST(test_with_the_network_go_the_addresses_on_it)
     world_deinit(&w);
 }
 
+static void set_host(struct world *w, size_t node, const char *address, const char *route)
+{
+    struct admit *a = world_admit(w);
+    struct node n;
+
+    assert_int_equal(fields_copy(&node_type, store_node(w->store, &w->nodes[node]), &n), 0);
+    assert_int_equal(str_list_append(&n.description.host_networks, address), 0);
+    assert_int_equal(str_list_append(&n.description.host_networks, route), 0);
+    assert_int_equal(transaction_update(a->out, OBJECT_NODE, node_object(&n)), 0);
+    assert_int_equal(world_apply(w, 0), 0);
+    fields_deinit(&node_type, &n);
+    (void)world_settle(w);
+}
+
+static const char *subnet_of_new(struct world *w, const char *name, bool is_ingress)
+{
+    char copy[16];
+    struct network_spec spec = { .name = copy, .ingress = is_ingress };
+    struct id id;
+
+    (void)snprintf(copy, sizeof(copy), "%s", name);
+    assert_int_equal(world_apply(w, admit_network_create(world_admit(w), &spec, &id)), 0);
+    (void)world_settle(w);
+    return store_network(w->store, &id)->subnets.items[0].subnet;
+}
+
+TEST(test_new_networks_avoid_the_routes_of_every_host)
+{
+    struct world w;
+
+    world_init(&w, 2);
+    assert_string_equal(ingress(&w)->subnets.items[0].subnet, "10.255.0.0/16");
+    assert_string_equal(subnet_of_new(&w, "a", false), "10.0.1.0/24");
+    set_host(&w, 1, "10.1.0.2", "10.0.0.0/16");
+    assert_string_equal(subnet_of_new(&w, "b", false), "10.1.1.0/24");
+    set_host(&w, 0, "192.168.0.2", "10.0.0.0/8");
+    assert_memory_equal(subnet_of_new(&w, "c", false), "198.18.", 7);
+    world_deinit(&w);
+}
+
+static enum reachability all_reachable(UNUSED void *ctx, UNUSED const struct id *manager)
+{
+    return REACHABILITY_REACHABLE;
+}
+
+static bool has_overlap(const struct world *w)
+{
+    const struct health_view view = { .reachability = all_reachable };
+    struct cluster_health health;
+    bool has;
+
+    assert_int_equal(health_check(w->store, &view, w->now.wall, &health), 0);
+    has = finding_find(&health, FINDING_SUBNET_OVERLAP, &w->nodes[1]) != NULL;
+    fields_deinit(&cluster_health_type, &health);
+    return has;
+}
+
+TEST(test_a_host_inside_ingress_stays_out_of_it_until_it_is_replaced)
+{
+    struct id service;
+    struct world w;
+
+    world_init(&w, 2);
+    service = publish(&w);
+    world_agents(&w);
+    set_host(&w, 1, "10.255.0.9", "10.255.0.0/24");
+    assert_int_equal(store_node(w.store, &w.nodes[1])->gateways.count, 0);
+    assert_true(has_overlap(&w));
+    assert_string_equal(subnet_of_new(&w, "ingress", true), "10.254.0.0/16");
+    for (int i = 0; i < 4; i++) {
+        world_agents(&w);
+        world_advance(&w, 5 * SECOND);
+    }
+    assert_false(has_overlap(&w));
+    assert_memory_equal(gateway(&w, 1)->addr, "10.254.", 7);
+    assert_memory_equal(world_task(&w, &service, 1)->attachments.items[0].addr, "10.254.", 7);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +240,8 @@ int main(void)
         cmocka_unit_test(test_what_an_older_version_left_out_is_made_up_for),
         cmocka_unit_test(test_an_ingress_network_of_one_family_stays_so),
         cmocka_unit_test(test_with_the_network_go_the_addresses_on_it),
+        cmocka_unit_test(test_new_networks_avoid_the_routes_of_every_host),
+        cmocka_unit_test(test_a_host_inside_ingress_stays_out_of_it_until_it_is_replaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,11 @@
+/* node/host/host_networks.h - What networks of the cluster must not take from this machine. */
+#ifndef NODE_HOST_HOST_NETWORKS_H
+#define NODE_HOST_HOST_NETWORKS_H
+
+#include "node/object/node.h"
+
+/* Appends its IPv4 addresses ("10.0.0.2"), then its routes ("10.0.0.0/16"), up to HOST_NETWORKS_MAX.
+ * Those of containers' networks and default routes are left out.  -ENOMEM, errors of the kernel */
+NODISCARD int host_networks_read(struct str_list *out);
+
+#endif /* NODE_HOST_HOST_NETWORKS_H */

@@ -95,6 +95,29 @@ TEST(test_the_old_root_goes_when_every_node_has_renewed)
     world_deinit(&w);
 }
 
+/* The rest of a token is public, and a former manager knows the secrets. */
+TEST(test_the_secrets_of_the_tokens_change_with_the_end)
+{
+    const uint8_t worker[16] = { 8 }, manager[16] = { 9 };
+    const struct cluster_change tokens = { .worker_token = slice_of(worker, 16),
+                                           .manager_token = slice_of(manager, 16) };
+    const struct join_secrets *join;
+    struct world w;
+
+    world_with_root(&w, 1);
+    assert_int_equal(
+        world_apply(&w, admit_cluster_change(world_admit(&w), version_of(&w), &tokens)), 0);
+    assert_int_equal(rotate(&w, 2, version_of(&w)), 0);
+    assert_memory_equal(cluster_of(&w)->join.manager.ptr, manager, 16);
+    says(&w, 0, 2);
+    assert_roots(&w, 1, 2);
+    join = &cluster_of(&w)->join;
+    assert_memory_not_equal(join->manager.ptr, manager, 16);
+    assert_memory_not_equal(join->worker.ptr, worker, 16);
+    assert_memory_not_equal(join->worker.ptr, join->manager.ptr, 16);
+    world_deinit(&w);
+}
+
 TEST(test_a_node_that_is_away_holds_the_end_up_until_it_is_removed)
 {
     struct world w;
@@ -191,6 +214,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_old_root_goes_when_every_node_has_renewed),
+        cmocka_unit_test(test_the_secrets_of_the_tokens_change_with_the_end),
         cmocka_unit_test(test_a_node_that_is_away_holds_the_end_up_until_it_is_removed),
         cmocka_unit_test(test_a_new_leader_ends_what_the_old_one_saw_begin),
         cmocka_unit_test(test_a_request_that_is_repeated_rotates_once),

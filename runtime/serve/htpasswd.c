@@ -22,11 +22,15 @@ bool htpasswd_find(const char *text, const char *user, char hash[HTPASSWD_HASH_M
 /* Of the first user; false if there is none. */
 static bool find_any(const char *text, char hash[HTPASSWD_HASH_MAX])
 {
-    const char *start = strstr(text, ":$");
+    for (size_t len; *text != '\0'; text += len + strspn(text + len, "\r\n")) {
+        size_t user_len = strcspn(text, ":\r\n");
 
-    return start != NULL &&
-           snprintf(hash, HTPASSWD_HASH_MAX, "%.*s", (int)strcspn(start + 1, "\r\n"), start + 1) <
-               HTPASSWD_HASH_MAX;
+        len = strcspn(text, "\r\n");
+        if (text[0] != '#' && strncmp(text + user_len, ":$", 2) == 0)
+            return snprintf(hash, HTPASSWD_HASH_MAX, "%.*s", (int)(len - user_len - 1),
+                            text + user_len + 1) < HTPASSWD_HASH_MAX;
+    }
+    return false;
 }
 
 /* An unknown user takes as long as a known one, or the time would tell who exists. */

@@ -44,6 +44,33 @@ TEST(test_only_the_users_own_password_is_accepted)
     assert_false(htpasswd_accepts(file, "cut", ""));
 }
 
+static unsigned hash_count;
+static char hash_setting[HTPASSWD_HASH_MAX];
+
+/* Takes the place of the library's. */
+char *crypt_rn(const char *phrase, const char *setting, UNUSED void *data, UNUSED int size)
+{
+    hash_count++;
+    (void)snprintf(hash_setting, sizeof(hash_setting), "%s", setting);
+    return crypt(phrase, setting);
+}
+
+TEST(test_an_unknown_user_costs_the_same_hash_as_a_known_one)
+{
+    static const char *const users[] = { "ann", "nobody" };
+    char hash[HTPASSWD_HASH_MAX], file[512];
+
+    (void)snprintf(hash, sizeof(hash), "%s", crypt("secret", "$2y$05$abcdefghijklmnopqrstuu"));
+    (void)snprintf(file, sizeof(file), "# form: user:$2y$..\nplain:secret\nann:%s\n", hash);
+    for (size_t i = 0; i < ARRAY_LEN(users); i++) {
+        hash_count = 0;
+        assert_false(htpasswd_accepts(file, users[i], "wrong"));
+        assert_int_equal(hash_count, 1);
+        assert_string_equal(hash_setting, hash);
+    }
+    assert_false(htpasswd_accepts(file, "nobody", "secret"));
+}
+
 TEST(test_an_address_pauses_after_wrong_passwords)
 {
     const struct login_address wrong = { { 1 } }, other = { { 2 } };
@@ -99,6 +126,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_paths_are_read_from_their_end),
         cmocka_unit_test(test_only_the_users_own_password_is_accepted),
+        cmocka_unit_test(test_an_unknown_user_costs_the_same_hash_as_a_known_one),
         cmocka_unit_test(test_an_address_pauses_after_wrong_passwords),
         cmocka_unit_test(test_abandoned_pushes_expire),
     };

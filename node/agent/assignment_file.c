@@ -10,9 +10,9 @@
 #include "base/sys/file.h"
 #include "base/sys/state_file.h"
 #include "node/agent/agent_driver_impl.h"
+#include "node/agent/assignment_rekey.h"
 #include "node/agent/rows.h"
 
-#define FILE_NAME          "assignment"
 #define NONCE_LEN          crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define TAG_LEN            crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define ASSIGNMENT_LEN_MAX (512 * MIB)
@@ -54,12 +54,12 @@ int assignment_load(const struct agent_driver *d, struct assign *out)
     int rc;
 
     buf_init(&encrypted, ASSIGNMENT_LEN_MAX);
-    rc = state_file_read(d->cfg.state_dir, FILE_NAME, &encrypted);
+    rc = state_file_read(d->cfg.state_dir, ASSIGNMENT_FILE, &encrypted);
     if (rc == 0)
         rc = decrypt(d, &encrypted, out);
     buf_deinit(&encrypted);
     if (rc == ERR_CORRUPT) {
-        (void)snprintf(path, sizeof(path), "%s/" FILE_NAME, d->cfg.state_dir);
+        (void)snprintf(path, sizeof(path), "%s/" ASSIGNMENT_FILE, d->cfg.state_dir);
         (void)snprintf(aside, sizeof(aside), "%s.corrupt", path);
         IGNORE(file_rename(path, aside)); /* kept for analysis */
     }
@@ -116,5 +116,29 @@ int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_
 
 int assignment_write(const char *state_dir, const uint8_t *bytes, size_t len)
 {
-    return state_file_write(state_dir, FILE_NAME, slice_of(bytes, len));
+    return state_file_write(state_dir, ASSIGNMENT_FILE, slice_of(bytes, len));
+}
+
+int assignment_rekey(const char *from_dir, const uint8_t *from_key, const char *to_dir,
+                     const uint8_t *to_key)
+{
+    struct buf file;
+    int rc;
+
+    buf_init(&file, ASSIGNMENT_LEN_MAX);
+    rc = state_file_read(from_dir, ASSIGNMENT_FILE, &file);
+    if (rc == 0 && file.len >= NONCE_LEN + TAG_LEN &&
+        crypto_aead_xchacha20poly1305_ietf_decrypt(
+            file.ptr + NONCE_LEN, NULL, NULL, file.ptr + NONCE_LEN, file.len - NONCE_LEN,
+            (const uint8_t *)domain, sizeof(domain), file.ptr, from_key) == 0) {
+        randombytes_buf(file.ptr, NONCE_LEN);
+        (void)crypto_aead_xchacha20poly1305_ietf_encrypt(
+            file.ptr + NONCE_LEN, NULL, file.ptr + NONCE_LEN, file.len - NONCE_LEN - TAG_LEN,
+            (const uint8_t *)domain, sizeof(domain), NULL, file.ptr, to_key); /* cannot fail */
+        rc = assignment_write(to_dir, file.ptr, file.len);
+    } else if (rc == -ENOENT) {
+        rc = 0;
+    }
+    buf_deinit(&file);
+    return rc;
 }

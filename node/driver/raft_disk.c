@@ -434,6 +434,8 @@ void raft_disk_close(struct raft_disk *d, void (*on_closed)(void *ctx), void *ct
         CHECK(!d->queues[i].is_busy);
         stop_queue(&d->queues[i]);
     }
+    (void)close(d->dir); /* read only; the folder can be opened again at once */
+    d->dir = -1;
     d->on_closed = on_closed;
     d->closed_ctx = ctx;
     uv_close((uv_handle_t *)&d->async, on_async_closed);

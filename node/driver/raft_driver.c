@@ -255,16 +255,15 @@ static void on_disk_done(void *ctx, unsigned queue, int status)
 
 /* --- Opening. */
 
-static void fill_wal_config(struct raft_driver *d)
+void raft_driver_wal_config(const struct raft_driver_config *cfg, const uint8_t *key,
+                            struct wal_config *w)
 {
-    struct wal_config *w = &d->wal_cfg;
-    struct slice cluster = id_slice(&d->cfg.cluster);
+    struct slice cluster = id_slice(&cfg->cluster);
 
     wal_config_defaults(w);
     (void)crypto_generichash(w->cluster, sizeof(w->cluster), cluster.ptr, cluster.len, NULL, 0);
-    memcpy(w->key, d->cfg.key, sizeof(w->key));
-    sodium_memzero(d->cfg.key, sizeof(d->cfg.key));
-    w->node = d->cfg.id;
+    memcpy(w->key, key, sizeof(w->key));
+    w->node = cfg->id;
     randombytes_buf(w->nonce_prefix, sizeof(w->nonce_prefix));
 }
 
@@ -451,12 +450,13 @@ int raft_driver_open(const struct raft_driver_config *cfg, struct raft_driver **
     if (d == NULL)
         return -ENOMEM;
     d->cfg = *cfg;
+    sodium_memzero(d->cfg.key, sizeof(d->cfg.key));
     d->deadline = d->next_expiry = MONO_NEVER;
     d->fed_until = d->poll_began = uv_hrtime();
     events.ctx = d;
     rc = allocate(d);
     if (rc == 0) {
-        fill_wal_config(d);
+        raft_driver_wal_config(cfg, cfg->key, &d->wal_cfg);
         rc = raft_disk_open(cfg->loop, cfg->dir, &events, &d->disk);
         if (rc < 0)
             fault_system(why, rc, "%s", cfg->dir);

@@ -179,6 +179,8 @@ struct raft_driver {
 };
 
 /* The loop will not sleep before the pump has run. */
+void raft_driver_wal_config(const struct raft_driver_config *cfg, const uint8_t *key,
+                            struct wal_config *w); /* with a fresh nonce prefix */
 void raft_driver_wake(struct raft_driver *d);
 
 /* Everything that happened since the loop last slept, in order, then its consequences. */

@@ -210,6 +210,27 @@ int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KE
     return rc;
 }
 
+int manager_copy_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY_LEN],
+                       const char *to_dir, const uint8_t to_key[MANAGER_KEY_LEN])
+{
+    struct store_disk *disk = NULL;
+    struct store *s = NULL;
+    struct fault why;
+    char path[4096];
+    int rc = store_new(&s);
+
+    (void)snprintf(path, sizeof(path), "%s/store", state_dir);
+    if (rc == 0)
+        rc = store_disk_open(path, data_key, &disk, &why);
+    if (rc == 0)
+        rc = store_disk_load(disk, s, &why);
+    store_disk_close(disk);
+    if (rc == 0)
+        rc = manager_write_store(to_dir, to_key, s);
+    store_free(s);
+    return rc;
+}
+
 static int open_raft(struct manager *m, struct fault *why)
 {
     struct raft_driver_config cfg = {

@@ -55,6 +55,9 @@ void manager_close(struct manager *m, void (*on_closed)(void *ctx), void *ctx);
  *   Errors of store_disk_commit() */
 NODISCARD int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY_LEN],
                                   const struct store *s);
+/* The same with the objects that a closed manager has on disk. Also the errors of store_disk_load() */
+NODISCARD int manager_copy_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY_LEN],
+                                 const char *to_dir, const uint8_t to_key[MANAGER_KEY_LEN]);
 
 /* Always at the last applied entry. Borrow from it only until control returns to the loop. */
 const struct store *manager_store(const struct manager *m);

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/state_file.h"
+#include "node/member/member_rekey.h"
 
 #define MEMBER_FILE_LEN_MAX 65536
 
@@ -97,6 +98,12 @@ int member_read_data_key(struct member *m)
     return rc;
 }
 
+void member_assignment_key(const uint8_t data_key[DATA_KEY_LEN], uint8_t out[AGENT_FILE_KEY_LEN])
+{
+    (void)crypto_generichash(out, AGENT_FILE_KEY_LEN, (const uint8_t *)"assignment", 10, data_key,
+                             DATA_KEY_LEN); /* cannot fail */
+}
+
 int member_read_identity(struct member *m)
 {
     uint8_t seed[NODE_KEYS_SEED_LEN];
@@ -130,7 +137,7 @@ void member_remove_dir(const struct member *m, const char *name)
  * still list the old node, and two nodes with one key could not be distinguished. */
 void member_wipe(struct member *m)
 {
-    static const char *const dirs[] = { "member", "raft", "store", "agent", "node" };
+    static const char *const dirs[] = { "member", "raft", "store", "agent", REKEY_DIR, "node" };
     char dir[DAEMON_PATH_MAX + 64];
 
     m->identity.is_member = false;

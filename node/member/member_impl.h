@@ -223,6 +223,7 @@ NODISCARD int member_save_file(const struct member *m); /* without the identity 
 NODISCARD int member_read_file(struct member *m);
 NODISCARD int member_read_data_key(struct member *m);
 NODISCARD int member_save_data_key(const struct member *m);
+void member_assignment_key(const uint8_t data_key[DATA_KEY_LEN], uint8_t out[AGENT_FILE_KEY_LEN]);
 NODISCARD int member_read_identity(struct member *m);
 void member_remove_dir(const struct member *m,
                        const char *name); /* with its contents, if it exists */

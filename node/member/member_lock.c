@@ -6,7 +6,10 @@
  *     the data key           encrypts Raft's log, the store with the CA key, the saved assignment
  *
  * Each manager follows the cluster's setting when it is committed. The encrypted file has everything,
- * and replaces the plain one in one step, so a crash in between leaves a node that can start. */
+ * and replaces the plain one in one step, so a crash in between leaves a node that can start.
+ *
+ * The data key changes at the next unlock (member_rekey.h). To change it at once, all managers would
+ * close their logs at the same moment, just when the user asks for the new unlock key. */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,13 +17,15 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/state_file.h"
-#include "node/member/member_impl.h"
+#include "node/member/member_rekey.h"
 
 static int lock(struct member *m, const uint8_t key[UNLOCK_KEY_LEN])
 {
     char dir[DAEMON_PATH_MAX + 64];
-    int rc = identity_lock(member_dir(m, "node", dir), &m->identity.keys, m->data_key, key);
+    int rc = rekey_mark(m);
 
+    if (rc == 0)
+        rc = identity_lock(member_dir(m, "node", dir), &m->identity.keys, m->data_key, key);
     return rc < 0 ? rc : state_file_remove(member_dir(m, "member", dir), MEMBER_DATA_KEY);
 }
 
@@ -51,8 +56,10 @@ static void set(struct member *m, const uint8_t *key)
         memcpy(m->unlock_key, key, UNLOCK_KEY_LEN);
     else
         sodium_memzero(m->unlock_key, UNLOCK_KEY_LEN);
-    log_info("member", key != NULL ? "autolock: this manager needs the unlock key after a restart"
-                                   : "autolock is off: this node starts without an unlock key");
+    log_info("member", key != NULL
+                           ? "autolock: this manager needs the unlock key after a restart, and "
+                             "then gets a new data key"
+                           : "autolock is off: this node starts without an unlock key");
 }
 
 void lock_follow(struct member *m)
@@ -96,6 +103,19 @@ void member_unlock(struct member *m, const char *text, member_done done, void *o
         rc = member_read_file(m);
     if (rc < 0) {
         done(owner, rc, "the key is right, but this node's cluster state cannot be read");
+        return;
+    }
+    rc = rekey_run(m, key);
+    if (rc < 0) {
+        struct fault why;
+
+        fields_deinit(&member_file_type, &m->file); /* the next attempt reads it again */
+        sodium_memzero(key, sizeof(key));
+        fault_set(&why, rc,
+                  "the key is right, but the change of the data key cannot be finished in %s: %s; "
+                  "mend that and unlock again",
+                  m->cfg.options->state_dir, err_text(rc));
+        done(owner, rc, why.text);
         return;
     }
     memcpy(m->unlock_key, key, UNLOCK_KEY_LEN);

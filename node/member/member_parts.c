@@ -167,8 +167,7 @@ static int open_agent(struct member *m)
     };
     int rc = state_dir_make(state);
 
-    crypto_generichash(cfg.file_key, sizeof(cfg.file_key), (const uint8_t *)"assignment", 10,
-                       m->data_key, sizeof(m->data_key));
+    member_assignment_key(m->data_key, cfg.file_key);
     if (rc == 0)
         rc = agent_driver_open(&cfg, &m->agent);
     sodium_memzero(cfg.file_key, sizeof(cfg.file_key));

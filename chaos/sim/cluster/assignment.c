@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "chaos/sim/cluster/sim.h"
 #include "node/agent/agent_driver_impl.h"
+#include "node/agent/assignment_rekey.h"
 #include "node/agent/rows.h"
 
 /* --- The journal */
@@ -115,4 +116,11 @@ int assignment_write(const char *state_dir, const uint8_t *bytes, size_t len)
         return -EIO;
     memcpy(&d->computer->assignment, bytes, len);
     return 0;
+}
+
+/* No simulated node is locked. */
+int assignment_rekey(UNUSED const char *from_dir, UNUSED const uint8_t *from_key,
+                     UNUSED const char *to_dir, UNUSED const uint8_t *to_key)
+{
+    UNREACHABLE("only an unlock changes the data key");
 }

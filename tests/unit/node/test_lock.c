@@ -1,12 +1,16 @@
 /* Autolock: a manager's state needs the unlock key after a start. */
 #include <ftw.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "node/identity/unlock_key.h"
+#include "node/member/member_rekey.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 
@@ -198,6 +202,101 @@ TEST(test_a_node_whose_key_is_lost_can_leave)
     assert_int_equal(host_init(n), 0);
 }
 
+/* --- A new data key */
+
+static bool has_file(const struct host_node *n, const char *name)
+{
+    return access(path_of("%s/%s", n->state_dir, name).text, F_OK) == 0;
+}
+
+static void restart(struct host_node *n)
+{
+    host_node_stop(n);
+    host_node_start(n);
+}
+
+/* The manager has all that it had, and nothing counted as damaged. */
+static void unlock_whole(struct host_node *n, const char *key)
+{
+    char again[UNLOCK_KEY_TEXT_LEN];
+
+    assert_int_equal(unlock(n, key), 0);
+    HOSTS_UNTIL(&hosts, hosts_leader(&hosts) == n);
+    read_key(n, again);
+    assert_string_equal(again, key);
+    assert_false(has_file(n, "store.damaged"));
+    assert_false(has_file(n, "agent/assignment.corrupt"));
+    assert_false(has_file(n, REKEY_DIR));
+}
+
+static void init_and_lock(struct host_node *n, char key[UNLOCK_KEY_TEXT_LEN], uint8_t old[32])
+{
+    assert_int_equal(host_init(n), 0);
+    read_data_key(n, old);
+    set_auto_lock(n, true);
+    read_key(n, key);
+    HOSTS_UNTIL(&hosts, has_file(n, "agent/assignment"));
+}
+
+TEST(test_a_full_disk_only_delays_the_new_data_key)
+{
+    struct host_node *n = &hosts.nodes[0];
+    struct rlimit usual, small;
+    char key[UNLOCK_KEY_TEXT_LEN];
+    uint8_t old[32], raw[UNLOCK_KEY_LEN];
+    struct member *m;
+    int rc;
+
+    init_and_lock(n, key, old);
+    restart(n);
+    m = n->member;
+    assert_int_equal(unlock_key_parse(key, raw), 0);
+    assert_int_equal(member_read_file(m), 0);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &usual), 0);
+    small = (struct rlimit){ .rlim_cur = 8 << 20, .rlim_max = usual.rlim_max }; /* half a segment */
+    assert_true(signal(SIGXFSZ, SIG_IGN) != SIG_ERR);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
+    rc = rekey_run(m, raw);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &usual), 0);
+    assert_int_equal(rc, 0);
+    assert_memory_equal(m->data_key, old, 32);
+    assert_false(has_file(n, REKEY_DIR));
+
+    restart(n);
+    unlock_whole(n, key);
+    assert_memory_not_equal(n->member->data_key, old, 32);
+    memcpy(old, n->member->data_key, 32);
+    restart(n);
+    unlock_whole(n, key);
+    assert_memory_equal(n->member->data_key, old, 32); /* once is enough */
+}
+
+TEST(test_the_data_key_changes_despite_a_crash_after_any_step)
+{
+    struct host_node *n = &hosts.nodes[0];
+    char key[UNLOCK_KEY_TEXT_LEN];
+    uint8_t old[32], raw[UNLOCK_KEY_LEN];
+
+    init_and_lock(n, key, old);
+    assert_int_equal(unlock_key_parse(key, raw), 0);
+    for (unsigned last = 2; last < REKEY_STEPS; last++) { /* the first three do the same */
+        struct rekey r = { .unlock_key = raw, .key = { (uint8_t)last } };
+
+        restart(n);
+        r.m = n->member;
+        assert_int_equal(
+            identity_unlock(path_of("%s/node", n->state_dir).text, raw, old, &r.m->identity), 0);
+        memcpy(r.m->data_key, old, 32);
+        assert_int_equal(member_read_file(r.m), 0);
+        assert_int_equal(rekey_mark(r.m), 0);
+        for (unsigned step = 0; step <= last; step++)
+            assert_int_equal(rekey_step(&r, step), 0);
+        restart(n);
+        unlock_whole(n, key);
+        assert_memory_not_equal(n->member->data_key, old, 32);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +306,10 @@ int main(void)
                                         open_two, close_hosts),
         cmocka_unit_test_setup_teardown(test_a_node_whose_key_is_lost_can_leave, open_two,
                                         close_hosts),
+        cmocka_unit_test_setup_teardown(test_a_full_disk_only_delays_the_new_data_key, open_two,
+                                        close_hosts),
+        cmocka_unit_test_setup_teardown(test_the_data_key_changes_despite_a_crash_after_any_step,
+                                        open_two, close_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

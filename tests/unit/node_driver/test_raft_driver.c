@@ -12,7 +12,7 @@
 
 #include "base/collections/list.h"
 #include "base/err.h"
-#include "node/driver/raft_driver.h"
+#include "node/driver/raft_rekey.h"
 #include "tests/support/unit.h"
 
 #define MEMBERS 4
@@ -34,6 +34,7 @@ struct member {
     raft_index applied;
     bool is_cut_off, failed, stopped;
     bool is_forced; /* starts with force_new_cluster */
+    bool is_rekeyed;
     unsigned restores;
 };
 
@@ -185,7 +186,7 @@ static int open_member(struct world *w, raft_node_id id, bool bootstrap, struct 
         .on_failed = on_failed,
     };
 
-    memset(cfg.key, 0x11, sizeof(cfg.key));
+    memset(cfg.key, m->is_rekeyed ? 0x22 : 0x11, sizeof(cfg.key));
     assert_int_equal(id_parse(slice_of_str("0123456789abcdefghijklmno"), &cfg.cluster), 0);
     if (bootstrap) {
         assert_int_equal(raft_conf_init(&conf, id, (struct slice){ 0 }), 0);
@@ -596,6 +597,45 @@ TEST(test_a_survivor_continues_alone_with_everything_it_had)
     world_deinit(&w);
 }
 
+TEST(test_a_copy_under_another_key_has_snapshot_and_log)
+{
+    struct world w;
+    struct member *m = &w.members[1];
+    struct raft_driver_config from = { .loop = &w.loop, .dir = m->dir, .id = 2 };
+    uint8_t key[RAFT_DRIVER_KEY_LEN];
+    struct fault why;
+    char copy[64];
+
+    world_init(&w);
+    w.snapshot_entries = 8;
+    start_member(&w, 1, true);
+    for (unsigned i = 0; i < 40; i++)
+        put(&w, "compacted");
+    w.snapshot_entries = 0; /* the second one keeps all that follows its snapshot */
+    start_member(&w, 2, false);
+    add_voter(&w, 2);
+    while (!is_voter_everywhere(&w, 2))
+        (void)uv_run(&w.loop, UV_RUN_ONCE);
+    put(&w, "in the log");
+    wait_applied(&w, m, 41);
+    assert_int_not_equal(m->restores, 0);
+    stop_member(&w, 2);
+    stop_member(&w, 1);
+
+    memset(from.key, 0x11, sizeof(from.key));
+    memset(key, 0x22, sizeof(key));
+    assert_int_equal(id_parse(slice_of_str("0123456789abcdefghijklmno"), &from.cluster), 0);
+    (void)snprintf(copy, sizeof(copy), "%s/copy", w.root);
+    assert_int_equal(raft_rekey(&from, copy, key), 0);
+    memcpy(m->dir, copy, sizeof(copy));
+    assert_int_equal(open_member(&w, 2, false, &why), ERR_UNAUTHENTICATED);
+    m->is_rekeyed = m->is_forced = true;
+    start_member(&w, 2, false);
+    wait_applied(&w, m, 41); /* from its own disk: the other one is down */
+    assert_int_equal(m->sum, w.members[0].sum);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -610,6 +650,7 @@ int main(void)
         cmocka_unit_test(test_a_second_driver_on_one_directory_is_refused),
         cmocka_unit_test(test_another_nodes_log_is_refused),
         cmocka_unit_test(test_a_survivor_continues_alone_with_everything_it_had),
+        cmocka_unit_test(test_a_copy_under_another_key_has_snapshot_and_log),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -43,7 +43,11 @@ say "-- one that loads its image reaches BuildKit"
 expect_exit 0 build --load -t loaded:1 "$WORK/good"
 expect_exit 0 was_asked_for loaded:1
 
-say "-- so does any build on a builder that loads; another context has a builder of its own"
+say "-- Compose builds a service that is only another's context without an output"
+expect_exit 0 build --label com.docker.compose.project=linked --output type=cacheonly "$WORK/good"
+expect_exit 0 was_asked_for linked
+
+say "-- no build is stopped on a builder that loads; another context has a builder of its own"
 client() { host 1 env -u DOCKER_HOST DOCKER_CONFIG="$WORK/docker" docker "$@"; }
 expect_exit 0 client context create shoal --docker "host=unix://$WORK/1/run/shoal.sock"
 expect_exit 0 client context use shoal

@@ -12,7 +12,15 @@
 #define GRPC_HEADER_LEN 5 /* compressed; length */
 
 enum { WIRE_NUMBER = 0, WIRE_BYTES = 2 };
-enum { REF = 1, OLD_EXPORTER = 3, SESSION = 5, CACHE = 8, INTERNAL = 11, EXPORTERS = 13 };
+enum {
+    REF = 1,
+    OLD_EXPORTER = 3,
+    SESSION = 5,
+    ATTRIBUTES = 7,
+    CACHE = 8,
+    INTERNAL = 11,
+    EXPORTERS = 13
+};
 
 /* The implicit builder is called like the client's context; the node of one that a user has created is NAME0. */
 bool buildx_is_implicit(const char *container, const struct str_list *argv)
@@ -47,6 +55,14 @@ static bool take_number(struct slice *rest, uint64_t *out)
     return false;
 }
 
+/* Compose loads what it wants. A service that is only the context of another is built without an output. */
+static bool is_of_compose(struct slice attribute)
+{
+    static const char key[] = "label:com.docker.compose.project";
+
+    return attribute.len >= 2 + strlen(key) && memcmp(attribute.ptr + 2, key, strlen(key)) == 0;
+}
+
 static bool is_build_without_output(struct slice message)
 {
     const uint32_t wanted = 1u << REF | 1u << SESSION | 1u << CACHE;
@@ -63,6 +79,8 @@ static bool is_build_without_output(struct slice message)
         if ((key & 7) == WIRE_NUMBER)
             continue;
         if ((key & 7) != WIRE_BYTES || value > message.len)
+            return false;
+        if (field == ATTRIBUTES && is_of_compose(slice_of(message.ptr, value)))
             return false;
         message = slice_of(message.ptr + value, message.len - value);
         seen |= field < 32 ? 1u << field : 0;

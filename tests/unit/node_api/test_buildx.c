@@ -21,6 +21,8 @@ TEST(test_only_a_build_without_an_output_is_stopped)
 {
     assert_true(is_stopped(SOLVE));
     assert_true(is_stopped(SOLVE "\x70\x01"));
+    assert_true(is_stopped(SOLVE "\x3a\x09\x0a\x07label:a"));
+    assert_false(is_stopped(SOLVE "\x3a\x22\x0a\x20label:com.docker.compose.project"));
     assert_false(is_stopped(SOLVE "\x6a\x01x")); /* an exporter */
     assert_false(is_stopped(SOLVE "\x1a\x01x")); /* its old form */
     assert_false(is_stopped(SOLVE "\x58\x01"));  /* internal */

@@ -37,7 +37,7 @@ static const struct option_def remove_options[] = {
     { .name = "force",
       .letter = 'f',
       .kind = OPTION_FLAG,
-      .help = "also if an id has several names, or a stopped container uses the image" },
+      .help = "also if a stopped container uses the image" },
     OPTIONS_END,
 };
 
@@ -140,7 +140,7 @@ static int run_tag(struct invocation *in)
 
 static int run_remove(struct invocation *in)
 {
-    return remove_each(in, "/images", args_flag(&in->args, "force") ? "?force=1" : "");
+    return remove_each(in, "/images", args_flag(&in->args, "force") ? "?force=1" : "?allnames=1");
 }
 
 static bool write_piece(void *ctx, const uint8_t *bytes, size_t len)

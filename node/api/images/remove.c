@@ -1,7 +1,7 @@
 /* node/api/images/remove.c - DELETE /images/NAME. The answer is composed before the image is gone.
  *
  *                                      by a name                by id
- *     it has other names               the name goes            needs force
+ *     it has other names               the name goes            needs force or allnames
  *     a stopped container uses it      needs force              needs force
  *     a running one                    needs force; it stays    refused
  *
@@ -64,7 +64,8 @@ static bool has_other_name(const struct image_info *image, const char *name)
     return image->names[0] != NULL && (image->names[0] != name || image->names[1] != NULL);
 }
 
-static int check_by_id(const struct untagging *s, bool is_forced, struct fault *f)
+static int check_by_id(const struct untagging *s, bool is_forced, bool takes_all_names,
+                       struct fault *f)
 {
     const char *id = s->image->id + strlen("sha256:");
 
@@ -74,7 +75,7 @@ static int check_by_id(const struct untagging *s, bool is_forced, struct fault *
             "conflict: unable to delete %.12s (cannot be forced) - image is being used "
             "by running container %.12s; stop it first",
             id, s->running_user);
-    if (!is_forced && has_other_name(s->image, s->image->names[0]))
+    if (!is_forced && !takes_all_names && has_other_name(s->image, s->image->names[0]))
         return fault_set(f, ERR_IN_USE,
                          "conflict: unable to delete %.12s (must be forced) - image is referenced "
                          "in multiple repositories; remove it by name, or use --force",
@@ -128,7 +129,7 @@ static void on_found(void *owner, int err, const char *message, const struct ima
     runtime_container_list(rt, note_user, s);
     name = name_of(image, r->args[0]);
     is_forced = request_flag(r, "force");
-    err = name == NULL ? check_by_id(s, is_forced, &r->err)
+    err = name == NULL ? check_by_id(s, is_forced, request_flag(r, "allnames"), &r->err)
                        : check_by_name(s, name, is_forced, &r->err);
     if (err < 0) {
         on_removed(r, err, r->err.text);

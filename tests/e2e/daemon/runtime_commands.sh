@@ -86,7 +86,10 @@ expect_match data
 expect_exit 0 shoal 1 volume rm data
 
 say "== Its image comes back from the archive"
-expect_exit 0 shoal 1 image rm web:1
+expect_exit 0 shoal 1 image tag web:1 second:1
+expect_exit 0 shoal 1 image inspect web:1
+expect_exit 0 shoal 1 image rm "$(jq -r '.. | .Id? // empty' <<<"$OUT")" # with both names
+expect_exit 1 shoal 1 image inspect web:1
 expect_exit 0 shoal 1 image load -i "$WORK/saved.tar"
 expect_exit 0 c run --rm web:1 echo again
 expect_match again

@@ -87,8 +87,9 @@ static int admit_name(const struct local_record *r, const char *name, struct loc
         if (r->endpoints.items[i].interface == number &&
             strcmp(r->endpoints.items[i].network, str_or_empty(e->network)) != 0)
             return fault_set(why, ERR_INVALID,
-                             "interface name %s: it is on network %s; choose another", name,
-                             r->endpoints.items[i].network);
+                             "error renaming interface to %s: file exists: that one is on network "
+                             "%s; choose another name",
+                             name, r->endpoints.items[i].network);
     e->interface = (uint32_t)number;
     return 0;
 }

@@ -10,9 +10,11 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/fields/json_each.h"
 #include "base/slice.h"
 #include "node/api/containers/sent.h"
 #include "node/api/http/server.h"
+#include "node/local/record.h"
 #include "node/object/text/log_options.h"
 #include "runtime/spec/carry.h"
 
@@ -27,7 +29,7 @@ FIELDS_DEFINE(create_empty, CREATE_EMPTY_FIELDS);
 FIELDS_DEFINE(create_host, CREATE_HOST_FIELDS);
 FIELDS_DEFINE(container_create, CONTAINER_CREATE_FIELDS);
 
-/* --- Numbers */
+/* --- Refusals in the phrases that Docker's clients know */
 
 #define AT_LEAST_1MS(name)                                                                \
     {                                                                                     \
@@ -35,7 +37,7 @@ FIELDS_DEFINE(container_create, CONTAINER_CREATE_FIELDS);
     }
 
 /* Times below 1 ms pass, whatever the phrases say: earlier versions took them. */
-int container_check_numbers(json_t *body, struct fault *err)
+static int check_numbers(json_t *body, struct fault *err)
 {
     static const struct {
         const char *path;
@@ -46,6 +48,8 @@ int container_check_numbers(json_t *body, struct fault *err)
         { "HostConfig.CpuPeriod", 1, 1000000,
           "CPU cfs period can not be less than 1ms (i.e. 1000) or larger than 1s (i.e. 1000000)" },
         { "Healthcheck.Retries", 0, INT64_MAX, "Retries in Healthcheck cannot be negative" },
+        { "HostConfig.RestartPolicy.MaximumRetryCount", 0, INT64_MAX,
+          "invalid restart policy: maximum retry count cannot be negative" },
         AT_LEAST_1MS("Interval"),
         AT_LEAST_1MS("Timeout"),
         AT_LEAST_1MS("StartPeriod"),
@@ -60,6 +64,42 @@ int container_check_numbers(json_t *body, struct fault *err)
                              (long long)n, rows[i].rule);
     }
     return 0;
+}
+
+static int check_policy(const char *name, struct fault *err)
+{
+    int policy;
+
+    if (str_is_empty(name) || enum_parse(&local_policy_names, name, &policy) == 0)
+        return 0;
+    return fault_set(err, ERR_INVALID,
+                     "invalid restart policy: unknown policy '%.64s'; "
+                     "use no, always, unless-stopped or on-failure",
+                     name);
+}
+
+static int check_ports(json_t *bindings, struct fault *err)
+{
+    EACH_MEMBER (m, bindings) {
+        if (strspn(m.key, "0123456789") != strcspn(m.key, "/"))
+            return fault_set(
+                err, ERR_INVALID,
+                "invalid JSON: invalid port '%.32s': invalid syntax; must be like 80/tcp", m.key);
+    }
+    return 0;
+}
+
+int container_check_phrases(json_t *body, struct fault *err)
+{
+    int rc = check_numbers(body, err);
+
+    if (json_is_object(body) && json_object_size(body) == 0)
+        return fault_set(err, ERR_INVALID,
+                         "config cannot be empty in order to create a container; name an Image");
+    if (rc == 0)
+        rc = check_policy(json_string_value(sent_member(body, "HostConfig.RestartPolicy.Name")),
+                          err);
+    return rc < 0 ? rc : check_ports(sent_member(body, "HostConfig.PortBindings"), err);
 }
 
 /* --- Logs */

@@ -141,8 +141,8 @@ NODISCARD int container_create_spec(const struct container_create *msg, const ch
 NODISCARD int container_create_sent(struct json_t *body, const struct create_host *host,
                                     struct container_spec *spec);
 
-/* Numbers whose limits Docker's clients know by a phrase; before the table reads them.  ERR_INVALID */
-NODISCARD int container_check_numbers(struct json_t *body, struct fault *err);
+/* Mistakes that Docker's clients know by a phrase; before the tables read the body.  ERR_INVALID */
+NODISCARD int container_check_phrases(struct json_t *body, struct fault *err);
 
 /* Its devices and namespaces (access.c).  ERR_INVALID, -ENOMEM */
 NODISCARD int container_create_access(struct runtime *rt, const struct create_host *host,

@@ -248,7 +248,7 @@ void handle_container_create(struct request *r)
 
     if (c == NULL || request_json(r) == NULL)
         return;
-    if (container_check_numbers(r->json, &r->err) < 0) {
+    if (container_check_phrases(r->json, &r->err) < 0) {
         reply_error(r, ERR_INVALID, r->err.text);
         return;
     }

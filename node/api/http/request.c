@@ -257,7 +257,8 @@ static enum MHD_Result check_parameter(void *cls, enum MHD_ValueKind kind, const
                                &c->r->err);
     if (c->rc == 0 && strcmp(name, "platform") == 0)
         c->rc = platform_check(value, &c->r->err);
-    if (c->rc == ERR_UNSUPPORTED && strcmp(c->r->route->pattern, "containers/create") == 0)
+    if (c->rc < 0 && strcmp(c->r->route->pattern, "containers/create") == 0 &&
+        (c->rc == ERR_UNSUPPORTED || strchr(str_or_empty(value), '/') != NULL))
         c->rc = ERR_NOT_FOUND; /* there is no such image for that platform */
     return c->rc < 0 ? MHD_NO : MHD_YES;
 }
@@ -429,6 +430,10 @@ json_t *request_json(struct request *r)
 
     if (r->json != NULL)
         return r->json;
+    if (r->body.len == 0) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "invalid JSON: EOF: the request needs a body");
+        return NULL;
+    }
     r->json = json_loadb((const char *)r->body.ptr, r->body.len, JSON_REJECT_DUPLICATES, &why);
     if (r->json == NULL) {
         reply_status(r, MHD_HTTP_BAD_REQUEST, "invalid JSON: line %d, column %d: %s", why.line,

@@ -149,7 +149,7 @@ static int spec_of(json_t *request, struct container_spec *spec, struct fault *e
 
     *spec = (struct container_spec){ 0 };
     if (rc == 0)
-        rc = container_check_numbers(request, err);
+        rc = container_check_phrases(request, err);
     if (rc == 0)
         rc = fields_from_json(&container_create_type, request, FIELDS_JSON_PLAIN, &msg, err);
     if (rc == 0)
@@ -290,6 +290,10 @@ TEST(test_refusals_have_the_phrases_that_clients_know)
         { HOST("'Memory':9000000,'MemorySwap':8000000"), "Minimum memoryswap limit" },
         { HOST("'Tmpfs':{'a':''}"), "mount path must be absolute" },
         { HOST("'Tmpfs':{'//':''}"), "destination can't be '/'" },
+        { HOST("'Memory':9000"), "Minimum memory limit" },
+        { HOST("'RestartPolicy':{'Name':'odd'}"), "unknown policy 'odd'" },
+        { HOST("'RestartPolicy':{'MaximumRetryCount':-1}"), "retry count cannot be negative" },
+        { HOST("'PortBindings':{'8o':[]}"), "invalid port '8o'" },
         { HOST("'PidMode':'odd'"), "invalid PID mode: odd" },
         { HOST("'Annotations':{'':'a'}"), "invalid Annotations" },
         { HOST("'MaskedPaths':['proc']"), "must be an absolute path" },

@@ -1,12 +1,14 @@
 #include "node/local/interface.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "node/local/subnets.h"
 
-#define NAME_OPTION "com.docker.network.endpoint.ifname"
+#define NAME_OPTION  "com.docker.network.endpoint.ifname"
+#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
 static int hex_digit(char c)
 {
@@ -73,24 +75,52 @@ bool interface_is_named(const struct local_endpoint *e)
     return str_map_get(&e->options, NAME_OPTION) != NULL;
 }
 
-/* Only interfaces with such names count as endpoints in a sandbox. */
+void interface_name(const struct local_endpoint *e, char out[OVERLAY_IFNAME_MAX])
+{
+    if (interface_is_named(e))
+        (void)snprintf(out, OVERLAY_IFNAME_MAX, "%s", str_map_get(&e->options, NAME_OPTION));
+    else
+        (void)snprintf(out, OVERLAY_IFNAME_MAX, "eth%u", e->interface);
+}
+
+/* Those that the sandbox uses itself, or that mean something else below /proc/sys/net, are left out. */
+static bool is_free_name(const char *name)
+{
+    static const char *const taken[] = { "", "lo", "egress0", "all", "default" };
+
+    for (size_t i = 0; i < ARRAY_LEN(taken); i++)
+        if (strcmp(name, taken[i]) == 0)
+            return false;
+    return strlen(name) < OVERLAY_IFNAME_MAX && name[strspn(name, NAME_LETTERS)] == '\0';
+}
+
 static int admit_name(const struct local_record *r, const char *name, struct local_endpoint *e,
                       struct fault *why)
 {
     uint64_t number;
 
-    if (strncmp(name, "eth", 3) != 0 || (name[3] == '0' && name[4] != '\0') ||
-        !parse_uint(name + 3, 0, LOCAL_ENDPOINTS_MAX - 1, &number))
-        return fault_set(why, ERR_UNSUPPORTED, "interface name \"%.64s\": must be eth0 to eth%d",
-                         name, LOCAL_ENDPOINTS_MAX - 1);
-    for (size_t i = 0; i < r->endpoints.count; i++)
-        if (r->endpoints.items[i].interface == number &&
-            strcmp(r->endpoints.items[i].network, str_or_empty(e->network)) != 0)
+    if (!is_free_name(name))
+        return fault_set(
+            why, ERR_INVALID,
+            "interface name \"%.64s\": must be 1 to 15 letters, digits, _ or -, and not "
+            "lo, egress0, all or default",
+            name);
+    for (size_t i = 0; i < r->endpoints.count; i++) {
+        const struct local_endpoint *other = &r->endpoints.items[i];
+        char used[OVERLAY_IFNAME_MAX];
+
+        interface_name(other, used);
+        if (strcmp(used, name) == 0 && strcmp(other->network, str_or_empty(e->network)) != 0)
             return fault_set(why, ERR_INVALID,
                              "error renaming interface to %s: file exists: that one is on network "
                              "%s; choose another name",
-                             name, r->endpoints.items[i].network);
-    e->interface = (uint32_t)number;
+                             name, other->network);
+    }
+    if (strncmp(name, "eth", 3) == 0 && (name[3] != '0' || name[4] == '\0') &&
+        parse_uint(name + 3, 0, LOCAL_ENDPOINTS_MAX - 1, &number))
+        e->interface = (uint32_t)number;
+    else
+        e->interface = LOCAL_UNNUMBERED;
     return 0;
 }
 

@@ -9,6 +9,7 @@
 bool interface_parse_mac(const char *text, uint8_t out[OVERLAY_MAC_LEN]);
 
 bool interface_is_named(const struct local_endpoint *e);
+void interface_name(const struct local_endpoint *e, char out[OVERLAY_IFNAME_MAX]);
 
 /* Checks both for a new endpoint of `r` on `n` (NULL: unknown), and sets e->interface if it is
  * named. An address that is only repeated from an inspection is dropped.

@@ -87,6 +87,10 @@ int local_admit_endpoint(const struct local *l, struct local_record *r, struct l
         rc = names_check_links(l, e, why);
     if (rc == 0)
         rc = interface_admit(r, n, e, why);
+    if (rc == 0 && old != NULL && old->interface == LOCAL_UNNUMBERED) {
+        record_remove_endpoint(r, old); /* it has no number to pass on */
+        old = NULL;
+    }
     if (rc == 0 && old != NULL)
         replace_endpoint(old, e);
     else if (rc == 0)

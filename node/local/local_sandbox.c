@@ -121,7 +121,7 @@ struct overlay_attachment local_attachment(const struct local_record *r,
 
     if (!interface_parse_mac(str_or_empty(e->mac), a.mac))
         overlay_mac(&n->id, &a.ip4, a.generation, a.mac);
-    (void)snprintf(a.ifname, sizeof(a.ifname), "eth%u", e->interface);
+    interface_name(e, a.ifname);
     return a;
 }
 

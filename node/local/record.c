@@ -49,7 +49,7 @@ int record_add_endpoint(struct local_record *r, struct local_endpoint *e)
 
     if (r->endpoints.count == LOCAL_ENDPOINTS_MAX)
         return ERR_FULL;
-    while (has_interface(r, e->interface))
+    while (e->interface != LOCAL_UNNUMBERED && has_interface(r, e->interface))
         e->interface++;
     added = LIST_ADD(&r->endpoints);
     if (added == NULL)

@@ -99,6 +99,8 @@ static void put_link(struct nlmsghdr *h, const struct netlink_link *l)
         mnl_attr_put(h, IFLA_ADDRESS, OVERLAY_MAC_LEN, l->mac);
     if (l->master != 0)
         mnl_attr_put_u32(h, IFLA_MASTER, l->master);
+    if (l->group != 0)
+        mnl_attr_put_u32(h, IFLA_GROUP, l->group);
     if (l->gso_max_segs != 0)
         mnl_attr_put_u32(h, IFLA_GSO_MAX_SEGS, l->gso_max_segs);
 }

@@ -26,7 +26,8 @@ struct netlink_link {
     const char *name;
     uint32_t mtu;
     const uint8_t *mac;
-    uint32_t master;       /* index of the bridge */
+    uint32_t master; /* index of the bridge */
+    uint32_t group;
     uint32_t gso_max_segs; /* large frames must fit into one call of the data path */
     bool up;
 };
@@ -95,7 +96,7 @@ NODISCARD int netlink_set_ingress_program(struct netlink *nl, uint32_t index, in
 
 /* What is there. */
 struct netlink_found {
-    uint32_t index, master, mtu;
+    uint32_t index, master, mtu, group;
     bool up;
     /* A port of a bridge that takes any source MAC. Kernels before 5.18 do not say; there the program
      * at the port is the only check. */

@@ -57,6 +57,9 @@ static int on_link_attr(const struct nlattr *a, void *ctx)
     case IFLA_MASTER:
         f->master = mnl_attr_get_u32(a);
         break;
+    case IFLA_GROUP:
+        f->group = mnl_attr_get_u32(a);
+        break;
     case IFLA_ADDRESS:
         if (mnl_attr_get_payload_len(a) == OVERLAY_MAC_LEN)
             memcpy(f->mac, mnl_attr_get_payload(a), OVERLAY_MAC_LEN);

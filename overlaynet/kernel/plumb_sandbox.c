@@ -12,6 +12,14 @@
 
 #define PORT_ID_LEN 14 /* of the id's characters: an interface name has 15 */
 
+/* In a sandbox, our interfaces are known by their names, or else by this group. */
+#define NAMED_GROUP 0x5348
+
+static bool has_usual_name(const char *name)
+{
+    return strncmp(name, "eth", 3) == 0;
+}
+
 static void port_name(const struct id *endpoint_id, char out[OVERLAY_IFNAME_MAX])
 {
     (void)snprintf(out, OVERLAY_IFNAME_MAX, "p%.*s", PORT_ID_LEN, endpoint_id->text);
@@ -98,8 +106,10 @@ static int make_pair(struct wired_network *n, int netns, const struct plumb_inte
     struct netlink_link far = { .name = iface->ifname, .mtu = iface->mtu, .mac = iface->mac };
     int host, rc;
 
-    if (netns >= 0)
+    if (netns >= 0) {
+        far.group = has_usual_name(far.name) ? 0 : NAMED_GROUP;
         return netlink_add_veth(n->nl, &near, &far, netns);
+    }
     host = netns_open_existing("/proc/thread-self/ns/net");
     if (host < 0)
         return host;
@@ -161,7 +171,7 @@ static void match_stray(void *ctx, const struct netlink_found *found)
         return;
     if (strcmp(found->name, UPLINK_IFNAME) == 0 && s->sandbox->egress)
         return;
-    if (s->sandbox->local && strncmp(found->name, "eth", 3) != 0)
+    if (s->sandbox->local && !has_usual_name(found->name) && found->group != NAMED_GROUP)
         return; /* the container's own, such as those of containers inside it */
     for (size_t i = 0; i < s->sandbox->interface_count; i++)
         if (strcmp(found->name, s->sandbox->interfaces[i].ifname) == 0)

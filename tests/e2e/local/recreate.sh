@@ -29,7 +29,11 @@ expect_prints $MAC docker exec db cat /sys/class/net/eth0/address
 expect_error "MAC address $MAC: container" docker run --rm --network shop --mac-address $MAC web:1 echo
 expect_error 'must be a unicast address' docker create --mac-address 01:00:00:12:34:56 web:1 echo
 expect_exit 0 docker network connect --driver-opt com.docker.network.endpoint.ifname=eth7 back web
-expect_error 'must be eth0 to' docker network connect --driver-opt com.docker.network.endpoint.ifname=lan back db
+expect_error 'must be 1 to 15' docker network connect --driver-opt com.docker.network.endpoint.ifname=lo back db
+expect_exit 0 docker network connect --driver-opt com.docker.network.endpoint.ifname=lan back db
+expect_exit 0 docker exec db cat /sys/class/net/lan/address
+expect_exit 0 docker network disconnect back db
+expect_exit 1 docker exec db cat /sys/class/net/lan/address
 expect_error 'renaming interface to eth0: .* network shop' \
     docker network connect --driver-opt com.docker.network.endpoint.ifname=eth0 back db
 expect_error 'option odd of an endpoint' docker network connect --driver-opt odd=1 back db

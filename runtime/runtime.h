@@ -241,6 +241,10 @@ void runtime_container_stats(struct runtime *rt, const char *id,
                                           const struct container_stats *stats),
                              void *owner);
 
+/* Whether a command could run as `user` ("name:group").  ERR_INVALID; else as those of stats */
+void runtime_container_check_user(struct runtime *rt, const char *id, const char *user,
+                                  runtime_done done, void *owner);
+
 /* What all containers have written to their own layers; `each` comes before `done`. Looks at every file. */
 void runtime_container_sizes(struct runtime *rt,
                              void (*each)(void *owner, const char *id, uint64_t bytes),

@@ -94,12 +94,12 @@ static int run_attached(struct invocation *in, const char *id)
 static int run_exec(struct invocation *in)
 {
     json_auto_t *body = exec_body(&in->args), *created = NULL;
-    int result = exit_of(call(in, "POST", body, &created, "/containers/%s/exec",
-                              in_url(in, in->args.positional[0]).text));
+    int status = call(in, "POST", body, &created, "/containers/%s/exec",
+                      in_url(in, in->args.positional[0]).text);
 
-    if (result == EXIT_OK)
-        result = run_attached(in, text_at(created, "Id"));
-    return result;
+    if (status == 400 && text_at(body, "User")[0] != '\0' && !args_flag(&in->args, "detach"))
+        return 126; /* as when the node of a task does not find the user */
+    return exit_of(status) == EXIT_OK ? run_attached(in, text_at(created, "Id")) : exit_of(status);
 }
 
 const struct command exec_commands[] = {

@@ -1,4 +1,4 @@
-/* Calls about running containers that do not queue: counters, and the size of a terminal. */
+/* Calls about running containers that do not queue: counters, users, and the size of a terminal. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -16,6 +16,7 @@ struct container_job {
     struct path run_dir;
     pid_t pid;
     uint16_t rows, columns;
+    char user[257];
     struct container_stats stats;
     void (*stats_done)(void *owner, int err, const char *message,
                        const struct container_stats *stats);
@@ -138,7 +139,7 @@ static int run_resize(struct job *job)
     return rc;
 }
 
-static void report_resize(struct job *job)
+static void report_plain(struct job *job)
 {
     struct container_job *j = CONTAINER_OF(job, struct container_job, job);
 
@@ -149,10 +150,34 @@ static void report_resize(struct job *job)
 void runtime_container_resize(struct runtime *rt, const char *id, uint16_t rows, uint16_t columns,
                               runtime_done done, void *owner)
 {
-    struct container_job *j = new_job(rt, id, run_resize, report_resize, owner);
+    struct container_job *j = new_job(rt, id, run_resize, report_plain, owner);
 
     j->rows = rows;
     j->columns = columns;
+    j->done = done;
+    job_start(&j->job, POOL_QUICK);
+}
+
+static int run_user_check(struct job *job)
+{
+    const struct container_job *j = CONTAINER_OF(job, struct container_job, job);
+    int root = open(path_of("%s/rootfs", j->run_dir.text).text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct user user;
+    int rc;
+
+    if (root < 0)
+        return fault_system(&job->fault, -errno, "container %s: its files", j->id);
+    rc = launch_user_in(root, j->user, &(struct str_list){ 0 }, &user, &job->fault);
+    close(root);
+    return rc;
+}
+
+void runtime_container_check_user(struct runtime *rt, const char *id, const char *user,
+                                  runtime_done done, void *owner)
+{
+    struct container_job *j = new_job(rt, id, run_user_check, report_plain, owner);
+
+    (void)snprintf(j->user, sizeof(j->user), "%s", user);
     j->done = done;
     job_start(&j->job, POOL_QUICK);
 }

@@ -362,29 +362,55 @@ static void on_settled(void *owner, UNUSED int err, UNUSED const char *message)
     request_release(r);
 }
 
-/* A task shows its container while that starts. True: answered, or the handler is called again. */
-static bool await_start(struct request *r, const struct target *at)
+static void on_user_checked(void *owner, int err, const char *message)
 {
-    bool has_waited = r->state != NULL;
+    if (err == ERR_INVALID)
+        reply_result_empty(owner, err, message, MHD_HTTP_OK);
+    else
+        on_settled(owner, err, message);
+}
 
-    if (has_waited || at->local == NULL || at->local->state != CONTAINER_CREATED)
+/* What a creation has waited for; the handler is called again after each. */
+struct waits {
+    bool for_start, for_user;
+};
+
+/* A task shows its container while that starts. */
+static bool await_start(struct request *r, const struct target *at, struct waits *done)
+{
+    if (done->for_start || at->local == NULL || at->local->state != CONTAINER_CREATED)
         return false;
-    if (request_state(r, 1) != NULL) {
-        request_hold(r);
-        runtime_container_settle(r->api->cfg.runtime, at->local->spec->id, on_settled, r);
-    }
+    done->for_start = true;
+    request_hold(r);
+    runtime_container_settle(r->api->cfg.runtime, at->local->spec->id, on_settled, r);
+    return true;
+}
+
+/* At the start, the only place for this error would be the command's output. */
+static bool await_user(struct request *r, const struct target *at, const char *user,
+                       struct waits *done)
+{
+    if (done->for_user || at->local == NULL || str_is_empty(user))
+        return false;
+    done->for_user = true;
+    request_hold(r);
+    runtime_container_check_user(r->api->cfg.runtime, at->local->spec->id, user, on_user_checked,
+                                 r);
     return true;
 }
 
 void handle_exec_create(struct request *r)
 {
+    struct waits *done = r->state != NULL ? r->state : request_state(r, sizeof(*done));
     struct exec_create spec = { 0 };
     struct target at;
 
-    if (target_find(r, &at) && !await_start(r, &at) && request_parse(r, &exec_create_type, &spec)) {
+    if (done == NULL || !target_find(r, &at) || await_start(r, &at, done) ||
+        !request_parse(r, &exec_create_type, &spec))
+        return;
+    if (!await_user(r, &at, spec.user, done))
         create(r, &at, &spec);
-        fields_deinit(&exec_create_type, &spec);
-    }
+    fields_deinit(&exec_create_type, &spec);
 }
 
 /* NULL: it is on another node, or has been removed. */

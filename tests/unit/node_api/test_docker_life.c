@@ -79,6 +79,8 @@ TEST(test_a_detached_command_is_answered_when_it_has_started)
     open_with_container(&w);
     assert_says(&w, "! docker exec -d c absent 2>&1", "\"absent\": executable file not found");
     assert_says(&w, "! docker exec -d -u nobody c echo 2>&1", "nobody");
+    assert_says(&w, "! docker exec -u nobody c echo 2>&1",
+                "from daemon: unable to find user nobody");
     assert_says(&w, "docker exec c absent 2>&1 || echo $?",
                 "executable file not found in $PATH\n127");
     assert_says(&w, "docker exec -d c sh -c 'exit 3' && echo started", "started");

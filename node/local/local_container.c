@@ -251,8 +251,16 @@ static int add_endpoint(struct call *call)
     return rc;
 }
 
+/* If it had the latest address, the next endpoint gets that: connecting again keeps it, as in Docker. */
 static void drop_endpoint(struct standalone *c, struct local_endpoint *e)
 {
+    struct slice key = slice_of_str(e->network);
+    struct ipam_position at = ipam_position(c->local->ipam, key);
+
+    if (!e->is_of_cluster && !str_is_empty(e->leased.ip4) && at.next4 > 0) {
+        at.next4--;
+        ipam_set_position(c->local->ipam, key, at);
+    }
     sandbox_release_endpoint(c, e);
     record_remove_endpoint(&c->record, e);
 }

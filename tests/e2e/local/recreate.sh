@@ -32,8 +32,12 @@ expect_exit 0 docker network connect --driver-opt com.docker.network.endpoint.if
 expect_error 'must be 1 to 15' docker network connect --driver-opt com.docker.network.endpoint.ifname=lo back db
 expect_exit 0 docker network connect --driver-opt com.docker.network.endpoint.ifname=lan back db
 expect_exit 0 docker exec db cat /sys/class/net/lan/address
+first=$(address_of db back IPAddress)
 expect_exit 0 docker network disconnect back db
 expect_exit 1 docker exec db cat /sys/class/net/lan/address
+expect_exit 0 docker network connect back db
+expect_prints "$first" address_of db back IPAddress
+expect_exit 0 docker network disconnect back db
 expect_error 'renaming interface to eth0: .* network shop' \
     docker network connect --driver-opt com.docker.network.endpoint.ifname=eth0 back db
 expect_error 'option odd of an endpoint' docker network connect --driver-opt odd=1 back db

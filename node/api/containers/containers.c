@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/fields/json_each.h"
 #include "base/log.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"
@@ -252,6 +253,22 @@ static void show_unset(json_t *details, const struct api_backend *b, const char 
 }
 
 /* Without its image, which can be removed by force, the answer has the container's own part. */
+/* Before API 1.44, which has DNSNames, a list of aliases includes the short id. */
+static void add_id_to_aliases(json_t *details, const char *id)
+{
+    json_auto_t *short_id = json_sprintf("%.12s", id);
+
+    EACH_MEMBER (m, sent_member(details, "NetworkSettings.Networks")) {
+        json_t *aliases = json_object_get(m.value, "Aliases");
+        bool is_missing = json_array_size(aliases) > 0;
+
+        for (size_t i = 0; i < json_array_size(aliases); i++)
+            is_missing &= !json_equal(json_array_get(aliases, i), short_id);
+        if (is_missing)
+            (void)json_array_append(aliases, short_id);
+    }
+}
+
 static void on_image(void *owner, int err, const char *message, const struct image_info *image)
 {
     struct request *r = owner;
@@ -268,6 +285,8 @@ static void on_image(void *owner, int err, const char *message, const struct ima
         standalone_add_details(details, r->api->cfg.local, info);
         (void)json_object_set_new(details, "ExecIDs", execs_ids_json(r->api, i->id));
         sent_restore(info->spec->request, details);
+        if (r->minor < 44 && local_record(r->api->cfg.local, i->id) != NULL)
+            add_id_to_aliases(details, i->id);
         show_unset(details, &r->api->cfg.backend, i->id);
         if (i->written >= 0)
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));

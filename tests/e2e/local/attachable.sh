@@ -52,6 +52,7 @@ say "-- a container that does not run takes new settings for a network that it n
 expect_exit 0 docker create --name later --network app web:1 echo
 expect_exit 0 docker network connect --alias soon app later
 expect_has later '.NetworkSettings.Networks.app.Aliases[0] == "soon"'
+DOCKER_API_VERSION=1.41 expect_has later '.NetworkSettings.Networks.app.Aliases == ["soon", .Id[:12]]'
 expect_exit 0 docker rm later
 expect_error 'is already attached to network app' docker network connect app near
 

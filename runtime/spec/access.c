@@ -70,25 +70,30 @@ static int bad_mode(struct fault *f, const char *field, const char *mode, const 
     return fault_set(f, ERR_INVALID, "invalid %s: %.100s: must be %s", field, mode, valid);
 }
 
+/* Clients compare the whole message. */
+static int bad_namespace(struct fault *f, const char *kind, const char *mode)
+{
+    return fault_set(f, ERR_INVALID, "invalid %s mode: %.100s", kind, mode);
+}
+
 int access_check(const struct container_spec *spec, struct fault *f)
 {
     const struct container_access *a = &spec->access;
     char parent[NORMAL_PATH_MAX];
 
     if (!is_default_or_host(a->pid_mode) && access_joined(a->pid_mode) == NULL)
-        return bad_mode(f, "PID mode", a->pid_mode, "host or container:NAME");
+        return bad_namespace(f, "PID", a->pid_mode);
     if (!is_default_or_host(a->ipc_mode) && access_joined(a->ipc_mode) == NULL &&
         !access_mode_is(a->ipc_mode, "private") && !access_mode_is(a->ipc_mode, "shareable") &&
         !access_mode_is(a->ipc_mode, "none"))
-        return bad_mode(f, "IPC mode", a->ipc_mode,
-                        "private, shareable, none, host or container:NAME");
+        return bad_namespace(f, "IPC", a->ipc_mode);
     if (!is_default_or_host(a->cgroup_mode) && !access_mode_is(a->cgroup_mode, "private"))
         return bad_mode(f, "cgroup namespace mode", a->cgroup_mode, "host or private");
     if (!path_normalize(str_or_empty(spec->cgroup_parent), PATH_REFUSE_PARENTS, parent) ||
         strpbrk(parent, "\r\n") != NULL)
         return bad_mode(f, "CgroupParent", spec->cgroup_parent, "a path without \"..\"");
     if (!is_default_or_host(a->uts_mode))
-        return bad_mode(f, "UTS mode", a->uts_mode, "host");
+        return bad_namespace(f, "UTS", a->uts_mode);
     if (!str_is_empty(a->uts_mode) &&
         (!str_is_empty(spec->hostname) || !str_is_empty(spec->domainname)))
         return fault_set(f, ERR_INVALID, "conflicting options: hostname and the UTS mode");

@@ -338,7 +338,8 @@ static int check_rights(const struct container_spec *s, struct fault *err)
         check_paths(s->frozen, "ReadonlyPaths", err) < 0)
         return ERR_INVALID;
     if (str_map_get(&s->annotations, "") != NULL)
-        return invalid(err, "invalid Annotations: a key must not be empty");
+        return invalid(
+            err, "invalid Annotations: the empty string is not permitted as an annotation key");
     return resources_check(&s->limits, err);
 }
 

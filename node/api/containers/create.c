@@ -91,8 +91,13 @@ static int check_ports(json_t *bindings, struct fault *err)
 
 int container_check_phrases(json_t *body, struct fault *err)
 {
+    json_int_t shares = json_integer_value(sent_member(body, "HostConfig.CpuShares"));
     int rc = check_numbers(body, err);
 
+    if (shares < 0)
+        return fault_set(err, ERR_INVALID,
+                         "invalid CPU shares (%lld): value must be a positive integer",
+                         (long long)shares);
     if (json_is_object(body) && json_object_size(body) == 0)
         return fault_set(err, ERR_INVALID,
                          "config cannot be empty in order to create a container; name an Image");

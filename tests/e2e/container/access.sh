@@ -93,7 +93,7 @@ expect_error 'adding custom device "/dev/none"' once --device /dev/none web:1 ec
 expect_error 'not a device node' once --device "$WORK/library" web:1 echo
 expect_error 'unresolvable CDI device nvidia.com/gpu=none' once --gpus device=none web:1 echo
 expect_error 'No such container' once --pid container:none web:1 echo
-expect_error 'IPC mode.*must be' shoal 1 container run --ipc odd web:1 echo
+expect_error 'invalid IPC mode: odd' shoal 1 container run --ipc odd web:1 echo
 mkdir -p "$WORK/devices/$(seq -s / 16)"
 expect_error 'more than 16 levels' once --device "$WORK/devices" web:1 echo
 seq -f '# %g' 20000 >>"$WORK/resolv.conf"

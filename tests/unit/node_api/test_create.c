@@ -294,6 +294,7 @@ TEST(test_refusals_have_the_phrases_that_clients_know)
         { HOST("'RestartPolicy':{'Name':'odd'}"), "unknown policy 'odd'" },
         { HOST("'RestartPolicy':{'MaximumRetryCount':-1}"), "retry count cannot be negative" },
         { HOST("'PortBindings':{'8o':[]}"), "invalid port '8o'" },
+        { HOST("'CpuShares':-2"), "invalid CPU shares (-2)" },
         { HOST("'PidMode':'odd'"), "invalid PID mode: odd" },
         { HOST("'Annotations':{'':'a'}"), "invalid Annotations" },
         { HOST("'MaskedPaths':['proc']"), "must be an absolute path" },

@@ -1,6 +1,7 @@
 /* Makes an image of a root file system: the tar becomes its only layer; config and manifest are
  * written for it. The layer is unpacked first, because the config has its diff id. */
 #include <errno.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -29,6 +30,8 @@ static int make_config(const char *run_config, const struct digest *diff_id, wal
                        struct image_config *out, struct fault *f)
 {
     const struct image_platform *host = manifest_host_platform();
+    json_auto_t *given = json_loads(str_or_empty(run_config), 0, NULL);
+    const char *architecture = json_string_value(json_object_get(given, "architecture"));
     struct fault error;
     char created[TIME_TEXT_MAX];
     int rc = 0;
@@ -40,9 +43,9 @@ static int make_config(const char *run_config, const struct digest *diff_id, wal
         if (rc < 0)
             return fault_set(f, ERR_INVALID, "config: %s", error.text);
     }
-    rc |= str_set(&out->architecture, host->architecture);
+    rc |= str_set(&out->architecture, str_or(architecture, host->architecture));
     rc |= str_set(&out->os, host->os);
-    rc |= str_set(&out->variant, host->variant);
+    rc |= str_set(&out->variant, str_is_empty(architecture) ? host->variant : "");
     rc |= str_set(&out->created, created);
     rc |= str_set(&out->rootfs.type, "layers");
     rc |= str_list_append(&out->rootfs.diff_ids, diff_id->text);

@@ -247,6 +247,15 @@ struct query_check {
     int rc;
 };
 
+/* "linux/ARCHITECTURE", without a variant. */
+static bool is_platform_of_import(struct request *r, const char *value)
+{
+    return strcmp(r->route->pattern, "images/create") == 0 &&
+           !str_is_empty(request_query(r, "fromSrc")) && strlen(value) < 32 &&
+           strncmp(value, "linux/", 6) == 0 && value[6] != '\0' &&
+           value[6 + strspn(value + 6, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
+}
+
 static enum MHD_Result check_parameter(void *cls, enum MHD_ValueKind kind, const char *name,
                                        const char *value)
 {
@@ -255,7 +264,8 @@ static enum MHD_Result check_parameter(void *cls, enum MHD_ValueKind kind, const
     (void)kind;
     c->rc = members_check_text(c->r->members->query, name, str_or_empty(value), c->r->warnings,
                                &c->r->err);
-    if (c->rc == 0 && strcmp(name, "platform") == 0)
+    if (c->rc == 0 && strcmp(name, "platform") == 0 &&
+        !is_platform_of_import(c->r, str_or_empty(value)))
         c->rc = platform_check(value, &c->r->err);
     if (c->rc < 0 && strcmp(c->r->route->pattern, "containers/create") == 0 &&
         (c->rc == ERR_UNSUPPORTED || strchr(str_or_empty(value), '/') != NULL))

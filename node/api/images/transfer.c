@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/text/reference.h"
 #include "node/api/http/download.h"
+#include "node/api/http/platform.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pull.h"
 #include "node/api/images/query.h"
@@ -71,6 +72,17 @@ static void on_imported(void *owner, int err, const char *message, const struct 
                       err < 0 ? NULL : json_pack("{s:s}", "status", image->id));
 }
 
+/* An image for another architecture can be stored and pushed, though not run. */
+static json_t *config_for(const char *platform)
+{
+    struct fault ignored;
+
+    return platform_check(platform, &ignored) < 0
+               ? json_pack("{s:s}", "architecture",
+                           platform_architecture(platform + strlen("linux/")))
+               : json_object();
+}
+
 static void import(struct request *r, struct runtime *rt, const char *source)
 {
     char name[IMAGE_NAME_MAX], *config;
@@ -85,7 +97,7 @@ static void import(struct request *r, struct runtime *rt, const char *source)
     }
     if (!query_image_name(r, "repo", name))
         return;
-    config = query_changed_config(r, json_object());
+    config = query_changed_config(r, config_for(request_query(r, "platform")));
     fd = config != NULL ? upload_open(r) : -1;
     if (fd >= 0) {
         request_hold(r);

@@ -90,6 +90,11 @@ TEST(test_lists_of_images_have_only_what_was_asked_for)
     assert_says(&w, "exec 2>&1; ! docker images -f dangling=maybe", "must be true or false");
     assert_says(&w, "exec 2>&1; ! docker images -f since=absent", "No such image: absent");
     assert_says(&w, "exec 2>&1; ! docker tag old sha256:1", "ambiguous");
+    assert_says(&w,
+                "docker import --platform linux/s390x - far </dev/null; docker inspect -f "
+                "'{{.Architecture}}' far",
+                "s390x");
+    assert_says(&w, "exec 2>&1; ! docker create old", "no command specified");
     assert_says(&w, "exec 2>&1; ! docker import --platform windows - </dev/null",
                 "is not supported");
     assert_says(&w, "curl -s --unix-socket ${DOCKER_HOST#unix://} http://x/images/old/json",

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "node/control/stacks/impl.h"
 #include "node/https/hosts.h"
+#include "node/object/host_access.h"
 
 #define LABEL_LEN_MAX (4 * MIB)
 
@@ -72,15 +73,28 @@ const struct service *handover_holder(const struct store *s, const struct stack 
     return NULL;
 }
 
-static void drop_ports(struct endpoint_spec *e, const struct endpoint_spec *taken)
+/* Admission refuses the address of a port that the service does not have. */
+static void drop_port(struct service_spec *spec, struct port *p)
 {
+    const char *protocol = enum_text(&port_protocol_names, (int)p->protocol);
+    char key[PUBLISH_LABEL_MAX];
+
+    if (spec->task.container != NULL)
+        str_map_remove(&spec->task.container->labels,
+                       host_access_port_label(p->published_port, protocol, key));
+    fields_deinit(&port_type, p);
+}
+
+static void drop_ports(struct service_spec *spec, const struct endpoint_spec *taken)
+{
+    struct endpoint_spec *e = spec->endpoint;
     size_t kept = 0;
 
     if (e == NULL)
         return;
     for (size_t i = 0; i < e->ports.count; i++)
         if (has_port(taken, &e->ports.items[i]))
-            fields_deinit(&port_type, &e->ports.items[i]);
+            drop_port(spec, &e->ports.items[i]);
         else
             e->ports.items[kept++] = e->ports.items[i];
     e->ports.count = kept;
@@ -115,7 +129,7 @@ int handover_release(struct admit *a, const struct service *holder, const struct
 
     if (rc < 0)
         return rc;
-    drop_ports(rest.endpoint, spec->endpoint);
+    drop_ports(&rest, spec->endpoint);
     rc = drop_hosts(&rest, spec);
     if (rc == 0)
         rc = admit_service_update(a, &holder->id, holder->version.index, &rest);

@@ -83,6 +83,10 @@ static json_t *service_json(const struct release *r, int which, const char *secr
         json_object_set_new(
             spec, "EndpointSpec",
             json_pack("{s:[{s:i, s:i}]}", "Ports", "TargetPort", 80, "PublishedPort", 8080 + side));
+        if (side == 1) /* this port has an address, which has to move with it */
+            json_object_set_new(
+                json_object_get(json_object_get(spec, "TaskTemplate"), "ContainerSpec"), "Labels",
+                json_pack("{s:s}", "shoal.publish.8081.tcp", "127.0.0.1"));
         json_object_set_new(json_object_get(spec, "Labels"), HTTPS_HOSTS_LABEL,
                             json_sprintf("side%d.test", side));
     }

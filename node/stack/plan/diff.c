@@ -18,10 +18,11 @@ static const char *const defaults[] = {
     "RestartPolicy.MaxAttempts: 0",
     "RestartPolicy.Window: 0",
     "EndpointSpec.Mode: \"vip\"",
+    "RollbackConfig.Order: \"stop-first\"",
 };
 static const char *const update_defaults[] = {
     "Parallelism: 1",       "FailureAction: \"pause\"", "Monitor: 5000000000",
-    "MaxFailureRatio: 0.0", "MaxFailureRatio: 0",       "Order: \"stop-first\"",
+    "MaxFailureRatio: 0.0", "MaxFailureRatio: 0",
 };
 static const char *const ordered_lists[] = { "Command", "Args",        "Test",        "Nameservers",
                                              "Search",  "Preferences", "SidecarOrder" };
@@ -103,6 +104,9 @@ static json_t *lines_of(const json_t *original)
     /* These two follow from the image. */
     spec_put(spec, "TaskTemplate.Placement.Platforms", NULL);
     (void)json_object_del(spec_at(spec, "Labels"), STACK_IMAGE_LABEL);
+    /* Without any update settings, tasks move start-first. */
+    if (json_is_object(at(spec, "UpdateConfig")) && *text_at(spec, "UpdateConfig.Order") == '\0')
+        spec_put(spec, "UpdateConfig.Order", json_string("stop-first"));
     stack_drop_autoscaled(spec);
     drop_empty(spec);
     flatten("", spec, lines);

@@ -254,9 +254,14 @@ TEST(test_a_service_in_the_network_of_another_is_its_sidecar)
 TEST(test_a_diff_has_only_what_changes_the_meaning)
 {
     static const char *const rows[][3] = {
-        { "{'Env':[1,2]}", "{'Env':[2,1],'UpdateConfig':{'Parallelism':1},'DNSConfig':{}}", "[]" },
+        { "{'Env':[1,2]}", "{'Env':[2,1],'RollbackConfig':{'Parallelism':1},'DNSConfig':{}}",
+          "[]" },
+        { "{'UpdateConfig':{'Order':'stop-first'}}", "{'UpdateConfig':{'Parallelism':1}}", "[]" },
+        { "{}", "{'UpdateConfig':{'Order':'stop-first'}}",
+          "['+ UpdateConfig.Order: \\'stop-first\\'']" },
         { "{'Args':[1,2]}", "{'Args':[2,1]}", "['- Args: [1, 2]','+ Args: [2, 1]']" },
-        { "{}", "{'UpdateConfig':{'Parallelism':0}}", "['+ UpdateConfig.Parallelism: 0']" },
+        { "{'UpdateConfig':{}}", "{'UpdateConfig':{'Parallelism':0}}",
+          "['+ UpdateConfig.Parallelism: 0']" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

@@ -264,6 +264,10 @@ static bool show(struct display *d, const json_t *deploy)
     }
     if (explains)
         d->explain_at = now + (now - d->started_at);
+    EACH_ITEM (step, at(deploy, "Steps")) { /* first, because others may have waited for them */
+        if (stack_text_is(step.value, "State", "done"))
+            show_step(d, step.value, explains);
+    }
     EACH_ITEM (step, at(deploy, "Steps")) {
         show_step(d, step.value, explains);
         is_sent = is_sent && !stack_text_is(step.value, "State", "blocked");

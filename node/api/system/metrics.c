@@ -239,7 +239,8 @@ static void print_verdicts(struct metrics *m, const struct store *s)
 
     describe(m, "shoal_service_change", "gauge", "1 for the verdict of a service's last change.");
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
-        if (service->pending_delete || verdict_read(s, now, service, 0, &v) < 0)
+        if (service->pending_delete || !id_is_none(&service->checks) ||
+            verdict_read(s, now, service, 0, &v) < 0)
             continue;
         PRINT(m, "%s{service=", "shoal_service_change");
         quote(m, service->spec.name);

@@ -18,6 +18,7 @@
 #include "node/control/explain/volumes.h"
 #include "node/control/plan/leave.h"
 #include "node/control/plan/nodes.h"
+#include "node/control/policy/data_versions.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/service.h"
 
@@ -336,6 +337,25 @@ static void check_change(struct checkup *c, const struct service_why *why)
            why->verdict_reason);
 }
 
+/* A rollback brings back the version that its spec had, and later updates keep it. */
+static void check_data_versions(struct checkup *c, const struct service *s, unsigned kind)
+{
+    struct data_reference ref;
+    struct id id;
+
+    for (size_t i = 0; data_reference_at(&s->spec.task, kind, i, &ref); i++) {
+        const struct object *o =
+            id_parse(slice_of_str(*ref.id), &id) < 0 ? NULL : store_get(c->s, kind, &id);
+
+        if (o != NULL && !str_is_empty(rotation_of(kind, o)->replaced_by))
+            report(c, FINDING_REPLACED_DATA, SEVERITY_WARNING, &s->id,
+                   kind == OBJECT_SECRET ? "run `shoal secret update` again, with the right data"
+                                         : "run `shoal config update` again, with the right data",
+                   "service %s uses %s, an earlier version of %s %s", s->spec.name,
+                   object_name(kind, o), object_kind_text(kind), rotation_of(kind, o)->replaced_by);
+    }
+}
+
 static void check_readiness(struct checkup *c, const struct service *s)
 {
     struct service_counts count;
@@ -389,6 +409,8 @@ static void check_service(struct checkup *c, const struct service *s)
     if (s->schedule != NULL)
         check_runs(c, s);
     check_change(c, &why);
+    check_data_versions(c, s, OBJECT_SECRET);
+    check_data_versions(c, s, OBJECT_CONFIG);
     check_moves(c, &why);
     fields_deinit(&service_why_type, &why);
 }
@@ -407,8 +429,9 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     STORE_EACH (&it, s, OBJECT_NETWORK, struct network, network)
         if (!network->pending_delete)
             check_overlap(&c, network);
+    /* A canary check that has failed stays only for its logs; the checked service has the verdict. */
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
-        if (!service->pending_delete)
+        if (!service->pending_delete && id_is_none(&service->checks))
             check_service(&c, service);
     if (c.rc == 0)
         c.rc = health_check_volumes(s, now, &health);

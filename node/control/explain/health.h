@@ -24,8 +24,9 @@
     E(FINDING_SERVICE_NOT_CONVERGED, 5, "service_not_converged")                               \
     E(FINDING_VERSIONS_DIFFER, 6, "versions_differ")                                           \
     E(FINDING_DISK_FULL, 7, "disk_full")                                                       \
-    E(FINDING_MOVE_BLOCKED, 17, "move_blocked") /* a node does not become empty */             \
-    E(FINDING_CHANGE, 80, "service_change")     /* its verdict is not "done" */                \
+    E(FINDING_MOVE_BLOCKED, 17, "move_blocked")   /* a node does not become empty */           \
+    E(FINDING_CHANGE, 80, "service_change")       /* its verdict is not "done" */              \
+    E(FINDING_REPLACED_DATA, 81, "replaced_data") /* a secret or config */                     \
     E(FINDING_NONE_READY, 100, "service_not_ready")                                            \
     E(FINDING_JOB_RUN, 101, "job_run")                                                         \
     E(FINDING_HTTPS_MISSING, 102, "https_certificate_missing")                                 \

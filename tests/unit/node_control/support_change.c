@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/control/explain/health.h"
 #include "tests/support/unit.h"
 
 static bool has_image(const struct task *t, const char *image)
@@ -85,4 +86,23 @@ size_t change_running(struct world *w, const struct id *service, const char *ima
     STORE_EACH_OF_SERVICE (&it, w->store, service, t)
         count += task_is_live(t) && t->status.state == TASK_RUNNING && has_image(t, image);
     return count;
+}
+
+static enum reachability reachable(UNUSED void *ctx, UNUSED const struct id *manager)
+{
+    return REACHABILITY_REACHABLE;
+}
+
+bool change_doctor_says(const struct world *w, const char *text)
+{
+    struct cluster_health health;
+    bool is_found = false;
+
+    assert_int_equal(health_check(w->store, &(struct health_view){ .reachability = reachable },
+                                  w->now.wall, &health),
+                     0);
+    for (size_t i = 0; i < health.findings.count; i++)
+        is_found |= strstr(health.findings.items[i].message, text) != NULL;
+    fields_deinit(&cluster_health_type, &health);
+    return is_found;
 }

@@ -24,4 +24,7 @@ struct change_verdict change_verdict_of(struct world *w, const struct id *servic
 /* Tasks that run, and are meant to. */
 size_t change_running(struct world *w, const struct id *service, const char *image);
 
+/* Whether a finding has this text. */
+bool change_doctor_says(const struct world *w, const char *text);
+
 #endif /* TESTS_UNIT_NODE_CONTROL_SUPPORT_CHANGE_H */

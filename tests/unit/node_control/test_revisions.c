@@ -65,6 +65,9 @@ TEST(test_rotation_keeps_a_pause_and_the_target_of_a_rollback)
     change_run(&w, 20);
     assert_int_equal(change_running(&w, &web, "web:1"), 3);
     assert_verdict(&w, &web, "done");
+    assert_true(change_doctor_says(&w, "uses key.v1, an earlier version of secret key"));
+    (void)rotate(&w);
+    assert_false(change_doctor_says(&w, "an earlier version"));
     world_deinit(&w);
 }
 

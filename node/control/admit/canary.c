@@ -49,6 +49,12 @@ int check_canary_labels(struct admit *a, const struct service_spec *spec)
                       "needs " LABEL_CANARY " (--canary)");
     if (count == 0)
         return 0;
+    /* A loop over no addresses would succeed, and promote any canary. */
+    if (check != NULL && strstr(check, CANARY_ADDRESSES_VARIABLE) != NULL &&
+        spec->task.networks.count == 0)
+        return refuse(a, ERR_INVALID,
+                      "label " LABEL_CANARY_CHECK " (--canary-check): " CANARY_ADDRESSES_VARIABLE
+                      " would be empty, because the service has no network; add one first");
     why = obstacle(spec, &rc);
     if (why != NULL)
         return refuse(

@@ -30,6 +30,8 @@ void canary_finish(struct plan *p, const struct service *s);
 /* Ends the phase of a service that is being edited.  -ENOMEM */
 NODISCARD int canary_promote(struct service *s, wall_ns now);
 
+#define CANARY_ADDRESSES_VARIABLE "SHOAL_CANARIES" /* of the check */
+
 /* canary_check.c: starts the check of the `canaries`, and promotes or rolls back by its result. */
 void canary_check(struct plan *p, const struct service *s, const struct slots *canaries);
 void canary_check_remove(struct plan *p, const struct service *s);

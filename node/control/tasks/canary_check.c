@@ -8,11 +8,10 @@
 #include "base/unconst.h"
 #include "node/control/tasks/canary.h"
 #include "node/control/tasks/revisions.h"
+#include "node/object/sidecar.h"
 
 #define POLL_NS   ((int64_t)NS_PER_S) /* its tasks give a turn only to the job */
 #define LINGER_NS (3600 * (int64_t)NS_PER_S)
-
-#define ADDRESSES_VARIABLE "SHOAL_CANARIES="
 
 /* On the service's first network; "" if it has none. */
 static const char *address_of(const struct service *s, const struct task *t)
@@ -27,7 +26,7 @@ static const char *address_of(const struct service *s, const struct task *t)
 static int name_canaries(struct plan *p, const struct service *s, const struct slots *canaries,
                          struct str_list *env)
 {
-    char text[4096] = ADDRESSES_VARIABLE; /* more than 200 */
+    char text[4096] = CANARY_ADDRESSES_VARIABLE "="; /* more than 200 */
     size_t len = strlen(text);
 
     for (size_t i = 0; i < canaries->count && len + 80 < sizeof(text); i++) {
@@ -39,6 +38,32 @@ static int name_canaries(struct plan *p, const struct service *s, const struct s
                                     address);
     }
     return str_list_append(env, text);
+}
+
+static bool is_for_sidecar(const struct file_target *file)
+{
+    const char *path;
+
+    return file != NULL && sidecar_of_file(str_or_empty(file->name), &path).len > 0;
+}
+
+/* In a task without that sidecar, the main container would get them. */
+static void drop_files_of_sidecars(struct task_container *c)
+{
+    size_t secrets = 0, configs = 0;
+
+    for (size_t i = 0; i < c->secrets.count; i++)
+        if (is_for_sidecar(c->secrets.items[i].file))
+            fields_deinit(&secret_ref_type, &c->secrets.items[i]);
+        else
+            c->secrets.items[secrets++] = c->secrets.items[i];
+    c->secrets.count = secrets;
+    for (size_t i = 0; i < c->configs.count; i++)
+        if (is_for_sidecar(c->configs.items[i].file))
+            fields_deinit(&config_ref_type, &c->configs.items[i]);
+        else
+            c->configs.items[configs++] = c->configs.items[i];
+    c->configs.count = configs;
 }
 
 /* Without labels it has no sidecars and no readiness check; without aliases it gets no requests. */
@@ -67,6 +92,8 @@ static int make_spec(const struct service *s, const struct id *id, struct servic
     c.health = &(struct health_config){ .test = { test, 1 } };
     c.env.count = MIN(c.env.count, OBJECT_LIST_MAX - 1U); /* room for the addresses */
     rc = fields_copy(&service_spec_type, &spec, out);
+    if (rc == 0)
+        drop_files_of_sidecars(out->task.container);
     for (size_t i = 0; rc == 0 && i < out->task.networks.count; i++)
         str_list_clear(&out->task.networks.items[i].aliases);
     return rc;

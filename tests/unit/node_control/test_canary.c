@@ -1,7 +1,9 @@
 /* The held phase of an update. The leader changes at each step. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "node/object/sidecar.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"
 #include "tests/unit/node_control/support_policy.h"
@@ -189,6 +191,7 @@ TEST(test_a_check_that_fails_or_hangs_rolls_back)
         assert_verdict(&t.w, &t.web, "rolled_back");
         assert_non_null(strstr(change_verdict_of(&t.w, &t.web, 0).reason, check_of(&t)->spec.name));
         assert_only_old_tasks_run(&t);
+        assert_false(change_doctor_says(&t.w, "service web-check-"));
         if (hangs)
             assert_int_equal(world_apply(&t.w, admit_service_remove(world_admit(&t.w), &t.web)), 0);
         else
@@ -197,6 +200,40 @@ TEST(test_a_check_that_fails_or_hangs_rolls_back)
         assert_null(check_of(&t));
         world_deinit(&t.w);
     }
+}
+
+TEST(test_a_check_gets_no_secret_of_a_sidecar)
+{
+    const struct secret_spec key = { .name = (char[]){ "key" }, .data = { (uint8_t[]){ "k" }, 1 } };
+    static const char *const targets[] = { "sidecar:proxy:tls", "own" };
+    const struct task_container *c;
+    struct service_spec spec;
+    struct trial t;
+    struct id id;
+
+    start(&t);
+    assert_int_equal(
+        world_apply(&t.w, admit_data_create(world_admit(&t.w), OBJECT_SECRET, &key, &id)), 0);
+    spec = canary_spec(&t, "endless", "true");
+    assert_int_equal(str_map_set(&spec.task.container->labels, SIDECARS_LABEL,
+                                 "[{\"Name\":\"proxy\",\"ContainerSpec\":{\"Image\":\"p\"}}]"),
+                     0);
+    for (size_t i = 0; i < ARRAY_LEN(targets); i++) {
+        struct secret_ref *ref = LIST_ADD(&spec.task.container->secrets);
+
+        assert_non_null(ref);
+        ref->file = calloc(1, sizeof(*ref->file));
+        assert_non_null(ref->file);
+        assert_int_equal(str_set(&ref->file->name, targets[i]) + str_set(&ref->secret_id, id.text) +
+                             str_set(&ref->secret_name, "key"),
+                         0);
+    }
+    assert_int_equal(change_submit(&t.w, &t.web, &spec), 0);
+    run(&t, 15);
+    c = check_of(&t)->spec.task.container;
+    assert_int_equal(c->secrets.count, 1);
+    assert_string_equal(c->secrets.items[0].file->name, "own");
+    world_deinit(&t.w);
 }
 
 static void assert_refused(struct trial *t, struct service_spec *spec, const char *text)
@@ -233,6 +270,8 @@ TEST(test_what_cannot_run_twice_is_refused)
         fields_deinit(&service_spec_type, &own);
         assert_refused(&t, &spec, host ? "host mode" : "other ports");
     }
+    spec = canary_spec(&t, "web:2", "for a in $SHOAL_CANARIES; do false; done");
+    assert_refused(&t, &spec, "has no network");
     spec = canary_spec(&t, "web:2", "");
     assert_refused(&t, &spec, "must be a shell command");
     spec = canary_spec(&t, "web:2", NULL);
@@ -250,6 +289,7 @@ int main(void)
         cmocka_unit_test(test_canaries_that_never_start_pause_the_update),
         cmocka_unit_test(test_a_check_that_passes_promotes),
         cmocka_unit_test(test_a_check_that_fails_or_hangs_rolls_back),
+        cmocka_unit_test(test_a_check_gets_no_secret_of_a_sidecar),
         cmocka_unit_test(test_what_cannot_run_twice_is_refused),
     };
 

@@ -9,7 +9,6 @@
 #include "base/text/reference.h"
 #include "node/api/containers/change.h"
 #include "node/api/containers/create.h"
-#include "node/api/containers/sent.h"
 #include "node/api/containers/standalone.h"
 #include "node/api/http/server.h"
 #include "node/control/plan/names.h"
@@ -221,16 +220,6 @@ static int create(struct request *r, struct container_create *msg, const char *i
     return rc;
 }
 
-static bool has_command(const struct container_create *msg, const char *image_config)
-{
-    json_auto_t *image = json_loads(str_or_empty(image_config), 0, NULL);
-    json_t *config = sent_member(image, "config");
-
-    return msg->command.count > 0 || msg->args.count > 0 ||
-           json_array_size(sent_member(config, "Cmd")) > 0 ||
-           json_array_size(sent_member(config, "Entrypoint")) > 0;
-}
-
 /* The image has the ports that -P publishes. The runtime reports a missing one, after errors of the request. */
 static void on_image(void *owner, int err, const char *message, const struct image_info *image)
 {
@@ -244,8 +233,6 @@ static void on_image(void *owner, int err, const char *message, const struct ima
         rc = ERR_CLOSED;
     else if (err == ERR_NOT_FOUND && reference_parse(msg.image, &name, &r->err) < 0)
         rc = fault_set(&r->err, ERR_INVALID, "invalid reference format");
-    else if (err == 0 && !has_command(&msg, image->config))
-        rc = fault_set(&r->err, ERR_INVALID, "no command specified: the image has none; give one");
     else
         rc = create(r, &msg, err < 0 ? NULL : image->config);
     fields_deinit(&container_create_type, &msg);

@@ -226,12 +226,21 @@ static bool node_is_down(struct plan *p, const struct task *t)
     return n != NULL && (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED);
 }
 
-/* The old task may well be running. It is given up only for one that has a node. */
-static enum replace_outcome judge_lost(struct plan *p, const struct task *old, const struct task *t)
+/* The old task may well be running. It is given up only for one that has a node. If it is back before
+ * that is carried out, it continues, unless the new one works or may have written to its data. */
+static enum replace_outcome judge_lost(struct plan *p, const struct task *old, const struct task *t,
+                                       wall_ns proven_at)
 {
-    if (t->status.state >= TASK_ASSIGNED || plan_get_node(p, &old->node_id) == NULL)
+    bool is_placed = t->status.state >= TASK_ASSIGNED;
+
+    if (plan_get_node(p, &old->node_id) == NULL)
         return REPLACE_DONE;
-    return node_is_down(p, old) ? REPLACE_OPEN : REPLACE_UNDONE;
+    if (node_is_down(p, old))
+        return is_placed ? REPLACE_DONE : REPLACE_OPEN;
+    if (is_placed &&
+        (!task_is_ready(old) || has_passed(p, proven_at) || replace_keeps_data(p, &old->spec)))
+        return REPLACE_DONE;
+    return REPLACE_UNDONE;
 }
 
 static enum replace_outcome judge_rebalance(struct plan *p, const struct service *s,
@@ -264,7 +273,7 @@ static enum replace_outcome judge(struct plan *p, const struct service *s, const
     const struct task *old = plan_get_task(p, &slot->older), *t = plan_get_task(p, &slot->live);
 
     if (r->cause == REPLACE_LOST || node_is_down(p, old))
-        return judge_lost(p, old, t);
+        return judge_lost(p, old, t, r->proven_at);
     if (task_is_dead(p, old) || r->cause == REPLACE_VOLUME)
         return REPLACE_DONE;
     if (r->cause == REPLACE_NO_CAUSE || (is_dirty(p, s, t) && !is_dirty(p, s, old)))

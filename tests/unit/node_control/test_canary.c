@@ -142,6 +142,33 @@ TEST(test_old_tasks_fail_move_and_scale_with_the_old_spec)
     world_deinit(&t.w);
 }
 
+TEST(test_a_task_whose_node_returns_is_not_stopped_for_one_that_only_has_a_node)
+{
+    struct control_output out;
+    struct store_iter it;
+    struct trial t;
+    struct id node;
+    bool is_placed = false;
+
+    start(&t);
+    deploy(&t, "web:2", NULL);
+    run(&t, 10);
+    node = store_task(t.w.store, &t.old[0])->node_id;
+    control_heard(t.w.control, &node, CONTROL_UNREACHABLE, t.w.now);
+    assert_int_equal(control_turn(t.w.control, t.w.store, t.w.now, &out), 0);
+    world_plan(&t.w, &out); /* only one */
+    STORE_EACH_OF_SERVICE (&it, t.w.store, &t.web, task)
+        is_placed |= task->slot == 1 && task->status.state == TASK_ASSIGNED;
+    assert_true(is_placed);
+    control_heard(t.w.control, &node, CONTROL_ALIVE, t.w.now);
+    (void)world_settle(&t.w);
+    run(&t, 10);
+    assert_true(task_is_live(store_task(t.w.store, &t.old[0])));
+    assert_int_equal(change_running(&t.w, &t.web, "web:1"), 3);
+    assert_int_equal(change_running(&t.w, &t.web, "web:2"), 2);
+    world_deinit(&t.w);
+}
+
 TEST(test_canaries_that_never_start_pause_the_update)
 {
     struct trial t;
@@ -286,6 +313,8 @@ int main(void)
         cmocka_unit_test(test_canaries_hold_for_ever_and_count_after_the_promotion),
         cmocka_unit_test(test_a_rollback_removes_only_the_canaries_also_of_a_second_update),
         cmocka_unit_test(test_old_tasks_fail_move_and_scale_with_the_old_spec),
+        cmocka_unit_test(
+            test_a_task_whose_node_returns_is_not_stopped_for_one_that_only_has_a_node),
         cmocka_unit_test(test_canaries_that_never_start_pause_the_update),
         cmocka_unit_test(test_a_check_that_passes_promotes),
         cmocka_unit_test(test_a_check_that_fails_or_hangs_rolls_back),

@@ -62,6 +62,7 @@ struct agent {
     mono_ns stops_at; /* stops that wait for the routing of this host; 0: none does */
 
     bool started;
+    bool is_answered; /* the rows are the managers', not only the saved ones */
     bool shutting_down;
     bool has_sent_goodbye; /* on this connection */
     bool connected;
@@ -222,7 +223,28 @@ int agent_assign(struct agent *a, const struct assign *rows)
 
     if (rc == 0 && rows->confirm)
         a->asked = a->rows.version;
+    if (rc == 0 && !rows->more)
+        a->is_answered = true;
     return rc;
+}
+
+/* The saved rows are out of date if saving failed. A task that they lack may be wanted, and a job
+ * that they have may have run. */
+static bool awaits_answer(const struct agent *a, const struct unit *u)
+{
+    return !a->is_answered &&
+           (u->task == NULL || (u->task->desired_state == TASK_COMPLETE && u->cut_off == NULL &&
+                                !u->containers[MAIN_CONTAINER].started && !unit_is_ending(u)));
+}
+
+bool agent_awaits_answer(const struct agent *a)
+{
+    if (a->is_answered)
+        return false;
+    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n))
+        if (awaits_answer(a, omap_value(n)))
+            return true;
+    return !a->started; /* containers may yet be found */
 }
 
 uint64_t agent_version(const struct agent *a)
@@ -498,12 +520,14 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
     struct agent_operation op = { .task = u->task };
     int kind, rc;
 
-    if (u->task == NULL && a->rows.version == 0)
+    if (u->task == NULL && (a->rows.version == 0 || !a->is_answered))
         return 0;         /* no assignment yet: running containers stay */
     if (a->shutting_down) /* one that was assigned since */
         unit_cut_off(u, shut_down_text);
     if (cut_off_at(a, u) <= now)
         unit_cut_off(u, "no manager was reachable");
+    if (awaits_answer(a, u))
+        return 0;
     if (u->task != NULL && !work_begin(WORK_AGENT, &u->task->service_id, u->task->spec_version)) {
         u->settled = true; /* its spec is not read, neither here nor by operations */
         op.task = NULL;

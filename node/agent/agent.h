@@ -115,6 +115,10 @@ void agent_started(struct agent *a, mono_ns now);
 /* ERR_STALE: its base is not the version that this agent has; send HELLO again. -ENOMEM */
 NODISCARD int agent_assign(struct agent *a, const struct assign *rows);
 
+/* Something waits until a manager confirms the saved rows: request all of them, and remove nothing that
+ * the last run left. */
+bool agent_awaits_answer(const struct agent *a);
+
 /* The version to send in HELLO, and all rows, for the driver to save. */
 uint64_t agent_version(const struct agent *a);
 const struct assigned *agent_row(const struct agent *a, const char *key);

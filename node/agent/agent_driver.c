@@ -98,7 +98,8 @@ static void send_report(struct agent_driver *d, const struct report *report)
 /* Once an assignment is carried out, what the last run left and no row needs is removed. */
 static void settle(struct agent_driver *d)
 {
-    if (d->settled || !list_is_empty(&d->operations) || agent_version(d->agent) == 0)
+    if (d->settled || !list_is_empty(&d->operations) || agent_version(d->agent) == 0 ||
+        agent_awaits_answer(d->agent))
         return;
     d->settled = true;
     overlay_settle(d->cfg.overlay);
@@ -204,8 +205,8 @@ int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame)
 
 void agent_driver_connected(struct agent_driver *d)
 {
-    struct hello hello = { .version = d->lacks_secrets ? 0 : agent_version(d->agent),
-                           .boot = d->boot };
+    bool needs_all = d->lacks_secrets || agent_awaits_answer(d->agent);
+    struct hello hello = { .version = needs_all ? 0 : agent_version(d->agent), .boot = d->boot };
     struct dispatch frame = { .kind = DISPATCH_HELLO, .hello = &hello };
 
     hello.description = *d->cfg.description; /* borrowed for the call */

@@ -123,6 +123,9 @@ static bool settle(struct unit *u, wall_ns wall)
     if (rc == -ENOMEM)
         return false;
     u->settled = true;
+    for (unsigned i = 0; i < TASK_CONTAINERS_MAX; i++) /* the last daemon may have stopped it */
+        if (u->containers[i].exited && desired(u) >= TASK_SHUTDOWN)
+            u->stopping = true;
     if (rc < 0)
         status_fail(u, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, why.text);
     if (has_started(u))
@@ -344,10 +347,8 @@ void unit_observe(struct unit *u, const struct agent_observed *o, wall_ns wall)
     if (o->awaits_readiness)
         u->readiness = UNIT_UNCHECKED;
     take_container(u, o->number, o->container);
-    if (o->started && !o->running) {
-        u->stopping = desired(u) >= TASK_SHUTDOWN;
+    if (o->started && !o->running)
         set_exit(c, o->exit_code, o->oom_killed, o->finished != 0 ? o->finished : wall);
-    }
 }
 
 void unit_cut_off(struct unit *u, const char *why)

@@ -466,6 +466,41 @@ TEST(test_without_an_assignment_nothing_is_stopped)
     bench_close(&b);
 }
 
+/* Saving failed in the last run, so the file does not know a task that has run since. */
+TEST(test_a_task_that_the_saved_rows_lack_is_kept_and_not_repeated)
+{
+    struct assign f = { 0 };
+    struct bench b;
+
+    bench_open_stopped(&b);
+    load(&b, NULL, 0);
+    observe(&b, 1, false, 0);
+    start(&b);
+    assert_int_equal(bench_settle(&b), 0);
+    (void)frame_task(&f, 1, TASK_COMPLETE); /* the frame owns it */
+    assert_int_equal(bench_assign_all(&b, &f), 0);
+    bench_turn_later(&b);
+    assert_int_equal(b.count, 0);
+    assert_int_equal(bench_state(&b, 1), TASK_COMPLETE);
+    bench_close(&b);
+}
+
+/* It may have run, and have been removed, after saving failed. */
+TEST(test_a_saved_job_starts_only_when_a_manager_has_answered)
+{
+    struct assign f = { .version = 7 };
+    struct bench b;
+
+    bench_open_stopped(&b);
+    (void)frame_task(&f, 1, TASK_COMPLETE); /* the frame owns it */
+    assert_int_equal(agent_load(b.agent, &f), 0);
+    start(&b);
+    assert_int_equal(bench_settle(&b), 0);
+    assert_int_equal(bench_assign_all(&b, &f), 0);
+    assert_int_equal(bench_settle(&b), 4); /* image, sandbox, create, start */
+    bench_close(&b);
+}
+
 /* The managers saw it run; its container went with the disk. It is not started a second time. */
 TEST(test_a_task_that_ran_before_is_not_started_again)
 {
@@ -677,6 +712,8 @@ int main(void)
         cmocka_unit_test(test_a_container_that_does_not_start_has_failed),
         cmocka_unit_test(test_what_ran_before_is_adopted),
         cmocka_unit_test(test_without_an_assignment_nothing_is_stopped),
+        cmocka_unit_test(test_a_task_that_the_saved_rows_lack_is_kept_and_not_repeated),
+        cmocka_unit_test(test_a_saved_job_starts_only_when_a_manager_has_answered),
         cmocka_unit_test(test_a_task_that_ran_before_is_not_started_again),
         cmocka_unit_test(test_its_disconnect_policy_stops_a_task),
         cmocka_unit_test(test_before_the_host_goes_down_tasks_end_as_shut_down),

@@ -434,6 +434,29 @@ TEST(test_more_rows_than_a_message_holds_are_saved)
     driver_world_deinit(&w);
 }
 
+/* A manager does not answer a node that has its version. */
+TEST(test_a_container_without_a_saved_row_makes_it_request_all_rows)
+{
+    const struct container_spec spec = { .id = (char[]){ "0123456789abcdefghijklmno" } };
+    struct assign f = { .version = 41 };
+    struct driver_world w;
+
+    driver_world_open(&w);
+    start(&w);
+    driver_world_assign(&w, &f);
+    driver_world_until(&w, is_written);
+    driver_world_close(&w);
+    driver_world_reopen(&w);
+    agent_driver_container_found(
+        w.driver, &(struct container_info){ .spec = &spec, .state = CONTAINER_RUNNING });
+    start(&w);
+    assert_int_equal(w.hello_version, 0);
+    for (int round = 0; round < 20; round++)
+        (void)uv_run(&w.loop, UV_RUN_NOWAIT);
+    assert_false(w.driver->settled); /* or the overlay would remove its sandbox */
+    driver_world_deinit(&w);
+}
+
 static void *malloc_until_sandbox(size_t len)
 {
     return fake_sandboxes == 0 ? malloc(len) : NULL;
@@ -524,6 +547,7 @@ int main(void)
         cmocka_unit_test(test_frames_that_are_not_for_it_are_refused),
         cmocka_unit_test(test_who_shuts_down_says_goodbye_and_no_hello),
         cmocka_unit_test(test_more_rows_than_a_message_holds_are_saved),
+        cmocka_unit_test(test_a_container_without_a_saved_row_makes_it_request_all_rows),
         cmocka_unit_test(test_no_container_is_created_if_the_sidecars_cannot_be_read),
     };
 

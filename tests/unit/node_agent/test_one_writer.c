@@ -120,10 +120,11 @@ TEST(test_a_new_daemon_waits_for_a_container_that_it_knows_nothing_of)
     bench_open_stopped(&b);
     add(&f, NEW, TASK_RUNNING, (struct shape){ .slot = 1, .sharing = TASK_SHARING_ALONE });
     assert_int_equal(agent_load(b.agent, &f), 0);
-    fields_deinit(&assign_type, &f);
     assert_int_equal(agent_observe(b.agent, &old, b.wall), 0);
     agent_started(b.agent, b.now);
     agent_connected(b.agent, b.now);
+    assert_false(starts(&b, &stop));
+    assert_int_equal(bench_assign_all(&b, &f), 0); /* the managers do not know it either */
     assert_false(starts(&b, &stop));
     assert_starts_after_the_stop(&b, stop);
     bench_close(&b);

@@ -29,10 +29,15 @@ static void sort(struct vip_leads *l)
     qsort(l->items, l->count, sizeof(*l->items), compare_leads);
 }
 
+static bool has_vip(const struct service_group *g)
+{
+    return g->is_stated && g->mode == OVERLAY_VIP && !ip_is_none(&g->vip);
+}
+
 static void add_group(const struct services_table *t, const struct service_group *g,
                       const struct vip_leads *before, struct vip_leads *out)
 {
-    if (!g->is_stated || g->mode != OVERLAY_VIP || ip_is_none(&g->vip))
+    if (!has_vip(g))
         return;
     LIST_EACH (it, &g->backends) {
         const struct backend *b = CONTAINER_OF(it, struct backend, link);
@@ -50,7 +55,28 @@ static void add_group(const struct services_table *t, const struct service_group
     }
 }
 
-static void add_gone(const struct vip_leads *before, struct vip_leads *out)
+/* A service loses its virtual IP at once when it leaves a network; its tasks stop later. */
+static bool outlasts_vip(const struct service_net *net, const struct ip_addr *to)
+{
+    struct map_iter groups = { 0 };
+
+    while (net != NULL && map_next(&net->groups, &groups)) {
+        const struct service_group *g = groups.value;
+
+        if (has_vip(g))
+            continue;
+        LIST_EACH (it, &g->backends) {
+            const struct backend *b = CONTAINER_OF(it, struct backend, link);
+
+            if (ip_cmp(to, to->len == IP4_LEN ? &b->ip4 : &b->ip6) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+static void add_former(const struct services_table *table, const struct id *networks, size_t count,
+                       const struct vip_leads *before, struct vip_leads *out)
 {
     const struct vip_leads living = *out;
 
@@ -60,9 +86,14 @@ static void add_gone(const struct vip_leads *before, struct vip_leads *out)
         if (lead.state == VIP_LEAD_GONE || find(&living, &lead, compare_leads) != NULL)
             continue;
         lead.state = VIP_LEAD_GONE;
+        for (size_t k = 0; k < count; k++)
+            if (outlasts_vip(services_table_net(table, &networks[k]), &lead.to))
+                lead.state = VIP_LEAD_DRAINS;
         out->items[out->count++] = lead;
-        out->has_losses = true;
+        out->has_losses = out->has_losses || lead.state != before->items[i].state;
     }
+    if (out->count > living.count)
+        sort(out);
 }
 
 int vip_leads_make(const struct services_table *table, const struct id *networks, size_t count,
@@ -86,9 +117,7 @@ int vip_leads_make(const struct services_table *table, const struct id *networks
             add_group(table, it.value, before, out);
     }
     sort(out);
-    add_gone(before, out);
-    if (out->has_losses)
-        sort(out);
+    add_former(table, networks, count, before, out);
     return 0;
 }
 

@@ -203,6 +203,9 @@ static int bind_in_bob(int type)
 
 TEST(test_udp_leaves_a_backend_that_drains_and_tcp_one_that_is_gone)
 {
+    struct overlay_service web = { .network_id = sandboxes.network_id,
+                                   .service_id = sandboxes.service_id,
+                                   .name = "web" };
     int listener, sink, tcp, udp, served;
     char byte;
 
@@ -223,6 +226,14 @@ TEST(test_udp_leaves_a_backend_that_drains_and_tcp_one_that_is_gone)
     assert_int_equal(send(udp, "b", 1, 0), -1); /* there is no other backend */
     assert_int_equal(send(served, "c", 1, 0), 1);
     assert_int_equal(recv(tcp, &byte, 1, 0), 1);
+
+    /* The service has left the network, and its old task is still stopping. */
+    overlay_service_remove(sandboxes.services, &sandboxes.network_id, &sandboxes.service_id);
+    attach(&sandboxes.alice_id, "10.77.0.2", false);
+    assert_int_equal(send(served, "c", 1, 0), 1);
+    assert_int_equal(recv(tcp, &byte, 1, 0), 1);
+    web.vip = sandboxes_ip("10.77.0.100");
+    assert_int_equal(overlay_service_set(sandboxes.services, &web), 0);
 
     overlay_backend_remove(sandboxes.services, &sandboxes.network_id, &sandboxes.bob_id);
     attach(&sandboxes.alice_id, "10.77.0.2", false);

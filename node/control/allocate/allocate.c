@@ -376,7 +376,8 @@ static bool has_all_families(const struct attachment_ref *gateway, const struct 
     return !str_is_empty(gateway->addr6) || ip_is_none(&known->subnet6.addr);
 }
 
-/* An interface on the network would take the host's neighbours from it. */
+/* An interface on the network would take the host's neighbours from it. A node that has one keeps
+ * it: its published ports are in use, and an upgrade must not close them. */
 static bool can_have_gateway(struct plan *p, const struct node *node, const struct id *network)
 {
     const struct network *n = plan_get_network(p, network);
@@ -394,8 +395,9 @@ static void allocate_gateway(struct allocator *a, struct plan *p, const struct n
     struct fault why;
     struct node *n;
 
-    if (known == NULL || (gateway != NULL && has_all_families(gateway, known)) ||
-        !can_have_gateway(p, node, network) ||
+    if (known == NULL ||
+        (gateway != NULL ? has_all_families(gateway, known)
+                         : !can_have_gateway(p, node, network)) ||
         allocate_pair(a, known, network, &node->id, &addr, &addr6, &why) < 0)
         return;
     n = plan_edit_node(p, &node->id);
@@ -415,19 +417,18 @@ static void allocate_gateway(struct allocator *a, struct plan *p, const struct n
         p->err = -ENOMEM;
 }
 
-/* Removes a node's addresses on networks that are gone, or that its host is in. */
-static void drop_gateways(struct allocator *a, struct plan *p, const struct node *node)
+/* Removes a node's addresses on networks that are gone; so are their leases. */
+static void drop_gateways(struct plan *p, const struct node *node)
 {
     struct node *n = NULL;
 
     for (size_t i = node->gateways.count; i-- > 0;) {
-        if (can_have_gateway(p, node, &node->gateways.items[i].network_id))
+        if (plan_get_network(p, &node->gateways.items[i].network_id) != NULL)
             continue;
         if (n == NULL)
             n = plan_edit_node(p, &node->id);
         if (n == NULL)
             return;
-        ipam_release(a->ipam, id_slice(&n->gateways.items[i].network_id), id_slice(&n->id));
         fields_deinit(&attachment_ref_type, &n->gateways.items[i]);
         n->gateways.count--;
         memmove(&n->gateways.items[i], &n->gateways.items[i + 1],
@@ -440,7 +441,7 @@ void allocate_networks(struct allocator *a, struct plan *p)
     struct objects_view networks = plan_all(p, OBJECT_NETWORK), nodes = plan_all(p, OBJECT_NODE);
 
     for (size_t i = 0; i < nodes.count; i++)
-        drop_gateways(a, p, object_node(nodes.items[i]));
+        drop_gateways(p, object_node(nodes.items[i]));
     for (size_t i = 0; i < networks.count; i++) {
         const struct network *n = object_network(networks.items[i]);
         bool ingress = n->spec.ingress;

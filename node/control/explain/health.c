@@ -282,6 +282,15 @@ static void check_versions(struct checkup *c)
     }
 }
 
+static bool has_closed_ports(const struct node *n, const struct network *network,
+                             const struct host_overlap *overlap)
+{
+    for (size_t i = 0; i < n->gateways.count; i++)
+        if (id_equal(&n->gateways.items[i].network_id, &network->id))
+            return false;
+    return network->spec.ingress && overlap->kind == HOST_OVERLAP_ADDRESS;
+}
+
 /* One finding for a network, about the node that suffers most. */
 static void check_overlap(struct checkup *c, const struct network *network)
 {
@@ -292,24 +301,26 @@ static void check_overlap(struct checkup *c, const struct network *network)
 
     STORE_EACH (&it, c->s, OBJECT_NODE, struct node, n) {
         struct host_overlap found = host_overlap_find(n, network);
+        bool is_closed = has_closed_ports(n, network, &found);
 
-        if (found.kind > worst.kind) {
+        if (found.kind > worst.kind || is_closed) {
             worst = found;
             node = n;
         }
+        if (is_closed)
+            severity = SEVERITY_ERROR;
     }
     if (node == NULL)
         return;
     if (worst.kind == HOST_OVERLAP_WIDE_ROUTE)
         severity = SEVERITY_NOTE;
-    if (worst.kind == HOST_OVERLAP_ADDRESS && network->spec.ingress)
-        severity = SEVERITY_ERROR;
     report(c, FINDING_SUBNET_OVERLAP, severity, &node->id,
            network->spec.ingress ? HOST_OVERLAP_REMEDY
                                  : "if they need to, move its services to a new network",
            "network %s (%s) overlaps the %s %s of node %s: %s", network->spec.name, worst.subnet,
            worst.kind == HOST_OVERLAP_ADDRESS ? "address" : "route", worst.hosts, node_name(node),
            severity == SEVERITY_ERROR ? "published ports are closed on that node"
+           : network->spec.ingress    ? "hosts and containers may not reach machines in that subnet"
                                       : "its containers cannot reach machines in that subnet");
 }
 

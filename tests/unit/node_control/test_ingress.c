@@ -199,35 +199,56 @@ static enum reachability all_reachable(UNUSED void *ctx, UNUSED const struct id 
     return REACHABILITY_REACHABLE;
 }
 
-static bool has_overlap(const struct world *w)
+static bool has_overlap(const struct world *w, const char *words)
 {
     const struct health_view view = { .reachability = all_reachable };
     struct cluster_health health;
+    const struct finding *f;
     bool has;
 
     assert_int_equal(health_check(w->store, &view, w->now.wall, &health), 0);
-    has = finding_find(&health, FINDING_SUBNET_OVERLAP, &w->nodes[1]) != NULL;
+    f = finding_find(&health, FINDING_SUBNET_OVERLAP, &w->nodes[1]);
+    has = f != NULL && strstr(f->message, words) != NULL;
     fields_deinit(&cluster_health_type, &health);
     return has;
 }
 
-TEST(test_a_host_inside_ingress_stays_out_of_it_until_it_is_replaced)
+/* As after an upgrade, when it reports its addresses for the first time. */
+TEST(test_a_host_that_has_published_ports_keeps_them_despite_an_overlap)
+{
+    struct world w;
+
+    world_init(&w, 2);
+    set_host(&w, 1, "10.255.0.9", "10.255.0.0/24");
+    assert_int_equal(store_node(w.store, &w.nodes[1])->gateways.count, 1);
+    assert_true(has_overlap(&w, "may not reach"));
+    world_deinit(&w);
+}
+
+TEST(test_a_host_that_joins_inside_ingress_stays_out_of_it_until_it_is_replaced)
 {
     struct id service;
     struct world w;
+    struct node n;
 
     world_init(&w, 2);
     service = publish(&w);
     world_agents(&w);
+    set_host(&w, 0, "10.255.0.8", "10.255.0.0/24");
     set_host(&w, 1, "10.255.0.9", "10.255.0.0/24");
+    n = *store_node(w.store, &w.nodes[1]); /* borrowed */
+    n.gateways.count = 0;
+    assert_int_equal(
+        world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_NODE, node_object(&n))), 0);
+    (void)world_settle(&w);
     assert_int_equal(store_node(w.store, &w.nodes[1])->gateways.count, 0);
-    assert_true(has_overlap(&w));
+    assert_true(has_overlap(&w, "ports are closed"));
     assert_string_equal(subnet_of_new(&w, "ingress", true), "10.254.0.0/16");
     for (int i = 0; i < 4; i++) {
         world_agents(&w);
         world_advance(&w, 5 * SECOND);
     }
-    assert_false(has_overlap(&w));
+    assert_false(has_overlap(&w, ""));
     assert_memory_equal(gateway(&w, 1)->addr, "10.254.", 7);
     assert_memory_equal(world_task(&w, &service, 1)->attachments.items[0].addr, "10.254.", 7);
     world_deinit(&w);
@@ -241,7 +262,9 @@ int main(void)
         cmocka_unit_test(test_an_ingress_network_of_one_family_stays_so),
         cmocka_unit_test(test_with_the_network_go_the_addresses_on_it),
         cmocka_unit_test(test_new_networks_avoid_the_routes_of_every_host),
-        cmocka_unit_test(test_a_host_inside_ingress_stays_out_of_it_until_it_is_replaced),
+        cmocka_unit_test(test_a_host_that_has_published_ports_keeps_them_despite_an_overlap),
+        cmocka_unit_test(
+            test_a_host_that_joins_inside_ingress_stays_out_of_it_until_it_is_replaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -406,6 +406,27 @@ static bool has_converged(const struct explainer *e, const struct slot *slot, co
             !update_is_dirty(e->s, t, plan_get_node(&e->p, &t->node_id)));
 }
 
+/* With success, and for good. */
+static bool has_completed(struct explainer *e, const struct task *t)
+{
+    const struct restart_policy *policy = e->s->spec.task.restart;
+
+    return !service_is_job(&e->s->spec) && t->status.state == TASK_COMPLETE && policy != NULL &&
+           policy->condition != RESTART_ANY &&
+           !update_is_dirty(e->s, t, plan_get_node(&e->p, &t->node_id));
+}
+
+static void note_completed(struct explainer *e, size_t count)
+{
+    struct why_reason *r = count == 0 ? NULL : explain_service_reason(e, WHY_COMPLETED);
+
+    if (r != NULL)
+        explain_text(e, &r->message,
+                     "%zu task%s ended with exit status 0; the restart condition is %s", count,
+                     count == 1 ? "" : "s",
+                     enum_text(&restart_condition_names, (int)e->s->spec.task.restart->condition));
+}
+
 static void add_slot(struct explainer *e, const struct subject *of)
 {
     struct why_reason *r;
@@ -448,7 +469,7 @@ static bool is_of_slot(const struct task *t, const struct slot *slot)
 /* Places and tasks have the same order. */
 static void explain_slots(struct explainer *e, const struct slots *slots)
 {
-    size_t begin = 0;
+    size_t begin = 0, completed = 0;
 
     for (size_t i = 0; i < slots->count && e->p.err == 0; i++) {
         struct subject of = { .slot = &slots->items[i] };
@@ -457,14 +478,17 @@ static void explain_slots(struct explainer *e, const struct slots *slots)
         while (begin < e->tasks.count && !is_of_slot(e->tasks.items[begin], of.slot))
             begin++;
         if (begin == e->tasks.count)
-            return;
+            break;
         end = slot_end(&e->tasks, begin);
         of.task = plan_get_task(&e->p, &of.slot->live);
         of.previous = previous_of(e->tasks.items + begin, end - begin);
-        if (of.task != NULL && !has_converged(e, of.slot, of.task))
+        if (of.task != NULL && has_completed(e, of.task))
+            completed++;
+        else if (of.task != NULL && !has_converged(e, of.slot, of.task))
             add_slot(e, &of);
         begin = end;
     }
+    note_completed(e, completed);
 }
 
 /* --- The service */
@@ -547,7 +571,8 @@ static void explain_stopping(struct explainer *e)
 static bool is_note(enum why_code code)
 {
     return code == WHY_SCALED_TO_ZERO || code == WHY_ROLLED_BACK || code == WHY_REBALANCING ||
-           code == WHY_SCHEDULED || code == WHY_RUN || code == WHY_AUTOSCALED;
+           code == WHY_SCHEDULED || code == WHY_RUN || code == WHY_AUTOSCALED ||
+           code == WHY_COMPLETED;
 }
 
 static void conclude(struct explainer *e, const struct slots *slots)

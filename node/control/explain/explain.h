@@ -48,6 +48,7 @@
     E(WHY_REFUSED_BY_NODE, 35, "refused_by_node") /* a name or a port */                         \
     /* of a service that has converged: worth knowing */                                         \
     E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                  \
+    E(WHY_COMPLETED, 120, "completed") /* tasks have exited with 0 and are not restarted */      \
     E(WHY_ROLLED_BACK, 31, "rolled_back")                                                        \
     E(WHY_REBALANCING, 44, "rebalancing")                                                        \
     E(WHY_SCHEDULED, 45, "scheduled") /* the next run is at Until */                             \

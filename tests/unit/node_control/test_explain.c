@@ -437,6 +437,27 @@ TEST(test_long_errors_stay_text)
     world_deinit(&w);
 }
 
+TEST(test_a_task_that_has_run_once_with_success_has_converged)
+{
+    struct restart_policy none = { .condition = RESTART_NONE };
+    struct service_why why;
+    struct world w;
+    struct id id;
+
+    world_init(&w, 1);
+    id = world_create(&w, "migrate", 1, (struct task_spec){ .restart = &none }, NULL);
+    run_all(&w);
+    world_report(&w, world_task(&w, &id, 1), TASK_COMPLETE, 0);
+    (void)world_settle(&w);
+    assert_int_equal(explain_service(w.store, w.now.wall, &id, &why), 0);
+    assert_true(why.as_desired);
+    assert_int_equal(why.reasons.count, 1);
+    assert_string_equal(why.reasons.items[0].message,
+                        "1 task ended with exit status 0; the restart condition is none");
+    fields_deinit(&service_why_type, &why);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -453,6 +474,7 @@ int main(void)
         cmocka_unit_test(test_a_download_says_how_far_it_is),
         cmocka_unit_test(test_a_node_that_retries_reports_the_error),
         cmocka_unit_test(test_what_is_given_up),
+        cmocka_unit_test(test_a_task_that_has_run_once_with_success_has_converged),
         cmocka_unit_test(test_a_task_that_is_lost_with_its_node),
         cmocka_unit_test(test_a_network_that_is_full),
         cmocka_unit_test(test_no_port_is_left_to_publish),

@@ -31,6 +31,7 @@ void canary_finish(struct plan *p, const struct service *s);
 NODISCARD int canary_promote(struct service *s, wall_ns now);
 
 #define CANARY_ADDRESSES_VARIABLE "SHOAL_CANARIES" /* of the check */
+#define CANARY_CHECKED_MAX        2000             /* their addresses fit into one variable */
 
 /* canary_check.c: starts the check of the `canaries`, and promotes or rolls back by its result. */
 void canary_check(struct plan *p, const struct service *s, const struct slots *canaries);

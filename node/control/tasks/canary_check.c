@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/unconst.h"
 #include "node/control/tasks/canary.h"
 #include "node/control/tasks/revisions.h"
@@ -19,25 +20,34 @@ static const char *address_of(const struct service *s, const struct task *t)
     for (size_t i = 0; s->spec.task.networks.count > 0 && i < t->attachments.count; i++)
         if (strcmp(t->attachments.items[i].network_id.text,
                    s->spec.task.networks.items[0].target) == 0)
-            return str_or_empty(t->attachments.items[i].addr);
+            return str_or(t->attachments.items[i].addr,
+                          str_or_empty(t->attachments.items[i].addr6));
     return "";
 }
 
 static int name_canaries(struct plan *p, const struct service *s, const struct slots *canaries,
                          struct str_list *env)
 {
-    char text[4096] = CANARY_ADDRESSES_VARIABLE "="; /* more than 200 */
-    size_t len = strlen(text);
+    const char *separator = "";
+    struct buf text;
+    int rc;
 
-    for (size_t i = 0; i < canaries->count && len + 80 < sizeof(text); i++) {
+    buf_init(&text, TASK_ARGUMENT_LEN_MAX + 1); /* enough for CANARY_CHECKED_MAX */
+    buf_put_str(&text, CANARY_ADDRESSES_VARIABLE "=");
+    for (size_t i = 0; i < canaries->count; i++) {
         const char *address = address_of(s, plan_get_task(p, &canaries->items[i].live));
 
-        if (address[0] != '\0')
-            len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%.*s",
-                                    text[len - 1] == '=' ? "" : " ", (int)strcspn(address, "/"),
-                                    address);
+        if (address[0] == '\0')
+            continue;
+        buf_putf(&text, "%s%.*s", separator, (int)strcspn(address, "/"), address);
+        separator = " ";
     }
-    return str_list_append(env, text);
+    buf_put_byte(&text, '\0');
+    rc = buf_error(&text);
+    if (rc == 0)
+        rc = str_list_append(env, (const char *)text.ptr);
+    buf_deinit(&text);
+    return rc;
 }
 
 static bool is_for_sidecar(const struct file_target *file)

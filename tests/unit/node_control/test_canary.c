@@ -307,6 +307,42 @@ TEST(test_what_cannot_run_twice_is_refused)
     world_deinit(&t.w);
 }
 
+TEST(test_a_check_gets_the_addresses_of_all_canaries)
+{
+    struct subnet_config subnet = { .subnet = (char[]){ "10.200.128.0/20" } };
+    const struct network_spec network = { .name = (char[]){ "wide" },
+                                          .ipam =
+                                              &(struct ipam_options){ .configs = { &subnet, 1 } } };
+    const struct str_list *env;
+    struct network_target *target;
+    struct service_spec spec;
+    struct trial t;
+    struct id id;
+    size_t count = 1;
+
+    start(&t);
+    assert_int_equal(world_apply(&t.w, admit_network_create(world_admit(&t.w), &network, &id)), 0);
+    spec = change_spec(&t.w, &t.web);
+    target = LIST_ADD(&spec.task.networks);
+    assert_non_null(target);
+    assert_int_equal(str_set(&target->target, id.text), 0);
+    assert_int_equal(change_submit(&t.w, &t.web, &spec), 0);
+    change_run(&t.w, 40);
+    spec = canary_spec(&t, "endless", "true");
+    assert_int_equal(str_map_set(&spec.labels, LABEL_CANARY, "2001"), 0);
+    assert_refused(&t, &spec, "at most 2000");
+    spec = canary_spec(&t, "endless", "true");
+    assert_int_equal(str_map_set(&spec.labels, LABEL_CANARY, "320"), 0);
+    *spec.mode.replicated->replicas = 320;
+    assert_int_equal(change_submit(&t.w, &t.web, &spec), 0);
+    change_run(&t.w, 15);
+    env = &check_of(&t)->spec.task.container->env;
+    for (const char *c = env->items[env->count - 1]; *c != '\0'; c++)
+        count += *c == ' ';
+    assert_int_equal(count, 320);
+    world_deinit(&t.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -319,6 +355,7 @@ int main(void)
         cmocka_unit_test(test_a_check_that_passes_promotes),
         cmocka_unit_test(test_a_check_that_fails_or_hangs_rolls_back),
         cmocka_unit_test(test_a_check_gets_no_secret_of_a_sidecar),
+        cmocka_unit_test(test_a_check_gets_the_addresses_of_all_canaries),
         cmocka_unit_test(test_what_cannot_run_twice_is_refused),
     };
 

@@ -58,11 +58,13 @@ static const struct option_def options[] = {
     { .name = "listen",
       .kind = OPTION_TEXT,
       .placeholder = "ADDR:PORT",
-      .help = "TCP address for links from other nodes (default 0.0.0.0:2377)" },
+      .help = "TCP address for links from other nodes (default: port 2377 of all addresses, IPv6 "
+              "too if the host has it)" },
     { .name = "gossip",
       .kind = OPTION_TEXT,
       .placeholder = "ADDR:PORT",
-      .help = "UDP address for failure detection (default 0.0.0.0:7946)" },
+      .help = "UDP address for failure detection (default 0.0.0.0:7946, which includes IPv6 if the "
+              "advertised address is IPv6)" },
     { .name = "advertise",
       .kind = OPTION_TEXT,
       .placeholder = "ADDR",

@@ -150,8 +150,9 @@ int host_address_only(char *out, size_t len)
 bool host_address_has_ip6(void)
 {
     char found[HOST_ADDRESS_LEN];
+    int rc = only_of(AF_INET6, found, sizeof(found));
 
-    return only_of(AF_INET6, found, sizeof(found)) != ERR_NOT_FOUND;
+    return rc == 0 || rc == ERR_CONFLICT;
 }
 
 /* Not what the interface says: it may have been given none. */

@@ -5,14 +5,20 @@
 
 #include "base/slice.h"
 
-/* What the C library matches in linear time. */
+#define DOUBLINGS_MAX 4
+
+/* What the C library matches in linear time. It compiles X+ as XX*, so each + after a group or after
+ * another repetition may double the size. */
 static bool is_safe_pattern(const char *text)
 {
+    unsigned doublings = 0;
+
     for (const char *p = text; *p != '\0'; p++) {
+        doublings += p[1] == '+' && strchr(")+*?", *p) != NULL;
         if (*p == '{' || (*p == '\\' && p[1] >= '0' && p[1] <= '9'))
             return false;
     }
-    return strlen(text) <= PATTERN_LEN_MAX;
+    return doublings <= DOUBLINGS_MAX && strlen(text) <= PATTERN_LEN_MAX;
 }
 
 bool pattern_matches(const char *wanted, const char *value)

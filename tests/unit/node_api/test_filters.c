@@ -85,8 +85,17 @@ TEST(test_names_are_regular_expressions)
         const char *pattern;
         bool matches; /* "web.1" */
     } cases[] = {
-        { "we", true },           { "^web", true }, { "^eb", false }, { "[.]1$", true },
-        { "^(db|web)\\.", true }, { "1", true },    { "(", false },   { "w{1000}{1000}", false },
+        { "we", true },
+        { "^web", true },
+        { "^eb", false },
+        { "[.]1$", true },
+        { "^(db|web)\\.", true },
+        { "1", true },
+        { "(", false },
+        { "w{1000}{1000}", false },
+        { "(w+e)+", true },
+        { "((((w+)+)+)+)+", true },
+        { "(((((w+)+)+)+)+)+", false },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -406,7 +406,8 @@ void container_abort_ops(struct container *c)
         struct op *op = CONTAINER_OF(link, struct op, link);
 
         fault_set(&op->fault, ERR_CLOSED, "container %s: %s", c->record.spec.id,
-                  atomic_load(&c->rt->closing) ? "the runtime is closing" : "its removal is already in progress");
+                  atomic_load(&c->rt->closing) ? "the runtime is closing"
+                                               : "its removal is already in progress");
         c->busy = true;
         end_op(op, ERR_CLOSED);
     }

@@ -118,6 +118,12 @@ static void finish(struct user *u)
         think(u);
 }
 
+/* A repeated update leaves the target of the automatic rollback in place. */
+static bool keeps_target(const struct user *u)
+{
+    return u->on_failure == FAILURE_ROLLBACK && wish_equal(&u->asked, &u->before);
+}
+
 static void on_proposed(void *owner, int err, const struct fault *why)
 {
     struct user *u = owner;
@@ -129,7 +135,7 @@ static void on_proposed(void *owner, int err, const struct fault *why)
                        : unknown ? "outcome unknown"
                                  : "refused",
                        err < 0 ? why->text : "");
-        if (err == 0 && !unknown)
+        if (err == 0 && !unknown && !keeps_target(u))
             u->wish_count = 0;
         if (err == 0 || unknown)
             add_wish(u, &u->asked);

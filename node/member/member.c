@@ -169,6 +169,8 @@ void member_tick(struct member *m)
 {
     if (m->state != MEMBER_ACTIVE)
         return;
+    if (m->gossip == NULL && m->has_record && !m->is_closing) /* its start has failed */
+        member_open_gossip(m, &m->record);
     paths_tick(m);
     problems_tick(m);
     volumes_tick(m);

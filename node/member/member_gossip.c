@@ -242,7 +242,8 @@ void member_open_gossip(struct member *m, const struct cluster_record *record)
     sodium_memzero(&core, sizeof(core));
     buf_deinit(&meta);
     if (rc < 0) {
-        log_error("gossip", "cannot start on %s: %s", m->cfg.options->gossip, err_text(rc));
+        log_error("gossip", "cannot start on %s: %s; trying again", m->cfg.options->gossip,
+                  err_text(rc));
         return;
     }
     tell_keys(m, record);

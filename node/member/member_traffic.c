@@ -260,6 +260,13 @@ static bool gossip_says(const struct member *m, const struct id *id, enum gossip
            info.status == status;
 }
 
+static bool gossip_knows(const struct member *m, const struct id *id)
+{
+    struct gossip_member_info info;
+
+    return m->gossip != NULL && gossip_member_get(gossip_driver_core(m->gossip), id, &info) == 0;
+}
+
 static void on_peer_up(void *ctx, const struct link_peer *peer)
 {
     struct member *m = ctx;
@@ -289,6 +296,9 @@ static void on_peer_down(void *ctx, const struct link_peer *peer, int reason)
         traffic_report_reachable(m, &peer->node, CONTROL_UNREACHABLE);
     else if (gossip_says(m, &peer->node, GOSSIP_LEFT))
         traffic_report_reachable(m, &peer->node, CONTROL_LEFT);
+    else if (!gossip_knows(m, &peer->node) && !link_is_up(m->links, &peer->node) &&
+             m->manager != NULL && !m->closing_manager) /* only the link said that it is alive */
+        manager_heard(m->manager, &peer->node, CONTROL_UNREACHABLE);
     finder_lost(&m->finder, &peer->node, uv_hrtime());
     traffic_turn(m);
 }

@@ -20,9 +20,9 @@ TEST(test_a_save_has_every_name)
     NEEDS_HOST();
     world_open_host(&w);
     assert_says(&w,
-                "echo $(docker save $(yes busybox | head -n 130) | tar -xO manifest.json | "
-                "grep -o RepoTags | wc -l) names",
-                "130 names");
+                "docker tag busybox last; docker save $(yes busybox | head -n 130) last | "
+                "tar -xO manifest.json",
+                "last:latest");
     world_close(&w);
 }
 

@@ -13,9 +13,9 @@ read -ra USES <<<"${USES:-$(compgen -A function use_ | sed 's/^use_//' | xargs)}
 for use in "${USES[@]}"; do
     declare -F "use_$use" >/dev/null || { echo "USES: lib_uses.sh has no use_$use" >&2; exit 2; }
 done
-need jq docker openssl ss
+need jq docker openssl ss gdb
 
-# ASan keeps 256 MB of freed memory by default, which would look like growth for hours and hide a real one.
+# ASan keeps 256 MB of freed memory by default, which two daemons need not hold for an hour.
 mkdir "$WORK/reports"
 export ASAN_OPTIONS=log_path=$WORK/reports/asan:detect_leaks=1:quarantine_size_mb=4:allocator_release_to_os_interval_ms=1000
 export UBSAN_OPTIONS=log_path=$WORK/reports/ubsan:print_stacktrace=1
@@ -72,15 +72,22 @@ is_idle() { # HOST
         prints_no ':(2376|5000) ' host "$1" ss -Ht state established state close-wait
 }
 
+# Resident memory would mostly show the sanitizer's own, which grows for hours.
+heap_kb() { # PID
+    gdb -q -nx -batch -readnever -p "$1" -ex 'print (unsigned long)__sanitizer_get_current_allocated_bytes() / 1024' 2>&1 |
+        sed -n 's/^\$1 = //p' | grep .
+}
+
 # The least of three looks: a timer's work may hold a descriptor or a thread for a moment.
 sample() { # HOST
-    local pid
+    local pid heap
     pid=$(cat "$WORK/$1/pid")
     eventually is_idle "$1" || problem "round $ROUND: host $1 keeps containers or connections: $(d "$1" ps -a; host "$1" ss -tx)"
+    heap=$(heap_kb "$pid") || problem "round $ROUND: gdb cannot read the size of the heap on host $1"
     for _ in 1 2 3; do
         sleep 1
         echo "$(find "/proc/$pid/fd" -mindepth 1 2>/dev/null | wc -l) $(wc -l <"/proc/$pid/mountinfo")" \
-            "$(awk '/^Threads/ { threads = $2 } /^(RssAnon|VmSwap)/ { kb += $2 } END { print threads, kb }' "/proc/$pid/status")"
+            "$(awk '/^Threads/ { print $2 }' "/proc/$pid/status") ${heap:-0}"
     done | awk -v head="round $ROUND host $1" '
         { for (i = 1; i <= 4; i++) if (NR == 1 || $i < least[i]) least[i] = $i }
         END { print head, "descriptors", least[1], "mounts", least[2], "threads", least[3], "memory_kb", least[4] }' |

@@ -32,8 +32,10 @@ expect_route() { # ROUTE AND VIA
 }
 host sw nft 'add table bridge provider; add chain bridge provider f { type filter hook forward priority 0; }'
 
-say "-- only the port number of the links is open"
+say "-- of the two ports for data, either is enough"
+drop udp dport 2377
 expect_route 'direct 10.99.0.3:7947'
+host sw nft flush chain bridge provider f
 drop udp dport != 2377
 expect_route 'direct 10.99.0.3:2377'
 

@@ -126,6 +126,9 @@ shoal_add_test(scenario/sim/cluster_late_gossip 300 ${sim} --once --seed 1000416
 # A node leaves before the leader's gossip has heard of it.
 shoal_add_test(scenario/sim/cluster_link_only 300 ${sim} --once --seed 2001694 --set mix=1 --set volumes=2 --set managers=1
   --set services=0 --set duration_ms=12000 --set think_ms=700 --set fault_gap_ms=1200)
+# A node's disk fails while it is promoted.
+shoal_add_test(scenario/sim/cluster_late_promotion 300 ${sim} --once --seed 3000494 --set mix=1 --set computers=3
+  --set services=0 --set duration_ms=12000 --set think_ms=700 --set fault_gap_ms=1200)
 list(APPEND sim --set volumes=0 --set mix=0) # the seeds below were found without
 foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
   shoal_add_test(scenario/sim/cluster_seeds_${period} 300 ${sim} --once --set key_period_s=${period}

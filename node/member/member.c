@@ -171,6 +171,9 @@ void member_tick(struct member *m)
         return;
     if (m->gossip == NULL && m->has_record && !m->is_closing) /* its start has failed */
         member_open_gossip(m, &m->record);
+    if (m->manager == NULL && !m->closing_manager && m->file.raft_id != 0 &&
+        m->file.raft_id == m->record.raft_id) /* its promotion has failed */
+        role_follow(m);
     paths_tick(m);
     problems_tick(m);
     volumes_tick(m);

@@ -84,4 +84,4 @@ expect_match "own .*$HERE:9101->80/tcp"
 expect_exit 0 shoal 1 network ls
 expect_match 'net +bridge +172.25.0.0/24'
 expect_error 'must be like 80' shoal 1 run -p 1-2:1-3 web:1 echo
-expect_error 'RestartPolicy' shoal 1 run --restart sometimes web:1 echo
+expect_error "restart policy: unknown policy 'sometimes'" shoal 1 run --restart sometimes web:1 echo

@@ -58,8 +58,8 @@ const struct service *service_named(const struct store *s, const char *name)
     return object_service(store_find_name(s, OBJECT_SERVICE, name));
 }
 
-const struct stack_content *content_of(const struct store *s, const struct stack *st,
-                                       uint64_t number)
+const struct stack_content *stack_content_of(const struct store *s, const struct stack *st,
+                                             uint64_t number)
 {
     static const struct stack_content empty;
     const struct stack_revision *r = stack_revision(st, number);

@@ -121,7 +121,7 @@ static int fail(struct run *r, struct stack_step *s, const char *text)
     d->is_undoing = true;
     history_last(&r->st)->state = VERDICT_IN_PROGRESS;
     rc = set_text(&history_last(&r->st)->reason, d->failure, STACK_REASON_LEN_MAX);
-    r->wanted = content_of(r->a->store, &r->st, r->st.good);
+    r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
     return rc < 0 ? rc : deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
 }
 
@@ -396,8 +396,8 @@ int deploy_advance(struct admit *a, const struct stack *st, wall_ns listens_sinc
 {
     const struct stack_revision *last = stack_last(st);
     struct run r = { .a = a,
-                     .wanted =
-                         content_of(a->store, st, st->deploy.is_undoing ? st->good : last->number),
+                     .wanted = stack_content_of(a->store, st,
+                                                st->deploy.is_undoing ? st->good : last->number),
                      .listens_since = listens_since };
     int rc = fields_copy(&stack_type, st, &r.st);
 

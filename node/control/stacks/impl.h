@@ -15,8 +15,8 @@ void parts_clear(struct stack_part_list *parts);
 const struct service *service_named(const struct store *s, const char *name);
 
 /* Of a revision; an empty one if there is none. Borrowed. */
-const struct stack_content *content_of(const struct store *s, const struct stack *st,
-                                       uint64_t number);
+const struct stack_content *stack_content_of(const struct store *s, const struct stack *st,
+                                             uint64_t number);
 const struct stack_service *content_find(const struct stack_content *c, const char *service);
 
 /* A copy that refers to other objects by name, without what the managers choose. The caller owns *out,

@@ -68,7 +68,7 @@ static int add_found(struct stack *st, wall_ns now)
  * commands have changed the services. */
 static int keep_present(struct admit *a, struct stack *st, const struct stack_request *r)
 {
-    const struct stack_content *good = content_of(a->store, st, st->good);
+    const struct stack_content *good = stack_content_of(a->store, st, st->good);
     struct stack_content live;
     int rc = content_capture(a->store, st, &good->services, &live);
 

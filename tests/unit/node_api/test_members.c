@@ -265,8 +265,8 @@ TEST(test_values_that_mean_the_default_are_not_refused)
     static const char *const refused[] = {
         "{\"hostconfig\":{\"OOMKILLDISABLE\":true}}",
         "{\"HostConfig\":{\"Mounts\":[{},{\"TmpfsOptions\":{\"Options\":[[\"a\"]]}}]}}",
-        "{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"IPAMConfig\":{\"LinkLocalIPs\":["
-        "\"c\"]}}}}}",
+        ("{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"IPAMConfig\":{\"LinkLocalIPs\":["
+         "\"c\"]}}}}}"),
     };
     const struct members *m = members_find("POST", "containers/create");
     struct fault err;

@@ -109,12 +109,12 @@ struct fabric_endpoint {
     uint64_t generation;
 };
 
-#define FABRIC_COUNTER_LIST(X)                                                        \
-    X(tx_frames)                                                                      \
-    X(tx_bytes)                                                                       \
-    X(tx_packets)                                                                     \
-    X(rx_frames) X(rx_bytes) X(rx_packets) X(answered) X(gathered) X(relayed_packets) \
-        X(relayed_bytes)
+#define FABRIC_COUNTER_LIST(X) \
+    X(tx_frames)               \
+    X(tx_bytes)                \
+    X(tx_packets)              \
+    X(rx_frames)               \
+    X(rx_bytes) X(rx_packets) X(answered) X(gathered) X(relayed_packets) X(relayed_bytes)
 
 /* Written by one lane; read by anyone. */
 struct fabric_counters {

@@ -543,6 +543,7 @@ static bool restart(struct api *api, struct request *r, const struct container_i
     tell_signal(api, info, signal);
     (has_auto_remove(info) ? runtime_container_stop_to_restart : runtime_container_stop)(
         api->cfg.runtime, s->id, signal, grace_ns, runs ? on_stopped_to_restart : start_again, s);
+    /* cppcheck-suppress memleak ; the call above takes s */
     return true;
 }
 

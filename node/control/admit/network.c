@@ -15,7 +15,7 @@ static const struct network *find_ingress(const struct admit *a, const struct ne
     struct store_iter it;
 
     STORE_EACH (&it, a->store, OBJECT_NETWORK, struct network, n)
-        if (n->spec.ingress && !n->pending_delete && n != except)
+        if (n != except && n->spec.ingress && !n->pending_delete)
             return n;
     return NULL;
 }

@@ -191,7 +191,7 @@ static void add_limit(struct arguments *a, const char *option, uint64_t value)
 
 static void add_options(struct arguments *a, const struct build_options *o)
 {
-    add(a, "--network=%s", o->no_network ? "none" : "host"); /* "host": buildah's own */
+    add(a, "--network=%s", o->no_network ? "none" : "host"); /* "host": see confine.h */
     if (o->no_cache)
         add(a, "--no-cache");
     if (!str_is_empty(o->target))
@@ -238,9 +238,9 @@ static int run_instructions(struct builder *b, struct fault *f)
 
     steps.work = path_of("%s/steps", b->buildah.work.text);
     steps.extras = &a.extras;
-    a.failed = str_set(&a.extras.oci_runtime, b->oci_runtime) < 0 ||
-               str_set(&a.extras.netns, b->netns.text) < 0 ||
-               str_set(&a.extras.name_server, b->name_server) < 0;
+    a.failed =
+        str_set(&a.extras.oci_runtime, b->oci_runtime) < 0 ||
+        str_set(&a.extras.netns, b->options.no_network ? CONFINE_EMPTY_NETNS : b->netns.text) < 0;
     for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
         add(&a, "%s", fixed[i]);
     add(&a, "--runtime=%s", CONFINE_RUNTIME);
@@ -248,6 +248,8 @@ static int run_instructions(struct builder *b, struct fault *f)
     add(&a, "--file=%s/Dockerfile", work);
     add(&a, "--ignorefile=%s/ignore", work);
     add(&a, "--build-context=" REWRITE_CONTEXT "=%s/heredocs", work);
+    if (b->name_server != NULL)
+        add(&a, "--dns=%s", b->name_server);
     add_options(&a, &b->options);
     add(&a, "%s/context", work);
     rc = a.failed ? fault_system(f, -ENOMEM, "build")

@@ -16,7 +16,7 @@ struct builder {
     const char *oci_runtime;
     const struct cgroup_host *cgroups;
     struct path cgroup;      /* of RUN instructions */
-    struct path netns;       /* "": the host's network */
+    struct path netns;       /* of them too; "": the host's network */
     const char *name_server; /* there */
 
     /* zeroed by the caller, set by builder_prepare() */

@@ -122,18 +122,33 @@ static int execute(const struct confinement *c, struct fault *f)
     return rc;
 }
 
+/* Passes through the network of the steps, which the root then holds. */
+static int enter_root(const struct confinement *c, struct fault *f)
+{
+    int rc = 0, host_fd = open_path("/proc/self/ns/net");
+
+    if (host_fd < 0)
+        return fault_system(f, host_fd, "the host's network");
+    if (!str_is_empty(c->netns) &&
+        (strcmp(c->netns, CONFINE_EMPTY_NETNS) == 0 ? unshare(CLONE_NEWNET)
+                                                    : setns(NETNS_FD, CLONE_NEWNET)) < 0)
+        rc = fault_system(f, err_errno(), "%s", c->netns);
+    if (rc == 0)
+        rc = confine_enter_root(c, f);
+    if (rc == 0 && setns(host_fd, CLONE_NEWNET) < 0)
+        rc = fault_system(f, err_errno(), "the host's network");
+    close(host_fd);
+    return rc;
+}
+
 static void run_program(struct fault *f)
 {
     struct confinement c = { 0 };
     int rc = read_plan(&c, f);
 
-    if (rc == 0 && !str_is_empty(c.netns) &&
-        (strcmp(c.netns, CONFINE_EMPTY_NETNS) == 0 ? unshare(CLONE_NEWNET)
-                                                   : setns(NETNS_FD, CLONE_NEWNET)) < 0)
-        rc = fault_system(f, err_errno(), "%s", c.netns);
-    close(NETNS_FD);
     if (rc == 0)
-        rc = confine_enter_root(&c, f);
+        rc = enter_root(&c, f);
+    close(NETNS_FD);
     (void)fault_prefix(f, rc < 0 ? rc : execute(&c, f), "cannot confine the build");
     fields_deinit(&confinement_type, &c);
 }
@@ -191,8 +206,21 @@ static int check_mounts(const char *bundle, struct fault *f)
     return has_network ? 0 : add_network_namespace(path.text, config, f);
 }
 
+static int leave_host_network(struct fault *f)
+{
+    int rc = 0, fd = open_path(CONFINE_STEP_NETNS);
+
+    if (fd < 0 || setns(fd, CLONE_NEWNET) < 0)
+        rc = fault_system(f, fd < 0 ? fd : err_errno(), "the network of this step");
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
 static void run_runtime(int argc, char **argv, struct fault *f)
 {
+    if (leave_host_network(f) < 0)
+        return;
     for (int i = 1; i + 1 < argc; i++)
         if (strcmp(argv[i], "--bundle") == 0 && check_mounts(argv[i + 1], f) < 0)
             return;

@@ -8,6 +8,8 @@
  *     /proc, /sys, /dev                        for the OCI runtime; never mounted into a RUN step
  *     /run, /tmp, /var/tmp ..                  empty
  *
+ * It has the host's network, for ADD. The steps that it runs have that of `netns`.
+ *
  * The daemon has threads, so it starts its own executable again for this work. */
 #ifndef RUNTIME_BUILD_CONFINE_H
 #define RUNTIME_BUILD_CONFINE_H
@@ -17,8 +19,9 @@
 #include "base/fields/fields.h"
 
 /* Inside: takes the arguments of `oci_runtime`, and runs it if the step's mounts are harmless. */
+#define CONFINE_RUNTIME "/shoal/checked-runtime"
+
 #define CONFINE_EMPTY_NETNS "/dev/null" /* as `netns`: a new one, without any link */
-#define CONFINE_RUNTIME     "/shoal/checked-runtime"
 
 #define CONFINEMENT_FIELDS(X, S)                                                                   \
     X(S, 1, LIST_STR, COUNT(4096), argv, NULL, OPTIONAL)                                           \
@@ -26,8 +29,7 @@
     X(S, 3, LIST_STR, COUNT(2), writable, NULL, OPTIONAL) /* the first is its working directory */ \
     X(S, 4, STR, ANY, readable, NULL, OPTIONAL)                                                    \
     X(S, 5, STR, ANY, oci_runtime, NULL, OPTIONAL)                                                 \
-    X(S, 6, STR, ANY, netns, NULL, OPTIONAL)       /* its path; none: the host's network */        \
-    X(S, 7, STR, ANY, name_server, NULL, OPTIONAL) /* in that namespace */
+    X(S, 6, STR, ANY, netns, NULL, OPTIONAL) /* its path; none: the host's network */
 FIELDS_STRUCT(confinement, CONFINEMENT_FIELDS);
 
 /* The process ends with the calling thread. If confining fails, it prints "Error: .." and exits. */

@@ -117,24 +117,15 @@ static int add_system(struct fault *f)
     return rc;
 }
 
-/* The host's, with `name_server` in place of its own, which may be on its loopback address. */
-static int add_resolv_conf(const char *name_server, struct fault *f)
+/* buildah needs the file, also where the host has none. */
+static int add_resolv_conf(struct fault *f)
 {
-    char host[16 * KIB];
-    struct buf text;
-    int rc = 0;
+    char text[16 * KIB];
+    int rc;
 
-    if (file_read_text("/etc/resolv.conf", host, sizeof(host)) < 0)
-        host[0] = '\0';
-    buf_init(&text, 2 * sizeof(host));
-    if (!str_is_empty(name_server))
-        rc = buf_printf(&text, "nameserver %s\n", name_server);
-    for (char *rest = host, *line; rc == 0 && (line = strsep(&rest, "\n")) != NULL;)
-        if (str_is_empty(name_server) || strncmp(line, "nameserver", strlen("nameserver")) != 0)
-            rc = buf_printf(&text, "%s\n", line);
-    if (rc == 0)
-        rc = file_write("etc/resolv.conf", buf_slice(&text), 0644);
-    buf_deinit(&text);
+    if (file_read_text("/etc/resolv.conf", text, sizeof(text)) < 0)
+        text[0] = '\0';
+    rc = file_write("etc/resolv.conf", slice_of_str(text), 0644);
     return rc < 0 ? fault_system(f, rc, "/etc/resolv.conf") : 0;
 }
 
@@ -160,7 +151,7 @@ static int fill(const struct confinement *c, struct fault *f)
     int rc = add_system(f);
 
     if (rc == 0)
-        rc = add_resolv_conf(c->name_server, f);
+        rc = add_resolv_conf(f);
     if (rc == 0 && !str_is_empty(c->readable))
         rc = bind_path(c->readable, c->readable, MS_RDONLY, f);
     for (size_t i = 0; rc == 0 && i < c->writable.count; i++)
@@ -168,6 +159,8 @@ static int fill(const struct confinement *c, struct fault *f)
     if (rc < 0 || str_is_empty(c->oci_runtime))
         return rc;
     rc = bind_path(c->oci_runtime, CONFINE_REAL_RUNTIME, MS_RDONLY, f);
+    if (rc == 0)
+        rc = bind_path("/proc/self/ns/net", CONFINE_STEP_NETNS, 0, f);
     return rc < 0 ? rc : copy_executable(CONFINE_RUNTIME, f);
 }
 

@@ -6,6 +6,7 @@
 #include "runtime/build/confine.h"
 
 #define CONFINE_REAL_RUNTIME "/shoal/runtime"
+#define CONFINE_STEP_NETNS   "/shoal/network" /* that of the caller of confine_enter_root() */
 
 /* For a process with one thread and its own mount and PID namespaces. */
 NODISCARD int confine_enter_root(const struct confinement *c, struct fault *f);

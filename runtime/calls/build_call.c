@@ -14,7 +14,6 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "runtime/build/builder.h"
-#include "runtime/build/confine.h"
 #include "runtime/container/job.h"
 #include "runtime/host/tree.h"
 
@@ -233,9 +232,7 @@ static void start_run(struct runtime_build *b)
 void runtime_build_set_network(struct runtime_build *b, const char *netns, const char *name_server)
 {
     /* The runtime's threads have their own mounts, which lack this one. */
-    b->builder.netns = netns == NULL
-                           ? path_of("%s", CONFINE_EMPTY_NETNS)
-                           : path_of("/proc/%d/root%s", (int)b->job.rt->daemon_pid, netns);
+    b->builder.netns = path_of("/proc/%d/root%s", (int)b->job.rt->daemon_pid, netns);
     b->builder.name_server = name_server;
 }
 

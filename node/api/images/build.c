@@ -2,7 +2,7 @@
  *
  *     open     the body streams to the runtime; errors are plain answers, later ones end the stream
  *     pull     each image that the Dockerfile uses
- *     connect  to the default network, unless the host's is wanted
+ *     connect  to the default network, unless RUN is to have the host's or none
  *     run      the builder's output streams to the client; the result follows its last byte
  *
  * A client that disconnects cancels the build. */
@@ -28,7 +28,7 @@ struct build {
     const struct str_list *images; /* of the handle */
     size_t pulled_count;
     bool is_quiet;
-    struct local_guest *network; /* NULL: the host's */
+    struct local_guest *network; /* of RUN; NULL: the host's, or none */
 
     bool is_running, has_output; /* the answer ends when both are false again */
     uv_poll_t output;
@@ -208,11 +208,6 @@ static void on_connected(void *owner, int err, const char *message)
 
     if (b->handle == NULL) {
         end(r, ERR_CLOSED, NULL);
-    } else if (err < 0 && b->options.no_network) {
-        if (!b->is_quiet)
-            print(r, json_pack("s++", "ADD URL has no network: ", message, "\n"));
-        runtime_build_set_network(b->handle, NULL, NULL);
-        run(r);
     } else if (err < 0) {
         fault_set(&r->err, err, "%s; to build without a network of its own, use --network host",
                   message);
@@ -233,7 +228,7 @@ static void connect_network(struct request *r)
     if (is_needed && !is_wanted && !b->is_quiet)
         print(r, json_string(
                      "Using the host's network, because the proxy is on its loopback address\n"));
-    if (is_wanted || is_needed || r->api->cfg.local == NULL)
+    if (is_wanted || is_needed || b->options.no_network || r->api->cfg.local == NULL)
         run(r);
     else
         local_guest_open(r->api->cfg.local, &b->network, on_connected, r);

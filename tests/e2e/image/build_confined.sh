@@ -42,13 +42,17 @@ say "-- COPY --from reads no archive of the host"
 d save base:1 >"$OUTSIDE/image.tar"
 expect_error 'image.tar' build 'ARG SOURCE\nCOPY --from=$SOURCE /etc/passwd /p' --build-arg "SOURCE=docker-archive:$OUTSIDE/image.tar"
 
-say "-- the host's loopback address is reached only on request"
+say "-- ADD reaches the host's loopback address; RUN only on request"
 host 1 busybox httpd -f -p 127.0.0.1:8080 -h "$CONTEXT" </dev/null >/dev/null 2>&1 &
 within 20 host 1 curl -sf http://127.0.0.1:8080/page || fail "the web server does not start"
 fetch='RUN cat /etc/resolv.conf; wget -Y off -qO- 127.0.0.1:8080/page'
 expect_error 'exit status 1' build "$fetch"
-expect_match '^nameserver 127.0.0.11$'
-expect_error 'refused' build 'ADD http://127.0.0.1:8080/page /'
+[ "$(grep '^nameserver' <<<"$OUT")" = 'nameserver 127.0.0.11' ] || fail "other name servers: $OUT"
+expect_error 'exit status 1' build "$fetch" --network none
+for network in default none; do
+    expect_exit 0 build 'ADD http://127.0.0.1:8080/page /\nRUN cat /page' --no-cache --network $network
+    expect_match '^page$'
+done
 expect_exit 0 build "$fetch" --network host
 expect_match '^page$'
 expect_exit 0 build "$fetch && echo \$http_proxy" --build-arg http_proxy=http://me:word@127.0.0.1:3128

@@ -180,6 +180,19 @@ static int translate_names(const struct translate_input *in, const struct task_c
     return rc;
 }
 
+/* A relative target is below the root. */
+static int translate_target(const struct translate_input *in, const char *target, char **out,
+                            struct fault *err)
+{
+    char path[EXPANDED_LEN_MAX + 1];
+    int rc = expand(in, target, out, err);
+
+    if (rc < 0 || str_is_empty(*out) || (*out)[0] == '/')
+        return rc;
+    (void)snprintf(path, sizeof(path), "/%s", *out);
+    return str_set(out, path);
+}
+
 static int translate_mount(const struct translate_input *in, const struct mount *m,
                            struct container_mount *out, struct fault *err)
 {
@@ -199,7 +212,7 @@ static int translate_mount(const struct translate_input *in, const struct mount 
         out->must_exist = claim != NULL && claim->must_exist;
     }
     if (rc == 0)
-        rc = expand(in, m->target, &out->target, err);
+        rc = translate_target(in, m->target, &out->target, err);
     if (rc == 0 && m->bind_options != NULL)
         rc = CARRY(bind_options, m->bind_options, container_mount, out, NULL);
     if (rc == 0 && m->volume_options != NULL) {

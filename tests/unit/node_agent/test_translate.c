@@ -162,6 +162,8 @@ TEST(test_each_field_has_its_place)
         { "\"Mounts\":[{\"Type\":\"volume\",\"Target\":\"/b\",\"VolumeOptions\":{"
           "\"Labels\":{\"a\":\"\"},\"DriverConfig\":{\"Options\":{\"o\":\"\"}}}}]",
           "", "\"Labels\":{\"a\":\"\"},\"Options\":{\"o\":\"\"}" },
+        { "\"Mounts\":[{\"Type\":\"tmpfs\",\"Target\":\"{{.Service.Name}}/t\"}]", "",
+          "\"Target\":\"/web/t\"" },
         { "\"Env\":[\"\",\"{{.Node.Platform.Architecture}}\"]", "", "\"Env\":[\"\",\"\"]" },
         { "\"CapabilityAdd\":[\"NET_ADMIN\"],\"CapabilityDrop\":[\"CHOWN\"]", "",
           "\"CapAdd\":[\"NET_ADMIN\"],\"CapDrop\":[\"CHOWN\"]" },

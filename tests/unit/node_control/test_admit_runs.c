@@ -98,6 +98,16 @@ TEST(test_files_are_checked)
         "c", "{{if eq .Node.Hostname \"h1\"}}{{else}}{{secret \"none\"}}{{end}}", "key"));
 }
 
+TEST(test_a_relative_mount_target_is_below_the_root)
+{
+    assert_refused(CONTAINER("'Mounts':[{'Type':'tmpfs','Target':'a'},"
+                             "{'Type':'tmpfs','Target':'/a'}]"),
+                   "ContainerSpec.Mounts[1].Target: Duplicate mount point: /a");
+    assert_refused(CONTAINER("'Mounts':[{'Type':'tmpfs','Target':'../a'}]"),
+                   "ContainerSpec.Mounts[0].Target: ");
+    assert_admitted(CONTAINER("'Mounts':[{'Type':'volume','Target':'data'}]"));
+}
+
 TEST(test_what_depends_on_node_task_or_image_is_admitted)
 {
     assert_admitted(
@@ -149,6 +159,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         IN_WORLD(test_errors_name_the_member_of_the_request),
         IN_WORLD(test_files_are_checked),
+        IN_WORLD(test_a_relative_mount_target_is_below_the_root),
         IN_WORLD(test_what_depends_on_node_task_or_image_is_admitted),
         IN_WORLD(test_a_stored_bad_service_can_be_scaled_repaired_and_removed),
     };

@@ -70,9 +70,7 @@ int resources_check(const struct container_limits *l, struct fault *f)
     int rc;
 
     if (l->memory_bytes > 0 && l->memory_bytes < MEMORY_BYTES_MIN)
-        return fault_set(f, ERR_INVALID,
-                         "Limits.MemoryBytes: %lld: must be at least 4 MiB (with dockerd: Minimum "
-                         "memory limit allowed is 6MB)",
+        return fault_set(f, ERR_INVALID, "Limits.MemoryBytes: %lld: must be at least 4 MiB",
                          (long long)l->memory_bytes);
     if (l->memory_swap_bytes > 0 && l->memory_bytes == 0)
         return fault_set(f, ERR_INVALID, "MemorySwap: %lld: needs a memory limit; set both",

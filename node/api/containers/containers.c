@@ -31,7 +31,7 @@ static const char *const healths[] = { "none", "starting", "healthy", "unhealthy
 struct listing {
     struct runtime *rt;
     const struct descendants *descendants; /* NULL: no filter by ancestor */
-    json_t *list;
+    json_t *list, *link_names;
     struct filters filters;
     bool all;
     wall_ns now;
@@ -111,7 +111,7 @@ static void add_container(void *owner, const struct container_info *info)
         (void)json_object_set_new(summary, "Image",
                                   json_string(info->image_id)); /* else the name */
     networks_add_summary(summary, l->backend, info);
-    standalone_add_summary(summary, l->local, info);
+    standalone_add_summary(summary, l->local, info, l->link_names);
     if (!networks_match(&l->filters, summary)) {
         json_decref(summary);
         return;
@@ -190,7 +190,9 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
     }
     l.all = l.all || limit > 0;
     l.list = json_array();
+    l.link_names = standalone_link_names(l.local);
     runtime_container_list(r->api->cfg.runtime, add_container, &l);
+    json_decref(l.link_names);
     filters_deinit(&l.filters);
     while (limit > 0 && json_array_size(l.list) > (size_t)limit)
         (void)json_array_remove(l.list, json_array_size(l.list) - 1); /* it is there */

@@ -243,17 +243,24 @@ static void put_networks(json_t *container, const struct local *l, const struct 
         put(json_object_get(container, "NetworkSettings"), "Networks", networks_json(l, r, info));
 }
 
-struct link_search {
-    const struct container_info *target;
-    json_t *names;
-};
-
-static void add_link_name(void *arg, const struct local_link *link)
+static void add_link_name(void *by_id, const struct local_link *link)
 {
-    const struct link_search *s = arg;
+    const char *id = link->target == NULL ? NULL : link->target->spec->id;
 
-    if (link->target == s->target)
-        (void)json_array_append_new(s->names, json_sprintf("/%s/%s", link->from, link->alias));
+    if (id == NULL)
+        return;
+    if (json_object_get(by_id, id) == NULL)
+        put(by_id, id, json_array());
+    (void)json_array_append_new(json_object_get(by_id, id),
+                                json_sprintf("/%s/%s", link->from, link->alias));
+}
+
+json_t *standalone_link_names(const struct local *l)
+{
+    json_t *by_id = json_object();
+
+    local_each_link_of_all(l, add_link_name, by_id);
+    return by_id;
 }
 
 static void add_link(void *links, const struct local_link *link)
@@ -274,7 +281,7 @@ static json_t *links_json(const struct local *l, const struct local_record *r)
 }
 
 void standalone_add_summary(json_t *container, const struct local *l,
-                            const struct container_info *info)
+                            const struct container_info *info, const json_t *link_names)
 {
     const struct local_record *r = local_record(l, info->spec->id);
     const char *status = json_string_value(json_object_get(container, "Status"));
@@ -283,8 +290,8 @@ void standalone_add_summary(json_t *container, const struct local *l,
         return;
     put_networks(container, l, r, info);
     put(container, "Ports", port_list_json(l, r));
-    local_each_link_of_all(l, add_link_name,
-                           &(struct link_search){ info, json_object_get(container, "Names") });
+    (void)json_array_extend(json_object_get(container, "Names"),
+                            json_object_get(link_names, r->id));
     if (local_is_restarting(l, r->id) && status != NULL) { /* "Exited (1) 2 seconds ago" */
         put(container, "State", json_string("restarting"));
         put(container, "Status", json_sprintf("Restarting%s", status + strcspn(status, " ")));

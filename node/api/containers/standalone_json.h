@@ -8,9 +8,12 @@
 
 #include "node/local/local.h"
 
+/* For all entries of one list: the names that links give to containers, by id. A new value. */
+json_t *standalone_link_names(const struct local *l);
+
 /* To the entry of a list, and to the details of a container. One without a record stays as it is. */
 void standalone_add_summary(json_t *container, const struct local *l,
-                            const struct container_info *info);
+                            const struct container_info *info, const json_t *link_names);
 void standalone_add_details(json_t *container, const struct local *l,
                             const struct container_info *info);
 

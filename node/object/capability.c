@@ -83,6 +83,7 @@ static const struct {
     [CAPABILITY_IP_RANGE] = { .name = "ip-range" },
     [CAPABILITY_LOG_OPTIONS] = { .name = "log-options", .is_needed = uses_log_options },
     [CAPABILITY_STACKS] = { .name = "stacks" },
+    [CAPABILITY_EXEC_START] = { .name = "exec-start" },
 };
 
 const char *capability_name(enum capability c)

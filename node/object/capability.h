@@ -18,19 +18,21 @@ enum capability {
     CAPABILITY_READINESS,
     CAPABILITY_SIDECARS,
 
-    /* Since 0.2. */
-    CAPABILITY_HEARTBEAT, /* as a leader, it follows the cluster's HeartbeatPeriod */
     /* Since 0.2.0 */
-    CAPABILITY_VOLUMES,        /* volume.h: it stores claims, and lists its volumes */
-    CAPABILITY_PATHS,          /* after 0.2.0: it answers pings on any route, and relays */
-    CAPABILITY_CANARIES,       /* after 0.2.0: as a leader, it holds an update */
+    CAPABILITY_HEARTBEAT, /* as a leader, it follows the cluster's HeartbeatPeriod */
+    CAPABILITY_VOLUMES,   /* volume.h: it stores claims, and lists its volumes */
+
+    /* Since 0.3.0 */
+    CAPABILITY_PATHS,          /* it answers pings on any route, and relays */
+    CAPABILITY_CANARIES,       /* as a leader, it holds an update */
     CAPABILITY_PARENT_TARGETS, /* ".." in the target of a secret or config */
     CAPABILITY_RAFT_SETTINGS,  /* it accepts a cluster spec that has them */
     CAPABILITY_IP_RANGE,       /* as a leader, it gives out only the IPRange of a subnet */
-    CAPABILITY_LOG_OPTIONS,    /* after 0.2.0: see log_collector_has_new_option() */
+    CAPABILITY_LOG_OPTIONS,    /* see log_collector_has_new_option() */
     CAPABILITY_STACKS,         /* stack.h: it stores stacks, and deploys them as the leader */
-    CAPABILITY_SCHEDULE_FORMS, /* after 0.2.0: see `is_extended` in cron.h */
-    CAPABILITY_HOST_ACCESS,    /* after 0.2.0: host_access.h, and seccomp modes */
+    CAPABILITY_SCHEDULE_FORMS, /* see `is_extended` in cron.h */
+    CAPABILITY_HOST_ACCESS,    /* host_access.h, and seccomp modes */
+    CAPABILITY_EXEC_START,     /* it tells when a command in a task has started */
 
     CAPABILITY_COUNT
 };

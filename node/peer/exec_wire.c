@@ -43,7 +43,7 @@ int exec_frame_take(struct slice bytes, struct exec_frame *out)
 {
     size_t len;
 
-    if (bytes.len > 0 && (bytes.ptr[0] < EXEC_INPUT || bytes.ptr[0] > EXEC_RESULT))
+    if (bytes.len > 0 && (bytes.ptr[0] < EXEC_INPUT || bytes.ptr[0] > EXEC_STARTED))
         return ERR_MALFORMED;
     if (bytes.len < EXEC_FRAME_HEADER_LEN)
         return 0;

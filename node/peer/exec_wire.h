@@ -9,6 +9,7 @@
  *                      WINDOW     the terminal's size: EXEC_WINDOW
  *     node -> client   OUTPUT     bytes of its standard output, or of its terminal
  *                      ERRORS     bytes of its standard error
+ *                      STARTED    the command runs; empty, and only if the request asks for it
  *                      RESULT     EXEC_RESULT: exit code or error; the last one
  *
  * If the stream is closed before a RESULT, the command is killed, unless it is detached. Formats:
@@ -32,6 +33,7 @@ enum exec_frame_kind {
     EXEC_OUTPUT = 4,
     EXEC_ERRORS = 5,
     EXEC_RESULT = 6,
+    EXEC_STARTED = 7,
 };
 
 #define EXEC_REQUEST_FIELDS(X, S)                        \
@@ -42,7 +44,8 @@ enum exec_frame_kind {
     X(S, 5, STR, LEN(256), user, NULL, OPTIONAL)         \
     X(S, 6, BOOL, ANY, tty, NULL, OPTIONAL)              \
     X(S, 7, BOOL, ANY, open_stdin, NULL, OPTIONAL)       \
-    X(S, 8, BOOL, ANY, detach, NULL, OPTIONAL)
+    X(S, 8, BOOL, ANY, detach, NULL, OPTIONAL)           \
+    X(S, 9, BOOL, ANY, reports_start, NULL, OPTIONAL)
 FIELDS_STRUCT(exec_request, EXEC_REQUEST_FIELDS);
 
 #define EXEC_WINDOW_FIELDS(X, S)                        \

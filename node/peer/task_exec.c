@@ -18,7 +18,7 @@ struct task_exec {
     struct stream_callbacks callbacks;
     struct id node;
     struct peer_stream stream;
-    bool held, closed, has_result;
+    bool detach, held, closed, has_result;
     int err, exit_code;
     char message[512];
 };
@@ -49,8 +49,8 @@ static void explain_loss(struct task_exec *t, int reason)
                        t->node.text, err_text(t->err));
     else
         (void)snprintf(t->message, sizeof(t->message),
-                       "lost connection to node %s (%s); the command was killed", t->node.text,
-                       err_text(t->err));
+                       "lost connection to node %s (%s); the command %s", t->node.text,
+                       err_text(t->err), t->detach ? "may be running" : "was killed");
 }
 
 static void on_end(struct peer_stream *s, int outcome)
@@ -90,6 +90,11 @@ static int take_frame(struct task_exec *t, const struct exec_frame *f)
     case EXEC_ERRORS:
         t->callbacks.on_output(t->callbacks.owner, STREAM_STDERR, f->bytes);
         return 0;
+    case EXEC_STARTED:
+        if (t->callbacks.on_started == NULL)
+            break;
+        t->callbacks.on_started(t->callbacks.owner);
+        return 0;
     case EXEC_RESULT:
         return take_result(t, f->bytes);
     case EXEC_INPUT:
@@ -118,7 +123,8 @@ static int open_stream(struct task_exec *t, struct links *links, const struct ta
     struct exec_request r = { .task_id = exec->task,
                               .tty = exec->spec.tty,
                               .open_stdin = exec->spec.open_stdin,
-                              .detach = exec->detach };
+                              .detach = exec->detach,
+                              .reports_start = t->callbacks.on_started != NULL };
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && exec->spec.argv[i] != NULL; i++)
@@ -145,6 +151,7 @@ int task_exec_open(struct links *links, const struct task_command *exec,
         return -ENOMEM;
     t->callbacks = *callbacks;
     t->node = exec->node;
+    t->detach = exec->detach;
     rc = open_stream(t, links, exec);
     if (rc < 0)
         free(t);

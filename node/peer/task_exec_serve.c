@@ -16,6 +16,7 @@ struct serving {
     struct runtime_stream *process; /* NULL: stopped */
     uv_timer_t retry;
     bool detach;
+    bool is_starting; /* the client waits for EXEC_STARTED, or for the reason why not */
 };
 
 static void on_retry_closed(uv_handle_t *handle)
@@ -35,6 +36,7 @@ static void on_stream_end(struct peer_stream *stream, int outcome)
 
     (void)outcome;
     s->server->command_count--;
+    s->is_starting = false;
     if (s->process == NULL)
         close_retry(s);
     else if (s->detach)
@@ -77,6 +79,7 @@ static int take_frame(struct serving *s, const struct exec_frame *f)
         return 0;
     case EXEC_OUTPUT:
     case EXEC_ERRORS:
+    case EXEC_STARTED:
     case EXEC_RESULT:
         break;
     }
@@ -106,9 +109,19 @@ static void on_output(void *owner, enum stream_source source, struct slice bytes
 {
     struct serving *s = owner;
 
-    if (!s->detach)
+    if (!s->detach || s->is_starting)
         (void)task_stream_send(&s->stream, source == STREAM_STDERR ? EXEC_ERRORS : EXEC_OUTPUT,
                                bytes);
+}
+
+static void on_started(void *owner)
+{
+    struct serving *s = owner;
+
+    if (!s->is_starting)
+        return;
+    s->is_starting = false;
+    (void)task_stream_send(&s->stream, EXEC_STARTED, slice_of("", 0));
 }
 
 static void on_end(void *owner, int err, const char *message, int exit_code)
@@ -132,7 +145,9 @@ static int run(struct serving *s, const struct exec_request *r)
 {
     const struct stream_callbacks callbacks = { .owner = s,
                                                 .on_output = on_output,
-                                                .on_end = on_end };
+                                                .on_end = on_end,
+                                                .on_started =
+                                                    r->reports_start ? on_started : NULL };
     const char **argv = calloc(r->argv.count + 1, sizeof(*argv));
     const char **env = calloc(r->env.count + 1, sizeof(*env));
     int rc = argv == NULL || env == NULL ? -ENOMEM : 0;
@@ -175,6 +190,7 @@ int task_exec_serve(const struct peer_call *call)
     s->retry.data = s;
     s->server = call->server;
     s->detach = r->detach;
+    s->is_starting = r->reports_start;
     s->server->command_count++;
     peer_stream_accept(&s->stream, &ops, call->stream);
     rc = run(s, r);

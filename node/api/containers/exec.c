@@ -18,6 +18,7 @@
 #include "node/api/http/messages.h"
 #include "node/api/http/upgraded.h"
 #include "node/api/json/list.h"
+#include "node/object/capability.h"
 #include "runtime/change.h"
 
 #define EXEC_ID_LEN 64
@@ -70,12 +71,19 @@ static void announce(const struct exec *e, const char *kind)
     events_of_container(e->upgraded.api, action, e->container, json_pack("{s:s}", "execID", e->id));
 }
 
-/* By its host name, if it has one. */
-static const char *node_title(const struct exec *e)
+/* NULL: it is this one, or has been removed. */
+static const struct node *other_node(const struct exec *e)
 {
     const struct api_backend *b = &e->upgraded.api->cfg.backend;
     const struct store *store = id_is_none(&e->task) ? NULL : b->store(b->ctx);
-    const struct node *n = store == NULL ? NULL : store_node(store, &e->node);
+
+    return store == NULL ? NULL : store_node(store, &e->node);
+}
+
+/* By its host name, if it has one. */
+static const char *node_title(const struct exec *e)
+{
+    const struct node *n = other_node(e);
 
     return n == NULL ? e->node.text : str_or(n->description.hostname, e->node.text);
 }
@@ -202,13 +210,15 @@ static void run_argv(struct exec *e, const char **argv, const char **env)
             node_title(e));
     else
         (void)snprintf(why, sizeof(why), "cannot reach node %s: %s", node_title(e), err_text(rc));
-    if (rc == 0)
+    if (rc == 0) {
         upgraded_begun(&e->upgraded,
                        id_is_none(&e->task) ? &upgraded_local_ops
                                             : e->upgraded.api->cfg.backend.exec_ops,
                        process);
-    else
+    } else {
+        answer_starter(e, rc, why);
         upgraded_not_begun(&e->upgraded, rc, why);
+    }
 }
 
 /* Runs it. It may end only later than this returns. */
@@ -442,19 +452,18 @@ static void refuse_again(struct request *r, const struct exec *e, const struct e
     buf_deinit(&body);
 }
 
-/* Another node does not tell when a command has started. */
 static void start_detached(struct request *r, struct exec *e)
 {
+    const struct node *n = other_node(e);
+    bool reports_start = n == NULL || node_has(&n->description, CAPABILITY_EXEC_START);
+
     request_hold(r);
-    if (id_is_none(&e->task)) {
-        e->starter = r;
-        run(&e->upgraded);
-    } else {
-        run(&e->upgraded);
-        reply_result_empty(r, 0, NULL, MHD_HTTP_OK);
-    }
+    e->starter = r;
+    run(&e->upgraded);
     if (e->upgraded.process == NULL)
         answer_starter(e, -ENOMEM, NULL); /* on_end will not come */
+    else if (!reports_start)
+        answer_starter(e, 0, NULL);
 }
 
 static void start(struct request *r, struct exec *e, struct exec_start *msg)

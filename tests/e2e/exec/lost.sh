@@ -30,10 +30,15 @@ daemon_start 1
 within 20 execute "$task" echo || fail "no command runs after the manager's return"
 
 say "-- no more than a node is willing to run for others"
-for _ in $(seq "$SERVED_MAX"); do execute -d "$task" sleep 5432 & done
-wait
-full() { ! execute "$task" echo 2>"$WORK/errors" && grep -qw "$SERVED_MAX" "$WORK/errors"; }
-within 20 full || fail "there is no limit: $(cat "$WORK/errors")"
+clients=()
+for _ in $(seq "$SERVED_MAX"); do
+    execute -d "$task" sleep 5432 &
+    clients+=($!)
+done
+for client in "${clients[@]}"; do wait "$client" || fail "a command below the limit is refused"; done
+full() { ! execute "$@" 2>"$WORK/errors" && grep -qw "$SERVED_MAX" "$WORK/errors"; }
+full "$task" echo || fail "there is no limit: $(cat "$WORK/errors")"
+full -d "$task" echo || fail "a detached command is refused in silence: $(cat "$WORK/errors")"
 for pid in $(group_pids "/$GROUP/h2/*"); do
     ! grep -qsa 5432 "/proc/$pid/cmdline" || kill "$pid"
 done

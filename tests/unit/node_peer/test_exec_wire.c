@@ -50,6 +50,7 @@ TEST(test_frames_are_these_bytes)
                                     "\x04\x01\x00\x00o"
                                     "\x05\x01\x00\x00"
                                     "e"
+                                    "\x07\x00\x00\x00"
                                     "\x06\x03\x00\x00\x81\x02\x07";
     const struct exec_window window = { .rows = 24, .columns = 80 };
     const struct exec_result result = { .exit_code = 7 };
@@ -61,6 +62,7 @@ TEST(test_frames_are_these_bytes)
     assert_int_equal(exec_frame_put_message(&b, EXEC_WINDOW, &exec_window_type, &window), 0);
     assert_int_equal(exec_frame_put(&b, EXEC_OUTPUT, slice_of_str("o")), 0);
     assert_int_equal(exec_frame_put(&b, EXEC_ERRORS, slice_of_str("e")), 0);
+    assert_int_equal(exec_frame_put(&b, EXEC_STARTED, slice_of(NULL, 0)), 0);
     assert_int_equal(exec_frame_put_message(&b, EXEC_RESULT, &exec_result_type, &result), 0);
     assert_bytes(buf_slice(&b), golden, sizeof(golden) - 1);
     buf_deinit(&b);
@@ -90,7 +92,7 @@ TEST(test_what_no_frame_is_is_refused)
         const char *why, *bytes;
     } rows[] = {
         { "kind 0", "\x00\x01\x00\x00x" },
-        { "a kind that is none, though the rest is not there", "\x07" },
+        { "a kind that is none, though the rest is not there", "\x08" },
         { "64 KiB and a byte", "\x01\x01\x00\x01" },
     };
     struct exec_frame f;

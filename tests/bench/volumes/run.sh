@@ -9,7 +9,6 @@ need jq rsync python3
 MEGABYTES=${MEGABYTES:-1000} FILES=${FILES:-100000}
 
 peak_kb() { awk '/VmHWM/ { print $2 }' "/proc/$(cat "$WORK/$1/pid")/status"; }
-field() { api 1 GET /cluster/volumes/data 2>/dev/null | jq -r "$1"; }
 
 # Milliseconds, over TCP without encryption, and on disk as a move's copy is.
 plain_rsync() { # FROM TO
@@ -29,20 +28,30 @@ plain_rsync() { # FROM TO
     rm -rf "$WORK/plain"
 }
 
-# The first pass ends when the managers hear of the next, up to a second late. The pause is the longest gap
-# in the task's own log.
+# Before cluster_up. Each rsync that sends for a daemon notes when it starts.
+note_passes() {
+    mkdir "$WORK/bin"
+    cat >"$WORK/bin/rsync" <<T
+#!/bin/sh
+case "\$*" in *--rsh*) date +%s%3N >>"$WORK/passes" ;; esac
+exec $(command -v rsync) "\$@"
+T
+    chmod +x "$WORK/bin/rsync"
+    PATH=$WORK/bin:$PATH
+}
+
+# The first pass lasts from the command until the second begins; by then the copy is on disk. The pause is the
+# longest gap in the task's own log.
 measure() { # TITLE FROM TO
     local plain start first lines
     sync -f "$WORK"
     plain=$(plain_rsync "$2" "$3")
     sync -f "$WORK"
     : >"$(data_on "$2")/alive"
+    : >"$WORK/passes"
     start=$(milliseconds)
-    expect_exit 0 shoal 1 volume move -d data "h$3"
-    while [ "$(field '.Move != null and .Move.Progress.Round < 2 and (.Move.Copy.Phase | test("preparing|copying"))')" = true ]; do
-        sleep 0.1
-    done
-    first=$(($(milliseconds) - start))
+    expect_exit 0 shoal 1 volume move data "h$3"
+    first=$(($(sed -n 2p "$WORK/passes") - start))
     expect_within 600 db_is_on "$3"
     lines=$(wc -l <"$(data_on "$3")/alive")
     expect_within 30 awk -v n="$lines" 'END { exit NR <= n }' "$(data_on "$3")/alive"
@@ -52,6 +61,7 @@ measure() { # TITLE FROM TO
               title, first, plain, first / plain, gap, kb }' "$(data_on "$3")/alive"
 }
 
+note_passes
 cluster_up 2
 make_image
 cluster_join 1

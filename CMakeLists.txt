@@ -287,7 +287,8 @@ shoal_library(node_backup DIR node/backup USES base base_sys node_object node_st
   LIBS PkgConfig::UV PkgConfig::ZSTD PURE_FILES restore.c)
 shoal_library(node_driver DIR node/driver USES base raft gossip LIBS PkgConfig::UV PURE_FILES gossip_detour.c)
 shoal_library(node_link DIR node/link USES base base_sys node_identity node_driver
-  LIBS PkgConfig::UV PURE_FILES attempts.c frame.c hello.c msg.c mux.c queue.c relay_head.c sched.c stream.c)
+  LIBS PkgConfig::UV PkgConfig::CRYPTO
+  PURE_FILES attempts.c frame.c hello.c msg.c mux.c queue.c relay_head.c sched.c stream.c)
 shoal_library(node_manager DIR node/manager
   USES base base_sys raft node_object node_store node_control_plan node_control_admit
        node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)

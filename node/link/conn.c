@@ -24,6 +24,7 @@
 #include "node/link/address.h"
 #include "node/link/conn_priv.h"
 #include "node/link/handshake.h"
+#include "node/link/record.h"
 #include "node/link/tunnel.h"
 
 static void arm_timer(struct conn *c);
@@ -227,7 +228,7 @@ static int handle_frame(struct conn *c, const struct frame *f)
 static int read_frame(struct conn *c, uint8_t *record, size_t len)
 {
     struct frame f;
-    int rc = noise_open(&c->receive, slice_of(NULL, 0), slice_of(record, len), record);
+    int rc = record_open(&c->receive, record, len);
 
     if (rc == 0)
         rc = frame_decode(slice_of(record, len - NOISE_TAG_LEN), &f);

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/link/conn_priv.h"
+#include "node/link/record.h"
 #include "node/link/tunnel.h"
 
 static void on_written(uv_write_t *req, int status)
@@ -75,7 +76,7 @@ int conn_write(struct conn *c, struct slice bytes)
 static int seal_record(struct conn *c, uint8_t *record, size_t frame_len)
 {
     uint8_t *frame = record + RECORD_HEAD_LEN;
-    int rc = noise_seal(&c->send, slice_of(NULL, 0), slice_of(frame, frame_len), frame);
+    int rc = record_seal(&c->send, frame, frame_len);
 
     if (rc < 0)
         return rc;

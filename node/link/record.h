@@ -1,0 +1,14 @@
+/* node/link/record.h - Encrypts and decrypts a record in place: the bytes and errors of noise_seal() and
+ * noise_open() without associated data, but faster for bulk. */
+#ifndef NODE_LINK_RECORD_H
+#define NODE_LINK_RECORD_H
+
+#include "base/noise.h"
+
+/* The tag follows the `len` bytes. */
+NODISCARD int record_seal(struct noise_cipher *c, uint8_t *bytes, size_t len);
+
+/* `len` includes the tag. After an error the bytes are undefined. */
+NODISCARD int record_open(struct noise_cipher *c, uint8_t *bytes, size_t len);
+
+#endif /* NODE_LINK_RECORD_H */

@@ -196,6 +196,9 @@ struct overlay_peer {
  * This node itself is ignored.  ERR_INVALID, ERR_CONFLICT (key of another peer), ERR_FULL, -ENOMEM
  */
 NODISCARD int overlay_peer_set(struct overlay *o, const struct overlay_peer *peer);
+/* The node answers at `host` by other means than UDP. If `carry` is its route, its ports there are
+ * tried, at most every 10 s. */
+void overlay_peer_suggest(struct overlay *o, const struct id *node_id, const struct ip_addr *host);
 /* Nothing sent by that node is accepted from now on; its endpoints are unreachable. */
 void overlay_peer_remove(struct overlay *o, const struct id *node_id);
 

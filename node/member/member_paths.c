@@ -1,11 +1,12 @@
-/* Joins the overlay's paths and the links: each carries for the other what cannot go directly, and links
- * learn the addresses that paths have found. Also follows this node's own address. */
+/* Joins the overlay's paths and the links: each carries for the other what cannot go directly, and
+ * learns the addresses that the other has found. Also follows this node's own address. */
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/text/endpoint.h"
 #include "node/driver/gossip_detour.h"
 #include "node/member/member_impl.h"
 
@@ -60,6 +61,20 @@ void paths_learn(struct member *m, const struct id *node)
         return;
     host_address_with_port(ip_format(&peer.addr.addr, host), "", peer.addr.port, text);
     link_learn_host(m->links, node, text);
+}
+
+/* A manager behind 1:1 NAT may advertise its private address, and know no other until a packet arrives. */
+static void suggest_link_address(struct member *m, const struct id *manager)
+{
+    struct endpoint_text parts;
+    struct link_info link;
+    char host[IP_TEXT_MAX];
+    struct ip_addr addr;
+
+    if (m->links != NULL && m->overlay != NULL && link_get_info(m->links, manager, &link) == 0 &&
+        endpoint_split(link.peer.address, &parts) && endpoint_host(&parts, host, sizeof(host)) &&
+        ip_parse(slice_of_str(host), &addr) == 0)
+        overlay_peer_suggest(m->overlay, manager, &addr);
 }
 
 int paths_list_missing(const struct member *m, struct str_list *out)
@@ -138,6 +153,9 @@ void paths_tick(struct member *m)
     if (rc < 0)
         log_warn("member", "cannot announce this node's new address: %s",
                  str_or(m->error, err_text(rc)));
-    for (size_t i = 0; i < m->finder.manager_count && m->lost_since != 0; i++)
-        paths_learn(m, &m->finder.managers[i]);
+    for (size_t i = 0; i < m->finder.manager_count; i++) {
+        if (m->lost_since != 0)
+            paths_learn(m, &m->finder.managers[i]);
+        suggest_link_address(m, &m->finder.managers[i]);
+    }
 }

@@ -1,4 +1,5 @@
-/* Where peers may reach this node: at its interfaces, and where other peers see it. */
+/* Where peers may reach this node: at its interfaces, and where other peers see it. And where
+ * this node may reach a peer that offers no address of use. */
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include "overlaynet/rules/interfaces.h"
 
 #define LOCAL_ADDRS_NS (2 * NS_PER_S) /* reading them takes long on a host with many containers */
+#define SUGGEST_NS     (10 * NS_PER_S)
 #define ROUTE_MTU_MIN  576
 
 uint32_t overlay_route_mtu(const struct ip_endpoint *to)
@@ -116,4 +118,27 @@ size_t overlay_own_addresses(struct overlay *o, struct path_address out[PATH_ADD
                 (struct path_address){ .at = { .addr = o->local_addrs[i], .port = ports[k] },
                                        .is_link_port = k == 1 };
     return count;
+}
+
+void overlay_peer_suggest(struct overlay *o, const struct id *node_id, const struct ip_addr *host)
+{
+    struct peer *p = overlay_find_peer(o, node_id);
+    struct path_route route = { .kind = PATH_DIRECT };
+    mono_ns now = overlay_now(o);
+
+    if (o->hides_addresses) /* the user has chosen a network for containers' traffic */
+        return;
+    if (p == NULL || p->path == NULL || p->route.kind != PATH_LINK || now < p->suggest_at ||
+        p->fabric.session.addr_count == 0 ||
+        ip_equal(host, &p->fabric.session.addrs[0].addr)) /* every search tries that one */
+        return;
+    p->suggest_at = mono_after(now, SUGGEST_NS);
+    route.address.at = (struct ip_endpoint){ *host, p->fabric.session.addrs[0].port };
+    path_suggest(p->path, &route, now);
+    if (p->link_port != 0 && o->link_port != 0) {
+        route.address =
+            (struct path_address){ .at = { *host, p->link_port }, .is_link_port = true };
+        path_suggest(p->path, &route, now);
+    }
+    overlay_peer_retime(o, p);
 }

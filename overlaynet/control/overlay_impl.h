@@ -44,6 +44,7 @@ struct peer {
     bool is_down;          /* as stated .. */
     mono_ns up_at;         /* .. until then */
     mono_ns failing_since; /* it is wanted and no route works; 0: not so */
+    mono_ns suggest_at;    /* overlay_peer_suggest() does nothing before */
     size_t shared;         /* networks in which both this node and the peer have endpoints */
     mono_ns used_until;    /* counts as in use, after its last traffic */
     uint64_t key_number;

@@ -136,6 +136,11 @@ int overlay_peer_status(UNUSED const struct overlay *o, UNUSED const struct id *
     return ERR_NOT_FOUND;
 }
 
+void overlay_peer_suggest(UNUSED struct overlay *o, UNUSED const struct id *node_id,
+                          UNUSED const struct ip_addr *host)
+{
+}
+
 bool overlay_send(UNUSED struct overlay *o, UNUSED const struct id *to, UNUSED struct slice message)
 {
     return false;

@@ -56,6 +56,7 @@ enum {
       "the site's gateway is off, and forgets its mappings")                                      \
     X(NEW_ADDRESS, "new-address", FAULT_SITE | FAULT_BRIEF,                                       \
       "the site's gateway restarts with another public address")                                  \
+    X(RENUMBER, "renumber", 0, "the node has another address")                                    \
     X(KILL_TASK, "kill-task", FAULT_SERVICE | FAULT_SIMULATED | FAULT_BRIEF,                      \
       "the container of one task is killed")                                                      \
     X(DISK_FULL, "disk-full", 0, "no space is left for the node's state")                         \

@@ -69,6 +69,8 @@ int netlink_delete_neighbour(struct netlink *nl, uint32_t index, const struct ip
 /* An address with the route to its subnet; IPv6 without duplicate detection. */
 NODISCARD int netlink_set_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
                                uint8_t bits);
+NODISCARD int netlink_delete_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
+                                  uint8_t bits);
 /* The interface's IPv4 address; none = it has none. */
 struct ip_addr netlink_addr4(struct netlink *nl, uint32_t index);
 /* A route through `gateway` (none: on the link). `to` none = default of the gateway's family. */

@@ -37,17 +37,23 @@ static int add_subnet_route(struct netlink *nl, uint32_t index, const struct ip_
     return rc == ERR_EXISTS || rc == -ENETDOWN ? 0 : rc; /* down: it comes with the link */
 }
 
-int netlink_set_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr, uint8_t bits)
+static void put_addr(struct nlmsghdr *h, uint32_t index, const struct ip_addr *addr, uint8_t bits)
 {
-    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE);
     struct ifaddrmsg *a = mnl_nlmsg_put_extra_header(h, sizeof(*a));
-    int rc;
 
     a->ifa_family = netlink_family(addr);
     a->ifa_prefixlen = bits;
     a->ifa_index = index;
     mnl_attr_put(h, IFA_LOCAL, addr->len, addr->bytes);
     mnl_attr_put(h, IFA_ADDRESS, addr->len, addr->bytes);
+}
+
+int netlink_set_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr, uint8_t bits)
+{
+    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE);
+    int rc;
+
+    put_addr(h, index, addr, bits);
     if (addr->len == IP6_LEN)
         mnl_attr_put_u32(h, IFA_FLAGS, IFA_F_NODAD | IFA_F_PERMANENT);
     rc = netlink_request(nl, h);
@@ -55,6 +61,15 @@ int netlink_set_addr(struct netlink *nl, uint32_t index, const struct ip_addr *a
         return rc;
     return addr->len == IP4_LEN && bits > 0 && bits < 32 ? add_subnet_route(nl, index, addr, bits)
                                                          : 0;
+}
+
+int netlink_delete_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
+                        uint8_t bits)
+{
+    struct nlmsghdr *h = netlink_begin(nl, RTM_DELADDR, 0);
+
+    put_addr(h, index, addr, bits);
+    return netlink_request(nl, h);
 }
 
 int netlink_set_route(struct netlink *nl, const struct ip_prefix *to, const struct ip_addr *gateway,

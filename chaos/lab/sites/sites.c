@@ -22,10 +22,13 @@ static struct address_text endpoint(const char *address, unsigned port)
 
 struct address_text advertised_address(const struct lab *lab, size_t node)
 {
-    struct ip_addr address = topology_advertised(&lab->scenario->topology, node);
-    struct address_text out;
+    const struct topology *t = &lab->scenario->topology;
+    struct ip_addr address = topology_advertised(t, node);
+    struct ip_addr own = topology_interface(t, node, /*is_renumbered=*/false).addr;
+    struct address_text out = { "" };
 
-    (void)ip_format(&address, out.text);
+    if (!t->is_given || topology_network_of(t, node) != NULL || !ip_equal(&address, &own))
+        (void)ip_format(&address, out.text);
     return out;
 }
 

@@ -10,6 +10,7 @@ struct address_text {
     char text[IP_TEXT_MAX + 8];
 };
 
+/* For init and join. With a topology it is "" if the node has no other address. */
 struct address_text advertised_address(const struct lab *lab, size_t node);
 struct address_text join_address(const struct lab *lab, size_t joiner); /* of h1, with the port */
 

@@ -5,6 +5,7 @@
 
 /* Offsets in the internet's subnet. Nodes and clients come first, from 1. */
 enum { NEXT_HOPS = 40, RANGES = 64, RANGE_BITS = 4, RANGE_SIZE = 1 << RANGE_BITS };
+enum { RENUMBERED = 200 }; /* in a site's subnet too */
 
 const char *const lan_nat_words[NAT_COUNT] = { "none", "one-to-one", "masquerade", "random" };
 const char *const lan_protocol_words[BLOCK_COUNT] = { "tcp", "udp", "icmp" };
@@ -63,6 +64,16 @@ struct ip_addr topology_address(const struct topology *t, size_t node)
     if (site == NULL || site->nat == NAT_ONE_TO_ONE)
         return ip_prefix_at(&t->internet.subnet, node + 1);
     return lan_address(site, node);
+}
+
+struct ip_prefix topology_interface(const struct topology *t, size_t node, bool is_renumbered)
+{
+    const struct lan *site = topology_site_of(t, node), *l = site == NULL ? &t->internet : site;
+    struct ip_addr own = site == NULL ? topology_address(t, node) : lan_address(site, node);
+
+    return (struct ip_prefix){ is_renumbered ? ip_prefix_at(&l->subnet, RENUMBERED + node + 1)
+                                             : own,
+                               l->subnet.bits };
 }
 
 struct ip_addr topology_advertised(const struct topology *t, size_t node)

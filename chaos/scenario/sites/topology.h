@@ -71,6 +71,9 @@ struct ip_addr topology_address(const struct topology *t, size_t node);
 struct ip_addr topology_advertised(const struct topology *t, size_t node);
 struct ip_addr topology_address_for(const struct topology *t, size_t node, size_t caller);
 
+/* The address on a node's first interface, with the length of its subnet. */
+struct ip_prefix topology_interface(const struct topology *t, size_t node, bool is_renumbered);
+
 /* A gateway on the internet: routes lead to an address that stays; its site appears under another,
  * the next of a range after each move. */
 struct ip_addr gateway_next_hop(const struct topology *t, const struct lan *site);

@@ -39,6 +39,14 @@ TEST(test_a_node_is_called_by_the_nearest_address)
     assert_non_null(scenario_needs_lab(&parsed));
 }
 
+TEST(test_a_renumbered_node_stays_in_its_subnet)
+{
+    const struct topology *t = parse_example();
+
+    assert_address(topology_interface(t, 1, /*is_renumbered=*/false).addr, "10.0.0.3");
+    assert_address(topology_interface(t, 1, /*is_renumbered=*/true).addr, "10.0.0.202");
+}
+
 TEST(test_a_gateway_moves_within_its_own_range)
 {
     const struct topology *t = parse_example();
@@ -117,6 +125,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_node_is_called_by_the_nearest_address),
+        cmocka_unit_test(test_a_renumbered_node_stays_in_its_subnet),
         cmocka_unit_test(test_a_gateway_moves_within_its_own_range),
         cmocka_unit_test(test_sites_and_paths_are_described),
         cmocka_unit_test(test_mistakes_are_explained),

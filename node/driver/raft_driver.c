@@ -268,12 +268,14 @@ void raft_driver_wal_config(const struct raft_driver_config *cfg, const uint8_t 
 }
 
 /* Runs the log's jobs until it accepts writes. An old log may start on a full disk, to be
- * compacted; a new one cannot. */
+ * compacted; a new cluster cannot. A member that waits to be added writes nothing before the
+ * leader's first message, so a thread can make its first segment. */
 static int settle_log(struct raft_driver *d, const struct wal_recovery *found)
 {
+    bool needs_room = !found->is_new || d->cfg.bootstrap != NULL || d->cfg.force_new_cluster;
     struct disk_job job;
 
-    while (!wal_is_settled(d->wal) || wal_room(d->wal) == 0) {
+    while (!wal_is_settled(d->wal) || (needs_room && wal_room(d->wal) == 0)) {
         enum wal_queue queue = wal_is_settled(d->wal) ? WAL_QUEUE_SPARE : WAL_QUEUE_LOG;
 
         if (!wal_take_job(d->wal, queue, &job))

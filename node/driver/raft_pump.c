@@ -151,11 +151,15 @@ static bool is_disk_full(const struct raft_driver *d)
 }
 
 /* The core cannot refuse entries once it has handled a message, so messages that do not fit into
- * the log are kept from it. */
+ * the log are kept from it. Before the first segment not even a term fits. */
 static bool has_room(const struct raft_driver *d, const struct raft_message *m)
 {
+    struct wal_stats stats;
     size_t bytes = 0;
 
+    wal_stats(d->wal, &stats);
+    if (stats.segments + stats.spares == 0)
+        return false;
     if (m->type != RAFT_APPEND || m->append.entry_count == 0)
         return true;
     for (size_t i = 0; i < m->append.entry_count; i++)

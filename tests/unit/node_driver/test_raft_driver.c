@@ -12,6 +12,7 @@
 
 #include "base/collections/list.h"
 #include "base/err.h"
+#include "node/driver/raft_priv.h"
 #include "node/driver/raft_rekey.h"
 #include "tests/support/unit.h"
 
@@ -636,6 +637,26 @@ TEST(test_a_copy_under_another_key_has_snapshot_and_log)
     world_deinit(&w);
 }
 
+/* A node that is promoted has tasks already: its loop must not wait for 16 MiB of zeros. */
+TEST(test_a_new_member_gets_its_first_segment_from_a_thread)
+{
+    struct wal_stats stats;
+    struct world w;
+
+    world_init(&w);
+    start_member(&w, 1, true);
+    put(&w, "alpha");
+    add_voter(&w, 2);
+    while (list_is_empty(&w.mail)) /* the leader's term arrives before the first turn */
+        (void)uv_run(&w.loop, UV_RUN_ONCE);
+    start_member(&w, 2, false);
+    wal_stats(w.members[1].driver->wal, &stats);
+    assert_int_equal(stats.segments + stats.spares, 0);
+    wait_applied(&w, &w.members[1], 1);
+    assert_false(w.members[1].failed);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -651,6 +672,7 @@ int main(void)
         cmocka_unit_test(test_another_nodes_log_is_refused),
         cmocka_unit_test(test_a_survivor_continues_alone_with_everything_it_had),
         cmocka_unit_test(test_a_copy_under_another_key_has_snapshot_and_log),
+        cmocka_unit_test(test_a_new_member_gets_its_first_segment_from_a_thread),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -91,6 +91,8 @@ static void rig_init(struct rig *r, enum place place)
     cfg.heartbeat_ns = 10 * NS_PER_MS;
     if (raft_driver_open(&cfg, &r->driver, &why) < 0)
         fail_msg("%s", why.text);
+    while (wal_room(r->driver->wal) == 0) /* NEW: a thread makes its first segment */
+        (void)uv_run(&r->loop, UV_RUN_ONCE);
 }
 
 static void on_stopped(void *ctx)

@@ -106,6 +106,33 @@ ignores_memory_limit() {
     says cgroup_enable=memory
 }
 
+# --- The watchdog, with a shorter limit than the unit's
+
+daemon_pid() { on 'systemctl show -P MainPID shoal'; }
+is_replaced() { on 'systemctl is-active shoal' && [ "$(daemon_pid)" != "$1" ]; } # PID
+
+spares_idle_daemon() {
+    local limit=$((3 * SLOW)) daemon
+    gives 0 "mkdir -p /run/systemd/system/shoal.service.d
+        printf '[Service]\nWatchdogSec=$limit\n' >/run/systemd/system/shoal.service.d/watchdog.conf
+        systemctl daemon-reload && systemctl restart shoal"
+    gives 0 'shoal run -d --name watched --network none web:1 sleep 1d'
+    daemon=$(daemon_pid)
+    gives 0 "sleep $((3 * limit))"
+    [ "$(daemon_pid)" = "$daemon" ] || complain "an idle daemon was restarted"
+}
+
+restarts_stuck_daemon() {
+    local daemon container
+    daemon=$(daemon_pid) container=$(pid_of watched)
+    gives 0 "kill -STOP $daemon"
+    within 30 is_replaced "$daemon" || complain "the daemon was not restarted"
+    within 10 on 'journalctl -b -u shoal -o cat | grep "Watchdog timeout"'
+    [ "$(pid_of watched)" = "$container" ] || complain "its container is another process"
+    gives 0 'shoal container exec watched true && shoal container rm -f watched'
+    gives 0 'rm -r /run/systemd/system/shoal.service.d && systemctl daemon-reload && systemctl restart shoal'
+}
+
 standalone() {
     say "== One machine in no cluster, cgroup v2"
     vm_start 1
@@ -114,6 +141,8 @@ standalone() {
     case_of "an image" gives 0 'shoal image import /root/web.tar web:1'
     case_of "AppArmor confines containers" has_apparmor
     case_of "limits of open files, processes and core dumps are Docker's" has_dockers_limits
+    case_of "watchdog: an idle daemon keeps running" spares_idle_daemon
+    case_of "watchdog: a stuck daemon is restarted; containers stay" restarts_stuck_daemon
     case_of "volumes on NFS 3 and 4" mounts_nfs
     case_of "volumes on CIFS" mounts_cifs
     case_of "containers with each restart policy" has_policies

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The daemon is killed and started again: traffic on the host never stops, between hosts it is back
-# within a second of the start; then left-overs are removed and drift is repaired.
+# without waiting for the peer to notice; then left-overs are removed and drift is repaired.
 . "${SHOAL_SOURCE:?}/tests/e2e/lib_overlay.sh"
 
 state() { # everything that an agent says again after a restart

@@ -1,5 +1,6 @@
 /* Managers that leave or are demoted, several at once, and the end of the program on the way. */
 #include "base/err.h"
+#include "node/member/member_impl.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 
@@ -177,6 +178,28 @@ TEST(test_a_recovery_is_done_only_when_the_lost_managers_are_demoted)
     assert_int_equal(managers, 1);
 }
 
+#define WAITING 1
+
+static void note_outcome(void *owner, int err, UNUSED const char *why)
+{
+    *(int *)owner = err;
+}
+
+TEST(test_a_shutdown_takes_over_the_draining_of_a_leave)
+{
+    struct member *m = hosts.nodes[1].member;
+    int leave = WAITING, shutdown = WAITING, before_end;
+
+    m->departure.done = note_outcome; /* as a leave that waits for tasks which still get requests */
+    m->departure.owner = &leave;
+    member_depart(m, note_outcome, &shutdown);
+    before_end = shutdown;
+    departure_end(m, 0);
+    assert_int_equal(before_end, WAITING);
+    assert_int_equal(shutdown, 0);
+    assert_int_equal(leave, ERR_CLOSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +221,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_end_during_a_demotion_is_clean, open_two_managers,
                                         close_hosts),
         cmocka_unit_test_setup_teardown(test_a_leave_that_the_end_interrupts_is_a_leave,
+                                        open_two_managers, close_hosts),
+        cmocka_unit_test_setup_teardown(test_a_shutdown_takes_over_the_draining_of_a_leave,
                                         open_two_managers, close_hosts),
     };
 

@@ -379,6 +379,9 @@ struct overlay_peer_status {
 NODISCARD int overlay_peer_status(const struct overlay *o, const struct id *node_id,
                                   struct overlay_peer_status *out);
 
+/* Whether a peer has reached this node at `addr` while no interface had it: a NAT leads here. */
+bool overlay_is_seen_at(const struct overlay *o, const struct ip_addr *addr);
+
 struct overlay_status {
     size_t networks, peers, peers_up, peers_cut, endpoints, sandboxes, local_sandboxes;
     size_t memory_bytes; /* of the endpoint and peer tables */

@@ -64,6 +64,14 @@ static bool is_foreign(const char *address)
     return strcmp(text, address) != 0;
 }
 
+static bool is_behind_nat(const struct member *m)
+{
+    struct ip_addr advertised;
+
+    return ip_parse(slice_of_str(m->file.advertise), &advertised) == 0 &&
+           overlay_is_seen_at(m->overlay, &advertised);
+}
+
 static bool is_gossip_silent(const struct member *m)
 {
     if (m->gossip == NULL)
@@ -181,7 +189,7 @@ int member_report(void *member, struct node_report *out)
         rc = str_set(&out->duplicate, m->duplicate);
     if (rc == 0 && m->https != NULL)
         rc = fields_copy(&served_type, m->https, &out->https);
-    if (rc == 0 && is_foreign(m->file.advertise))
+    if (rc == 0 && is_foreign(m->file.advertise) && !is_behind_nat(m))
         rc = str_set(&out->foreign_addr, m->file.advertise);
     if (rc == 0 && is_gossip_silent(m))
         rc = str_set(&out->silent_addr, m->description.gossip_addr);

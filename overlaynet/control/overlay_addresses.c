@@ -90,11 +90,23 @@ static bool is_local(const struct overlay *o, const struct ip_addr *a)
     return false;
 }
 
+bool overlay_is_seen_at(const struct overlay *o, const struct ip_addr *addr)
+{
+    for (size_t i = 0; i < OVERLAY_SEEN_MAX; i++)
+        if (ip_equal(&o->seen[i].at.addr, addr))
+            return true;
+    return false;
+}
+
 void overlay_note_seen(struct overlay *o, const struct path_address *seen)
 {
     size_t i = 0;
 
-    if (ip_is_none(&seen->at.addr) || is_local(o, &seen->at.addr))
+    if (ip_is_none(&seen->at.addr))
+        return;
+    if (!is_local(o, &seen->at.addr) && !overlay_is_seen_at(o, &seen->at.addr))
+        read_local_addrs(o); /* an interface may have it by now */
+    if (is_local(o, &seen->at.addr))
         return;
     while (i < OVERLAY_SEEN_MAX - 1 && !path_address_equal(&o->seen[i], seen))
         i++;
@@ -105,14 +117,15 @@ void overlay_note_seen(struct overlay *o, const struct path_address *seen)
 size_t overlay_own_addresses(struct overlay *o, struct path_address out[PATH_ADDRESSES_MAX])
 {
     const uint16_t ports[] = { o->cfg.bind.port, o->link_port };
+    bool offers_local = !o->hides_addresses && ip_is_none(&o->cfg.bind.addr);
     size_t count = 0;
 
-    if (!o->hides_addresses && ip_is_none(&o->cfg.bind.addr))
+    if (offers_local)
         read_local_addrs(o);
     for (size_t i = 0; i < OVERLAY_SEEN_MAX; i++)
         if (!ip_is_none(&o->seen[i].at.addr) && !is_local(o, &o->seen[i].at.addr))
             out[count++] = o->seen[i];
-    for (size_t k = 0; k < ARRAY_LEN(ports) && ports[k] != 0; k++)
+    for (size_t k = 0; offers_local && k < ARRAY_LEN(ports) && ports[k] != 0; k++)
         for (size_t i = 0; i < o->local_addr_count && count < PATH_ADDRESSES_MAX; i++)
             out[count++] =
                 (struct path_address){ .at = { .addr = o->local_addrs[i], .port = ports[k] },

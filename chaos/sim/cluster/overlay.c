@@ -136,6 +136,11 @@ int overlay_peer_status(UNUSED const struct overlay *o, UNUSED const struct id *
     return ERR_NOT_FOUND;
 }
 
+bool overlay_is_seen_at(UNUSED const struct overlay *o, UNUSED const struct ip_addr *addr)
+{
+    return false;
+}
+
 void overlay_peer_suggest(UNUSED struct overlay *o, UNUSED const struct id *node_id,
                           UNUSED const struct ip_addr *host)
 {

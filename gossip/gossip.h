@@ -104,7 +104,7 @@ struct gossip_config {
 
     mono_ns probe_interval;        /* 400 ms: one member is probed */
     mono_ns rtt_floor;             /* 100 ms: shortest timeout of a direct probe */
-    mono_ns rtt_ceiling;           /* 400 ms: longest one, before local health extends it */
+    mono_ns rtt_ceiling;           /* 400 ms: longest one, before health or distance extend it */
     mono_ns gossip_interval;       /* 50 ms: while there is something to send */
     size_t gossip_fanout;          /* 3 members each time */
     mono_ns suspicion_min;         /* 1000 ms, grows by a quarter with each tenfold membership */

@@ -9,6 +9,7 @@
 #include "base/collections/heap.h"
 #include "base/collections/list.h"
 #include "base/prng.h"
+#include "base/time/round_trip.h"
 #include "gossip/blob.h"
 #include "gossip/gossip.h"
 #include "gossip/record.h"
@@ -50,10 +51,13 @@ struct peer {
     uint32_t key_epoch;
     uint32_t srtt_us; /* 0 = not measured; RFC 6298 */
     uint32_t rttvar_us;
-    mono_ns heard;      /* it last answered a direct probe of this node */
-    mono_ns failed;     /* it last did not answer a direct probe of this node */
-    mono_ns link_until; /* until then it counts as alive because of its link */
-    mono_ns stale_next; /* no further MESSAGE_STALE to it before this time */
+    struct round_trip distance; /* also from answers that came after their timeout */
+    uint32_t timed_seq;         /* the ping that measures it; 0 = none .. */
+    mono_ns timed_at;           /* .. and when that was sent */
+    mono_ns heard;              /* it last answered a direct probe of this node */
+    mono_ns failed;             /* it last did not answer a direct probe of this node */
+    mono_ns link_until;         /* until then it counts as alive because of its link */
+    mono_ns stale_next;         /* no further MESSAGE_STALE to it before this time */
 };
 
 struct member {

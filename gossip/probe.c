@@ -1,6 +1,9 @@
 /* A probe uses one of GOSSIP_PROBES_MAX slots from its first ping to its answer or its failure.
  * Answers are matched by a random number, so an attacker cannot guess it and late answers to
- * earlier probes are ignored. */
+ * earlier probes are ignored.
+ *
+ * Only the distance is learnt from late answers too, or a member beyond the timeout would never be
+ * measured. So the first ping of a probe has a number of its own, which the member's entry keeps. */
 #include "gossip/probe.h"
 
 #include <string.h>
@@ -16,10 +19,18 @@
 #define INDIRECT_PINGS 3 /* and as many direct timeouts, so that packet loss alone rarely accuses */
 #define JITTER_DIVISOR 8 /* of the interval, so that members do not probe at the same time */
 #define CONTACT_WAIT   NS_PER_S
+#define FARTHEST_DECAY 16 /* each nearer answer takes this part away */
 
 static mono_ns stretch(const struct gossip *g, mono_ns t)
 {
     return t * (g->health + 1);
+}
+
+mono_ns probe_distance(const struct gossip *g, const struct member *m)
+{
+    mono_ns distance = m == NULL || m->peer == NULL ? 0 : round_trip_get(&m->peer->distance);
+
+    return distance != 0 ? distance : g->probes.farthest;
 }
 
 /* Smoothed round trip plus four deviations, within the configured bounds. */
@@ -29,7 +40,8 @@ static mono_ns direct_timeout(const struct gossip *g, const struct member *m)
 
     if (m != NULL && m->peer != NULL && m->peer->srtt_us > 0)
         t = (m->peer->srtt_us + 4 * (mono_ns)m->peer->rttvar_us) * NS_PER_US;
-    return stretch(g, MIN(MAX(t, g->cfg.rtt_floor), g->cfg.rtt_ceiling));
+    t = stretch(g, MIN(MAX(t, g->cfg.rtt_floor), g->cfg.rtt_ceiling));
+    return MAX(t, probe_distance(g, m) * 3 / 2);
 }
 
 static void measure_rtt(struct peer *p, mono_ns rtt)
@@ -68,7 +80,7 @@ static struct probe *find_seq(struct gossip *g, uint32_t seq)
     for (size_t i = 0; i < GOSSIP_PROBES_MAX && g->probes.used_count > 0; i++) {
         struct probe *p = &g->probes.list[i];
 
-        if (p->used && p->seq == seq)
+        if (p->used && p->seq == (seq | 1))
             return p;
     }
     return NULL;
@@ -84,8 +96,8 @@ static struct probe *take_place(struct gossip *g)
         memset(p, 0, sizeof(*p));
         p->used = true;
         do {
-            p->seq = (uint32_t)prng_u64(&g->prng);
-        } while (p->seq == 0);
+            p->seq = (uint32_t)prng_u64(&g->prng) | 1;
+        } while (p->seq == 1);
         p->sent = g->now;
         g->probes.used_count++;
         return p;
@@ -108,11 +120,23 @@ static void write_accusations(struct draft *d, const struct member *m)
     }
 }
 
-static void send_ping(struct gossip *g, const struct probe *p, const struct member *m)
+/* One ping at a time, until its answer is too late for any distance. */
+static void time_ping(const struct gossip *g, struct peer *peer, uint32_t seq)
 {
-    const struct message_ping ping = { .seq = p->seq, .target = p->target };
+    if (peer->timed_seq != 0 && g->now - peer->timed_at < ROUND_TRIP_MAX_NS)
+        return;
+    peer->timed_seq = seq;
+    peer->timed_at = g->now;
+}
+
+static void send_ping(struct gossip *g, const struct probe *p, struct member *m)
+{
+    const struct message_ping ping = { .seq = p->resent ? p->seq - 1 : p->seq,
+                                       .target = p->target };
     struct draft d;
 
+    if (m != NULL && !p->resent && member_peer(m) != NULL)
+        time_ping(g, m->peer, p->seq);
     draft_begin(g, &d, &p->addr);
     write_ping(&d.body, &ping);
     if (m != NULL)
@@ -148,7 +172,7 @@ void probe_contact(struct gossip *g, struct member *m, const struct gossip_addr 
     p->purpose = PROBE_CONTACT;
     p->target = m == NULL ? 0 : m->ref;
     p->addr = *addr;
-    p->deadline = mono_after(g->now, CONTACT_WAIT);
+    p->deadline = mono_after(g->now, round_trip_wait(CONTACT_WAIT, 2, probe_distance(g, m)));
     send_ping(g, p, m);
 }
 
@@ -211,15 +235,10 @@ static void send_nack(struct gossip *g, const struct gossip_addr *to, uint32_t s
     draft_send(g, &d);
 }
 
-void probe_on_ack(struct gossip *g, const struct message_ack *ack, node_ref sender)
+/* `m` is the subject if it has answered by itself. */
+static void finish(struct gossip *g, struct probe *p, struct member *m, node_ref sender)
 {
-    struct probe *p = find_seq(g, ack->seq);
-    struct member *m;
-
-    if (p == NULL || (p->target != 0 && p->target != ack->subject))
-        return;
-    m = member_find(&g->members, ack->subject);
-    if (m != NULL && sender == ack->subject && member_peer(m) != NULL) {
+    if (m != NULL && member_peer(m) != NULL) {
         m->peer->heard = g->now;
         if (!p->resent)
             measure_rtt(m->peer, g->now - p->sent);
@@ -236,6 +255,33 @@ void probe_on_ack(struct gossip *g, const struct message_ack *ack, node_ref send
         break;
     }
     give_back(g, p);
+}
+
+/* A long answer may be distance or a stall: the next probe decides, at once. */
+static void measure_distance(struct gossip *g, struct member *m)
+{
+    struct round_trip *distance = &m->peer->distance;
+    mono_ns sample = MIN(g->now - m->peer->timed_at, ROUND_TRIP_MAX_NS);
+    mono_ns farthest = g->probes.farthest - g->probes.farthest / FARTHEST_DECAY, confirmed = 0;
+
+    m->peer->timed_seq = 0;
+    round_trip_add(distance, sample);
+    if (round_trip_is_confirmed(distance))
+        confirmed = round_trip_get(distance);
+    g->probes.farthest = MAX(farthest, confirmed);
+    if (sample > MAX(g->cfg.rtt_floor, 2 * confirmed) && m->live_index != NOT_LIVE)
+        probe_start(g, m);
+}
+
+void probe_on_ack(struct gossip *g, const struct message_ack *ack, node_ref sender)
+{
+    struct member *m = sender == ack->subject ? member_find(&g->members, sender) : NULL;
+    struct probe *p = find_seq(g, ack->seq);
+
+    if (p != NULL && (p->target == 0 || p->target == ack->subject))
+        finish(g, p, m, sender);
+    if (m != NULL && m->peer != NULL && ack->seq != 0 && ack->seq == m->peer->timed_seq)
+        measure_distance(g, m);
 }
 
 void probe_on_ping_req(struct gossip *g, const struct message_ping_req *req,
@@ -268,7 +314,7 @@ void probe_on_nack(struct gossip *g, const struct message_nack *nack)
         p->nacks_due--;
 }
 
-static void ping_again(struct gossip *g, struct probe *p, const struct member *m)
+static void ping_again(struct gossip *g, struct probe *p, struct member *m)
 {
     p->repeats++;
     p->deadline = mono_after(g->now, direct_timeout(g, m));

@@ -5,7 +5,7 @@
  *          ---- another --------> failed
  *
  * The timeout follows the member's measured round trip (RFC 6298) and is lengthened by local health
- * ([Lifeguard] IV-A). Members are probed in a shuffled order, each at least once in 2n - 1
+ * ([Lifeguard] IV-A). It is never shorter than one and a half times the member's distance. Members are probed in a shuffled order, each at least once in 2n - 1
  * intervals. A ping to an accused member carries the accusations first, so that it can refute them:
  * [Lifeguard] IV-C. */
 #ifndef GOSSIP_PROBE_H
@@ -34,6 +34,9 @@ void probe_on_link_lost(struct gossip *g, struct member *m);
 
 /* True while the host's link shows that the member is alive. */
 bool probe_is_held(const struct gossip *g, const struct member *m);
+
+/* The round trip to the member (base/time/round_trip.h), or else to the farthest one. */
+mono_ns probe_distance(const struct gossip *g, const struct member *m);
 
 void probe_run(struct gossip *g);
 mono_ns probe_deadline(const struct gossip *g);

@@ -36,7 +36,7 @@ struct probe {
     unsigned repeats; /* pings since then */
     bool resent;      /* the answer does not measure the round trip: Karn's rule */
     enum probe_purpose purpose;
-    uint32_t seq;
+    uint32_t seq;    /* odd; repeated pings carry one less */
     node_ref target; /* 0: any node at `addr` */
     struct gossip_addr addr;
     mono_ns sent;
@@ -49,7 +49,8 @@ struct probe {
 struct probes {
     struct probe list[GOSSIP_PROBES_MAX];
     size_t used_count;
-    size_t cursor; /* in members.live: one round goes through all */
+    size_t cursor;    /* in members.live: one round goes through all */
+    mono_ns farthest; /* of the members that answered lately: assumed for those that never have */
     mono_ns next;
 };
 

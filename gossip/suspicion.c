@@ -16,6 +16,7 @@
 
 #define ACCUSERS_ENOUGH   3 /* one and two confirmations: [Lifeguard] K = 2 */
 #define VERIFIERS         4
+#define REFUTE_TRIPS      6 /* round trips in which an accusation, or its refutation, may be lost */
 #define OWN_FAILURE_VALID (2 * NS_PER_S) /* how long a failed probe of this node is evidence */
 
 /* Accusers for the shortest timeout. In a small group it must not require all of the others, or one
@@ -94,11 +95,16 @@ void suspicion_repeated(struct gossip *g, struct member *m, node_ref accuser)
     }
 }
 
+static mono_ns verdict_at(const struct gossip *g, const struct suspicion *s)
+{
+    mono_ns near = suspicion_timeout(&g->cfg, group_size(g), s->count);
+
+    return mono_after(s->since, round_trip_wait(near, REFUTE_TRIPS, probe_distance(g, s->subject)));
+}
+
 static void set_timer(struct gossip *g, struct suspicion *s)
 {
-    mono_ns verdict = mono_after(s->since, suspicion_timeout(&g->cfg, group_size(g), s->count));
-
-    heap_set(&g->suspicions, &s->timer, MIN(verdict, s->recheck));
+    heap_set(&g->suspicions, &s->timer, MIN(verdict_at(g, s), s->recheck));
 }
 
 /* Decides at random whether this node checks the subject itself; about VERIFIERS do. */
@@ -205,9 +211,8 @@ static bool may_convict(const struct gossip *g, const struct member *m)
 static void run_suspect(struct gossip *g, struct suspicion *s)
 {
     struct member *m = s->subject;
-    mono_ns timeout = suspicion_timeout(&g->cfg, group_size(g), s->count);
 
-    if (mono_after(s->since, timeout) > g->now) { /* the recheck is due */
+    if (verdict_at(g, s) > g->now) { /* the recheck is due, or it is farther away than it seemed */
         s->recheck = MONO_NEVER;
         set_timer(g, s);
         if (s->count < accusers_needed(group_size(g)))

@@ -184,12 +184,10 @@ static int admit_reply(struct conn *c, struct slice message)
 
 static void note_pong(struct conn *c, uint64_t value)
 {
-    mono_ns sample = uv_hrtime() - c->last_ping;
-
-    if (!c->is_ping_out || value != c->last_ping)
-        return; /* late, or made up: nothing follows from it */
-    c->is_ping_out = false;
-    c->rtt = c->rtt == 0 ? sample : (c->rtt * 7 + sample) / 8; /* RFC 6298 s. 2 */
+    if (value <= c->answered_ping || value > c->last_ping)
+        return; /* made up: nothing follows from it */
+    c->answered_ping = value;
+    round_trip_add(&c->round_trip, uv_hrtime() - value);
 }
 
 static int handle_close(struct conn *c, int32_t code)
@@ -348,6 +346,12 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 
 /* --- Time --- */
 
+static mono_ns dead_after(const struct conn *c)
+{
+    return PING_AFTER_NS +
+           round_trip_wait(PONG_WAIT_NS, PONG_TRIPS, round_trip_get(&c->round_trip));
+}
+
 static mono_ns next_wake(const struct conn *c)
 {
     mono_ns silence, wake = c->deadline;
@@ -355,7 +359,7 @@ static mono_ns next_wake(const struct conn *c)
     if (c->state == CONN_OPEN) {
         silence = uv_hrtime() - c->last_received;
         wake =
-            MIN(wake, c->last_received + (silence < PING_AFTER_NS ? PING_AFTER_NS : DEAD_AFTER_NS));
+            MIN(wake, c->last_received + (silence < PING_AFTER_NS ? PING_AFTER_NS : dead_after(c)));
         wake = MIN(wake, uv_hrtime() + PING_AFTER_NS);
     }
     return wake;
@@ -364,6 +368,7 @@ static mono_ns next_wake(const struct conn *c)
 static int tick(struct conn *c, mono_ns now)
 {
     mono_ns silence = now > c->last_received ? now - c->last_received : 0;
+    mono_ns measure_every = round_trip_is_confirmed(&c->round_trip) ? RTT_EVERY_NS : PING_AFTER_NS;
 
     if (now >= c->deadline)
         return ERR_TIMEOUT;
@@ -373,9 +378,9 @@ static int tick(struct conn *c, mono_ns now)
         c->last_received = MAX(c->last_received, now - PING_AFTER_NS);
         silence = PING_AFTER_NS;
     }
-    if (silence >= DEAD_AFTER_NS)
+    if (silence >= dead_after(c))
         return ERR_TIMEOUT;
-    if ((silence >= PING_AFTER_NS || now - c->last_ping >= RTT_EVERY_NS) &&
+    if ((silence >= PING_AFTER_NS || now - c->last_ping >= measure_every) &&
         now - c->last_ping >= PING_AFTER_NS)
         c->ping_due = true;
     return c->shared->events->on_tick(c->shared->ctx, c, now);

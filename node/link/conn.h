@@ -26,6 +26,7 @@
 #include "base/buf.h"
 #include "base/collections/list.h"
 #include "base/noise.h"
+#include "base/time/round_trip.h"
 #include "node/link/frame.h"
 #include "node/link/msg.h"
 
@@ -102,9 +103,9 @@ struct conn {
     uint64_t pong_value;
     int32_t close_code;
 
-    mono_ns last_received, last_ping; /* last_ping: also the value that the pong must bring */
-    bool is_ping_out;
-    mono_ns rtt; /* smoothed; 0 = unknown */
+    mono_ns last_received, last_ping; /* a ping carries the time at which it was sent */
+    mono_ns answered_ping;
+    struct round_trip round_trip;
     mono_ns rekeyed;
     uint64_t sent_since_rekey;
     uint64_t bytes_in, bytes_out;

@@ -118,7 +118,6 @@ static size_t next_frame(struct conn *c, uint8_t *out, bool *is_last)
     }
     if (c->ping_due) {
         c->ping_due = false;
-        c->is_ping_out = true;
         c->last_ping = uv_hrtime();
         put_u64(number, c->last_ping);
         return put_link_frame(FRAME_PING, slice_of(number, 8), out);

@@ -561,7 +561,7 @@ static struct link_info info_of(const struct peer *p)
     const struct conn *c = p->conn;
 
     return (struct link_info){ .peer = p->about,
-                               .rtt = c == NULL ? 0 : c->rtt,
+                               .rtt = c == NULL ? 0 : round_trip_get(&c->round_trip),
                                .since = p->since,
                                .bytes_in = c == NULL ? 0 : c->bytes_in,
                                .bytes_out = c == NULL ? 0 : c->bytes_out,

@@ -4,6 +4,7 @@
  *     start.c        from what the disk held to a running node
  *     output.c       writes, messages and everything else that one step hands out
  *     election.c     terms, votes, pre-votes, check-quorum, transfer
+ *     distance.c     election timeouts that grow with the round trip
  *     replication.c  appends, acks, commit, apply, compaction
  *     membership.c   the stack of configurations, and changing members
  *     recall.c       after a start, asks the other voters what this node may have lost
@@ -131,6 +132,8 @@ struct raft {
     mono_ns election_deadline;
     mono_ns random_timeout; /* the random timeout in use */
     uint64_t refused_count;
+    struct raft_distance distances[RAFT_MEMBERS_MAX];
+    size_t distance_count;
 
     /* Candidates: one per member, in the order of the configuration. */
     struct {
@@ -139,6 +142,7 @@ struct raft {
     } ballots[RAFT_MEMBERS_MAX];
     size_t ballot_count;
     bool transfer_election;
+    mono_ns ballot_round_trip; /* to the farthest voter whose vote it expects */
 
     /* Leader. peers[i] belongs to member i of the configuration in force. */
     struct progress peers[RAFT_MEMBERS_MAX];
@@ -213,6 +217,16 @@ int start_transfer(struct raft *r, raft_node_id to);
 void advance_transfer(struct raft *r, const struct progress *p);
 void run_election_timers(struct raft *r);
 mono_ns quorum_lapses_at(const struct raft *r);
+void handle_distance(struct raft *r, const struct raft_distance *d);
+
+/* --- distance.c */
+void note_distance(struct raft *r, const struct raft_distance *d);
+mono_ns round_trip_to(const struct raft *r, raft_node_id id); /* 0 = not known */
+mono_ns longest_round_trip(const struct raft *r);             /* to a voter */
+mono_ns granted_round_trip(const struct raft *r); /* the longest among the granted ballots */
+mono_ns election_timeout(const struct raft *r);   /* the shortest one, in its present role */
+mono_ns timeout_for(const struct raft *r, raft_node_id id);     /* 0: for the farthest voter */
+bool is_active(const struct raft *r, const struct progress *p); /* heard within its timeout */
 
 /* --- replication.c */
 struct progress *find_peer(struct raft *r, raft_node_id id);

@@ -25,11 +25,27 @@ static void enter_term(struct raft *r, raft_term term, raft_node_id vote)
     r->out.hard_state_changed = true;
 }
 
+static void start_election_timer(struct raft *r, mono_ns since)
+{
+    mono_ns shortest = election_timeout(r);
+
+    r->random_timeout = prng_range(&r->prng, shortest, 2 * shortest - 1);
+    r->election_deadline = mono_after(since, r->random_timeout);
+}
+
 static void reset_election_timer(struct raft *r)
 {
-    r->random_timeout =
-        prng_range(&r->prng, r->cfg.election_timeout_ns, 2 * r->cfg.election_timeout_ns - 1);
-    r->election_deadline = mono_after(r->now, r->random_timeout);
+    start_election_timer(r, r->now);
+}
+
+/* A timer that runs keeps its beginning. */
+void handle_distance(struct raft *r, const struct raft_distance *d)
+{
+    mono_ns before = election_timeout(r);
+
+    note_distance(r, d);
+    if (election_timeout(r) != before)
+        start_election_timer(r, r->election_deadline - r->random_timeout);
 }
 
 static void change_role(struct raft *r, enum raft_role role, raft_node_id leader)
@@ -169,6 +185,7 @@ static void become_candidate(struct raft *r)
     enter_term(r, r->term, r->cfg.id);
     change_role(r, RAFT_CANDIDATE, 0);
     r->out.role_changed = true;
+    r->ballot_round_trip = r->transfer_election ? longest_round_trip(r) : granted_round_trip(r);
     r->ballot_count = 0; /* pre-votes do not count as votes */
     note_ballot(r, r->cfg.id, BALLOT_GRANTED);
     reset_election_timer(r);
@@ -217,7 +234,7 @@ static bool leader_is_live(const struct raft *r)
 {
     return r->role == RAFT_LEADER ||
            (r->leader != 0 &&
-            r->received_until < mono_after(r->leader_contact_at, r->cfg.election_timeout_ns));
+            r->received_until < mono_after(r->leader_contact_at, timeout_for(r, r->leader)));
 }
 
 /* The disk lost entries that were acknowledged, and no leader has sent them again yet. */
@@ -317,11 +334,15 @@ void handle_timeout_now(struct raft *r, const struct raft_message *m)
 mono_ns quorum_lapses_at(const struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
-    uint64_t heard[RAFT_MEMBERS_MAX];
+    uint64_t lapses[RAFT_MEMBERS_MAX];
 
-    for (uint32_t i = 0; i < c->member_count; i++)
-        heard[i] = c->members[i].id == r->cfg.id ? r->now : r->peers[i].contact_at;
-    return mono_after(quorum_reached(c, heard), r->cfg.election_timeout_ns);
+    for (uint32_t i = 0; i < c->member_count; i++) {
+        raft_node_id id = c->members[i].id;
+
+        lapses[i] =
+            id == r->cfg.id ? MONO_NEVER : mono_after(r->peers[i].contact_at, timeout_for(r, id));
+    }
+    return quorum_reached(c, lapses);
 }
 
 static struct progress *best_successor(struct raft *r)
@@ -333,7 +354,7 @@ static struct progress *best_successor(struct raft *r)
         struct progress *p = &r->peers[i];
 
         if (p->id == r->cfg.id || p->unfit || (c->members[i].flags & RAFT_VOTER) == 0 ||
-            r->now - p->contact_at >= r->cfg.election_timeout_ns)
+            !is_active(r, p))
             continue;
         if (best == NULL || p->match > best->match)
             best = p;
@@ -359,7 +380,7 @@ int start_transfer(struct raft *r, raft_node_id to)
     if (r->transfer_to == p->id)
         return 0; /* asking again does not extend the wait */
     r->transfer_to = p->id;
-    r->transfer_deadline = mono_after(r->now, r->cfg.election_timeout_ns);
+    r->transfer_deadline = mono_after(r->now, timeout_for(r, 0));
     advance_transfer(r, p);
     return 0;
 }

@@ -141,8 +141,7 @@ static bool is_alive(const struct raft *r, const struct raft_conf *c)
     for (uint32_t i = 0; i < c->member_count; i++) {
         ballots[i] = c->members[i].id == r->cfg.id ? BALLOT_GRANTED : BALLOT_OPEN;
         for (size_t k = 0; k < r->peer_count; k++)
-            if (r->peers[k].id == c->members[i].id &&
-                r->now - r->peers[k].contact_at < r->cfg.election_timeout_ns)
+            if (r->peers[k].id == c->members[i].id && is_active(r, &r->peers[k]))
                 ballots[i] = BALLOT_GRANTED;
     }
     return quorum_tally(c, ballots) == TALLY_WON;
@@ -187,7 +186,7 @@ static void promote_learners(struct raft *r)
 
     for (uint32_t i = 0; i < c->member_count && count < RAFT_CONF_OPS_MAX; i++)
         if ((c->members[i].flags & RAFT_PROMOTE) != 0 && r->peers[i].caught_up &&
-            r->now - r->peers[i].contact_at < r->cfg.election_timeout_ns)
+            is_active(r, &r->peers[i]))
             ops[count++] = (struct raft_conf_op){ RAFT_MAKE_VOTER, c->members[i].id, { 0 } };
     if (count == 0 || raft_conf_change(c, ops, count, next) < 0 || !is_alive(r, next))
         return;

@@ -422,6 +422,9 @@ static int handle(struct raft *r, const struct raft_event *event)
     case RAFT_UNREACHABLE:
         note_unreachable(r, event->unreachable);
         return 0;
+    case RAFT_DISTANCE:
+        handle_distance(r, &event->distance);
+        return 0;
     case RAFT_SNAPSHOT_READY:
         return handle_snapshot_ready(r, &event->snapshot_ready);
     case RAFT_SNAPSHOT_CHUNK:
@@ -487,6 +490,7 @@ void raft_status(const struct raft *r, struct raft_status *out)
         .last = log_last(&r->log),
         .base_index = r->log.base.last.index,
         .log_bytes = r->log.bytes,
+        .round_trip = longest_round_trip(r),
         .transferring = r->transfer_to != 0,
         .recalling = is_recalling(r),
         .repairing = is_repairing(r),
@@ -513,7 +517,7 @@ int raft_peer_status(const struct raft *r, raft_node_id id, struct raft_peer_sta
             .match = id == r->cfg.id ? r->log.stable : p->match,
             .next = id == r->cfg.id ? log_last(&r->log).index + 1 : p->next,
             .flow = id == r->cfg.id ? RAFT_REPLICATE : p->flow,
-            .active = id == r->cfg.id || r->now - p->contact_at < r->cfg.election_timeout_ns,
+            .active = id == r->cfg.id || is_active(r, p),
             .repairing = p->match < p->lost,
             .inflight = p->window_count,
             .inflight_bytes = p->window_bytes,

@@ -53,9 +53,12 @@ struct raft_config {
      * read request ids. */
     uint64_t seed;
 
-    mono_ns election_timeout_ns; /* 500 ms; the actual one is random in [n, 2n): [Raft] 5.2 */
-    mono_ns heartbeat_ns;        /* 100 ms; must be < election_timeout_ns */
-    mono_ns recall_ns; /* 4 election timeouts; see raft_start.recall. MONO_NEVER: no limit */
+    /* 500 ms, or ten round trips (RAFT_DISTANCE) up to 5 s if that is longer. The actual one is random
+     * in [n, 2n): [Raft] 5.2 */
+    mono_ns election_timeout_ns;
+    mono_ns heartbeat_ns; /* 100 ms; must be < election_timeout_ns */
+    mono_ns
+        recall_ns; /* 4 times election_timeout_ns; see raft_start.recall. MONO_NEVER: no limit */
 
     size_t append_bytes_max;      /* 1 MiB; entry bytes in one message, but at least one entry */
     uint32_t inflight_max;        /* 64; unanswered appends to one follower, <= RAFT_INFLIGHT_MAX */
@@ -133,6 +136,7 @@ enum raft_event_type {
     RAFT_STOP,          /* hand leadership over, then set out.stopped; never campaign again */
     RAFT_FORGET_LEADER, /* allow votes for others although the leader is alive; followers only */
     RAFT_UNREACHABLE,   /* unreachable: the link to this peer broke; an optional hint */
+    RAFT_DISTANCE,      /* distance: measured by the host; optional, and holds until the next one */
 
     RAFT_SNAPSHOT_READY,     /* snapshot_ready: a snapshot can be read here */
     RAFT_SNAPSHOT_CHUNK,     /* snapshot_chunk: bytes that RAFT_WORK_READ asked for */
@@ -159,6 +163,11 @@ struct raft_proposal {
     uint64_t sequence;
     struct slice data;
     uint64_t ticket; /* comes back in out.committed on this node; 0 = none */
+};
+
+struct raft_distance {
+    raft_node_id peer; /* ignored unless it is a member */
+    mono_ns round_trip;
 };
 
 struct raft_event {
@@ -197,6 +206,7 @@ struct raft_event {
 
         raft_node_id transfer;    /* to this voter; 0 = the best one */
         raft_node_id unreachable; /* this peer */
+        struct raft_distance distance;
 
         struct raft_snapshot snapshot_ready; /* base.conf is ignored: the core has it */
 
@@ -332,8 +342,9 @@ struct raft_status {
     struct raft_entry_id last; /* of the log */
     raft_index base_index;     /* entries up to here were compacted away */
     size_t log_bytes;
-    bool transferring; /* leadership is being handed over */
-    bool recalling;    /* takes no part yet: raft_start.recall */
+    mono_ns round_trip; /* to the farthest voter; 0 = not known */
+    bool transferring;  /* leadership is being handed over */
+    bool recalling;     /* takes no part yet: raft_start.recall */
 
     /* The log still lacks entries that this node acknowledged: raft_loss, raft_start.acknowledged.
      * If their number is unknown, this stays true until the next term: TRANSFER on the leader

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/time/round_trip.h"
 #include "raft/core.h"
 
 static void drop_read(struct raft *r, size_t i)
@@ -167,7 +168,9 @@ static void run_rounds(struct raft *r)
  * time-out a distant follower would never read. */
 static mono_ns request_timeout(const struct raft *r)
 {
-    return 2 * MIN(MAX(r->request_took, r->cfg.heartbeat_ns), 16 * r->cfg.heartbeat_ns);
+    mono_ns learnt = 2 * MIN(MAX(r->request_took, r->cfg.heartbeat_ns), 16 * r->cfg.heartbeat_ns);
+
+    return round_trip_wait(learnt, 4, round_trip_to(r, r->leader));
 }
 
 static void run_requests(struct raft *r)

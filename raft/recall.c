@@ -147,14 +147,14 @@ static void end_recall(struct raft *r)
         r->recall = (struct recall){ 0 };
     else
         r->recall.floor = r->term; /* the answers have raised it to the highest of theirs */
-    r->recall.ask_at = mono_after(r->now, r->cfg.election_timeout_ns);
+    r->recall.ask_at = mono_after(r->now, timeout_for(r, 0));
     become_follower(r, r->term, 0);
 }
 
 /* When a node with a shorter log asks again, unless a leader sends it the missing entries. */
 static mono_ns next_recall_at(const struct raft *r)
 {
-    return MAX(r->recall.ask_at, mono_after(r->leader_contact_at, r->cfg.election_timeout_ns));
+    return MAX(r->recall.ask_at, mono_after(r->leader_contact_at, timeout_for(r, r->leader)));
 }
 
 void run_recall(struct raft *r)

@@ -301,7 +301,7 @@ static void note_catch_up(struct raft *r, struct progress *p)
 {
     if (p->match < p->round_target)
         return;
-    p->caught_up = r->now - p->round_started < r->cfg.election_timeout_ns;
+    p->caught_up = r->now - p->round_started < timeout_for(r, p->id);
     p->round_target = log_last(&r->log).index;
     p->round_started = r->now;
 }
@@ -372,7 +372,7 @@ void commit_to(struct raft *r, raft_index index)
 }
 
 /* While a member is silent for this long, its disk may be replaced by an older copy. So its acks
- * commit nothing new until it answers again. */
+ * commit nothing new until it answers again. Distance does not make that take longer. */
 static raft_index counted_match(const struct raft *r, const struct progress *p)
 {
     bool silent = r->now - p->contact_at >= r->cfg.election_timeout_ns;
@@ -421,7 +421,7 @@ static raft_index compaction_point(const struct raft *r)
         for (size_t i = 0; i < r->peer_count; i++) {
             const struct progress *p = &r->peers[i];
 
-            if (p->id == r->cfg.id || r->now - p->contact_at >= r->cfg.election_timeout_ns)
+            if (p->id == r->cfg.id || !is_active(r, p))
                 continue;
             if (p->flow != RAFT_SNAPSHOT)
                 point = MIN(point, p->match);

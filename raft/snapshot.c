@@ -72,7 +72,7 @@ static void ask_for_snapshot(struct raft *r)
 /* Called for a follower in the snapshot state; skips one that does not answer. */
 void offer_snapshot(struct raft *r, struct progress *p)
 {
-    if (r->now - p->contact_at >= r->cfg.election_timeout_ns)
+    if (!is_active(r, p))
         return;
     if (is_useful(r))
         out_message(r, p->id, RAFT_SNAPSHOT_OFFER)->offer.snapshot = r->held.snapshot;
@@ -163,7 +163,7 @@ void drop_fetch(struct raft *r)
 
 static void expect_chunk(struct raft *r)
 {
-    r->fetch.deadline = mono_after(r->now, r->cfg.election_timeout_ns);
+    r->fetch.deadline = mono_after(r->now, timeout_for(r, r->fetch.source));
 }
 
 static void ask_for_chunks(struct raft *r)

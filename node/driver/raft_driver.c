@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "base/time/round_trip.h"
 #include "node/driver/raft_priv.h"
 
 #define HOUSEKEEPING_MS UINT64_C(1000)
@@ -197,7 +198,8 @@ void raft_driver_stop(struct raft_driver *d, void (*on_stopped)(void *ctx), void
     d->on_stopped = on_stopped;
     d->stopped_ctx = ctx;
     d->state = DRIVER_HANDING_OVER;
-    d->stop_deadline = mono_after(uv_hrtime(), HAND_OVER_NS);
+    d->stop_deadline =
+        mono_after(uv_hrtime(), round_trip_wait(HAND_OVER_NS, HAND_OVER_TRIPS, d->round_trip));
     if (raft_pump_step(d, &event) < 0)
         d->stop_deadline = 0; /* nothing to hand over */
     raft_driver_wake(d);
@@ -239,6 +241,7 @@ static void on_housekeeping(uv_timer_t *timer)
     wal_witness(d->wal);
     wal_retry_space(d->wal);
     leave_slow_disk(d);
+    d->wants_distances = d->cfg.round_trip != NULL;
 }
 
 static void on_disk_done(void *ctx, unsigned queue, int status)

@@ -29,7 +29,7 @@ struct raft_driver;
 /* The outcome of a proposal, read or change.
  *   0                    entry `index` is applied here (a read: all entries up to `index`)
  *   ERR_UNKNOWN_OUTCOME  leadership was lost or the driver stopped while the request was under way, and
- *                        no entry applied within a second shows its outcome; it may still be applied
+ *                        no entry applied within a second (or four round trips) shows its outcome; it may still be applied
  *   others               nothing happened: ERR_NOT_LEADER, ERR_UNAVAILABLE, ERR_FULL, ERR_TOO_LARGE,
  *                        ERR_CONFLICT, ERR_NOT_FOUND
  * `apply_result` is what on_apply returned for the entry. */
@@ -75,6 +75,8 @@ struct raft_driver_config {
     void *ctx; /* of the functions below */
     /* Losing a message is allowed. Borrows `bytes` for the call. */
     void (*send)(void *ctx, raft_node_id to, struct slice bytes);
+    mono_ns (*round_trip)(void *ctx,
+                          raft_node_id to); /* asked each second; 0 = unknown. May be NULL */
     void (*on_role)(void *ctx, const struct raft_status *status); /* role, term or leader changed */
     void (*on_conf)(void *ctx, const struct raft_conf *conf);     /* members changed */
     void (*on_refused)(void *ctx, enum raft_refusal why); /* removed, or a foreign cluster */
@@ -113,7 +115,7 @@ const struct raft_conf *raft_driver_conf(const struct raft_driver *d);
 bool raft_driver_is_active(const struct raft_driver *d, raft_node_id member);
 
 /* Graceful: hands leadership over and waits for the outcome of what is open, at most a second for
- * both; ends what is left, flushes, frees. */
+ * both, or four round trips; ends what is left, flushes, frees. */
 void raft_driver_stop(struct raft_driver *d, void (*on_stopped)(void *ctx), void *ctx);
 
 #endif /* NODE_DRIVER_RAFT_DRIVER_H */

@@ -114,7 +114,8 @@ struct raft_driver {
     bool is_refusing;    /* the disk is full, and entries of the leader were dropped */
     raft_node_id unreachable[UNREACHABLE_MAX];
     size_t unreachable_count;
-    bool wants_transfer;
+    mono_ns round_trip; /* to the farthest voter */
+    bool wants_distances, wants_transfer;
     raft_node_id transfer_to;
     raft_index machine_durable;
     bool has_flushed;           /* a log job is done: PERSISTED */
@@ -182,6 +183,8 @@ struct raft_driver {
 void raft_driver_wal_config(const struct raft_driver_config *cfg, const uint8_t *key,
                             struct wal_config *w); /* with a fresh nonce prefix */
 void raft_driver_wake(struct raft_driver *d);
+
+#define HAND_OVER_TRIPS 4 /* the order to campaign, the votes, the first entry and its commit */
 
 /* Everything that happened since the loop last slept, in order, then its consequences. */
 void raft_pump_run(struct raft_driver *d);

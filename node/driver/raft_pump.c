@@ -331,10 +331,30 @@ static void step_time(struct raft_driver *d)
         log_warn_limited("raft", "raft", "out of memory in a timeout; trying again");
 }
 
+/* The last measurement holds while a link is down. */
+static void step_distances(struct raft_driver *d)
+{
+    struct raft_status status;
+
+    d->wants_distances = false;
+    for (uint32_t i = 0; i < raft_conf_current(d->raft)->member_count; i++) {
+        struct raft_event event = { .type = RAFT_DISTANCE };
+
+        event.distance.peer = raft_conf_current(d->raft)->members[i].id;
+        event.distance.round_trip = d->cfg.round_trip(d->cfg.ctx, event.distance.peer);
+        if (event.distance.round_trip != 0)
+            IGNORE(raft_pump_step(d, &event)); /* repeated in a second */
+    }
+    raft_status(d->raft, &status);
+    d->round_trip = status.round_trip;
+}
+
 static void step_signals(struct raft_driver *d)
 {
     struct raft_event event = { .type = RAFT_UNREACHABLE };
 
+    if (d->wants_distances)
+        step_distances(d);
     for (size_t i = 0; i < d->unreachable_count; i++) {
         event.unreachable = d->unreachable[i];
         if (raft_pump_step(d, &event) < 0)

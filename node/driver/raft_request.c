@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/time/round_trip.h"
 #include "base/units.h"
 #include "node/driver/raft_priv.h"
 
@@ -29,6 +30,7 @@
  * if nothing was written since, or never. */
 #define READ_WAIT_NS      (3 * NS_PER_S)
 #define READ_WAIT_FULL_NS (250 * NS_PER_MS)
+#define READ_TRIPS        10 /* a follower's takes three, and may wait for an earlier one */
 #define WRITE_WAIT_NS     (10 * NS_PER_S)
 
 static struct request *new_request(struct raft_driver *d, enum request_kind kind, size_t len,
@@ -56,7 +58,8 @@ static mono_ns wait_of(const struct raft_driver *d, enum request_kind kind)
 {
     if (kind != REQUEST_READ)
         return WRITE_WAIT_NS;
-    return d->is_refusing ? READ_WAIT_FULL_NS : READ_WAIT_NS;
+    return d->is_refusing ? READ_WAIT_FULL_NS
+                          : round_trip_wait(READ_WAIT_NS, READ_TRIPS, d->round_trip);
 }
 
 static void note_request(struct raft_driver *d, struct request *r)
@@ -224,7 +227,8 @@ void raft_driver_change(struct raft_driver *d, const struct raft_conf_op *ops, s
 void raft_request_orphan(struct raft_driver *d)
 {
     if (list_is_empty(&d->orphans))
-        d->orphan_deadline = mono_after(uv_hrtime(), ORPHAN_WAIT_NS);
+        d->orphan_deadline = mono_after(
+            uv_hrtime(), round_trip_wait(ORPHAN_WAIT_NS, HAND_OVER_TRIPS, d->round_trip));
     LIST_EACH_SAFE (link, &d->open) {
         struct request *r = CONTAINER_OF(link, struct request, link);
 

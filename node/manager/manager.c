@@ -243,6 +243,7 @@ static int open_raft(struct manager *m, struct fault *why)
         .machine = machine_of(m),
         .ctx = m,
         .send = route_send,
+        .round_trip = route_round_trip,
         .on_role = leader_on_role,
         .on_conf = on_conf,
         .on_refused = on_refused,

@@ -73,6 +73,7 @@ struct fault machine_refusal(const struct manager *m, raft_index index);
 /* route.c: raft's messages on the links. NULL: unknown */
 const struct id *route_to(const struct manager *m, raft_node_id to);
 void route_send(void *ctx, raft_node_id to, struct slice bytes);
+mono_ns route_round_trip(void *ctx, raft_node_id to);
 void route_on_message(void *ctx, const struct link_peer *from, enum link_channel channel,
                       struct slice message);
 

@@ -60,6 +60,15 @@ void route_send(void *ctx, raft_node_id to, struct slice bytes)
     buf_deinit(&framed);
 }
 
+mono_ns route_round_trip(void *ctx, raft_node_id to)
+{
+    struct manager *m = ctx;
+    const struct id *node = m->raft == NULL || m->closing ? NULL : route_to(m, to);
+    struct link_info link;
+
+    return node != NULL && link_get_info(m->cfg.links, node, &link) == 0 ? link.rtt : 0;
+}
+
 static void learn_route(struct manager *m, raft_node_id raft_id, const struct id *node)
 {
     struct id *known = map_get_u64(&m->routes, raft_id);

@@ -298,6 +298,11 @@ static void run_client(struct life *f)
         event.type = RAFT_UNREACHABLE;
         event.unreachable = take(in, 5);
         break;
+    case 5:
+        event.type = RAFT_DISTANCE;
+        event.distance.peer = take(in, 7);
+        event.distance.round_trip = take(in, 30) * 100 * NS_PER_MS;
+        break;
     default:
         event.propose.proposals = &p;
         event.propose.count = 1;

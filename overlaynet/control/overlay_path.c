@@ -9,6 +9,7 @@
 #include "overlaynet/control/overlay_impl.h"
 
 #define CONFIGURED_MAX (SESSION_ADDRS_MAX + 1)
+#define CUT_TRIPS      8 /* round trips for a session with a relay, and pings through it */
 
 static size_t configured_addresses(const struct overlay *o, const struct peer *p,
                                    struct path_address out[CONFIGURED_MAX])
@@ -207,6 +208,12 @@ static void publish(struct overlay *o, struct peer *p)
     reclaim_later(&o->fabric.reclaim, old, free);
 }
 
+static mono_ns cut_at(const struct peer *p)
+{
+    return mono_after(p->failing_since,
+                      round_trip_wait(OVERLAY_CUT_NS, CUT_TRIPS, p->fabric.session.round_trip));
+}
+
 /* The one verdict on whether containers' traffic reaches a peer. */
 static void judge(struct overlay *o, struct peer *p, mono_ns now)
 {
@@ -216,7 +223,7 @@ static void judge(struct overlay *o, struct peer *p, mono_ns now)
         p->failing_since = 0;
     else if (p->failing_since == 0)
         p->failing_since = now;
-    p->is_cut = p->failing_since != 0 && now >= mono_after(p->failing_since, OVERLAY_CUT_NS);
+    p->is_cut = p->failing_since != 0 && now >= cut_at(p);
     if (p->is_cut == was_cut)
         return;
     o->peers_cut = p->is_cut ? o->peers_cut + 1 : o->peers_cut - 1;
@@ -246,6 +253,8 @@ void overlay_path_follow(struct overlay *o, struct peer *p)
     bool is_new;
 
     keep_machine(o, p, now);
+    if (p->path != NULL && path_round_trip(p->path) != 0)
+        p->fabric.session.round_trip = path_round_trip(p->path);
     if (p->path != NULL)
         p->route = *path_route(p->path);
     else if ((!peer_has_paths(p) || p->route.kind == PATH_NONE) && !ip_is_none(&heard.addr))
@@ -334,7 +343,7 @@ mono_ns overlay_path_deadline(const struct peer *p)
     mono_ns at = pmtu_deadline(&p->pmtu);
 
     if (p->failing_since != 0 && !p->is_cut)
-        at = MIN(at, mono_after(p->failing_since, OVERLAY_CUT_NS));
+        at = MIN(at, cut_at(p));
     return p->path == NULL ? at : MIN(at, path_deadline(p->path));
 }
 
@@ -349,7 +358,7 @@ void overlay_path_status(const struct overlay *o, const struct peer *p,
     out->addr = s->addrs[0];
     if (!peer_is_working(p))
         return;
-    out->rtt_ns = p->path == NULL ? 0 : p->path->candidates[p->path->chosen].rtt;
+    out->rtt_ns = p->path == NULL ? 0 : path_round_trip(p->path);
     out->is_configured = is_configured(p);
     if (p->route.kind == PATH_DIRECT) {
         out->route = OVERLAY_ROUTE_DIRECT;

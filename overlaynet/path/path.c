@@ -207,14 +207,16 @@ static void send_ping(struct peer_path *p, struct path_candidate *c, mono_ns now
                       struct path_output *out)
 {
     struct path_message *m = add_send(out, &c->route, PATH_PING);
+    mono_ns measured = round_trip_get(&c->round_trip);
 
     m->slot = (uint8_t)(c - p->candidates);
     m->stamp = now;
-    m->is_steady = c == chosen(p) && p->is_working && c->pings == 0 && c->rtt != 0;
+    m->is_steady = c == chosen(p) && p->is_working && c->pings == 0 && measured != 0;
     if (m->is_steady)
         tell_address(m, &c->route);
     c->pings++;
-    c->ping_at = mono_after(now, MAX(PATH_WAIT_NS, 2 * c->rtt));
+    c->ping_at = mono_after(
+        now, round_trip_wait(PATH_WAIT_NS, 2, measured != 0 ? measured : path_round_trip(p)));
 }
 
 /* A lane gives up its own port when a ping and its repetition are lost. */
@@ -323,7 +325,6 @@ static void on_ping(struct peer_path *p, const struct path_message *m,
 static void on_pong(struct peer_path *p, const struct path_message *m, mono_ns now)
 {
     struct path_candidate *c;
-    mono_ns sample;
 
     if (m->stamp > now || m->slot >= PATH_ROUTES_MAX || m->lane >= p->lane_count)
         return;
@@ -337,8 +338,7 @@ static void on_pong(struct peer_path *p, const struct path_message *m, mono_ns n
     c = &p->candidates[m->slot];
     if (c->route.kind == PATH_NONE || m->stamp < c->added_at)
         return; /* about an earlier route in that slot */
-    sample = MIN(MAX(now - m->stamp, (mono_ns)1), PATH_IDLE_NS);
-    c->rtt = c->rtt == 0 ? sample : (7 * c->rtt + sample) / 8; /* RFC 6298 */
+    round_trip_add(&c->round_trip, now - m->stamp);
     on_answer(p, c, now);
 }
 

@@ -18,6 +18,7 @@
 #ifndef OVERLAYNET_PATH_PATH_H
 #define OVERLAYNET_PATH_PATH_H
 
+#include "base/time/round_trip.h"
 #include "base/units.h"
 #include "overlaynet/path/path_message.h"
 
@@ -45,7 +46,8 @@ struct path_candidate {
     bool is_configured;
     bool is_asked;  /* pings are under way .. */
     unsigned pings; /* .. so many */
-    mono_ns added_at, ping_at, rtt;
+    mono_ns added_at, ping_at;
+    struct round_trip round_trip;
 };
 
 struct peer_path {
@@ -102,6 +104,11 @@ mono_ns path_deadline(const struct peer_path *p);
 static inline const struct path_route *path_route(const struct peer_path *p)
 {
     return &p->candidates[p->chosen].route;
+}
+
+static inline mono_ns path_round_trip(const struct peer_path *p) /* 0 = not measured */
+{
+    return round_trip_get(&p->candidates[p->chosen].round_trip);
 }
 
 bool path_route_equal(const struct path_route *a, const struct path_route *b);

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/time/round_trip.h"
 
 static const char label_mac[] = "shoal overlay mac 1";
 static const char label_lane[] = "shoal overlay lane 1";
@@ -249,13 +250,15 @@ static int start_noise(struct noise_handshake *h, const struct session *s,
     return noise_init(h, &cfg);
 }
 
-/* Exponential, with up to a third of jitter so that a thousand peers do not start handshakes at once. */
-static mono_ns retry_delay(unsigned attempts, uint32_t jitter)
+/* Exponential, with up to a third of jitter so that a thousand peers do not start handshakes at once.
+ * A repetition makes the answer to the earlier HELLO useless, so it waits for the round trip. */
+static mono_ns retry_delay(const struct session *s, uint32_t jitter)
 {
     mono_ns delay = SESSION_RETRY_MAX_NS;
 
-    if (attempts <= 5)
-        delay = MIN(delay, SESSION_RETRY_MIN_NS << (attempts - 1));
+    if (s->attempts <= 5)
+        delay = MIN(delay, SESSION_RETRY_MIN_NS << (s->attempts - 1));
+    delay = round_trip_wait(delay, 2, s->round_trip);
     return delay + delay / 3 * (jitter % 1024) / 1024;
 }
 
@@ -279,7 +282,7 @@ static void send_hello(struct session *s, struct session_local *l, mono_ns now,
     out->packet_to = hello_addr(s);
     s->is_pending = true;
     s->attempts++;
-    s->handshake_at = mono_after(now, retry_delay(s->attempts, chance->jitter));
+    s->handshake_at = mono_after(now, retry_delay(s, chance->jitter));
     s->pending_stamp = ++l->stamp;
     h.session = (uint16_t)(s->pending_block << PACKET_LANE_BITS);
     h.counter = s->pending_stamp;

@@ -152,6 +152,8 @@ struct session {
     uint64_t stamp_seen;     /* largest stamp of an accepted HELLO */
     struct session_generation current, previous, unproven;
 
+    mono_ns round_trip; /* the host sets it, if it knows it */
+
     /* Our own HELLO under way. */
     bool is_pending;
     unsigned attempts;

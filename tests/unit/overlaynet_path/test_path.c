@@ -162,7 +162,7 @@ TEST(test_an_idle_pair_sends_no_more_than_keep_alives_would)
     w.sent = 0;
     run(600 * NS_PER_S);
     assert_in_range(w.sent, 200, 2 * 600 / 5 + 4);
-    assert_int_equal(w.paths[0].candidates[w.paths[0].chosen].rtt, 2 * w.delay);
+    assert_int_equal(path_round_trip(&w.paths[0]), 2 * w.delay);
 }
 
 TEST(test_a_busy_pair_has_the_next_route_within_five_seconds)
@@ -259,6 +259,35 @@ TEST(test_a_pair_without_a_way_knows_it_and_recovers)
     expect_both(CONFIGURED);
 }
 
+TEST(test_a_far_pair_finds_the_best_way_and_keeps_it)
+{
+    start(RELAYED);
+    w.delay = 900 * NS_PER_MS;
+    w.is_busy = true;
+    run(20 * NS_PER_S);
+    set_way(PUBLIC, true);
+    run(90 * NS_PER_S);
+    for (unsigned i = 0; i < 600; i++) {
+        expect_both(PUBLIC);
+        run(100 * NS_PER_MS);
+    }
+}
+
+TEST(test_late_pongs_do_not_slow_down_the_next_change_of_route)
+{
+    start(CONFIGURED);
+    w.is_busy = true;
+    run(10 * NS_PER_S);
+    w.delay = 700 * NS_PER_MS;
+    run(2 * NS_PER_S);
+    w.delay = 10 * NS_PER_MS;
+    run(3 * NS_PER_S);
+    set_way(CONFIGURED, false);
+    run(PATH_BUSY_NS + PATH_TRIES * PATH_WAIT_NS);
+    assert_int_not_equal(used_by(0), CONFIGURED);
+    assert_int_not_equal(used_by(1), CONFIGURED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -270,6 +299,8 @@ int main(void)
         cmocka_unit_test(test_lanes_use_their_own_ports_only_while_these_get_through),
         cmocka_unit_test(test_both_end_on_the_best_way_that_works_in_both_directions),
         cmocka_unit_test(test_a_pair_without_a_way_knows_it_and_recovers),
+        cmocka_unit_test(test_a_far_pair_finds_the_best_way_and_keeps_it),
+        cmocka_unit_test(test_late_pongs_do_not_slow_down_the_next_change_of_route),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -553,6 +553,15 @@ TEST(test_random_networks_end_connected)
     }
 }
 
+TEST(test_a_hello_to_a_far_peer_is_not_repeated_before_its_answer_can_arrive)
+{
+    start_both();
+    a.session.round_trip = NS_PER_S;
+    for (mono_ns end = now + 1500 * NS_PER_MS; now < end; now += 10 * NS_PER_MS)
+        tick(&a);
+    assert_int_equal(a.sent_count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -572,6 +581,7 @@ int main(void)
         cmocka_unit_test_setup(test_lane_keys_differ_in_direction_lane_and_suite, setup),
         cmocka_unit_test_setup(test_nothing_is_answered_without_a_free_block, setup),
         cmocka_unit_test_setup(test_random_networks_end_connected, setup),
+        cmocka_unit_test(test_a_hello_to_a_far_peer_is_not_repeated_before_its_answer_can_arrive),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -46,8 +46,13 @@ static void note_lost(struct member *m)
 
 void traffic_turn(struct member *m)
 {
+    struct link_info link;
+
     if (m->state != MEMBER_ACTIVE && m->state != MEMBER_PENDING)
         return;
+    if (m->links != NULL && m->finder.state == FINDER_ASKING &&
+        link_get_info(m->links, &m->finder.target, &link) == 0)
+        finder_measured(&m->finder, link.rtt);
     if (m->serving && finder_turn(&m->finder, uv_hrtime()))
         agent_driver_connected(m->agent);
     else if (m->serving && m->finder.state == FINDER_IDLE)

@@ -2,6 +2,10 @@
 
 #include <string.h>
 
+#include "base/time/round_trip.h"
+
+#define ANSWER_TRIPS 6 /* three to open a link, one for the answer, and time for a loss */
+
 void finder_init(struct finder *f)
 {
     *f = (struct finder){ .deadline = MONO_NEVER };
@@ -80,6 +84,13 @@ void finder_lost(struct finder *f, const struct id *manager, mono_ns now)
         pause(f, now);
 }
 
+void finder_measured(struct finder *f, mono_ns round_trip)
+{
+    if (f->state == FINDER_ASKING)
+        f->deadline =
+            mono_after(f->asked_at, round_trip_wait(FINDER_ANSWER_NS, ANSWER_TRIPS, round_trip));
+}
+
 bool finder_turn(struct finder *f, mono_ns now)
 {
     if (now < f->deadline || f->manager_count == 0)
@@ -91,6 +102,7 @@ bool finder_turn(struct finder *f, mono_ns now)
     f->target = f->managers[f->next % f->manager_count];
     f->next = (f->next + 1) % f->manager_count;
     f->state = FINDER_ASKING;
+    f->asked_at = now;
     f->deadline = mono_after(now, FINDER_ANSWER_NS);
     return true;
 }

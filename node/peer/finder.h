@@ -23,7 +23,7 @@ struct finder {
     size_t next;
     struct id target; /* none while idle */
     enum finder_state state;
-    mono_ns deadline;
+    mono_ns asked_at, deadline;
 };
 
 void finder_init(struct finder *f);
@@ -38,6 +38,9 @@ void finder_served(struct finder *f, const struct id *by); /* it has sent a fram
  * None: not known. */
 struct id finder_leader(const struct finder *f);
 void finder_lost(struct finder *f, const struct id *manager, mono_ns now); /* its link went down */
+
+/* The round trip to f->target: a distant one has longer to answer. */
+void finder_measured(struct finder *f, mono_ns round_trip);
 
 /* Call at f->deadline and after the calls above. True: send HELLO to f->target. */
 bool finder_turn(struct finder *f, mono_ns now);

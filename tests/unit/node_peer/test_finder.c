@@ -84,6 +84,23 @@ TEST(test_a_leader_is_asked_also_when_the_list_is_full)
     assert_true(id_equal(&f.target, &leader));
 }
 
+TEST(test_a_distant_manager_has_longer_to_answer)
+{
+    struct id id = manager(1);
+    struct finder f;
+
+    finder_init(&f);
+    finder_add(&f, &id);
+    assert_true(finder_turn(&f, 0));
+    finder_measured(&f, NS_PER_MS);
+    assert_int_equal(f.deadline, FINDER_ANSWER_NS);
+    finder_measured(&f, NS_PER_S);
+    assert_false(finder_turn(&f, 5 * NS_PER_S));
+    assert_int_equal(f.state, FINDER_ASKING);
+    assert_false(finder_turn(&f, 6 * NS_PER_S));
+    assert_int_equal(f.state, FINDER_IDLE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -92,6 +109,7 @@ int main(void)
         cmocka_unit_test(test_the_same_leader_elected_anew_is_asked_again),
         cmocka_unit_test(test_a_leader_that_is_being_asked_is_not_asked_twice),
         cmocka_unit_test(test_a_leader_is_asked_also_when_the_list_is_full),
+        cmocka_unit_test(test_a_distant_manager_has_longer_to_answer),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

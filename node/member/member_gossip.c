@@ -242,10 +242,15 @@ void member_open_gossip(struct member *m, const struct cluster_record *record)
     sodium_memzero(&core, sizeof(core));
     buf_deinit(&meta);
     if (rc < 0) {
-        log_error("gossip", "cannot start on %s: %s; trying again", m->cfg.options->gossip,
-                  err_text(rc));
+        if (rc != m->gossip_error)
+            log_error("gossip", "cannot start on %s: %s; trying again", m->cfg.options->gossip,
+                      err_text(rc));
+        m->gossip_error = rc;
         return;
     }
+    if (m->gossip_error != 0)
+        log_info("gossip", "started on %s", m->cfg.options->gossip);
+    m->gossip_error = 0;
     tell_keys(m, record);
     gossip_link_attach(m->gossip_link, m->gossip);
     member_set_contacts(m);

@@ -105,6 +105,7 @@ struct member {
     struct links *links;
     struct gossip_link *gossip_link; /* the streams of gossip, on the links */
     struct gossip_driver *gossip;    /* NULL until the first keys have arrived */
+    int gossip_error;                /* why it could not start, as logged last */
     size_t gossip_key_count;         /* as last told */
     struct agent_driver *agent;
     struct images *images;

@@ -394,9 +394,28 @@ static void note_checks(struct lab *lab)
         record_checked(r, RULE_ENCRYPTED, "during %zu HTTP requests", requests);
 }
 
+/* From the logs, because the API does not show that the same manager was elected again. */
+static size_t count_elections(const struct lab *lab)
+{
+    char path[LAB_PATH_MAX + 32], line[1024];
+    size_t count = 0;
+
+    for (size_t i = 0; i < lab->node_count && lab->scenario->elections >= 0; i++) {
+        FILE *in = fopen(lab_path(&lab->dir, i, "log", path, sizeof(path)), "re");
+
+        if (in == NULL)
+            continue;
+        while (fgets(line, sizeof(line), in) != NULL)
+            count += strstr(line, "became leader") != NULL;
+        (void)fclose(in); /* read only */
+    }
+    return count;
+}
+
 static int run(struct lab *lab, struct fault *why)
 {
     struct record *r = lab->record;
+    size_t elections;
     bool own = lab->options->attach == NULL;
     struct usage before, after;
     int rc = own ? make(lab, why) : join_running(lab, why);
@@ -417,6 +436,10 @@ static int run(struct lab *lab, struct fault *why)
         rc = wire_start(lab);
     if (rc == 0 && own)
         usage_measure(lab, &before);
+    elections = count_elections(lab);
+    if (rc == 0 && elections == 0 && lab->scenario->elections >= 0)
+        rc = fault_set(why, ERR_INVALID,
+                       "'expect elections=' needs daemons with the log level info");
     if (rc == 0)
         rc = run_phases(lab, why);
     r->ended = clock_mono();
@@ -435,6 +458,8 @@ static int run(struct lab *lab, struct fault *why)
     judge_runs(r);
     judge_health(r);
     note_checks(lab);
+    judge_count(r, "elections", count_elections(lab) - elections, lab->scenario->elections);
+    judge_count(r, "nodes reported as down", lab->downs, lab->scenario->down);
     return data_verify(lab, why);
 }
 

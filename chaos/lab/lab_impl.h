@@ -82,6 +82,7 @@ struct lab {
     struct ledger ledgers[SCENARIO_PROBES_MAX];
     struct data_register registers[SCENARIO_PROBES_MAX];
     size_t addresses_compared; /* most tasks with an address at one time */
+    size_t downs;              /* times that managers began to report a node as down */
     uint32_t register_ops, next_order;
     struct lab_order orders[LAB_ORDERS_MAX]; /* by id, modulo */
     bool is_ready;                           /* machines and daemons were started */

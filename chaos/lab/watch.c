@@ -49,6 +49,7 @@ static void take_view(struct lab *lab, const json_t *nodes, uint64_t *hash)
                                                    : texts[2][0] != '\0'          ? NODE_FOLLOWER
                                                                                   : NODE_WORKER });
         lab->nodes[i].leads = leads;
+        lab->downs += !lab->nodes[i].is_down && strcmp(texts[0], "down") == 0;
         lab->nodes[i].is_down = strcmp(texts[0], "down") == 0;
         lab->nodes[i].manages = api_at(n, "ManagerStatus") != NULL;
     }

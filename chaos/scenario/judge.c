@@ -370,3 +370,15 @@ void judge_replicas(struct record *r)
             judge_gap(r, s, missing, r->ended);
     }
 }
+
+/* --- Counts */
+
+void judge_count(struct record *r, const char *what, size_t count, int64_t allowed)
+{
+    if (allowed < 0)
+        return;
+    if (count > (uint64_t)allowed)
+        record_finding(r, RULE_RECOVERY, r->ended, "%s: %zu, allowed are %lld", what, count,
+                       (long long)allowed);
+    record_checked(r, RULE_RECOVERY, "%s: %zu", what, count);
+}

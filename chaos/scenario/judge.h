@@ -27,6 +27,9 @@ void judge_requests(struct record *r);
 /* How long services had fewer running tasks than they should, against what the scenario allows. */
 void judge_replicas(struct record *r);
 
+/* How often something happened, such as "elections", against what the scenario allows; -1: any. */
+void judge_count(struct record *r, const char *what, size_t count, int64_t allowed);
+
 struct probe_summary {
     size_t sent, ok, failed, unknown;
     mono_ns median, p99, slowest; /* of answered ones */

@@ -178,6 +178,8 @@ const char *scenario_needs_lab(const struct scenario *s)
         return "data";
     if (s->topology.is_given)
         return "internet, site or network";
+    if (s->elections >= 0 || s->down >= 0)
+        return "expect elections= or down=";
     if (s->setup_count > 0)
         return s->setups[0].text;
     if (s->expectation_count > 0)
@@ -196,6 +198,8 @@ static int parse_expect(struct scenario *s, struct words *w, struct fault *why)
         { "lost", VALUE_SHARE, 0, 1000000, &s->lost },
         { "outage", VALUE_DURATION, 0, (int64_t)(3600 * NS_PER_S), &s->outage },
         { "write-outage", VALUE_DURATION, 0, (int64_t)(3600 * NS_PER_S), &s->write_outage },
+        { "elections", VALUE_NUMBER, 0, 1000000, &s->elections },
+        { "down", VALUE_NUMBER, 0, 1000000, &s->down },
     };
 
     if (strspn(words_rest(w), "\"'") > 0)
@@ -373,7 +377,9 @@ static int parse_text(struct slice text, bool has_stack, struct scenario *out, s
                               .disk = DISK_DEFAULT_MIB * MIB,
                               .phase_count = 1,
                               .recovery = RECOVERY_DEFAULT_S * NS_PER_S,
-                              .lost = -1 };
+                              .lost = -1,
+                              .elections = -1,
+                              .down = -1 };
     topology_init(&out->topology);
     if (text.len > SCENARIO_TEXT_MAX)
         return fault_set(why, ERR_TOO_LARGE, "a scenario has at most %d bytes", SCENARIO_TEXT_MAX);

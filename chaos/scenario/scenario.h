@@ -191,6 +191,8 @@ struct scenario {
     int64_t lost;         /* requests, of a million; -1: any */
     mono_ns outage;       /* longest time without an answered request; 0: any */
     mono_ns write_outage; /* .. without an acknowledged write; 0: any */
+    int64_t elections;    /* times that a manager becomes the leader; -1: any */
+    int64_t down;         /* times that managers report a node as down; -1: any */
 };
 
 /* Reads a scenario. `why` says "line 3: ..".

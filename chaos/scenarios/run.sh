@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs scenarios one after the other: run.sh [PATTERN]. Reports go to build/chaos, a table to its
-# results.md, and with REWRITE=1 into docs/chaos.md. `everything` and `volumes-endure` take long:
+# results.md, and with REWRITE=1 into docs/chaos.md. `everything` and `*-endure` take long:
 # they run only by their full name.
 set -u
 : "${SHOAL_BUILD:?build directory}"
@@ -9,7 +9,7 @@ out=${CHAOS_OUT:-$SHOAL_BUILD/../chaos}
 mkdir -p "$out"
 names=$(cd "$scenarios" && for f in */*.txt; do
     name=$(basename "$f" .txt)
-    case $f in */everything.txt | */volumes-endure.txt) [ "$name" = "${1:-}" ] || continue ;; esac
+    case $f in */everything.txt | *-endure.txt) [ "$name" = "${1:-}" ] || continue ;; esac
     case $name in *"${1:-}"*) echo "$name" ;; esac
 done | sort)
 count=$(wc -w <<<"$names") number=0 failed=0 began=$SECONDS

@@ -12,13 +12,14 @@ static struct record r;
 
 static int set_up(UNUSED void **state)
 {
-    static const char text[] = "# A <test> & \"more\"\n"
-                               "service web port=80\n"
-                               "probe http web\n"
-                               "load writes\n"
-                               "load register\n"
-                               "at 1s kill leader for 2s\n"
-                               "expect lost=10% outage=1s write-outage=3s replicas=2s\n";
+    static const char text[] =
+        "# A <test> & \"more\"\n"
+        "service web port=80\n"
+        "probe http web\n"
+        "load writes\n"
+        "load register\n"
+        "at 1s kill leader for 2s\n"
+        "expect lost=10% outage=1s write-outage=3s replicas=2s elections=1\n";
     struct fault why;
 
     scenario = calloc(1, sizeof(*scenario));
@@ -111,6 +112,16 @@ TEST(test_replicas_that_never_return_are_found)
     record_running(10, 2, 3);
     judge_replicas(&r);
     assert_int_equal(record_findings_of(&r, RULE_RECOVERY), 1);
+}
+
+TEST(test_only_counts_that_the_scenario_limits_are_judged)
+{
+    judge_count(&r, "nodes reported as down", 9, scenario->down);
+    judge_count(&r, "elections", 1, scenario->elections);
+    assert_int_equal(r.finding_count, 0);
+    judge_count(&r, "elections", 2, scenario->elections);
+    assert_int_equal(record_findings_of(&r, RULE_RECOVERY), 1);
+    assert_string_equal(r.findings[0].text, "elections: 2, allowed are 1");
 }
 
 static bool has_all_but_7(const void *ctx, unsigned client, uint32_t number)
@@ -251,6 +262,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_replicas_that_never_return_are_found, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_only_counts_that_the_scenario_limits_are_judged,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_only_acknowledged_writes_must_be_there, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_stale_read_of_a_register_is_found, set_up,

@@ -563,6 +563,7 @@ static struct link_info info_of(const struct peer *p)
     return (struct link_info){ .peer = p->about,
                                .rtt = c == NULL ? 0 : round_trip_get(&c->round_trip),
                                .since = p->since,
+                               .is_relayed = c != NULL && c->tunnel != NULL,
                                .bytes_in = c == NULL ? 0 : c->bytes_in,
                                .bytes_out = c == NULL ? 0 : c->bytes_out,
                                .queued = link_mux_queued(&p->mux),

@@ -184,8 +184,9 @@ bool link_is_up(const struct links *l, const struct id *node);
 
 struct link_info {
     struct link_peer peer;
-    mono_ns rtt;   /* base/time/round_trip.h; 0 = not measured yet */
-    mono_ns since; /* up since, on uv_hrtime()'s clock */
+    mono_ns rtt;     /* base/time/round_trip.h; 0 = not measured yet */
+    mono_ns since;   /* up since, on uv_hrtime()'s clock */
+    bool is_relayed; /* it passes through a manager */
     uint64_t bytes_in, bytes_out;
     size_t queued;  /* bytes waiting to be sent */
     size_t streams; /* open */

@@ -166,6 +166,20 @@ static int read_overlay(const struct member *m, struct node_report *out)
     return rc;
 }
 
+/* A new link may take a relay only because the other manager was just starting. */
+static int find_relayed_manager(const struct member *m, struct node_report *out)
+{
+    for (size_t i = 0; i < m->finder.manager_count; i++) {
+        const struct id *id = &m->finder.managers[i];
+        struct link_info link;
+
+        if (link_get_info(m->links, id, &link) == 0 && link.is_relayed &&
+            link.peer.role == ROLE_MANAGER && uv_hrtime() - link.since >= NO_PATH_NS)
+            return str_set(&out->relayed_manager, member_list_name(&m->members, id));
+    }
+    return 0;
+}
+
 void member_set_https(struct member *m, const struct served *served)
 {
     m->https = served;
@@ -185,6 +199,8 @@ int member_report(void *member, struct node_report *out)
     out->applied = manager == NULL ? 0 : store_applied(manager_store(manager));
     out->lacks_manager = manager == NULL && m->is_searching;
     rc = read_overlay(m, out);
+    if (rc == 0 && manager != NULL)
+        rc = find_relayed_manager(m, out);
     if (rc == 0 && uv_hrtime() - m->duplicate_at < DUPLICATE_KEPT_NS)
         rc = str_set(&out->duplicate, m->duplicate);
     if (rc == 0 && m->https != NULL)

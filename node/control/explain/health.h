@@ -45,6 +45,7 @@
     E(FINDING_TRAFFIC_BLOCKED, 30, "traffic_blocked")                                          \
     E(FINDING_LOG_LAGS, 31, "log_lags")                                                        \
     E(FINDING_TRAFFIC_OVER_TCP, 32, "traffic_over_tcp")                                        \
+    E(FINDING_MANAGER_RELAYED, 33, "manager_relayed")                                          \
     E(FINDING_SUBNET_OVERLAP, 110, "subnet_overlap")                                           \
     E(FINDING_STACK_DEPLOY, 90, "stack_deploy")                                                \
     E(FINDING_VOLUME_LOST, 60, "volume_lost")                                                  \

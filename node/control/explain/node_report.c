@@ -224,6 +224,11 @@ static void check_paths(struct checkup *c, const struct node_report *r)
         report(c, FINDING_TRAFFIC_OVER_TCP, SEVERITY_NOTE,
                "allow UDP to port 2377 or to the data port; `shoal node paths` lists all pairs",
                "its containers reach those of %s only over TCP, which is slower", tcp->name);
+    if (!str_is_empty(r->relayed_manager))
+        report(c, FINDING_MANAGER_RELAYED, SEVERITY_WARNING,
+               "allow TCP to port 2377 between all managers",
+               "its link to the manager %s passes through a third manager, and fails with that one",
+               r->relayed_manager);
 }
 
 static void check_answer(struct checkup *c, const struct node_probe *p)

@@ -56,6 +56,7 @@ TEST(test_each_fault_has_one_finding)
         { { .applied = 2000 }, NONE },
         { { .applied = 900 }, NONE },
         { { .applied = 899 }, FINDING_LOG_LAGS },
+        { { .relayed_manager = text }, FINDING_MANAGER_RELAYED },
         { { .lacks_manager = true }, FINDING_NO_MANAGER },
         { { .duplicate = text }, FINDING_DUPLICATE_IDENTITY },
         { { .foreign_addr = text }, FINDING_FOREIGN_ADDRESS },

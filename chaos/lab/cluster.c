@@ -54,9 +54,20 @@ json_t *cluster_get_within(struct lab *lab, const char *path, unsigned timeout_m
     return NULL;
 }
 
+/* A follower's read takes up to six round trips if it waits for an earlier one. */
+unsigned cluster_read_ms(const struct lab *lab)
+{
+    const struct topology *t = &lab->scenario->topology;
+    mono_ns round_trip = 0;
+
+    for (size_t i = 0; i < t->site_count; i++)
+        round_trip += 2 * t->sites[i].delay;
+    return 1000 + (unsigned)(6 * round_trip / NS_PER_MS);
+}
+
 json_t *cluster_get(struct lab *lab, const char *path)
 {
-    return cluster_get_within(lab, path, 1000);
+    return cluster_get_within(lab, path, cluster_read_ms(lab));
 }
 
 int cluster_post(struct lab *lab, const char *url, const json_t *body, struct fault *why)

@@ -96,6 +96,7 @@ NODISCARD int services_make(struct lab *lab, struct fault *why);
 json_t *cluster_get(struct lab *lab, const char *path);
 json_t *cluster_get_within(struct lab *lab, const char *path,
                            unsigned timeout_ms); /* for each node */
+unsigned cluster_read_ms(const struct lab *lab); /* that of cluster_get() */
 
 NODISCARD int cluster_post(struct lab *lab, const char *url, const json_t *body, struct fault *why);
 

@@ -71,7 +71,7 @@ static enum node_state look_at_node(struct lab *lab, size_t node, uint64_t *hash
         return NODE_OFF;
     if (lab->options->attach == NULL && m->daemon == 0)
         return NODE_STOPPED;
-    r.timeout_ms = ASK_MS;
+    r.timeout_ms = cluster_read_ms(lab);
     status = api_call(&r, &json, NULL, 0);
     if (status == 200) {
         take_view(lab, json, hash);

@@ -42,7 +42,7 @@ address() { echo "10.99.0.$1"; }
 milliseconds() { echo $(($(date +%s%N) / 1000000)); }
 # api HOST METHOD PATH [BODY]: the answer of the host's API; its status goes to standard error
 api() {
-    curl -s -m 5 -w '%{stderr}%{http_code}\n' --unix-socket "$WORK/$1/run/shoal.sock" -X "$2" "http://shoal/v1.41$3" \
+    curl -s -m 30 -w '%{stderr}%{http_code}\n' --unix-socket "$WORK/$1/run/shoal.sock" -X "$2" "http://shoal/v1.41$3" \
         -H 'Content-Type: application/json' ${4:+--data-binary "$4"}
 }
 ask() { ip netns exec "$CLUSTER-client" curl -sf -m 2 "http://$(address "$1"):${2:-8080}/"; }

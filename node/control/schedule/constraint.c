@@ -1,7 +1,6 @@
 #include "node/control/schedule/constraint.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -17,6 +16,12 @@ static struct slice trim(struct slice s)
     while (s.len > 0 && isspace(s.ptr[s.len - 1]))
         s.len--;
     return s;
+}
+
+static void copy_text(struct slice text, char out[CONSTRAINT_LEN_MAX])
+{
+    memcpy(out, text.ptr, text.len);
+    out[text.len] = '\0';
 }
 
 static bool is_known_key(const char *key)
@@ -39,9 +44,8 @@ int constraint_parse(const char *text, struct constraint *out, struct fault *err
     if (at != NULL && strlen(text) < CONSTRAINT_LEN_MAX) {
         key = trim(slice_of(text, (size_t)(at - text)));
         value = trim(slice_of_str(at + 2));
-        (void)snprintf(out->key, sizeof(out->key), "%.*s", (int)key.len, (const char *)key.ptr);
-        (void)snprintf(out->value, sizeof(out->value), "%.*s", (int)value.len,
-                       (const char *)value.ptr);
+        copy_text(key, out->key);
+        copy_text(value, out->value);
         out->equal = at == equal;
         if (is_known_key(out->key) && value.len > 0)
             return 0;

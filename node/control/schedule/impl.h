@@ -21,7 +21,8 @@ struct candidate {
     size_t service_failed; /* recently */
     size_t replaced;       /* of service_tasks, those that the task being placed replaces */
     enum filter
-        misfit; /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
+        misfit;    /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
+    bool may_lack; /* the current spec needs a capability, so version and host access count */
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;
@@ -65,7 +66,7 @@ struct schedule {
     size_t seat_count;
     struct home *homes; /* of that service, by slot */
     size_t home_count;
-    bool is_prepared;      /* misfit, spread and blocks are set, for ... */
+    bool is_prepared;      /* misfit, may_lack, spread and blocks are set, for ... */
     uint64_t spec_version; /* ... tasks with this version of the service's spec */
     struct block *blocks;
     size_t block_count;

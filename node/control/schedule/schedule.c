@@ -323,7 +323,9 @@ static enum filter misfit(const struct placement *placement, const struct node *
 
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
 {
+    static const struct node_description without_capabilities;
     const struct placement *placement = t->spec.placement;
+    bool needs_capability;
 
     count_service(s, p, &t->service_id);
     if (s->is_prepared && s->spec_version == t->spec_version)
@@ -331,8 +333,10 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
     s->is_prepared = true;
     s->spec_version = t->spec_version;
     s->preferences = s->block_count = 0;
+    needs_capability = capability_missing(&t->spec, &without_capabilities) != NULL;
     for (size_t i = 0; i < s->candidate_count; i++) {
         s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
+        s->candidates[i].may_lack = needs_capability;
         add_to_block(s, &s->candidates[i], i == 0);
     }
     if (placement != NULL && placement->preferences.count > 0)

@@ -86,7 +86,7 @@ static const struct object *look_up(const struct plan *p, unsigned kind, const s
 
     if (object != NULL)
         return object;
-    e = find(p, kind, id);
+    e = stored == NULL || p->alters_stored[kind] ? find(p, kind, id) : NULL;
     object = e != NULL ? e->object : stored != NULL ? stored : store_get(p->store, kind, id);
     cache_set(p, kind, id, object);
     return object;
@@ -131,6 +131,7 @@ static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id
     }
     e->op = op;
     e->object = object;
+    p->alters_stored[kind] |= op != CHANGE_CREATE;
     cache_set(p, kind, id, object);
     return e;
 }
@@ -264,23 +265,39 @@ struct objects_view plan_all(struct plan *p, unsigned kind)
     return list;
 }
 
+/* A service's reconcilers ask for its tasks ten times, and the store does not change meanwhile. */
+static struct tasks_view stored_tasks(struct plan *p, const struct id *service)
+{
+    struct tasks_view list = { 0 };
+    struct store_iter it;
+    size_t room = 0;
+
+    if (id_equal(&p->listed_service, service))
+        return p->listed_tasks;
+    STORE_EACH_OF_SERVICE (&it, p->store, service, t)
+        room++;
+    list.items = (const struct task **)(void *)list_memory(p, room);
+    if (list.items == NULL)
+        return list;
+    STORE_EACH_OF_SERVICE (&it, p->store, service, t)
+        list.items[list.count++] = t;
+    p->listed_service = *service;
+    p->listed_tasks = list;
+    return list;
+}
+
 struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service)
 {
-    struct objects_view list = { 0 };
-    struct store_iter it;
-    size_t room = p->changed[OBJECT_TASK].count;
+    struct tasks_view stored = stored_tasks(p, service);
+    size_t room = stored.count + p->changed[OBJECT_TASK].count;
+    struct objects_view list = { .items = list_memory(p, room) };
 
-    for (const struct task *t = store_first_of_service(p->store, service, &it); t != NULL;
-         t = store_next_task(&it))
-        room++;
-    if (room >= CACHE_FROM && p->cache == NULL) /* without memory it is only slower */
-        p->cache = calloc((size_t)1 << CACHE_BITS, sizeof(*p->cache));
-    list.items = list_memory(p, room);
     if (list.items == NULL)
         return (struct tasks_view){ 0 };
-    for (const struct task *t = store_first_of_service(p->store, service, &it); t != NULL;
-         t = store_next_task(&it)) {
-        const struct object *seen = plan_current(p, OBJECT_TASK, task_object(t));
+    if (room >= CACHE_FROM && p->cache == NULL) /* without memory it is only slower */
+        p->cache = calloc((size_t)1 << CACHE_BITS, sizeof(*p->cache));
+    for (size_t i = 0; i < stored.count; i++) {
+        const struct object *seen = plan_current(p, OBJECT_TASK, task_object(stored.items[i]));
 
         if (seen != NULL && of_service(seen, service))
             list.items[list.count++] = seen;

@@ -13,23 +13,26 @@
 #define PLAN_NEW_TASKS_MAX 2048      /* of one service in one turn; the next turn continues */
 #define PLAN_LEN_MAX       (2 * MIB) /* of the objects in a plan: a log entry holds 4 MiB */
 
+struct tasks_view {
+    const struct task **items;
+    size_t count;
+};
+
 struct plan {
     const struct store *store;
     struct control_time now;
     struct prng *rng;
     struct plan_cached *cache;                /* NULL: the plan is small */
+    struct id listed_service;                 /* the last whose tasks were asked for .. */
+    struct tasks_view listed_tasks;           /* .. and those that the store has of it */
     struct arena arena;                       /* lists that live as long as the turn */
     struct omap changed[OBJECT_KIND_MAX + 1]; /* id -> struct plan_entry * */
+    bool alters_stored[OBJECT_KIND_MAX + 1];  /* false: `changed` has only new objects */
     mono_ns deadline;                         /* of the next turn, if nothing happens before */
     uint64_t routed;       /* every reachable node routes by this entry, or a later one */
     struct omap *awaiting; /* ids of services that need a turn when `routed` grows; may be NULL */
     int err;               /* -ENOMEM: the plan is invalid */
     bool cut; /* by plan_finish: it does not fit one entry; the next turn decides the rest */
-};
-
-struct tasks_view {
-    const struct task **items;
-    size_t count;
 };
 
 void plan_init(struct plan *p, const struct store *s, struct control_time now, struct prng *rng);

@@ -44,6 +44,8 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **s,
 struct tasks_view tasks_by_slot(struct plan *p, const struct id *service_id);
 size_t slot_end(const struct tasks_view *tasks, size_t begin);
 struct slots slots_of(struct plan *p, const struct service *s);
+/* The same for a caller that has the result of tasks_by_slot(). */
+struct slots slots_of_sorted(struct plan *p, const struct service *s, struct tasks_view tasks);
 /* Sets what follows from the slot's live task. */
 void slot_look_at_live(struct plan *p, const struct service *s, struct slot *slot);
 

@@ -79,9 +79,8 @@ void slot_look_at_live(struct plan *p, const struct service *s, struct slot *slo
     slot->live_is_dead = live != NULL && !slot->is_done && task_is_dead(p, live);
 }
 
-struct slots slots_of(struct plan *p, const struct service *s)
+struct slots slots_of_sorted(struct plan *p, const struct service *s, struct tasks_view tasks)
 {
-    struct tasks_view tasks = tasks_by_slot(p, &s->id);
     struct slots slots = { 0 };
 
     slots.items = arena_alloc(&p->arena, tasks.count + 1, sizeof(*slots.items));
@@ -103,4 +102,9 @@ struct slots slots_of(struct plan *p, const struct service *s)
         slots.items[slots.count++] = at;
     }
     return slots;
+}
+
+struct slots slots_of(struct plan *p, const struct service *s)
+{
+    return slots_of_sorted(p, s, tasks_by_slot(p, &s->id));
 }

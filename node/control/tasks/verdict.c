@@ -214,7 +214,7 @@ static struct census take_census(struct plan *p, const struct service *s)
     const struct revision *now = revision_present(s);
     struct census c = { .s = s, .since = now != NULL ? now->made_at : s->updated_at };
     struct tasks_view tasks = tasks_by_slot(p, &s->id);
-    struct slots slots = slots_of(p, s);
+    struct slots slots = slots_of_sorted(p, s, tasks);
     size_t next = 0;
 
     c.wanted = count_wanted(p, s);

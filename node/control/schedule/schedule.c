@@ -47,10 +47,12 @@ struct candidate *schedule_candidate(struct schedule *s, const struct id *node)
                    compare_with_candidate);
 }
 
-/* No task has been placed in this plan yet, so the store's index has all tasks of the node. */
-static void count_candidate(struct plan *p, struct candidate *c)
+/* No task has been placed in this plan yet, so the store's index has all tasks of the node. Returns how
+ * many of them are past scheduling. */
+static size_t count_candidate(struct plan *p, struct candidate *c)
 {
     struct store_iter it;
+    size_t scheduled = 0;
 
     c->cpus_left = c->node->description.resources.nano_cpus;
     c->memory_left = c->node->description.resources.memory_bytes;
@@ -60,18 +62,21 @@ static void count_candidate(struct plan *p, struct candidate *c)
                                    ? object_task(plan_current(p, OBJECT_TASK, task_object(stored)))
                                    : NULL;
 
+        scheduled += stored->status.state > TASK_PENDING;
         if (t == NULL || !holds_resources(t))
             continue;
         candidate_count_task(c, t);
         if (!task_is_live(stored))
             count_stopping(c);
     }
+    return scheduled;
 }
 
 struct schedule *schedule_new(struct plan *p)
 {
     struct objects_view nodes = plan_all(p, OBJECT_NODE);
     struct schedule *s = arena_alloc(&p->arena, 1, sizeof(*s));
+    size_t scheduled = 0;
 
     if (s != NULL) {
         s->candidates = arena_alloc(&p->arena, nodes.count + 1, sizeof(*s->candidates));
@@ -83,9 +88,10 @@ struct schedule *schedule_new(struct plan *p)
     }
     for (size_t i = 0; i < nodes.count; i++) {
         s->candidates[i].node = object_node(nodes.items[i]);
-        count_candidate(p, &s->candidates[i]);
+        scheduled += count_candidate(p, &s->candidates[i]);
     }
     s->candidate_count = nodes.count;
+    s->has_served_waiting = scheduled == store_count(p->store, OBJECT_TASK); /* none waits */
     return s;
 }
 

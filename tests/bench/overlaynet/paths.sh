@@ -64,9 +64,10 @@ idle_counts() { # HOST..: nanoseconds on a processor, packets and bytes sent
         ip -n "$LAB$h" -s -j link show w0 | jq -r '.[0].stats64.tx | "0 \(.packets) \(.bytes)"'
     done | awk '{ t += $1; p += $2; b += $3 } END { printf "%.0f %.0f %.0f\n", t, p, b }'
 }
-idle_row() { # SYSTEM COUNTS_BEFORE COUNTS_AFTER
-    echo "$2 $3" | awk -v name="$1" -v n=$((2 * IDLE_SECS)) \
-        '{ printf "| %s | %.1f | %.2f | %.0f |\n", name, ($4 - $1) / 1000 / n, ($5 - $2) / n, ($6 - $3) / n }'
+own_kb() { awk '/^RssAnon:/ { print $2 }' /proc/"$(cat "$LAB_DIR/$1/pid")"/status; } # HOST
+idle_row() { # SYSTEM COUNTS_BEFORE COUNTS_AFTER KILOBYTES
+    echo "$2 $3" | awk -v name="$1" -v n=$((2 * IDLE_SECS)) -v kb="$4" \
+        '{ printf "| %s | %.1f | %.2f | %.0f | %d |\n", name, ($4 - $1) / 1000 / n, ($5 - $2) / n, ($6 - $3) / n, kb }'
 }
 measure_idle() {
     local ours released
@@ -74,10 +75,10 @@ measure_idle() {
     sleep $((IDLE_SECS / 6)) # the searches for the MTU end, and the pairs count as idle
     ours=$(idle_counts a b) released=$(idle_counts e f)
     sleep "$IDLE_SECS"
-    echo "| idle node with one peer, $IDLE_SECS s | CPU us/s | packets/s | bytes/s |"
-    echo "|---|---|---|---|"
-    idle_row direct "$ours" "$(idle_counts a b)"
-    idle_row 4490a00 "$released" "$(idle_counts e f)"
+    echo "| idle node with one peer, $IDLE_SECS s | CPU us/s | packets/s | bytes/s | anonymous memory, kB |"
+    echo "|---|---|---|---|---|"
+    idle_row direct "$ours" "$(idle_counts a b)" "$(own_kb a)"
+    idle_row 4490a00 "$released" "$(idle_counts e f)" "$(own_kb e)"
     echo
 }
 

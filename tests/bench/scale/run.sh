@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # ./dev bench scale [NODES]..: clusters of real daemons in network namespaces of this machine, three of
 # them managers; the workers all join at once. One table for each size (40 100 200; at most 250).
+# IDLE_S sets the seconds of the idle row.
 set -eu
 cd "$(dirname "$0")"
 if [ $# != 1 ]; then
@@ -12,12 +13,13 @@ fi
 . ../../e2e/lib_scale.sh
 
 need jq
-IDLE_S=20
+IDLE_S=${IDLE_S:-20}
 
 # Sums over the daemons of hosts 1 to COUNT.
 proc_files() { for i in $(seq "$1"); do echo "/proc/$(<"$WORK/$i/pid")/$2"; done; } # COUNT FILE
 cpu_ms() { proc_files "$1" stat | xargs awk -v hz="$(getconf CLK_TCK)" '{ t += $14 + $15 } END { print t * 1000 / hz }'; }
 memory_kb() { proc_files "$1" smaps_rollup | xargs awk '/^Pss:/ { k += $2 } END { print k }'; }
+sent() { proc_files "$1" net/dev | xargs awk '$1 == "eth0:" { p += $11; b += $10 } END { print p, b }'; }
 
 measure() { # WHAT COMMAND..
     local start all first
@@ -32,5 +34,8 @@ scale_up "$1"
 measure "join" scale_join
 measure "global service" scale_deploy
 sleep 15 # daemons return the memory of their start
-measure "idle" sleep $IDLE_S
+before=$(sent "$HOSTS")
+measure "idle" sleep "$IDLE_S"
+echo "$before $(sent "$HOSTS")" | awk -v n=$((HOSTS * IDLE_S)) \
+    '{ printf "  an idle host sends %.2f packets/s, %.0f bytes/s\n", ($3 - $1) / n, ($4 - $2) / n }'
 say "  leaders elected: $(cat "$WORK"/[123]/log | grep -c 'became leader')"

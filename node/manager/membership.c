@@ -33,6 +33,8 @@ static const struct node *find_missing(const struct store *s, const struct raft_
     return NULL;
 }
 
+/* A demoted node stays a member until the store has dropped its Raft id. Promoted again before that, it
+ * keeps the id, and Raft never admits an id that it has removed. */
 static raft_node_id find_superfluous(const struct store *s, const struct raft_conf *conf,
                                      raft_node_id self)
 {
@@ -40,9 +42,8 @@ static raft_node_id find_superfluous(const struct store *s, const struct raft_co
 
     for (uint32_t i = 0; i < conf->member_count; i++) {
         raft_node_id id = conf->members[i].id;
-        const struct node *n = membership_node(s, id);
 
-        if (n != NULL && wants_to_manage(n))
+        if (membership_node(s, id) != NULL)
             continue;
         if (id != self)
             return id;

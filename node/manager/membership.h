@@ -2,9 +2,9 @@
  * Pure.
  *
  * A node whose desired role is manager and that has a Raft id becomes a voter; Raft lets it catch up
- * as a learner first. A node whose desired role is worker, or that was removed, leaves Raft; then it
- * gets another certificate. One change at a time, additions first, the leader last: it transfers
- * leadership before it leaves. */
+ * as a learner first. A node that has lost its Raft id by a demotion, or that was removed, leaves Raft;
+ * then it gets another certificate. One change at a time, additions first, the leader last: it
+ * transfers leadership before it leaves. */
 #ifndef NODE_MANAGER_MEMBERSHIP_H
 #define NODE_MANAGER_MEMBERSHIP_H
 

@@ -279,6 +279,7 @@ void cert_check_renewal(struct member *m); /* requests a new one, now or when it
 /* member_managers.c: the list of managers for the next start and for renewals */
 void managers_add(struct member *m, const struct peer *peer);
 void managers_remove(struct member *m, const struct id *node);
+struct str_list managers_address(const struct member *m, const struct id *node); /* borrows */
 
 /* member_role.c: admission, and this node's own role */
 void role_on_cluster(void *ctx, const struct cluster_record *record);

@@ -82,6 +82,7 @@ static void on_granted(void *ctx, const struct enroll_result *result)
     m->state = MEMBER_ACTIVE;
     log_info("member", "joined cluster %s as node %s", m->identity.cert.cluster.text,
              m->identity.cert.node.text);
+    finder_redirect(&m->finder, &result->manager, uv_hrtime()); /* the others may be down */
     member_serve(m);
     if (result->grant->availability != (uint32_t)m->joins_as)
         member_finish(m, ERR_UNSUPPORTED,

@@ -17,6 +17,15 @@ static size_t find(const struct member *m, const struct id *node)
     return i;
 }
 
+struct str_list managers_address(const struct member *m, const struct id *node)
+{
+    size_t i = find(m, node);
+
+    if (i >= m->file.managers.count || m->file.managers.count != m->file.manager_addrs.count)
+        return (struct str_list){ 0 };
+    return (struct str_list){ .items = &m->file.manager_addrs.items[i], .count = 1 };
+}
+
 static void save(struct member *m)
 {
     int rc = member_save_file(m);

@@ -152,6 +152,7 @@ static void redirect(struct member *m, const struct id *agent)
 {
     struct redirect r = { .leader = finder_leader(&m->finder) };
 
+    r.link_addrs = managers_address(m, &r.leader);
     traffic_dispatch_to(m, agent, &(struct dispatch){ .kind = DISPATCH_REDIRECT, .redirect = &r });
 }
 
@@ -172,12 +173,22 @@ static bool is_followed(const struct member *m, const struct link_peer *from)
     return from->role == ROLE_MANAGER && id_equal(&from->node, &m->finder.target);
 }
 
+/* It was demoted while this node was away, and may be its only way to the present managers. It gains
+ * nothing by that: this node would still accept its former certificate. */
+static bool is_still_listed(const struct member *m, const struct link_peer *from)
+{
+    enum node_role role = ROLE_MANAGER;
+
+    return id_equal(&from->node, &m->finder.target) &&
+           member_list_admit(&m->members, &from->node, &role) == 0 && role == ROLE_MANAGER;
+}
+
 /* From the manager that this node follows, or from a new leader itself. */
 static void take_redirect(struct member *m, const struct link_peer *from, const struct redirect *r)
 {
     bool is_new_leader = from->role == ROLE_MANAGER && id_equal(&from->node, &r->leader);
 
-    if (is_new_leader || is_followed(m, from))
+    if (is_new_leader || is_followed(m, from) || is_still_listed(m, from))
         follow_redirect(m, r);
     else if (id_equal(&from->node, &m->finder.target)) /* it was demoted */
         finder_lost(&m->finder, &from->node, uv_hrtime());

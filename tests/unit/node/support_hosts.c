@@ -241,7 +241,7 @@ int host_init(struct host_node *n)
     return host_init_as(n, &spec);
 }
 
-int host_join(struct host_node *n, struct host_node *to, enum node_role role)
+void host_join_start(struct host_node *n, struct host_node *to, enum node_role role)
 {
     const struct cluster *c = store_the_cluster(manager_store(host_manager(to)));
     const char *remote = to->listen;
@@ -255,6 +255,11 @@ int host_join(struct host_node *n, struct host_node *to, enum node_role role)
     member_join(n->member,
                 &(struct join_params){ .remotes = &remote, .remote_count = 1, .token = text },
                 on_done, n);
+}
+
+int host_join(struct host_node *n, struct host_node *to, enum node_role role)
+{
+    host_join_start(n, to, role);
     return wait_done(n);
 }
 

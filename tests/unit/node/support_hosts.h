@@ -47,6 +47,7 @@ void host_node_start(struct host_node *n);
 int host_init(struct host_node *n);
 int host_init_as(struct host_node *n, const struct cluster_spec *spec);
 int host_join(struct host_node *n, struct host_node *to, enum node_role role);
+void host_join_start(struct host_node *n, struct host_node *to, enum node_role role); /* no wait */
 int host_leave(struct host_node *n, enum member_leave_how how);
 void host_leave_start(struct host_node *n, enum member_leave_how how); /* does not wait */
 

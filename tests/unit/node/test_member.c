@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "node/member/member_impl.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 
@@ -26,6 +27,12 @@ static int open_one(UNUSED void **state)
 static int open_two(UNUSED void **state)
 {
     hosts_open(&hosts, 2);
+    return 0;
+}
+
+static int open_three(UNUSED void **state)
+{
+    hosts_open(&hosts, 3);
     return 0;
 }
 
@@ -154,6 +161,36 @@ TEST(test_addresses_given_at_init_are_kept)
     assert_addresses(n, "127.0.0.1:2399", "127.0.0.9:17999");
 }
 
+/* Any other may be down, or be the former self of the node that joins. Managers are listed by id. */
+TEST(test_a_new_node_first_asks_the_manager_that_admitted_it)
+{
+    struct host_node *a = &hosts.nodes[0], *b = &hosts.nodes[1], *c = &hosts.nodes[2], *last;
+
+    assert_int_equal(host_init(a), 0);
+    assert_int_equal(host_join(b, a, ROLE_MANAGER), 0);
+    last = id_cmp(host_id(a), host_id(b)) > 0 ? a : b;
+    host_join_start(c, last, ROLE_WORKER);
+    HOSTS_UNTIL(&hosts, !id_is_none(&c->member->finder.target));
+    assert_string_equal(c->member->finder.target.text, host_id(last)->text);
+    HOSTS_UNTIL(&hosts, c->is_done);
+    assert_int_equal(c->err, 0);
+}
+
+TEST(test_a_worker_finds_the_managers_that_have_replaced_those_it_knew)
+{
+    struct host_node *a = &hosts.nodes[0], *b = &hosts.nodes[1], *c = &hosts.nodes[2];
+
+    assert_int_equal(host_init(a), 0);
+    assert_int_equal(host_join(c, a, ROLE_WORKER), 0);
+    host_node_stop(c);
+    assert_int_equal(host_join(b, a, ROLE_MANAGER), 0);
+    HOSTS_UNTIL(&hosts, host_set_role(b, host_id(a), ROLE_WORKER) == 0); /* or a plan was first */
+    HOSTS_UNTIL(&hosts, a->member->identity.cert.role == ROLE_WORKER);
+    host_node_start(c);
+    HOSTS_UNTIL(&hosts, c->member->finder.state == FINDER_SERVED);
+    assert_string_equal(c->member->finder.target.text, host_id(b)->text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +206,11 @@ int main(void)
                                         close_hosts),
         cmocka_unit_test_setup_teardown(test_addresses_given_at_init_are_kept, open_one,
                                         close_hosts),
+        cmocka_unit_test_setup_teardown(test_a_new_node_first_asks_the_manager_that_admitted_it,
+                                        open_three, close_hosts),
+        cmocka_unit_test_setup_teardown(
+            test_a_worker_finds_the_managers_that_have_replaced_those_it_knew, open_three,
+            close_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,6 +17,8 @@ const char *verdict_phrase(enum verdict_state state)
         return "is held";
     case VERDICT_REPLACED:
         return "was replaced";
+    case VERDICT_UNKNOWN:
+        return "has an unknown outcome";
     }
     return "has ended";
 }

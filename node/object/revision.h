@@ -16,7 +16,8 @@
     E(VERDICT_ROLLED_BACK, 3, "rolled_back")                                          \
     E(VERDICT_FAILED, 4, "failed")                                                    \
     E(VERDICT_ON_HOLD, 5, "held")      /* its canaries work, and wait for the user */ \
-    E(VERDICT_REPLACED, 6, "replaced") /* by another change, before it had ended */
+    E(VERDICT_REPLACED, 6, "replaced") /* by another change, before it had ended */   \
+    E(VERDICT_UNKNOWN, 7, "unknown")   /* it has left the history; never stored */
 FIELDS_ENUM(verdict_state, VERDICT_STATE_LIST);
 
 /* Continues "the change .."; static. */

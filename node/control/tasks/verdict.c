@@ -347,11 +347,29 @@ struct change_verdict service_verdict(struct plan *p, const struct service *s)
     return v;
 }
 
+/* Whether the revisions that are left cannot tell how it ended. They can if the next one has reverted it;
+ * or if it was automatic, as all are that revisions.c drops from behind the two oldest. */
+static bool is_forgotten(const struct service *s, uint64_t revision)
+{
+    const struct revision *next = revision_find(s, revision + 1);
+
+    if (revision >= s->spec_version || revision_find(s, revision) != NULL)
+        return false;
+    if (next != NULL ? next->cause == REVISION_REVERT
+                     : revision + 1 == s->spec_version && is_revert(s))
+        return false;
+    return s->revisions.count < 2 || s->revisions.items[1].number > revision;
+}
+
 struct change_verdict verdict_of_revision(struct plan *p, const struct service *s,
                                           uint64_t revision)
 {
     struct change_verdict v = service_verdict(p, s);
 
+    if (is_forgotten(s, revision)) {
+        conclude(&v, VERDICT_UNKNOWN, "revision %" PRIu64 " is no longer in the history", revision);
+        return v;
+    }
     for (size_t i = 0; i < s->revisions.count; i++) {
         const struct revision *r = &s->revisions.items[i];
         bool is_later = r->number > revision, is_past = r->number != s->spec_version;

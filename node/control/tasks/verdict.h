@@ -20,7 +20,8 @@ struct change_verdict {
 /* Of the last change. Asks for a turn when time alone would change it. p->err: no memory. */
 struct change_verdict service_verdict(struct plan *p, const struct service *s);
 
-/* Of the change that made `revision`. Scaling and automatic changes after it carry it on. */
+/* Of the change that made `revision`. Scaling and automatic changes after it carry it on.
+ * VERDICT_UNKNOWN: it has left the history. */
 struct change_verdict verdict_of_revision(struct plan *p, const struct service *s,
                                           uint64_t revision);
 

@@ -212,6 +212,25 @@ TEST(test_a_change_does_not_get_the_verdict_of_another)
     world_deinit(&w);
 }
 
+TEST(test_a_change_that_has_left_the_history_has_an_unknown_verdict)
+{
+    struct world w;
+    struct id web = converged(&w);
+
+    world_change(&w, &web, 2, "slow", NULL);
+    world_change(&w, &web, 2, "web:3", NULL);
+    assert_int_equal(change_verdict_of(&w, &web, 2).state, VERDICT_REPLACED);
+    for (uint64_t i = 0; i < REVISIONS_MAX; i++) {
+        world_change(&w, &web, 3 + i % 2, "web:3", NULL);
+        change_run(&w, 30);
+    }
+    assert_verdict(&w, &web, "done");
+    assert_int_equal(change_verdict_of(&w, &web, 2).state, VERDICT_UNKNOWN);
+    assert_non_null(strstr(change_verdict_of(&w, &web, 2).reason, "revision 2"));
+    assert_true(verdict_is_bad(VERDICT_UNKNOWN));
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +242,7 @@ int main(void)
         cmocka_unit_test(test_a_job_completes_fails_or_is_at_work),
         cmocka_unit_test(test_each_failure_action_has_its_verdict_also_when_repeated),
         cmocka_unit_test(test_a_change_does_not_get_the_verdict_of_another),
+        cmocka_unit_test(test_a_change_that_has_left_the_history_has_an_unknown_verdict),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -215,6 +215,27 @@ static int check_previous(struct admit *a, const struct service *s)
     return 0;
 }
 
+/* What was rotated may have leaked, so it returns only if nothing else is to be undone. */
+static int keep_rotations(const struct admit *a, const struct service_spec *present,
+                          struct service_spec *target)
+{
+    struct service_spec rotated;
+    int rc = fields_copy(&service_spec_type, target, &rotated);
+
+    if (rc < 0)
+        return rc;
+    rc = data_catch_up(a->store, OBJECT_SECRET, &present->task, &rotated.task);
+    if (rc == 0)
+        rc = data_catch_up(a->store, OBJECT_CONFIG, &present->task, &rotated.task);
+    if (rc < 0 || fields_equal(&service_spec_type, &rotated, present)) {
+        fields_deinit(&service_spec_type, &rotated);
+        return rc;
+    }
+    fields_deinit(&service_spec_type, target);
+    *target = rotated;
+    return 0;
+}
+
 static int begin_rollback(struct admit *a, struct service *s)
 {
     s->update_status = calloc(1, sizeof(*s->update_status));
@@ -240,6 +261,9 @@ int admit_service_rollback(struct admit *a, const struct id *id, uint64_t versio
     if (rc < 0)
         return end(a, &c, rc);
     autoscale_keep_replicas(&c.old->spec, &c.next.spec);
+    rc = keep_rotations(a, &c.old->spec, &c.next.spec);
+    if (rc < 0)
+        return end(a, &c, rc);
     return end(a, &c,
                service_is_job(&c.next.spec) ? service_begin_iteration(a, &c.next)
                                             : begin_rollback(a, &c.next));
@@ -286,7 +310,8 @@ static int read_revision(struct admit *a, const struct service *s, uint64_t revi
     if (rc < 0)
         return rc;
     autoscale_keep_replicas(&s->spec, out);
-    return check_service_spec(a, out, &s->id); /* another service may have its ports now */
+    rc = keep_rotations(a, &s->spec, out);
+    return rc < 0 ? rc : check_service_spec(a, out, &s->id); /* another may have its ports now */
 }
 
 int admit_service_restore(struct admit *a, const struct id *id, uint64_t version, uint64_t revision)

@@ -348,7 +348,7 @@ static void check_change(struct checkup *c, const struct service_why *why)
            why->verdict_reason);
 }
 
-/* A rollback brings back the version that its spec had, and later updates keep it. */
+/* The rollback of a rotation brings back an earlier version, and later updates keep it. */
 static void check_data_versions(struct checkup *c, const struct service *s, unsigned kind)
 {
     struct data_reference ref;

@@ -1,5 +1,6 @@
 #include "node/control/policy/data_versions.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "node/control/tasks/service.h"
@@ -33,6 +34,52 @@ bool data_is_used_by(const struct task_spec *spec, unsigned kind, const struct i
         if (strcmp(*ref.id, id->text) == 0)
             return true;
     return false;
+}
+
+static const struct object *referenced(const struct store *s, unsigned kind,
+                                       struct data_reference ref)
+{
+    struct id id;
+
+    return id_parse(slice_of_str(*ref.id), &id) < 0 ? NULL : store_get(s, kind, &id);
+}
+
+/* That which its last version has. */
+static const char *name_of(unsigned kind, const struct object *o)
+{
+    return str_or(rotation_of(kind, o)->replaced_by, object_name(kind, o));
+}
+
+/* The version that the service has, which after a rotation that failed is not the last. NULL: none. */
+static const struct object *version_in_use(const struct store *s, unsigned kind,
+                                           const struct task_spec *present, const char *name)
+{
+    struct data_reference ref;
+
+    for (size_t i = 0; data_reference_at(present, kind, i, &ref); i++) {
+        const struct object *o = referenced(s, kind, ref);
+
+        if (o != NULL && strcmp(name_of(kind, o), name) == 0)
+            return o;
+    }
+    return store_find_name(s, kind, name);
+}
+
+int data_catch_up(const struct store *s, unsigned kind, const struct task_spec *present,
+                  struct task_spec *earlier)
+{
+    struct data_reference ref;
+
+    for (size_t i = 0; data_reference_at(earlier, kind, i, &ref); i++) {
+        const struct object *had = referenced(s, kind, ref);
+        const struct object *has =
+            had == NULL ? NULL : version_in_use(s, kind, present, name_of(kind, had));
+
+        if (has != NULL && rotation_of(kind, has)->count > rotation_of(kind, had)->count &&
+            (str_set(ref.id, has->id.text) < 0 || str_set(ref.name, name_of(kind, has)) < 0))
+            return -ENOMEM;
+    }
+    return 0;
 }
 
 /* Services come first: while an update lasts, no task is looked at. */

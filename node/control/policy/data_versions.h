@@ -19,6 +19,10 @@ bool data_reference_at(const struct task_spec *spec, unsigned kind, size_t index
                        struct data_reference *out);
 bool data_is_used_by(const struct task_spec *spec, unsigned kind, const struct id *id);
 
+/* Gives an earlier spec of a service the later versions that rotations have brought since.  -ENOMEM */
+NODISCARD int data_catch_up(const struct store *s, unsigned kind, const struct task_spec *present,
+                            struct task_spec *earlier);
+
 /* By a service, by the spec to which an unfinished update may roll back, or by a task that may run. */
 bool data_is_needed(struct plan *p, unsigned kind, const struct id *id);
 

@@ -44,6 +44,13 @@ static struct id rotate(struct world *w)
     return key;
 }
 
+static void assert_tasks_use(struct world *w, const struct id *service, const struct id *secret)
+{
+    for (uint64_t slot = 1; slot <= 3; slot++)
+        assert_string_equal(
+            world_task(w, service, slot)->spec.container->secrets.items[0].secret_id, secret->text);
+}
+
 TEST(test_rotation_keeps_a_pause_and_the_target_of_a_rollback)
 {
     struct world w;
@@ -65,9 +72,66 @@ TEST(test_rotation_keeps_a_pause_and_the_target_of_a_rollback)
     change_run(&w, 20);
     assert_int_equal(change_running(&w, &web, "web:1"), 3);
     assert_verdict(&w, &web, "done");
+    world_deinit(&w);
+}
+
+TEST(test_the_rollback_of_a_release_leaves_a_secret_rotated)
+{
+    for (int i = 0; i < 4; i++) {
+        bool names_revision = (i & 1) != 0, release_has_secret = (i & 2) != 0;
+        struct world w;
+        struct id web = with_secret(&w), key;
+        struct service_spec spec = change_spec(&w, &web);
+
+        assert_int_equal(str_set(&spec.task.container->image, "bad"), 0);
+        if (!release_has_secret)
+            fields_deinit(
+                &secret_ref_type,
+                &spec.task.container->secrets.items[--spec.task.container->secrets.count]);
+        assert_int_equal(change_submit(&w, &web, &spec), 0);
+        change_run(&w, 10);
+        key = rotate(&w);
+        assert_verdict(&w, &web, "paused");
+        assert_int_equal(change_roll_back(&w, &web, names_revision ? 2 : 0), 0);
+        change_run(&w, 60);
+        assert_int_equal(change_running(&w, &web, "web:1"), 3);
+        assert_tasks_use(&w, &web, &key);
+        assert_int_equal(store_count(w.store, OBJECT_SECRET), 1);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_rotation_that_was_rolled_back_does_not_return_with_a_later_rollback)
+{
+    struct world w;
+    struct id web = with_secret(&w), old = store_find_name(w.store, OBJECT_SECRET, "key")->id;
+
+    (void)rotate(&w);
+    assert_int_equal(change_roll_back(&w, &web, 0), 0);
+    change_run(&w, 30);
+    assert_tasks_use(&w, &web, &old);
+    world_change(&w, &web, 3, "bad", NULL);
+    change_run(&w, 10);
+    assert_int_equal(change_roll_back(&w, &web, 0), 0);
+    change_run(&w, 30);
+    assert_tasks_use(&w, &web, &old);
     assert_true(change_doctor_says(&w, "uses key.v1, an earlier version of secret key"));
     (void)rotate(&w);
     assert_false(change_doctor_says(&w, "an earlier version"));
+    world_deinit(&w);
+}
+
+TEST(test_a_rotation_that_has_left_the_history_keeps_its_verdict)
+{
+    struct world w;
+    struct id web = with_secret(&w);
+
+    for (int i = 0; i < REVISIONS_MAX + 2; i++)
+        (void)rotate(&w);
+    assert_null(revision_find(store_service(w.store, &web), 3));
+    assert_int_equal(change_verdict_of(&w, &web, 3).state, VERDICT_IN_PROGRESS);
+    change_run(&w, 40);
+    assert_int_equal(change_verdict_of(&w, &web, 3).state, VERDICT_DONE);
     world_deinit(&w);
 }
 
@@ -161,6 +225,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rotation_keeps_a_pause_and_the_target_of_a_rollback),
+        cmocka_unit_test(test_the_rollback_of_a_release_leaves_a_secret_rotated),
+        cmocka_unit_test(
+            test_a_rotation_that_was_rolled_back_does_not_return_with_a_later_rollback),
+        cmocka_unit_test(test_a_rotation_that_has_left_the_history_keeps_its_verdict),
         cmocka_unit_test(test_an_old_revision_keeps_no_secret_and_gets_its_present_version),
         cmocka_unit_test(test_the_old_tasks_beside_canaries_keep_their_secret),
         cmocka_unit_test(test_a_target_whose_secret_is_gone_is_not_kept),

@@ -18,6 +18,12 @@ static bool knows_all_members(const struct member *m)
            id_equal(&m->finder.target, leader);
 }
 
+/* A manager that has been away may have an outdated role of the node that another one names as leader. */
+static bool is_said_to_lead(const struct member *m, const struct id *node)
+{
+    return manager_leader(m->manager) == NULL && id_equal(&m->members.leader, node);
+}
+
 static bool has_keys_of(const struct cert *cert, const struct node *n)
 {
     return memcmp(cert->identity_key, n->identity_key, CLUSTER_KEY_LEN) == 0 &&
@@ -42,7 +48,7 @@ int role_admit(void *ctx, const struct cert *cert, enum node_role *role)
         return ERR_FORBIDDEN;
     if (n == NULL && knows_all_members(m) && !member_list_has(&m->members, &cert->node))
         return ERR_UNAVAILABLE; /* perhaps it has just joined */
-    if (n != NULL && n->spec.role == ROLE_WORKER)
+    if (n != NULL && n->spec.role == ROLE_WORKER && !is_said_to_lead(m, &cert->node))
         *role = ROLE_WORKER;
     return 0;
 }

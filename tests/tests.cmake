@@ -120,6 +120,8 @@ endif()
 shoal_add_test(scenario/sim/cluster 300 ${sim} --seed 1 --count ${count})
 shoal_add_test(scenario/sim/cluster_mix 300 ${sim} --once --seed 1 --count ${count} --set mix=1 --set services=0
   --set computers=3 --set duration_ms=15000 --set think_ms=1000 --set key_period_s=3600 --set joiners=0)
+shoal_add_test(scenario/sim/cluster_moves 300 ${sim} --once --seed 1 --count ${count} --set volumes=1 --set mix=0
+  --set services=0 --set computers=3 --set duration_ms=12000 --set think_ms=600)
 # A node whose disk fails at its start has no gossip, and becomes the leader.
 shoal_add_test(scenario/sim/cluster_late_gossip 300 ${sim} --once --seed 1000416 --set mix=1 --set volumes=1
   --set services=0 --set computers=3 --set duration_ms=12000 --set think_ms=700)
@@ -130,6 +132,9 @@ shoal_add_test(scenario/sim/cluster_link_only 300 ${sim} --once --seed 2001694 -
 shoal_add_test(scenario/sim/cluster_late_promotion 300 ${sim} --once --seed 3000494 --set mix=1 --set computers=3
   --set services=0 --set duration_ms=12000 --set think_ms=700 --set fault_gap_ms=1200)
 list(APPEND sim --set volumes=0 --set mix=0) # the seeds below were found without
+# A manager is away while it and all others are demoted, and a node that it knows as a worker leads.
+shoal_add_test(scenario/sim/cluster_outdated_manager 300 ${sim} --once --seed 6000263 --set computers=3 --set services=0
+  --set duration_ms=9000 --set think_ms=4000 --set fault_gap_ms=200 --set roles=30 --set leave=8)
 foreach(period 2 3600) # seeds that once broke a rule, with and without rotations of the gossip key
   shoal_add_test(scenario/sim/cluster_seeds_${period} 300 ${sim} --once --set key_period_s=${period}
     --set joiners=0 --seeds ${seeds}/cluster_seeds.txt)

@@ -231,6 +231,17 @@ static void check_task(struct world *w, const struct task *before, const struct 
         world_fail(w, "task %.6s changes its slot or service", after->id.text);
 }
 
+static void trace_volume(struct world *w, const struct volume *v)
+{
+    const struct computer *at = computer_by_id(w, &v->node_id);
+
+    sim_trace_line(&w->trace, w->clock.now, "   volume %s on %d, epoch %llu: %s, move: %s", v->name,
+                   at == NULL ? -1 : (int)at->index, (unsigned long long)v->epoch,
+                   enum_text(&volume_state_names, (int)v->state),
+                   v->move == NULL ? str_or(v->last_move.error, "none")
+                                   : enum_text(&copy_phase_names, (int)v->move->copy.phase));
+}
+
 static void trace_change(struct daemon *d, const struct store_change *c)
 {
     struct world *w = d->world;
@@ -256,6 +267,8 @@ static void trace_change(struct daemon *d, const struct store_change *c)
                        enum_text(&node_state_names, (int)n->status.state),
                        enum_text(&availability_names, (int)n->spec.availability),
                        enum_text(&node_role_names, (int)n->spec.role));
+    } else if (c->kind == OBJECT_VOLUME) {
+        trace_volume(w, object_volume(c->after));
     }
 }
 

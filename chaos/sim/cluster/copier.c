@@ -1,43 +1,332 @@
-/* Simulated nodes have no files to copy: every order for a copy of a volume fails. */
+/* chaos/sim/cluster/copier.c - Carries out the orders of moves as node/volumes does, without files.
+ *
+ * An order has a beginning and, a random time later, an end. Faults come in between, and the adversary
+ * also aims at that time. A pass carries what the volume had at its beginning. Orders are lost with the
+ * daemon; struct sim_copy stays. No user asks for standby copies or backups. */
 #include "node/volumes/copier.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/err.h"
+#include "base/unconst.h"
+#include "chaos/sim/cluster/sim.h"
+
+#define TICK_NS       NS_PER_S
+#define PASS_MS_MAX   800
+#define RENAME_MS_MAX 100
+#define STRIKE_CHANCE 0.08
+
+struct job {
+    struct list link;
+    struct copy_report report; /* owns its order, and borrows its error */
+    uint64_t serial;           /* among those of the daemon */
+    uint64_t content;          /* that a pass carries */
+    int err;                   /* of its beginning */
+    bool is_wanted;
+};
 
 struct copier {
     struct copier_config cfg;
+    struct daemon *daemon;
+    struct computer *computer;
+    struct list jobs;
 };
+
+static struct job *job_of_copy(const struct copier *c, const struct id *copy_id)
+{
+    LIST_EACH (link, &c->jobs) {
+        struct job *j = CONTAINER_OF(link, struct job, link);
+
+        if (id_equal(&j->report.order.copy_id, copy_id))
+            return j;
+    }
+    return NULL;
+}
+
+static struct sim_copy *copy_on(struct computer *c, const struct id *id)
+{
+    struct sim_copy *copy = omap_get(&c->copies, id_slice(id));
+
+    if (copy == NULL) {
+        copy = calloc(1, sizeof(*copy));
+        CHECK(copy != NULL);
+        copy->id = *id;
+        CHECK(omap_set(&c->copies, id_slice(id), copy) == 0);
+    }
+    return copy;
+}
+
+/* --- The work: send.c, receive.c and names.c of node/volumes */
+
+static int send_pass(const struct copier *c, const struct job *j)
+{
+    const struct copy_order *order = &j->report.order;
+    struct computer *to = computer_by_id(c->computer->world, &order->peer);
+    const struct copier *other = to == NULL || to->daemon == NULL ? NULL : to->daemon->copier;
+    const struct job *receiver = other == NULL ? NULL : job_of_copy(other, &order->copy_id);
+    struct sim_copy *copy;
+
+    if (other == NULL || !computer_reaches(c->computer, to) || !computer_reaches(to, c->computer))
+        return ERR_UNAVAILABLE;
+    if (receiver == NULL || receiver->report.order.action != COPY_RECEIVE ||
+        !id_equal(&receiver->report.order.peer, &c->computer->cert.node))
+        return ERR_FORBIDDEN;
+    if (disk_fails(to))
+        return -ENOSPC;
+    if (order->action == COPY_SEND_LIVE)
+        return 0; /* the last pass replaces all of it */
+    copy = copy_on(to, &order->copy_id);
+    copy->staged = STAGED_COMPLETE;
+    copy->content = j->content;
+    return 0;
+}
+
+/* `is_taken`: whether the volume that gets the data has any. */
+static int set_aside(struct sim_volume *v, bool *is_taken)
+{
+    if (v->content == 0)
+        return 0;
+    if (*is_taken)
+        return -ENOTEMPTY;
+    *is_taken = true;
+    v->content = 0;
+    return 0;
+}
+
+static int install(struct computer *c, const char *name, struct sim_copy *copy)
+{
+    struct sim_volume *v = volume_on(c, name);
+    int rc;
+
+    if (copy->staged == STAGED_INSTALLED)
+        return 0;
+    rc = volume_is_written(c, name) ? ERR_IN_USE : set_aside(v, &copy->has_diverged);
+    if (rc < 0)
+        return rc;
+    v->content = copy->content;
+    copy->staged = STAGED_INSTALLED;
+    return 0;
+}
+
+static int uninstall(struct computer *c, const char *name, struct sim_copy *copy)
+{
+    if (copy->staged != STAGED_INSTALLED)
+        return 0;
+    if (volume_is_written(c, name))
+        return ERR_IN_USE;
+    copy->staged = STAGED_COMPLETE;
+    copy->content = volume_on(c, name)->content;
+    volume_vacate(c, name);
+    c->world->result.tallies[TALLY_UNINSTALLS]++;
+    return 0;
+}
+
+static int retire(struct computer *c, const struct copy_order *order, struct sim_copy *copy)
+{
+    bool diverges = order->action == COPY_DIVERGE;
+
+    if (diverges && (copy->staged == STAGED_COMPLETE || copy->has_copied)) {
+        copy->staged = STAGED_INSTALLED;
+        copy->has_copied = true;
+        return 0;
+    }
+    if (volume_is_written(c, order->volume))
+        return ERR_IN_USE;
+    if (set_aside(volume_on(c, order->volume), diverges ? &copy->has_diverged : &copy->has_moved) ==
+        0)
+        volume_vacate(c, order->volume);
+    return 0;
+}
+
+static bool sends(const struct copy_order *order)
+{
+    return order->action == COPY_SEND_LIVE || order->action == COPY_SEND_LAST;
+}
+
+static int begin_work(struct computer *c, struct job *j)
+{
+    const struct copy_order *order = &j->report.order;
+    const struct sim_copy *copy = copy_on(c, &order->copy_id);
+
+    if (order->action == COPY_SEND_LAST && volume_is_written(c, order->volume))
+        return ERR_IN_USE;
+    if (sends(order))
+        return volume_read(c, order->volume, &j->content);
+    if (order->action == COPY_INSTALL && copy->staged == STAGED_NOTHING)
+        return ERR_NOT_FOUND;
+    if (order->action == COPY_INSTALL && copy->staged == STAGED_COMPLETE)
+        volume_make(c, order->volume);
+    return 0;
+}
+
+static int end_work(const struct copier *c, const struct job *j)
+{
+    const struct copy_order *order = &j->report.order;
+    struct sim_copy *copy = copy_on(c->computer, &order->copy_id);
+
+    if (sends(order))
+        return send_pass(c, j);
+    if (disk_fails(c->computer))
+        return -EIO;
+    if (order->action == COPY_RECEIVE)
+        return 0;
+    if (order->action == COPY_INSTALL)
+        return install(c->computer, order->volume, copy);
+    if (order->action == COPY_UNINSTALL)
+        return uninstall(c->computer, order->volume, copy);
+    CHECK(order->action == COPY_RETIRE || order->action == COPY_DIVERGE);
+    return retire(c->computer, order, copy);
+}
+
+/* --- Orders and reports */
+
+static void finish(const struct copier *c, struct job *j)
+{
+    const struct copy_order *order = &j->report.order;
+    struct world *w = c->computer->world;
+    int rc = j->err < 0 ? j->err : end_work(c, j);
+
+    sim_trace_line(&w->trace, w->clock.now, "%u: copy %.6s of %s, %s: %s", c->computer->index,
+                   order->copy_id.text, order->volume,
+                   enum_text(&copy_action_names, (int)order->action),
+                   rc == 0 ? "done" : err_text(rc));
+    if (rc < 0 && order->action >= COPY_UNINSTALL)
+        return; /* managers wait for these to succeed */
+    j->report.has_ended = true;
+    j->report.error = unconst(rc == 0 ? "" : err_text(rc));
+}
+
+static void on_tick(void *ctx, uint64_t serial)
+{
+    struct daemon *d = ctx;
+    struct copier *c = d->copier;
+
+    if (c == NULL || d->world->over)
+        return;
+    LIST_EACH (link, &c->jobs) {
+        struct job *j = CONTAINER_OF(link, struct job, link);
+        struct report report = { .copies = { &j->report, 1 } };
+
+        if (j->serial != serial)
+            continue;
+        if (!j->report.has_ended)
+            finish(c, j);
+        loop_after(&d->loop, TICK_NS, on_tick, d, serial);
+        c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = &report });
+        return;
+    }
+}
+
+/* At this node, its peer or the leader; some time before or just after the order's end. */
+static void invite_fault(const struct copier *c, const struct copy_order *order, mono_ns takes)
+{
+    struct world *w = c->computer->world;
+    struct prng *p = &c->computer->prng;
+    const struct daemon *leader = leading_daemon(w);
+    struct computer *victims[] = { c->computer, computer_by_id(w, &order->peer),
+                                   leader == NULL ? NULL : leader->computer };
+    struct computer *victim = victims[prng_below(p, ARRAY_LEN(victims))];
+
+    if (victim != NULL && w->options.scenario == NULL && prng_chance(p, STRIKE_CHANCE))
+        adversary_strike(victim,
+                         prng_chance(p, 0.5)
+                             ? prng_below(p, takes)
+                             : takes + prng_below(p, 4 * w->options.delay_us + 1) * NS_PER_US);
+}
+
+static void begin(struct copier *c, const struct copy_order *order)
+{
+    struct job *j = calloc(1, sizeof(*j));
+    mono_ns takes =
+        prng_range(&c->computer->prng, 1, sends(order) ? PASS_MS_MAX : RENAME_MS_MAX) * NS_PER_MS;
+
+    CHECK(j != NULL);
+    CHECK(fields_copy(&copy_order_type, order, &j->report.order) == 0);
+    j->serial = ++c->daemon->copy_jobs;
+    j->is_wanted = true;
+    list_push_back(&c->jobs, &j->link);
+    if (order->action == COPY_KEEP)
+        return;
+    j->err = begin_work(c->computer, j);
+    loop_after(&c->daemon->loop, takes, on_tick, c->daemon, j->serial);
+    invite_fault(c, order, takes);
+}
+
+static void job_free(struct job *j)
+{
+    list_remove(&j->link);
+    fields_deinit(&copy_order_type, &j->report.order);
+    free(j);
+}
+
+static void drop_unwanted(struct copier *c)
+{
+    for (struct list *link = c->jobs.next, *next; link != &c->jobs; link = next) {
+        struct job *j = CONTAINER_OF(link, struct job, link);
+
+        next = link->next;
+        if (j->is_wanted)
+            j->is_wanted = false; /* until the next orders say otherwise */
+        else
+            job_free(j);
+    }
+}
+
+void copier_order(struct copier *c, const struct copy_order_list *orders)
+{
+    if (c->daemon->loop.dead)
+        return;
+    for (size_t i = 0; i < orders->count; i++) {
+        struct job *j = job_of_copy(c, &orders->items[i].copy_id);
+
+        if (j != NULL && fields_equal(&copy_order_type, &j->report.order, &orders->items[i]))
+            j->is_wanted = true;
+        else
+            begin(c, &orders->items[i]);
+    }
+    drop_unwanted(c);
+    for (const struct omap_node *n = omap_first(&c->computer->copies); n != NULL;
+         n = omap_next(n)) {
+        struct sim_copy *copy = omap_value(n);
+
+        if (job_of_copy(c, &copy->id) == NULL)
+            copy->staged = STAGED_NOTHING;
+    }
+}
+
+/* --- Life */
 
 int copier_open(const struct copier_config *cfg, struct copier **out)
 {
-    *out = malloc(sizeof(**out));
-    if (*out == NULL)
+    struct daemon *d = daemon_of_loop(cfg->loop);
+    struct copier *c = malloc(sizeof(*c));
+
+    if (c == NULL)
         return -ENOMEM;
-    (*out)->cfg = *cfg;
+    *c = (struct copier){ .cfg = *cfg, .daemon = d, .computer = d->computer };
+    list_init(&c->jobs);
+    *out = d->copier = c;
     return 0;
 }
 
 void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx)
 {
+    drop_unwanted(c);
+    c->daemon->copier = NULL;
     free(c);
     on_closed(ctx);
 }
 
-void copier_order(struct copier *c, const struct copy_order_list *orders)
-{
-    static char why[] = "a simulated node copies no files";
-
-    for (size_t i = 0; i < orders->count; i++) {
-        struct copy_report result = { .order = orders->items[i], .has_ended = true, .error = why };
-        struct report report = { .copies = { &result, 1 } };
-
-        c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = &report });
-    }
-}
-
 int copier_serve(UNUSED const struct peer_call *call)
 {
-    return ERR_UNSUPPORTED;
+    return ERR_UNSUPPORTED; /* passes do not use the links */
+}
+
+void copies_deinit(struct computer *c)
+{
+    for (const struct omap_node *n = omap_first(&c->copies); n != NULL; n = omap_next(n))
+        free(omap_value(n));
+    omap_deinit(&c->copies);
 }

@@ -315,6 +315,8 @@ const char *check_unsettled(struct world *w)
         off = verdicts_unsettled(leader);
     if (off == NULL)
         off = mix_unsettled(s);
+    if (off == NULL)
+        off = volumes_unsettled(s);
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (off == NULL && !service_is_job(&service->spec))
             off = service_is_off(w, s, service);

@@ -12,6 +12,7 @@
 #include "chaos/sim/cluster/sim.h"
 
 enum { USERS_MAX = 6, WISHES_MAX = 32, IMAGES = 5, REPLICAS_MAX = 6 };
+#define MOVE_CHANCE 0.4
 
 /* What a service may be, as far as its user knows. */
 struct wish {
@@ -277,7 +278,7 @@ static void on_abandoned(void *owner, int err, UNUSED const struct fault *why)
     finish(u);
 }
 
-/* Sometimes a user does not wait for the holder; in the end never for one that is drained or gone. */
+/* Sometimes a user does not wait for the holder; in the end only for a move, if it is drained or gone. */
 static const struct volume *volume_to_abandon(struct user *u, const struct store *s)
 {
     struct store_iter it;
@@ -288,7 +289,7 @@ static const struct volume *volume_to_abandon(struct user *u, const struct store
 
         if (v->state != VOLUME_ABANDONED &&
             (u->world->healing
-                 ? stays_away
+                 ? stays_away && v->move == NULL
                  : (stays_away || n->status.state != NODE_READY) && prng_chance(&u->prng, 0.1)))
             return v;
     }
@@ -313,6 +314,42 @@ static bool abandons(struct user *u, const struct store *s)
     return true;
 }
 
+static void on_move_asked(void *owner, int err, UNUSED const struct fault *why)
+{
+    struct user *u = owner;
+
+    u->world->result.tallies[TALLY_MOVE_REQUESTS] += err == 0;
+    finish(u);
+}
+
+/* To any node: the holder cancels a move, and many are refused. */
+static bool moves(struct user *u, const struct store *s)
+{
+    struct world *w = u->world;
+    char name[] = "v0";
+    const struct computer *to;
+    struct transaction t = { 0 };
+    struct fault refusal = { "" };
+    struct admit a;
+    struct id move;
+
+    if (u->volume == NO_VOLUME || w->healing || !prng_chance(&u->prng, MOVE_CHANCE))
+        return false;
+    if (u->volume == VOLUME_PER_SLOT)
+        name[1] = (char)('0' + prng_range(&u->prng, 1, 3));
+    to = &w->computers[prng_below(&u->prng, w->computer_count)];
+    if (to->is_outside || store_node(s, &to->cert.node) == NULL)
+        return false;
+    manager_admit(manager_of(u->at), &a, &t, &refusal);
+    if (admit_volume_copy(&a, REQUEST_MOVE, name, to->cert.node.text, 0, &move) < 0) {
+        fields_deinit(&transaction_type, &t);
+        return false;
+    }
+    sim_trace_line(&w->trace, w->clock.now, "user %s moves %s to %u", u->name, name, to->index);
+    manager_propose(manager_of(u->at), &t, on_move_asked, u);
+    return true;
+}
+
 static void on_read(void *owner, int err, const struct fault *why)
 {
     struct user *u = owner;
@@ -330,7 +367,7 @@ static void on_read(void *owner, int err, const struct fault *why)
     }
     s = manager_store(manager_of(u->at));
     verify(u, s);
-    if (abandons(u, s))
+    if (abandons(u, s) || moves(u, s))
         return;
     if (u->world->healing && is_content(u, s)) {
         finish(u);

@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/collections/omap.h"
 #include "chaos/sim/cluster/uv.h"
+#include "chaos/sim/cluster/volumes.h"
 #include "chaos/sim/cluster/world.h"
 #include "chaos/sim/disk_mem.h"
 #include "chaos/sim/nat.h"
@@ -56,11 +57,12 @@ struct computer {
     struct cert cert;
     mono_ns joined_at, certified_at, cert_ends;
 
-    struct list containers;       /* struct sim_container, in order of creation */
-    struct omap sandboxes;        /* id -> struct sim_sandbox *, owned */
-    wall_ns volumes[VOLUMES_MAX]; /* when each was created; 0: it is not here */
-    struct omap images;           /* names that are here */
-    struct omap routes;           /* backends that requests from here go to: services.c */
+    struct list containers; /* struct sim_container, in order of creation */
+    struct omap sandboxes;  /* id -> struct sim_sandbox *, owned */
+    struct sim_volume volumes[VOLUMES_MAX];
+    struct omap copies; /* id -> struct sim_copy *, owned */
+    struct omap images; /* names that are here */
+    struct omap routes; /* backends that requests from here go to: services.c */
 };
 
 /* What a task of a job does: another task with the same values repeats it. */
@@ -97,6 +99,8 @@ struct daemon {
     struct runtime *runtime;
     void (*on_volumes)(void *owner); /* of the runtime; may be NULL */
     void *volumes_owner;
+    struct copier *copier; /* NULL: none */
+    uint64_t copy_jobs;    /* that it has begun */
     struct overlay *overlay;
     struct overlay_services *services;
     struct buf journal;  /* of the agent's rows; kept until the world ends */
@@ -105,12 +109,6 @@ struct daemon {
     bool stopping;       /* asked to end */
     bool has_departed;   /* its containers were stopped for a shutdown */
     bool is_closing, is_closed;
-};
-
-/* What tasks have written to the volumes of one name. */
-struct sim_data {
-    const struct computer *at; /* the latest; NULL: nothing */
-    uint64_t epoch, abandoned_epoch;
 };
 
 struct world {
@@ -169,6 +167,7 @@ int address_of(const struct computer *c, uint16_t port, struct sockaddr *out, in
 /* Computer N has 10.0.0.N, and its gateway, if it has one, 10.0.1.N. */
 enum { GATEWAY_BIT = 0x100 };
 bool passes_gateway(const struct computer *c, const struct computer *peer); /* that of `c` */
+bool computer_reaches(const struct computer *from, const struct computer *to);
 struct computer *computer_at(struct world *w, const struct sockaddr *address);
 void udp_deliver(void *ctx, unsigned from, unsigned to, struct slice bytes);
 void sockets_on_process_gone(struct computer *c, bool kernel_lives);
@@ -189,7 +188,14 @@ struct overlay *overlay_begin(struct daemon *d);
 void overlay_end(struct overlay *o);
 void sandboxes_clear(struct computer *c); /* namespaces end with the power */
 
-/* --- volumes.c */
+/* --- volumes.c, copier.c */
+struct sim_volume *volume_on(struct computer *c, const char *name);
+void volume_make(struct computer *c, const char *name);   /* unless it is there */
+void volume_vacate(struct computer *c, const char *name); /* its data has gone elsewhere */
+bool volume_is_written(const struct computer *c, const char *name); /* by a running container */
+int volume_read(struct computer *c, const char *name, uint64_t *content); /* ERR_NOT_FOUND */
+const char *volumes_unsettled(const struct store *s);
+void copies_deinit(struct computer *c);
 bool volumes_were_abandoned(const struct world *w, const char *name, uint64_t epoch);
 int volumes_attach(struct computer *c, const struct container_spec *spec); /* ERR_NOT_FOUND */
 void volumes_abandoned(struct world *w, const struct volume *v);           /* a user asks for it */

@@ -34,7 +34,7 @@ static bool stands_still(const struct computer *c)
     return c->daemon != NULL && c->daemon->loop.paused_until > c->world->clock.now;
 }
 
-static bool reaches(const struct computer *from, const struct computer *to)
+bool computer_reaches(const struct computer *from, const struct computer *to)
 {
     return to->powered && !stands_still(to) && !to->world->net.cut[from->index][to->index];
 }
@@ -80,7 +80,7 @@ static void on_arrival(void *ctx, uint64_t arg)
     struct world *w = s->here->world;
 
     (void)arg;
-    if (s->peer->handle != NULL && !reaches(s->here, s->there)) {
+    if (s->peer->handle != NULL && !computer_reaches(s->here, s->there)) {
         sim_clock_after(&w->clock, RETRANSMIT_NS, on_arrival, s, 0);
         return;
     }
@@ -184,7 +184,7 @@ static void on_dialled(void *ctx, uint64_t arg)
     (void)arg;
     if (s->handle == NULL)
         return;
-    if (!reaches(s->here, s->there) || !reaches(s->there, s->here) ||
+    if (!computer_reaches(s->here, s->there) || !computer_reaches(s->there, s->here) ||
         passes_gateway(s->there, s->here)) {
         loop_after(&s->here->daemon->loop, NS_PER_S, on_dialled, s, 0);
         return;

@@ -17,19 +17,79 @@ static unsigned number_of(const char *name)
     return (unsigned)(name[1] - '0');
 }
 
+struct sim_volume *volume_on(struct computer *c, const char *name)
+{
+    return &c->volumes[number_of(name)];
+}
+
+static bool exists(const struct sim_volume *v)
+{
+    return v->made_at != 0 && !v->is_vacant;
+}
+
+static void tell_watcher(const struct computer *c)
+{
+    if (c->daemon != NULL && c->daemon->on_volumes != NULL)
+        c->daemon->on_volumes(c->daemon->volumes_owner);
+}
+
+static bool mounts(const struct sim_container *k, const char *name)
+{
+    for (size_t i = 0; i < k->spec.mounts.count; i++)
+        if (strcmp(k->spec.mounts.items[i].source, name) == 0)
+            return true;
+    return false;
+}
+
+/* NULL: none. */
+static const struct sim_container *find_user(const struct computer *c, const char *name,
+                                             bool must_run)
+{
+    LIST_EACH (link, &c->containers) {
+        const struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
+
+        if (mounts(k, name) && (!must_run || k->state == CONTAINER_RUNNING))
+            return k;
+    }
+    return NULL;
+}
+
+bool volume_is_written(const struct computer *c, const char *name)
+{
+    return find_user(c, name, /*must_run=*/true) != NULL;
+}
+
+void volume_make(struct computer *c, const char *name)
+{
+    struct sim_volume *v = volume_on(c, name);
+
+    if (exists(v))
+        return;
+    if (v->made_at == 0)
+        v->made_at = (wall_ns)c->world->clock.now;
+    v->is_vacant = false;
+    tell_watcher(c);
+}
+
+void volume_vacate(struct computer *c, const char *name)
+{
+    struct sim_volume *v = volume_on(c, name);
+
+    if (find_user(c, name, /*must_run=*/false) == NULL)
+        v->made_at = 0;
+    v->content = 0;
+    v->is_vacant = true;
+    tell_watcher(c);
+}
+
 int volumes_attach(struct computer *c, const struct container_spec *spec)
 {
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
-        wall_ns *made_at = &c->volumes[number_of(m->source)];
 
-        if (*made_at != 0)
-            continue;
-        if (m->must_exist)
+        if (m->must_exist && !exists(volume_on(c, m->source)))
             return ERR_NOT_FOUND;
-        *made_at = (wall_ns)c->world->clock.now;
-        if (c->daemon != NULL && c->daemon->on_volumes != NULL)
-            c->daemon->on_volumes(c->daemon->volumes_owner);
+        volume_make(c, m->source);
     }
     return 0;
 }
@@ -53,28 +113,73 @@ bool volumes_were_abandoned(const struct world *w, const char *name, uint64_t ep
     return is_abandoned(&w->data[number_of(name)], epoch);
 }
 
+/* The task's node was cut off, and has not heard that others go on without it. */
+static bool is_superseded(const struct sim_data *data, const struct sim_container *k)
+{
+    return k->epoch < data->epoch && is_abandoned(data, k->epoch);
+}
+
+static void write_to(struct computer *c, const char *name, const struct sim_container *k)
+{
+    struct sim_data *data = &c->world->data[number_of(name)];
+
+    volume_on(c, name)->content = ++data->writes;
+    if (is_superseded(data, k))
+        return;
+    data->content = data->writes;
+    data->at = c;
+    data->epoch = k->epoch;
+}
+
+/* A container that runs writes again at once, so what was read is out of date. */
+int volume_read(struct computer *c, const char *name, uint64_t *content)
+{
+    const struct sim_container *writer = find_user(c, name, /*must_run=*/true);
+
+    if (volume_on(c, name)->made_at == 0)
+        return ERR_NOT_FOUND;
+    *content = volume_on(c, name)->content;
+    if (writer != NULL)
+        write_to(c, name, writer);
+    return 0;
+}
+
 void check_volumes(struct computer *c, const struct sim_container *k)
 {
+    struct world *w = c->world;
+
     for (size_t i = 0; i < k->spec.mounts.count; i++) {
         const char *name = k->spec.mounts.items[i].source;
-        struct sim_data *data = &c->world->data[number_of(name)];
+        const struct sim_data *data = &w->data[number_of(name)];
+        uint64_t content = volume_on(c, name)->content;
 
-        if (k->epoch < data->epoch && is_abandoned(data, k->epoch))
-            continue; /* its node was cut off, and has not heard of it */
-        if (data->at != NULL && data->at != c && !is_abandoned(data, data->epoch))
-            world_fail(c->world, "%u: task %.6s starts without the data of %s, which is on %u",
-                       c->index, k->task.text, name, data->at->index);
-        data->at = c;
-        data->epoch = k->epoch;
-        c->world->result.volume_starts++;
+        if (data->at != NULL && content == data->content)
+            w->result.tallies[TALLY_MOVED_STARTS] += data->at != c;
+        else if (data->at != NULL && !is_superseded(data, k) && !is_abandoned(data, data->epoch))
+            world_fail(w, "%u: task %.6s starts with %s %s, which was last written on %u", c->index,
+                       k->task.text, content == 0 ? "an empty" : "an old copy of", name,
+                       data->at->index);
+        write_to(c, name, k);
+        w->result.volume_starts++;
     }
+}
+
+const char *volumes_unsettled(const struct store *s)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (v->move != NULL || v->leftovers.count > 0)
+            return v->move != NULL ? "the move of a volume does not end"
+                                   : "a node does not put its old copy of a volume aside";
+    return NULL;
 }
 
 /* --- runtime.h */
 
 struct listing {
     uv_work_t req;
-    wall_ns volumes[VOLUMES_MAX];
+    struct sim_volume volumes[VOLUMES_MAX];
     void (*each)(void *owner, const struct volume_info *volume);
     runtime_done done;
     void *owner;
@@ -91,14 +196,15 @@ static void on_listed(uv_work_t *req, UNUSED int status)
     for (unsigned i = 0; i < VOLUMES_MAX; i++) {
         const char name[] = { 'v', (char)('0' + i), '\0' };
 
-        if (l->volumes[i] != 0)
-            l->each(l->owner, &(struct volume_info){ .name = name, .created = l->volumes[i] });
+        if (exists(&l->volumes[i]))
+            l->each(l->owner,
+                    &(struct volume_info){ .name = name, .created = l->volumes[i].made_at });
     }
     l->done(l->owner, 0, "");
     free(l);
 }
 
-/* The real one would look at this machine's files. */
+/* The real one would look at this machine's files. Vacant volumes are not listed. */
 bool retired_is_vacant(UNUSED const char *mountpoint)
 {
     return false;

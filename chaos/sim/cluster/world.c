@@ -232,6 +232,7 @@ static void computer_init(struct world *w, unsigned index)
     CHECK(c->raft_disk != NULL);
     omap_init(&c->stored);
     omap_init(&c->sandboxes);
+    omap_init(&c->copies);
     omap_init(&c->images);
     omap_init(&c->routes);
     list_init(&c->containers);
@@ -284,6 +285,7 @@ static void world_free(struct world *w)
         struct computer *c = &w->computers[i];
 
         containers_deinit(c);
+        copies_deinit(c);
         sandboxes_clear(c);
         routes_clear(c);
         omap_deinit(&c->images);

@@ -1,0 +1,38 @@
+/* chaos/sim/cluster/volumes.h - Named volumes without files: one number stands for all of their data. */
+#ifndef SIM_CLUSTER_VOLUMES_H
+#define SIM_CLUSTER_VOLUMES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/id.h"
+#include "base/units.h"
+
+struct computer;
+
+/* On a computer's disk. */
+struct sim_volume {
+    wall_ns made_at;  /* 0: it is not here */
+    uint64_t content; /* the number of the last write; 0: it is empty */
+    bool is_vacant;   /* as in runtime/volume/retired.h */
+};
+
+/* What a computer's disk has of one copy. */
+struct sim_copy {
+    struct id id;
+    enum { STAGED_NOTHING, STAGED_COMPLETE, STAGED_INSTALLED } staged;
+    uint64_t content;
+    /* The volumes NAME.moved-ID, NAME.diverged-ID and NAME.copied-ID have data. */
+    bool has_moved, has_diverged, has_copied;
+};
+
+/* What tasks have written to the volumes of one name. */
+struct sim_data {
+    uint64_t writes;
+    uint64_t content;          /* the last write that counts, .. */
+    const struct computer *at; /* .. where it was made (NULL: there is none) .. */
+    uint64_t epoch;            /* .. and under which claim */
+    uint64_t abandoned_epoch;
+};
+
+#endif /* SIM_CLUSTER_VOLUMES_H */

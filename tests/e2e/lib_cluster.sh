@@ -352,7 +352,7 @@ sweep() {
         [ -s "$owner" ] || continue
         (
             set +e
-            read -r pid CLUSTER HOSTS <"$owner"
+            read -r pid CLUSTER HOSTS 2>/dev/null <"$owner" || exit 0 # its guard has just removed it
             WORK=${owner%/owner} GROUP=shoal-$CLUSTER
             if [ -e "$WORK/kept" ]; then [ -n "${1:-}" ]; else ended "$pid"; fi && cluster_down
             true

@@ -1,9 +1,11 @@
 /* Finds the command by its longest name, parses its options, runs it. */
 #include "node/cli/cli.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "node/cli/commands.h"
@@ -128,7 +130,7 @@ static int without_command(int argc, char **argv)
     return unknown(argc, argv);
 }
 
-int cli_main(int argc, char **argv, const char *commit)
+static int dispatch(int argc, char **argv, const char *commit)
 {
     const char *socket = socket_of_environment();
     const struct command *c;
@@ -161,4 +163,24 @@ int cli_main(int argc, char **argv, const char *commit)
     if (c == NULL)
         return without_command(argc, argv);
     return run(c, argc - (int)words, argv + words, socket, commit);
+}
+
+/* A reader that has left, such as head(1), has got all that it wanted. */
+static bool has_lost_output(void)
+{
+    struct pollfd gone = { .fd = STDOUT_FILENO };
+
+    (void)fflush(stdout); /* ferror() has this failure and all earlier ones */
+    return ferror(stdout) && poll(&gone, 1, 0) != 1;
+}
+
+int cli_main(int argc, char **argv, const char *commit)
+{
+    int status = dispatch(argc, argv, commit);
+
+    if (status != EXIT_OK || !has_lost_output())
+        return status;
+    (void)fprintf(stderr, "shoal: the output is incomplete: standard output could not be written; "
+                          "check that its disk has room. Changes that the command made remain\n");
+    return EXIT_ERROR;
 }

@@ -99,9 +99,7 @@ static int run_logs(struct invocation *in)
 static bool print_line(void *ctx, const uint8_t *bytes, size_t len)
 {
     (void)ctx;
-    (void)fwrite(bytes, 1, len, stdout);
-    (void)fflush(stdout);
-    return true;
+    return fwrite(bytes, 1, len, stdout) == len && fflush(stdout) == 0;
 }
 
 static const struct option_def events_options[] = {

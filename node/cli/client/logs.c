@@ -59,7 +59,7 @@ static bool on_data(void *ctx, const uint8_t *bytes, size_t len)
 
     if (memmem(bytes, len, DAEMON_ERROR, strlen(DAEMON_ERROR)) != NULL)
         client_expect_cut(p->client, "the logs are incomplete, for the reason above");
-    return logs_print(&p->rest, bytes, len);
+    return logs_print(&p->rest, bytes, len) && !ferror(stdout);
 }
 
 static int print_all(struct invocation *in, const char *path)

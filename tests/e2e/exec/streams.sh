@@ -38,6 +38,14 @@ shoal 1 service create -d --name talker --constraint node.hostname==h2 --stop-gr
 logged() { [ "$(timeout 10 "$SHOAL" --socket "$WORK/1/run/shoal.sock" service logs talker | wc -l)" = 60000 ]; }
 within 30 logged || fail "logs of another node stop in the middle"
 
+say "-- output that cannot be written fails the command"
+to_full_disk() { timeout 60 "$SHOAL" --socket "$WORK/1/run/shoal.sock" "$@" >/dev/full; }
+for words in 'service logs talker' 'service logs --follow talker' 'events --since 1h' 'service inspect talker' --version; do
+    # shellcheck disable=SC2086 # several words
+    expect_exit 1 to_full_disk $words
+    expect_match 'the output is incomplete'
+done
+
 say "-- logs of several tasks, more than all buffers of them"
 shoal 1 service create -d --name crowd --replicas 8 --constraint node.hostname==h2 --stop-grace-period 0s web:1 \
     sh -c "yes $(printf '%099d' 0) | head -n 9999; echo end; exec sleep 1d" >/dev/null

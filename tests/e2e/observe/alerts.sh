@@ -26,7 +26,7 @@ expect_alerts() { # MINUTES [ALERT[:SUBJECT]..]
             input_series: [inputs | capture("(?<series>.*) (?<value>.*)") | {series, values:
                 "\((.value | tonumber) - if .series | test("timestamp") then now | floor else 0 end)+0x\($minutes / 5)"}],
             promql_expr_test: [{eval_time: "\($minutes)m",
-                expr: "count by (alertname, of) (label_join(ALERTS{alertstate=\"firing\"}, \"of\", \"\", \"service\", \"host\"))",
+                expr: "count by (alertname, of) (label_join(ALERTS{alertstate=\"firing\"}, \"of\", \"\", \"service\", \"host\", \"stack\"))",
                 exp_samples: [$ARGS.positional[] | split(":") | {value: 1, labels:
                     "{alertname=\"\(.[0])\"\(if .[1] then ",of=\"\(.[1])\"" else "" end)}"}]}]}]}' --args "${@:2}" >test.yml
     promtool test rules test.yml || fail "wrong alerts after $1 minutes"
@@ -48,6 +48,9 @@ create fails -d --schedule @yearly --restart-condition none web:1 sh -c 'exit 1'
 expect_exit 0 shoal 1 service update -d --force fails
 create changed --update-monitor 100ms --update-order start-first --update-failure-action rollback web:1 sleep 1d
 expect_exit 1 shoal 1 service update --entrypoint /missing changed
+echo 'services: {once: {image: "web:1", command: [/missing], restart: "no"}}' >compose.yaml
+expect_exit 1 shoal 1 stack deploy shop
+expect_metric 'shoal_stack_deploy\{stack="shop",verdict="rolled_back"\} 1'
 expect_exit 0 shoal 1 exec web.1 sh -c ': >/down'
 expect_metric 'shoal_service_change\{service="changed",verdict="rolled_back"\} 1'
 expect_metric 'shoal_job_runs_skipped\{service="hangs"\} [1-9]'
@@ -61,7 +64,7 @@ expect_metric 'shoal_service_tasks_ready\{service="web"\} 0'
     done
 } >faults
 expect_alerts 30 ShoalError ShoalTasksNotReady:web ShoalChangeFailed:changed ShoalJobFailed:fails \
-    ShoalJobHangs:hangs ShoalCertificateEnds:none ShoalCertificateEnds:soon <faults
+    ShoalJobHangs:hangs ShoalDeployFailed:shop ShoalCertificateEnds:none ShoalCertificateEnds:soon <faults
 expect_exit 1 shoal 1 doctor
 expect_match 'service web is unreachable'
 expect_match 'service changed: its last change .*rolled back'

@@ -72,9 +72,11 @@ int data_catch_up(const struct store *s, unsigned kind, const struct task_spec *
 
     for (size_t i = 0; data_reference_at(earlier, kind, i, &ref); i++) {
         const struct object *had = referenced(s, kind, ref);
-        const struct object *has =
-            had == NULL ? NULL : version_in_use(s, kind, present, name_of(kind, had));
+        const struct object *has;
 
+        if (had == NULL || data_is_used_by(present, kind, &had->id))
+            continue;
+        has = version_in_use(s, kind, present, name_of(kind, had));
         if (has != NULL && rotation_of(kind, has)->count > rotation_of(kind, had)->count &&
             (str_set(ref.id, has->id.text) < 0 || str_set(ref.name, name_of(kind, has)) < 0))
             return -ENOMEM;

@@ -121,6 +121,30 @@ TEST(test_a_rotation_that_was_rolled_back_does_not_return_with_a_later_rollback)
     world_deinit(&w);
 }
 
+/* An old key beside the new one, to read what it has encrypted. */
+TEST(test_a_rollback_leaves_two_versions_of_a_secret_side_by_side)
+{
+    struct world w;
+    struct id web = with_secret(&w), old = store_find_name(w.store, OBJECT_SECRET, "key")->id;
+    struct id key = rotate(&w);
+    struct service_spec spec = change_spec(&w, &web);
+    struct secret_ref *ref = LIST_ADD(&spec.task.container->secrets);
+    const struct task_container *c;
+
+    assert_non_null(ref);
+    assert_int_equal(str_set(&ref->secret_id, old.text), 0);
+    assert_int_equal(str_set(&ref->secret_name, "key.v1"), 0);
+    assert_int_equal(change_submit(&w, &web, &spec), 0);
+    change_run(&w, 30);
+    world_change(&w, &web, 3, "bad", NULL);
+    change_run(&w, 10);
+    assert_int_equal(change_roll_back(&w, &web, 0), 0);
+    c = store_service(w.store, &web)->spec.task.container;
+    assert_string_equal(c->secrets.items[0].secret_id, key.text);
+    assert_string_equal(c->secrets.items[1].secret_id, old.text);
+    world_deinit(&w);
+}
+
 TEST(test_a_rotation_that_has_left_the_history_keeps_its_verdict)
 {
     struct world w;
@@ -228,6 +252,7 @@ int main(void)
         cmocka_unit_test(test_the_rollback_of_a_release_leaves_a_secret_rotated),
         cmocka_unit_test(
             test_a_rotation_that_was_rolled_back_does_not_return_with_a_later_rollback),
+        cmocka_unit_test(test_a_rollback_leaves_two_versions_of_a_secret_side_by_side),
         cmocka_unit_test(test_a_rotation_that_has_left_the_history_keeps_its_verdict),
         cmocka_unit_test(test_an_old_revision_keeps_no_secret_and_gets_its_present_version),
         cmocka_unit_test(test_the_old_tasks_beside_canaries_keep_their_secret),

@@ -5,9 +5,10 @@
  *          ---- another --------> failed
  *
  * The timeout follows the member's measured round trip (RFC 6298) and is lengthened by local health
- * ([Lifeguard] IV-A). It is never shorter than one and a half times the member's distance. Members are probed in a shuffled order, each at least once in 2n - 1
- * intervals. A ping to an accused member carries the accusations first, so that it can refute them:
- * [Lifeguard] IV-C. */
+ * ([Lifeguard] IV-A). It is never shorter than one and a half times the member's distance.
+ *
+ * Members are probed in a shuffled order, each at least once in 2n - 1 intervals. A ping to an accused
+ * member carries the accusations first, so that it can refute them: [Lifeguard] IV-C. */
 #ifndef GOSSIP_PROBE_H
 #define GOSSIP_PROBE_H
 

@@ -29,7 +29,8 @@ struct raft_driver;
 /* The outcome of a proposal, read or change.
  *   0                    entry `index` is applied here (a read: all entries up to `index`)
  *   ERR_UNKNOWN_OUTCOME  leadership was lost or the driver stopped while the request was under way, and
- *                        no entry applied within a second (or four round trips) shows its outcome; it may still be applied
+ *                        no entry applied within a second (or four round trips) shows its outcome;
+ *                        it may still be applied
  *   others               nothing happened: ERR_NOT_LEADER, ERR_UNAVAILABLE, ERR_FULL, ERR_TOO_LARGE,
  *                        ERR_CONFLICT, ERR_NOT_FOUND
  * `apply_result` is what on_apply returned for the entry. */
@@ -75,8 +76,8 @@ struct raft_driver_config {
     void *ctx; /* of the functions below */
     /* Losing a message is allowed. Borrows `bytes` for the call. */
     void (*send)(void *ctx, raft_node_id to, struct slice bytes);
-    mono_ns (*round_trip)(void *ctx,
-                          raft_node_id to); /* asked each second; 0 = unknown. May be NULL */
+    /* Asked each second; 0 = unknown. May be NULL. */
+    mono_ns (*round_trip)(void *ctx, raft_node_id to);
     void (*on_role)(void *ctx, const struct raft_status *status); /* role, term or leader changed */
     void (*on_conf)(void *ctx, const struct raft_conf *conf);     /* members changed */
     void (*on_refused)(void *ctx, enum raft_refusal why); /* removed, or a foreign cluster */

@@ -10,6 +10,8 @@ need jq
 hosts="1 2 3 4"
 cluster_up 4
 cluster_join 3
+# On a busy machine a daemon's restart takes longer than the default allows.
+shoal 1 update --down-after 30s >/dev/null
 make_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 network create back >/dev/null

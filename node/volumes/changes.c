@@ -13,10 +13,12 @@
 
 #include "base/hash.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 
 /* Times of files come from a coarse clock, and some file systems keep only seconds. */
 #define MARGIN_NS     (1200 * (int64_t)NS_PER_MS)
 #define CLOCK_STEP_NS (100 * (int64_t)NS_PER_MS)
+#define SMALLEST_HOLE 1024 /* the smallest block of ext4 */
 
 struct walk {
     const struct baseline *since;
@@ -39,17 +41,41 @@ static bool has_dir(const struct baseline *b, uint64_t hash)
            bsearch(&hash, b->dirs.items, b->dirs.count, sizeof(hash), compare) != NULL;
 }
 
-static void note_file(struct walk *w, size_t len, const struct stat *st, bool has_moved)
+/* In doubt, yes. A container may have put a device in the file's place, which must not be opened. */
+static bool has_hole(int dir_fd, const char *name)
 {
-    wall_ns changed = st->st_ctim.tv_sec * (int64_t)NS_PER_S + st->st_ctim.tv_nsec;
+    int found = openat(dir_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC), fd = -1;
+    bool is_dense = false;
+    struct stat st;
 
-    if (!has_moved && changed < w->since->time - MARGIN_NS)
-        return;
+    if (found < 0)
+        return true;
+    if (fstat(found, &st) == 0 && S_ISREG(st.st_mode))
+        fd = open(path_of("/proc/self/fd/%d", found).text, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd >= 0) {
+        is_dense = lseek(fd, 0, SEEK_HOLE) >= st.st_size;
+        close(fd);
+    }
+    close(found);
+    return !is_dense;
+}
+
+static void note_file(struct walk *w, int dir_fd, const char *name, const struct stat *st)
+{
+    uint64_t size = (uint64_t)st->st_size, room = (uint64_t)st->st_blocks * 512;
+
     w->out->count++;
-    w->out->bytes +=
-        MIN((uint64_t)st->st_size, (uint64_t)st->st_blocks * 512) / MAX(st->st_nlink, 1u);
+    w->out->bytes += MIN(size, room) / MAX(st->st_nlink, 1u);
+    /* Blocks of metadata, or reserved ones, can hide a hole from the comparison. */
+    if (!w->out->has_holes)
+        w->out->has_holes = room < size || (size > SMALLEST_HOLE && has_hole(dir_fd, name));
     if (!w->out->is_everything)
-        (void)fwrite(w->path, 1, len + 1, w->list); /* changes_find() asks for errors */
+        (void)fwrite(w->path, 1, strlen(w->path) + 1, w->list); /* changes_find() asks for errors */
+}
+
+static bool has_changed(const struct baseline *since, const struct stat *st)
+{
+    return st->st_ctim.tv_sec * (int64_t)NS_PER_S + st->st_ctim.tv_nsec >= since->time - MARGIN_NS;
 }
 
 static int walk_dir(struct walk *w, int fd, size_t len);
@@ -68,8 +94,8 @@ static int walk_entry(struct walk *w, int dir_fd, size_t dir_len, const char *na
     memcpy(w->path + dir_len + 1, name, len - dir_len);
     if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return errno == ENOENT ? 0 : -errno;
-    if (S_ISREG(st.st_mode))
-        note_file(w, len, &st, has_moved);
+    if (S_ISREG(st.st_mode) && (has_moved || has_changed(w->since, &st)))
+        note_file(w, dir_fd, name, &st);
     if (!S_ISDIR(st.st_mode))
         return 0;
     fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);

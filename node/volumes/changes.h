@@ -22,6 +22,7 @@ struct baseline {
 struct changes {
     struct baseline next;
     bool is_everything; /* there is no list */
+    bool has_holes;     /* one of the files has a hole */
     uint64_t count, bytes;
 };
 

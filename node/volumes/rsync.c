@@ -148,20 +148,22 @@ static int run(struct errand *e, const char *const argv[], const char *dir, stru
 }
 
 /* To the directory `to`, or if that is NULL through the socket. */
-static int transfer(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
-                    int socket, const char *to)
+static int transfer(struct errand *e, const char *dir, const struct rsync_pass *pass, int socket,
+                    const char *to)
 {
-    const char *argv[20] = { "rsync",   "-aHAXS",        "--numeric-ids", "--modify-window=-1",
+    const char *argv[20] = { "rsync",   "-aHAX",         "--numeric-ids", "--modify-window=-1",
                              "--force", "--blocking-io", "--rsh",         remote_shell };
-    struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, list_fd } };
+    struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, pass->list_fd } };
     size_t n = 8;
     int rc = confine(dir, to, &e->fault);
 
     if (rc < 0)
         return rc;
-    if (which != RSYNC_DIFFERING)
+    if (pass->has_holes)
+        argv[n++] = "--sparse";
+    if (pass->which != RSYNC_DIFFERING)
         argv[n++] = "--ignore-times";
-    if (which == RSYNC_LISTED) {
+    if (pass->which == RSYNC_LISTED) {
         argv[n++] = "--files-from=-";
         argv[n++] = "--from0";
         argv[n++] = "--ignore-missing-args";
@@ -172,18 +174,17 @@ static int transfer(struct errand *e, const char *dir, enum rsync_files which, i
     argv[n] = str_or(to, "node::copy/");
     if (to != NULL)
         fds[1] = fds[2];
-    return run(e, argv, dir, fds, 1u + (to == NULL) + (which == RSYNC_LISTED));
+    return run(e, argv, dir, fds, 1u + (to == NULL) + (pass->which == RSYNC_LISTED));
 }
 
-int rsync_send(struct errand *e, const char *dir, enum rsync_files which, int list_fd, int socket)
+int rsync_send(struct errand *e, const char *dir, const struct rsync_pass *pass, int socket)
 {
-    return transfer(e, dir, which, list_fd, socket, NULL);
+    return transfer(e, dir, pass, socket, NULL);
 }
 
-int rsync_copy(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
-               const char *to)
+int rsync_copy(struct errand *e, const char *dir, const struct rsync_pass *pass, const char *to)
 {
-    return transfer(e, dir, which, list_fd, -1, to);
+    return transfer(e, dir, pass, -1, to);
 }
 
 int rsync_receive(struct errand *e, const char *staging, int socket)

@@ -15,14 +15,20 @@ enum rsync_files {
     RSYNC_LISTED,    /* of those in `list_fd` */
 };
 
+struct rsync_pass {
+    enum rsync_files which;
+    int list_fd;
+    bool has_holes; /* zeros become holes; the receiver then has to look at every byte */
+};
+
 /* Results besides 0 and errors, with `fault` set. A volume in use causes both. */
 enum { RSYNC_VANISHED = 1, RSYNC_PARTIAL = 2 };
 
-NODISCARD int rsync_send(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
+NODISCARD int rsync_send(struct errand *e, const char *dir, const struct rsync_pass *pass,
                          int socket);
 
 /* The same to a directory of this node. */
-NODISCARD int rsync_copy(struct errand *e, const char *dir, enum rsync_files which, int list_fd,
+NODISCARD int rsync_copy(struct errand *e, const char *dir, const struct rsync_pass *pass,
                          const char *to);
 
 /* Writes to `staging`/data, in a chroot. */

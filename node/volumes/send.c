@@ -135,13 +135,13 @@ static bool is_local(const struct sender *s)
     return s->c->report.order.action == COPY_SAVE;
 }
 
-static int copy_files(struct sender *s, enum rsync_files which, int list_fd, uint64_t room)
+static int copy_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
     struct errand *e = &s->c->errand;
     int rc = staging_prepare(s->c->dir.text, room, &e->fault);
 
     if (rc == 0)
-        rc = rsync_copy(e, s->dir.text, which, list_fd, path_of("%s/data", s->c->dir.text).text);
+        rc = rsync_copy(e, s->dir.text, pass, path_of("%s/data", s->c->dir.text).text);
     return rc != -ENOSPC
                ? rc
                : fault_set(
@@ -149,14 +149,14 @@ static int copy_files(struct sender *s, enum rsync_files which, int list_fd, uin
                      "no space left on its disk for a second copy of the volume; make room there");
 }
 
-static int send_to_peer(struct sender *s, enum rsync_files which, int list_fd, uint64_t room)
+static int send_to_peer(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
     struct errand *e = &s->c->errand;
     int rc = errand_call(e, open_relay, &(struct volume_files){ s->c->id, room }), outcome;
 
     if (rc < 0)
         return explain_peer(e, rc);
-    rc = rsync_send(e, s->dir.text, which, list_fd, s->c->socket);
+    rc = rsync_send(e, s->dir.text, pass, s->c->socket);
     close(s->c->socket);
     outcome = errand_call(e, close_relay, NULL);
     if (rc == -ENOSPC)
@@ -164,25 +164,29 @@ static int send_to_peer(struct sender *s, enum rsync_files which, int list_fd, u
     return outcome < 0 && rc != -ENOENT ? explain_peer(e, outcome) : rc;
 }
 
-static int send_files(struct sender *s, enum rsync_files which, int list_fd, uint64_t room)
+static int send_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
-    return (is_local(s) ? copy_files : send_to_peer)(s, which, list_fd, room);
+    return (is_local(s) ? copy_files : send_to_peer)(s, pass, room);
 }
 
 /* *is_whole: every file that was found has been sent, or has vanished. */
 static int send_changes(struct sender *s, const struct changes *found, FILE *list, bool *is_whole)
 {
+    const struct rsync_pass contents = { .which = found->is_everything ? RSYNC_ALL : RSYNC_LISTED,
+                                         .list_fd = fileno(list),
+                                         .has_holes = found->has_holes };
+    const struct rsync_pass rest = { .which = RSYNC_DIFFERING, .list_fd = -1, .has_holes = true };
     int first = 0, second;
 
     rewind(list);
     if (found->is_everything)
-        first = send_files(s, RSYNC_ALL, -1, found->bytes);
+        first = send_files(s, &contents, found->bytes);
     else if (found->count > 0)
-        first = send_files(s, RSYNC_LISTED, fileno(list), 0);
+        first = send_files(s, &contents, 0);
     *is_whole = first == 0 || first == RSYNC_VANISHED;
     if (first < 0 || found->is_everything)
         return first;
-    second = send_files(s, RSYNC_DIFFERING, -1, 0);
+    second = send_files(s, &rest, 0);
     return second != 0 ? second : first;
 }
 

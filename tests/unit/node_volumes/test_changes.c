@@ -79,10 +79,43 @@ static void test_changes_that_keep_size_and_mtime_are_found(UNUSED void **state)
     baseline_clear(&b);
 }
 
+static bool has_holes(const char *path)
+{
+    FILE *list = tmpfile();
+    atomic_bool is_cancelled = false;
+    struct baseline b = { 0 };
+    struct changes found;
+
+    assert_non_null(list);
+    assert_int_equal(changes_find(path, &b, CHANGES_ONLY, &is_cancelled, list, &found), 0);
+    assert_int_equal(fclose(list), 0);
+    changes_end(&found, &b, false);
+    return found.has_holes;
+}
+
+static void test_a_hole_is_found_also_where_reserved_blocks_outweigh_it(UNUSED void **state)
+{
+    static const uint8_t zeros[256 * KIB];
+    int fd;
+
+    assert_int_equal(mkdir("holes", 0700), 0);
+    assert_int_equal(file_write("holes/f", slice_of(zeros, sizeof(zeros)), 0600), 0);
+    assert_false(has_holes("holes"));
+
+    fd = open("holes/f", O_WRONLY | O_CLOEXEC);
+    assert_true(fd >= 0);
+    assert_int_equal(fallocate(fd, FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE, 0, 64 * KIB), 0);
+    assert_true(has_holes("holes"));
+    assert_int_equal(fallocate(fd, FALLOC_FL_KEEP_SIZE, sizeof(zeros), sizeof(zeros)), 0);
+    assert_true(has_holes("holes"));
+    close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_changes_that_keep_size_and_mtime_are_found),
+        cmocka_unit_test(test_a_hole_is_found_also_where_reserved_blocks_outweigh_it),
     };
     int failed;
 

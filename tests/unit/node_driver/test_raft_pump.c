@@ -61,7 +61,7 @@ static void on_failed(void *ctx, int err, const char *why)
 /* The only member of a cluster, a node that has not joined one, or one of three voters. */
 enum place { ALONE, NEW, ONE_OF_THREE };
 
-static void rig_init(struct rig *r, enum place place)
+static void rig_open(struct rig *r, enum place place)
 {
     static const struct hash_seed no_seed;
     struct raft_driver_config cfg = {
@@ -91,8 +91,18 @@ static void rig_init(struct rig *r, enum place place)
     cfg.heartbeat_ns = 10 * NS_PER_MS;
     if (raft_driver_open(&cfg, &r->driver, &why) < 0)
         fail_msg("%s", why.text);
-    while (wal_room(r->driver->wal) == 0) /* NEW: a thread makes its first segment */
+}
+
+static void wait_for_room(struct rig *r)
+{
+    while (wal_room(r->driver->wal) == 0)
         (void)uv_run(&r->loop, UV_RUN_ONCE);
+}
+
+static void rig_init(struct rig *r, enum place place)
+{
+    rig_open(r, place);
+    wait_for_room(r); /* NEW: a thread makes its first segment */
 }
 
 static void on_stopped(void *ctx)
@@ -152,6 +162,21 @@ static void receive_append(struct rig *r, size_t len)
     assert_true(encoded > 0);
     assert_int_equal(raft_driver_receive(r->driver, LEADER, slice_of(bytes, (size_t)encoded)), 0);
     r->last++;
+}
+
+static void receive_heartbeat(struct rig *r)
+{
+    struct raft_message m = { .type = RAFT_HEARTBEAT,
+                              .cluster = r->cluster,
+                              .epoch = 1,
+                              .from = LEADER,
+                              .to = SELF,
+                              .term = 1 };
+    uint8_t bytes[512];
+    int64_t len = raft_message_encode(&m, bytes, sizeof(bytes));
+
+    assert_true(len > 0);
+    assert_int_equal(raft_driver_receive(r->driver, LEADER, slice_of(bytes, (size_t)len)), 0);
 }
 
 static void on_done(void *owner, int err, raft_index index, int apply_result)
@@ -298,22 +323,43 @@ TEST(test_a_slow_disk_and_a_large_append_do_not_hold_up_the_loop)
     }
 }
 
-/* --- Time. */
-
-static void receive_heartbeat(struct rig *r)
+TEST(test_a_new_member_with_a_full_disk_refuses_entries_until_there_is_room)
 {
-    struct raft_message m = { .type = RAFT_HEARTBEAT,
-                              .cluster = r->cluster,
-                              .epoch = 1,
-                              .from = LEADER,
-                              .to = SELF,
-                              .term = 1 };
-    uint8_t bytes[512];
-    int64_t len = raft_message_encode(&m, bytes, sizeof(bytes));
+    struct disk_job job;
+    struct rig r;
 
-    assert_true(len > 0);
-    assert_int_equal(raft_driver_receive(r->driver, LEADER, slice_of(bytes, (size_t)len)), 0);
+    rig_open(&r, NEW);
+    (void)uv_timer_stop(&r.driver->housekeeping); /* it would try the disk again */
+    assert_true(wal_take_job(r.driver->wal, WAL_QUEUE_SPARE, &job));
+    wal_job_done(r.driver->wal, WAL_QUEUE_SPARE, -ENOSPC);
+    receive_heartbeat(&r);
+    receive_append(&r, 256);
+    settle(&r);
+    assert_true(r.driver->is_refusing);
+    assert_int_equal(r.driver->inbound_bytes, 0);
+
+    assert_int_equal(uv_timer_again(&r.driver->housekeeping), 0);
+    wait_for_room(&r);
+    r.last = 0; /* the leader sends the entry again */
+    receive_append(&r, 256);
+    while (r.acked == 0)
+        (void)uv_run(&r.loop, UV_RUN_ONCE);
+    assert_false(r.driver->is_refusing);
+    rig_deinit(&r);
 }
+
+TEST(test_a_new_member_stops_while_messages_wait_for_its_first_segment)
+{
+    struct rig r;
+
+    rig_open(&r, NEW);
+    receive_append(&r, 256);
+    raft_pump_run(r.driver);
+    assert_false(list_is_empty(&r.driver->no_room));
+    rig_deinit(&r);
+}
+
+/* --- Time. */
 
 static void on_readable(uv_async_t *async)
 {
@@ -405,6 +451,8 @@ int main(void)
         cmocka_unit_test(test_a_leader_with_many_requests_flushes_at_once),
         cmocka_unit_test(test_a_follower_acknowledges_a_small_append_in_the_same_turn),
         cmocka_unit_test(test_a_slow_disk_and_a_large_append_do_not_hold_up_the_loop),
+        cmocka_unit_test(test_a_new_member_with_a_full_disk_refuses_entries_until_there_is_room),
+        cmocka_unit_test(test_a_new_member_stops_while_messages_wait_for_its_first_segment),
         cmocka_unit_test(test_a_busy_follower_reads_what_has_arrived_before_it_campaigns),
         cmocka_unit_test(test_every_request_is_answered_with_the_reason_when_its_time_is_over),
     };

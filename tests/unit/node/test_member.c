@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "node/member/member_impl.h"
+#include "node/member/member_report.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 
@@ -191,6 +192,28 @@ TEST(test_a_worker_finds_the_managers_that_have_replaced_those_it_knew)
     assert_string_equal(c->member->finder.target.text, host_id(b)->text);
 }
 
+static bool reports_foreign_address(const struct host_node *n)
+{
+    struct node_report report = { 0 };
+    bool is_foreign;
+
+    assert_int_equal(member_report(n->member, &report), 0);
+    is_foreign = !str_is_empty(report.foreign_addr);
+    fields_deinit(&node_report_type, &report);
+    return is_foreign;
+}
+
+/* No interface has 127.0.0.2, but packets to it arrive, as behind 1:1 NAT. */
+TEST(test_an_address_is_not_foreign_once_a_peer_has_reached_it)
+{
+    struct host_node *n = &hosts.nodes[1];
+
+    assert_int_equal(host_init(n), 0);
+    assert_true(reports_foreign_address(n));
+    assert_int_equal(host_join(&hosts.nodes[0], n, ROLE_WORKER), 0);
+    HOSTS_UNTIL(&hosts, !reports_foreign_address(n));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +234,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_a_worker_finds_the_managers_that_have_replaced_those_it_knew, open_three,
             close_hosts),
+        cmocka_unit_test_setup_teardown(test_an_address_is_not_foreign_once_a_peer_has_reached_it,
+                                        open_two, close_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* Finds the command by its longest name, parses its options, runs it. */
 #include "node/cli/cli.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -165,6 +166,18 @@ static int dispatch(int argc, char **argv, const char *commit)
     return run(c, argc - (int)words, argv + words, socket, commit);
 }
 
+/* A socket would take the number of a closed stream, and get what is printed. */
+static void fill_closed_streams(void)
+{
+    int fd;
+
+    do
+        fd = open("/dev/null", O_RDWR); /* children inherit it */
+    while (fd >= 0 && fd <= STDERR_FILENO);
+    if (fd >= 0)
+        close(fd);
+}
+
 /* A reader that has left, such as head(1), has got all that it wanted. */
 static bool has_lost_output(void)
 {
@@ -176,11 +189,14 @@ static bool has_lost_output(void)
 
 int cli_main(int argc, char **argv, const char *commit)
 {
-    int status = dispatch(argc, argv, commit);
+    int status;
 
+    fill_closed_streams();
+    status = dispatch(argc, argv, commit);
     if (status != EXIT_OK || !has_lost_output())
         return status;
     (void)fprintf(stderr, "shoal: the output is incomplete: standard output could not be written; "
-                          "check that its disk has room. Changes that the command made remain\n");
+                          "check that its disk has room, or that its pipe is a blocking one. "
+                          "Changes that the command made remain\n");
     return EXIT_ERROR;
 }

@@ -46,6 +46,12 @@ for words in 'service logs talker' 'service logs --follow talker' 'events --sinc
     expect_match 'the output is incomplete'
 done
 
+say "-- a closed standard output discards, and cuts nothing else short"
+shoal 1 service create -d --name both --constraint node.hostname==h2 --stop-grace-period 0s web:1 \
+    sh -c 'seq 1 60000; echo last >&2; exec sleep 1d' >/dev/null
+has_last() { timeout 10 "$SHOAL" --socket "$WORK/1/run/shoal.sock" service logs both 2>&1 >&- | grep last; }
+within 30 has_last || fail "a closed standard output ends the logs"
+
 say "-- logs of several tasks, more than all buffers of them"
 shoal 1 service create -d --name crowd --replicas 8 --constraint node.hostname==h2 --stop-grace-period 0s web:1 \
     sh -c "yes $(printf '%099d' 0) | head -n 9999; echo end; exec sleep 1d" >/dev/null

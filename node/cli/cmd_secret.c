@@ -88,6 +88,7 @@ static int update(struct invocation *in, const char *kind)
 
     if (body != NULL && name != NULL)
         result = exit_of(call(in, "POST", body, &answer, "/%ss/%s/rotate", kind, name));
+    print_warnings(answer);
     if (result == EXIT_OK)
         (void)puts(text_at(answer, "ID"));
     services = args_flag(&in->args, "detach") ? NULL : at(answer, "Services");

@@ -32,11 +32,16 @@ static int judge(X509 *first, EVP_PKEY *key, struct fault *why)
     return 0;
 }
 
+static BIO *reader_of(struct slice pem)
+{
+    return BIO_new_mem_buf(pem.len == 0 ? (const void *)"" : pem.ptr,
+                           pem.len > INT_MAX ? 0 : (int)pem.len);
+}
+
 int https_certificate_check(struct slice pem, struct fault *why)
 {
-    const void *bytes = pem.len == 0 ? (const void *)"" : pem.ptr;
-    int len = pem.len > INT_MAX ? 0 : (int)pem.len, rc = -ENOMEM;
-    BIO *chain = BIO_new_mem_buf(bytes, len), *keys = BIO_new_mem_buf(bytes, len);
+    BIO *chain = reader_of(pem), *keys = reader_of(pem);
+    int rc = -ENOMEM;
 
     if (chain != NULL && keys != NULL) {
         X509 *first = PEM_read_bio_X509(chain, NULL, no_password, NULL);
@@ -50,4 +55,23 @@ int https_certificate_check(struct slice pem, struct fault *why)
     BIO_free(keys);
     ERR_clear_error(); /* the API's TLS connections share this thread's queue */
     return rc;
+}
+
+bool https_certificate_has_expired(struct slice pem, wall_ns now, struct fault *why)
+{
+    BIO *chain = reader_of(pem);
+    X509 *first = chain == NULL ? NULL : PEM_read_bio_X509(chain, NULL, no_password, NULL);
+    const ASN1_TIME *end = first == NULL ? NULL : X509_get0_notAfter(first);
+    struct tm tm;
+    bool is_over = end != NULL && ASN1_TIME_to_tm(end, &tm) == 1 &&
+                   ASN1_TIME_cmp_time_t(end, now / (wall_ns)NS_PER_S) <= 0;
+
+    if (is_over)
+        (void)fault_set(
+            why, ERR_EXPIRED, "has a certificate that expired at %04d-%02d-%02dT%02d:%02d:%02dZ",
+            tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec);
+    X509_free(first);
+    BIO_free(chain);
+    ERR_clear_error();
+    return is_over;
 }

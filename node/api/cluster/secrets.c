@@ -5,6 +5,7 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "node/api/cluster/certificates.h"
 #include "node/api/http/object_stream.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
@@ -136,9 +137,14 @@ static void rotate(struct request *r, unsigned kind)
         rc = template_check(bytes_slice(&next.data), TEMPLATE_OF_DATA, &r->err);
     if (rc == 0)
         rc = admit_data_rotate(&a, kind, &o->id, bytes_slice(&next.data), &result);
+    if (rc == 0 && kind == OBJECT_SECRET)
+        rc = certificates_warn_of_rotation(r, object_name(kind, o), bytes_slice(&next.data),
+                                           &result.services);
     fields_deinit(&next_version_type, &next);
     if (rc == 0)
         rc = fields_to_json(&rotated_type, &result, FIELDS_JSON_PLAIN, &answer);
+    if (rc == 0 && json_array_size(r->warnings) > 0)
+        rc = json_object_set(answer, "Warnings", r->warnings) < 0 ? -ENOMEM : 0;
     fields_deinit(&rotated_type, &result);
     request_commit(r, rc, MHD_HTTP_CREATED, answer);
 }

@@ -1,6 +1,7 @@
 /* node/api/cluster/services.c - /services. */
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "node/api/cluster/certificates.h"
 #include "node/api/cluster/defaults.h"
 #include "node/api/cluster/zone_file.h"
 #include "node/api/http/server.h"
@@ -137,6 +138,8 @@ void handle_service_create(struct request *r)
         rc = zone_file_attach(&spec);
     if (rc == 0)
         rc = admit_service_create(&a, &spec, &id);
+    if (rc == 0)
+        rc = certificates_warn_of_spec(r, &spec);
     fields_deinit(&service_spec_type, &spec);
     request_commit(r, rc, MHD_HTTP_CREATED,
                    json_pack("{s:s,s:o}", "ID", id.text, "Warnings", request_warnings(r)));
@@ -197,6 +200,8 @@ void handle_service_update(struct request *r)
             rc = zone_file_attach(&spec);
         if (rc == 0)
             rc = admit_service_update(&a, &s->id, version, &spec);
+        if (rc == 0)
+            rc = certificates_warn_of_spec(r, &spec);
         fields_deinit(&service_spec_type, &spec);
     }
     request_commit(r, rc, MHD_HTTP_OK,

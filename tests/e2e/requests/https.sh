@@ -104,6 +104,15 @@ has_issued 2 || fail "$(issued) certificates: a new proxy must order none"
 expect_exit 0 shoal 1 exec app.1 curl -sf http://shoal-https:8080/health
 expect_exit 52 shoal 1 exec app.1 curl -s http://shoal-https:8080/certificates
 
+say "-- an expired certificate is accepted with a warning"
+openssl x509 -in own.crt -signkey own.key -days 0 | cat - own.key >expired.pem
+end=$(date -u -d "$(openssl x509 -in expired.pem -noout -enddate | cut -d= -f2)" +%FT%TZ)
+expect_exit 0 shoal 1 secret update -d own expired.pem
+expect_match "warning: secret own has a certificate that expired at $end"
+expect_exit 0 shoal 1 secret create old expired.pem
+expect_exit 0 shoal 1 service update -d --secret-add old shoal-https
+expect_match "warning: secret old has a certificate that expired at $end"
+
 expect_error 'app still uses the proxy' shoal 1 https disable
 expect_exit 0 shoal 1 service update --update-monitor 100ms --publish-host-rm app.corp.local,www.own.test app
 within 30 shoal 1 https disable || fail "$(shoal 1 https disable 2>&1)"

@@ -1,0 +1,17 @@
+/* node/api/cluster/certificates.h - Warnings about the certificates that the HTTPS proxy is given.
+ *
+ * An expired one is not refused, because earlier versions took it. Both add to the warnings of the
+ * request, and return 0 or -ENOMEM. */
+#ifndef NODE_API_CLUSTER_CERTIFICATES_H
+#define NODE_API_CLUSTER_CERTIFICATES_H
+
+#include "node/api/http/server.h"
+
+/* For the new spec of any service. */
+NODISCARD int certificates_warn_of_spec(struct request *r, const struct service_spec *spec);
+
+/* For the next version of a secret, which `services` follow. */
+NODISCARD int certificates_warn_of_rotation(struct request *r, const char *secret,
+                                            struct slice data, const struct str_list *services);
+
+#endif /* NODE_API_CLUSTER_CERTIFICATES_H */

@@ -570,6 +570,13 @@ static struct link_info info_of(const struct peer *p)
                                .streams = link_mux_streams(&p->mux) };
 }
 
+bool link_is_refused(const struct links *l, const struct id *node)
+{
+    const struct peer *p = peer_find(l, node);
+
+    return p != NULL && p->is_refusing;
+}
+
 int link_get_info(const struct links *l, const struct id *node, struct link_info *out)
 {
     const struct peer *p = peer_find(l, node);

@@ -182,6 +182,10 @@ void link_check(struct links *l, const struct id *node);
 /* Whether a link is usable now. This node's own always is. */
 bool link_is_up(const struct links *l, const struct id *node);
 
+/* Whether, since the last link, that node has answered a dial by saying that this one was removed or
+ * has a certificate that it does not trust. A hint for people: whoever has its address can say so. */
+bool link_is_refused(const struct links *l, const struct id *node);
+
 struct link_info {
     struct link_peer peer;
     mono_ns rtt;     /* base/time/round_trip.h; 0 = not measured yet */

@@ -40,6 +40,7 @@ struct peer {
     bool is_dial_due;     /* though nothing is queued */
     bool has_tried_relay; /* in this round */
     bool was_relayed;     /* its last link: the next round begins with a relay */
+    bool is_refusing;     /* link_is_refused() */
     mono_ns upgrade_at;   /* of a link through a relay: the next direct attempt */
 
     struct link_mux mux;

@@ -288,6 +288,7 @@ void peer_up(struct conn *c)
         conn_close(p->dial);
     }
     p->dial = NULL;
+    p->is_refusing = false;
     c->owner = NULL;
     if (p->conn != NULL) {
         p->is_replaced = true; /* keeps it from being dialled or freed meanwhile */

@@ -282,6 +282,9 @@ static void on_down(void *ctx, struct conn *c, int reason)
 
     links_leave_handshakes(l, c);
     report_down(l, c, reason, was_up);
+    if (p != NULL && p->dial == c && c->is_told &&
+        (reason == ERR_REMOVED || reason == ERR_UNAUTHENTICATED))
+        p->is_refusing = true;
     if (!is_member)
         enrollment_gone(l, c);
     else if (was_up)

@@ -180,6 +180,14 @@ static int find_relayed_manager(const struct member *m, struct node_report *out)
     return 0;
 }
 
+static bool is_refused(const struct member *m)
+{
+    for (size_t i = 0; i < m->finder.manager_count; i++)
+        if (link_is_refused(m->links, &m->finder.managers[i]))
+            return true;
+    return false;
+}
+
 void member_set_https(struct member *m, const struct served *served)
 {
     m->https = served;
@@ -198,6 +206,7 @@ int member_report(void *member, struct node_report *out)
     out->cert_end = m->identity.cert.not_after;
     out->applied = manager == NULL ? 0 : store_applied(manager_store(manager));
     out->lacks_manager = manager == NULL && m->is_searching;
+    out->is_refused = is_refused(m);
     rc = read_overlay(m, out);
     if (rc == 0 && manager != NULL)
         rc = find_relayed_manager(m, out);

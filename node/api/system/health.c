@@ -61,6 +61,25 @@ static int check_membership(const struct request *r, struct cluster_health *out)
     return lacks_leader(&status) ? add_no_leader(out) : 0;
 }
 
+/* The first probe is this node's. */
+static bool is_excluded(const struct request *r, const struct survey *survey)
+{
+    struct api_status status;
+
+    request_status(r, &status);
+    return lacks_leader(&status) && survey->probes.count > 0 &&
+           survey->probes.items[0].report.is_refused;
+}
+
+static int add_excluded(struct cluster_health *out)
+{
+    return finding_add(
+        out, FINDING_NO_LEADER, SEVERITY_ERROR, NULL,
+        "the other managers refuse this node: it accepts no changes, and what it shows is outdated",
+        "if `shoal node ls` on one of them does not list it, it was removed: run "
+        "`shoal leave --force` here, and join again");
+}
+
 int health_collect(const struct request *r, const struct survey *survey, struct cluster_health *out)
 {
     const struct health_view view = { .ctx = &r->api->cfg.backend,
@@ -69,6 +88,8 @@ int health_collect(const struct request *r, const struct survey *survey, struct 
     int rc;
 
     *out = (struct cluster_health){ .is_healthy = true };
+    if (is_excluded(r, survey))
+        return add_excluded(out); /* its store would blame the others */
     rc = store == NULL ? 0 : health_check(store, &view, clock_wall(), out);
     if (rc == 0)
         rc = check_membership(r, out);

@@ -54,6 +54,7 @@ FIELDS_STRUCT(node_path, NODE_PATH_FIELDS);
     X(S, 33, U64, ANY, relay_refused, "RelayRefusedPackets", OPTIONAL) /* by its limit */        \
     X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)                                  \
     X(S, 35, STR, LEN(256), relayed_manager, "RelayedManager", OPTIONAL) /* via a third */       \
+    X(S, 36, BOOL, ANY, is_refused, "RefusedByManagers", OPTIONAL)                               \
     X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 

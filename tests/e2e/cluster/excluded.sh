@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# A manager that was excluded while it was off learns that from `doctor`, and the advice works.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+
+need jq
+cluster_up 3
+cluster_join 3
+daemon_kill 1
+within 60 node_is 2 1 down || fail "host 1 is not down"
+expect_exit 0 shoal 2 node demote h1
+within 30 shoal 2 node rm --force h1 || fail "host 1 cannot be removed"
+
+expect_refusal() {
+    daemon_start 1
+    expect_match_within 60 'the other managers refuse this node' shoal 1 doctor
+    expect_error 'shoal leave --force' shoal 1 doctor
+    ! prints_match 'recover|unreachable|does not answer' shoal 1 doctor || fail "doctor blames the other managers"
+}
+
+say "-- as a removed node, then as one with a certificate of a former CA"
+expect_refusal
+daemon_kill 1
+expect_exit 0 shoal 2 ca --rotate
+expect_refusal
+
+expect_exit 0 shoal 1 leave --force
+expect_exit 0 shoal 1 join --token "$(shoal 2 token worker -q)" --advertise-addr "$(address 1)" "$(address 2):2377"
+expect_ready 2 1 2 3
+say "an excluded manager is told so"

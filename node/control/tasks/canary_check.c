@@ -1,6 +1,7 @@
 /* The check is a job with the canaries' image, networks and secrets. As an object in the store it has
  * logs and a verdict, and outlasts a change of leader. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -127,16 +128,38 @@ static void start(struct plan *p, const struct service *s, const struct slots *c
         job->job_status->last_execution = p->now.wall;
 }
 
+/* One that ran when its node was lost, or NULL. */
+static const struct task *find_lost_canary(struct plan *p, const struct service *s)
+{
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+        const struct node *n = plan_get_node(p, &t->node_id);
+
+        if (t->spec_version > s->canary->base_version && t->status.state == TASK_RUNNING &&
+            n != NULL && (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED))
+            return t;
+    }
+    return NULL;
+}
+
 static void fail(struct plan *p, const struct service *s, const struct service *job,
                  const char *why)
 {
     struct service *edited = plan_edit_service(p, &s->id);
-    char cause[200];
+    const struct task *lost = find_lost_canary(p, s);
+    char cause[200], loss[128] = "";
 
     if (edited == NULL)
         return;
     edited->canary->check_id = (struct id){ "" }; /* so it stays */
-    (void)snprintf(cause, sizeof(cause), "because the check %s failed: %s", job->spec.name, why);
+    if (lost != NULL)
+        (void)snprintf(loss, sizeof(loss),
+                       "the canary %.63s.%" PRIu64 " was lost with its node, and ", s->spec.name,
+                       lost->slot);
+    (void)snprintf(cause, sizeof(cause), "because %sthe check %s failed: %s", loss, job->spec.name,
+                   why);
     revision_mend_text(cause);
     update_fail(p, edited, FAILURE_ROLLBACK, cause);
 }

@@ -229,6 +229,33 @@ TEST(test_a_check_that_fails_or_hangs_rolls_back)
     }
 }
 
+TEST(test_a_check_that_fails_without_a_canary_names_that_canary)
+{
+    struct store_iter it;
+    struct trial t;
+    struct id check = { "" };
+    const struct task *canary;
+
+    start(&t);
+    deploy(&t, "endless", "false");
+    run(&t, 15);
+    STORE_EACH_OF_SERVICE (&it, t.w.store, &check_of(&t)->id, task)
+        check = task->id;
+    canary = world_task(&t.w, &t.web, 4);
+    if (id_equal(&canary->node_id, &store_task(t.w.store, &check)->node_id))
+        canary = world_task(&t.w, &t.web, 5);
+    control_heard(t.w.control, &canary->node_id, CONTROL_UNREACHABLE, t.w.now);
+    (void)world_settle(&t.w);
+    world_report(&t.w, store_task(t.w.store, &check), TASK_FAILED, 1);
+    (void)world_settle(&t.w);
+    world_advance(&t.w, SECOND); /* change_run() would report for the lost node too */
+    (void)world_settle(&t.w);
+    change_run(&t.w, 5);
+    assert_verdict(&t.w, &t.web, "rolled_back");
+    assert_non_null(strstr(change_verdict_of(&t.w, &t.web, 0).reason, "because the canary web."));
+    world_deinit(&t.w);
+}
+
 TEST(test_a_check_gets_no_secret_of_a_sidecar)
 {
     const struct secret_spec key = { .name = (char[]){ "key" }, .data = { (uint8_t[]){ "k" }, 1 } };
@@ -354,6 +381,7 @@ int main(void)
         cmocka_unit_test(test_canaries_that_never_start_pause_the_update),
         cmocka_unit_test(test_a_check_that_passes_promotes),
         cmocka_unit_test(test_a_check_that_fails_or_hangs_rolls_back),
+        cmocka_unit_test(test_a_check_that_fails_without_a_canary_names_that_canary),
         cmocka_unit_test(test_a_check_gets_no_secret_of_a_sidecar),
         cmocka_unit_test(test_a_check_gets_the_addresses_of_all_canaries),
         cmocka_unit_test(test_what_cannot_run_twice_is_refused),

@@ -367,15 +367,38 @@ static void check_data_versions(struct checkup *c, const struct service *s, unsi
     }
 }
 
-static void check_readiness(struct checkup *c, const struct service *s)
+/* Its task is not merely being started. */
+static bool is_blocked(const struct why_reason *slot)
+{
+    static const enum why_code codes[] = {
+        WHY_NO_FREE_PORT,  WHY_NO_FREE_ADDRESS, WHY_NO_SUITABLE_NODE, WHY_WAITS_FOR_VOLUME,
+        WHY_IMAGE_MISSING, WHY_BACKS_OFF,       WHY_GIVEN_UP,
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+        if (slot->code == codes[i])
+            return true;
+    return false;
+}
+
+static void check_readiness(struct checkup *c, const struct service *s,
+                            const struct service_why *why)
 {
     struct service_counts count;
+    bool are_blocked = why->slots.count > 0;
 
     health_count_tasks(c->s, s, &count);
-    if (count.running > 0 && count.ready == 0 && !service_is_job(&s->spec))
+    if (count.ready > 0 || service_is_job(&s->spec))
+        return;
+    for (size_t i = 0; i < why->slots.count; i++)
+        are_blocked = are_blocked && is_blocked(&why->slots.items[i]);
+    if (count.running > 0)
         report(c, FINDING_NONE_READY, SEVERITY_ERROR, &s->id,
                "`shoal service why` has the output of the readiness check",
                "service %s is unreachable: its tasks run, but none is ready", s->spec.name);
+    else if (are_blocked)
+        report(c, FINDING_NONE_READY, SEVERITY_ERROR, &s->id, "`shoal service why` has the cause",
+               "service %s is unreachable: none of its tasks runs", s->spec.name);
 }
 
 static void check_runs(struct checkup *c, const struct service *s)
@@ -415,7 +438,7 @@ static void check_service(struct checkup *c, const struct service *s)
                "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
                str_is_empty(first) ? "" : ": ", str_or_empty(first));
         if (why.verdict != VERDICT_IN_PROGRESS) /* a start takes time, and has its own deadline */
-            check_readiness(c, s);
+            check_readiness(c, s, &why);
     }
     if (s->schedule != NULL)
         check_runs(c, s);

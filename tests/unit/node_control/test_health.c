@@ -169,6 +169,25 @@ TEST(test_a_service_is_unreachable_only_after_its_start)
     world_deinit(&w);
 }
 
+TEST(test_a_service_is_unreachable_while_no_task_can_start)
+{
+    struct world w;
+    struct id id;
+
+    world_init(&w, 2);
+    world_upgrade(&w);
+    id = world_create(&w, "web", 1, (struct task_spec){ 0 }, NULL);
+    report_ready(&w, &id, true);
+    world_advance(&w, 10 * SECOND);
+    (void)world_settle(&w);
+    for (size_t lost = 1; lost <= 2; lost++) {
+        control_heard(w.control, &world_task(&w, &id, 1)->node_id, CONTROL_UNREACHABLE, w.now);
+        (void)world_settle(&w);
+        assert_int_equal(is_unreachable(&w), lost == 2); /* at first its successor starts */
+    }
+    world_deinit(&w);
+}
+
 TEST(test_a_task_that_has_run_once_with_success_is_no_longer_due)
 {
     struct restart_policy once = { .condition = RESTART_NONE };
@@ -226,6 +245,7 @@ int main(void)
         cmocka_unit_test(test_a_cluster_that_works_has_no_findings),
         cmocka_unit_test(test_a_node_that_never_became_ready_is_a_warning),
         cmocka_unit_test(test_a_service_is_unreachable_only_after_its_start),
+        cmocka_unit_test(test_a_service_is_unreachable_while_no_task_can_start),
         cmocka_unit_test(test_a_task_that_has_run_once_with_success_is_no_longer_due),
         cmocka_unit_test(test_a_lost_node_is_a_warning_with_a_remedy),
         cmocka_unit_test(test_tasks_of_a_lost_node_do_not_count_as_running),

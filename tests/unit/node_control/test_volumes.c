@@ -257,6 +257,24 @@ TEST(test_a_task_waits_for_a_holder_that_is_away)
     world_deinit(&w);
 }
 
+TEST(test_a_service_that_waits_for_its_volume_is_an_error)
+{
+    struct cluster_health health;
+    struct world w;
+    struct id id;
+
+    world_init_current(&w, 3);
+    id = create_on_h2(&w, DATA);
+    lose_h2(&w);
+    assert_int_equal(health_check(w.store, &(struct health_view){ .reachability = is_reachable },
+                                  w.now.wall, &health),
+                     0);
+    assert_non_null(finding_find(&health, FINDING_NONE_READY, &id));
+    assert_false(health.is_healthy);
+    fields_deinit(&cluster_health_type, &health);
+    world_deinit(&w);
+}
+
 TEST(test_a_task_that_may_have_started_keeps_its_claim)
 {
     struct world w;
@@ -736,6 +754,7 @@ int main(void)
         cmocka_unit_test(test_the_plan_that_places_a_task_claims_its_volumes),
         cmocka_unit_test(test_a_claim_outlives_tasks_services_and_leaders),
         cmocka_unit_test(test_a_task_waits_for_a_holder_that_is_away),
+        cmocka_unit_test(test_a_service_that_waits_for_its_volume_is_an_error),
         cmocka_unit_test(test_failover_and_restore_are_named_once_the_holder_is_lost),
         cmocka_unit_test(test_a_task_that_may_have_started_keeps_its_claim),
         cmocka_unit_test(test_a_rejected_first_task_gives_its_empty_volume_up),

@@ -71,6 +71,8 @@ static int check_standby(const struct plan *p, const struct volume *v, struct fa
 {
     const struct volume_copy *c = &v->standby->copy;
 
+    if (plan_get_node(p, &c->node_id) == NULL) /* then there is no copy to speak of */
+        return check_copies(NULL, why);
     if (v->state == VOLUME_ABANDONED || v->state == VOLUME_MISSING)
         return fault_set(why, ERR_CONFLICT,
                          "the data of which it is a copy was abandoned or is missing; use `shoal "

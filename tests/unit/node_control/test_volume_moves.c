@@ -285,6 +285,27 @@ static void test_a_volume_that_is_made_again_spares_the_standby_copy(UNUSED void
     }
 }
 
+static void test_a_removed_standby_node_is_not_said_to_keep_data(UNUSED void **state)
+{
+    struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
+    struct lab *l = &lab;
+    size_t from, to;
+
+    lab_init(l);
+    from = holder(l);
+    to = (from + 1) % NODES;
+    list_volume(&l->w, &l->w.nodes[from], &listed);
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", to), 0);
+    steps(l, 10);
+    listed.made_at++;
+    list_volume(&l->w, &l->w.nodes[from], &listed);
+    assert_int_equal(
+        world_apply(&l->w, admit_node_remove(world_admit(&l->w), &l->w.nodes[to], ADMIT_FORCE)), 0);
+    (void)world_settle(&l->w);
+    assert_string_equal(claim_of(&l->w, "a")->standby->copy.error, "the node was removed");
+    world_deinit(&l->w);
+}
+
 static void test_what_a_move_has_left_is_kept_after_an_abandon(UNUSED void **state)
 {
     struct lab *l = &lab;
@@ -514,6 +535,7 @@ int main(void)
         cmocka_unit_test(test_a_drain_waits_above_the_limit_until_the_pause_is_accepted),
         cmocka_unit_test(test_a_failover_continues_from_the_standby_copy),
         cmocka_unit_test(test_a_volume_that_is_made_again_spares_the_standby_copy),
+        cmocka_unit_test(test_a_removed_standby_node_is_not_said_to_keep_data),
         cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),
         cmocka_unit_test(test_a_drain_does_not_wait_because_of_a_failure_before_it),

@@ -1,13 +1,10 @@
 /* Containers of this node, whether a service's or on their own. */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/slice.h"
-#include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/commands.h"
@@ -100,27 +97,15 @@ static const struct option_def export_options[] = {
     OPTIONS_END,
 };
 
-/* The file appears only when it is complete. */
 static int export_to(struct invocation *in, const char *url, const char *file)
 {
-    char temporary[PATH_MAX_LEN];
     struct stat st;
-    int fd, result;
 
     if (lstat(file, &st) == 0 && !S_ISREG(st.st_mode)) {
         (void)fprintf(stderr, "shoal: --output %s: must be a regular file\n", file);
         return EXIT_ERROR;
     }
-    (void)snprintf(temporary, sizeof(temporary), "%s.XXXXXX", file);
-    fd = mkostemp(temporary, O_CLOEXEC);
-    result = fd < 0 ? EXIT_ERROR : container_tar_save(in->client, url, fd);
-    if (fd < 0 || close(fd) < 0 || (result == EXIT_OK && file_rename(temporary, file) < 0)) {
-        (void)fprintf(stderr, "shoal: %s: %s\n", file, strerror(errno));
-        result = EXIT_ERROR;
-    }
-    if (fd >= 0 && result != EXIT_OK)
-        (void)unlink(temporary);
-    return result;
+    return container_tar_save_as(in->client, url, file, 0600);
 }
 
 static int run_export(struct invocation *in)

@@ -1,13 +1,18 @@
 /* Images of this node. */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/slice.h"
+#include "base/sys/file.h"
 #include "node/cli/client/docker_login.h"
 #include "node/cli/commands.h"
+#include "node/cli/container_tar.h"
 #include "node/cli/image_build.h"
 
 static const struct option_def load_options[] = {
@@ -148,34 +153,54 @@ static bool write_piece(void *ctx, const uint8_t *bytes, size_t len)
     return fwrite(bytes, 1, len, ctx) == len;
 }
 
+/* Whether a new file of `mode` can take its place unnoticed: not that of a device, a pipe or a link. */
+static bool is_replaceable(const char *file, mode_t *mode)
+{
+    struct path copy = path_of("%.*s", PATH_MAX, file);
+    mode_t mask = umask(0);
+    struct stat st;
+
+    (void)umask(mask);
+    *mode = 0666 & ~mask;
+    if (lstat(file, &st) < 0)
+        return errno == ENOENT;
+    *mode = st.st_mode & 0777;
+    return S_ISREG(st.st_mode) && st.st_nlink == 1 && st.st_uid == geteuid() &&
+           access(file, W_OK) == 0 && access(dirname(copy.text), W_OK) == 0;
+}
+
+static int save_in_place(struct invocation *in, const char *url, const char *file)
+{
+    FILE *out = file == NULL ? stdout : fopen(file, "we");
+    int status = out == NULL ? -1 : client_stream(in->client, url, write_piece, out);
+
+    if (out == NULL || (file == NULL ? fflush(out) : fclose(out)) != 0) {
+        (void)fprintf(stderr, "shoal: %s: %s\n", file == NULL ? "standard output" : file,
+                      strerror(errno));
+        return EXIT_ERROR;
+    }
+    return exit_of(status);
+}
+
 /* One archive of all that are named. */
 static int run_save(struct invocation *in)
 {
     const char *file = args_text(&in->args, "output", NULL);
-    FILE *out = file == NULL ? stdout : fopen(file, "we");
     char path[PATH_MAX_LEN];
-    int len = snprintf(path, sizeof(path), "/images/get"), status;
+    int len = snprintf(path, sizeof(path), "/images/get");
+    mode_t mode;
 
-    if (out == NULL) {
-        (void)fprintf(stderr, "shoal: %s: %s\n", file, strerror(errno));
-        return EXIT_ERROR;
-    }
     for (size_t i = 0; i < in->args.count && len < (int)sizeof(path); i++) {
         len += snprintf(path + len, sizeof(path) - (size_t)len, "%cnames=%s", i == 0 ? '?' : '&',
                         in_url(in, in->args.positional[i]).text);
     }
     if (len >= (int)sizeof(path)) {
         (void)fprintf(stderr, "shoal: image save: too many names; save them in two archives\n");
-        status = -1;
-    } else {
-        status = client_stream(in->client, path, write_piece, out);
-    }
-    if ((file == NULL ? fflush(out) : fclose(out)) != 0) {
-        (void)fprintf(stderr, "shoal: %s: %s\n", file == NULL ? "standard output" : file,
-                      strerror(errno));
         return EXIT_ERROR;
     }
-    return exit_of(status);
+    return file != NULL && is_replaceable(file, &mode)
+               ? container_tar_save_as(in->client, path, file, mode)
+               : save_in_place(in, path, file);
 }
 
 static int run_prune(struct invocation *in)

@@ -1,9 +1,14 @@
 /* A thread packs or extracts at one end of a socket pair, and the request uses the other. */
 #include "node/cli/container_tar.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <locale.h>
 #include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -115,4 +120,23 @@ int container_tar_save(struct client *c, const char *url, int fd)
         return exit_of(status);
     (void)fprintf(stderr, "shoal: cannot write the archive: %s\n", err_text(out.err));
     return EXIT_ERROR;
+}
+
+int container_tar_save_as(struct client *c, const char *url, const char *file, mode_t mode)
+{
+    char temporary[PATH_MAX_LEN];
+    int fd, result;
+
+    (void)snprintf(temporary, sizeof(temporary), "%s.XXXXXX", file);
+    fd = mkostemp(temporary, O_CLOEXEC);
+    if (fd >= 0)
+        (void)fchmod(fd, mode); /* not every file system has modes */
+    result = fd < 0 ? EXIT_ERROR : container_tar_save(c, url, fd);
+    if (fd < 0 || close(fd) < 0 || (result == EXIT_OK && file_rename(temporary, file) < 0)) {
+        (void)fprintf(stderr, "shoal: %s: %s\n", file, strerror(errno));
+        result = EXIT_ERROR;
+    }
+    if (fd >= 0 && result != EXIT_OK)
+        (void)unlink(temporary);
+    return result;
 }

@@ -16,6 +16,9 @@ expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 1 image ls
 expect_match web:1
 expect_exit 0 shoal 1 image save -o "$WORK/saved.tar" web:1
+expect_error missing shoal 1 image save -o "$WORK/saved.tar" missing:1
+expect_success manifest.json tar -tf "$WORK/saved.tar" # the earlier archive stays
+expect_exit 0 shoal 1 image save -o /dev/null web:1
 expect_exit 125 c run missing:1 echo
 expect_match missing
 

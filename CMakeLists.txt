@@ -350,7 +350,7 @@ shoal_library(node_peer DIR node/peer
   USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_volumes DIR node/volumes
-  USES base base_sys runtime_host runtime_volume runtime node_object node_peer LIBS PkgConfig::UV)
+  USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/member
   USES base base_sys node_volumes gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
        node_control_explain node_identity node_backup node_driver node_link node_manager node_agent

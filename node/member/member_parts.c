@@ -377,6 +377,7 @@ int member_activate(struct member *m)
                                               .runtime = m->cfg.runtime,
                                               .state_dir = m->cfg.options->state_dir,
                                               .run_dir = m->cfg.options->run_dir,
+                                              .min_free = m->cfg.options->disk,
                                               .ctx = m,
                                               .secret = find_secret,
                                               .send = traffic_send },

@@ -5,6 +5,7 @@
 
 #include "node/object/dispatch.h"
 #include "node/peer/requests.h"
+#include "node/space/space_rules.h"
 
 /* All is borrowed until the copier is closed. */
 struct copier_config {
@@ -12,6 +13,7 @@ struct copier_config {
     struct links *links;
     struct runtime *runtime;
     const char *state_dir, *run_dir; /* the daemon's */
+    struct disk_limit min_free; /* with less, the node would refuse the task of a moved volume */
     void *ctx;
     const struct secret *(*secret)(void *ctx, const struct id *id); /* NULL: not assigned */
     void (*send)(void *ctx, const struct dispatch *frame);          /* to the leader; may be lost */

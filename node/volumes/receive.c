@@ -12,13 +12,13 @@ int run_prepare(struct errand *e)
 {
     int rc = rsync_check(&e->fault);
 
-    return rc < 0 ? rc : staging_prepare(copy_of(e)->dir.text, 0, &e->fault);
+    return rc < 0 ? rc : staging_prepare(copy_of(e)->dir.text, 0, NULL, &e->fault);
 }
 
 static int run_files(struct errand *e)
 {
     const struct copy *c = copy_of(e);
-    int rc = staging_prepare(c->dir.text, c->room, &e->fault);
+    int rc = staging_prepare(c->dir.text, c->room, &c->copier->cfg.min_free, &e->fault);
 
     return rc < 0 ? rc : rsync_receive(e, c->dir.text, c->socket);
 }

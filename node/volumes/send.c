@@ -138,7 +138,7 @@ static bool is_local(const struct sender *s)
 static int copy_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
     struct errand *e = &s->c->errand;
-    int rc = staging_prepare(s->c->dir.text, room, &e->fault);
+    int rc = staging_prepare(s->c->dir.text, room, NULL, &e->fault);
 
     if (rc == 0)
         rc = rsync_copy(e, s->dir.text, pass, path_of("%s/data", s->c->dir.text).text);

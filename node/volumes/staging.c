@@ -70,16 +70,29 @@ static int link_copy(const char *dir, uint64_t time, struct fault *f)
     return rc < 0 ? rc : file_rename(to.text, path_of("%s/data", dir).text);
 }
 
-int staging_prepare(const char *dir, uint64_t room, struct fault *f)
+static bool has_room(const char *dir, uint64_t room, const struct disk_limit *min_free)
+{
+    struct disk_usage usage;
+    struct statvfs fs;
+
+    if (room == 0 || statvfs(dir, &fs) < 0)
+        return true;
+    usage = (struct disk_usage){ .bytes = (uint64_t)fs.f_blocks * fs.f_frsize,
+                                 .free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize };
+    return usage.free_bytes >= room &&
+           (min_free == NULL || usage.free_bytes - room >= disk_limit_bytes(min_free, &usage));
+}
+
+int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
+                    struct fault *f)
 {
     struct path data = path_of("%s/data", dir);
     uint64_t newest = newest_copy(dir);
-    struct statvfs fs;
     int rc = dir_make(dir, 0700);
 
     if (rc == 0 && !exists(data.text))
         rc = newest == 0 ? dir_make(data.text, 0700) : link_copy(dir, newest, f);
-    if (rc == 0 && statvfs(dir, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < room)
+    if (rc == 0 && !has_room(dir, room, min_free))
         rc = -ENOSPC;
     return rc < 0 && f->text[0] == '\0' ? fault_system(f, rc, "%s", dir) : rc;
 }

@@ -10,9 +10,11 @@
 
 #include "base/fault.h"
 #include "node/peer/requests.h"
+#include "node/space/space_rules.h"
 
-/* Makes data/.  -ENOSPC: fewer than `room` bytes are free */
-NODISCARD int staging_prepare(const char *dir, uint64_t room, struct fault *f);
+/* Makes data/.  -ENOSPC: `room` more bytes would leave less than `min_free`, which may be NULL */
+NODISCARD int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
+                              struct fault *f);
 
 /* Brings data/ to the disk. With a time, it becomes the complete copy. */
 NODISCARD int staging_sync(const char *dir, const struct volume_sync *request, struct fault *f);

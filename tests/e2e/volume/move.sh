@@ -54,6 +54,15 @@ expect_prints "$task" rows 1 db
 expect_within 30 prints_no . nsenter -t "$(cat "$WORK/3/mounts.pid")" -m ls "$(volumes_of 3)/.copies"
 nsenter -t "$(cat "$WORK/3/mounts.pid")" -m umount -l "$(volumes_of 3)/.copies"
 
+say "-- so does a target that would be too full to take the task"
+nsenter -t "$(cat "$WORK/3/mounts.pid")" -m mount -t tmpfs -o size=100m none "$(volumes_of 3)/.copies"
+head -c 96M /dev/zero >"$(data_on 2)/zeros" # with the rest, that leaves less than 5 % of the disk
+expect_error 'no space left.*it is on h2' shoal 1 volume move data h3
+expect_prints "$task" rows 1 db
+rm "$(data_on 2)/zeros"
+expect_within 30 prints_no . nsenter -t "$(cat "$WORK/3/mounts.pid")" -m ls "$(volumes_of 3)/.copies"
+nsenter -t "$(cat "$WORK/3/mounts.pid")" -m umount -l "$(volumes_of 3)/.copies"
+
 say "-- a standalone container ends the move before anything stops"
 expect_exit 0 shoal 2 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 2 run -d --name reader --network none -v data:/data web:1 \

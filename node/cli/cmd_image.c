@@ -153,19 +153,21 @@ static bool write_piece(void *ctx, const uint8_t *bytes, size_t len)
     return fwrite(bytes, 1, len, ctx) == len;
 }
 
-/* Whether a new file of `mode` can take its place unnoticed: not that of a device, a pipe or a link. */
+/* Whether a new file of `mode` can take its place unnoticed: not that of a device, a pipe, a link or
+ * a mount. */
 static bool is_replaceable(const char *file, mode_t *mode)
 {
     struct path copy = path_of("%.*s", PATH_MAX, file);
     mode_t mask = umask(0);
-    struct stat st;
+    struct statx st;
 
     (void)umask(mask);
     *mode = 0666 & ~mask;
-    if (lstat(file, &st) < 0)
+    if (statx(AT_FDCWD, file, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS, &st) < 0)
         return errno == ENOENT;
-    *mode = st.st_mode & 0777;
-    return S_ISREG(st.st_mode) && st.st_nlink == 1 && st.st_uid == geteuid() &&
+    *mode = st.stx_mode & 0777u;
+    return S_ISREG(st.stx_mode) && st.stx_nlink == 1 && st.stx_uid == geteuid() &&
+           st.stx_gid == getegid() && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0 &&
            access(file, W_OK) == 0 && access(dirname(copy.text), W_OK) == 0;
 }
 

@@ -137,6 +137,10 @@ static void check_stop(struct world *w, const struct store *store,
         return;
     w->result.tallies[TALLY_STOPS]++;
     STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        /* An update may replace the successor in the entry that ends the drain's wait. */
+        if (t->updated_at == old->updated_at && id_equal(&t->succession.old_id, &old->id) &&
+            is_overdue(s, old, t))
+            return;
         if (!task_is_live(t))
             continue;
         if (t->slot == old->slot && (works(w, store, s, t) || is_overdue(s, old, t)))

@@ -78,16 +78,22 @@ heap_kb() { # PID
         sed -n 's/^\$1 = //p' | grep .
 }
 
+# A manager has its Raft log in memory too, up to a limit that an hour does not reach. Segments begin as zeros.
+log_kb() { # HOST
+    echo $(($(cat "$WORK/$1"/state/raft/*.wal 2>/dev/null | tr -d '\0' | wc -c) / 1024))
+}
+
 # The least of three looks: a timer's work may hold a descriptor or a thread for a moment.
 sample() { # HOST
     local pid heap
     pid=$(cat "$WORK/$1/pid")
     eventually is_idle "$1" || problem "round $ROUND: host $1 keeps containers or connections: $(d "$1" ps -a; host "$1" ss -tx)"
     heap=$(heap_kb "$pid") || problem "round $ROUND: gdb cannot read the size of the heap on host $1"
+    heap=$((${heap:-0} - $(log_kb "$1")))
     for _ in 1 2 3; do
         sleep 1
         echo "$(find "/proc/$pid/fd" -mindepth 1 2>/dev/null | wc -l) $(wc -l <"/proc/$pid/mountinfo")" \
-            "$(awk '/^Threads/ { print $2 }' "/proc/$pid/status") ${heap:-0}"
+            "$(awk '/^Threads/ { print $2 }' "/proc/$pid/status") $heap"
     done | awk -v head="round $ROUND host $1" '
         { for (i = 1; i <= 4; i++) if (NR == 1 || $i < least[i]) least[i] = $i }
         END { print head, "descriptors", least[1], "mounts", least[2], "threads", least[3], "memory_kb", least[4] }' |

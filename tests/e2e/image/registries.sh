@@ -80,7 +80,7 @@ expect_exit 0 d tag "$PRIVATE/team/web:1" "$PRIVATE/team/pushed:1"
 expect_exit 0 d push "$PRIVATE/team/pushed:1"
 
 say "-- pushes: the right to push is asked for, a token is renewed; a long password; the default port spelled out"
-outside setsid python3 registry.py "$(address 100)" 80 "$WORK" </dev/null >"$WORK/strict.out" 2>&1 &
+outside setsid python3 registry.py "$(address 100)" 80 "$WORK/" </dev/null >"$WORK/strict.out" 2>&1 &
 disown
 within 30 outside curl -s --noproxy '*' "http://$(address 100)/v2/" || fail "registry.py: $(tail -n 3 "$WORK/strict.out")"
 expect_exit 0 d login -u ann -p "$(perl -e 'print "x" x 4000')" "$(address 100)"

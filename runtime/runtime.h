@@ -118,7 +118,7 @@ struct runtime_config {
     const char *conmon;      /* path or name in PATH; NULL = conmon */
     const char *init; /* for spec.init: a static program; NULL = docker-init, catatonit, tini */
     const char *cgroup_parent;   /* NULL = "/shoal" */
-    const char *registry_config; /* path of docs/registries.md's file; NULL = none */
+    const char *registry_config; /* path of docs/guides/registries.md's file; NULL = none */
     uint64_t log_file_bytes_max; /* of one log file; 0 = 10 MiB */
     uint32_t log_file_count_max; /* files kept per container; 0 = 3 */
     uint32_t threads;            /* for quick work, and kept for slow work; 0 = 8 */

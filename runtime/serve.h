@@ -1,4 +1,4 @@
-/* runtime/serve.h - The built-in registry: docs/registries.md. */
+/* runtime/serve.h - The built-in registry: docs/guides/registries.md. */
 #ifndef RUNTIME_SERVE_H
 #define RUNTIME_SERVE_H
 

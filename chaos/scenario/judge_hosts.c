@@ -75,7 +75,7 @@ static bool is_claimed(const struct record_run *run, const struct record_volume 
     return run->slot != 0 && !v->is_unclaimed;
 }
 
-/* Whether docs/volumes.md promises that only one of the two has this volume of `old`. */
+/* Whether docs/guides/volumes.md promises that only one of the two has this volume of `old`. */
 static bool is_exclusive(const struct record *r, const struct record_run *old,
                          const struct record_run *next, const struct record_volume *v)
 {

@@ -102,7 +102,7 @@ struct record_volume { /* that a container may write to */
     char name[128], target[256];
     bool had_data, has_data; /* files that are not the image's: at the start; at any time */
     bool was_written;        /* since the start */
-    bool is_unclaimed;       /* tasks need not stay with it: docs/volumes.md */
+    bool is_unclaimed;       /* tasks need not stay with it: docs/guides/volumes.md */
     mono_ns filled;          /* the last change on this node before the start */
 };
 

@@ -12,7 +12,7 @@
  *         1 cut half nodes from others for 5s
  *     expect recovery=30s lost=5%
  *
- * docs/chaos.md describes it for users. `at` counts from the start of a phase; `then` and `random`
+ * docs/guides/chaos.md describes it for users. `at` counts from the start of a phase; `then` and `random`
  * start the next phase, once the faults before have ended and the cluster has recovered. So a
  * scenario means the same whether it runs in the simulator or on real nodes. */
 #ifndef CHAOS_SCENARIO_SCENARIO_H

@@ -37,7 +37,7 @@ struct daemon_options {
     const char *address_pool;  /* of a new cluster; NULL = 10.0.0.0/8 */
     const char *oci_runtime;
     const char *cgroup_parent; /* of every container; NULL = the runtime's choice */
-    const char *registries;    /* path of the file that docs/registries.md describes */
+    const char *registries;    /* path of the file that docs/guides/registries.md describes */
     bool shut_down;            /* stop all containers instead of running a node */
     struct backup_options backup;
     struct disk_limit disk;

@@ -1,5 +1,5 @@
 /* node/object/host_access.h - What a task gets of its host: privileges, devices, and ports on one address
- * or interface (docs/tasks.md). Pure.
+ * or interface (docs/guides/gpus-and-devices.md). Pure.
  *
  * They are labels of the container, because Docker's clients drop members that they do not know: an
  * update with one of them would open a port on all addresses. */

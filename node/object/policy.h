@@ -1,7 +1,7 @@
 /* node/object/policy.h - What the leader does by itself: the labels that ask for it, and its records.
  *
  * Settings are labels because Docker's clients keep labels and stack files can set them.
- * docs/policies.md describes them. */
+ * docs/reference/policies.md describes them. */
 #ifndef NODE_OBJECT_POLICY_H
 #define NODE_OBJECT_POLICY_H
 
@@ -18,7 +18,7 @@
 #define LABEL_AUTOSCALE_REQUESTS LABEL_AUTOSCALE ".requests"
 #define LABEL_AUTOSCALE_WARM_UP  LABEL_AUTOSCALE ".warm-up"
 #define LABEL_AUTOSCALE_DELAY    LABEL_AUTOSCALE ".down-delay"
-#define LABEL_CANARY             "shoal.canary" /* docs/updates.md */
+#define LABEL_CANARY             "shoal.canary" /* docs/guides/updates.md */
 #define LABEL_CANARY_CHECK       LABEL_CANARY ".check"
 
 #define TIME_ZONE_LEN_MAX (16 * 1024) /* of a file of tzdata */

@@ -1,4 +1,4 @@
-/* node/object/readiness.h - A task's readiness check, from labels of its container: docs/tasks.md. Pure. */
+/* node/object/readiness.h - A task's readiness check, from labels of its container: docs/guides/readiness-checks.md. Pure. */
 #ifndef NODE_OBJECT_READINESS_H
 #define NODE_OBJECT_READINESS_H
 

@@ -1,4 +1,4 @@
-/* node/object/revision.h - The changes of a service, and how they ended: docs/updates.md. */
+/* node/object/revision.h - The changes of a service, and how they ended: docs/guides/updates.md. */
 #ifndef NODE_OBJECT_REVISION_H
 #define NODE_OBJECT_REVISION_H
 

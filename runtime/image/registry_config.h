@@ -1,4 +1,4 @@
-/* runtime/image/registry_config.h - How this host reaches registries: docs/registries.md.
+/* runtime/image/registry_config.h - How this host reaches registries: docs/guides/registries.md.
  *
  * One JSON file, with the names that Docker's daemon.json has, read for every pull: changes count at
  * once. Certificates are where Docker has them, in <certificates>/HOST[:PORT]/. */

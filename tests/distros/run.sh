@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./dev distros [debian13|debian11|arm64|armhf]..: all parts unless some are named. docs/hosts.md says which
+# ./dev distros [debian13|debian11|arm64|armhf]..: all parts unless some are named. docs/start/install.md says which
 # systems each stands for. The root file systems come from this machine's Debian mirror and stay in
 # build/distros, next to the logs. TESTS names other end-to-end tests to run in them.
 # Ends with "N passed, N failed".

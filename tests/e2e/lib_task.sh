@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# For the tests of docs/tasks.md: a manager and a worker, and the image web:1 on the manager.
+# For the tests of docs/reference/tasks.md: a manager and a worker, and the image web:1 on the manager.
 . "$(dirname "${BASH_SOURCE[0]}")/lib_cluster.sh"
 
 need jq docker

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What is in the tree is finished: no words that promise to finish it later. And everything that users
-# read uses the plain terms of docs/glossary.md: strings of the program, README.md and docs/.
+# read uses the plain terms of docs/reference/glossary.md: strings of the program, README.md and docs/.
 . "$(dirname "$0")/lib.sh"
 promises='TO''DO|FIX''ME|XX''X|HA''CK|not im''plemented yet|simpli''fied for now'
 sources '*.c' '*.h' '*.sh' '*.md' '*.txt' '*.cmake' dev run |
@@ -12,7 +12,7 @@ riddles="\b($riddles|(?<!there )is no (?!longer\b)\w+|(?<=: )(give|say|write))\b
 # Only what is between quotes, without comments. The glossary lists the words that it replaces.
 sources '*.c' '*.h' | grep -v '^tests/' | xargs -d '\n' grep -Hn '"' |
     sed -E '/^[^:]+:[0-9]+: *(\/?\*|\/\/)/d; s| /\*.*||' | grep -iP "\"[^\"]*$riddles" >"$work/bad" || true
-sources '*.md' '*.8' | grep -E '^(README.md|CONTRIBUTING.md|docs/)' | grep -vx docs/glossary.md |
+sources '*.md' '*.8' | grep -E '^(README.md|CONTRIBUTING.md|docs/)' | grep -vx docs/reference/glossary.md |
     xargs -rd '\n' grep -HniP "$riddles" >>"$work/bad" || true
-verdict "$work/bad" "a phrase that users should not have to interpret: docs/glossary.md has the plain terms"
+verdict "$work/bad" "a phrase that users should not have to interpret: docs/reference/glossary.md has the plain terms"
 echo "no promises, no riddles"

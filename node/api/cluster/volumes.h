@@ -6,7 +6,7 @@
 
 #include "node/store/store.h"
 
-/* At most `max` rows, claims first: docs/volumes.md. Returns owned; NULL: out of memory. */
+/* At most `max` rows, claims first: docs/guides/volumes.md. Returns owned; NULL: out of memory. */
 json_t *cluster_volumes_json(const struct store *s, size_t max);
 
 #endif /* NODE_API_CLUSTER_VOLUMES_H */

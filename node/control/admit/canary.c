@@ -41,8 +41,8 @@ int check_canary_labels(struct admit *a, const struct service_spec *spec)
     if (rc < 0)
         return rc;
     if (other != NULL)
-        return refuse(a, ERR_INVALID, "label %.100s: unknown setting; docs/updates.md lists them",
-                      other);
+        return refuse(a, ERR_INVALID,
+                      "label %.100s: unknown setting; docs/guides/updates.md lists them", other);
     if (check != NULL && (count == 0 || check[0] == '\0' || strlen(check) > TASK_ARGUMENT_LEN_MAX))
         return refuse(a, ERR_INVALID,
                       "label " LABEL_CANARY_CHECK " (--canary-check): must be a shell command, and "

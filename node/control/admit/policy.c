@@ -75,8 +75,8 @@ static int check_keys(struct admit *a, const struct str_map *labels, const char 
         const char *key = setting_other(labels, families[i], known);
 
         if (key != NULL)
-            return refuse(a, ERR_INVALID, "label %s: unknown setting; docs/policies.md lists them",
-                          key);
+            return refuse(a, ERR_INVALID,
+                          "label %s: unknown setting; docs/reference/policies.md lists them", key);
     }
     return 0;
 }

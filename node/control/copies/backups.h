@@ -1,4 +1,4 @@
-/* node/control/copies/backups.h - Backups of volumes, and restores: docs/volume-backups.md. Pure.
+/* node/control/copies/backups.h - Backups of volumes, and restores: docs/guides/volume-backups.md. Pure.
  *
  * A volume has one job at a time: saving, listing, or a restore, which is
  *

@@ -1,4 +1,4 @@
-/* node/control/copies/copies.h - Moves (docs/volume-moves.md), standby copies and failover. Pure.
+/* node/control/copies/copies.h - Moves (docs/guides/volume-moves.md), standby copies and failover. Pure.
  *
  *     preparing -> copying <-> waiting
  *                     `-> stopping -> last pass -> installing -> handed over

@@ -60,7 +60,7 @@ static int check_holder(const struct store *s, const struct volume *v, wall_ns n
                    v->name, v->node_name);
     (void)snprintf(remedy, sizeof(remedy), "%s%s, or give it up: `shoal volume abandon %s`%s", ways,
                    is_down ? "bring the node back"
-                           : "put its data back as docs/volumes.md describes",
+                           : "put its data back as docs/guides/volumes.md describes",
                    v->name, kept);
     return finding_add(out, FINDING_VOLUME_LOST, SEVERITY_WARNING, &v->node_id, message, remedy);
 }

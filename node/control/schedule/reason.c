@@ -107,7 +107,7 @@ static struct obstacle obstacle_of(const struct task *t, const struct volume *v,
 {
     if (n == NULL)
         return (struct obstacle){ "was removed from the cluster", "",
-                                  "restore the data on another node (docs/volumes.md)" };
+                                  "restore the data on another node (docs/guides/volumes.md)" };
     if (v->state == VOLUME_MISSING)
         return (struct obstacle){ "no longer has it", "", "put the volume back" };
     if (refusal == FILTER_READY || refusal == FILTER_COUNT)

@@ -1,4 +1,4 @@
-/* The claims that decide a task's node: docs/volumes.md. */
+/* The claims that decide a task's node: docs/guides/volumes.md. */
 #include <errno.h>
 #include <string.h>
 

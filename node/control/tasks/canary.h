@@ -1,4 +1,4 @@
-/* node/control/tasks/canary.h - The held phase of an update: docs/updates.md. Pure.
+/* node/control/tasks/canary.h - The held phase of an update: docs/guides/updates.md. Pure.
  *
  *     start -> held -> promoted: as many old tasks go, and update.c replaces the others
  *                   -> rolled back: the canaries go

@@ -1,4 +1,4 @@
-/* node/control/volumes/claim.h - The claims of volumes in a plan: docs/volumes.md. Pure. */
+/* node/control/volumes/claim.h - The claims of volumes in a plan: docs/guides/volumes.md. Pure. */
 #ifndef NODE_CONTROL_VOLUMES_CLAIM_H
 #define NODE_CONTROL_VOLUMES_CLAIM_H
 

@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
 need jq promtool
-sed -n '/^groups:/,/^```/p' ../../../docs/operations.md | sed '$d' >"$WORK/rules.yml"
+sed -n '/^groups:/,/^```/p' ../../../docs/guides/operations.md | sed '$d' >"$WORK/rules.yml"
 cluster_up 1
 make_image
 cluster_join 1

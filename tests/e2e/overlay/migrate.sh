@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Follows docs/migrating.md to the letter: two machines with dockerd, a Swarm and a running stack, whose
+# Follows docs/start/from-swarm.md to the letter: two machines with dockerd, a Swarm and a running stack, whose
 # services move to Shoal one by one. No request to the published port fails meanwhile.
 set -eu
 cd "$(dirname "$0")"
-PAGE=$PWD/../../../docs/migrating.md
+PAGE=$PWD/../../../docs/start/from-swarm.md
 . ../lib_cluster.sh
 need jq iptables runc
 . ../lib_overlay_firewalls.sh

@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/backend.h"
+#include "node/daemon_config.h"
 #include "node/daemon_options.h"
 #include "node/host/api_socket.h"
 #include "node/host/crashes.h"
@@ -483,7 +484,7 @@ int daemon_main(int argc, char **argv, const char *commit)
     int rc;
 
     argv = uv_setup_args(argc, argv); /* for the title of the process that it leaves behind */
-    rc = daemon_options_parse(argc, argv, &d->options);
+    rc = daemon_options_parse(argc, argv, DAEMON_CONFIG, &d->options);
     if (rc == DAEMON_OPTIONS_VERSION)
         help_version(commit, stdout);
     if (rc != 0)
@@ -499,6 +500,8 @@ int daemon_main(int argc, char **argv, const char *commit)
                                     .mono_clock = mono_clock,
                                     .level = d->options.log_level,
                                     .format = d->options.log_format });
+    if (daemon_config_path() != NULL)
+        log_info("daemon", "options from %s", daemon_config_path());
     (void)signal(SIGPIPE, SIG_IGN); /* cannot fail for this signal */
     /* Its memory has keys and secrets: no core dumps. Programs that it starts are not affected. */
     IGNORE(prctl(PR_SET_DUMPABLE, 0));

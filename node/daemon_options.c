@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 #include "base/text/parse.h"
+#include "node/daemon_config.h"
 #include "node/host/journal.h"
 #include "node/object/generic.h"
 #include "node/object/host_access.h"
@@ -19,7 +21,8 @@
 #define SOCKET_NAME   "shoal.sock"
 #define DOCKER_SOCKET "/var/run/docker.sock"
 
-static const struct option_def options[] = {
+/* A row here is an option of the command line and of the configuration file. */
+static const struct option_def settings[] = {
     { .name = "state-dir",
       .kind = OPTION_TEXT,
       .placeholder = "DIR",
@@ -115,9 +118,6 @@ static const struct option_def options[] = {
       .help = "file with mirrors, proxies and insecure registries (default "
               "/etc/shoal/registries.json)" },
     { .include = upkeep_options },
-    { .name = "shut-down",
-      .kind = OPTION_FLAG,
-      .help = "stop this host's containers and daemon, then exit" },
     { .name = "log-level",
       .kind = OPTION_TEXT,
       .placeholder = "LEVEL",
@@ -126,6 +126,22 @@ static const struct option_def options[] = {
       .kind = OPTION_TEXT,
       .placeholder = "FORMAT",
       .help = "format of log lines: text or json (default text)" },
+    { .name = NULL },
+};
+
+static const struct option_def options[] = {
+    { .include = settings },
+    { .name = "config",
+      .kind = OPTION_TEXT,
+      .placeholder = "PATH",
+      .help = "file with the options above, as lines of NAME = VALUE; \"none\" for no file "
+              "(default " DAEMON_CONFIG "; none with another run directory on the command line)" },
+    { .name = "check",
+      .kind = OPTION_FLAG,
+      .help = "check the file and the options, print those that are set, then exit" },
+    { .name = "shut-down",
+      .kind = OPTION_FLAG,
+      .help = "stop this host's containers and daemon, then exit" },
     { .name = "version",
       .kind = OPTION_FLAG,
       .help = "print the version and the commit, then exit" },
@@ -143,7 +159,8 @@ const struct command daemon_command = {
 
 static int refuse(const char *name, const char *value, const char *rule)
 {
-    (void)fprintf(stderr, "shoal: daemon: --%s %s: must be %s\n", name, value, rule);
+    (void)fprintf(stderr, "shoal: daemon: %s%s %s: must be %s\n", daemon_config_origin(name, value),
+                  name, value, rule);
     return ERR_INVALID;
 }
 
@@ -210,10 +227,15 @@ static int check_generic(const struct str_list *texts)
 {
     struct resources parsed = { 0 };
     struct fault err = { "out of memory" };
-    int rc = generic_parse(texts, &parsed.generic, &err);
+    int rc = 0;
 
-    if (rc < 0)
-        (void)fprintf(stderr, "shoal: daemon: --node-generic-resource %s\n", err.text);
+    for (size_t i = 0; i < texts->count && rc == 0; i++) { /* one by one, to know which is bad */
+        rc = generic_parse(&(struct str_list){ .items = &texts->items[i], .count = 1 },
+                           &parsed.generic, &err);
+        if (rc < 0)
+            (void)fprintf(stderr, "shoal: daemon: %snode-generic-resource %s\n",
+                          daemon_config_origin("node-generic-resource", texts->items[i]), err.text);
+    }
     fields_deinit(&resources_type, &parsed);
     return rc;
 }
@@ -228,6 +250,43 @@ static int check_devices(const struct str_list *patterns)
             return refuse(
                 "allow-device", patterns->items[i],
                 "a path such as /dev/fuse or /dev/ttyUSB*, or a CDI name such as nvidia.com/gpu=*");
+    return 0;
+}
+
+static bool is_ip(struct slice host)
+{
+    const uint8_t *zone = memchr(host.ptr, '%', host.len);
+    struct ip_addr addr;
+
+    return ip_parse(slice_of(host.ptr, zone == NULL ? host.len : (size_t)(zone - host.ptr)),
+                    &addr) == 0;
+}
+
+/* What uses an address refuses a bad one too, but only later, and without its line. */
+static int check_addresses(const struct args *a)
+{
+    static const struct {
+        const char *name, *rule;
+        bool needs_ip, needs_port;
+    } forms[] = {
+        { "tls-listen", "an IP address and a port, such as 0.0.0.0:2376", true, true },
+        { "metrics-listen", "an IP address and a port, such as 10.0.0.1:9323", true, true },
+        { "gossip", "an IP address and a port, such as 0.0.0.0:7946", true, true },
+        { "listen", "an address, with or without a port, such as 0.0.0.0:2377", false, false },
+        { "advertise", "an address, an interface or a host name", false, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+        const char *text = args_text(a, forms[i].name, NULL);
+        struct endpoint_text e;
+        uint16_t port;
+
+        if (text == NULL || !(args_flag(a, "check") || daemon_config_gave(forms[i].name, text)))
+            continue;
+        if (!endpoint_split(text, &e) || e.host.len == 0 || (forms[i].needs_ip && !is_ip(e.host)) ||
+            ((forms[i].needs_port || e.port != NULL) && !endpoint_port(&e, &port)))
+            return refuse(forms[i].name, text, forms[i].rule);
+    }
     return 0;
 }
 
@@ -259,6 +318,8 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = check_generic(out->generic_resources);
     if (rc == 0)
         rc = check_devices(out->allowed_devices);
+    if (rc == 0)
+        rc = check_addresses(a);
     if (rc == 0)
         rc = upkeep_options_read(a, out);
     if (rc == 0)
@@ -311,7 +372,7 @@ static int fill(const struct args *a, struct daemon_options *out)
     return rc < 0 ? rc : set_socket(a, out);
 }
 
-int daemon_options_parse(int argc, char **argv, struct daemon_options *out)
+int daemon_options_parse(int argc, char **argv, const char *config, struct daemon_options *out)
 {
     static struct args a; /* *out borrows from it */
     struct fault err = { "out of memory" };
@@ -333,5 +394,14 @@ int daemon_options_parse(int argc, char **argv, struct daemon_options *out)
         (void)fprintf(stderr, "shoal: daemon: %s\n", err.text);
         return rc;
     }
-    return fill(&a, out);
+    /* A second daemon of this machine, as in a lab, must not take the ports of the first. */
+    if (strcmp(args_text(&a, "run-dir", RUN_DIR), RUN_DIR) != 0)
+        config = NULL;
+    rc = daemon_config_load(&a, settings, config);
+    if (rc == 0)
+        rc = fill(&a, out);
+    if (rc < 0 || !args_flag(&a, "check"))
+        return rc;
+    daemon_config_print(&a, settings, stdout);
+    return 1;
 }

@@ -1,4 +1,4 @@
-/* node/daemon_options.h - Reads the command line of `shoal daemon`. */
+/* node/daemon_options.h - Reads the command line and the configuration file of `shoal daemon`. */
 #ifndef NODE_DAEMON_OPTIONS_H
 #define NODE_DAEMON_OPTIONS_H
 
@@ -12,9 +12,11 @@ extern const struct command daemon_command;
 
 #define DAEMON_OPTIONS_VERSION 2
 
-/* argv[0] is "daemon". Texts in *out are valid until the next call. Prints help and errors itself.
- *   returns 0: run; 1: help was printed, exit 0; DAEMON_OPTIONS_VERSION: print the version, exit 0;
- *   ERR_INVALID: exit 2; -ENOMEM */
-NODISCARD int daemon_options_parse(int argc, char **argv, struct daemon_options *out);
+/* argv[0] is "daemon". `config` is the default of --config. Texts in *out are valid until the next
+ * call. Prints help and errors itself.
+ *   returns 0: run; 1: help or the result of --check was printed, exit 0;
+ *   DAEMON_OPTIONS_VERSION: print the version, exit 0; ERR_INVALID: exit 2; -ENOMEM */
+NODISCARD int daemon_options_parse(int argc, char **argv, const char *config,
+                                   struct daemon_options *out);
 
 #endif /* NODE_DAEMON_OPTIONS_H */

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
+#include "node/daemon_config.h"
 
 #define BACKUP_INTERVAL "1h"
 #define BACKUP_KEEP     "168"
@@ -43,8 +44,10 @@ const struct option_def upkeep_options[] = {
 
 static int refuse(const struct args *a, const char *name, const char *rule)
 {
-    (void)fprintf(stderr, "shoal: daemon: --%s %s: must be %s\n", name, args_text(a, name, ""),
-                  rule);
+    const char *value = args_text(a, name, "");
+
+    (void)fprintf(stderr, "shoal: daemon: %s%s %s: must be %s\n", daemon_config_origin(name, value),
+                  name, value, rule);
     return ERR_INVALID;
 }
 

@@ -42,7 +42,7 @@ static bool add_neighbours(const struct member *m, struct gossip_contact *out)
     if (host_address_broadcast(m->file.advertise, address) < 0) {
         log_warn("member",
                  "no manager answers, and no interface has this node's address %s: if the machine "
-                 "has moved, start the daemon with --advertise",
+                 "has moved, set advertise in /etc/shoal/daemon.conf and restart the daemon",
                  m->file.advertise);
         return false;
     }

@@ -159,10 +159,10 @@ static void check_https(struct checkup *c, const struct node_report *r)
 static void check_host(struct checkup *c, const struct node_report *r)
 {
     if (!str_is_empty(r->foreign_addr))
-        report(
-            c, FINDING_FOREIGN_ADDRESS, SEVERITY_NOTE,
-            "unless it is behind NAT, restart its daemon with --advertise and its current address",
-            "it advertises %s, which none of its interfaces has", r->foreign_addr);
+        report(c, FINDING_FOREIGN_ADDRESS, SEVERITY_NOTE,
+               "unless it is behind NAT, set advertise in its /etc/shoal/daemon.conf to its "
+               "current address, and restart its daemon",
+               "it advertises %s, which none of its interfaces has", r->foreign_addr);
     if (!str_is_empty(r->firewall_error))
         report(c, FINDING_FIREWALL, SEVERITY_ERROR,
                "correct the host's firewall; the daemon keeps retrying",

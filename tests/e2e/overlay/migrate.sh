@@ -93,11 +93,11 @@ within 120 has_tasks app_web 2 && within 60 has_tasks app_db 1 || fail "the Swar
 serves swarm
 
 say "-- Shoal next to it"
-options=$(blocks ini 1. 1 1 | sed -n 's|^ExecStart=/usr/bin/shoal daemon ||p')
-[ -n "$options" ] || fail "the page has no options for the daemon"
+blocks ini 1. 1 1 >"$WORK/daemon.conf"
+[ -s "$WORK/daemon.conf" ] || fail "the page has no options for the daemon"
 for i in 1 2; do
-    # shellcheck disable=SC2086
-    service_start $i shoal shoal daemon --state-dir "$WORK/$i/state" --cgroup-parent "/$GROUP/h$i" $options
+    service_start $i shoal shoal daemon --state-dir "$WORK/$i/state" --cgroup-parent "/$GROUP/h$i" \
+        --config "$WORK/daemon.conf"
     within 10 on_machine $i shoal version || fail "the daemon of h$i does not answer"
 done
 follow 1. 1

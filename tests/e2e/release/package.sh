@@ -60,6 +60,7 @@ wire client 10.99.0.100
 host_start 1
 make_image
 make_root
+debian sh -c 'mkdir -p /etc/shoal && echo "hostname = configured" >/etc/shoal/daemon.conf'
 before=$(written)
 
 say "-- install"
@@ -82,6 +83,7 @@ debian shoal container run -d --name stays web:1 sh -c \
     'trap "exit 3" TERM; while :; do sleep 0.1; done' >/dev/null
 pid=$(state_of Pid)
 debian shoal init --advertise-addr "$(address 1)" >/dev/null
+expect_success configured debian shoal node ls
 debian shoal network create back >/dev/null
 debian shoal service create -d --name web --network back -p 8080:80 --stop-grace-period 0s web:1 \
     sh -c "$(web_server web)" >/dev/null
@@ -112,4 +114,6 @@ expect_exit 0 debian dpkg --no-triggers --purge shoal
 expect_absent . debian sh -c '[ ! -e /var/lib/shoal ] || ls /var/lib/shoal'
 left=$(comm -13 <(echo "$before") <(written) | grep -vE '^/var/(lib/(dpkg|systemd)|log|cache)/' || true)
 [ -z "$left" ] || fail "files are left: $left"
+expect_exit 0 debian cat /etc/shoal/daemon.conf
+expect_output "hostname = configured"
 say "the package comes and goes"

@@ -1,13 +1,18 @@
-/* The command line of `shoal daemon`, and its manual page. */
+/* The command line and the configuration file of `shoal daemon`, and its manual page. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "node/daemon_options.h"
 #include "node/options/help.h"
 #include "tests/support/unit.h"
 
 #define ARGS(...) ((const char *[]){ "daemon", __VA_ARGS__, NULL })
+
+static char config_path[64]; /* in place of the machine's file; "": there is none */
 
 static int parse(const char *const *args, struct daemon_options *out)
 {
@@ -17,7 +22,7 @@ static int parse(const char *const *args, struct daemon_options *out)
     for (; args[argc] != NULL; argc++)
         assert_non_null(argv[argc] = strdup(args[argc]));
     argv[argc] = NULL;
-    argc = daemon_options_parse(argc, argv, out);
+    argc = daemon_options_parse(argc, argv, config_path, out);
     for (size_t i = 0; argv[i] != NULL; i++)
         free(argv[i]); /* *out does not borrow from them */
     return argc;
@@ -94,6 +99,75 @@ TEST(test_bad_values_are_refused)
     assert_int_equal(parse(ARGS("--hostname"), &o), ERR_INVALID);
 }
 
+/* --- The configuration file */
+
+static int parse_with(const char *file, const char *const *args, struct daemon_options *out)
+{
+    int fd = memfd_create("daemon.conf", 0), rc;
+
+    assert_int_equal(file_write_all(fd, slice_of_str(file)), 0);
+    (void)snprintf(config_path, sizeof(config_path), "/proc/self/fd/%d", fd);
+    rc = parse(args, out);
+    config_path[0] = '\0';
+    assert_int_equal(close(fd), 0);
+    return rc;
+}
+
+TEST(test_the_command_line_wins_over_the_file)
+{
+    const char *file = "hostname = a\nrun-dir = /run/x\nallow-privileged\nbackup-dir = /b\n"
+                       "allow-device = /dev/a\nallow-device = /dev/b\n";
+    struct daemon_options o;
+
+    assert_int_equal(parse_with(file, ARGS("--backup-keep=3"), &o), 0);
+    assert_string_equal(o.hostname, "a");
+    assert_string_equal(o.socket, "/run/x/shoal.sock");
+    assert_true(o.allows_privileged);
+    assert_int_equal(o.allowed_devices->count, 2);
+    assert_int_equal(
+        parse_with(file, ARGS("--hostname=b", "--allow-privileged=false", "--allow-device=/dev/c"),
+                   &o),
+        0);
+    assert_string_equal(o.hostname, "b");
+    assert_false(o.allows_privileged);
+    assert_int_equal(o.allowed_devices->count, 1);
+    assert_string_equal(o.allowed_devices->items[0], "/dev/c");
+}
+
+/* Tests and labs start such daemons on machines that are nodes themselves. */
+TEST(test_a_daemon_with_its_own_run_directory_does_not_read_the_file_of_the_machine)
+{
+    struct daemon_options o;
+
+    assert_int_equal(parse_with("hostname = a", ARGS("--run-dir=/run/x"), &o), 0);
+    assert_null(o.hostname);
+    assert_int_equal(parse_with("hostname = a", ARGS("--config=none"), &o), 0);
+    assert_null(o.hostname);
+    assert_int_equal(parse_with("hostname = a", ARGS("--state-dir=/data"), &o), 0);
+    assert_string_equal(o.hostname, "a");
+    assert_int_equal(
+        parse_with("hostname = a", ARGS("--run-dir=/run/x", "--config", config_path), &o), 0);
+    assert_string_equal(o.hostname, "a");
+    assert_int_equal(parse(ARGS("--config=/nonexistent/daemon.conf"), &o), ERR_INVALID);
+}
+
+TEST(test_a_mistake_in_the_file_stops_a_start_but_not_a_shutdown)
+{
+    static const char *const mistakes[] = {
+        "lissen = a",       "data-port = x", "backup-keep = 3", "gossip = 7946", "listen = a:b",
+        "tls-listen = a:1", "shut-down",     "version",         "check",         "config = /a",
+    };
+    struct daemon_options o;
+    char file[128];
+
+    for (size_t i = 0; i < ARRAY_LEN(mistakes); i++) {
+        (void)snprintf(file, sizeof(file), "%s\nstate-dir = /data\n", mistakes[i]);
+        assert_int_equal(parse_with(file, ARGS("--log-level=warn"), &o), ERR_INVALID);
+        assert_int_equal(parse_with(file, ARGS("--shut-down"), &o), 0);
+        assert_string_equal(o.state_dir, "/data");
+    }
+}
+
 /* --- The manual */
 
 static char *read_page(void)
@@ -144,6 +218,10 @@ int main(void)
         cmocka_unit_test(test_the_socket_follows_the_run_directory),
         cmocka_unit_test(test_the_docker_socket_belongs_to_the_default_directories),
         cmocka_unit_test(test_bad_values_are_refused),
+        cmocka_unit_test(test_the_command_line_wins_over_the_file),
+        cmocka_unit_test(
+            test_a_daemon_with_its_own_run_directory_does_not_read_the_file_of_the_machine),
+        cmocka_unit_test(test_a_mistake_in_the_file_stops_a_start_but_not_a_shutdown),
         cmocka_unit_test(test_the_manual_page_has_the_options_in_the_same_words),
     };
 

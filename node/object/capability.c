@@ -84,6 +84,7 @@ static const struct {
     [CAPABILITY_LOG_OPTIONS] = { .name = "log-options", .is_needed = uses_log_options },
     [CAPABILITY_STACKS] = { .name = "stacks" },
     [CAPABILITY_EXEC_START] = { .name = "exec-start" },
+    [CAPABILITY_MAINTENANCE] = { .name = "maintenance" },
 };
 
 const char *capability_name(enum capability c)

@@ -34,6 +34,9 @@ enum capability {
     CAPABILITY_HOST_ACCESS,    /* host_access.h, and seccomp modes */
     CAPABILITY_EXEC_START,     /* it tells when a command in a task has started */
 
+    /* Since 0.4.0 */
+    CAPABILITY_MAINTENANCE, /* maintenance.h: it stores and leads a run, and takes its orders */
+
     CAPABILITY_COUNT
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/slice.h"
 #include "node/object/cluster.h"
+#include "node/object/maintenance.h"
 #include "node/object/network.h"
 #include "node/object/node.h"
 #include "node/object/secret.h"
@@ -16,24 +17,25 @@
 #include "node/object/volume.h"
 
 /* X(KIND, number, struct, text). Numbers never change: they are in the log. */
-#define OBJECT_KIND_LIST(X)                  \
-    X(OBJECT_CLUSTER, 1, cluster, "cluster") \
-    X(OBJECT_NODE, 2, node, "node")          \
-    X(OBJECT_SERVICE, 3, service, "service") \
-    X(OBJECT_TASK, 4, task, "task")          \
-    X(OBJECT_NETWORK, 5, network, "network") \
-    X(OBJECT_SECRET, 6, secret, "secret")    \
-    X(OBJECT_CONFIG, 7, config, "config")    \
-    X(OBJECT_REMOVAL, 8, removal, "removal") \
-    X(OBJECT_VOLUME, 9, volume, "volume")    \
-    X(OBJECT_STACK, 10, stack, "stack")      \
-    X(OBJECT_STACK_CONTENT, 11, stack_content, "content of a stack")
+#define OBJECT_KIND_LIST(X)                                          \
+    X(OBJECT_CLUSTER, 1, cluster, "cluster")                         \
+    X(OBJECT_NODE, 2, node, "node")                                  \
+    X(OBJECT_SERVICE, 3, service, "service")                         \
+    X(OBJECT_TASK, 4, task, "task")                                  \
+    X(OBJECT_NETWORK, 5, network, "network")                         \
+    X(OBJECT_SECRET, 6, secret, "secret")                            \
+    X(OBJECT_CONFIG, 7, config, "config")                            \
+    X(OBJECT_REMOVAL, 8, removal, "removal")                         \
+    X(OBJECT_VOLUME, 9, volume, "volume")                            \
+    X(OBJECT_STACK, 10, stack, "stack")                              \
+    X(OBJECT_STACK_CONTENT, 11, stack_content, "content of a stack") \
+    X(OBJECT_MAINTENANCE, 12, maintenance, "maintenance")
 
 enum object_kind {
 #define OBJECT_KIND_ENUM(KIND, number, type, text) KIND = (number),
     OBJECT_KIND_LIST(OBJECT_KIND_ENUM)
 #undef OBJECT_KIND_ENUM
-        OBJECT_KIND_MAX = 11
+        OBJECT_KIND_MAX = 12
 };
 
 /* Every object begins with the fields of struct object. For each kind:

@@ -11,6 +11,9 @@ int check_stores_volumes(struct admit *a, const struct node *n)
 
     if (store_count(a->store, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
         what = "the history of stacks";
+    if (store_count(a->store, OBJECT_MAINTENANCE) > 0 &&
+        !node_has(&n->description, CAPABILITY_MAINTENANCE))
+        what = "the last upgrade or reboot";
     if (store_count(a->store, OBJECT_VOLUME) > 0 && !node_has(&n->description, CAPABILITY_VOLUMES))
         what = "which node has a volume";
     if (what == NULL)

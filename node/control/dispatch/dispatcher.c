@@ -282,6 +282,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
     case OBJECT_REMOVAL:
     case OBJECT_STACK:
     case OBJECT_STACK_CONTENT:
+    case OBJECT_MAINTENANCE:
         break;
     default:
         d->dirty = true;

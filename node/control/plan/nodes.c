@@ -145,6 +145,9 @@ static void assign_raft_id(struct plan *p, const struct node *seen)
     if (wanted && store_count(p->store, OBJECT_STACK) > 0 &&
         !node_has(&seen->description, CAPABILITY_STACKS))
         return;
+    if (wanted && store_count(p->store, OBJECT_MAINTENANCE) > 0 &&
+        !node_has(&seen->description, CAPABILITY_MAINTENANCE))
+        return;
     n = plan_edit_node(p, &seen->id);
     if (n == NULL)
         return;

@@ -324,6 +324,9 @@ shoal_library(node_api DIR node/api
   USES runtime node_object node_api_json node_api_http node_api_images node_api_containers node_api_cluster
        node_api_system node_api_routes node_peer)
 
+shoal_library(node_release DIR node/release PURE USES base)
+shoal_embed(node/release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/packaging/shoal-install)
+
 shoal_library(node_options DIR node/options USES base)
 shoal_library(node_cli_output DIR node/cli/output USES base)
 shoal_library(node_cli_client DIR node/cli/client
@@ -390,6 +393,7 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
       list(APPEND CMAKE_INSTALL_MANIFEST_FILES \"\${unit}\")")
   endforeach()
   install(TARGETS shoal RUNTIME DESTINATION bin)
+  install(PROGRAMS packaging/shoal-install DESTINATION lib/shoal)
   install(FILES ${CMAKE_BINARY_DIR}/shoal.1 DESTINATION share/man/man1)
   install(FILES docs/man/shoal-daemon.8 DESTINATION share/man/man8)
   install(FILES packaging/completion/shoal.bash DESTINATION share/bash-completion/completions RENAME shoal)

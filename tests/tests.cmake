@@ -222,7 +222,7 @@ endforeach()
 shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)
 
 # The longest scripts start first, so that none runs alone at the end.
-foreach(name e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/upgrade/cluster_4490a00
+foreach(name e2e/stack/tutorial e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/upgrade/cluster_4490a00
     e2e/upgrade/cluster_4af5701 lint/tidy)
   if(TEST ${name})
     set_tests_properties(${name} PROPERTIES COST 1000)

@@ -4,6 +4,7 @@
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
+. ../lib_acme.sh
 
 need jq docker openssl caddy pebble pebble-challtestsrv
 export DOCKER_CONFIG=$WORK/docker-config DOCKER_HOST=unix://$WORK/1/run/shoal.sock
@@ -13,10 +14,6 @@ cluster_join 2
 docker import "$WORK/image.tar" localhost/web:1 >/dev/null
 cd "$WORK"
 
-certificate() { # FILE ALTERNATIVE-NAME
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" \
-        -addext "subjectAltName=$2" -keyout "$1.key" -out "$1.crt" 2>/dev/null
-}
 get() { host client curl -sSf -m 10 --noproxy '*' --cacert trusted.crt --connect-to "::$(address "$1"):" "${@:2}"; }
 serves() { # NAME TEXT: on every node, often enough to meet both proxies
     local i
@@ -29,16 +26,7 @@ expect_listed() { within 60 is_listed "$1" || { shoal 1 https ls; fail "not list
 issued() { grep -c 'Issued certificate' acme/log; }
 has_issued() { [ "$(issued)" = "$1" ]; }
 
-ACME=10.99.0.100
-certificate acme IP:$ACME
-mkdir acme
-jq -n --arg at $ACME '{pebble: {listenAddress: "\($at):14000", managementListenAddress: "\($at):15000",
-    certificate: "acme.crt", privateKey: "acme.key", httpPort: 80, tlsPort: 443}}' >pebble.json
-host client pebble-challtestsrv -defaultIPv4 "$(address 3)" -defaultIPv6 '' -dns01 127.0.0.1:8053 \
-    -management 127.0.0.1:8055 -http01 '' -https01 '' -tlsalpn01 '' >/dev/null 2>&1 &
-host client env -i PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 "$(command -v pebble)" \
-    -config "$WORK/pebble.json" -dnsserver 127.0.0.1:8053 >acme/log 2>&1 &
-within 60 host client curl -sf --noproxy '*' --cacert acme.crt -o trusted.crt https://$ACME:15000/roots/0 || fail "pebble"
+acme_start "$(address 3)"
 
 say "-- certificates by ACME, also for a private name"
 create() { shoal 1 service create --name "$1" --publish-host "$2" --stop-signal KILL localhost/web:1 sh -c "$(web_server "$1")"; }

@@ -1,6 +1,6 @@
 /* overlaynet/kernel/nft.h - Rules into the kernel, in the thread's network namespace.
  *
- * As text by nft(8), whose library is not ours to link: 10 ms, most of it the start of a process.
+ * As text by nft(8), because its library is under the GPL: 10 ms, mostly the start of a process.
  * As a batch (nft_batch.h) over a socket of our own: less than one, for what is loaded often. */
 #ifndef OVERLAYNET_KERNEL_NFT_H
 #define OVERLAYNET_KERNEL_NFT_H

@@ -319,7 +319,7 @@ shoal_library(node_api_system DIR node/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks)
 shoal_library(node_api_routes DIR node/api/routes
-  USES base node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
+  USES base node_object node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
 shoal_library(node_api DIR node/api
   USES runtime node_object node_api_json node_api_http node_api_images node_api_containers node_api_cluster
        node_api_system node_api_routes node_peer)

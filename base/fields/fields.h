@@ -22,6 +22,8 @@
  *             OPTIONAL  absent reads as zero; zero is left out of bytes and JSON
  *             ALWAYS    as OPTIONAL, but always printed in JSON: 0, "", [], {}, null
  *             SECRET(presence): wiped when freed, and left out of JSON unless asked for
+ *             SENSITIVE(presence): users put passwords there; for fields_hide()
+ *             DIAGNOSTIC(presence): may quote such a member, or a program's output; the same
  *
  *   kind                      member                  argument
  *   BOOL                      bool                    ANY
@@ -229,6 +231,17 @@ NODISCARD int fields_to_json_text(const struct fields *type, const void *obj, un
 /* Fails as fields_from_json, and ERR_MALFORMED: the text is not JSON, or has a name twice. */
 NODISCARD int fields_from_json_text(const struct fields *type, struct slice text, unsigned flags,
                                     void *obj, struct fault *err);
+
+struct fields_hiding {
+    unsigned marks;                     /* FIELD_IS_SENSITIVE and the like */
+    bool (*hides_key)(const char *key); /* of any MAP_STR; may be NULL */
+};
+
+/* Removes the members with one of the marks from `json`, at any depth; those with ALWAYS become empty.
+ * `json` is an object in the form of `type`, an array of such, or NULL. Names match in any case, and
+ * members that the table lacks stay. */
+void fields_hide(const struct fields *type, const struct fields_hiding *hiding,
+                 struct json_t *json);
 
 /* --- Objects */
 

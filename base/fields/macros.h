@@ -35,8 +35,12 @@ enum field_presence {
     FIELD_ALWAYS = 2,
     FIELD_PRESENCE_MASK = 3,
     FIELD_IS_SECRET = 4,
+    FIELD_IS_SENSITIVE = 8,
+    FIELD_IS_DIAGNOSTIC = 16,
 };
-#define FIELD_SECRET(presence) (FIELD_##presence | FIELD_IS_SECRET)
+#define FIELD_SECRET(presence)     (FIELD_##presence | FIELD_IS_SECRET)
+#define FIELD_SENSITIVE(presence)  (FIELD_##presence | FIELD_IS_SENSITIVE)
+#define FIELD_DIAGNOSTIC(presence) (FIELD_##presence | FIELD_IS_DIAGNOSTIC)
 
 enum fields_rule { FIELDS_ALL, FIELDS_ONE_OF, FIELDS_AT_MOST_ONE_OF };
 

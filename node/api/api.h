@@ -19,6 +19,7 @@
 
 #include <uv.h>
 
+#include "node/object/grant.h"
 #include "node/object/membership.h"
 #include "node/object/network.h"
 #include "node/object/node.h"
@@ -55,6 +56,9 @@ typedef void (*api_proposed)(void *owner, int err, const struct fault *why);
 typedef void (*api_image_resolved)(void *owner, int err, const char *why,
                                    const struct distribution_info *info);
 
+/* `grant` is borrowed for the call, and NULL on an error. */
+typedef void (*api_grant_found)(void *owner, int err, const struct grant *grant);
+
 enum api_membership { API_INACTIVE, API_PENDING, API_ACTIVE, API_LOCKED, API_ERROR };
 
 struct api_status {
@@ -83,6 +87,11 @@ struct api_backend {
      * nothing. The task of a container, by the container's id. */
     const struct task *(*local_task)(void *ctx, const char *container);
     const struct network *(*local_network)(void *ctx, const struct id *network);
+
+    /* The grant of a credential, as the leader has it now; also on workers. ERR_NOT_FOUND: it has
+     * none, or it has expired. Any other error: that is not known. NULL: there are no grants. */
+    void (*find_grant)(void *ctx, const struct credential *credential, api_grant_found done,
+                       void *owner);
 
     /* --- manager */
     const struct store *(*store)(void *ctx); /* NULL: no manager */
@@ -144,6 +153,7 @@ struct api_config {
     const char *socket;         /* path; a stale one is replaced, a live one is an error */
     const char *tls_listen;     /* "0.0.0.0:2376": for clients with a certificate. NULL: none */
     const char *tls_dir;        /* its certificates: node/remote/tls.h */
+    bool tls_allows_tokens;     /* there, a token may take the place of a certificate */
     const char *metrics_listen; /* /metrics and /health without authentication. NULL: none */
     const char *state_dir;      /* shown as DockerRootDir */
     const char *commit;         /* that the program was built from; "" if unknown */
@@ -159,6 +169,12 @@ NODISCARD int api_open(const struct api_config *cfg, struct api **out, struct fa
 
 /* Call when the runtime is ready, so that the first request does not fail. */
 void api_start(struct api *api);
+
+/* Serves a connection that the caller has accepted, and whose client may do what `role` allows. Takes
+ * `fd`, a non-blocking stream socket, also on an error. Copies `user` and `from`, which name the client
+ * in the audit log. The caller bounds the number of such connections.  ERR_CLOSED, -ENOMEM */
+NODISCARD int api_serve(struct api *api, int fd, enum access_role role, const char *user,
+                        const char *from);
 
 /* Call with it, once containers can be started: completes restarts that an earlier daemon began. */
 void api_resume_restarts(struct api *api);

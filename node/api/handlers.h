@@ -20,6 +20,13 @@ void handle_metrics(struct request *r);
 /* log_level.c */
 void handle_log_level(struct request *r);
 void handle_log_level_set(struct request *r);
+/* grants.c, http/identity.c */
+
+/* grants.c */
+void handle_grant_list(struct request *r);
+void handle_grant_create(struct request *r);
+void handle_grant_revoke(struct request *r);
+void handle_access_assume(struct request *r);
 /* backups.c */
 void handle_swarm_backup(struct request *r);
 void handle_swarm_backup_key(struct request *r);

@@ -85,6 +85,7 @@ static const struct {
     [CAPABILITY_STACKS] = { .name = "stacks" },
     [CAPABILITY_EXEC_START] = { .name = "exec-start" },
     [CAPABILITY_MAINTENANCE] = { .name = "maintenance" },
+    [CAPABILITY_GRANTS] = { .name = "grants" },
 };
 
 const char *capability_name(enum capability c)

@@ -36,6 +36,7 @@ enum capability {
 
     /* Since 0.4.0 */
     CAPABILITY_MAINTENANCE, /* maintenance.h: it stores and leads a run, and takes its orders */
+    CAPABILITY_GRANTS,      /* grant.h: it stores grants, and answers for them */
 
     CAPABILITY_COUNT
 };

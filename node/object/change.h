@@ -28,7 +28,8 @@ FIELDS_STRUCT(change, CHANGE_FIELDS);
     X(S, 1, LIST, OF(change, CHANGES_MAX), changes, NULL, REQUIRED)                               \
     X(S, 2, TIME, ANY, at, NULL, REQUIRED)      /* the author's clock, for created and updated */ \
     X(S, 3, ID, ANY, author, NULL, OPTIONAL)    /* node that proposes ... */                      \
-    X(S, 4, U64, ANY, sequence, NULL, OPTIONAL) /* ... and its number */
+    X(S, 4, U64, ANY, sequence, NULL, OPTIONAL) /* ... and its number */                          \
+    X(S, 5, ID, ANY, grant, NULL, OPTIONAL)     /* of the client that asked for it, if it has one */
 FIELDS_STRUCT(transaction, TRANSACTION_FIELDS);
 
 /* Builders: append a change that encodes `object`; the transaction owns the bytes.

@@ -28,7 +28,7 @@ FIELDS_STRUCT(object, OBJECT_HEAD_FIELDS);
 /* A driver by name, with options: logging, networks, address management. */
 #define DRIVER_FIELDS(X, S)                                        \
     X(S, 1, STR, LEN(OBJECT_NAME_LEN_MAX), name, "Name", OPTIONAL) \
-    X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), options, "Options", OPTIONAL)
+    X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), options, "Options", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(driver, DRIVER_FIELDS);
 
 #define PLATFORM_FIELDS(X, S)                                     \

@@ -46,6 +46,8 @@ const char *object_name(unsigned kind, const struct object *object)
         return str_or(object_volume(object)->name, NULL);
     case OBJECT_STACK:
         return str_or(object_stack(object)->name, NULL);
+    case OBJECT_GRANT:
+        return str_or(object_grant(object)->name, NULL);
     default:
         return NULL;
     }

@@ -7,6 +7,7 @@
 
 #include "base/slice.h"
 #include "node/object/cluster.h"
+#include "node/object/grant.h"
 #include "node/object/maintenance.h"
 #include "node/object/network.h"
 #include "node/object/node.h"
@@ -29,13 +30,14 @@
     X(OBJECT_VOLUME, 9, volume, "volume")                            \
     X(OBJECT_STACK, 10, stack, "stack")                              \
     X(OBJECT_STACK_CONTENT, 11, stack_content, "content of a stack") \
-    X(OBJECT_MAINTENANCE, 12, maintenance, "maintenance")
+    X(OBJECT_MAINTENANCE, 12, maintenance, "maintenance")            \
+    X(OBJECT_GRANT, 13, grant, "grant")
 
 enum object_kind {
 #define OBJECT_KIND_ENUM(KIND, number, type, text) KIND = (number),
     OBJECT_KIND_LIST(OBJECT_KIND_ENUM)
 #undef OBJECT_KIND_ENUM
-        OBJECT_KIND_MAX = 12
+        OBJECT_KIND_MAX = 13
 };
 
 /* Every object begins with the fields of struct object. For each kind:

@@ -28,10 +28,10 @@ FIELDS_STRUCT(secret_spec, SECRET_SPEC_FIELDS);
     X(S, 44, STRUCT, rotation, rotation, "Rotation", OPTIONAL)
 FIELDS_STRUCT(secret, SECRET_FIELDS);
 
-#define CONFIG_SPEC_FIELDS(X, S)                                         \
-    X(S, 1, STR, LEN(1, 64), name, "Name", REQUIRED)                     \
-    X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", ALWAYS) \
-    X(S, 3, BYTES, LEN(CONFIG_DATA_LEN_MAX), data, "Data", OPTIONAL)     \
+#define CONFIG_SPEC_FIELDS(X, S)                                                \
+    X(S, 1, STR, LEN(1, 64), name, "Name", REQUIRED)                            \
+    X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", ALWAYS)        \
+    X(S, 3, BYTES, LEN(CONFIG_DATA_LEN_MAX), data, "Data", SENSITIVE(OPTIONAL)) \
     X(S, 4, OPT, driver, templating, "Templating", OPTIONAL)
 FIELDS_STRUCT(config_spec, CONFIG_SPEC_FIELDS);
 

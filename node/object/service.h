@@ -64,11 +64,11 @@ FIELDS_STRUCT(update_config, UPDATE_CONFIG_FIELDS);
     E(UPDATE_ROLLBACK_COMPLETED, 6, "rollback_completed")
 FIELDS_ENUM(update_state, UPDATE_STATE_LIST);
 
-#define UPDATE_STATUS_FIELDS(X, S)                                       \
-    X(S, 1, ENUM, update_state, state, "State", ALWAYS)                  \
-    X(S, 2, TIME, ANY, started_at, "StartedAt", OPTIONAL)                \
-    X(S, 3, TIME, ANY, completed_at, "CompletedAt", OPTIONAL)            \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", OPTIONAL) \
+#define UPDATE_STATUS_FIELDS(X, S)                                                   \
+    X(S, 1, ENUM, update_state, state, "State", ALWAYS)                              \
+    X(S, 2, TIME, ANY, started_at, "StartedAt", OPTIONAL)                            \
+    X(S, 3, TIME, ANY, completed_at, "CompletedAt", OPTIONAL)                        \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL)) \
     X(S, 5, TIME, ANY, progressed_at, NULL, OPTIONAL) /* for the progress deadline */
 FIELDS_STRUCT(update_status, UPDATE_STATUS_FIELDS);
 

@@ -45,8 +45,8 @@ FIELDS_STRUCT(port_status, PORT_STATUS_FIELDS);
 #define TASK_STATUS_FIELDS(X, S)                                                        \
     X(S, 1, TIME, ANY, timestamp, "Timestamp", OPTIONAL)                                \
     X(S, 2, ENUM, task_state, state, "State", ALWAYS)                                   \
-    X(S, 3, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", OPTIONAL)                \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, "Err", OPTIONAL)                        \
+    X(S, 3, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))    \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, "Err", DIAGNOSTIC(OPTIONAL))            \
     X(S, 5, OPT, container_status, container, "ContainerStatus", OPTIONAL)              \
     X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                           \
     X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */ \

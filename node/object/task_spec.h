@@ -81,7 +81,7 @@ FIELDS_STRUCT(config_ref, CONFIG_REF_FIELDS);
 
 /* --- The container */
 #define HEALTH_CONFIG_FIELDS(X, S)                                                \
-    X(S, 1, LIST_STR, COUNT(OBJECT_LIST_MAX), test, "Test", OPTIONAL)             \
+    X(S, 1, LIST_STR, COUNT(OBJECT_LIST_MAX), test, "Test", SENSITIVE(OPTIONAL))  \
     X(S, 2, DURATION, RANGE(0, INT64_MAX), interval, "Interval", OPTIONAL)        \
     X(S, 3, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)          \
     X(S, 4, I64, RANGE(0, INT64_MAX), retries, "Retries", OPTIONAL)               \
@@ -127,10 +127,10 @@ FIELDS_STRUCT(privileges, PRIVILEGES_FIELDS);
 #define TASK_CONTAINER_FIELDS(X, S)                                                             \
     X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), image, "Image", REQUIRED)                         \
     X(S, 2, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", OPTIONAL)                      \
-    X(S, 3, LIST_STR, COUNT(OBJECT_LIST_MAX), command, "Command", OPTIONAL)                     \
-    X(S, 4, LIST_STR, COUNT(OBJECT_LIST_MAX), args, "Args", OPTIONAL)                           \
+    X(S, 3, LIST_STR, COUNT(OBJECT_LIST_MAX), command, "Command", SENSITIVE(OPTIONAL))          \
+    X(S, 4, LIST_STR, COUNT(OBJECT_LIST_MAX), args, "Args", SENSITIVE(OPTIONAL))                \
     X(S, 5, STR, LEN(OBJECT_TEXT_LEN_MAX), hostname, "Hostname", OPTIONAL)                      \
-    X(S, 6, LIST_STR, COUNT(OBJECT_LIST_MAX), env, "Env", OPTIONAL)                             \
+    X(S, 6, LIST_STR, COUNT(OBJECT_LIST_MAX), env, "Env", SENSITIVE(OPTIONAL))                  \
     X(S, 7, STR, LEN(OBJECT_TEXT_LEN_MAX), dir, "Dir", OPTIONAL)                                \
     X(S, 8, STR, LEN(256), user, "User", OPTIONAL)                                              \
     X(S, 9, LIST_STR, COUNT(64), groups, "Groups", OPTIONAL)                                    \

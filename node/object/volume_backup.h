@@ -10,16 +10,16 @@
 #define BACKUP_SNAPSHOTS_MAX 256 /* the newest are listed */
 #define BACKUP_ERROR_MAX     1024
 
-#define BACKUP_SETTINGS_FIELDS(X, S)                                    \
-    X(S, 1, STR, LEN(1, 1024), repository, "Repository", REQUIRED)      \
-    X(S, 2, STR, LEN(1, 64), password, "PasswordSecret", REQUIRED)      \
-    X(S, 3, STR, LEN(64), credentials, "CredentialsSecret", OPTIONAL)   \
-    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)              \
-    X(S, 5, STR, LEN(256), schedule, "Schedule", OPTIONAL)              \
-    X(S, 6, STR, LEN(4096), hook, "Hook", OPTIONAL)                     \
-    X(S, 7, U32, RANGE(0, 100000), keep_last, "KeepLast", OPTIONAL)     \
-    X(S, 8, U32, RANGE(0, 100000), keep_daily, "KeepDaily", OPTIONAL)   \
-    X(S, 9, U32, RANGE(0, 100000), keep_weekly, "KeepWeekly", OPTIONAL) \
+#define BACKUP_SETTINGS_FIELDS(X, S)                                          \
+    X(S, 1, STR, LEN(1, 1024), repository, "Repository", SENSITIVE(REQUIRED)) \
+    X(S, 2, STR, LEN(1, 64), password, "PasswordSecret", REQUIRED)            \
+    X(S, 3, STR, LEN(64), credentials, "CredentialsSecret", OPTIONAL)         \
+    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                    \
+    X(S, 5, STR, LEN(256), schedule, "Schedule", OPTIONAL)                    \
+    X(S, 6, STR, LEN(4096), hook, "Hook", SENSITIVE(OPTIONAL))                \
+    X(S, 7, U32, RANGE(0, 100000), keep_last, "KeepLast", OPTIONAL)           \
+    X(S, 8, U32, RANGE(0, 100000), keep_daily, "KeepDaily", OPTIONAL)         \
+    X(S, 9, U32, RANGE(0, 100000), keep_weekly, "KeepWeekly", OPTIONAL)       \
     X(S, 10, U32, RANGE(0, 100000), keep_monthly, "KeepMonthly", OPTIONAL)
 FIELDS_STRUCT(backup_settings, BACKUP_SETTINGS_FIELDS);
 

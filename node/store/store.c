@@ -266,6 +266,20 @@ static int undo_changes(struct store *s)
     return rc;
 }
 
+/* The node that took the request has checked this too, but before any revocation that overtook it. */
+static int check_grant(const struct store *s, const struct transaction *t, struct fault *culprit)
+{
+    const struct grant *g = store_grant(s, &t->grant);
+
+    if (id_is_none(&t->grant) ||
+        (g != NULL && role_includes(g->role, ACCESS_ADMIN) && !grant_is_expired(g, t->at)))
+        return 0;
+    if (culprit != NULL)
+        (void)snprintf(culprit->text, sizeof(culprit->text),
+                       "grant %s does not allow changes, or is no longer valid", t->grant.text);
+    return ERR_FORBIDDEN;
+}
+
 int store_apply(struct store *s, uint64_t index, const struct transaction *t,
                 struct store_changes *out, struct fault *culprit)
 {
@@ -277,6 +291,9 @@ int store_apply(struct store *s, uint64_t index, const struct transaction *t,
     *out = (struct store_changes){ 0 };
     if (t->changes.count == 0)
         return 0;
+    rc = check_grant(s, t, culprit);
+    if (rc < 0)
+        return rc;
     s->changes = calloc(t->changes.count, sizeof(*s->changes));
     if (s->changes == NULL)
         return -ENOMEM;
@@ -332,6 +349,16 @@ const struct cluster *store_the_cluster(const struct store *s)
     struct store_iter it;
 
     return object_cluster(store_first(s, OBJECT_CLUSTER, &it));
+}
+
+const struct grant *store_find_grant(const struct store *s, const struct credential *credential)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
+        if (fields_equal(&credential_type, &g->credential, credential))
+            return g;
+    return NULL;
 }
 
 const struct object *store_first(const struct store *s, unsigned kind, struct store_iter *it)

@@ -41,6 +41,7 @@ void store_free(struct store *s);
  *   ERR_STALE      a change is based on another version than the stored one
  *   ERR_EXISTS     a created id or name is taken: `culprit` names it
  *   ERR_NOT_FOUND  an updated or removed object does not exist
+ *   ERR_FORBIDDEN  it names a grant that is gone, has expired, or is not an admin's
  *   ERR_MALFORMED  an object does not decode, or appears twice
  *   -ENOMEM        the manager must stop: it cannot keep up with the log */
 NODISCARD int store_apply(struct store *s, uint64_t index, const struct transaction *t,
@@ -66,6 +67,9 @@ OBJECT_KIND_LIST(STORE_GETTER)
 
 /* The one cluster object; NULL before the cluster is initialised. */
 const struct cluster *store_the_cluster(const struct store *s);
+
+/* The grant of a credential, also if it has expired; NULL: none. */
+const struct grant *store_find_grant(const struct store *s, const struct credential *credential);
 
 /* Iteration in id order:
  *     struct store_iter it;

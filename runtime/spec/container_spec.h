@@ -82,7 +82,7 @@ FIELDS_STRUCT(container_ulimit, CONTAINER_ULIMIT_FIELDS);
 /* `test` as in Docker: {} = the image's, {"NONE"}, {"CMD", argv..}, {"CMD-SHELL", line}.
  * Zero durations and retries are the image's, then 30 s, 30 s, 0 s, 5 s and 3. */
 #define CONTAINER_HEALTH_CHECK_FIELDS(X, S)                                           \
-    X(S, 1, LIST_STR, COUNT(1024), test, "Test", OPTIONAL)                            \
+    X(S, 1, LIST_STR, COUNT(1024), test, "Test", SENSITIVE(OPTIONAL))                 \
     X(S, 2, DURATION, RANGE(0, INT64_MAX), interval, "Interval", OPTIONAL)            \
     X(S, 3, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)              \
     X(S, 4, DURATION, RANGE(0, INT64_MAX), start_period, "StartPeriod", OPTIONAL)     \

@@ -13,14 +13,14 @@ FIELDS_STRUCT(image_set_mark, IMAGE_SET_MARK_FIELDS);
 
 #define IMAGE_RUN_FIELDS(X, S)                                                     \
     X(S, 1, STR, LEN(256), user, "User", OPTIONAL)                                 \
-    X(S, 2, LIST_STR, COUNT(65536), env, "Env", OPTIONAL)                          \
-    X(S, 3, LIST_STR, COUNT(4096), entrypoint, "Entrypoint", OPTIONAL)             \
-    X(S, 4, LIST_STR, COUNT(65536), cmd, "Cmd", OPTIONAL)                          \
+    X(S, 2, LIST_STR, COUNT(65536), env, "Env", SENSITIVE(OPTIONAL))               \
+    X(S, 3, LIST_STR, COUNT(4096), entrypoint, "Entrypoint", SENSITIVE(OPTIONAL))  \
+    X(S, 4, LIST_STR, COUNT(65536), cmd, "Cmd", SENSITIVE(OPTIONAL))               \
     X(S, 5, STR, LEN(CONTAINER_PATH_LEN_MAX), working_dir, "WorkingDir", OPTIONAL) \
     X(S, 6, STR, LEN(32), stop_signal, "StopSignal", OPTIONAL)                     \
     X(S, 7, OPT, container_health_check, health_check, "Healthcheck", OPTIONAL)    \
-    X(S, 8, LIST_STR, COUNT(64), shell, "Shell", OPTIONAL)                         \
-    X(S, 12, LIST_STR, COUNT(4096), on_build, "OnBuild", OPTIONAL)                 \
+    X(S, 8, LIST_STR, COUNT(64), shell, "Shell", SENSITIVE(OPTIONAL))              \
+    X(S, 12, LIST_STR, COUNT(4096), on_build, "OnBuild", SENSITIVE(OPTIONAL))      \
     X(S, 9, MAP, OF(image_set_mark, 1024), volumes, "Volumes", OPTIONAL)           \
     X(S, 10, MAP_STR, COUNT(65536), labels, "Labels", OPTIONAL)                    \
     X(S, 11, MAP, OF(image_set_mark, 4096), exposed_ports, "ExposedPorts", OPTIONAL)

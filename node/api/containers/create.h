@@ -20,7 +20,7 @@ FIELDS_STRUCT(create_bind, CREATE_BIND_FIELDS);
 
 #define CREATE_VOLUME_DRIVER_FIELDS(X, S)         \
     X(S, 1, STR, LEN(64), name, "Name", OPTIONAL) \
-    X(S, 2, MAP_STR, COUNT(128), options, "Options", OPTIONAL)
+    X(S, 2, MAP_STR, COUNT(128), options, "Options", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(create_volume_driver, CREATE_VOLUME_DRIVER_FIELDS);
 
 #define CREATE_VOLUME_FIELDS(X, S)                                          \
@@ -53,7 +53,7 @@ FIELDS_STRUCT(create_devices, CREATE_DEVICES_FIELDS);
 
 #define CREATE_LOG_FIELDS(X, S)                   \
     X(S, 1, STR, LEN(64), type, "Type", OPTIONAL) \
-    X(S, 2, MAP_STR, COUNT(64), config, "Config", OPTIONAL)
+    X(S, 2, MAP_STR, COUNT(64), config, "Config", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(create_log, CREATE_LOG_FIELDS);
 
 #define CREATE_HOST_FIELDS(X, S)                                                              \
@@ -91,7 +91,7 @@ FIELDS_STRUCT(create_log, CREATE_LOG_FIELDS);
     X(S, 58, STR, LEN(16), uts_mode, "UTSMode", ALWAYS)                                       \
     X(S, 59, STR, LEN(16), cgroup_mode, "CgroupnsMode", ALWAYS)                               \
     X(S, 60, STR, LEN(100), cgroup_parent, "CgroupParent", ALWAYS)                            \
-    X(S, 61, MAP_STR, COUNT(1024), annotations, "Annotations", OPTIONAL)                      \
+    X(S, 61, MAP_STR, COUNT(1024), annotations, "Annotations", SENSITIVE(OPTIONAL))           \
     X(S, 62, LIST_U64, COUNT(2), console_size, "ConsoleSize", OPTIONAL)                       \
     X(S, 63, LIST_STR, COUNT(4096), masked_paths, "MaskedPaths", OPTIONAL)                    \
     X(S, 64, LIST_STR, COUNT(4096), read_only_paths, "ReadonlyPaths", OPTIONAL)               \
@@ -110,9 +110,9 @@ FIELDS_STRUCT(create_empty, CREATE_EMPTY_FIELDS);
 
 #define CONTAINER_CREATE_FIELDS(X, S)                                            \
     X(S, 1, STR, LEN(1, 4096), image, "Image", REQUIRED)                         \
-    X(S, 2, LIST_STR, COUNT(65536), args, "Cmd", OPTIONAL)                       \
-    X(S, 3, LIST_STR, COUNT(4096), command, "Entrypoint", OPTIONAL)              \
-    X(S, 4, LIST_STR, COUNT(65536), env, "Env", ALWAYS)                          \
+    X(S, 2, LIST_STR, COUNT(65536), args, "Cmd", SENSITIVE(OPTIONAL))            \
+    X(S, 3, LIST_STR, COUNT(4096), command, "Entrypoint", SENSITIVE(OPTIONAL))   \
+    X(S, 4, LIST_STR, COUNT(65536), env, "Env", SENSITIVE(ALWAYS))               \
     X(S, 5, STR, LEN(CONTAINER_PATH_LEN_MAX), dir, "WorkingDir", ALWAYS)         \
     X(S, 6, STR, LEN(256), user, "User", ALWAYS)                                 \
     X(S, 7, BOOL, ANY, tty, "Tty", ALWAYS)                                       \
@@ -125,7 +125,7 @@ FIELDS_STRUCT(create_empty, CREATE_EMPTY_FIELDS);
     X(S, 14, STR, LEN(253), domainname, "Domainname", ALWAYS)                    \
     X(S, 15, STRUCT, create_host, host, "HostConfig", OPTIONAL)                  \
     X(S, 16, BOOL, ANY, stdin_once, "StdinOnce", ALWAYS)                         \
-    X(S, 18, LIST_STR, COUNT(64), shell, "Shell", OPTIONAL)                      \
+    X(S, 18, LIST_STR, COUNT(64), shell, "Shell", SENSITIVE(OPTIONAL))           \
     X(S, 17, MAP, OF(create_empty, 1024), volumes, "Volumes", OPTIONAL) /* targets */
 FIELDS_STRUCT(container_create, CONTAINER_CREATE_FIELDS);
 

@@ -80,7 +80,7 @@ int audit_begin(struct request *r)
     if (remote == NULL) {
         note_local_client(a, r->conn);
     } else {
-        (void)snprintf(a->user, sizeof(a->user), "cert:%s", remote->subject);
+        (void)snprintf(a->user, sizeof(a->user), "%s", remote->user);
         (void)snprintf(a->from, sizeof(a->from), "%s", remote->address);
     }
     for (size_t i = 0; i < ARRAY_LEN(names) && a->name[0] == '\0'; i++) {

@@ -303,7 +303,8 @@ void events_object(struct api *api, const struct store_change *c)
         return;
     }
     if (c->kind == OBJECT_TASK || c->kind == OBJECT_CLUSTER || c->kind == OBJECT_REMOVAL ||
-        c->kind == OBJECT_STACK || c->kind == OBJECT_STACK_CONTENT || c->kind == OBJECT_MAINTENANCE)
+        c->kind == OBJECT_STACK || c->kind == OBJECT_STACK_CONTENT ||
+        c->kind == OBJECT_MAINTENANCE || c->kind == OBJECT_GRANT)
         return;
     attributes = json_object();
     if (describe(attributes, c))

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/err.h"
 #include "base/slice.h"
 #include "node/api/http/server.h"
 #include "node/remote/listener.h"
@@ -53,29 +54,54 @@ static bool make_anonymous_room(struct api *api)
     return true;
 }
 
-static void on_connection(void *ctx, int fd, const char *address, const char *subject)
+/* Takes `fd`; copies `like`. */
+static int add_client(struct api *api, int fd, const struct remote_client *like)
 {
-    struct api *api = ctx;
     struct sockaddr_storage peer;
     socklen_t len = sizeof(peer);
-    struct remote_client *c = NULL;
+    struct remote_client *c;
+    int rc = 0;
 
-    if (getpeername(fd, (struct sockaddr *)&peer, &len) == 0 &&
-        (subject != NULL || make_anonymous_room(api)))
-        c = calloc(1, sizeof(*c));
+    if (api->closing || getpeername(fd, (struct sockaddr *)&peer, &len) < 0)
+        rc = ERR_CLOSED;
+    c = rc < 0 ? NULL : malloc(sizeof(*c));
     if (c == NULL) {
+        (void)close(fd); /* nothing was written */
+        return rc < 0 ? rc : -ENOMEM;
+    }
+    *c = *like;
+    c->fd = fd;
+    forget(find(api, fd)); /* of a connection that libmicrohttpd dropped before it started */
+    list_push_back(&api->remote.all, &c->link);
+    if (MHD_add_connection(api->daemon, fd, (struct sockaddr *)&peer, len) != MHD_YES) {
+        forget(find(api, fd)); /* it has closed the socket, and may have notified */
+        rc = ERR_CLOSED;
+    }
+    api_kick(api);
+    return rc;
+}
+
+int api_serve(struct api *api, int fd, enum access_role role, const char *user, const char *from)
+{
+    struct remote_client c = { .role = role };
+
+    (void)snprintf(c.user, sizeof(c.user), "%s", user);
+    (void)snprintf(c.address, sizeof(c.address), "%s", from);
+    return add_client(api, fd, &c);
+}
+
+static void on_connection(void *ctx, int fd, const char *address, const char *subject)
+{
+    struct remote_client c = { .is_anonymous = subject == NULL,
+                               .role = subject == NULL ? ACCESS_READ : ACCESS_ADMIN };
+
+    if (c.is_anonymous && !make_anonymous_room(ctx)) {
         (void)close(fd); /* nothing was written */
         return;
     }
-    c->fd = fd;
-    c->is_anonymous = subject == NULL;
-    (void)snprintf(c->address, sizeof(c->address), "%s", address);
-    (void)snprintf(c->subject, sizeof(c->subject), "%s", str_or_empty(subject));
-    forget(find(api, fd)); /* of a connection that libmicrohttpd dropped before it started */
-    list_push_back(&api->remote.all, &c->link);
-    if (MHD_add_connection(api->daemon, fd, (struct sockaddr *)&peer, len) != MHD_YES)
-        forget(find(api, fd)); /* it has closed the socket, and may have notified */
-    api_kick(api);
+    (void)snprintf(c.user, sizeof(c.user), "cert:%s", str_or_empty(subject));
+    (void)snprintf(c.address, sizeof(c.address), "%s", address);
+    IGNORE(add_client(ctx, fd, &c)); /* the client sees its connection end */
 }
 
 void remote_clients_notify(void *cls, struct MHD_Connection *conn, void **context,

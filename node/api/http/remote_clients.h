@@ -10,6 +10,7 @@
 
 #include "base/collections/list.h"
 #include "base/fault.h"
+#include "node/object/role.h"
 
 #define ANONYMOUS_CLIENTS_MAX 32 /* another one replaces the oldest */
 
@@ -23,7 +24,8 @@ struct remote_client {
     bool is_anonymous;
     bool is_replaced; /* its connection is closing */
     char address[80];
-    char subject[256]; /* of its certificate */
+    char user[288]; /* for the audit log: "cert:/CN=alice" */
+    enum access_role role;
 };
 
 struct remote_clients {

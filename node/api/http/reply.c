@@ -205,7 +205,7 @@ void reply_object(struct request *r, const struct fields *type, const void *obje
     if (rc < 0)
         reply_error(r, rc, NULL);
     else
-        reply_json(r, MHD_HTTP_OK, json);
+        reply_json(r, MHD_HTTP_OK, request_shown(r, type, json));
 }
 
 /* --- Streams -------------------------------------------------------------------------------- */

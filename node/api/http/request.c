@@ -93,17 +93,37 @@ static void find_route(struct request *r, const char *method)
         refuse(r, MHD_HTTP_NOT_FOUND, "page not found");
 }
 
+static void refuse_role(struct request *r)
+{
+    r->refusal = MHD_HTTP_FORBIDDEN;
+    (void)snprintf(r->message, sizeof(r->message),
+                   "%s /%s needs the role %s, and this client has the role %s", r->route->method,
+                   r->route->pattern, enum_text(&access_role_names, (int)r->route->role),
+                   enum_text(&access_role_names, (int)r->role));
+}
+
+void request_authorize(struct request *r, unsigned refusal, const char *message)
+{
+    r->is_identified = true;
+    if (refusal != 0)
+        refuse(r, refusal, message);
+    else if (r->route != NULL && audit_begin(r) < 0)
+        refuse(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
+    else if (r->route != NULL && !role_includes(r->role, r->route->role))
+        refuse_role(r);
+}
+
 static void check_client(struct request *r)
 {
     const struct remote_client *remote = remote_client_of(r->conn);
 
+    r->role = remote == NULL ? ACCESS_ADMIN : remote->role;
     r->is_anonymous = remote != NULL && remote->is_anonymous;
     if (r->is_anonymous && !route_is_public(r->route)) {
         r->route = NULL;
         refuse(r, MHD_HTTP_NOT_FOUND, "this address serves only GET /metrics and GET /health");
-    } else if (r->route != NULL && audit_begin(r) < 0) {
-        refuse(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
     }
+    request_authorize(r, 0, NULL);
 }
 
 /* Streams are refused first, so that short requests are still answered. */
@@ -322,6 +342,12 @@ bool request_refresh(struct request *r)
 }
 
 /* --- What was asked ------------------------------------------------------------------------- */
+
+json_t *request_shown(const struct request *r, const struct fields *type, json_t *json)
+{
+    role_hide(r->role, type, json);
+    return json;
+}
 
 void request_status(const struct request *r, struct api_status *out)
 {
@@ -554,6 +580,7 @@ void request_commit(struct request *r, int rc, unsigned status, json_t *body)
     }
     r->commit_status = status;
     r->commit_body = body;
+    r->txn.grant = r->grant;
     request_hold(r);
     b->propose(b->ctx, &r->txn, on_proposed, r);
 }

@@ -4,6 +4,8 @@
 
 #include <stdbool.h>
 
+#include "node/object/role.h"
+
 struct api;
 struct members;
 struct request;
@@ -30,6 +32,7 @@ struct route {
     const char *pattern;
     unsigned flags;
     void (*handle)(struct request *r);
+    enum access_role role; /* the least that may use it; below admin, see request_shown() */
 };
 
 /* What the server needs from the folders above it. The first three are described in routes/routes.h. */

@@ -97,6 +97,9 @@ struct request {
     char *args[ROUTE_ARGS_MAX]; /* what the pattern's wildcards stand for */
     unsigned minor;             /* of the version asked for: 1.<minor> */
     bool is_anonymous;          /* it came to the metrics address */
+    enum access_role role;      /* of its client; 0: none, or not known yet */
+    struct id grant;            /* that gives it the role; none: it needs no grant */
+    bool is_identified;         /* these two are settled */
     struct audit *audit;        /* NULL: none, or it is logged */
 
     const struct members *members; /* NULL: not a route of Docker's */
@@ -131,6 +134,8 @@ struct request {
 /* --- request.c */
 struct request *request_new(struct api *api, struct MHD_Connection *conn, const char *method,
                             const char *url);
+/* Its client is known, or refused if `refusal` is not 0: checks the role against the route. */
+void request_authorize(struct request *r, unsigned refusal, const char *message);
 void request_hold(struct request *r);    /* a call will come back */
 void request_release(struct request *r); /* it has */
 /* When a call comes back: whether it has its answer already, or its client has gone. */
@@ -166,6 +171,10 @@ bool request_parse(struct request *r, const struct fields *type, void *out);
 /* What the answer should warn of: an array, or null without warnings. A new reference. */
 json_t *request_warnings(const struct request *r);
 bool request_warn(struct request *r, const char *text); /* false: answered */
+
+/* Every answer of a route below ACCESS_ADMIN passes through here, if its table marks anything: takes
+ * out of `json` what the client may not see (role_hide), and returns it. Accepts NULL. */
+json_t *request_shown(const struct request *r, const struct fields *type, json_t *json);
 
 void request_status(const struct request *r, struct api_status *out);
 struct runtime *request_runtime(struct request *r); /* NULL: answered */

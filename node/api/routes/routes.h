@@ -7,6 +7,9 @@
 
 #include "node/api/http/route.h"
 
+/* A row of the table; NULL after the last. */
+const struct route *route_at(size_t index);
+
 /* Takes "/v1.41" off the front of *path. Without one *minor is API_VERSION's.
  *   ERR_MALFORMED  no such form; ERR_UNSUPPORTED  older or newer than what is served */
 int route_version(const char **path, unsigned *minor);

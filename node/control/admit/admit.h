@@ -98,6 +98,10 @@ NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const c
 NODISCARD int admit_volume_backup(struct admit *a, enum backup_step step, const char *name,
                                   const struct backup_request *r, struct id *out_job);
 
+/* --- Grants. Of `grant` the name, role, credential and expiry count. */
+NODISCARD int admit_grant_create(struct admit *a, const struct grant *grant, struct id *out_id);
+NODISCARD int admit_grant_revoke(struct admit *a, const char *name);
+
 /* --- Secrets and configs: `kind` is OBJECT_SECRET or OBJECT_CONFIG, and `spec` is a
  * struct secret_spec or config_spec accordingly. */
 NODISCARD int admit_data_create(struct admit *a, unsigned kind, const void *spec,

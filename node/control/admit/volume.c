@@ -9,6 +9,8 @@ int check_stores_volumes(struct admit *a, const struct node *n)
 {
     const char *what = NULL;
 
+    if (store_count(a->store, OBJECT_GRANT) > 0 && !node_has(&n->description, CAPABILITY_GRANTS))
+        what = "grants";
     if (store_count(a->store, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
         what = "the history of stacks";
     if (store_count(a->store, OBJECT_MAINTENANCE) > 0 &&

@@ -283,6 +283,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
     case OBJECT_STACK:
     case OBJECT_STACK_CONTENT:
     case OBJECT_MAINTENANCE:
+    case OBJECT_GRANT:
         break;
     default:
         d->dirty = true;

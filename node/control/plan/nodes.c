@@ -148,6 +148,9 @@ static void assign_raft_id(struct plan *p, const struct node *seen)
     if (wanted && store_count(p->store, OBJECT_MAINTENANCE) > 0 &&
         !node_has(&seen->description, CAPABILITY_MAINTENANCE))
         return;
+    if (wanted && store_count(p->store, OBJECT_GRANT) > 0 &&
+        !node_has(&seen->description, CAPABILITY_GRANTS))
+        return;
     n = plan_edit_node(p, &seen->id);
     if (n == NULL)
         return;

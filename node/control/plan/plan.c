@@ -364,8 +364,8 @@ int plan_finish(struct plan *p, struct transaction *out)
     size_t len = 0;
     int rc = p->err;
 
-    static_assert(ARRAY_LEN(kinds) + 4 == OBJECT_KIND_MAX,
-                  "each kind has its turn; no plan changes a stack or a maintenance");
+    static_assert(ARRAY_LEN(kinds) + 5 == OBJECT_KIND_MAX,
+                  "each kind has its turn; no plan changes a stack, a maintenance or a grant");
     if (rc == 0) /* no task gets its node without its claim */
         rc = finish_kind(p, OBJECT_VOLUME, FINISH_KNOWN, out, &len);
     if (rc == 0)

@@ -1,0 +1,62 @@
+/* base/fields/hide.c - Takes marked members out of JSON.
+ *
+ * It works on JSON and not on objects, so that it also serves answers that were put together by hand,
+ * or kept as a client sent them. It allocates nothing that it depends on: it cannot fail half-way. */
+#include <jansson.h>
+#include <strings.h>
+
+#include "base/fields/impl.h"
+#include "base/fields/json_each.h"
+
+/* NULL: the table has no such member. */
+static const struct field *row_of(const struct fields *type, const char *key)
+{
+    for (uint32_t i = 0; i < type->count; i++) {
+        const char *name = json_name(&type->rows[i]);
+
+        if (name != NULL && strcasecmp(name, key) == 0)
+            return &type->rows[i];
+    }
+    return NULL;
+}
+
+/* NULL: no memory. */
+static json_t *empty_like(const json_t *value)
+{
+    if (json_is_array(value))
+        return json_array();
+    if (json_is_object(value))
+        return json_object();
+    return json_is_string(value) ? json_string("") : json_null();
+}
+
+static void hide_in_map(const struct field *f, const struct fields_hiding *hiding, json_t *map)
+{
+    EACH_MEMBER (m, map) {
+        if (f->kind == FIELD_STRUCT)
+            fields_hide(f->type, hiding, m.value);
+        else if (hiding->hides_key != NULL && hiding->hides_key(m.key))
+            (void)json_object_del(map, m.key); /* it is there */
+    }
+}
+
+void fields_hide(const struct fields *type, const struct fields_hiding *hiding, json_t *json)
+{
+    EACH_ITEM (item, json)
+        fields_hide(type, hiding, item.value);
+    EACH_MEMBER (m, json) {
+        const struct field *f = row_of(type, m.key);
+
+        if (f == NULL)
+            continue;
+        if ((f->presence & hiding->marks) != 0) {
+            if (presence_of(f) != FIELD_ALWAYS ||
+                json_object_set_new_nocheck(json, m.key, empty_like(m.value)) < 0)
+                (void)json_object_del(json, m.key); /* it is there */
+        } else if (f->shape == FIELD_MAP) {
+            hide_in_map(f, hiding, m.value);
+        } else if (f->kind == FIELD_STRUCT) {
+            fields_hide(f->type, hiding, m.value);
+        }
+    }
+}

@@ -10,6 +10,7 @@
 #include "node/cli/commands.h"
 #include "node/cli/service_listing.h"
 #include "node/cli/spec/text_file.h"
+#include "node/stack/build/build.h"
 #include "node/stack/file/file.h"
 #include "node/stack/plan/apply.h"
 #include "node/stack/plan/deploy.h"
@@ -39,6 +40,13 @@ static const struct option_def file_options[] = {
       .kind = OPTION_LIST,
       .placeholder = "NAME",
       .help = "include the services of a profile" },
+    { .name = "build",
+      .kind = OPTION_FLAG,
+      .help =
+          "build every service that has `build`, also if it is unchanged or its `image` exists" },
+    { .name = "no-build",
+      .kind = OPTION_FLAG,
+      .help = "build nothing; a service that has `build` and `image` runs that image" },
     { .name = "prune",
       .kind = OPTION_FLAG,
       .help = "remove the stack's services that are not in the files" },
@@ -152,15 +160,37 @@ static bool is_unfinished(const json_t *status)
     return json_is_true(at(status, "Partial")) && !stack_status_is_running(status);
 }
 
+static bool read_logins(struct stack_api *api, const json_t *wanted, const struct args *a)
+{
+    return !args_flag(a, "with-registry-auth") || api->logins != NULL ||
+           stack_api_read_logins(api, wanted);
+}
+
+static bool read_policy(const struct args *a, enum stack_build_policy *out)
+{
+    if (args_flag(a, "build") && args_flag(a, "no-build"))
+        return stack_report("--build cannot be combined with --no-build");
+    *out = args_flag(a, "build")      ? STACK_BUILD_ALWAYS
+           : args_flag(a, "no-build") ? STACK_BUILD_NEVER
+                                      : STACK_BUILD_MISSING;
+    return true;
+}
+
+/* The stack of the files, with the images that are built for it. Returns owned, or NULL. */
+static json_t *read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds)
+{
+    json_auto_t *wanted = read_files(a);
+
+    return wanted != NULL && read_logins(api, wanted, a) && stack_build(api, wanted, builds)
+               ? json_incref(wanted)
+               : NULL;
+}
+
 static bool show_plan(struct stack_api *api, struct stack_plan *plan, const json_t *status,
                       const struct args *a)
 {
-    if (plan->wanted == NULL || status == NULL)
-        return false;
-    if (args_flag(a, "with-registry-auth") && api->logins == NULL &&
-        !stack_api_read_logins(api, plan->wanted))
-        return false;
-    if (!stack_plan_make(api, plan))
+    if (plan->wanted == NULL || status == NULL || !read_logins(api, plan->wanted, a) ||
+        !stack_plan_make(api, plan))
         return false;
     stack_plan_print(plan);
     if (stack_plan_is_empty(plan))
@@ -222,13 +252,14 @@ static int run_deploy(struct invocation *in)
                                                 .keeps_failure =
                                                     args_flag(&in->args, "no-rollback") } };
     enum attempt last = ATTEMPT_OVERTAKEN;
+    struct stack_builds builds = { 0 };
     json_auto_t *wanted = NULL;
 
-    if (!read_settings(&in->args, &s.settings))
+    if (!read_settings(&in->args, &s.settings) || !read_policy(&in->args, &builds.policy))
         return EXIT_USAGE;
-    wanted = read_files(&in->args);
+    wanted = read_wanted(&api, &in->args, &builds);
     if (wanted == NULL)
-        return EXIT_ERROR;
+        last = ATTEMPT_FAILED;
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
         struct stack_plan plan = { .wanted = json_deep_copy(wanted), .prunes = s.settings.prunes };
 
@@ -241,13 +272,18 @@ static int run_deploy(struct invocation *in)
 static int run_diff(struct invocation *in)
 {
     struct stack_api api = { .client = in->client };
-    struct stack_plan plan = { .wanted = read_files(&in->args),
-                               .prunes = args_flag(&in->args, "prune") };
-    json_auto_t *status =
-        plan.wanted == NULL ? NULL : stack_status(&api, text_at(plan.wanted, "Name"));
-    int result = show_plan(&api, &plan, status, &in->args) ? EXIT_OK : EXIT_ERROR;
+    struct stack_plan plan = { .prunes = args_flag(&in->args, "prune") };
+    struct stack_builds builds = { .is_dry = true };
+    json_auto_t *status = NULL;
+    int result;
 
-    if (result == EXIT_OK && args_flag(&in->args, "exit-code") && !stack_plan_is_empty(&plan))
+    if (!read_policy(&in->args, &builds.policy))
+        return EXIT_USAGE;
+    plan.wanted = read_wanted(&api, &in->args, &builds);
+    status = plan.wanted == NULL ? NULL : stack_status(&api, text_at(plan.wanted, "Name"));
+    result = show_plan(&api, &plan, status, &in->args) ? EXIT_OK : EXIT_ERROR;
+    if (result == EXIT_OK && args_flag(&in->args, "exit-code") &&
+        (builds.count > 0 || !stack_plan_is_empty(&plan)))
         result = EXIT_DIFFERENT;
     stack_plan_deinit(&plan);
     json_decref(api.logins);
@@ -486,7 +522,7 @@ static int run_tasks(struct invocation *in)
 const struct command stack_commands[] = {
     { .name = "stack deploy",
       .usage = "[STACK]",
-      .help = "create or update a stack from compose files",
+      .help = "build, and create or update a stack from compose files",
       .options = deploy_options,
       .max_args = 1,
       .run = run_deploy },

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/text/cluster_registry.h"
 #include "runtime/image/registry_auth.h"
 #include "runtime/image/transfer.h"
 
@@ -145,11 +146,14 @@ static CURLcode try_once(struct transfer *t, const struct registry_request *q,
 int registry_perform(struct registry *r, const struct registry_request *q,
                      struct digest *out_content_digest, struct fault *f)
 {
-    struct transfer t = {
-        .r = r, .curl = curl_easy_init(), .text = q->text, .writer = q->writer, .blob = q->blob
-    };
+    struct transfer t = { .r = r, .text = q->text, .writer = q->writer, .blob = q->blob };
     int attempt = 0, logins = 0, rc = 0;
 
+    if (strcmp(registry_host(r), CLUSTER_REGISTRY) == 0)
+        return fault_set(f, ERR_NOT_FOUND,
+                         "no registry has images of " CLUSTER_REGISTRY
+                         "; `shoal stack deploy` builds them");
+    t.curl = curl_easy_init();
     if (t.curl == NULL)
         return fault_system(f, -ENOMEM, "registry %s", registry_host(r));
     for (;;) {

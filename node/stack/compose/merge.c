@@ -93,12 +93,37 @@ static int make_host_list(struct compose *c, struct compose_value *v)
     return rc;
 }
 
+static bool is_list_of_pairs(const struct compose_value *v)
+{
+    COMPOSE_EACH (entry, v) {
+        if (strcspn(entry->text, "=") == 0)
+            return false;
+    }
+    return v != NULL && v->kind == COMPOSE_LIST;
+}
+
+/* Leaves mistakes to the reader: they do not count in a `build` that is not used. */
+static int normalize_build(struct compose *c, struct compose_value *v)
+{
+    struct compose_value *args = compose_get(v, "args"), *labels = compose_get(v, "labels");
+    const char *context = v == NULL ? "" : v->text;
+    int rc = is_list_of_pairs(args) ? make_map(c, args) : 0;
+
+    if (rc == 0 && is_list_of_pairs(labels))
+        rc = make_map(c, labels);
+    if (rc < 0 || *context == '\0')
+        return rc;
+    (void)make_empty(v, COMPOSE_MAP);
+    return compose_add_text(c, v, v, slice_of_str("context"), context);
+}
+
 static int normalize_service(struct compose *c, struct compose_value *service)
 {
     static const struct {
         const char *key;
         int (*convert)(struct compose *c, struct compose_value *v);
     } forms[] = {
+        { "build", normalize_build },
         { "environment", make_map },
         { "labels", make_map },
         { "sysctls", make_map },

@@ -1,5 +1,6 @@
 #include "node/stack/compose/project.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
@@ -99,6 +100,29 @@ static int take_name(struct loader *l, struct compose_value *document)
     return rc < 0 ? rc : compose_add(l->c, l->scope.variables, name);
 }
 
+/* If nothing has named the project: its directory, in lower case and without other characters than
+ * letters, digits, and '-' or '_' between them. */
+static int name_after_directory(struct loader *l)
+{
+    const char *slash = strrchr(l->dir, '/');
+    size_t len = 0, kept = 0;
+    char name[256];
+
+    if (compose_lookup(&l->scope, slice_of_str(NAME_VARIABLE)) != NULL)
+        return 0;
+    for (const char *c = slash == NULL ? l->dir : slash; *c != '\0' && len + 1 < sizeof(name);
+         c++) {
+        if (isalnum((unsigned char)*c)) {
+            name[len++] = (char)tolower((unsigned char)*c);
+            kept = len;
+        } else if (len > 0 && (*c == '-' || *c == '_')) {
+            name[len++] = *c;
+        }
+    }
+    name[kept] = '\0';
+    return compose_add_text(l->c, l->scope.variables, l->files, slice_of_str(NAME_VARIABLE), name);
+}
+
 /* A file of the project has the project's directory and may name the project. */
 enum file_role { FILE_OF_PROJECT, FILE_EXTENDED };
 
@@ -117,6 +141,8 @@ static int read_yaml(struct loader *l, const struct compose_value *name, enum fi
     for (struct compose_value *d = compose_first(documents); d != NULL && rc == 0; d = d->next) {
         if (role == FILE_OF_PROJECT)
             rc = take_name(l, d);
+        if (rc == 0 && l->depth == 0 && name == l->files->last && d->next == NULL)
+            rc = name_after_directory(l);
         if (rc == 0)
             rc = compose_interpolate(l->c, &l->scope, d);
         if (rc == 0)
@@ -317,11 +343,9 @@ static int inline_files(struct loader *l, struct compose_value *service,
     return rc < 0 ? rc : compose_add(l->c, service, scope.variables);
 }
 
-static int complete_service(struct loader *l, struct compose_value *service)
+static void fill_from_variables(const struct loader *l, const struct compose_value *map)
 {
-    int rc = inline_files(l, service, compose_remove(service, "env_file"), "environment");
-
-    COMPOSE_EACH (v, compose_get(service, "environment")) {
+    COMPOSE_EACH (v, map) {
         const char *text = compose_lookup(&l->scope, slice_of_str(v->key));
 
         if (v->kind == COMPOSE_NULL && text != NULL) {
@@ -329,6 +353,14 @@ static int complete_service(struct loader *l, struct compose_value *service)
             v->text = text;
         }
     }
+}
+
+static int complete_service(struct loader *l, struct compose_value *service)
+{
+    int rc = inline_files(l, service, compose_remove(service, "env_file"), "environment");
+
+    fill_from_variables(l, compose_get(service, "environment"));
+    fill_from_variables(l, compose_get(compose_get(service, "build"), "args"));
     return rc < 0 ? rc : inline_files(l, service, compose_remove(service, "label_file"), "labels");
 }
 

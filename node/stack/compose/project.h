@@ -13,7 +13,7 @@
 #include "node/stack/compose/tree.h"
 
 struct compose_request {
-    const char *name;          /* NULL: COMPOSE_PROJECT_NAME, or else the key `name` */
+    const char *name;          /* NULL: COMPOSE_PROJECT_NAME, the key `name`, or the directory */
     struct str_list files;     /* none: those of COMPOSE_FILE, or else `usual_file` */
     const char *usual_file;    /* in the working directory; may be NULL */
     struct str_list env_files; /* none: .env next to the first file, if it exists */

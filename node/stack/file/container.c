@@ -237,8 +237,9 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
 
     reader_rows(r, service, container_rows, container);
     reader_rows(r, service, resource_rows, spec_object(spec, "TaskTemplate.Resources"));
+    stack_file_build(r, service, container);
     if (stack_text_is(container, "Image", ""))
-        READER_REFUSE(r, service, "needs an `image`");
+        READER_REFUSE(r, service, "needs an `image` or a `build`");
     if (number_at(spec, "TaskTemplate.Resources.Limits.Pids") == -1) /* unlimited */
         spec_put(spec, "TaskTemplate.Resources.Limits.Pids", NULL);
     check_commands(r, service, container);

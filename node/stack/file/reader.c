@@ -231,7 +231,7 @@ static const char *reason_to_ignore(const char *key)
     static const struct {
         const char *keys, *reason;
     } rows[] = {
-        { " build develop ", "build the image first, with `shoal build`" },
+        { " develop ", "files are not watched; deploy again after a change" },
         { " container_name ", "containers are named after their tasks; use a network alias" },
         { " links external_links ",
           "services on a common network reach each other by name, on all ports" },

@@ -60,6 +60,7 @@ void reader_ignore(struct stack_reader *r, struct compose_value *v, const char *
 void reader_report_unused(struct stack_reader *r, const struct compose_value *parent);
 
 /* The parts of a service, each in the file of its name. */
+void stack_file_build(struct stack_reader *r, struct compose_value *service, json_t *container);
 void stack_file_container(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec);

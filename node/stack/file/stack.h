@@ -3,7 +3,12 @@
  *
  *     { "Name": STACK,
  *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
- *       "After": { SERVICE: { SERVICE: true } } }      each service's dependencies
+ *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies
+ *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
+ *
+ * A BUILD has "Context" and "Dockerfile" (absolute paths) or "Inline" (its text), "Query" (parameters of
+ * POST /build) and "Repository" (of the result); if the service has an `image`, also "Image" and perhaps
+ * a "Problem". A sidecar is named as if it were a service.
  *
  * Specs are those of the API, but refer to other objects by name. An object belongs to a stack by
  * the label that `docker stack deploy` uses. */

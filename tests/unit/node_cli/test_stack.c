@@ -162,6 +162,50 @@ TEST(test_files_combine_as_in_compose)
     check(rows, ARRAY_LEN(rows));
 }
 
+#define BUILT(value) "services:\n  web:\n    build: " value "\n"
+#define BUILD        "Builds.s_web."
+
+TEST(test_build_is_read_in_both_forms)
+{
+    static const struct row rows[] = {
+        { BUILT("."), .path = "Builds.s_web",
+          "{'Repository':'shoal.alt/s-web','Query':{},'Context':'/app',"
+          "'Dockerfile':'/app/Dockerfile'}" },
+        { BUILT("src"), BUILT("{dockerfile: ../D}"), .path = BUILD "Dockerfile",
+          "'/app/src/../D'" },
+        { BUILT("{dockerfile_inline: FROM a}"), .path = BUILD "Inline", "'FROM a'" },
+        { BUILT("{args: [A=1, B=1, SET, UNSET]}"), BUILT("{args: {B: 2}}"),
+          .path = BUILD "Query.buildargs", "{'A':'1','B':'2','SET':'shell'}" },
+        { BUILT("{target: t, labels: [l], network: none, extra_hosts: ['a=::1'], shm_size: 1k, "
+                "no_cache: true, pull: false, tags: [x], platforms: [linux/arm64], x-a: 1}"),
+          .path = BUILD "Query",
+          "{'target':'t','labels':{'l':''},'networkmode':'none','extrahosts':['a:::1'],"
+          "'shmsize':1024,'nocache':'1','t':['x'],'platform':'linux/arm64'}" },
+        { WEB("extends: {file: sub/other, service: b}"), .other = "services: {b: {build: .}}",
+          BUILD "Context", "'/app/sub'" },
+        { BUILT("{secrets: [a]}"), .message = "a:3: secrets: is not supported in `build`" },
+        { BUILT("{contxt: .}"), .message = "a:3: contxt: unknown key" },
+        { BUILT("git@host:a.git"), .message = "a:3: context: a URL is not supported" },
+        { BUILT("{dockerfile: a, dockerfile_inline: b}"), .message = "cannot have both" },
+        { BUILT(""), .message = "a:2: web: needs an `image` or a `build`" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_no_build_next_to_an_image_makes_a_file_invalid)
+{
+    static const struct row rows[] = {
+        { WEB("build: {ssh: [default], contxt: .}"), .path = CONTAINER "Image", "'web'" },
+        { WEB("build: {args: [{a: b}], labels: 1}"), .path = CONTAINER "Image", "'web'" },
+        { WEB("build: ~nobody"), .path = CONTAINER "Image", "'web'" },
+        { WEB("build: [a]"), .path = BUILD "Problem",
+          "'a:4: build: must be a mapping, not a list'" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 TEST(test_a_key_is_served_or_named_with_file_and_line)
 {
     static const struct row rows[] = {
@@ -171,7 +215,7 @@ TEST(test_a_key_is_served_or_named_with_file_and_line)
           "[{'DiscreteResourceSpec':{'Kind':'gpu','Value':2}}]" },
         { WEB("tmpfs: /t:size=1k,mode=700"), .path = CONTAINER "Mounts",
           "[{'Type':'tmpfs','Target':'/t','TmpfsOptions':{'SizeBytes':1024,'Mode':448}}]" },
-        { WEB("build: {context: .}"), .path = "Name", "'s'", "a:4: build: ignored" },
+        { WEB("develop: {watch: []}"), .path = "Name", "'s'", "a:4: develop: ignored" },
         { WEB(""), WEB("deploy:\n      replica: 2"), .message = "b:5: replica: unknown key" },
         { WEB("ports:\n    - {target: 1, publish: 2}"), .message = "a:5: publish: unknown key" },
         { WEB("ports: [\"\\e\"]"), .message = "shoal: a:4: ports: \\x1b: must be 8080:80" },
@@ -376,6 +420,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_variables_come_from_the_environment_then_from_files),
         cmocka_unit_test(test_files_combine_as_in_compose),
+        cmocka_unit_test(test_build_is_read_in_both_forms),
+        cmocka_unit_test(test_no_build_next_to_an_image_makes_a_file_invalid),
         cmocka_unit_test(test_a_key_is_served_or_named_with_file_and_line),
         cmocka_unit_test(test_aliases_of_a_long_text_count_each_time),
         cmocka_unit_test(test_aliases_cannot_exhaust_memory),

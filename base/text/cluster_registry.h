@@ -1,0 +1,8 @@
+/* base/text/cluster_registry.h - The registry in the names of images that a deploy has built. */
+#ifndef BASE_TEXT_CLUSTER_REGISTRY_H
+#define BASE_TEXT_CLUSTER_REGISTRY_H
+
+/* No host has this name (RFC 9476) and none is asked, so only nodes can have such an image. */
+#define CLUSTER_REGISTRY "shoal.alt"
+
+#endif /* BASE_TEXT_CLUSTER_REGISTRY_H */

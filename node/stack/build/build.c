@@ -1,0 +1,278 @@
+/* Three passes, so that nothing is built while another context cannot be read:
+ *
+ *     choose    whether the service's `image` is used as it is; else the name of what is built
+ *     provide   that image: a service runs it, or a node has it, or it is built
+ *     assign    the names to the containers */
+#include "node/stack/build/build.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text/reference.h"
+#include "node/stack/build/request.h"
+#include "node/stack/plan/diff.h"
+#include "node/stack/plan/progress.h"
+
+struct job {
+    const char *service;
+    const json_t *build;
+    struct context context;
+    char *settings;
+    char name[REFERENCE_TEXT_MAX];   /* "": the service keeps its `image` */
+    char result[REFERENCE_TEXT_MAX]; /* for its spec */
+    bool is_built;                   /* by this command */
+};
+
+struct session {
+    struct stack_api *api;
+    struct stack_builds *b;
+    json_t *running; /* the images of the stack in the cluster, as keys */
+    struct job *jobs;
+    size_t count;
+};
+
+static json_t *images_of(const json_t *stack)
+{
+    json_t *images = json_object();
+
+    EACH_MEMBER (s, at(stack, "services")) {
+        json_auto_t *sidecars = stack_get_sidecars(s.value);
+
+        (void)json_object_set_new(images, text_at(s.value, STACK_CONTAINER ".Image"), json_true());
+        EACH_ITEM (sidecar, sidecars)
+            (void)json_object_set_new(images, text_at(sidecar.value, "ContainerSpec.Image"),
+                                      json_true());
+    }
+    return images;
+}
+
+static bool is_built_for(const struct job *j, const char *image)
+{
+    return slice_equal(reference_untagged(image), slice_of_str(text_at(j->build, "Repository")));
+}
+
+static bool exists(struct stack_api *api, const char *image)
+{
+    json_auto_t *digest = stack_api_digest(api, image);
+
+    return digest != NULL;
+}
+
+/* --- Choosing */
+
+enum source { SOURCE_IMAGE, SOURCE_BUILD, SOURCE_BUILD_IF_POSSIBLE };
+
+/* A service stays with what it runs, so that a registry's outage does not change it. */
+static enum source source_of(const struct session *s, const struct job *j)
+{
+    const char *image = text_at(j->build, "Image");
+
+    if (*image == '\0' || s->b->policy == STACK_BUILD_ALWAYS)
+        return SOURCE_BUILD;
+    if (s->b->policy == STACK_BUILD_NEVER)
+        return SOURCE_IMAGE;
+    EACH_MEMBER (m, s->running) {
+        if (is_built_for(j, m.key))
+            return SOURCE_BUILD;
+    }
+    EACH_MEMBER (m, s->running) {
+        if (strchr(m.key, '@') != NULL && stack_is_same_tag(m.key, image))
+            return SOURCE_IMAGE;
+    }
+    return strchr(image, '@') != NULL || exists(s->api, image) ? SOURCE_IMAGE
+                                                               : SOURCE_BUILD_IF_POSSIBLE;
+}
+
+static int name_image(struct job *j, struct fault *why)
+{
+    struct fingerprint fingerprint;
+    int rc;
+
+    if (at(j->build, "Problem") != NULL)
+        return fault_set(why, ERR_INVALID, "%s", text_at(j->build, "Problem"));
+    j->settings = json_dumps(at(j->build, "Query"), JSON_COMPACT | JSON_SORT_KEYS);
+    if (j->settings == NULL)
+        return fault_system(why, -ENOMEM, "build");
+    j->context = (struct context){ .dir = text_at(j->build, "Context"), .settings = j->settings };
+    rc = context_open(&j->context, json_string_value(at(j->build, "Dockerfile")),
+                      json_string_value(at(j->build, "Inline")), why);
+    if (rc == 0)
+        rc = context_read(&j->context, -1, &fingerprint, why);
+    if (rc == 0)
+        (void)snprintf(j->name, sizeof(j->name), "%s:%s", text_at(j->build, "Repository"),
+                       fingerprint.text);
+    return rc;
+}
+
+static bool choose(const struct session *s, struct job *j)
+{
+    enum source source = source_of(s, j);
+    struct fault why;
+
+    if (source == SOURCE_IMAGE && s->b->policy != STACK_BUILD_NEVER)
+        (void)stack_report(
+            "warning: %s is not built, because its image %s exists; --build builds it", j->service,
+            text_at(j->build, "Image"));
+    if (source == SOURCE_IMAGE || name_image(j, &why) == 0)
+        return true;
+    if (source == SOURCE_BUILD)
+        return stack_report("cannot build %s: %s", j->service, why.text);
+    (void)stack_report("warning: %s is not built: %s", j->service, why.text);
+    return true;
+}
+
+/* --- Providing */
+
+/* A node that has fetched an image knows it only by its digest. And other files may result in the same
+ * image: then the service keeps the name that it has. */
+static bool find_running(const struct session *s, struct job *j, const json_t *digest)
+{
+    EACH_MEMBER (m, s->running) {
+        const char *pin = strchr(m.key, '@');
+
+        if (pin == NULL || !is_built_for(j, m.key))
+            continue;
+        if (digest != NULL ? stack_text_is(digest, "", pin + 1)
+                           : stack_is_same_tag(m.key, j->name) && exists(s->api, m.key)) {
+            (void)snprintf(j->result, sizeof(j->result), "%s", m.key);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool find_image(const struct session *s, struct job *j)
+{
+    json_auto_t *digest = stack_api_digest(s->api, j->name);
+
+    return find_running(s, j, digest) || digest != NULL;
+}
+
+static const struct job *find_twin(const struct session *s, const struct job *j)
+{
+    for (const struct job *other = s->jobs; other < s->jobs + s->count; other++)
+        if (other->is_built && strcmp(strrchr(other->name, ':'), strrchr(j->name, ':')) == 0)
+            return other;
+    return NULL;
+}
+
+static bool make_image(const struct session *s, const struct job *j)
+{
+    const struct job *twin = find_twin(s, j);
+    char suffix[sizeof(j->name) + 16];
+
+    if (twin == NULL) {
+        stack_say(j->service, "building");
+        return build_request(s->api, &j->context, at(j->build, "Query"), j->name);
+    }
+    (void)snprintf(suffix, sizeof(suffix), "/tag?repo=%s", j->name);
+    return stack_api_check(
+        s->api, stack_api_try(s->api, "POST", "images", twin->name, suffix, NULL, NULL), j->name);
+}
+
+static bool provide(const struct session *s, struct job *j)
+{
+    memcpy(j->result, j->name, sizeof(j->result));
+    if (j->name[0] == '\0' || (s->b->policy != STACK_BUILD_ALWAYS && find_image(s, j)))
+        return true;
+    if (s->b->policy == STACK_BUILD_NEVER)
+        return stack_report("--no-build: %s has no `image`, and no node has built its present "
+                            "files; deploy without that option",
+                            j->service);
+    s->b->count++;
+    if (s->b->is_dry) {
+        stack_say(j->service, "would be built");
+        return true;
+    }
+    if (!make_image(s, j))
+        return stack_report("the build of %s has failed; no service was changed", j->service);
+    j->is_built = true;
+    return find_image(s, j) ||
+           stack_report("%s was built, but is not found: %s", j->name, s->api->why);
+}
+
+/* --- Assigning */
+
+/* A service without `build` may name the `image` of one that has it. NULL: its image stays. */
+static const char *result_for(const struct session *s, const char *service, const char *image)
+{
+    const char *shared = NULL;
+
+    for (const struct job *j = s->jobs; j < s->jobs + s->count; j++) {
+        if (strcmp(j->service, service) == 0)
+            return str_or(j->result, NULL);
+        if (shared == NULL && stack_is_same_tag(text_at(j->build, "Image"), image))
+            shared = str_or(j->result, NULL);
+    }
+    return shared;
+}
+
+/* `task` may be a sidecar. */
+static void assign(const struct session *s, const char *service, json_t *task)
+{
+    const char *image = result_for(s, service, text_at(task, "ContainerSpec.Image"));
+
+    if (image != NULL)
+        spec_put(task, "ContainerSpec.Image", json_string(image));
+}
+
+static void assign_all(const struct session *s, json_t *stack)
+{
+    EACH_MEMBER (m, at(stack, "services")) {
+        json_t *sidecars = stack_get_sidecars(m.value);
+
+        assign(s, m.key, spec_at(m.value, "TaskTemplate"));
+        (void)json_object_set(spec_at(m.value, "Labels"), STACK_IMAGE_LABEL,
+                              spec_at(m.value, STACK_CONTAINER ".Image"));
+        EACH_ITEM (sidecar, sidecars) {
+            json_auto_t *name =
+                json_sprintf("%s_%s", text_at(stack, "Name"), text_at(sidecar.value, "Name"));
+
+            assign(s, text_at(name, ""), sidecar.value);
+        }
+        stack_put_sidecars(m.value, sidecars);
+    }
+}
+
+static bool run(struct session *s, json_t *stack)
+{
+    bool is_good = true;
+
+    EACH_MEMBER (m, at(stack, "Builds")) {
+        struct job *j = &s->jobs[s->count++];
+
+        *j = (struct job){ .service = m.key, .build = m.value };
+        is_good &= choose(s, j);
+    }
+    for (size_t i = 0; i < s->count && is_good; i++)
+        is_good = provide(s, &s->jobs[i]);
+    if (is_good)
+        assign_all(s, stack);
+    return is_good;
+}
+
+bool stack_build(struct stack_api *api, json_t *stack, struct stack_builds *b)
+{
+    struct session s = { .api = api, .b = b };
+    json_auto_t *current = NULL;
+    bool is_good;
+
+    if (at(stack, "Builds") == NULL)
+        return true;
+    current = stack_api_fetch(api, text_at(stack, "Name"));
+    if (current == NULL)
+        return false;
+    s.running = images_of(current);
+    s.jobs = calloc(json_object_size(at(stack, "Builds")), sizeof(*s.jobs));
+    is_good = s.jobs == NULL ? stack_report("out of memory") : run(&s, stack);
+    for (size_t i = 0; i < s.count; i++) {
+        context_deinit(&s.jobs[i].context);
+        free(s.jobs[i].settings);
+    }
+    free(s.jobs);
+    json_decref(s.running);
+    spec_put(stack, "Builds", NULL);
+    return is_good;
+}

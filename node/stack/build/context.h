@@ -1,0 +1,35 @@
+/* node/stack/build/context.h - The files of a build: their fingerprint, and their archive.
+ *
+ * The fingerprint covers the Dockerfile, the settings, and the names, contents and modes of the files
+ * that are not ignored. It leaves out what differs between two checkouts of one commit: times, owners,
+ * the group's right to write, and all of .git. */
+#ifndef NODE_STACK_BUILD_CONTEXT_H
+#define NODE_STACK_BUILD_CONTEXT_H
+
+#include "base/buf.h"
+#include "base/fault.h"
+#include "base/fields/fields.h"
+
+#define CONTEXT_DOCKERFILE ".shoal.Dockerfile" /* in the archive; COPY does not see it */
+
+struct context {
+    const char *dir;       /* borrowed */
+    const char *settings;  /* borrowed: all else that decides what the image is */
+    struct buf dockerfile; /* ends with a NUL */
+    struct str_list ignored;
+};
+
+struct fingerprint {
+    char text[17];
+};
+
+/* Reads the Dockerfile, unless its `text` is given, and the rules of FILE.dockerignore or else
+ * .dockerignore. `dir` is set by the caller. context_deinit() in any case. */
+NODISCARD int context_open(struct context *c, const char *file, const char *text, struct fault *f);
+void context_deinit(struct context *c);
+
+/* Also writes the archive, unless `tar_fd` is -1. */
+NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,
+                           struct fault *f);
+
+#endif /* NODE_STACK_BUILD_CONTEXT_H */

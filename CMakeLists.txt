@@ -273,6 +273,8 @@ shoal_library(node_control_stacks DIR node/control/stacks PURE
 shoal_library(node_control_explain DIR node/control/explain PURE
   USES base node_object node_https node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes node_control_allocate)
+shoal_library(node_control_maintenance DIR node/control/maintenance PURE
+  USES base node_object node_store node_release node_control_plan node_control_admit)
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE
   USES base node_object node_store node_control_allocate)
 shoal_library(node_control_turn DIR node/control/turn PURE
@@ -281,7 +283,8 @@ shoal_library(node_control_turn DIR node/control/turn PURE
 shoal_library(node_control DIR node/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
-       node_control_dispatch node_control_turn node_control_volumes node_control_copies node_control_stacks)
+       node_control_dispatch node_control_turn node_control_volumes node_control_copies node_control_stacks
+       node_control_maintenance)
 
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity
@@ -301,6 +304,8 @@ shoal_library(node_local DIR node/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES interface.c policy.c ports.c record.c subnets.c)
 
+shoal_library(node_shelf DIR node/maintenance/shelf USES base base_sys runtime_host node_object node_release)
+
 shoal_library(node_api_json DIR node/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/api/http
   USES base base_sys node_object node_remote node_store node_control_admit node_backup node_api_json
@@ -314,7 +319,8 @@ shoal_library(node_api_containers DIR node/api/containers
 shoal_library(node_api_cluster DIR node/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_store node_identity node_backup node_link node_local node_api_json
-       node_api_http node_api_images node_api_containers node_control_stacks node_https)
+       node_api_http node_api_images node_api_containers node_control_stacks node_https
+       node_control_maintenance node_shelf)
 shoal_library(node_api_system DIR node/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks)
@@ -345,7 +351,8 @@ shoal_library(node_stack_build DIR node/stack/build
 shoal_library(node_cli DIR node/cli
   USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
-       node_stack_build)
+       node_stack_build
+       node_release node_shelf node_control_maintenance)
 
 shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
@@ -354,7 +361,7 @@ shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfi
 shoal_library(node_host DIR node/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
   LIBS PkgConfig::UV)
 shoal_library(node_peer DIR node/peer
-  USES base base_sys runtime node_object node_control_explain node_link node_agent LIBS PkgConfig::UV
+  USES base base_sys runtime node_object node_control_explain node_control_maintenance node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_volumes DIR node/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer LIBS PkgConfig::UV)
@@ -363,10 +370,15 @@ shoal_library(node_member DIR node/member
        node_control_explain node_identity node_backup node_driver node_link node_manager node_agent
        node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
+shoal_library(node_maintenance DIR node/maintenance
+  USES base base_sys runtime_host node_object node_release node_control_maintenance node_shelf node_host node_peer
+       node_manager node_member LIBS PkgConfig::UV)
+shoal_embed(node/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/maintenance/guard.sh)
 shoal_library(node DIR node
   USES base base_sys overlaynet_address runtime runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
-       node_logs node_https_watch node_space node_host node_peer node_member node_volumes LIBS PkgConfig::UV)
+       node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
+       LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)

@@ -10,6 +10,7 @@
 #include "node/control/admit/https.h"
 #include "node/host/memory.h"
 #include "node/https/watch/watch.h"
+#include "node/maintenance/maintainer.h"
 #include "node/manager/manager.h"
 #include "node/space/image_gc.h"
 #include "runtime/serve.h"
@@ -24,8 +25,10 @@ struct upkeep {
     struct image_gc *images;
     struct backup_timer *backups; /* NULL: none are scheduled */
     struct https_watch https;
+    struct maintainer *maintainer; /* NULL: opening has failed */
     uv_timer_t tick;
     unsigned ticks;
+    unsigned open_parts; /* while closing */
     void (*on_closed)(void *ctx);
     void *closed_ctx;
 };
@@ -115,6 +118,7 @@ static void on_tick(uv_timer_t *timer)
     refresh_https(member_manager(u->member));
     https_watch_tick(&u->https, u->runtime);
     image_gc_tick(u->images);
+    maintainer_tick(u->maintainer);
     if (++u->ticks % TRIM_TICKS == 0)
         memory_trim();
 }
@@ -137,6 +141,8 @@ int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct ru
     rc = open_images(u, options, runtime);
     if (rc == 0)
         rc = open_backups(u, &options->backup);
+    if (rc == 0)
+        rc = maintainer_open(loop, options, member, &u->maintainer);
     return rc < 0 ? rc : uv_timer_start(&u->tick, on_tick, 0, TICK_MS);
 }
 
@@ -148,11 +154,12 @@ static void on_tick_closed(uv_handle_t *handle)
     free(u);
 }
 
-static void close_tick(void *ctx)
+static void on_part_closed(void *ctx)
 {
     struct upkeep *u = ctx;
 
-    uv_close((uv_handle_t *)&u->tick, on_tick_closed);
+    if (--u->open_parts == 0)
+        uv_close((uv_handle_t *)&u->tick, on_tick_closed);
 }
 
 void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx)
@@ -167,8 +174,10 @@ void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx)
     member_set_https(u->member, NULL);
     https_watch_deinit(&u->https);
     image_gc_close(u->images);
+    u->open_parts = 1U + (u->backups != NULL) + (u->maintainer != NULL);
     if (u->backups != NULL)
-        backup_timer_close(u->backups, close_tick, u);
-    else
-        close_tick(u);
+        backup_timer_close(u->backups, on_part_closed, u);
+    if (u->maintainer != NULL)
+        maintainer_close(u->maintainer, on_part_closed, u);
+    on_part_closed(u);
 }

@@ -46,6 +46,11 @@ void handle_node_list(struct request *r);
 void handle_node_inspect(struct request *r);
 void handle_node_update(struct request *r);
 void handle_node_remove(struct request *r);
+/* maintenance.c */
+void handle_maintenance_file(struct request *r);
+void handle_maintenance_begin(struct request *r);
+void handle_maintenance_stop(struct request *r);
+void handle_maintenance_inspect(struct request *r);
 /* services.c */
 void handle_service_list(struct request *r);
 void handle_service_create(struct request *r);

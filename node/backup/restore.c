@@ -21,6 +21,15 @@ static int make_worker(struct transaction *t, const struct node *n)
     return transaction_update(t, OBJECT_NODE, node_object(&changed));
 }
 
+/* An upgrade or reboot that was in progress at the backup ends when it sees this. */
+static int raise_epoch(struct transaction *t, const struct cluster *c)
+{
+    struct cluster changed = *c; /* borrows */
+
+    changed.epoch++;
+    return transaction_update(t, OBJECT_CLUSTER, cluster_object(&changed));
+}
+
 /* No log grows by an entry per microsecond, so this also exceeds the indices after an earlier restore.
  * It stays below 2^53, where numbers in JSON are exact, until the year 2255. */
 static uint64_t next_index(const struct store *s, wall_ns now)
@@ -43,6 +52,8 @@ int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wa
         if (rc < 0)
             break;
     }
+    if (rc == 0 && store_count(s, OBJECT_MAINTENANCE) > 0 && store_the_cluster(s) != NULL)
+        rc = raise_epoch(&t, store_the_cluster(s));
     if (rc == 0)
         rc = store_apply(s, next_index(s, now), &t, &changes, NULL);
     fields_deinit(&transaction_type, &t);

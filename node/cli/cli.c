@@ -16,11 +16,11 @@
 #define SOCKET_DEFAULT "/run/shoal/shoal.sock"
 
 static const struct command *const tables[] = {
-    cluster_commands,     node_commands,          service_commands,   stack_commands,
-    https_commands,       network_commands,       secret_commands,    image_commands,
-    run_commands,         exec_commands,          container_commands, volume_commands,
-    volume_copy_commands, volume_backup_commands, system_commands,    chaos_commands,
-    backup_commands,      recover_commands,
+    cluster_commands, node_commands,        reboot_commands,        service_commands,
+    stack_commands,   https_commands,       network_commands,       secret_commands,
+    image_commands,   run_commands,         exec_commands,          container_commands,
+    volume_commands,  volume_copy_commands, volume_backup_commands, system_commands,
+    chaos_commands,   backup_commands,      recover_commands,       upgrade_commands,
 };
 static const struct command_groups groups = { tables, ARRAY_LEN(tables) };
 

@@ -49,6 +49,7 @@ struct daemon_options {
     const struct str_list *generic_resources; /* as given; they are valid. NULL = none */
     const struct str_list *allowed_devices;   /* likewise */
     bool allows_privileged;
+    bool declines_upgrades, declines_reboots; /* that a manager asks for */
 };
 
 #endif /* NODE_HOST_DAEMON_OPTIONS_H */

@@ -94,6 +94,12 @@ void leader_on_role(void *ctx, const struct raft_status *status)
     m->cfg.on_leader(m->cfg.ctx, id_is_none(&m->leader) ? NULL : &m->leader);
 }
 
+void manager_hand_over(struct manager *m)
+{
+    if (m->leading && !m->closing)
+        raft_driver_transfer(m->raft, 0);
+}
+
 /* --- One turn */
 
 static void acknowledge(struct manager *m, const struct id *node, uint64_t sequence)

@@ -72,6 +72,7 @@ void manager_read(struct manager *m, manager_done done, void *owner);
 void manager_admit(struct manager *m, struct admit *a, struct transaction *out, struct fault *err);
 
 bool manager_is_leader(const struct manager *m);
+void manager_hand_over(struct manager *m); /* a leader asks the best other manager to lead */
 const struct id *manager_leader(const struct manager *m); /* NULL: none is known */
 size_t manager_voter_count(const struct manager *m);      /* of raft; 0 while they change */
 /* Of a manager's node: by Raft on the leader, by this node's link elsewhere. */

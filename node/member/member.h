@@ -170,6 +170,10 @@ void member_find_service_images(void *member,
 struct served;
 void member_set_https(struct member *m, const struct served *served);
 
+/* Who answers the requests of upgrades and reboots. Copies. */
+struct peer_maintainer;
+void member_set_maintainer(struct member *m, const struct peer_maintainer *maintainer);
+
 /* The next tick reports it to the managers. */
 void member_set_disk_full(struct member *m, bool is_full);
 void member_tick(struct member *m); /* call every few seconds */

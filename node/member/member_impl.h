@@ -110,6 +110,7 @@ struct member {
     struct agent_driver *agent;
     struct images *images;
     struct peer_server peer_server;
+    struct peer_maintainer maintainer;
     struct manager *manager;
     uint64_t removed_raft_id; /* at the last demotion */
     struct finder finder;

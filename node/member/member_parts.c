@@ -371,7 +371,8 @@ int member_activate(struct member *m)
                                            .ctx = m,
                                            .report = member_report,
                                            .service_images = member_list_service_images,
-                                           .serve_copy = copier_serve };
+                                           .serve_copy = copier_serve,
+                                           .maintainer = &m->maintainer };
     rc = copier_open(&(struct copier_config){ .loop = m->cfg.loop,
                                               .links = m->links,
                                               .runtime = m->cfg.runtime,
@@ -388,6 +389,11 @@ int member_activate(struct member *m)
     add_known_managers(m);
     (void)uv_timer_start(&m->settle_timer, on_settle_timer, SETTLE_MS, 0); /* an open handle */
     return 0;
+}
+
+void member_set_maintainer(struct member *m, const struct peer_maintainer *maintainer)
+{
+    m->maintainer = *maintainer;
 }
 
 /* --- Closing */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/control/maintenance/order.h"
 #include "node/peer/compat.h"
 #include "node/peer/files_wire.h"
 #include "node/peer/image_answer.h"
@@ -24,6 +25,20 @@ static int serve_copy(const struct peer_call *call)
     return call->server->copier == NULL ? ERR_UNAVAILABLE : call->server->serve_copy(call);
 }
 
+static int serve_order(const struct peer_call *call)
+{
+    const struct peer_maintainer *m = call->server->maintainer;
+
+    return m == NULL || m->ctx == NULL ? ERR_UNAVAILABLE : m->serve_order(m->ctx, call);
+}
+
+static int serve_piece(const struct peer_call *call)
+{
+    const struct peer_maintainer *m = call->server->maintainer;
+
+    return m == NULL || m->ctx == NULL ? ERR_UNAVAILABLE : m->serve_piece(m->ctx, call);
+}
+
 const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_IMAGE] = { "image", LINK_BLOBS, false, &peer_text_type, &peer_text_type,
                      images_serve_image },
@@ -40,6 +55,10 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                             serve_copy },
     [PEER_VOLUME_SYNC] = { "volume-sync", LINK_BLOBS, false, &volume_sync_type, &peer_text_type,
                            serve_copy },
+    [PEER_MAINTENANCE] = { "maintenance", LINK_EXEC, true, &maintenance_order_type,
+                           &maintenance_answer_type, serve_order },
+    [PEER_PIECE] = { "piece", LINK_BLOBS, false, &piece_request_type, &piece_answer_type,
+                     serve_piece },
     [PEER_SERVICE_IMAGES] = { "service-images", LINK_BLOBS, false, NULL, &service_images_type,
                               service_images_serve },
 };

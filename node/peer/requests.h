@@ -25,6 +25,8 @@ enum peer_request {
     PEER_FILES,
     PEER_VOLUME_FILES,
     PEER_VOLUME_SYNC,
+    PEER_MAINTENANCE,
+    PEER_PIECE,
     PEER_SERVICE_IMAGES,
     PEER_REQUEST_COUNT
 };
@@ -68,6 +70,13 @@ struct node_report;
 struct peer_call;
 struct service_images;
 
+/* node/maintenance/maintainer.h; zeroed: there is none. */
+struct peer_maintainer {
+    void *ctx;
+    int (*serve_order)(void *ctx, const struct peer_call *call);
+    int (*serve_piece)(void *ctx, const struct peer_call *call);
+};
+
 struct peer_server {
     uv_loop_t *loop;
     struct runtime *runtime;
@@ -78,7 +87,8 @@ struct peer_server {
     int (*service_images)(void *ctx, struct service_images *out); /* the same */
     struct copier *copier;                                        /* node/volumes/copier.h */
     int (*serve_copy)(const struct peer_call *call);
-    size_t command_count; /* exec and files, with a connected client */
+    const struct peer_maintainer *maintainer; /* may be NULL */
+    size_t command_count;                     /* exec and files, with a connected client */
 };
 
 /* Answers requests. Borrows `server` and its parts until the links are closed; the runtime until the

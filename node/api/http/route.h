@@ -17,7 +17,7 @@ enum route_flag {
     ROUTE_MANAGER = 1,    /* needs a manager, and a store that is not stale */
     ROUTE_CLUSTER = 2,    /* as ROUTE_MANAGER where there is a manager, else as ROUTE_LOCAL */
     ROUTE_UPLOAD = 4,     /* handled as soon as the headers are there: the body streams */
-    ROUTE_BACKUP = 8,     /* the body is a backup, and has that limit */
+    ROUTE_BACKUP = 8,     /* the body is a file, as large as a backup may be */
     ROUTE_PUBLIC = 16,    /* also served on the metrics address */
     ROUTE_UNAUDITED = 32, /* a POST that changes nothing worth logging */
     ROUTE_PROGRESS = 64,  /* clients take the end of the stream for success, as with ROUTE_UPLOAD */

@@ -54,6 +54,12 @@ static const struct route routes[] = {
     { "POST", "nodes/*/update", ROUTE_MANAGER, handle_node_update, ACCESS_ADMIN },
     { "DELETE", "nodes/*", ROUTE_MANAGER, handle_node_remove, ACCESS_ADMIN },
 
+    { "GET", "maintenance", ROUTE_MANAGER, handle_maintenance_inspect, ACCESS_ADMIN },
+    { "POST", "maintenance", ROUTE_MANAGER, handle_maintenance_begin, ACCESS_ADMIN },
+    { "POST", "maintenance/stop", ROUTE_MANAGER, handle_maintenance_stop, ACCESS_ADMIN },
+    { "POST", "maintenance/files/*", ROUTE_MANAGER | ROUTE_BACKUP, handle_maintenance_file,
+      ACCESS_ADMIN },
+
     { "GET", "services", ROUTE_MANAGER, handle_service_list, ACCESS_DISCOVER },
     { "POST", "services/create", ROUTE_MANAGER, handle_service_create, ACCESS_ADMIN },
     { "GET", "services/*", ROUTE_MANAGER, handle_service_inspect, ACCESS_DISCOVER },

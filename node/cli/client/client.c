@@ -396,3 +396,26 @@ int client_stream(struct client *c, const char *path,
         return report(c, code);
     return (int)status;
 }
+
+int client_poll(struct client *c, const char *path, json_t **out, char *why, size_t why_len)
+{
+    struct buf answer;
+    long status = 0;
+    CURLcode code;
+
+    buf_init(&answer, ANSWER_LEN_MAX);
+    prepare(c, "GET", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, (long)CLIENT_POLL_S);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_answer);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &answer);
+    code = curl_easy_perform(c->curl);
+    (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (code != CURLE_OK)
+        (void)snprintf(why, why_len, "%s: %s", c->socket, curl_easy_strerror(code));
+    else if (status >= 400)
+        take_why(&answer, status, why, why_len);
+    else
+        *out = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
+    buf_deinit(&answer);
+    return code != CURLE_OK ? ERR_UNAVAILABLE : (int)status;
+}

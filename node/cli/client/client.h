@@ -51,6 +51,12 @@ NODISCARD int client_stream(struct client *c, const char *path,
                             bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len),
                             void *ctx);
 
+/* A GET to a node that may be restarting: as client_try, but it gives up after CLIENT_POLL_S, and
+ * puts a failure of the connection into `why` too. */
+#define CLIENT_POLL_S 20
+NODISCARD int client_poll(struct client *c, const char *path, json_t **out, char *why,
+                          size_t why_len);
+
 /* Percent-encoded, appended to a fixed path; returns owned memory (free) or NULL. */
 char *client_escape(struct client *c, const char *text);
 

@@ -1,0 +1,321 @@
+/* Upgrades and reboots of nodes. The managers do the work: these commands begin a run, and show it. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/file.h"
+#include "node/cli/commands.h"
+#include "node/control/maintenance/request.h"
+#include "node/maintenance/shelf/shelf.h"
+#include "node/release/release.h"
+#include "runtime/host/digest.h"
+
+#define POLL_NS         300000000
+#define SILENCE_MINUTES 20 /* longer than the managers wait for a node */
+#define SUMS_LEN_MAX    (64 * KIB)
+
+#define STOP_OPTION                                                             \
+    {                                                                           \
+        .name = "stop", .kind = OPTION_FLAG,                                    \
+        .help = "end the run in progress after the nodes that it is working on" \
+    }
+
+static const struct option_def upgrade_options[] = { STOP_OPTION, OPTIONS_END };
+static const struct option_def reboot_options[] = {
+    { .name = "all", .kind = OPTION_FLAG, .help = "reboot every node" },
+    { .name = "force",
+      .letter = 'f',
+      .kind = OPTION_FLAG,
+      .help = "also reboot the managers of a cluster that has fewer than three" },
+    STOP_OPTION,
+    OPTIONS_END,
+};
+
+/* --- Progress */
+
+/* `shown` has the last phase of each node. */
+static void show_nodes(const json_t *run, json_t *shown)
+{
+    const json_t *nodes = at(run, "Nodes");
+
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *n = json_array_get(nodes, i);
+        const char *id = text_at(n, "NodeID"), *phase = text_at(n, "Phase");
+        const char *before = json_string_value(json_object_get(shown, id));
+        const char *detail = strcmp(phase, "failed") == 0 ? "" : text_at(n, "Message");
+
+        if (strcmp(phase, before == NULL ? "waiting" : before) == 0)
+            continue;
+        (void)printf("%s: %s%s%s\n", text_at(n, "Node"), phase, detail[0] == '\0' ? "" : ": ",
+                     detail);
+        (void)json_object_set_new(shown, id, json_string(phase)); /* or it is shown twice */
+    }
+    (void)fflush(stdout); /* people watch it */
+}
+
+static int show_end(const json_t *run)
+{
+    const char *state = text_at(run, "State"), *action = text_at(run, "Action");
+    const char *message = text_at(run, "Message");
+
+    if (strcmp(state, "done") == 0 && strcmp(action, "upgrade") == 0)
+        (void)printf("all nodes run %s\n", text_at(run, "TargetVersion"));
+    else if (strcmp(state, "done") == 0)
+        (void)puts("the nodes have rebooted and are ready");
+    else if (strcmp(state, "refused") == 0)
+        (void)fprintf(stderr, "shoal: no node was changed: %s\n", message);
+    else if (strcmp(state, "incomplete") == 0)
+        (void)fprintf(stderr, "shoal: the %s is incomplete: %s; run it again when they are able\n",
+                      action, message);
+    else
+        (void)fprintf(stderr, "shoal: the %s has stopped: %s\n", action, message);
+    return strcmp(state, "done") == 0 ? EXIT_OK : EXIT_ERROR;
+}
+
+/* The manager that this command talks to has its turn too. NULL: it has stayed away. */
+static json_t *await_run(struct invocation *in)
+{
+    const time_t began = time(NULL);
+    json_t *run = NULL;
+    char why[512];
+
+    while (client_poll(in->client, "/maintenance", &run, why, sizeof(why)) != 200) {
+        if (time(NULL) - began > (time_t)SILENCE_MINUTES * 60) {
+            (void)fprintf(stderr,
+                          "shoal: no answer for %d minutes (%s); the outcome is unknown: run "
+                          "`shoal %s` without arguments on a manager\n",
+                          SILENCE_MINUTES, why, in->command->name);
+            return NULL;
+        }
+        (void)sleep(1); /* a signal ends the program anyhow */
+    }
+    return run;
+}
+
+static int follow(struct invocation *in, const char *id)
+{
+    json_auto_t *shown = json_object();
+
+    for (;;) {
+        json_auto_t *run = await_run(in);
+        const char *state = text_at(run, "State");
+
+        if (run == NULL)
+            return EXIT_ERROR;
+        if (strcmp(text_at(run, "Run"), id) != 0) {
+            (void)fputs("shoal: another run has begun since, so this one's outcome is unknown\n",
+                        stderr);
+            return EXIT_ERROR;
+        }
+        show_nodes(run, shown);
+        if (strcmp(state, "checking") != 0 && strcmp(state, "running") != 0)
+            return show_end(run);
+        (void)nanosleep(&(struct timespec){ .tv_nsec = POLL_NS }, NULL); /* the same */
+    }
+}
+
+static int begin(struct invocation *in, const json_t *request)
+{
+    json_auto_t *answer = NULL;
+
+    if (exit_of(call(in, "POST", request, &answer, "/maintenance")) != EXIT_OK)
+        return EXIT_ERROR;
+    (void)puts("asking the nodes; the managers continue if this command is interrupted");
+    return follow(in, text_at(answer, "Run"));
+}
+
+/* Also with --stop, whose success is that the run has ended. */
+static int follow_last(struct invocation *in, const char *action)
+{
+    json_auto_t *run = get_json(in, "/maintenance"), *end = NULL;
+
+    if (run == NULL)
+        return EXIT_ERROR;
+    if (strcmp(text_at(run, "Action"), action) != 0) {
+        (void)fprintf(stderr, "shoal: the last run is not one of `shoal %s`\n", in->command->name);
+        return EXIT_ERROR;
+    }
+    if (!args_flag(&in->args, "stop"))
+        return follow(in, text_at(run, "Run"));
+    if (exit_of(call(in, "POST", NULL, NULL, "/maintenance/stop")) != EXIT_OK)
+        return EXIT_ERROR;
+    (void)follow(in, text_at(run, "Run")); /* it says why the run has ended */
+    end = get_json(in, "/maintenance");
+    return strcmp(text_at(end, "State"), "stopped") == 0 ||
+                   strcmp(text_at(end, "State"), "refused") == 0
+               ? EXIT_OK
+               : EXIT_ERROR;
+}
+
+/* A daemon before 0.4.0 does not know the path, and would say only that. */
+static bool can_begin(struct invocation *in)
+{
+    json_auto_t *version = get_json(in, "/version");
+
+    if (version != NULL && version_compare(text_at(version, "Version"), "0.4.0") < 0)
+        (void)fprintf(
+            stderr,
+            "shoal: this manager runs %s, and nodes before 0.4.0 cannot take part. Upgrade "
+            "each once by hand, the leader last: `apt install ./FILE.deb` there\n",
+            text_at(version, "Version"));
+    else if (version != NULL)
+        return true;
+    return false;
+}
+
+/* --- shoal upgrade */
+
+static const char *name_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash == NULL ? path : slash + 1;
+}
+
+static bool read_file(const char *path, struct buf *out)
+{
+    int rc = file_read(AT_FDCWD, path, out);
+
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: cannot read %s: %s\n", path, err_text(rc));
+    return rc == 0;
+}
+
+/* `sums` may be empty. NULL: the error has been printed. */
+static json_t *describe_file(const char *path, struct slice sums)
+{
+    char expected[RELEASE_SUM_CAP];
+    struct digest digest;
+    struct buf bytes;
+    bool is_read;
+
+    if (!release_file_parse(path, &(struct release_file){ 0 })) {
+        (void)fprintf(stderr,
+                      "shoal: %s is not a release file, such as shoal_VERSION~debian12_amd64.deb "
+                      "or shoal-VERSION-linux-x86_64.tar.gz\n",
+                      path);
+        return NULL;
+    }
+    buf_init(&bytes, SHELF_FILE_MAX);
+    is_read = read_file(path, &bytes);
+    digest = digest_of(buf_slice(&bytes));
+    buf_deinit(&bytes);
+    if (!is_read)
+        return NULL;
+    if (sums.len > 0 &&
+        (!release_sum(sums, path, expected) || strcmp(expected, digest_hex(&digest)) != 0)) {
+        (void)fprintf(stderr, "shoal: %s does not match " RELEASE_SUMS_NAME "; fetch it again\n",
+                      path);
+        return NULL;
+    }
+    return json_pack("{s:s,s:s}", "Name", name_of(path), "Digest", digest.text);
+}
+
+static bool send_file(struct invocation *in, const char *path, const json_t *file)
+{
+    char url[PATH_MAX_LEN];
+    int status, fd = open(path, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) {
+        (void)fprintf(stderr, "shoal: cannot read %s: %s\n", path, err_text(err_errno()));
+        return false;
+    }
+    (void)printf("sending %s\n", name_of(path));
+    (void)fflush(stdout); /* people watch it */
+    (void)snprintf(url, sizeof(url), "/maintenance/files/%.400s?digest=%s",
+                   in_url(in, name_of(path)).text, text_at(file, "Digest"));
+    status = client_upload(in->client, url, fd, "Content-Type: application/octet-stream");
+    (void)close(fd); /* was only read */
+    return exit_of(status) == EXIT_OK;
+}
+
+static bool is_sums(const char *path)
+{
+    return strcmp(name_of(path), RELEASE_SUMS_NAME) == 0;
+}
+
+/* All are checked before the first is sent. */
+static bool describe_files(const struct args *a, json_t *files)
+{
+    struct buf sums;
+    bool is_fine = true;
+
+    buf_init(&sums, SUMS_LEN_MAX);
+    for (size_t i = 0; i < a->count && is_fine; i++)
+        is_fine = !is_sums(a->positional[i]) || read_file(a->positional[i], &sums);
+    for (size_t i = 0; i < a->count && is_fine; i++)
+        is_fine =
+            is_sums(a->positional[i]) ||
+            json_array_append_new(files, describe_file(a->positional[i], buf_slice(&sums))) == 0;
+    buf_deinit(&sums);
+    return is_fine;
+}
+
+static int refuse_stop_with_more(const struct invocation *in)
+{
+    (void)fprintf(stderr, "shoal: %s: --stop takes no other arguments\n", in->command->name);
+    return EXIT_USAGE;
+}
+
+static int run_upgrade(struct invocation *in)
+{
+    json_auto_t *files = json_array(), *request = NULL;
+
+    if (in->args.count == 0)
+        return follow_last(in, "upgrade");
+    if (args_flag(&in->args, "stop"))
+        return refuse_stop_with_more(in);
+    if (!describe_files(&in->args, files) || !can_begin(in))
+        return EXIT_ERROR;
+    for (size_t i = 0, sent = 0; i < in->args.count; i++)
+        if (!is_sums(in->args.positional[i]) &&
+            !send_file(in, in->args.positional[i], json_array_get(files, sent++)))
+            return EXIT_ERROR;
+    request = json_pack("{s:s,s:O}", "Action", "upgrade", "Files", files);
+    return begin(in, request);
+}
+
+/* --- shoal node reboot */
+
+static int run_reboot(struct invocation *in)
+{
+    bool is_for_all = args_flag(&in->args, "all"), is_forced = args_flag(&in->args, "force");
+    json_auto_t *request = NULL;
+
+    if (in->args.count == 0 && !is_for_all && !is_forced)
+        return follow_last(in, "reboot");
+    if (args_flag(&in->args, "stop"))
+        return refuse_stop_with_more(in);
+    if (is_for_all == (in->args.count > 0)) {
+        (void)fputs("shoal: node reboot: name the nodes, or use --all\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (!can_begin(in))
+        return EXIT_ERROR;
+    request = json_pack("{s:s,s:o,s:b,s:b}", "Action", "reboot", "Nodes",
+                        positional_json(&in->args, 0), "All", is_for_all, "Force", is_forced);
+    return begin(in, request);
+}
+
+const struct command upgrade_commands[] = {
+    { .name = "upgrade",
+      .usage = "[FILE..]",
+      .help = "install a newer version on all nodes; without files, follow the last upgrade",
+      .options = upgrade_options,
+      .max_args = ARGS_ANY,
+      .run = run_upgrade },
+    COMMANDS_END,
+};
+
+const struct command reboot_commands[] = {
+    { .name = "node reboot",
+      .usage = "[NODE..]",
+      .help = "drain and reboot nodes, one by one; without nodes, follow the last reboot",
+      .options = reboot_options,
+      .max_args = ARGS_ANY,
+      .run = run_reboot },
+    COMMANDS_END,
+};

@@ -1,0 +1,78 @@
+/* node/control/maintenance/impl.h - Private to this folder: one turn of the conductor. */
+#ifndef NODE_CONTROL_MAINTENANCE_IMPL_H
+#define NODE_CONTROL_MAINTENANCE_IMPL_H
+
+#include "node/control/maintenance/conductor.h"
+#include "node/control/plan/nodes.h"
+
+#define MANAGERS_TO_SPARE_ONE 3
+
+/* What the leader has seen of a visit since its phase began. */
+struct watch {
+    struct id node;
+    enum visit_phase phase;
+    mono_ns since;      /* the phase began, or a drain has progressed */
+    mono_ns held_since; /* a manager waits for the others; 0: it does not */
+    size_t tasks;       /* that a drain had left */
+    struct maintenance_answer answer;
+    mono_ns heard_at;
+};
+
+struct round {
+    const struct conductor_host *host;
+    struct admit *admit;
+    const struct store *store;
+    struct watch *watches;
+    struct maintenance next; /* a copy of the stored run, changed by this turn */
+    int err;
+};
+
+static inline bool node_manages(const struct node *n)
+{
+    return n->spec.role == ROLE_MANAGER || n->manager != NULL;
+}
+
+static inline bool node_is_down(const struct node *n)
+{
+    return n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED;
+}
+
+static inline bool visit_is_active(const struct node_visit *v)
+{
+    return v->phase != VISIT_WAITING && v->phase < VISIT_DONE;
+}
+
+/* --- round.c */
+
+/* For a message: the first names, and how many more there are. */
+struct names {
+    char text[256];
+    size_t shown, count;
+};
+void names_add(struct names *n, const char *name);
+const char *names_text(struct names *n); /* once */
+
+struct node_visit *visit_find(struct maintenance *m, const struct id *node);
+struct node_visit *visit_add(struct maintenance *m, const struct node *n); /* NULL: no memory */
+
+/* The first reason counts. */
+void round_halt(struct round *r, const char *format, ...) PRINTF_LIKE(2, 3);
+bool round_is_halted(const struct round *r);
+
+/* Enters a phase, with a message that may be "". VISIT_FAILED halts the run. */
+void visit_enter(struct round *r, struct node_visit *v, enum visit_phase phase,
+                 const char *message);
+
+const struct node *round_unreachable_manager(const struct round *r); /* NULL: none */
+
+/* --- check.c: from CHECKING to RUNNING or REFUSED */
+void check_nodes(struct round *r);
+
+/* --- visit.c */
+void visit_begin(struct round *r, struct node_visit *v, const struct node *n);
+void visit_continue(struct round *r, struct node_visit *v, struct watch *w);
+void visit_give_up(struct round *r, struct node_visit *v, const char *why);
+/* Whether it takes part in the cluster again, in the version that the run asks for. */
+bool visit_sees_ready(const struct round *r, const struct watch *w);
+
+#endif /* NODE_CONTROL_MAINTENANCE_IMPL_H */

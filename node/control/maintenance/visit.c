@@ -1,0 +1,198 @@
+/* The phases of one node:
+ *
+ *     upgrade   waiting -> fetching -> installing ------------> done
+ *     reboot    waiting -> draining -> rebooting -> resuming -> done
+ *
+ * The second phase can be left without harm. A manager enters the third only while the others can do
+ * without it. Each has a time limit, which begins again with each leader. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/control/maintenance/impl.h"
+
+#define PHASE_MINUTES    15
+#define PHASE_NS         (PHASE_MINUTES * 60 * NS_PER_S)
+#define MANAGERS_WAIT_NS (120 * NS_PER_S)
+#define RESUME_MIN_NS    (2 * NS_PER_S) /* until it has been assigned its tasks */
+#define RESUME_MAX_NS    (120 * NS_PER_S)
+#define ANSWER_AGE_NS    (5 * NS_PER_S)
+
+static bool is_fresh(const struct round *r, const struct watch *w)
+{
+    return w->answer.verb != 0 && r->host->now - w->heard_at <= ANSWER_AGE_NS;
+}
+
+static void set_availability(struct round *r, const struct node *n, enum availability wanted)
+{
+    struct node_spec spec = n->spec; /* borrows */
+    int rc;
+
+    if (spec.availability == wanted)
+        return;
+    spec.availability = wanted;
+    rc = admit_node_update(r->admit, &n->id, n->version.index, &spec);
+    if (rc < 0)
+        r->err = rc;
+}
+
+/* A drain is undone, unless a user has chosen another availability meanwhile. */
+static void leave(struct round *r, struct node_visit *v, enum visit_phase phase, const char *why)
+{
+    const struct node *n = store_node(r->store, &v->node_id);
+
+    if ((v->phase == VISIT_DRAINING || v->phase == VISIT_REBOOTING) && n != NULL &&
+        n->spec.availability == AVAILABILITY_DRAIN)
+        set_availability(r, n, v->availability);
+    visit_enter(r, v, phase, why);
+}
+
+void visit_give_up(struct round *r, struct node_visit *v, const char *why)
+{
+    leave(r, v, VISIT_FAILED, why);
+}
+
+void visit_begin(struct round *r, struct node_visit *v, const struct node *n)
+{
+    if (r->next.action == MAINTENANCE_UPGRADE) {
+        visit_enter(r, v, VISIT_FETCHING, r->next.files.items[v->file].name);
+        return;
+    }
+    v->availability = n->spec.availability;
+    set_availability(r, n, AVAILABILITY_DRAIN);
+    visit_enter(r, v, VISIT_DRAINING, "");
+}
+
+bool visit_sees_ready(const struct round *r, const struct watch *w)
+{
+    const struct node *n = store_node(r->store, &w->node);
+
+    if (n == NULL || !is_fresh(r, w) || n->status.state != NODE_READY || n->description.stopped ||
+        n->description.is_departing)
+        return false;
+    if (r->next.action == MAINTENANCE_UPGRADE &&
+        (strcmp(str_or_empty(n->description.engine.version), r->next.target) != 0 ||
+         strcmp(str_or_empty(w->answer.version), r->next.target) != 0))
+        return false;
+    return !node_manages(n) || (r->host->is_reachable(r->host->ctx, &n->id) &&
+                                w->answer.applied >= r->next.version.index);
+}
+
+/* --- Before the daemon stops */
+
+/* False: not yet, or the visit has failed. */
+static bool may_stop(struct round *r, struct node_visit *v, struct watch *w, const struct node *n)
+{
+    const struct node *lost = round_unreachable_manager(r);
+    bool leads = id_equal(&n->id, &r->host->self) && r->host->voters > 1;
+    char why[MAINTENANCE_TEXT_MAX] = "the set of managers is changing";
+
+    if (!node_manages(n))
+        return true;
+    if (lost != NULL) {
+        (void)snprintf(why, sizeof(why), "manager %s is unreachable", node_name(lost));
+    } else if (r->host->voters > 0 && r->host->voters < MANAGERS_TO_SPARE_ONE &&
+               r->next.action == MAINTENANCE_REBOOT && !r->next.is_forced) {
+        (void)snprintf(why, sizeof(why), "its reboot would cost the majority of the managers");
+    } else if (leads) {
+        (void)snprintf(why, sizeof(why), "no other manager has taken over as the leader");
+        r->host->hand_over(r->host->ctx);
+    } else if (r->host->voters > 0) {
+        return true;
+    }
+    if (w->held_since == 0)
+        w->held_since = r->host->now;
+    if (r->host->now - w->held_since >= MANAGERS_WAIT_NS)
+        visit_give_up(r, v, why);
+    return false;
+}
+
+/* Its tasks that may run, and its volumes that are being copied away. */
+static size_t count_remains(const struct round *r, const struct node *n, bool *is_copying)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH_OF_NODE (&it, r->store, &n->id, t)
+        count += t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state);
+    *is_copying = false;
+    STORE_EACH (&it, r->store, OBJECT_VOLUME, struct volume, volume)
+        if (volume->move != NULL && id_equal(&volume->node_id, &n->id)) {
+            *is_copying = true;
+            count++;
+        }
+    return count;
+}
+
+static void drain(struct round *r, struct node_visit *v, struct watch *w, const struct node *n)
+{
+    bool is_copying;
+    size_t left = count_remains(r, n, &is_copying);
+
+    if (left < w->tasks || is_copying)
+        w->since = r->host->now;
+    w->tasks = left;
+    if (n->spec.availability != AVAILABILITY_DRAIN) {
+        visit_give_up(r, v, "a user has ended its drain");
+    } else if (left == 0 && is_fresh(r, w) && may_stop(r, v, w, n)) {
+        if (str_set(&v->boot_id, w->answer.boot_id) < 0)
+            r->err = -ENOMEM;
+        visit_enter(r, v, VISIT_REBOOTING, "");
+    }
+}
+
+/* --- Afterwards */
+
+/* So that the next drain does not stop the last running task of a global service. */
+static void resume(struct round *r, struct node_visit *v, const struct watch *w)
+{
+    mono_ns waited = r->host->now - w->since;
+    struct store_iter it;
+    bool is_starting = false;
+
+    STORE_EACH_OF_NODE (&it, r->store, &v->node_id, t)
+        is_starting = is_starting || (task_is_live(t) && t->status.state < TASK_RUNNING);
+    if (waited >= RESUME_MAX_NS)
+        visit_give_up(r, v, "it has rebooted, but its tasks do not start; see `shoal doctor`");
+    else if (waited >= RESUME_MIN_NS && !is_starting)
+        visit_enter(r, v, VISIT_DONE, "");
+}
+
+static void time_out(struct round *r, struct node_visit *v, const struct watch *w)
+{
+    const char *what = "it has not come back as a ready node; look at that machine";
+    char why[MAINTENANCE_TEXT_MAX];
+
+    if (v->phase == VISIT_FETCHING)
+        what = str_or(w->answer.message, "it has not received its file");
+    if (v->phase == VISIT_DRAINING)
+        what = "its tasks have not left; see `shoal doctor`";
+    (void)snprintf(why, sizeof(why), "after %d minutes %s", PHASE_MINUTES, what);
+    visit_give_up(r, v, why);
+}
+
+void visit_continue(struct round *r, struct node_visit *v, struct watch *w)
+{
+    const struct node *n = store_node(r->store, &v->node_id);
+    bool can_leave = v->phase == VISIT_FETCHING || v->phase == VISIT_DRAINING;
+    enum order_outcome outcome = is_fresh(r, w) ? w->answer.outcome : ORDER_PENDING;
+
+    if (n == NULL)
+        visit_give_up(r, v, "it was removed");
+    else if (can_leave && round_is_halted(r))
+        leave(r, v, VISIT_WAITING, "");
+    else if (can_leave && node_is_down(n))
+        leave(r, v, VISIT_SKIPPED, "it is down");
+    else if (outcome == ORDER_FAILED || outcome == ORDER_DECLINED)
+        visit_give_up(r, v, str_or_empty(w->answer.message));
+    else if (r->host->now - w->since >= PHASE_NS)
+        time_out(r, v, w);
+    else if (v->phase == VISIT_DRAINING)
+        drain(r, v, w, n);
+    else if (v->phase == VISIT_RESUMING)
+        resume(r, v, w);
+    else if (outcome == ORDER_DONE && v->phase == VISIT_FETCHING && may_stop(r, v, w, n))
+        visit_enter(r, v, VISIT_INSTALLING, "");
+    else if (outcome == ORDER_DONE && !can_leave && visit_sees_ready(r, w))
+        leave(r, v, v->phase == VISIT_REBOOTING ? VISIT_RESUMING : VISIT_DONE, "");
+}

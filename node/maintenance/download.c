@@ -1,0 +1,171 @@
+/* A file travels in pieces, one question each, so a source that is away for a moment costs nothing: the
+ * leader's next order continues where it has stopped. It is stored only if it has the order's digest. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "node/maintenance/impl.h"
+#include "node/maintenance/shelf/shelf.h"
+
+/* --- Fetching */
+
+static void ask_piece(struct maintainer *m);
+
+void download_deinit(struct download *d)
+{
+    fields_deinit(&maintenance_order_type, &d->order);
+    buf_deinit(&d->bytes);
+}
+
+static void on_worked(uv_work_t *work, UNUSED int status)
+{
+    struct maintainer *m = work->data;
+    struct download *d = &m->download;
+    bool has_fetched = d->bytes.len > 0;
+
+    d->is_busy = false;
+    buf_deinit(&d->bytes);
+    if (d->err == 0 || has_fetched)
+        d->outcome = d->err == 0 ? ORDER_DONE : ORDER_FAILED;
+    else
+        ask_piece(m);
+    maintainer_release(m);
+}
+
+static void look(uv_work_t *work)
+{
+    struct maintainer *m = work->data;
+
+    m->download.err = shelf_verify(m->state_dir, m->download.order.file);
+}
+
+static void store(uv_work_t *work)
+{
+    struct maintainer *m = work->data;
+    struct download *d = &m->download;
+
+    d->err = shelf_put(m->state_dir, d->order.file, buf_slice(&d->bytes), &d->why);
+}
+
+static void start_work(struct maintainer *m, uv_work_cb what)
+{
+    m->download.is_busy = true;
+    m->download.work.data = m;
+    m->holds++;
+    CHECK(uv_queue_work(m->timer.loop, &m->download.work, what, on_worked) == 0);
+}
+
+static void note_error(struct download *d, int err)
+{
+    (void)fault_system(&d->why, err, "it cannot fetch %s from the manager that has received it",
+                       d->order.file->name);
+    if (err == ERR_NOT_FOUND || err == ERR_TOO_LARGE)
+        d->outcome = ORDER_FAILED;
+}
+
+static void on_piece(void *owner, UNUSED const struct id *node, int err, void *answer)
+{
+    const struct piece_answer *piece = answer;
+    struct maintainer *m = owner;
+    struct download *d = &m->download;
+
+    d->is_busy = false;
+    if (err == 0)
+        err = buf_append_slice(&d->bytes, bytes_slice(&piece->bytes));
+    if (err == 0 && d->bytes.len == 0)
+        err = ERR_NOT_FOUND; /* an empty file */
+    if (err < 0)
+        note_error(d, err);
+    else if (piece->bytes.len > 0)
+        ask_piece(m);
+    else
+        start_work(m, store);
+    maintainer_release(m);
+}
+
+static void ask_piece(struct maintainer *m)
+{
+    struct download *d = &m->download;
+    struct links *links = m->member == NULL ? NULL : member_links(m->member);
+    const struct piece_request request = { .name = d->order.file->name, .offset = d->bytes.len };
+    int rc = links == NULL
+                 ? ERR_CLOSED
+                 : peer_ask(links, &d->order.source, PEER_PIECE, &request, on_piece, m, NULL);
+
+    if (rc < 0) {
+        note_error(d, rc);
+        return;
+    }
+    d->is_busy = true;
+    m->holds++;
+}
+
+enum order_outcome download_advance(struct maintainer *m, const struct maintenance_order *order,
+                                    struct fault *why)
+{
+    struct download *d = &m->download;
+
+    if (m->machine.declines_upgrades)
+        return fault_set(why, ORDER_DECLINED, "its daemon has the option no-cluster-upgrade");
+    if (d->is_busy)
+        return ORDER_PENDING;
+    if (!id_equal(&d->order.run, &order->run)) {
+        download_deinit(d);
+        *d = (struct download){ 0 };
+        buf_init(&d->bytes, SHELF_FILE_MAX);
+        if (fields_copy(&maintenance_order_type, order, &d->order) == 0)
+            start_work(m, look);
+        return ORDER_PENDING;
+    }
+    *why = d->why;
+    if (d->outcome == ORDER_PENDING)
+        ask_piece(m);
+    return d->outcome;
+}
+
+/* --- Serving */
+
+struct reading {
+    uv_work_t work;
+    struct maintainer *owner;
+    struct peer_reply *reply;
+    struct piece_request request;
+    struct piece_answer piece;
+    int err;
+};
+
+static void read_piece(uv_work_t *work)
+{
+    struct reading *r = CONTAINER_OF(work, struct reading, work);
+
+    r->err = shelf_read(r->owner->state_dir, r->request.name, r->request.offset, FILE_PIECE_MAX,
+                        &r->piece.bytes);
+}
+
+static void on_read(uv_work_t *work, UNUSED int status)
+{
+    struct reading *r = CONTAINER_OF(work, struct reading, work);
+
+    peer_reply(r->reply, r->err, &r->piece);
+    fields_deinit(&piece_request_type, &r->request);
+    fields_deinit(&piece_answer_type, &r->piece);
+    maintainer_release(r->owner);
+    free(r);
+}
+
+int pieces_serve(void *maintainer, const struct peer_call *call)
+{
+    struct maintainer *m = maintainer;
+    struct reading *r = calloc(1, sizeof(*r));
+
+    if (r == NULL || fields_copy(&piece_request_type, call->request, &r->request) < 0) {
+        free(r);
+        return -ENOMEM;
+    }
+    r->owner = m;
+    r->reply = call->reply;
+    m->holds++;
+    CHECK(uv_queue_work(m->timer.loop, &r->work, read_piece, on_read) == 0);
+    return 0;
+}

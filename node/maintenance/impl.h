@@ -1,0 +1,56 @@
+/* node/maintenance/impl.h - Private to this folder. */
+#ifndef NODE_MAINTENANCE_IMPL_H
+#define NODE_MAINTENANCE_IMPL_H
+
+#include <limits.h>
+
+#include "base/collections/list.h"
+#include "node/control/maintenance/conductor.h"
+#include "node/maintenance/machine.h"
+#include "node/maintenance/maintainer.h"
+#include "node/peer/requests.h"
+
+/* The file that this node fetches, piece by piece. */
+struct download {
+    struct maintenance_order order; /* a copy */
+    struct buf bytes;
+    bool is_busy; /* a question or a worker thread has it */
+    enum order_outcome outcome;
+    struct fault why;
+    uv_work_t work;
+    int err; /* of the worker thread */
+};
+
+struct maintainer {
+    struct member *member; /* NULL: closing */
+    uv_timer_t timer;
+    unsigned holds; /* the timer, and calls that will come back */
+    void (*on_closed)(void *ctx);
+    void *closed_ctx;
+
+    /* As any node */
+    char state_dir[PATH_MAX];
+    mono_ns opened_at;
+    struct machine machine; /* a worker thread's while `is_obeying` */
+    bool is_obeying;
+    struct download download;
+
+    /* As the leader */
+    struct conductor conductor;
+    struct list questions; /* struct question of leader.c */
+    bool is_proposing;
+    mono_ns handed_over_at;
+};
+
+void maintainer_release(struct maintainer *m); /* may free it */
+
+/* orders.c */
+NODISCARD int orders_serve(void *maintainer, const struct peer_call *call);
+
+/* download.c. The first starts or continues it, and tells how far it is. */
+enum order_outcome download_advance(struct maintainer *m, const struct maintenance_order *order,
+                                    struct fault *why);
+void download_deinit(struct download *d);
+NODISCARD int pieces_serve(void *maintainer, const struct peer_call *call);
+
+#endif /* NODE_MAINTENANCE_IMPL_H */

@@ -1,0 +1,130 @@
+/* Runs the conductor while this node leads and a run is in progress. */
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "node/control/maintenance/request.h"
+#include "node/maintenance/impl.h"
+#include "node/manager/manager.h"
+
+#define TURN_MS      250
+#define HAND_OVER_NS (2 * NS_PER_S) /* between attempts */
+
+/* At most one for each node. */
+struct question {
+    struct list link;
+    struct maintainer *owner;
+    struct id node;
+};
+
+static void on_answer(void *owner, const struct id *node, int err, void *answer)
+{
+    struct question *q = owner;
+    struct maintainer *m = q->owner;
+
+    if (err == 0) /* otherwise the next turn asks again */
+        conductor_heard(&m->conductor, node, answer, uv_hrtime());
+    list_remove(&q->link);
+    free(q);
+    maintainer_release(m);
+}
+
+static void send_order(void *ctx, const struct id *node, const struct maintenance_order *order)
+{
+    struct maintainer *m = ctx;
+    struct question *q;
+
+    LIST_EACH (link, &m->questions)
+        if (id_equal(&CONTAINER_OF(link, struct question, link)->node, node))
+            return;
+    q = calloc(1, sizeof(*q));
+    if (q == NULL ||
+        peer_ask(member_links(m->member), node, PEER_MAINTENANCE, order, on_answer, q, NULL) < 0) {
+        free(q);
+        return;
+    }
+    q->owner = m;
+    q->node = *node;
+    list_push_back(&m->questions, &q->link);
+    m->holds++;
+}
+
+static bool is_reachable(void *ctx, const struct id *manager)
+{
+    const struct maintainer *m = ctx;
+
+    return manager_reachability(member_manager(m->member), manager) == REACHABILITY_REACHABLE;
+}
+
+static void hand_over(void *ctx)
+{
+    struct maintainer *m = ctx;
+
+    if (uv_hrtime() - m->handed_over_at < HAND_OVER_NS)
+        return;
+    m->handed_over_at = uv_hrtime();
+    log_info("maintenance", "handing the leadership over, because this node is next");
+    manager_hand_over(member_manager(m->member));
+}
+
+static void on_proposed(void *owner, UNUSED int err, UNUSED const struct fault *why)
+{
+    struct maintainer *m = owner;
+
+    m->is_proposing = false; /* after an error the next turn decides again */
+    maintainer_release(m);
+}
+
+/* NULL: there is nothing to lead. */
+static struct manager *leading_manager(const struct maintainer *m)
+{
+    struct manager *manager = member_manager(m->member);
+
+    if (manager == NULL || member_links(m->member) == NULL || member_node_id(m->member) == NULL ||
+        !manager_is_leader(manager))
+        return NULL;
+    return maintenance_in_progress(manager_store(manager)) == NULL ? NULL : manager;
+}
+
+static void turn(struct maintainer *m, struct manager *manager)
+{
+    const struct conductor_host host = { .self = *member_node_id(m->member),
+                                         .now = uv_hrtime(),
+                                         .voters = manager_voter_count(manager),
+                                         .ctx = m,
+                                         .is_reachable = is_reachable,
+                                         .send = send_order,
+                                         .hand_over = hand_over };
+    struct transaction t = { 0 };
+    struct fault why = { "out of memory" };
+    struct admit a;
+
+    manager_admit(manager, &a, &t, &why);
+    if (conductor_turn(&m->conductor, &host, &a) < 0) {
+        log_warn_limited("turn", "maintenance", "cannot take the next step: %s", why.text);
+    } else if (t.changes.count > 0) {
+        m->is_proposing = true;
+        m->holds++;
+        manager_propose(manager, &t, on_proposed, m);
+    }
+    fields_deinit(&transaction_type, &t);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct maintainer *m = timer->data;
+    struct manager *manager = leading_manager(m);
+
+    if (manager == NULL) {
+        (void)uv_timer_stop(timer); /* cannot fail */
+        conductor_deinit(&m->conductor);
+    } else if (!m->is_proposing) {
+        turn(m, manager);
+    }
+}
+
+void maintainer_tick(struct maintainer *m)
+{
+    if (!uv_is_active((uv_handle_t *)&m->timer) && leading_manager(m) != NULL)
+        (void)uv_timer_start(&m->timer, on_timer, 0, TURN_MS); /* an open handle */
+}

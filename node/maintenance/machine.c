@@ -1,0 +1,230 @@
+#include "node/maintenance/machine.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/sys/clock.h"
+#include "base/sys/process.h"
+#include "base/sys/state_file.h"
+#include "base/version.h"
+#include "node/control/maintenance/request.h"
+#include "node/maintenance/shelf/shelf.h"
+#include "node/release/installer.h"
+#include "node/release/release.h"
+#include "runtime/host/tree.h"
+
+#define COMMAND_MS 20000
+#define INSTALLED  "installed" /* guard.sh's result on success */
+
+__asm__(".pushsection .rodata\n"
+        "guard_text: .incbin \"" GUARD_FILE "\"\n"
+        ".byte 0\n"
+        ".popsection\n");
+extern const char guard_text[] __attribute__((visibility("hidden")));
+
+static void trim(char *text)
+{
+    for (size_t len = strlen(text); len > 0 && text[len - 1] == '\n'; len--)
+        text[len - 1] = '\0';
+}
+
+/* `said` gets its output, or why it could not run. */
+static bool run(const char *const argv[], char said[MACHINE_TEXT_CAP])
+{
+    struct buf output;
+    int status = 0, rc;
+
+    buf_init(&output, MACHINE_TEXT_CAP - 1);
+    rc = process_run(argv, NULL, -1, COMMAND_MS, &output, &status);
+    if (rc < 0)
+        (void)snprintf(said, MACHINE_TEXT_CAP, "%s: %s", argv[0], err_text(rc));
+    else
+        (void)snprintf(said, MACHINE_TEXT_CAP, "%.*s", (int)output.len,
+                       output.len > 0 ? (const char *)output.ptr : "");
+    trim(said);
+    buf_deinit(&output);
+    return rc == 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+}
+
+static enum order_outcome check_allowed(struct machine *m, enum maintenance_action action,
+                                        struct fault *why)
+{
+    static const char *const argv[] = { "systemctl", "show",          "-p", "MainPID",
+                                        "--value",   "shoal.service", NULL };
+    bool is_upgrade = action == MAINTENANCE_UPGRADE;
+    char said[MACHINE_TEXT_CAP], pid[16];
+
+    if (is_upgrade ? m->declines_upgrades : m->declines_reboots)
+        return fault_set(why, ORDER_DECLINED, "its daemon has the option no-cluster-%s",
+                         is_upgrade ? "upgrade" : "reboot");
+    (void)snprintf(pid, sizeof(pid), "%d", (int)getpid());
+    m->is_service = m->is_service || (run(argv, said) && strcmp(said, pid) == 0);
+    if (!m->is_service)
+        return fault_set(why, ORDER_FAILED,
+                         "its daemon does not run as systemd's shoal.service; start it that way, "
+                         "or with --no-cluster-%s to have it skipped",
+                         is_upgrade ? "upgrade" : "reboot");
+    return ORDER_DONE;
+}
+
+/* --- The directory of guard.sh */
+
+static struct path job_of(const struct machine *m)
+{
+    return path_of("%s/upgrade/job", m->state_dir);
+}
+
+static bool job_read(const struct machine *m, const char *name, char *out, size_t cap)
+{
+    int rc = file_read_text(path_of("%s/%s", job_of(m).text, name).text, out, cap);
+
+    trim(out);
+    return rc >= 0;
+}
+
+static bool job_is_open(const struct machine *m)
+{
+    char text[8];
+
+    return job_read(m, "run", text, sizeof(text)) && !job_read(m, "result", text, sizeof(text));
+}
+
+static bool guard_runs(const struct machine *m)
+{
+    int fd = open(path_of("%s/lock", job_of(m).text).text, O_RDONLY | O_CLOEXEC);
+    bool is_held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0;
+
+    if (fd >= 0)
+        (void)close(fd); /* was only locked */
+    return is_held;
+}
+
+/* A second guard waits for the first, and then finds its result. So each has a name of its own. */
+static bool guard_start(const struct machine *m, struct fault *why)
+{
+    struct path job = job_of(m), script = path_of("%s/guard.sh", job.text);
+    char unit[64], seconds[16], said[MACHINE_TEXT_CAP];
+    const char *const argv[] = { "systemd-run", unit,     "--collect", "--quiet", "/bin/sh",
+                                 script.text,   job.text, seconds,     NULL };
+
+    (void)snprintf(unit, sizeof(unit), "--unit=shoal-upgrade-%lld",
+                   (long long)(clock_wall() / (wall_ns)NS_PER_MS));
+    (void)snprintf(seconds, sizeof(seconds), "%d", MACHINE_READY_S);
+    return guard_runs(m) || run(argv, said) ||
+           fault_set(why, false, "cannot start the installation: %.300s", said);
+}
+
+/* `run` comes last: without it there was no job. */
+static int job_write(const struct machine *m, const struct maintenance_order *order)
+{
+    struct path job = job_of(m), files = path_of("%s/new", job.text), file;
+    int rc = state_file_remove(job.text, "run");
+
+    if (rc == 0 || rc == -ENOENT)
+        rc = tree_remove(job.text);
+    if (rc == 0)
+        rc = state_dir_make(files.text);
+    if (rc == 0)
+        rc = shelf_find(m->state_dir, order->file->name, &file);
+    if (rc == 0 && link(file.text, path_of("%s/%s", files.text, order->file->name).text) < 0)
+        rc = err_errno();
+    if (rc == 0)
+        rc = dir_sync(files.text);
+    if (rc == 0)
+        rc = state_file_write(job.text, "shoal-install", slice_of_str(release_installer()));
+    if (rc == 0)
+        rc = state_file_write(job.text, "guard.sh", slice_of_str(guard_text));
+    return rc < 0 ? rc : state_file_write(job.text, "run", id_slice(&order->run));
+}
+
+static enum order_outcome job_begin(struct machine *m, const struct maintenance_order *order,
+                                    struct fault *why)
+{
+    enum order_outcome allowed = check_allowed(m, MAINTENANCE_UPGRADE, why);
+    struct release_file file;
+    int rc;
+
+    if (allowed != ORDER_DONE)
+        return allowed;
+    if (!release_file_parse(order->file->name, &file) ||
+        version_compare(file.version, shoal_version) < 0)
+        return fault_set(why, ORDER_FAILED, "it runs %s, and %s is not a newer version",
+                         shoal_version, order->file->name);
+    rc = shelf_verify(m->state_dir, order->file);
+    if (rc == 0)
+        rc = job_write(m, order);
+    if (rc < 0)
+        return fault_set(why, ORDER_FAILED, "cannot prepare the installation of %s: %s",
+                         order->file->name, err_text(rc));
+    log_info("upgrade", "installing %s", order->file->name);
+    if (guard_start(m, why))
+        return ORDER_PENDING;
+    IGNORE(
+        state_file_write(job_of(m).text, "result", slice_of_str(why->text))); /* or it is retried */
+    return ORDER_FAILED;
+}
+
+/* --- Orders */
+
+enum order_outcome machine_describe(struct machine *m, enum maintenance_action action,
+                                    char system[MACHINE_TEXT_CAP], struct fault *why)
+{
+    const char *const argv[] = { "sh", "-c", release_installer(), "shoal-install", "system", NULL };
+    enum order_outcome allowed = check_allowed(m, action, why);
+
+    if (allowed != ORDER_DONE)
+        return allowed;
+    if (job_is_open(m)) {
+        (void)guard_start(m, why); /* it may have been killed; a failure shows in the same way */
+        return ORDER_PENDING;
+    }
+    if (action == MAINTENANCE_UPGRADE && !run(argv, system))
+        return fault_set(why, ORDER_FAILED, "it cannot tell its system: %.300s", system);
+    return ORDER_DONE;
+}
+
+enum order_outcome machine_install(struct machine *m, const struct maintenance_order *order,
+                                   bool is_proven, struct fault *why)
+{
+    char run_id[ID_LEN + 2];
+    bool is_ours =
+        job_read(m, "run", run_id, sizeof(run_id)) && strcmp(run_id, order->run.text) == 0;
+
+    if (is_ours && job_read(m, "result", why->text, sizeof(why->text)))
+        return strcmp(why->text, INSTALLED) == 0 ? ORDER_DONE : ORDER_FAILED;
+    if (!is_ours && !job_is_open(m))
+        return job_begin(m, order, why);
+    if (is_ours && is_proven) /* the next order tries again */
+        IGNORE(state_file_write(job_of(m).text, "confirmed", slice_of_str("")));
+    if (check_allowed(m, MAINTENANCE_UPGRADE, why) == ORDER_DONE)
+        (void)guard_start(m, why); /* the same */
+    return ORDER_PENDING;
+}
+
+enum order_outcome machine_reboot(struct machine *m, const struct maintenance_order *order,
+                                  struct fault *why)
+{
+    static const char *const argv[] = { "systemctl", "reboot", NULL };
+    char said[MACHINE_TEXT_CAP];
+    enum order_outcome allowed;
+
+    if (str_is_empty(order->boot_id) || m->boot_id[0] == '\0')
+        return fault_set(why, ORDER_FAILED, "it has no boot id, so a reboot could not be verified");
+    if (strcmp(order->boot_id, m->boot_id) != 0)
+        return ORDER_DONE;
+    if (m->is_rebooting)
+        return ORDER_PENDING;
+    allowed = check_allowed(m, MAINTENANCE_REBOOT, why);
+    if (allowed != ORDER_DONE)
+        return allowed;
+    log_info("reboot", "rebooting this machine, as a manager has asked");
+    m->is_rebooting = run(argv, said);
+    return m->is_rebooting ? ORDER_PENDING
+                           : fault_set(why, ORDER_FAILED, "it cannot reboot: %.300s", said);
+}

@@ -1,0 +1,33 @@
+/* node/maintenance/machine.h - What orders do to this machine. All calls block, one at a time.
+ *
+ * It installs and reboots only if this process is the machine's shoal.service: a daemon that was started
+ * in another way, as tests start theirs, changes nothing. Each call returns the outcome of its order,
+ * and explains it in `why`. */
+#ifndef NODE_MAINTENANCE_MACHINE_H
+#define NODE_MAINTENANCE_MACHINE_H
+
+#include "node/control/maintenance/order.h"
+
+#define MACHINE_READY_S  60 /* then an installation is undone */
+#define MACHINE_TEXT_CAP 1024
+
+struct machine {
+    const char *state_dir; /* absolute */
+    bool declines_upgrades, declines_reboots;
+    char boot_id[64];
+    bool is_service, is_rebooting; /* private */
+};
+
+/* Whether it can take part. For an upgrade, `system` gets what release_machine_parse() reads. */
+enum order_outcome machine_describe(struct machine *m, enum maintenance_action action,
+                                    char system[MACHINE_TEXT_CAP], struct fault *why);
+
+/* Starts guard.sh with the order's file from the shelf, or tells how far it is. With `is_proven` the
+ * new version stays. */
+enum order_outcome machine_install(struct machine *m, const struct maintenance_order *order,
+                                   bool is_proven, struct fault *why);
+
+enum order_outcome machine_reboot(struct machine *m, const struct maintenance_order *order,
+                                  struct fault *why);
+
+#endif /* NODE_MAINTENANCE_MACHINE_H */

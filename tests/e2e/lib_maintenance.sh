@@ -1,0 +1,48 @@
+# shellcheck shell=bash
+# Machines that have Shoal as a Debian package, made of this build's program. Source it after lib_machines.sh.
+need dpkg dpkg-deb strip flock
+
+SOURCE=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
+VERSION=$("$SHOAL" --version | cut -d ' ' -f 2)
+# shellcheck disable=SC1091
+SYSTEM=$(. /etc/os-release && echo "$ID${VERSION_ID:-}")
+
+package_of() { echo "$WORK/shoal_$1~${SYSTEM}_$(dpkg --print-architecture).deb"; } # VERSION
+
+# The program calls itself by that version, which must be as long as this build's.
+make_package() { # VERSION [ANOTHER PROGRAM]
+    local root=$WORK/package-$1 unit
+    mkdir -p "$root"/{DEBIAN,usr/bin,usr/lib/systemd/system}
+    if [ $# = 2 ]; then
+        cp "$2" "$root/usr/bin/shoal"
+    else
+        strip -o "$root/usr/bin/shoal" "$SHOAL"
+        LC_ALL=C sed -i "s/${VERSION//./\\.}\\x00/$1\\x00/g" "$root/usr/bin/shoal"
+    fi
+    chmod 755 "$root/usr/bin/shoal"
+    for unit in shoal shoal-containers; do
+        sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' "$SOURCE/node/$unit.service" >"$root/usr/lib/systemd/system/$unit.service"
+    done
+    install -m 755 "$SOURCE"/packaging/{postinst,prerm,postrm} "$root/DEBIAN"
+    printf '%s\n' 'Package: shoal' "Version: $1~$SYSTEM" "Architecture: $(dpkg --print-architecture)" \
+        'Maintainer: Shoal maintainers <shoal@localhost>' 'Description: test' >"$root/DEBIAN/control"
+    dpkg-deb --root-owner-group -Znone --build "$root" "$(package_of "$1")" >/dev/null
+}
+
+packaged_cluster_up() { # COUNT: three of them are managers
+    local i
+    machines_up "$1"
+    make_package "$VERSION"
+    make_image
+    for i in $(seq 1 "$1"); do
+        machine_put "$i" "$(package_of "$VERSION")" /tmp/shoal.deb
+        machine "$i" dpkg --install /tmp/shoal.deb >>"$WORK/$i/log" 2>&1 &
+    done
+    wait
+    for i in $(seq 1 "$1"); do expect_within 60 shoal "$i" version; done
+    cluster_join
+    shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
+}
+
+# The hosts of the lines "hI: PHASE" in $OUT, in their order.
+hosts_in_phase() { sed -n "s/^h\\([0-9]*\\): $1.*/\\1/p" <<<"$OUT" | paste -sd ' '; } # PHASE

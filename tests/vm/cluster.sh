@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2016 # the machine expands
-# Three machines, and what README.md says under "Use it", word for word: sourced by run.sh.
+# Three machines, and what docs/start/by-hand.md says, word for word: sourced by run.sh.
 
 boots_three() {
     local i
@@ -20,7 +20,7 @@ three_ready() { [ "$(vm "${1:-1}" 'shoal node ls --format json | grep -c "\"STAT
 makes_managers() { vm 1 'shoal node promote h2 h3' && within 20 three_managers; }
 three_managers() { [ "$(vm 1 'shoal node ls --format json | grep -cE "\"MANAGER STATUS\":\"(leader|reachable)\""')" = 3 ]; }
 
-first_use() { # README.md
+first_use() {
     vm 1 'shoal image import /root/web.tar web:1 && shoal image save -o web.tar web:1 && shoal image rm web:1'
     vm 1 'shoal image load -i web.tar'
     vm 1 'shoal network create back'

@@ -9,7 +9,8 @@
  *     NAT in the path;
  *   - the published ports of services on an ingress network are open on this host and lead to a
  *     backend, one of this host first; backends see the client's address. IPv4 and IPv6, also at
- *     127.0.0.1 and ::1.
+ *     127.0.0.1 and ::1;
+ *   - a sandbox with rules accepts connections only from the backends of the services that they name.
  * A sandbox sees only names and virtual IPs of the networks that it is attached to, and none of ingress
  * networks: through these it accepts connections of hosts only. Only
  * ready backends get new connections; established connections continue.
@@ -81,6 +82,7 @@ struct overlay_backend {
     struct id network_id, endpoint_id, service_id, node_id;
     struct ip_addr ip4, ip6;
     uint64_t slot;                   /* 0 = none */
+    struct slice service_name;       /* for rules, which outlast the service; empty = none */
     const char *task_name;           /* a DNS name of this backend alone; NULL = none */
     const char *short_id, *hostname; /* likewise */
     const char *const *aliases;
@@ -112,11 +114,61 @@ void overlay_services_when_applied(struct overlay_services *s, void (*done)(void
 /* Whether this kernel has IPv6. If not, interfaces on ingress networks must be IPv4 only. */
 bool overlay_services_ip6(void);
 
-/* Gives a sandbox of overlay_sandbox_create() its resolver and virtual IPs; repeat it after
- * a restart, or when its attachments change. `done` as in overlay.h, always called, once. */
+/* --- Sandboxes, and who may connect to them --------------------------------------------------- */
+
+struct overlay_rule {
+    char source[OVERLAY_NAME_MAX]; /* a service_name of backends */
+    uint8_t protocol;              /* IPPROTO_TCP or IPPROTO_UDP */
+    uint16_t port;                 /* 0 = all ports and protocols */
+};
+
+/* The sandbox's end of a published port, which is open whatever the rules say. */
+struct overlay_open_port {
+    uint8_t protocol;
+    bool is_host_mode;
+    uint16_t port;
+};
+
+/* What becomes of a connection that no rule allows: accepted, refused, or accepted and counted. */
+enum overlay_allow_mode { OVERLAY_OPEN, OVERLAY_ENFORCE, OVERLAY_AUDIT };
+
+struct overlay_allow {
+    char service[OVERLAY_NAME_MAX]; /* of the sandbox, for overlay_services_refusals() */
+    enum overlay_allow_mode mode;
+    const struct overlay_rule *rules;
+    size_t rule_count;
+    const struct overlay_open_port *ports;
+    size_t port_count;
+    struct id isolated; /* in any mode, on this network all are refused; none = no such ... */
+    char only[OVERLAY_NAME_MAX]; /* ... except the backends of this service */
+};
+
+/* Gives a sandbox of overlay_sandbox_create() its resolver, virtual IPs and rules; repeat it after
+ * a restart, or when its attachments change. `allow` NULL: anyone may connect. `done` as in overlay.h,
+ * always called, once. */
 void overlay_services_attach(struct overlay_services *s, const struct overlay_sandbox *sandbox,
-                             overlay_done done, void *ctx);
+                             const struct overlay_allow *allow, overlay_done done, void *ctx);
 void overlay_services_detach(struct overlay_services *s, const struct id *sandbox_id);
+
+/* Replaces the rules; a sandbox that is not attached is no error.  -ENOMEM */
+NODISCARD int overlay_services_allow(struct overlay_services *s, const struct id *sandbox_id,
+                                     const struct overlay_allow *allow);
+
+#define OVERLAY_REFUSALS_MAX 32
+
+struct overlay_refusal {
+    char service[OVERLAY_NAME_MAX];
+    char source[OVERLAY_NAME_MAX]; /* a service, or else an address */
+    uint8_t protocol;
+    uint16_t port;
+    bool is_audit; /* it was only counted */
+    uint64_t count;
+};
+
+/* The most frequent ones since a sandbox got its present rules, as of a few seconds ago. Borrowed until
+ * the loop continues. */
+const struct overlay_refusal *overlay_services_refusals(const struct overlay_services *s,
+                                                        size_t *out_count);
 
 /* --- While the program does not run ----------------------------------------------------------
  *

@@ -18,6 +18,7 @@
 #include "node/agent/rows.h"
 #include "node/agent/unit.h"
 #include "node/agent/unit_status.h"
+#include "node/object/allow.h"
 #include "node/object/work.h"
 
 #define PLACE_NS           (10 * NS_PER_S) /* a longer operation waits for a server, and loads nothing */
@@ -167,13 +168,22 @@ static int on_task_row(struct agent *a, const struct assigned *before, const str
     return 0;
 }
 
+/* Its first rules come with its sandbox. */
+static bool changes_rules(const struct assigned *before, const struct assigned *row)
+{
+    return before != NULL && row != NULL && !allow_equal(&before->task->labels, &row->task->labels);
+}
+
 static int on_row(void *ctx, const struct assigned *before, const struct assigned *row)
 {
     struct agent *a = ctx;
     const struct assigned *any = row != NULL ? row : before;
 
-    if (any->task != NULL)
-        return on_task_row(a, before, row);
+    if (any->task != NULL) {
+        int rc = changes_rules(before, row) ? queue_row(a, AGENT_NETWORK_SET, any) : 0;
+
+        return rc < 0 ? rc : on_task_row(a, before, row);
+    }
     if (any->secret != NULL || any->config != NULL)
         return 0; /* read when a container is created */
     return queue_row(a, row != NULL ? AGENT_NETWORK_SET : AGENT_NETWORK_REMOVE, any);

@@ -113,6 +113,10 @@ struct task_sandbox {
 };
 NODISCARD int sandbox_of_task(const struct agent_driver *d, const struct task *task,
                               struct task_sandbox *out, struct fault *err);
+/* Who may connect to it. The caller owns *out: free(); NULL: anyone.  -ENOMEM */
+NODISCARD int allow_of_task(const struct task *task, struct overlay_allow **out);
+/* Gives its sandbox, if it has one, the rules of this row.  -ENOMEM */
+NODISCARD int allow_update(struct agent_driver *d, const struct task *task);
 /* Appends the addresses at which others reach the task; loopback if there are none.  -ENOMEM */
 NODISCARD int task_addresses(const struct agent_driver *d, const struct task *task,
                              bool host_network, struct str_list *out);

@@ -98,6 +98,16 @@ static size_t valid_aliases(const struct str_list *all, const char *out[OVERLAY_
     return count;
 }
 
+/* Of "SERVICE.SLOT.ID". A service's own row may go before its tasks do. */
+static struct slice service_name_of(const struct endpoint *e)
+{
+    struct slice name = slice_of_str(str_or_empty(e->task_name));
+
+    for (int dots = 0; name.len > 0 && dots < 2;)
+        dots += name.ptr[--name.len] == '.';
+    return name;
+}
+
 static int set_backend(struct agent_driver *d, const struct endpoint *e)
 {
     const char *aliases[OVERLAY_ALIASES_MAX];
@@ -108,6 +118,7 @@ static int set_backend(struct agent_driver *d, const struct endpoint *e)
         .service_id = e->service_id,
         .node_id = e->node_id,
         .slot = e->slot,
+        .service_name = service_name_of(e),
         .task_name = e->task_name,
         .short_id = short_id,
         .hostname = services_is_name(e->hostname) ? e->hostname : NULL,
@@ -285,6 +296,8 @@ static int set_row(struct agent_driver *d, const struct assigned *row)
         return set_service(d, row->service);
     if (row->peer != NULL)
         return set_peer(d, row->peer);
+    if (row->task != NULL)
+        return allow_update(d, row->task);
     if (row->cluster != NULL)
         d->cfg.on_cluster(d->cfg.ctx, row->cluster);
     return 0;

@@ -81,7 +81,7 @@ static void ensure_image(struct driver_operation *op)
         runtime_image_inspect(op->driver->cfg.runtime, image_of(op), on_image_inspected, op);
 }
 
-/* --- Sandbox: the namespace, then resolver and virtual IPs in it */
+/* --- Sandbox: the namespace, then resolver, virtual IPs and rules in it */
 
 static bool wants_host_network(const struct task *task)
 {
@@ -91,18 +91,32 @@ static bool wants_host_network(const struct task *task)
     return false;
 }
 
+/* The rules are those of the present row: a change since the operation began has found no sandbox. */
+static void attach_sandbox(struct driver_operation *op)
+{
+    const struct task *present = agent_driver_task(op->driver, op->task_id.text);
+    struct overlay_allow *allow = NULL;
+    struct task_sandbox wanted;
+    struct fault why = { "" };
+    int rc = sandbox_of_task(op->driver, &op->task, &wanted, &why);
+
+    if (rc == 0)
+        rc = allow_of_task(present != NULL ? present : &op->task, &allow);
+    if (rc < 0)
+        operation_done(op, rc, str_or(why.text, err_text(rc)));
+    else
+        overlay_services_attach(op->driver->cfg.services, &wanted.sandbox, allow, on_done, op);
+    free(allow);
+}
+
 static void on_sandbox_made(void *owner, int err, const char *message)
 {
     struct driver_operation *op = owner;
-    struct task_sandbox wanted;
-    struct fault why;
 
-    if (err < 0 || op->driver == NULL || op->driver->cfg.services == NULL ||
-        sandbox_of_task(op->driver, &op->task, &wanted, &why) < 0) {
+    if (err < 0 || op->driver == NULL || op->driver->cfg.services == NULL)
         operation_done(op, err, message);
-        return;
-    }
-    overlay_services_attach(op->driver->cfg.services, &wanted.sandbox, on_done, op);
+    else
+        attach_sandbox(op);
 }
 
 static void create_sandbox(struct driver_operation *op)

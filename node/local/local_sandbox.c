@@ -211,7 +211,7 @@ void sandbox_attach(struct standalone *c, overlay_done done, void *ctx)
     struct described d;
 
     describe(c, &d);
-    overlay_services_attach(c->local->services, &d.sandbox, done, ctx);
+    overlay_services_attach(c->local->services, &d.sandbox, NULL, done, ctx);
 }
 
 /* --- Giving it back */

@@ -60,6 +60,49 @@ bool nft_has_lost_rules(const char *table, int count)
     return now >= 0 && (now < count || count < 0);
 }
 
+/* --- Elements -------------------------------------------------------------------------------- */
+
+struct element_reader {
+    nft_on_counted each;
+    void *ctx;
+};
+
+static int on_element(const struct nlattr *a, void *ctx)
+{
+    const struct element_reader *r = ctx;
+    struct nfnetlink_attributes element = nfnetlink_nested(a);
+    const struct nlattr *key =
+        nfnetlink_nested(element.items[NFTA_SET_ELEM_KEY]).items[NFTA_DATA_VALUE];
+    const struct nlattr *counter =
+        nfnetlink_nested(element.items[NFTA_SET_ELEM_EXPR]).items[NFTA_EXPR_DATA];
+    const struct nlattr *packets = nfnetlink_nested(counter).items[NFTA_COUNTER_PACKETS];
+    int rc;
+
+    if (key == NULL || packets == NULL || mnl_attr_get_payload_len(packets) != sizeof(uint64_t))
+        return MNL_CB_OK;
+    rc = r->each(r->ctx, slice_of(mnl_attr_get_payload(key), mnl_attr_get_payload_len(key)),
+                 be64toh(mnl_attr_get_u64(packets)));
+    return rc < 0 ? nfnetlink_fail(rc) : MNL_CB_OK;
+}
+
+static int on_elements(const struct nlmsghdr *h, void *ctx)
+{
+    const struct nlattr *list = nfnetlink_attributes(h).items[NFTA_SET_ELEM_LIST_ELEMENTS];
+
+    return list == NULL ? MNL_CB_OK : mnl_attr_parse_nested(list, on_element, ctx);
+}
+
+int nft_list_counted(const char *table, const char *set, nft_on_counted each, void *ctx)
+{
+    struct element_reader reader = { each, ctx };
+    struct nfnetlink_request r;
+
+    nfnetlink_begin(&r, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETSETELEM, NFPROTO_INET, NLM_F_DUMP);
+    mnl_attr_put_strz(r.header, NFTA_SET_ELEM_LIST_TABLE, table);
+    mnl_attr_put_strz(r.header, NFTA_SET_ELEM_LIST_SET, set);
+    return nfnetlink_exchange(&r, on_elements, &reader);
+}
+
 /* --- Chains ---------------------------------------------------------------------------------- */
 
 static bool is_text(struct slice text, const char *other)

@@ -28,4 +28,9 @@ int nft_count_rules(const char *table);
  * was an error. False while it cannot be read. */
 bool nft_has_lost_rules(const char *table, int count);
 
+/* Calls `each` for the elements of a set that have a counter; `key` is borrowed.
+ *   -ENOENT (no such set), -EINTR (as above), errors of the kernel and of `each` */
+typedef int (*nft_on_counted)(void *ctx, struct slice key, uint64_t packets);
+NODISCARD int nft_list_counted(const char *table, const char *set, nft_on_counted each, void *ctx);
+
 #endif /* OVERLAYNET_KERNEL_NFT_LIST_H */

@@ -14,8 +14,7 @@
 #include "base/fault.h"
 #include "base/id.h"
 #include "overlaynet/kernel/netlink.h"
-
-#define UPLINK_IFNAME "egress0"
+#include "overlaynet/rules/interfaces.h"
 
 struct uplink;
 

@@ -423,6 +423,9 @@ static int make_backend(struct service_net *net, const struct overlay_backend *i
         free(b);
         return rc;
     }
+    if (in->service_name.len > 0 && in->service_name.len < sizeof(b->group->service_name))
+        (void)snprintf(b->group->service_name, sizeof(b->group->service_name), "%.*s",
+                       (int)in->service_name.len, (const char *)in->service_name.ptr);
     list_push_back(&b->group->backends, &b->link);
     net->gateway_count += b->gateway;
     *out = b;

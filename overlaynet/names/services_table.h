@@ -54,8 +54,9 @@ struct backend {
 struct service_group {
     struct service_net *net;
     struct id service_id;
-    struct list backends; /* in the order in which they came */
-    bool is_stated;       /* the rest is filled */
+    char service_name[OVERLAY_NAME_MAX]; /* as its backends have it; "" = none */
+    struct list backends;                /* in the order in which they came */
+    bool is_stated;                      /* the rest is filled */
     enum overlay_service_mode mode;
     struct ip_addr vip;
     struct overlay_published *ports;

@@ -153,6 +153,12 @@ void nft_batch_deinit(struct nft_batch *b)
     buf_deinit(&b->bytes);
 }
 
+void nft_batch_switch(struct nft_batch *b, const char *table)
+{
+    close_elements(b);
+    b->table = table;
+}
+
 /* --- Tables, sets, chains -------------------------------------------------------------------- */
 
 static void name_table(struct nft_batch *b, unsigned type, uint16_t flags, const char *table)
@@ -203,28 +209,40 @@ void nft_set_flush(struct nft_batch *b, const char *set)
     message_end(b);
 }
 
-static void open_elements(struct nft_batch *b, const char *set)
+static void open_elements(struct nft_batch *b, unsigned type, const char *set)
 {
-    command(b, NFT_MSG_NEWSETELEM, NLM_F_CREATE);
+    command(b, type, type == NFT_MSG_NEWSETELEM ? NLM_F_CREATE : 0);
     put_text(b, NFTA_SET_ELEM_LIST_TABLE, b->table);
     put_text(b, NFTA_SET_ELEM_LIST_SET, set);
     b->elements_at = nest(b, NFTA_SET_ELEM_LIST_ELEMENTS);
     b->elements_of = set;
+    b->elements_command = type;
 }
 
-void nft_element_add(struct nft_batch *b, const char *set, const void *key, size_t key_len,
-                     const void *data, size_t data_len)
+static void put_element(struct nft_batch *b, unsigned type, const char *set, const void *key,
+                        size_t key_len, const void *data, size_t data_len)
 {
     size_t at;
 
-    if (b->elements_of == NULL || strcmp(b->elements_of, set) != 0 ||
+    if (b->elements_of == NULL || strcmp(b->elements_of, set) != 0 || b->elements_command != type ||
         b->bytes.len - b->elements_at > ELEMENTS_BYTES_MAX)
-        open_elements(b, set);
+        open_elements(b, type, set);
     at = nest(b, NFTA_LIST_ELEM);
     put_value(b, NFTA_SET_ELEM_KEY, key, key_len);
     if (data != NULL)
         put_value(b, NFTA_SET_ELEM_DATA, data, data_len);
     nest_end(b, at);
+}
+
+void nft_element_add(struct nft_batch *b, const char *set, const void *key, size_t key_len,
+                     const void *data, size_t data_len)
+{
+    put_element(b, NFT_MSG_NEWSETELEM, set, key, key_len, data, data_len);
+}
+
+void nft_element_delete(struct nft_batch *b, const char *set, const void *key, size_t key_len)
+{
+    put_element(b, NFT_MSG_DELSETELEM, set, key, key_len, NULL, 0);
 }
 
 void nft_chain_add(struct nft_batch *b, const char *name, const char *type, uint32_t hook,

@@ -2,8 +2,8 @@
  *
  * For tables that are made and changed so often that starting nft(8) each time would be most of
  * the cost: virtual IPs, in every sandbox. And for rules in tables of others, which must have the
- * form that their owner understands. nft_send() in nft.h carries it out. All of it is about one
- * table, named at the beginning; the first error is returned by nft_batch_end().
+ * form that their owner understands. nft_send() in nft.h carries it out. It is about the
+ * table that was named last; the first error is returned by nft_batch_end().
  *
  *     nft_batch_begin(&b, "shoal_services", limit)
  *     nft_table_add, nft_set_add, nft_element_add .., nft_chain_add
@@ -28,16 +28,18 @@ struct nft_batch {
     const char *table; /* borrowed */
     uint8_t family;    /* NFPROTO_*; NFPROTO_INET unless it is changed after the beginning */
     uint32_t sequence;
-    size_t message_at;       /* the one being written */
-    size_t rule_at;          /* its list of expressions */
-    const char *elements_of; /* the set whose elements it lists; NULL = another message */
-    size_t elements_at;      /* their list */
+    size_t message_at;         /* the one being written */
+    size_t rule_at;            /* its list of expressions */
+    const char *elements_of;   /* the set whose elements it lists; NULL = another message */
+    unsigned elements_command; /* NFT_MSG_NEWSETELEM or NFT_MSG_DELSETELEM */
+    size_t elements_at;        /* their list */
     int err;
 };
 
 void nft_batch_begin(struct nft_batch *b, const char *table, size_t limit);
 NODISCARD int nft_batch_end(struct nft_batch *b); /* ERR_TOO_LARGE, -ENOMEM */
 void nft_batch_deinit(struct nft_batch *b);
+void nft_batch_switch(struct nft_batch *b, const char *table);
 
 void nft_table_declare(struct nft_batch *b); /* unless it exists */
 void nft_table_add(struct nft_batch *b);     /* it must not exist */
@@ -63,6 +65,8 @@ void nft_set_flush(struct nft_batch *b, const char *set);
 /* `data` NULL: of a set. Elements of one set come one after the other. */
 void nft_element_add(struct nft_batch *b, const char *set, const void *key, size_t key_len,
                      const void *data, size_t data_len);
+/* It must be there. */
+void nft_element_delete(struct nft_batch *b, const char *set, const void *key, size_t key_len);
 
 /* A base chain: `type` is "nat", "filter" or "route"; hooks as in linux/netfilter.h. */
 void nft_chain_add(struct nft_batch *b, const char *name, const char *type, uint32_t hook,

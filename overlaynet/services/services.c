@@ -102,6 +102,8 @@ static void flush_soon(struct overlay_services *s)
 static void free_target(struct rule_target *target)
 {
     free(target->leads.items);
+    free(target->allow);
+    free(target->allowed.items);
     free(target);
 }
 
@@ -165,9 +167,8 @@ static void note_failure(struct rule_target *target, const struct rules_op *op, 
         return; /* the sandbox was removed meanwhile */
     if (op->rc != ERR_UNAVAILABLE)
         log_warn_limited(target->id.text, "services", "%s%s: %s; trying again in %d ms",
-                         is_host(target) ? "published ports" : "virtual IPs of sandbox ",
-                         target->id.text, op->why.text[0] != '\0' ? op->why.text : err_text(op->rc),
-                         RETRY_MS);
+                         is_host(target) ? "published ports" : "rules of sandbox ", target->id.text,
+                         op->why.text[0] != '\0' ? op->why.text : err_text(op->rc), RETRY_MS);
     target->is_dirty = true;
     target->behind = lacked;
     if (uv_is_active((const uv_handle_t *)&target->services->flush) == 0)
@@ -181,6 +182,8 @@ static void free_op(struct rules_op *op)
     buf_deinit(&op->rules);
     vip_plan_deinit(&op->plan);
     free(op->leads.items);
+    buf_deinit(&op->allow_text);
+    free(op->allowed.items);
     free(op->gateways);
     free(op->neighbours);
     free(op->udp);
@@ -246,6 +249,10 @@ static void on_op_done(struct work *work, bool is_cancelled)
         free(target->leads.items);
         target->leads = op->leads;
         op->leads.items = NULL;
+        target->loaded_allow = op->allow_hash;
+        free(target->allowed.items);
+        target->allowed = op->allowed;
+        op->allowed.items = NULL;
         if (target->is_dirty && uv_is_active((const uv_handle_t *)&target->services->flush) == 0)
             flush_soon(target->services);
     } else if (op->done == NULL) {
@@ -270,6 +277,7 @@ static struct rules_op *new_op(struct rule_target *target, overlay_done done, vo
     if (op == NULL)
         return NULL;
     buf_init(&op->rules, SERVICES_RULES_MAX);
+    buf_init(&op->allow_text, SERVICES_RULES_MAX);
     op->work.run = run_op;
     op->work.done = on_op_done;
     op->target = target;
@@ -427,7 +435,8 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
     map_init(&s->targets, &s->seed, OVERLAY_SANDBOXES_MAX);
     (void)uv_timer_init(cfg->loop, &s->flush);
     (void)uv_timer_init(cfg->loop, &s->check);
-    s->flush.data = s->check.data = s;
+    (void)uv_timer_init(cfg->loop, &s->read);
+    s->flush.data = s->check.data = s->read.data = s;
     (void)uv_timer_start(&s->check, on_check, OVERLAY_RECONCILE_MS, OVERLAY_RECONCILE_MS);
     if (rc == 0 && !cfg->no_ingress) {
         rc = host_watch_new(cfg->loop, on_host_changed, s, &s->watch);
@@ -473,11 +482,12 @@ void overlay_services_close(struct overlay_services *s, void (*done)(void *ctx),
     s->is_closing = true;
     s->closed = done;
     s->closed_ctx = ctx;
-    s->open_parts = s->resolver == NULL ? 4 : 5;
+    s->open_parts = s->resolver == NULL ? 5 : 6;
     worker_close(s->worker, on_part_closed, s);
     host_watch_close(s->watch, on_part_closed, s);
     uv_close((uv_handle_t *)&s->flush, on_timer_closed);
     uv_close((uv_handle_t *)&s->check, on_timer_closed);
+    uv_close((uv_handle_t *)&s->read, on_timer_closed);
     if (s->resolver != NULL)
         resolver_close(s->resolver, on_part_closed, s);
 }
@@ -559,6 +569,7 @@ int overlay_backend_set(struct overlay_services *s, const struct overlay_backend
 void overlay_backend_remove(struct overlay_services *s, const struct id *network_id,
                             const struct id *endpoint_id)
 {
+    services_note_departure(s, network_id, endpoint_id);
     if (services_table_remove_backend(&s->table, network_id, endpoint_id) > 0)
         mark(s, network_id);
 }
@@ -635,7 +646,7 @@ bool overlay_services_ip6(void)
 }
 
 void overlay_services_attach(struct overlay_services *s, const struct overlay_sandbox *sandbox,
-                             overlay_done done, void *ctx)
+                             const struct overlay_allow *allow, overlay_done done, void *ctx)
 {
     struct rule_target *target = &s->host; /* stands in when the sandbox is rejected */
     struct rules_op *op;
@@ -661,10 +672,25 @@ void overlay_services_attach(struct overlay_services *s, const struct overlay_sa
         target->loading = s->changes; /* an adopted sandbox has old rules until then */
         target->loaded = 0;
         op->apply.opens_sockets = target->seat == NULL;
-        rc = services_write_sandbox(target, op);
+        rc = services_keep_allow(target, allow);
     }
+    if (rc == 0)
+        rc = services_write_sandbox(target, op);
     op->rc = rc;
     submit(op);
+}
+
+int overlay_services_allow(struct overlay_services *s, const struct id *sandbox_id,
+                           const struct overlay_allow *allow)
+{
+    struct rule_target *target = map_get(&s->targets, id_slice(sandbox_id));
+
+    if (target == NULL)
+        return 0;
+    s->changes++;
+    set_dirty(target);
+    flush_soon(s);
+    return services_keep_allow(target, allow);
 }
 
 void overlay_services_detach(struct overlay_services *s, const struct id *sandbox_id)

@@ -98,6 +98,10 @@ static int send_rules(const struct services_apply_sandbox *a)
         vip_write_contents(a->plan, &batch);
     if (a->is_whole && a->clears_text && nft_has_table(SERVICES_MARKS_TABLE))
         nft_table_remove(&batch, SERVICES_MARKS_TABLE);
+    if (a->allowed_before != NULL)
+        allow_write_changes(a->allowed_before, a->allowed, &batch);
+    else if (a->allow_text == NULL && nft_has_table(ALLOW_TABLE))
+        nft_table_remove(&batch, ALLOW_TABLE);
     rc = nft_batch_end(&batch);
     if (rc == 0)
         rc = nft_send_keeping(&batch, a->out_netlink);
@@ -115,10 +119,32 @@ static int load_text(const struct services_apply_sandbox *a, struct fault *why)
     return nft_load(text + a->zones_len, why);
 }
 
+static int load_allow(const struct services_apply_sandbox *a, struct fault *why)
+{
+    struct buf text;
+    int rc;
+
+    buf_init(&text, SERVICES_RULES_MAX);
+    buf_put(&text, a->allow_text->ptr, a->allow_text->len);
+    rc = allow_write_elements(a->allowed, &text);
+    if (rc == 0)
+        rc = buf_append_byte(&text, '\0');
+    if (rc == 0)
+        rc = nft_load((const char *)text.ptr, why);
+    buf_deinit(&text);
+    a->counts->allow = nft_count_rules(ALLOW_TABLE);
+    if (rc < 0) /* -ENOENT would tell callers that the sandbox is gone */
+        return fault_prefix(why, rc == -ENOENT ? ERR_UNSUPPORTED : rc, "network rules");
+    return 0;
+}
+
 static int load(const struct services_apply_sandbox *a, struct fault *why)
 {
-    int rc = send_rules(a);
+    int rc = a->allow_text != NULL && a->allowed_before == NULL ? load_allow(a, why) : 0;
 
+    if (rc < 0)
+        return rc;
+    rc = send_rules(a);
     if (rc == -ENOENT) { /* which tells callers that the sandbox is gone */
         (void)fault_set(why, rc, "rules of virtual IPs: %s",
                         a->is_whole ? "the kernel lacks an expression of nf_tables"
@@ -147,9 +173,12 @@ static int restore_rules(const struct services_apply_sandbox *a, struct fault *w
 {
     struct services_apply_sandbox whole = *a;
 
-    if (!nft_has_lost_rules(VIP_TABLE, a->counts->main) &&
-        (a->clears_text || (!nft_has_lost_rules(SERVICES_MARKS_TABLE, a->counts->marks) &&
-                            !nft_has_lost_rules(SERVICES_DATAGRAMS_TABLE, a->counts->datagrams))))
+    if (a->allow_text != NULL && nft_has_lost_rules(ALLOW_TABLE, a->counts->allow))
+        whole.allowed_before = NULL;
+    else if (!nft_has_lost_rules(VIP_TABLE, a->counts->main) &&
+             (a->clears_text ||
+              (!nft_has_lost_rules(SERVICES_MARKS_TABLE, a->counts->marks) &&
+               !nft_has_lost_rules(SERVICES_DATAGRAMS_TABLE, a->counts->datagrams))))
         return 0;
     log_info("services", "restoring the rules in %s", a->netns_path);
     whole.is_whole = true;

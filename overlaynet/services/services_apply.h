@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/fault.h"
 #include "overlaynet/kernel/nft.h"
+#include "overlaynet/rules/allow.h"
 #include "overlaynet/rules/ingress.h"
 #include "overlaynet/rules/vip.h"
 #include "overlaynet/rules/vip_leads.h"
@@ -27,7 +28,7 @@
 /* What the tables of a namespace had when they were loaded: fewer rules mean that another program
  * has removed some. */
 struct services_rule_counts {
-    int main, marks, datagrams;
+    int main, marks, datagrams, allow;
     uint64_t routes; /* hash of those back to gateways; 0: unknown */
 };
 
@@ -37,11 +38,14 @@ struct services_apply_sandbox {
     const char *netns_path;
     const struct vip_plan *plan;
     const struct vip_leads *leads;
-    bool is_whole;          /* replace the table, not only the contents of its maps */
-    const struct buf *text; /* routes back to gateways; ends with NUL */
-    size_t zones_len;       /* its beginning, which is for new sandboxes only */
-    bool has_text;          /* load it, and make the routes to the gateways */
-    bool clears_text;       /* whole: there is none, and an earlier table is removed */
+    bool is_whole;                /* replace the table, not only the contents of its maps */
+    const struct buf *text;       /* routes back to gateways; ends with NUL */
+    size_t zones_len;             /* its beginning, which is for new sandboxes only */
+    bool has_text;                /* load it, and make the routes to the gateways */
+    bool clears_text;             /* whole: there is none, and an earlier table is removed */
+    const struct buf *allow_text; /* allow_write_table(); NULL: anyone may connect */
+    const struct allow_plan *allowed;
+    const struct allow_plan *allowed_before; /* in force; NULL: replace or remove that table */
     size_t interface_count;
     char ifnames[OVERLAY_ATTACHMENTS_MAX][OVERLAY_IFNAME_MAX];
     const struct ingress_gateway *gateways; /* of its ingress networks */

@@ -38,12 +38,22 @@ struct rule_target {
     uint64_t loaded;      /* hash of the applied rules; 0 = unknown */
     uint64_t loaded_text; /* that of what only nft(8) can change; 0 also if there is none */
     unsigned loaded_slots;
-    struct vip_leads leads; /* in force */
+    struct vip_leads leads;      /* in force */
+    struct overlay_allow *allow; /* owned; NULL: anyone may connect */
+    uint64_t loaded_allow;       /* hash of its table without the elements; 0: there is none */
+    struct allow_plan allowed;   /* in force */
     struct services_rule_counts counts;
     bool is_check_due;
     uint64_t behind;  /* number of the first change that it lacks; 0: none */
     uint64_t loading; /* likewise, of what is being loaded */
 };
+
+/* A client that is refused often ends for that reason, before anyone asks for its name. */
+struct departed_task {
+    uint8_t mac[OVERLAY_MAC_LEN];
+    char service_name[OVERLAY_NAME_MAX];
+};
+#define DEPARTED_MAX 256
 
 struct overlay_services {
     struct overlay_services_config cfg;
@@ -59,7 +69,12 @@ struct overlay_services {
     size_t neighbour_count;
     struct ingress_udp_target *udp; /* that published UDP ports lead to */
     size_t udp_count;
-    uv_timer_t flush, check;
+    struct departed_task departed[DEPARTED_MAX]; /* a ring */
+    size_t departures;
+    struct overlay_refusal refusals[OVERLAY_REFUSALS_MAX];
+    size_t refusal_count;
+    bool is_reading; /* the next ones */
+    uv_timer_t flush, check, read;
     uint64_t flushed_ms; /* when the last flush was, by the loop's clock */
     uint64_t changes;    /* counted */
     uint64_t awaited;    /* on_applied is called when this one and all before it are in force */
@@ -80,7 +95,9 @@ struct rules_op {
     struct mnl_socket *netlink; /* that a batch was sent through */
     struct vip_plan plan;
     struct vip_leads leads;
-    uint64_t hash, text_hash;
+    struct buf allow_text;
+    struct allow_plan allowed;
+    uint64_t hash, text_hash, allow_hash;
     struct services_rule_counts counts;
     char path[OVERLAY_PATH_MAX];
     struct services_apply_sandbox apply;
@@ -102,6 +119,18 @@ struct rules_op {
  * -ENOMEM */
 NODISCARD int services_write_sandbox(struct rule_target *b, struct rules_op *op);
 NODISCARD int services_write_host(struct rule_target *b, struct rules_op *op);
+
+/* A part of the first; it adds to the hash. */
+NODISCARD int services_write_allow(const struct rule_target *target, struct rules_op *op);
+
+/* Copies `allow`, which may be NULL.  -ENOMEM */
+NODISCARD int services_keep_allow(struct rule_target *target, const struct overlay_allow *allow);
+
+/* From now on, while a sandbox has rules. */
+void services_watch_refusals(struct overlay_services *s);
+/* Call it before the backend is removed. */
+void services_note_departure(struct overlay_services *s, const struct id *network_id,
+                             const struct id *endpoint_id);
 
 /* Restores the rules and routes that other programs have removed; a timer calls it. */
 void services_check(struct overlay_services *s);

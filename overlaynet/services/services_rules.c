@@ -128,7 +128,7 @@ int services_write_sandbox(struct rule_target *target, struct rules_op *op)
     op->apply.sockets = &op->sockets;
     op->apply.interface_count = target->network_count;
     memcpy(op->apply.ifnames, target->ifnames, sizeof(target->ifnames));
-    return 0;
+    return services_write_allow(target, op);
 }
 
 /* --- Rules of the host ----------------------------------------------------------------------- */

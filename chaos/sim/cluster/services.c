@@ -243,7 +243,7 @@ static void after_attach(uv_work_t *req, int status)
 }
 
 void overlay_services_attach(struct overlay_services *s, const struct overlay_sandbox *sandbox,
-                             overlay_done done, void *ctx)
+                             UNUSED const struct overlay_allow *allow, overlay_done done, void *ctx)
 {
     struct attach *a = calloc(1, sizeof(*a));
 
@@ -252,6 +252,19 @@ void overlay_services_attach(struct overlay_services *s, const struct overlay_sa
     *a = (struct attach){ .done = done, .ctx = ctx };
     loop_work(&s->daemon->loop, prng_range(&s->daemon->computer->prng, 100, 4000) * NS_PER_US,
               &a->req, nothing, after_attach);
+}
+
+int overlay_services_allow(UNUSED struct overlay_services *s, UNUSED const struct id *sandbox_id,
+                           UNUSED const struct overlay_allow *allow)
+{
+    return 0;
+}
+
+const struct overlay_refusal *overlay_services_refusals(UNUSED const struct overlay_services *s,
+                                                        size_t *out_count)
+{
+    *out_count = 0;
+    return NULL;
 }
 
 void overlay_services_detach(struct overlay_services *s, const struct id *sandbox_id)

@@ -297,12 +297,18 @@ bool overlay_services_ip6(void)
 }
 
 void overlay_services_attach(struct overlay_services *s, const struct overlay_sandbox *sandbox,
-                             overlay_done done, void *ctx)
+                             UNUSED const struct overlay_allow *allow, overlay_done done, void *ctx)
 {
     (void)sandbox;
     (void)done;
     (void)ctx;
     overlay_services_settle(s);
+}
+
+int overlay_services_allow(UNUSED struct overlay_services *s, UNUSED const struct id *sandbox_id,
+                           UNUSED const struct overlay_allow *allow)
+{
+    return 0;
 }
 
 void overlay_services_detach(struct overlay_services *s, const struct id *sandbox_id)

@@ -206,7 +206,7 @@ void sandboxes_attach(const struct overlay_attachment *iface, const struct id *i
         overlay_sandbox_create(sandboxes.overlay, &sandbox, sandboxes_on_done, &made);
         sandboxes_wait(&made);
     }
-    overlay_services_attach(sandboxes.services, &sandbox, sandboxes_on_done, &attached);
+    overlay_services_attach(sandboxes.services, &sandbox, NULL, sandboxes_on_done, &attached);
     sandboxes_wait(&attached);
 }
 

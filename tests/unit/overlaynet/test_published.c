@@ -376,6 +376,30 @@ TEST(test_a_check_writes_no_route_while_none_is_missing)
     assert_true(succeeds(&sandboxes.carol_id, GATEWAY_ROUTE4 " | grep -q 'mtu 1400'"));
 }
 
+TEST(test_network_rules_leave_published_ports_open_and_come_back)
+{
+    static const char is_there[] = "nft list table inet " ALLOW_TABLE " | grep -q 'goto refusing'";
+    const struct overlay_open_port port = { .protocol = IPPROTO_TCP, .port = SANDBOXES_PORT };
+    const struct overlay_allow allow = { .mode = OVERLAY_ENFORCE, .ports = &port, .port_count = 1 };
+    const struct id *carol = &sandboxes.carol_id;
+    struct server server;
+
+    sandboxes_need();
+    sandboxes_serve(&server, carol, SOCK_STREAM);
+    publish(IPPROTO_TCP);
+    assert_int_equal(overlay_services_allow(sandboxes.services, carol, &allow), 0);
+    check_carol();
+    assert_true(succeeds(carol, is_there));
+    take_away(carol, "nft flush table inet " ALLOW_TABLE, is_there);
+    check_carol();
+    assert_true(succeeds(carol, is_there));
+    check_all(/*over_udp=*/false);
+    assert_int_equal(overlay_services_allow(sandboxes.services, carol, NULL), 0);
+    check_carol();
+    assert_false(succeeds(carol, is_there));
+    sandboxes_stop(&server);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -385,6 +409,7 @@ int main(void)
         cmocka_unit_test(test_a_change_keeps_the_table_and_restores_a_missing_one),
         cmocka_unit_test(test_rules_and_routes_that_were_removed_come_back),
         cmocka_unit_test(test_a_check_writes_no_route_while_none_is_missing),
+        cmocka_unit_test(test_network_rules_leave_published_ports_open_and_come_back),
     };
 
     return cmocka_run_group_tests_name("published", tests, set_up, sandboxes_tear_down);

@@ -326,7 +326,7 @@ TEST(test_name_servers_of_a_container_are_asked_from_inside)
     assert_int_equal(uv_thread_create(&upstream, be_upstream, NULL), 0);
     overlay_sandbox_create(sandboxes.overlay, &carol, sandboxes_on_done, &made);
     sandboxes_wait(&made);
-    overlay_services_attach(sandboxes.services, &carol, sandboxes_on_done, &attached);
+    overlay_services_attach(sandboxes.services, &carol, NULL, sandboxes_on_done, &attached);
     sandboxes_wait(&attached);
 
     sandboxes_run_in(&found, &sandboxes.carol_id);

@@ -257,7 +257,8 @@ shoal_library(node_control_volumes DIR node/control/volumes PURE
 shoal_library(node_control_schedule DIR node/control/schedule PURE
   USES base overlaynet_address node_object node_control_plan node_control_volumes)
 shoal_library(node_control_tasks DIR node/control/tasks PURE
-  USES base node_object node_control_plan node_control_allocate node_control_volumes node_control_schedule)
+  USES base node_object node_store node_https node_control_plan node_control_allocate node_control_volumes
+       node_control_schedule)
 shoal_library(node_control_policy DIR node/control/policy PURE
   USES base node_object node_control_plan node_control_tasks)
 shoal_library(node_control_copies DIR node/control/copies PURE

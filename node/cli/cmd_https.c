@@ -8,6 +8,7 @@
 #include "node/cli/spec/list.h"
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
+#include "node/object/allow.h"
 #include "node/stack/plan/apply.h"
 
 #define START_TIMEOUT_NS (300 * NS_PER_S)
@@ -42,6 +43,9 @@ static const struct option_def enable_options[] = {
       .placeholder = "IMAGE",
       .path = STACK_CONTAINER ".Image",
       .help = "image with caddy, sh, wget, mkdir and sleep (default caddy:2)" },
+    { .name = "isolate",
+      .kind = OPTION_FLAG,
+      .help = "let only the proxy connect on its network; --isolate=false ends that" },
     OPTIONS_END,
 };
 
@@ -83,6 +87,10 @@ static bool apply_options(struct stack_api *api, const struct args *a, json_t *s
             json_object_set_new(spec_object(spec, "Labels"), labels[i][1], json_string(text)) < 0)
             return stack_report("--%s: must be text in UTF-8", labels[i][0]);
     }
+    if (args_given(a, "isolate") &&
+        json_object_set_new(spec_object(spec, "Labels"), ALLOW_ISOLATE_LABEL,
+                            json_string(args_flag(a, "isolate") ? "true" : "false")) < 0)
+        return stack_report("out of memory");
     if (args_given(a, "constraint"))
         spec_put(spec, "TaskTemplate.Placement.Constraints", NULL);
     if (args_given(a, "acme")) /* the CA belongs to the previous server */

@@ -166,6 +166,26 @@ static int read_overlay(const struct member *m, struct node_report *out)
     return rc;
 }
 
+static int read_refusals(const struct member *m, struct node_report *out)
+{
+    size_t count = 0;
+    const struct overlay_refusal *all =
+        m->services == NULL ? NULL : overlay_services_refusals(m->services, &count);
+
+    for (size_t i = 0; i < count && i < REPORT_REFUSED_MAX; i++) {
+        struct refused_source *r = LIST_ADD(&out->refused);
+
+        if (r == NULL || str_set(&r->service, all[i].service) < 0 ||
+            str_set(&r->source, all[i].source) < 0 ||
+            str_set(&r->protocol, all[i].protocol == IPPROTO_UDP ? "udp" : "tcp") < 0)
+            return -ENOMEM;
+        r->port = all[i].port;
+        r->count = all[i].count;
+        r->is_audit = all[i].is_audit;
+    }
+    return 0;
+}
+
 /* A new link may take a relay only because the other manager was just starting. */
 static int find_relayed_manager(const struct member *m, struct node_report *out)
 {
@@ -208,6 +228,8 @@ int member_report(void *member, struct node_report *out)
     out->lacks_manager = manager == NULL && m->is_searching;
     out->is_refused = is_refused(m);
     rc = read_overlay(m, out);
+    if (rc == 0)
+        rc = read_refusals(m, out);
     if (rc == 0 && manager != NULL)
         rc = find_relayed_manager(m, out);
     if (rc == 0 && uv_hrtime() - m->duplicate_at < DUPLICATE_KEPT_NS)

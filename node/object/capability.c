@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/object/allow.h"
 #include "node/object/dispatch.h"
 #include "node/object/generic.h"
 #include "node/object/host_access.h"
@@ -86,6 +87,7 @@ static const struct {
     [CAPABILITY_EXEC_START] = { .name = "exec-start" },
     [CAPABILITY_MAINTENANCE] = { .name = "maintenance" },
     [CAPABILITY_GRANTS] = { .name = "grants" },
+    [CAPABILITY_NETWORK_RULES] = { .name = "network-rules" },
 };
 
 const char *capability_name(enum capability c)
@@ -147,4 +149,20 @@ const char *capability_missing(const struct task_spec *spec, const struct node_d
         if (task_needs(spec, c) && !node_has(d, c))
             return capabilities[c].name;
     return NULL;
+}
+
+const char *task_capability_missing(const struct task *t, const struct node_description *d)
+{
+    if (allow_is_used(&t->labels) && !node_has(d, CAPABILITY_NETWORK_RULES))
+        return capabilities[CAPABILITY_NETWORK_RULES].name;
+    return capability_missing(&t->spec, d);
+}
+
+const char *service_capability_missing(const struct service_spec *spec,
+                                       const struct node_description *d)
+{
+    if ((allow_is_used(&spec->labels) || allow_isolates(&spec->labels)) &&
+        !node_has(d, CAPABILITY_NETWORK_RULES))
+        return capabilities[CAPABILITY_NETWORK_RULES].name;
+    return capability_missing(&spec->task, d);
 }

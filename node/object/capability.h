@@ -8,6 +8,8 @@
 #include "node/object/node.h"
 
 struct hello;
+struct service_spec;
+struct task;
 struct task_spec;
 
 enum capability {
@@ -35,8 +37,9 @@ enum capability {
     CAPABILITY_EXEC_START,     /* it tells when a command in a task has started */
 
     /* Since 0.4.0 */
-    CAPABILITY_MAINTENANCE, /* maintenance.h: it stores and leads a run, and takes its orders */
-    CAPABILITY_GRANTS,      /* grant.h: it stores grants, and answers for them */
+    CAPABILITY_MAINTENANCE,   /* maintenance.h: it stores and leads a run, and takes its orders */
+    CAPABILITY_GRANTS,        /* grant.h: it stores grants, and answers for them */
+    CAPABILITY_NETWORK_RULES, /* allow.h */
 
     CAPABILITY_COUNT
 };
@@ -55,5 +58,9 @@ bool task_needs(const struct task_spec *spec, enum capability c);
 
 /* The name of a capability that the task needs and the node lacks; NULL: none. */
 const char *capability_missing(const struct task_spec *spec, const struct node_description *d);
+/* The same, with what their own labels need. */
+const char *task_capability_missing(const struct task *t, const struct node_description *d);
+const char *service_capability_missing(const struct service_spec *spec,
+                                       const struct node_description *d);
 
 #endif /* NODE_OBJECT_CAPABILITY_H */

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "node/cli/spec/access.h"
+#include "node/cli/spec/allow.h"
 #include "node/cli/spec/caps.h"
 #include "node/cli/spec/env.h"
 #include "node/cli/spec/health.h"
@@ -110,6 +111,8 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
         rc = set_replicas(a, spec);
     if (rc == 0)
         rc = spec_https_apply(a, spec);
+    if (rc == 0)
+        rc = spec_allow_apply(a, spec);
     if (rc == 0)
         rc = spec_health_apply(a, container);
     if (rc == 0)

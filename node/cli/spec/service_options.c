@@ -12,6 +12,9 @@
 /* Update replaces these. */
 static const struct option_def value_options[] = {
     SHARED_OPTIONS(AS_SERVICE_OPTION),
+    { .name = "allow-mode",
+      .placeholder = "MODE",
+      .help = "for connections that no rule allows: enforce (refuse), audit (only count) or off" },
     { .name = "entrypoint",
       .kind = OPTION_WORDS,
       .placeholder = "COMMAND",
@@ -179,6 +182,13 @@ static const struct option_def entry_options[] = {
               "`shoal https enable`",
       .removed_by = "HOST",
       .remove_help = "remove a published host name" },
+    { .name = "allow",
+      .kind = OPTION_LIST,
+      .placeholder = "SERVICE[:PORT]",
+      .help = "let that service connect, such as web:5432/tcp or web:53/udp; all others are then "
+              "refused",
+      .removed_by = "SERVICE[:PORT]",
+      .remove_help = "remove a rule; its open connections end" },
     { .name = "network",
       .kind = OPTION_LIST,
       .placeholder = "NAME",

@@ -77,4 +77,8 @@ NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 NODISCARD int check_container_access(struct admit *a, const struct task_container *c);
 NODISCARD int check_port_addresses(struct admit *a, const struct service_spec *spec);
 
+/* allow.c. The second is for labels of a container. */
+NODISCARD int check_rules(struct admit *a, const struct service_spec *spec, const struct id *self);
+NODISCARD int check_no_rules(struct admit *a, const struct str_map *labels);
+
 #endif /* NODE_CONTROL_ADMIT_IMPL_H */

@@ -48,7 +48,7 @@ static const char *unsupported(const struct service *s, const struct node *n)
         periodic_read(&s->spec, &when, &(struct fault){ "" }) == 0 && when.cron.is_extended &&
         !node_has(&n->description, CAPABILITY_SCHEDULE_FORMS))
         return "schedule";
-    return capability_missing(&s->spec.task, &n->description);
+    return service_capability_missing(&s->spec, &n->description);
 }
 
 int check_may_promote(struct admit *a, const struct node *n)

@@ -269,6 +269,8 @@ int check_service_spec(struct admit *a, const struct service_spec *spec, const s
     if (rc == 0)
         rc = check_networks(a, spec);
     if (rc == 0)
+        rc = check_rules(a, spec, self);
+    if (rc == 0)
         rc = check_canary_labels(a, spec);
     if (rc == 0)
         rc = check_has_ingress(a, spec, self);

@@ -34,6 +34,8 @@ static int check_sidecar(struct admit *a, const struct sidecar *s)
     const struct task_container *c = &s->container;
     int rc = check_misplaced(a, &c->labels, /*is_sidecar=*/true);
 
+    if (rc == 0)
+        rc = check_no_rules(a, &c->labels);
     if (rc == 0 && c->secrets.count + c->configs.count > 0)
         rc = refuse(
             a, ERR_INVALID,

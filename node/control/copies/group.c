@@ -144,7 +144,7 @@ static int check_services(const struct plan *p, const struct group *g, const str
         if (unmet == NULL && place != NULL && !node_has_platform(n, place))
             unmet = "the platform of its image";
         if (unmet == NULL)
-            unmet = capability_missing(&s->task, &n->description);
+            unmet = service_capability_missing(s, &n->description);
         if (unmet == NULL && host_access_is_denied(&s->task, &n->description, option))
             unmet = "devices or privileges that the node does not allow";
         if (unmet == NULL && (needed.nano_cpus > n->description.resources.nano_cpus ||

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "node/control/dispatch/members.h"
 #include "node/control/dispatch/rows.h"
+#include "node/object/allow.h"
 #include "node/object/capability.h"
 
 #define FRAME_BYTES_MAX (1 * MIB)
@@ -328,7 +329,7 @@ struct pass {
     uint64_t base;
     size_t bytes;
     size_t rows;  /* looked at */
-    bool confirm; /* endpoints or peers have changed */
+    bool confirm; /* endpoints, peers or rules have changed */
     int err;
 };
 
@@ -367,7 +368,8 @@ static void send_row(struct pass *p, const struct assigned *row)
         p->err = -ENOMEM;
         return;
     }
-    p->confirm = p->confirm || strncmp(row->key, "port/", 5) == 0 || row->peer != NULL;
+    p->confirm = p->confirm || strncmp(row->key, "port/", 5) == 0 || row->peer != NULL ||
+                 (row->task != NULL && allow_concerns(&row->task->labels));
     p->bytes += 256 + (row->secret != NULL ? row->secret->spec.data.len : 0) +
                 (row->config != NULL ? row->config->spec.data.len : 0);
 }

@@ -532,7 +532,8 @@ static void explain_replicas(struct explainer *e, const struct slots *slots)
 static void explain_no_slots(struct explainer *e, const struct slots *slots)
 {
     struct task probe = { .service_id = e->s->id,
-                          .spec = e->s->spec.task, /* borrowed, like the ports */
+                          .spec = e->s->spec.task, /* borrowed, like the others */
+                          .labels = e->s->spec.labels,
                           .ports = e->s->endpoint.ports };
     struct why_reason *r;
 
@@ -572,7 +573,7 @@ static bool is_note(enum why_code code)
 {
     return code == WHY_SCALED_TO_ZERO || code == WHY_ROLLED_BACK || code == WHY_REBALANCING ||
            code == WHY_SCHEDULED || code == WHY_RUN || code == WHY_AUTOSCALED ||
-           code == WHY_COMPLETED;
+           code == WHY_COMPLETED || code == WHY_UNUSED_RULE;
 }
 
 static void conclude(struct explainer *e, const struct slots *slots)
@@ -615,6 +616,7 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
         explain_stopping(&e);
         explain_leaving(&e, &slots);
         explain_policies(&e, &slots);
+        explain_rules(&e);
         if (e.p.err == 0)
             explain_slots(&e, &slots);
         conclude(&e, &slots);

@@ -53,7 +53,8 @@
     E(WHY_REBALANCING, 44, "rebalancing")                                                        \
     E(WHY_SCHEDULED, 45, "scheduled") /* the next run is at Until */                             \
     E(WHY_RUN, 46, "run")             /* of a scheduled job */                                   \
-    E(WHY_AUTOSCALED, 47, "autoscaled")
+    E(WHY_AUTOSCALED, 47, "autoscaled")                                                          \
+    E(WHY_UNUSED_RULE, 130, "unused_rule") /* its source is not there */
 FIELDS_ENUM(why_code, WHY_CODE_LIST);
 
 #define WHY_FILTER_KIND_LIST(E)                   \

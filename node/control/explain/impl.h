@@ -39,6 +39,9 @@ void explain_leaving(struct explainer *e, const struct slots *slots);
 /* policy.c: rebalancing, the schedule, autoscaling. */
 void explain_policies(struct explainer *e, const struct slots *slots);
 
+/* allow.c: rules without effect. */
+void explain_rules(struct explainer *e);
+
 /* problems.c: what nodes have set aside or refused. */
 void explain_problems(struct explainer *e);
 bool explain_problem_concerns(const struct service_problem *p, const struct service *s);

@@ -14,6 +14,7 @@
 
 FIELDS_ENUM_DEFINE(node_route, NODE_ROUTE_LIST);
 FIELDS_DEFINE(node_path, NODE_PATH_FIELDS);
+FIELDS_DEFINE(refused_source, REFUSED_SOURCE_FIELDS);
 FIELDS_DEFINE(node_report, NODE_REPORT_FIELDS);
 FIELDS_ENUM_DEFINE(probe_result, PROBE_RESULT_LIST);
 FIELDS_DEFINE(node_probe, NODE_PROBE_FIELDS);
@@ -231,6 +232,22 @@ static void check_paths(struct checkup *c, const struct node_report *r)
                r->relayed_manager);
 }
 
+/* Only notes: refusing is what rules are for. */
+static void check_refused(struct checkup *c, const struct node_report *r)
+{
+    for (size_t i = 0; i < r->refused.count; i++) {
+        const struct refused_source *s = &r->refused.items[i];
+
+        report(
+            c, FINDING_REFUSED_BY_RULES, SEVERITY_NOTE,
+            "if that service needs the port, add a rule with `shoal service update --allow-add`; "
+            "the network of a proxy with --isolate stays closed",
+            "service %s %s %s on port %" PRIu32 "/%s, %" PRIu64 " time%s", str_or_empty(s->service),
+            s->is_audit ? "would have refused" : "has refused", str_or_empty(s->source), s->port,
+            str_or_empty(s->protocol), s->count, s->count == 1 ? "" : "s");
+    }
+}
+
 static void check_answer(struct checkup *c, const struct node_probe *p)
 {
     const struct node_report *r = &p->report;
@@ -241,6 +258,7 @@ static void check_answer(struct checkup *c, const struct node_probe *p)
     check_https(c, r);
     check_host(c, r);
     check_paths(c, r);
+    check_refused(c, r);
     if (r->applied > 0 && p->applied > r->applied && p->applied - r->applied > LOG_LAG_MAX)
         report(c, FINDING_LOG_LAGS, SEVERITY_WARNING,
                "if this lasts, check its disk and its connection to the leader",

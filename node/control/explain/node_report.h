@@ -30,6 +30,17 @@ FIELDS_ENUM(node_route, NODE_ROUTE_LIST);
     X(S, 7, STR, LEN(256), reason, "Reason", OPTIONAL) /* why it is not direct */
 FIELDS_STRUCT(node_path, NODE_PATH_FIELDS);
 
+/* Connections to a service's tasks on the node that no rule allows. */
+#define REPORT_REFUSED_MAX 32
+#define REFUSED_SOURCE_FIELDS(X, S)                                                     \
+    X(S, 1, STR, LEN(64), service, "Service", ALWAYS)                                   \
+    X(S, 2, STR, LEN(64), source, "Source", ALWAYS) /* a service, or else an address */ \
+    X(S, 3, STR, LEN(8), protocol, "Protocol", ALWAYS)                                  \
+    X(S, 4, U32, ANY, port, "Port", ALWAYS)                                             \
+    X(S, 5, U64, ANY, count, "Count", ALWAYS)                                           \
+    X(S, 6, BOOL, ANY, is_audit, "Audit", OPTIONAL) /* they were accepted */
+FIELDS_STRUCT(refused_source, REFUSED_SOURCE_FIELDS);
+
 #define NODE_REPORT_FIELDS(X, S)                                                                 \
     X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                   \
     X(S, 2, U64, ANY, load, "LoadPercent", OPTIONAL) /* of one minute, per CPU */                \
@@ -55,7 +66,8 @@ FIELDS_STRUCT(node_path, NODE_PATH_FIELDS);
     X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)                                  \
     X(S, 35, STR, LEN(256), relayed_manager, "RelayedManager", OPTIONAL) /* via a third */       \
     X(S, 36, BOOL, ANY, is_refused, "RefusedByManagers", OPTIONAL)                               \
-    X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */
+    X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */            \
+    X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 
 #define PROBE_RESULT_LIST(E)           \

@@ -83,7 +83,7 @@ static const char *lacking(const struct verdict *v, const struct task *t,
         host_access_is_denied(&t->spec, &v->node->description, option))
         return option;
     if (v->filter == FILTER_VERSION)
-        return capability_missing(&t->spec, &v->node->description);
+        return task_capability_missing(t, &v->node->description);
     return v->filter == FILTER_RESOURCES && r != NULL ? generic_kind(r) : NULL;
 }
 

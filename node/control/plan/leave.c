@@ -114,14 +114,12 @@ void tasks_leave(struct plan *p, const struct id *service_id)
     }
 }
 
-bool task_serves(struct plan *p, const struct task *t)
+bool task_is_known(struct plan *p, const struct task *t)
 {
     const struct task *stored = store_task(p->store, &t->id);
     wall_ns latest;
 
-    if (!task_is_ready(t))
-        return false;
-    if (t->attachments.count == 0 || is_routed(p, t))
+    if (is_routed(p, t))
         return true;
     latest = (stored == NULL ? p->now.wall : stored->updated_at) + ROUTING_WAIT_NS;
     if (p->now.wall >= latest)
@@ -129,4 +127,9 @@ bool task_serves(struct plan *p, const struct task *t)
     plan_await_routing(p, &t->service_id);
     plan_wake_at(p, latest);
     return false;
+}
+
+bool task_serves(struct plan *p, const struct task *t)
+{
+    return task_is_ready(t) && (t->attachments.count == 0 || task_is_known(p, t));
 }

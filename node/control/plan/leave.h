@@ -13,6 +13,8 @@ void tasks_leave(struct plan *p, const struct id *service_id);
 /* Running and healthy. Another task may leave for it: rows arrive in order, so a node that has
  * stopped routing to the other one routes to this one. */
 bool task_is_ready(const struct task *t);
+/* Every reachable node has put it in force as it is, or has had 5 s for that. */
+bool task_is_known(struct plan *p, const struct task *t);
 /* Ready, and every reachable node routes to it. */
 bool task_serves(struct plan *p, const struct task *t);
 

@@ -1,4 +1,5 @@
 #include "node/control/plan/nodes.h"
+#include "node/object/allow.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -128,6 +129,19 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         p->err = -ENOMEM;
 }
 
+/* As the leader it would place tasks with rules on any node. */
+static bool would_ignore_rules(const struct store *store, const struct node *n)
+{
+    struct store_iter it;
+
+    if (node_has(&n->description, CAPABILITY_NETWORK_RULES))
+        return false;
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        if (allow_is_used(&s->spec.labels) || allow_isolates(&s->spec.labels))
+            return true;
+    return false;
+}
+
 /* A node whose desired role is manager gets a Raft id; one that is demoted loses it. One that lost its
  * log gets another: the old member may have voted, and must not vote again. */
 static void assign_raft_id(struct plan *p, const struct node *seen)
@@ -150,6 +164,8 @@ static void assign_raft_id(struct plan *p, const struct node *seen)
         return;
     if (wanted && store_count(p->store, OBJECT_GRANT) > 0 &&
         !node_has(&seen->description, CAPABILITY_GRANTS))
+        return;
+    if (wanted && would_ignore_rules(p->store, seen))
         return;
     n = plan_edit_node(p, &seen->id);
     if (n == NULL)

@@ -116,7 +116,7 @@ enum filter filter_refusal(struct plan *p, const struct task *t, const struct ca
         return FILTER_MAX_REPLICAS;
     if (c->node->description.problems.disk_full)
         return FILTER_DISK;
-    if (c->may_lack && capability_missing(&t->spec, &c->node->description) != NULL)
+    if (c->may_lack && task_capability_missing(t, &c->node->description) != NULL)
         return FILTER_VERSION;
     if (c->may_lack && host_access_is_denied(&t->spec, &c->node->description, option))
         return FILTER_ACCESS;

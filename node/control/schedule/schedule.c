@@ -339,7 +339,7 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
     s->is_prepared = true;
     s->spec_version = t->spec_version;
     s->preferences = s->block_count = 0;
-    needs_capability = capability_missing(&t->spec, &without_capabilities) != NULL;
+    needs_capability = task_capability_missing(t, &without_capabilities) != NULL;
     for (size_t i = 0; i < s->candidate_count; i++) {
         s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
         s->candidates[i].may_lack = needs_capability;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/control/schedule/constraint.h"
+#include "node/control/tasks/allow.h"
 #include "node/control/tasks/canary.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replace.h"
@@ -67,7 +68,9 @@ struct task *service_new_task(struct plan *p, const struct service *s, const str
     t->service_id = s->id;
     t->slot = at->number;
     t->node_id = at->node_id;
-    t->desired_state = desired == TASK_RUNNING ? wanted_state(s) : desired;
+    t->desired_state = desired;
+    if (desired == TASK_RUNNING)
+        t->desired_state = allow_delays_start(p->store, s) ? TASK_READY : wanted_state(s);
     t->spec_version = s->spec_version;
     t->start_after = start_after;
     t->restart_count = restart_count;
@@ -89,6 +92,7 @@ struct task *service_new_task(struct plan *p, const struct service *s, const str
         p->err = rc;
         return NULL;
     }
+    allow_give(p, s, t);
     return t;
 }
 
@@ -237,7 +241,7 @@ static bool predecessor_runs(struct plan *p, const struct task *const *slot, siz
 }
 
 static void start_slot(struct plan *p, const struct service *s, const struct task *const *slot,
-                       size_t count)
+                       size_t count, bool must_be_known)
 {
     for (size_t i = 0; i < count; i++) {
         const struct task *t = plan_get_task(p, &slot[i]->id);
@@ -249,6 +253,8 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
             plan_wake_at(p, t->start_after);
             continue;
         }
+        if (must_be_known && (t->status.state < TASK_ASSIGNED || !task_is_known(p, t)))
+            continue;
         edited = plan_edit_task(p, &t->id);
         if (edited != NULL)
             edited->desired_state = wanted_state(s);
@@ -258,10 +264,14 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
 static void start_prepared(struct plan *p, const struct service *s)
 {
     struct tasks_view tasks = tasks_by_slot(p, &s->id);
+    bool has_held = false, must_be_known;
 
+    for (size_t i = 0; i < tasks.count; i++)
+        has_held = has_held || tasks.items[i]->desired_state == TASK_READY;
+    must_be_known = has_held && allow_delays_start(p->store, s);
     for (size_t i = 0, end; i < tasks.count; i = end) {
         end = slot_end(&tasks, i);
-        start_slot(p, s, tasks.items + i, end - i);
+        start_slot(p, s, tasks.items + i, end - i, must_be_known);
     }
 }
 
@@ -381,6 +391,7 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     else
         slots = reconcile_tasks(p, s);
     s = plan_get_service(p, service_id);
+    allow_reconcile(p, s);
     tasks_leave(p, service_id);
     start_prepared(p, s);
     refresh_ports(p, service_id);

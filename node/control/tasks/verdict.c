@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/control/plan/nodes.h"
+#include "node/control/tasks/allow.h"
 #include "node/control/tasks/canary.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replace.h"
@@ -310,6 +311,9 @@ static void judge_update(struct plan *p, const struct census *c, struct change_v
     switch (u == NULL ? UPDATE_NONE : u->state) {
     case UPDATE_NONE:
         judge_tasks(p, c, v);
+        if (v->state == VERDICT_DONE && revision_present(c->s) != NULL &&
+            !allow_is_in_force(p, c->s))
+            conclude(v, VERDICT_IN_PROGRESS, "%s", "the nodes are applying its network rules");
         return;
     case UPDATE_PAUSED:
     case UPDATE_ROLLBACK_PAUSED:

@@ -28,6 +28,7 @@
 #include "node/control/turn/report_bounds.h"
 #include "node/control/volumes/follow.h"
 #include "node/control/volumes/pause.h"
+#include "node/object/allow.h"
 #include "node/object/work.h"
 
 #define REPORTS_MAX      65536 /* waiting for a turn */
@@ -186,6 +187,12 @@ static bool has_ended(const struct task *before, const struct task *after)
                              task_state_is_terminal(after->status.state));
 }
 
+/* That is among the rules of other services' tasks. */
+static bool isolates(const struct object *service)
+{
+    return service != NULL && allow_isolates(&object_service(service)->spec.labels);
+}
+
 static void mark_change(struct control *c, const struct store_change *change)
 {
     const struct object *any = change->after != NULL ? change->after : change->before;
@@ -198,6 +205,8 @@ static void mark_change(struct control *c, const struct store_change *change)
         mark_dirty(c, &any->id);
         if (change->after == NULL)
             agenda_add_blocked(&c->agenda);
+        if (isolates(change->before) != isolates(change->after))
+            c->all_dirty = true;
         break;
     case OBJECT_TASK:
         mark_dirty(c, &object_task(any)->service_id);

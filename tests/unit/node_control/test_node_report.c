@@ -38,6 +38,7 @@ TEST(test_each_fault_has_one_finding)
     static struct node_path paths[] = { { .name = text, .route = ROUTE_NONE },
                                         { .name = text, .route = ROUTE_TCP },
                                         { .name = text, .route = ROUTE_RELAY } };
+    static struct refused_source refused = { .service = text, .count = UINT64_MAX };
     static const struct {
         struct node_report report;
         enum finding_code code;
@@ -47,6 +48,7 @@ TEST(test_each_fault_has_one_finding)
         { { .time = AT(-2) }, NONE },
         { { .time = AT(-3) }, FINDING_CLOCK_DIFFERS },
         { { .time = INT64_MIN }, FINDING_CLOCK_DIFFERS },
+        { { .refused = { &refused, 1 } }, FINDING_REFUSED_BY_RULES },
         { { .disk = GIB, .disk_free = 256 * MIB }, NONE },
         { { .disk = GIB, .disk_free = 255 * MIB }, FINDING_DISK_FULL },
         { { .lacks_inodes = true }, FINDING_DISK_FULL },

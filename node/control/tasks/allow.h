@@ -1,0 +1,28 @@
+/* node/control/tasks/allow.h - The rules of tasks: who may connect to them. Pure.
+ *
+ * A task's labels (node/object/allow.h) follow its service while it runs. They have the service's rules
+ * with full names, those that its host names and its canary check imply, and the isolation of the HTTPS
+ * proxy's network. Why so: docs/decisions/network-rules.md. */
+#ifndef NODE_CONTROL_TASKS_ALLOW_H
+#define NODE_CONTROL_TASKS_ALLOW_H
+
+#include "node/control/plan/plan.h"
+
+/* The network on which only the HTTPS proxy may connect; NULL: none. */
+const struct id *allow_isolated_network(const struct store *store);
+bool allow_uses_network(const struct task_spec *spec, const struct id *network);
+bool allow_share_network(const struct task_spec *a, const struct task_spec *b);
+
+/* Gives a new task its rules. */
+void allow_give(struct plan *p, const struct service *s, struct task *t);
+/* The same for all tasks of the service; stops those whose node cannot enforce them. */
+void allow_reconcile(struct plan *p, const struct service *s);
+
+/* Whether its tasks share a network with tasks that have rules. They must not start before the nodes of
+ * those know their addresses. */
+bool allow_delays_start(const struct store *store, const struct service *s);
+
+/* Whether the nodes of its tasks have confirmed the present rules. A reader of the store cannot know. */
+bool allow_is_in_force(struct plan *p, const struct service *s);
+
+#endif /* NODE_CONTROL_TASKS_ALLOW_H */

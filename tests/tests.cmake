@@ -184,7 +184,7 @@ endif()
 foreach(source ${benches})
   shoal_parts_of(${source})
   set(library ${folder})
-  if(folder MATCHES "^(cluster|requests)$") # loads of whole clusters are clients of the API
+  if(folder MATCHES "^(cluster|requests|rules)$") # loads of whole clusters are clients of the API
     set(library base)
   endif()
   shoal_test_executable(bench_${folder}_${stem} ${library} ${source})

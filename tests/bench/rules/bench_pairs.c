@@ -1,0 +1,158 @@
+/* bench_rules_pairs SECONDS PORT CLIENT-NETNS (NETNS ADDRESS)..: TCP from one network namespace to
+ * several others.
+ *
+ * One thread is both ends, so there is no scheduler in the figures. It turns to the next server every
+ * SLICE_NS, so all meet the same machine. For each kind of work it prints the median rate of the first
+ * server, and for each other one the quartiles of its rate in percent of the first one's in that round. */
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <netinet/tcp.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/text/parse.h"
+
+enum { SERVERS_MAX = 4, ROUNDS_MAX = 4096, SLICE_NS = 10000000 };
+
+struct server {
+    struct sockaddr_in addr;
+    int listener, near, far; /* the last two: the ends of a connection that stays */
+    double rates[ROUNDS_MAX];
+};
+
+static struct server servers[SERVERS_MAX];
+static char data[65536];
+
+static int need(long rc, const char *what)
+{
+    if (rc >= 0)
+        return (int)rc;
+    perror(what);
+    _exit(1);
+}
+
+static void enter(const char *path)
+{
+    int fd = need(open(path, O_RDONLY | O_CLOEXEC), path);
+
+    (void)need(setns(fd, CLONE_NEWNET), "setns");
+    (void)close(fd);
+}
+
+static double now_ns(void)
+{
+    struct timespec t;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &t);
+    return (double)t.tv_sec * 1e9 + (double)t.tv_nsec;
+}
+
+static void open_pair(const struct server *s, int *near, int *far)
+{
+    *near = need(socket(AF_INET, SOCK_STREAM, 0), "socket");
+    (void)need(connect(*near, (const struct sockaddr *)&s->addr, sizeof(s->addr)), "connect");
+    *far = need(accept(s->listener, NULL, NULL), "accept");
+}
+
+static void pass(int from, int to, size_t len)
+{
+    for (size_t left = len; left > 0;) {
+        int sent = need(send(from, data, left, MSG_DONTWAIT), "send");
+
+        (void)need(recv(to, data, (size_t)sent, MSG_WAITALL), "recv");
+        left -= (size_t)sent;
+    }
+}
+
+/* `len` 0: a connection with one request and its answer, which the server closes. */
+static void work(const struct server *s, size_t len)
+{
+    int near, far;
+
+    if (len > 0) {
+        pass(s->near, s->far, len);
+        return;
+    }
+    open_pair(s, &near, &far);
+    pass(near, far, 64);
+    pass(far, near, 64);
+    (void)close(far);
+    (void)need(recv(near, data, 1, 0), "recv");
+    (void)close(near);
+}
+
+static double run_slice(const struct server *s, size_t len)
+{
+    double start = now_ns(), spent;
+    unsigned count = 0;
+
+    do {
+        work(s, len);
+        count++;
+        spent = now_ns() - start;
+    } while (spent < SLICE_NS);
+    return count * 1e9 / spent;
+}
+
+static int compare(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+
+    return (x > y) - (x < y);
+}
+
+static void measure(const char *name, size_t len, size_t count, size_t rounds)
+{
+    for (size_t r = 0; r < rounds; r++)
+        for (size_t i = 0; i < count; i++)
+            servers[(r + i) % count].rates[r] = run_slice(&servers[(r + i) % count], len);
+    for (size_t i = count; i-- > 0;) {
+        for (size_t r = 0; r < rounds && i > 0; r++)
+            servers[i].rates[r] *= 100 / servers[0].rates[r];
+        qsort(servers[i].rates, rounds, sizeof(double), compare);
+    }
+    (void)printf("%-20s %9.0f/s", name, servers[0].rates[rounds / 2]);
+    for (size_t i = 1; i < count; i++)
+        (void)printf("   %5.1f (%5.1f to %5.1f)", servers[i].rates[rounds / 2],
+                     servers[i].rates[rounds / 4], servers[i].rates[3 * rounds / 4]);
+    (void)printf("\n");
+}
+
+static void listen_in(struct server *s, const char *netns, const char *address, uint16_t port)
+{
+    enter(netns);
+    s->addr = (struct sockaddr_in){ .sin_family = AF_INET, .sin_port = htons(port) };
+    (void)need(inet_pton(AF_INET, address, &s->addr.sin_addr) - 1, address);
+    s->listener = need(socket(AF_INET, SOCK_STREAM, 0), "socket");
+    (void)need(bind(s->listener, (const struct sockaddr *)&s->addr, sizeof(s->addr)), "bind");
+    (void)need(listen(s->listener, 16), "listen");
+}
+
+int main(int argc, char **argv)
+{
+    size_t count = argc < 6 ? 0 : (size_t)(argc - 4) / 2, rounds;
+    uint64_t seconds, port;
+
+    if (count == 0 || count > SERVERS_MAX || !parse_uint(argv[1], 1, 40, &seconds) ||
+        !parse_uint(argv[2], 1, UINT16_MAX, &port)) {
+        (void)fprintf(stderr, "usage: %s SECONDS PORT CLIENT-NETNS (NETNS ADDRESS)..\n", argv[0]);
+        return 2;
+    }
+    rounds = seconds * (1000000000 / SLICE_NS) / count;
+    for (size_t i = 0; i < count; i++)
+        listen_in(&servers[i], argv[4 + 2 * i], argv[5 + 2 * i], (uint16_t)port);
+    enter(argv[3]);
+    for (size_t i = 0; i < count; i++) {
+        open_pair(&servers[i], &servers[i].near, &servers[i].far);
+        (void)need(setsockopt(servers[i].near, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)),
+                   "setsockopt");
+    }
+    measure("writes of 64 KB", sizeof(data), count, rounds);
+    measure("writes of 1 KB", 1024, count, rounds);
+    measure("new connections", 0, count, rounds);
+    return 0;
+}

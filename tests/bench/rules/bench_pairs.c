@@ -8,15 +8,14 @@
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <sched.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "base/text/parse.h"
-
-enum { SERVERS_MAX = 4, ROUNDS_MAX = 4096, SLICE_NS = 10000000 };
+enum { SERVERS_MAX = 4, SECONDS_MAX = 40, ROUNDS_MAX = 4000, SLICE_NS = 10000000 };
 
 struct server {
     struct sockaddr_in addr;
@@ -135,10 +134,11 @@ static void listen_in(struct server *s, const char *netns, const char *address, 
 int main(int argc, char **argv)
 {
     size_t count = argc < 6 ? 0 : (size_t)(argc - 4) / 2, rounds;
-    uint64_t seconds, port;
+    unsigned long seconds = count == 0 ? 0 : strtoul(argv[1], NULL, 10);
+    unsigned long port = count == 0 ? 0 : strtoul(argv[2], NULL, 10);
 
-    if (count == 0 || count > SERVERS_MAX || !parse_uint(argv[1], 1, 40, &seconds) ||
-        !parse_uint(argv[2], 1, UINT16_MAX, &port)) {
+    if (count == 0 || count > SERVERS_MAX || seconds == 0 || seconds > SECONDS_MAX ||
+        port > UINT16_MAX) {
         (void)fprintf(stderr, "usage: %s SECONDS PORT CLIENT-NETNS (NETNS ADDRESS)..\n", argv[0]);
         return 2;
     }

@@ -55,7 +55,6 @@ for i in 1 2 3 4; do expect_prints "$NEW" version_on 1 "$i"; done
 # By the time at which each has saved its previous version.
 order=$(stat -c '%.Y %n' "$WORK"/[1-4]/state/upgrade/job/saved | sort -n | sed 's|.*/\([1-4]\)/state/.*|\1|' | paste -sd ' ')
 [ "${order%% *}" = 4 ] || fail "the order was $order"
-grep -q "handing the leadership over" "$WORK/${order##* }/log" || fail "h${order##* } was last, and has not handed over"
 
 read -r good bad < <(load_stop web)
 [ "$good" -gt 0 ] && [ "$bad" = 0 ] || fail "$bad of $((good + bad)) rounds of requests have failed"

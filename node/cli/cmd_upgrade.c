@@ -29,7 +29,7 @@ static const struct option_def reboot_options[] = {
     { .name = "force",
       .letter = 'f',
       .kind = OPTION_FLAG,
-      .help = "also reboot the managers of a cluster that has fewer than three" },
+      .help = "also reboot with tasks that cannot leave, and with fewer than three managers" },
     STOP_OPTION,
     OPTIONS_END,
 };
@@ -75,14 +75,19 @@ static int show_end(const json_t *run)
     return strcmp(state, "done") == 0 ? EXIT_OK : EXIT_ERROR;
 }
 
-/* The manager that this command talks to has its turn too. NULL: it has stayed away. */
+/* The manager that this command talks to has its turn too. NULL: the error has been printed. */
 static json_t *await_run(struct invocation *in)
 {
     const time_t began = time(NULL);
     json_t *run = NULL;
-    char why[512];
+    char why[512] = "";
+    int status;
 
-    while (client_poll(in->client, "/maintenance", &run, why, sizeof(why)) != 200) {
+    while ((status = client_poll(in->client, "/maintenance", &run, why, sizeof(why))) != 200) {
+        if (status >= 400 && status < 500) {
+            (void)fprintf(stderr, "shoal: %s\n", why);
+            return NULL;
+        }
         if (time(NULL) - began > (time_t)SILENCE_MINUTES * 60) {
             (void)fprintf(stderr,
                           "shoal: no answer for %d minutes (%s); the outcome is unknown: run "

@@ -11,9 +11,10 @@
 struct watch {
     struct id node;
     enum visit_phase phase;
-    mono_ns since;      /* the phase began, or a drain has progressed */
-    mono_ns held_since; /* a manager waits for the others; 0: it does not */
-    size_t tasks;       /* that a drain had left */
+    mono_ns since;       /* the phase began, or a drain has progressed */
+    mono_ns held_since;  /* a manager waits for the others; 0: it does not */
+    mono_ns stuck_since; /* none of the tasks that a drain has left is on its way */
+    size_t tasks;        /* that a drain had left */
     struct maintenance_answer answer;
     mono_ns heard_at;
 };

@@ -16,6 +16,7 @@
 #define MANAGERS_WAIT_NS (120 * NS_PER_S)
 #define RESUME_MIN_NS    (2 * NS_PER_S) /* until it has been assigned its tasks */
 #define RESUME_MAX_NS    (120 * NS_PER_S)
+#define STUCK_NS         (30 * NS_PER_S) /* less than a move of a volume waits between two attempts */
 #define ANSWER_AGE_NS    (5 * NS_PER_S)
 
 static bool is_fresh(const struct round *r, const struct watch *w)
@@ -107,37 +108,85 @@ static bool may_stop(struct round *r, struct node_visit *v, struct watch *w, con
     return false;
 }
 
-/* Its tasks that may run, and its volumes that are being copied away. */
-static size_t count_remains(const struct round *r, const struct node *n, bool *is_copying)
+static bool may_run(const struct task *t)
+{
+    return t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state);
+}
+
+/* It is stopping, it is a job, or a task of its service elsewhere is its replacement or is starting. */
+static bool is_on_its_way(const struct round *r, const struct task *t)
 {
     struct store_iter it;
-    size_t count = 0;
+
+    if (task_target(t) != TASK_RUNNING)
+        return true;
+    STORE_EACH_OF_SERVICE (&it, r->store, &t->service_id, other)
+        if (!id_equal(&other->node_id, &t->node_id) && task_is_live(other) && may_run(other) &&
+            (other->slot == t->slot || other->status.state < TASK_RUNNING))
+            return true;
+    return false;
+}
+
+struct remains {
+    size_t tasks;
+    bool is_copying;
+    const struct task *stuck; /* NULL unless all of them are */
+};
+
+static struct remains remains_of(const struct round *r, const struct node *n)
+{
+    struct remains left = { 0 };
+    struct store_iter it;
+    bool is_moving = false;
 
     STORE_EACH_OF_NODE (&it, r->store, &n->id, t)
-        count += t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state);
-    *is_copying = false;
-    STORE_EACH (&it, r->store, OBJECT_VOLUME, struct volume, volume)
-        if (volume->move != NULL && id_equal(&volume->node_id, &n->id)) {
-            *is_copying = true;
-            count++;
+        if (may_run(t)) {
+            left.tasks++;
+            left.stuck = t;
+            is_moving = is_moving || is_on_its_way(r, t);
         }
-    return count;
+    STORE_EACH (&it, r->store, OBJECT_VOLUME, struct volume, volume)
+        if (volume->move != NULL && volume->move->copy.phase != PHASE_WAITING &&
+            id_equal(&volume->node_id, &n->id))
+            left.is_copying = true;
+    if (is_moving || left.is_copying)
+        left.stuck = NULL;
+    return left;
+}
+
+static void refuse_outage(struct round *r, struct node_visit *v, const struct task *t)
+{
+    const struct service *s = store_service(r->store, &t->service_id);
+    const char *name = s == NULL ? t->service_id.text : s->spec.name;
+    char why[MAINTENANCE_TEXT_MAX];
+
+    (void)snprintf(why, sizeof(why),
+                   "a task of service %s cannot leave, because it has no other node or its volume "
+                   "does not move; with --force the machine reboots anyway",
+                   name);
+    visit_give_up(r, v, why);
 }
 
 static void drain(struct round *r, struct node_visit *v, struct watch *w, const struct node *n)
 {
-    bool is_copying;
-    size_t left = count_remains(r, n, &is_copying);
+    struct remains left = remains_of(r, n);
+    bool is_stuck;
 
-    if (left < w->tasks || is_copying)
+    if (left.tasks < w->tasks || left.is_copying)
         w->since = r->host->now;
-    w->tasks = left;
+    w->tasks = left.tasks;
+    if (left.stuck == NULL || w->stuck_since == 0)
+        w->stuck_since = r->host->now;
+    is_stuck = r->host->now - w->stuck_since >= STUCK_NS;
     if (n->spec.availability != AVAILABILITY_DRAIN) {
         visit_give_up(r, v, "a user has ended its drain");
-    } else if (left == 0 && is_fresh(r, w) && may_stop(r, v, w, n)) {
+    } else if (left.stuck != NULL && is_stuck && !r->next.is_forced) {
+        refuse_outage(r, v, left.stuck);
+    } else if ((is_stuck || (left.tasks == 0 && !left.is_copying)) && is_fresh(r, w) &&
+               may_stop(r, v, w, n)) {
         if (str_set(&v->boot_id, w->answer.boot_id) < 0)
             r->err = -ENOMEM;
-        visit_enter(r, v, VISIT_REBOOTING, "");
+        visit_enter(r, v, VISIT_REBOOTING, is_stuck ? "with the tasks that cannot leave" : "");
     }
 }
 

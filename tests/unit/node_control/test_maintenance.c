@@ -38,6 +38,7 @@ static struct {
     struct prng prng;
     unsigned loss; /* percent of orders, answers and proposals; a fifth as many changes of leader */
     bool is_handing_over;
+    bool is_cramped; /* tasks have no other node */
     size_t most_active;
 } s;
 
@@ -133,7 +134,7 @@ static enum order_outcome reboot(size_t i, bool is_same_boot)
     if (!is_same_boot)
         return ORDER_DONE;
     STORE_EACH_OF_NODE (&it, s.w.store, &s.w.nodes[i], t)
-        assert_true(task_state_is_terminal(t->status.state));
+        assert_true(task_state_is_terminal(t->status.state) || s.is_cramped);
     s.machines[i].boots++;
     go_away(i);
     return ORDER_PENDING;
@@ -436,7 +437,7 @@ static void check_end(bool may_stop)
         assert_int_equal(m->state, is_whole ? MAINTENANCE_DONE : MAINTENANCE_INCOMPLETE);
 }
 
-static void test_any_run_keeps_the_order_and_tells_the_truth(void **state)
+TEST(test_any_run_keeps_the_order_and_tells_the_truth)
 {
     for (uint64_t seed = 1; seed <= 300; seed++) {
         bool is_upgrade = seed % 2 == 0, may_stop = arrange(seed) && is_upgrade;
@@ -456,7 +457,7 @@ static void test_any_run_keeps_the_order_and_tells_the_truth(void **state)
 
 /* --- Examples */
 
-static void test_workers_follow_the_first_together(UNUSED void **state)
+TEST(test_workers_follow_the_first_together)
 {
     cluster(3, 16);
     assert_int_equal(upgrade(), 0);
@@ -464,7 +465,7 @@ static void test_workers_follow_the_first_together(UNUSED void **state)
     assert_int_equal(s.most_active, MAINTENANCE_WORKERS_MAX);
 }
 
-static void test_the_leader_is_last(UNUSED void **state)
+TEST(test_the_leader_is_last)
 {
     cluster(3, 3);
     s.leader = 1;
@@ -474,7 +475,7 @@ static void test_the_leader_is_last(UNUSED void **state)
     expect_end(MAINTENANCE_DONE, "");
 }
 
-static void test_a_bad_package_reaches_no_second_node(UNUSED void **state)
+TEST(test_a_bad_package_reaches_no_second_node)
 {
     cluster(3, 9);
     for (size_t i = 0; i < s.count; i++)
@@ -484,7 +485,7 @@ static void test_a_bad_package_reaches_no_second_node(UNUSED void **state)
     assert_int_equal(count_installs(), 1);
 }
 
-static void test_a_second_run_catches_up(UNUSED void **state)
+TEST(test_a_second_run_catches_up)
 {
     cluster(3, 5);
     switch_off(4);
@@ -497,7 +498,7 @@ static void test_a_second_run_catches_up(UNUSED void **state)
     assert_int_equal(count_installs(), 5);
 }
 
-static void test_a_node_that_loses_the_version_is_named(UNUSED void **state)
+TEST(test_a_node_that_loses_the_version_is_named)
 {
     cluster(1, 2);
     assert_int_equal(upgrade(), 0);
@@ -507,7 +508,7 @@ static void test_a_node_that_loses_the_version_is_named(UNUSED void **state)
     expect_end(MAINTENANCE_INCOMPLETE, "h2");
 }
 
-static void test_a_node_that_stays_away_stops_the_run(UNUSED void **state)
+TEST(test_a_node_that_stays_away_stops_the_run)
 {
     cluster(3, 4);
     assert_int_equal(reboot_all(false), 0);
@@ -517,7 +518,7 @@ static void test_a_node_that_stays_away_stops_the_run(UNUSED void **state)
     assert_int_equal(node_at(3)->spec.availability, AVAILABILITY_ACTIVE);
 }
 
-static void test_no_manager_stops_while_another_is_lost(UNUSED void **state)
+TEST(test_no_manager_stops_while_another_is_lost)
 {
     cluster(3, 4);
     assert_int_equal(upgrade(), 0);
@@ -527,7 +528,7 @@ static void test_no_manager_stops_while_another_is_lost(UNUSED void **state)
     assert_int_equal(count_installs(), 1);
 }
 
-static void test_a_restored_run_gives_no_orders(UNUSED void **state)
+TEST(test_a_restored_run_gives_no_orders)
 {
     struct cluster restored;
 
@@ -544,7 +545,7 @@ static void test_a_restored_run_gives_no_orders(UNUSED void **state)
     assert_int_equal(node_at(3)->spec.availability, AVAILABILITY_ACTIVE);
 }
 
-static void test_refusals_change_nothing(UNUSED void **state)
+TEST(test_refusals_change_nothing)
 {
     cluster(3, 5);
     assert_int_equal(upgrade_with("shoal_0.3.9~debian12_amd64.deb", NULL), ERR_CONFLICT);
@@ -571,7 +572,7 @@ static void test_refusals_change_nothing(UNUSED void **state)
     assert_int_equal(count_installs(), 0);
 }
 
-static void test_a_reboot_costs_the_majority_only_by_force(UNUSED void **state)
+TEST(test_a_reboot_costs_the_majority_only_by_force)
 {
     char *worker[] = { unconst("h3") };
 
@@ -585,7 +586,28 @@ static void test_a_reboot_costs_the_majority_only_by_force(UNUSED void **state)
     assert_int_equal(s.machines[0].boots + s.machines[1].boots, 0);
 }
 
-static void test_a_node_that_cannot_store_the_run_is_not_promoted(UNUSED void **state)
+TEST(test_a_task_that_cannot_leave_stops_only_by_force)
+{
+    char *worker[] = { unconst("h2") };
+    struct maintenance_request r = { .action = MAINTENANCE_REBOOT, .nodes = { worker, 1 } };
+    const struct node_spec paused = { .role = ROLE_MANAGER, .availability = AVAILABILITY_PAUSE };
+    mono_ns began;
+
+    cluster(1, 2);
+    assert_int_equal(world_apply(&s.w, admit_node_update(world_admit(&s.w), &s.w.nodes[0],
+                                                         node_at(0)->version.index, &paused)),
+                     0);
+    began = s.w.now.mono;
+    assert_int_equal(ask(&r), 0);
+    expect_end(MAINTENANCE_STOPPED, "service web cannot leave");
+    assert_int_equal(s.machines[1].boots, 0);
+    r.is_forced = s.is_cramped = true;
+    assert_int_equal(ask(&r), 0);
+    expect_end(MAINTENANCE_DONE, "");
+    assert_true(s.w.now.mono - began < 120 * NS_PER_S);
+}
+
+TEST(test_a_node_that_cannot_store_the_run_is_not_promoted)
 {
     cluster(1, 2);
     assert_int_equal(upgrade(), 0);
@@ -598,7 +620,43 @@ static void test_a_node_that_cannot_store_the_run_is_not_promoted(UNUSED void **
         ERR_CONFLICT);
 }
 
-static void test_order_of_versions(UNUSED void **state)
+#define RUN "aaaaaaaaaaaaaaaaaaaaaaaaa"
+#define EXPECT_BYTES(type, object, bytes) \
+    expect_bytes(type, object, slice_of(bytes, sizeof(bytes) - 1))
+
+static void expect_bytes(const struct fields *type, const void *object, struct slice wanted)
+{
+    struct buf bytes;
+
+    buf_init(&bytes, KIB);
+    assert_int_equal(fields_encode(type, object, &bytes, NULL), 0);
+    assert_int_equal(bytes.len, wanted.len);
+    assert_memory_equal(bytes.ptr, wanted.ptr, wanted.len);
+    buf_deinit(&bytes);
+}
+
+/* Each release exchanges them with the next. */
+TEST(test_messages_keep_their_bytes)
+{
+    char x[] = "x";
+    const struct maintenance_order order = {
+        { RUN }, ORDER_INSTALL, MAINTENANCE_UPGRADE, &(struct maintenance_file){ x, x }, { RUN },
+        x,       true
+    };
+    const struct maintenance_answer answer = {
+        { RUN }, ORDER_REBOOT, ORDER_DECLINED, x, x, x, 9, x
+    };
+    const struct piece_request piece = { x, 9 };
+
+    EXPECT_BYTES(&maintenance_order_type, &order,
+                 "\x87\x01\xb9" RUN "\x02\x03\x03\x01\x04\x82\x01\xa1x\x02\xa1x\x05\xb9" RUN
+                 "\x06\xa1x\x07\xc3");
+    EXPECT_BYTES(&maintenance_answer_type, &answer,
+                 "\x88\x01\xb9" RUN "\x02\x04\x03\x03\x04\xa1x\x05\xa1x\x06\xa1x\x07\x09\x08\xa1x");
+    EXPECT_BYTES(&piece_request_type, &piece, "\x82\x01\xa1x\x02\x09");
+}
+
+TEST(test_order_of_versions)
 {
     static const char *const rising[] = { "",           "0.4",   "0.4.0~rc2", "0.4.0~rc10", "0.4.0",
                                           "0.4.0+fix1", "0.4.1", "0.10.0",    "1.0.0" };
@@ -626,6 +684,8 @@ int main(void)
         cmocka_unit_test_teardown(test_refusals_change_nothing, tear_down),
         cmocka_unit_test_teardown(test_a_reboot_costs_the_majority_only_by_force, tear_down),
         cmocka_unit_test_teardown(test_a_node_that_cannot_store_the_run_is_not_promoted, tear_down),
+        cmocka_unit_test_teardown(test_a_task_that_cannot_leave_stops_only_by_force, tear_down),
+        cmocka_unit_test(test_messages_keep_their_bytes),
         cmocka_unit_test(test_order_of_versions),
     };
 

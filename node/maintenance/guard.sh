@@ -8,6 +8,7 @@ set -u
 DIR=$1 LIMIT=$2
 UNITS=/etc/systemd/system RESUME=shoal-upgrade-resume.service
 INSTALL_LIMIT=330 # shoal-install waits 300 s for dpkg's lock
+export DPKG_DEB_COMPRESSOR_LEVEL=1 # the previous version stays on this disk
 
 put() { # FILE TEXT: as a whole, and durably
     printf '%s\n' "$2" >"$1.new" && sync "$1.new" && mv "$1.new" "$1" && sync "$(dirname "$1")"

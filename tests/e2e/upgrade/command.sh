@@ -11,7 +11,7 @@ NEW=8${VERSION:1} BROKEN=9${VERSION:1}
 version_on() { shoal "$1" node inspect "h$2" | jq -r '.[0].Description.Engine.EngineVersion'; } # MANAGER HOST
 daemons() { for i; do machine "$i" systemctl show -p MainPID --value shoal.service; done; }    # HOST..
 all_containers() { for i in 1 2 3 4; do containers "$i"; done; }
-ask_all() { for i in 1 2 3 4; do ip netns exec "$CLUSTER-client" curl -sf -m 20 "http://$(address "$i"):8080/" || return; done; }
+ask_all() { host client curl -sf --fail-early -m 20 "http://$(address "[1-4]"):8080/"; }
 
 packaged_cluster_up 5
 make_package "$NEW"

@@ -124,6 +124,22 @@ TEST(test_a_restore_leaves_one_manager_and_never_repeats_a_version)
     assert_int_equal(store_applied(store), NOW / 1000 + 1);
 }
 
+TEST(test_a_restore_ends_an_upgrade_or_reboot)
+{
+    const struct cluster *cluster = store_the_cluster(store);
+    const struct maintenance run = {
+        .id = cluster->id, .run = self, .action = MAINTENANCE_REBOOT, .epoch = cluster->epoch
+    };
+    struct transaction t = { .at = NOW };
+    struct store_changes changes;
+
+    assert_int_equal(transaction_create(&t, OBJECT_MAINTENANCE, maintenance_object(&run)), 0);
+    assert_int_equal(store_apply(store, store_applied(store) + 1, &t, &changes, NULL), 0);
+    fields_deinit(&transaction_type, &t);
+    assert_int_equal(restore_prepare(store, &self, 9, NOW), 0);
+    assert_int_not_equal(store_the_cluster(store)->epoch, run.epoch);
+}
+
 static void add_at(const char *dir, wall_ns time)
 {
     draft.record.created_at = time;
@@ -169,6 +185,7 @@ int main(void)
         WITH_BACKUP(test_any_changed_or_missing_byte_is_detected),
         WITH_BACKUP(test_the_keys_must_be_those_of_the_node),
         WITH_BACKUP(test_a_restore_leaves_one_manager_and_never_repeats_a_version),
+        WITH_BACKUP(test_a_restore_ends_an_upgrade_or_reboot),
         WITH_BACKUP(test_retention_removes_only_the_oldest_backups_of_this_node),
     };
 

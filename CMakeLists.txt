@@ -310,6 +310,7 @@ shoal_library(node_shelf DIR node/maintenance/shelf USES base base_sys runtime_h
 shoal_library(node_api_json DIR node/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/api/http
   USES base base_sys node_object node_remote node_store node_control_admit node_backup node_api_json
+       runtime_spec
   LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO)
 shoal_library(node_api_images DIR node/api/images
   USES base base_sys runtime_image runtime_build runtime node_object node_control_tasks node_agent

@@ -8,18 +8,6 @@
 #include "base/fields/impl.h"
 #include "base/fields/json_each.h"
 
-/* NULL: the table has no such member. */
-static const struct field *row_of(const struct fields *type, const char *key)
-{
-    for (uint32_t i = 0; i < type->count; i++) {
-        const char *name = json_name(&type->rows[i]);
-
-        if (name != NULL && strcasecmp(name, key) == 0)
-            return &type->rows[i];
-    }
-    return NULL;
-}
-
 /* NULL: no memory. */
 static json_t *empty_like(const json_t *value)
 {
@@ -40,23 +28,34 @@ static void hide_in_map(const struct field *f, const struct fields_hiding *hidin
     }
 }
 
+/* False: the member is gone. */
+static bool hide_member(const struct field *f, const struct fields_hiding *hiding,
+                        const struct json_member *m)
+{
+    if ((f->presence & hiding->marks) != 0) {
+        if (presence_of(f) != FIELD_ALWAYS ||
+            json_object_set_new_nocheck(m->object, m->key, empty_like(m->value)) < 0)
+            (void)json_object_del(m->object, m->key); /* it is there */
+        return false;
+    }
+    if (f->shape == FIELD_MAP)
+        hide_in_map(f, hiding, m->value);
+    else if (f->kind == FIELD_STRUCT)
+        fields_hide(f->type, hiding, m->value);
+    return true;
+}
+
 void fields_hide(const struct fields *type, const struct fields_hiding *hiding, json_t *json)
 {
     EACH_ITEM (item, json)
         fields_hide(type, hiding, item.value);
     EACH_MEMBER (m, json) {
-        const struct field *f = row_of(type, m.key);
+        for (uint32_t i = 0; i < type->count; i++) { /* several rows may describe one member */
+            const char *name = json_name(&type->rows[i]);
 
-        if (f == NULL)
-            continue;
-        if ((f->presence & hiding->marks) != 0) {
-            if (presence_of(f) != FIELD_ALWAYS ||
-                json_object_set_new_nocheck(json, m.key, empty_like(m.value)) < 0)
-                (void)json_object_del(json, m.key); /* it is there */
-        } else if (f->shape == FIELD_MAP) {
-            hide_in_map(f, hiding, m.value);
-        } else if (f->kind == FIELD_STRUCT) {
-            fields_hide(f->type, hiding, m.value);
+            if (name != NULL && strcasecmp(name, m.key) == 0 &&
+                !hide_member(&type->rows[i], hiding, &m))
+                break;
         }
     }
 }

@@ -15,6 +15,7 @@ static json_t *node_json_with(const struct request *r, const struct node *n,
 
     if (fields_to_json(&node_type, n, FIELDS_JSON_PLAIN, &b.root) < 0)
         return NULL;
+    b.root = request_shown(r, &node_type, b.root);
     json_put(&b, "Description.TLSInfo", tls_info_json(n->description.issuer));
     manager = json_object_get(b.root, "ManagerStatus");
     if (manager == NULL)

@@ -94,7 +94,7 @@ void handle_service_list(struct request *r)
         if (is_wanted(&f, s))
             list_json_add(&list, listed_json(store, s, with_status));
     filters_deinit(&f);
-    reply_json(r, MHD_HTTP_OK, list);
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, list));
 }
 
 /* Admission knows only the cluster's networks: it would call one that `network ls` shows unknown. */
@@ -169,7 +169,7 @@ void handle_service_inspect(struct request *r)
         json = NULL;
     }
     work_end();
-    reply_json(r, MHD_HTTP_OK, json);
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, json));
 }
 
 void handle_service_update(struct request *r)

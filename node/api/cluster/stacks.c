@@ -51,7 +51,7 @@ void handle_stack_inspect(struct request *r)
     fields_deinit(&stack_type, &shown);
     json = json_built(&b);
     if (rc == 0) {
-        reply_json(r, MHD_HTTP_OK, json);
+        reply_json(r, MHD_HTTP_OK, request_shown(r, &stack_type, json));
         return;
     }
     json_decref(json);
@@ -83,7 +83,7 @@ void handle_stack_revision(struct request *r)
         EACH_ITEM (s, json_object_get(json, "Services"))
             image_platforms_hide(json_object_get(json_object_get(s.value, "Spec"), "TaskTemplate"));
     }
-    reply_json(r, MHD_HTTP_OK, json);
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &stack_content_type, json));
 }
 
 /* As POST /services/create: no member is accepted and then ignored. */

@@ -11,6 +11,7 @@
 #include "node/api/cluster/tls_info.h"
 #include "node/api/http/messages.h"
 #include "node/api/http/server.h"
+#include "node/api/http/shown.h"
 #include "node/identity/ca.h"
 #include "node/identity/token.h"
 #include "node/identity/unlock_key.h"
@@ -236,7 +237,6 @@ json_t *swarm_json(const struct request *r, const struct cluster *c)
 {
     struct json_builder b = { 0 };
 
-    (void)r;
     if (fields_to_json(&cluster_type, c, FIELDS_JSON_PLAIN, &b.root) < 0)
         return NULL;
     if (c->subnet_size == 0)
@@ -250,7 +250,7 @@ json_t *swarm_json(const struct request *r, const struct cluster *c)
     json_put(&b, "TLSInfo",
              c->roots.count == 0 ? json_object() : tls_info_json(c->roots.items[0].public_key));
     json_put_bool(&b, "RootRotationInProgress", c->roots.count > 1);
-    return json_built(&b);
+    return request_shown(r, &cluster_type, json_built(&b));
 }
 
 /* NULL where the secret is missing or not ours to see. While roots rotate a token names the oldest:
@@ -284,7 +284,7 @@ void handle_swarm_inspect(struct request *r)
     b.has_failed = b.root == NULL;
     json_put(&b, "JoinTokens.Worker", token_json(c, &c->join.worker));
     json_put(&b, "JoinTokens.Manager", token_json(c, &c->join.manager));
-    reply_json(r, MHD_HTTP_OK, json_built(&b));
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_swarm_type, json_built(&b)));
 }
 
 /* --- Updates: settings, secrets and the root CA key, in any combination */

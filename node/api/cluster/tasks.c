@@ -159,7 +159,7 @@ void handle_task_list(struct request *r)
             append(&list, &f, store, t);
     }
     filters_deinit(&f);
-    reply_json(r, MHD_HTTP_OK, list);
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &task_type, list));
 }
 
 void handle_task_inspect(struct request *r)
@@ -167,5 +167,6 @@ void handle_task_inspect(struct request *r)
     const struct object *t = request_object(r, OBJECT_TASK);
 
     if (t != NULL)
-        reply_json(r, MHD_HTTP_OK, task_json(request_store(r), object_task(t)));
+        reply_json(r, MHD_HTTP_OK,
+                   request_shown(r, &task_type, task_json(request_store(r), object_task(t))));
 }

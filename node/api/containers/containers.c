@@ -17,6 +17,7 @@
 #include "node/api/containers/json.h"
 #include "node/api/containers/networks.h"
 #include "node/api/containers/sent.h"
+#include "node/api/containers/shown.h"
 #include "node/api/containers/sizes.h"
 #include "node/api/containers/standalone_json.h"
 #include "node/api/containers/target.h"
@@ -196,7 +197,7 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
     filters_deinit(&l.filters);
     while (limit > 0 && json_array_size(l.list) > (size_t)limit)
         (void)json_array_remove(l.list, json_array_size(l.list) - 1); /* it is there */
-    reply_json(r, MHD_HTTP_OK, l.list);
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_container_type, l.list));
 }
 
 static void list(struct request *r)
@@ -294,7 +295,7 @@ static void on_image(void *owner, int err, const char *message, const struct ima
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));
         if (i->total >= 0)
             (void)json_object_set_new(details, "SizeRootFs", json_integer(i->total));
-        reply_json(r, MHD_HTTP_OK, details);
+        reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_container_type, details));
     }
     request_release(r);
 }
@@ -326,7 +327,7 @@ void handle_container_inspect(struct request *r)
     if (!target_find(r, &at))
         return;
     if (at.local == NULL) {
-        reply_json(r, MHD_HTTP_OK, target_task_json(&at));
+        reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_container_type, target_task_json(&at)));
         return;
     }
     i = request_state(r, sizeof(*i));

@@ -232,19 +232,29 @@ static void open_waiting(struct request *r)
         open_source(CONTAINER_OF(link, struct source, link));
 }
 
-static void describe_task(const struct task *t, char out[LOG_DETAILS_MAX])
+/* The options of a log driver can select variables. */
+static const struct str_list *shown_env(const struct request *r, const struct str_list *env)
+{
+    static const struct str_list none;
+
+    return role_includes(r->role, ACCESS_ADMIN) ? env : &none;
+}
+
+static void describe_task(const struct request *r, const struct task *t, char out[LOG_DETAILS_MAX])
 {
     (void)snprintf(out, LOG_DETAILS_MAX,
                    "com.docker.swarm.node.id=%s,com.docker.swarm.service.id=%s,"
                    "com.docker.swarm.task.id=%s",
                    t->node_id.text, t->service_id.text, t->id.text);
     if (t->spec.log_driver != NULL && t->spec.container != NULL)
-        log_details_append(out, &(struct log_subject){ .options = &t->spec.log_driver->options,
-                                                       .labels = &t->spec.container->labels,
-                                                       .env = &t->spec.container->env });
+        log_details_append(out,
+                           &(struct log_subject){ .options = &t->spec.log_driver->options,
+                                                  .labels = &t->spec.container->labels,
+                                                  .env = shown_env(r, &t->spec.container->env) });
 }
 
-static void describe_container(const struct container_info *info, char out[LOG_DETAILS_MAX])
+static void describe_container(const struct request *r, const struct container_info *info,
+                               char out[LOG_DETAILS_MAX])
 {
     const struct container_spec *spec = info->spec;
     const struct log_tag_values tag = { .id = spec->id,
@@ -254,7 +264,7 @@ static void describe_container(const struct container_info *info, char out[LOG_D
 
     log_details_append(out, &(struct log_subject){ .options = &spec->log_options,
                                                    .labels = &spec->labels,
-                                                   .env = &spec->env,
+                                                   .env = shown_env(r, &spec->env),
                                                    .tag = &tag });
 }
 
@@ -283,7 +293,7 @@ static void open_container(struct request *r, const struct task *t,
     s->is_optional = sidecars->count > 0;
     if (sidecar != NULL)
         (void)snprintf(s->prefix, sizeof(s->prefix), "[%s] ", sidecar->name);
-    describe_task(t, s->details);
+    describe_task(s->r, t, s->details);
     if (s->is_followed)
         open_source(s);
     else
@@ -480,7 +490,7 @@ void handle_container_logs(struct request *r)
     s = new_source(r);
     if (s != NULL) {
         count_as_open(s);
-        describe_container(info, s->details);
+        describe_container(r, info, s->details);
         s->ops = &upgraded_log_ops;
         s->handle = runtime_logs_open(rt, info->spec->id, &l->options, on_record, on_end, s);
     }

@@ -4,6 +4,7 @@
 #include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "node/api/containers/json.h"
+#include "node/api/containers/shown.h"
 #include "node/api/containers/sizes.h"
 #include "node/api/http/messages.h"
 #include "node/api/http/server.h"
@@ -57,7 +58,8 @@ static void on_listed(void *owner, int err, const char *message)
 
     filters_deinit(&l->filters);
     reply_result_json(r, err, message, MHD_HTTP_OK,
-                      json_pack("{s:o,s:[]}", "Volumes", l->list, "Warnings"));
+                      json_pack("{s:o,s:[]}", "Volumes",
+                                request_shown(r, &shown_volume_type, l->list), "Warnings"));
 }
 
 void handle_volume_list(struct request *r)
@@ -87,7 +89,8 @@ static void on_created(void *owner, int err, const char *message, const struct v
 
 static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
 {
-    reply_result_json(owner, err, message, MHD_HTTP_OK, err < 0 ? NULL : volume_json(v));
+    reply_result_json(owner, err, message, MHD_HTTP_OK,
+                      err < 0 ? NULL : request_shown(owner, &shown_volume_type, volume_json(v)));
 }
 
 void handle_volume_create(struct request *r)
@@ -196,7 +199,8 @@ static void on_used(void *owner, int err, const char *message)
     json_put(&b, "Containers", u->containers);
     json_put(&b, "Volumes", u->volumes);
     json_put(&b, "BuildCache", json_array());
-    reply_result_json(r, err, message, MHD_HTTP_OK, json_built(&b));
+    reply_result_json(r, err, message, MHD_HTTP_OK,
+                      request_shown(r, &shown_usage_type, json_built(&b)));
 }
 
 static enum MHD_Result add_kind(void *cls, enum MHD_ValueKind kind, const char *name,

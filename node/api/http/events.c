@@ -13,6 +13,7 @@
 #include "base/sys/clock.h"
 #include "base/text/reference.h"
 #include "node/api/http/server.h"
+#include "node/api/http/shown.h"
 #include "node/api/json/image.h"
 
 #define REPOSITORY_MAX 512
@@ -133,12 +134,38 @@ static bool is_wanted(const struct filters *f, const json_t *event)
            filters_json_labels(f, "label", attributes);
 }
 
+/* "exec_start: sh -c .." without the command. False: no memory. */
+static bool hide_command(json_t *event, const char *member)
+{
+    const char *action = text_of(event, member);
+    size_t len = strcspn(action, ":");
+
+    return strncmp(action, "exec_", strlen("exec_")) != 0 || action[len] == '\0' ||
+           json_object_set_new(event, member, json_stringn(action, len)) == 0;
+}
+
+/* Returns owned. NULL: no memory. */
+static json_t *shown_event(const struct request *r, json_t *event)
+{
+    json_t *copy;
+
+    if (role_includes(r->role, ACCESS_ADMIN))
+        return json_incref(event);
+    copy = request_shown(r, &shown_event_type, json_deep_copy(event));
+    if (hide_command(copy, "Action") && hide_command(copy, "status"))
+        return copy;
+    json_decref(copy);
+    return NULL;
+}
+
+/* Filters see what the client sees, so that they do not confirm a guess at the rest. */
 static void send_event(struct request *r, json_t *event)
 {
     const struct listener *l = r->stream.source;
+    json_auto_t *shown = shown_event(r, event);
 
-    if (is_wanted(&l->filters, event))
-        (void)stream_json(r, json_incref(event)); /* false: it was cut off */
+    if (shown != NULL && is_wanted(&l->filters, shown))
+        (void)stream_json(r, json_incref(shown)); /* false: it was cut off */
 }
 
 /* Members of older APIs, which clients before Docker 25 cannot do without. */

@@ -37,7 +37,7 @@ static bool encode_next(struct request *r, struct object_stream *s)
         fields_to_json(object_kind_type(s->kind), o, FIELDS_JSON_PLAIN, &json) < 0)
         return false;
     free(s->text);
-    s->text = json_dumps(json, JSON_COMPACT);
+    s->text = json_dumps(request_shown(r, object_kind_type(s->kind), json), JSON_COMPACT);
     json_decref(json);
     if (s->text != NULL)
         s->left = slice_of_str(s->text);

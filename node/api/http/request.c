@@ -438,12 +438,32 @@ bool request_window(struct request *r, uint16_t *rows, uint16_t *columns)
     return read_extent(r, "h", "height", rows) && read_extent(r, "w", "width", columns);
 }
 
+/* Such a filter would confirm a guess at the label's value. */
+static int check_label_filter(struct request *r, const struct filters *f, const char *key)
+{
+    for (size_t i = 0; !role_includes(r->role, ACCESS_ADMIN) && i < filters_count(f, key); i++) {
+        const char *wanted = filters_value(f, key, i);
+        char label[64];
+
+        (void)snprintf(label, sizeof(label), "%.*s", (int)strcspn(wanted, "="), wanted);
+        if (label_is_sensitive(label))
+            return fault_set(&r->err, ERR_FORBIDDEN,
+                             "a filter by the label %s needs the role admin", label);
+    }
+    return 0;
+}
+
 bool request_filters(struct request *r, struct filters *out, const char *const *known)
 {
     int rc = filters_parse(request_query(r, "filters"), known, out, &r->err);
 
-    if (rc < 0)
+    for (; rc == 0 && *known != NULL; known++)
+        if (strstr(*known, "label") != NULL)
+            rc = check_label_filter(r, out, *known);
+    if (rc < 0) {
+        filters_deinit(out);
         reply_error(r, rc, r->err.text);
+    }
     return rc == 0;
 }
 

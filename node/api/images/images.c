@@ -8,6 +8,7 @@
 #include "base/slice.h"
 #include "base/text/reference.h"
 #include "node/api/http/server.h"
+#include "node/api/http/shown.h"
 #include "node/api/images/auth.h"
 #include "node/api/images/pin.h"
 #include "node/api/images/query.h"
@@ -134,7 +135,8 @@ static void on_listed(void *owner, int err, const char *message)
         list_json_add(&list, l->items[i].json);
     free(l->items);
     filters_deinit(&l->filters);
-    reply_result_json(r, err < 0 ? err : l->err, message, MHD_HTTP_OK, list);
+    reply_result_json(r, err < 0 ? err : l->err, message, MHD_HTTP_OK,
+                      request_shown(r, &shown_image_type, list));
 }
 
 static void find_bounds(struct request *r);
@@ -194,8 +196,10 @@ static void on_inspected(struct request *r, int err, const char *message,
         (void)snprintf(absent, sizeof(absent), "No such image: %s", r->args[0]);
         message = absent;
     }
-    reply_result_json(r, err, message, MHD_HTTP_OK,
-                      err < 0 ? NULL : with_manifests(r, image, to_json(image)));
+    reply_result_json(
+        r, err, message, MHD_HTTP_OK,
+        err < 0 ? NULL
+                : with_manifests(r, image, request_shown(r, &shown_image_type, to_json(image))));
 }
 
 /* API 1.45 dropped ContainerConfig. docker-compose 1 reads the image's volumes there, whatever the version. */

@@ -111,12 +111,13 @@ static const struct finding *outage_of(const struct cluster_health *health)
 
 /* --- This node */
 
-/* Findings quote errors of tasks and paths, which are not for anonymous clients. */
+/* Findings quote errors of tasks and paths, which are not for anonymous clients, or for
+ * those that may not read logs. */
 static void reply_health(struct request *r, const struct cluster_health *health)
 {
     const struct finding *outage = outage_of(health);
 
-    if (r->is_anonymous)
+    if (r->is_anonymous || !role_includes(r->role, ACCESS_READ))
         reply_json(r, outage == NULL ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
                    json_pack("{s:b}", "Healthy", health->is_healthy));
     else if (outage != NULL)

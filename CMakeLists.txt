@@ -238,7 +238,7 @@ shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
 
 shoal_library(node_object DIR node/object ROOMS text PURE USES base)
 shoal_library(node_remote DIR node/remote USES base base_sys
-  LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c)
+  LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c credential.c)
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
 shoal_embed(node/ui/server.c PAGE_FILE ${CMAKE_SOURCE_DIR}/node/ui/page.html)
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
@@ -353,7 +353,7 @@ shoal_library(node_stack_build DIR node/stack/build
 shoal_library(node_cli DIR node/cli
   USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
-       node_stack_build
+       node_stack_build node_remote
        node_release node_shelf node_control_maintenance)
 
 shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime

@@ -8,6 +8,7 @@
 #include "node/control/allocate/claims.h"
 #include "node/local/local.h"
 #include "node/manager/manager.h"
+#include "node/member/member_grants.h"
 #include "node/member/member_report.h"
 #include "node/peer/task_exec.h"
 #include "node/peer/task_files.h"
@@ -192,6 +193,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .description = description,
                                  .local_task = local_task,
                                  .local_network = assigned_network,
+                                 .find_grant = member_find_grant,
                                  .store = store,
                                  .reachability = reachability,
                                  .read = read_barrier,

@@ -413,6 +413,7 @@ static int open_api(struct daemon *d)
                               .socket = d->options.socket,
                               .tls_listen = d->options.tls_listen,
                               .tls_dir = d->options.tls_dir,
+                              .tls_allows_tokens = d->options.tls_allows_tokens,
                               .metrics_listen = d->options.metrics_listen,
                               .state_dir = d->options.state_dir,
                               .commit = d->commit,

@@ -50,6 +50,9 @@ static const struct option_def settings[] = {
       .kind = OPTION_TEXT,
       .placeholder = "DIR",
       .help = "directory with ca.pem, cert.pem and key.pem for TLS (default /etc/shoal/tls)" },
+    { .name = "tls-allow-tokens",
+      .kind = OPTION_FLAG,
+      .help = "over TLS, also serve clients that have a token and no certificate" },
     { .name = "metrics-listen",
       .kind = OPTION_TEXT,
       .placeholder = "ADDR:PORT",
@@ -316,6 +319,8 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = check_path("registries", out->registries, DAEMON_PATH_MAX);
     if (rc == 0 && args_given(a, "tls-dir") && out->tls_listen == NULL)
         rc = refuse("tls-dir", out->tls_dir, "used with --tls-listen");
+    if (rc == 0 && out->tls_allows_tokens && out->tls_listen == NULL)
+        rc = refuse("tls-allow-tokens", "true", "used with --tls-listen");
     if (rc == 0 && out->cgroup_parent != NULL)
         rc = check_path("cgroup-parent", out->cgroup_parent, DAEMON_CGROUP_MAX);
     if (rc == 0)
@@ -357,6 +362,7 @@ static int fill(const struct args *a, struct daemon_options *out)
         .run_dir = args_text(a, "run-dir", RUN_DIR),
         .tls_listen = args_text(a, "tls-listen", NULL),
         .tls_dir = args_text(a, "tls-dir", "/etc/shoal/tls"),
+        .tls_allows_tokens = args_flag(a, "tls-allow-tokens"),
         .metrics_listen = args_text(a, "metrics-listen", NULL),
         .hostname = args_text(a, "hostname", NULL),
         .listen = args_text(a, "listen", NULL),

@@ -22,7 +22,7 @@ void handle_log_level(struct request *r);
 void handle_log_level_set(struct request *r);
 /* grants.c, http/identity.c */
 
-/* grants.c */
+/* grants.c, identity.c */
 void handle_grant_list(struct request *r);
 void handle_grant_create(struct request *r);
 void handle_grant_revoke(struct request *r);

@@ -176,6 +176,7 @@ const struct command system_commands[] = {
       .run = run_log_level },
     { .name = "system dial-stdio",
       .help = "connect standard input and output to the API, for clients that use SSH",
+      .options = dial_stdio_options,
       .run = dial_stdio_run },
     { .name = "doctor",
       .help = "list problems of the cluster and of this node, with remedies",

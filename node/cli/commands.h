@@ -9,7 +9,7 @@ extern const struct command cluster_commands[], node_commands[], service_command
     network_commands[], secret_commands[], image_commands[], container_commands[],
     volume_commands[], volume_copy_commands[], volume_backup_commands[], exec_commands[],
     run_commands[], system_commands[], chaos_commands[], stack_commands[], https_commands[],
-    backup_commands[], recover_commands[], upgrade_commands[], reboot_commands[];
+    backup_commands[], recover_commands[], upgrade_commands[], reboot_commands[], access_commands[];
 
 /* The containers of this node: `ps`, also as `container ps`. */
 extern const struct option_def ps_options[];

@@ -46,6 +46,7 @@ struct daemon_options {
     enum log_format log_format;
     const char *tls_listen, *metrics_listen; /* TCP addresses of the API; NULL = none */
     const char *tls_dir;
+    bool tls_allows_tokens;
     const struct str_list *generic_resources; /* as given; they are valid. NULL = none */
     const struct str_list *allowed_devices;   /* likewise */
     bool allows_privileged;

@@ -20,6 +20,7 @@
 #include "node/host/host_networks.h"
 #include "node/host/memory.h"
 #include "node/host/priority.h"
+#include "node/member/member_grants.h"
 #include "node/member/member_impl.h"
 #include "node/member/member_report.h"
 #include "node/peer/images.h"
@@ -371,6 +372,7 @@ int member_activate(struct member *m)
                                            .ctx = m,
                                            .report = member_report,
                                            .service_images = member_list_service_images,
+                                           .read_grant = member_read_grant,
                                            .serve_copy = copier_serve,
                                            .maintainer = &m->maintainer };
     rc = copier_open(&(struct copier_config){ .loop = m->cfg.loop,

@@ -151,14 +151,16 @@ void help_manual(const struct command_groups *groups, FILE *out)
     for (size_t g = 0; g < groups->count; g++)
         for (const struct command *c = groups->items[g]; c->name != NULL; c++)
             put_command(c, out);
-    (void)fputs(".SH ENVIRONMENT\n.TP\n.B SHOAL_HOST\nthe daemon's socket, or a node's URL\n"
-                ".TP\n.B DOCKER_HOST\nthe same, where SHOAL_HOST is not set\n"
-                ".TP\n.B SHOAL_CERT_PATH\ndirectory with ca.pem, cert.pem and key.pem for TLS "
-                "(default: DOCKER_CERT_PATH, else ~/.docker)\n"
-                ".SH EXIT STATUS\n0: success. 1: failure; the reason is on standard error. "
-                "2: wrong command line.\n"
-                ".SH SEE ALSO\nshoal\\-daemon(8)\n",
-                out);
+    (void)fputs(
+        ".SH ENVIRONMENT\n.TP\n.B SHOAL_HOST\nthe daemon's socket, or a node's URL\n"
+        ".TP\n.B DOCKER_HOST\nthe same, where SHOAL_HOST is not set\n"
+        ".TP\n.B SHOAL_CERT_PATH\ndirectory with ca.pem, cert.pem and key.pem for TLS "
+        "(default: DOCKER_CERT_PATH, else ~/.docker)\n"
+        ".TP\n.B SHOAL_ACCESS_TOKEN\na token from shoal access grant, sent with each request\n"
+        ".SH EXIT STATUS\n0: success. 1: failure; the reason is on standard error. "
+        "2: wrong command line.\n"
+        ".SH SEE ALSO\nshoal\\-daemon(8)\n",
+        out);
 }
 
 void help_version(const char *commit, FILE *out)

@@ -8,6 +8,7 @@
 #include "node/control/maintenance/order.h"
 #include "node/peer/compat.h"
 #include "node/peer/files_wire.h"
+#include "node/peer/grants.h"
 #include "node/peer/image_answer.h"
 #include "node/peer/images.h"
 #include "node/peer/reports.h"
@@ -61,6 +62,7 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                      serve_piece },
     [PEER_SERVICE_IMAGES] = { "service-images", LINK_BLOBS, false, NULL, &service_images_type,
                               service_images_serve },
+    [PEER_GRANT] = { "grant", LINK_BLOBS, false, &credential_type, &grant_type, grants_serve },
 };
 
 /* --- Headers */

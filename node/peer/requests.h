@@ -28,6 +28,7 @@ enum peer_request {
     PEER_MAINTENANCE,
     PEER_PIECE,
     PEER_SERVICE_IMAGES,
+    PEER_GRANT,
     PEER_REQUEST_COUNT
 };
 
@@ -66,6 +67,8 @@ NODISCARD int peer_ask(struct links *links, const struct id *node, enum peer_req
 /* --- Serving */
 
 struct copier;
+struct credential;
+struct grant;
 struct node_report;
 struct peer_call;
 struct service_images;
@@ -84,8 +87,10 @@ struct peer_server {
     void *ctx;
     /* *out comes zeroed, and is freed after errors too. */
     int (*report)(void *ctx, struct node_report *out);
-    int (*service_images)(void *ctx, struct service_images *out); /* the same */
-    struct copier *copier;                                        /* node/volumes/copier.h */
+    int (*service_images)(void *ctx, struct service_images *out);      /* the same */
+    void (*read_grant)(void *ctx, const struct credential *credential, /* node/peer/grants.h */
+                       void (*done)(void *owner, int err, const struct grant *grant), void *owner);
+    struct copier *copier; /* node/volumes/copier.h */
     int (*serve_copy)(const struct peer_call *call);
     const struct peer_maintainer *maintainer; /* may be NULL */
     size_t command_count;                     /* exec and files, with a connected client */

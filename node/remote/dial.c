@@ -121,7 +121,9 @@ static int load_certificates(SSL_CTX **out, struct fault *why)
     if (dir == NULL || dir[0] == '\0')
         dir = getenv("DOCKER_CERT_PATH");
     (void)snprintf(in_home, sizeof(in_home), "%s/.docker", str_or_empty(home));
-    rc = tls_context(dir == NULL || dir[0] == '\0' ? in_home : dir, out, &cause);
+    dir = str_or(dir, in_home);
+    rc = str_is_empty(getenv(ACCESS_TOKEN_VARIABLE)) ? tls_context(dir, out, &cause)
+                                                     : tls_guest_context(dir, out, &cause);
     if (rc < 0)
         return fault_set(why, rc,
                          "%s; set SHOAL_CERT_PATH to a directory with ca.pem, cert.pem and key.pem",

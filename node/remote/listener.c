@@ -23,7 +23,7 @@ struct tcp_listener {
     uv_poll_t poll;
     uv_timer_t pause;
     unsigned open_handles;
-    struct list handshakes, established; /* struct tls_conn, oldest first */
+    struct list handshakes, established, guests; /* struct tls_conn, oldest first */
 };
 
 struct tls_conn {
@@ -118,12 +118,38 @@ static void on_relay(uv_poll_t *poll, int status, int events)
         CHECK(uv_timer_start(&c->deadline, on_deadline, LISTENER_WAIT_MS, 0) == 0);
 }
 
+/* A guest that the owner has closed must not hold a place for as long as it likes. */
+static void drop_closed_guests(struct tcp_listener *l)
+{
+    LIST_EACH_SAFE (it, &l->guests) {
+        struct tls_conn *c = CONTAINER_OF(it, struct tls_conn, link);
+        struct pollfd p = { .fd = c->relay.plain, .events = POLLRDHUP };
+
+        if (poll(&p, 1, 0) == 1)
+            close_conn(c);
+    }
+}
+
+static bool has_room(struct tcp_listener *l, const struct tls_peer *peer)
+{
+    if (peer->has_certificate)
+        return count_of(&l->established) < LISTENER_SESSIONS_MAX;
+    if (count_of(&l->guests) == LISTENER_GUESTS_MAX)
+        drop_closed_guests(l);
+    return count_of(&l->guests) < LISTENER_GUESTS_MAX;
+}
+
+/*   ERR_FULL, errors of socketpair(2) */
 static int establish(struct tls_conn *c)
 {
     struct tcp_listener *l = c->listener;
-    char subject[TLS_SUBJECT_MAX];
-    int pair[2], rc;
+    struct tls_peer peer;
+    int pair[2], rc = tls_describe_peer(c->relay.ssl, &peer);
 
+    if (rc < 0)
+        return rc;
+    if (!has_room(l, &peer))
+        return ERR_FULL;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) < 0)
         return err_errno();
     c->relay.plain = pair[0];
@@ -135,11 +161,10 @@ static int establish(struct tls_conn *c)
     }
     (void)uv_timer_stop(&c->deadline); /* cannot fail */
     list_remove(&c->link);
-    list_push_back(&l->established, &c->link);
+    list_push_back(peer.has_certificate ? &l->established : &l->guests, &c->link);
     watch(&c->tls_poll, POLLIN, on_relay);
     watch(&c->plain_poll, POLLIN, on_relay);
-    tls_subject(c->relay.ssl, subject);
-    l->cfg.on_connection(l->cfg.ctx, pair[1], c->address, subject);
+    l->cfg.on_connection(l->cfg.ctx, pair[1], c->address, &peer);
     return 0;
 }
 
@@ -156,12 +181,10 @@ static void on_handshake(uv_poll_t *poll, int status, int events)
         watch(poll, events, on_handshake);
     } else if (rc != 1) {
         refuse(c, tls_failure(c->relay.ssl));
-    } else if (count_of(&c->listener->established) == LISTENER_SESSIONS_MAX) {
-        refuse(c, "too many are open");
     } else {
         rc = establish(c);
         if (rc < 0)
-            refuse(c, err_text(rc));
+            refuse(c, rc == ERR_FULL ? "too many are open" : err_text(rc));
     }
 }
 
@@ -248,6 +271,8 @@ int listener_open(const struct listener_config *cfg, struct tcp_listener **out, 
         return fault_system(why, -ENOMEM, "cannot listen on %s", cfg->address);
     l->cfg = *cfg;
     rc = cfg->tls_dir == NULL ? 0 : tls_context(cfg->tls_dir, &l->tls, why);
+    if (l->tls != NULL && cfg->allows_guests)
+        tls_allow_guests(l->tls);
     if (rc == 0)
         rc = open_socket(l, why);
     if (rc < 0) {
@@ -257,6 +282,7 @@ int listener_open(const struct listener_config *cfg, struct tcp_listener **out, 
     }
     list_init(&l->handshakes);
     list_init(&l->established);
+    list_init(&l->guests);
     CHECK(uv_timer_init(cfg->loop, &l->pause) == 0);
     l->poll.data = l->pause.data = l;
     l->open_handles = 2;
@@ -279,6 +305,7 @@ void listener_close(struct tcp_listener *l)
         return;
     LIST_EACH_SAFE (it, &l->handshakes)
         close_conn(CONTAINER_OF(it, struct tls_conn, link));
+    list_splice_back(&l->established, &l->guests);
     LIST_EACH_SAFE (it, &l->established) {
         struct tls_conn *c = CONTAINER_OF(it, struct tls_conn, link);
 

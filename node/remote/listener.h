@@ -1,10 +1,11 @@
 /* node/remote/listener.h - Accepts TCP connections on the loop, with or without TLS.
  *
  * The owner gets a plain socket for each. With TLS that is one end of a socket pair, and comes only
- * after the client's certificate has been verified. The program ignores SIGPIPE. */
+ * after the client's certificate has been verified, if it has one. The program ignores SIGPIPE. */
 #ifndef NODE_REMOTE_LISTENER_H
 #define NODE_REMOTE_LISTENER_H
 
+#include <stdbool.h>
 #include <uv.h>
 
 #include "base/attr.h"
@@ -12,17 +13,21 @@
 
 #define LISTENER_HANDSHAKES_MAX 64 /* another one replaces the oldest */
 #define LISTENER_SESSIONS_MAX   256
+#define LISTENER_GUESTS_MAX     128   /* further sessions, without a certificate */
 #define LISTENER_WAIT_MS        10000 /* for a handshake, and for the client to close after us */
 
 struct tcp_listener;
+struct tls_peer;
 
 struct listener_config {
     uv_loop_t *loop;
     const char *address; /* "0.0.0.0:2376"; borrowed for the call */
     const char *tls_dir; /* see tls.h; NULL: no TLS. Borrowed for the call */
+    bool
+        allows_guests; /* clients without a certificate; the owner closes those that it does not want */
     void *ctx;
-    /* Takes `fd`, borrows the texts. `subject` is the certificate's; NULL without TLS. */
-    void (*on_connection)(void *ctx, int fd, const char *address, const char *subject);
+    /* Takes `fd`, borrows the rest. `peer` is NULL without TLS. */
+    void (*on_connection)(void *ctx, int fd, const char *address, const struct tls_peer *peer);
 };
 
 /*   ERR_INVALID, -ENOMEM, errors of bind(2) */

@@ -9,16 +9,36 @@
 
 #include "base/attr.h"
 #include "base/fault.h"
+#include "node/remote/credential.h"
 
 #define TLS_SUBJECT_MAX 256
+
+/* A certificate with this text as a critical "Netscape comment" counts only with a grant. Programs that
+ * do not know of grants, such as older versions, refuse it for that extension: RFC 5280 s. 4.2. */
+#define TLS_GRANT_MARK "needs a Shoal grant"
+
+struct tls_peer {
+    bool has_certificate; /* verified; without one the rest is zero */
+    bool needs_grant;
+    char subject[TLS_SUBJECT_MAX]; /* "/O=ops/CN=alice" */
+    uint8_t digest[CREDENTIAL_DIGEST_LEN];
+};
 
 /* The caller owns *out: SSL_CTX_free().  ERR_INVALID, -ENOMEM */
 NODISCARD int tls_context(const char *dir, SSL_CTX **out, struct fault *why);
 
+/* The same for a client with a token, which needs only ca.pem. */
+NODISCARD int tls_guest_context(const char *dir, SSL_CTX **out, struct fault *why);
+
+/* For a server: clients may also come without a certificate. */
+void tls_allow_guests(SSL_CTX *ctx);
+
 /* Why the last call failed; static text. `ssl` may be NULL. Clears OpenSSL's errors. */
 const char *tls_failure(const SSL *ssl);
 
-/* Of the peer's certificate, after the handshake: "/O=ops/CN=alice". */
-void tls_subject(const SSL *ssl, char out[TLS_SUBJECT_MAX]);
+bool tls_needs_grant(const X509 *cert);
+
+/* After the handshake.  -ENOMEM */
+NODISCARD int tls_describe_peer(const SSL *ssl, struct tls_peer *out);
 
 #endif /* NODE_REMOTE_TLS_H */

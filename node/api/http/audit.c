@@ -12,7 +12,7 @@
 #define NO_LOGIN "4294967295"
 
 struct audit {
-    char user[288]; /* "uid:0", "uid:0,login:1000", "cert:/CN=alice" */
+    char user[288]; /* "uid:0", "uid:0,login:1000", "cert:/CN=alice", "grant:bob" */
     char from[80];  /* "pid:4711", "10.0.0.9:50312" */
     char name[256]; /* from the query */
 };
@@ -77,12 +77,14 @@ int audit_begin(struct request *r)
     r->audit = a = calloc(1, sizeof(*a));
     if (a == NULL)
         return -ENOMEM;
-    if (remote == NULL) {
+    if (remote->kind == CLIENT_LOCAL) {
         note_local_client(a, r->conn);
     } else {
         (void)snprintf(a->user, sizeof(a->user), "%s", remote->user);
         (void)snprintf(a->from, sizeof(a->from), "%s", remote->address);
     }
+    if (!id_is_none(&r->grant))
+        (void)snprintf(a->user, sizeof(a->user), "grant:%s", remote->lease.name);
     for (size_t i = 0; i < ARRAY_LEN(names) && a->name[0] == '\0'; i++) {
         const char *name = request_query(r, names[i]);
 

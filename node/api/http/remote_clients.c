@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -10,8 +11,10 @@
 #include "base/slice.h"
 #include "node/api/http/server.h"
 #include "node/remote/listener.h"
+#include "node/remote/tls.h"
 
-_Static_assert(LISTENER_SESSIONS_MAX + 2 * ANONYMOUS_CLIENTS_MAX < STREAMS_LIMIT_MIN,
+_Static_assert(LISTENER_SESSIONS_MAX + LISTENER_GUESTS_MAX + 2 * ANONYMOUS_CLIENTS_MAX <
+                   STREAMS_LIMIT_MIN,
                "the socket stays usable");
 
 static struct remote_client *find(struct api *api, int fd)
@@ -25,15 +28,43 @@ static struct remote_client *find(struct api *api, int fd)
     return NULL;
 }
 
+void remote_client_release(struct remote_client *c)
+{
+    if (--c->refs == 0)
+        free(c);
+}
+
 static void forget(struct remote_client *c)
 {
-    if (c != NULL)
-        list_remove(&c->link);
-    free(c);
+    if (c == NULL)
+        return;
+    list_remove(&c->link);
+    c->fd = -1;
+    c->lease = (struct lease){ 0 };
+    remote_client_release(c);
+}
+
+/* NULL: no memory. */
+static struct remote_client *remember(struct api *api, int fd, const struct remote_client *like)
+{
+    struct remote_client *c = malloc(sizeof(*c));
+
+    if (c == NULL)
+        return NULL;
+    *c = *like;
+    c->refs = 1;
+    c->fd = fd;
+    list_push_back(&api->remote.all, &c->link);
+    return c;
+}
+
+void remote_client_cut(struct remote_client *c)
+{
+    (void)shutdown(c->fd, SHUT_RDWR); /* fails if the client has gone already */
 }
 
 /* False: too many replaced connections still wait for their request to finish. */
-static bool make_anonymous_room(struct api *api)
+static bool make_anonymous_room(struct api *api, enum client_kind kind)
 {
     struct remote_client *oldest = NULL;
     size_t open = 0, replaced = 0;
@@ -41,6 +72,8 @@ static bool make_anonymous_room(struct api *api)
     LIST_EACH_SAFE (it, &api->remote.all) {
         struct remote_client *c = CONTAINER_OF(it, struct remote_client, link);
 
+        if (c->kind != kind)
+            continue;
         replaced += c->is_replaced;
         if (c->is_anonymous && !c->is_replaced && open++ == 0)
             oldest = c;
@@ -49,7 +82,7 @@ static bool make_anonymous_room(struct api *api)
         return false;
     if (oldest != NULL && open >= ANONYMOUS_CLIENTS_MAX) {
         oldest->is_replaced = true;
-        (void)shutdown(oldest->fd, SHUT_RDWR); /* fails if the client has gone already */
+        remote_client_cut(oldest);
     }
     return true;
 }
@@ -59,20 +92,17 @@ static int add_client(struct api *api, int fd, const struct remote_client *like)
 {
     struct sockaddr_storage peer;
     socklen_t len = sizeof(peer);
-    struct remote_client *c;
     int rc = 0;
 
+    forget(find(api, fd)); /* of a connection that libmicrohttpd dropped before it started */
     if (api->closing || getpeername(fd, (struct sockaddr *)&peer, &len) < 0)
         rc = ERR_CLOSED;
-    c = rc < 0 ? NULL : malloc(sizeof(*c));
-    if (c == NULL) {
+    else if (remember(api, fd, like) == NULL)
+        rc = -ENOMEM;
+    if (rc < 0) {
         (void)close(fd); /* nothing was written */
-        return rc < 0 ? rc : -ENOMEM;
+        return rc;
     }
-    *c = *like;
-    c->fd = fd;
-    forget(find(api, fd)); /* of a connection that libmicrohttpd dropped before it started */
-    list_push_back(&api->remote.all, &c->link);
     if (MHD_add_connection(api->daemon, fd, (struct sockaddr *)&peer, len) != MHD_YES) {
         forget(find(api, fd)); /* it has closed the socket, and may have notified */
         rc = ERR_CLOSED;
@@ -83,23 +113,41 @@ static int add_client(struct api *api, int fd, const struct remote_client *like)
 
 int api_serve(struct api *api, int fd, enum access_role role, const char *user, const char *from)
 {
-    struct remote_client c = { .role = role };
+    struct remote_client c = { .kind = CLIENT_NAMED, .role = role };
 
     (void)snprintf(c.user, sizeof(c.user), "%s", user);
     (void)snprintf(c.address, sizeof(c.address), "%s", from);
     return add_client(api, fd, &c);
 }
 
-static void on_connection(void *ctx, int fd, const char *address, const char *subject)
+static struct remote_client client_of_peer(const struct tls_peer *peer)
 {
-    struct remote_client c = { .is_anonymous = subject == NULL,
-                               .role = subject == NULL ? ACCESS_READ : ACCESS_ADMIN };
+    struct remote_client c = { .kind = CLIENT_NAMED };
 
-    if (c.is_anonymous && !make_anonymous_room(ctx)) {
+    if (peer == NULL)
+        return (struct remote_client){ .kind = CLIENT_METRICS,
+                                       .is_anonymous = true,
+                                       .role = ACCESS_READ };
+    if (!peer->has_certificate)
+        return (struct remote_client){ .kind = CLIENT_GUEST, .is_anonymous = true };
+    (void)snprintf(c.user, sizeof(c.user), "cert:%s", peer->subject);
+    if (peer->needs_grant) {
+        c.credential.kind = CREDENTIAL_CERTIFICATE;
+        memcpy(c.credential.digest, peer->digest, sizeof(c.credential.digest));
+    } else {
+        c.role = ACCESS_ADMIN;
+    }
+    return c;
+}
+
+static void on_connection(void *ctx, int fd, const char *address, const struct tls_peer *peer)
+{
+    struct remote_client c = client_of_peer(peer);
+
+    if (c.is_anonymous && !make_anonymous_room(ctx, c.kind)) {
         (void)close(fd); /* nothing was written */
         return;
     }
-    (void)snprintf(c.user, sizeof(c.user), "cert:%s", str_or_empty(subject));
     (void)snprintf(c.address, sizeof(c.address), "%s", address);
     IGNORE(add_client(ctx, fd, &c)); /* the client sees its connection end */
 }
@@ -107,17 +155,21 @@ static void on_connection(void *ctx, int fd, const char *address, const char *su
 void remote_clients_notify(void *cls, struct MHD_Connection *conn, void **context,
                            enum MHD_ConnectionNotificationCode code)
 {
+    static const struct remote_client local = { .kind = CLIENT_LOCAL, .role = ACCESS_ADMIN };
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CONNECTION_FD);
 
     CHECK(info != NULL);
-    if (code == MHD_CONNECTION_NOTIFY_STARTED)
-        *context = find(cls, info->connect_fd);
-    else
+    if (code != MHD_CONNECTION_NOTIFY_STARTED) {
         forget(*context);
+        return;
+    }
+    *context = find(cls, info->connect_fd);
+    if (*context == NULL) /* libmicrohttpd has accepted it itself */
+        *context = remember(cls, info->connect_fd, &local);
 }
 
-const struct remote_client *remote_client_of(struct MHD_Connection *conn)
+struct remote_client *remote_client_of(struct MHD_Connection *conn)
 {
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(conn, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
@@ -137,6 +189,7 @@ static int listen_at(struct api *api, const char *address, const char *tls_dir,
     const struct listener_config cfg = { .loop = api->cfg.loop,
                                          .address = address,
                                          .tls_dir = tls_dir,
+                                         .allows_guests = api->cfg.tls_allows_tokens,
                                          .ctx = api,
                                          .on_connection = on_connection };
 

@@ -12,6 +12,7 @@
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "node/api/http/audit.h"
+#include "node/api/http/identity.h"
 #include "node/api/http/platform.h"
 #include "node/api/http/server.h"
 #include "node/api/http/upgraded.h"
@@ -107,23 +108,23 @@ void request_authorize(struct request *r, unsigned refusal, const char *message)
     r->is_identified = true;
     if (refusal != 0)
         refuse(r, refusal, message);
-    else if (r->route != NULL && audit_begin(r) < 0)
+    else if (audit_begin(r) < 0)
         refuse(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
-    else if (r->route != NULL && !role_includes(r->role, r->route->role))
+    else if (!role_includes(r->role, r->route->role))
         refuse_role(r);
 }
 
 static void check_client(struct request *r)
 {
-    const struct remote_client *remote = remote_client_of(r->conn);
-
-    r->role = remote == NULL ? ACCESS_ADMIN : remote->role;
-    r->is_anonymous = remote != NULL && remote->is_anonymous;
+    r->is_anonymous = remote_client_of(r->conn)->kind == CLIENT_METRICS;
     if (r->is_anonymous && !route_is_public(r->route)) {
         r->route = NULL;
         refuse(r, MHD_HTTP_NOT_FOUND, "this address serves only GET /metrics and GET /health");
     }
-    request_authorize(r, 0, NULL);
+    if (r->route == NULL)
+        r->is_identified = true; /* it is refused, whoever asks */
+    else
+        identity_find(r);
 }
 
 /* Streams are refused first, so that short requests are still answered. */

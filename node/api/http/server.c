@@ -25,6 +25,7 @@
 #include "base/sys/socket.h"
 #include "base/utf8.h"
 #include "node/api/http/audit.h"
+#include "node/api/http/identity.h"
 #include "node/api/http/server.h"
 #include "node/api/http/upgraded.h"
 
@@ -125,6 +126,21 @@ static enum MHD_Result on_body(struct request *r, const char *bytes, size_t *len
     return MHD_YES;
 }
 
+/* No byte of the body is read before the client is known. After a suspension, libmicrohttpd calls again. */
+static enum MHD_Result on_headers(struct request *r)
+{
+    if (r->response != NULL) /* the daemon is stopping */
+        return r->queued ? MHD_YES : send_answer(r);
+    if (!r->is_identified) {
+        request_suspend(r);
+        return MHD_YES;
+    }
+    r->has_begun = true;
+    if (r->refusal == 0 && (r->route->flags & ROUTE_UPLOAD) != 0)
+        request_ready(r);
+    return MHD_YES;
+}
+
 static enum MHD_Result on_access(void *cls, struct MHD_Connection *conn, const char *url,
                                  const char *method, const char *http_version, const char *bytes,
                                  size_t *len, void **state)
@@ -134,14 +150,14 @@ static enum MHD_Result on_access(void *cls, struct MHD_Connection *conn, const c
 
     (void)http_version;
     if (r == NULL) {
-        if (api->closing)
+        if (api->closing || remote_client_of(conn) == NULL)
             return MHD_NO;
-        r = request_new(api, conn, method, url);
-        *state = r;
-        if (r != NULL && r->refusal == 0 && (r->route->flags & ROUTE_UPLOAD) != 0)
-            request_ready(r);
-        return r == NULL ? MHD_NO : MHD_YES;
+        *state = r = request_new(api, conn, method, url);
+        if (r == NULL)
+            return MHD_NO;
     }
+    if (!r->has_begun)
+        return on_headers(r);
     if (*len > 0)
         return on_body(r, bytes, len);
     if (!r->body_done) {
@@ -185,11 +201,12 @@ static void on_completed(void *cls, struct MHD_Connection *conn, void **state,
     request_release(r);
 }
 
-/* Ends idle streams whose client has disconnected. */
+/* Ends idle streams whose client has disconnected, or was cut off. */
 static void on_sweep(uv_timer_t *timer)
 {
     struct api *api = timer->data;
 
+    identity_sweep(api);
     LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
         const union MHD_ConnectionInfo *info;

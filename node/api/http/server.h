@@ -100,6 +100,7 @@ struct request {
     enum access_role role;      /* of its client; 0: none, or not known yet */
     struct id grant;            /* that gives it the role; none: it needs no grant */
     bool is_identified;         /* these two are settled */
+    bool has_begun;             /* it is past its headers */
     struct audit *audit;        /* NULL: none, or it is logged */
 
     const struct members *members; /* NULL: not a route of Docker's */

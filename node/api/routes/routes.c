@@ -49,6 +49,11 @@ static const struct route routes[] = {
     { "POST", "swarm/unlock", ROUTE_LOCAL, handle_swarm_unlock, ACCESS_ADMIN },
     { "GET", "swarm/unlockkey", ROUTE_MANAGER, handle_swarm_unlock_key, ACCESS_ADMIN },
 
+    { "GET", "access/grants", ROUTE_MANAGER, handle_grant_list, ACCESS_ADMIN },
+    { "POST", "access/grants", ROUTE_MANAGER, handle_grant_create, ACCESS_ADMIN },
+    { "DELETE", "access/grants/*", ROUTE_MANAGER, handle_grant_revoke, ACCESS_ADMIN },
+    { "POST", "access/assume", ROUTE_UNAUDITED, handle_access_assume, ACCESS_ADMIN },
+
     { "GET", "nodes", ROUTE_MANAGER, handle_node_list, ACCESS_DISCOVER },
     { "GET", "nodes/*", ROUTE_MANAGER, handle_node_inspect, ACCESS_DISCOVER },
     { "POST", "nodes/*/update", ROUTE_MANAGER, handle_node_update, ACCESS_ADMIN },

@@ -11,9 +11,11 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/units.h"
+#include "node/cli/client/raw.h"
 #include "node/cli/client/remote.h"
 #include "node/cli/output/printable.h"
 #include "node/remote/api_url.h"
+#include "node/remote/credential.h"
 
 #define ANSWER_LEN_MAX (256 * MIB)
 #define HOST           "http://shoal"
@@ -35,6 +37,11 @@ int client_open(const char *socket, struct client **out)
 
     if (api_url_parse(socket, &url, &why) < 0) {
         (void)fprintf(stderr, "shoal: %s\n", why.text);
+        return ERR_UNSUPPORTED;
+    }
+    if (raw_token() != NULL && !access_token_is_whole(raw_token())) {
+        (void)fputs("shoal: " ACCESS_TOKEN_VARIABLE " is not a token from `shoal access grant`\n",
+                    stderr);
         return ERR_UNSUPPORTED;
     }
     c = calloc(1, sizeof(*c));
@@ -95,6 +102,10 @@ static void prepare(struct client *c, const char *method, const char *path)
     (void)curl_easy_setopt(c->curl, CURLOPT_URL, url);
     (void)curl_easy_setopt(c->curl, CURLOPT_CUSTOMREQUEST, method);
     (void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
+    if (raw_token() != NULL) {
+        (void)curl_easy_setopt(c->curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        (void)curl_easy_setopt(c->curl, CURLOPT_XOAUTH2_BEARER, raw_token());
+    }
 }
 
 static int report(const struct client *c, CURLcode code)

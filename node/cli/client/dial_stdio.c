@@ -11,6 +11,11 @@
 #include "base/err.h"
 #include "base/units.h"
 #include "node/cli/client/raw.h"
+#include "node/object/grant.h"
+#include "node/remote/credential.h"
+
+#define HTTP_NO_CONTENT 204
+#define HTTP_NOT_FOUND  404
 
 /* Until end of file, or until the reader has gone, which is noticed also while nothing is sent. */
 static void copy(int from, int to)
@@ -37,14 +42,50 @@ static void *copy_input(void *arg)
     return NULL;
 }
 
+const struct option_def dial_stdio_options[] = {
+    { .name = "ssh-key",
+      .placeholder = "FINGERPRINT",
+      .help = "allow only what the grant of this SSH key allows" },
+    OPTIONS_END,
+};
+
+/* Before any byte of the client. A daemon that cannot restrict the connection gets none. */
+static int assume_grant(int fd, const char *fingerprint)
+{
+    struct credential key = { .kind = CREDENTIAL_SSH_KEY };
+    struct buf json;
+    int rc;
+
+    if (ssh_fingerprint_parse(fingerprint, key.digest) < 0) {
+        (void)fputs("shoal: --ssh-key must be a fingerprint, as `ssh-keygen -l` prints it\n",
+                    stderr);
+        return ERR_INVALID;
+    }
+    buf_init(&json, KIB);
+    rc = fields_to_json_text(&credential_type, &key, FIELDS_JSON_PLAIN, &json);
+    if (rc == 0)
+        rc = buf_append_byte(&json, '\0');
+    if (rc == 0)
+        rc = raw_post(fd, RAW_KEEP, "/access/assume", (const char *)json.ptr, NULL);
+    buf_deinit(&json);
+    if (rc == HTTP_NO_CONTENT)
+        return 0;
+    (void)fprintf(stderr, "shoal: the daemon cannot restrict this connection to a grant: %s\n",
+                  rc < 0                 ? err_text(rc)
+                  : rc == HTTP_NOT_FOUND ? "it is older than 0.4.0"
+                                         : "it has refused; see its log");
+    return ERR_UNAVAILABLE;
+}
+
 int dial_stdio_run(struct invocation *in)
 {
     static int fd; /* the thread runs until the process exits */
+    const char *key = args_text(&in->args, "ssh-key", NULL);
     pthread_t input;
     int err;
 
     fd = raw_connect(client_socket(in->client));
-    if (fd < 0)
+    if (fd < 0 || (key != NULL && assume_grant(fd, key) < 0))
         return EXIT_ERROR;
     (void)signal(SIGPIPE, SIG_IGN); /* output may follow after the daemon has stopped reading */
     err = pthread_create(&input, NULL, copy_input, &fd);

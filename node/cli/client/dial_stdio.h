@@ -5,5 +5,6 @@
 #include "node/cli/client/calls.h"
 
 int dial_stdio_run(struct invocation *in);
+extern const struct option_def dial_stdio_options[];
 
 #endif /* NODE_CLI_CLIENT_DIAL_STDIO_H */

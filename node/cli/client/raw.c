@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -9,12 +10,18 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "node/remote/credential.h"
 #include "node/remote/dial.h"
 
 #define REQUEST_LEN_MAX 65536
 #define HEAD_LEN_MAX    16384
 #define STATUS_AT       (sizeof("HTTP/1.1 ") - 1)
 #define LENGTH_HEADER   "\r\nContent-Length: "
+
+const char *raw_token(void)
+{
+    return str_or(getenv(ACCESS_TOKEN_VARIABLE), NULL);
+}
 
 int raw_connect(const char *socket)
 {
@@ -74,7 +81,9 @@ int raw_post(int fd, enum raw_mode mode, const char *path, const char *json, siz
     int rc;
 
     buf_init(&request, REQUEST_LEN_MAX);
-    buf_putf(&request, "POST %s HTTP/1.%d\r\nHost: shoal\r\n", path, mode == RAW_UPGRADE);
+    buf_putf(&request, "POST %s HTTP/1.%d\r\nHost: shoal\r\n", path, mode != RAW_UNTIL_CLOSE);
+    if (raw_token() != NULL)
+        buf_putf(&request, "Authorization: Bearer %s\r\n", raw_token());
     if (mode == RAW_UPGRADE)
         buf_put_str(&request, "Connection: Upgrade\r\nUpgrade: tcp\r\n");
     buf_putf(&request, "Content-Type: application/json" LENGTH_HEADER "%zu\r\n\r\n%s", strlen(json),

@@ -8,8 +8,12 @@
 
 enum raw_mode {
     RAW_UNTIL_CLOSE, /* the answer ends when the connection closes, without chunked encoding */
+    RAW_KEEP,        /* after an answer without a body, the connection takes further requests */
     RAW_UPGRADE,     /* after status 101 the connection carries bytes in both directions */
 };
+
+/* The token that all requests carry, from the environment; NULL: none. */
+const char *raw_token(void);
 
 /* A connection to the node's socket, or an error that has been printed. */
 NODISCARD int raw_connect(const char *socket);

@@ -13,6 +13,17 @@ expect_match "no answer from $URL"
 URL=$URL/run/absent.sock expect_error 'cannot connect to /run/absent.sock' by_shoal node ls
 URL='ssh://-v' expect_error 'must be .*ssh://\[USER@\]HOST' by_shoal node ls
 
+say "-- a key with a grant has its role, whatever the client asks ssh to run"
+expect_error 'must be a file with one public key' shoal 1 access grant carol --role read --ssh-key "$WORK/ssh/unknown"
+shoal 1 access grant carol --role read --ssh-key "$WORK/ssh/unknown.pub" >>"$WORK/ssh/authorized"
+grep -qF -- "--ssh-key $(ssh-keygen -lf "$WORK/ssh/unknown.pub" | cut -d ' ' -f 2)\"" "$WORK/ssh/authorized" ||
+    fail "the line lacks the key's fingerprint"
+KEY=unknown expect_success h1 by_shoal node ls
+KEY=unknown expect_error 'this client has the role read' by_shoal network create back
+grep -q 'audit: POST /networks/create user=grant:carol ' "$WORK/1/log" || fail "the audit log does not name the grant"
+expect_exit 0 shoal 1 access revoke carol
+KEY=unknown expect_error 'this ssh-key has no grant' by_shoal node ls
+
 command -v docker >/dev/null || skip "docker is not installed; the commands of shoal passed"
 say "-- docker needs a key with a forced command, or a link named docker"
 expect_error 'not found' by_docker node ls

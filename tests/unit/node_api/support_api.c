@@ -115,6 +115,19 @@ static void fake_read(void *ctx, api_proposed done, void *owner)
     later(w, err, done, NULL, owner);
 }
 
+static void fake_find_grant(void *ctx, const struct credential *credential, api_grant_found done,
+                            void *owner)
+{
+    struct world *w = ctx;
+    const struct grant *g = w->store == NULL ? NULL : store_find_grant(w->store, credential);
+
+    w->grant_questions++;
+    if (w->fail_grants < 0)
+        done(owner, w->fail_grants, NULL);
+    else
+        done(owner, g == NULL ? ERR_NOT_FOUND : 0, g);
+}
+
 static void fake_admit(void *ctx, struct admit *a, struct transaction *out, struct fault *err)
 {
     struct world *w = ctx;
@@ -285,6 +298,7 @@ void world_open_api(struct world *w)
         .backend = { .ctx = w,
                      .status = fake_status,
                      .description = fake_description,
+                     .find_grant = fake_find_grant,
                      .store = fake_store,
                      .reachability = fake_reachability,
                      .read = fake_read,

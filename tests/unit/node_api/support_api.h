@@ -25,9 +25,10 @@ struct world {
     unsigned recoveries; /* from a lost majority */
     bool has_data_addr;  /* at the creation of the cluster */
     char joined_token[128], joined_remote[128];
-    unsigned reads, proposals;
+    unsigned reads, proposals, grant_questions;
     /* What it should do. */
     int fail_read, fail_propose; /* err of the next */
+    int fail_grants;             /* err of all questions */
     int stale_count;             /* so many proposals lose a race */
     unsigned silent;             /* this many calls never come back until world_answer */
     struct pending_call *pending;

@@ -1,0 +1,13 @@
+/* node/member/member_grants.h - The grant of a credential, as the leader has it now. */
+#ifndef NODE_MEMBER_MEMBER_GRANTS_H
+#define NODE_MEMBER_MEMBER_GRANTS_H
+
+#include "node/peer/grants.h"
+
+/* As `find_grant` of node/api/api.h. The second does not ask another node: ERR_UNAVAILABLE on a worker. */
+void member_find_grant(void *member, const struct credential *credential, grant_found done,
+                       void *owner);
+void member_read_grant(void *member, const struct credential *credential, grant_found done,
+                       void *owner);
+
+#endif /* NODE_MEMBER_MEMBER_GRANTS_H */

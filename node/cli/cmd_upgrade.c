@@ -95,7 +95,7 @@ static json_t *await_run(struct invocation *in)
                           SILENCE_MINUTES, why, in->command->name);
             return NULL;
         }
-        (void)sleep(1); /* a signal ends the program anyhow */
+        (void)nanosleep(&(struct timespec){ .tv_sec = 1 }, NULL); /* a signal ends it anyhow */
     }
     return run;
 }

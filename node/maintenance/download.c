@@ -107,7 +107,7 @@ enum order_outcome download_advance(struct maintainer *m, const struct maintenan
     struct download *d = &m->download;
 
     if (m->machine.declines_upgrades)
-        return fault_set(why, ORDER_DECLINED, "its daemon has the option no-cluster-upgrade");
+        return machine_decline(MAINTENANCE_UPGRADE, why);
     if (d->is_busy)
         return ORDER_PENDING;
     if (!id_equal(&d->order.run, &order->run)) {

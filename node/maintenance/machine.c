@@ -1,6 +1,7 @@
 #include "node/maintenance/machine.h"
 
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -27,6 +28,24 @@ __asm__(".pushsection .rodata\n"
         ".byte 0\n"
         ".popsection\n");
 extern const char guard_text[] __attribute__((visibility("hidden")));
+
+static enum order_outcome fail(struct fault *why, const char *format, ...) PRINTF_LIKE(2, 3);
+static enum order_outcome fail(struct fault *why, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(why->text, sizeof(why->text), format, args);
+    va_end(args);
+    return ORDER_FAILED;
+}
+
+enum order_outcome machine_decline(enum maintenance_action action, struct fault *why)
+{
+    (void)snprintf(why->text, sizeof(why->text), "its daemon has the option no-cluster-%s",
+                   enum_text(&maintenance_action_names, (int)action));
+    return ORDER_DECLINED;
+}
 
 static void trim(char *text)
 {
@@ -61,15 +80,14 @@ static enum order_outcome check_allowed(struct machine *m, enum maintenance_acti
     char said[MACHINE_TEXT_CAP], pid[16];
 
     if (is_upgrade ? m->declines_upgrades : m->declines_reboots)
-        return fault_set(why, ORDER_DECLINED, "its daemon has the option no-cluster-%s",
-                         is_upgrade ? "upgrade" : "reboot");
+        return machine_decline(action, why);
     (void)snprintf(pid, sizeof(pid), "%d", (int)getpid());
     m->is_service = m->is_service || (run(argv, said) && strcmp(said, pid) == 0);
     if (!m->is_service)
-        return fault_set(why, ORDER_FAILED,
-                         "its daemon does not run as systemd's shoal.service; start it that way, "
-                         "or with --no-cluster-%s to have it skipped",
-                         is_upgrade ? "upgrade" : "reboot");
+        return fail(why,
+                    "its daemon does not run as systemd's shoal.service; start it that way, "
+                    "or with --no-cluster-%s to have it skipped",
+                    is_upgrade ? "upgrade" : "reboot");
     return ORDER_DONE;
 }
 
@@ -116,8 +134,10 @@ static bool guard_start(const struct machine *m, struct fault *why)
     (void)snprintf(unit, sizeof(unit), "--unit=shoal-upgrade-%lld",
                    (long long)(clock_wall() / (wall_ns)NS_PER_MS));
     (void)snprintf(seconds, sizeof(seconds), "%d", MACHINE_READY_S);
-    return guard_runs(m) || run(argv, said) ||
-           fault_set(why, false, "cannot start the installation: %.300s", said);
+    if (guard_runs(m) || run(argv, said))
+        return true;
+    (void)fail(why, "cannot start the installation: %.300s", said);
+    return false;
 }
 
 /* `run` comes last: without it there was no job. */
@@ -154,14 +174,14 @@ static enum order_outcome job_begin(struct machine *m, const struct maintenance_
         return allowed;
     if (!release_file_parse(order->file->name, &file) ||
         version_compare(file.version, shoal_version) < 0)
-        return fault_set(why, ORDER_FAILED, "it runs %s, and %s is not a newer version",
-                         shoal_version, order->file->name);
+        return fail(why, "it runs %s, and %s is not a newer version", shoal_version,
+                    order->file->name);
     rc = shelf_verify(m->state_dir, order->file);
     if (rc == 0)
         rc = job_write(m, order);
     if (rc < 0)
-        return fault_set(why, ORDER_FAILED, "cannot prepare the installation of %s: %s",
-                         order->file->name, err_text(rc));
+        return fail(why, "cannot prepare the installation of %s: %s", order->file->name,
+                    err_text(rc));
     log_info("upgrade", "installing %s", order->file->name);
     if (guard_start(m, why))
         return ORDER_PENDING;
@@ -185,7 +205,7 @@ enum order_outcome machine_describe(struct machine *m, enum maintenance_action a
         return ORDER_PENDING;
     }
     if (action == MAINTENANCE_UPGRADE && !run(argv, system))
-        return fault_set(why, ORDER_FAILED, "it cannot tell its system: %.300s", system);
+        return fail(why, "it cannot tell its system: %.300s", system);
     return ORDER_DONE;
 }
 
@@ -215,7 +235,7 @@ enum order_outcome machine_reboot(struct machine *m, const struct maintenance_or
     enum order_outcome allowed;
 
     if (str_is_empty(order->boot_id) || m->boot_id[0] == '\0')
-        return fault_set(why, ORDER_FAILED, "it has no boot id, so a reboot could not be verified");
+        return fail(why, "it has no boot id, so a reboot could not be verified");
     if (strcmp(order->boot_id, m->boot_id) != 0)
         return ORDER_DONE;
     if (m->is_rebooting)
@@ -225,6 +245,5 @@ enum order_outcome machine_reboot(struct machine *m, const struct maintenance_or
         return allowed;
     log_info("reboot", "rebooting this machine, as a manager has asked");
     m->is_rebooting = run(argv, said);
-    return m->is_rebooting ? ORDER_PENDING
-                           : fault_set(why, ORDER_FAILED, "it cannot reboot: %.300s", said);
+    return m->is_rebooting ? ORDER_PENDING : fail(why, "it cannot reboot: %.300s", said);
 }

@@ -18,6 +18,9 @@ struct machine {
     bool is_service, is_rebooting; /* private */
 };
 
+/* The answer of a node that has opted out. */
+enum order_outcome machine_decline(enum maintenance_action action, struct fault *why);
+
 /* Whether it can take part. For an upgrade, `system` gets what release_machine_parse() reads. */
 enum order_outcome machine_describe(struct machine *m, enum maintenance_action action,
                                     char system[MACHINE_TEXT_CAP], struct fault *why);

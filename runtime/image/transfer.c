@@ -175,6 +175,7 @@ static void set_certificates(const struct transfer *t)
 {
     const struct registry_certificates *certificates = &t->r->certificates;
 
+    trust_system_roots(t->curl);
     if (certificates->roots.len > 0)
         trust_add_roots(t->curl, &certificates->roots);
     if (certificates->client[0] != '\0') {

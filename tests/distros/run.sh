@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# ./dev distros [debian13|debian11|arm64|armhf]..: all parts unless some are named. docs/start/install.md says which
-# systems each stands for. The root file systems come from this machine's Debian mirror and stay in
-# build/distros, next to the logs. TESTS names other end-to-end tests to run in them.
+# ./dev distros [debian13|debian11|arm64|armhf|release]..: the first four unless some are named; `release` installs the
+# files of ./dev release, or those in RELEASE. docs/start/install.md says which systems each part stands for.
+# The root file systems come from this machine's Debian mirror and stay in build/distros, next to the logs.
+# TESTS names other end-to-end tests to run after a build from source.
 # Ends with "N passed, N failed".
 set -u
 cd "$(dirname "$0")/../.." || exit 1
@@ -25,33 +26,55 @@ step() { # NAME COMMAND..: a test that is skipped has failed
     fi
 }
 
-inside() { bash tests/distros/enter.sh "$DIR/$PART" "$@"; }
-
-make_root() { # SUITE
-    local site
-    [ ! -e "$DIR/$PART.made" ] || return 0
-    # shellcheck disable=SC2016 # apt expands
-    site=$(apt-get indextargets --format '$(SITE)' 'Label: Debian' | head -n 1)
-    rm -rf --one-file-system "${DIR:?}/$PART"
-    unshare -m debootstrap --variant=minbase "$1" "$DIR/$PART" "${site:?apt has no Debian mirror}" &&
-        touch "$DIR/$PART.made"
-}
+inside() { bash packaging/root.sh "$PART" "$@"; }
 
 # shellcheck disable=SC2086 # a list of words
-install_tools() {
+install_tools() { # PACKAGES
     printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$DIR/$PART/usr/sbin/policy-rc.d" # starts no server
-    DEBIAN_FRONTEND=noninteractive inside apt-get install -y -q --no-install-recommends $TEST_PACKAGES &&
+    DEBIAN_FRONTEND=noninteractive inside apt-get install -y -q --no-install-recommends $1 &&
         install "$(command -v docker)" "$DIR/$PART/usr/local/bin/"
 }
 
 has_no_warnings() { ! grep ': warning: ' "$DIR/$PART-install.log"; } # in the files that this run compiled
 
-debian() { # SUITE
+debian() {
     local test
-    step root make_root "$1" && step install inside ./dev install && step tools install_tools || return
-    [ "$1" = bullseye ] || step warnings has_no_warnings # gcc 10 has false alarms
+    step root inside true && step install inside ./dev install && step tools install_tools "$TEST_PACKAGES" || return
+    [ "$PART" = debian11 ] || step warnings has_no_warnings # gcc 10 has false alarms
     for test in $TESTS; do
         SHOAL_SOURCE=/src SHOAL_BUILD=/src/build/release step "$test" inside bash "tests/e2e/$test.sh"
+    done
+}
+
+# A root that has never had a compiler or Shoal's libraries.
+make_bare_root() {
+    local bare=$DIR/${PART%-*}-bare
+    bash packaging/root.sh "${bare##*/}" true && rm -rf --one-file-system "${DIR:?}/$PART" &&
+        cp -a "$bare" "$DIR/$PART" && touch "$DIR/$PART.made" &&
+        cp -r "${RELEASE:-build/dist}" "$DIR/$PART/root/release" && cp -r tests docs packaging "$DIR/$PART/root"
+}
+
+# shellcheck disable=SC2016 # the root's shell expands
+without_sources() { inside sh -ec 'cd /root && umount -R /src && exec "$@"' sh "$@"; }
+
+install_release() { # as docs/start/install.md says
+    if [ "${PART#*-}" = deb ]; then
+        without_sources sh -ec "cd release; sha256sum -c SHA256SUMS; apt-get update
+            DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ./shoal_*~${PART%-*}_*.deb buildah rsync"
+    else
+        without_sources sh -ec 'cd release; sha256sum -c SHA256SUMS; tar -xf shoal-*.tar.gz
+            shoal-*/lib/shoal/shoal-install install shoal-*.tar.gz; ! ldconfig -p | grep -E "libuv|libsodium|libmicrohttpd"'
+    fi
+}
+
+release() {
+    local test bin=/usr/local/bin
+    [ "${PART#*-}" != deb ] || bin=/usr/bin
+    step root make_bare_root && step install install_release &&
+        step tools install_tools "busybox-static curl jq iproute2 procps tcpdump binutils" || return
+    for test in cluster/demo image/build; do
+        [ "$PART:$test" != debian11-archive:image/build ] || continue # its buildah is too old
+        SHOAL_SOURCE=/root SHOAL_BUILD=$bin step "$test" without_sources bash "tests/e2e/$test.sh"
     done
 }
 
@@ -72,11 +95,12 @@ is_refused_with() { # COMPILER
 mkdir -p "$DIR"
 for PART in "$@"; do
     case $PART in
-    debian13) debian trixie ;;
-    debian11) debian bullseye ;;
+    debian13 | debian11) debian ;;
     arm64) step compile compiles_with aarch64-linux-gnu-gcc ;;
     armhf) step refusal is_refused_with arm-linux-gnueabihf-gcc ;;
-    *) echo "usage: ./dev distros [debian13|debian11|arm64|armhf].." >&2; exit 2 ;;
+    release) for part in debian12-deb debian13-deb debian13-archive debian11-archive; do PART=$part release; done ;;
+    debian1[23]-deb | debian1[123]-archive) release ;;
+    *) echo "usage: ./dev distros [debian13|debian11|arm64|armhf|release].." >&2; exit 2 ;;
     esac
 done
 printf '%d passed, %d failed\n' $PASSED $FAILED

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# archive.sh BUILD VERSION DIR: writes the archive of a build into DIR, and prints its path. It has the
+# licence and the source package of each library in it, which only dpkg is asked for.
+set -euo pipefail
+build=$1 version=$2 dir=$3
+source=$(dirname "$0")/..
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+prefix=$stage/usr/local
+doc=$prefix/share/doc/shoal
+
+DESTDIR=$stage cmake --install "$build" --prefix /usr/local --strip >/dev/null
+mkdir -p "$doc/libraries"
+cp "$source/LICENSE" "$doc"
+cp -RL /usr/share/common-licenses "$doc/libraries" # the licences refer to these
+cat >"$doc/libraries/README" <<TEXT
+The libraries in lib/shoal are unchanged copies from $(. /etc/os-release && echo "$PRETTY_NAME").
+Each has the licence that PACKAGE.copyright states. \`apt-get source SOURCE=VERSION\` fetches its source code.
+
+LIBRARY PACKAGE SOURCE=VERSION
+TEXT
+for library in $(ldd "$prefix/bin/shoal" | grep -o '/[^ ]*'); do
+    file=$(realpath "$library")
+    package=$(dpkg-query -S "*${file#/usr}" | sed -n '1s/:.*//p')
+    cp "/usr/share/doc/$package/copyright" "$doc/libraries/$package.copyright"
+    dpkg-query -W -f "${library##*/} $package \${source:Package}=\${source:Version}\n" "$package:$(dpkg --print-architecture)"
+done >>"$doc/libraries/README"
+
+sh "$source/packaging/shoal-install" repack "$dir" "$prefix" "$version"

@@ -1,18 +1,17 @@
 #!/usr/bin/env bash
-# image.sh DIR: DIR/disk, DIR/vmlinuz and DIR/initrd of a Debian 12 as users have it, with systemd,
+# image.sh DIR [bare]: DIR/disk, DIR/vmlinuz and DIR/initrd of a Debian 12 as users have it, with systemd,
 # its own kernel, and Shoal as `cmake --install` lays it down. Besides what Debian calls the minimum
-# it has the packages that shoal-daemon(8) names, and what a test needs: TEST_PACKAGES.
+# it has the packages that shoal-daemon(8) names, and what a test needs: TEST_PACKAGES. A bare one has
+# neither those nor Shoal, but an sshd.
 #
 # The part without Shoal is made once and kept in DIR/base: it comes from the Debian mirror that this
 # machine is set up with. KERNEL (linux-image-cloud-amd64) is the package with the kernel.
 set -euo pipefail
-: "${SHOAL_BUILD:?}" "${RUN_PACKAGES:?}"
-dir=$1
+dir=$1 kind=${2:-}
 base=$dir/base
 KERNEL=${KERNEL:-linux-image-cloud-amd64}
-SYSTEM_PACKAGES="apparmor systemd-sysv dbus udev kmod iproute2 procps man-db"
-TEST_PACKAGES="busybox-static curl nfs-kernel-server samba"
-policy="$KERNEL $SYSTEM_PACKAGES $TEST_PACKAGES $RUN_PACKAGES"
+SYSTEM_PACKAGES="apparmor systemd-sysv dbus udev kmod iproute2 procps"
+TEST_PACKAGES="man-db busybox-static curl nfs-kernel-server samba"
 
 mirror() {
     apt-get indextargets --format '$(SITE) $(CODENAME)' 'Created-By: Packages' |
@@ -28,7 +27,7 @@ libraries() {
     done | sort -u
 }
 
-make_base() {
+make_base() { # PACKAGES
     local site
     site=$(mirror)
     [ -n "$site" ] || { echo "vm: apt has no mirror of Debian 12 (bookworm)" >&2; exit 1; }
@@ -43,7 +42,7 @@ make_base() {
     chmod +x "$base/usr/sbin/policy-rc.d"
     # shellcheck disable=SC2086
     DEBIAN_FRONTEND=noninteractive unshare -m sh -c "mount -t proc proc $base/proc; exec chroot $base apt-get install -y -q --no-install-recommends \
-        $KERNEL $TEST_PACKAGES $RUN_PACKAGES $1" >>"$dir/debootstrap.log" 2>&1 ||
+        $KERNEL $1" >>"$dir/debootstrap.log" 2>&1 ||
         { tail -n 20 "$dir/debootstrap.log" >&2; exit 1; }
     rm -rf "$base/usr/sbin/policy-rc.d" "$base"/var/cache/apt/*.bin "$base"/var/cache/apt/archives/*.deb \
         "$base"/var/lib/apt/lists/*
@@ -82,7 +81,6 @@ configure() {
     : >"$base/etc/machine-id" # each machine makes one of its own
     echo '/dev/vda / ext4 defaults 0 1' >"$base/etc/fstab"
     echo shoal >"$base/etc/hostname"
-    echo '127.0.0.1 localhost h1 h2 h3' >"$base/etc/hosts"
     rm -f "$base/etc/resolv.conf"
     echo 'nameserver 10.99.0.254' >"$base/etc/resolv.conf"
     for i in 1 2 3; do
@@ -91,7 +89,6 @@ configure() {
     done
     make_shell
     chroot "$base" systemctl enable -q vm-shell systemd-networkd systemd-networkd-wait-online
-    chroot "$base" systemctl disable -q nfs-server nfs-client.target rpcbind.{service,socket} smbd nmbd samba-ad-dc # cases start them
 }
 
 # A root file system with a shell and a web server, as people would make one.
@@ -108,22 +105,28 @@ make_web() {
 }
 
 install_shoal() {
+    echo '127.0.0.1 localhost h1 h2 h3' >"$base/etc/hosts"
+    chroot "$base" systemctl disable -q nfs-server nfs-client.target rpcbind.{service,socket} smbd nmbd samba-ad-dc # cases start them
+    make_web
     rm -rf "$base"/usr/local/{bin/shoal,lib/systemd,share/man}
     DESTDIR=$base cmake --install "$SHOAL_BUILD" --prefix /usr/local >"$dir/install.log" ||
         { cat "$dir/install.log" >&2; exit 1; }
 }
 
 mkdir -p "$dir"
-needed=$(libraries "$SHOAL_BUILD/shoal" | tr '\n' ' ')
-if [ "$(cat "$base.list" 2>/dev/null)" != "$policy $needed" ]; then
+if [ "$kind" = bare ]; then
+    needed=openssh-server
+else
+    needed="$TEST_PACKAGES ${RUN_PACKAGES:?} $(libraries "${SHOAL_BUILD:?}/shoal" | tr '\n' ' ')"
+fi
+if [ "$(cat "$base.list" 2>/dev/null)" != "$KERNEL $SYSTEM_PACKAGES $needed" ]; then
     make_base "$needed"
-    echo "$policy $needed" >"$base.list"
+    echo "$KERNEL $SYSTEM_PACKAGES $needed" >"$base.list"
 fi
 configure
-make_web
-install_shoal
+[ "$kind" = bare ] || install_shoal
 cp "$(ls "$base"/boot/vmlinuz-*)" "$dir/vmlinuz"
 cp "$(ls "$base"/boot/initrd.img-*)" "$dir/initrd"
 rm -f "$dir/disk"
-truncate -s 3G "$dir/disk"
+truncate -s 8G "$dir/disk"
 mkfs.ext4 -q -d "$base" "$dir/disk"

@@ -110,6 +110,7 @@ vms_off() {
 
 vms_down() {
     vms_off
+    ip netns pids "$SWITCH" 2>/dev/null | xargs -r kill -9 # the servers of a test
     ip netns del "$SWITCH" 2>/dev/null || true
 }
 

@@ -73,10 +73,35 @@ bool api_socket_is_at(const char *path, const char *socket)
 
 /* --- The mount */
 
+/* The container decides where `target` leads, and could make it a link to one of the mounts that
+ * confine it. So only a socket is unmounted, and by its descriptor. */
+static int detach_socket(int descriptors, const char *target)
+{
+    int fd = open(target, O_PATH | O_CLOEXEC);
+    int known = fd < 0 ? fd : dup2(fd, STDIN_FILENO); /* has the name "0" in `descriptors` */
+    struct stat st;
+
+    if (fd > STDIN_FILENO)
+        (void)close(fd);
+    if (known < 0 || fstat(known, &st) < 0)
+        return errno;
+    if (!S_ISSOCK(st.st_mode))
+        return ENOTSOCK;
+    if (fchdir(descriptors) < 0 || umount2("0", MNT_DETACH) < 0)
+        return errno;
+    return chdir("/") < 0 ? errno : 0;
+}
+
 static int attach(int namespace, int tree, const char *target, bool read_only)
 {
-    if (setns(namespace, CLONE_NEWNS) < 0 || umount2(target, MNT_DETACH) < 0 ||
-        syscall(SYS_move_mount, tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) < 0 ||
+    int descriptors = open("/proc/self/fd", O_PATH | O_DIRECTORY | O_CLOEXEC), err;
+
+    if (descriptors < 0 || setns(namespace, CLONE_NEWNS) < 0)
+        return errno;
+    err = detach_socket(descriptors, target);
+    if (err != 0)
+        return err;
+    if (syscall(SYS_move_mount, tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) < 0 ||
         (read_only && mount(NULL, target, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0))
         return errno;
     return 0;

@@ -15,8 +15,8 @@
  *   ERR_IN_USE (a program listens there, or it is no socket), negative errno */
 NODISCARD int api_socket_link(const char *path, const char *socket);
 
-/* Mounts `socket` at `target` in the container whose process is `pid`, in place of what is mounted
- * there. Blocks for about a millisecond.  Negative errno */
+/* Mounts `socket` at `target` in the container whose process is `pid`, in place of the socket that is
+ * mounted there. Blocks for about a millisecond.  -ENOTSOCK (something else is), negative errno */
 NODISCARD int api_socket_remount(const char *socket, pid_t pid, const char *target, bool read_only);
 
 /* Whether both paths lead to the same file. */

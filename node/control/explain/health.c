@@ -14,6 +14,7 @@
 #include "base/utf8.h"
 #include "node/control/allocate/host_networks.h"
 #include "node/control/explain/explain.h"
+#include "node/control/explain/full_socket.h"
 #include "node/control/explain/impl.h"
 #include "node/control/explain/volumes.h"
 #include "node/control/plan/leave.h"
@@ -443,6 +444,8 @@ static void check_service(struct checkup *c, const struct service *s)
     if (s->schedule != NULL)
         check_runs(c, s);
     check_change(c, &why);
+    if (c->rc == 0)
+        c->rc = health_check_full_socket(s, c->out);
     check_data_versions(c, s, OBJECT_SECRET);
     check_data_versions(c, s, OBJECT_CONFIG);
     check_moves(c, &why);

@@ -48,6 +48,7 @@
     E(FINDING_MANAGER_RELAYED, 33, "manager_relayed")                                          \
     E(FINDING_SUBNET_OVERLAP, 110, "subnet_overlap")                                           \
     E(FINDING_REFUSED_BY_RULES, 130, "refused_by_rules")                                       \
+    E(FINDING_FULL_SOCKET, 120, "full_socket") /* a service mounts the daemon's */             \
     E(FINDING_STACK_DEPLOY, 90, "stack_deploy")                                                \
     E(FINDING_VOLUME_LOST, 60, "volume_lost")                                                  \
     E(FINDING_VOLUME_COPY, 61, "volume_copy")                                                  \

@@ -239,6 +239,42 @@ TEST(test_an_unreachable_manager_is_an_error_when_no_spare_one_is_left)
     world_deinit(&w);
 }
 
+TEST(test_a_mount_of_the_full_socket_is_a_note)
+{
+    struct {
+        char source[32];
+        bool is_noted;
+    } rows[] = {
+        { "/var/run/docker.sock", true },
+        { "/run/shoal/shoal.sock", true },
+        { "/var/run/", true },
+        { "/run/shoal", true },
+        { "/run/postgresql", false },
+        { "/my-docker.sock", false },
+    };
+    char image[] = "web:1", target[] = "/a";
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct mount m = { .type = MOUNT_BIND, .source = rows[i].source, .target = target };
+        struct task_container c = { .image = image, .mounts = { &m, 1 } };
+        struct service_spec spec = { .task.container = &c, .mode.global = &(struct global){ 0 } };
+        struct cluster_health health;
+        const struct finding *f;
+        struct world w;
+        struct id id;
+
+        world_init(&w, 1);
+        assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)), 0);
+        health = check(&w);
+        f = finding_find(&health, FINDING_FULL_SOCKET, &id);
+        assert_int_equal(f != NULL, rows[i].is_noted);
+        assert_true(f == NULL || f->severity == SEVERITY_NOTE);
+        assert_true(health.is_healthy);
+        fields_deinit(&cluster_health_type, &health);
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +287,7 @@ int main(void)
         cmocka_unit_test(test_tasks_of_a_lost_node_do_not_count_as_running),
         cmocka_unit_test(test_a_service_that_cannot_run_is_named_with_the_reason),
         cmocka_unit_test(test_an_unreachable_manager_is_an_error_when_no_spare_one_is_left),
+        cmocka_unit_test(test_a_mount_of_the_full_socket_is_a_note),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -367,6 +367,8 @@ shoal_library(node_peer DIR node/peer
   PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_volumes DIR node/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer LIBS PkgConfig::UV)
+shoal_library(node_task_api DIR node/task_api
+  USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/member
   USES base base_sys node_volumes gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
        node_control_explain node_identity node_backup node_driver node_link node_manager node_agent
@@ -380,7 +382,7 @@ shoal_library(node DIR node
   USES base base_sys overlaynet_address runtime runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
-       LIBS PkgConfig::UV)
+       node_task_api LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)

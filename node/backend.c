@@ -13,6 +13,7 @@
 #include "node/peer/task_exec.h"
 #include "node/peer/task_files.h"
 #include "node/peer/task_logs.h"
+#include "node/task_api/task_api.h"
 
 static void status(void *ctx, struct api_status *out)
 {
@@ -250,4 +251,16 @@ void backend_init_local(struct local_config *out, struct member *m)
     out->claim = claim;
     out->answers = answers;
     out->assigned_network = assigned_network;
+}
+
+void backend_describe_cluster(const struct member *m, struct task_api_cluster *out)
+{
+    const struct manager *manager = member_manager(m);
+
+    out->links = member_links(m);
+    out->leader = member_leader(m);
+    if (member_node_id(m) != NULL)
+        out->self = *member_node_id(m);
+    if (manager != NULL && manager_leader(manager) != NULL)
+        out->store = manager_store(manager);
 }

@@ -12,4 +12,8 @@ void backend_init(struct api_backend *out, struct member *m);
 struct local_config;
 void backend_init_local(struct local_config *out, struct member *m);
 
+/* The same for node/task_api; *out comes zeroed. */
+struct task_api_cluster;
+void backend_describe_cluster(const struct member *m, struct task_api_cluster *out);
+
 #endif /* NODE_BACKEND_H */

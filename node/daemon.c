@@ -32,6 +32,7 @@
 #include "node/member/member.h"
 #include "node/options/help.h"
 #include "node/shutdown.h"
+#include "node/task_api/task_api.h"
 #include "node/upkeep.h"
 #include "node/volumes/freeze.h"
 #include "runtime/serve.h"
@@ -48,6 +49,7 @@ struct daemon {
     struct upkeep *upkeep; /* NULL until the runtime is ready */
     struct local *local;
     struct api *api;
+    struct task_api *task_api;
     struct log_forwarder *logs;
     uv_signal_t term, interrupt, hangup, power;
     uv_timer_t limit; /* for stopping */
@@ -131,6 +133,7 @@ static void close_parts(uv_timer_t *timer)
     struct daemon *d = timer->data;
 
     (void)uv_timer_start(&d->limit, on_limit, STOP_MS, 0); /* not closing, has a callback */
+    task_api_close(d->task_api);
     api_close(d->api, on_part_closed, d);
     upkeep_close(d->upkeep, on_part_closed, d);
     local_close(d->local, on_part_closed, d);
@@ -290,6 +293,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
              runtime_host(d->runtime)->cgroup_layout, d->options.socket);
     d->ready = true;
     show_socket(d);
+    task_api_start(d->task_api);
     runtime_serve_registry(d->runtime);
     freeze_recover(d->runtime, d->options.run_dir);
     local_start(d->local); /* first: the member removes sandboxes that have no owner */
@@ -311,6 +315,7 @@ static void on_container(void *owner, enum container_event_kind kind,
 {
     struct daemon *d = owner;
 
+    task_api_on_container(d->task_api, kind, info); /* the agent may still start the container */
     if (d->stopping)
         return;
     log_forwarder_on_container(d->logs, kind, info);
@@ -379,11 +384,42 @@ static int open_runtime(struct daemon *d)
     return daemon_open_runtime(&d->options, &cfg, &d->runtime);
 }
 
+static void describe_cluster(void *ctx, struct task_api_cluster *out)
+{
+    backend_describe_cluster(((const struct daemon *)ctx)->member, out);
+}
+
+static int answer_task(void *ctx, int fd, const char *user, const char *from)
+{
+    const struct daemon *d = ctx;
+
+    return api_serve(d->api, fd, ACCESS_DISCOVER, user, from);
+}
+
+static int open_task_api(struct daemon *d)
+{
+    const struct task_api_config cfg = { .loop = &d->loop,
+                                         .runtime = d->runtime,
+                                         .run_dir = d->options.run_dir,
+                                         .ctx = d,
+                                         .cluster = describe_cluster,
+                                         .answer = answer_task };
+    struct fault why = { "" };
+    int rc = task_api_open(&cfg, &d->task_api, &why);
+
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
+    return rc;
+}
+
 static int open_member(struct daemon *d)
 {
     struct member_config cfg = { .loop = &d->loop,
                                  .options = &d->options,
                                  .runtime = d->runtime,
+                                 .task_api = d->task_api,
+                                 .task_api_dir = task_api_dir(d->task_api),
+                                 .serve_task_api = task_api_serve,
                                  .ctx = d,
                                  .on_changed = on_changed,
                                  .on_answers = on_answers,
@@ -441,6 +477,8 @@ static int start(struct daemon *d)
     rc = open_runtime(d);
     if (rc == 0)
         rc = log_forwarder_open(&d->loop, d->runtime, d->options.state_dir, &d->logs);
+    if (rc == 0)
+        rc = open_task_api(d);
     if (rc == 0)
         rc = open_member(d);
     if (rc == 0)
@@ -512,6 +550,7 @@ int daemon_main(int argc, char **argv, const char *commit)
         return 1;
     run_loop(d);
     local_free(d->local);
+    task_api_free(d->task_api);
     rc = d->traffic == NULL ? 0 : traffic_leave(d->traffic, d->options.state_dir, d->state_lock);
     if (rc < 0)
         log_warn("daemon", "traffic between nodes pauses until the next start: %s", err_text(rc));

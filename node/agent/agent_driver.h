@@ -33,6 +33,7 @@ struct agent_driver_config {
     struct id node_id;
     uint8_t file_key[AGENT_FILE_KEY_LEN];       /* encrypts the assignment on disk */
     const struct node_description *description; /* borrowed; for templates and HELLO */
+    const char *api_socket_dir;                 /* borrowed; as in node/translate/translate.h */
     struct runtime *runtime;
     struct overlay *overlay;
     struct overlay_services *services;

@@ -162,6 +162,7 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
         .resolver = host_network || d->cfg.services == NULL ? NULL : OVERLAY_RESOLVER_ADDRESS,
         .addresses = &addresses,
         .host_gateway = task_host_gateway(d, host_network, gateway),
+        .api_socket_dir = d->cfg.api_socket_dir,
     };
     int rc = task_addresses(d, &op->task, host_network, &addresses);
 

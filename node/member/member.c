@@ -142,6 +142,11 @@ void member_resolve_image(struct member *m, const char *reference, const char *p
         images_resolve(m->images, reference, present, auth, done, owner);
 }
 
+struct id member_leader(const struct member *m)
+{
+    return finder_leader(&m->finder);
+}
+
 void member_container(struct member *m, enum container_event_kind kind,
                       const struct container_info *info)
 {

@@ -38,7 +38,9 @@ struct member;
 struct node_description;
 struct overlay;
 struct overlay_services;
+struct peer_call;
 struct store_changes;
+struct task_api;
 
 enum member_state {
     MEMBER_NONE,
@@ -53,6 +55,10 @@ struct member_config {
     uv_loop_t *loop;
     const struct daemon_options *options; /* borrowed */
     struct runtime *runtime;
+    /* Borrowed, of node/task_api/task_api.h. NULL: tasks get no sockets of the API. */
+    struct task_api *task_api;
+    const char *task_api_dir;
+    int (*serve_task_api)(struct task_api *t, const struct peer_call *call);
     void *ctx;
     void (*on_changed)(void *ctx, const struct store_changes *changes); /* managers: for events */
     void (*on_failed)(void *ctx, const char *why);                      /* the program must stop */
@@ -138,6 +144,7 @@ const char *member_address(const struct member *m);        /* advertised; "" whi
 struct manager *member_manager(const struct member *m);    /* NULL: not a manager */
 struct links *member_links(const struct member *m);        /* NULL: not active */
 struct agent_driver *member_agent(const struct member *m); /* NULL: not active */
+struct id member_leader(const struct member *m); /* that serves this node; none: not known */
 /* Managers that this node knows, for clients that need one. Returns how many were written. */
 size_t member_remotes(const struct member *m, struct remote_manager *out, size_t max);
 const struct node_description *member_description(const struct member *m);

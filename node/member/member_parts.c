@@ -157,6 +157,7 @@ static int open_agent(struct member *m)
         .state_dir = member_dir(m, "agent", state),
         .node_id = m->identity.cert.node,
         .description = &m->description,
+        .api_socket_dir = m->cfg.task_api_dir,
         .runtime = m->cfg.runtime,
         .overlay = m->overlay,
         .services = m->services,
@@ -374,6 +375,8 @@ int member_activate(struct member *m)
                                            .service_images = member_list_service_images,
                                            .read_grant = member_read_grant,
                                            .serve_copy = copier_serve,
+                                           .task_api = m->cfg.task_api,
+                                           .serve_task_api = m->cfg.serve_task_api,
                                            .maintainer = &m->maintainer };
     rc = copier_open(&(struct copier_config){ .loop = m->cfg.loop,
                                               .links = m->links,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/object/allow.h"
+#include "node/object/api_access.h"
 #include "node/object/dispatch.h"
 #include "node/object/generic.h"
 #include "node/object/host_access.h"
@@ -85,6 +86,7 @@ static const struct {
     [CAPABILITY_LOG_OPTIONS] = { .name = "log-options", .is_needed = uses_log_options },
     [CAPABILITY_STACKS] = { .name = "stacks" },
     [CAPABILITY_EXEC_START] = { .name = "exec-start" },
+    [CAPABILITY_API_ACCESS] = { .name = "api-access", .is_needed = api_access_is_used },
     [CAPABILITY_MAINTENANCE] = { .name = "maintenance" },
     [CAPABILITY_GRANTS] = { .name = "grants" },
     [CAPABILITY_NETWORK_RULES] = { .name = "network-rules" },

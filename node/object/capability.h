@@ -40,6 +40,7 @@ enum capability {
     CAPABILITY_MAINTENANCE,   /* maintenance.h: it stores and leads a run, and takes its orders */
     CAPABILITY_GRANTS,        /* grant.h: it stores grants, and answers for them */
     CAPABILITY_NETWORK_RULES, /* allow.h */
+    CAPABILITY_API_ACCESS,    /* api_access.h: it makes the sockets, and serves them */
 
     CAPABILITY_COUNT
 };

@@ -20,6 +20,7 @@
 FIELDS_DEFINE(peer_text, PEER_TEXT_FIELDS);
 FIELDS_DEFINE(volume_files, VOLUME_FILES_FIELDS);
 FIELDS_DEFINE(volume_sync, VOLUME_SYNC_FIELDS);
+FIELDS_DEFINE(task_api_request, TASK_API_REQUEST_FIELDS);
 
 static int serve_copy(const struct peer_call *call)
 {
@@ -38,6 +39,13 @@ static int serve_piece(const struct peer_call *call)
     const struct peer_maintainer *m = call->server->maintainer;
 
     return m == NULL || m->ctx == NULL ? ERR_UNAVAILABLE : m->serve_piece(m->ctx, call);
+}
+
+static int serve_task_api(const struct peer_call *call)
+{
+    const struct peer_server *s = call->server;
+
+    return s->task_api == NULL ? ERR_UNAVAILABLE : s->serve_task_api(s->task_api, call);
 }
 
 const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
@@ -63,6 +71,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_SERVICE_IMAGES] = { "service-images", LINK_BLOBS, false, NULL, &service_images_type,
                               service_images_serve },
     [PEER_GRANT] = { "grant", LINK_BLOBS, false, &credential_type, &grant_type, grants_serve },
+    [PEER_TASK_API] = { "task-api", LINK_BLOBS, false, &task_api_request_type, NULL,
+                        serve_task_api },
 };
 
 /* --- Headers */

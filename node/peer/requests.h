@@ -29,6 +29,7 @@ enum peer_request {
     PEER_PIECE,
     PEER_SERVICE_IMAGES,
     PEER_GRANT,
+    PEER_TASK_API,
     PEER_REQUEST_COUNT
 };
 
@@ -48,6 +49,10 @@ FIELDS_STRUCT(volume_files, VOLUME_FILES_FIELDS);
     X(S, 2, TIME, ANY, taken_at, NULL, OPTIONAL) /* the copy is complete, as of this time */ \
     X(S, 3, MAP_STR, COUNT(128), labels, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_sync, VOLUME_SYNC_FIELDS);
+
+/* The stream carries one connection to the API, after the greeting of socket_stream.h. */
+#define TASK_API_REQUEST_FIELDS(X, S) X(S, 1, ID, ANY, task_id, NULL, REQUIRED)
+FIELDS_STRUCT(task_api_request, TASK_API_REQUEST_FIELDS);
 
 /* --- Asking. `request` is borrowed. Errors: ERR_TOO_LARGE, and as link_stream_open(). */
 
@@ -72,6 +77,7 @@ struct grant;
 struct node_report;
 struct peer_call;
 struct service_images;
+struct task_api;
 
 /* node/maintenance/maintainer.h; zeroed: there is none. */
 struct peer_maintainer {
@@ -92,6 +98,8 @@ struct peer_server {
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);
     struct copier *copier; /* node/volumes/copier.h */
     int (*serve_copy)(const struct peer_call *call);
+    struct task_api *task_api; /* node/task_api/task_api.h; NULL: none */
+    int (*serve_task_api)(struct task_api *t, const struct peer_call *call);
     const struct peer_maintainer *maintainer; /* may be NULL */
     size_t command_count;                     /* exec and files, with a connected client */
 };

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "node/object/api_access.h"
 #include "node/object/readiness.h"
 #include "node/object/text/log_options.h"
 #include "node/translate/translate_access.h"
@@ -241,6 +242,22 @@ static int translate_mounts(const struct translate_input *in, const struct task_
     return 0;
 }
 
+/* Sidecars get it with the other mounts of the main container. */
+static int mount_api_socket(const struct translate_input *in, struct container_spec *out)
+{
+    char source[CONTAINER_PATH_LEN_MAX + 1];
+    struct container_mount *m;
+
+    if (in->api_socket_dir == NULL || !api_access_is_used(&in->context.task->spec))
+        return 0;
+    (void)snprintf(source, sizeof(source), "%s/%s", in->api_socket_dir, in->context.task->id.text);
+    m = LIST_ADD(&out->mounts);
+    if (m == NULL || str_set(&m->source, source) < 0)
+        return -ENOMEM;
+    m->kind = CONTAINER_MOUNT_BIND;
+    return str_set(&m->target, API_ACCESS_TARGET);
+}
+
 static const struct limit *limits_of(const struct translate_input *in)
 {
     const struct resource_requirements *r = in->context.task->spec.resources;
@@ -393,5 +410,7 @@ int translate_task(const struct translate_input *in, struct container_spec *out,
     if (sidecar_of(in) != NULL)
         return translate_sidecar(in, sidecar_of(in), out, err);
     rc = translate_container(in, task->spec.container, out, err);
+    if (rc == 0)
+        rc = mount_api_socket(in, out);
     return rc < 0 ? rc : translate_generic(task, out, err);
 }

@@ -21,6 +21,8 @@ struct translate_input {
                                 * task on no network that names its own is given those instead */
     const struct str_list *addresses; /* what the container's host name resolves to; may be NULL */
     const char *host_gateway;         /* the address for HOST_GATEWAY; may be NULL */
+    /* Has the sockets of the API, named by the ids of their tasks. NULL: none is mounted. */
+    const char *api_socket_dir;
 
     struct sidecar_list sidecars; /* of the task; borrowed */
     unsigned container;           /* the number of the one to translate */

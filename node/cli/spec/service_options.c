@@ -24,6 +24,10 @@ static const struct option_def value_options[] = {
       .kind = OPTION_FLAG,
       .path = CONTAINER "Privileged",
       .help = "grant all capabilities and devices; a node needs --allow-privileged" },
+    { .name = "api-access",
+      .placeholder = "ROLE",
+      .help = "discover: each task gets a socket at /var/run/docker.sock that lists the cluster; "
+              "or none" },
     { .name = "seccomp",
       .placeholder = "FILE",
       .help = "seccomp profile in Docker's format, or unconfined, or default" },

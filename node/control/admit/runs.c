@@ -145,7 +145,8 @@ static int check_task(const struct store *store, struct task *task, struct fault
     struct data_source source = { .store = store };
     struct translate_input in = { .context = { .task = task, .node_id = &task->id, .node = &node },
                                   .find = find_data,
-                                  .owner = &source };
+                                  .owner = &source,
+                                  .api_socket_dir = "/run" /* any will do */ };
     int rc = settle_container(task->spec.container);
 
     if (rc == 0)

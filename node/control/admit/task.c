@@ -1,13 +1,15 @@
-/* Checks of a service's sidecars, readiness check and generic resources. */
+/* Checks of a service's sidecars, readiness check, access to the API and generic resources. */
 #include <string.h>
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
+#include "node/object/api_access.h"
 #include "node/object/capability.h"
 #include "node/object/generic.h"
 #include "node/object/host_access.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
+#include "runtime/spec/names.h"
 
 /* For labels where ours would have no effect. */
 static int check_misplaced(struct admit *a, const struct str_map *labels, bool is_sidecar)
@@ -18,6 +20,7 @@ static int check_misplaced(struct admit *a, const struct str_map *labels, bool i
         if (is_sidecar && (strcmp(key, PRIVILEGED_LABEL) == 0 || strcmp(key, DEVICES_LABEL) == 0))
             continue;
         if (strcmp(key, SIDECARS_LABEL) == 0 || host_access_is_label(key) ||
+            strcmp(key, API_ACCESS_LABEL) == 0 ||
             strncmp(key, READINESS_LABEL_PREFIX, strlen(READINESS_LABEL_PREFIX)) == 0)
             return refuse(a, ERR_INVALID,
                           "label %.100s: must be a label of the main container: use "
@@ -96,6 +99,32 @@ static int check_readiness(struct admit *a, const struct task_container *c)
     return rc;
 }
 
+/* In most images /var/run is a link to /run. */
+static bool is_api_target(const char *target)
+{
+    char path[NORMAL_PATH_MAX];
+
+    return path_normalize_in_root(str_or_empty(target), PATH_RESOLVE_PARENTS, path) &&
+           (strcmp(path, API_ACCESS_TARGET) == 0 || strcmp(path, "/run/docker.sock") == 0);
+}
+
+static int check_api_access(struct admit *a, const struct task_spec *task)
+{
+    const struct task_container *c = task->container;
+
+    if (str_map_get(&c->labels, API_ACCESS_LABEL) == NULL)
+        return 0;
+    if (!api_access_is_used(task))
+        return refuse(a, ERR_INVALID, "label " API_ACCESS_LABEL ": must be " API_ACCESS_DISCOVER);
+    for (size_t i = 0; i < c->mounts.count; i++)
+        if (is_api_target(c->mounts.items[i].target))
+            return refuse(a, ERR_INVALID,
+                          "mount %.200s: with --api-access the task gets a socket of its own "
+                          "there; remove the mount",
+                          c->mounts.items[i].target);
+    return 0;
+}
+
 int check_task_features(struct admit *a, const struct service_spec *spec)
 {
     struct generic_resource_list reserved = generic_reserved(&spec->task);
@@ -109,6 +138,8 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
         rc = check_port_addresses(a, spec);
     if (rc == 0)
         rc = check_readiness(a, spec->task.container);
+    if (rc == 0)
+        rc = check_api_access(a, &spec->task);
     if (rc == 0)
         rc = check_sidecars(a, &spec->task);
     /* An older leader would place the tasks on any node. */

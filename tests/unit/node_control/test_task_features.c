@@ -1,8 +1,9 @@
-/* What managers do about generic resources, readiness and sidecars. */
+/* What managers do about generic resources, readiness, sidecars and access to the API. */
 #include <stdio.h>
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/object/api_access.h"
 #include "node/object/capability.h"
 #include "node/object/generic.h"
 #include "tests/support/unit.h"
@@ -156,6 +157,9 @@ TEST(test_bad_labels_are_refused)
           "sidecar a: invalid memory" },
         { "shoal.sidecars", SIDECAR(",\"Labels\":{\"shoal.readiness.cmd\":\"x\"}"),
           "main container" },
+        { "shoal.sidecars", SIDECAR(",\"Labels\":{\"shoal.api-access\":\"discover\"}"),
+          "main container" },
+        { "shoal.api-access", "admin", "must be discover" },
         { "shoal.readiness.cmd", "", "must be a command" },
         { "shoal.readiness.cmd", "[\"a\",1]", "JSON array" },
         { "shoal.readiness.interval", "1ms", "at least 10ms" },
@@ -274,6 +278,59 @@ TEST(test_a_privileged_sidecar_needs_a_capable_node_that_allows_it)
     world_deinit(&w);
 }
 
+/* --- The API */
+
+TEST(test_access_to_the_api_is_for_a_capable_node_while_its_task_should_run)
+{
+    struct world w;
+    struct task t; /* borrows */
+    struct id id;
+
+    world_init(&w, 2);
+    upgrade(&w, 0, NOTHING);
+    assert_int_equal(create_labelled(&w, API_ACCESS_LABEL, "discover", &id), 0);
+    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
+    t = (struct task){ .node_id = w.nodes[0],
+                       .spec = store_service(w.store, &id)->spec.task,
+                       .desired_state = TASK_RUNNING,
+                       .status.state = TASK_STARTING };
+    assert_true(api_access_is_granted(&t, &w.nodes[0]));
+    assert_false(api_access_is_granted(&t, &w.nodes[1]));
+    assert_false(api_access_is_granted(NULL, &w.nodes[0]));
+    t.desired_state = TASK_SHUTDOWN;
+    assert_false(api_access_is_granted(&t, &w.nodes[0]));
+    t.desired_state = TASK_COMPLETE; /* of a job */
+    assert_true(api_access_is_granted(&t, &w.nodes[0]));
+    t.status.state = TASK_COMPLETE;
+    assert_false(api_access_is_granted(&t, &w.nodes[0]));
+    t.status.state = TASK_RUNNING;
+    t.spec.container = &(struct task_container){ 0 };
+    assert_false(api_access_is_granted(&t, &w.nodes[0]));
+    world_deinit(&w);
+}
+
+TEST(test_a_mount_in_the_place_of_the_task_s_socket_is_refused)
+{
+    char targets[][32] = { "/var/run/docker.sock", "/run//docker.sock" };
+    char image[] = "web:1", source[] = "/a";
+    struct mount m = { .type = MOUNT_BIND, .source = source };
+    struct task_container c = { .image = image, .mounts = { &m, 1 } };
+    struct service_spec spec = { .task.container = &c, .mode.global = &(struct global){ 0 } };
+    struct world w;
+    struct id id;
+
+    world_init(&w, 1);
+    upgrade(&w, 0, NOTHING);
+    assert_int_equal(str_map_set(&c.labels, API_ACCESS_LABEL, "discover"), 0);
+    for (size_t i = 0; i < ARRAY_LEN(targets); i++) {
+        m.target = targets[i];
+        assert_error(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)),
+                     "remove the mount");
+    }
+    str_map_clear(&c.labels);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -286,6 +343,8 @@ int main(void)
         cmocka_unit_test(test_scaling_down_keeps_the_ready_task),
         cmocka_unit_test(test_an_older_worker_is_not_promoted_while_tasks_need_a_feature),
         cmocka_unit_test(test_a_privileged_sidecar_needs_a_capable_node_that_allows_it),
+        cmocka_unit_test(test_access_to_the_api_is_for_a_capable_node_while_its_task_should_run),
+        cmocka_unit_test(test_a_mount_in_the_place_of_the_task_s_socket_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -40,6 +40,7 @@ void handle_swarm_inspect(struct request *r);
 void handle_swarm_update(struct request *r);
 void handle_swarm_unlock(struct request *r);
 void handle_swarm_recovery(struct request *r); /* recovery.c */
+void handle_swarm_single_use_token(struct request *r);
 void handle_swarm_unlock_key(struct request *r);
 /* nodes.c */
 void handle_node_list(struct request *r);

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/identity/ca.h"
+#include "node/identity/single_use.h"
 #include "node/member/member_impl.h"
 
 #define DOUBTED_MAX 64 /* strangers who hang up leave their requests behind */
@@ -112,23 +113,34 @@ static void on_joined(void *owner, int err, const struct fault *why)
     grant_or_refuse(e, err, why->text[0] != '\0' ? why->text : err_text(err));
 }
 
-static int role_of_secret(const struct cluster *cluster, const uint8_t secret[TOKEN_SECRET_LEN],
-                          enum node_role *out)
-{
-    const struct bytes *worker = &cluster->join.worker, *manager = &cluster->join.manager;
+/* What a token lets a node become. */
+struct entitlement {
+    enum node_role role;
+    bool is_single_use;
+};
 
-    if (manager->len == TOKEN_SECRET_LEN && token_secret_equal(secret, manager->ptr)) {
-        *out = ROLE_MANAGER;
-        return 0;
-    }
-    if (worker->len == TOKEN_SECRET_LEN && token_secret_equal(secret, worker->ptr)) {
-        *out = ROLE_WORKER;
-        return 0;
-    }
-    return ERR_UNAUTHENTICATED;
+static int check_secret(const struct bytes *lasting, const uint8_t secret[TOKEN_SECRET_LEN],
+                        bool *is_single_use)
+{
+    if (lasting->len != TOKEN_SECRET_LEN)
+        return ERR_UNAUTHENTICATED;
+    *is_single_use = !token_secret_equal(secret, lasting->ptr);
+    return *is_single_use ? single_use_check(lasting->ptr, secret, clock_wall()) : 0;
 }
 
-static int make_node(const struct link_enrollment *request, enum node_role role, struct node *out)
+/*   ERR_UNAUTHENTICATED, ERR_EXPIRED */
+static int entitlement_of(const struct cluster *cluster, const uint8_t secret[TOKEN_SECRET_LEN],
+                          struct entitlement *out)
+{
+    int rc = check_secret(&cluster->join.manager, secret, &out->is_single_use);
+
+    out->role = rc == ERR_UNAUTHENTICATED ? ROLE_WORKER : ROLE_MANAGER;
+    if (out->role == ROLE_WORKER)
+        rc = check_secret(&cluster->join.worker, secret, &out->is_single_use);
+    return rc;
+}
+
+static int make_node(const struct link_enrollment *request, struct entitlement to, struct node *out)
 {
     uint8_t bits[ID_RANDOM_LEN];
     struct fault err;
@@ -138,10 +150,10 @@ static int make_node(const struct link_enrollment *request, enum node_role role,
         return rc;
     /* From its key, so that a repeated request cannot add a second node. Cannot fail. */
     (void)crypto_generichash(bits, sizeof(bits), request->identity_key, CLUSTER_KEY_LEN, NULL, 0);
-    out->id = id_from_random(bits);
-    out->spec.role = role;
+    out->id = to.is_single_use ? single_use_node(request->secret) : id_from_random(bits);
+    out->spec.role = to.role;
     out->spec.availability = (enum availability)request->availability;
-    out->role = role;
+    out->role = to.role;
     out->status.state = NODE_UNKNOWN;
     memcpy(out->identity_key, request->identity_key, CLUSTER_KEY_LEN);
     memcpy(out->static_key, request->static_key, CLUSTER_KEY_LEN);
@@ -163,25 +175,44 @@ static int check_repeated(const struct node *known, const struct node *asking, s
         known->id.text);
 }
 
+/* The id comes from the token. Only the node that has used it may ask again. */
+static int check_unused(const struct store *s, const struct node *asking, struct fault *why)
+{
+    const struct node *known = store_node(s, &asking->id);
+
+    if (known == NULL ? store_removal(s, &asking->id) == NULL
+                      : memcmp(known->identity_key, asking->identity_key, CLUSTER_KEY_LEN) == 0)
+        return 0;
+    return fault_set(why, ERR_UNAUTHENTICATED,
+                     "this join token admits one node, and node %s has used it: get a new one",
+                     asking->id.text);
+}
+
 static int prepare_join(struct member *m, const struct link_enrollment *request,
                         struct enrolment *e, struct transaction *t, struct fault *why)
 {
     const struct cluster *cluster = store_the_cluster(manager_store(member_manager(m)));
     struct node node = { 0 };
-    enum node_role role;
+    struct entitlement to = { 0 };
     struct admit admit;
     int rc;
 
-    rc = role_of_secret(cluster, request->secret, &role);
+    rc = entitlement_of(cluster, request->secret, &to);
+    if (rc == ERR_EXPIRED)
+        return fault_set(why, ERR_UNAUTHENTICATED,
+                         "this join token has expired after %d minutes: get a new one",
+                         SINGLE_USE_MINUTES);
     if (rc < 0)
         return fault_set(why, rc, WRONG_TOKEN);
     if (request->availability > AVAILABILITY_DRAIN)
         return fault_set(why, ERR_INVALID, "availability: must be active, pause or drain");
-    rc = make_node(request, role, &node);
+    rc = make_node(request, to, &node);
+    if (rc == 0 && to.is_single_use)
+        rc = check_unused(manager_store(member_manager(m)), &node, why);
     if (rc == 0) {
         begin_grant(e);
         e->grant.cert.node = node.id;
-        e->grant.cert.role = role;
+        e->grant.cert.role = to.role;
         e->grant.availability = request->availability;
         rc = cert_sign(cluster, &e->grant.cert);
         memcpy(node.description.issuer, e->grant.cert.issuer, CLUSTER_KEY_LEN);
@@ -278,9 +309,9 @@ static void on_shared_read(void *owner, int err, const struct fault *why)
 static void read_for_join(struct member *m, struct enrolment *e)
 {
     const struct cluster *cluster = store_the_cluster(manager_store(member_manager(m)));
-    enum node_role role;
+    struct entitlement to;
 
-    if (role_of_secret(cluster, e->request.secret, &role) == 0) {
+    if (entitlement_of(cluster, e->request.secret, &to) == 0) {
         manager_read(member_manager(m), on_up_to_date, e);
     } else if (!m->doubted.is_reading) {
         m->doubted.is_reading = true;

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/fields/json_builder.h"
+#include "base/sys/clock.h"
 #include "base/text/endpoint.h"
 #include "base/time/time_text.h"
 #include "node/api/cluster/tls_info.h"
@@ -13,6 +14,7 @@
 #include "node/api/http/server.h"
 #include "node/api/http/shown.h"
 #include "node/identity/ca.h"
+#include "node/identity/single_use.h"
 #include "node/identity/token.h"
 #include "node/identity/unlock_key.h"
 #include "overlaynet/address/ip.h"
@@ -285,6 +287,33 @@ void handle_swarm_inspect(struct request *r)
     json_put(&b, "JoinTokens.Worker", token_json(c, &c->join.worker));
     json_put(&b, "JoinTokens.Manager", token_json(c, &c->join.manager));
     reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_swarm_type, json_built(&b)));
+}
+
+void handle_swarm_single_use_token(struct request *r)
+{
+    const struct cluster *c = store_the_cluster(request_store(r));
+    const char *role = str_or_empty(request_query(r, "role"));
+    bool is_manager = strcmp(role, "manager") == 0;
+    const struct bytes *lasting = NULL;
+    uint8_t nonce[SINGLE_USE_NONCE_LEN], secret[TOKEN_SECRET_LEN];
+    char expiry[TIME_TEXT_MAX];
+    json_t *token;
+
+    if (!is_manager && strcmp(role, "worker") != 0) {
+        reply_error(r, ERR_INVALID, "role: must be worker or manager");
+        return;
+    }
+    if (c != NULL)
+        lasting = is_manager ? &c->join.manager : &c->join.worker;
+    if (lasting == NULL || lasting->len != TOKEN_SECRET_LEN) {
+        reply_error(r, ERR_UNAVAILABLE, "the cluster is still being created; try again");
+        return;
+    }
+    randombytes_buf(nonce, sizeof(nonce));
+    time_format(single_use_make(lasting->ptr, nonce, clock_wall(), secret), expiry);
+    token = token_json(c, &(struct bytes){ .ptr = secret, .len = sizeof(secret) });
+    sodium_memzero(secret, sizeof(secret));
+    reply_json(r, MHD_HTTP_OK, json_pack("{s:o,s:s}", "Token", token, "ExpiresAt", expiry));
 }
 
 /* --- Updates: settings, secrets and the root CA key, in any combination */

@@ -41,6 +41,7 @@ static const struct route routes[] = {
     { "POST", "swarm/leave", ROUTE_LOCAL, handle_swarm_leave, ACCESS_ADMIN },
     { "GET", "swarm", ROUTE_MANAGER, handle_swarm_inspect, ACCESS_DISCOVER },
     { "POST", "swarm/update", ROUTE_MANAGER, handle_swarm_update, ACCESS_ADMIN },
+    { "POST", "swarm/token", ROUTE_MANAGER, handle_swarm_single_use_token, ACCESS_ADMIN },
     { "GET", "swarm/recovery", ROUTE_LOCAL, handle_swarm_recovery, ACCESS_ADMIN },
     { "GET", "swarm/backup", ROUTE_LOCAL, handle_swarm_backup, ACCESS_ADMIN },
     { "GET", "swarm/backupkey", ROUTE_LOCAL, handle_swarm_backup_key, ACCESS_ADMIN },

@@ -48,15 +48,17 @@ int host_port_parse(struct slice text, struct host_port *out)
 
 static bool parse_ssh(const char *text, struct api_url *out)
 {
-    const char *path = text + strcspn(text, "/");
+    const char *path = text + strcspn(text, "/?"), *end = path + strcspn(path, "?");
     const char *at = memchr(text, '@', (size_t)(path - text));
     const char *host = at == NULL ? text : at + 1;
 
     out->scheme = API_SSH;
     if (at != NULL && !copy_part(text, at, NAME, out->user, sizeof(out->user)))
         return false;
-    if (strlen(path) > 1 &&
-        !copy_part(path, path + strlen(path), NAME "/", out->socket, sizeof(out->socket)))
+    out->uses_sudo = strcmp(end, API_URL_SUDO) == 0;
+    if (*end != '\0' && !out->uses_sudo)
+        return false;
+    if (end - path > 1 && !copy_part(path, end, NAME "/", out->socket, sizeof(out->socket)))
         return false;
     return host_port_parse(slice_of(host, (size_t)(path - host)), &out->at) == 0;
 }

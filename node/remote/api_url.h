@@ -1,7 +1,7 @@
 /* node/remote/api_url.h - Where a node's API is, as users write it. Pure.
  *
  *     /run/shoal/shoal.sock, unix:///run/shoal/shoal.sock
- *     ssh://[USER@]HOST[:PORT][/SOCKET]
+ *     ssh://[USER@]HOST[:PORT][/SOCKET][?sudo]
  *     tcp://HOST[:PORT]                     always with TLS
  *
  * The parts of an ssh:// URL become arguments of ssh and of the remote shell, so they are limited to
@@ -15,6 +15,7 @@
 
 #define API_URL_MAX  512 /* more than any valid URL and its NUL */
 #define API_TLS_PORT "2376"
+#define API_URL_SUDO "?sudo"
 
 struct host_port {
     char host[256]; /* without brackets */
@@ -28,6 +29,7 @@ struct api_url {
     char user[64]; /* "": none */
     struct host_port at;
     char socket[108]; /* "": the node's default */
+    bool uses_sudo;   /* the user reaches the socket through `sudo -n` */
 };
 
 /* "HOST", "HOST:PORT", "[IPV6]" or "[IPV6]:PORT".  ERR_INVALID */

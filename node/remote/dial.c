@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/sys/socket.h"
@@ -31,14 +32,26 @@ static int dial_unix(const struct api_url *url, struct fault *why)
                      "is `shoal daemon` running, and do you have permission to use the socket?");
 }
 
+/* Reaps the children of earlier connections, and no others. NULL: there is no room to note another. */
+static pid_t *place_for_child(void)
+{
+    static pid_t children[64];
+    pid_t *place = NULL;
+
+    for (size_t i = 0; i < ARRAY_LEN(children); i++)
+        if (children[i] <= 0 || waitpid(children[i], NULL, WNOHANG) != 0) {
+            children[i] = 0;
+            place = &children[i];
+        }
+    return place;
+}
+
 /* Calls `run` in a child whose standard input and output are the other end of the returned socket. */
 static int start_child(void (*run)(void *arg), void *arg, struct fault *why)
 {
     int pair[2], rc;
-    pid_t pid;
+    pid_t pid, *place = place_for_child();
 
-    while (waitpid(-1, NULL, WNOHANG) > 0) { /* children of earlier connections */
-    }
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return fault_system(why, err_errno(), "cannot create a socket");
     pid = fork();
@@ -52,6 +65,8 @@ static int start_child(void (*run)(void *arg), void *arg, struct fault *why)
             run(arg);
         _exit(0);
     }
+    if (place != NULL)
+        *place = pid;
     rc = pid < 0 ? fault_system(why, err_errno(), "cannot start a process") : pair[0];
     (void)close(pair[1]); /* nothing was written to either */
     if (rc < 0)
@@ -61,13 +76,19 @@ static int start_child(void (*run)(void *arg), void *arg, struct fault *why)
 
 /* --- SSH */
 
-static void run_ssh(void *arg)
+void dial_ssh_arguments(const struct api_url *url, const char *const *options, const char *command,
+                        const char *argv[SSH_ARGUMENTS_MAX])
 {
-    const struct api_url *url = arg;
-    const char *argv[16] = { "ssh", "-T", "-o", "ConnectTimeout=30" };
-    char command[sizeof(url->socket) + 64];
-    size_t count = 4;
+    size_t count = 0;
 
+    argv[count++] = "ssh";
+    argv[count++] = "-T";
+    argv[count++] = "-o";
+    argv[count++] = "ConnectTimeout=30";
+    for (size_t i = 0; options != NULL && options[i] != NULL; i++) {
+        CHECK(i < SSH_OPTIONS_MAX);
+        argv[count++] = options[i];
+    }
     if (url->user[0] != '\0') {
         argv[count++] = "-l";
         argv[count++] = url->user;
@@ -76,11 +97,24 @@ static void run_ssh(void *arg)
         argv[count++] = "-p";
         argv[count++] = url->at.port;
     }
-    (void)snprintf(command, sizeof(command), "shoal%s%s system dial-stdio",
-                   url->socket[0] == '\0' ? "" : " --socket ", url->socket);
     argv[count++] = "--";
     argv[count++] = url->at.host;
-    argv[count] = command;
+    argv[count++] = command;
+    argv[count] = NULL;
+}
+
+/* The PATH of sudo lacks /usr/local/bin on some systems. */
+static void run_ssh(void *arg)
+{
+    const struct api_url *url = arg;
+    const char *argv[SSH_ARGUMENTS_MAX];
+    char command[sizeof(url->socket) + 128];
+
+    (void)snprintf(command, sizeof(command), "%sshoal%s%s system dial-stdio%s",
+                   url->uses_sudo ? "sudo -n sh -c 'PATH=$PATH:/usr/local/bin; exec " : "",
+                   url->socket[0] == '\0' ? "" : " --socket ", url->socket,
+                   url->uses_sudo ? "'" : "");
+    dial_ssh_arguments(url, NULL, command, argv);
     (void)execvp(argv[0], unconst(argv)); /* returns only on failure */
     (void)fprintf(stderr, "shoal: cannot run ssh: %s\n", err_text(err_errno()));
 }

@@ -350,10 +350,14 @@ shoal_library(node_stack_plan DIR node/stack/plan
 shoal_library(node_stack_build DIR node/stack/build
   USES base base_sys runtime_build node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
+shoal_library(node_setup DIR node/setup
+  USES base base_sys node_release node_remote node_cli_output node_cli_client
+  PURE_FILES checks.c facts.c script.c setup.c)
+shoal_embed(node/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/setup/machine.sh)
 shoal_library(node_cli DIR node/cli
   USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
-       node_stack_build node_remote
+       node_stack_build node_setup node_remote
        node_release node_shelf node_control_maintenance)
 
 shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "node/cli/client/remembered.h"
 #include "node/cli/commands.h"
 #include "node/options/complete.h"
 #include "node/options/help.h"
@@ -16,12 +17,12 @@
 #define SOCKET_DEFAULT "/run/shoal/shoal.sock"
 
 static const struct command *const tables[] = {
-    cluster_commands, node_commands,        reboot_commands,        service_commands,
-    stack_commands,   https_commands,       network_commands,       secret_commands,
-    image_commands,   run_commands,         exec_commands,          container_commands,
-    volume_commands,  volume_copy_commands, volume_backup_commands, system_commands,
-    chaos_commands,   backup_commands,      recover_commands,       upgrade_commands,
-    access_commands,
+    cluster_commands,   machine_commands, node_commands,        reboot_commands,
+    service_commands,   stack_commands,   https_commands,       network_commands,
+    secret_commands,    image_commands,   run_commands,         exec_commands,
+    container_commands, volume_commands,  volume_copy_commands, volume_backup_commands,
+    system_commands,    chaos_commands,   backup_commands,      recover_commands,
+    upgrade_commands,   access_commands,
 };
 static const struct command_groups groups = { tables, ARRAY_LEN(tables) };
 
@@ -67,6 +68,29 @@ static int check_count(const struct invocation *in)
     return ERR_INVALID;
 }
 
+/* These concern the machine that they run on, so the remembered cluster is never their default. */
+static bool is_about_this_machine(const struct command *c)
+{
+    static const char *const words[] = { "init",    "join",    "leave", "unlock",
+                                         "recover", "restore", "chaos" };
+    size_t len = strcspn(c->name, " ");
+
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        if (strlen(words[i]) == len && strncmp(c->name, words[i], len) == 0)
+            return true;
+    return strcmp(c->name, "system dial-stdio") == 0;
+}
+
+/* `socket` is NULL if the user has named none. */
+static int open_client(struct invocation *in, const char *socket)
+{
+    int rc = client_open(socket == NULL ? SOCKET_DEFAULT : socket, &in->client);
+
+    if (rc == 0 && socket == NULL && !is_about_this_machine(in->command) && remembered_exists())
+        client_set_chooser(in->client, remembered_choose);
+    return rc;
+}
+
 static int run(const struct command *c, int argc, char **argv, const char *socket,
                const char *commit)
 {
@@ -80,7 +104,7 @@ static int run(const struct command *c, int argc, char **argv, const char *socke
         help_command(c, stdout);
         result = EXIT_OK;
     } else if (check_count(&in) == 0) {
-        result = client_open(socket, &in.client) < 0 ? EXIT_ERROR : c->run(&in);
+        result = open_client(&in, socket) < 0 ? EXIT_ERROR : c->run(&in);
     }
     client_close(in.client);
     args_deinit(&in.args);
@@ -93,7 +117,7 @@ static const char *socket_of_environment(void)
 
     if (own != NULL && own[0] != '\0')
         return own;
-    return docker != NULL && docker[0] != '\0' ? docker : SOCKET_DEFAULT;
+    return docker != NULL && docker[0] != '\0' ? docker : NULL;
 }
 
 /* `help`, `help --roff`, `help --complete WORD..`, `help service`, `help service create` */

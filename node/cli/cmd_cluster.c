@@ -32,6 +32,7 @@ static const struct option_def init_options[] = {
       .kind = OPTION_COUNT,
       .placeholder = "BITS",
       .help = "prefix length of allocated subnets (default 24)" },
+    { .include = package_options },
     OPTIONS_END,
 };
 
@@ -39,6 +40,9 @@ static const struct option_def join_options[] = {
     { .name = "token",
       .placeholder = "TOKEN",
       .help = "join token, printed by `shoal token` on a manager" },
+    { .name = "token-stdin",
+      .kind = OPTION_FLAG,
+      .help = "read the join token from standard input, so that no process list shows it" },
     { .name = "advertise-addr",
       .placeholder = "ADDR",
       .help = "address other nodes use to reach this one (required if the host has several)" },
@@ -162,6 +166,17 @@ static int run_init(struct invocation *in)
                  (int)leading_int(args_text(a, "default-addr-pool-mask-length", "24")));
     json_put(&b, "Spec", json_object());
     body = entry_body(&b, a);
+    if (a->count == 1) {
+        int status = init_over_ssh(in, body);
+
+        return status == EXIT_OK && args_flag(a, "autolock") ? print_unlock_key(in, /*quiet=*/false)
+                                                             : status;
+    }
+    if (args_given(a, "package")) {
+        (void)fputs("shoal: init: --package needs a machine: `shoal init ssh://USER@HOST`\n",
+                    stderr);
+        return EXIT_USAGE;
+    }
     if (exit_of(call(in, "POST", body, &id, "/swarm/init")) != EXIT_OK)
         return EXIT_ERROR;
     (void)printf("Cluster initialised: this node (%s) is its first manager.\n\n",
@@ -178,14 +193,25 @@ static int run_join(struct invocation *in)
 {
     struct json_builder b = { 0 };
     json_auto_t *body = NULL, *info = NULL, *answer = NULL;
+    bool from_input = args_flag(&in->args, "token-stdin");
+    char token[256] = "";
 
-    if (!args_given(&in->args, "token")) {
+    if (from_input && args_given(&in->args, "token")) {
+        (void)fputs("shoal: join: use either --token or --token-stdin\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (from_input && !prompt_secret("Join token", token, sizeof(token))) {
+        (void)fputs("shoal: join: no token on standard input\n", stderr);
+        return EXIT_USAGE;
+    }
+    token[strcspn(token, "\r\n")] = '\0';
+    if (!from_input && !args_given(&in->args, "token")) {
         (void)fputs(
             "shoal: join: --token is required; `shoal token worker` on a manager prints it\n",
             stderr);
         return EXIT_USAGE;
     }
-    json_put_text(&b, "JoinToken", args_text(&in->args, "token", ""));
+    json_put_text(&b, "JoinToken", args_text(&in->args, "token", token));
     json_put(&b, "RemoteAddrs", positional_json(&in->args, 0));
     body = entry_body(&b, &in->args);
     if (exit_of(call(in, "POST", body, &answer, "/swarm/join")) != EXIT_OK)
@@ -446,8 +472,10 @@ static int run_unlock(struct invocation *in)
 
 const struct command cluster_commands[] = {
     { .name = "init",
-      .help = "create a cluster with this node as its first manager",
+      .usage = "[ssh://[USER@]HOST[:PORT]]",
+      .help = "create a cluster with this node, or a machine set up over SSH, as its first manager",
       .options = init_options,
+      .max_args = 1,
       .run = run_init },
     { .name = "join",
       .usage = "ADDR:PORT..",

@@ -40,7 +40,8 @@ machine_reset() {
 machine_furnish() { # NAME
     local user id=61000 i
     rm -rf usr/{,local/}bin/shoal {usr/,usr/local/,}lib/systemd/system/shoal*.service etc/shoal opt/shoal \
-        etc/systemd/system/{*.wants,shoal*} usr/sbin/policy-rc.d usr/bin/system{ctl,d-run} etc/sudoers.d/*
+        etc/systemd/system/{*.wants,shoal*} usr/sbin/policy-rc.d usr/bin/system{ctl,d-run} etc/sudoers.d/* \
+        var/lib/man-db/auto-update
     install -m 755 "$MACHINES_INIT" usr/sbin/machine-init
     ln -s /usr/sbin/machine-init usr/bin/systemctl
     ln -s /usr/sbin/machine-init usr/bin/systemd-run

@@ -19,6 +19,8 @@
 
 #define ANSWER_LEN_MAX (256 * MIB)
 #define HOST           "http://shoal"
+#define HTTP_PORT      80
+#define PORTS          60000
 
 struct client {
     const char *cut_text; /* NULL: no cut of a stream is expected */
@@ -27,34 +29,30 @@ struct client {
     char socket[API_URL_MAX];
     struct client_remote remote;
     const char *header;
+    unsigned moves; /* by client_point_at() */
+    client_chooser choose;
+    bool is_quiet;   /* during client_poll() */
+    bool lacks_node; /* only with `choose` */
 };
 
 int client_open(const char *socket, struct client **out)
 {
-    struct api_url url;
-    struct fault why;
-    struct client *c;
+    struct client *c = calloc(1, sizeof(*c));
+    int rc = c == NULL ? -ENOMEM : client_point_at(c, socket);
 
-    if (api_url_parse(socket, &url, &why) < 0) {
-        (void)fprintf(stderr, "shoal: %s\n", why.text);
-        return ERR_UNSUPPORTED;
-    }
-    if (raw_token() != NULL && !access_token_is_whole(raw_token())) {
+    if (rc == 0 && raw_token() != NULL && !access_token_is_whole(raw_token())) {
         (void)fputs("shoal: " ACCESS_TOKEN_VARIABLE " is not a token from `shoal access grant`\n",
                     stderr);
-        return ERR_UNSUPPORTED;
+        rc = ERR_UNSUPPORTED;
     }
-    c = calloc(1, sizeof(*c));
-    if (c == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != 0 ||
-        (c->curl = curl_easy_init()) == NULL) {
+    if (rc == 0 &&
+        (curl_global_init(CURL_GLOBAL_DEFAULT) != 0 || (c->curl = curl_easy_init()) == NULL))
+        rc = -ENOMEM;
+    if (rc < 0)
         free(c);
-        return -ENOMEM;
-    }
-    (void)snprintf(c->socket, sizeof(c->socket), "%s",
-                   url.scheme == API_UNIX ? url.socket : socket);
-    c->scheme = url.scheme;
-    *out = c;
-    return 0;
+    else
+        *out = c;
+    return rc;
 }
 
 void client_close(struct client *c)
@@ -65,8 +63,47 @@ void client_close(struct client *c)
     free(c);
 }
 
-const char *client_socket(const struct client *c)
+int client_point_at(struct client *c, const char *socket)
 {
+    struct api_url url;
+    struct fault why;
+
+    if (api_url_parse(socket, &url, &why) < 0) {
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
+        return ERR_UNSUPPORTED;
+    }
+    (void)snprintf(c->socket, sizeof(c->socket), "%s",
+                   url.scheme == API_UNIX ? url.socket : socket);
+    c->scheme = url.scheme;
+    c->moves++;
+    return 0;
+}
+
+void client_set_chooser(struct client *c, client_chooser choose)
+{
+    c->choose = choose;
+    c->lacks_node = choose != NULL;
+}
+
+static void choose_node(struct client *c)
+{
+    client_chooser choose = c->choose;
+    const char *header = c->header;
+
+    if (!c->lacks_node)
+        return;
+    client_set_chooser(c, NULL);
+    c->header = NULL;
+    c->lacks_node = !choose(c, c->is_quiet);
+    c->choose = choose;
+    c->header = header;
+    if (c->lacks_node)
+        c->socket[0] = '\0';
+}
+
+const char *client_socket(struct client *c)
+{
+    choose_node(c);
     return c->socket;
 }
 
@@ -93,7 +130,9 @@ static void prepare(struct client *c, const char *method, const char *path)
 {
     char url[8192];
 
-    (void)snprintf(url, sizeof(url), HOST "%s", path);
+    choose_node(c);
+    /* libcurl keeps connections by host and port, and one to an earlier node must not be used. */
+    (void)snprintf(url, sizeof(url), HOST ":%u%s", HTTP_PORT + (c->moves - 1) % PORTS, path);
     curl_easy_reset(c->curl); /* options of curl_easy_setopt below cannot fail but for memory */
     if (c->scheme == API_UNIX)
         (void)curl_easy_setopt(c->curl, CURLOPT_UNIX_SOCKET_PATH, c->socket);
@@ -108,8 +147,18 @@ static void prepare(struct client *c, const char *method, const char *path)
     }
 }
 
-static int report(const struct client *c, CURLcode code)
+static CURLcode transfer(struct client *c)
 {
+    return c->lacks_node ? CURLE_COULDNT_CONNECT : curl_easy_perform(c->curl);
+}
+
+static int report(struct client *c, CURLcode code)
+{
+    if (c->lacks_node)
+        return ERR_UNAVAILABLE;
+    c->lacks_node = c->choose != NULL;
+    if (c->is_quiet)
+        return ERR_UNAVAILABLE;
     if (c->remote.error.text[0] != '\0')
         (void)fprintf(stderr, "shoal: %s\n", c->remote.error.text);
     else if (code == CURLE_COULDNT_CONNECT)
@@ -131,7 +180,7 @@ static int report(const struct client *c, CURLcode code)
 
 static int perform(struct client *c, long *status)
 {
-    CURLcode code = curl_easy_perform(c->curl);
+    CURLcode code = transfer(c);
 
     if (code != CURLE_OK)
         return report(c, code);
@@ -392,7 +441,7 @@ int client_stream(struct client *c, const char *path,
     prepare(c, "GET", path);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_piece);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &s);
-    code = curl_easy_perform(c->curl);
+    code = transfer(c);
     (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &status);
     if (status >= 400) {
         take_why(&s.error, status, why, sizeof(why));
@@ -415,18 +464,23 @@ int client_poll(struct client *c, const char *path, json_t **out, char *why, siz
     CURLcode code;
 
     buf_init(&answer, ANSWER_LEN_MAX);
+    c->is_quiet = true;
     prepare(c, "GET", path);
     (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, (long)CLIENT_POLL_S);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_answer);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &answer);
-    code = curl_easy_perform(c->curl);
+    code = transfer(c);
     (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &status);
     if (code != CURLE_OK)
-        (void)snprintf(why, why_len, "%s: %s", c->socket, curl_easy_strerror(code));
+        (void)snprintf(why, why_len, "%s: %s", str_or(c->socket, "the remembered managers"),
+                       curl_easy_strerror(code));
     else if (status >= 400)
         take_why(&answer, status, why, why_len);
     else
         *out = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
     buf_deinit(&answer);
-    return code != CURLE_OK ? ERR_UNAVAILABLE : (int)status;
+    if (code != CURLE_OK)
+        status = report(c, code);
+    c->is_quiet = false;
+    return (int)status;
 }

@@ -15,7 +15,16 @@ struct client;
 /* `socket` is a URL of node/remote/api_url.h.  ERR_UNSUPPORTED: it is not.  -ENOMEM */
 NODISCARD int client_open(const char *socket, struct client **out);
 void client_close(struct client *c);
-const char *client_socket(const struct client *c); /* where it calls; borrowed */
+const char *client_socket(struct client *c); /* where it calls; borrowed */
+
+/* Calls another node from now on.  ERR_UNSUPPORTED: as above */
+NODISCARD int client_point_at(struct client *c, const char *socket);
+
+/* `choose` is called before the first request, and before each that follows a failed connection. It
+ * points the client at a node, and may make requests. When it returns false, the request fails; it has
+ * printed why, unless it is to be quiet. No request is repeated. NULL: the client stays with its node. */
+typedef bool (*client_chooser)(struct client *c, bool is_quiet);
+void client_set_chooser(struct client *c, client_chooser choose);
 
 /* One more header line for the following requests of client_call, client_try and client_upload. Borrows; NULL: none. */
 void client_set_header(struct client *c, const char *line);

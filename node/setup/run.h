@@ -1,0 +1,23 @@
+/* node/setup/run.h - Carries out what setup.h decides, and prints the progress. It blocks. */
+#ifndef NODE_SETUP_RUN_H
+#define NODE_SETUP_RUN_H
+
+#include "node/cli/client/client.h"
+#include "node/cli/client/remembered.h"
+#include "node/setup/setup.h"
+
+struct setup_request {
+    enum setup_goal goal;
+    char *const *urls;
+    size_t count;
+    const char *package;   /* a file or directory; NULL: this program's version */
+    const char *advertise; /* "": chosen for each machine */
+    const char *manager;   /* the address of the client's node, which the machines join */
+    json_t *init;          /* SETUP_FIRST_MANAGER: the body of POST /swarm/init; it is changed */
+};
+
+/* `client` calls a manager; for the first manager it is pointed at that. Machines that are ready as
+ * managers are added to `known`, and the first manager's cluster is set. Returns the exit status. */
+int setup_run(const struct setup_request *request, struct client *client, struct remembered *known);
+
+#endif /* NODE_SETUP_RUN_H */

@@ -140,7 +140,6 @@ void identity_find(struct request *r)
     struct credential shown = c->credential;
     const char *token = c->kind == CLIENT_METRICS ? NULL : token_of(r);
 
-    c->lease = (struct lease){ 0 };
     if (token != NULL && c->kind != CLIENT_GUEST && c->role != ACCESS_ADMIN) {
         request_authorize(r, MHD_HTTP_FORBIDDEN,
                           "this connection has its role already; send no token over it");
@@ -158,6 +157,7 @@ void identity_find(struct request *r)
                           "this address needs a client certificate, or the header "
                           "`Authorization: Bearer TOKEN`");
     } else {
+        c->lease = (struct lease){ 0 };
         r->role = c->role;
         request_authorize(r, 0, NULL);
     }

@@ -316,6 +316,24 @@ TEST(test_a_stream_lasts_while_its_own_grant_is_confirmed)
     world_close(&w);
 }
 
+TEST(test_a_refused_request_does_not_free_a_connection_from_its_grant)
+{
+    struct world w;
+    int fd;
+
+    open_cluster(&w);
+    (void)grant_token(&w, ACCESS_READ);
+    fd = serve(&w, ACCESS_ADMIN);
+    assert_int_equal(status_of(&w, fd, "GET /version", BEARER, ""), 200);
+    assert_int_equal(status_of(&w, fd, "GET /version", "Authorization: Bearer shoal_2\r\n", ""),
+                     403);
+    revoke_token(&w);
+    assert_int_equal(await(&w, fd), CLOSED);
+    assert_true(w.grant_questions > 2); /* by a renewal, and not for being idle */
+    assert_int_equal(close(fd), 0);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -328,6 +346,7 @@ int main(void)
         cmocka_unit_test(test_a_token_counts_for_one_request_and_raises_no_role),
         cmocka_unit_test(test_a_connection_that_has_assumed_a_key_keeps_it),
         cmocka_unit_test(test_a_stream_lasts_while_its_own_grant_is_confirmed),
+        cmocka_unit_test(test_a_refused_request_does_not_free_a_connection_from_its_grant),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

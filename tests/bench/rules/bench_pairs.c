@@ -1,9 +1,10 @@
 /* bench_rules_pairs SECONDS PORT CLIENT-NETNS (NETNS ADDRESS)..: TCP from one network namespace to
  * several others.
  *
- * One thread is both ends, so there is no scheduler in the figures. It turns to the next server every
- * SLICE_NS, so all meet the same machine. For each kind of work it prints the median rate of the first
- * server, and for each other one the quartiles of its rate in percent of the first one's in that round. */
+ * One thread is both ends, and on one host the kernel does all its work in that thread. So rates are per
+ * second of its processor time, whatever else the machine does. It turns to the next server every SLICE_NS.
+ * For each kind of work it prints the median rate of the first server, and for each other one the quartiles
+ * of its rate in percent of the first one's in that round. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
@@ -15,11 +16,11 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SERVERS_MAX = 4, SECONDS_MAX = 40, ROUNDS_MAX = 4000, SLICE_NS = 10000000 };
+enum { SERVERS_MAX = 4, SECONDS_MAX = 8, ROUNDS_MAX = 4000, SLICE_NS = 2000000, BATCH = 16 };
 
 struct server {
     struct sockaddr_in addr;
-    int listener, near, far; /* the last two: the ends of a connection that stays */
+    int listener;
     double rates[ROUNDS_MAX];
 };
 
@@ -46,7 +47,7 @@ static double now_ns(void)
 {
     struct timespec t;
 
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
     return (double)t.tv_sec * 1e9 + (double)t.tv_nsec;
 }
 
@@ -67,33 +68,47 @@ static void pass(int from, int to, size_t len)
     }
 }
 
-/* `len` 0: a connection with one request and its answer, which the server closes. */
-static void work(const struct server *s, size_t len)
+static void close_pair(int near, int far)
 {
-    int near, far;
-
-    if (len > 0) {
-        pass(s->near, s->far, len);
-        return;
-    }
-    open_pair(s, &near, &far);
-    pass(near, far, 64);
-    pass(far, near, 64);
     (void)close(far);
     (void)need(recv(near, data, 1, 0), "recv");
     (void)close(near);
 }
 
+/* `len` 0: new connections, each with one request and its answer. */
+static void run_batch(const struct server *s, int from, int to, size_t len)
+{
+    for (unsigned i = 0; i < BATCH; i++) {
+        int near, far;
+
+        if (len > 0) {
+            pass(from, to, len);
+            continue;
+        }
+        open_pair(s, &near, &far);
+        pass(near, far, 64);
+        pass(far, near, 64);
+        close_pair(near, far);
+    }
+}
+
+/* On a connection of its own, because one can be 10 % faster than another. The first batch warms up. */
 static double run_slice(const struct server *s, size_t len)
 {
-    double start = now_ns(), spent;
+    double start, spent;
     unsigned count = 0;
+    int near, far;
 
+    open_pair(s, &near, &far);
+    (void)need(setsockopt(near, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)), "setsockopt");
+    run_batch(s, near, far, len);
+    start = now_ns();
     do {
-        work(s, len);
-        count++;
+        run_batch(s, near, far, len);
+        count += BATCH;
         spent = now_ns() - start;
     } while (spent < SLICE_NS);
+    close_pair(near, far);
     return count * 1e9 / spent;
 }
 
@@ -146,11 +161,6 @@ int main(int argc, char **argv)
     for (size_t i = 0; i < count; i++)
         listen_in(&servers[i], argv[4 + 2 * i], argv[5 + 2 * i], (uint16_t)port);
     enter(argv[3]);
-    for (size_t i = 0; i < count; i++) {
-        open_pair(&servers[i], &servers[i].near, &servers[i].far);
-        (void)need(setsockopt(servers[i].near, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)),
-                   "setsockopt");
-    }
     measure("writes of 64 KB", sizeof(data), count, rounds);
     measure("writes of 1 KB", 1024, count, rounds);
     measure("new connections", 0, count, rounds);

@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/sys/temporary.h"
 
 int backup_file_read(int fd, const uint8_t key[BACKUP_KEY_LEN], struct backup *out,
                      struct fault *why)
@@ -44,29 +45,27 @@ static int write_verified(int fd, struct slice bytes, const uint8_t key[BACKUP_K
 int backup_file_write(const char *path, struct slice bytes, const uint8_t key[BACKUP_KEY_LEN],
                       struct backup *out, struct fault *why)
 {
-    char temp[PATH_MAX];
+    struct path temp;
     struct stat st;
     int fd, rc;
 
     *out = (struct backup){ 0 };
     if (lstat(path, &st) == 0 && !S_ISREG(st.st_mode)) /* renaming would replace a device or link */
         return fault_set(why, ERR_INVALID, "must be a regular file or a new name");
-    if (snprintf(temp, sizeof(temp), "%s.XXXXXX", path) >= (int)sizeof(temp))
-        return fault_system(why, -ENAMETOOLONG, "cannot create the backup");
-    fd = mkostemp(temp, O_CLOEXEC);
+    fd = temporary_open_beside(path, &temp);
     if (fd < 0)
-        return fault_system(why, err_errno(), "cannot create the backup");
+        return fault_system(why, fd, "cannot create the backup");
     rc = write_verified(fd, bytes, key, out, why);
     (void)close(fd); /* synced */
-    if (rc == 0 && file_rename(temp, path) < 0)
+    if (rc == 0 && file_rename(temp.text, path) < 0)
         rc = fault_system(why, err_errno(), "cannot create the backup");
     if (rc < 0) {
-        (void)unlink(temp); /* the first error counts */
+        (void)unlink(temp.text); /* the first error counts */
         backup_deinit(out);
         return rc;
     }
     /* Best effort: network file systems and write-only directories refuse it.
  * NOLINTNEXTLINE(concurrency-mt-unsafe): glibc's changes only its argument */
-    IGNORE(dir_sync(dirname(temp)));
+    IGNORE(dir_sync(dirname(temp.text)));
     return 0;
 }

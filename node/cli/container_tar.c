@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/sys/temporary.h"
 #include "node/cli/client/calls.h"
 #include "node/cli/output/printable.h"
 
@@ -124,19 +125,17 @@ int container_tar_save(struct client *c, const char *url, int fd)
 
 int container_tar_save_as(struct client *c, const char *url, const char *file, mode_t mode)
 {
-    char temporary[PATH_MAX_LEN];
-    int fd, result;
+    struct path temporary;
+    int result, fd = temporary_open_beside(file, &temporary);
 
-    (void)snprintf(temporary, sizeof(temporary), "%s.XXXXXX", file);
-    fd = mkostemp(temporary, O_CLOEXEC);
     if (fd >= 0)
         (void)fchmod(fd, mode); /* not every file system has modes */
     result = fd < 0 ? EXIT_ERROR : container_tar_save(c, url, fd);
-    if (fd < 0 || close(fd) < 0 || (result == EXIT_OK && file_rename(temporary, file) < 0)) {
+    if (fd < 0 || close(fd) < 0 || (result == EXIT_OK && file_rename(temporary.text, file) < 0)) {
         (void)fprintf(stderr, "shoal: %s: %s\n", file, strerror(errno));
         result = EXIT_ERROR;
     }
     if (fd >= 0 && result != EXIT_OK)
-        (void)unlink(temporary);
+        (void)unlink(temporary.text);
     return result;
 }

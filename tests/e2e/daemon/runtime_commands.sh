@@ -19,6 +19,7 @@ expect_exit 0 shoal 1 image save -o "$WORK/saved.tar" web:1
 expect_error missing shoal 1 image save -o "$WORK/saved.tar" missing:1
 expect_success manifest.json tar -tf "$WORK/saved.tar" # the earlier archive stays
 expect_exit 0 shoal 1 image save -o /dev/null web:1
+expect_exit 0 shoal 1 image save -o "$WORK/$(printf %0255d 0)" web:1
 # shellcheck disable=SC2016 # the inner shell expands them
 expect_exit 0 unshare -m sh -c 'mount --bind "$1" "$1" && "$2" --socket "$3" image save -o "$1" web:1' \
     - "$WORK/saved.tar" "$SHOAL" "$WORK/1/run/shoal.sock"

@@ -358,7 +358,7 @@ shoal_library(node_cli DIR node/cli
   USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
        node_stack_build node_setup node_remote
-       node_release node_shelf node_control_maintenance)
+       node_release node_shelf node_control_maintenance LIBS PkgConfig::ARCHIVE)
 
 shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)

@@ -214,6 +214,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .exec_ops = &task_exec_ops,
                                  .task_files = task_files,
                                  .fetch_image = fetch_image,
+                                 .share_image = member_share_image,
                                  .service_images = member_find_service_images,
                                  .resolve_image = resolve_image };
 }

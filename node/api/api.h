@@ -138,6 +138,8 @@ struct api_backend {
     /* An image by reference, from peers or a registry, as tasks get theirs. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner);
+    /* Copies a built image to the other managers: images_share() of node/peer/images.h. */
+    void (*share_image)(void *ctx, const char *reference, api_done done, void *owner);
     /* Which images a prune must spare: node/peer/service_images.h. NULL: none. */
     void (*service_images)(void *ctx,
                            void (*done)(void *owner, int err, const struct service_images *set),

@@ -14,6 +14,7 @@
 #include "node/cli/commands.h"
 #include "node/cli/container_tar.h"
 #include "node/cli/image_build.h"
+#include "node/cli/image_send.h"
 
 static const struct option_def load_options[] = {
     { .name = "input",
@@ -230,6 +231,12 @@ const struct command image_commands[] = {
       .help = "load a `docker save` archive or an OCI image",
       .options = load_options,
       .run = run_load },
+    { .name = "image send",
+      .usage = "[IMAGE..]",
+      .help = "send images of this machine to the node, without the layers that it has",
+      .options = image_send_options,
+      .max_args = ARGS_ANY,
+      .run = run_image_send },
     { .name = "image import",
       .usage = "FILE [NAME]",
       .help = "create an image from a tar archive of a root file system",

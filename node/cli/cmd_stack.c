@@ -117,6 +117,20 @@ static void warn(void *ctx, const char *text)
     (void)stack_report("warning: %s", text);
 }
 
+/* Compose would read it. It usually has settings for development, and has never been deployed. */
+static void warn_of_override(const char *usual)
+{
+    static const char *const endings[] = { "yaml", "yml" };
+
+    for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
+        struct path file = path_of("%.*s.override.%s", (int)strcspn(usual, "."), usual, endings[i]);
+
+        if (access(file.text, F_OK) == 0)
+            (void)stack_report("warning: %s is read only if it is named: -c %s -c %s", file.text,
+                               usual, file.text);
+    }
+}
+
 static json_t *read_files(const struct args *a)
 {
     static const char *const usual[] = { "compose.yaml", "compose.yml", "docker-compose.yaml",
@@ -135,6 +149,8 @@ static json_t *read_files(const struct args *a)
     for (size_t i = 0; i < ARRAY_LEN(usual) && request.usual_file == NULL; i++)
         if (access(usual[i], F_OK) == 0)
             request.usual_file = usual[i];
+    if (request.files.count == 0 && request.usual_file != NULL && getenv("COMPOSE_FILE") == NULL)
+        warn_of_override(request.usual_file);
     if (host.dir == NULL)
         (void)stack_report("cannot find the working directory; change to one that exists");
     else

@@ -164,6 +164,9 @@ typedef void (*member_keeper_found)(void *owner, int err, enum image_origin orig
 void member_find_image_keeper(struct member *m, const char *reference, member_keeper_found done,
                               void *owner);
 
+/* As images_share() of node/peer/images.h, on a manager. */
+void member_share_image(void *member, const char *reference, member_done done, void *owner);
+
 /* See node/peer/service_images.h. The first is for managers: ERR_UNAVAILABLE. Outside a cluster the second
  * finds none. */
 struct service_images;

@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "node/member/member_impl.h"
 #include "node/object/sidecar.h"
+#include "node/object/stack.h"
 #include "node/peer/service_images.h"
 
 static int add_spec(struct service_images *set, const struct service_spec *spec)
@@ -51,6 +52,14 @@ int member_list_service_images(void *member, struct service_images *out)
             rc = add_revision(out, &s->revisions.items[i]);
         if (rc < 0)
             return rc;
+    }
+    STORE_EACH (&it, manager_store(manager), OBJECT_STACK_CONTENT, struct stack_content, c) {
+        for (size_t i = 0; i < c->services.count; i++) { /* a rollback may bring one back */
+            int rc = add_spec(out, c->services.items[i].spec);
+
+            if (rc < 0)
+                return rc;
+        }
     }
     return 0;
 }

@@ -63,6 +63,13 @@ typedef void (*images_keeper_found)(void *owner, int err, enum image_origin orig
 void images_find_keeper(struct images *im, const char *reference, images_keeper_found done,
                         void *owner);
 
+/* Has the other managers fetch and tag an image that a deploy has built, named with tag and digest. `done`
+ * exactly once, perhaps before it returns: when the first has it, or at once if there are none. The
+ * others continue.  ERR_INVALID, ERR_UNAVAILABLE (all have failed) */
+void images_share(struct images *im, const char *reference, agent_image_done done, void *owner);
+NODISCARD int
+images_serve_keep(const struct peer_call *call); /* answers "", or why it has failed */
+
 /* Rows of requests.c. The answers: the digest of a reference's manifest; an image_answer; the node to
  * ask for a blob (image_relay.h), or none; a blob's bytes, also while they are still arriving here. */
 NODISCARD int images_serve_image(const struct peer_call *call);

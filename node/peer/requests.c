@@ -56,6 +56,7 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_SOURCE] = { "source", LINK_BLOBS, false, &peer_text_type, &peer_text_type,
                       images_serve_source },
     [PEER_BLOB] = { "blob", LINK_BLOBS, false, &peer_text_type, NULL, images_serve_blob },
+    [PEER_KEEP] = { "keep", LINK_BLOBS, true, &peer_text_type, &peer_text_type, images_serve_keep },
     [PEER_LOGS] = { "logs", LINK_LOGS, true, &log_request_type, NULL, task_logs_serve },
     [PEER_REPORT] = { "report", LINK_LOGS, true, NULL, &node_report_type, reports_serve },
     [PEER_EXEC] = { "exec", LINK_EXEC, true, &exec_request_type, NULL, task_exec_serve },

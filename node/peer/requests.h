@@ -30,6 +30,7 @@ enum peer_request {
     PEER_SERVICE_IMAGES,
     PEER_GRANT,
     PEER_TASK_API,
+    PEER_KEEP,
     PEER_REQUEST_COUNT
 };
 

@@ -3,7 +3,8 @@
  *     index.json       OCI: descriptors of manifests or indexes; Docker writes it too since v25
  *     manifest.json    Docker: [{ Config, RepoTags, Layers }] with paths of members
  *
- * If both exist, the first describes the images and the second names them. */
+ * If both exist, the first describes the images and the second names them. An archive may lack layers
+ * that another image of the store has. */
 #include "runtime/image/archive_in.h"
 #include "base/attr.h"
 #include "base/sys/clock.h"
@@ -16,6 +17,7 @@
 
 #include "base/err.h"
 #include "runtime/image/archive_members.h"
+#include "runtime/image/compose.h"
 #include "runtime/limits.h"
 
 #define SAVED_IMAGE_FIELDS(X, S)                                    \
@@ -73,6 +75,82 @@ static int finish_image(struct loader *l, const struct digest *manifest, const s
     return rc;
 }
 
+/* For each layer of that config the blob of another image, or "". */
+static int find_shared(struct loader *l, const struct digest *config, struct layer_blobs *out)
+{
+    struct image_config parsed = { 0 };
+    struct buf text;
+    int rc;
+
+    buf_init(&text, IMAGE_CONFIG_BYTES_MAX);
+    rc = blob_read(&l->members.store->blobs, config, &text, l->members.f);
+    if (rc == 0)
+        rc = image_config_parse(buf_slice(&text), &parsed, l->members.f);
+    buf_deinit(&text);
+    if (rc != 0)
+        return rc;
+    rc = layer_blobs_find(l->members.store, &parsed.rootfs.diff_ids, out, l->members.f);
+    fields_deinit(&image_config_type, &parsed);
+    return rc;
+}
+
+/* Gives each layer of `m` whose blob is absent that of another image. Returns how many got one. */
+static int borrow_layers(struct loader *l, struct manifest *m)
+{
+    struct blob_store *blobs = &l->members.store->blobs;
+    const struct digest config = descriptor_digest(m->config);
+    struct layer_blobs shared = { .count = 0 };
+    int count = 0;
+
+    for (size_t i = 0; i < m->layers.count; i++) {
+        struct descriptor *d = &m->layers.items[i];
+        struct archive_member blob = { 0 };
+        int rc;
+
+        if (digest_parse(slice_of_str(str_or_empty(d->digest)), &blob.digest) == 0 &&
+            blob_find(blobs, &blob.digest, &blob.size) == 0)
+            continue;
+        rc = shared.count == 0 ? find_shared(l, &config, &shared) : 0;
+        if (rc < 0)
+            return rc;
+        if (i >= shared.count || shared.items[i].text[0] == '\0')
+            continue;
+        blob.digest = shared.items[i];
+        rc = blob_find(blobs, &blob.digest, &blob.size);
+        if (rc == 0)
+            rc = archive_describe_member(d, archive_layer_media_type(&l->members, &blob.digest),
+                                         &blob);
+        if (rc < 0)
+            return fault_system(l->members.f, rc, "blob %s", blob.digest.text);
+        count++;
+    }
+    return count;
+}
+
+static int describe_saved_layers(struct loader *l, const struct saved_image *saved,
+                                 struct manifest *m)
+{
+    const struct archive_member *member;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < saved->layers.count; i++) {
+        struct descriptor *d = LIST_ADD(&m->layers);
+
+        member = archive_find_member(&l->members, saved->layers.items[i]);
+        if (d == NULL)
+            rc = -ENOMEM;
+        else if (member != NULL)
+            rc = archive_describe_member(d, archive_layer_media_type(&l->members, &member->digest),
+                                         member);
+    }
+    if (rc == 0)
+        rc = borrow_layers(l, m);
+    for (size_t i = 0; rc >= 0 && i < m->layers.count; i++)
+        if (str_is_empty(m->layers.items[i].digest))
+            rc = archive_require_member(&l->members, saved->layers.items[i], &member);
+    return MIN(rc, 0);
+}
+
 /* An image of manifest.json has no manifest blob: this makes one. */
 static int load_saved(struct loader *l, const struct saved_image *saved)
 {
@@ -87,15 +165,8 @@ static int load_saved(struct loader *l, const struct saved_image *saved)
     rc = m.config == NULL ? -ENOMEM : str_set(&m.media_type, MEDIA_OCI_MANIFEST);
     if (rc == 0)
         rc = archive_describe_member(m.config, MEDIA_OCI_CONFIG, member);
-    for (size_t i = 0; rc == 0 && i < saved->layers.count; i++) {
-        struct descriptor *d = LIST_ADD(&m.layers);
-
-        rc = d == NULL ? -ENOMEM
-                       : archive_require_member(&l->members, saved->layers.items[i], &member);
-        if (rc == 0)
-            rc = archive_describe_member(d, archive_layer_media_type(&l->members, &member->digest),
-                                         member);
-    }
+    if (rc == 0)
+        rc = describe_saved_layers(l, saved, &m);
     if (rc < 0 && l->members.f->text[0] == '\0')
         fault_system(l->members.f, rc, "archive");
     if (rc == 0)
@@ -162,6 +233,26 @@ static int names_of(struct loader *l, const struct descriptor *d, const struct d
     return rc;
 }
 
+/* A borrowed layer is compressed in another way, so the image needs another manifest, which no index has. */
+static int complete_manifest(struct loader *l, struct digest *manifest, bool *has_index)
+{
+    struct manifest m;
+    int rc = image_read_manifest(l->members.store, manifest, &m, l->members.f);
+
+    if (rc == 0)
+        rc = borrow_layers(l, &m);
+    if (rc > 0) {
+        *has_index = false;
+        rc = str_set(&m.media_type, MEDIA_OCI_MANIFEST);
+        if (rc == 0)
+            rc = str_set(&m.config->media_type, MEDIA_OCI_CONFIG);
+        rc = rc < 0 ? fault_system(l->members.f, rc, "manifest")
+                    : archive_put_manifest(&l->members, &m, manifest);
+    }
+    fields_deinit(&manifest_type, &m);
+    return rc;
+}
+
 static int load_described(struct loader *l, const struct descriptor *d)
 {
     struct digest digest = { "" }, manifest;
@@ -175,6 +266,8 @@ static int load_described(struct loader *l, const struct descriptor *d)
         rc = image_check_platform(l->members.store, &manifest, l->members.f);
     if (rc == 0)
         rc = names_of(l, d, &manifest, &names);
+    if (rc == 0)
+        rc = complete_manifest(l, &manifest, &is_index);
     if (rc == 0)
         rc = finish_image(l, &manifest, is_index ? &digest : NULL, &names);
     str_list_clear(&names);

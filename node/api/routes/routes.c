@@ -111,6 +111,7 @@ static const struct route routes[] = {
 
     { "GET", "images/json", ROUTE_LOCAL, handle_image_list, ACCESS_DISCOVER },
     { "GET", "images/get", ROUTE_LOCAL, handle_image_save_many, ACCESS_ADMIN },
+    { "GET", "images/layers", ROUTE_LOCAL, handle_image_layers, ACCESS_ADMIN },
     { "POST", "images/load", ROUTE_UPLOAD, handle_image_load, ACCESS_ADMIN },
     { "POST", "images/create", ROUTE_UPLOAD, handle_image_create, ACCESS_ADMIN },
     { "POST", "images/prune", ROUTE_LOCAL, handle_image_prune, ACCESS_ADMIN },
@@ -118,6 +119,7 @@ static const struct route routes[] = {
     { "GET", "images/**/history", ROUTE_LOCAL, handle_image_history, ACCESS_ADMIN },
     { "GET", "images/**/get", ROUTE_LOCAL, handle_image_save, ACCESS_ADMIN },
     { "POST", "images/**/tag", ROUTE_LOCAL, handle_image_tag, ACCESS_ADMIN },
+    { "POST", "images/**/share", ROUTE_LOCAL, handle_image_share, ACCESS_ADMIN },
     { "POST", "images/**/push", ROUTE_PROGRESS, handle_image_push, ACCESS_ADMIN },
     { "DELETE", "images/**", ROUTE_LOCAL, handle_image_remove, ACCESS_ADMIN },
     { "GET", "distribution/**/json", ROUTE_LOCAL, handle_distribution, ACCESS_ADMIN },

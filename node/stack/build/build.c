@@ -22,7 +22,9 @@ struct job {
     char *settings;
     char name[REFERENCE_TEXT_MAX];   /* "": the service keeps its `image` */
     char result[REFERENCE_TEXT_MAX]; /* for its spec */
+    bool is_chosen;                  /* or being chosen */
     bool is_built;                   /* by this command */
+    struct job *next;                /* to be provided */
 };
 
 struct session {
@@ -31,6 +33,8 @@ struct session {
     json_t *running; /* the images of the stack in the cluster, as keys */
     struct job *jobs;
     size_t count;
+    struct job *first, **end; /* those that have a name, each after its bases */
+    bool has_failed;
 };
 
 static json_t *images_of(const json_t *stack)
@@ -85,7 +89,24 @@ static enum source source_of(const struct session *s, const struct job *j)
                                                                : SOURCE_BUILD_IF_POSSIBLE;
 }
 
-static int name_image(struct job *j, struct fault *why)
+static void choose(struct session *s, struct job *j);
+
+/* What is built for the `image` of another service; NULL: nothing is. In a cycle, the job that is being
+ * chosen has no name yet. */
+static const char *built_for(void *session, const char *image)
+{
+    struct session *s = session;
+
+    for (struct job *j = s->jobs; j < s->jobs + s->count; j++) {
+        if (!stack_is_same_tag(text_at(j->build, "Image"), image))
+            continue;
+        choose(s, j);
+        return str_or(j->name, NULL);
+    }
+    return NULL;
+}
+
+static int name_image(struct session *s, struct job *j, struct fault *why)
 {
     struct fingerprint fingerprint;
     int rc;
@@ -99,6 +120,8 @@ static int name_image(struct job *j, struct fault *why)
     rc = context_open(&j->context, json_string_value(at(j->build, "Dockerfile")),
                       json_string_value(at(j->build, "Inline")), why);
     if (rc == 0)
+        rc = context_rename_bases(&j->context, at(j->build, "Query"), built_for, s, why);
+    if (rc == 0)
         rc = context_read(&j->context, -1, &fingerprint, why);
     if (rc == 0)
         (void)snprintf(j->name, sizeof(j->name), "%s:%s", text_at(j->build, "Repository"),
@@ -106,21 +129,30 @@ static int name_image(struct job *j, struct fault *why)
     return rc;
 }
 
-static bool choose(const struct session *s, struct job *j)
+static void choose(struct session *s, struct job *j)
 {
-    enum source source = source_of(s, j);
+    enum source source;
     struct fault why;
 
-    if (source == SOURCE_IMAGE && s->b->policy != STACK_BUILD_NEVER)
-        (void)stack_report(
-            "warning: %s is not built, because its image %s exists; --build builds it", j->service,
-            text_at(j->build, "Image"));
-    if (source == SOURCE_IMAGE || name_image(j, &why) == 0)
-        return true;
-    if (source == SOURCE_BUILD)
-        return stack_report("cannot build %s: %s", j->service, why.text);
-    (void)stack_report("warning: %s is not built: %s", j->service, why.text);
-    return true;
+    if (j->is_chosen)
+        return;
+    j->is_chosen = true;
+    source = source_of(s, j);
+    if (source == SOURCE_IMAGE) {
+        if (s->b->policy != STACK_BUILD_NEVER)
+            (void)stack_report(
+                "warning: %s is not built, because its image %s exists; --build builds it",
+                j->service, text_at(j->build, "Image"));
+    } else if (name_image(s, j, &why) == 0) {
+        memcpy(j->result, j->name, sizeof(j->result));
+        *s->end = j;
+        s->end = &j->next;
+    } else if (source == SOURCE_BUILD) {
+        (void)stack_report("cannot build %s: %s", j->service, why.text);
+        s->has_failed = true;
+    } else {
+        (void)stack_report("warning: %s is not built: %s", j->service, why.text);
+    }
 }
 
 /* --- Providing */
@@ -143,11 +175,32 @@ static bool find_running(const struct session *s, struct job *j, const json_t *d
     return false;
 }
 
-static bool find_image(const struct session *s, struct job *j)
+/* Before a spec names it, so that the deploy does not depend on one node. */
+static bool share(struct stack_api *api, const struct job *j, const json_t *digest)
+{
+    struct stack_api once = { .client = api->client }; /* "unavailable" is its answer */
+    json_auto_t *pinned = json_sprintf("%s@%s", j->name, text_at(digest, ""));
+    int status = stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);
+
+    if (status >= 400)
+        (void)stack_report("warning: %s may be on one node only: %s", j->name,
+                           status == HTTP_NOT_FOUND ? "this manager is too old to copy it"
+                                                    : once.why);
+    return status >= 0;
+}
+
+enum finding { IMAGE_ABSENT, IMAGE_FOUND, IMAGE_NO_ANSWER };
+
+static enum finding find_image(const struct session *s, struct job *j)
 {
     json_auto_t *digest = stack_api_digest(s->api, j->name);
+    bool is_running = find_running(s, j, digest);
 
-    return find_running(s, j, digest) || digest != NULL;
+    if (digest == NULL)
+        return is_running ? IMAGE_FOUND : IMAGE_ABSENT;
+    return s->b->is_dry || (is_running && !j->is_built) || share(s->api, j, digest)
+               ? IMAGE_FOUND
+               : IMAGE_NO_ANSWER;
 }
 
 static const struct job *find_twin(const struct session *s, const struct job *j)
@@ -174,9 +227,10 @@ static bool make_image(const struct session *s, const struct job *j)
 
 static bool provide(const struct session *s, struct job *j)
 {
-    memcpy(j->result, j->name, sizeof(j->result));
-    if (j->name[0] == '\0' || (s->b->policy != STACK_BUILD_ALWAYS && find_image(s, j)))
-        return true;
+    enum finding found = s->b->policy == STACK_BUILD_ALWAYS ? IMAGE_ABSENT : find_image(s, j);
+
+    if (found != IMAGE_ABSENT)
+        return found == IMAGE_FOUND;
     if (s->b->policy == STACK_BUILD_NEVER)
         return stack_report("--no-build: %s has no `image`, and no node has built its present "
                             "files; deploy without that option",
@@ -189,8 +243,11 @@ static bool provide(const struct session *s, struct job *j)
     if (!make_image(s, j))
         return stack_report("the build of %s has failed; no service was changed", j->service);
     j->is_built = true;
-    return find_image(s, j) ||
-           stack_report("%s was built, but is not found: %s", j->name, s->api->why);
+    found = find_image(s, j);
+    if (found == IMAGE_ABSENT)
+        return stack_report("%s was built, but is not found; deploy again. %s", j->name,
+                            s->api->why);
+    return found == IMAGE_FOUND;
 }
 
 /* --- Assigning */
@@ -238,19 +295,16 @@ static void assign_all(const struct session *s, json_t *stack)
 
 static bool run(struct session *s, json_t *stack)
 {
-    bool is_good = true;
-
-    EACH_MEMBER (m, at(stack, "Builds")) {
-        struct job *j = &s->jobs[s->count++];
-
-        *j = (struct job){ .service = m.key, .build = m.value };
-        is_good &= choose(s, j);
-    }
-    for (size_t i = 0; i < s->count && is_good; i++)
-        is_good = provide(s, &s->jobs[i]);
-    if (is_good)
+    s->end = &s->first;
+    EACH_MEMBER (m, at(stack, "Builds"))
+        s->jobs[s->count++] = (struct job){ .service = m.key, .build = m.value };
+    for (size_t i = 0; i < s->count; i++)
+        choose(s, &s->jobs[i]);
+    for (struct job *j = s->first; j != NULL && !s->has_failed; j = j->next)
+        s->has_failed = !provide(s, j);
+    if (!s->has_failed)
         assign_all(s, stack);
-    return is_good;
+    return !s->has_failed;
 }
 
 bool stack_build(struct stack_api *api, json_t *stack, struct stack_builds *b)

@@ -15,9 +15,11 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/fields/json_each.h"
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "node/stack/build/ignore.h"
+#include "runtime/build/bases.h"
 #include "runtime/build/dockerfile.h"
 
 #define RULES_FILE ".dockerignore"
@@ -68,6 +70,50 @@ int context_open(struct context *c, const char *file, const char *text, struct f
     if (buf_error(&c->dockerfile) < 0)
         return fault_system(f, buf_error(&c->dockerfile), "the Dockerfile");
     return read_rules(c, file, f);
+}
+
+static int find_bases(const char *text, const json_t *query, struct bases *out)
+{
+    struct str_map args = { 0 };
+    struct fault ignored;
+    int rc = 0;
+
+    EACH_MEMBER (m, json_object_get(query, "buildargs"))
+        rc = rc < 0 ? rc : str_map_set(&args, m.key, json_string_value(m.value));
+    if (rc == 0)
+        rc = bases_find(text, &args, json_string_value(json_object_get(query, "target")), out,
+                        &ignored);
+    str_map_clear(&args);
+    return rc == -ENOMEM ? rc : 0;
+}
+
+int context_rename_bases(struct context *c, const json_t *query,
+                         const char *(*new_name)(void *arg, const char *image), void *arg,
+                         struct fault *f)
+{
+    const char *rest = (const char *)c->dockerfile.ptr;
+    struct bases *b = calloc(1, sizeof(*b));
+    struct buf text;
+
+    if (b == NULL)
+        return fault_system(f, -ENOMEM, "the Dockerfile");
+    buf_init(&text, c->dockerfile.limit);
+    text.error = find_bases(rest, query, b);
+    for (size_t i = 0; i < b->use_count; i++) {
+        const char *word = (const char *)b->uses[i].word.ptr;
+        const char *name = b->uses[i].is_stage ? NULL : new_name(arg, b->uses[i].name);
+
+        if (name == NULL)
+            continue;
+        buf_putf(&text, "%.*s%s", (int)(word - rest), rest, name);
+        rest = word + b->uses[i].word.len;
+    }
+    buf_put(&text, rest, strlen(rest) + 1);
+    bases_deinit(b);
+    free(b);
+    buf_deinit(&c->dockerfile);
+    c->dockerfile = text;
+    return buf_error(&text) < 0 ? fault_system(f, buf_error(&text), "the Dockerfile") : 0;
 }
 
 void context_deinit(struct context *c)

@@ -6,6 +6,8 @@
 #ifndef NODE_STACK_BUILD_CONTEXT_H
 #define NODE_STACK_BUILD_CONTEXT_H
 
+#include <jansson.h>
+
 #include "base/buf.h"
 #include "base/fault.h"
 #include "base/fields/fields.h"
@@ -27,6 +29,12 @@ struct fingerprint {
  * .dockerignore. `dir` is set by the caller. context_deinit() in any case. */
 NODISCARD int context_open(struct context *c, const char *file, const char *text, struct fault *f);
 void context_deinit(struct context *c);
+
+/* Replaces the images that the Dockerfile uses by what `new_name` returns for them, unless that is NULL.
+ * `query` has the "buildargs" and the "target". Mistakes are left for the builder to report. */
+NODISCARD int context_rename_bases(struct context *c, const json_t *query,
+                                   const char *(*new_name)(void *arg, const char *image), void *arg,
+                                   struct fault *f);
 
 /* Also writes the archive, unless `tar_fd` is -1. */
 NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,

@@ -74,6 +74,7 @@ cat >both.yaml <<'END'
 x-job: &job { command: ls, deploy: { mode: replicated-job } }
 services:
   old: { <<: *job, image: localhost/ready:1, build: { context: missing, ssh: [default] } }
+  child: { <<: *job, build: { dockerfile_inline: "FROM localhost/new:1\nENV A=1" } }
   new:
     <<: *job
     image: localhost/new:1
@@ -92,4 +93,16 @@ expect_success 'both_old is not built, because its image' shoal 1 stack deploy -
 expect_success '"Image": "shoal.alt/localhost-new-1:' shoal 1 service inspect both_user
 expect_prints 'no changes' shoal 2 stack deploy -c both.yaml both
 expect_error 'ssh: is not supported' shoal 1 stack deploy --build -c both.yaml both
+
+say "-- without the node that has built them, an image that no task used is deployed, and an earlier one is found"
+shell_tar | shoal 1 image import - localhost/base:1 >/dev/null
+echo three >app/www/page
+expect_error 'needs the secret' shoal 1 stack deploy -c compose.yaml \
+    -c <(echo '{ services: { web: { secrets: [s] } }, secrets: { s: { external: true } } }')
+host_kill 1
+expect_within 60 shoal 3 node update --label-add quorum=yes h3
+expect_absent building shoal 3 stack deploy
+expect_prints three page 3 myshop_web cat /www/page
+expect_exit 0 shoal 3 stack rollback --to 2 myshop
+expect_prints two page 3 myshop_web cat /www/page
 say "ok"

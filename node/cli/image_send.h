@@ -1,0 +1,10 @@
+/* node/cli/image_send.h - `shoal image send`. */
+#ifndef NODE_CLI_IMAGE_SEND_H
+#define NODE_CLI_IMAGE_SEND_H
+
+#include "node/cli/client/calls.h"
+
+extern const struct option_def image_send_options[];
+int run_image_send(struct invocation *in);
+
+#endif /* NODE_CLI_IMAGE_SEND_H */

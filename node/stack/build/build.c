@@ -68,7 +68,8 @@ static bool exists(struct stack_api *api, const char *image)
 
 enum source { SOURCE_IMAGE, SOURCE_BUILD, SOURCE_BUILD_IF_POSSIBLE };
 
-/* A service stays with what it runs, so that a registry's outage does not change it. */
+/* A stack stays with the source that it has. The registry may be down, or this command may lack the login
+ * that the service has stored. */
 static enum source source_of(const struct session *s, const struct job *j)
 {
     const char *image = text_at(j->build, "Image");
@@ -82,7 +83,8 @@ static enum source source_of(const struct session *s, const struct job *j)
             return SOURCE_BUILD;
     }
     EACH_MEMBER (m, s->running) {
-        if (strchr(m.key, '@') != NULL && stack_is_same_tag(m.key, image))
+        if (slice_equal(reference_untagged(reference_familiar(m.key)),
+                        reference_untagged(reference_familiar(image))))
             return SOURCE_IMAGE;
     }
     return strchr(image, '@') != NULL || exists(s->api, image) ? SOURCE_IMAGE
@@ -140,9 +142,8 @@ static void choose(struct session *s, struct job *j)
     source = source_of(s, j);
     if (source == SOURCE_IMAGE) {
         if (s->b->policy != STACK_BUILD_NEVER)
-            (void)stack_report(
-                "warning: %s is not built, because its image %s exists; --build builds it",
-                j->service, text_at(j->build, "Image"));
+            (void)stack_report("warning: %s is not built, and runs its image %s; --build builds it",
+                               j->service, text_at(j->build, "Image"));
     } else if (name_image(s, j, &why) == 0) {
         memcpy(j->result, j->name, sizeof(j->result));
         *s->end = j;
@@ -241,7 +242,9 @@ static bool provide(const struct session *s, struct job *j)
         return true;
     }
     if (!make_image(s, j))
-        return stack_report("the build of %s has failed; no service was changed", j->service);
+        return stack_report("the build of %s has failed; no service was changed%s", j->service,
+                            at(j->build, "Image") == NULL ? ""
+                                                          : "; --no-build deploys its `image`");
     j->is_built = true;
     found = find_image(s, j);
     if (found == IMAGE_ABSENT)

@@ -89,9 +89,11 @@ services:
         RUN exit 1
   user: { <<: *job, image: localhost/new:1 }
 END
-expect_success 'both_old is not built, because its image' shoal 1 stack deploy -c both.yaml both
+expect_success 'both_old is not built, and runs its image' shoal 1 stack deploy -c both.yaml both
 expect_success '"Image": "shoal.alt/localhost-new-1:' shoal 1 service inspect both_user
 expect_prints 'no changes' shoal 2 stack deploy -c both.yaml both
+sed 's|1, build: {.*} }|2, build: app }|' both.yaml >next.yaml
+expect_success 'both_old is not built, and runs its image localhost/ready:2' shoal 1 stack diff -c next.yaml both
 expect_error 'ssh: is not supported' shoal 1 stack deploy --build -c both.yaml both
 
 say "-- without the node that has built them, an image that no task used is deployed, and an earlier one is found"

@@ -30,7 +30,7 @@ const struct option_def image_send_options[] = {
 /* --- From an engine */
 
 /* That variable may be how this command has found the cluster. */
-static void point_docker_at_this_machine(const struct client *target)
+static void point_docker_at_this_machine(struct client *target)
 {
     const char *host = str_or_empty(getenv("DOCKER_HOST"));
 

@@ -3,7 +3,6 @@ name: guestbook
 services:
   web:
     build: web                  # the folder with the Dockerfile
-    init: true
     environment:
       TITLE: Guestbook
     secrets: [db_password]

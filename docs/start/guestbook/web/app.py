@@ -7,6 +7,7 @@ if sys.argv[1:] == ["check"]:
     sys.exit()
 
 import os
+import signal
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -49,4 +50,9 @@ query("""DO $$ BEGIN
              PERFORM pg_advisory_xact_lock(1);
              CREATE TABLE IF NOT EXISTS entries (id serial, text text);
          END $$""")
-ThreadingHTTPServer(("", 80), Guestbook).serve_forever()
+
+# Before a task is stopped with SIGTERM, it gets no new connections. It must finish the requests that it has.
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+with ThreadingHTTPServer(("", 80), Guestbook) as server:
+    server.daemon_threads = False
+    server.serve_forever()

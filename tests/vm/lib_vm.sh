@@ -44,7 +44,8 @@ vms_up() {
 vm_start() { # I [KERNEL ARGUMENT..]
     local i=$1 kernel
     shift
-    kernel="root=/dev/vda rw console=ttyS0 quiet mitigations=off systemd.show_status=0 systemd.hostname=h$i $*"
+    kernel="root=/dev/vda rw console=ttyS0 quiet mitigations=off systemd.show_status=0 systemd.hostname=h$i"
+    kernel+=" systemd.default_timeout_start_sec=$((60 + 30 * SLOW)) $*"
     [ -e "$WORK/$i.disk" ] || cp --sparse=always "$IMAGE/disk" "$WORK/$i.disk"
     rm -f "$WORK/$i.in" "$WORK/$i.out"
     mkfifo "$WORK/$i.in" "$WORK/$i.out"

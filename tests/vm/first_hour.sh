@@ -117,7 +117,9 @@ shows_entry() { [ "$(page "$1")" = $'Guestbook\nHello' ]; }
 on_each() { local i; for i in 1 2 3; do vm $i "$1"; done; }
 versions() { on_each 'dpkg-query -W -f "\${Version}\n" shoal' | sed 's/~.*//' | xargs; }
 daemons() { on_each 'systemctl show -P MainPID shoal'; }
-containers() { on_each 'pgrep -P "$(pgrep -d , -x conmon)" -a | grep -v "check$\|pg_isready" | grep -v "crun\|defunct"'; }
+containers() {
+    on_each 'shoal container ps -q | xargs -r shoal container inspect' | jq -r '.[] | "\(.Id) \(.State.Pid) \(.State.StartedAt)"' | sort
+}
 
 adds_managers() {
     laptop 'shoal node add --manager ssh://root@h2 ssh://root@h3'
@@ -146,6 +148,7 @@ shows_no_token() {
 under_load() { # FUNCTION: while it runs no request fails and no container starts
     local before i
     before=$(containers)
+    [ "$(wc -l <<<"$before")" -ge 4 ] || complain "the guestbook's containers are not all there: $before"
     rm -f "$WORK"/load.*
     for i in 1 2 3; do
         until [ -e "$WORK/load.stop" ]; do
@@ -166,7 +169,8 @@ upgrades() {
     on_each 'mkdir -p /etc/shoal && echo "# mine" >>/etc/shoal/daemon.conf'
     laptop "shoal upgrade ../$(package_of "$NEWER")"
     [ "$(versions)" = "$NEWER $NEWER $NEWER" ] || complain "versions: $(versions)"
-    on_each "shoal version | grep -c '$NEWER' | grep -qx 2 && grep -qx '# mine' /etc/shoal/daemon.conf"
+    [ "$(on_each 'shoal info' | jq -r .ServerVersion | xargs)" = "$NEWER $NEWER $NEWER" ] || complain "an old daemon runs"
+    on_each "grep -qx '# mine' /etc/shoal/daemon.conf"
     within 20 are_managers
 }
 

@@ -57,10 +57,9 @@ make_bare_root() {
 # shellcheck disable=SC2016 # the root's shell expands
 without_sources() { inside sh -ec 'cd /root && umount -R /src && exec "$@"' sh "$@"; }
 
-install_release() { # as docs/start/install.md says
+install_release() {
     if [ "${PART#*-}" = deb ]; then
-        without_sources sh -ec "cd release; sha256sum -c SHA256SUMS; apt-get update
-            DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ./shoal_*~${PART%-*}_*.deb buildah rsync"
+        without_sources sh -ec "cd release; sha256sum -c SHA256SUMS; ../packaging/shoal-install install shoal_*~${PART%-*}_*.deb"
     else
         without_sources sh -ec 'cd release; sha256sum -c SHA256SUMS; tar -xf shoal-*.tar.gz
             shoal-*/lib/shoal/shoal-install install shoal-*.tar.gz; ! ldconfig -p | grep -E "libuv|libsodium|libmicrohttpd"'

@@ -99,6 +99,12 @@ static enum MHD_Result send_answer(struct request *r)
     return rc;
 }
 
+/* Roles below admin have only these methods, so their clients cannot make the daemon keep a body. */
+static bool ignores_body(const struct route *route)
+{
+    return strcmp(route->method, "GET") == 0 || strcmp(route->method, "HEAD") == 0;
+}
+
 static enum MHD_Result on_body(struct request *r, const char *bytes, size_t *len)
 {
     if (r->is_anonymous)
@@ -107,7 +113,11 @@ static enum MHD_Result on_body(struct request *r, const char *bytes, size_t *len
         upload_bytes(r, bytes, len);
         return MHD_YES;
     }
-    if (r->refusal == 0 && r->route != NULL && (r->route->flags & ROUTE_UPLOAD) == 0) {
+    if (r->refusal != 0 || ignores_body(r->route)) {
+        r->discarded += *len;
+        if (r->discarded > DISCARD_MAX)
+            return MHD_NO;
+    } else if ((r->route->flags & ROUTE_UPLOAD) == 0) { /* else its reader has gone */
         int rc = buf_append(&r->body, bytes, *len);
 
         if (rc < 0) {
@@ -117,10 +127,6 @@ static enum MHD_Result on_body(struct request *r, const char *bytes, size_t *len
                            err_text(rc), (unsigned long long)r->body.limit);
             buf_deinit(&r->body);
         }
-    } else {
-        r->discarded += *len;
-        if (r->discarded > DISCARD_MAX && (r->route == NULL || r->refusal != 0))
-            return MHD_NO;
     }
     *len = 0;
     return MHD_YES;

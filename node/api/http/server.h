@@ -33,7 +33,7 @@
 #define REQUEST_RETRIES_MAX 5           /* of a change that lost a race */
 #define STREAM_BUFFER_MAX   (1 * MIB)   /* an event stream that lags this far behind is cut */
 #define STREAM_HIGH_WATER   (128 * KIB) /* sources are held above it */
-#define DISCARD_MAX         (64 * MIB)  /* of the body of a request that was refused */
+#define DISCARD_MAX         (64 * MIB)  /* of the body of a GET, or of a refused request */
 #define MESSAGE_MAX         1024
 
 /* Connections at which streams are refused: half of the process's descriptors, within these bounds. */

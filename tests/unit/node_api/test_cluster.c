@@ -405,6 +405,7 @@ TEST(test_a_body_over_the_limit_is_refused)
     body[len] = '\0';
     world_open_member(&w);
     assert_refused(&w, "POST", "/services/create", body, 413, "limit");
+    json_decref(ask_json(&w, "GET", "/services", body, 200)); /* none of its body is kept */
     free(body);
     world_close(&w);
 }

@@ -60,8 +60,9 @@ static void add_tag(char out[LOG_DETAILS_MAX], const struct log_subject *of)
 void log_details_append(char out[LOG_DETAILS_MAX], const struct log_subject *of)
 {
     const struct str_map *o = of->options;
+    bool sees_all = role_includes(of->role, ACCESS_ADMIN);
 
-    for (size_t i = 0; i < of->env->count; i++) {
+    for (size_t i = 0; sees_all && i < of->env->count; i++) {
         const char *entry = of->env->items[i];
         size_t len = strcspn(entry, "=");
         char name[NAME_LEN_MAX];
@@ -74,7 +75,8 @@ void log_details_append(char out[LOG_DETAILS_MAX], const struct log_subject *of)
     for (size_t i = 0; i < of->labels->count; i++) {
         const struct str_map_item *label = &of->labels->items[i];
 
-        if (pattern_selects(label->key, str_map_get(o, "labels"), str_map_get(o, "labels-regex")))
+        if ((sees_all || !label_is_sensitive(label->key)) &&
+            pattern_selects(label->key, str_map_get(o, "labels"), str_map_get(o, "labels-regex")))
             add_pair(out, label->key, slice_of_str(label->value));
     }
     add_tag(out, of);

@@ -3,6 +3,7 @@
 #define NODE_API_CONTAINERS_LOG_DETAILS_H
 
 #include "base/fields/fields.h"
+#include "node/object/role.h"
 #include "node/object/text/log_tag.h"
 
 #define LOG_DETAILS_MAX 4096
@@ -11,6 +12,7 @@ struct log_subject {
     const struct str_map *options; /* of the log driver */
     const struct str_map *labels;
     const struct str_list *env;
+    enum access_role role; /* of the reader: only an admin sees variables and sensitive labels */
     const struct log_tag_values *tag; /* NULL: a task, whose container only its node knows */
 };
 

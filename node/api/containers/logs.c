@@ -232,14 +232,6 @@ static void open_waiting(struct request *r)
         open_source(CONTAINER_OF(link, struct source, link));
 }
 
-/* The options of a log driver can select variables. */
-static const struct str_list *shown_env(const struct request *r, const struct str_list *env)
-{
-    static const struct str_list none;
-
-    return role_includes(r->role, ACCESS_ADMIN) ? env : &none;
-}
-
 static void describe_task(const struct request *r, const struct task *t, char out[LOG_DETAILS_MAX])
 {
     (void)snprintf(out, LOG_DETAILS_MAX,
@@ -247,10 +239,10 @@ static void describe_task(const struct request *r, const struct task *t, char ou
                    "com.docker.swarm.task.id=%s",
                    t->node_id.text, t->service_id.text, t->id.text);
     if (t->spec.log_driver != NULL && t->spec.container != NULL)
-        log_details_append(out,
-                           &(struct log_subject){ .options = &t->spec.log_driver->options,
-                                                  .labels = &t->spec.container->labels,
-                                                  .env = shown_env(r, &t->spec.container->env) });
+        log_details_append(out, &(struct log_subject){ .options = &t->spec.log_driver->options,
+                                                       .labels = &t->spec.container->labels,
+                                                       .env = &t->spec.container->env,
+                                                       .role = r->role });
 }
 
 static void describe_container(const struct request *r, const struct container_info *info,
@@ -264,7 +256,8 @@ static void describe_container(const struct request *r, const struct container_i
 
     log_details_append(out, &(struct log_subject){ .options = &spec->log_options,
                                                    .labels = &spec->labels,
-                                                   .env = shown_env(r, &spec->env),
+                                                   .env = &spec->env,
+                                                   .role = r->role,
                                                    .tag = &tag });
 }
 

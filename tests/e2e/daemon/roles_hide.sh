@@ -49,7 +49,7 @@ services:
     environment: { KEY: $HIDDEN }
     stop_grace_period: 0s
     healthcheck: { test: '$PRINT # $HIDDEN', interval: 1s }
-    logging: { driver: json-file, options: { env: KEY, labels: $HIDDEN } }
+    logging: { driver: json-file, options: { env: KEY, labels: $HIDDEN, labels-regex: shoal } }
     volumes: ["data:/data"]
     secrets: [key]
     configs: [settings]

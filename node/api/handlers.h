@@ -20,8 +20,6 @@ void handle_metrics(struct request *r);
 /* log_level.c */
 void handle_log_level(struct request *r);
 void handle_log_level_set(struct request *r);
-/* grants.c, http/identity.c */
-
 /* grants.c, identity.c */
 void handle_grant_list(struct request *r);
 void handle_grant_create(struct request *r);

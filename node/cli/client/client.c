@@ -17,10 +17,11 @@
 #include "node/remote/api_url.h"
 #include "node/remote/credential.h"
 
-#define ANSWER_LEN_MAX (256 * MIB)
-#define HOST           "http://shoal"
-#define HTTP_PORT      80
-#define PORTS          60000
+#define ANSWER_LEN_MAX   (256 * MIB)
+#define HOST             "http://shoal"
+#define HTTP_PORT        80
+#define PORTS            60000
+#define HTTP_UNAVAILABLE 503
 
 struct client {
     const char *cut_text; /* NULL: no cut of a stream is expected */
@@ -481,6 +482,8 @@ int client_poll(struct client *c, const char *path, json_t **out, char *why, siz
     buf_deinit(&answer);
     if (code != CURLE_OK)
         status = report(c, code);
+    else if (status == HTTP_UNAVAILABLE) /* it is cut off, locked, or no longer a manager */
+        c->lacks_node = c->choose != NULL;
     c->is_quiet = false;
     return (int)status;
 }

@@ -61,7 +61,7 @@ NODISCARD int client_stream(struct client *c, const char *path,
                             void *ctx);
 
 /* A GET to a node that may be restarting: as client_try, but it gives up after CLIENT_POLL_S, and
- * puts a failure of the connection into `why` too. */
+ * puts a failure of the connection into `why` too. After status 503 the chooser is asked again. */
 #define CLIENT_POLL_S 20
 NODISCARD int client_poll(struct client *c, const char *path, json_t **out, char *why,
                           size_t why_len);

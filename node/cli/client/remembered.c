@@ -151,22 +151,25 @@ static bool has_leader(struct client *c, const json_t *info)
     return exit_of(status) == EXIT_OK;
 }
 
-static enum fitness try_manager(struct client *c, const struct remembered *r, size_t i)
+/* A quiet client polls: it will try again, so it does not wait forever for its only manager. */
+static enum fitness try_manager(struct client *c, const struct remembered *r, size_t i,
+                                bool is_quiet)
 {
     bool has_others = r->managers.count > 1;
+    long last_wait_s = is_quiet ? CLIENT_POLL_S : 0;
     enum fitness fitness = UNFIT;
     struct buf answer;
 
     buf_init(&answer, MIB);
     if (client_point_at(c, r->managers.items[i]) == 0 &&
-        client_get(c, "/info", has_others ? ANSWER_WAIT_S : 0, &answer) > 0) {
+        client_get(c, "/info", has_others ? ANSWER_WAIT_S : last_wait_s, &answer) > 0) {
         json_auto_t *info = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
         const char *flaw = flaw_of(info, r->cluster);
 
-        if (flaw != NULL)
-            (void)fprintf(stderr, "shoal: %s %s\n", r->managers.items[i], flaw);
-        else
+        if (flaw == NULL)
             fitness = !has_others || has_leader(c, info) ? FIT : WITHOUT_LEADER;
+        else if (!is_quiet)
+            (void)fprintf(stderr, "shoal: %s %s\n", r->managers.items[i], flaw);
     }
     buf_deinit(&answer);
     return fitness;
@@ -177,7 +180,7 @@ static bool choose_among(struct client *c, struct remembered *r, bool is_quiet)
     const char *without_leader = NULL;
 
     for (size_t i = 0; i < r->managers.count; i++) {
-        enum fitness fitness = try_manager(c, r, i);
+        enum fitness fitness = try_manager(c, r, i, is_quiet);
 
         if (fitness == WITHOUT_LEADER && without_leader == NULL)
             without_leader = r->managers.items[i];

@@ -16,9 +16,12 @@ expect_exit 0 shoal 1 service create --detach --name web --replicas 2 --stop-gra
 expect_running 1 web 2
 boots=()
 for i in 1 2 3 4; do boots[i]=$(boot_of "$i"); done
+machine_put laptop "$WORK/package-$VERSION/usr/bin/shoal" /usr/bin/shoal
+expect_exit 0 laptop shoal init ssh://root@h1
+expect_exit 0 laptop shoal node add --manager ssh://root@h2 ssh://root@h3
 
-say "-- all nodes, but one has opted out"
-expect_error "incomplete: these nodes were skipped: h4" shoal 1 node reboot --all
+say "-- all nodes, but one has opted out; the client follows over SSH while its managers reboot"
+expect_error "incomplete: these nodes were skipped: h4" laptop shoal node reboot --all
 expect_match "^h4: skipped: its daemon has the option no-cluster-reboot"
 for i in 1 2 3; do [ "$(boot_of "$i")" != "${boots[i]}" ] || fail "h$i has not rebooted"; done
 expect_prints "${boots[4]}" boot_of 4

@@ -54,7 +54,7 @@ expect_within 60 overview
 machine 1 systemctl stop shoal
 expect_within 60 overview
 expect_success '"Name": "h[23]"' laptop shoal info
-expect_success 'ssh://root@h1:2222$' managers
+expect_success '^ssh://(admin@h2|third).* ssh://root@h1:2222' managers
 machine 2 systemctl stop shoal
 machine 3 systemctl stop shoal
 expect_error 'no manager of the remembered cluster can be used' laptop shoal node ls

@@ -83,7 +83,7 @@ join() { shoal 3 join --token-stdin "$(address 1):2377" <"$WORK/token" 2>&1 | te
 expect_success 'admits one node, and node .* has used it' join
 expect_exit 0 shoal 1 node rm --force h2
 expect_success 'admits one node, and node .* has used it' join
-expect_absent h3 shoal 1 node ls
+expect_absent '"h3"' shoal 1 node ls --format json
 
 say "-- no log has it"
 grep -q 'audit: POST /swarm/token' "$WORK/1/log" || fail "the audit log does not show that a token was made"

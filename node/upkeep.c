@@ -13,6 +13,7 @@
 #include "node/maintenance/maintainer.h"
 #include "node/manager/manager.h"
 #include "node/space/image_gc.h"
+#include "node/usage_meter.h"
 #include "runtime/serve.h"
 
 #define TICK_MS    2000
@@ -26,6 +27,7 @@ struct upkeep {
     struct backup_timer *backups; /* NULL: none are scheduled */
     struct https_watch https;
     struct maintainer *maintainer; /* NULL: opening has failed */
+    struct usage_meter meter;
     uv_timer_t tick;
     unsigned ticks;
     unsigned open_parts; /* while closing */
@@ -117,6 +119,7 @@ static void on_tick(uv_timer_t *timer)
     member_tick(u->member);
     refresh_https(member_manager(u->member));
     https_watch_tick(&u->https, u->runtime);
+    usage_meter_tick(&u->meter, u->runtime, member_agent(u->member));
     image_gc_tick(u->images);
     maintainer_tick(u->maintainer);
     if (++u->ticks % TRIM_TICKS == 0)
@@ -138,6 +141,7 @@ int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct ru
     u->tick.data = u;
     u->runtime = runtime;
     member_set_https(member, &u->https.served);
+    member_set_usage(member, &u->meter.usage);
     rc = open_images(u, options, runtime);
     if (rc == 0)
         rc = open_backups(u, &options->backup);
@@ -173,6 +177,8 @@ void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx)
     (void)uv_timer_stop(&u->tick); /* cannot fail */
     member_set_https(u->member, NULL);
     https_watch_deinit(&u->https);
+    member_set_usage(u->member, NULL);
+    usage_meter_deinit(&u->meter);
     image_gc_close(u->images);
     u->open_parts = 1U + (u->backups != NULL) + (u->maintainer != NULL);
     if (u->backups != NULL)

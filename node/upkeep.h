@@ -1,5 +1,5 @@
 /* node/upkeep.h - The daemon's periodic work: disk space, unused images, scheduled backups, the
- * routes and certificates of the HTTPS proxy, upgrades and reboots. */
+ * routes and certificates of the HTTPS proxy, the usage of tasks, upgrades and reboots. */
 #ifndef NODE_UPKEEP_H
 #define NODE_UPKEEP_H
 

@@ -17,6 +17,8 @@ void handle_health(struct request *r);
 void handle_cluster_health(struct request *r);
 void handle_overview(struct request *r);
 void handle_metrics(struct request *r);
+/* usage.c */
+void handle_usage(struct request *r);
 /* log_level.c */
 void handle_log_level(struct request *r);
 void handle_log_level_set(struct request *r);

@@ -177,8 +177,10 @@ void member_find_service_images(void *member,
                                 void *owner);
 
 /* For its health reports. Borrows it until the next call; NULL: nothing is known. */
+struct node_usage;
 struct served;
 void member_set_https(struct member *m, const struct served *served);
+void member_set_usage(struct member *m, const struct node_usage *usage);
 
 /* Who answers the requests of upgrades and reboots. Copies. */
 struct peer_maintainer;

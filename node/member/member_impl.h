@@ -93,7 +93,8 @@ struct member {
     bool is_runtime_ready;
     struct node_description description;
     struct problems problems;
-    const struct served *https; /* borrowed; may be NULL */
+    const struct served *https;     /* borrowed; may be NULL */
+    const struct node_usage *usage; /* the same */
     struct own_volumes volumes;
     char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */
     char data_addr[HOST_ADDRESS_LEN];

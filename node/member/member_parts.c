@@ -372,6 +372,7 @@ int member_activate(struct member *m)
                                            .images = m->images,
                                            .ctx = m,
                                            .report = member_report,
+                                           .usage = member_usage,
                                            .service_images = member_list_service_images,
                                            .read_grant = member_read_grant,
                                            .serve_copy = copier_serve,

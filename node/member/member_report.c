@@ -213,6 +213,18 @@ void member_set_https(struct member *m, const struct served *served)
     m->https = served;
 }
 
+void member_set_usage(struct member *m, const struct node_usage *usage)
+{
+    m->usage = usage;
+}
+
+const struct node_usage *member_usage(void *member)
+{
+    const struct member *m = member;
+
+    return m->usage;
+}
+
 int member_report(void *member, struct node_report *out)
 {
     const struct member *m = member;
@@ -248,6 +260,16 @@ int member_survey(void *member, struct survey *survey, void (*done)(void *owner)
     const struct member *m = member;
     struct links *links = member_links(m);
 
-    return links == NULL ? ERR_UNAVAILABLE
-                         : reports_collect(m->cfg.loop, links, survey, done, owner);
+    if (links == NULL)
+        return ERR_UNAVAILABLE;
+    for (size_t i = 0; i < survey->probes.count; i++) {
+        struct node_probe *p = &survey->probes.items[i];
+
+        if (p->wants_usage == NULL || !id_equal(&p->node, &m->identity.cert.node))
+            continue;
+        if (usage_select(m->usage, p->wants_usage, &p->usage) < 0)
+            return -ENOMEM;
+        p->result = PROBE_ANSWERED; /* there is no link to itself */
+    }
+    return reports_collect(m->cfg.loop, links, survey, done, owner);
 }

@@ -18,6 +18,17 @@ int reports_serve(const struct peer_call *call)
     return 0;
 }
 
+int reports_serve_usage(const struct peer_call *call)
+{
+    const struct peer_server *server = call->server;
+    struct node_usage usage = { 0 };
+
+    peer_reply(call->reply, usage_select(server->usage(server->ctx), call->request, &usage),
+               &usage);
+    fields_deinit(&node_usage_type, &usage);
+    return 0;
+}
+
 /* --- Asking */
 
 struct question {
@@ -52,12 +63,18 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
 {
     struct question *q = owner;
     struct node_report *report = answer;
+    struct node_usage *usage = answer;
 
     if (err == ERR_UNSUPPORTED)
         q->probe->result = PROBE_UNSUPPORTED;
-    if (err == 0) {
+    if (err == 0 && q->probe->wants_usage != NULL) {
+        q->probe->usage = *usage;
+        *usage = (struct node_usage){ 0 };
+    } else if (err == 0) {
         q->probe->report = *report;
         *report = (struct node_report){ 0 };
+    }
+    if (err == 0) {
         q->probe->result = PROBE_ANSWERED;
         q->probe->answered_at = clock_wall();
     }
@@ -78,10 +95,11 @@ static void on_deadline(uv_timer_t *timer)
 static void ask(struct collection *c, struct links *links, struct node_probe *probe)
 {
     struct question *q = &c->questions[c->count++];
+    enum peer_request kind = probe->wants_usage != NULL ? PEER_USAGE : PEER_REPORT;
 
     *q = (struct question){ .collection = c, .probe = probe };
     probe->asked_at = clock_wall();
-    if (peer_ask(links, &probe->node, PEER_REPORT, NULL, on_answer, q, &q->stream) == 0)
+    if (peer_ask(links, &probe->node, kind, probe->wants_usage, on_answer, q, &q->stream) == 0)
         c->open++;
 }
 

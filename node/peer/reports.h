@@ -1,4 +1,4 @@
-/* node/peer/reports.h - Health reports of other nodes. */
+/* node/peer/reports.h - Health reports of other nodes, and the usage of their tasks. */
 #ifndef NODE_PEER_REPORTS_H
 #define NODE_PEER_REPORTS_H
 
@@ -8,6 +8,7 @@
 #define REPORTS_WAIT_MS 3000
 
 NODISCARD int reports_serve(const struct peer_call *call);
+NODISCARD int reports_serve_usage(const struct peer_call *call);
 
 /* Asks the nodes of all unanswered probes at once, and fills in their answers. Borrows `survey` until
  * `done`, which is called once from the loop, within REPORTS_WAIT_MS.  -ENOMEM: it is not called */

@@ -59,6 +59,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_KEEP] = { "keep", LINK_BLOBS, true, &peer_text_type, &peer_text_type, images_serve_keep },
     [PEER_LOGS] = { "logs", LINK_LOGS, true, &log_request_type, NULL, task_logs_serve },
     [PEER_REPORT] = { "report", LINK_LOGS, true, NULL, &node_report_type, reports_serve },
+    [PEER_USAGE] = { "usage", LINK_LOGS, true, &usage_request_type, &node_usage_type,
+                     reports_serve_usage },
     [PEER_EXEC] = { "exec", LINK_EXEC, true, &exec_request_type, NULL, task_exec_serve },
     [PEER_FILES] = { "files", LINK_EXEC, true, &files_request_type, NULL, task_files_serve },
     [PEER_VOLUME_FILES] = { "volume-files", LINK_BLOBS, false, &volume_files_type, NULL,

@@ -21,6 +21,7 @@ enum peer_request {
     PEER_BLOB,
     PEER_LOGS,
     PEER_REPORT,
+    PEER_USAGE,
     PEER_EXEC,
     PEER_FILES,
     PEER_VOLUME_FILES,
@@ -76,6 +77,7 @@ struct copier;
 struct credential;
 struct grant;
 struct node_report;
+struct node_usage;
 struct peer_call;
 struct service_images;
 struct task_api;
@@ -97,7 +99,8 @@ struct peer_server {
     int (*service_images)(void *ctx, struct service_images *out);      /* the same */
     void (*read_grant)(void *ctx, const struct credential *credential, /* node/peer/grants.h */
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);
-    struct copier *copier; /* node/volumes/copier.h */
+    const struct node_usage *(*usage)(void *ctx); /* borrowed; may be NULL */
+    struct copier *copier;                        /* node/volumes/copier.h */
     int (*serve_copy)(const struct peer_call *call);
     struct task_api *task_api; /* node/task_api/task_api.h; NULL: none */
     int (*serve_task_api)(struct task_api *t, const struct peer_call *call);

@@ -4,8 +4,10 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "base/time/time_text.h"
 
 #define CLOCK_OFFSET_MAX_S 2
@@ -36,6 +38,42 @@ int survey_plan(const struct store *s, const struct id *self, struct survey *out
         p->node = n->id;
         p->applied = store_applied(s);
     }
+    return 0;
+}
+
+static int add_usage_probe(const struct node *n, const struct usage_request *request,
+                           struct survey *out)
+{
+    struct node_probe *p;
+
+    if (n == NULL || n->status.state != NODE_READY || out->probes.count == SURVEY_NODES_MAX)
+        return 0;
+    for (size_t i = 0; i < out->probes.count; i++)
+        if (id_equal(&out->probes.items[i].node, &n->id))
+            return 0;
+    p = LIST_ADD(&out->probes);
+    if (p == NULL)
+        return -ENOMEM;
+    p->node = n->id;
+    p->wants_usage = malloc(sizeof(*request));
+    if (p->wants_usage == NULL)
+        return -ENOMEM;
+    *p->wants_usage = *request;
+    return 0;
+}
+
+int survey_plan_usage(const struct store *s, const struct id *subject, struct survey *out)
+{
+    const struct usage_request request = { .service_id = *subject };
+    struct store_iter it;
+
+    if (store_node(s, subject) != NULL)
+        return add_usage_probe(store_node(s, subject), &(struct usage_request){ 0 }, out);
+    if (store_service(s, subject) == NULL)
+        return ERR_NOT_FOUND;
+    STORE_EACH_OF_SERVICE (&it, s, subject, t)
+        if (add_usage_probe(store_node(s, &t->node_id), &request, out) < 0)
+            return -ENOMEM;
     return 0;
 }
 

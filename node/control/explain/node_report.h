@@ -6,6 +6,7 @@
 #define NODE_CONTROL_EXPLAIN_NODE_REPORT_H
 
 #include "node/control/explain/health.h"
+#include "node/control/explain/usage.h"
 #include "node/https/served.h"
 
 #define REPORT_PEERS_MAX 16
@@ -76,15 +77,17 @@ FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
     E(PROBE_UNSUPPORTED, 2, "unsupported") /* a node of the first release */
 FIELDS_ENUM(probe_result, PROBE_RESULT_LIST);
 
-/* One request for a report. Times and index are those of the node that asked. */
-#define NODE_PROBE_FIELDS(X, S)                            \
-    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)             \
-    X(S, 2, STR, ANY, name, "Hostname", ALWAYS)            \
-    X(S, 3, ENUM, probe_result, result, "Result", ALWAYS)  \
-    X(S, 4, STRUCT, node_report, report, "Report", ALWAYS) \
-    X(S, 5, TIME, ANY, asked_at, NULL, OPTIONAL)           \
-    X(S, 6, TIME, ANY, answered_at, NULL, OPTIONAL)        \
-    X(S, 7, U64, ANY, applied, NULL, OPTIONAL)
+/* One request for a report, or with `wants_usage` for that instead. Times and index are those of the node that asked. */
+#define NODE_PROBE_FIELDS(X, S)                              \
+    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)               \
+    X(S, 2, STR, ANY, name, "Hostname", ALWAYS)              \
+    X(S, 3, ENUM, probe_result, result, "Result", ALWAYS)    \
+    X(S, 4, STRUCT, node_report, report, "Report", ALWAYS)   \
+    X(S, 5, TIME, ANY, asked_at, NULL, OPTIONAL)             \
+    X(S, 6, TIME, ANY, answered_at, NULL, OPTIONAL)          \
+    X(S, 7, U64, ANY, applied, NULL, OPTIONAL)               \
+    X(S, 8, OPT, usage_request, wants_usage, NULL, OPTIONAL) \
+    X(S, 9, STRUCT, node_usage, usage, NULL, OPTIONAL)
 FIELDS_STRUCT(node_probe, NODE_PROBE_FIELDS);
 
 #define SURVEY_FIELDS(X, S) \
@@ -93,6 +96,11 @@ FIELDS_STRUCT(survey, SURVEY_FIELDS);
 
 /* Adds an unanswered probe for each node that is ready, except `self`.  -ENOMEM */
 NODISCARD int survey_plan(const struct store *s, const struct id *self, struct survey *out);
+
+/* Adds a probe for the usage of a node, or of a service on each node that has tasks of it. Nodes that
+ * are not ready are left out.  ERR_NOT_FOUND, -ENOMEM */
+NODISCARD int survey_plan_usage(const struct store *s, const struct id *subject,
+                                struct survey *out);
 
 /* Adds the findings that those in `out` do not explain.  -ENOMEM */
 NODISCARD int survey_check(const struct survey *survey, struct cluster_health *out);

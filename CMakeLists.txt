@@ -240,7 +240,8 @@ shoal_library(node_object DIR node/object ROOMS text PURE USES base)
 shoal_library(node_remote DIR node/remote USES base base_sys
   LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c credential.c)
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
-shoal_embed(node/ui/server.c PAGE_FILE ${CMAKE_SOURCE_DIR}/node/ui/page.html)
+file(GLOB page_files CONFIGURE_DEPENDS node/ui/page/*)
+shoal_embed(node/ui/files.c PAGE_DIR ${CMAKE_SOURCE_DIR}/node/ui/page ${page_files})
 shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
 shoal_library(node_translate DIR node/translate PURE USES base node_object runtime_spec)
 shoal_library(node_https DIR node/https PURE USES base node_object LIBS PkgConfig::CRYPTO)
@@ -386,7 +387,7 @@ shoal_library(node DIR node
   USES base base_sys overlaynet_address runtime runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
-       node_task_api LIBS PkgConfig::UV)
+       node_task_api node_control_explain LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)

@@ -17,12 +17,6 @@
 #define IDLE_TIMEOUT_S  30U
 #define PLAIN_TEXT      "text/plain; charset=utf-8"
 
-__asm__(".pushsection .rodata\n"
-        "ui_page: .incbin \"" PAGE_FILE "\"\n"
-        ".byte 0\n"
-        ".popsection\n");
-extern const char ui_page[];
-
 struct ui_server {
     struct ui_config cfg;
     struct MHD_Daemon *daemon;
@@ -39,7 +33,7 @@ static enum MHD_Result reply(struct MHD_Connection *conn, unsigned status, const
         { "Referrer-Policy", "no-referrer" },
         { "X-Content-Type-Options", "nosniff" },
         { "Content-Security-Policy",
-          "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; "
+          "default-src 'none'; script-src 'self'; style-src 'self'; "
           "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; "
           "frame-ancestors 'none'; require-trusted-types-for 'script'" },
     };
@@ -93,9 +87,9 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *conn, const 
     *body_len = 0;
     if (d.refusal != NULL)
         return reply(conn, d.status, PLAIN_TEXT, slice_of_str(d.refusal));
-    if (d.api_path[0] != '\0')
+    if (d.file == NULL)
         return forward(s, conn, d.api_path);
-    return reply(conn, MHD_HTTP_OK, "text/html; charset=utf-8", slice_of_str(ui_page));
+    return reply(conn, MHD_HTTP_OK, d.file->type, slice_of_str(d.file->text));
 }
 
 int ui_open(const struct ui_config *cfg, struct ui_server **out, struct fault *why)

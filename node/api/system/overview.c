@@ -5,6 +5,7 @@
 #include "node/api/cluster/volumes.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
+#include "node/api/system/overview_stacks.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
 #include "node/control/stacks/stacks.h"
@@ -70,10 +71,50 @@ static void put_stack(struct json_builder *b, const struct store *store, const s
     const struct stack *st = str_is_empty(name) ? NULL : stack_named(store, name);
     const struct stack_revision *last = st == NULL ? NULL : stack_last(st);
 
-    if (last == NULL)
-        return;
-    json_put_text(b, "Stack", name);
-    json_put_text_or_null(b, "StackVerdict", enum_text(&verdict_state_names, (int)last->state));
+    json_put_optional_text(b, "Stack", str_or(name, NULL));
+    if (last != NULL) /* Docker's client deploys without revisions */
+        json_put_text_or_null(b, "StackVerdict", enum_text(&verdict_state_names, (int)last->state));
+}
+
+/* Ids or names. */
+static json_t *network_targets(const struct service_spec *spec)
+{
+    const struct network_target_list *all =
+        spec->task.networks.count > 0 ? &spec->task.networks : &spec->networks;
+    json_t *targets = json_array();
+
+    for (size_t i = 0; i < all->count; i++)
+        list_json_add(&targets, json_string(all->items[i].target));
+    return targets;
+}
+
+static json_t *mounted_volumes(const struct task_container *c)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
+        if (c->mounts.items[i].type == MOUNT_VOLUME && !str_is_empty(c->mounts.items[i].source))
+            list_json_add(&names, json_string(c->mounts.items[i].source));
+    return names;
+}
+
+static json_t *network_row(const struct network *n)
+{
+    struct json_builder b = { 0 };
+    json_t *subnets = json_array();
+
+    for (size_t i = 0; i < n->subnets.count; i++)
+        list_json_add(&subnets, json_string(str_or_empty(n->subnets.items[i].subnet)));
+    json_put_text(&b, "ID", n->id.text);
+    json_put_text(&b, "Name", n->spec.name);
+    json_put_optional_text(&b, "Stack", str_or(str_map_get(&n->spec.labels, STACK_LABEL), NULL));
+    json_put_text(&b, "Driver", str_or(n->spec.driver, "overlay"));
+    json_put(&b, "Subnets", subnets);
+    json_put_bool(&b, "Encrypted", n->encrypted);
+    json_put_bool(&b, "Internal", n->spec.internal);
+    json_put_bool(&b, "Attachable", n->spec.attachable);
+    json_put_bool(&b, "Ingress", n->spec.ingress);
+    return json_built(&b);
 }
 
 static json_t *service_row(const struct store *store, const struct service *s)
@@ -95,6 +136,10 @@ static json_t *service_row(const struct store *store, const struct service *s)
     json_put(&b, "Endpoint", object_json(&service_endpoint_type, &s->endpoint));
     json_put(&b, "Update", object_json(&update_status_type, s->update_status));
     json_put(&b, "Why", why_json(store, s));
+    json_put(&b, "Limits",
+             object_json(&limit_type, task->resources == NULL ? NULL : task->resources->limits));
+    json_put(&b, "Networks", network_targets(&s->spec));
+    json_put(&b, "Volumes", mounted_volumes(task->container));
     put_stack(&b, store, s);
     return json_built(&b);
 }
@@ -102,6 +147,27 @@ static json_t *service_row(const struct store *store, const struct service *s)
 static bool is_current(const struct task *t)
 {
     return t->desired_state <= TASK_COMPLETE;
+}
+
+/* By the id of the network. */
+static json_t *task_addresses(const struct task *t)
+{
+    struct json_builder b = { 0 };
+
+    for (size_t i = 0; i < t->attachments.count; i++)
+        json_put_text(&b, t->attachments.items[i].network_id.text,
+                      str_or_empty(t->attachments.items[i].addr));
+    return json_built(&b);
+}
+
+/* With templates in their names filled in. */
+static json_t *task_volumes(const struct task *t)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < t->volumes.count; i++)
+        list_json_add(&names, json_string(t->volumes.items[i].name));
+    return names;
 }
 
 static json_t *task_row(const struct store *store, const struct service *s, const struct task *t)
@@ -117,6 +183,10 @@ static json_t *task_row(const struct store *store, const struct service *s, cons
     json_put_optional_text(&b, "Err", str_or(t->status.err, NULL));
     json_put_bool(&b, "Current", is_current(t));
     json_put_bool(&b, "Outdated", update_is_dirty(s, t, store_node(store, &t->node_id)));
+    if (t->attachments.count > 0)
+        json_put(&b, "Addresses", task_addresses(t));
+    if (t->volumes.count > 0)
+        json_put(&b, "Volumes", task_volumes(t));
     return json_built(&b);
 }
 
@@ -145,7 +215,7 @@ json_t *overview_json(const struct request *r, json_t *health)
 {
     struct json_builder b = { 0 };
     const struct store *store = request_store(r);
-    json_t *nodes, *services, *tasks;
+    json_t *nodes, *services, *networks, *tasks;
     json_int_t left_out = 0;
     struct api_status status;
     struct store_iter it;
@@ -162,6 +232,10 @@ json_t *overview_json(const struct request *r, json_t *health)
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
         if (!s->pending_delete)
             list_json_add(&services, service_row(store, s));
+    networks = json_array();
+    STORE_EACH (&it, store, OBJECT_NETWORK, struct network, n)
+        if (!n->pending_delete)
+            list_json_add(&networks, network_row(n));
     tasks = task_rows(store, &left_out);
     json_put_int(&b, "Now", milliseconds(clock_wall()));
     json_put_text(&b, "NodeID", status.node_id.text);
@@ -169,6 +243,8 @@ json_t *overview_json(const struct request *r, json_t *health)
     json_put(&b, "Nodes", nodes);
     json_put(&b, "Services", services);
     json_put(&b, "Tasks", tasks);
+    json_put(&b, "Stacks", overview_stacks_json(store));
+    json_put(&b, "Networks", networks);
     json_put(&b, "Volumes", cluster_volumes_json(store, OVERVIEW_VOLUMES_MAX));
     json_put_int(&b, "TasksLeftOut", left_out);
     return json_built(&b);

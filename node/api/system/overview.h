@@ -1,7 +1,7 @@
 /* node/api/system/overview.h - What the web page shows of the cluster, as one JSON object.
  *
- * Every member is chosen by name. Environment, commands, labels, mounts, secrets and configs are
- * not among them, and a new field of a spec does not appear by itself. */
+ * Every member is chosen by name. Environment, commands, labels, paths of mounts, secrets and configs
+ * are not among them, and a new field of a spec does not appear by itself. */
 #ifndef NODE_API_SYSTEM_OVERVIEW_H
 #define NODE_API_SYSTEM_OVERVIEW_H
 

@@ -16,6 +16,21 @@ create web --replicas 4 --publish 8080:80 --secret password --env KEY=hunter22 -
 create agent --mode global --tty shop:1 sh -c 'echo on a terminal; exec sleep 600'
 create mailer --restart-condition none shop:1 sh -c 'exit 3'
 create search --replicas 2 --constraint node.labels.disk==ssd shop:1 sleep 600
+create crash --restart-delay 1h shop:1 sh -c 'echo "<i>SMTP_HOST</i> is not set"; exit 1'
+cat >"$WORK/compose.yaml" <<'FILE'
+name: blog
+services:
+  db:
+    image: shop:$TAG
+    command: [sh, -c, "echo 'first <img src=x> (1+1'; seq 200; exec sleep 600"]
+    environment: {KEY: hunter22}
+    stop_signal: SIGKILL
+    volumes: ["data:/data"]
+    deploy: {update_config: {monitor: 100ms}, resources: {limits: {memory: 64m}}}
+volumes: {data: {}}
+FILE
+shoal 1 image import "$WORK/image.tar" shop:2 >/dev/null
+for tag in 1 2; do TAG=$tag expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yaml"; done
 expect_running 1 web 4
 expect_running 1 agent 4
 expect_exit 0 shoal 1 service update --detach --force web
@@ -28,8 +43,9 @@ ui >"$WORK/url" &
 within 30 test -s "$WORK/url" || fail "shoal ui prints no URL"
 url=$(cat "$WORK/url")
 get() { host client curl -sS -m 60 --noproxy '*' --path-as-is --fail-with-body "$@"; }
-id_of() { get "${url}overview" | jq -r ".Services[], .Nodes[] | select(.Name == \"$1\") | .ID"; }
+id_of() { get "${url}overview" | jq -r ".Services[], .Nodes[], .Networks[] | select(.Name == \"$1\") | .ID"; }
 overview_has() { get "${url}overview" | holds "$1"; }
+has_usage() { get "${url}usage/$(id_of "$1")" | holds "[.Tasks[] | select(.MemoryKiB[0] > 0)] | length >= $2"; }
 logs_have() { get "${url}logs/$(id_of "$1")" | grep -aq "$2"; }
 
 say "-- only on loopback, only with the token, only reading, no secrets"
@@ -43,11 +59,17 @@ done
 expect_error 403 get http://127.0.0.1:7948/
 expect_error 403 get "${url%??}x/overview"
 expect_error read-only get -X POST "${url}overview"
-for path in services swarm ../swarm 'logs/web%3F'; do expect_error 404 get "$url$path"; done
+for path in services swarm ../swarm 'logs/web%3F' usage/web "logs/$(id_of web)/5001" "usage/$(id_of ingress)"; do
+    expect_error 404 get "$url$path"
+done
 within 60 overview_has '[.Tasks[] | select(.Current and .State == "running") | .Outdated] |
-    length == 8 and (map(select(.)) | length == 3)' || fail "the update does not start"
+    length == 9 and (map(select(.)) | length == 3)' || fail "the update does not start"
 within 60 overview_has 'any(.Tasks[]; .State == "failed")' || fail "no task has failed"
-within 60 logs_have agent terminal || fail "no logs"
+within 60 overview_has 'any(.Services[].Why.Places[]; .Code == "backs_off")' || fail "no task waits for its restart"
+expect_within 60 logs_have agent terminal
+expect_within 60 logs_have blog_db ' 200'
+expect_within 60 has_usage agent 4 # from each node, this manager included
+expect_within 60 has_usage blog_db 1
 expect_exit 0 get "${url}overview"
 ! grep -o 'hunter22\|SWMTKN' <<<"$OUT" || fail "the page receives a secret"
 
@@ -56,13 +78,15 @@ page() { # NAME FRAGMENT light|dark: prints what the script has drawn
         --disable-background-networking --disable-component-update --disable-sync --no-proxy-server \
         --user-data-dir="$WORK/profile" --hide-scrollbars --window-size="${SIZE:-1280,1200}" --virtual-time-budget=4000 \
         --blink-settings=preferredColorScheme="$([ "$3" = dark ] && echo 0 || echo 1)" \
-        --screenshot="$SCREENSHOTS/$1.png" --dump-dom "$url#$2" 2>/dev/null | sed -n '/<script>/q; /id="live"/,$p'
+        --screenshot="$SCREENSHOTS/$1.png" --dump-dom "$url#$2" 2>/dev/null | sed -n '/id="live"/,$p'
 }
 expect_all() { local pattern; for pattern; do expect_match "$pattern"; done; }
 
 say "-- nodes, services, updates, reasons and logs"
 expect_exit 0 page overview / light
 expect_all '>live<' '>h4<' 'leader · 10.99.0' '>Memory<' '1 of 4 tasks updated' '>blocked<' '>failing<' '8080 → 80/tcp'
+expect_all '>&lt;i&gt;SMTP_HOST&lt;/i&gt; is not set<' 'class="cut bad"[^>]*>crash<' '>Reasons, logs and tasks<'
+expect_match '<table.*>crash<.*>mailer<.*>search<.*>web<.*>agent<' # what fails comes first
 expect_exit 0 page service "/services/$(id_of web)" dark
 expect_all 'GET /&lt;b&gt;bold&lt;/b&gt; 200' 'cache is cold' '>web.4<' 'previous version'
 expect_exit 0 page terminal "/services/$(id_of agent)" light
@@ -70,7 +94,16 @@ expect_all '>on a terminal<'
 SIZE=500,1000 expect_exit 0 page reasons "/services/$(id_of search)" light
 expect_all '>Reasons<' 'disk==ssd'
 expect_exit 0 page node "/nodes/$(id_of h1)" light
-expect_all 'certificate valid until' '>agent.h1<'
+expect_all 'certificate valid until' '>agent.h1<' 'class="plot"' 'class="spark '
+
+say "-- stacks, networks, volumes and the search"
+expect_exit 0 page stack /stacks/blog light
+expect_all '>Revision 2 <' 'blog_db: [^<]*shop:1 → [^<]*shop:2<' '>blog_db added<' '>blog_default<' '>blog_data<'
+expect_exit 0 page network "/networks/$(id_of blog_default)" dark
+expect_all ' encrypted' '>blog_db<' 'title="blog_db.1 · h[1-4]">10\.'
+expect_exit 0 page search '/stacks/blog/logs?q=%3CIMG+src%3Dx%3E+(1%2B' light
+expect_all 'first <mark>&lt;img src=x&gt; \(1\+</mark>1' 'lines match'
+! grep -q '<img\|>200<' <<<"$OUT" || fail "the search shows markup, or lines that do not match"
 
 say "-- without a leader, and without the daemon"
 daemon_kill 2

@@ -1,4 +1,4 @@
-/* "HOST PATH": only with the token does a browser get anything, and only two paths of the API. */
+/* "HOST PATH": only with the token does a browser get anything, and only three paths of the API. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,8 +18,13 @@ static void check(const char *host, const char *path)
     if (d.refusal != NULL)
         return;
     CHECK(strstr(path, "/" TOKEN "/") == path);
-    if (d.api_path[0] == '\0' || strcmp(d.api_path, "/overview") == 0)
+    CHECK((d.file != NULL) == (d.api_path[0] == '\0'));
+    if (d.file != NULL || strcmp(d.api_path, "/overview") == 0)
         return;
+    if (strstr(d.api_path, "/overview/usage/") == d.api_path) {
+        CHECK(strpbrk(d.api_path + strlen("/overview/usage/"), "/?#%. ") == NULL);
+        return;
+    }
     CHECK(strstr(d.api_path, "/services/") == d.api_path);
     CHECK(strstr(id, "/logs?") == id + strcspn(id, "/?#%. "));
 }

@@ -1,0 +1,13 @@
+/* node/ui/files.h - The files of page/, which are part of the program. */
+#ifndef NODE_UI_FILES_H
+#define NODE_UI_FILES_H
+
+struct ui_file {
+    const char *name; /* in the URL; "" for the page itself */
+    const char *type;
+    const char *text;
+};
+
+const struct ui_file *ui_file_named(const char *name); /* static; NULL: none */
+
+#endif /* NODE_UI_FILES_H */

@@ -1,0 +1,180 @@
+// The sections that list one kind of object. Each takes the objects, and applies the filter.
+import { h, joined, matches, plural, set, shortImage, size, withCode } from './elements.js';
+import { lastLine } from './logs.js';
+import { VERDICTS, ago, cluster, current, sum, updateOf } from './model.js';
+import { anchor, badge, bar, between, empty, links, linkTo, list, pressure, section, table } from './parts.js';
+import { usageCells } from './usage.js';
+
+const TILES_MAX = 12, CHIPS_MAX = 10;
+
+export const portsOf = service => (service.Endpoint.Ports ?? [])
+  .map(p => `${p.PublishedPort ?? '*'} → ${p.TargetPort}/${p.Protocol}`).join(', ');
+
+// The note of a section that shows only the first `max` of `count`.
+const counted = (count, max, href) => count > max ? [`${max} of ${count} · `, anchor(href, 'Show all')] : count;
+
+function tiles(tasks) {
+  const tile = t => set(linkTo(t.service, '', `a.${t.state[0]}${t.Outdated ? '.outdated' : ''}`),
+    { title: joined(t.Name, t.state[1], t.node?.Name, t.Outdated && 'previous version'), tabIndex: -1 });
+  return h('.tiles', tasks.slice(0, TILES_MAX).map(tile), tasks.length > TILES_MAX && h('span.soft', `+${tasks.length - TILES_MAX}`));
+}
+
+// Rows of service, text and state.
+function chips(rows, owner) {
+  const chip = ([service, text, [tone, word]]) => set(linkTo(service, text, `a.cut.${tone}`), { title: joined(service.Name, word) });
+  return h('.chips.foot', rows.slice(0, CHIPS_MAX).map(chip), rows.length > CHIPS_MAX && linkTo(owner, `+${rows.length - CHIPS_MAX}`, 'a.idle'),
+    !rows.length && h('span.soft', 'No tasks'));
+}
+
+// --- Problems and updates
+
+// A link replaces the advice to run a command that only shows what the service's page has.
+function serviceAdvice(service, all) {
+  const remedies = all.map(f => f.Remedy.replace(/(^|; )`shoal service (why|ps|logs|history)[^;]*/, ''));
+  return [all.slice(1).map(f => h('p.soft', f.Message.replace(`service ${service.Name}: `, ''))), lastLine(service),
+    h('p.soft', between(' · ', [linkTo(service, 'Reasons, logs and tasks', 'a.more'), ...remedies.filter(Boolean).map(text => h('span', withCode(text)))]))];
+}
+
+export function findings(all, max = Infinity, leftOut = 0) {
+  const found = all.filter(f => matches(f.all.map(own => own.Message)));
+  const advice = f => f.subject?.Why ? serviceAdvice(f.subject, f.all) : h('p.soft', withCode(f.Remedy));
+  return list('Needs attention', [counted(found.length, max, '#/problems'), leftOut > 0 && ` · ${leftOut} more are not reported`],
+    found.slice(0, max).map(f => [badge(f.state), h('p', f.subject?.href ? linkTo(f.subject, f.Message, 'a') : f.Message), advice(f)]));
+}
+
+export function updates(services, max = Infinity) {
+  const found = services.filter(s => updateOf(s) && matches(s.Name));
+  return list('Updates in progress', counted(found.length, max, '#/services'), found.slice(0, max).map(s => {
+    const done = current(s).filter(t => !t.Outdated && t.State === 'running').length;
+    return [badge(updateOf(s)),
+      h('.row', linkTo(s), h('span.soft.cut', shortImage(s.Image)), h('span.end', `${done} of ${plural(s.Desired, 'task')} updated`)),
+      bar(done / s.Desired, updateOf(s)[0]), h('p.soft', s.Why.Reasons[0]?.Message ?? s.Update.Message)];
+  }));
+}
+
+// --- Stacks
+
+export const lasting = services => services.filter(s => s.Mode !== 'job');
+export const lastDeploy = ({ last }) => last && `revision ${last.Revision}, ${ago(last.Created)}`;
+
+function stackCard(stack) {
+  const short = s => s.Name.startsWith(`${stack.Name}_`) ? s.Name.slice(stack.Name.length + 1) : s.Name;
+  const services = lasting(stack.services);
+  return h('.card',
+    h('', h('.row', linkTo(stack, stack.Name, 'a.name.cut'), badge(stack.state, '.end')),
+      h('.soft', joined(`${sum(services, 'Running')} of ${plural(sum(services, 'Desired'), 'task')}`, lastDeploy(stack)))),
+    chips(stack.services.map(s => [s, short(s), s.state]), stack));
+}
+
+export function stacks(all, max = Infinity) {
+  const found = all.filter(stack => matches(stack.Name, stack.state[1], stack.services.map(s => s.Name)));
+  return section('Stacks', counted(found.length, max, '#/stacks'),
+    found.length ? h('.grid', found.slice(0, max).map(stackCard)) : empty('No stacks yet. Deploy one with `shoal stack deploy`.'));
+}
+
+function changeText({ Name, Kind, PreviousImage, Image }) {
+  const [from, to] = [PreviousImage, Image].map(shortImage);
+  if (Kind !== 'changed') return `${Name} ${Kind}`;
+  return `${Name}: ${from !== to ? `${from} → ${to}` : PreviousImage !== Image ? `another image of ${to}` : 'settings changed'}`;
+}
+
+export function history(stack) {
+  const cause = r => r.Cause === 'found' ? 'changed by other commands' : r.RollbackTo ? `rollback to ${r.RollbackTo}` : r.Cause;
+  const changes = r => [...r.Changes.map(changeText), r.ChangesLeftOut && `${r.ChangesLeftOut} more`].filter(Boolean);
+  const found = stack.Revisions.filter(r => matches(r.State, r.Author, r.Reason, r.Changes ? changes(r) : [])).reverse();
+  if (!stack.last) return section('History', '', empty('Only `shoal stack deploy` keeps a history.'));
+  return list('History', '', found.map(r => [badge(VERDICTS[r.State] ?? ['idle', r.State]),
+    h('p', h('b', `Revision ${r.Revision} `),
+      set(h('span.soft', joined(cause(r), r.Author, ago(r.Created))), { title: new Date(r.Created).toLocaleString() })),
+    r.Reason && h('p', r.Reason), r.Changes && h('p.soft', joined(...changes(r)) || 'no service changed')]));
+}
+
+// --- Services and tasks
+
+export function services(all, max = Infinity) {
+  const found = all.filter(s => matches(s.Name, s.Stack, shortImage(s.Image), s.state[1], portsOf(s)));
+  return section('Services', counted(found.length, max, '#/services'),
+    table(['Name', 'State', 'Tasks', 'Image', 'Ports', 'Changed'], found.slice(0, max), s => [
+      [linkTo(s), s.Mode !== 'replicated' && h('span.soft', ` ${s.Mode}`)], badge(s.state),
+      h('.row', h('span.count', s.Mode === 'job' ? `${s.Completed} done` : `${s.Running} / ${s.Desired}`), tiles(current(s))),
+      set(h('.mono.cut', shortImage(s.Image)), { title: s.Image }), h('.mono', portsOf(s)), h('.soft', ago(s.Changed)),
+    ], 'No services yet. Create one with `shoal service create`.'));
+}
+
+export function tasks(all) {
+  const found = all.filter(t => matches(t.Name, t.ID, t.node?.Name, t.state[1], t.Err));
+  return section('Tasks', found.length, table(['Name', 'State', 'Node', 'CPU', 'Memory', 'Changed', 'ID', 'Details'], found, t => [
+    linkTo(t.service, t.Name, t.Current ? 'a.name' : 'a.soft'), badge(t.state), t.node && linkTo(t.node, t.node.Name, 'a'),
+    ...usageCells(t), h('.soft', ago(t.Since)), h('.mono', t.ID.slice(0, 12)),
+    t.Err ? h('p.soft', t.Err) : h('.soft', t.Outdated && 'previous version'),
+  ], 'No tasks.'));
+}
+
+// --- Nodes
+
+// Rows of label, share, value and unit.
+export function meters({ report: r, NanoCPUs }) {
+  const used = (label, all = 0, free = 0) => [label, 1 - free / all || 0, size(all - free), `of ${size(all)}`];
+  const load = (r.LoadPercent ?? 0) / 100, cpus = NanoCPUs / 1e9;
+  return [['Load', load, (load * cpus).toFixed(2), `on ${plural(cpus, 'CPU')}`],
+    used('Memory', r.MemoryBytes, r.MemoryFreeBytes), used('Disk', r.DiskBytes, r.DiskFreeBytes)];
+}
+
+function nodeCard(n) {
+  const meter = ([label, share, value, unit]) => set(
+    h('.meter.soft', h('span', label), bar(share, pressure(share)), h('span.end', `${Math.round(100 * share)}%`)),
+    { title: `${value} ${unit}` });
+  const groups = new Map(); // the first task of each is its worst
+  for (const task of current(n)) groups.set(task.service, [...groups.get(task.service) ?? [], task]);
+  return h('.card',
+    h('', h('.row', linkTo(n, n.Name, 'a.name.cut'), badge(n.state, '.end')), h('.soft', joined(n.Role, n.Address))),
+    n.report ? meters(n).map(meter) : h('.empty', 'No report'),
+    chips([...groups].map(([s, own]) => [s, own.length > 1 ? `${s.Name} ×${own.length}` : s.Name, own[0].state]), n));
+}
+
+export function nodes(all, max = Infinity) {
+  const found = all.filter(n => matches(n.Name, n.Role, n.Address, n.state[1], current(n).map(t => t.service.Name)));
+  return section('Nodes', counted(found.length, max, '#/nodes'),
+    found.length ? h('.grid', found.slice(0, max).map(nodeCard)) : empty('No nodes.'));
+}
+
+export function paths(node) {
+  const tones = { direct: 'good', relay: 'idle', tcp: 'warn', none: 'bad' };
+  const found = (node.report?.Paths ?? []).filter(p => matches(p.Hostname, p.Route));
+  return section('Paths', found.length, table(['To', 'Route', 'Via', 'Round trip', 'MTU', 'Reason'], found, p => [
+    cluster.byId.has(p.NodeID) ? linkTo(cluster.byId.get(p.NodeID), p.Hostname, 'a') : p.Hostname,
+    badge([tones[p.Route] ?? 'idle', p.Route]), h('.mono', p.Via ?? ''),
+    p.RoundTripMicroseconds ? `${(p.RoundTripMicroseconds / 1000).toFixed(1)} ms` : '', `${p.MTU ?? ''}`, h('.soft', p.Reason ?? ''),
+  ], 'No paths to other nodes are known.'));
+}
+
+// --- Networks and volumes
+
+export const traits = n => joined(n.Ingress ? 'published ports' : n.Driver,
+  n.Driver === 'overlay' && (n.Encrypted ? 'encrypted' : 'not encrypted'), n.Internal && 'internal', n.Attachable && 'attachable');
+
+export function networks(all) {
+  const found = all.filter(n => matches(n.Name, n.Subnets, traits(n), n.services.map(s => s.Name)));
+  return section('Networks', found.length, table(['Name', 'Subnet', 'Kind', 'Services'], found, n => [
+    linkTo(n), n.Subnets.map(subnet => h('.mono', subnet)), h('.soft', traits(n)), links(n.services),
+  ], 'No networks.'));
+}
+
+export function addresses(network) {
+  const bare = address => address?.replace(/\/.*/, '');
+  const vip = s => bare(s.Endpoint.VirtualIPs?.find(({ NetworkID }) => NetworkID === network.ID)?.Addr);
+  const own = s => current(s).map(t => [t, bare(t.Addresses?.[network.ID])]).filter(([, address]) => address);
+  const found = network.services.filter(s => matches(s.Name, vip(s), own(s).map(([, address]) => address)));
+  return section('Services', found.length, table(['Name', 'State', 'Virtual IP', 'Addresses of its tasks'], found, s => [
+    linkTo(s), badge(s.state), h('.mono', vip(s)),
+    between(' ', own(s).map(([t, address]) => set(h('span.mono', address), { title: joined(t.Name, t.node?.Name) }))),
+  ], 'No service is on this network.'));
+}
+
+export function volumes(all) {
+  const found = all.filter(v => matches(v.Name, v.Node, v.State, v.services.map(s => s.Name)));
+  return section('Volumes', found.length, table(['Name', 'State', 'Node', 'Size', 'Services'], found, v => [
+    h('.mono.cut', v.Name), badge(v.state), v.node ? linkTo(v.node, v.Node, 'a') : v.Node,
+    h('.soft', v.Size > 0 && size(v.Size)), links(v.services),
+  ], 'No named volumes.'));
+}

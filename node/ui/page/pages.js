@@ -1,0 +1,90 @@
+// The pages. A page is { draw, load }: load fetches what it needs besides the overview.
+import { h, joined, plural, shortImage } from './elements.js';
+import * as lists from './lists.js';
+import { loadLastWords, loadSearch, loadTail, searchLink, searchPage, tail } from './logs.js';
+import { ago, cluster, current, isWrong, sum, updateOf } from './model.js';
+import { bar, between, empty, figure, heading, linkTo, list, nothing, pressure, ratio } from './parts.js';
+import { loadUsage, usageCharts } from './usage.js';
+
+const FIRST_FINDINGS = 5, FIRST_UPDATES = 3, FIRST_CARDS = 8, FIRST_SERVICES = 10; // on the overview
+
+const unlessEmpty = (items, part) => items.length ? part(items) : nothing();
+const volumesOf = services => cluster.Volumes.filter(v => v.services.some(s => services.includes(s)));
+const findingsOf = (...subjects) => cluster.findings.filter(f => subjects.includes(f.subject));
+
+function tasksRunning(services) {
+  const lasting = lists.lasting(services);
+  return ratio('Tasks running', sum(lasting, 'Running'), sum(lasting, 'Desired'));
+}
+
+function overviewPage() {
+  const health = cluster.Health, problems = cluster.findings.filter(isWrong).length + (health.FindingsLeftOut ?? 0);
+  return [
+    heading('Cluster', problems ? [health.Healthy ? 'warn' : 'bad', plural(problems, 'problem')] : ['good', 'healthy'],
+      joined(`As seen by ${cluster.byId.get(cluster.NodeID)?.Name}`, 'read-only')),
+    h('.grid.figures', ratio('Nodes ready', health.NodesReady, health.Nodes),
+      ratio('Managers reachable', health.ManagersReachable, health.Managers),
+      ratio('Services converged', health.ServicesConverged, health.Services), tasksRunning(cluster.Services)),
+    lists.findings(cluster.findings, FIRST_FINDINGS, health.FindingsLeftOut), lists.updates(cluster.Services, FIRST_UPDATES),
+    unlessEmpty(cluster.Stacks, stacks => lists.stacks(stacks, FIRST_CARDS)), lists.nodes(cluster.Nodes, FIRST_CARDS),
+    lists.services(cluster.Services, FIRST_SERVICES)];
+}
+
+const problemsPage = () =>
+  cluster.findings.length ? lists.findings(cluster.findings, Infinity, cluster.Health.FindingsLeftOut) : empty('No problems.');
+
+const stackPage = stack => [
+  heading(stack.Name, stack.state, between(' · ', ['stack', lists.lastDeploy(stack), searchLink(stack)])),
+  lists.findings(findingsOf(stack, ...stack.services), FIRST_FINDINGS), lists.updates(stack.services),
+  lists.services(stack.services), lists.history(stack),
+  unlessEmpty(cluster.Networks.filter(n => n.stack === stack || n.services.some(s => s.stack === stack)), lists.networks),
+  unlessEmpty(volumesOf(stack.services), lists.volumes)];
+
+function servicePage(s) {
+  const place = why => why.Slot ? `${s.Name}.${why.Slot}` : why.Node ?? s.Name;
+  const reasons = [...s.Why.Reasons.slice(updateOf(s) ? 1 : 0), ...s.Why.Places.filter(why => why.Code !== 'outdated')];
+  return [
+    heading(s.Name, s.state, between(' · ', [s.stack && ['stack ', linkTo(s.stack, s.Stack, 'a.more')],
+      joined(s.Mode, shortImage(s.Image), lists.portsOf(s), `changed ${ago(s.Changed)}`)])),
+    h('p.soft', `Last change: ${s.Why.Verdict.replace('_', ' ')}${s.Why.VerdictReason ? ` (${s.Why.VerdictReason})` : ''}` +
+      (s.StackVerdict ? `. Last deploy of its stack: ${s.StackVerdict.replace('_', ' ')}` : '')),
+    h('.grid.figures', ratio('Tasks running', s.Running, s.Desired),
+      figure('Nodes in use', new Set(current(s).map(t => t.node).filter(Boolean)).size, `of ${cluster.Nodes.length}`),
+      figure('Recent failures', s.tasks.filter(t => t.state[0] === 'bad' && t.state[1] !== 'restarting').length, '')),
+    lists.updates([s]),
+    list('Reasons', s.Why.Message, reasons.map(why => [h('p.soft', place(why)), h('p', why.Message),
+      (why.Filters ?? []).filter(f => !why.Message.includes(f.Message)).map(f => h('p.soft', f.Message))])),
+    usageCharts(s), tail(s), lists.tasks(s.tasks), unlessEmpty(s.networks, lists.networks), unlessEmpty(volumesOf([s]), lists.volumes)];
+}
+
+function nodePage(n) {
+  const end = n.report?.CertificateEnd;
+  return [
+    heading(n.Name, n.state,
+      joined(n.Role, n.Address, `version ${n.Version}`, end && `certificate valid until ${end.slice(0, 10)}`, n.ID)),
+    n.report && h('.grid.figures',
+      lists.meters(n).map(([label, share, value, unit]) => figure(label, value, unit, bar(share, pressure(share))))),
+    lists.findings(findingsOf(n)), usageCharts(n), lists.tasks(n.tasks),
+    unlessEmpty(cluster.Volumes.filter(v => v.node === n), lists.volumes), lists.paths(n)];
+}
+
+const networkPage = n => [
+  heading(n.Name, null, between(' · ', [n.stack && ['stack ', linkTo(n.stack, n.Stack, 'a.more')], joined(lists.traits(n), ...n.Subnets)])),
+  lists.findings(findingsOf(n)), lists.addresses(n)];
+
+// By the address after #/, with * for the object that the page gets.
+export const PAGES = new Map([
+  ['', { draw: overviewPage, load: loadLastWords }],
+  ['problems', { draw: problemsPage, load: loadLastWords }],
+  ['stacks', { draw: () => lists.stacks(cluster.Stacks) }],
+  ['stacks/*', { draw: stackPage, load: loadLastWords }],
+  ['stacks/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
+  ['services', { draw: () => [lists.updates(cluster.Services), lists.services(cluster.Services)] }],
+  ['services/*', { draw: servicePage, load: s => Promise.all([loadUsage(s), loadTail(s)]) }],
+  ['services/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
+  ['nodes', { draw: () => lists.nodes(cluster.Nodes) }],
+  ['nodes/*', { draw: nodePage, load: loadUsage }],
+  ['networks', { draw: () => lists.networks(cluster.Networks) }],
+  ['networks/*', { draw: networkPage }],
+  ['volumes', { draw: () => lists.volumes(cluster.Volumes) }],
+]);

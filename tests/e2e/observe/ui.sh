@@ -73,48 +73,75 @@ expect_within 60 has_usage blog_db 1
 expect_exit 0 get "${url}overview"
 ! grep -o 'hunter22\|SWMTKN' <<<"$OUT" || fail "the page receives a secret"
 
-page() { # NAME FRAGMENT light|dark: prints what the script has drawn
-    host client timeout 120 chromium --headless=new --no-sandbox --disable-gpu --disable-quic --no-first-run \
-        --disable-background-networking --disable-component-update --disable-sync --no-proxy-server \
-        --user-data-dir="$WORK/profile" --hide-scrollbars --window-size="${SIZE:-1280,1200}" --virtual-time-budget=4000 \
-        --blink-settings=preferredColorScheme="$([ "$3" = dark ] && echo 0 || echo 1)" \
-        --screenshot="$SCREENSHOTS/$1.png" --dump-dom "$url#$2" 2>/dev/null | sed -n '/id="live"/,$p'
+# One browser, driven by its DevTools protocol: JSON messages that end with NUL, on descriptors 3 and 4.
+mkfifo "$WORK/to" "$WORK/from"
+host client chromium --headless=new --no-sandbox --disable-gpu --disable-quic --no-first-run \
+    --disable-background-networking --disable-component-update --disable-sync --no-proxy-server \
+    --user-data-dir="$WORK/profile" --hide-scrollbars --remote-debugging-pipe about:blank \
+    3<"$WORK/to" 4>"$WORK/from" >/dev/null 2>&1 &
+browser_pid=$!
+exec {to}>"$WORK/to" {from}<"$WORK/from"
+browser() { # METHOD PARAMETERS: prints the answer
+    local message=
+    printf '{"id":1,"method":"%s","params":%s%s}\0' "$1" "$2" "${session:+,\"sessionId\":$session}" >&"$to"
+    until [[ $message == '{"id":'* ]]; do read -r -d '' -t 180 -u "$from" message || fail "the browser does not answer $1"; done
+    echo "$message"
 }
-expect_all() { local pattern; for pattern; do expect_match "$pattern"; done; }
+target=$(browser Target.createTarget '{"url":"about:blank"}' | jq .result.targetId)
+session=$(browser Target.attachToTarget "{\"targetId\":$target,\"flatten\":true}" | jq .result.sessionId)
+
+page() { # NAME FRAGMENT light|dark
+    picture=$SCREENSHOTS/$1.png
+    browser Emulation.setDeviceMetricsOverride "{\"width\":${WIDTH:-1280},\"height\":1200,\"deviceScaleFactor\":1,\"mobile\":false}"
+    browser Emulation.setEmulatedMedia "{\"features\":[{\"name\":\"prefers-color-scheme\",\"value\":\"$3\"}]}"
+    browser Page.navigate "{\"url\":\"$url#$2\"}"
+} >/dev/null
+shows() { # PATTERN..: sets $drawn, and $lacking to the first one that it lacks
+    drawn=$(browser Runtime.evaluate '{"expression":"document.body?.innerHTML"}' | jq -r .result.result.value)
+    for lacking; do grep -qE -- "$lacking" <<<"$drawn" || return 1; done
+}
+expect_all() {
+    within 90 shows "$@" || fail "the page does not show /$lacking/: $drawn"
+    [ "$SCREENSHOTS" = "$WORK" ] || browser Page.captureScreenshot '{}' | jq -r .result.data | base64 -d >"$picture"
+}
+background() { browser Runtime.evaluate '{"expression":"getComputedStyle(document.body).backgroundColor"}'; }
 
 say "-- nodes, services, updates, reasons and logs"
-expect_exit 0 page overview / light
+page overview / light
 expect_all '>live<' '>h4<' 'leader · 10.99.0' '>Memory<' '1 of 4 tasks updated' '>blocked<' '>failing<' '8080 → 80/tcp'
 expect_all '>&lt;i&gt;SMTP_HOST&lt;/i&gt; is not set<' 'class="cut bad"[^>]*>crash<' '>Reasons, logs and tasks<'
-expect_match '<table.*>crash<.*>mailer<.*>search<.*>web<.*>agent<' # what fails comes first
-expect_exit 0 page service "/services/$(id_of web)" dark
+expect_all '<table.*>crash<.*>mailer<.*>search<.*>web<.*>agent<' # what fails comes first
+page service "/services/$(id_of web)" dark
 expect_all 'GET /&lt;b&gt;bold&lt;/b&gt; 200' 'cache is cold' '>web.4<' 'previous version'
-expect_exit 0 page terminal "/services/$(id_of agent)" light
+page terminal "/services/$(id_of agent)" light
 expect_all '>on a terminal<'
-SIZE=500,1000 expect_exit 0 page reasons "/services/$(id_of search)" light
+WIDTH=500 page reasons "/services/$(id_of search)" light
 expect_all '>Reasons<' 'disk==ssd'
-expect_exit 0 page node "/nodes/$(id_of h1)" light
+page node "/nodes/$(id_of h1)" light
 expect_all 'certificate valid until' '>agent.h1<' 'class="plot"' 'class="spark '
 
 say "-- stacks, networks, volumes and the search"
-expect_exit 0 page stack /stacks/blog light
+page stack /stacks/blog light
 expect_all '>Revision 2 <' 'blog_db: [^<]*shop:1 → [^<]*shop:2<' '>blog_db added<' '>blog_default<' '>blog_data<'
-expect_exit 0 page network "/networks/$(id_of blog_default)" dark
+page network "/networks/$(id_of blog_default)" dark
 expect_all ' encrypted' '>blog_db<' 'title="blog_db.1 · h[1-4]">10\.'
-expect_exit 0 page search '/stacks/blog/logs?q=%3CIMG+src%3Dx%3E+(1%2B' light
-expect_all 'first <mark>&lt;img src=x&gt; \(1\+</mark>1' 'lines match'
-! grep -q '<img\|>200<' <<<"$OUT" || fail "the search shows markup, or lines that do not match"
+page search '/stacks/blog/logs?q=%3CIMG+src%3Dx%3E+(1%2B' light
+expect_all 'first <mark[^>]*>&lt;img src=x&gt; \(1\+</mark>1' 'lines match'
+! grep -q '<img\|>200<' <<<"$drawn" || fail "the search shows markup, or lines that do not match"
 
 say "-- without a leader, and without the daemon"
 daemon_kill 2
 daemon_kill 3
 within 60 overview_has 'any(.Health.Findings[]; .Code == "no_leader")' || fail "the loss is not shown"
-expect_exit 0 page outage / dark
+page outage / dark
 expect_all '>live<' '>shoal recover<' '>web<'
 daemon_kill 1
 for scheme in light dark; do
-    expect_exit 0 page "offline-$scheme" / $scheme
+    page "offline-$scheme" / $scheme
     expect_all '>offline<' 'The node does not answer'
+    background >"$WORK/$scheme"
 done
-! cmp -s "$SCREENSHOTS"/offline-{light,dark}.png || fail "dark and light look the same"
+! cmp -s "$WORK"/{light,dark} || fail "dark and light look the same"
+printf '{"id":1,"method":"Browser.close"}\0' >&"$to"
+expect_within 60 ended "$browser_pid" # it writes to its profile until then
 say "the page shows the cluster"

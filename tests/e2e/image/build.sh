@@ -11,7 +11,7 @@ run() { d run --rm --network none "$@"; }
 build_text() { printf '%b\n' "$1" | d build "${@:2}" -; } # DOCKERFILE [OPTION..]
 is_clean() {
     nothing_arrives 1 && [ -z "$(group_dirs "/$GROUP/h1/image-build")" ] &&
-        holds 'length == 0' <"$STATE/build-cache/overlay-containers/containers.json"
+        cat "$STATE"/build-cache/overlay-containers/*containers.json | holds -s 'add == []' # newer: volatile-containers.json
 }
 start_endless_build() {
     DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker build -t never - <<<$'FROM base:1\nRUN sleep 77777' >/dev/null 2>&1 &

@@ -12,6 +12,7 @@
 #include "node/host/memory.h"
 #include "node/host/priority.h"
 #include "node/member/member_report.h"
+#include "node/peer/grants.h"
 #include "node/peer/requests.h"
 
 enum { PROCESSORS = 4 };
@@ -77,7 +78,7 @@ bool __wrap_host_address_has_ip6(void)
     return false;
 }
 
-/* --- No user asks for logs, commands, health reports or the origin of an image */
+/* --- No user asks for logs, commands, health reports, grants, or the origin or copies of an image */
 
 void peer_serve(UNUSED struct peer_server *server, UNUSED struct links *links)
 {
@@ -86,6 +87,11 @@ void peer_serve(UNUSED struct peer_server *server, UNUSED struct links *links)
 int member_report(UNUSED void *member, UNUSED struct node_report *out)
 {
     return ERR_UNSUPPORTED;
+}
+
+const struct node_usage *member_usage(UNUSED void *member)
+{
+    return NULL;
 }
 
 int member_list_service_images(UNUSED void *member, UNUSED struct service_images *out)
@@ -104,6 +110,19 @@ void images_find_keeper(UNUSED struct images *im, UNUSED const char *reference,
                         images_keeper_found done, void *owner)
 {
     done(owner, ERR_UNSUPPORTED, IMAGE_LOCAL);
+}
+
+void images_share(UNUSED struct images *im, UNUSED const char *reference, agent_image_done done,
+                  void *owner)
+{
+    done(owner, ERR_UNSUPPORTED, "no builds");
+}
+
+void grants_ask(UNUSED struct uv_loop_s *loop, UNUSED struct links *links,
+                UNUSED const struct id *manager, UNUSED const struct credential *credential,
+                grant_found done, void *owner)
+{
+    done(owner, ERR_UNSUPPORTED, NULL);
 }
 
 /* --- Images from peers: they take a while, and some fail */

@@ -68,6 +68,29 @@ static bool exists(struct stack_api *api, const char *image)
 
 enum source { SOURCE_IMAGE, SOURCE_BUILD, SOURCE_BUILD_IF_POSSIBLE };
 
+/* Docker Hub refuses names that it does not have, and a cluster need not reach it. "localhost/" is how
+ * Podman and Buildah name what is in no registry. */
+static bool may_name_no_registry(const char *image)
+{
+    struct slice registry = reference_registry(image);
+
+    return slice_equal(registry, slice_of_str("docker.io")) ||
+           slice_equal(registry, slice_of_str("localhost"));
+}
+
+/* The user's files must not take the place of a released image because its registry is away. */
+static enum source source_by_lookup(const struct session *s, const struct job *j)
+{
+    const char *image = text_at(j->build, "Image");
+    enum stack_image_state state = stack_api_image_state(s->api, j->service, image);
+
+    if (state == STACK_IMAGE_UNKNOWN && !may_name_no_registry(image)) {
+        (void)stack_report("warning: cannot check whether %s exists: %s", image, s->api->why);
+        return SOURCE_IMAGE;
+    }
+    return state == STACK_IMAGE_EXISTS ? SOURCE_IMAGE : SOURCE_BUILD_IF_POSSIBLE;
+}
+
 /* A stack stays with the source that it has. The registry may be down, or this command may lack the login
  * that the service has stored. */
 static enum source source_of(const struct session *s, const struct job *j)
@@ -87,8 +110,7 @@ static enum source source_of(const struct session *s, const struct job *j)
                         reference_untagged(reference_familiar(image))))
             return SOURCE_IMAGE;
     }
-    return strchr(image, '@') != NULL || exists(s->api, image) ? SOURCE_IMAGE
-                                                               : SOURCE_BUILD_IF_POSSIBLE;
+    return strchr(image, '@') != NULL ? SOURCE_IMAGE : source_by_lookup(s, j);
 }
 
 static void choose(struct session *s, struct job *j);

@@ -201,16 +201,50 @@ const char *stack_api_login(const struct stack_api *api, const char *image)
     return NULL;
 }
 
-json_t *stack_api_digest(struct stack_api *api, const char *image)
+static int look_up(struct stack_api *api, const char *image, json_t **out)
 {
     struct stack_api once = { .client = api->client }; /* a registry may stay unavailable */
-    json_auto_t *answer = NULL;
+    int status;
 
     client_set_header(api->client, stack_api_login(api, image));
-    (void)stack_api_try(&once, "GET", "distribution", image, "/json", NULL, &answer);
+    status = stack_api_try(&once, "GET", "distribution", image, "/json", NULL, out);
     client_set_header(api->client, NULL);
     memcpy(api->why, once.why, sizeof(api->why));
+    return status;
+}
+
+json_t *stack_api_digest(struct stack_api *api, const char *image)
+{
+    json_auto_t *answer = NULL;
+
+    (void)look_up(api, image, &answer); /* `why` tells */
     return json_incref(spec_at(answer, "Descriptor.digest"));
+}
+
+/* While a registry fails, a service takes an image of the nodes that a lookup does not vouch for. */
+static bool would_be_pinned(const struct stack_api *api, const char *service, const char *image)
+{
+    struct stack_api once = { .client = api->client };
+    json_auto_t *spec = json_pack("{s:s}", "Name", service), *answer = NULL;
+
+    spec_put(spec, STACK_CONTAINER ".Image", json_string(image));
+    client_set_header(api->client, stack_api_login(api, image));
+    (void)stack_api_try(&once, "POST", "stacks", NULL, "/resolve", spec, &answer); /* then not */
+    client_set_header(api->client, NULL);
+    return strchr(text_at(answer, "Spec." STACK_CONTAINER ".Image"), '@') != NULL;
+}
+
+enum stack_image_state stack_api_image_state(struct stack_api *api, const char *service,
+                                             const char *image)
+{
+    json_auto_t *answer = NULL;
+    int status = look_up(api, image, &answer);
+
+    if (status == HTTP_NOT_FOUND)
+        return STACK_IMAGE_MISSING;
+    return exit_of(status) == EXIT_OK || (status > 0 && would_be_pinned(api, service, image))
+               ? STACK_IMAGE_EXISTS
+               : STACK_IMAGE_UNKNOWN;
 }
 
 /* --- Writing */

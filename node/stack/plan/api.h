@@ -57,6 +57,14 @@ const char *stack_api_login(const struct stack_api *api, const char *image); /* 
 /* The digest that a tag means now, as a string. NULL: see `why`; nothing has been printed. */
 json_t *stack_api_digest(struct stack_api *api, const char *image);
 
+enum stack_image_state {
+    STACK_IMAGE_EXISTS,  /* a service would get a digest for it */
+    STACK_IMAGE_MISSING, /* its registry says so, and no node has it */
+    STACK_IMAGE_UNKNOWN, /* its registry fails or refuses, and no node has it: see `why` */
+};
+enum stack_image_state stack_api_image_state(struct stack_api *api, const char *service,
+                                             const char *image);
+
 /* Creates or updates a service, whose spec refers to secrets and configs by name. */
 bool stack_api_put_service(struct stack_api *api, const json_t *spec);
 

@@ -21,7 +21,6 @@ enum peer_request {
     PEER_BLOB,
     PEER_LOGS,
     PEER_REPORT,
-    PEER_USAGE,
     PEER_EXEC,
     PEER_FILES,
     PEER_VOLUME_FILES,
@@ -32,6 +31,7 @@ enum peer_request {
     PEER_GRANT,
     PEER_TASK_API,
     PEER_KEEP,
+    PEER_USAGE,
     PEER_REQUEST_COUNT
 };
 

@@ -1,7 +1,7 @@
 /* The table, for IPv4; each set and each rule with an address has a twin for IPv6:
  *
  *     chain arriving { type filter hook input priority filter
- *       ct direction reply accept
+ *       ct direction reply ct mark 0 accept                the mark: put_resuming()
  *       iifname ISOLATED jump isolated                     returns for @only4, else goto refusing
  *       ether saddr . ip saddr . meta l4proto . th dport @ports4 accept
  *       ether saddr . ip saddr @all4 accept
@@ -174,6 +174,17 @@ static void put_endings(struct buf *out)
     buf_put_str(out, "    goto refusing\n  }\n");
 }
 
+/* The kernel forgets a connection that was refused. If the client misses or ignores the reset, the server's
+ * next packet makes it one that the sandbox began, and the client's would pass as replies. So what begins
+ * without a SYN is marked. A chain of the type nat sees only first packets. */
+static void put_resuming(struct buf *out)
+{
+    buf_put_str(out, "  chain resuming {\n"
+                     "    type nat hook output priority filter\n"
+                     "    ct state new tcp flags & syn == 0 ct mark set 1\n"
+                     "  }\n");
+}
+
 static void put_ports(const struct overlay_allow *a, const char *ifname, bool is_host_mode,
                       struct buf *out)
 {
@@ -214,9 +225,10 @@ int allow_write_table(const struct allow_sandbox *s, struct buf *out)
                      "\ntable inet " ALLOW_TABLE " {\n");
     put_sets(out);
     put_endings(out);
+    put_resuming(out);
     buf_put_str(out, "  chain arriving {\n"
                      "    type filter hook input priority filter\n"
-                     "    ct direction reply accept\n");
+                     "    ct direction reply ct mark 0 accept\n");
     for (size_t i = 0; i < s->interface_count; i++)
         if (id_equal(&s->interfaces[i].network_id, &s->allow->isolated))
             buf_putf(out, "    iifname \"%s\" jump isolated\n", s->interfaces[i].ifname);

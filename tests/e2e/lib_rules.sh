@@ -12,9 +12,10 @@ rules_up() { # [PROGRAM..]
     expect_exit 0 shoal 1 network create --ipv6 --attachable back
 }
 
-# Web servers on ports 80 and 81, and one that echoes on 82.
+# Web servers on ports 80 and 81, one that echoes on 82, and one that keeps talking on 83.
 # shellcheck disable=SC2016 # for the task's shell
 SERVERS='mkdir -p /www; hostname >/www/index.html; httpd -p 81 -h /www; busybox nc -ll -p 82 -e cat &
+    busybox nc -ll -p 83 -e sh -c "while echo a; do sleep 0.1; done" &
     exec httpd -f -p 80 -h /www'
 
 start() { # NAME HOST [OPTION..]

@@ -70,6 +70,19 @@ expect_within 30 ended $TALKER
 expect_refused far-other "$DB:81"
 expect_error 'must be one of the service.s rules' shoal 1 service update --allow-rm far:82 db
 
+say "-- also if the client ignores the reset and the server talks on"
+expect_exit 0 shoal 1 service update --allow-add far:83 db
+expect_within 30 inside far bash -c ": </dev/tcp/$DB/83"
+inside far bash -c "exec 3</dev/tcp/$DB/83; while read -r <&3; do : >'$WORK/heard'; done" 2>/dev/null &
+LISTENER=$!
+expect_within 30 test -e "$WORK/heard"
+expect_exit 0 inside far nft "table ip deaf { chain c { type filter hook prerouting priority raw
+    tcp sport 83 tcp flags rst counter drop; }; }"
+expect_exit 0 shoal 1 service update --allow-rm far:83 db
+expect_match_within 30 'packets ([3-9]|[0-9]{2,}) ' inside far nft list table ip deaf # refused again and again
+expect_exit 0 inside far nft delete table ip deaf
+expect_within 60 ended $LISTENER
+
 say "-- audit mode only counts"
 expect_exit 0 shoal 1 service update --allow-mode audit db
 expect_within 30 reaches far-other "[$DB6]:80"

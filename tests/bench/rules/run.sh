@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # ./dev bench rules: what 100 rules cost. Three services on one host: two without rules, of which the second
-# shows the noise, and one with.
-# The client is on that host too, where nothing else hides the cost. SECS (4): of each row.
+# shows the noise, and one with. The client is on that host too, and then on another. SECS (8): of each row.
 set -eu
 cd "$(dirname "$0")"
 . ../../e2e/lib_rules.sh
@@ -23,5 +22,9 @@ expect_within 30 reaches far "${TARGETS[1]}:80"
 expect_refused far "${TARGETS[5]}:80"
 expect_prints 100 grep -c 'tcp \. 90' <(inside guarded nft list set inet shoal_allow ports4)
 
-printf '%-20s %11s   %-22s   %s\n' "" "no rules" "no rules, in %" "100 rules, in %"
-"$SHOAL_BUILD/bench_rules_pairs" "${SECS:-4}" 9050 "$(netns_of near)" "${TARGETS[@]}"
+port=9049
+for client in near far; do
+    printf '%-20s %6s %11s   %-22s   %s\n' "client: $client" rounds "no rules" "no rules, in %" "100 rules, in %"
+    "$SHOAL_BUILD/bench_rules_pairs" "${SECS:-8}" $((port++)) "$(cat "$WORK/1/pid")" "$(cat "$WORK/2/pid")" \
+        "$(netns_of $client)" "${TARGETS[@]}"
+done

@@ -108,23 +108,28 @@ void request_authorize(struct request *r, unsigned refusal, const char *message)
     r->is_identified = true;
     if (refusal != 0)
         refuse(r, refusal, message);
+    else if (r->route == NULL)
+        ; /* it is refused already */
     else if (audit_begin(r) < 0)
         refuse(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
     else if (!role_includes(r->role, r->route->role))
         refuse_role(r);
 }
 
+/*
+ * A client without access is told so, whatever else is wrong with its request: after a refused
+ * ping, Docker's client asks in its own version, which may be too new.
+ */
 static void check_client(struct request *r)
 {
     r->is_anonymous = remote_client_of(r->conn)->kind == CLIENT_METRICS;
     if (r->is_anonymous && !route_is_public(r->route)) {
         r->route = NULL;
-        refuse(r, MHD_HTTP_NOT_FOUND, "this address serves only GET /metrics and GET /health");
-    }
-    if (r->route == NULL)
-        r->is_identified = true; /* it is refused, whoever asks */
-    else
+        request_authorize(r, MHD_HTTP_NOT_FOUND,
+                          "this address serves only GET /metrics and GET /health");
+    } else {
         identity_find(r);
+    }
 }
 
 /* Streams are refused first, so that short requests are still answered. */

@@ -266,6 +266,10 @@ static int run_token(struct invocation *in)
         return EXIT_ERROR;
     token =
         text_at(swarm, strcmp(role, "manager") == 0 ? "JoinTokens.Manager" : "JoinTokens.Worker");
+    if (*token == '\0') {
+        (void)fputs("shoal: token: only the role admin sees join tokens; ask an admin\n", stderr);
+        return EXIT_ERROR;
+    }
     if (args_flag(&in->args, "quiet"))
         (void)puts(token);
     else

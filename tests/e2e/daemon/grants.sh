@@ -47,6 +47,7 @@ done
 expect_error 'this token has no grant' with "shoal_$(printf %064d 0)" 3 ps
 expect_error 'is not a token' with "${CI%?}" 3 ps
 expect_error . by nodes 1 ps
+expect_error 'only the role admin sees join tokens' by alice 1 token worker -q
 expect_exit 0 with "$CI" 2 network create back
 expect_exit 0 by bob 3 image import "$WORK/image.tar" plain:1
 expect_exit 0 by bob 3 container run -d --network none --name idle plain:1 sleep 600
@@ -85,6 +86,11 @@ follow root by root 3 events --since 1
 expect_exit 0 shoal 2 access revoke alice ci
 expect_cut alice1 alice2 alice3 command
 for i in 1 2 3; do expect_error 'this certificate has no grant' by alice $i ps; done
+# After a refused ping, Docker's client asks in its own version, which may be too new.
+too_new() { host client curl -s --noproxy '*' --cacert guest/ca.pem "$@" "https://$(address 3):2376/v1.99/info"; }
+expect_success 'this certificate has no grant' too_new --cert alice/cert.pem --key alice/key.pem
+expect_success 'needs a client certificate' too_new
+expect_success 'is too new' too_new --cert bob/cert.pem --key bob/key.pem
 expect_exit 0 shoal 1 access grant alice --role discover --cert alice/cert.pem
 expect_error 'this client has the role discover' by alice 3 log-level
 

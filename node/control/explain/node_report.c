@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "base/time/time_text.h"
+#include "overlaynet/address/ip.h"
 
 #define CLOCK_OFFSET_MAX_S 2
 #define DISK_FREE_MIN      (256 * MIB) /* the log, assignments and containers' files need some */
@@ -270,19 +271,36 @@ static void check_paths(struct checkup *c, const struct node_report *r)
                r->relayed_manager);
 }
 
+/* With the slash, because a stack would put its name before the source's full name. */
+static void refusal_remedy(const struct refused_source *s, char *out, size_t len)
+{
+    struct ip_addr addr;
+
+    if (ip_parse(slice_of_str(str_or_empty(s->source)), &addr) == 0)
+        (void)snprintf(out, len,
+                       "rules can name only services: if that client needs the port, "
+                       "run it as a service on the same network");
+    else
+        (void)snprintf(out, len,
+                       "if it needs the port: `shoal service update --allow-add /%s:%" PRIu32
+                       "/%s %s`; the network of a proxy with --isolate stays closed",
+                       str_or_empty(s->source), s->port, str_or_empty(s->protocol),
+                       str_or_empty(s->service));
+}
+
 /* Only notes: refusing is what rules are for. */
 static void check_refused(struct checkup *c, const struct node_report *r)
 {
     for (size_t i = 0; i < r->refused.count; i++) {
         const struct refused_source *s = &r->refused.items[i];
+        char remedy[512];
 
-        report(
-            c, FINDING_REFUSED_BY_RULES, SEVERITY_NOTE,
-            "if that service needs the port, add a rule with `shoal service update --allow-add`; "
-            "the network of a proxy with --isolate stays closed",
-            "service %s %s %s on port %" PRIu32 "/%s, %" PRIu64 " time%s", str_or_empty(s->service),
-            s->is_audit ? "would have refused" : "has refused", str_or_empty(s->source), s->port,
-            str_or_empty(s->protocol), s->count, s->count == 1 ? "" : "s");
+        refusal_remedy(s, remedy, sizeof(remedy));
+        report(c, FINDING_REFUSED_BY_RULES, SEVERITY_NOTE, remedy,
+               "service %s %s %s on port %" PRIu32 "/%s, %" PRIu64 " time%s",
+               str_or_empty(s->service), s->is_audit ? "would have refused" : "has refused",
+               str_or_empty(s->source), s->port, str_or_empty(s->protocol), s->count,
+               s->count == 1 ? "" : "s");
     }
 }
 

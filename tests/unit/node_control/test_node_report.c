@@ -1,4 +1,6 @@
 /* Findings from the reports of nodes, on both sides of each limit. */
+#include <string.h>
+
 #include "node/control/explain/node_report.h"
 #include "tests/support/unit.h"
 
@@ -74,6 +76,28 @@ TEST(test_each_fault_has_one_finding)
         if (finding_of(&probe, 1) != rows[i].code)
             fail_msg("row %zu", i);
     }
+}
+
+static void expect_remedy(char *source, const char *part)
+{
+    char service[] = "shop_db", protocol[] = "tcp";
+    struct refused_source refused = {
+        .service = service, .source = source, .protocol = protocol, .port = 5432
+    };
+    struct node_probe probe = answered((struct node_report){ .refused = { &refused, 1 } });
+    struct cluster_health health = { 0 };
+
+    assert_int_equal(survey_check(&(struct survey){ { &probe, 1 } }, &health), 0);
+    assert_int_equal(health.findings.count, 1);
+    assert_non_null(strstr(health.findings.items[0].remedy, part));
+    fields_deinit(&cluster_health_type, &health);
+}
+
+TEST(test_the_remedy_for_a_refusal_works_in_a_stack_too)
+{
+    expect_remedy((char[]){ "shop_web" }, "--allow-add /shop_web:5432/tcp shop_db`");
+    expect_remedy((char[]){ "10.0.1.7" }, "only services");
+    expect_remedy((char[]){ "fd00::7" }, "only services");
 }
 
 TEST(test_a_port_counts_as_blocked_only_if_the_other_node_runs)
@@ -161,6 +185,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_certificate_of_the_proxy_is_reported_when_it_is_missing_or_ends),
         cmocka_unit_test(test_each_fault_has_one_finding),
+        cmocka_unit_test(test_the_remedy_for_a_refusal_works_in_a_stack_too),
         cmocka_unit_test(test_a_port_counts_as_blocked_only_if_the_other_node_runs),
         cmocka_unit_test(test_consequences_of_a_lost_majority_are_not_repeated),
         cmocka_unit_test(test_many_warnings_do_not_hide_an_error),

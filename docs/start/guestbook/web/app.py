@@ -8,6 +8,7 @@ if sys.argv[1:] == ["check"]:
 
 import os
 import signal
+import time
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -45,14 +46,22 @@ class Guestbook(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
-# Replicas start at the same time; the lock lets one of them create the table.
-query("""DO $$ BEGIN
-             PERFORM pg_advisory_xact_lock(1);
-             CREATE TABLE IF NOT EXISTS entries (id serial, text text);
-         END $$""")
-
 # Before a task is stopped with SIGTERM, it gets no new connections. It must finish the requests that it has.
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+
+# `depends_on` orders only deploys: a task may also start while the database moves or restarts.
+while True:
+    try:
+        # Replicas start at the same time; the lock lets one of them create the table.
+        query("""DO $$ BEGIN
+                     PERFORM pg_advisory_xact_lock(1);
+                     CREATE TABLE IF NOT EXISTS entries (id serial, text text);
+                 END $$""")
+        break
+    except Exception as error:
+        print("Waiting for the database:", error, file=sys.stderr)
+        time.sleep(1)
+
 with ThreadingHTTPServer(("", 80), Guestbook) as server:
     server.daemon_threads = False
     server.serve_forever()

@@ -47,6 +47,13 @@ macro(shoal_parts_of source)
   string(REGEX REPLACE "^(test|fuzz|bench)_" "" stem ${stem})
 endmacro()
 
+# Built with every preset, so that the lints see it.
+add_library(tsan_close OBJECT tests/gate/tsan_close.c)
+target_compile_definitions(tsan_close PRIVATE _GNU_SOURCE)
+if(SHOAL_SANITIZE MATCHES "thread")
+  target_link_libraries(shoal_base INTERFACE $<TARGET_OBJECTS:tsan_close> ${CMAKE_DL_LIBS} tsan_close)
+endif()
+
 function(shoal_test_settings target library)
   if(NOT TARGET shoal_${library})
     message(FATAL_ERROR "tests/*/${library}: no library shoal_${library}")

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/sys/process.h"
 #include "base/sys/state_file.h"
 #include "base/version.h"
@@ -20,8 +21,10 @@
 #include "node/release/release.h"
 #include "runtime/host/tree.h"
 
-#define COMMAND_MS 20000
-#define INSTALLED  "installed" /* guard.sh's result on success */
+#define ARGUMENTS_MAX     256
+#define ARGUMENTS_LEN_MAX 65536
+#define COMMAND_MS        20000
+#define INSTALLED         "installed" /* guard.sh's result on success */
 
 __asm__(".pushsection .rodata\n"
         "guard_text: .incbin \"" GUARD_FILE "\"\n"
@@ -89,6 +92,27 @@ static enum order_outcome check_allowed(struct machine *m, enum maintenance_acti
                     "or with --no-cluster-%s to have it skipped",
                     is_upgrade ? "upgrade" : "reboot");
     return ORDER_DONE;
+}
+
+/* With a mistake in the configuration file, which may be newer than this process, no version starts. */
+static bool could_start_again(char said[MACHINE_TEXT_CAP])
+{
+    const char *argv[ARGUMENTS_MAX + 2] = { NULL };
+    struct buf line;
+    size_t count = 0, at = 0;
+    bool could = true; /* also if it cannot be checked */
+
+    buf_init(&line, ARGUMENTS_LEN_MAX);
+    if (file_read(AT_FDCWD, "/proc/self/cmdline", &line) == 0 && buf_append_byte(&line, 0) == 0) {
+        for (; at + 1 < line.len && count < ARGUMENTS_MAX; count++) {
+            argv[count] = (const char *)line.ptr + at;
+            at += strlen(argv[count]) + 1;
+        }
+        argv[count] = "--check";
+        could = at + 1 < line.len || run(argv, said);
+    }
+    buf_deinit(&line);
+    return could;
 }
 
 /* --- The directory of guard.sh */
@@ -197,6 +221,7 @@ enum order_outcome machine_describe(struct machine *m, enum maintenance_action a
 {
     const char *const argv[] = { "sh", "-c", release_installer(), "shoal-install", "system", NULL };
     enum order_outcome allowed = check_allowed(m, action, why);
+    char said[MACHINE_TEXT_CAP];
 
     if (allowed != ORDER_DONE)
         return allowed;
@@ -204,6 +229,8 @@ enum order_outcome machine_describe(struct machine *m, enum maintenance_action a
         (void)guard_start(m, why); /* it may have been killed; a failure shows in the same way */
         return ORDER_PENDING;
     }
+    if (!could_start_again(said))
+        return fail(why, "its daemon would not start again: %.300s", said);
     if (action == MAINTENANCE_UPGRADE && !run(argv, system))
         return fail(why, "it cannot tell its system: %.300s", system);
     return ORDER_DONE;

@@ -33,6 +33,9 @@ expect_error "no node was changed: h[1-4]: .*$SYSTEM" shoal 1 upgrade "$WORK/sho
 expect_error "does not match SHA256SUMS" shoal 1 upgrade "$(package_of "$NEW")" "$WORK/SHA256SUMS"
 expect_exit 0 api 1 POST "/maintenance/files/$(basename "$(package_of "$NEW")")?digest=sha256:00" bytes
 expect_match "has arrived with another digest"
+machine 2 sh -c 'mkdir -p /etc/shoal && echo "data-port = 79470" >/etc/shoal/daemon.conf'
+expect_error "h2: its daemon would not start again: .*daemon.conf:1: data-port" shoal 1 upgrade "$(package_of "$NEW")"
+machine 2 rm /etc/shoal/daemon.conf
 
 LOAD_PAUSE=0.1 load_start web ask_all
 

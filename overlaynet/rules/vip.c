@@ -8,6 +8,7 @@
  * too)
  *       }
  *       chain refusing { type filter hook output priority filter;
+ *         ip saddr 127.0.0.11 icmp type destination-unreachable drop
  *         ip daddr @idle_ip meta l4proto tcp reject with tcp reset
  *         ip daddr @idle_ip reject with icmp port-unreachable           (ip6 too)
  *       }
@@ -25,8 +26,11 @@
 #define CHAIN_CONNECTING "connecting"
 #define CHAIN_REFUSING   "refusing"
 #define NAT_PRIORITY     (-100)
+#define ICMP_UNREACHABLE 3 /* a type */
 #define ICMP_PORT        3 /* code of "port unreachable" */
 #define ICMP6_PORT       4
+#define PROTOCOL_ICMP    1
+#define SADDR_AT         12 /* in the header of IPv4 */
 #define PROTOCOL_TCP     6
 #define PROTOCOL_UDP     17
 
@@ -229,20 +233,39 @@ static void load_daddr(const struct family *f, struct nft_batch *b)
     nft_payload(b, NFT_PAYLOAD_NETWORK_HEADER, f->daddr_at, f->len, NFT_REG_1);
 }
 
+static const uint8_t resolver[] = { 127, 0, 0, 11 };
+
 static void lead_to_resolver(uint8_t protocol, uint16_t port, struct nft_batch *b)
 {
-    static const uint8_t address[] = { 127, 0, 0, 11 }, asked[] = { 0, 53 };
+    static const uint8_t asked[] = { 0, 53 };
     const uint8_t answering[] = { (uint8_t)(port >> 8), (uint8_t)port };
 
     nft_rule_begin(b, CHAIN_CONNECTING);
     load_daddr(&families[0], b);
-    nft_need_equal(b, NFT_REG_1, address, sizeof(address));
+    nft_need_equal(b, NFT_REG_1, resolver, sizeof(resolver));
     need_meta(b, NFT_META_L4PROTO, protocol);
     nft_payload(b, NFT_PAYLOAD_TRANSPORT_HEADER, 2, sizeof(asked), NFT_REG_1);
     nft_need_equal(b, NFT_REG_1, asked, sizeof(asked));
-    nft_immediate(b, address, sizeof(address), NFT_REG_1);
+    nft_immediate(b, resolver, sizeof(resolver), NFT_REG_1);
     nft_immediate(b, answering, sizeof(answering), NFT_REG_2);
     nft_dnat(b, NFPROTO_IPV4, NFT_REG_1, NFT_REG_2);
+    nft_rule_end(b);
+}
+
+/* Between two daemons the resolver's port is closed. Told so, a client fails at once; left without
+ * an answer, it asks again. */
+static void hide_closed_resolver(struct nft_batch *b)
+{
+    static const uint8_t type = ICMP_UNREACHABLE;
+
+    nft_rule_begin(b, CHAIN_REFUSING);
+    need_meta(b, NFT_META_L4PROTO, PROTOCOL_ICMP);
+    need_meta(b, NFT_META_NFPROTO, NFPROTO_IPV4);
+    nft_payload(b, NFT_PAYLOAD_NETWORK_HEADER, SADDR_AT, sizeof(resolver), NFT_REG_1);
+    nft_need_equal(b, NFT_REG_1, resolver, sizeof(resolver));
+    nft_payload(b, NFT_PAYLOAD_TRANSPORT_HEADER, 0, sizeof(type), NFT_REG_1);
+    nft_need_equal(b, NFT_REG_1, &type, sizeof(type));
+    nft_verdict(b, NF_DROP, NULL);
     nft_rule_end(b);
 }
 
@@ -282,6 +305,7 @@ void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, st
     nft_chain_add(b, CHAIN_REFUSING, "filter", NF_INET_LOCAL_OUT, 0);
     lead_to_resolver(PROTOCOL_UDP, ports->udp, b);
     lead_to_resolver(PROTOCOL_TCP, ports->tcp, b);
+    hide_closed_resolver(b);
     for (size_t i = 0; i < ARRAY_LEN(families); i++)
         lead_to_backend(&families[i], p->slots, b);
     for (size_t i = 0; i < ARRAY_LEN(families); i++)

@@ -341,9 +341,14 @@ static void on_sweep(uv_timer_t *timer)
 
 /* --- Seats ----------------------------------------------------------------------------------- */
 
-static int bind_any_port(int type, uint16_t *port)
+/* The kernel leads a repeated question where it led the first, so each daemon takes the same port if it
+ * is free. It is above those that the kernel gives to clients. */
+#define USUAL_UDP_PORT 61053
+
+/* `wanted` 0: any. */
+static int bind_port(int type, uint16_t wanted, uint16_t *port)
 {
-    struct sockaddr_in addr = { .sin_family = AF_INET };
+    struct sockaddr_in addr = { .sin_family = AF_INET, .sin_port = htons(wanted) };
     socklen_t len = sizeof(addr);
     int fd = socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
@@ -364,10 +369,12 @@ static int bind_any_port(int type, uint16_t *port)
 int resolver_sockets_open(struct resolver_sockets *out)
 {
     *out = (struct resolver_sockets){ .tcp = -1 };
-    out->udp = bind_any_port(SOCK_DGRAM, &out->udp_port);
+    out->udp = bind_port(SOCK_DGRAM, USUAL_UDP_PORT, &out->udp_port);
+    if (out->udp == -EADDRINUSE)
+        out->udp = bind_port(SOCK_DGRAM, 0, &out->udp_port);
     if (out->udp < 0)
         return out->udp;
-    out->tcp = bind_any_port(SOCK_STREAM, &out->tcp_port);
+    out->tcp = bind_port(SOCK_STREAM, 0, &out->tcp_port);
     if (out->tcp < 0) {
         int rc = out->tcp;
 

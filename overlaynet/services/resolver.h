@@ -2,7 +2,7 @@
  * sandbox.
  *
  * They are made by the worker inside the sandbox's namespace and served on the loop; a socket stays
- * in the namespace where it was made. They listen on ports that the kernel chose, so that a
+ * in the namespace where it was made. They listen on high ports, so that a
  * container may have a name server of its own on port 53; rules of the sandbox lead there what is
  * sent to OVERLAY_RESOLVER_ADDRESS port 53. */
 #ifndef OVERLAYNET_SERVICES_RESOLVER_H

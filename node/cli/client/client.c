@@ -86,6 +86,11 @@ void client_set_chooser(struct client *c, client_chooser choose)
     c->lacks_node = choose != NULL;
 }
 
+bool client_has_chooser(const struct client *c)
+{
+    return c->choose != NULL;
+}
+
 static void choose_node(struct client *c)
 {
     client_chooser choose = c->choose;

@@ -25,6 +25,7 @@ NODISCARD int client_point_at(struct client *c, const char *socket);
  * printed why, unless it is to be quiet. No request is repeated. NULL: the client stays with its node. */
 typedef bool (*client_chooser)(struct client *c, bool is_quiet);
 void client_set_chooser(struct client *c, client_chooser choose);
+bool client_has_chooser(const struct client *c);
 
 /* One more header line for the following requests of client_call, client_try and client_upload. Borrows; NULL: none. */
 void client_set_header(struct client *c, const char *line);

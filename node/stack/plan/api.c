@@ -26,6 +26,8 @@ int stack_api_try(struct stack_api *api, const char *method, const char *collect
 {
     char path[PATH_MAX_LEN], *escaped = client_escape(api->client, str_or_empty(name));
     mono_ns deadline = uv_hrtime() + PATIENCE_NS;
+    bool may_fall_over =
+        api->is_manager && strcmp(method, "GET") == 0 && client_has_chooser(api->client);
     int status;
 
     if (escaped == NULL) {
@@ -37,6 +39,8 @@ int stack_api_try(struct stack_api *api, const char *method, const char *collect
     free(escaped);
     for (api->was_repeated = false;; api->was_repeated = true) {
         status = client_try(api->client, method, path, body, out, api->why, sizeof(api->why));
+        if (status < 0 && may_fall_over) /* the client chooses another manager */
+            status = client_try(api->client, method, path, body, out, api->why, sizeof(api->why));
         if (status != HTTP_UNAVAILABLE || !api->is_manager || uv_hrtime() > deadline)
             break;
         stack_api_pause();

@@ -89,6 +89,7 @@ samples() { # PATTERN: what its first wildcard stands for
     secrets/*) echo key ;;
     configs/*) echo settings ;;
     stacks/*) echo shop ;;
+    overview/usage/*) get admin services | head -n 1 | jq -r '.[].ID' ;;
     *) echo none ;;
     esac
 }

@@ -217,6 +217,8 @@ foreach(script ${scripts})
   string(REGEX REPLACE "\\.sh$" "" name ${name})
   if(name MATCHES "^lint/")
     shoal_add_test(${name} 3000 bash ${script})
+  elseif(name STREQUAL "e2e/stack/tutorial") # the work of several tests
+    shoal_add_test(${name} 1200 bash ${script})
   else()
     shoal_add_test(${name} 600 bash ${script})
   endif()

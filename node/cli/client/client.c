@@ -316,6 +316,15 @@ static size_t on_read(char *bytes, size_t size, size_t count, void *ctx)
     return n < 0 ? CURL_READFUNC_ABORT : (size_t)n;
 }
 
+/* Such lines are for progress bars; a download has thousands. */
+static bool is_partial(const json_t *line)
+{
+    const json_t *detail = json_object_get(line, "progressDetail");
+    json_int_t current = json_integer_value(json_object_get(detail, "current"));
+
+    return current > 0 && current != json_integer_value(json_object_get(detail, "total"));
+}
+
 /* One JSON object a line; returns false for an error among them. */
 static bool print_progress(struct slice lines)
 {
@@ -332,7 +341,7 @@ static bool print_progress(struct slice lines)
 
         if (stream != NULL)
             (void)fwrite(stream, 1, json_string_length(json_object_get(line, "stream")), stdout);
-        if (status != NULL)
+        if (status != NULL && !is_partial(line))
             (void)puts(status);
         (void)fflush(stdout);
         if (error != NULL) {

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "node/cli/client/calls.h"
@@ -124,7 +125,7 @@ bool remembered_drop(struct remembered *r, const char *url)
 
 /* --- Choosing */
 
-enum fitness { UNFIT, WITHOUT_LEADER, FIT };
+enum fitness { UNFIT, SLOW, WITHOUT_LEADER, FIT };
 
 /* NULL: it is a manager of that cluster. */
 static const char *flaw_of(const json_t *info, const char *cluster)
@@ -151,11 +152,11 @@ static bool has_leader(struct client *c, const json_t *info)
     return exit_of(status) == EXIT_OK;
 }
 
-/* A quiet client polls: it will try again, so it does not wait forever for its only manager. */
+/* A quiet client polls: it will try again, so it does not wait forever for its last manager. */
 static enum fitness try_manager(struct client *c, const struct remembered *r, size_t i,
-                                bool is_quiet)
+                                bool has_others, bool is_quiet)
 {
-    bool has_others = r->managers.count > 1;
+    const mono_ns began = clock_mono();
     long last_wait_s = is_quiet ? CLIENT_POLL_S : 0;
     enum fitness fitness = UNFIT;
     struct buf answer;
@@ -170,18 +171,37 @@ static enum fitness try_manager(struct client *c, const struct remembered *r, si
             fitness = !has_others || has_leader(c, info) ? FIT : WITHOUT_LEADER;
         else if (!is_quiet)
             (void)fprintf(stderr, "shoal: %s %s\n", r->managers.items[i], flaw);
+    } else if (has_others && clock_mono() - began > (ANSWER_WAIT_S - 1) * NS_PER_S) {
+        fitness = SLOW;
     }
     buf_deinit(&answer);
     return fitness;
 }
 
+/* A login may be slow everywhere: on busy machines, or because it asks the user. */
+static bool await_slow(struct client *c, const struct remembered *r, const bool *is_slow,
+                       bool is_quiet)
+{
+    for (size_t i = 0; i < r->managers.count; i++) {
+        if (!is_slow[i])
+            continue;
+        if (!is_quiet)
+            (void)fprintf(stderr, "shoal: waiting longer for %s\n", r->managers.items[i]);
+        if (try_manager(c, r, i, /*has_others=*/false, is_quiet) == FIT)
+            return true;
+    }
+    return false;
+}
+
 static bool choose_among(struct client *c, struct remembered *r, bool is_quiet)
 {
+    bool is_slow[REMEMBERED_MANAGERS_MAX] = { false };
     const char *without_leader = NULL;
 
     for (size_t i = 0; i < r->managers.count; i++) {
-        enum fitness fitness = try_manager(c, r, i, is_quiet);
+        enum fitness fitness = try_manager(c, r, i, r->managers.count > 1, is_quiet);
 
+        is_slow[i] = fitness == SLOW;
         if (fitness == WITHOUT_LEADER && without_leader == NULL)
             without_leader = r->managers.items[i];
         if (fitness != FIT)
@@ -196,6 +216,8 @@ static bool choose_among(struct client *c, struct remembered *r, bool is_quiet)
     }
     if (without_leader != NULL)
         return client_point_at(c, without_leader) == 0;
+    if (await_slow(c, r, is_slow, is_quiet))
+        return true;
     if (!is_quiet)
         (void)fputs(
             "shoal: no manager of the remembered cluster can be used: name one with --host, or "

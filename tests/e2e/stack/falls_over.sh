@@ -25,11 +25,20 @@ services:
     deploy: {placement: {constraints: [node.hostname==h2]}}
 STACK
 
-env -u SHOAL_HOST -u DOCKER_HOST XDG_CONFIG_HOME="$WORK" "$SHOAL" stack deploy >deployed 2>&1 &
+remembering() { env -u SHOAL_HOST -u DOCKER_HOST XDG_CONFIG_HOME="$WORK" "$SHOAL" "$@"; }
+remembering stack deploy >deployed 2>&1 &
 deploying=$!
 expect_within 60 grep -q 'app_web: creating' deployed
 daemon_stop 1 KILL
 : >gate/open
 wait $deploying || fail "the deploy has given up: $(cat deployed)"
 grep -q 'app_web: ready' deployed || fail "the deploy has not shown its end: $(cat deployed)"
-say "a deploy is followed through another manager"
+
+say "-- managers that are all slow are waited for"
+kill -STOP "$(cat 2/pid)" "$(cat 3/pid)"
+remembering info >asked 2>&1 &
+asking=$!
+expect_within 60 grep -q 'waiting longer' asked
+kill -CONT "$(cat 2/pid)" "$(cat 3/pid)"
+wait $asking || fail "the command has given up: $(cat asked)"
+say "commands find a manager that works"

@@ -21,10 +21,13 @@ pings a good 10.0.9.21 >/dev/null || fail "before the attacks"
 mac() { in_sandbox "$1" "$2" ip -o link show eth0 | sed 's/.*ether \([0-9a-f:]*\).*/\1/'; }
 # shellcheck disable=SC2059
 hex() { printf "$(echo "$*" | sed 's/[: ]//g; s/../\\x&/g')"; }
-raw() { in_sandbox a evil socat -u - INTERFACE:eth0; }
+# socat sends what each read returns, and bash writes line by line: through a pipe, each byte 0a could end a packet.
+as_one_packet() { cat >"$LAB_DIR/packet" && "$@" <"$LAB_DIR/packet"; } # COMMAND..
+raw() { as_one_packet in_sandbox a evil socat -u - INTERFACE:eth0; }
+to_port() { as_one_packet on_host a socat -u - UDP:"$(host_ip c)":"$1"; } # PORT of c
 listen() { # HOST SANDBOX: record what reaches a container
     : >"$LAB_DIR/tcpdump.err"
-    EXEC="exec" in_sandbox "$1" "$2" tcpdump -n -l -i eth0 -Q in >"$LAB_DIR/seen" 2>"$LAB_DIR/tcpdump.err" &
+    EXEC="exec" in_sandbox "$1" "$2" tcpdump -n -t -l -i eth0 -Q in >"$LAB_DIR/seen" 2>"$LAB_DIR/tcpdump.err" &
     echo $! >"$LAB_DIR/pids/listen"
     wait_for "tcpdump" grep -q "listening on" "$LAB_DIR/tcpdump.err"
 }
@@ -51,7 +54,7 @@ hex "333300000001 $evil 86dd 6000 0000 0010 3aff fe80 0000 0000 0000 0000 0000 0
 hex "333300000001 $evil 86dd 6000 0000 0010 3aff fd00 0009 0000 0000 0000 0000 0000 0066 $all_nodes $ra" | raw
 hex "ffffffffffff $evil 0800 4500 001c 0001 0000 4011 0000 0a000942 ffffffff 0043 0044 0008 0000" | raw
 pings a evil 10.0.9.11 >/dev/null || fail "an honest packet of the same container"
-unheard "is-at|router advertisement|10.0.9.21.1000|BOOTP|20202" "a forged packet reached a neighbour" \
+unheard "10.0.9.21 is-at $evil|router advertisement|\.1000 >|BOOTP" "a forged packet reached a neighbour" \
     "10.0.9.66 > 10.0.9.11"
 neighbour=$(in_sandbox a good ip neigh show 10.0.9.21)
 [[ $neighbour != *"$evil"* ]] || fail "poisoned"
@@ -78,9 +81,9 @@ no_reply pings a evil 10.0.8.31 || fail "networks are not separate"
 vxlan="0800 0000 0010 0100"
 inner="$(mac c other) $evil 0800 $ip4 6798 0a000801 0a00081f $udp"
 listen c other
-hex "$vxlan $inner" | on_host a socat -u - UDP:"$(host_ip c)":7947
-hex "$vxlan $inner" | on_host a socat -u - UDP:"$(host_ip c)":4789
-head -c 1200 /dev/urandom | on_host a socat -u - UDP:"$(host_ip c)":7947
+hex "$vxlan $inner" | to_port 7947
+hex "$vxlan $inner" | to_port 4789
+head -c 1200 /dev/urandom | to_port 7947
 wait_for "the count of refused packets" counter_is_at_least c rx_malformed 2
 kill "$(cat "$LAB_DIR/pids/listen")"
 ! grep -q "10.0.8.1" "$LAB_DIR/seen" || fail "plain VXLAN reached a container"

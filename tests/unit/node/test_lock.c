@@ -1,4 +1,5 @@
 /* Autolock: a manager's state needs the unlock key after a start. */
+#include <errno.h>
 #include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
@@ -88,6 +89,8 @@ static int search(const char *path, const struct stat *st, int flag, struct FTW 
     if (flag != FTW_F || !S_ISREG(st->st_mode) || st->st_size == 0)
         return 0;
     file = fopen(path, "r");
+    if (file == NULL && errno == ENOENT)
+        return 0; /* a thread of the node has renamed it */
     text = malloc((size_t)st->st_size);
     assert_non_null(file);
     assert_non_null(text);
@@ -163,6 +166,14 @@ TEST(test_a_locked_manager_needs_the_key_after_a_start)
     assert_int_equal(member_state(n->member), MEMBER_ACTIVE);
 }
 
+/* False also when a plan was first, or when the leader has stepped down because the other was away. */
+static bool demotes(const struct id *id)
+{
+    struct host_node *leader = hosts_leader(&hosts);
+
+    return leader != NULL && host_set_role(leader, id, ROLE_WORKER) == 0;
+}
+
 TEST(test_every_manager_is_locked_and_a_demoted_one_is_not)
 {
     struct host_node *a = &hosts.nodes[0], *b = &hosts.nodes[1];
@@ -178,9 +189,7 @@ TEST(test_every_manager_is_locked_and_a_demoted_one_is_not)
     host_node_start(b);
     assert_int_equal(member_state(b->member), MEMBER_LOCKED);
     assert_int_equal(unlock(b, key), 0);
-    HOSTS_UNTIL(&hosts, hosts_leader(&hosts) != NULL);
-    HOSTS_UNTIL(&hosts, host_set_role(hosts_leader(&hosts), &id, ROLE_WORKER) ==
-                            0); /* or a plan was first */
+    HOSTS_UNTIL(&hosts, demotes(&id));
     HOSTS_UNTIL(&hosts, host_manager(b) == NULL && host_count_managers(a) == 1);
     HOSTS_UNTIL(&hosts, is_unlocked(b));
     host_node_stop(b);

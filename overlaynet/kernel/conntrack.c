@@ -162,6 +162,23 @@ int conntrack_forget_leads(const struct vip_leads *leads)
     return forget_stale((struct search){ .leads = leads });
 }
 
+static int on_count(const struct nlmsghdr *h, void *ctx)
+{
+    const struct nlattr *count = nfnetlink_attributes(h).items[CTA_STATS_GLOBAL_ENTRIES];
+
+    *(bool *)ctx = count == NULL || mnl_attr_get_u32(count) != 0;
+    return MNL_CB_STOP;
+}
+
+bool conntrack_has_flows(struct mnl_socket *socket)
+{
+    struct nfnetlink_request r;
+    bool has_flows = true;
+
+    nfnetlink_begin(&r, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET_STATS, AF_UNSPEC, 0);
+    return nfnetlink_exchange_on(socket, &r, on_count, &has_flows) < 0 || has_flows;
+}
+
 int conntrack_flush(void)
 {
     struct nfnetlink_request r;

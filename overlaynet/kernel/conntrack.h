@@ -6,6 +6,7 @@
 #ifndef OVERLAYNET_KERNEL_CONNTRACK_H
 #define OVERLAYNET_KERNEL_CONNTRACK_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"
@@ -21,6 +22,11 @@ NODISCARD int conntrack_forget_udp(const struct ingress_udp_target *was, size_t 
 /* Forgets the flows to virtual IPs that vip_leads_end() names. The next packet of such a TCP
  * connection goes to another backend or to the rule that refuses; both reset it.  Errors as above */
 NODISCARD int conntrack_forget_leads(const struct vip_leads *leads);
+
+/* Of the namespace of a socket from nft_send_keeping(); true if that is not known. Reading the flows
+ * costs 12 ms however few they are; counting them costs nothing. */
+struct mnl_socket;
+bool conntrack_has_flows(struct mnl_socket *socket);
 
 /* Forgets all flows of the thread's namespace.  Errors as above */
 NODISCARD int conntrack_flush(void);

@@ -1,4 +1,4 @@
-/* One socket for each request: they are rare. */
+/* Most requests are rare, and have a socket of their own. */
 #include "overlaynet/kernel/nfnetlink.h"
 
 #include <errno.h>
@@ -21,14 +21,13 @@ void nfnetlink_begin(struct nfnetlink_request *r, unsigned type, uint8_t family,
     g->version = NFNETLINK_V0;
 }
 
-int nfnetlink_exchange(struct nfnetlink_request *r, mnl_cb_t each, void *ctx)
+int nfnetlink_exchange_on(struct mnl_socket *socket, struct nfnetlink_request *r, mnl_cb_t each,
+                          void *ctx)
 {
-    struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
     char *answer = malloc(ANSWER_ROOM);
     int rc = MNL_CB_OK;
 
-    if (socket == NULL || answer == NULL || mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
-        mnl_socket_sendto(socket, r->header, r->header->nlmsg_len) < 0)
+    if (answer == NULL || mnl_socket_sendto(socket, r->header, r->header->nlmsg_len) < 0)
         rc = MNL_CB_ERROR;
     while (rc == MNL_CB_OK) {
         ssize_t n = mnl_socket_recvfrom(socket, answer, ANSWER_ROOM);
@@ -38,6 +37,16 @@ int nfnetlink_exchange(struct nfnetlink_request *r, mnl_cb_t each, void *ctx)
     }
     rc = rc == MNL_CB_ERROR ? -errno : 0;
     free(answer);
+    return rc;
+}
+
+int nfnetlink_exchange(struct nfnetlink_request *r, mnl_cb_t each, void *ctx)
+{
+    struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
+    int rc = socket == NULL || mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0
+                 ? -errno
+                 : nfnetlink_exchange_on(socket, r, each, ctx);
+
     if (socket != NULL)
         (void)mnl_socket_close(socket); /* nothing was buffered */
     return rc;

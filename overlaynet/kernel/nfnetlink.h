@@ -19,6 +19,9 @@ void nfnetlink_begin(struct nfnetlink_request *r, unsigned type, uint8_t family,
 /* Sends it and calls `each` for every message of the answer. A callback fails by
  * nfnetlink_fail().  Errors of the kernel, of socket(2) and of `each` */
 NODISCARD int nfnetlink_exchange(struct nfnetlink_request *r, mnl_cb_t each, void *ctx);
+/* The same in the namespace of that socket. */
+NODISCARD int nfnetlink_exchange_on(struct mnl_socket *socket, struct nfnetlink_request *r,
+                                    mnl_cb_t each, void *ctx);
 int nfnetlink_fail(int rc);
 
 /* Attributes by type; unknown types are left out. */

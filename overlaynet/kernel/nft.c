@@ -80,21 +80,30 @@ static int read_answers(struct mnl_socket *socket)
     return rc == 0 && !is_done ? -EPROTO : rc;
 }
 
-int nft_send_keeping(const struct nft_batch *b, struct mnl_socket **out)
+static int send_batch(const struct nft_batch *b, struct mnl_socket *socket)
 {
-    struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
     int room = (int)MIN(2 * b->bytes.len, (size_t)INT32_MAX);
 
-    *out = socket;
-    if (socket == NULL)
-        return -errno;
     if (b->bytes.len > SEND_ROOM_MIN &&
         setsockopt(mnl_socket_get_fd(socket), SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room)) < 0)
         return -errno;
-    if (mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
-        mnl_socket_sendto(socket, b->bytes.ptr, b->bytes.len) < 0)
+    if (mnl_socket_sendto(socket, b->bytes.ptr, b->bytes.len) < 0) /* which binds it */
         return -errno;
     return read_answers(socket);
+}
+
+int nft_send_keeping(const struct nft_batch *b, struct mnl_socket **socket)
+{
+    int rc;
+
+    if (*socket == NULL)
+        *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
+    rc = *socket == NULL ? -errno : send_batch(b, *socket);
+    if (rc < 0) { /* answers may be left in it */
+        nft_close(*socket);
+        *socket = NULL;
+    }
+    return rc;
 }
 
 void nft_close(struct mnl_socket *socket)
@@ -105,7 +114,7 @@ void nft_close(struct mnl_socket *socket)
 
 int nft_send(const struct nft_batch *b)
 {
-    struct mnl_socket *socket;
+    struct mnl_socket *socket = NULL;
     int rc = nft_send_keeping(b, &socket);
 
     nft_close(socket);

@@ -27,10 +27,10 @@ bool nft_is_old(void);
  *   of the kernel and of socket(2) */
 NODISCARD int nft_send(const struct nft_batch *b);
 
-/* The same without that wait, which happens in nft_close(): sockets that are closed together share one
- * grace period. The caller owns *out, also on failure. */
+/* The same without that wait, which happens in nft_close(). It uses *socket, in whichever namespace that
+ * was opened, or opens it in the thread's if it is NULL. The caller owns it; a failure makes it NULL. */
 struct mnl_socket;
-NODISCARD int nft_send_keeping(const struct nft_batch *b, struct mnl_socket **out);
+NODISCARD int nft_send_keeping(const struct nft_batch *b, struct mnl_socket **socket);
 void nft_close(struct mnl_socket *socket); /* accepts NULL */
 
 #endif /* OVERLAYNET_KERNEL_NFT_H */

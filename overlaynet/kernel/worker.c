@@ -35,7 +35,11 @@ static void *run(void *arg)
         work->run(work);
         (void)pthread_mutex_lock(&w->mutex);
         list_push_back(&w->finished, &work->link);
+        if (work->is_patient && !list_is_empty(&w->waiting) && !w->is_stopping)
+            continue;
+        (void)pthread_mutex_unlock(&w->mutex); /* the loop may run at once, and needs it */
         (void)uv_async_send(&w->async);
+        (void)pthread_mutex_lock(&w->mutex);
     }
     (void)pthread_mutex_unlock(&w->mutex);
     return NULL;

@@ -20,6 +20,7 @@ struct work {
     void (*run)(struct work *w); /* on the worker thread */
     void (*done)(struct work *w,
                  bool is_cancelled); /* on the loop; cancelled: run was not called */
+    bool is_patient; /* `done` may wait for the jobs behind it: the loop is woken once for many */
 };
 
 /*   -ENOMEM, errors of pthread_create */

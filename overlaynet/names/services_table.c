@@ -488,7 +488,8 @@ int services_table_remove_backend(struct services_table *t, const struct id *net
 
 bool services_table_takes(const struct services_table *t, const struct backend *b)
 {
-    return b->ready && !b->gateway && map_get(&t->unreachable, id_slice(&b->node_id)) == NULL &&
+    return b->ready && !b->gateway &&
+           (t->unreachable.count == 0 || map_get(&t->unreachable, id_slice(&b->node_id)) == NULL) &&
            (t->cut.count == 0 || map_get(&t->cut, id_slice(&b->node_id)) == NULL);
 }
 

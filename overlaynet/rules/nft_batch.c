@@ -148,6 +148,11 @@ int nft_batch_end(struct nft_batch *b)
     return b->err;
 }
 
+bool nft_batch_is_empty(const struct nft_batch *b)
+{
+    return b->err == 0 && b->message_at == 0;
+}
+
 void nft_batch_deinit(struct nft_batch *b)
 {
     buf_deinit(&b->bytes);

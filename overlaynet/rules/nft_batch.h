@@ -37,7 +37,8 @@ struct nft_batch {
 };
 
 void nft_batch_begin(struct nft_batch *b, const char *table, size_t limit);
-NODISCARD int nft_batch_end(struct nft_batch *b); /* ERR_TOO_LARGE, -ENOMEM */
+NODISCARD int nft_batch_end(struct nft_batch *b);   /* ERR_TOO_LARGE, -ENOMEM */
+bool nft_batch_is_empty(const struct nft_batch *b); /* before its end; then it must not be sent */
 void nft_batch_deinit(struct nft_batch *b);
 void nft_batch_switch(struct nft_batch *b, const char *table);
 

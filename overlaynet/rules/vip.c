@@ -21,6 +21,7 @@
 #include <linux/netfilter/nf_tables.h>
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/err.h"
 
 #define CHAIN_CONNECTING "connecting"
@@ -88,53 +89,137 @@ static unsigned choose_slots(const struct census *c)
     return slots;
 }
 
-/* Backend i of n has the slots s with (s + salt) mod n = i. */
-static void fill_slots(const struct services_table *t, const struct service_group *g, uint64_t salt,
-                       struct vip_plan *p)
+/* Also of structs that begin with one. */
+static int compare_addresses(const void *a, const void *b)
 {
-    size_t n = count_takers(t, g), i = 0;
+    return ip_cmp(a, b);
+}
+
+static void *find_address(void *items, size_t count, size_t size, const struct ip_addr *addr)
+{
+    return count == 0 ? NULL : bsearch(addr, items, count, size, compare_addresses);
+}
+
+/* NULL: it has no backend in that plan. */
+static struct ip_addr *slots_of(const struct vip_plan *p, const struct ip_addr *vip)
+{
+    const struct ip_addr *at = find_address(p->served, p->served_count, sizeof(*vip), vip);
+
+    return at == NULL ? NULL : &p->to[(size_t)(at - p->served) * p->slots];
+}
+
+struct share {
+    struct ip_addr backend;
+    unsigned room; /* slots that it has yet to get */
+};
+
+/* Sorted. Those that get one slot more follow each other from a place that the salt chooses; so one
+ * backend more or less changes the shares of few. Returns their number. */
+static size_t make_shares(const struct services_table *t, const struct service_group *g,
+                          uint32_t salt, unsigned slots, struct share *out)
+{
+    size_t n = 0, first;
 
     LIST_EACH (it, &g->backends) {
         const struct backend *b = CONTAINER_OF(it, struct backend, link);
 
-        if (!takes(t, b, g->vip.len))
-            continue;
-        for (size_t s = (i + n - (size_t)(salt % n)) % n; s < p->slots; s += n)
-            p->items[p->count++] = (struct vip_slot){ .vip = g->vip,
-                                                      .to = g->vip.len == IP4_LEN ? b->ip4 : b->ip6,
-                                                      .slot = (uint32_t)s };
-        i++;
+        if (takes(t, b, g->vip.len))
+            out[n++].backend = g->vip.len == IP4_LEN ? b->ip4 : b->ip6;
     }
-    if (n == 0)
-        p->idle[p->idle_count++] = g->vip;
+    qsort(out, n, sizeof(*out), compare_addresses);
+    first = (size_t)((uint64_t)salt * n >> 32);
+    for (size_t i = 0; i < n; i++)
+        out[(first + i) % n].room = (unsigned)(slots / n + (i < slots % n));
+    return n;
 }
 
-int vip_plan_make(const struct services_table *table, const struct id *networks, size_t count,
-                  uint64_t salt, struct vip_plan *out)
+/* `was` may be NULL. */
+static void fill_slots(struct share *shares, size_t count, const struct ip_addr *was,
+                       unsigned slots, struct ip_addr *to)
 {
-    struct census c = count_vips(table, networks, count);
+    bool is_kept[VIP_SLOTS_MAX] = { false };
 
-    *out = (struct vip_plan){ .slots = choose_slots(&c) };
-    out->items = calloc(c.served * out->slots + 1, sizeof(*out->items));
-    out->idle = calloc(c.idle + 1, sizeof(*out->idle));
-    if (out->items == NULL || out->idle == NULL) {
-        vip_plan_deinit(out);
-        return -ENOMEM;
+    for (unsigned s = 0; was != NULL && s < slots; s++) {
+        struct share *share = find_address(shares, count, sizeof(*shares), &was[s]);
+
+        if (share != NULL && share->room > 0) {
+            share->room--;
+            to[s] = was[s];
+            is_kept[s] = true;
+        }
     }
+    for (unsigned s = 0; s < slots; s++) {
+        if (is_kept[s])
+            continue;
+        while (shares->room == 0)
+            shares++;
+        shares->room--;
+        to[s] = shares->backend;
+    }
+}
+
+struct served {
+    struct ip_addr vip;
+    const struct service_group *group;
+};
+
+/* Fills `served` and the plan's idle ones. */
+static void sort_vips(const struct services_table *table, const struct id *networks, size_t count,
+                      struct served *served, struct vip_plan *p)
+{
     for (size_t i = 0; i < count; i++) {
         const struct service_net *net = services_table_net(table, &networks[i]);
         struct map_iter it = { 0 };
 
-        while (net != NULL && map_next(&net->groups, &it))
-            if (has_vip(it.value))
-                fill_slots(table, it.value, salt, out);
+        while (net != NULL && map_next(&net->groups, &it)) {
+            const struct service_group *g = it.value;
+
+            if (has_vip(g) && count_takers(table, g) > 0)
+                served[p->served_count++] = (struct served){ g->vip, g };
+            else if (has_vip(g))
+                p->idle[p->idle_count++] = g->vip;
+        }
     }
-    return 0;
+    qsort(served, p->served_count, sizeof(*served), compare_addresses);
+    qsort(p->idle, p->idle_count, sizeof(*p->idle), compare_addresses);
+}
+
+int vip_plan_make(const struct services_table *table, const struct id *networks, size_t count,
+                  uint32_t salt, const struct vip_plan *before, struct vip_plan *out)
+{
+    struct census c = count_vips(table, networks, count);
+    struct served *served = calloc(c.served + 1, sizeof(*served));
+    struct share *shares = calloc(c.most + 1, sizeof(*shares));
+    struct vip_plan p = { .slots = choose_slots(&c) };
+    int rc = -ENOMEM;
+
+    p.served = calloc(c.served + 1, sizeof(*p.served));
+    p.to = calloc(c.served * p.slots + 1, sizeof(*p.to));
+    p.idle = calloc(c.idle + 1, sizeof(*p.idle));
+    if (served == NULL || shares == NULL || p.served == NULL || p.to == NULL || p.idle == NULL) {
+        vip_plan_deinit(&p);
+        goto out;
+    }
+    sort_vips(table, networks, count, served, &p);
+    for (size_t i = 0; i < p.served_count; i++) {
+        size_t n = make_shares(table, served[i].group, salt, p.slots, shares);
+
+        p.served[i] = served[i].vip;
+        fill_slots(shares, n, before->slots == p.slots ? slots_of(before, &p.served[i]) : NULL,
+                   p.slots, &p.to[i * p.slots]);
+    }
+    *out = p;
+    rc = 0;
+out:
+    free(shares);
+    free(served);
+    return rc;
 }
 
 void vip_plan_deinit(struct vip_plan *p)
 {
-    free(p->items);
+    free(p->served);
+    free(p->to);
     free(p->idle);
     *p = (struct vip_plan){ 0 };
 }
@@ -143,7 +228,8 @@ uint64_t vip_plan_hash(const struct vip_plan *p, const struct hash_seed *seed)
 {
     const uint64_t parts[] = {
         p->slots,
-        hash_bytes(seed, slice_of(p->items, p->count * sizeof(*p->items))),
+        hash_bytes(seed, slice_of(p->served, p->served_count * sizeof(*p->served))),
+        hash_bytes(seed, slice_of(p->to, p->served_count * p->slots * sizeof(*p->to))),
         hash_bytes(seed, slice_of(p->idle, p->idle_count * sizeof(*p->idle))),
     };
 
@@ -181,22 +267,49 @@ static const struct family families[] = {
       .port_unreachable = ICMP6_PORT },
 };
 
+enum element_change { ELEMENTS_DELETE, ELEMENTS_ADD };
+
+static void write_slot(const struct family *f, const struct ip_addr *vip, uint32_t slot,
+                       const struct ip_addr *to, enum element_change change, struct nft_batch *b)
+{
+    uint8_t key[IP6_LEN + sizeof(slot)];
+
+    memcpy(key, vip->bytes, f->len);
+    memcpy(key + f->len, &slot, sizeof(slot)); /* as numgen leaves it in its register */
+    if (change == ELEMENTS_ADD)
+        nft_element_add(b, f->slots, key, f->len + sizeof(slot), to->bytes, f->len);
+    else
+        nft_element_delete(b, f->slots, key, f->len + sizeof(slot));
+}
+
+/* Those of `p` that `other` lacks. */
+static void write_elements(const struct vip_plan *p, const struct vip_plan *other,
+                           const struct family *f, enum element_change change, struct nft_batch *b)
+{
+    for (size_t i = 0; i < p->served_count; i++) {
+        const struct ip_addr *vip = &p->served[i], *to = &p->to[i * p->slots];
+        const struct ip_addr *others = slots_of(other, vip);
+
+        for (uint32_t s = 0; vip->len == f->len && s < p->slots; s++)
+            if (others == NULL || !ip_equal(&to[s], &others[s]))
+                write_slot(f, vip, s, &to[s], change, b);
+    }
+    for (size_t i = 0; i < p->idle_count; i++) {
+        const struct ip_addr *vip = &p->idle[i];
+
+        if (vip->len != f->len ||
+            find_address(other->idle, other->idle_count, sizeof(*vip), vip) != NULL)
+            continue;
+        if (change == ELEMENTS_ADD)
+            nft_element_add(b, f->idle, vip->bytes, f->len, NULL, 0);
+        else
+            nft_element_delete(b, f->idle, vip->bytes, f->len);
+    }
+}
+
 static void add_elements(const struct vip_plan *p, const struct family *f, struct nft_batch *b)
 {
-    uint8_t key[IP6_LEN + sizeof(uint32_t)];
-
-    for (size_t i = 0; i < p->count; i++) {
-        const struct vip_slot *s = &p->items[i];
-
-        if (s->vip.len != f->len)
-            continue;
-        memcpy(key, s->vip.bytes, f->len);
-        memcpy(key + f->len, &s->slot, sizeof(s->slot)); /* as numgen leaves it in its register */
-        nft_element_add(b, f->slots, key, f->len + sizeof(s->slot), s->to.bytes, f->len);
-    }
-    for (size_t i = 0; i < p->idle_count; i++)
-        if (p->idle[i].len == f->len)
-            nft_element_add(b, f->idle, p->idle[i].bytes, f->len, NULL, 0);
+    write_elements(p, &(struct vip_plan){ 0 }, f, ELEMENTS_ADD, b);
 }
 
 void vip_write_contents(const struct vip_plan *p, struct nft_batch *b)
@@ -205,6 +318,15 @@ void vip_write_contents(const struct vip_plan *p, struct nft_batch *b)
         nft_set_flush(b, families[i].slots);
         nft_set_flush(b, families[i].idle);
         add_elements(p, &families[i], b);
+    }
+}
+
+void vip_write_changes(const struct vip_plan *before, const struct vip_plan *p, struct nft_batch *b)
+{
+    CHECK(before->slots == p->slots);
+    for (size_t i = 0; i < ARRAY_LEN(families); i++) {
+        write_elements(before, p, &families[i], ELEMENTS_DELETE, b);
+        write_elements(p, before, &families[i], ELEMENTS_ADD, b);
     }
 }
 

@@ -6,8 +6,8 @@
  * what is established when a backend leaves the map. A virtual IP without a ready backend refuses
  * at once. Why so: docs/decisions/virtual-ips.md.
  *
- * What is in the map is a plan; it goes to the kernel as a whole table, or as new contents of the
- * maps of an existing table. */
+ * What is in the map is a plan. It goes to the kernel as a whole table, as new contents of the maps,
+ * or as its difference from the plan in force, which is a few slots for each backend that came or left. */
 #ifndef OVERLAYNET_RULES_VIP_H
 #define OVERLAYNET_RULES_VIP_H
 
@@ -24,25 +24,21 @@
 #define VIP_SLOTS_MAX    256
 #define VIP_ELEMENTS_MAX 65536 /* of the map, before slots become fewer than backends */
 
-/* One element of the map. */
-struct vip_slot {
-    struct ip_addr vip, to;
-    uint8_t zero[2]; /* no padding: it is hashed */
-    uint32_t slot;
-};
-
 struct vip_plan {
-    unsigned slots; /* of each virtual IP: a power of two */
-    struct vip_slot *items;
-    size_t count;
-    struct ip_addr *idle; /* virtual IPs without a ready backend */
+    unsigned slots;         /* of each virtual IP: a power of two */
+    struct ip_addr *served; /* virtual IPs with a ready backend, sorted */
+    size_t served_count;
+    struct ip_addr *to;   /* slot s of served[i] leads to to[i * slots + s] */
+    struct ip_addr *idle; /* the other virtual IPs, sorted */
     size_t idle_count;
 };
 
-/* Fills *out, for vip_plan_deinit(). `salt` differs between sandboxes, so that a share that cannot
- * be equal falls on other backends in each.  -ENOMEM */
+/* Fills *out, for vip_plan_deinit(). `salt` is random for each sandbox, so that a share that cannot
+ * be equal falls on other backends in each. Slots stay as in `before`, which may be zeroed, as far as
+ * the shares allow.  -ENOMEM */
 NODISCARD int vip_plan_make(const struct services_table *table, const struct id *networks,
-                            size_t count, uint64_t salt, struct vip_plan *out);
+                            size_t count, uint32_t salt, const struct vip_plan *before,
+                            struct vip_plan *out);
 void vip_plan_deinit(struct vip_plan *p);
 uint64_t vip_plan_hash(const struct vip_plan *p, const struct hash_seed *seed);
 
@@ -55,5 +51,8 @@ struct vip_ports {
 void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, struct nft_batch *b);
 /* Writes new contents of the maps. The table in force has the same `slots`. */
 void vip_write_contents(const struct vip_plan *p, struct nft_batch *b);
+/* The same if the maps have exactly `before`. It may write nothing. */
+void vip_write_changes(const struct vip_plan *before, const struct vip_plan *p,
+                       struct nft_batch *b);
 
 #endif /* OVERLAYNET_RULES_VIP_H */

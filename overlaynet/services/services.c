@@ -3,7 +3,7 @@
  * A change marks the sandboxes of its network, and the host when ports may be concerned. The marked
  * ones get new rules at the end of the turn, but not sooner than FLUSH_PAUSE_MS after the last
  * time: while a hundred tasks start, each of their sandboxes is loaded a few times and not a
- * hundred times. A target with a job in progress stays marked and follows when that is done. The
+ * hundred times. The pause is shorter while the managers wait for a confirmation: pause_ms(). A target with a job in progress stays marked and follows when that is done. The
  * resolver reads the table itself and is never behind. */
 #include "overlaynet/services/services_impl.h"
 
@@ -21,8 +21,9 @@
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/kernel/nft_list.h"
 
-#define RETRY_MS       2000
-#define FLUSH_PAUSE_MS 200
+#define RETRY_MS             2000
+#define FLUSH_PAUSE_MS       200
+#define PAUSE_PER_SANDBOX_MS 4 /* some fifty times what a change costs in each */
 
 static bool is_host(const struct rule_target *target)
 {
@@ -65,6 +66,7 @@ static void check_applied(struct overlay_services *s)
     if (done == NULL || s->is_closing || !is_applied(s, s->awaited))
         return;
     s->on_applied = NULL;
+    s->confirmed = s->awaited;
     done(s->applied_ctx);
 }
 
@@ -91,26 +93,59 @@ static void flush_after(struct overlay_services *s, uint64_t ms)
         (void)uv_timer_start(&s->flush, on_flush, ms, 0); /* cannot fail */
 }
 
+/* A task waits to stop until it has left the routing. Nobody needs one more backend at once. */
+static uint64_t pause_ms(const struct overlay_services *s)
+{
+    if (s->on_applied == NULL)
+        return FLUSH_PAUSE_MS;
+    if (s->urgent > s->confirmed)
+        return 0;
+    return MIN(s->targets.count * PAUSE_PER_SANDBOX_MS, FLUSH_PAUSE_MS);
+}
+
 /* With this turn's other changes, unless the last flush was a moment ago. */
 static void flush_soon(struct overlay_services *s)
 {
-    uint64_t due = s->flushed_ms + FLUSH_PAUSE_MS, now = uv_now(s->cfg.loop);
+    uint64_t due = s->flushed_ms + pause_ms(s), now = uv_now(s->cfg.loop);
 
     flush_after(s, due > now ? due - now : 0);
 }
 
 static void free_target(struct rule_target *target)
 {
+    nft_close(target->netlink);
+    vip_plan_deinit(&target->plan);
     free(target->leads.items);
     free(target->allow);
     free(target->allowed.items);
     free(target);
 }
 
+static void close_netlink(struct work *work)
+{
+    struct rule_target *target = CONTAINER_OF(work, struct rule_target, closing);
+
+    nft_close(target->netlink);
+    target->netlink = NULL;
+}
+
+static void on_netlink_closed(struct work *work, UNUSED bool is_cancelled)
+{
+    free_target(CONTAINER_OF(work, struct rule_target, closing));
+}
+
+/* nft_close() may wait for the kernel. */
 static void drop_target_if_done(struct rule_target *target)
 {
-    if (target->is_gone && target->pending == 0 && !is_host(target))
+    if (!target->is_gone || target->pending > 0 || is_host(target))
+        return;
+    if (target->services->is_closing) {
         free_target(target);
+        return;
+    }
+    target->closing.run = close_netlink;
+    target->closing.done = on_netlink_closed;
+    worker_submit(target->services->worker, &target->closing);
 }
 
 static void set_names(struct rule_target *target)
@@ -177,7 +212,6 @@ static void note_failure(struct rule_target *target, const struct rules_op *op, 
 
 static void free_op(struct rules_op *op)
 {
-    nft_close(op->netlink);
     nft_batch_deinit(&op->contents);
     buf_deinit(&op->rules);
     vip_plan_deinit(&op->plan);
@@ -188,27 +222,6 @@ static void free_op(struct rules_op *op)
     free(op->neighbours);
     free(op->udp);
     free(op);
-}
-
-static void close_netlink(struct work *work)
-{
-    struct rules_op *op = CONTAINER_OF(work, struct rules_op, work);
-
-    nft_close(op->netlink);
-    op->netlink = NULL;
-}
-
-static void on_netlink_closed(struct work *work, UNUSED bool is_cancelled)
-{
-    free_op(CONTAINER_OF(work, struct rules_op, work));
-}
-
-/* nft_close() waits for the kernel, so it comes after the rules of all other targets. */
-static void free_op_later(struct overlay_services *s, struct rules_op *op)
-{
-    op->work.run = close_netlink;
-    op->work.done = on_netlink_closed;
-    worker_submit(s->worker, &op->work);
 }
 
 static void keep_applied(struct overlay_services *s, struct rules_op *op)
@@ -244,7 +257,9 @@ static void on_op_done(struct work *work, bool is_cancelled)
     if (op->rc == 0) {
         target->loaded = op->hash;
         target->loaded_text = op->text_hash;
-        target->loaded_slots = op->plan.slots;
+        vip_plan_deinit(&target->plan);
+        target->plan = op->plan;
+        op->plan = (struct vip_plan){ 0 };
         target->counts = op->counts;
         free(target->leads.items);
         target->leads = op->leads;
@@ -266,7 +281,7 @@ static void on_op_done(struct work *work, bool is_cancelled)
     if (op->done != NULL)
         op->done(op->ctx, op->rc,
                  op->rc < 0 && op->why.text[0] == '\0' ? err_text(op->rc) : op->why.text);
-    free_op_later(s, op);
+    free_op(op);
     check_applied(s);
 }
 
@@ -280,13 +295,14 @@ static struct rules_op *new_op(struct rule_target *target, overlay_done done, vo
     buf_init(&op->allow_text, SERVICES_RULES_MAX);
     op->work.run = run_op;
     op->work.done = on_op_done;
+    op->work.is_patient = done == NULL;
     op->target = target;
     op->done = done;
     op->ctx = ctx;
     op->sockets = target->ports;
     op->counts = target->counts;
     op->apply.counts = op->host.counts = &op->counts;
-    op->apply.out_netlink = op->host.out_netlink = &op->netlink;
+    op->apply.netlink = op->host.netlink = &target->netlink;
     return op;
 }
 
@@ -384,7 +400,7 @@ static void on_check(uv_timer_t *timer)
 }
 
 /* `network_id` NULL: all. */
-static void mark(struct overlay_services *s, const struct id *network_id)
+static void mark_unhurried(struct overlay_services *s, const struct id *network_id)
 {
     struct map_iter it = { 0 };
 
@@ -399,6 +415,12 @@ static void mark(struct overlay_services *s, const struct id *network_id)
     if (network_id == NULL || services_is_ingress(s, network_id))
         set_dirty(&s->host);
     flush_soon(s);
+}
+
+static void mark(struct overlay_services *s, const struct id *network_id)
+{
+    s->urgent = s->changes + 1;
+    mark_unhurried(s, network_id);
 }
 
 /* --- Life ------------------------------------------------------------------------------------ */
@@ -463,6 +485,7 @@ static void on_part_closed(void *ctx)
     while (map_next(&s->targets, &it))
         free_target(it.value);
     map_deinit(&s->targets);
+    nft_close(s->host.netlink);
     free(s->neighbours);
     free(s->udp);
     services_table_deinit(&s->table);
@@ -495,7 +518,7 @@ void overlay_services_close(struct overlay_services *s, void (*done)(void *ctx),
 void overlay_services_settle(struct overlay_services *s)
 {
     s->is_settled = true;
-    s->changes++;
+    s->urgent = ++s->changes;
     set_dirty(&s->host);
     flush_after(s, 0);
 }
@@ -530,7 +553,7 @@ void overlay_services_when_applied(struct overlay_services *s, void (*done)(void
     s->on_applied = done;
     s->applied_ctx = ctx;
     if (done != NULL)
-        flush_after(s, 0); /* without the pause: a task waits for it */
+        flush_soon(s);
 }
 
 /* --- Desired state --------------------------------------------------------------------------- */
@@ -554,6 +577,21 @@ void overlay_service_remove(struct overlay_services *s, const struct id *network
         mark(s, network_id);
 }
 
+/* It is ready, and so was its service without it. */
+static bool joins_others(const struct overlay_services *s, const struct overlay_backend *backend)
+{
+    const struct service_net *net = services_table_net(&s->table, &backend->network_id);
+    const struct backend *b = map_get(&net->backends, id_slice(&backend->endpoint_id));
+
+    if (!b->ready || b->gateway)
+        return false;
+    LIST_EACH (it, &b->group->backends)
+        if (it != &b->link &&
+            services_table_takes(&s->table, CONTAINER_OF(it, struct backend, link)))
+            return true;
+    return false;
+}
+
 int overlay_backend_set(struct overlay_services *s, const struct overlay_backend *backend)
 {
     const struct net *net = overlay_find_net(s->cfg.overlay, &backend->network_id);
@@ -561,7 +599,9 @@ int overlay_backend_set(struct overlay_services *s, const struct overlay_backend
 
     if (rc >= 0)
         services_table_name(&s->table, &net->spec.id, net->spec.name);
-    if (rc > 0)
+    if (rc > 0 && joins_others(s, backend))
+        mark_unhurried(s, &backend->network_id);
+    else if (rc > 0)
         mark(s, &backend->network_id);
     return rc < 0 ? rc : 0;
 }
@@ -687,7 +727,7 @@ int overlay_services_allow(struct overlay_services *s, const struct id *sandbox_
 
     if (target == NULL)
         return 0;
-    s->changes++;
+    s->urgent = ++s->changes;
     set_dirty(target);
     flush_soon(s);
     return services_keep_allow(target, allow);

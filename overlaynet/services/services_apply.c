@@ -1,8 +1,8 @@
-/* Enters the namespace, loads the rules, makes the routes, leaves. */
+/* Enters the namespace, loads the rules, makes the routes, leaves. A change of backends concerns every
+ * sandbox of their network, and has a short way: only the difference, through a socket that stays open. */
 #include "overlaynet/services/services_apply.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -89,6 +89,10 @@ static int send_rules(const struct services_apply_sandbox *a)
     struct nft_batch batch;
     int rc;
 
+    if (a->is_whole) { /* the namespace may be a new one */
+        nft_close(*a->netlink);
+        *a->netlink = NULL;
+    }
     nft_batch_begin(&batch, VIP_TABLE, SERVICES_RULES_MAX);
     if (a->is_whole && nft_has_table(VIP_TABLE)) /* deleting is slow: nft_send() */
         nft_table_remove(&batch, VIP_TABLE);
@@ -104,7 +108,7 @@ static int send_rules(const struct services_apply_sandbox *a)
         nft_table_remove(&batch, ALLOW_TABLE);
     rc = nft_batch_end(&batch);
     if (rc == 0)
-        rc = nft_send_keeping(&batch, a->out_netlink);
+        rc = nft_send_keeping(&batch, a->netlink);
     nft_batch_deinit(&batch);
     return rc;
 }
@@ -155,7 +159,7 @@ static int load(const struct services_apply_sandbox *a, struct fault *why)
         (void)fault_set(why, rc, "rules of virtual IPs: %s", err_text(rc));
         return rc;
     }
-    if (a->plan->count > 0)
+    if (a->plan->served_count > 0)
         remember_resets_for("0");
     if (a->is_whole)
         a->counts->main = nft_count_rules(VIP_TABLE);
@@ -186,25 +190,16 @@ static int restore_rules(const struct services_apply_sandbox *a, struct fault *w
     return load(&whole, why);
 }
 
-/* Reading the flows costs 12 ms however few they are; counting them costs nothing. */
-static bool has_flows(void)
+/* A sandbox that is adopted may have lost backends while the daemon was stopped. */
+static bool must_end_flows(const struct services_apply_sandbox *a)
 {
-    char first = '1';
-    int fd = open("/proc/sys/net/netfilter/nf_conntrack_count", O_RDONLY | O_CLOEXEC);
-
-    if (fd < 0)
-        return true;
-    if (read(fd, &first, 1) != 1)
-        first = '1';
-    (void)close(fd); /* read only */
-    return first != '0';
+    return (a->leads->has_losses || (a->opens_sockets && a->leads->count > 0)) &&
+           conntrack_has_flows(*a->netlink);
 }
 
-/* A sandbox that is adopted may have lost backends while the daemon was stopped. */
 static int end_flows(const struct services_apply_sandbox *a, struct fault *why)
 {
-    bool is_due = a->leads->has_losses || (a->opens_sockets && a->leads->count > 0);
-    int rc = is_due && has_flows() ? conntrack_forget_leads(a->leads) : 0;
+    int rc = must_end_flows(a) ? conntrack_forget_leads(a->leads) : 0;
 
     if (rc < 0)
         (void)fault_system(why, rc, "flows to virtual IPs");
@@ -232,7 +227,34 @@ static int apply_inside(const struct services_apply_sandbox *a, struct fault *wh
     return rc;
 }
 
-int services_apply_sandbox(const struct services_apply_sandbox *a, struct fault *why)
+/* The first backend needs remember_resets_for() too. */
+static bool changes_only_elements(const struct services_apply_sandbox *a)
+{
+    return !a->is_whole && !a->is_check && !a->has_text && a->allowed_before != NULL &&
+           (a->plan_before->served_count > 0 || a->plan->served_count == 0);
+}
+
+/* It fails if another program has changed the elements. */
+static int send_changes(const struct services_apply_sandbox *a)
+{
+    struct nft_batch batch;
+    int rc = 0;
+
+    nft_batch_begin(&batch, VIP_TABLE, SERVICES_RULES_MAX);
+    vip_write_changes(a->plan_before, a->plan, &batch);
+    allow_write_changes(a->allowed_before, a->allowed, &batch);
+    if (!nft_batch_is_empty(&batch)) {
+        rc = nft_batch_end(&batch);
+        if (rc == 0)
+            rc = nft_send_keeping(&batch, a->netlink);
+    }
+    nft_batch_deinit(&batch);
+    return rc;
+}
+
+static int run_inside(const struct services_apply_sandbox *a,
+                      int (*run)(const struct services_apply_sandbox *a, struct fault *why),
+                      struct fault *why)
 {
     int netns = netns_open_existing(a->netns_path);
     int home, rc;
@@ -241,12 +263,19 @@ int services_apply_sandbox(const struct services_apply_sandbox *a, struct fault 
     if (rc < 0) {
         (void)fault_set(why, rc, "namespace of the sandbox: %s", err_text(rc));
     } else {
-        rc = apply_inside(a, why);
+        rc = run(a, why);
         netns_leave(home);
     }
     if (netns >= 0)
         (void)close(netns);
     return rc;
+}
+
+int services_apply_sandbox(const struct services_apply_sandbox *a, struct fault *why)
+{
+    if (changes_only_elements(a) && send_changes(a) == 0)
+        return must_end_flows(a) ? run_inside(a, end_flows, why) : 0;
+    return run_inside(a, apply_inside, why);
 }
 
 static uint32_t gateway_index(struct netlink *nl, const struct id *network)
@@ -317,8 +346,8 @@ static int load_host(const struct services_apply_host *a, struct fault *why)
     bool is_intact = !nft_has_lost_rules(INGRESS_TABLE, a->counts->main);
     int rc;
 
-    if (is_intact && (a->is_check ||
-                      (a->contents != NULL && nft_send_keeping(a->contents, a->out_netlink) == 0)))
+    if (is_intact &&
+        (a->is_check || (a->contents != NULL && nft_send_keeping(a->contents, a->netlink) == 0)))
         return 0;
     rc = nft_load((const char *)a->rules->ptr, why);
     a->counts->main = nft_count_rules(INGRESS_TABLE);

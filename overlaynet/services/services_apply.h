@@ -3,7 +3,7 @@
  *
  * Tables are loaded whole: the first time creates, a repetition repairs, one after a restart
  * adopts. The maps of virtual IPs and ports, which change with every backend, are the only
- * thing that is replaced while their table is known to exist. Runs on the worker thread. */
+ * thing that is changed while their table is known to exist. Runs on the worker thread. */
 #ifndef OVERLAYNET_SERVICES_SERVICES_APPLY_H
 #define OVERLAYNET_SERVICES_SERVICES_APPLY_H
 
@@ -37,6 +37,7 @@ struct services_apply_sandbox {
     bool is_check;                       /* nothing has changed: only restore what is missing */
     const char *netns_path;
     const struct vip_plan *plan;
+    const struct vip_plan *plan_before; /* in force, unless `is_whole` */
     const struct vip_leads *leads;
     bool is_whole;                /* replace the table, not only the contents of its maps */
     const struct buf *text;       /* routes back to gateways; ends with NUL */
@@ -52,7 +53,8 @@ struct services_apply_sandbox {
     size_t gateway_count;
     bool opens_sockets;               /* else `sockets` has the ports of the open ones */
     struct resolver_sockets *sockets; /* on success the caller's, when opened */
-    struct mnl_socket **out_netlink;  /* the caller's, for nft_close() */
+    struct mnl_socket *
+        *netlink; /* kept from call to call; at first NULL, in the end for nft_close() */
 };
 
 /* On failure `why` has a sentence.
@@ -64,8 +66,8 @@ struct services_apply_host {
     bool is_check;
     const struct buf *rules;          /* ingress_write_host() */
     const struct nft_batch *contents; /* tried first; NULL: the table must be replaced */
-    struct mnl_socket **out_netlink;  /* the caller's, for nft_close() */
-    const struct id *networks;        /* those with an interface of this host */
+    struct mnl_socket **netlink;
+    const struct id *networks; /* those with an interface of this host */
     const bool *
         has_ip6; /* whether that interface has an address of IPv6; one on an older network lacks it */
     size_t network_count;

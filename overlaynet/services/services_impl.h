@@ -35,17 +35,19 @@ struct rule_target {
     struct resolver_sockets ports; /* of the seat; the descriptors are not kept */
     unsigned pending;              /* operations under way */
     bool is_dirty, is_gone;
-    uint64_t loaded;      /* hash of the applied rules; 0 = unknown */
-    uint64_t loaded_text; /* that of what only nft(8) can change; 0 also if there is none */
-    unsigned loaded_slots;
+    uint64_t loaded;             /* hash of the applied rules; 0 = unknown */
+    uint64_t loaded_text;        /* that of what only nft(8) can change; 0 also if there is none */
+    struct vip_plan plan;        /* in force */
     struct vip_leads leads;      /* in force */
     struct overlay_allow *allow; /* owned; NULL: anyone may connect */
     uint64_t loaded_allow;       /* hash of its table without the elements; 0: there is none */
     struct allow_plan allowed;   /* in force */
     struct services_rule_counts counts;
     bool is_check_due;
-    uint64_t behind;  /* number of the first change that it lacks; 0: none */
-    uint64_t loading; /* likewise, of what is being loaded */
+    uint64_t behind;            /* number of the first change that it lacks; 0: none */
+    uint64_t loading;           /* likewise, of what is being loaded */
+    struct mnl_socket *netlink; /* in its namespace; only the worker uses it */
+    struct work closing;        /* of that socket */
 };
 
 /* A client that is refused often ends for that reason, before anyone asks for its name. */
@@ -77,6 +79,8 @@ struct overlay_services {
     uv_timer_t flush, check, read;
     uint64_t flushed_ms; /* when the last flush was, by the loop's clock */
     uint64_t changes;    /* counted */
+    uint64_t urgent;     /* the last change that was not just one more ready backend */
+    uint64_t confirmed;  /* `awaited` at the last call of on_applied */
     uint64_t awaited;    /* on_applied is called when this one and all before it are in force */
     void (*on_applied)(void *ctx);
     void *applied_ctx;
@@ -90,9 +94,8 @@ struct overlay_services {
 struct rules_op {
     struct work work;
     struct rule_target *target;
-    struct buf rules;           /* text */
-    struct nft_batch contents;  /* of the host's maps */
-    struct mnl_socket *netlink; /* that a batch was sent through */
+    struct buf rules;          /* text */
+    struct nft_batch contents; /* of the host's maps */
     struct vip_plan plan;
     struct vip_leads leads;
     struct buf allow_text;

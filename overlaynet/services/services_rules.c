@@ -97,10 +97,10 @@ static int write_text(const struct rule_target *target, struct buf *out, size_t 
 int services_write_sandbox(struct rule_target *target, struct rules_op *op)
 {
     struct overlay_services *s = target->services;
-    uint64_t salt = hash_bytes(&s->seed, id_slice(&target->id));
+    uint32_t salt = (uint32_t)hash_bytes(&s->seed, id_slice(&target->id));
     struct id named[OVERLAY_ATTACHMENTS_MAX];
     size_t count = services_named_networks(target, named);
-    int rc = vip_plan_make(&s->table, named, count, salt, &op->plan);
+    int rc = vip_plan_make(&s->table, named, count, salt, &target->plan, &op->plan);
 
     if (rc == 0)
         rc = vip_leads_make(&s->table, named, count, &target->leads, &op->leads);
@@ -118,12 +118,13 @@ int services_write_sandbox(struct rule_target *target, struct rules_op *op)
     overlay_sandbox_netns(s->cfg.overlay, &target->id, op->path);
     op->apply.netns_path = op->path;
     op->apply.plan = &op->plan;
+    op->apply.plan_before = &target->plan;
     op->apply.leads = &op->leads;
     op->apply.text = &op->rules;
     op->apply.has_text =
         op->rules.len > 0 && (target->loaded == 0 || op->text_hash != target->loaded_text);
     op->apply.clears_text = op->text_hash == 0;
-    op->apply.is_whole = target->loaded == 0 || op->plan.slots != target->loaded_slots ||
+    op->apply.is_whole = target->loaded == 0 || op->plan.slots != target->plan.slots ||
                          (op->text_hash == 0 && target->loaded_text != 0);
     op->apply.sockets = &op->sockets;
     op->apply.interface_count = target->network_count;

@@ -17,6 +17,7 @@
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/rules/vip.h"
 #include "support_sandboxes.h"
+#include "support_services.h"
 #include "tests/support/unit.h"
 
 static void attach(const struct id *id, const char *ip, bool create)
@@ -201,6 +202,19 @@ static int bind_in_bob(int type)
     return fd;
 }
 
+static void on_applied(void *ctx)
+{
+    sandboxes_on_done(ctx, 0, "");
+}
+
+static void wait_until_applied(void)
+{
+    struct outcome applied = { 0 };
+
+    overlay_services_when_applied(sandboxes.services, on_applied, &applied);
+    sandboxes_wait(&applied);
+}
+
 TEST(test_udp_leaves_a_backend_that_drains_and_tcp_one_that_is_gone)
 {
     struct overlay_service web = { .network_id = sandboxes.network_id,
@@ -222,7 +236,7 @@ TEST(test_udp_leaves_a_backend_that_drains_and_tcp_one_that_is_gone)
     assert_int_equal(recv(sink, &byte, 1, 0), 1);
 
     state_bob(false);
-    attach(&sandboxes.alice_id, "10.77.0.2", false);
+    wait_until_applied();
     assert_int_equal(send(udp, "b", 1, 0), -1); /* there is no other backend */
     assert_int_equal(send(served, "c", 1, 0), 1);
     assert_int_equal(recv(tcp, &byte, 1, 0), 1);
@@ -236,7 +250,7 @@ TEST(test_udp_leaves_a_backend_that_drains_and_tcp_one_that_is_gone)
     assert_int_equal(overlay_service_set(sandboxes.services, &web), 0);
 
     overlay_backend_remove(sandboxes.services, &sandboxes.network_id, &sandboxes.bob_id);
-    attach(&sandboxes.alice_id, "10.77.0.2", false);
+    wait_until_applied();
     assert_int_equal(send(tcp, "d", 1, 0), 1);
     assert_int_equal(recv(tcp, &byte, 1, 0) < 0 ? errno : 0, ECONNRESET);
 
@@ -246,6 +260,51 @@ TEST(test_udp_leaves_a_backend_that_drains_and_tcp_one_that_is_gone)
     (void)close(served);
     (void)close(sink);
     (void)close(listener);
+}
+
+/* The whole table if `before` is NULL. */
+static void send_plan(const struct vip_plan *before, const struct vip_plan *plan)
+{
+    struct nft_batch b;
+
+    nft_batch_begin(&b, "plan", 1 << 20);
+    if (before == NULL) {
+        nft_table_remove(&b, "plan");
+        vip_write_table(plan, &(struct vip_ports){ 1, 1 }, &b);
+    } else {
+        vip_write_changes(before, plan, &b);
+    }
+    assert_int_equal(nft_batch_end(&b), 0);
+    assert_int_equal(nft_send(&b), 0);
+    nft_batch_deinit(&b);
+}
+
+/* The kernel refuses to delete an element that is not there, and to add one that it has with another
+ * value. */
+TEST(test_differences_leave_the_plan_s_elements_in_the_maps)
+{
+    const struct id networks[] = { services_id("blue"), services_id("red") };
+    const struct vip_plan none = { .slots = VIP_SLOTS_MIN };
+    struct vip_plan before = { 0 }, plan;
+    struct services_table table;
+
+    sandboxes_need();
+    services_make(&table);
+    for (unsigned i = 0; i < 24; i++) { /* "secret" goes back and forth between idle and served */
+        services_add_backend(&table, "blue", "web", 10 + i * 3 % 7, i / 7 % 2 == 0);
+        services_add_backend(&table, "red", "secret", 50 + i / 2, i % 2 == 0);
+        assert_int_equal(vip_plan_make(&table, networks, 2, UINT32_MAX / 3, &before, &plan), 0);
+        assert_int_equal(plan.served_count, 2 - i % 2);
+        send_plan(i == 0 ? NULL : &before, &plan);
+        if (i % 3 == 0)
+            send_plan(&plan, &none);
+        send_plan(&none, &plan);
+        vip_plan_deinit(&before);
+        before = plan;
+    }
+    assert_int_equal(nft_load("delete table inet plan", &(struct fault){ "" }), 0);
+    vip_plan_deinit(&plan);
+    services_table_deinit(&table);
 }
 
 /* In each sandbox, nf_tables counts its transactions. */
@@ -348,6 +407,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_name_leads_through_the_virtual_ip_to_a_ready_backend),
         cmocka_unit_test(test_changes_reach_rules_that_are_there_and_repair_those_that_are_not),
+        cmocka_unit_test(test_differences_leave_the_plan_s_elements_in_the_maps),
         cmocka_unit_test(test_many_changes_are_few_transactions),
         cmocka_unit_test(test_other_names_are_asked_of_the_host_s_resolver),
         cmocka_unit_test(test_name_servers_of_a_container_are_asked_from_inside),

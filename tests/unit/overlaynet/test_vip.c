@@ -9,7 +9,7 @@
 #include "tests/support/unit.h"
 
 static struct services_table table;
-static struct vip_plan plan;
+static struct vip_plan plan, former;
 
 static int set_up(UNUSED void **state)
 {
@@ -21,16 +21,18 @@ static int tear_down(UNUSED void **state)
 {
     services_table_deinit(&table);
     vip_plan_deinit(&plan);
+    vip_plan_deinit(&former);
     return 0;
 }
 
-/* The plan of a sandbox on that network. */
-static void plan_sandbox(const char *network, uint64_t salt)
+/* The next plan of a sandbox on that network. */
+static void plan_sandbox(const char *network, uint32_t salt)
 {
     const struct id id = services_id(network);
 
-    vip_plan_deinit(&plan);
-    assert_int_equal(vip_plan_make(&table, &id, 1, salt, &plan), 0);
+    vip_plan_deinit(&former);
+    former = plan;
+    assert_int_equal(vip_plan_make(&table, &id, 1, salt, &former, &plan), 0);
 }
 
 /* Elements of the map that lead from `vip` to `to`; NULL = any. */
@@ -39,9 +41,9 @@ static size_t leads(const char *vip, const char *to)
     const struct ip_addr from = services_ip(vip), back = services_ip(to);
     size_t n = 0;
 
-    for (size_t i = 0; i < plan.count; i++)
-        n += (vip == NULL || ip_equal(&plan.items[i].vip, &from)) &&
-             (to == NULL || ip_equal(&plan.items[i].to, &back));
+    for (size_t i = 0; i < plan.served_count * plan.slots; i++)
+        n += (vip == NULL || ip_equal(&plan.served[i / plan.slots], &from)) &&
+             (to == NULL || ip_equal(&plan.to[i], &back));
     return n;
 }
 
@@ -57,18 +59,13 @@ static bool is_idle(const char *vip)
 
 TEST(test_every_slot_leads_to_a_ready_backend)
 {
-    for (uint64_t salt = 0; salt < 3; salt++) {
-        uint32_t seen = 0;
-
-        plan_sandbox("blue", salt);
+    for (uint32_t salt = 0; salt < 3; salt++) {
+        plan_sandbox("blue", salt * (UINT32_MAX / 2));
         assert_int_equal(plan.slots, VIP_SLOTS_MIN);
-        for (size_t i = 0; i < plan.count; i++)
-            seen |= UINT32_C(1) << plan.items[i].slot;
-        assert_int_equal(seen, (1u << VIP_SLOTS_MIN) - 1);
         assert_int_equal(leads("10.0.0.100", NULL), VIP_SLOTS_MIN);
         assert_int_equal(leads("10.0.0.100", "10.0.0.2"), VIP_SLOTS_MIN / 2);
         assert_int_equal(leads("10.0.0.100", "10.0.0.3"), VIP_SLOTS_MIN / 2);
-        assert_int_equal(plan.count, VIP_SLOTS_MIN); /* nothing of "red", nothing unready */
+        assert_int_equal(leads(NULL, NULL), VIP_SLOTS_MIN); /* nothing of "red", nothing unready */
     }
 }
 
@@ -77,10 +74,10 @@ TEST(test_salt_decides_who_gets_more_when_shares_cannot_be_equal)
     size_t most = 0, least = SIZE_MAX;
 
     services_add_backend(&table, "blue", "web", 7, true);
-    for (uint64_t salt = 0; salt < 3; salt++) {
+    for (uint32_t salt = 0; salt < 3; salt++) {
         size_t n;
 
-        plan_sandbox("blue", salt);
+        plan_sandbox("blue", salt * (UINT32_MAX / 2));
         n = leads(NULL, "10.0.0.7");
         most = n > most ? n : most;
         least = n < least ? n : least;
@@ -92,7 +89,7 @@ TEST(test_salt_decides_who_gets_more_when_shares_cannot_be_equal)
 TEST(test_a_virtual_ip_without_ready_backend_refuses)
 {
     plan_sandbox("red", 0);
-    assert_int_equal(plan.count, 0);
+    assert_int_equal(leads(NULL, NULL), 0);
     assert_int_equal(plan.idle_count, 2);
     assert_true(is_idle("10.9.0.100"));
     assert_true(is_idle("10.9.0.101"));
@@ -104,11 +101,57 @@ TEST(test_many_backends_get_more_slots)
         services_add_backend(&table, "blue", "web", 300 + i, true);
     plan_sandbox("blue", 0);
     assert_int_equal(plan.slots, 64);
-    assert_int_equal(plan.count, 64);
+    assert_int_equal(leads(NULL, NULL), 64);
     for (unsigned i = 0; i < 1000; i++)
         services_add_backend(&table, "blue", "web", 1000 + i, true);
     plan_sandbox("blue", 0);
     assert_int_equal(plan.slots, VIP_SLOTS_MAX);
+}
+
+/* The sandboxes have planned after each backend, as while a service grows. */
+TEST(test_late_backends_get_the_same_share_of_all_sandboxes)
+{
+    enum { SANDBOXES = 100, BACKENDS = 100 };
+    const struct id id = services_id("blue");
+    struct vip_plan plans[SANDBOXES] = { { 0 } };
+    size_t slots[256] = { 0 };
+
+    for (unsigned n = 0; n < BACKENDS - 2; n++) {
+        services_add_backend(&table, "blue", "web", 110 + n, true);
+        for (uint32_t i = 0; i < SANDBOXES; i++) {
+            struct vip_plan before = plans[i];
+            uint32_t salt = i * (UINT32_MAX / SANDBOXES) + UINT16_MAX;
+
+            assert_int_equal(vip_plan_make(&table, &id, 1, salt, &before, &plans[i]), 0);
+            vip_plan_deinit(&before);
+        }
+    }
+    for (size_t i = 0; i < SANDBOXES; i++) {
+        for (size_t s = 0; s < plans[i].slots; s++)
+            slots[plans[i].to[s].bytes[3]]++;
+        vip_plan_deinit(&plans[i]);
+    }
+    for (unsigned n = 0; n < BACKENDS - 2; n++)
+        assert_int_equal(slots[110 + n], 128);
+}
+
+TEST(test_a_backend_that_leaves_moves_few_slots)
+{
+    for (unsigned n = 0; n < 100; n++)
+        services_add_backend(&table, "blue", "web", 110 + n, true);
+    plan_sandbox("blue", UINT32_MAX / 3);
+    for (unsigned n = 0; n < 30; n++) {
+        char gone[IP_TEXT_MAX];
+        size_t moved = 0;
+
+        services_add_backend(&table, "blue", "web", 110 + 3 * n, false);
+        plan_sandbox("blue", UINT32_MAX / 3);
+        for (size_t s = 0; s < plan.slots; s++)
+            moved += !ip_equal(&plan.to[s], &former.to[s]);
+        assert_in_range(moved, 1, 3);
+        (void)snprintf(gone, sizeof(gone), "10.0.0.%u", 110 + 3 * n);
+        assert_int_equal(leads(NULL, gone), 0);
+    }
 }
 
 TEST(test_a_plan_s_hash_tells_what_is_in_it)
@@ -156,6 +199,8 @@ int main(void)
         CASE(test_salt_decides_who_gets_more_when_shares_cannot_be_equal),
         CASE(test_a_virtual_ip_without_ready_backend_refuses),
         CASE(test_many_backends_get_more_slots),
+        CASE(test_late_backends_get_the_same_share_of_all_sandboxes),
+        CASE(test_a_backend_that_leaves_moves_few_slots),
         CASE(test_a_plan_s_hash_tells_what_is_in_it),
         CASE(test_a_suspect_node_is_avoided_while_another_serves),
     };

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # ./dev bench cluster [memory|writes|replicas|failover|lost|backup]..: a whole cluster of three managers in
 # network namespaces of this machine; all parts unless some are named. ROUNDS (3) may be set.
+# With --peers, Shoal beside Swarm: see peers.sh.
 set -eu
+[ "${1:-}" != --peers ] || exec "$(dirname "$0")/peers.sh" "${@:2}"
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
 

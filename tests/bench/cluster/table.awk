@@ -1,0 +1,39 @@
+# Lines of ROW, SYSTEM, VALUE and UNIT, between tabs, to a Markdown table of the medians. The ratio says how
+# many times better Shoal is. A figure without a unit is a rate: more is better.
+BEGIN { FS = "\t" }
+
+!($1 in unit) { rows[++row_count] = $1; unit[$1] = $4 }
+
+{
+    for (i = ++count[$1, $2]; i > 1 && sorted[$1, $2, i - 1] > $3 + 0; i--)
+        sorted[$1, $2, i] = sorted[$1, $2, i - 1]
+    sorted[$1, $2, i] = $3 + 0
+}
+
+function median(row, name,    n) {
+    n = count[row, name]
+    return (sorted[row, name, int((n + 1) / 2)] + sorted[row, name, int(n / 2) + 1]) / 2
+}
+
+function rounded(value) { return sprintf(value >= 100 ? "%.0f" : value >= 10 ? "%.1f" : "%.2f", value) }
+
+function cell(row, name) {
+    if (!count[row, name])
+        return ""
+    return rounded(median(row, name)) (unit[row] == "" ? "" : " " unit[row])
+}
+
+function ratio(row,    swarm, shoal) {
+    swarm = median(row, "swarm")
+    shoal = median(row, "shoal")
+    if (swarm == 0 || shoal == 0)
+        return ""
+    swarm = unit[row] == "" ? shoal / swarm : swarm / shoal
+    return sprintf(swarm >= 10 ? "%.0f" : "%.1f", swarm)
+}
+
+END {
+    print "| | Swarm | Shoal | ratio |\n|---|---|---|---|"
+    for (r = 1; r <= row_count; r++)
+        printf "| %s | %s | %s | %s |\n", rows[r], cell(rows[r], "swarm"), cell(rows[r], "shoal"), ratio(rows[r])
+}

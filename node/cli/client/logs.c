@@ -27,9 +27,20 @@ const struct option_def logs_options[] = {
     OPTIONS_END,
 };
 
+static void print_now(FILE *out, const uint8_t *text, size_t len)
+{
+    if (len == 0)
+        return;
+    (void)fwrite(text, 1, len, out);
+    (void)fflush(out);
+}
+
+/* The texts of frames that follow each other in one stream are moved to the start of the buffer and
+ * written at once: a write for each line would take most of the time. */
 bool logs_print(struct buf *b, const uint8_t *bytes, size_t len)
 {
-    size_t at = 0;
+    FILE *gathered_out = stdout;
+    size_t at = 0, gathered_len = 0;
 
     if (buf_append(b, bytes, len) < 0)
         return false;
@@ -40,10 +51,16 @@ bool logs_print(struct buf *b, const uint8_t *bytes, size_t len)
 
         if (b->len - at - FRAME_HEADER_LEN < text_len)
             break;
-        (void)fwrite(p + FRAME_HEADER_LEN, 1, text_len, out);
-        (void)fflush(out);
+        if (out != gathered_out) {
+            print_now(gathered_out, b->ptr, gathered_len);
+            gathered_out = out;
+            gathered_len = 0;
+        }
+        memmove(b->ptr + gathered_len, p + FRAME_HEADER_LEN, text_len);
+        gathered_len += text_len;
         at += FRAME_HEADER_LEN + text_len;
     }
+    print_now(gathered_out, b->ptr, gathered_len);
     buf_consume(b, at);
     return true;
 }

@@ -75,7 +75,7 @@ int runtime_logs_offline(const char *state_dir, const char *key, const struct lo
         return -ENOMEM;
     rc = find(path_of("%.900s/containers", state_dir).text, key, &dir, &f);
     if (rc == 0) {
-        log_reader_init(reader, dir.text, options->tail);
+        log_reader_init(reader, dir.text, options);
         do {
             rc = log_reader_fill(reader);
             while (rc == 0 && log_reader_next(reader, &r)) {

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "runtime/container/runtime_impl.h"
+#include "runtime/log/log_marks.h"
 #include "runtime/log/log_reader.h"
 
 struct runtime_logs {
@@ -157,7 +158,7 @@ static int begin(struct runtime_logs *l, const struct container *c)
         return fault_set(&l->fault, ERR_NOT_FOUND, "container %s: no such container", l->id);
     if (c->record.spec.log_none)
         return fault_set(&l->fault, ERR_UNSUPPORTED, "container %s: keeps no logs", l->id);
-    log_reader_init(&l->reader, c->state_dir.text, l->options.tail);
+    log_reader_init(&l->reader, c->state_dir.text, &l->options);
     l->ended = c->info.state == CONTAINER_EXITED && !c->busy;
     if (l->options.follow && !l->ended)
         rc = start_watch(l);
@@ -215,6 +216,7 @@ void runtime_logs_close(struct runtime_logs *l)
 
 void runtime_logs_poke(struct container *c)
 {
+    c->has_unmarked_log = true;
     LIST_EACH_SAFE (it, &c->rt->logs) {
         struct runtime_logs *l = CONTAINER_OF(it, struct runtime_logs, link);
 
@@ -233,15 +235,17 @@ void runtime_logs_close_all(struct runtime *rt)
     }
 }
 
-/* --- Rotation of all that run, one after the other on one thread */
+/* --- Marks and rotation of all logs that may have grown, one after the other on one thread */
 
 struct rotation {
     struct work work;
+    struct runtime *rt;
     size_t count;
     struct rotation_item {
         struct path state_dir, run_dir;
         uint64_t bytes_max;
         uint32_t count_max;
+        bool is_running;
     } items[];
 };
 
@@ -249,33 +253,47 @@ static void run_rotation(struct work *w)
 {
     struct rotation *r = CONTAINER_OF(w, struct rotation, work);
 
-    for (size_t i = 0; i < r->count; i++)
-        log_rotate(&(struct log_rotation){ .state_dir = r->items[i].state_dir.text,
-                                           .run_dir = r->items[i].run_dir.text,
-                                           .bytes_max = r->items[i].bytes_max,
-                                           .count_max = r->items[i].count_max });
+    for (size_t i = 0; i < r->count; i++) {
+        const struct rotation_item *item = &r->items[i];
+
+        if (item->is_running)
+            log_rotate(&(struct log_rotation){ .state_dir = item->state_dir.text,
+                                               .run_dir = item->run_dir.text,
+                                               .bytes_max = item->bytes_max,
+                                               .count_max = item->count_max });
+        log_marks_update(log_path(item->state_dir.text, 0).text, LOG_MARK_STEP);
+    }
 }
 
 static void on_rotated(struct work *w)
 {
-    free(CONTAINER_OF(w, struct rotation, work));
+    struct rotation *r = CONTAINER_OF(w, struct rotation, work);
+
+    r->rt->is_rotating = false;
+    free(r);
 }
 
 void log_rotate_all(struct runtime *rt)
 {
-    struct rotation *r = malloc(sizeof(*r) + rt->container_count * sizeof(r->items[0]));
+    struct rotation *r;
 
+    if (rt->is_rotating)
+        return;
+    r = malloc(sizeof(*r) + rt->container_count * sizeof(r->items[0]));
     if (r == NULL)
         return; /* the next round tries again */
+    r->rt = rt;
     r->count = 0;
     LIST_EACH (it, &rt->containers) {
-        const struct container *c = CONTAINER_OF(it, struct container, link);
+        struct container *c = CONTAINER_OF(it, struct container, link);
         const struct container_spec *spec = &c->record.spec;
         struct rotation_item *item = &r->items[r->count];
 
-        if (c->state.phase != PHASE_RUNNING || spec->log_none)
+        if (spec->log_none || !(c->state.phase == PHASE_RUNNING || c->has_unmarked_log))
             continue;
         r->count++;
+        c->has_unmarked_log = false;
+        item->is_running = c->state.phase == PHASE_RUNNING;
         item->state_dir = c->state_dir;
         item->run_dir = c->run_dir;
         item->bytes_max =
@@ -287,6 +305,7 @@ void log_rotate_all(struct runtime *rt)
         free(r);
         return;
     }
+    rt->is_rotating = true;
     r->work.run = run_rotation;
     r->work.done = on_rotated;
     work_submit(rt->pools, POOL_QUICK, &r->work);

@@ -85,7 +85,8 @@ struct runtime {
     struct shutdown shutdown;
     struct list later; /* completions that wait for the next turn of the loop */
     uv_async_t later_async;
-    uv_timer_t log_timer; /* looks after the sizes of logs */
+    uv_timer_t log_timer; /* looks after the sizes and marks of logs */
+    bool is_rotating;     /* a round of that is under way */
     struct list streams, logs, open_calls;
     size_t exec_count, ingest_count;
     unsigned open_handles;
@@ -179,6 +180,7 @@ struct container {
     struct list ops;            /* waiting; the first runs when `busy` */
     bool busy;                  /* an operation is under way */
     bool collecting;            /* its exit is being collected */
+    bool has_unmarked_log;      /* it has exited since the last round of log_timer */
     bool listed;                /* created: callers may see it */
     struct list waiters;
     struct list attaches;  /* struct runtime_stream, waiting: for the next start */

@@ -7,14 +7,16 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "runtime/log/log_marks.h"
 
 #define TAIL_BLOCK    65536
 #define OPEN_ATTEMPTS 16 /* each lost against a rotation */
 
-void log_reader_init(struct log_reader *r, const char *dir, uint64_t tail)
+void log_reader_init(struct log_reader *r, const char *dir, const struct logs_options *options)
 {
     r->dir = path_of("%s", dir);
-    r->tail = tail;
+    r->tail = options->tail;
+    r->since = options->since;
     r->fd = -1;
     r->at_end = false;
     r->last = 0;
@@ -45,6 +47,14 @@ static void take_file(struct log_reader *r, int fd)
     if (r->fd >= 0)
         close(r->fd);
     r->fd = fd;
+}
+
+/* Reading begins at `at`, or later if nothing before is recent enough. */
+static int begin_at(const struct log_reader *r, off_t at)
+{
+    off_t recent = r->since == 0 ? 0 : log_marks_find(r->fd, r->since);
+
+    return lseek(r->fd, MAX(at, recent), SEEK_SET) < 0 ? -errno : 0;
 }
 
 /* Goes back through the file; true when the line was found whose end is the `*left`-th last. */
@@ -103,7 +113,7 @@ static int open_tail(struct log_reader *r)
     }
     if (r->fd < 0)
         return -ENOENT;
-    return lseek(r->fd, at, SEEK_SET) < 0 ? -errno : 0;
+    return begin_at(r, at);
 }
 
 static int open_first(struct log_reader *r)
@@ -117,7 +127,7 @@ static int open_first(struct log_reader *r)
     if (fd < 0)
         return fd;
     take_file(r, fd);
-    return 0;
+    return begin_at(r, 0);
 }
 
 /* Our file has been rotated away altogether: the oldest that was written to after it. */
@@ -156,6 +166,16 @@ static bool find_newer(const struct log_reader *r, uint32_t *out)
     return access(log_path(r->dir.text, *out).text, F_OK) == 0;
 }
 
+static int move_on(struct log_reader *r, uint32_t number)
+{
+    int fd = open_number(r, number);
+
+    if (fd < 0)
+        return fd == -ENOENT ? 0 : fd; /* it has just got another number */
+    take_file(r, fd);
+    return begin_at(r, 0);
+}
+
 /* --- Reading */
 
 static ssize_t read_more(struct log_reader *r)
@@ -191,18 +211,13 @@ int log_reader_fill(struct log_reader *r)
         if (rc < 0)
             return rc == -ENOENT ? 0 : rc;
     }
-    for (;;) {
-        bool has_newer = find_newer(r, &newer); /* asked before reading: see the header */
-        int fd;
-
-        n = read_more(r);
-        if (n != 0 || !has_newer)
+    while ((n = read_more(r)) == 0 && find_newer(r, &newer)) {
+        n = read_more(r); /* only this end is final: see the header */
+        if (n != 0)
             break;
-        fd = open_number(r, newer);
-        if (fd < 0 && fd != -ENOENT)
-            return fd;
-        if (fd >= 0) /* else it has just got another number */
-            take_file(r, fd);
+        rc = move_on(r, newer);
+        if (rc < 0)
+            return rc;
     }
     if (n < 0)
         return (int)n;

@@ -1,7 +1,7 @@
 /* runtime/log/log_reader.h - Reading one container's log files in the order in which they were
  * written.
  *
- *     log_reader_init(&r, dir, tail)
+ *     log_reader_init(&r, dir, &options)
  *     while (log_reader_fill(&r) == 0) {     blocks: on a thread
  *         while (log_reader_next(&r, &record)) ..
  *         if (r.at_end) ..                   all that there is now; fill again for what follows
@@ -22,6 +22,7 @@
 struct log_reader {
     struct path dir; /* STATE/containers/ID */
     uint64_t tail;   /* begin with the last n records; LOGS_TAIL_ALL */
+    wall_ns since;   /* older records may be left out */
     int fd;          /* -1 before the first file */
     bool at_end;
     wall_ns last; /* time of the last record that was given out */
@@ -29,7 +30,8 @@ struct log_reader {
     uint8_t buffer[LOG_READER_CHUNK + 1]; /* room for a newline that a record gets back */
 };
 
-void log_reader_init(struct log_reader *r, const char *dir, uint64_t tail);
+/* By `tail` and `since` it reads less; log_record_is_wanted() must still judge each record. */
+void log_reader_init(struct log_reader *r, const char *dir, const struct logs_options *options);
 void log_reader_deinit(struct log_reader *r);
 
 /* Reads on; what next() has not given out yet stays. No file at all is an end, not an error. */

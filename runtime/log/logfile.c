@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/time/time_text.h"
+#include "runtime/log/log_marks.h"
 
 #define FILES_MAX 1000
 
@@ -107,4 +108,6 @@ void log_rotate(const struct log_rotation *r)
     for (uint32_t i = MAX(count - 1, 1); i > 0; i--)
         IGNORE(file_rename(log_path(r->state_dir, i - 1).text, log_path(r->state_dir, i).text));
     reopen_log(r->run_dir);
+    if (count > 1)
+        log_marks_update(log_path(r->state_dir, 1).text, /*unmarked_max=*/0);
 }

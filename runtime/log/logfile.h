@@ -27,7 +27,7 @@ struct log_rotation {
     uint32_t count_max;
 };
 /* Rotates if it is due: renames the files and has conmon open a new one; keeps `count_max` files in
- * total. For a running container. Blocks. */
+ * total, and marks the closed one to its end (log_marks.h). For a running container. Blocks. */
 void log_rotate(const struct log_rotation *rotation);
 
 struct path log_path(const char *state_dir, uint32_t number); /* 0 = log */

@@ -177,7 +177,7 @@ TEST(test_a_reader_follows_across_rotations_line_by_line)
     struct monitor m;
 
     begin(&m);
-    log_reader_init(&r, m.dir, LOGS_TAIL_ALL);
+    log_reader_init(&r, m.dir, &(struct logs_options){ .tail = LOGS_TAIL_ALL });
     for (int round = 0; round < 20; round++) {
         int n;
 
@@ -211,7 +211,7 @@ TEST(test_a_reader_that_was_overtaken_goes_on_with_the_oldest_there_is)
 
     begin(&m);
     write_lines(&m, 10);
-    log_reader_init(&r, m.dir, LOGS_TAIL_ALL);
+    log_reader_init(&r, m.dir, &(struct logs_options){ .tail = LOGS_TAIL_ALL });
     assert_int_equal(read_numbers(&r, numbers, 64), 10);
     for (int round = 0; round < 5; round++) {
         rotate(&m, 100, 3);
@@ -244,7 +244,7 @@ TEST(test_a_tail_reaches_back_into_rotated_files)
     for (size_t i = 0; i < ARRAY_LEN(tails); i++) {
         int expected = tails[i] < 30 ? tails[i] : 30;
 
-        log_reader_init(&r, m.dir, (uint64_t)tails[i]);
+        log_reader_init(&r, m.dir, &(struct logs_options){ .tail = (uint64_t)tails[i] });
         assert_int_equal(read_numbers(&r, numbers, 64), expected);
         if (expected > 0)
             assert_int_equal(numbers[0], 30 - expected);

@@ -1,0 +1,223 @@
+/* Where readers begin: they give what a reader of everything would select, and read little more. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "base/prng.h"
+#include "base/time/time_text.h"
+#include "runtime/host/tree.h"
+#include "runtime/log/log_marks.h"
+#include "runtime/log/log_reader.h"
+#include "tests/support/skip.h"
+#include "tests/support/unit.h"
+
+#define LINES_MAX  20000
+#define TEXT_LEN   1000
+#define RECORD_LEN (TEXT_LEN + 40) /* at most */
+#define SECOND     ((wall_ns)NS_PER_S)
+
+static struct path dir;
+static wall_ns now, times[LINES_MAX]; /* of each line, whose text is its number */
+static size_t line_count;
+
+static int begin(void **state)
+{
+    (void)state;
+    dir = path_of("/tmp/shoal-log-reader.XXXXXX");
+    now = 1800000000 * SECOND;
+    line_count = 0;
+    return mkdtemp(dir.text) == NULL ? -1 : 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    return tree_remove(dir.text);
+}
+
+static bool can_count_and_mark(void)
+{
+    return access("/proc/self/io", R_OK) == 0 && setxattr(dir.text, "user.test", "", 0, 0) == 0;
+}
+
+#define NEED_MARKS()                                                                \
+    do {                                                                            \
+        if (!can_count_and_mark())                                                  \
+            SKIP("the kernel lacks /proc/self/io, or extended attributes in /tmp"); \
+    } while (0)
+
+static FILE *open_log(void)
+{
+    FILE *log = fopen(log_path(dir.text, 0).text, "ae");
+
+    assert_non_null(log);
+    return log;
+}
+
+static void write_lines(size_t count) /* one each second */
+{
+    FILE *log = open_log();
+    char time[TIME_TEXT_MAX];
+
+    assert_true(line_count + count <= LINES_MAX);
+    for (size_t i = 0; i < count; i++, line_count++) {
+        times[line_count] = now += SECOND;
+        time_format(now, time);
+        assert_true(fprintf(log, "%s stdout F %-*zu\n", time, TEXT_LEN, line_count) > 0);
+    }
+    assert_int_equal(fclose(log), 0);
+}
+
+static void mark(void)
+{
+    log_marks_update(log_path(dir.text, 0).text, LOG_MARK_STEP);
+}
+
+static void rotate(void)
+{
+    log_rotate(&(struct log_rotation){
+        .state_dir = dir.text, .run_dir = dir.text, .bytes_max = 1, .count_max = 100 });
+    write_lines(0);
+}
+
+static uint64_t bytes_read(void) /* by this process; 0: unknown */
+{
+    FILE *io = fopen("/proc/self/io", "re");
+    char line[64] = "rchar: 0";
+
+    if (io != NULL) {
+        assert_non_null(fgets(line, sizeof(line), io));
+        assert_int_equal(fclose(io), 0);
+    }
+    return strtoull(line + strlen("rchar:"), NULL, 10);
+}
+
+/* Compares with the obvious selection. Returns the bytes that were read. */
+static uint64_t check_reading(uint64_t tail, wall_ns since)
+{
+    const struct logs_options options = { .tail = tail, .since = since };
+    size_t next = line_count - (size_t)MIN(tail, line_count);
+    uint64_t before = bytes_read();
+    static struct log_reader r;
+    struct log_record record;
+
+    log_reader_init(&r, dir.text, &options);
+    do {
+        assert_int_equal(log_reader_fill(&r), 0);
+        while (log_reader_next(&r, &record)) {
+            if (!log_record_is_wanted(&record, &options))
+                continue;
+            while (next < line_count && times[next] < since)
+                next++;
+            assert_int_equal(strtoul((const char *)record.text.ptr, NULL, 10), next++);
+        }
+    } while (!r.at_end);
+    log_reader_deinit(&r);
+    for (; next < line_count; next++)
+        assert_true(times[next] < since);
+    return bytes_read() - before;
+}
+
+static uint64_t read_since(size_t lines_back)
+{
+    return check_reading(LOGS_TAIL_ALL, times[line_count - lines_back]);
+}
+
+TEST(test_since_reads_at_most_twice_what_it_selects)
+{
+    NEED_MARKS();
+    while (line_count < LINES_MAX) {
+        write_lines(500);
+        mark();
+    }
+    for (size_t back = 1; back < LINES_MAX; back *= 3)
+        assert_in_range(read_since(back), 1, 2 * (back * RECORD_LEN + LOG_MARK_STEP));
+}
+
+TEST(test_since_and_tail_read_little_of_rotated_files)
+{
+    NEED_MARKS();
+    for (int file = 0; file < 20; file++) {
+        write_lines(file % 2 == 0 ? 100 : 1000);
+        rotate();
+    }
+    write_lines(10);
+    assert_in_range(read_since(5), 1, 40 * RECORD_LEN);
+    assert_in_range(read_since(20), 1, 2 * LOG_MARK_STEP);
+    assert_in_range(check_reading(20, 0), 1, 2 * LOG_READER_CHUNK);
+}
+
+TEST(test_marking_reads_each_byte_once)
+{
+    uint64_t before = bytes_read();
+
+    NEED_MARKS();
+    for (int round = 0; round < 50; round++) {
+        write_lines(100);
+        mark();
+    }
+    assert_in_range(bytes_read() - before, 1, line_count * RECORD_LEN * 11 / 10);
+}
+
+TEST(test_readers_miss_nothing_when_the_clock_steps_back)
+{
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    while (line_count < 8000) {
+        write_lines((size_t)prng_range(&prng, 1, 300));
+        if (prng_chance(&prng, 0.3))
+            now += ((wall_ns)prng_below(&prng, 3000) - 2000) * SECOND;
+        if (prng_chance(&prng, 0.5))
+            mark();
+        if (prng_chance(&prng, 0.05))
+            rotate();
+    }
+    for (int i = 0; i < 40; i++)
+        (void)check_reading(i % 4 == 0 ? prng_below(&prng, line_count) : LOGS_TAIL_ALL,
+                            times[prng_below(&prng, line_count)]);
+}
+
+TEST(test_one_early_line_from_the_future_is_found)
+{
+    write_lines(300);
+    now += 100000 * SECOND;
+    write_lines(1);
+    now -= 100000 * SECOND;
+    write_lines(2000);
+    mark();
+    (void)check_reading(LOGS_TAIL_ALL, times[300]);
+}
+
+TEST(test_marks_of_records_that_were_cut_off_do_not_count)
+{
+    NEED_MARKS();
+    write_lines(2000);
+    mark();
+    assert_int_equal(truncate(log_path(dir.text, 0).text, 0), 0);
+    line_count = 0;
+    write_lines(3000);
+    (void)read_since(3000);
+    mark();
+    (void)read_since(3000);
+    assert_in_range(read_since(1), 1, 2 * LOG_MARK_STEP);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_since_reads_at_most_twice_what_it_selects, begin, end),
+        cmocka_unit_test_setup_teardown(test_since_and_tail_read_little_of_rotated_files, begin,
+                                        end),
+        cmocka_unit_test_setup_teardown(test_marking_reads_each_byte_once, begin, end),
+        cmocka_unit_test_setup_teardown(test_readers_miss_nothing_when_the_clock_steps_back, begin,
+                                        end),
+        cmocka_unit_test_setup_teardown(test_one_early_line_from_the_future_is_found, begin, end),
+        cmocka_unit_test_setup_teardown(test_marks_of_records_that_were_cut_off_do_not_count, begin,
+                                        end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -11,7 +11,6 @@
 
 #define ATTRIBUTE      "user.shoal.marks"
 #define MARKS_MAX      32
-#define HEAD_LEN_MAX   64 /* of a record, before its text */
 #define BLOCK_LEN      (64 * KIB)
 #define SCAN_BYTES_MAX (128 * MIB) /* of one update: the rotation of other logs waits for it */
 
@@ -56,7 +55,7 @@ static bool store(int fd, const struct marks *m)
 /* A file that was truncated, or lost its end in a power failure, keeps marks of former records. */
 static bool is_current(int fd, const struct mark *mark)
 {
-    uint8_t head[HEAD_LEN_MAX];
+    uint8_t head[LOG_HEAD_LEN_MAX];
     ssize_t n = pread(fd, head, sizeof(head), mark->offset);
     struct log_record r;
 

@@ -9,8 +9,9 @@
 #include "base/err.h"
 #include "runtime/log/log_marks.h"
 
-#define TAIL_BLOCK    65536
-#define OPEN_ATTEMPTS 16 /* each lost against a rotation */
+#define TAIL_BLOCK        65536
+#define TAIL_LINE_LEN_MAX 16384 /* a longer line counts as several, as in Docker */
+#define OPEN_ATTEMPTS     16    /* each lost against a rotation */
 
 void log_reader_init(struct log_reader *r, const char *dir, const struct logs_options *options)
 {
@@ -57,30 +58,53 @@ static int begin_at(const struct log_reader *r, off_t at)
     return lseek(r->fd, MAX(at, recent), SEEK_SET) < 0 ? -errno : 0;
 }
 
-/* Goes back through the file; true when the line was found whose end is the `*left`-th last. */
-static bool find_in_file(int fd, uint64_t *left, off_t *out)
+/* The search for the start of a tail, from the newest record back. */
+struct tail {
+    uint64_t left;   /* lines that are still wanted */
+    off_t piece_len; /* of the partial records since the last one that counted */
+};
+
+/* Counts the record of `len` bytes at the start of `bytes`. conmon cuts a line wherever a read ends,
+ * so only its last piece counts. */
+static bool is_before_tail(struct tail *t, struct slice bytes, off_t len)
 {
-    uint8_t block[TAIL_BLOCK];
-    off_t end = lseek(fd, 0, SEEK_END);
+    struct log_record r;
 
-    while (end > 0) {
-        size_t len = (size_t)MIN(end, TAIL_BLOCK);
-        ssize_t n = pread(fd, block, len, end - (off_t)len);
+    if (log_parse(slice_of(bytes.ptr, MIN(bytes.len, (size_t)len)), &r) < 0)
+        return false;
+    t->piece_len += len;
+    if (r.partial && t->piece_len < TAIL_LINE_LEN_MAX)
+        return false;
+    t->piece_len = 0;
+    return t->left-- == 0;
+}
 
-        if (n != (ssize_t)len)
-            return false;
-        for (size_t i = len; i-- > 0;) {
-            if (block[i] != '\n')
+/* Goes back through the file. Returns where the tail begins; 0: at its start, or in an older file. */
+static off_t find_in_file(int fd, struct tail *t)
+{
+    uint8_t block[TAIL_BLOCK + LOG_HEAD_LEN_MAX];
+    off_t offset = lseek(fd, 0, SEEK_END), record_end = 0;
+    ssize_t n = 0;
+
+    while (offset > 0) {
+        size_t len = (size_t)MIN(offset, TAIL_BLOCK);
+
+        offset -= (off_t)len;
+        n = pread(fd, block, len + LOG_HEAD_LEN_MAX, offset);
+        if (n < (ssize_t)len)
+            return 0;
+        for (size_t i = len; i > 0; i--) {
+            off_t start = offset + (off_t)i;
+
+            if (block[i - 1] != '\n')
                 continue;
-            if (*left == 0) {
-                *out = end - (off_t)len + (off_t)i + 1;
-                return true;
-            }
-            --*left;
+            if (record_end > 0 &&
+                is_before_tail(t, slice_of(block + i, (size_t)n - i), record_end - start))
+                return record_end;
+            record_end = start;
         }
-        end -= (off_t)len;
     }
-    return false;
+    return is_before_tail(t, slice_of(block, (size_t)n), record_end) ? record_end : 0;
 }
 
 static bool is_same_file(int a, int b)
@@ -96,11 +120,11 @@ static bool is_same_file(int a, int b)
 static int open_tail(struct log_reader *r)
 {
     uint32_t oldest = log_oldest(r->dir.text);
-    uint64_t left = r->tail;
+    struct tail tail = { .left = r->tail,
+                         .piece_len = TAIL_LINE_LEN_MAX }; /* an open line counts */
     off_t at = 0;
-    bool found = false;
 
-    for (uint32_t i = 0; i <= oldest && !found; i++) {
+    for (uint32_t i = 0; i <= oldest && at == 0; i++) {
         int fd = open_number(r, i);
 
         if (fd < 0 || is_same_file(r->fd, fd)) {
@@ -109,7 +133,7 @@ static int open_tail(struct log_reader *r)
             continue;
         }
         take_file(r, fd);
-        found = find_in_file(fd, &left, &at);
+        at = find_in_file(fd, &tail);
     }
     if (r->fd < 0)
         return -ENOENT;

@@ -21,7 +21,7 @@
 
 struct log_reader {
     struct path dir; /* STATE/containers/ID */
-    uint64_t tail;   /* begin with the last n records; LOGS_TAIL_ALL */
+    uint64_t tail;   /* begin with the last n lines; LOGS_TAIL_ALL */
     wall_ns since;   /* older records may be left out */
     int fd;          /* -1 before the first file */
     bool at_end;

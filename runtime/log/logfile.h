@@ -10,6 +10,8 @@
 #include "base/sys/file.h"
 #include "runtime/runtime.h"
 
+#define LOG_HEAD_LEN_MAX 64 /* of a record, before its text */
+
 struct log_record {
     enum stream_source source;
     wall_ns time;

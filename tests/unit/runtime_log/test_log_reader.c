@@ -205,6 +205,58 @@ TEST(test_marks_of_records_that_were_cut_off_do_not_count)
     assert_in_range(read_since(1), 1, 2 * LOG_MARK_STEP);
 }
 
+static void write_piece(char flag, const char *text)
+{
+    FILE *log = open_log();
+
+    assert_true(fprintf(log, "2026-11-23T01:02:03Z stdout %c %s\n", flag, text) > 0);
+    assert_int_equal(fclose(log), 0);
+}
+
+static const char *tail_text(uint64_t tail)
+{
+    static struct log_reader r;
+    static char text[32 * KIB];
+    struct log_record record;
+    size_t len = 0;
+
+    log_reader_init(&r, dir.text, &(struct logs_options){ .tail = tail });
+    do {
+        assert_int_equal(log_reader_fill(&r), 0);
+        for (; log_reader_next(&r, &record); len += record.text.len) {
+            assert_true(len + record.text.len < sizeof(text));
+            memcpy(text + len, record.text.ptr, record.text.len);
+        }
+    } while (!r.at_end);
+    log_reader_deinit(&r);
+    text[len] = '\0';
+    return text;
+}
+
+TEST(test_a_tail_counts_lines_and_not_their_pieces)
+{
+    write_piece('F', "one");
+    write_piece('P', "t");
+    rotate();
+    write_piece('P', "w");
+    write_piece('F', "o");
+    assert_string_equal(tail_text(0), "");
+    assert_string_equal(tail_text(1), "two\n");
+    assert_string_equal(tail_text(2), "one\ntwo\n");
+    write_piece('P', "op");
+    write_piece('P', "en");
+    assert_string_equal(tail_text(0), "");
+    assert_string_equal(tail_text(1), "open");
+    assert_string_equal(tail_text(2), "two\nopen");
+}
+
+TEST(test_the_tail_of_an_endless_line_is_short)
+{
+    for (int i = 0; i < 3000; i++)
+        write_piece('P', "a bar of progress\r");
+    assert_in_range(strlen(tail_text(1)), 1, 16 * KIB);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +269,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_one_early_line_from_the_future_is_found, begin, end),
         cmocka_unit_test_setup_teardown(test_marks_of_records_that_were_cut_off_do_not_count, begin,
                                         end),
+        cmocka_unit_test_setup_teardown(test_a_tail_counts_lines_and_not_their_pieces, begin, end),
+        cmocka_unit_test_setup_teardown(test_the_tail_of_an_endless_line_is_short, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

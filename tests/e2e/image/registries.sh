@@ -97,7 +97,8 @@ expect_running 1 web 1
 expect_exit 0 has_image 2 "$REGISTRY/team/web:1@$(d service inspect web | jq -r '.[0].Spec.TaskTemplate.ContainerSpec.Image | split("@")[1]')"
 expect_exit 0 d service inspect web
 ! grep -qiE 'secret|ann|auth' <<<"$OUT" || fail "the service shows its credentials: $OUT"
-expect_exit 1 grep -rla secret "$WORK/2/state/agent" # the password is not on the worker's disk
+[ -d "$WORK/2/state/agent" ] || fail "the worker has stored nothing"
+! grep -rlsa secret "$WORK/2/state/agent" | grep . || fail "the password is on the worker's disk" # files come and go
 
 say "-- pruning spares the images of services, also on a worker, and those for a rollback"
 for name in job:1 job:2 job:3 spare:1; do expect_exit 0 docker_on 2 import "$WORK/image.tar" "localhost:1/$name"; done

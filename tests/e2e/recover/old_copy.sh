@@ -8,7 +8,9 @@ cd "$(dirname "$0")"
 need jq
 cluster_up 3
 cluster_join 3
+kill -STOP "$(cat "$WORK/2/pid")" # or it may rename a file during the copy
 cp -a "$WORK/2/state" "$WORK/yesterday"
+kill -CONT "$(cat "$WORK/2/pid")"
 for i in $(seq 20); do echo "$i" | shoal 1 config create "c$i" - >/dev/null; done
 daemon_stop 2
 rm -rf "$WORK/2/state"

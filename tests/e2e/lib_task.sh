@@ -14,6 +14,7 @@ pair_up() {
 }
 
 worker_restart() { # SIGNAL [OPTION..]
+    shoal 1 update --down-after 5m >/dev/null # or a slow start has its tasks replaced
     kill "-$1" "$(cat "$WORK/2/pid")"
     within 20 ended "$(cat "$WORK/2/pid")" || fail "the daemon does not exit"
     daemon_start 2 "${@:2}"

@@ -91,6 +91,7 @@ expect_exit 0 shoal 1 service update --allow-mode enforce db
 expect_within 30 fails_with 'connect' reaches far-other "$DB:80"
 
 say "-- the rules hold without the daemon, and the next one changes them"
+expect_exit 0 shoal 1 update --down-after 5m # or its tasks are replaced while a slow machine checks them
 daemon_stop 2
 expect_open far "$DB:80"
 expect_refused far-other "$DB:80"

@@ -132,6 +132,36 @@ static int begin(struct invocation *in, const json_t *request)
     return follow(in, text_at(answer, "Run"));
 }
 
+/* Since that run, nodes may have joined, or got another version by hand. */
+static bool is_still_true(struct invocation *in, const json_t *run)
+{
+    const char *target = text_at(run, "TargetVersion");
+    json_auto_t *nodes = NULL;
+    bool is_true;
+
+    if (strcmp(text_at(run, "State"), "done") != 0 ||
+        strcmp(text_at(run, "Action"), "upgrade") != 0)
+        return true;
+    nodes = get_json(in, "/nodes");
+    is_true = nodes != NULL;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *d = at(json_array_get(nodes, i), "Description");
+        const char *version = text_at(d, "Engine.EngineVersion");
+
+        if (version[0] == '\0' || strcmp(version, target) == 0)
+            continue;
+        (void)printf("%s: runs %s\n", text_at(d, "Hostname"), version);
+        is_true = false;
+    }
+    (void)fflush(stdout); /* before the error */
+    if (nodes != NULL && !is_true)
+        (void)fprintf(stderr,
+                      "shoal: the last upgrade brought all nodes to %s, but some now run another "
+                      "version; `shoal upgrade FILE..` upgrades the older ones\n",
+                      target);
+    return is_true;
+}
+
 /* Also with --stop, whose success is that the run has ended. */
 static int follow_last(struct invocation *in, const char *action)
 {
@@ -144,7 +174,7 @@ static int follow_last(struct invocation *in, const char *action)
         return EXIT_ERROR;
     }
     if (!args_flag(&in->args, "stop"))
-        return follow(in, text_at(run, "Run"));
+        return is_still_true(in, run) ? follow(in, text_at(run, "Run")) : EXIT_ERROR;
     if (exit_of(call(in, "POST", NULL, NULL, "/maintenance/stop")) != EXIT_OK)
         return EXIT_ERROR;
     (void)follow(in, text_at(run, "Run")); /* it says why the run has ended */

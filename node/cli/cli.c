@@ -86,9 +86,15 @@ static int open_client(struct invocation *in, const char *socket)
 {
     int rc = client_open(socket == NULL ? SOCKET_DEFAULT : socket, &in->client);
 
-    if (rc == 0 && socket == NULL && !is_about_this_machine(in->command) && remembered_exists())
+    if (rc < 0 || socket != NULL || is_about_this_machine(in->command))
+        return rc;
+    if (remembered_exists())
         client_set_chooser(in->client, remembered_choose);
-    return rc;
+    else
+        client_set_advice(in->client,
+                          "for a cluster on other machines, create one with `shoal init "
+                          "ssh://USER@HOST`, or name its manager with --host");
+    return 0;
 }
 
 static int run(const struct command *c, int argc, char **argv, const char *socket,

@@ -29,7 +29,7 @@ struct client {
     enum api_scheme scheme;
     char socket[API_URL_MAX];
     struct client_remote remote;
-    const char *header;
+    const char *header, *advice;
     unsigned moves; /* by client_point_at() */
     client_chooser choose;
     bool is_quiet;   /* during client_poll() */
@@ -89,6 +89,11 @@ void client_set_chooser(struct client *c, client_chooser choose)
 bool client_has_chooser(const struct client *c)
 {
     return c->choose != NULL;
+}
+
+void client_set_advice(struct client *c, const char *text)
+{
+    c->advice = text;
 }
 
 static void choose_node(struct client *c)
@@ -181,6 +186,8 @@ static int report(struct client *c, CURLcode code)
     else /* also when the daemon is killed during the request */
         (void)fprintf(stderr, "shoal: lost connection to %s: %s; see the daemon's log\n", c->socket,
                       curl_easy_strerror(code));
+    if (code == CURLE_COULDNT_CONNECT && c->advice != NULL)
+        (void)fprintf(stderr, "shoal: %s\n", c->advice);
     return ERR_UNAVAILABLE;
 }
 

@@ -27,6 +27,9 @@ typedef bool (*client_chooser)(struct client *c, bool is_quiet);
 void client_set_chooser(struct client *c, client_chooser choose);
 bool client_has_chooser(const struct client *c);
 
+/* A line that follows the error if no connection can be made. Borrows. */
+void client_set_advice(struct client *c, const char *text);
+
 /* One more header line for the following requests of client_call, client_try and client_upload. Borrows; NULL: none. */
 void client_set_header(struct client *c, const char *line);
 

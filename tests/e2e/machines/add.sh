@@ -18,6 +18,7 @@ managers() { laptop shoal cluster show -q | xargs; }
 
 say "-- a client that remembers nothing uses the local socket"
 expect_error 'cannot connect to /run/shoal/shoal.sock' laptop shoal node ls
+expect_error 'shoal init ssh://' laptop shoal node add ssh://root@h1
 expect_prints '' managers
 
 say "-- the client sends itself; ssh's aliases, ports and sudo work"

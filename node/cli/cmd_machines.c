@@ -1,8 +1,10 @@
 /* init ssh://.., node add, cluster show, cluster forget. */
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "node/cli/commands.h"
 #include "node/setup/run.h"
@@ -95,15 +97,34 @@ static const char *entrance_of(const json_t *info)
     return NULL;
 }
 
+/* With or without a port. A host name cannot be told from the name of an interface. */
+static bool is_address(const char *text)
+{
+    char host[INET6_ADDRSTRLEN];
+    struct endpoint_text e;
+    struct in6_addr addr;
+
+    return endpoint_split(text, &e) && endpoint_host(&e, host, sizeof(host)) &&
+           (inet_pton(AF_INET, host, &addr) == 1 || inet_pton(AF_INET6, host, &addr) == 1);
+}
+
 /* A client that names its node does not begin to remember by this. */
 static int run_add(struct invocation *in)
 {
     struct setup_request setup =
         request_of(&in->args, args_flag(&in->args, "manager") ? SETUP_MANAGERS : SETUP_WORKERS);
-    json_auto_t *info = get_json(in, "/info");
+    json_auto_t *info = NULL;
     struct remembered known = { 0 };
     int status = EXIT_ERROR;
 
+    if (setup.count > 1 && is_address(setup.advertise)) {
+        (void)fprintf(stderr,
+                      "shoal: node add: --advertise-addr %s: several machines cannot have one "
+                      "address; name an interface, such as eth1, or add them one by one\n",
+                      setup.advertise);
+        return EXIT_USAGE;
+    }
+    info = get_json(in, "/info");
     setup.manager = info == NULL ? NULL : entrance_of(info);
     if (setup.manager != NULL && remembered_load(&known) == 0) {
         size_t before = known.managers.count;

@@ -12,7 +12,10 @@ expect_exit 0 laptop shoal init --package /tmp ssh://root@h1
 
 say "-- one machine that fails a check keeps all unchanged"
 expect_exit 2 add h2
-expect_error 'h3: its user cannot become root: .*password' add ssh://root@h2 ssh://guest@h3
+for one in "$(address 2)" '[fd00::2]:2377'; do
+    expect_error 'several machines cannot have one address' add --advertise-addr "$one" ssh://root@h2 ssh://guest@h3
+done
+expect_error 'h3: its user cannot become root: .*password' add --advertise-addr eth0 ssh://root@h2 ssh://guest@h3
 expect_match 'no machine was changed'
 expect_error 'h3:2200: ssh cannot log in: .*refused' add ssh://root@h3:2200
 expect_error 'same machine as h2' add ssh://root@h2 "ssh://root@$(address 2)"

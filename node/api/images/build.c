@@ -236,6 +236,15 @@ static void connect_network(struct request *r)
 
 static void pull_next(struct request *r);
 
+/* With `pull` only the registry's image will do. */
+static const char *advice_for(struct request *r, int err)
+{
+    if (request_flag(r, "pull") || err == ERR_INVALID || err == -ENOSPC || err == -ENOMEM)
+        return "";
+    return "; if no registry has it, bring it with `shoal image send NAME`, or from an archive "
+           "with `shoal image send --input FILE`";
+}
+
 static void on_pulled(void *owner, int err, const char *message)
 {
     struct request *r = owner;
@@ -244,8 +253,8 @@ static void on_pulled(void *owner, int err, const char *message)
     if (b->handle == NULL) {
         end(r, ERR_CLOSED, NULL);
     } else if (err < 0) {
-        fault_set(&r->err, err, "base image %.200s: %s", b->images->items[b->pulled_count],
-                  message);
+        fault_set(&r->err, err, "base image %.200s: %s%s", b->images->items[b->pulled_count],
+                  message, advice_for(r, err));
         end(r, err, r->err.text);
     } else {
         b->pulled_count++;

@@ -17,7 +17,7 @@ printf 'FROM localhost/base:1\nCOPY . /app\nCMD ["ls", "/app/library"]\n' >Docke
 echo 'services: { job: { build: ., deploy: { mode: replicated-job } } }' >compose.yaml
 touch compose.override.yaml
 
-expect_error 'base image localhost/base:1' by_shoal stack deploy
+expect_error 'base image localhost/base:1: .*shoal image send --input' by_shoal stack deploy
 expect_success '^sending 1 of 1 layers' by_shoal image send -i ../base.tar
 expect_success '^app_job: completed' by_shoal stack deploy
 expect_match 'compose.override.yaml is read only if it is named'

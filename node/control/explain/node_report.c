@@ -302,6 +302,11 @@ static void check_refused(struct checkup *c, const struct node_report *r)
                str_or_empty(s->source), s->port, str_or_empty(s->protocol), s->count,
                s->count == 1 ? "" : "s");
     }
+    if (r->refused.count == REPORT_REFUSED_MAX)
+        report(c, FINDING_REFUSED_BY_RULES, SEVERITY_NOTE,
+               "add the rules that are needed, and look again",
+               "it reports only the %d most frequent refusals, and may have more",
+               REPORT_REFUSED_MAX);
 }
 
 static void check_answer(struct checkup *c, const struct node_probe *p)

@@ -100,6 +100,23 @@ TEST(test_the_remedy_for_a_refusal_works_in_a_stack_too)
     expect_remedy((char[]){ "fd00::7" }, "only services");
 }
 
+TEST(test_a_full_list_of_refusals_says_that_there_may_be_more)
+{
+    struct refused_source refused[REPORT_REFUSED_MAX] = { 0 };
+
+    for (size_t count = REPORT_REFUSED_MAX - 1; count <= REPORT_REFUSED_MAX; count++) {
+        struct node_probe probe = answered((struct node_report){ .refused = { refused, count } });
+        struct cluster_health health = { 0 };
+        size_t notes = 0;
+
+        assert_int_equal(survey_check(&(struct survey){ { &probe, 1 } }, &health), 0);
+        for (size_t i = 0; i < health.findings.count; i++)
+            notes += strstr(health.findings.items[i].message, "may have more") != NULL;
+        assert_int_equal(notes, count == REPORT_REFUSED_MAX);
+        fields_deinit(&cluster_health_type, &health);
+    }
+}
+
 TEST(test_a_port_counts_as_blocked_only_if_the_other_node_runs)
 {
     char b[] = "b", *down[] = { b };
@@ -186,6 +203,7 @@ int main(void)
         cmocka_unit_test(test_a_certificate_of_the_proxy_is_reported_when_it_is_missing_or_ends),
         cmocka_unit_test(test_each_fault_has_one_finding),
         cmocka_unit_test(test_the_remedy_for_a_refusal_works_in_a_stack_too),
+        cmocka_unit_test(test_a_full_list_of_refusals_says_that_there_may_be_more),
         cmocka_unit_test(test_a_port_counts_as_blocked_only_if_the_other_node_runs),
         cmocka_unit_test(test_consequences_of_a_lost_majority_are_not_repeated),
         cmocka_unit_test(test_many_warnings_do_not_hide_an_error),

@@ -78,6 +78,9 @@ void control_measured(struct control *c, const struct store *s, const struct id 
 /* Every node that is ready routes by the store as of entry `index`, or later: names, virtual IPs and
  * ports. True: a turn is due because of it. */
 bool control_routed(struct control *c, uint64_t index);
+/* How to ask the same of one node, during a turn. */
+void control_set_routed_by(struct control *c,
+                           uint64_t (*routed_by)(void *ctx, const struct id *node), void *ctx);
 
 /* Makes at most one plan.  -ENOMEM: nothing was decided, try again */
 NODISCARD int control_turn(struct control *c, const struct store *s, struct control_time now,

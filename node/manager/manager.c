@@ -155,6 +155,13 @@ static int replace_store(struct manager *m, const char *path, struct fault *why)
     return open_store(m, path, why);
 }
 
+static uint64_t routed_by(void *manager, const struct id *node)
+{
+    const struct manager *m = manager;
+
+    return dispatcher_routed_by(m->dispatcher, node);
+}
+
 static int open_parts(struct manager *m, struct fault *why)
 {
     struct control_config control = { .node_id = m->cfg.node_id,
@@ -183,6 +190,7 @@ static int open_parts(struct manager *m, struct fault *why)
     if (rc < 0)
         return fault_set(why, rc, "%s", err_text(rc));
     dispatcher_set_node(m->dispatcher, &m->cfg.node_id);
+    control_set_routed_by(m->control, routed_by, m);
     (void)snprintf(path, sizeof(path), "%s/store", m->cfg.state_dir);
     rc = open_store(m, path, why);
     return rc == ERR_CORRUPT ? replace_store(m, path, why) : rc;

@@ -257,9 +257,14 @@ static int report(const struct wait *w, const char *name)
 {
     FILE *out = w->state == VERDICT_ON_HOLD ? stdout : stderr;
 
+    (void)fflush(stdout); /* the progress comes first */
+    if (w->state == VERDICT_DONE && w->has_verdicts && w->reason[0] != '\0') {
+        (void)fprintf(stderr, "shoal: warning: service %s: ", name);
+        printable_put(w->reason, stderr);
+        (void)fputc('\n', stderr);
+    }
     if (w->state == VERDICT_DONE)
         return EXIT_OK;
-    (void)fflush(stdout); /* the progress comes first */
     (void)fprintf(out, "%sservice %s: the change %s: ", out == stderr ? "shoal: " : "", name,
                   verdict_phrase(w->state));
     printable_put(w->reason, out);

@@ -182,8 +182,12 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
     return version >= c->asked;
 }
 
-static uint64_t conn_routed(const struct agent_conn *c)
+uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node)
 {
+    const struct agent_conn *c = omap_get(&d->conns, id_slice(node));
+
+    if (c == NULL || !c->connected)
+        return 0;
     return !c->confirms || c->confirmed >= c->asked ? c->derived : c->confirmed;
 }
 
@@ -192,13 +196,9 @@ uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s)
     uint64_t least = d->derived;
     struct store_iter it;
 
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        const struct agent_conn *c = omap_get(&d->conns, id_slice(&n->id));
-
-        if (n->status.state != NODE_READY)
-            continue;
-        least = MIN(least, c == NULL || !c->connected ? 0 : conn_routed(c));
-    }
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->status.state == NODE_READY)
+            least = MIN(least, dispatcher_routed_by(d, &n->id));
     return least;
 }
 

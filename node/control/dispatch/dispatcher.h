@@ -49,6 +49,7 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 /* Every ready node routes by the store as of this entry, or later. Nodes that never confirm do not
  * count. A ready node that is not connected may be arbitrarily far behind: 0. */
 uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s);
+uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
 /* Whether a turn has work to do. */
 bool dispatcher_is_due(const struct dispatcher *d);

@@ -18,6 +18,12 @@ struct tasks_view {
     size_t count;
 };
 
+/* What single nodes have confirmed. */
+struct confirmations {
+    uint64_t (*routed_by)(void *ctx, const struct id *node); /* as plan.routed; NULL: unknown */
+    void *ctx;
+};
+
 struct plan {
     const struct store *store;
     struct control_time now;
@@ -31,7 +37,8 @@ struct plan {
     mono_ns deadline;                         /* of the next turn, if nothing happens before */
     uint64_t routed;       /* every reachable node routes by this entry, or a later one */
     struct omap *awaiting; /* ids of services that need a turn when `routed` grows; may be NULL */
-    int err;               /* -ENOMEM: the plan is invalid */
+    struct confirmations confirmations;
+    int err;  /* -ENOMEM: the plan is invalid */
     bool cut; /* by plan_finish: it does not fit one entry; the next turn decides the rest */
 };
 

@@ -16,6 +16,7 @@
 #include "node/control/plan/plan.h"
 #include "node/control/stacks/impl.h"
 #include "node/control/tasks/periodic.h"
+#include "node/control/tasks/revisions.h"
 #include "node/control/tasks/verdict.h"
 
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S) /* for a port to become free; then admission decides */
@@ -52,10 +53,27 @@ static int end_undone(struct run *r)
     return rc < 0 ? rc : history_end(&r->st, VERDICT_ROLLED_BACK, r->st.deploy.failure, r->a->wall);
 }
 
+/* That of the first changed service that is done with a warning; "": none. */
+static struct fault warning_of(const struct run *r)
+{
+    struct fault warning = { "" };
+
+    for (size_t i = 0; i < r->st.deploy.steps.count && warning.text[0] == '\0'; i++) {
+        const struct stack_step *step = &r->st.deploy.steps.items[i];
+        const struct service *s = step->is_changed ? service_named(r->a->store, step->name) : NULL;
+        const struct revision *sent = s == NULL ? NULL : revision_find(s, step->revision);
+
+        if (sent != NULL && sent->outcome == VERDICT_DONE && !str_is_empty(sent->reason))
+            (void)fault_set(&warning, ERR_UNAVAILABLE, "service %s: %s", step->name, sent->reason);
+    }
+    return warning;
+}
+
 /* A revision keeps what admission has made of its specs, and the services that it left alone. */
 static int end_done(struct run *r)
 {
     struct stack_revision *last = history_last(&r->st);
+    const struct fault warning = warning_of(r);
     struct stack_content live = { 0 };
     int rc = clean_obsolete(r->a, &r->st, r->wanted);
 
@@ -70,9 +88,10 @@ static int end_done(struct run *r)
         r->st.previous = r->st.good;
     r->st.good = last->number;
     if (rc == ERR_TOO_LARGE)
-        return history_end(&r->st, VERDICT_DONE, "it is too large to be kept for a rollback",
+        return history_end(&r->st, VERDICT_DONE,
+                           str_or(warning.text, "it is too large to be kept for a rollback"),
                            r->a->wall);
-    return rc < 0 ? rc : history_end(&r->st, VERDICT_DONE, "", r->a->wall);
+    return rc < 0 ? rc : history_end(&r->st, VERDICT_DONE, warning.text, r->a->wall);
 }
 
 static int end(struct run *r)

@@ -6,10 +6,15 @@
 
 #include "base/buf.h"
 #include "node/control/plan/leave.h"
+#include "node/control/plan/nodes.h"
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
 #include "node/object/allow.h"
 #include "node/object/capability.h"
+
+#define NAMED_NODES_MAX \
+    4 /* and the length of each name, so that they fit the reason of a verdict */
+#define NAMED_LEN_MAX 40
 
 #define RULES_TEXT_MAX ((ALLOW_RULES_MAX + HTTPS_HOSTS_MAX + 1) * ALLOW_RULE_TEXT_MAX + 1)
 #define TASK_LABELS    3 /* that are set here */
@@ -238,4 +243,49 @@ bool allow_is_in_force(struct plan *p, const struct service *s)
             !has_confirmed(p, s, tasks.items[i]))
             return false;
     return true;
+}
+
+/* Also the task of a node that is down may still run. */
+static bool is_unconfirmed(struct plan *p, const struct task *t)
+{
+    const struct task *stored = store_task(p->store, &t->id);
+    const struct confirmations *c = &p->confirmations;
+
+    if (c->routed_by == NULL || stored == NULL || !allow_concerns(&t->labels) ||
+        t->status.state <= TASK_ASSIGNED || task_state_is_terminal(t->status.state))
+        return false;
+    return c->routed_by(c->ctx, &t->node_id) < stored->version.index &&
+           (task_is_dead(p, t) || task_is_known(p, t));
+}
+
+void allow_name_unconfirmed(struct plan *p, const struct service *s, char *out, size_t cap)
+{
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    const struct node *named[NAMED_NODES_MAX];
+    char names[NAMED_NODES_MAX * (NAMED_LEN_MAX + 2)];
+    size_t count = 0, len = 0;
+    bool has_more = false;
+
+    for (size_t i = 0; i < tasks.count && !has_more; i++) {
+        const struct task *t = tasks.items[i];
+        const struct node *n = is_unconfirmed(p, t) ? plan_get_node(p, &t->node_id) : NULL;
+        size_t k = 0;
+
+        while (k < count && named[k] != n)
+            k++;
+        if (n == NULL || k < count)
+            continue;
+        has_more = count == NAMED_NODES_MAX;
+        if (!has_more)
+            named[count++] = n;
+    }
+    for (size_t k = 0; k < count; k++)
+        len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%.*s", k == 0 ? "" : ", ",
+                                NAMED_LEN_MAX, node_name(named[k]));
+    out[0] = '\0';
+    if (count > 0)
+        (void)snprintf(out, cap,
+                       "its network rules are not confirmed by %s%s; tasks there may keep their "
+                       "former rules until their node answers",
+                       names, has_more ? " and others" : "");
 }

@@ -24,5 +24,7 @@ bool allow_delays_start(const struct store *store, const struct service *s);
 
 /* Whether the nodes of its tasks have confirmed the present rules. A reader of the store cannot know. */
 bool allow_is_in_force(struct plan *p, const struct service *s);
+/* The wait for that ends after some time. Says which nodes have not confirmed by then; "": none. */
+void allow_name_unconfirmed(struct plan *p, const struct service *s, char *out, size_t cap);
 
 #endif /* NODE_CONTROL_TASKS_ALLOW_H */

@@ -1,5 +1,6 @@
 #include "node/control/tasks/verdict.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -343,7 +344,7 @@ struct change_verdict service_verdict(struct plan *p, const struct service *s)
     struct change_verdict v = { .revision = s->spec_version, .done = c.done, .wanted = c.wanted };
 
     if ((now != NULL && now->outcome == VERDICT_DONE) || periodic_is_wanted(&s->spec))
-        v.state = VERDICT_DONE;
+        conclude(&v, VERDICT_DONE, "%s", now == NULL ? "" : str_or_empty(now->reason));
     else
         judge_update(p, &c, &v);
     if (v.state == VERDICT_DONE && is_revert(s))
@@ -387,7 +388,7 @@ struct change_verdict verdict_of_revision(struct plan *p, const struct service *
         else if (is_later && !r->carries_on && r->cause != REVISION_REVERT)
             conclude(&v, VERDICT_REPLACED, "revision %" PRIu64 " took its place", r->number);
         else if (is_past && r->outcome == VERDICT_DONE)
-            conclude(&v, VERDICT_DONE, "%s", "");
+            conclude(&v, VERDICT_DONE, "%s", str_or_empty(r->reason));
         else
             continue;
         break;
@@ -417,15 +418,23 @@ void verdict_record(struct plan *p, const struct id *service_id)
 {
     const struct service *s = plan_get_service(p, service_id);
     const struct revision *now = revision_present(s);
+    char warning[VERDICT_REASON_LEN_MAX + 1];
     enum verdict_state state;
     struct service *edited;
+    struct revision *last;
 
     if (now == NULL || now->outcome == VERDICT_DONE)
         return;
     state = service_verdict(p, s).state;
     if (p->err != 0 || (state != VERDICT_DONE && state != VERDICT_ROLLED_BACK))
         return;
+    allow_name_unconfirmed(p, s, warning, sizeof(warning));
+    revision_mend_text(warning);
     edited = plan_edit_service(p, service_id);
-    if (edited != NULL)
-        edited->revisions.items[edited->revisions.count - 1].outcome = VERDICT_DONE;
+    if (edited == NULL)
+        return;
+    last = &edited->revisions.items[edited->revisions.count - 1];
+    last->outcome = VERDICT_DONE;
+    if (warning[0] != '\0' && str_set(&last->reason, warning) < 0)
+        p->err = -ENOMEM;
 }

@@ -14,7 +14,7 @@ struct change_verdict {
     uint64_t revision;                       /* the service's spec_version */
     uint64_t done, wanted;                   /* tasks that are ready; of a job, completed */
     bool may_recover;                        /* it has failed, but its tasks are still tried */
-    char reason[VERDICT_REASON_LEN_MAX + 1]; /* for people; empty if it is done */
+    char reason[VERDICT_REASON_LEN_MAX + 1]; /* for people; if it is done, a warning or empty */
 };
 
 /* Of the last change. Asks for a turn when time alone would change it. p->err: no memory. */

@@ -59,6 +59,7 @@ struct control {
     bool is_agenda_complete; /* it knows all services */
     struct omap awaiting;    /* ids of services that wait for nodes to confirm their routing */
     uint64_t routed;
+    struct confirmations confirmations;
     struct omap reporters; /* node id -> struct reporter *, owned */
     struct list reports;
     struct list planned_reports; /* part of the current plan */
@@ -270,6 +271,12 @@ bool control_routed(struct control *c, uint64_t index)
     omap_deinit(&c->awaiting);
     omap_init(&c->awaiting);
     return true;
+}
+
+void control_set_routed_by(struct control *c,
+                           uint64_t (*routed_by)(void *ctx, const struct id *node), void *ctx)
+{
+    c->confirmations = (struct confirmations){ routed_by, ctx };
 }
 
 /* --- Reports */
@@ -570,6 +577,7 @@ static int plan_turn(struct control *c, const struct store *s, struct control_ti
     plan_init(&plan, s, now, &c->rng);
     plan.routed = c->routed;
     plan.awaiting = &c->awaiting;
+    plan.confirmations = c->confirmations;
     decide(c, &plan);
     rc = plan_finish(&plan, &out->plan);
     cut = plan.cut;

@@ -280,8 +280,11 @@ static bool report(const struct display *d, const char *name, const json_t *stat
 {
     const char *reason = text_at(revision, "Reason");
 
-    if (stack_text_is(revision, "State", "done"))
+    if (stack_text_is(revision, "State", "done")) {
+        if (reason[0] != '\0')
+            (void)stack_report("warning: stack %s: %s", name, reason);
         return true;
+    }
     if (stack_text_is(revision, "State", "held")) {
         stack_say(name, "the deploy is held, and the old tasks still run");
         stack_say(name, reason);

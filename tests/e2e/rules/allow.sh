@@ -99,6 +99,7 @@ daemon_start 2
 daemon_stop 2 KILL
 expect_open near "$VIP:80"
 expect_refused near "$VIP:81"
+expect_success 'warning: service db: .* not confirmed by h2;' shoal 1 service update --allow-rm late:80 db
 daemon_start 2
 expect_exit 0 shoal 1 service update --allow-mode off db
 expect_within 30 reaches far-other "$DB:80"

@@ -25,7 +25,7 @@ services:
     deploy:
       replicas: 2
       update_config: {order: start-first, monitor: 100ms}
-      labels: {shoal.allow: "web:80/tcp, /outside:80"}
+      labels: {shoal.allow: "${ALLOW:-web:80/tcp, /outside:80}"}
 STACK
     [ $# = 1 ] || cat >>"$WORK/stack.yml" <<STACK
   web:
@@ -59,3 +59,10 @@ expect_listening web
 expect_listening outside
 expect_refused web "$(vip_of shop_db back):80"
 expect_open outside "$(vip_of shop_db back):80"
+
+say "-- a deploy names the node that does not confirm its rules"
+expect_exit 0 shoal 1 update --down-after 5m
+rows 1 shop_db | grep -q ' h2$' || fail "h2 has no task of db"
+daemon_stop 2
+ALLOW=web:80 deploy two stop-first
+expect_match 'warning: stack shop: service shop_db: .* not confirmed by h2;'

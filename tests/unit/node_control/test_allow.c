@@ -192,6 +192,31 @@ TEST(test_a_change_of_rules_is_done_when_the_nodes_have_confirmed_it)
     world_deinit(&w);
 }
 
+static uint64_t routed_by_all_but_h2(void *world, const struct id *node)
+{
+    const struct world *w = world;
+
+    return id_equal(node, &w->nodes[1]) ? 0 : w->index;
+}
+
+TEST(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it)
+{
+    struct world w;
+    struct id db;
+
+    begin(&w, 2);
+    describe(&w, 1, /*is_new=*/true);
+    db = create(&w, "'Mode':{'Replicated':{'Replicas':4}}," ON_BACK);
+    pass(&w, 10);
+    confirm(&w);
+    control_set_routed_by(w.control, routed_by_all_but_h2, &w);
+    assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.allow':'web:80'}"), 0);
+    pass(&w, 6);
+    assert_verdict(&w, &db, "done");
+    assert_non_null(strstr(change_verdict_of(&w, &db, 0).reason, "not confirmed by h2;"));
+    world_deinit(&w);
+}
+
 TEST(test_an_older_node_never_runs_a_task_with_rules)
 {
     struct world w;
@@ -248,6 +273,7 @@ int main(void)
         cmocka_unit_test(test_isolation_reaches_the_tasks_of_other_services),
         cmocka_unit_test(test_a_task_starts_when_the_nodes_know_its_address),
         cmocka_unit_test(test_a_change_of_rules_is_done_when_the_nodes_have_confirmed_it),
+        cmocka_unit_test(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it),
         cmocka_unit_test(test_an_older_node_never_runs_a_task_with_rules),
         cmocka_unit_test(test_rules_and_older_managers_exclude_each_other),
     };

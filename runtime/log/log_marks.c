@@ -102,6 +102,7 @@ static void add(struct marks *m, struct mark mark)
 /* Moves `here` to the last whole record of the block. Returns the bytes that are done with. */
 static size_t scan_block(struct slice block, off_t offset, struct mark *here)
 {
+    struct log_parser parser = { .time_len = 0 };
     const uint8_t *end;
     size_t at = 0;
 
@@ -109,7 +110,7 @@ static size_t scan_block(struct slice block, off_t offset, struct mark *here)
         struct slice line = slice_of(block.ptr + at, (size_t)(end - block.ptr) - at);
         struct log_record r;
 
-        if (log_parse(line, &r) == 0)
+        if (log_parse_next(&parser, line, &r) == 0)
             *here = (struct mark){ .offset = offset + (off_t)at,
                                    .time = r.time,
                                    .latest = MAX(here->latest, here->time) };

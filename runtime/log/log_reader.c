@@ -21,6 +21,7 @@ void log_reader_init(struct log_reader *r, const char *dir, const struct logs_op
     r->fd = -1;
     r->at_end = false;
     r->last = 0;
+    r->parser = (struct log_parser){ .time_len = 0 };
     r->len = r->parsed = 0;
 }
 
@@ -259,7 +260,7 @@ bool log_reader_next(struct log_reader *r, struct log_record *out)
         if (end == NULL)
             return false;
         r->parsed += (size_t)(end - line) + 1;
-        if (log_parse(slice_of(line, (size_t)(end - line)), out) < 0)
+        if (log_parse_next(&r->parser, slice_of(line, (size_t)(end - line)), out) < 0)
             continue;
         if (!out->partial)
             out->text.len++; /* its newline is just behind it */

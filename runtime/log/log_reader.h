@@ -26,6 +26,7 @@ struct log_reader {
     int fd;          /* -1 before the first file */
     bool at_end;
     wall_ns last; /* time of the last record that was given out */
+    struct log_parser parser;
     size_t len, parsed;
     uint8_t buffer[LOG_READER_CHUNK + 1]; /* room for a newline that a record gets back */
 };

@@ -32,15 +32,32 @@ static bool take_word(struct slice *rest, struct slice *out)
     return true;
 }
 
+static bool parse_time(struct log_parser *p, struct slice text)
+{
+    if (p->time_len > 0 && slice_equal(text, slice_of(p->time_text, p->time_len)))
+        return true;
+    if (text.len > sizeof(p->time_text) || time_parse(text, &p->time) < 0)
+        return false;
+    memcpy(p->time_text, text.ptr, text.len);
+    p->time_len = text.len;
+    return true;
+}
+
 int log_parse(struct slice line, struct log_record *out)
+{
+    return log_parse_next(&(struct log_parser){ .time_len = 0 }, line, out);
+}
+
+int log_parse_next(struct log_parser *p, struct slice line, struct log_record *out)
 {
     struct slice time, stream, flag;
     struct log_record r;
 
     if (!take_word(&line, &time) || !take_word(&line, &stream) || !take_word(&line, &flag))
         return ERR_MALFORMED;
-    if (time_parse(time, &r.time) < 0)
+    if (!parse_time(p, time))
         return ERR_MALFORMED;
+    r.time = p->time;
     if (slice_equal(stream, slice_of_str("stdout")))
         r.source = STREAM_STDOUT;
     else if (slice_equal(stream, slice_of_str("stderr")))

@@ -22,6 +22,15 @@ struct log_record {
 /* `line` without its newline.  ERR_MALFORMED */
 NODISCARD int log_parse(struct slice line, struct log_record *out);
 
+/* The same for many lines in turn. conmon gives all lines of one read the same time, whose text is
+ * then parsed only once. A parser begins as zeros. */
+struct log_parser {
+    uint8_t time_text[LOG_HEAD_LEN_MAX];
+    size_t time_len;
+    wall_ns time;
+};
+NODISCARD int log_parse_next(struct log_parser *p, struct slice line, struct log_record *out);
+
 struct log_rotation {
     const char *state_dir; /* of the container */
     const char *run_dir;   /* conmon's, where it listens */

@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "base/err.h"
@@ -70,20 +71,23 @@ static void send_text(struct source *s, enum stream_source stream, wall_ns time,
     struct log_request *l = s->r->state;
     uint8_t frame[8] = { (uint8_t)stream };
     char head[sizeof(frame) + TIMESTAMP_MAX + sizeof(s->details) + sizeof(s->prefix)];
-    char stamp[TIMESTAMP_MAX] = "";
-    const char *details = l->details && line_start ? s->details : "";
-    size_t head_len, frame_len = l->framed ? sizeof(frame) : 0, len;
+    size_t frame_len = l->framed ? sizeof(frame) : 0, head_len, len;
+    char *end = head + frame_len;
 
-    if (l->timestamps && line_start)
-        format_time(time, stamp);
-    head_len =
-        (size_t)snprintf(head + frame_len, sizeof(head) - frame_len, "%s%s%s%s", stamp, details,
-                         details[0] != '\0' ? " " : "", line_start ? s->prefix : "");
-    len = head_len + text.len;
+    if (line_start && l->timestamps) {
+        format_time(time, end);
+        end += strlen(end);
+    }
+    if (line_start && l->details && s->details[0] != '\0')
+        end = stpcpy(stpcpy(end, s->details), " ");
+    if (line_start)
+        end = stpcpy(end, s->prefix);
+    head_len = (size_t)(end - head);
+    len = head_len - frame_len + text.len;
     for (size_t i = 0; i < 4; i++)
         frame[4 + i] = (uint8_t)(len >> (8 * (3 - i)));
     memcpy(head, frame, frame_len);
-    (void)stream_write(s->r, slice_of(head, frame_len + head_len), text); /* false: cut off */
+    (void)stream_write(s->r, slice_of(head, head_len), text); /* false: cut off */
 }
 
 /* Docker's client expects the details of the task at the start of each frame and prints its name there. */

@@ -503,11 +503,14 @@ static mono_ns cut_off_at(const struct agent *a, const struct unit *u)
 }
 
 /* This host may still send requests to the task. The managers waited for all nodes that they could reach;
- * a node that was cut off learns of the change and of the stop at the same time. */
-static bool must_leave_first(struct agent *a, const struct unit *u, mono_ns now)
+ * a node that was cut off learns of the change and of the stop at the same time. Later changes of the
+ * routing do not concern it. */
+static bool must_leave_first(struct agent *a, struct unit *u, mono_ns now)
 {
-    if (a->asked <= a->routed || a->shutting_down || unit_is_ending(u) || u->cut_off != NULL ||
-        (u->task != NULL && u->task->attachments.count == 0))
+    if (u->leaves_with == 0)
+        u->leaves_with = a->asked;
+    if (u->leaves_with <= a->routed || a->shutting_down || unit_is_ending(u) ||
+        u->cut_off != NULL || (u->task != NULL && u->task->attachments.count == 0))
         return false;
     if (a->stops_at == 0)
         a->stops_at = mono_after(now, LEAVE_NS_MAX);

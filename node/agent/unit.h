@@ -70,8 +70,9 @@ struct unit {
     char readiness_output[UNIT_OUTPUT_MAX + 1];
 
     struct unit_outcome outcome;
-    bool stopping;       /* stopped by this node: an exit is no failure */
-    const char *cut_off; /* why this node stops it without the managers; NULL = it does not */
+    uint64_t leaves_with; /* the version that has to be routed before it stops */
+    bool stopping;        /* stopped by this node: an exit is no failure */
+    const char *cut_off;  /* why this node stops it without the managers; NULL = it does not */
 
     unsigned attempts; /* failed attempts of the present operation */
     mono_ns retry_at;  /* not before */

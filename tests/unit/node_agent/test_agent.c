@@ -192,6 +192,24 @@ TEST(test_a_task_stops_after_its_host_has_stopped_routing_to_it)
     bench_close(&b);
 }
 
+TEST(test_a_stop_does_not_wait_for_later_changes_of_the_routing)
+{
+    struct bench b;
+    uint64_t version;
+
+    bench_open(&b);
+    bench_start_task(&b, 1);
+    assign_stop_with_routing(&b);
+    version = b.version;
+    bench_turn(&b);
+    assert_int_equal(bench_assign(&b, &(struct assign){ .confirm = true }), 0);
+    agent_routed(b.agent, version);
+    bench_turn(&b);
+    assert_int_equal(b.count, 1);
+    assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_STOP);
+    bench_close(&b);
+}
+
 TEST(test_a_task_stops_in_the_end_when_the_routing_cannot_be_changed)
 {
     struct bench b;
@@ -701,6 +719,7 @@ int main(void)
         cmocka_unit_test(test_with_a_health_check_running_means_healthy),
         cmocka_unit_test(test_how_it_ended_is_told),
         cmocka_unit_test(test_a_task_stops_after_its_host_has_stopped_routing_to_it),
+        cmocka_unit_test(test_a_stop_does_not_wait_for_later_changes_of_the_routing),
         cmocka_unit_test(test_a_task_stops_in_the_end_when_the_routing_cannot_be_changed),
         cmocka_unit_test(test_what_is_shut_down_has_not_failed),
         cmocka_unit_test(test_a_failed_stop_or_removal_is_tried_again_after_a_pause),

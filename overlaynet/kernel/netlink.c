@@ -133,6 +133,13 @@ int netlink_add_bridge(struct netlink *nl, const struct netlink_link *link)
     return netlink_request(nl, h);
 }
 
+/* Else it gets one for each processor, and gives up all but one, for which the kernel waits. */
+static void put_one_queue(struct nlmsghdr *h)
+{
+    mnl_attr_put_u32(h, IFLA_NUM_TX_QUEUES, 1);
+    mnl_attr_put_u32(h, IFLA_NUM_RX_QUEUES, 1);
+}
+
 int netlink_add_veth(struct netlink *nl, const struct netlink_link *link,
                      const struct netlink_link *peer, int peer_netns)
 {
@@ -141,6 +148,7 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_link *link,
     struct ifinfomsg *i;
 
     put_link(h, link);
+    put_one_queue(h);
     info = mnl_attr_nest_start(h, IFLA_LINKINFO);
     mnl_attr_put_strz(h, IFLA_INFO_KIND, "veth");
     data = mnl_attr_nest_start(h, IFLA_INFO_DATA);
@@ -148,6 +156,7 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_link *link,
     i = mnl_nlmsg_put_extra_header(h, sizeof(*i));
     i->ifi_family = AF_UNSPEC;
     put_link(h, peer);
+    put_one_queue(h);
     if (peer_netns >= 0)
         mnl_attr_put_u32(h, IFLA_NET_NS_FD, (uint32_t)peer_netns);
     mnl_attr_nest_end(h, other);
@@ -196,6 +205,16 @@ int netlink_delete_link(struct netlink *nl, uint32_t index)
 
     i->ifi_family = AF_UNSPEC;
     i->ifi_index = (int)index;
+    return netlink_gone_is_done(netlink_request(nl, h));
+}
+
+int netlink_delete_group(struct netlink *nl, uint32_t group)
+{
+    struct nlmsghdr *h = netlink_begin(nl, RTM_DELLINK, 0);
+    struct ifinfomsg *i = mnl_nlmsg_put_extra_header(h, sizeof(*i));
+
+    i->ifi_family = AF_UNSPEC;
+    mnl_attr_put_u32(h, IFLA_GROUP, group);
     return netlink_gone_is_done(netlink_request(nl, h));
 }
 

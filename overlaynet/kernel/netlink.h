@@ -44,6 +44,8 @@ NODISCARD int netlink_add_vxlan(struct netlink *nl, const struct netlink_link *l
 /* Changes an existing one.  ERR_NOT_FOUND */
 NODISCARD int netlink_set_link(struct netlink *nl, uint32_t index, const struct netlink_link *link);
 int netlink_delete_link(struct netlink *nl, uint32_t index); /* 0 when it is not there */
+/* All links of that group. It takes as long as deleting one, which waits for RCU grace periods. */
+int netlink_delete_group(struct netlink *nl, uint32_t group);
 
 /* The index of a name; 0 = there is none. */
 uint32_t netlink_index(struct netlink *nl, const char *name);

@@ -239,9 +239,31 @@ int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sandbox, unsig
     return rc;
 }
 
-/* While a namespace has flows, the kernel searches the flows of the whole host for each interface and
- * address that it loses. This way it searches once. A failure only costs that time. */
-static void forget_flows(const char *netns_path)
+static void join_group(struct netlink *nl, const char *ifname)
+{
+    uint32_t index = netlink_index(nl, ifname);
+
+    if (index != 0)
+        IGNORE(netlink_set_link(nl, index, &(struct netlink_link){ .group = NAMED_GROUP }));
+}
+
+static void delete_interfaces(const struct plumb_sandbox *sandbox)
+{
+    struct netlink *nl;
+
+    if (netlink_open(&nl) < 0)
+        return;
+    for (size_t i = 0; i < sandbox->interface_count; i++)
+        join_group(nl, sandbox->interfaces[i].ifname);
+    if (sandbox->egress)
+        join_group(nl, UPLINK_IFNAME);
+    (void)netlink_delete_group(nl, NAMED_GROUP);
+    netlink_close(nl);
+}
+
+/* The fast way to remove its interfaces; a failure only costs time. While a namespace has flows, the
+ * kernel searches the flows of the whole host for each interface and address that it loses. */
+static void empty_namespace(const char *netns_path, const struct plumb_sandbox *sandbox)
 {
     int netns = netns_open_existing(netns_path), home;
 
@@ -249,6 +271,7 @@ static void forget_flows(const char *netns_path)
         return;
     if (netns_enter(netns, &home) == 0) {
         IGNORE(conntrack_flush());
+        delete_interfaces(sandbox);
         netns_leave(home);
     }
     (void)close(netns);
@@ -261,7 +284,7 @@ int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sandbox, str
 
     plumb_sandbox_path(p->run_dir, &sandbox->id, path);
     if (!sandbox->in_host)
-        forget_flows(path);
+        empty_namespace(path, sandbox);
     for (size_t i = 0; i < sandbox->interface_count; i++) {
         struct wired_network *n = plumb_find_network(p, &sandbox->interfaces[i].network_id);
 

@@ -8,6 +8,7 @@ cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
 
 need jq
+. ./lib_floor.sh
 ROUNDS=${ROUNDS:-3}
 parts=${*:-memory writes replicas failover lost backup}
 row() { printf '%-34s %s\n' "$1" "$2"; }
@@ -61,11 +62,22 @@ replicas_once() { # WHAT [OPTION..]
     row "  and gone again" "$(($(milliseconds) - started)) ms"
 }
 
+floor_once() {
+    shoal 1 service create -d --name model --mode global --network back --stop-grace-period 0s web:1 sleep 1d >/dev/null
+    within 30 reached model 3 || fail "the containers to copy"
+    timed "100 by conmon and crun alone" floor_start 34 33 33
+    floor_runs 100 || fail "not all containers of the floor run"
+    floor_remove
+    shoal 1 service rm model >/dev/null
+    within 60 empty || fail "the containers to copy do not go away"
+}
+
 bench_replicas() {
     local i
     for i in $(seq "$ROUNDS"); do
         replicas_once "no network"
         replicas_once "overlay network" --network back
+        floor_once
     done
 }
 

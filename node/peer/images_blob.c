@@ -28,8 +28,8 @@ struct blob_flow {
     uint64_t written;
     struct peer_stream bytes;
     struct peer_stream *stream; /* `bytes`, or the question for a relay; NULL: over */
+    struct image_arrival *arrival;
     struct blob_ingest *ingest;
-    struct buf writing;
     bool is_writing, committing;
     int err;
     mono_ns progress; /* when the last bytes arrived */
@@ -90,7 +90,6 @@ static void release(struct blob_flow *f)
     update_followers(f);
     if (f->read_fd >= 0)
         (void)close(f->read_fd); /* was only read */
-    buf_deinit(&f->writing);
 }
 
 static void end(struct blob_flow *f)
@@ -116,10 +115,9 @@ static void on_written(void *owner, int err, const char *message)
         f->err = err;
     if (err == 0 && f->written == 0)
         f->read_fd = runtime_blob_peek(f->ingest); /* a failure concerns only followers */
-    f->written += f->writing.len;
+    f->written = f->received;
     update_followers(f);
     f->progress = uv_hrtime();
-    buf_clear(&f->writing);
     advance(f);
 }
 
@@ -164,12 +162,9 @@ static int take(struct peer_stream *s, struct slice bytes)
 
     if (f->is_writing)
         return ERR_FULL;
-    f->err = buf_append_slice(&f->writing, bytes);
-    if (f->err < 0)
-        return f->err;
     f->received += bytes.len;
     f->is_writing = true;
-    runtime_blob_write(f->ingest, buf_slice(&f->writing), on_written, f);
+    runtime_blob_write(f->ingest, bytes, on_written, f);
     return (int)bytes.len;
 }
 
@@ -242,6 +237,7 @@ static int start(struct blob_flow *f, int (*first_request)(struct blob_flow *f))
 
     if (rc < 0)
         return rc;
+    runtime_arrival_add(f->arrival, f->ingest);
     f->sender = f->source;
     f->read_fd = -1;
     f->received = f->written = 0;
@@ -259,19 +255,21 @@ static int restart_at_source(struct blob_flow *f)
 }
 
 int blob_fetch(struct images *im, const struct id *peer, const char *digest, uint64_t size,
-               blob_done done, void *owner, struct blob_flow **out)
+               struct image_arrival *arrival, blob_done done, void *owner, struct blob_flow **out)
 {
     struct blob_flow *f = malloc(sizeof(*f));
     int rc;
 
     if (f == NULL)
         return -ENOMEM;
-    *f = (struct blob_flow){
-        .images = im, .size = size, .source = *peer, .done = done, .owner = owner
-    };
+    *f = (struct blob_flow){ .images = im,
+                             .size = size,
+                             .source = *peer,
+                             .arrival = arrival,
+                             .done = done,
+                             .owner = owner };
     (void)snprintf(f->digest, sizeof(f->digest), "%s", digest);
     list_init(&f->followers);
-    buf_init(&f->writing, LINK_STREAM_WINDOW);
     rc = start(f, size >= RELAY_BYTES_MIN ? request_relay : request_bytes);
     if (rc < 0) {
         free(f);

@@ -2,7 +2,7 @@
  *     search    which node has the reference?                          image_search.h
  *     missing   which blobs of its manifest are not on this node?
  *     blobs     one after the other from that node, and from other nodes that have the image
- *     register  unpacked and named
+ *     register  the layers, unpacked as they arrived, are checked; the image is named
  *     pull      from a registry, if no node has it; in a large cluster also during the search
  * An error of the other node leads back to the search, an error of this one ends the fetch. */
 #include <errno.h>
@@ -63,7 +63,8 @@ struct fetch {
     int err;                 /* ends the use of the present source, once the transfers have ended */
     struct question *source; /* the present one ... */
     char digest[IMAGES_DIGEST_MAX];
-    char failure[160]; /* of the last source; "" = none has failed */
+    struct image_arrival *arrival; /* of that digest, or NULL */
+    char failure[160];             /* of the last source; "" = none has failed */
     struct image_login login;
 };
 
@@ -104,6 +105,7 @@ static void end(struct fetch *f, int err, const char *message)
     im->fetch_count--;
     images_run_timer(im);
     f->images = NULL;
+    runtime_arrival_close(f->arrival);
     fields_deinit(&image_login_type, &f->login);
     drop_questions(f);
     image_search_deinit(&f->candidates);
@@ -331,7 +333,8 @@ static void start_transfer(struct fetch *f, const struct blob_need *need)
             t++;
         *t = (struct transfer){ .fetch = f, .source = source, .size = need->size };
         (void)snprintf(t->digest, sizeof(t->digest), "%s", need->digest);
-        rc = blob_fetch(f->images, &source->node, t->digest, t->size, on_blob, t, &t->blob);
+        rc = blob_fetch(f->images, &source->node, t->digest, t->size, f->arrival, on_blob, t,
+                        &t->blob);
         if (rc == 0) {
             f->transfer_count++;
             return;
@@ -377,6 +380,8 @@ static void ask_missing(struct fetch *f)
 
 static void fetch_from(struct fetch *f, const struct id *node)
 {
+    struct image_arrival *before = f->arrival;
+
     LIST_EACH (link, &f->questions) {
         struct question *q = CONTAINER_OF(link, struct question, link);
 
@@ -386,6 +391,8 @@ static void fetch_from(struct fetch *f, const struct id *node)
     f->err = 0;
     f->source->has_failed = false;
     memmove(f->digest, f->pinned != NULL ? f->pinned : f->source->digest, DIGEST_TEXT_LEN + 1);
+    f->arrival = runtime_arrival_open(f->images->cfg.runtime, f->digest);
+    runtime_arrival_close(before); /* if it is the same image, its layers stay */
     log_info("images", "fetching %s from node %s", f->reference, node->text);
     ask_missing(f);
 }

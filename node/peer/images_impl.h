@@ -6,6 +6,7 @@
 #include "node/peer/image_relay.h"
 #include "node/peer/image_search.h"
 #include "node/peer/images.h"
+#include "runtime/arrival.h"
 
 #define IMAGES_REFERENCE_MAX 4096
 #define IMAGES_DIGEST_MAX    128
@@ -40,11 +41,13 @@ void images_fetch_close(struct images *im); /* each ends with ERR_CLOSED */
 void images_resolve_tick(struct images *im);
 void images_resolve_close(struct images *im); /* each ends with ERR_CLOSED */
 
-/* images_blob.c: one blob of a peer into the content store. `done` exactly once, later. */
+/* images_blob.c: one blob of a peer into the content store. `done` exactly once, later.
+ * Borrows `arrival`, which may be NULL, until then or until blob_flows_close(). */
 struct blob_flow;
 typedef void (*blob_done)(void *owner, int err);
 NODISCARD int blob_fetch(struct images *im, const struct id *peer, const char *digest,
-                         uint64_t size, blob_done done, void *owner, struct blob_flow **out);
+                         uint64_t size, struct image_arrival *arrival, blob_done done, void *owner,
+                         struct blob_flow **out);
 mono_ns blob_last_progress(const struct blob_flow *f); /* on uv_hrtime()'s clock */
 uint64_t blob_received(const struct blob_flow *f);     /* bytes */
 void blob_cancel(struct blob_flow *f, int err);        /* `done` comes with it, perhaps at once */

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/text/digest.h"
+#include "runtime/calls/arrival_call.h"
 #include "runtime/container/job.h"
 
 static int parse(struct job *j, const char *text, struct digest *out)
@@ -168,6 +169,7 @@ struct blob_ingest {
     uint64_t size;
     struct blob_use use;
     struct blob_writer writer;
+    struct image_arrival *arrival; /* held; or NULL */
     struct buf bytes;
     bool busy, aborted;
     bool reporting; /* inside `done`, which may write on or give up */
@@ -181,6 +183,7 @@ static void free_ingest(struct blob_ingest *in)
     in->rt->ingest_count--;
     blob_use_end(&in->rt->images.blobs, &in->use);
     blob_write_abort(&in->rt->images.blobs, &in->writer);
+    arrival_release(in->arrival);
     buf_deinit(&in->bytes);
     free(in);
 }
@@ -260,11 +263,29 @@ int runtime_blob_begin(struct runtime *rt, const char *digest, uint64_t size,
     return 0;
 }
 
+void runtime_arrival_add(struct image_arrival *arrival, struct blob_ingest *in)
+{
+    CHECK(!in->busy);
+    CHECK(in->arrival == NULL);
+    in->arrival = arrival_hold(arrival);
+}
+
+static int open_writer(struct blob_ingest *in)
+{
+    int rc;
+
+    if (in->writer.fd != 0)
+        return 0;
+    rc = blob_write_begin(&in->rt->images.blobs, &in->writer);
+    if (rc == 0 && in->arrival != NULL)
+        intake_follow_layer(in->arrival->intake, &in->writer, &in->digest, &in->arrival->digest);
+    return rc;
+}
+
 static int run_write(struct job *job)
 {
     struct blob_ingest *in = CONTAINER_OF(job, struct blob_ingest, job);
-    struct blob_store *store = &in->rt->images.blobs;
-    int rc = in->writer.fd == 0 ? blob_write_begin(store, &in->writer) : 0;
+    int rc = open_writer(in);
 
     if (rc == 0 && in->bytes.len > in->size - in->writer.hash.len)
         return fault_set(&job->fault, ERR_TOO_LARGE,
@@ -278,11 +299,10 @@ static int run_write(struct job *job)
 static int run_commit(struct job *job)
 {
     struct blob_ingest *in = CONTAINER_OF(job, struct blob_ingest, job);
-    struct blob_store *store = &in->rt->images.blobs;
-    int rc = in->writer.fd == 0 ? blob_write_begin(store, &in->writer) : 0;
+    int rc = open_writer(in);
 
     if (rc == 0)
-        rc = blob_write_commit(store, &in->writer, &in->digest, NULL);
+        rc = blob_write_commit(&in->rt->images.blobs, &in->writer, &in->digest, NULL);
     if (rc == ERR_CORRUPT)
         return fault_set(&job->fault, rc, "blob %s: digest mismatch", in->digest.text);
     return rc < 0 ? fault_system(&job->fault, rc, "blob %s", in->digest.text) : 0;

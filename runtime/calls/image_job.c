@@ -29,6 +29,7 @@ struct image_job *image_job_new(struct runtime *rt, const char *name, int (*run)
 
 static void free_image_job(struct image_job *j)
 {
+    arrival_release(j->arrival);
     image_description_free(j->description);
     if (j->fd >= 0)
         close(j->fd);

@@ -2,6 +2,7 @@
 #ifndef RUNTIME_CALLS_IMAGE_JOB_H
 #define RUNTIME_CALLS_IMAGE_JOB_H
 
+#include "runtime/calls/arrival_call.h"
 #include "runtime/calls/image_describe.h"
 #include "runtime/container/job.h"
 
@@ -13,6 +14,7 @@ struct image_job {
     void *owner;
     struct image_description *description;
     struct progress *progress;
+    struct image_arrival *arrival; /* held; or NULL */
     int fd;
     char *path, *config;
 };

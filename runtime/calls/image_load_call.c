@@ -178,7 +178,9 @@ static int register_image(struct image_job *j, const struct reference *ref,
     struct image_store *store = &job->rt->images;
     const struct image_progress progress = { .on_progress = progress_note,
                                              .arg = j->progress,
-                                             .cancel = &job->rt->closing };
+                                             .cancel = &job->rt->closing,
+                                             .intake =
+                                                 j->arrival != NULL ? j->arrival->intake : NULL };
     struct image_meaning meaning = { .named_at = 0 }; /* the other node has named it */
     struct image image;
     int rc = choose_meaning(store, ref, digest, &meaning, &job->fault);
@@ -224,6 +226,7 @@ void runtime_image_register(struct runtime *rt, const char *reference, const cha
     struct image_job *j = image_job_new(rt, reference, run_register, image_job_report);
 
     (void)snprintf(j->other, sizeof(j->other), "%s", digest);
+    j->arrival = arrival_hold(arrival_find(rt, digest));
     j->done = done;
     j->owner = owner;
     j->progress = progress_new(rt, on_progress, owner);

@@ -2,7 +2,7 @@
  *
  *     manifest, or index and then the manifest of this platform   verified, stored
  *     config and layers that are not here yet                     several at a time
- *     layers unpacked                                             image_unpack.c
+ *     layers unpacked meanwhile, then checked and published       intake.c, image_unpack.c
  *     names: the reference, and repository@digest
  */
 #include <errno.h>
@@ -16,6 +16,7 @@
 #include "base/sys/clock.h"
 #include "runtime/calls/credentials.h"
 #include "runtime/container/job.h"
+#include "runtime/image/intake.h"
 #include "runtime/image/registry_set.h"
 
 #define DOWNLOAD_THREADS 3
@@ -34,6 +35,7 @@ struct pull {
 
     struct digest top, manifest_digest; /* what the name means; the image for this host */
     struct manifest manifest;
+    struct intake *intake; /* NULL in an inquiry */
 
     uv_mutex_t mutex; /* guards what follows */
     size_t next;      /* 0 = config, i = layer i - 1 */
@@ -111,6 +113,13 @@ struct download {
     uint64_t size;
 };
 
+static void on_begin(void *arg, struct blob_writer *w)
+{
+    const struct download *d = arg;
+
+    intake_follow_layer(d->pull->intake, w, &d->digest, &d->pull->manifest_digest);
+}
+
 static void on_bytes(void *arg, uint64_t count)
 {
     const struct download *d = arg;
@@ -122,7 +131,9 @@ static int fetch_blob(struct pull *p, const struct descriptor *descriptor, struc
 {
     struct blob_store *blobs = &p->job.rt->images.blobs;
     struct download d = { .pull = p, .size = descriptor->size };
-    struct registry_blob blob = { .size = descriptor->size, .on_bytes = on_bytes, .arg = &d };
+    struct registry_blob blob = {
+        .size = descriptor->size, .on_begin = on_begin, .on_bytes = on_bytes, .arg = &d
+    };
     uint64_t size;
     int rc;
 
@@ -219,7 +230,8 @@ static int pull_with(struct pull *p, struct image *image)
 {
     const struct image_progress progress = { .on_progress = progress_note,
                                              .arg = p->progress,
-                                             .cancel = &p->job.rt->closing };
+                                             .cancel = &p->job.rt->closing,
+                                             .intake = p->intake };
     int rc = resolve(p);
 
     if (rc == 0)
@@ -266,7 +278,9 @@ static int run_pull(struct job *job)
     if (image == NULL)
         return fault_system(&job->fault, -ENOMEM, "pull");
     blob_use_begin(&job->rt->images.blobs, &use);
+    p->intake = intake_new(&job->rt->images, &job->rt->closing);
     rc = pull_with(p, image);
+    intake_free(p->intake);
     blob_use_end(&job->rt->images.blobs, &use);
     if (rc == 0)
         image_deinit(image);

@@ -75,7 +75,8 @@ static int unpack_layer(struct archive_members *all, const struct archive_member
     rc = blob_open(&all->store->blobs, &layer->digest, &fd, &size);
     if (rc < 0)
         return fault_system(all->f, rc, "import");
-    rc = layer_unpack(&all->store->layers, fd, NULL, all->progress->cancel, &unpacked, all->f);
+    rc = layer_unpack(&all->store->layers, &(struct unpack_source){ .fd = fd },
+                      all->progress->cancel, &unpacked, all->f);
     close(fd);
     if (rc < 0)
         return fault_prefix(all->f, rc, "import");

@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "runtime/image/archive_members.h"
 #include "runtime/image/compose.h"
+#include "runtime/image/intake.h"
 #include "runtime/limits.h"
 
 #define SAVED_IMAGE_FIELDS(X, S)                                    \
@@ -337,15 +338,18 @@ int archive_load(struct image_store *store, const char *dir, int fd,
                  struct fault *f)
 {
     struct loader l = { .on_image = on_image, .arg = arg };
+    struct image_progress with_intake = *progress;
     struct blob_use use;
     int rc;
 
-    archive_members_init(&l.members, store, progress, f);
+    with_intake.intake = intake_new(store, progress->cancel);
+    archive_members_init(&l.members, store, &with_intake, f);
     f->text[0] = '\0';
     blob_use_begin(&store->blobs, &use);
     rc = fd >= 0 ? archive_take_tar(&l.members, fd) : archive_take_layout(&l.members, dir);
     if (rc == 0)
         rc = load_members(&l);
+    intake_free(with_intake.intake);
     blob_use_end(&store->blobs, &use);
     archive_members_deinit(&l.members);
     fields_deinit(&saved_images_type, &l.saved);

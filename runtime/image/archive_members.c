@@ -1,6 +1,9 @@
 /* The members of an archive come in any order, so each is stored as a blob when it is read and found
  * by its name later. Links are followed when a name is looked up, by name only, so they cannot lead
- * out of the archive. Blobs that no image uses are removed by the next collection. */
+ * out of the archive. Blobs that no image uses are removed by the next collection.
+ *
+ * Which members are layers is known only at the end, so every large one that is new to the store is
+ * unpacked on a guess. */
 #include "runtime/image/archive_members.h"
 #include "base/attr.h"
 
@@ -12,13 +15,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "runtime/image/compose.h"
+#include "runtime/image/intake.h"
 #include "runtime/limits.h"
 #include "runtime/spec/names.h"
 
-#define MEMBER_COUNT_MAX 262144
+#define MEMBER_COUNT_MAX  262144
+#define GUESS_BYTES_MIN   (256 * KIB) /* a smaller member is JSON, or a layer that takes no time */
+#define GUESS_ROOM_FACTOR 10 /* free space to its size: a wrong guess must not fill the disk */
 
 void archive_members_init(struct archive_members *all, struct image_store *store,
                           const struct image_progress *progress, struct fault *f)
@@ -80,15 +88,54 @@ const struct archive_member *archive_find_member(const struct archive_members *a
     return NULL;
 }
 
-/* Through `read`, which returns bytes, 0 at the end, or < 0 with `f` set. */
-static int take_file(struct archive_members *all, const char *name,
+/* Whether the store has it, or a layer of which it is the plain tar. */
+static bool is_known(struct image_store *store, struct digest digest)
+{
+    char *diff_id = digest.text;
+    struct layer_blobs shared;
+    struct fault ignored;
+    uint64_t size;
+
+    return blob_find(&store->blobs, &digest, &size) == 0 ||
+           (layer_blobs_find(store, &(struct str_list){ .items = &diff_id, .count = 1 }, &shared,
+                             &ignored) == 0 &&
+            shared.items[0].text[0] != '\0');
+}
+
+static void guess_layer(struct archive_members *all, struct blob_writer *w,
+                        const struct digest *digest, uint64_t size)
+{
+    struct statvfs disk;
+
+    if (all->progress->intake != NULL && size >= GUESS_BYTES_MIN &&
+        statvfs(all->store->layers.dir.text, &disk) == 0 &&
+        (uint64_t)disk.f_bavail * disk.f_frsize / GUESS_ROOM_FACTOR > size &&
+        !is_known(all->store, *digest))
+        intake_follow(all->progress->intake, w);
+}
+
+/* What "blobs/sha256/HEX" and "HEX.tar" claim; it decides nothing but the guess. */
+static bool digest_in_name(const char *name, struct digest *out)
+{
+    const char *slash = strrchr(name, '/');
+    char text[DIGEST_TEXT_LEN + 1];
+
+    (void)snprintf(text, sizeof(text), "sha256:%.64s", slash == NULL ? name : slash + 1);
+    return digest_parse(slice_of_str(text), out) == 0;
+}
+
+/* Through `read`, which returns bytes, 0 at the end, or < 0 with `f` set. `size` is 0 if unknown. */
+static int take_file(struct archive_members *all, const char *name, uint64_t size,
                      la_ssize_t (*read_some)(void *arg, void *bytes, size_t len), void *arg)
 {
     struct blob_writer w = { 0 };
     struct archive_member m = { 0 };
     uint8_t *chunk = malloc(256 * KIB);
     int rc = chunk == NULL ? -ENOMEM : blob_write_begin(&all->store->blobs, &w);
+    bool is_named = digest_in_name(name, &m.digest);
 
+    if (rc == 0 && is_named)
+        guess_layer(all, &w, &m.digest, size);
     while (rc == 0) {
         la_ssize_t n = read_some(arg, chunk, 256 * KIB);
 
@@ -102,6 +149,12 @@ static int take_file(struct archive_members *all, const char *name,
     }
     free(chunk);
     m.size = w.hash.len;
+    if (rc == 0 && !is_named) { /* "ID/layer.tar" of older versions of Docker */
+        struct digest_state hash = w.hash;
+
+        m.digest = digest_end(&hash);
+        guess_layer(all, &w, &m.digest, m.size);
+    }
     if (rc < 0)
         blob_write_abort(&all->store->blobs, &w);
     else
@@ -132,7 +185,7 @@ static int take_entry(struct archive_members *all, struct archive *a, struct arc
         return 0; /* "./", or something that no index can name */
     target = archive_entry_hardlink(entry);
     if (target == NULL && archive_entry_filetype(entry) == AE_IFREG)
-        return take_file(all, path, read_entry, a);
+        return take_file(all, path, (uint64_t)archive_entry_size(entry), read_entry, a);
     if (target == NULL) {
         target = archive_entry_filetype(entry) == AE_IFLNK ? archive_entry_symlink(entry) : NULL;
         slash = strrchr(path, '/');
@@ -191,7 +244,7 @@ static la_ssize_t read_fd(void *arg, void *bytes, size_t len)
 
 int archive_take_fd(struct archive_members *all, const char *name, int fd)
 {
-    return take_file(all, name, read_fd, &fd);
+    return take_file(all, name, 0, read_fd, &fd);
 }
 
 struct dir_walk {
@@ -209,8 +262,9 @@ static int take_dir_entry(void *arg, int dir_fd, const char *name)
     fd = openat(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == ELOOP ? 0 : fault_system(w->all->f, -errno, "%s", member.text);
-    rc = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? take_file(w->all, member.text, read_fd, &fd)
-                                                    : 0;
+    rc = fstat(fd, &st) == 0 && S_ISREG(st.st_mode)
+             ? take_file(w->all, member.text, (uint64_t)st.st_size, read_fd, &fd)
+             : 0;
     close(fd);
     return rc;
 }

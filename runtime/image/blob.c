@@ -15,6 +15,8 @@
 #include "base/text/digest.h"
 #include "runtime/host/tree.h"
 
+#define WRITE_BACK_BYTES (8 * MIB)
+
 struct path blob_path(const struct blob_store *store, const struct digest *digest)
 {
     return path_of("%s/sha256/%s", store->dir.text, digest_hex(digest));
@@ -182,19 +184,50 @@ int blob_write_begin(struct blob_store *store, struct blob_writer *w)
         return -errno;
     }
     digest_begin(&w->hash);
+    w->watcher = NULL;
     return 0;
+}
+
+static void end_watcher(struct blob_writer *w, const struct digest *digest)
+{
+    if (w->watcher != NULL)
+        w->watcher->on_end(w->watcher, digest);
+    w->watcher = NULL;
+}
+
+/* The disk works while more arrives, so that little is left for the flush, which reports errors. */
+static void write_back(int fd, uint64_t len_before, uint64_t len)
+{
+    uint64_t from = len_before - len_before % WRITE_BACK_BYTES, to = len - len % WRITE_BACK_BYTES;
+
+    if (to > from)
+        (void)sync_file_range(fd, (off_t)from, (off_t)(to - from), SYNC_FILE_RANGE_WRITE);
 }
 
 int blob_write(struct blob_writer *w, struct slice bytes)
 {
+    uint64_t before = w->hash.len;
     int rc;
 
     if (bytes.len > BLOB_BYTES_MAX - w->hash.len)
         return ERR_TOO_LARGE;
     rc = file_write_all(w->fd, bytes);
-    if (rc == 0)
-        digest_update(&w->hash, bytes);
-    return rc;
+    if (rc < 0)
+        return rc;
+    if (w->watcher != NULL)
+        w->watcher->on_written(w->watcher, before + bytes.len);
+    digest_update(&w->hash, bytes);
+    write_back(w->fd, before, w->hash.len);
+    return 0;
+}
+
+int blob_write_restart(struct blob_writer *w)
+{
+    end_watcher(w, NULL);
+    if (ftruncate(w->fd, 0) < 0 || lseek(w->fd, 0, SEEK_SET) < 0)
+        return -errno;
+    digest_begin(&w->hash);
+    return 0;
 }
 
 void blob_write_abort(struct blob_store *store, struct blob_writer *w)
@@ -203,6 +236,7 @@ void blob_write_abort(struct blob_store *store, struct blob_writer *w)
 
     if (w->fd == 0)
         return;
+    end_watcher(w, NULL);
     p = tmp_path(store, w->number);
     close(w->fd);
     w->fd = 0;
@@ -229,6 +263,7 @@ int blob_write_commit(struct blob_store *store, struct blob_writer *w,
 
     if (expected != NULL && !digest_equal(expected, &digest))
         rc = ERR_CORRUPT;
+    end_watcher(w, rc == 0 ? &digest : NULL);
     if (rc == 0 && fdatasync(w->fd) < 0)
         rc = -errno;
     if (rc < 0) {

@@ -57,14 +57,23 @@ struct path blob_path(const struct blob_store *store, const struct digest *diges
 /* An unused name for a temporary file or tree. What is left there is removed at the next start. */
 struct path blob_scratch_path(struct blob_store *store);
 
+/* Is told, on the writer's thread, how many bytes the file has, and once how it has ended: with the
+ * digest of those bytes, which is the expected one, or with NULL. */
+struct blob_watcher {
+    void (*on_written)(struct blob_watcher *watcher, uint64_t len);
+    void (*on_end)(struct blob_watcher *watcher, const struct digest *digest);
+};
+
 /* One being written. */
 struct blob_writer {
     int fd; /* 0 = not begun */
     uint64_t number;
     struct digest_state hash;
+    struct blob_watcher *watcher; /* may be set once it is begun; borrowed until on_end */
 };
 NODISCARD int blob_write_begin(struct blob_store *store, struct blob_writer *w);
 NODISCARD int blob_write(struct blob_writer *w, struct slice bytes);
+NODISCARD int blob_write_restart(struct blob_writer *w); /* empty again, and without its watcher */
 /* Publishes under the digest of what was written, which must be `expected` unless that is NULL;
  * ends the writer in any case.  ERR_CORRUPT: it is not */
 NODISCARD int blob_write_commit(struct blob_store *store, struct blob_writer *w,

@@ -71,6 +71,7 @@ struct image_progress {
     void (*on_progress)(void *arg, const struct pull_progress *progress); /* any thread; or NULL */
     void *arg;
     const atomic_bool *cancel; /* or NULL */
+    struct intake *intake;     /* has unpacked layers while they arrived (intake.h); or NULL */
 };
 NODISCARD int image_unpack(struct image_store *store, const struct digest *manifest,
                            const struct image_progress *progress, struct image *out,

@@ -1,6 +1,7 @@
 /* Layers unpack side by side, because decompression is what takes the time; they are published
  * from the lowest up, because a chain id presumes those below. Between the two they are synced,
- * all at once: that waits for everybody who writes to the same disk, so once must do. */
+ * all at once: that waits for everybody who writes to the same disk, so once must do.
+ * A layer that an intake has unpacked is taken from there, and checked like the others. */
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -9,8 +10,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "runtime/image/image.h"
-
-#define UNPACK_THREADS 4
+#include "runtime/image/intake.h"
 
 struct unpacking {
     struct image_store *store;
@@ -44,19 +44,33 @@ static void report(const struct unpacking *u, const struct digest *digest, uint6
         u->progress->on_progress(u->progress->arg, &p);
 }
 
+static int check_diff_id(const struct unpacking *u, size_t i, struct fault *f)
+{
+    struct digest actual = layer_unpack_diff_id(&u->unpacked[i]), wanted = { "" };
+
+    IGNORE(digest_parse(slice_of_str(u->image->config.rootfs.diff_ids.items[i]), &wanted));
+    if (digest_equal(&actual, &wanted))
+        return 0;
+    return fault_set(f, ERR_CORRUPT, "unpacks to digest %s, but the image's config has %s",
+                     actual.text, wanted.text);
+}
+
 static int unpack_one(struct unpacking *u, size_t i, struct fault *f)
 {
-    struct digest blob = layer_digest(u, i), diff_id = { "" };
+    struct digest blob = layer_digest(u, i);
+    struct unpack_source source = { .fd = -1 };
     uint64_t size;
-    int fd, rc;
+    int rc = blob_open(&u->store->blobs, &blob, &source.fd, &size);
 
-    IGNORE(digest_parse(slice_of_str(u->image->config.rootfs.diff_ids.items[i]), &diff_id));
-    rc = blob_open(&u->store->blobs, &blob, &fd, &size);
     if (rc < 0)
         return fault_system(f, rc, "layer %s", blob.text);
     report(u, &blob, 0);
-    rc = layer_unpack(&u->store->layers, fd, &diff_id, &u->stop, &u->unpacked[i], f);
-    close(fd);
+    rc = intake_take(u->progress->intake, &blob, &u->stop, &u->unpacked[i], f);
+    if (rc == ERR_NOT_FOUND)
+        rc = layer_unpack(&u->store->layers, &source, &u->stop, &u->unpacked[i], f);
+    close(source.fd);
+    if (rc == 0)
+        rc = check_diff_id(u, i, f);
     if (rc < 0)
         return fault_prefix(f, rc, "layer %s", blob.text);
     report(u, &blob, size);

@@ -174,8 +174,8 @@ void layer_unpack_abort(struct layer_store *store, struct layer_unpack *l)
     IGNORE(tree_remove(dir.text)); /* if it fails, the next opening retries */
 }
 
-int layer_unpack(struct layer_store *store, int blob_fd, const struct digest *diff_id,
-                 const atomic_bool *cancel, struct layer_unpack *out, struct fault *f)
+int layer_unpack(struct layer_store *store, struct unpack_source *blob, const atomic_bool *cancel,
+                 struct layer_unpack *out, struct fault *f)
 {
     struct layer_unpack l = { .unpack = calloc(1, sizeof(*l.unpack)) };
     struct path root;
@@ -193,10 +193,8 @@ int layer_unpack(struct layer_store *store, int blob_fd, const struct digest *di
     if (l.unpack->root_fd < 0)
         rc = fault_system(f, rc < 0 ? rc : -errno, "%s", root.text);
     if (rc == 0)
-        rc = unpack_tar(l.unpack, blob_fd, f);
-    if (rc == 0 && diff_id != NULL && !digest_equal(&l.unpack->diff_id, diff_id))
-        rc = fault_set(f, ERR_CORRUPT, "unpacks to digest %s, but the image's config has %s",
-                       l.unpack->diff_id.text, diff_id->text);
+        rc = unpack_tar_from(l.unpack, blob, f);
+    l.unpack->cancel = NULL; /* it was borrowed for this call */
     if (rc < 0) {
         layer_unpack_abort(store, &l);
         return rc;

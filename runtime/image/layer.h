@@ -42,11 +42,10 @@ struct layer_unpack {
     struct unpack *unpack;
 };
 
-/* Unpacks the blob and checks it against the diff id (NULL: takes what it is, see
- * layer_unpack_diff_id()). Afterwards, unless layer_unpack_abort() ends it: layer_finish() for each
- * layer, lowest first; layer_store_sync() once for all; layer_publish() for each, lowest first.
- *   ERR_CORRUPT  the layer is not what the image's config says */
-NODISCARD int layer_unpack(struct layer_store *store, int blob_fd, const struct digest *diff_id,
+/* Unpacks a blob; the caller checks layer_unpack_diff_id(). Afterwards, unless layer_unpack_abort()
+ * ends it: layer_finish() for each layer, lowest first; layer_store_sync() once for all;
+ * layer_publish() for each, lowest first. */
+NODISCARD int layer_unpack(struct layer_store *store, struct unpack_source *blob,
                            const atomic_bool *cancel, struct layer_unpack *out, struct fault *f);
 struct digest layer_unpack_diff_id(const struct layer_unpack *l);
 

@@ -9,25 +9,28 @@
 
 #include "base/attr.h"
 #include "runtime/host/digest.h"
+#include "runtime/image/unpack.h"
 
 struct layer_reader {
+    struct unpack_source *source;
     struct archive *outer;
     struct digest_state hash;
-    uint64_t packed_read; /* bytes of `fd` */
-    uint64_t zeros;       /* plain bytes in pieces that are all zero: they need no room on disk */
-    int fd;
-    bool is_at_end;
+    bool is_hashing; /* false: the source's digest is the diff id */
+    uint64_t packed_read, plain_read;
+    uint64_t zeros; /* plain bytes in pieces that are all zero: they need no room on disk */
+    bool is_source_at_end, is_at_end;
     uint8_t packed[65536];
-    uint8_t plain[65536];
 };
 
-/* Reads from r->fd, which is set; gzip, zstd, xz, bzip2 or plain. Returns libarchive's codes and
+/* Reads from r->source, which is set; gzip, zstd, xz, bzip2 or plain. Returns libarchive's codes and
  * leaves what is wrong in r->outer, which the caller frees in any case. */
 NODISCARD int layer_reader_open(struct layer_reader *r);
 
 /* The next bytes, borrowed until the next call; 0 at the end. A callback of libarchive: `arg` is
  * the reader, `a` is told what is wrong, also when the layer is a bomb (UNPACK_RATIO_MAX). */
 la_ssize_t layer_reader_read(struct archive *a, void *arg, const void **out);
+
+struct digest layer_reader_diff_id(struct layer_reader *r); /* once, at the end */
 
 bool bytes_are_zero(const uint8_t *bytes, size_t len);
 

@@ -69,11 +69,13 @@ NODISCARD int registry_check_login(struct registry *r, struct fault *f);
 NODISCARD int registry_get_manifest(struct registry *r, const char *what, struct buf *out,
                                     struct digest *out_digest, struct fault *f);
 
-/* Downloads a blob into the store. `size` bounds it; on_bytes hears how many are there. */
+/* Downloads a blob into the store. `size` bounds it; on_bytes hears how many are there.
+ * on_begin is called before the first byte is written, also when the download starts anew. */
 struct registry_blob {
     struct digest digest;
     uint64_t size;
-    void (*on_bytes)(void *arg, uint64_t count); /* may be NULL */
+    void (*on_begin)(void *arg, struct blob_writer *w); /* may be NULL */
+    void (*on_bytes)(void *arg, uint64_t count);        /* may be NULL */
     void *arg;
 };
 NODISCARD int registry_get_blob(struct registry *r, struct blob_store *store,

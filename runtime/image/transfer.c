@@ -85,15 +85,16 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *arg)
 static int check_answer(struct transfer *t)
 {
     long status = 0;
+    int rc;
 
     t->checked = true;
     (void)curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
-    if (t->offset == 0 || status == 206)
+    if (t->offset > 0 && status == 206)
         return 0;
-    if (ftruncate(t->writer->fd, 0) < 0 || lseek(t->writer->fd, 0, SEEK_SET) < 0)
-        return -errno;
-    digest_begin(&t->writer->hash);
-    return 0;
+    rc = t->offset > 0 ? blob_write_restart(t->writer) : 0;
+    if (rc == 0 && t->blob->on_begin != NULL)
+        t->blob->on_begin(t->blob->arg, t->writer);
+    return rc;
 }
 
 static size_t on_body(char *bytes, size_t size, size_t count, void *arg)

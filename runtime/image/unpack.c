@@ -123,6 +123,11 @@ static int run(struct unpacker *p)
 
 int unpack_tar(struct unpack *u, int fd, struct fault *f)
 {
+    return unpack_tar_from(u, &(struct unpack_source){ .fd = fd }, f);
+}
+
+int unpack_tar_from(struct unpack *u, struct unpack_source *source, struct fault *f)
+{
     struct unpacker p = { .u = u, .f = f, .parent_fd = -1 };
     locale_t before = utf8_locale_use();
     int rc = -ENOMEM;
@@ -131,11 +136,10 @@ int unpack_tar(struct unpack *u, int fd, struct fault *f)
     buf_init(&p.dir_times, DIR_TIMES_BYTES_MAX);
     p.r = calloc(1, sizeof(*p.r));
     if (p.r != NULL) {
-        p.r->fd = fd;
-        digest_begin(&p.r->hash);
+        p.r->source = source;
         rc = run(&p);
         if (rc == 0)
-            u->diff_id = digest_end(&p.r->hash);
+            u->diff_id = layer_reader_diff_id(p.r);
         archive_read_free(p.tar);
         archive_read_free(p.r->outer);
         free(p.r);

@@ -7,10 +7,20 @@
 #define RUNTIME_IMAGE_UNPACK_H
 
 #include <stdatomic.h>
+#include <sys/types.h>
 
 #include "base/collections/omap.h"
 #include "base/fault.h"
 #include "runtime/host/digest.h"
+
+/* Where the packed bytes come from. */
+struct unpack_source {
+    int fd; /* borrowed */
+    /* In place of read(2), or NULL. Returns how many bytes, 0 at the end, or -errno. */
+    ssize_t (*read)(struct unpack_source *source, void *bytes, size_t len);
+    /* Or NULL. Of all those bytes, once the end was read: a plain tar is then not hashed again. */
+    const struct digest *digest;
+};
 
 struct unpack {
     int root_fd;               /* set by the caller: an empty directory; borrowed */
@@ -28,6 +38,7 @@ struct unpack {
  *   ERR_TOO_LARGE  a bound of limits.h
  *   -ENOSPC .. */
 NODISCARD int unpack_tar(struct unpack *u, int fd, struct fault *f);
+NODISCARD int unpack_tar_from(struct unpack *u, struct unpack_source *source, struct fault *f);
 
 /* Gives each implicit directory the owner, mode and xattrs that it has in the highest of the
  * lower layers' roots (highest first) that has it. Without this a layer that says only

@@ -11,6 +11,11 @@ limit_link() { # HOST MBIT/S: with a short queue, which does not delay gossip
 }
 blob_on() { echo "$WORK/$1/state/runtime/blobs/sha256/${2#sha256:}"; } # HOST DIGEST
 nothing_arrives() { prints_no . ls "$WORK/$1/state/runtime/blobs/tmp"; } # HOST
+unpacks() { ls "$WORK/$1"/state/runtime/layers/*/root/"$2"; }             # HOST FILE
+has_no_unnamed_layer() {                                                  # HOST; layer 0 is the runtime's own
+    local layers=$WORK/$1/state/runtime/layers
+    [ "$(find "$layers" -mindepth 1 -maxdepth 1 -name '[1-9]*' | wc -l)" = "$(find "$layers/chain" -type l | wc -l)" ]
+}
 
 tasks_print() { # SERVICE COUNT TEXT COMMAND..
     local task

@@ -33,6 +33,8 @@ say "-- three nodes fetch at once; the source sends one copy"
 new_image 1 "$(random_layer a $((20 * MB)))"
 sent=$(sent_by 1)
 start_chain 2 3 4
+expect_within 30 unpacks 4 a
+expect_prints '' ls "$WORK/4/state/runtime/layers/chain" # it is still arriving
 limit_link 1 1000
 for i in 2 3 4; do expect_pulled "$i"; done
 sent=$(($(sent_by 1) - sent))
@@ -58,6 +60,7 @@ for i in 1 2; do printf wrong | dd of="$(blob_on "$i" "$(digest_of "$layer")")" 
 expect_error 'cannot fetch it from node [0-9a-z]{25}: .*corrupt' docker_on 3 pull "$IMAGE"
 expect_error 'No such image' docker_on 3 image inspect "$IMAGE"
 expect_exit 0 nothing_arrives 3
+expect_within 60 has_no_unnamed_layer 3
 cp "$WORK/good" "$(blob_on 2 "$(digest_of "$layer")")"
 expect_exit 0 docker_on 3 pull "$IMAGE"
 

@@ -7,6 +7,7 @@ The repository's name selects a behaviour:
     tokens   wants bearer tokens, and the first one expires after one use
     closed   refuses every token
     slow     sends nothing of a large blob for 32 s, like a cache that fetches it first
+    halting  sends the second half of a blob of more than 4 MB once LAYOUT/go exists
     busy     answers its first request with a rate limit that has a date, and refuses clients that return early
     scoped   takes pushes, with tokens that were asked for with "push"; refuses others with a Basic challenge
     basic    takes pushes, with a password of 4000 characters; its upload addresses have the port
@@ -30,12 +31,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.rfile.peek(1)[:1].isalpha():  # not TLS
             super().handle()
 
-    def answer(self, status, body, headers=()):
+    def answer(self, status, body, headers=(), halts=False):
         self.send_response(status)
         for header in (("Content-Length", len(body)), *headers):
             self.send_header(*header)
         self.end_headers()
-        self.wfile.write(body)
+        first = len(body) // 2 if halts else 0
+        self.wfile.write(body[:first])
+        while halts and not (LAYOUT / "go").exists():
+            time.sleep(0.02)
+        self.wfile.write(body[first:])
 
     def refuse(self, status, message, *headers):
         self.answer(status, json.dumps({"errors": [{"message": message}]}).encode(), headers)
@@ -85,7 +90,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.refuse(404, "manifest unknown")
         if name == "slow" and len(body) > 10000:
             time.sleep(32)
-        return self.answer(200, body)
+        return self.answer(200, body, halts=name == "halting" and len(body) > 4000000)
 
 
 class Server(http.server.ThreadingHTTPServer):

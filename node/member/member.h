@@ -75,7 +75,7 @@ void member_start(struct member *m);
 void member_close(struct member *m, void (*on_closed)(void *ctx), void *ctx);
 
 /* Tells the cluster that only the daemon stops, so that its tasks are not replaced for a moment.
- * Calls `done` once when the cluster knows; it may never do so.
+ * Calls `done` once when the cluster knows; it may never do so, and does not after member_close().
  * False: there is no cluster to notify, and `done` is not called. */
 bool member_announce_stop(struct member *m, void (*done)(void *ctx), void *ctx);
 

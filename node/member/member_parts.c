@@ -601,6 +601,7 @@ void member_close(struct member *m, void (*on_closed)(void *ctx), void *ctx)
 {
     m->on_closed = on_closed;
     m->closed_ctx = ctx;
+    m->on_announced = NULL;
     member_finish(m, ERR_CLOSED, "the daemon is stopping"); /* a join, for example */
     if (m->state == MEMBER_PENDING)
         m->forgets = true; /* an incomplete init or join is undone */

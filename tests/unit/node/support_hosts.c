@@ -132,12 +132,14 @@ static void on_closed(void *ctx)
 
 void host_node_stop(struct host_node *n)
 {
-    if (n->member == NULL)
+    if (n->member != NULL) {
+        n->is_closed = false;
+        member_close(n->member, on_closed, n);
+        HOSTS_UNTIL(n->hosts, n->is_closed);
+        n->member = NULL;
+    }
+    if (n->runtime == NULL)
         return;
-    n->is_closed = false;
-    member_close(n->member, on_closed, n);
-    HOSTS_UNTIL(n->hosts, n->is_closed);
-    n->member = NULL;
     n->is_closed = false;
     runtime_close(n->runtime, on_closed, n);
     HOSTS_UNTIL(n->hosts, n->is_closed);

@@ -214,6 +214,31 @@ TEST(test_an_address_is_not_foreign_once_a_peer_has_reached_it)
     HOSTS_UNTIL(&hosts, !reports_foreign_address(n));
 }
 
+static void set_flag(void *flag)
+{
+    *(bool *)flag = true;
+}
+
+/* The daemon has stopped waiting, and would close its parts a second time. */
+TEST(test_a_stop_that_is_confirmed_during_the_close_is_not_reported)
+{
+    struct host_node *n = &hosts.nodes[0];
+    struct cluster_record confirmation;
+    bool is_announced = false, is_closed = false;
+
+    assert_int_equal(host_init(n), 0);
+    HOSTS_UNTIL(&hosts,
+                n->member->has_record && member_announce_stop(n->member, set_flag, &is_announced));
+    member_close(n->member, set_flag, &is_closed);
+    assert_int_equal(fields_copy(&cluster_record_type, &n->member->record, &confirmation), 0);
+    confirmation.stopped = true;
+    role_on_cluster(n->member, &confirmation); /* the agent closes after the manager */
+    fields_deinit(&cluster_record_type, &confirmation);
+    HOSTS_UNTIL(&hosts, is_closed);
+    n->member = NULL;
+    assert_false(is_announced);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -236,6 +261,8 @@ int main(void)
             close_hosts),
         cmocka_unit_test_setup_teardown(test_an_address_is_not_foreign_once_a_peer_has_reached_it,
                                         open_two, close_hosts),
+        cmocka_unit_test_setup_teardown(
+            test_a_stop_that_is_confirmed_during_the_close_is_not_reported, open_one, close_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 #include "node/maintenance/machine.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -64,7 +65,11 @@ static bool run(const char *const argv[], char said[MACHINE_TEXT_CAP])
 
     buf_init(&output, MACHINE_TEXT_CAP - 1);
     rc = process_run(argv, NULL, -1, COMMAND_MS, &output, &status);
-    if (rc < 0)
+    if (rc == -ETIMEDOUT)
+        (void)snprintf(said, MACHINE_TEXT_CAP,
+                       "%s took more than %d s; try again when the machine is less busy", argv[0],
+                       COMMAND_MS / 1000);
+    else if (rc < 0)
         (void)snprintf(said, MACHINE_TEXT_CAP, "%s: %s", argv[0], err_text(rc));
     else
         (void)snprintf(said, MACHINE_TEXT_CAP, "%.*s", (int)output.len,

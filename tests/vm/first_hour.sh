@@ -177,13 +177,15 @@ upgrades() {
 undoes() {
     local before installed
     before=$(daemons) installed=$(versions)
+    laptop "shoal update --down-after $((30 * SLOW))s" # what a stopped daemon is given, on a machine as slow as this
     ! laptop "shoal upgrade ../$(package_of "$BROKEN")" || complain "the upgrade has succeeded"
     tail -n 5 "$WORK/laptop.log" | grep 'gone back'
     [ "$(versions)" = "$installed" ] || complain "versions: $(versions)"
-    [ "$(on_each "grep 'upgrade shoal.* $BROKEN~debian12\$' /var/log/dpkg.log || true" | wc -l)" = 1 ] ||
+    [ "$(on_each "grep 'upgrade shoal.* $BROKEN~debian12\$' /var/log/dpkg.log || true" | grep -c .)" = 1 ] ||
         complain "the package has not reached exactly one machine"
     [ "$(diff <(echo "$before") <(daemons) | grep -c '^>')" = 1 ] || complain "daemons before: $before; after: $(daemons)"
     within 20 are_managers
+    laptop 'shoal update --down-after 1s'
 }
 
 reboots_all() {

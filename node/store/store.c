@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/unconst.h"
+#include "node/store/survey.h"
 
 #define SNAPSHOT_FORMAT 1
 
@@ -23,6 +24,8 @@ struct store {
     struct omap names[OBJECT_KIND_MAX + 1];  /* name -> object, of kinds that have names */
     struct omap by_service;                  /* service id, task id -> task */
     struct omap by_node;                     /* node id, task id -> task */
+    struct omap unassigned;                  /* service id, task id -> task */
+    struct omap loads;                       /* node id -> struct node_load *, owned */
     uint64_t applied;
     struct store_change *changes; /* of the last transaction; owns what is no longer stored */
     size_t change_count;
@@ -96,6 +99,88 @@ static bool has_same_keys(unsigned kind, const struct object *a, const struct ob
                                    id_equal(&as_task(a)->node_id, &as_task(b)->node_id));
 }
 
+/* --- The survey. It follows a transaction only when all of it is applied, so it is never undone. */
+
+static const struct resources *reserved_by(const struct task *t)
+{
+    static const struct resources nothing;
+
+    return t->spec.resources == NULL || t->spec.resources->reservations == NULL
+               ? &nothing
+               : t->spec.resources->reservations;
+}
+
+static void node_load_add(struct node_load *load, const struct task *t)
+{
+    load->tasks++;
+    load->live += task_is_live(t);
+    load->with_generic += t->assigned_generic.count > 0;
+    load->nano_cpus += (uint64_t)reserved_by(t)->nano_cpus;
+    load->memory_bytes += (uint64_t)reserved_by(t)->memory_bytes;
+}
+
+void node_load_subtract(struct node_load *load, const struct task *t)
+{
+    load->tasks--;
+    load->live -= task_is_live(t);
+    load->with_generic -= t->assigned_generic.count > 0;
+    load->nano_cpus -= (uint64_t)reserved_by(t)->nano_cpus;
+    load->memory_bytes -= (uint64_t)reserved_by(t)->memory_bytes;
+}
+
+/* Accepts NULL. */
+static int survey_add(struct store *s, const struct task *t)
+{
+    struct node_load *load;
+    struct pair_key key;
+
+    if (t != NULL && t->status.state < TASK_ASSIGNED)
+        return omap_set(&s->unassigned, pair_key(&key, &t->service_id, &t->id), unconst(t));
+    if (t == NULL || !task_holds_resources(t))
+        return 0;
+    load = omap_get(&s->loads, id_slice(&t->node_id));
+    if (load == NULL) {
+        load = calloc(1, sizeof(*load));
+        if (load == NULL || omap_set(&s->loads, id_slice(&t->node_id), load) < 0) {
+            free(load);
+            return -ENOMEM;
+        }
+    }
+    node_load_add(load, t);
+    return 0;
+}
+
+/* Accepts NULL. */
+static void survey_remove(struct store *s, const struct task *t)
+{
+    struct node_load *load;
+    struct pair_key key;
+
+    if (t != NULL && t->status.state < TASK_ASSIGNED)
+        (void)omap_remove(&s->unassigned, pair_key(&key, &t->service_id, &t->id));
+    load =
+        t == NULL || !task_holds_resources(t) ? NULL : omap_get(&s->loads, id_slice(&t->node_id));
+    if (load == NULL)
+        return;
+    node_load_subtract(load, t);
+    if (load->tasks == 0)
+        free(omap_remove(&s->loads, id_slice(&t->node_id)));
+}
+
+static int survey_changes(struct store *s)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < s->change_count; i++) {
+        if (s->changes[i].kind != OBJECT_TASK)
+            continue;
+        survey_remove(s, as_task(s->changes[i].before));
+        if (rc == 0)
+            rc = survey_add(s, as_task(s->changes[i].after));
+    }
+    return rc;
+}
+
 /* --- Life */
 
 int store_new(struct store **out)
@@ -110,6 +195,8 @@ int store_new(struct store **out)
     }
     omap_init(&s->by_service);
     omap_init(&s->by_node);
+    omap_init(&s->unassigned);
+    omap_init(&s->loads);
     *out = s;
     return 0;
 }
@@ -136,6 +223,10 @@ static void clear(struct store *s)
     }
     omap_deinit(&s->by_service);
     omap_deinit(&s->by_node);
+    omap_deinit(&s->unassigned);
+    for (const struct omap_node *n = omap_first(&s->loads); n != NULL; n = omap_next(n))
+        free(omap_value(n));
+    omap_deinit(&s->loads);
 }
 
 void store_free(struct store *s)
@@ -309,8 +400,10 @@ int store_apply(struct store *s, uint64_t index, const struct transaction *t,
         release_changes(s);
         return undone < 0 ? undone : rc;
     }
-    *out = (struct store_changes){ .items = s->changes, .count = s->change_count };
-    return 0;
+    rc = survey_changes(s); /* out of memory: the caller stops the manager */
+    if (rc == 0)
+        *out = (struct store_changes){ .items = s->changes, .count = s->change_count };
+    return rc;
 }
 
 uint64_t store_applied(const struct store *s)
@@ -361,11 +454,16 @@ const struct grant *store_find_grant(const struct store *s, const struct credent
     return NULL;
 }
 
+static const struct object *begin_at(const struct omap_node *n, struct store_iter *it)
+{
+    *it = (struct store_iter){ .at = n };
+    return n == NULL ? NULL : omap_value(n);
+}
+
 const struct object *store_first(const struct store *s, unsigned kind, struct store_iter *it)
 {
     CHECK(kind <= OBJECT_KIND_MAX);
-    *it = (struct store_iter){ .at = omap_first(&s->tables[kind]) };
-    return it->at == NULL ? NULL : omap_value(it->at);
+    return begin_at(omap_first(&s->tables[kind]), it);
 }
 
 const struct object *store_next(struct store_iter *it)
@@ -401,6 +499,33 @@ const struct task *store_next_task(struct store_iter *it)
     if (it->at == NULL || !omap_has_prefix(it->at, id_slice(&it->owner)))
         return NULL;
     return omap_value(it->at);
+}
+
+struct node_load store_load_of(const struct store *s, const struct id *node)
+{
+    const struct node_load *load = omap_get(&s->loads, id_slice(node));
+
+    return load == NULL ? (struct node_load){ 0 } : *load;
+}
+
+const struct object *store_first_unassigned(const struct store *s, struct store_iter *it)
+{
+    return begin_at(omap_first(&s->unassigned), it);
+}
+
+const struct object *store_first_task_from(const struct store *s, const struct id *id,
+                                           struct store_iter *it)
+{
+    return begin_at(omap_lower_bound(&s->tables[OBJECT_TASK], id_slice(id)), it);
+}
+
+const struct id *store_next_service_of_tasks(const struct store *s, const struct id *after)
+{
+    const struct id above_all = { "~" };
+    struct pair_key key;
+    const struct omap_node *n = omap_lower_bound(&s->by_service, pair_key(&key, after, &above_all));
+
+    return n == NULL ? NULL : &as_task(omap_value(n))->service_id;
 }
 
 /* --- Snapshots: a header, then each object as kind (1 byte), length (4 bytes), bytes. */
@@ -479,8 +604,12 @@ int store_load_object(struct store *s, unsigned kind, struct slice encoded)
         return ERR_EXISTS;
     }
     rc = index_object(s, kind, object);
-    if (rc < 0)
+    if (rc == 0 && kind == OBJECT_TASK)
+        rc = survey_add(s, as_task(object));
+    if (rc < 0) {
+        unindex(s, kind, object);
         object_free(kind, object);
+    }
     return rc;
 }
 

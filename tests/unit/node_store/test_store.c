@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/store/store.h"
+#include "node/store/survey.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 
@@ -135,6 +135,71 @@ TEST(test_names_and_owners_follow_the_objects)
 }
 
 /* The last change of each cannot be: what came before it is taken back. */
+static void set_task(struct store *s, enum change_op op, unsigned number, unsigned service,
+                     enum task_state state, enum task_state desired)
+{
+    struct resources reserved = { .nano_cpus = number, .memory_bytes = 2 * (int64_t)number };
+    struct task task = { .id = make_id(number),
+                         .service_id = make_id(service),
+                         .spec.resources =
+                             &(struct resource_requirements){ .reservations = &reserved },
+                         .status.state = state,
+                         .desired_state = desired };
+    const struct object *object = task_object(&task);
+    struct transaction t = { .at = 1 };
+
+    if (state >= TASK_ASSIGNED)
+        task.node_id = make_id(40);
+    assert_int_equal(op == CHANGE_CREATE   ? transaction_create(&t, OBJECT_TASK, object)
+                     : op == CHANGE_UPDATE ? transaction_update(&t, OBJECT_TASK, object)
+                                           : transaction_remove(&t, OBJECT_TASK, object),
+                     0);
+    assert_int_equal(apply(s, &t), 0);
+    fields_deinit(&transaction_type, &t);
+}
+
+static void assert_survey(const struct store *s, size_t live, uint64_t cpus, size_t unassigned,
+                          size_t services)
+{
+    struct id node = make_id(40);
+    struct store_iter it;
+
+    assert_int_equal(store_load_of(s, &node).live, live);
+    assert_int_equal(store_load_of(s, &node).nano_cpus, cpus);
+    assert_int_equal(store_load_of(s, &node).memory_bytes, 2 * cpus);
+    for (const struct object *o = store_first_unassigned(s, &it); o != NULL; o = store_next(&it)) {
+        assert_ptr_equal(object_task(o), store_task(s, &o->id));
+        unassigned--;
+    }
+    for (const struct id *id = store_next_service_of_tasks(s, &(struct id){ "" }); id != NULL;
+         id = store_next_service_of_tasks(s, id))
+        services--;
+    assert_int_equal(unassigned, 0);
+    assert_int_equal(services, 0);
+}
+
+TEST(test_the_survey_follows_the_tasks_and_is_restored_with_them)
+{
+    struct store *s = make_store();
+    struct buf snapshot;
+
+    set_task(s, CHANGE_CREATE, 100, 30, TASK_NEW, TASK_RUNNING);
+    set_task(s, CHANGE_CREATE, 200, 31, TASK_NEW, TASK_RUNNING);
+    set_task(s, CHANGE_UPDATE, 200, 31, TASK_PENDING, TASK_RUNNING);
+    assert_survey(s, 1, 0, 2, 2);
+    set_task(s, CHANGE_UPDATE, 100, 30, TASK_ASSIGNED, TASK_RUNNING);
+    assert_survey(s, 2, 100, 1, 2);
+    set_task(s, CHANGE_UPDATE, 100, 30, TASK_RUNNING, TASK_SHUTDOWN);
+    take_snapshot(s, &snapshot);
+    assert_int_equal(store_restore(s, buf_slice(&snapshot)), 0);
+    assert_survey(s, 1, 100, 1, 2);
+    set_task(s, CHANGE_UPDATE, 100, 30, TASK_SHUTDOWN, TASK_SHUTDOWN);
+    set_task(s, CHANGE_REMOVE, 200, 31, TASK_PENDING, TASK_RUNNING);
+    assert_survey(s, 1, 0, 0, 1);
+    buf_deinit(&snapshot);
+    store_free(s);
+}
+
 TEST(test_a_refused_transaction_changes_nothing_but_the_index)
 {
     const struct {
@@ -328,6 +393,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names_and_owners_follow_the_objects),
+        cmocka_unit_test(test_the_survey_follows_the_tasks_and_is_restored_with_them),
         cmocka_unit_test(test_a_refused_transaction_changes_nothing_but_the_index),
         cmocka_unit_test(test_a_change_based_on_an_older_version_is_stale),
         cmocka_unit_test(test_apply_without_memory_says_so_and_leaks_nothing),

@@ -256,7 +256,7 @@ shoal_library(node_control_allocate DIR node/control/allocate PURE
 shoal_library(node_control_volumes DIR node/control/volumes PURE
   USES base node_object node_store node_control_plan)
 shoal_library(node_control_schedule DIR node/control/schedule PURE
-  USES base overlaynet_address node_object node_control_plan node_control_volumes)
+  USES base overlaynet_address node_object node_store node_control_plan node_control_volumes)
 shoal_library(node_control_tasks DIR node/control/tasks PURE
   USES base node_object node_store node_https node_control_plan node_control_allocate node_control_volumes
        node_control_schedule)
@@ -280,7 +280,7 @@ shoal_library(node_control_maintenance DIR node/control/maintenance PURE
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE
   USES base node_object node_store node_control_allocate)
 shoal_library(node_control_turn DIR node/control/turn PURE
-  USES base node_object node_control_plan node_control_allocate node_control_tasks node_control_policy
+  USES base node_object node_store node_control_plan node_control_allocate node_control_tasks node_control_policy
        node_control_keys node_control_volumes node_control_copies node_control_stacks)
 shoal_library(node_control DIR node/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule

@@ -11,12 +11,17 @@
 #include "node/control/allocate/host_networks.h"
 #include "node/control/allocate/port.h"
 #include "node/object/host_access.h"
+#include "node/store/survey.h"
 #include "overlaynet/address/ipam.h"
+
+#define REBUILT_TASKS_MAX 8192 /* in one turn */
 
 struct allocator {
     struct ipam *ipam; /* NULL: leadership has just begun */
     struct prng random;
-    bool fresh; /* the leases are those of the store */
+    bool fresh;       /* the leases are those of the store, except ... */
+    bool lacks_tasks; /* ... of the tasks from this one on: */
+    struct id next_task;
 };
 
 int allocator_new(uint64_t seed, struct allocator **out)
@@ -111,6 +116,7 @@ static void to_ipam(const struct network *n, struct ipam_network *out)
 static void reserve(struct ipam *ipam, const struct id *network, const struct id *owner,
                     const char *text)
 {
+    struct ipam_position position = ipam_position(ipam, id_slice(network));
     struct ip_addr addr;
     struct fault why;
     int rc;
@@ -119,6 +125,7 @@ static void reserve(struct ipam *ipam, const struct id *network, const struct id
         return;
     rc = ipam_reserve(ipam, id_slice(network), id_slice(owner), &addr, &why);
     (void)rc; /* an old conflict in the store: new leases avoid the address */
+    ipam_set_position(ipam, id_slice(network), position);
 }
 
 static bool holds_addresses(const struct task *t)
@@ -146,13 +153,26 @@ static void rebuild_leases(struct ipam *ipam, const struct store *s)
             reserve(ipam, &c->network_id, &c->id, c->addr);
             reserve(ipam, &c->network_id, &c->id, c->addr6);
         }
-    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
+}
+
+/* Until it has come to the end nothing is allocated, so the tasks behind it only lose addresses. */
+static void rebuild_some_tasks(struct allocator *a, struct plan *p)
+{
+    struct ipam *ipam = a->ipam;
+    struct store_iter it;
+    const struct task *t = object_task(store_first_task_from(p->store, &a->next_task, &it));
+
+    for (size_t count = 0; t != NULL && count < REBUILT_TASKS_MAX;
+         count++, t = object_task(store_next(&it)))
         for (size_t i = 0; holds_addresses(t) && i < t->attachments.count; i++) {
             reserve(ipam, &t->attachments.items[i].network_id, &t->id,
                     t->attachments.items[i].addr);
             reserve(ipam, &t->attachments.items[i].network_id, &t->id,
                     t->attachments.items[i].addr6);
         }
+    a->lacks_tasks = t != NULL;
+    if (t != NULL)
+        a->next_task = t->id;
 }
 
 /* Another leader may have released any address lately: one that has just taken over starts somewhere
@@ -211,14 +231,20 @@ static int rebuild(struct allocator *a, const struct store *s)
             ipam_set_position(ipam, id_slice(&n->id), next_position(a, &n->id));
     ipam_free(a->ipam);
     a->ipam = ipam;
-    a->fresh = true;
+    a->fresh = a->lacks_tasks = true;
+    a->next_task = (struct id){ "" };
     return 0;
 }
 
-void allocator_begin(struct allocator *a, struct plan *p)
+bool allocator_begin(struct allocator *a, struct plan *p)
 {
-    if (!a->fresh && rebuild(a, p->store) < 0)
+    if (!a->fresh && rebuild(a, p->store) < 0) {
         p->err = -ENOMEM;
+        return false;
+    }
+    if (a->lacks_tasks)
+        rebuild_some_tasks(a, p);
+    return !a->lacks_tasks;
 }
 
 /* --- Following the store. What this leader allocated is leased already. */

@@ -14,12 +14,13 @@ void allocator_free(struct allocator *a);
 
 /* Leadership begins. */
 void allocator_start(struct allocator *a);
-/* The next turn rebuilds the leases from the store. Addresses released lately stay last in line. */
+/* The next turns rebuild the leases from the store. Addresses released lately stay last in line. */
 void allocator_reset(struct allocator *a);
 /* Releases the addresses of what has stopped or is gone. */
 void allocator_changed(struct allocator *a, const struct store_changes *changes);
-/* Before the other functions, each turn. */
-void allocator_begin(struct allocator *a, struct plan *p);
+/* Before the other functions, each turn. False: it is still rebuilding the leases, or p->err says why it
+ * cannot; nothing may be allocated in this turn. */
+bool allocator_begin(struct allocator *a, struct plan *p);
 
 /* Gives networks their VNI and subnets, and nodes their addresses on ingress networks. */
 void allocate_networks(struct allocator *a, struct plan *p);

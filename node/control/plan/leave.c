@@ -106,7 +106,8 @@ void tasks_leave(struct plan *p, const struct id *service_id)
         if (t == NULL || t->leaving == 0)
             continue;
         if (p->now.wall >= t->leave_by || !has_clients(p, t) || is_routed(p, t)) {
-            end_routing(p, &id);
+            if (plan_step(p))
+                end_routing(p, &id);
             continue;
         }
         plan_await_routing(p, service_id);

@@ -7,50 +7,94 @@
 
 #include "base/check.h"
 
-#define ARENA_LEN_MAX (256 * MIB)
-#define CACHE_BITS    13
-#define CACHE_FROM    128 /* tasks in one list */
+#define ARENA_LEN_MAX     (256 * MIB)
+#define CACHE_LEN_MIN     1024
+#define CACHE_FROM        128 /* tasks in one list */
+#define CHANGE_EFFORT     8   /* it is copied, encoded, applied and sent */
+#define LISTED_PER_EFFORT 8   /* objects in a list of all */
 
 struct plan_entry {
     enum change_op op;
     struct object *object; /* owned; NULL when removed */
 };
 
-/* Reconcilers look each task of a service up a dozen times. The trees would take most of a turn. */
-struct plan_cached {
-    const struct object *object; /* as the plan has it; NULL: free */
-    unsigned kind;
+/* --- The cache. Reconcilers look each task of a service up a dozen times: the trees would take most of
+ * a turn. It is a hash table with linear probing, at most half full. */
+
+struct cached {
+    const struct object *object; /* as the plan has it; NULL: removed, or the place is free */
+    uint64_t hash;               /* of kind and id; 0: the place is free */
 };
 
-static struct plan_cached *cache_slot(const struct plan *p, const struct id *id)
+struct plan_cache {
+    size_t len, used; /* len is a power of two */
+    struct cached places[];
+};
+
+/* Equal ids of different kinds never have the same hash. */
+static uint64_t cache_hash(unsigned kind, const struct id *id)
 {
     uint64_t bits;
 
+    static_assert(OBJECT_KIND_MAX <= UINT8_MAX, "a kind is the last byte of a hash");
     memcpy(&bits, id->text + ID_LEN - sizeof(bits), sizeof(bits));
-    return &p->cache[bits * UINT64_C(0x9e3779b97f4a7c15) >> (64 - CACHE_BITS)];
+    return (bits * UINT64_C(0x9e3779b97f4a7c15) & ~(uint64_t)UINT8_MAX) | kind;
+}
+
+/* The place of the object, or else a free one. */
+static struct cached *cache_place(struct plan_cache *c, uint64_t hash, const struct id *id)
+{
+    for (size_t i = (size_t)(hash >> 40);; i++) {
+        struct cached *at = &c->places[i & (c->len - 1)];
+
+        if (at->hash == 0 ||
+            (at->hash == hash && at->object != NULL && id_equal(&at->object->id, id)))
+            return at;
+    }
 }
 
 static const struct object *cache_get(const struct plan *p, unsigned kind, const struct id *id)
 {
-    const struct plan_cached *c = p->cache == NULL ? NULL : cache_slot(p, id);
-
-    return c != NULL && c->object != NULL && c->kind == kind && id_equal(&c->object->id, id)
-               ? c->object
-               : NULL;
+    return p->cache == NULL ? NULL : cache_place(p->cache, cache_hash(kind, id), id)->object;
 }
 
 static void cache_set(const struct plan *p, unsigned kind, const struct id *id,
                       const struct object *object)
 {
-    if (p->cache != NULL)
-        *cache_slot(p, id) = (struct plan_cached){ .object = object, .kind = kind };
+    uint64_t hash = cache_hash(kind, id);
+    struct cached *at = p->cache == NULL ? NULL : cache_place(p->cache, hash, id);
+
+    if (at == NULL || (at->hash == 0 && (object == NULL || p->cache->used >= p->cache->len / 2)))
+        return;
+    p->cache->used += at->hash == 0;
+    *at = (struct cached){ .object = object, .hash = hash };
 }
+
+/* Begins a new one unless `count` more objects fit. Without memory it is only slower. */
+static void cache_reserve(struct plan *p, size_t count)
+{
+    size_t len = CACHE_LEN_MIN;
+
+    if (p->cache != NULL && p->cache->used + count <= p->cache->len / 2)
+        return;
+    while (len < 4 * count)
+        len *= 2;
+    free(p->cache);
+    p->cache = calloc(1, sizeof(*p->cache) + len * sizeof(p->cache->places[0]));
+    if (p->cache != NULL)
+        p->cache->len = len;
+}
+
+/* --- Objects */
 
 void plan_init(struct plan *p, const struct store *s, struct control_time now, struct prng *rng)
 {
-    *p = (struct plan){
-        .store = s, .now = now, .rng = rng, .deadline = MONO_NEVER, .routed = UINT64_MAX
-    };
+    *p = (struct plan){ .store = s,
+                        .now = now,
+                        .rng = rng,
+                        .deadline = MONO_NEVER,
+                        .routed = UINT64_MAX,
+                        .steps = SIZE_MAX };
     arena_init(&p->arena, ARENA_LEN_MAX);
     for (unsigned kind = 0; kind <= OBJECT_KIND_MAX; kind++)
         omap_init(&p->changed[kind]);
@@ -131,6 +175,7 @@ static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id
     }
     e->op = op;
     e->object = object;
+    p->effort += CHANGE_EFFORT;
     p->alters_stored[kind] |= op != CHANGE_CREATE;
     cache_set(p, kind, id, object);
     return e;
@@ -201,6 +246,21 @@ void plan_remove(struct plan *p, unsigned kind, const struct id *id)
     e->op = CHANGE_REMOVE;
 }
 
+bool plan_step(struct plan *p)
+{
+    if (p->steps == 0) {
+        p->is_unfinished = true;
+        return false;
+    }
+    p->steps--;
+    return true;
+}
+
+bool plan_step_with(struct plan *p, const struct task *t)
+{
+    return t->version.index == 0 || plan_step(p);
+}
+
 void plan_wake_at(struct plan *p, wall_ns when)
 {
     mono_ns delay = when <= p->now.wall ? 0 : (mono_ns)(when - p->now.wall);
@@ -254,6 +314,7 @@ struct objects_view plan_all(struct plan *p, unsigned kind)
 
     if (list.items == NULL)
         return list;
+    p->effort += room / LISTED_PER_EFFORT;
     for (const struct object *o = store_first(p->store, kind, &it); o != NULL;
          o = store_next(&it)) {
         const struct object *seen = plan_current(p, kind, o);
@@ -283,6 +344,9 @@ static struct tasks_view stored_tasks(struct plan *p, const struct id *service)
         list.items[list.count++] = t;
     p->listed_service = *service;
     p->listed_tasks = list;
+    p->effort += list.count;
+    if (list.count >= CACHE_FROM)
+        cache_reserve(p, list.count + store_count(p->store, OBJECT_NODE) + PLAN_STEPS_MAX);
     return list;
 }
 
@@ -294,8 +358,6 @@ struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service
 
     if (list.items == NULL)
         return (struct tasks_view){ 0 };
-    if (room >= CACHE_FROM && p->cache == NULL) /* without memory it is only slower */
-        p->cache = calloc((size_t)1 << CACHE_BITS, sizeof(*p->cache));
     for (size_t i = 0; i < stored.count; i++) {
         const struct object *seen = plan_current(p, OBJECT_TASK, task_object(stored.items[i]));
 

@@ -10,8 +10,9 @@
 #include "base/prng.h"
 #include "node/control/control.h"
 
-#define PLAN_NEW_TASKS_MAX 2048      /* of one service in one turn; the next turn continues */
-#define PLAN_LEN_MAX       (2 * MIB) /* of the objects in a plan: a log entry holds 4 MiB */
+#define PLAN_STEPS_MAX  256       /* of one service in one turn; see plan_step() */
+#define PLAN_EFFORT_MAX 4000      /* then a turn begins nothing more; one is a look at one task */
+#define PLAN_LEN_MAX    (2 * MIB) /* of the objects in a plan: a log entry holds 4 MiB */
 
 struct tasks_view {
     const struct task **items;
@@ -28,7 +29,7 @@ struct plan {
     const struct store *store;
     struct control_time now;
     struct prng *rng;
-    struct plan_cached *cache;                /* NULL: the plan is small */
+    struct plan_cache *cache;                 /* NULL: the plan is small */
     struct id listed_service;                 /* the last whose tasks were asked for .. */
     struct tasks_view listed_tasks;           /* .. and those that the store has of it */
     struct arena arena;                       /* lists that live as long as the turn */
@@ -38,7 +39,10 @@ struct plan {
     uint64_t routed;       /* every reachable node routes by this entry, or a later one */
     struct omap *awaiting; /* ids of services that need a turn when `routed` grows; may be NULL */
     struct confirmations confirmations;
-    int err;  /* -ENOMEM: the plan is invalid */
+    size_t effort;      /* so far; see PLAN_EFFORT_MAX */
+    size_t steps;       /* that the current service has left */
+    bool is_unfinished; /* it was refused one, and needs another turn */
+    int err;            /* -ENOMEM: the plan is invalid */
     bool cut; /* by plan_finish: it does not fit one entry; the next turn decides the rest */
 };
 
@@ -85,6 +89,18 @@ struct objects_view {
 };
 struct objects_view plan_all(struct plan *p, unsigned kind);
 struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service);
+
+/* Whether the current service may begin, start, stop or remove one more task in this turn. A caller that
+ * is allowed to must change something, or the service would never be finished. After one refusal all
+ * further steps are refused, so none builds on another that was left out. */
+bool plan_step(struct plan *p);
+/* The same for a step that is free if `t` was made in this turn: what was begun is written whole. */
+bool plan_step_with(struct plan *p, const struct task *t);
+
+static inline bool plan_has_time(const struct plan *p)
+{
+    return p->effort < PLAN_EFFORT_MAX;
+}
 
 /* Requests a turn at that time. */
 void plan_wake_at(struct plan *p, wall_ns when);

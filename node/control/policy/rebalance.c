@@ -311,7 +311,8 @@ static const struct task *work_queue(struct rebalancer *r, struct plan *p,
     const struct task *started = NULL;
     struct id id;
 
-    for (int i = 0; i < EXAMINED_MAX && started == NULL && timers_due(&r->queue, p->now.mono, &id);
+    for (int i = 0; i < EXAMINED_MAX && (i == 0 || plan_has_time(p)) && started == NULL &&
+                    timers_due(&r->queue, p->now.mono, &id);
          i++) {
         const struct service *s = plan_get_service(p, &id);
         mono_ns wait = s != NULL && may_move(s) ? examine(r, p, schedule, s, &started) : MONO_NEVER;

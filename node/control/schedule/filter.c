@@ -74,7 +74,7 @@ static const struct task *port_holder(struct plan *p, const struct task *t,
         return NULL;
     for (const struct task *other = candidate_first_task(p, c, &it); other != NULL;
          other = candidate_next_task(p, &it)) {
-        if (!holds_resources(other) || id_equal(&other->id, &t->id) ||
+        if (!task_holds_resources(other) || id_equal(&other->id, &t->id) ||
             (when == AFTER_STOPS && !task_is_live(other)))
             continue;
         *port = clashing_port(t, other);

@@ -41,8 +41,8 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
         h->shunned = schedule_candidate(s, &old->node_id);
     else if (h->has_volume || old->spec_version != h->task->spec_version)
         h->candidate = schedule_candidate(s, &old->node_id);
-    h->predecessor_stops = !task_is_live(old) && holds_resources(old);
-    h->is_kept = h->candidate != NULL && !(task_is_live(old) && holds_resources(old));
+    h->predecessor_stops = !task_is_live(old) && task_holds_resources(old);
+    h->is_kept = h->candidate != NULL && !(task_is_live(old) && task_holds_resources(old));
     if (h->is_kept)
         h->candidate->service_tasks++;
 }

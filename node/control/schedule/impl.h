@@ -4,6 +4,7 @@
 
 #include "node/control/schedule/schedule.h"
 #include "node/control/volumes/wanted.h"
+#include "node/store/survey.h"
 
 /* A task that got a node in this turn, or claimed room there. The store's index of the node lacks it. */
 struct arrival {
@@ -13,6 +14,7 @@ struct arrival {
 
 struct candidate {
     const struct node *node;
+    struct node_load load; /* only while the schedule is made */
     int64_t cpus_left, memory_left;
     struct generic_pool generic;
     const struct arrival *arrivals;
@@ -36,8 +38,10 @@ struct candidate {
 struct block {
     struct candidate *first;
     size_t count;
-    bool has_best;          /* `best` is up to date */
-    struct candidate *best; /* NULL: none suits */
+    bool has_best;                     /* `best` is up to date */
+    struct candidate *best;            /* NULL: none suits */
+    bool has_refused;                  /* `refused` is as up to date as `best` */
+    uint8_t refused[FILTER_COUNT + 1]; /* its nodes by the filter that excludes them */
 };
 
 /* A task in service_tasks. */
@@ -74,11 +78,6 @@ struct schedule {
     const struct candidate *shunned; /* by the task being placed */
     bool has_served_waiting;
 };
-
-static inline bool holds_resources(const struct task *t)
-{
-    return !task_state_is_terminal(t->status.state) && t->status.state >= TASK_ASSIGNED;
-}
 
 static inline const struct resources *reservations(const struct task *t)
 {

@@ -53,7 +53,7 @@ static size_t describe(enum filter f, size_t nodes, char *out, size_t len)
 
 void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refused)
 {
-    struct task *t = plan_edit_task(p, task_id);
+    struct task *t;
     char text[512] = "no suitable node";
     size_t used = strlen(text);
     const char *link = " (";
@@ -66,6 +66,9 @@ void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refus
     }
     if (link[0] == ';')
         (void)snprintf(text + used, sizeof(text) - used, ")");
+    if (strcmp(str_or_empty(plan_get_task(p, task_id)->status.err), text) == 0)
+        return;
+    t = plan_edit_task(p, task_id);
     if (t != NULL && (str_set(&t->status.err, text) < 0 ||
                       str_set(&t->status.message, "pending task scheduling") < 0))
         p->err = -ENOMEM;

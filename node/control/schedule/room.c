@@ -8,7 +8,7 @@ static bool keeps_room(const struct task *other, const struct task *t, const str
 {
     if (id_is_none(&other->node_id)) /* it has claimed the room */
         return task_is_live(other);
-    if (!holds_resources(other))
+    if (!task_holds_resources(other))
         return false;
     if (task_is_live(other))
         return how == WAITS || !id_equal(&other->id, &h->predecessor_id);

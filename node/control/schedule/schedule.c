@@ -47,36 +47,47 @@ struct candidate *schedule_candidate(struct schedule *s, const struct id *node)
                    compare_with_candidate);
 }
 
-/* No task has been placed in this plan yet, so the store's index has all tasks of the node. Returns how
- * many of them are past scheduling. */
-static size_t count_candidate(struct plan *p, struct candidate *c)
+/* No task has been placed in this plan yet, but some may have ended in it. */
+static void subtract_ended(struct schedule *s, struct plan *p)
 {
-    struct store_iter it;
-    size_t scheduled = 0;
+    for (const struct omap_node *n = omap_first(&p->changed[OBJECT_TASK]); n != NULL;
+         n = omap_next(n)) {
+        const struct task *t, *stored;
+        struct candidate *c;
+        struct id id;
+        int rc = id_parse(omap_key(n), &id);
 
-    c->cpus_left = c->node->description.resources.nano_cpus;
-    c->memory_left = c->node->description.resources.memory_bytes;
-    generic_pool_init(&c->generic, p, c->node);
-    STORE_EACH_OF_NODE (&it, p->store, &c->node->id, stored) {
-        const struct task *t = holds_resources(stored)
-                                   ? object_task(plan_current(p, OBJECT_TASK, task_object(stored)))
-                                   : NULL;
-
-        scheduled += stored->status.state > TASK_PENDING;
-        if (t == NULL || !holds_resources(t))
-            continue;
-        candidate_count_task(c, t);
-        if (!task_is_live(stored))
-            count_stopping(c);
+        CHECK(rc == 0); /* keys are ids */
+        t = plan_get_task(p, &id);
+        stored = t != NULL && task_holds_resources(t) ? NULL : store_task(p->store, &id);
+        c = stored != NULL && task_holds_resources(stored) ? schedule_candidate(s, &stored->node_id)
+                                                           : NULL;
+        if (c != NULL)
+            node_load_subtract(&c->load, stored);
     }
-    return scheduled;
+}
+
+static void count_candidate(struct plan *p, struct candidate *c)
+{
+    const struct resources *has = &c->node->description.resources;
+    struct node_iter it;
+
+    c->tasks = c->load.live;
+    c->cpus_left = (int64_t)((uint64_t)has->nano_cpus - c->load.nano_cpus);
+    c->memory_left = (int64_t)((uint64_t)has->memory_bytes - c->load.memory_bytes);
+    generic_pool_init(&c->generic, p, c->node);
+    if (c->load.with_generic == 0)
+        return;
+    for (const struct task *t = candidate_first_task(p, c, &it); t != NULL;
+         t = candidate_next_task(p, &it))
+        if (task_holds_resources(t))
+            generic_pool_take(&c->generic, t);
 }
 
 struct schedule *schedule_new(struct plan *p)
 {
     struct objects_view nodes = plan_all(p, OBJECT_NODE);
     struct schedule *s = arena_alloc(&p->arena, 1, sizeof(*s));
-    size_t scheduled = 0;
 
     if (s != NULL) {
         s->candidates = arena_alloc(&p->arena, nodes.count + 1, sizeof(*s->candidates));
@@ -88,10 +99,12 @@ struct schedule *schedule_new(struct plan *p)
     }
     for (size_t i = 0; i < nodes.count; i++) {
         s->candidates[i].node = object_node(nodes.items[i]);
-        scheduled += count_candidate(p, &s->candidates[i]);
+        s->candidates[i].load = store_load_of(p->store, &nodes.items[i]->id);
     }
     s->candidate_count = nodes.count;
-    s->has_served_waiting = scheduled == store_count(p->store, OBJECT_TASK); /* none waits */
+    subtract_ended(s, p);
+    for (size_t i = 0; i < nodes.count; i++)
+        count_candidate(p, &s->candidates[i]);
     return s;
 }
 
@@ -154,7 +167,7 @@ const struct task *candidate_first_task(struct plan *p, const struct candidate *
 static bool stops_in_this_turn(const struct plan *p, const struct task *t)
 {
     const struct task *stored =
-        holds_resources(t) && !task_is_live(t) ? store_task(p->store, &t->id) : NULL;
+        task_holds_resources(t) && !task_is_live(t) ? store_task(p->store, &t->id) : NULL;
 
     return stored != NULL && task_is_live(stored);
 }
@@ -339,6 +352,7 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
     s->is_prepared = true;
     s->spec_version = t->spec_version;
     s->preferences = s->block_count = 0;
+    p->effort += s->candidate_count / 2;
     needs_capability = task_capability_missing(t, &without_capabilities) != NULL;
     for (size_t i = 0; i < s->candidate_count; i++) {
         s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
@@ -414,6 +428,7 @@ static struct candidate *best_of_block(const struct schedule *s, struct plan *p,
     if (b->has_best)
         return b->best;
     b->has_best = true;
+    b->has_refused = false;
     b->best = NULL;
     for (struct candidate *c = b->first; c != NULL; c = c->next)
         if ((b->best == NULL || is_better(s, c, b->best)) && refusal(p, t, c) == FILTER_COUNT)
@@ -536,13 +551,29 @@ static void wait_at_home(struct plan *p, const struct task *t, const struct home
         task_shut(p, &h->predecessor_id, TASK_SHUTDOWN);
 }
 
-static void refuse_everywhere(const struct schedule *s, struct plan *p, const struct task *t)
+static void count_refusals(const struct schedule *s, struct plan *p, const struct task *t,
+                           struct block *b, size_t *refused)
 {
+    (void)best_of_block(s, p, t, b); /* it notices whether the counts are outdated */
+    if (!b->has_refused) {
+        b->has_refused = true;
+        memset(b->refused, 0, sizeof(b->refused));
+        for (const struct candidate *c = b->first; c != NULL; c = c->next)
+            b->refused[refusal(p, t, c)]++;
+    }
+    for (enum filter f = FILTER_READY; f <= FILTER_COUNT; f++)
+        refused[f] += b->refused[f];
+}
+
+static void refuse_everywhere(struct schedule *s, struct plan *p, const struct task *t)
+{
+    const struct candidate *own = schedule_candidate(s, &t->node_id);
     size_t refused[FILTER_COUNT + 1] = { 0 };
 
-    for (size_t i = 0; i < s->candidate_count; i++)
-        if (may_go_to(t, &s->candidates[i]))
-            refused[refusal(p, t, &s->candidates[i])]++;
+    if (own != NULL)
+        refused[refusal(p, t, own)]++;
+    for (size_t i = 0; i < s->block_count && id_is_none(&t->node_id); i++)
+        count_refusals(s, p, t, &s->blocks[i], refused);
     schedule_set_reason(p, &t->id, refused);
 }
 
@@ -576,16 +607,12 @@ static bool waits_for_its_volume(struct plan *p, const struct task *t)
     return schedule_is_waiting(t) && task_is_live(t) && volumes_of_task(p, t).count > 0;
 }
 
-static void serve_waiting_of(struct schedule *s, struct plan *p, const struct id *service)
+static void serve(struct schedule *s, struct plan *p, const struct task *stored)
 {
-    struct store_iter it;
+    const struct task *t = schedule_is_waiting(stored) ? plan_get_task(p, &stored->id) : NULL;
 
-    STORE_EACH_OF_SERVICE (&it, p->store, service, stored) {
-        const struct task *t = schedule_is_waiting(stored) ? plan_get_task(p, &stored->id) : NULL;
-
-        if (t != NULL && waits_for_its_volume(p, t))
-            decide(s, p, t);
-    }
+    if (t != NULL && waits_for_its_volume(p, t) && store_service(p->store, &t->service_id) != NULL)
+        decide(s, p, t);
 }
 
 /* They take or claim their room before any other task of the turn. `current` is last, because the counts
@@ -595,11 +622,15 @@ static void serve_waiting(struct schedule *s, struct plan *p, const struct id *c
     struct store_iter it;
 
     s->has_served_waiting = true;
-    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, service)
-        if (!id_equal(&service->id, current))
-            serve_waiting_of(s, p, &service->id);
+    for (const struct object *o = store_first_unassigned(p->store, &it); o != NULL;
+         o = store_next(&it))
+        if (!id_equal(&object_task(o)->service_id, current))
+            serve(s, p, object_task(o));
     count_service(s, p, current);
-    serve_waiting_of(s, p, current);
+    for (const struct object *o = store_first_unassigned(p->store, &it); o != NULL;
+         o = store_next(&it))
+        if (id_equal(&object_task(o)->service_id, current))
+            serve(s, p, object_task(o));
 }
 
 void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id)

@@ -75,7 +75,7 @@ static void keep_group(struct plan *p, const struct service *s, const struct ser
     if (slots.count < wanted) {
         struct slots all = slots_of(p, s);
 
-        service_open_slots(p, as, &all, UINT64_MAX, MIN(wanted - slots.count, PLAN_NEW_TASKS_MAX));
+        service_open_slots(p, as, &all, UINT64_MAX, wanted - slots.count);
     }
     migrate_tasks(p, as, &slots);
 }

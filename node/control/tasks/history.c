@@ -25,7 +25,7 @@ static void remove_asked(struct plan *p, const struct id *service_id)
     for (size_t i = 0; i < tasks.count; i++) {
         const struct task *t = tasks.items[i];
 
-        if (task_target(t) == TASK_REMOVE && is_reapable(p, t))
+        if (task_target(t) == TASK_REMOVE && is_reapable(p, t) && plan_step(p))
             plan_remove(p, OBJECT_TASK, &t->id);
     }
 }
@@ -53,13 +53,17 @@ static const struct task *last_with_data(struct plan *p, const struct task *cons
 /* Of one slot. */
 static void trim_slot(struct plan *p, const struct task *const *tasks, size_t count, size_t limit)
 {
-    const struct task *kept = last_with_data(p, tasks, count);
+    const struct task *kept;
     size_t ended = 0;
 
+    if (count <= limit)
+        return;
+    kept = last_with_data(p, tasks, count);
     for (size_t i = 0; i < count; i++)
         ended += !task_is_live(tasks[i]);
     for (size_t i = 0; i < count && ended > limit; i++)
-        if (tasks[i] != kept && !task_is_live(tasks[i]) && is_reapable(p, tasks[i])) {
+        if (tasks[i] != kept && !task_is_live(tasks[i]) && is_reapable(p, tasks[i]) &&
+            plan_step(p)) {
             plan_remove(p, OBJECT_TASK, &tasks[i]->id);
             ended--;
         }

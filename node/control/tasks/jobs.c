@@ -71,5 +71,5 @@ void jobs_reconcile(struct plan *p, const struct service *s, struct slots *slots
     service_restart_dead(p, s, slots);
     open = count_open(slots);
     if (open < limit)
-        service_open_slots(p, s, slots, total, MIN(limit - open, PLAN_NEW_TASKS_MAX));
+        service_open_slots(p, s, slots, total, limit - open);
 }

@@ -61,9 +61,14 @@ void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
 
         if (cause == REPLACE_NO_CAUSE)
             continue;
+        if (id_is_none(&slot->older) && room == 0 && cause != REPLACE_SHUTDOWN &&
+            cause != REPLACE_VOLUME)
+            continue;
+        if (!plan_step(p))
+            return;
         if (!id_is_none(&slot->older)) {
             replace_retry(p, s, slot, (struct restart){ 0 });
-        } else if (room > 0 || cause == REPLACE_SHUTDOWN || cause == REPLACE_VOLUME) {
+        } else {
             replace_begin(p, s, slot, cause);
             room -= room > 0;
         }

@@ -380,6 +380,8 @@ void replace_advance(struct plan *p, const struct service *s, struct slots *slot
         r = replace_state(p, s, slot);
         if (r.outcome == REPLACE_OPEN)
             keep_open(p, s, slot, &r);
+        else if (!plan_step_with(p, plan_get_task(p, &slot->live)))
+            continue;
         else if (r.outcome == REPLACE_DONE || r.outcome == REPLACE_OVERDUE)
             stop_old(p, slot);
         else

@@ -109,6 +109,8 @@ static void restart_slot(struct plan *p, const struct service *s, struct slot *s
         plan_wake_at(p, r.at); /* preparing is what failed: it waits too */
         return;
     }
+    if (!plan_step(p))
+        return;
     if (task_state_is_terminal(dead->status.state) || !id_is_none(&slot->older))
         replace_retry(p, s, slot, r);
     else
@@ -144,6 +146,8 @@ void service_open_slots(struct plan *p, const struct service *s, const struct sl
         if (i < slots->count && slots->items[i].number == slot &&
             !id_is_none(&slots->items[i].live))
             continue;
+        if (!plan_step(p))
+            return;
         (void)service_new_task(p, s, &(struct slot){ .number = slot }, TASK_READY, 0,
                                0); /* p->err says if it failed */
         count--;
@@ -153,23 +157,29 @@ void service_open_slots(struct plan *p, const struct service *s, const struct sl
 static void reconcile_replicated(struct plan *p, const struct service *s, struct slots *slots)
 {
     uint64_t wanted = service_replicas(&s->spec);
-    size_t live = count_live(slots);
+    size_t live = count_live(slots), surplus = 0;
 
-    if (live > wanted)
-        scale_down(p, slots, live - (size_t)wanted);
+    while (live - surplus > wanted && plan_step(p))
+        surplus++;
+    if (surplus > 0)
+        scale_down(p, slots, surplus);
     service_restart_dead(p, s, slots);
     if (live < wanted)
-        service_open_slots(p, s, slots, UINT64_MAX, MIN(wanted - live, PLAN_NEW_TASKS_MAX));
+        service_open_slots(p, s, slots, UINT64_MAX, wanted - live);
 }
 
 /* --- Global: a slot on every node that suits */
 
+static int compare_with_slot(const void *node, const void *slot)
+{
+    return id_cmp(node, &((const struct slot *)slot)->node_id);
+}
+
 static struct slot *slot_on(struct slots *slots, const struct id *node)
 {
-    for (size_t i = 0; i < slots->count; i++)
-        if (id_equal(&slots->items[i].node_id, node))
-            return &slots->items[i];
-    return NULL;
+    return slots->count == 0 ? NULL
+                             : bsearch(node, slots->items, slots->count, sizeof(*slots->items),
+                                       compare_with_slot);
 }
 
 bool service_suits_node(const struct service *s, const struct node *n)
@@ -185,7 +195,8 @@ static void close_slot(struct plan *p, const struct service *s, struct slot *slo
 {
     const struct task *t = plan_get_task(p, &slot->live);
 
-    if (t == NULL || (desired == TASK_SHUTDOWN && (slot->is_done || jobs_may_finish(p, s, t))))
+    if (t == NULL || (desired == TASK_SHUTDOWN && (slot->is_done || jobs_may_finish(p, s, t))) ||
+        !plan_step(p))
         return;
     task_shut(p, &slot->live, desired);
     task_shut(p, &slot->older, desired);
@@ -205,10 +216,10 @@ static void reconcile_global_node(struct plan *p, const struct service *s, struc
     }
     if (!node_takes_tasks(n))
         return; /* what is there stays */
-    if (at == NULL || id_is_none(&at->live))
-        (void)service_new_task(p, s, &fresh, TASK_READY, 0, 0); /* p->err says if it failed */
-    else if (at->live_is_dead)
+    if (at != NULL && at->live_is_dead)
         restart_slot(p, s, at);
+    else if ((at == NULL || id_is_none(&at->live)) && plan_step(p))
+        (void)service_new_task(p, s, &fresh, TASK_READY, 0, 0); /* p->err says if it failed */
 }
 
 static void reconcile_global(struct plan *p, const struct service *s, struct slots *slots)
@@ -255,7 +266,7 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
         }
         if (must_be_known && (t->status.state < TASK_ASSIGNED || !task_is_known(p, t)))
             continue;
-        edited = plan_edit_task(p, &t->id);
+        edited = plan_step_with(p, t) ? plan_edit_task(p, &t->id) : NULL;
         if (edited != NULL)
             edited->desired_state = wanted_state(s);
     }
@@ -263,12 +274,15 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
 
 static void start_prepared(struct plan *p, const struct service *s)
 {
-    struct tasks_view tasks = tasks_by_slot(p, &s->id);
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
     bool has_held = false, must_be_known;
 
     for (size_t i = 0; i < tasks.count; i++)
         has_held = has_held || tasks.items[i]->desired_state == TASK_READY;
-    must_be_known = has_held && allow_delays_start(p->store, s);
+    if (!has_held)
+        return;
+    must_be_known = allow_delays_start(p->store, s);
+    tasks = tasks_by_slot(p, &s->id);
     for (size_t i = 0, end; i < tasks.count; i = end) {
         end = slot_end(&tasks, i);
         start_slot(p, s, tasks.items + i, end - i, must_be_known);
@@ -292,21 +306,33 @@ static void block_tasks(struct plan *p, const struct id *service_id, const char 
     }
 }
 
+static bool waits_as_before(const struct plan *p, const struct id *task_id)
+{
+    const struct task *before = store_task(p->store, task_id);
+
+    return before != NULL &&
+           fields_equal(&task_status_type, &before->status, &plan_get_task(p, task_id)->status);
+}
+
 static void place_tasks(struct plan *p, struct allocator *a, struct schedule **s,
                         const struct id *service_id)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, service_id);
 
     for (size_t i = 0; i < tasks.count && p->err == 0; i++) {
-        struct id id = tasks.items[i]->id;
+        const struct task *t = tasks.items[i];
+        struct id id = t->id;
+        size_t steps = p->steps;
 
-        if (tasks.items[i]->status.state > TASK_PENDING || !task_is_live(tasks.items[i]))
+        if (t->status.state > TASK_PENDING || !task_is_live(t) || !plan_step_with(p, t))
             continue;
         if (*s == NULL)
             *s = schedule_new(p);
         allocate_task(a, p, &id);
         if (*s != NULL)
             schedule_task(*s, p, &id);
+        if (waits_as_before(p, &id))
+            p->steps = steps; /* it was none */
     }
 }
 
@@ -338,7 +364,8 @@ static void remove_all(struct plan *p, const struct id *service_id)
     struct tasks_view tasks = plan_tasks_of_service(p, service_id);
 
     for (size_t i = 0; i < tasks.count; i++)
-        task_shut(p, &tasks.items[i]->id, TASK_REMOVE);
+        if (task_target(tasks.items[i]) < TASK_REMOVE && plan_step(p))
+            task_shut(p, &tasks.items[i]->id, TASK_REMOVE);
 }
 
 static void reconcile_slots(struct plan *p, const struct service *s, struct slots *slots)
@@ -365,7 +392,7 @@ static struct slots reconcile_tasks(struct plan *p, const struct service *s)
     replace_advance(p, s, &slots);
     if (!periodic_is_waiting(p, s))
         reconcile_slots(p, s, &slots);
-    if (!service_is_job(&s->spec))
+    if (!service_is_job(&s->spec) && !p->is_unfinished)
         update_reconcile(p, &s->id, &slots);
     return slots;
 }
@@ -401,6 +428,8 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
         block_tasks(p, service_id, why.text);
     replace_make_room(p, s, *schedule, &slots);
     replace_advance(p, s, &slots); /* new tasks have their nodes now */
+    if (p->is_unfinished)
+        return;
     verdict_record(p, service_id);
     history_trim(p, service_id);
     if (!id_is_none(&s->checks))

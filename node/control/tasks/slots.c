@@ -22,11 +22,38 @@ static int compare_tasks(const void *a, const void *b)
     return order != 0 ? order : id_cmp(&x->id, &y->id);
 }
 
+/* Slots are numbered from 1 with few gaps, so counting them sorts without comparing. False: not these. */
+static bool sort_by_counting(struct plan *p, struct tasks_view *tasks)
+{
+    size_t last = 2 * tasks->count;
+    size_t *ends = arena_alloc(&p->arena, last + 2, sizeof(*ends));
+    const struct task **sorted = arena_alloc(&p->arena, tasks->count, sizeof(*sorted));
+    bool fits = ends != NULL && sorted != NULL;
+
+    if (!fits)
+        p->err = -ENOMEM;
+    for (size_t i = 0; i < tasks->count && fits; i++) {
+        fits = tasks->items[i]->slot <= last;
+        if (fits)
+            ends[tasks->items[i]->slot + 1]++;
+    }
+    for (size_t slot = 1; slot <= last && fits; slot++)
+        ends[slot] += ends[slot - 1]; /* where it begins, until its tasks are added */
+    for (size_t i = 0; i < tasks->count && fits; i++)
+        sorted[ends[tasks->items[i]->slot]++] = tasks->items[i];
+    for (size_t slot = 0, begin = 0; slot <= last && fits; begin = ends[slot++])
+        if (ends[slot] - begin > 1)
+            qsort(sorted + begin, ends[slot] - begin, sizeof(*sorted), compare_tasks);
+    if (fits)
+        tasks->items = sorted;
+    return fits;
+}
+
 struct tasks_view tasks_by_slot(struct plan *p, const struct id *service_id)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, service_id);
 
-    if (tasks.count > 1)
+    if (tasks.count > 1 && !sort_by_counting(p, &tasks))
         qsort(tasks.items, tasks.count, sizeof(tasks.items[0]), compare_tasks);
     return tasks;
 }

@@ -256,9 +256,9 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
 static void update_some(struct plan *p, const struct service *s, struct slots *slots, size_t room)
 {
     for (int pass = 0; pass < 2; pass++)
-        for (size_t i = 0; i < slots->count && room > 0 && p->err == 0; i++)
+        for (size_t i = 0; i < slots->count && room > 0 && p->err == 0 && !p->is_unfinished; i++)
             if ((pass > 0 || is_unready(plan_get_task(p, &slots->items[i].live))) &&
-                is_dirty(p, s, &slots->items[i])) {
+                is_dirty(p, s, &slots->items[i]) && plan_step(p)) {
                 replace_begin(p, s, &slots->items[i], REPLACE_UPDATE);
                 room--;
             }

@@ -30,10 +30,11 @@
 #include "node/control/volumes/pause.h"
 #include "node/object/allow.h"
 #include "node/object/work.h"
+#include "node/store/survey.h"
 
-#define REPORTS_MAX      65536 /* waiting for a turn */
-#define TURN_CHANGES_MAX 1024  /* tasks changed by reports, and again by services */
-#define TURN_TASKS_MAX   4096  /* of the services that are reconciled */
+#define REPORTS_MAX       65536 /* waiting for a turn */
+#define TURN_REPORTED_MAX 512   /* objects that reports change in one turn */
+#define TASKS_PER_STEP    32    /* a look at so many costs as much as a step */
 
 struct queued_report {
     struct list link;
@@ -43,7 +44,9 @@ struct queued_report {
 
 /* Report sequences of one node. */
 struct reporter {
-    uint64_t in_plan, in_log, told;
+    struct list untold; /* in the list of that name, or in none */
+    struct id node;
+    uint64_t in_plan, in_log;
 };
 
 struct control {
@@ -61,6 +64,7 @@ struct control {
     uint64_t routed;
     struct confirmations confirmations;
     struct omap reporters; /* node id -> struct reporter *, owned */
+    struct list untold;    /* reporters whose `in_log` has grown since their last acknowledgement */
     struct list reports;
     struct list planned_reports; /* part of the current plan */
     size_t report_count;
@@ -83,6 +87,7 @@ int control_new(const struct control_config *cfg, struct control **out)
     agenda_init(&c->agenda);
     omap_init(&c->awaiting);
     omap_init(&c->reporters);
+    list_init(&c->untold);
     list_init(&c->reports);
     list_init(&c->planned_reports);
     rc = allocator_new(prng_u64(&c->rng), &c->allocator);
@@ -121,6 +126,7 @@ static void drop_reporters(struct control *c)
         free(omap_value(n));
     omap_deinit(&c->reporters);
     omap_init(&c->reporters);
+    list_init(&c->untold);
 }
 
 void control_free(struct control *c)
@@ -292,6 +298,8 @@ static struct reporter *reporter_of(struct control *c, const struct id *node)
         free(r);
         return NULL;
     }
+    r->node = *node;
+    list_init(&r->untold);
     return r;
 }
 
@@ -328,18 +336,15 @@ void control_measured(struct control *c, const struct store *s, const struct id 
 
 bool control_next_ack(struct control *c, struct id *node, uint64_t *sequence)
 {
-    for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n)) {
-        struct reporter *r = omap_value(n);
-        int rc;
+    struct list *link = list_pop_front(&c->untold);
+    const struct reporter *r;
 
-        if (r->told >= r->in_log)
-            continue;
-        rc = id_parse(omap_key(n), node);
-        CHECK(rc == 0); /* keys are ids */
-        *sequence = r->told = r->in_log;
-        return true;
-    }
-    return false;
+    if (link == NULL)
+        return false;
+    r = CONTAINER_OF(link, struct reporter, untold);
+    *node = r->node;
+    *sequence = r->in_log;
+    return true;
 }
 
 uint64_t control_acknowledged(const struct control *c, const struct id *node)
@@ -418,7 +423,7 @@ static void merge_reports(struct control *c, struct plan *p)
 {
     struct list *link;
 
-    while (p->changed[OBJECT_TASK].count < TURN_CHANGES_MAX &&
+    while (p->changed[OBJECT_TASK].count + p->changed[OBJECT_NODE].count < TURN_REPORTED_MAX &&
            (link = list_pop_front(&c->reports)) != NULL) {
         struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
         struct reporter *r = reporter_of(c, &q->node);
@@ -450,13 +455,20 @@ static void complete_agenda(struct control *c, const struct store *s)
     c->is_agenda_complete = true;
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         mark_dirty(c, &service->id);
-    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
-        mark_dirty(c, &t->service_id);
+    for (const struct id *id = store_next_service_of_tasks(s, &(struct id){ "" }); id != NULL;
+         id = store_next_service_of_tasks(s, id))
+        mark_dirty(c, id);
 }
 
-/* Returns the number of its tasks. */
-static size_t reconcile_one(struct control *c, struct plan *p, struct schedule **schedule,
-                            const struct id *service)
+/* Each turn of a service looks at all its tasks. Where that takes longer than the steps, small turns would
+ * be no shorter, only more. The most that is allowed still fits one log entry. */
+static size_t steps_for(size_t tasks)
+{
+    return MIN(MAX(tasks / TASKS_PER_STEP, PLAN_STEPS_MAX), CHANGES_MAX / 3);
+}
+
+static void reconcile_one(struct control *c, struct plan *p, struct schedule **schedule,
+                          const struct id *service)
 {
     const struct service *s = plan_get_service(p, service);
     struct agenda_wait wait = { .is_blocked = false };
@@ -464,13 +476,16 @@ static size_t reconcile_one(struct control *c, struct plan *p, struct schedule *
     struct tasks_view tasks;
 
     p->deadline = MONO_NEVER;
+    p->effort++;
+    p->steps = steps_for(plan_tasks_of_service(p, service).count);
+    p->is_unfinished = false;
     if (s == NULL || work_begin(WORK_CONTROL, service, s->spec_version)) {
         volumes_follow_tasks(p, service);
         service_reconcile(p, c->allocator, schedule, service);
         policies_reconcile(&c->policies, p, service);
     }
     work_end();
-    wait.deadline = p->deadline;
+    wait.deadline = p->is_unfinished ? p->now.mono : p->deadline;
     p->deadline = others;
     tasks = plan_tasks_of_service(p, service);
     for (size_t i = 0; i < tasks.count; i++)
@@ -479,12 +494,10 @@ static size_t reconcile_one(struct control *c, struct plan *p, struct schedule *
         agenda_forget(&c->agenda, service);
     else
         agenda_wait(&c->agenda, service, wait);
-    return tasks.count;
 }
 
 static void reconcile_services(struct control *c, struct plan *p)
 {
-    size_t changes_max = p->changed[OBJECT_TASK].count + TURN_CHANGES_MAX, tasks = 0;
     struct schedule *schedule = NULL;
     struct id service;
 
@@ -493,19 +506,26 @@ static void reconcile_services(struct control *c, struct plan *p)
     if (c->all_dirty)
         agenda_add_all(&c->agenda);
     agenda_add_expired(&c->agenda, p->now.mono);
-    while (p->err == 0 && tasks < TURN_TASKS_MAX && p->changed[OBJECT_TASK].count < changes_max &&
-           agenda_take(&c->agenda, &service))
-        tasks += reconcile_one(c, p, &schedule, &service);
+    while (p->err == 0 && agenda_take(&c->agenda, &service)) {
+        reconcile_one(c, p, &schedule, &service);
+        if (!plan_has_time(p))
+            break;
+    }
     policies_turn(&c->policies, p, c->allocator, &schedule);
 }
 
+/* No task has been attached in this plan yet. */
 static bool has_tasks_on(struct plan *p, const struct id *network)
 {
-    struct objects_view tasks = plan_all(p, OBJECT_TASK);
+    struct store_iter it;
 
-    for (size_t i = 0; i < tasks.count; i++)
-        if (task_is_attached(object_task(tasks.items[i]), network))
+    STORE_EACH (&it, p->store, OBJECT_TASK, struct task, stored) {
+        const struct task *t =
+            task_is_attached(stored, network) ? plan_get_task(p, &stored->id) : NULL;
+
+        if (t != NULL && task_is_attached(t, network))
             return true;
+    }
     return false;
 }
 
@@ -521,7 +541,6 @@ static void remove_unused_networks(struct plan *p)
 
 static void decide(struct control *c, struct plan *p)
 {
-    allocator_begin(c->allocator, p);
     merge_reports(c, p);
     if (nodes_reconcile(c->liveness, p))
         c->all_dirty = true;
@@ -578,6 +597,12 @@ static int plan_turn(struct control *c, const struct store *s, struct control_ti
     plan.routed = c->routed;
     plan.awaiting = &c->awaiting;
     plan.confirmations = c->confirmations;
+    if (!allocator_begin(c->allocator, &plan)) {
+        rc = plan.err;
+        plan_deinit(&plan);
+        out->deadline_ns = now.mono;
+        return rc;
+    }
     decide(c, &plan);
     rc = plan_finish(&plan, &out->plan);
     cut = plan.cut;
@@ -642,6 +667,10 @@ void control_planned(struct control *c, int err)
     for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n)) {
         struct reporter *r = omap_value(n);
 
+        if (r->in_log < r->in_plan) {
+            list_remove(&r->untold);
+            list_push_back(&c->untold, &r->untold);
+        }
         r->in_log = r->in_plan;
     }
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "node/control/dispatch/pace.h"
+#include "node/control/plan/plan.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 
@@ -20,13 +21,143 @@ TEST(test_services_that_a_turn_has_no_time_for_come_next)
         services[i] = world_service(&w, name, 600);
     }
     assert_int_equal(control_turn(w.control, w.store, w.now, &out), 0);
-    assert_in_range(out.plan.changes.count, 600, 3 * 600);
+    assert_in_range(out.plan.changes.count, PLAN_STEPS_MAX, 3 * 600);
     assert_int_equal(out.deadline_ns, w.now.mono);
     world_plan(&w, &out);
     (void)world_settle(&w);
     world_agents(&w);
     for (size_t i = 0; i < ARRAY_LEN(services); i++)
         assert_int_equal(world_count(&w, &services[i], TASK_RUNNING), 600);
+    world_deinit(&w);
+}
+
+#define MANY (5 * PLAN_STEPS_MAX)
+
+/* A step may stop one task and make another, and the service itself may change. */
+static void settle_in_small_plans(void)
+{
+    struct control_output out;
+
+    for (int turn = 0;; turn++) {
+        assert_true(turn < 100);
+        assert_int_equal(control_turn(w.control, w.store, w.now, &out), 0);
+        assert_in_range(out.plan.changes.count, 0, 2 * PLAN_STEPS_MAX + 2);
+        if (out.plan.changes.count > 0) {
+            world_plan(&w, &out);
+            continue;
+        }
+        fields_deinit(&transaction_type, &out.plan);
+        if (out.deadline_ns > w.now.mono)
+            return;
+    }
+}
+
+static void change(const struct id *service, uint64_t replicas, const char *image)
+{
+    const struct service *s = store_service(w.store, service);
+    struct service_spec spec;
+
+    assert_int_equal(fields_copy(&service_spec_type, &s->spec, &spec), 0);
+    assert_int_equal(str_set(&spec.task.container->image, image), 0);
+    *spec.mode.replicated->replicas = replicas;
+    assert_int_equal(
+        world_apply(&w, admit_service_update(world_admit(&w), service, s->version.index, &spec)),
+        0);
+    fields_deinit(&service_spec_type, &spec);
+}
+
+static void assert_all_run(const struct id *service, size_t replicas, const char *image)
+{
+    struct store_iter it;
+
+    for (int i = 0; i < 3; i++)
+        world_agents(&w);
+    assert_int_equal(world_live(&w, service), replicas);
+    STORE_EACH_OF_SERVICE (&it, w.store, service, t) {
+        if (!task_is_live(t))
+            continue;
+        assert_int_equal(t->status.state, TASK_RUNNING);
+        assert_int_equal(store_node(w.store, &t->node_id)->status.state, NODE_READY);
+        assert_string_equal(t->spec.container->image, image);
+    }
+}
+
+TEST(test_a_large_service_is_made_updated_moved_and_removed_in_small_plans)
+{
+    struct id web;
+
+    world_init(&w, 2);
+    web = world_service(&w, "web", MANY);
+    settle_in_small_plans();
+    world_change(&w, &web, MANY, "web:1", &(struct update_config){ .parallelism = 0 });
+    assert_all_run(&web, MANY, "web:1");
+
+    change(&web, MANY, "web:2");
+    settle_in_small_plans();
+    assert_all_run(&web, MANY, "web:2");
+
+    control_heard(w.control, &w.nodes[1], CONTROL_LEFT, w.now);
+    settle_in_small_plans();
+    assert_all_run(&web, MANY, "web:2");
+
+    change(&web, MANY / 2, "web:2");
+    settle_in_small_plans();
+    assert_all_run(&web, MANY / 2, "web:2");
+
+    assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &web)), 0);
+    settle_in_small_plans();
+    world_agents(&w);
+    assert_int_equal(store_count(w.store, OBJECT_TASK), 0);
+    world_deinit(&w);
+}
+
+TEST(test_many_tasks_that_fit_nowhere_all_get_their_reason_and_then_cost_no_turns)
+{
+    struct resources one = { .nano_cpus = SECOND };
+    struct task_spec task = { .resources =
+                                  &(struct resource_requirements){ .reservations = &one } };
+    struct store_iter it;
+    struct id web;
+
+    world_init(&w, 3);
+    web = world_create(&w, "web", MANY, task, NULL);
+    assert_int_equal(world_count(&w, &web, TASK_PENDING), MANY - 3 * 4);
+    control_heard(w.control, &w.nodes[1], CONTROL_LEFT, w.now);
+    settle_in_small_plans();
+    STORE_EACH_OF_SERVICE (&it, w.store, &web, t)
+        if (t->status.state == TASK_PENDING)
+            assert_string_equal(t->status.err,
+                                "no suitable node (insufficient resources on 2 nodes; 1 node not "
+                                "available for new tasks)");
+    world_deinit(&w);
+}
+
+/* The subnet has room for few more, so a lease that was missed would be given again. */
+TEST(test_a_new_leader_gives_no_address_before_it_knows_those_of_all_tasks)
+{
+    enum { TASKS = 16000, MORE = 300 };
+    char name[] = "wide", subnet[] = "10.64.0.0/18";
+    struct ipam_options ipam = { .configs = { &(struct subnet_config){ .subnet = subnet }, 1 } };
+    struct network_spec spec = { .name = name, .ipam = &ipam };
+    struct task_spec task = { .networks = { &(struct network_target){ .target = name }, 1 } };
+    struct omap addresses;
+    struct store_iter it;
+    struct id network;
+
+    world_init(&w, 10);
+    assert_int_equal(world_apply(&w, admit_network_create(world_admit(&w), &spec, &network)), 0);
+    for (int i = 0; i < 16; i++)
+        (void)world_create(&w, (char[]){ (char)('a' + i), '\0' }, TASKS / 16, task, NULL);
+    control_stop(w.control);
+    control_start(w.control, w.store, w.now);
+    (void)world_create(&w, "more", MORE, task, NULL);
+    omap_init(&addresses);
+    STORE_EACH (&it, w.store, OBJECT_TASK, struct task, t) {
+        assert_int_equal(t->attachments.count, 1);
+        assert_int_equal(omap_set(&addresses, slice_of_str(t->attachments.items[0].addr), &w), 0);
+    }
+    assert_int_equal(addresses.count, TASKS + MORE);
+    omap_deinit(&addresses);
     world_deinit(&w);
 }
 
@@ -99,6 +230,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_services_that_a_turn_has_no_time_for_come_next),
+        cmocka_unit_test(test_a_large_service_is_made_updated_moved_and_removed_in_small_plans),
+        cmocka_unit_test(
+            test_many_tasks_that_fit_nowhere_all_get_their_reason_and_then_cost_no_turns),
+        cmocka_unit_test(test_a_new_leader_gives_no_address_before_it_knows_those_of_all_tasks),
         cmocka_unit_test(test_a_waiting_task_gets_what_a_task_of_another_service_frees),
         cmocka_unit_test(test_nodes_that_connect_at_once_are_served_in_several_turns),
         cmocka_unit_test(test_the_dispatcher_goes_at_the_pace_of_most_nodes),

@@ -41,9 +41,13 @@ scale_join() {
     within 180 counts_all /nodes '"State":"ready"' || fail "not all nodes are ready"
 }
 
+scale_deploy_on_wide() { # NAME: a global service
+    expect_exit 0 shoal 1 service create -d --name "$1" --mode global --network wide small:1 busybox sleep 1d
+    within 180 counts_all "/tasks?filters=%7B%22service%22%3A%5B%22$1%22%5D%2C%22desired-state%22%3A%5B%22running%22%5D%7D" \
+        '"State":"running"' || fail "the service does not run everywhere: $(shoal 1 service why "$1" | head)"
+}
+
 scale_deploy() {
     expect_exit 0 shoal 1 network create --driver overlay --subnet 10.200.0.0/16 wide
-    expect_exit 0 shoal 1 service create -d --name everywhere --mode global --network wide small:1 busybox sleep 1d
-    within 180 counts_all '/tasks?filters=%7B%22desired-state%22%3A%5B%22running%22%5D%7D' '"State":"running"' ||
-        fail "the service does not run everywhere: $(shoal 1 service why everywhere | head)"
+    scale_deploy_on_wide everywhere
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ./dev bench scale [NODES]..: clusters of real daemons in network namespaces of this machine, three of
 # them managers; the workers all join at once. One table for each size (40 100 200; at most 250).
-# IDLE_S sets the seconds of the idle row.
+# IDLE_S sets the seconds of the idle row; 0 leaves it out.
 set -eu
 cd "$(dirname "$0")"
 if [ $# != 1 ]; then
@@ -29,13 +29,50 @@ measure() { # WHAT COMMAND..
         $(($(milliseconds) - start)) $(($(cpu_ms "$HOSTS") - all)) $(($(cpu_ms 1) - first)) $(($(memory_kb "$HOSTS") / HOSTS))
 }
 
+idle() {
+    local before
+    sleep 15 # daemons return the memory of their start
+    before=$(sent "$HOSTS")
+    measure "idle" sleep "$IDLE_S"
+    echo "$before $(sent "$HOSTS")" | awk -v n=$((HOSTS * IDLE_S)) \
+        '{ printf "  an idle host sends %.2f packets/s, %.0f bytes/s\n", ($3 - $1) / n, ($4 - $2) / n }'
+}
+
+restart_worker() { # HOST
+    local pid
+    pid=$(<"$WORK/$1/pid")
+    kill "$pid"
+    until ended "$pid"; do sleep 0.5; done
+    daemon_run "$1"
+}
+
+all_have_restarted() { [ "$(cat "$WORK"/*/log | grep -c 'daemon.* ready: ')" = $((2 * HOSTS - 3)) ] || { sleep 0.5 && false; }; }
+
+# Each daemon starts as soon as its predecessor has ended, as under systemd.
+restart_workers() {
+    local i
+    for i in $(seq 4 "$HOSTS"); do
+        restart_worker "$i" </dev/null >/dev/null 2>&1 &
+        disown
+    done
+    within 240 all_have_restarted || fail "not all daemons have started again"
+    within 180 counts_all /nodes '"State":"ready"' || fail "not all nodes are ready again"
+}
+
+# Without the processor time of daemons, because theirs begins again.
+measure_restart() {
+    local start
+    start=$(milliseconds)
+    restart_workers
+    printf '  %-16s %6d ms\n' "workers restart" $(($(milliseconds) - start))
+    measure "next service" scale_deploy_on_wide again
+    say "  tasks that were replaced: $(($(api 1 GET /tasks 2>/dev/null | jq length) - 2 * HOSTS))"
+}
+
 say "$1 nodes"
 scale_up "$1"
 measure "join" scale_join
 measure "global service" scale_deploy
-sleep 15 # daemons return the memory of their start
-before=$(sent "$HOSTS")
-measure "idle" sleep "$IDLE_S"
-echo "$before $(sent "$HOSTS")" | awk -v n=$((HOSTS * IDLE_S)) \
-    '{ printf "  an idle host sends %.2f packets/s, %.0f bytes/s\n", ($3 - $1) / n, ($4 - $2) / n }'
+[ "$IDLE_S" = 0 ] || idle
+measure_restart
 say "  leaders elected: $(cat "$WORK"/[123]/log | grep -c 'became leader')"

@@ -107,7 +107,7 @@ processes_of() { ip netns pids "$CLUSTER-$1" | grep -vxFf "$WORK/$1/mounts.pid";
 power_off() { # HOST
     ip -n "$CLUSTER-$1" link set eth0 down
     processes_of "$1" | xargs -r kill -9 2>/dev/null || true # some end by themselves
-    group_kill "/$GROUP/h$1"
+    group_kill "/$GROUP/h$1" 2>/dev/null
 }
 
 hosts_down() {

@@ -53,7 +53,7 @@ remove_images() { # HOST
 }
 fetch_and_remove() { # NAME: what host 1 has
     local digest i
-    digest=$(shoal 1 image inspect "$(shoal 1 image ls -q | head -n 1)" | jq -r .Descriptor.digest)
+    digest=$(curl -sf --unix-socket "$WORK/1/run/shoal.sock" 'http://shoal/images/json?manifests=1' | jq -r '.[0].Manifests[0].ID')
     measure "$1" shoal 2 image pull "localhost:1/bench@$digest" # no registry is there
     for i in 1 2; do expect_within 60 remove_images "$i"; done
 }

@@ -134,7 +134,6 @@ TEST(test_names_and_owners_follow_the_objects)
     store_free(s);
 }
 
-/* The last change of each cannot be: what came before it is taken back. */
 static void set_task(struct store *s, enum change_op op, unsigned number, unsigned service,
                      enum task_state state, enum task_state desired)
 {
@@ -200,6 +199,7 @@ TEST(test_the_survey_follows_the_tasks_and_is_restored_with_them)
     store_free(s);
 }
 
+/* The last change of each cannot be: what came before it is taken back. */
 TEST(test_a_refused_transaction_changes_nothing_but_the_index)
 {
     const struct {

@@ -3,7 +3,7 @@
 # docker client for Swarm and for Shoal, as one table; all parts unless some are named. Each measurement
 # gets new hosts, so no part changes the figures of another. docs/benchmarks/cluster.md has the method.
 #
-#   PEER     a folder with Docker's programs (lib_dockerd.sh); by default Debian's
+#   PEER     a folder with Docker's programs (lib_peer.sh); by default Debian's
 #   IMAGE    the archive that `image` loads; by default one of about 500 MB is made, and kept in the cache
 #   ROUNDS   how often each part runs (1); the table has the medians
 #   SYSTEMS  swarm or shoal, to measure only one

@@ -1,28 +1,18 @@
 #!/usr/bin/env bash
 # ./dev bench runtime [--peers]: containers one at a time and a hundred at once, and the loading of a
 # large archive. --peers: the hundred, and containers with a published port, also by Docker's engine,
-# which is installed if need be and
-# started in namespaces and directories of its own, in turns with ours. COUNT (100), ROUNDS (3; 5 of the
-# archive), MEGABYTES (100, of a layer) and WRITER (another one to the same disk) may be set.
+# which is started in namespaces and directories of its own, in turns with ours. COUNT (100), ROUNDS (3; 5
+# of the archive), MEGABYTES (100, of a layer), WRITER (another one to the same disk) and PEER (a folder
+# with Docker's programs; by default Debian's, which are only unpacked) may be set.
 set -eu
 COUNT=${COUNT:-100} ROUNDS=${ROUNDS:-3}
 bench=$SHOAL_BUILD/bench_runtime_container
 work='' socket=''
 declare -A engine_pids
 fail() { echo "bench: $*" >&2; exit 1; }
+skip() { fail "$@"; }
 
-install_docker() {
-    command -v dockerd >/dev/null && return
-    echo "bench: installing docker.io"
-    local policy=/usr/sbin/policy-rc.d made=''
-    if [ ! -e $policy ]; then printf '#!/bin/sh\nexit 101\n' >$policy; chmod +x $policy; made=1; fi
-    if ! { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends docker.io; } \
-        >"$work/apt.log" 2>&1; then
-        cat "$work/apt.log" >&2
-        fail "docker.io cannot be installed"
-    fi
-    [ -z "$made" ] || rm -f $policy
-}
+. "$(dirname "$0")/../cluster/lib_peer.sh"
 
 # What it answers beside the status goes to a file, for when it is not the one that was hoped for.
 api() { # api OK.. -- CURL ARGUMENT..: every answer has one of the statuses
@@ -111,7 +101,8 @@ row() { # row WHAT FILE-OF-OURS FILE-OF-DOCKERS
 
 bench_peers() {
     local round
-    install_docker
+    WORK=$work need_peer
+    PATH=$(realpath "$PEER"):$PATH
     start_docker
     load_image
     write_spec '"HostConfig": {"NetworkMode": "none"}'

@@ -227,11 +227,12 @@ static int apply_inside(const struct services_apply_sandbox *a, struct fault *wh
     return rc;
 }
 
-/* The first backend needs remember_resets_for() too. */
+/* The first backend needs remember_resets_for() too. After a failed attach there may be no socket, and
+ * one must be opened inside. */
 static bool changes_only_elements(const struct services_apply_sandbox *a)
 {
     return !a->is_whole && !a->is_check && !a->has_text && a->allowed_before != NULL &&
-           (a->plan_before->served_count > 0 || a->plan->served_count == 0);
+           *a->netlink != NULL && (a->plan_before->served_count > 0 || a->plan->served_count == 0);
 }
 
 /* It fails if another program has changed the elements. */

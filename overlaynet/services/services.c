@@ -3,8 +3,9 @@
  * A change marks the sandboxes of its network, and the host when ports may be concerned. The marked
  * ones get new rules at the end of the turn, but not sooner than FLUSH_PAUSE_MS after the last
  * time: while a hundred tasks start, each of their sandboxes is loaded a few times and not a
- * hundred times. The pause is shorter while the managers wait for a confirmation: pause_ms(). A target with a job in progress stays marked and follows when that is done. The
- * resolver reads the table itself and is never behind. */
+ * hundred times. The pause is shorter while the managers wait for a confirmation: pause_ms().
+ * A target with a job in progress stays marked and follows when that is done. The resolver reads
+ * the table itself and is never behind. */
 #include "overlaynet/services/services_impl.h"
 
 #include <errno.h>

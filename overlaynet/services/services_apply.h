@@ -53,8 +53,7 @@ struct services_apply_sandbox {
     size_t gateway_count;
     bool opens_sockets;               /* else `sockets` has the ports of the open ones */
     struct resolver_sockets *sockets; /* on success the caller's, when opened */
-    struct mnl_socket *
-        *netlink; /* kept from call to call; at first NULL, in the end for nft_close() */
+    struct mnl_socket **netlink;      /* kept between calls: nft_send_keeping() */
 };
 
 /* On failure `why` has a sentence.

@@ -12,9 +12,9 @@
 #include "node/object/allow.h"
 #include "node/object/capability.h"
 
-#define NAMED_NODES_MAX \
-    4 /* and the length of each name, so that they fit the reason of a verdict */
-#define NAMED_LEN_MAX 40
+/* So many names of that length fit the reason of a verdict. */
+#define NAMED_NODES_MAX 4
+#define NAMED_LEN_MAX   40
 
 #define RULES_TEXT_MAX ((ALLOW_RULES_MAX + HTTPS_HOSTS_MAX + 1) * ALLOW_RULE_TEXT_MAX + 1)
 #define TASK_LABELS    3 /* that are set here */

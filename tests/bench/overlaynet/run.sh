@@ -1,15 +1,16 @@
 #!/bin/bash
-# ./dev bench overlay [--peers | --paths] [--quick] [--only=CASE,..] [--wire=WIRE]: the encrypted path against
+# ./dev bench overlay [--peers | --paths] [--quick] [--only=CASE,..] [--wire=WIRE,..]: the encrypted path against
 # plain kernel VXLAN, run by run in turn on the same two hosts (network namespaces joined by a veth pair),
 # as paired ratios.
 #   ideal   the wire passes 64 KB frames whole, as a network card with full offload does
 #   real    every frame on the wire is cut to the MTU
-# PAIRS (5) and SECS (3) may be set. --only takes some of rtt, tcp1, tcp8 and udp. --peers measures in
+#   1gbit   or any other rate of tc: a real wire that carries no more; only TCP is measured
+# PAIRS (5) and SECS (3) may be set. --only takes some of tcp1, tcp8, udp, rtt and busy (busy.sh). --peers measures in
 # the same turns the wire without any overlay, and wireguard-go, nebula and tinc of Debian.
 # --paths measures something else: see paths.sh.
 . "${SHOAL_SOURCE:?}/tests/e2e/lib_overlay.sh"
-for tool in iperf3 ethtool jq; do command -v $tool >/dev/null || skip "needs $tool"; done
-PAIRS=${PAIRS:-5} SECS=${SECS:-3} PEERS=0 PATHS=0 CASES=rtt,tcp1,tcp8,udp WIRES="ideal real"
+for tool in iperf3 ethtool jq tc; do command -v $tool >/dev/null || skip "needs $tool"; done
+PAIRS=${PAIRS:-5} SECS=${SECS:-3} PEERS=0 PATHS=0 CASES=tcp1,tcp8,udp,rtt,busy WIRES=
 for arg in "$@"; do
     case $arg in
     --peers) PEERS=1 ;;
@@ -21,11 +22,14 @@ for arg in "$@"; do
     esac
 done
 [ $PEERS$PATHS != 11 ] || { echo "give --peers or --paths, not both" >&2; exit 2; }
+[ $PEERS$PATHS != 00 ] || WIRES=${WIRES:-ideal,real,1gbit,2500mbit}
+WIRES=${WIRES:-ideal,real}
 RTT=$SHOAL_BUILD/bench_overlaynet_rtt
 OUT=$(mktemp -d)
 SYSTEMS="encrypted vxlan" BASE=vxlan # of the ratios
 . "$SHOAL_SOURCE/tests/bench/overlaynet/peers.sh"
 . "$SHOAL_SOURCE/tests/bench/overlaynet/paths.sh"
+. "$SHOAL_SOURCE/tests/bench/overlaynet/busy.sh"
 
 direct_wire() { # hosts a and b, one veth
     LAB_DIR=$(mktemp -d)
@@ -50,12 +54,16 @@ direct_wire() { # hosts a and b, one veth
             f=/proc/sys/net/bridge/bridge-nf-call-$k; [ -w $f ] && echo 0 >$f; done; true'
     done
 }
-set_wire() { # ideal | real
+is_limited() { [ "$1" != ideal ] && [ "$1" != real ]; } # WIRE
+set_wire() { # WIRE
     offload=on
     [ "$1" = ideal ] || offload=off
     for h in $HOSTS; do # a real wire has receive offload too: it is the kernel's own, of no card
         on_host $h ethtool -K w0 tso $offload gso $offload tx-udp-segmentation $offload gro on
         [ $PATHS = 0 ] || on_host wire ethtool -K "$h" tso $offload gso $offload tx-udp-segmentation $offload
+        on_host $h tc qdisc del dev w0 root 2>/dev/null || true
+        # Ethernet has 24 bytes around each frame. A card's queue has room for about 1000 frames.
+        ! is_limited "$1" || on_host $h tc qdisc add dev w0 root tbf rate "$1" overhead 24 burst 256k limit 1500k
     done >/dev/null
 }
 
@@ -86,6 +94,7 @@ bench_down() {
     vxlan_down
     peers_down
     rm -rf "$OUT"
+    groups_down
     lab_down $rc
 }
 trap bench_down EXIT
@@ -171,8 +180,8 @@ streams() { # LABEL OPTIONS..
     take_turns stream "$@"
     print_rows "$label" 1 %.2f 2
 }
-round_trips() { # WIRE
-    take_turns round_trip
+round_trips() { # LABEL COMMAND
+    take_turns "$2"
     print_rows "round trip p50, us, $1" 1 %.0f
     print_rows "round trip p99, us, $1" 2 %.0f
 }
@@ -198,12 +207,17 @@ echo
 echo "| case | system | median | to $(name_of $BASE) | CPU s/GB | all ratios |"
 echo "|---|---|---|---|---|---|"
 wants() { case ,$CASES, in *",$1,"*) ;; *) return 1 ;; esac; }
-for wire in $WIRES; do
+for wire in ${WIRES//,/ }; do
     set_wire "$wire"
     if wants tcp1; then streams "1 TCP stream, Gbit/s, $wire" -C cubic; fi
     if wants tcp8; then streams "8 TCP streams, Gbit/s, $wire" -C cubic -P 8; fi
+    if is_limited "$wire"; then continue; fi
     if wants udp; then streams "UDP 1300 bytes, Gbit/s, $wire" -u -b 0 -l 1300; fi
-    if wants rtt; then round_trips "$wire"; fi
+    if wants rtt; then round_trips "$wire" round_trip; fi
 done
+if wants busy && [ $PEERS$PATHS = 00 ]; then # last: the nodes stay in their control groups
+    set_wire real
+    busy_round_trips
+fi
 for h in $HOSTS; do say "$h" stats; done
 [ $PATHS = 0 ] || check_relayed

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "node/agent/rows.h"
 #include "node/agent/unit.h"
+#include "node/agent/unit_ahead.h"
 #include "node/agent/unit_status.h"
 #include "node/object/allow.h"
 #include "node/object/work.h"
@@ -348,8 +349,9 @@ void agent_started(struct agent *a, mono_ns now)
 
 static bool counts_as_preparing(enum agent_operation_kind kind)
 {
-    return kind == AGENT_IMAGE_ENSURE || kind == AGENT_SANDBOX_CREATE ||
-           kind == AGENT_CONTAINER_CREATE || kind == AGENT_CONTAINER_START;
+    return kind == AGENT_IMAGE_ENSURE || kind == AGENT_IMAGE_AHEAD ||
+           kind == AGENT_SANDBOX_CREATE || kind == AGENT_CONTAINER_CREATE ||
+           kind == AGENT_CONTAINER_START;
 }
 
 static struct place *next_place(struct agent *a)
@@ -362,16 +364,25 @@ static struct place *next_place(struct agent *a)
     return next;
 }
 
+/* Returns the unit that waited for the operation; NULL: none did. */
+static struct unit *end_operation(struct agent *a, uint64_t token)
+{
+    for (size_t i = 0; i < ARRAY_LEN(a->places); i++)
+        if (a->places[i].token == token)
+            a->places[i].until = 0;
+    return map_remove_u64(&a->tokens, token);
+}
+
 void agent_result(struct agent *a, const struct agent_result *r, mono_ns now, wall_ns wall)
 {
-    struct unit *u = map_remove_u64(&a->tokens, r->token);
+    struct unit *u = end_operation(a, r->token);
 
     if (u == NULL)
-        return; /* of a network row or a cancellation: nothing waits for it */
-    for (size_t i = 0; i < ARRAY_LEN(a->places); i++)
-        if (a->places[i].token == r->token)
-            a->places[i].until = 0;
-    unit_result(u, r, now, wall);
+        return; /* of a network row, a cancellation, or an order that was withdrawn */
+    if (r->token == u->ahead.token)
+        unit_ahead_result(u, r, now);
+    else
+        unit_result(u, r, now, wall);
 }
 
 void agent_event(struct agent *a, const struct agent_event *e, mono_ns now, wall_ns wall)
@@ -383,11 +394,13 @@ void agent_event(struct agent *a, const struct agent_event *e, mono_ns now, wall
         unit_event(u, e, wall);
 }
 
-void agent_progress(struct agent *a, const struct id *task, const char *message)
+void agent_progress(struct agent *a, uint64_t token, const char *message)
 {
-    struct unit *u = find_unit(a, task);
+    struct unit *u = map_get_u64(&a->tokens, token);
 
-    if (u != NULL)
+    if (u != NULL && token == u->ahead.token)
+        unit_ahead_progress(u, message);
+    else if (u != NULL)
         unit_progress(u, message);
 }
 
@@ -401,6 +414,9 @@ void agent_connected(struct agent *a, mono_ns now)
         struct unit *u = omap_value(n);
 
         u->dirty = u->dirty || !u->acknowledged; /* the manager that received it may be gone */
+        if (u->ahead
+                .is_ordered) /* this leader may have stored the answer as an older version, which drops it */
+            status_changed(u);
     }
 }
 
@@ -528,6 +544,30 @@ static struct id find_rival(const struct agent *a, const struct unit *u)
     return (struct id){ "" };
 }
 
+/* 1: `op` has its token and is handed out. 0: the next one to complete or grow old makes room. */
+static int begin_operation(struct agent *a, struct unit *u, struct agent_operation *op, mono_ns now)
+{
+    int rc;
+
+    if (counts_as_preparing(op->kind) && next_place(a)->until > now)
+        return 0;
+    op->task_id = u->id;
+    op->token = ++a->next_token;
+    rc = add_operation(a, op);
+    if (rc < 0)
+        return rc;
+    if (op->kind == AGENT_IMAGE_PULL_CANCEL)
+        return 1;
+    rc = map_set_u64(&a->tokens, op->token, u);
+    if (rc < 0) {
+        a->operation_count--;
+        return rc;
+    }
+    if (counts_as_preparing(op->kind))
+        *next_place(a) = (struct place){ op->token, mono_after(now, PLACE_NS) };
+    return 1;
+}
+
 static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
 {
     struct agent_operation op = { .task = u->task };
@@ -553,25 +593,29 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
     if (kind == UNIT_NOTHING || (kind == AGENT_CONTAINER_STOP && must_leave_first(a, u, now)))
         return 0;
     op.kind = (enum agent_operation_kind)kind;
-    if (counts_as_preparing(op.kind) && next_place(a)->until > now)
-        return 0; /* the next one to complete or grow old makes room */
-    op.task_id = u->id;
     op.container = u->current;
-    op.token = ++a->next_token;
-    rc = add_operation(a, &op);
-    if (rc < 0)
-        return rc;
-    if (op.kind != AGENT_IMAGE_PULL_CANCEL) {
-        rc = map_set_u64(&a->tokens, op.token, u);
-        if (rc < 0) {
-            a->operation_count--;
-            return rc;
-        }
-        if (counts_as_preparing(op.kind))
-            *next_place(a) = (struct place){ op.token, mono_after(now, PLACE_NS) };
-    }
-    unit_begin(u, op.kind, op.token);
-    return 0;
+    rc = begin_operation(a, u, &op, now);
+    if (rc == 1)
+        unit_begin(u, op.kind, op.token);
+    return MIN(rc, 0);
+}
+
+/* Not by the saved rows alone: they lack the credentials for the registry. */
+static int turn_ahead(struct agent *a, struct unit *u, mono_ns now)
+{
+    struct agent_operation op = { .kind = AGENT_IMAGE_AHEAD, .task = u->task };
+    uint64_t withdrawn = a->is_answered ? unit_ahead_follow(u) : 0;
+    int rc;
+
+    if (withdrawn != 0)
+        (void)end_operation(a, withdrawn); /* it is this unit's */
+    if (!unit_ahead_is_due(u, now))
+        return 0;
+    op.container = u->ahead.next;
+    rc = begin_operation(a, u, &op, now);
+    if (rc == 1)
+        u->ahead.token = op.token;
+    return MIN(rc, 0);
 }
 
 static int turn_units(struct agent *a, mono_ns now, wall_ns wall, mono_ns *deadline)
@@ -583,8 +627,12 @@ static int turn_units(struct agent *a, mono_ns now, wall_ns wall, mono_ns *deadl
         int rc = turn_unit(a, u, now, wall);
 
         n = omap_next(n);
+        if (rc == 0)
+            rc = turn_ahead(a, u, now);
         if (rc < 0)
             return rc;
+        if (u->ahead.retry_at > now)
+            *deadline = MIN(*deadline, u->ahead.retry_at);
         if (u->token == 0 && u->retry_at > now)
             *deadline = MIN(*deadline, u->retry_at);
         *deadline = MIN(*deadline, cut_off_at(a, u));

@@ -16,8 +16,9 @@
  *     agent_routed          names, virtual IPs and ports are in force as of a turn's `confirm`
  *     agent_shut_down       before the host goes down
  *
- * A task's operations are strictly one after the other; those of different tasks run at the same
- * time, at most AGENT_OPERATIONS_MAX of them, not counting old ones. Pure. Not thread-safe. */
+ * A task's operations are strictly one after the other, except for AGENT_IMAGE_AHEAD; those of different
+ * tasks run at the same time, at most AGENT_OPERATIONS_MAX of them, not counting old ones. Pure. Not
+ * thread-safe. */
 #ifndef NODE_AGENT_AGENT_H
 #define NODE_AGENT_AGENT_H
 
@@ -38,6 +39,7 @@ enum agent_operation_kind {
     AGENT_CONTAINER_REMOVE,
     AGENT_SANDBOX_DESTROY,
     AGENT_IMAGE_PULL_CANCEL,
+    AGENT_IMAGE_AHEAD, /* as AGENT_IMAGE_ENSURE; `container` counts the images of the task's order */
 };
 
 /* Pointers borrow until the next call of any agent function. */
@@ -127,8 +129,8 @@ const struct assigned *agent_next_row(const struct agent *a, const char *after_k
 
 void agent_result(struct agent *a, const struct agent_result *r, mono_ns now, wall_ns wall);
 void agent_event(struct agent *a, const struct agent_event *e, mono_ns now, wall_ns wall);
-/* How far the image of a task is: "downloading the image: 12 of 80 MB". The managers store each. */
-void agent_progress(struct agent *a, const struct id *task, const char *message);
+/* How far the image of an operation is: "downloading the image: 12 of 80 MB". The managers store each. */
+void agent_progress(struct agent *a, uint64_t token, const char *message);
 
 /* The link to the managers came or went: disconnect policies count from there. */
 void agent_connected(struct agent *a, mono_ns now);

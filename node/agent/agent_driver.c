@@ -278,6 +278,21 @@ const struct network *agent_driver_network(const struct agent_driver *d, const s
     return row == NULL ? NULL : row->network;
 }
 
+void agent_driver_images_ahead(const struct agent_driver *d,
+                               void (*on_image)(void *ctx, const char *image), void *ctx)
+{
+    const struct assigned *row = agent_next_row(d->agent, "task/");
+
+    for (; row != NULL && row->task != NULL; row = agent_next_row(d->agent, row->key)) {
+        const struct task *t = row->task;
+
+        if (t->ahead == NULL || task_state_is_terminal(t->status.state))
+            continue;
+        for (size_t i = 0; i < t->ahead->images.count; i++)
+            on_image(ctx, t->ahead->images.items[i]);
+    }
+}
+
 /* --- Life */
 
 static bool uses_secrets(const struct assigned *row)

@@ -27,10 +27,12 @@ static void on_host_image(void *owner, int err, const char *message)
 
 /* --- Image: here, or fetched */
 
-static const char *image_of(const struct driver_operation *op)
+static const char *image_of(const struct driver_operation *op, unsigned container)
 {
-    const struct sidecar *s = sidecars_get(&op->sidecars, op->container);
+    const struct sidecar *s = sidecars_get(&op->sidecars, container);
 
+    if (op->kind == AGENT_IMAGE_AHEAD)
+        return op->task.ahead->images.items[container];
     return s == NULL ? op->task.spec.container->image : s->container.image;
 }
 
@@ -38,6 +40,7 @@ static const char *image_of(const struct driver_operation *op)
 static void fetch_image(struct driver_operation *op)
 {
     const struct agent_driver *d = op->driver;
+    const char *image = image_of(op, op->container);
     struct image_login login = { 0 };
     struct registry_auth auth;
     const struct assigned *row;
@@ -45,12 +48,12 @@ static void fetch_image(struct driver_operation *op)
 
     (void)snprintf(key, sizeof(key), "secret/%s", op->task.service_id.text);
     row = agent_row(d->agent, key);
-    if (row != NULL && row->secret != NULL && login_applies(&op->task.spec, image_of(op)) &&
+    if (row != NULL && row->secret != NULL && login_applies(image_of(op, MAIN_CONTAINER), image) &&
         fields_decode(&image_login_type, bytes_slice(&row->secret->spec.data), &login, NULL) < 0)
         log_warn("agent", "task %s: cannot read its credentials for the registry",
                  op->task_id.text);
     auth = login_auth(&login);
-    d->cfg.fetch_image(d->cfg.ctx, image_of(op), &auth, operation_progress, on_host_image, op);
+    d->cfg.fetch_image(d->cfg.ctx, image, &auth, operation_progress, on_host_image, op);
     fields_deinit(&image_login_type, &login);
 }
 
@@ -78,7 +81,8 @@ static void ensure_image(struct driver_operation *op)
     else if (op->task.spec.container == NULL)
         operation_done(op, ERR_INVALID, "the task has no ContainerSpec");
     else
-        runtime_image_inspect(op->driver->cfg.runtime, image_of(op), on_image_inspected, op);
+        runtime_image_inspect(op->driver->cfg.runtime, image_of(op, op->container),
+                              on_image_inspected, op);
 }
 
 /* --- Sandbox: the namespace, then resolver, virtual IPs and rules in it */
@@ -249,6 +253,7 @@ void operation_start(struct agent_driver *d, const struct agent_operation *reque
     list_push_back(&d->operations, &op->link);
     switch (op->kind) {
     case AGENT_IMAGE_ENSURE:
+    case AGENT_IMAGE_AHEAD:
         ensure_image(op);
         return;
     case AGENT_SANDBOX_CREATE:

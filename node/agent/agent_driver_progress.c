@@ -57,6 +57,6 @@ void operation_progress(void *owner, const struct pull_progress *p)
     if (now < op->told_at + PAUSE_NS || !format_progress(op, text))
         return;
     op->told_at = now;
-    agent_progress(op->driver->agent, &op->task_id, text);
+    agent_progress(op->driver->agent, op->token, text);
     op->driver->awake = true;
 }

@@ -4,12 +4,12 @@
 
 #include "base/text/reference.h"
 
-bool login_applies(const struct task_spec *task, const char *image)
+bool login_applies(const char *main_image, const char *image)
 {
     struct reference own, other;
     struct fault ignored;
 
-    return reference_parse(task->container->image, &own, &ignored) == 0 &&
+    return reference_parse(main_image, &own, &ignored) == 0 &&
            reference_parse(image, &other, &ignored) == 0 &&
            strcmp(own.registry, other.registry) == 0;
 }

@@ -3,7 +3,6 @@
 #define NODE_AGENT_LOGIN_H
 
 #include "node/object/image_login.h"
-#include "node/object/task_spec.h"
 #include "runtime/runtime.h"
 
 /* Borrows from `login`. */
@@ -17,7 +16,7 @@ static inline struct registry_auth login_auth(const struct image_login *login)
 
 /* Whether a service's credentials may be sent for `image`: they belong to the registry of the main
  * container, and a sidecar may come from another one. */
-bool login_applies(const struct task_spec *task, const char *image);
+bool login_applies(const char *main_image, const char *image);
 
 /* Copies; *out comes empty, and is to be freed also after an error.  -ENOMEM */
 NODISCARD int login_set(struct image_login *out, const struct registry_auth *auth);

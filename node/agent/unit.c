@@ -174,7 +174,12 @@ static bool is_temporary(int err)
            err == -ENOMEM || err == -ETIMEDOUT || err == -ECONNREFUSED || err == -ENETUNREACH;
 }
 
-static mono_ns back_off(unsigned attempts)
+bool unit_tries_again(int err, unsigned attempts)
+{
+    return is_temporary(err) && attempts < PREPARE_ATTEMPTS_MAX;
+}
+
+mono_ns unit_back_off(unsigned attempts)
 {
     mono_ns delay = RETRY_FIRST_NS << MIN(attempts, 10u);
 
@@ -221,14 +226,14 @@ static void operation_failed(struct unit *u, const struct agent_result *r, mono_
         enum task_cause cause =
             u->operation == AGENT_IMAGE_ENSURE ? TASK_CAUSE_IMAGE : TASK_CAUSE_UNKNOWN;
 
-        if (!is_temporary(r->err) || u->attempts >= PREPARE_ATTEMPTS_MAX) {
+        if (!unit_tries_again(r->err, u->attempts)) {
             u->attempts = 0;
             status_fail(u, u->current, cause, why);
             return;
         }
         status_retrying(u, cause, why);
     }
-    u->retry_at = mono_after(now, back_off(u->attempts));
+    u->retry_at = mono_after(now, unit_back_off(u->attempts));
 }
 
 static void operation_succeeded(struct unit *u, const struct agent_result *r, wall_ns wall)
@@ -266,6 +271,7 @@ static void operation_succeeded(struct unit *u, const struct agent_result *r, wa
     case AGENT_NETWORK_SET:
     case AGENT_NETWORK_REMOVE:
     case AGENT_IMAGE_PULL_CANCEL:
+    case AGENT_IMAGE_AHEAD:
         UNREACHABLE("no operation of a unit");
     }
 }

@@ -46,6 +46,15 @@ struct unit_outcome {
     enum task_cause cause;
 };
 
+/* See unit_ahead.h. */
+struct unit_ahead {
+    bool is_ordered;
+    unsigned next;  /* index of the image */
+    uint64_t token; /* of the operation in progress; 0 = none */
+    unsigned attempts;
+    mono_ns retry_at;
+};
+
 struct unit {
     struct id id;
     const struct task *task; /* the row, borrowed; NULL = the managers have deleted it */
@@ -76,6 +85,8 @@ struct unit {
 
     unsigned attempts; /* failed attempts of the present operation */
     mono_ns retry_at;  /* not before */
+
+    struct unit_ahead ahead;
 };
 
 static inline bool unit_container_runs(const struct unit_container *c)
@@ -106,6 +117,10 @@ void unit_begin(struct unit *u, enum agent_operation_kind kind, uint64_t token);
 void unit_result(struct unit *u, const struct agent_result *r, mono_ns now, wall_ns wall);
 void unit_event(struct unit *u, const struct agent_event *e, wall_ns wall);
 void unit_progress(struct unit *u, const char *message); /* of fetching its image */
+
+/* Whether a step towards running that has failed so often is tried again, and after how long. */
+bool unit_tries_again(int err, unsigned attempts);
+mono_ns unit_back_off(unsigned attempts);
 
 /* What the runtime found at start. */
 void unit_observe(struct unit *u, const struct agent_observed *o, wall_ns wall);

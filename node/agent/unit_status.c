@@ -17,7 +17,7 @@ void status_changed(struct unit *u)
 }
 
 /* A text that cannot be encoded would hold back the reports of all tasks. */
-static void set_text(struct unit *u, char **member, const char *raw)
+void status_set_text(struct unit *u, char **member, const char *raw)
 {
     char text[TEXT_MAX];
 
@@ -37,8 +37,8 @@ static void set_details(struct unit *u, enum task_cause cause, const char *messa
         status_changed(u);
     u->status.cause = cause;
     u->status.healthy = u->status.state == TASK_RUNNING && cause == TASK_CAUSE_UNKNOWN;
-    set_text(u, &u->status.message, message);
-    set_text(u, &u->status.err, err);
+    status_set_text(u, &u->status.message, message);
+    status_set_text(u, &u->status.err, err);
 }
 
 void status_advance(struct unit *u, enum task_state state, const char *message, wall_ns wall)
@@ -66,7 +66,7 @@ void status_retrying(struct unit *u, enum task_cause cause, const char *err)
 {
     char text[TEXT_MAX];
 
-    set_text(u, &u->status.err, blame(u, u->current, err, text));
+    status_set_text(u, &u->status.err, blame(u, u->current, err, text));
     if (u->status.state < TASK_STARTING) /* later ones belong to status_update() */
         u->status.cause = cause;
 }
@@ -90,7 +90,7 @@ static void decide(struct unit *u, struct unit_outcome outcome, unsigned number,
     if (unit_is_ending(u))
         return;
     u->outcome = outcome;
-    set_text(u, &u->outcome.err, blame(u, number, err, text));
+    status_set_text(u, &u->outcome.err, blame(u, number, err, text));
 }
 
 void status_fail(struct unit *u, unsigned number, enum task_cause cause, const char *err)

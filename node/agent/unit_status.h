@@ -24,6 +24,7 @@ void status_update(struct unit *u, wall_ns wall);
 
 /* The status goes into the next report. */
 void status_changed(struct unit *u);
+void status_set_text(struct unit *u, char **member, const char *raw); /* NULL: none */
 
 /* Some container runs, or is being started. */
 bool unit_is_active(const struct unit *u);

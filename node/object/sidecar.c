@@ -129,6 +129,16 @@ unsigned sidecars_start_order(const struct sidecar_list *list, unsigned position
     return position;
 }
 
+bool task_images_may_differ(const struct task_spec *a, const struct task_spec *b)
+{
+    const struct task_container *x = a->container, *y = b->container;
+
+    return x != NULL && y != NULL &&
+           (strcmp(str_or_empty(x->image), str_or_empty(y->image)) != 0 ||
+            strcmp(str_or_empty(str_map_get(&x->labels, SIDECARS_LABEL)),
+                   str_or_empty(str_map_get(&y->labels, SIDECARS_LABEL))) != 0);
+}
+
 struct id task_container_id(const struct id *task, unsigned number)
 {
     uint8_t input[ID_LEN + 1], hash[crypto_hash_sha256_BYTES];

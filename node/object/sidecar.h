@@ -46,6 +46,9 @@ unsigned sidecars_find(const struct sidecar_list *list, struct slice name);
  * containers give the numbers beyond them. */
 unsigned sidecars_start_order(const struct sidecar_list *list, unsigned position);
 
+/* Whether a task of `b` may need an image that one of `a` does not. Any change of the sidecars counts. */
+bool task_images_may_differ(const struct task_spec *a, const struct task_spec *b);
+
 /* The main container has the id of its task; that of a sidecar is derived from it. */
 struct id task_container_id(const struct id *task, unsigned number);
 

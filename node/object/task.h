@@ -42,6 +42,22 @@ FIELDS_STRUCT(container_status, CONTAINER_STATUS_FIELDS);
 #define PORT_STATUS_FIELDS(X, S) X(S, 1, LIST, OF(port, OBJECT_LIST_MAX), ports, "Ports", OPTIONAL)
 FIELDS_STRUCT(port_status, PORT_STATUS_FIELDS);
 
+/* The images of an update, which the node fetches while this task still runs:
+ * node/control/tasks/ahead.h. */
+#define FETCH_ORDER_FIELDS(X, S)                                                          \
+    X(S, 1, U64, ANY, spec_version, NULL, OPTIONAL)      /* of the service */             \
+    X(S, 2, LIST_STR, COUNT(64), images, NULL, OPTIONAL) /* the main container's first */ \
+    X(S, 3, BOOL, ANY, is_rejected, NULL, OPTIONAL)      /* the leader has counted its failure */
+FIELDS_STRUCT(fetch_order, FETCH_ORDER_FIELDS);
+
+/* The node's answer. While it has not ended, `err` is that of the last attempt. */
+#define FETCH_STATUS_FIELDS(X, S)                                               \
+    X(S, 1, U64, ANY, spec_version, NULL, OPTIONAL) /* of the order */          \
+    X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                               \
+    X(S, 3, STR, LEN(OBJECT_TEXT_LEN_MAX), message, NULL, DIAGNOSTIC(OPTIONAL)) \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, NULL, DIAGNOSTIC(OPTIONAL))
+FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
+
 #define TASK_STATUS_FIELDS(X, S)                                                        \
     X(S, 1, TIME, ANY, timestamp, "Timestamp", OPTIONAL)                                \
     X(S, 2, ENUM, task_state, state, "State", ALWAYS)                                   \
@@ -50,7 +66,8 @@ FIELDS_STRUCT(port_status, PORT_STATUS_FIELDS);
     X(S, 5, OPT, container_status, container, "ContainerStatus", OPTIONAL)              \
     X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                           \
     X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */ \
-    X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */
+    X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */         \
+    X(S, 50, OPT, fetch_status, ahead, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 
 /* What `err` is about, for programs. A number on the wire, because an older node refuses a constant
@@ -118,7 +135,8 @@ FIELDS_STRUCT(attachment, ATTACHMENT_FIELDS);
     X(S, 36, U32, ANY, sharing, NULL, OPTIONAL) /* enum task_sharing */                       \
     X(S, 37, STRUCT, succession, succession, NULL, OPTIONAL)                                  \
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
-    X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */
+    X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */   \
+    X(S, 50, OPT, fetch_order, ahead, NULL, OPTIONAL)
 FIELDS_STRUCT(task, TASK_FIELDS);
 
 /* A final state: the container does not run any more. */

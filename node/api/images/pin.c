@@ -169,7 +169,7 @@ static void resolve(struct request *r, const struct service_spec *spec, const ch
     struct image_login login = { 0 };
     struct registry_auth auth;
 
-    if (spec->image_login.len > 0 && login_applies(&spec->task, image))
+    if (spec->image_login.len > 0 && login_applies(spec->task.container->image, image))
         IGNORE(fields_decode(&image_login_type, bytes_slice(&spec->image_login), &login,
                              NULL)); /* on an error the registry decides without a login */
     auth = login_auth(&login);

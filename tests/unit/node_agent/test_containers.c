@@ -195,12 +195,11 @@ TEST(test_ids_of_sidecars_never_change)
 
 TEST(test_credentials_go_only_to_the_registry_of_the_main_image)
 {
-    char image[] = "registry.example:5000/app:1";
-    const struct task_spec task = { .container = &(struct task_container){ .image = image } };
+    const char *image = "registry.example:5000/app:1";
 
-    assert_true(login_applies(&task, "registry.example:5000/team/proxy"));
-    assert_false(login_applies(&task, "registry.example/proxy"));
-    assert_false(login_applies(&task, "proxy"));
+    assert_true(login_applies(image, "registry.example:5000/team/proxy"));
+    assert_false(login_applies(image, "registry.example/proxy"));
+    assert_false(login_applies(image, "proxy"));
 }
 
 /* --- Readiness */

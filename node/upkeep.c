@@ -6,12 +6,14 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "node/agent/agent_driver.h"
 #include "node/backup/backup_timer.h"
 #include "node/control/admit/https.h"
 #include "node/host/memory.h"
 #include "node/https/watch/watch.h"
 #include "node/maintenance/maintainer.h"
 #include "node/manager/manager.h"
+#include "node/peer/service_images.h"
 #include "node/space/image_gc.h"
 #include "node/usage_meter.h"
 #include "runtime/serve.h"
@@ -67,6 +69,24 @@ static void find_keeper(void *ctx, const char *reference, image_gc_found done, v
     member_find_image_keeper(ctx, reference, done, owner);
 }
 
+static void add_awaited(void *set, const char *image)
+{
+    IGNORE(service_images_add(set, image)); /* at worst the new task fetches it again */
+}
+
+static bool is_awaited(void *ctx, const struct image_info *image)
+{
+    const struct agent_driver *agent = member_agent(ctx);
+    struct service_images set = { 0 };
+    bool found;
+
+    if (agent != NULL)
+        agent_driver_images_ahead(agent, add_awaited, &set);
+    found = service_images_have(&set, image);
+    fields_deinit(&service_images_type, &set);
+    return found;
+}
+
 static int open_images(struct upkeep *u, const struct daemon_options *o, struct runtime *runtime)
 {
     const struct image_gc_config cfg = { .loop = u->tick.loop,
@@ -75,7 +95,8 @@ static int open_images(struct upkeep *u, const struct daemon_options *o, struct 
                                          .disk = &u->disk,
                                          .limits = o->images,
                                          .ctx = u->member,
-                                         .find_keeper = find_keeper };
+                                         .find_keeper = find_keeper,
+                                         .is_awaited = is_awaited };
 
     return image_gc_open(&cfg, &u->images);
 }

@@ -137,7 +137,8 @@ static bool must_stay(const struct image_gc *gc, const struct image_info *image)
     const struct pass *p = &gc->pass;
 
     return image->origin == IMAGE_LOCAL || image->repo_digests[0] == NULL ||
-           (p->is_removing && current_use(gc)->used_at != p->current.used_at);
+           (p->is_removing && (current_use(gc)->used_at != p->current.used_at ||
+                               gc->cfg.is_awaited(gc->cfg.ctx, image)));
 }
 
 static void on_inspected(void *owner, int err, const char *message, const struct image_info *image)
@@ -214,20 +215,23 @@ static void on_image(void *owner, const struct image_info *image)
     const struct image_use *known = image_uses_find(&gc->uses, image->id);
     wall_ns now = clock_wall();
     struct image_use *use;
+    bool is_used;
 
     if (image->origin == IMAGE_LOCAL || image_uses_find(&p->listed, image->id) != NULL)
         return;
     use = fields_map_add(&image_use_type, &p->listed.by_id, image->id);
     if (use == NULL)
         return;
-    use->used_at = known == NULL || image->container_count > 0 ? now : MIN(known->used_at, now);
+    is_used =
+        image->container_count > 0 || (!gc->is_closed && gc->cfg.is_awaited(gc->cfg.ctx, image));
+    use->used_at = known == NULL || is_used ? now : MIN(known->used_at, now);
     use->in_registry =
         image->origin == IMAGE_FROM_REGISTRY || (known != NULL && known->in_registry);
     use->questions_left = known == NULL ? QUESTIONS_MAX : known->questions_left;
     if (!use->in_registry && use->questions_left > 0 &&
         str_list_append(&p->new_copies, image->id) == 0)
         use->questions_left--;
-    if (image->container_count == 0)
+    if (!is_used)
         add_unused(p, image, use->used_at);
 }
 

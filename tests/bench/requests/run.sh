@@ -2,7 +2,8 @@
 # ./dev bench requests [PART]..: requests that planned changes lose, on
 # three managers in network namespaces of this machine. ROUNDS (12): updates of each kind. FROM: the program
 # of an earlier version, which the cluster runs until the part "upgrade". EQUAL=1: a daemon has no more weight
-# in the scheduler than the containers.
+# in the scheduler than the containers. IMAGE: an archive of `docker save` for the part "gap", whose image has
+# `sleep`; by default one is made. GAPS (3): its rounds.
 #
 # nginx in six replicas; clients through the published port of every node, and through the virtual IP from a
 # container of every node, each with a connection per request ("new") and with open ones ("kept").
@@ -12,7 +13,7 @@ cd "$(dirname "$0")"
 
 need jq nginx
 ROUNDS=${ROUNDS:-12}
-PARTS="upgrade idle updates checked scale drain restart leader rotation thirty power"
+PARTS="upgrade idle updates checked scale drain restart leader rotation thirty gap power"
 chosen=${*:-$PARTS}
 CURRENT=$SHOAL SHOAL=${FROM:-$SHOAL}
 LOAD=$SHOAL_BUILD/bench_requests_load
@@ -200,6 +201,36 @@ bench_thirty() {
     shoal 1 service rm thirty >/dev/null
 }
 is_updated() { api 1 GET "/services/$1" | grep -q '"State":"completed"'; }
+
+# Without load. One replica on host 2 is updated stop-first to a real image that only host 1 has, and then
+# again without a new image. The times are those that host 2 has recorded for the two containers.
+bench_gap() {
+    local image id round
+    [ -n "${IMAGE:-}" ] || ../images/make_image.sh "$WORK/real.tar"
+    image=$(shoal 1 image load <"${IMAGE:-$WORK/real.tar}" | sed -n 's/^Loaded image: //p' | head -n 1)
+    id=$(shoal 1 image inspect "$image" | jq -r .Id)
+    for round in $(seq "${GAPS:-3}"); do
+        shoal 1 service create --name one --constraint node.hostname==h2 --network back --stop-signal KILL \
+            --update-monitor 100ms --entrypoint sleep web:1 1d >/dev/null
+        gap_of "one replica, new image" --image "$image"
+        gap_of "one replica, same image" --env-add ROUND="$round"
+        shoal 1 service rm one >/dev/null
+        within 60 shoal 2 image rm "$id" || fail "host 2 keeps the image"
+    done
+}
+
+gap_of() { # WHAT OPTION..
+    local old started ended
+    old=$(container_of one) started=$(milliseconds)
+    shoal 1 service update "${@:2}" one >/dev/null || fail "update"
+    ended=$(time_of "$(container_of one)" StartedAt)
+    printf '%-44s gap %d ms; runs %d ms after the command\n' "$1" $((ended - $(time_of "$old" FinishedAt))) $((ended - started))
+}
+container_of() { # SERVICE
+    api 1 GET "/tasks?filters=%7B%22service%22%3A%5B%22$1%22%5D%7D" 2>/dev/null |
+        jq -er '.[] | select(.Status.State == "running").Status.ContainerStatus.ContainerID'
+}
+time_of() { date -d "$(api 2 GET "/containers/$1/json" 2>/dev/null | jq -er ".State.$2")" +%s%3N; } # CONTAINER MEMBER
 
 # Not a planned change: it does not count in the total, and comes last.
 bench_power() {

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/sys/clock.h"
 #include "chaos/sim/cluster/sim.h"
+#include "node/control/plan/nodes.h"
 #include "node/control/stacks/stacks.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/verdict.h"
@@ -160,6 +161,27 @@ static void check_stop(struct world *w, const struct store *store,
                    old->id.text, s->spec.name);
 }
 
+/* --- No update takes a serving task from a node that has yet to fetch the new image */
+
+static void check_fetched_ahead(struct world *w, const struct store *store, const struct task *next)
+{
+    const struct task *old = store_task(store, &next->succession.old_id);
+    const struct service *s = store_service(store, &next->service_id);
+    const struct node *n = old == NULL ? NULL : store_node(store, &old->node_id);
+    const struct computer *c = n == NULL ? NULL : computer_by_id(w, &n->id);
+    const char *image = next->spec.container->image;
+    bool is_retry = next->succession.since != next->status.timestamp;
+
+    if (next->succession.cause != REPLACE_UPDATE || is_retry || s == NULL || c == NULL ||
+        !serves(store, old) || !node_takes_tasks(n) || !service_suits_node(s, n) ||
+        strcmp(old->spec.container->image, image) == 0)
+        return;
+    w->result.tallies[TALLY_FETCHES_AHEAD]++;
+    if (omap_get(&c->images, slice_of_str(image)) == NULL)
+        world_fail(w, "task %.6s of %s is replaced before its node has the image %s", old->id.text,
+                   s->spec.name, image);
+}
+
 /* --- A deploy finishes or reverts */
 
 static void read_images(const struct store *store, char out[IMAGES_LEN])
@@ -233,6 +255,8 @@ void check_change_rules(struct world *w, const struct store *store,
             check_deploy(w, store, object_stack(c->before), object_stack(c->after));
         if (c->kind == OBJECT_SERVICE && c->before == NULL && c->after != NULL)
             w->result.tallies[TALLY_CHECKS] += !id_is_none(&object_service(c->after)->checks);
+        if (c->kind == OBJECT_TASK && c->before == NULL && c->after != NULL)
+            check_fetched_ahead(w, store, object_task(c->after));
         if (c->before == NULL || c->after == NULL)
             continue;
         if (c->kind == OBJECT_SERVICE)

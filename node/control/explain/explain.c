@@ -13,6 +13,7 @@
 #include "node/control/explain/impl.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/schedule/reason.h"
+#include "node/control/tasks/ahead.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/volumes/claim.h"
 #include "node/object/work.h"
@@ -88,6 +89,7 @@ struct subject {
     const struct slot *slot;
     const struct task *task;     /* that is meant to run */
     const struct task *previous; /* of the same slot, the newest that is not; NULL: none */
+    const struct task *fetcher;  /* whose images it lacks; NULL: none */
 };
 
 /* The first release reports no cause: there the text is all that tells. */
@@ -351,6 +353,17 @@ static void explain_running(struct explainer *e, struct why_reason *r, const str
                                           : "queued for update");
 }
 
+static void explain_fetching(struct explainer *e, struct why_reason *r, const struct task *fetcher)
+{
+    const char *err = ahead_error(e->s, fetcher);
+    char text[AHEAD_TEXT_MAX];
+
+    ahead_describe(&e->p, e->s, fetcher, text);
+    r->code = str_is_empty(err) ? WHY_WAITS_FOR_NODE : WHY_IMAGE_MISSING;
+    explain_text(e, &r->err, "%s", err);
+    explain_text(e, &r->message, "still runs the previous spec; %s", text);
+}
+
 static void explain_not_ready(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     r->code = WHY_NOT_READY;
@@ -390,6 +403,8 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
         explain_containers(e, r, t);
     else if (t->status.state < TASK_RUNNING)
         explain_node_work(e, r, t);
+    else if (of->fetcher != NULL)
+        explain_fetching(e, r, of->fetcher);
     else
         explain_running(e, r, t);
     if (!held && !of->slot->live_is_dead && r->code != WHY_WAITS_FOR_VOLUME &&
@@ -469,6 +484,7 @@ static bool is_of_slot(const struct task *t, const struct slot *slot)
 /* Places and tasks have the same order. */
 static void explain_slots(struct explainer *e, const struct slots *slots)
 {
+    const struct ahead ahead = ahead_read(&e->p, e->s, slots);
     size_t begin = 0, completed = 0;
 
     for (size_t i = 0; i < slots->count && e->p.err == 0; i++) {
@@ -482,6 +498,7 @@ static void explain_slots(struct explainer *e, const struct slots *slots)
         end = slot_end(&e->tasks, begin);
         of.task = plan_get_task(&e->p, &of.slot->live);
         of.previous = previous_of(e->tasks.items + begin, end - begin);
+        of.fetcher = ahead_lacking(&e->p, e->s, &ahead, of.slot);
         if (of.task != NULL && has_completed(e, of.task))
             completed++;
         else if (of.task != NULL && !has_converged(e, of.slot, of.task))

@@ -3,6 +3,8 @@
 
 #include "node/control/plan/leave.h"
 #include "node/control/schedule/impl.h"
+#include "node/object/capability.h"
+#include "node/object/sidecar.h"
 
 /* Of two tasks of a slot, whether `a` is the likelier to have written its data last. */
 static bool is_later(struct plan *p, const struct task *a, const struct task *b)
@@ -41,6 +43,9 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
         h->shunned = schedule_candidate(s, &old->node_id);
     else if (h->has_volume || old->spec_version != h->task->spec_version)
         h->candidate = schedule_candidate(s, &old->node_id);
+    h->has_images = h->candidate != NULL && old->running_since != 0 &&
+                    task_images_may_differ(&old->spec, &h->task->spec) &&
+                    node_has(&h->candidate->node->description, CAPABILITY_FETCH_AHEAD);
     h->predecessor_stops = !task_is_live(old) && task_holds_resources(old);
     h->is_kept = h->candidate != NULL && !(task_is_live(old) && task_holds_resources(old));
     if (h->is_kept)

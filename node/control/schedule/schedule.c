@@ -394,20 +394,26 @@ static size_t service_load(const struct candidate *c)
     return c->service_tasks - c->replaced + (c->service_failed >= RECENT_FAILURES_MAX ? FULL : 0);
 }
 
-/* Negative: `a` has less to do. */
-static int compare_loads(const struct schedule *s, const struct candidate *a,
-                         const struct candidate *b)
+/* Negative: `a` is better for the spread of the service. */
+static int compare_shares(const struct schedule *s, const struct candidate *a,
+                          const struct candidate *b)
 {
     size_t x = service_load(a), y = service_load(b);
 
     for (size_t d = 0; d < s->preferences; d++)
         if (*a->spread[d] != *b->spread[d])
             return *a->spread[d] < *b->spread[d] ? -1 : 1;
-    if (x == y) {
-        x = a->tasks - MIN(a->replaced, a->tasks);
-        y = b->tasks - MIN(b->replaced, b->tasks);
-    }
     return (x > y) - (x < y);
+}
+
+/* Negative: `a` has less to do. */
+static int compare_loads(const struct schedule *s, const struct candidate *a,
+                         const struct candidate *b)
+{
+    size_t x = a->tasks - MIN(a->replaced, a->tasks), y = b->tasks - MIN(b->replaced, b->tasks);
+    int order = compare_shares(s, a, b);
+
+    return order != 0 ? order : (x > y) - (x < y);
 }
 
 static bool is_better(const struct schedule *s, const struct candidate *a,
@@ -469,6 +475,16 @@ struct choice {
     enum filter refusal; /* by the node on which the task wanted to stay */
 };
 
+/* The tasks of other services are no reason to fetch the images again. */
+static bool is_worth_moving(const struct schedule *s, const struct home *h,
+                            const struct candidate *to)
+{
+    if (h->has_volume || to == NULL)
+        return false;
+    return (h->has_images ? compare_shares(s, to, h->candidate)
+                          : compare_loads(s, to, h->candidate)) < 0;
+}
+
 /* `h` is a copy. A claim leaves one node to ask; a cache only says which is asked first. */
 static struct choice choose_from(struct schedule *s, struct plan *p, const struct task *t,
                                  struct home h, const struct tie *tie)
@@ -486,8 +502,7 @@ static struct choice choose_from(struct schedule *s, struct plan *p, const struc
         h.move_has_failed = v == tie->volume && !id_is_none(&v->last_move.node_id) &&
                             !str_is_empty(v->last_move.error);
     }
-    if (h.candidate == NULL ||
-        (!h.has_volume && c.candidate != NULL && compare_loads(s, c.candidate, h.candidate) < 0))
+    if (h.candidate == NULL || is_worth_moving(s, &h, c.candidate))
         return c;
     c.how = room_at_home(p, t, &h, &c.refusal);
     if (c.how != MOVES)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/control/plan/settings.h"
+#include "node/control/tasks/ahead.h"
 #include "node/control/tasks/replace.h"
 
 uint64_t canary_count(const struct service_spec *spec)
@@ -176,7 +177,9 @@ void canary_reconcile(struct plan *p, const struct service *s)
 {
     struct service old = *s; /* borrows */
     const struct id id = s->id;
+    const struct slots slots = slots_of(p, s);
 
+    (void)ahead_reconcile(p, s, &slots); /* only withdraws the orders of an earlier update */
     old.spec = *s->previous_spec;
     old.spec_version = s->canary->base_version;
     remove_stale(p, s);

@@ -1,5 +1,5 @@
 /* Rolling updates, computed from the store. A slot is dirty while its task has to be replaced, busy
- * while its new task is monitored, then done. Slots whose node takes no tasks do not count: they are
+ * while its new task is monitored, then done. A dirty slot may wait for its images (ahead.h). Slots whose node takes no tasks do not count: they are
  * updated when the node returns. */
 #include "node/control/tasks/update.h"
 
@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/utf8.h"
+#include "node/control/tasks/ahead.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/replica_count.h"
 #include "node/control/tasks/revisions.h"
@@ -235,13 +237,14 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
                  const char *cause)
 {
     struct id id = s->id;
-    char why[256];
+    char why[AHEAD_TEXT_MAX];
 
     (void)snprintf(why, sizeof(why), "%s %s",
                    is_rolling_back(s)           ? "rollback paused"
                    : action == FAILURE_ROLLBACK ? "update rolled back"
                                                 : "update paused",
                    cause);
+    utf8_repair(why);
     if (is_rolling_back(s))
         update_set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);
     else if (action == FAILURE_PAUSE)
@@ -252,16 +255,26 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
 
 /* --- Replacing tasks */
 
-/* Tasks that are not ready come first: the others are the ones that serve. */
-static void update_some(struct plan *p, const struct service *s, struct slots *slots, size_t room)
+/* Tasks that are not ready come first: the others are the ones that serve. A slot that waits for its images
+ * keeps its turn. Returns whether any was replaced. */
+static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
+                        const struct ahead *ahead, size_t room)
 {
+    bool has_begun = false;
+
     for (int pass = 0; pass < 2; pass++)
-        for (size_t i = 0; i < slots->count && room > 0 && p->err == 0 && !p->is_unfinished; i++)
-            if ((pass > 0 || is_unready(plan_get_task(p, &slots->items[i].live))) &&
-                is_dirty(p, s, &slots->items[i]) && plan_step(p)) {
-                replace_begin(p, s, &slots->items[i], REPLACE_UPDATE);
-                room--;
-            }
+        for (size_t i = 0; i < slots->count && room > 0 && p->err == 0 && !p->is_unfinished; i++) {
+            struct slot *slot = &slots->items[i];
+
+            if (is_unready(plan_get_task(p, &slot->live)) != (pass == 0) || !is_dirty(p, s, slot))
+                continue;
+            room--;
+            if (ahead_holds(p, s, ahead, slot) || !plan_step(p))
+                continue;
+            replace_begin(p, s, slot, REPLACE_UPDATE);
+            has_begun = true;
+        }
+    return has_begun;
 }
 
 static void note_progress(struct plan *p, const struct id *id)
@@ -307,14 +320,29 @@ static size_t parallelism_of(const struct update_config *c)
     return c->parallelism == 0 ? SIZE_MAX : (size_t)c->parallelism;
 }
 
-static void advance(struct plan *p, const struct id *id, struct slots *slots)
+static void fail_stuck(struct plan *p, const struct service *s, const struct ahead *ahead,
+                       const struct update_progress *now)
+{
+    char what[AHEAD_TEXT_MAX], cause[AHEAD_TEXT_MAX + 64];
+
+    if (now->busy == 0 && ahead->awaited != NULL)
+        ahead_describe(p, s, ahead->awaited, what);
+    else
+        (void)snprintf(what, sizeof(what), "%zu of %zu tasks do not run", now->busy, now->total);
+    (void)snprintf(cause, sizeof(cause), "due to no progress within the deadline: %s", what);
+    update_fail(p, s, config_of(s)->failure_action, cause);
+}
+
+static void advance(struct plan *p, const struct id *id, struct slots *slots,
+                    const struct ahead *ahead)
 {
     const struct service *s = plan_get_service(p, id);
     const struct update_config *c = config_of(s);
+    size_t without_images = ahead_reject(p, s, slots, ahead), parallelism = parallelism_of(c);
     struct update_progress now = update_measure(p, s, slots);
-    size_t parallelism = parallelism_of(c);
     char cause[160];
 
+    now.failed += without_images;
     if (now.failed > 0 && (double)now.failed > c->max_failure_ratio * (double)MAX(now.total, 1u) &&
         c->failure_action != FAILURE_CONTINUE) {
         (void)snprintf(cause, sizeof(cause),
@@ -323,21 +351,14 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots)
         update_fail(p, s, c->failure_action, cause);
         return;
     }
-    if (now.dirty == 0 && now.busy == 0) {
+    if (now.dirty == 0 && now.busy == 0)
         complete(p, s, &now);
-        return;
-    }
-    if (now.dirty > 0 && now.busy < parallelism) {
-        update_some(p, s, slots, parallelism - now.busy);
+    else if ((now.dirty > 0 && now.busy < parallelism &&
+              update_some(p, s, slots, ahead, parallelism - now.busy)) ||
+             (now.busy == 0 && ahead->has_new_orders))
         note_progress(p, id);
-        return;
-    }
-    if (is_stuck(p, s, &now)) {
-        (void)snprintf(cause, sizeof(cause),
-                       "due to no progress within the deadline: %zu of %zu tasks do not run",
-                       now.busy, now.total);
-        update_fail(p, s, c->failure_action, cause);
-    }
+    else if (!p->is_unfinished && is_stuck(p, s, &now))
+        fail_stuck(p, s, ahead, &now);
 }
 
 static bool has_dirty(struct plan *p, const struct service *s, const struct slots *slots)
@@ -350,19 +371,21 @@ static bool has_dirty(struct plan *p, const struct service *s, const struct slot
 
 /* After an update: nodes that were away have the old tasks. If the new ones fail there, the restart
  * policy applies; the other nodes are not rolled back. */
-static void catch_up(struct plan *p, const struct service *s, struct slots *slots)
+static void catch_up(struct plan *p, const struct service *s, struct slots *slots,
+                     const struct ahead *ahead)
 {
     const struct update_config *c = config_of(s);
     struct update_progress now = update_measure(p, s, slots);
 
     if (now.dirty > 0 && now.busy < parallelism_of(c))
-        update_some(p, s, slots, parallelism_of(c) - now.busy);
+        (void)update_some(p, s, slots, ahead, parallelism_of(c) - now.busy);
 }
 
 void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)
 {
     const struct service *s = plan_get_service(p, service_id);
     enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+    const struct ahead ahead = ahead_reconcile(p, s, slots);
 
     switch (state) {
     case UPDATE_PAUSED:
@@ -370,7 +393,7 @@ void update_reconcile(struct plan *p, const struct id *service_id, struct slots 
         return; /* until the user changes the service */
     case UPDATE_COMPLETED:
     case UPDATE_ROLLBACK_COMPLETED:
-        catch_up(p, s, slots);
+        catch_up(p, s, slots, &ahead);
         return;
     case UPDATE_NONE:
         if (!has_dirty(p, s, slots))
@@ -381,5 +404,5 @@ void update_reconcile(struct plan *p, const struct id *service_id, struct slots 
     case UPDATE_ROLLBACK_STARTED:
         break;
     }
-    advance(p, service_id, slots);
+    advance(p, service_id, slots, &ahead);
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "node/control/plan/nodes.h"
+#include "node/control/tasks/ahead.h"
 #include "node/control/tasks/allow.h"
 #include "node/control/tasks/canary.h"
 #include "node/control/tasks/periodic.h"
@@ -250,10 +251,27 @@ static bool is_overdue(struct plan *p, const struct census *c)
     return p->now.wall >= at;
 }
 
+static const char *what_is_awaited(struct plan *p, const struct census *c,
+                                   char text[AHEAD_TEXT_MAX])
+{
+    struct slots slots;
+    struct ahead ahead;
+
+    if (c->waiting != NULL)
+        return error_of(c->waiting);
+    slots = slots_of(p, c->s);
+    ahead = ahead_read(p, c->s, &slots);
+    if (ahead.awaited == NULL)
+        return "the leader has not made or replaced its tasks";
+    ahead_describe(p, c->s, ahead.awaited, text);
+    return text;
+}
+
 static void judge_tasks(struct plan *p, const struct census *c, struct change_verdict *v)
 {
     /* A global job that has run nowhere has not done its work. */
     bool lacks_nodes = c->wanted == 0 && c->s->spec.mode.global_job != NULL;
+    char text[AHEAD_TEXT_MAX];
 
     if (c->settled == c->wanted && c->live == c->wanted && !lacks_nodes)
         v->state = VERDICT_DONE;
@@ -265,9 +283,7 @@ static void judge_tasks(struct plan *p, const struct census *c, struct change_ve
                  error_of(c->crashed));
     else if (is_overdue(p, c))
         conclude(v, VERDICT_FAILED, "no progress within the deadline: %s",
-                 lacks_nodes          ? "no node suits the job"
-                 : c->waiting == NULL ? "the leader has not made or replaced its tasks"
-                                      : error_of(c->waiting));
+                 lacks_nodes ? "no node suits the job" : what_is_awaited(p, c, text));
     else
         conclude(v, VERDICT_IN_PROGRESS, "%" PRIu64 " of %" PRIu64 " tasks %s", c->settled,
                  c->wanted,

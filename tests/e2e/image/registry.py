@@ -8,6 +8,7 @@ The repository's name selects a behaviour:
     closed   refuses every token
     slow     sends nothing of a large blob for 32 s, like a cache that fetches it first
     halting  sends the second half of a blob of more than 4 MB once LAYOUT/go exists
+    held     sends no blob while the file LAYOUT/hold/HEX exists, and leaves LAYOUT/hold/HEX.CLIENT for who waits
     busy     answers its first request with a rate limit that has a date, and refuses clients that return early
     scoped   takes pushes, with tokens that were asked for with "push"; refuses others with a Basic challenge
     basic    takes pushes, with a password of 4000 characters; its upload addresses have the port
@@ -90,6 +91,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.refuse(404, "manifest unknown")
         if name == "slow" and len(body) > 10000:
             time.sleep(32)
+        hold = LAYOUT / "hold" / digest.partition(":")[2]
+        if name == "held" and hold.exists():
+            hold.with_suffix("." + self.client_address[0]).touch()
+            while hold.exists():
+                time.sleep(0.05)
         return self.answer(200, body, halts=name == "halting" and len(body) > 4000000)
 
 

@@ -126,6 +126,26 @@ void world_plan(struct world *w, struct control_output *out)
     control_planned(w->control, 0);
 }
 
+void world_report_fetch(struct world *w, const struct task *t, struct fetch_status answer)
+{
+    struct reported row = { .task_id = t->id, .status = t->status }; /* borrows */
+    struct report report = { .sequence = 1, .tasks = { .items = &row, .count = 1 } };
+
+    answer.spec_version = t->ahead->spec_version;
+    row.status.ahead = &answer;
+    assert_int_equal(control_reported(w->control, &t->node_id, &report, w->now), 0);
+}
+
+void world_fetch_all(struct world *w)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, w->store, OBJECT_TASK, struct task, t)
+        if (t->ahead != NULL && task_is_live(t) &&
+            (t->status.ahead == NULL || t->status.ahead->spec_version != t->ahead->spec_version))
+            world_report_fetch(w, t, (struct fetch_status){ .has_ended = true });
+}
+
 size_t world_settle(struct world *w)
 {
     size_t plans = 0;
@@ -143,6 +163,8 @@ size_t world_settle(struct world *w)
         }
         plans++;
         world_plan(w, &out);
+        if (!w->fetches_slowly)
+            world_fetch_all(w);
     }
     fail_msg("the reconcilers never come to rest");
     return plans;

@@ -21,7 +21,8 @@ struct world {
     uint64_t index;
     struct id nodes[WORLD_NODES_MAX];
     size_t node_count;
-    size_t plans; /* that changed something */
+    size_t plans;        /* that changed something */
+    bool fetches_slowly; /* false: nodes have the images of an update as soon as they are asked */
 };
 
 void world_init(struct world *w, size_t nodes);
@@ -43,6 +44,9 @@ void world_advance(struct world *w, int64_t ns);
 /* Every task on a live node goes to the state that is desired of it; then settles. */
 void world_agents(struct world *w);
 void world_report(struct world *w, const struct task *t, enum task_state state, int64_t exit_code);
+/* Answers the task's order to fetch ahead, whose version it fills in. Does not settle. */
+void world_report_fetch(struct world *w, const struct task *t, struct fetch_status answer);
+void world_fetch_all(struct world *w); /* each order without an answer succeeds */
 
 struct id world_service(struct world *w, const char *name, uint64_t replicas);
 /* The same with a task of the caller's, of the image web:1, and what it publishes; settles. */

@@ -149,6 +149,7 @@ static void run_agents(struct world *w)
 {
     struct store_iter it;
 
+    world_fetch_all(w);
     STORE_EACH (&it, w->store, OBJECT_TASK, struct task, t) {
         enum task_state to = t->desired_state >= TASK_SHUTDOWN ? TASK_SHUTDOWN : t->desired_state;
 

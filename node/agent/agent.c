@@ -15,11 +15,11 @@
 #include "base/collections/list.h"
 #include "base/collections/map.h"
 #include "base/err.h"
-#include "node/agent/rows.h"
 #include "node/agent/unit.h"
 #include "node/agent/unit_ahead.h"
 #include "node/agent/unit_status.h"
 #include "node/object/allow.h"
+#include "node/object/assignment.h"
 #include "node/object/work.h"
 
 #define PLACE_NS           (10 * NS_PER_S) /* a longer operation waits for a server, and loads nothing */
@@ -228,10 +228,17 @@ int agent_load(struct agent *a, const struct assign *rows)
     return assign(a, rows);
 }
 
+void agent_hold(struct agent *a, uint64_t session, struct holding *out)
+{
+    rows_hold(&a->rows, &a->node_id, session, out);
+}
+
 int agent_assign(struct agent *a, const struct assign *rows)
 {
     int rc = assign(a, rows);
 
+    if (rc == 0 && !rows->more && rows->version < a->asked) /* the managers went back to a backup */
+        a->asked = a->routed = 0;
     if (rc == 0 && rows->confirm)
         a->asked = a->rows.version;
     if (rc == 0 && !rows->more)

@@ -114,7 +114,8 @@ NODISCARD int agent_load(struct agent *a, const struct assign *rows);
 NODISCARD int agent_observe(struct agent *a, const struct agent_observed *o, wall_ns wall);
 void agent_started(struct agent *a, mono_ns now);
 
-/* ERR_STALE: its base is not the version that this agent has; send HELLO again. -ENOMEM */
+/* As rows_hold() and rows_assign() of assignment.h. ERR_MALFORMED: a row's key does not fit its content. */
+void agent_hold(struct agent *a, uint64_t session, struct holding *out);
 NODISCARD int agent_assign(struct agent *a, const struct assign *rows);
 
 /* Something waits until a manager confirms the saved rows: request all of them, and remove nothing that

@@ -177,6 +177,7 @@ static void on_pump(uv_prepare_t *pump)
 
 int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame)
 {
+    bool is_complete = frame->assign != NULL && frame->assign->base == 0 && !frame->assign->more;
     int rc;
 
     if (d->phase == AGENT_CLOSING)
@@ -190,30 +191,46 @@ int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame)
     rc = agent_assign(d->agent, frame->assign);
     if (rc == ERR_MALFORMED)
         return rc;
+    if (rc == -ECANCELED)
+        return 0;
     if (rc < 0) { /* request it again, from the present version */
-        log_warn("agent", "cannot apply the assignment: %s; requesting it again", err_text(rc));
+        if (rc == ERR_STALE && frame->assign->sum != NULL)
+            log_info("agent", "cannot continue from the previous assignment; requesting all of it");
+        else
+            log_warn("agent", "cannot apply the assignment: %s; requesting it again", err_text(rc));
         agent_driver_connected(d);
         return 0;
     }
     load_note(d, frame->assign);
-    if (frame->assign->base == 0 && !frame->assign->more)
+    if (is_complete || frame->assign->sum != NULL)
         d->lacks_secrets = false;
-    d->row_changed = true;
+    if (is_complete || (frame->assign->base != 0 && frame->assign->rows.count > 0))
+        d->row_changed = true;
     wake(d);
     return 0;
 }
 
-void agent_driver_connected(struct agent_driver *d)
+static void send_hello(struct agent_driver *d)
 {
-    bool needs_all = d->lacks_secrets || agent_awaits_answer(d->agent);
-    struct hello hello = { .version = needs_all ? 0 : agent_version(d->agent), .boot = d->boot };
+    bool needs_all = d->lacks_secrets || agent_awaits_answer(d->agent); /* from an older leader */
+    struct holding holding;
+    struct hello hello = { .version = needs_all ? 0 : agent_version(d->agent),
+                           .boot = d->boot,
+                           .holding = &holding };
     struct dispatch frame = { .kind = DISPATCH_HELLO, .hello = &hello };
 
     hello.description = *d->cfg.description; /* borrowed for the call */
     capabilities_announce_in_hello(&hello);
+    agent_hold(d->agent, d->boot / 4 + ++d->hellos, &holding); /* not one of an earlier start */
+    d->cfg.send(d->cfg.ctx, &frame);
+    fields_deinit(&holding_type, &holding);
+}
+
+void agent_driver_connected(struct agent_driver *d)
+{
     agent_connected(d->agent, uv_hrtime());
     if (d->phase != AGENT_SHUTTING_DOWN) /* else its goodbye is all that a manager needs */
-        d->cfg.send(d->cfg.ctx, &frame);
+        send_hello(d);
     wake(d);
 }
 

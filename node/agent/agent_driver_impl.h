@@ -15,7 +15,8 @@ struct agent_driver {
     struct agent_driver_config cfg;
     char *state_dir; /* a copy: cfg.state_dir points here */
     struct agent *agent;
-    uint64_t boot; /* random per start */
+    uint64_t boot;   /* random per start */
+    uint64_t hellos; /* since then */
 
     uv_prepare_t pump;
     uv_timer_t timer;
@@ -35,8 +36,9 @@ struct agent_driver {
 
     struct str_map refusals; /* key of a service's row -> why it is not in force */
 
-    bool lacks_secrets; /* since the start: they are not on disk, and HELLO requests all rows */
-    bool row_changed;   /* since the assignment was last written */
+    bool
+        lacks_secrets; /* since the start: they are not on disk, and older leaders must send all rows */
+    bool row_changed; /* since the assignment was last written */
     bool writing;
     uv_work_t write;
     uint8_t *write_bytes;

@@ -11,7 +11,7 @@
 #include "base/sys/state_file.h"
 #include "node/agent/agent_driver_impl.h"
 #include "node/agent/assignment_rekey.h"
-#include "node/agent/rows.h"
+#include "node/object/assignment.h"
 
 #define NONCE_LEN          crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define TAG_LEN            crypto_aead_xchacha20poly1305_ietf_ABYTES

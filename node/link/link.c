@@ -621,6 +621,13 @@ int link_send(struct links *l, const struct id *to, enum link_channel channel, s
     return rc < 0 ? rc : link_mux_send(&p->mux, channel, message);
 }
 
+size_t link_queued(const struct links *l, const struct id *to, enum link_channel channel)
+{
+    const struct peer *p = peer_find(l, to);
+
+    return p == NULL ? 0 : p->mux.channels[channel].messages.len;
+}
+
 int link_stream_open(struct links *l, const struct id *to, enum link_channel channel,
                      struct slice header, const struct link_stream_callbacks *callbacks, void *ctx,
                      struct link_stream **out)

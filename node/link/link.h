@@ -230,6 +230,9 @@ void links_handle(struct links *l, enum link_channel channel, const struct link_
 NODISCARD int link_send(struct links *l, const struct id *to, enum link_channel channel,
                         struct slice message);
 
+/* Bytes of the messages that wait for that node on that channel. */
+size_t link_queued(const struct links *l, const struct id *to, enum link_channel channel);
+
 /* For what is encrypted already and may be lost: sends it on a direct link if there is one, else through
  * the hub. It waits for no link and behind no long queue. Copies. */
 void link_send_datagram(struct links *l, const struct id *to, struct slice datagram);

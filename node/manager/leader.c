@@ -1,11 +1,12 @@
 /* The leader's turn, from uv_prepare: control, then the dispatcher, then Raft's members. Plans go
- * through the log like requests. */
+ * through the log like requests. The turn of another manager only keeps its dispatcher ready to lead. */
 #include "base/err.h"
 #include "base/log.h"
 #include "node/manager/manager_impl.h"
 #include "node/manager/membership.h"
 
-#define SYNC_RETRY_NS (1 * NS_PER_S)
+#define SYNC_RETRY_NS  (1 * NS_PER_S)
+#define QUEUES_POLL_NS (5 * NS_PER_MS)
 
 /* --- Gaining and losing leadership */
 
@@ -17,8 +18,8 @@ static void lead(struct manager *m)
     m->leading = true;
     m->planning = false;
     m->changing = false;
+    dispatcher_set_leader(m->dispatcher, &m->cfg.node_id);
     control_start(m->control, m->store, manager_now());
-    dispatcher_reset(m->dispatcher);
     m->cfg.on_leader(m->cfg.ctx, &m->leader); /* again: from now on it accepts events */
     manager_wake(m);
 }
@@ -54,6 +55,7 @@ static void follow(struct manager *m)
     control_stop(m->control);
     redirect_all(m);
     dispatcher_clear(m->dispatcher);
+    manager_wake(m);
 }
 
 /* Leadership begins once everything that was committed before is applied here. */
@@ -87,6 +89,8 @@ void leader_on_role(void *ctx, const struct raft_status *status)
     m->leader = node == NULL ? (struct id){ "" } : *node;
     if (status->leader == m->cfg.raft_id)
         m->leader = m->cfg.node_id;
+    if (!id_is_none(&m->leader))
+        dispatcher_set_leader(m->dispatcher, &m->leader);
     if (status->role != RAFT_LEADER)
         follow(m);
     else if (!m->leading)
@@ -151,6 +155,12 @@ static void turn_routing(struct manager *m, mono_ns *deadline)
         *deadline = 0;
 }
 
+static void turn_following(struct manager *m, mono_ns *deadline)
+{
+    if (dispatcher_follow(m->dispatcher, m->store) == 1)
+        *deadline = 0;
+}
+
 static void turn_dispatcher(struct manager *m, mono_ns *deadline)
 {
     struct dispatcher_output out;
@@ -160,14 +170,21 @@ static void turn_dispatcher(struct manager *m, mono_ns *deadline)
         if (dispatcher_turn(m->dispatcher, m->store, &out) < 0)
             return;
         for (size_t i = 0; i < out.count; i++) {
-            asked += out.items[i].frame.assign->confirm;
-            m->cfg.send_dispatch(m->cfg.ctx, &out.items[i].node, &out.items[i].frame);
+            asked += out.items[i].confirm;
+            m->cfg.send_encoded(m->cfg.ctx, &out.items[i].node, buf_slice(&out.items[i].frame));
         }
+        if (out.refusal.text[0] != '\0')
+            log_error_limited("refusal", "dispatch", "cannot send nodes the row %s",
+                              out.refusal.text);
         dispatcher_output_deinit(&out);
         dispatcher_pace_sent(&m->pace, asked, uv_hrtime());
+    } else {
+        turn_following(m, deadline);
     }
     if (dispatcher_is_due(m->dispatcher))
         *deadline = MIN(*deadline, m->pace.next_turn);
+    else if (dispatcher_awaits_queues(m->dispatcher))
+        *deadline = MIN(*deadline, mono_after(uv_hrtime(), QUEUES_POLL_NS));
 }
 
 static void on_changed_members(void *owner, int err, raft_index index, int apply_result)
@@ -223,13 +240,17 @@ void leader_on_pump(uv_prepare_t *pump)
     mono_ns deadline = MONO_NEVER;
     uint64_t now;
 
-    if (!m->awake || !m->leading || m->closing)
+    if (!m->awake || m->closing)
         return;
     m->awake = false;
-    turn_control(m, &deadline);
-    turn_dispatcher(m, &deadline);
-    turn_routing(m, &deadline);
-    turn_members(m, &deadline);
+    if (m->leading) {
+        turn_control(m, &deadline);
+        turn_dispatcher(m, &deadline);
+        turn_routing(m, &deadline);
+        turn_members(m, &deadline);
+    } else {
+        turn_following(m, &deadline);
+    }
     now = uv_hrtime();
     if (deadline != MONO_NEVER)
         (void)uv_timer_start(&m->timer, leader_on_timer,

@@ -85,10 +85,9 @@ static int apply_transaction(struct manager *m, raft_index index, struct slice d
     rc = store_batch_add(m->gathering, &changes, index);
     if (rc < 0)
         return -ENOMEM;
-    if (m->leading) {
+    if (m->leading)
         control_changed(m->control, &changes);
-        dispatcher_changed(m->dispatcher, &changes);
-    }
+    dispatcher_changed(m->dispatcher, &changes);
     m->cfg.on_changed(m->cfg.ctx, &changes);
     return 0;
 }
@@ -157,10 +156,10 @@ static int restore(void *ctx, raft_index index, struct slice snapshot)
     rc = store_batch_replace(m->gathering, m->store);
     if (rc < 0)
         return rc;
-    if (m->leading) {
+    if (m->leading)
         control_reset(m->control);
-        dispatcher_reset(m->dispatcher);
-    }
+    dispatcher_reset(m->dispatcher);
+    manager_wake(m);
     m->cfg.on_reset(m->cfg.ctx);
     start_commit(m);
     return 0;

@@ -162,6 +162,11 @@ static uint64_t routed_by(void *manager, const struct id *node)
     return dispatcher_routed_by(m->dispatcher, node);
 }
 
+static size_t queued_for(void *links, const struct id *node)
+{
+    return link_queued(links, node, LINK_DISPATCH);
+}
+
 static int open_parts(struct manager *m, struct fault *why)
 {
     struct control_config control = { .node_id = m->cfg.node_id,
@@ -189,8 +194,8 @@ static int open_parts(struct manager *m, struct fault *why)
         rc = dispatcher_new(&m->dispatcher);
     if (rc < 0)
         return fault_set(why, rc, "%s", err_text(rc));
-    dispatcher_set_node(m->dispatcher, &m->cfg.node_id);
     control_set_routed_by(m->control, routed_by, m);
+    dispatcher_set_queues(m->dispatcher, queued_for, m->cfg.links);
     (void)snprintf(path, sizeof(path), "%s/store", m->cfg.state_dir);
     rc = open_store(m, path, why);
     return rc == ERR_CORRUPT ? replace_store(m, path, why) : rc;

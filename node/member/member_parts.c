@@ -228,6 +228,7 @@ int member_start_manager(struct member *m, bool bootstrap)
         .on_reset = on_reset,
         .on_leader = on_leader,
         .send_dispatch = traffic_dispatch_to,
+        .send_encoded = traffic_dispatch_encoded,
         .on_removed = role_on_removed,
         .on_failed = on_manager_failed,
     };

@@ -97,6 +97,18 @@ void traffic_dispatch_to(void *ctx, const struct id *node, const struct dispatch
         link_drop(m->links, node, ERR_FULL);
 }
 
+void traffic_dispatch_encoded(void *ctx, const struct id *node, struct slice frame)
+{
+    struct member *m = ctx;
+    int rc = link_send(m->links, node, LINK_DISPATCH, frame);
+
+    if (rc == 0)
+        return;
+    log_debug("dispatch", "cannot send a frame to %s: %s", node->text, err_text(rc));
+    if (link_is_up(m->links, node))
+        link_drop(m->links, node, ERR_FULL);
+}
+
 /* Passes on all that gossip knows when this manager has become the leader. */
 static void report_all_reachable(struct member *m)
 {

@@ -8,6 +8,7 @@
  *     manager -> agent     ACK     { highest report sequence that is in the log }
  * An ASSIGN with base 0 replaces everything. Any other applies only to an agent at exactly that
  * base, and brings it to `version`. The agent persists it before acting.
+ * With a `holding` in its HELLO it continues at any leader: docs/formats/dispatch.md.
  * A node follows one manager, the leader; other managers answer REDIRECT. */
 #ifndef NODE_OBJECT_DISPATCH_H
 #define NODE_OBJECT_DISPATCH_H
@@ -104,14 +105,24 @@ FIELDS_STRUCT(cluster_record, CLUSTER_RECORD_FIELDS);
     X(S, 11, BOOL, ANY, has_image_login, NULL, OPTIONAL) /* of a task: "secret/<service>" */
 FIELDS_STRUCT(assigned, ASSIGNED_FIELDS);
 
+/* Of all its content. Sums of them tell sets of rows apart. */
+uint64_t assigned_hash(const struct assigned *row);
+
+/* False: other nodes get the same row. */
+bool assigned_is_own(const struct assigned *row, const struct id *node);
+
 #define ASSIGNED_MAX 4096 /* rows per message; more rows need more messages */
 
-#define ASSIGN_FIELDS(X, S)                                                        \
-    X(S, 1, U64, ANY, base, NULL, OPTIONAL) /* 0 = replaces everything */          \
-    X(S, 2, U64, ANY, version, NULL, REQUIRED)                                     \
-    X(S, 3, LIST, OF(assigned, ASSIGNED_MAX), rows, NULL, OPTIONAL)                \
-    X(S, 4, BOOL, ANY, more, NULL, OPTIONAL)    /* continued in the next ASSIGN */ \
-    X(S, 5, BOOL, ANY, confirm, NULL, OPTIONAL) /* report `routed` once its rows are in force */
+#define ASSIGN_FIELDS(X, S)                                                                      \
+    X(S, 1, U64, ANY, base, NULL, OPTIONAL) /* 0 = replaces everything */                        \
+    X(S, 2, U64, ANY, version, NULL, REQUIRED)                                                   \
+    X(S, 3, LIST, OF(assigned, ASSIGNED_MAX), rows, NULL, OPTIONAL)                              \
+    X(S, 4, BOOL, ANY, more, NULL, OPTIONAL)    /* continued in the next ASSIGN */               \
+    X(S, 5, BOOL, ANY, confirm, NULL, OPTIONAL) /* report `routed` once its rows are in force */ \
+    X(S, 6, U64, ANY, session, NULL, OPTIONAL)  /* of the HELLO that it answers */               \
+    X(S, 7, U64, ANY, part, NULL,                                                                \
+      OPTIONAL) /* with a session: counts the frames of a version from 1 */                      \
+    X(S, 8, OPT_U64, ANY, sum, NULL, OPTIONAL) /* of assigned_hash() of all rows after it */
 FIELDS_STRUCT(assign, ASSIGN_FIELDS);
 
 /* --- Messages of an agent */
@@ -130,11 +141,25 @@ FIELDS_STRUCT(reported, REPORTED_FIELDS);
     X(S, 44, LIST, OF(task_load, ASSIGNED_MAX), loads, NULL, OPTIONAL)       /* not acknowledged */
 FIELDS_STRUCT(report, REPORT_FIELDS);
 
+#define HELD_ROW_FIELDS(X, S)                     \
+    X(S, 1, STR, LEN(1, 64), key, NULL, REQUIRED) \
+    X(S, 2, U64, ANY, hash, NULL, OPTIONAL) /* assigned_hash() */
+FIELDS_STRUCT(held_row, HELD_ROW_FIELDS);
+
+#define HELD_ROWS_MAX 32768 /* a node that has more requests everything */
+
+#define HOLDING_FIELDS(X, S)                                                                   \
+    X(S, 1, U64, RANGE(1, INT64_MAX), session, NULL, REQUIRED) /* another one in each HELLO */ \
+    X(S, 2, U64, ANY, version, NULL, OPTIONAL)                 /* 0 = none */                  \
+    X(S, 3, LIST, OF(held_row, HELD_ROWS_MAX), rows, NULL, OPTIONAL) /* assigned_is_own() */
+FIELDS_STRUCT(holding, HOLDING_FIELDS);
+
 #define HELLO_FIELDS(X, S)                                                                \
     X(S, 1, U64, ANY, version, NULL, OPTIONAL) /* of the assignment it holds; 0 = none */ \
     X(S, 2, STRUCT, node_description, description, NULL, REQUIRED)                        \
-    X(S, 3, U64, ANY, boot, NULL, OPTIONAL)      /* random per start of the agent */      \
-    X(S, 4, BOOL, ANY, confirms, NULL, OPTIONAL) /* only for capability.c */
+    X(S, 3, U64, ANY, boot, NULL, OPTIONAL)        /* random per start of the agent */    \
+    X(S, 4, BOOL, ANY, confirms, NULL, OPTIONAL)   /* only for capability.c */            \
+    X(S, 5, OPT, holding, holding, NULL, OPTIONAL) /* since 0.4.0; replaces `version` */
 FIELDS_STRUCT(hello, HELLO_FIELDS);
 
 #define ACK_FIELDS(X, S) X(S, 1, U64, ANY, sequence, NULL, REQUIRED)

@@ -11,7 +11,7 @@
 #include "chaos/sim/cluster/sim.h"
 #include "node/agent/agent_driver_impl.h"
 #include "node/agent/assignment_rekey.h"
-#include "node/agent/rows.h"
+#include "node/object/assignment.h"
 
 /* --- The journal */
 

@@ -1,33 +1,44 @@
 /* node/control/dispatch/dispatcher.h - Keeps the assignment of every connected node up to date.
  *
- * It derives the rows of each connected node from the store (rows.h), remembers what it
- * sent and sends only differences. A node that reconnects to the same leader at the version that it
- * was last sent gets the difference; any other gets everything (base 0). After changes of tasks and
- * nodes only their rows are derived again; after other changes, which are rare, all rows.
+ * It derives rows from the store (rows.h), keeps those that many nodes get once (shared.h), remembers
+ * what each node has (feed.h) and sends only differences. A node continues from the version that it
+ * holds, also from another leader's: docs/formats/dispatch.md.
  *
- * Pure, like control.h. Runs on the leader only. */
+ * Pure, like control.h. Every manager passes it the store's changes. The leader takes turns; the others
+ * call dispatcher_follow(). */
 #ifndef NODE_CONTROL_DISPATCH_DISPATCHER_H
 #define NODE_CONTROL_DISPATCH_DISPATCHER_H
 
 #include "node/control/control.h"
 
+#define DISPATCHER_QUEUE_LEN_MAX (2 * MIB) /* a node with so much queued is sent no more */
+
 struct dispatcher;
 
 struct dispatcher_message {
     struct id node;
-    struct dispatch frame; /* owned by the output */
+    uint64_t version; /* that the node has after it; 0: more frames follow */
+    bool confirm;     /* it asks the node to */
+    struct buf frame; /* an encoded ASSIGN; owned by the output */
 };
 
 struct dispatcher_output {
     struct dispatcher_message *items;
     size_t count;
+    struct fault refusal; /* a row that is left out because it cannot be encoded; "": none */
 };
+
+/* Bytes of frames that have not left for the node yet. */
+typedef size_t (*dispatcher_queued)(void *ctx, const struct id *node);
 
 NODISCARD int dispatcher_new(struct dispatcher **out); /* -ENOMEM */
 void dispatcher_free(struct dispatcher *d);
 
-/* The node that it runs on, which it lists as a manager even after a demotion. Before the first turn. */
-void dispatcher_set_node(struct dispatcher *d, const struct id *node);
+/* Without it, frames count as gone once a turn has returned them. */
+void dispatcher_set_queues(struct dispatcher *d, dispatcher_queued queued, void *ctx);
+
+/* The leader is listed as a manager even after a demotion. */
+void dispatcher_set_leader(struct dispatcher *d, const struct id *node);
 
 /* A node's agent sent HELLO; it is connected until dispatcher_gone.
  *   ERR_FULL (16384 nodes are known), -ENOMEM */
@@ -51,11 +62,16 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
-/* Whether a turn has work to do. */
+/* Whether a turn has work to do now, and whether it will have when queues have become shorter. */
 bool dispatcher_is_due(const struct dispatcher *d);
+bool dispatcher_awaits_queues(const struct dispatcher *d);
 
-/* The frames to send now. A turn is short, because Raft's heartbeats wait for it: of the nodes that need
- * all their rows, some may be left for the next one. The caller frees with dispatcher_output_deinit.  -ENOMEM: try again */
+/* The part of a turn that sends nothing, as short as a turn. 1: there is more to do.  -ENOMEM */
+NODISCARD int dispatcher_follow(struct dispatcher *d, const struct store *s);
+
+/* The frames to send now. A turn is short, because Raft's heartbeats wait for it, and what waits in all
+ * queues is limited: the rest is left for later turns. The caller frees with dispatcher_output_deinit.
+ *   -ENOMEM: try again */
 NODISCARD int dispatcher_turn(struct dispatcher *d, const struct store *s,
                               struct dispatcher_output *out);
 void dispatcher_output_deinit(struct dispatcher_output *out);

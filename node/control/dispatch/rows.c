@@ -1,7 +1,6 @@
 #include "node/control/dispatch/rows.h"
 #include "node/control/allocate/host_networks.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -177,8 +176,8 @@ static bool is_given_up(const struct derivation *d, const struct task *t)
 {
     const struct node *n = store_node(d->store, &t->node_id);
 
-    return !task_is_live(t) && !id_equal(&t->node_id, d->node) && n != NULL &&
-           n->status.state == NODE_DOWN;
+    return !id_equal(&t->node_id, d->node) &&
+           (n == NULL || (!task_is_live(t) && n->status.state == NODE_DOWN));
 }
 
 static void offer_endpoint(const struct derivation *d, const struct task *t,
@@ -222,61 +221,7 @@ static size_t endpoint_count(const struct task *t)
 static void offer_endpoints(const struct derivation *d, const struct task *t)
 {
     for (size_t i = 0; i < endpoint_count(t); i++)
-        if (omap_get(d->networks, id_slice(&t->attachments.items[i].network_id)) != NULL)
-            offer_endpoint(d, t, &t->attachments.items[i]);
-}
-
-struct indexed_endpoint {
-    const struct task *task;
-    const struct attachment *at;
-};
-
-static int compare_endpoints(const void *a, const void *b)
-{
-    const struct indexed_endpoint *x = a, *y = b;
-    int order = id_cmp(&x->at->network_id, &y->at->network_id);
-
-    return order != 0 ? order : id_cmp(&x->task->id, &y->task->id);
-}
-
-int endpoint_index_build(const struct store *s, struct endpoint_index *out)
-{
-    struct store_iter it;
-    size_t count = 0;
-
-    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
-        count += endpoint_count(t);
-    *out = (struct endpoint_index){ .items = calloc(count + 1, sizeof(*out->items)) };
-    if (out->items == NULL)
-        return -ENOMEM;
-    STORE_EACH (&it, s, OBJECT_TASK, struct task, t)
-        for (size_t i = 0; i < endpoint_count(t); i++)
-            out->items[out->count++] = (struct indexed_endpoint){ t, &t->attachments.items[i] };
-    qsort(out->items, out->count, sizeof(*out->items), compare_endpoints);
-    return 0;
-}
-
-void endpoint_index_deinit(struct endpoint_index *index)
-{
-    free(index->items);
-    *index = (struct endpoint_index){ 0 };
-}
-
-static void offer_endpoints_on(const struct derivation *d, const struct endpoint_index *all,
-                               struct id network)
-{
-    size_t i = 0, end = all->count;
-
-    while (i < end) {
-        size_t middle = i + (end - i) / 2;
-
-        if (id_cmp(&all->items[middle].at->network_id, &network) < 0)
-            i = middle + 1;
-        else
-            end = middle;
-    }
-    for (; i < all->count && id_equal(&all->items[i].at->network_id, &network); i++)
-        offer_endpoint(d, all->items[i].task, all->items[i].at);
+        offer_endpoint(d, t, &t->attachments.items[i]);
 }
 
 static void offer_gateways(const struct derivation *d, const struct node *n)
@@ -313,7 +258,7 @@ static void offer_claims(const struct derivation *d, const struct node *n)
                               .generation = c->generation };
         char key[DISPATCHER_KEY_MAX];
 
-        if (!str_is_empty(c->refusal) || omap_get(d->networks, id_slice(&c->network_id)) == NULL)
+        if (!str_is_empty(c->refusal))
             continue;
         asked = claim_find(&n->description.claims, &c->id, c->generation);
         if (asked == NULL || store_network(d->store, &c->network_id) == NULL)
@@ -346,19 +291,10 @@ static struct str_list aliases_on(const struct service *s, const struct id *netw
     return (struct str_list){ 0 };
 }
 
-static bool is_on(const struct service *s, const struct network *n)
+static bool is_on_ingress(const struct service *s)
 {
-    const struct network_target_list *targets =
-        s->spec.task.networks.count > 0 ? &s->spec.task.networks : &s->spec.networks;
-
-    if (n->spec.ingress) {
-        for (size_t i = 0; i < s->endpoint.ports.count; i++)
-            if (s->endpoint.ports.items[i].publish_mode == PUBLISH_INGRESS)
-                return true;
-        return false;
-    }
-    for (size_t i = 0; i < targets->count; i++)
-        if (strcmp(targets->items[i].target, n->id.text) == 0)
+    for (size_t i = 0; i < s->endpoint.ports.count; i++)
+        if (s->endpoint.ports.items[i].publish_mode == PUBLISH_INGRESS)
             return true;
     return false;
 }
@@ -404,24 +340,25 @@ static void offer_service(const struct derivation *d, const struct service *s,
     offer(d, &(struct assigned){ .key = key, .service = &r });
 }
 
-static void offer_networks(const struct derivation *d, const struct endpoint_index *endpoints)
+static void offer_service_on_networks(const struct derivation *d, const struct service *s)
 {
-    struct store_iter it, services;
+    const struct network_target_list *targets =
+        s->spec.task.networks.count > 0 ? &s->spec.task.networks : &s->spec.networks;
+    struct store_iter it;
 
-    STORE_EACH (&it, d->store, OBJECT_NETWORK, struct network, n) {
-        if (omap_get(d->networks, id_slice(&n->id)) == NULL || n->vni == 0)
-            continue;
-        offer_network(d, n);
-        STORE_EACH (&services, d->store, OBJECT_SERVICE, struct service, s) {
-            if (work_begin(WORK_DISPATCH, &s->id, s->spec_version) && is_on(s, n))
-                offer_service(d, s, n);
-            work_end();
-        }
+    for (size_t i = 0; i < targets->count; i++) {
+        const struct network *n = NULL;
+        struct id id;
+
+        if (id_parse(slice_of_str(targets->items[i].target), &id) == 0)
+            n = store_network(d->store, &id);
+        if (n != NULL && n->vni != 0 && !n->spec.ingress)
+            offer_service(d, s, n);
     }
-    for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e))
-        offer_endpoints_on(d, endpoints, id_at(e));
-    STORE_EACH (&it, d->store, OBJECT_NODE, struct node, n)
-        offer_claims(d, n);
+    if (is_on_ingress(s))
+        STORE_EACH (&it, d->store, OBJECT_NETWORK, struct network, n)
+            if (n->vni != 0 && n->spec.ingress)
+                offer_service(d, s, n);
 }
 
 static bool has_networks(const struct service *s)
@@ -558,13 +495,36 @@ static void offer_peer(const struct derivation *d, const struct node *n)
     offer(d, &(struct assigned){ .key = key, .peer = &r });
 }
 
-void dispatcher_member_rows(const struct derivation *d, const struct node *n)
+/* --- Shared rows */
+
+size_t dispatcher_shared_rows_of_node(const struct derivation *d, const struct node *n)
 {
+    struct store_iter it;
+    size_t count = 0;
+
     offer_peer(d, n);
     offer_gateways(d, n);
+    offer_claims(d, n);
+    STORE_EACH_OF_NODE (&it, d->store, &n->id, t) {
+        offer_endpoints(d, t);
+        count++;
+    }
+    return count;
 }
 
-/* --- All of a node */
+void dispatcher_shared_rows_of_task(const struct derivation *d, const struct task *t)
+{
+    offer_endpoints(d, t);
+}
+
+void dispatcher_shared_rows_of_service(const struct derivation *d, const struct service *s)
+{
+    if (work_begin(WORK_DISPATCH, &s->id, s->spec_version))
+        offer_service_on_networks(d, s);
+    work_end();
+}
+
+/* --- A node's own rows */
 
 /* A task is the node's until it has stopped and the managers have forgotten it. */
 static bool concerns_node(const struct task *t)
@@ -611,6 +571,8 @@ static void offer_tasks(const struct derivation *d, const struct omap *which)
 
         if (!concerns_node(t))
             continue;
+        if (is_due)
+            offer_endpoints(d, t);
         if (work_begin(WORK_DISPATCH, &t->service_id, t->spec_version)) {
             offer_references(d, t);
             offer_image_login(d, t);
@@ -623,15 +585,30 @@ static void offer_tasks(const struct derivation *d, const struct omap *which)
     }
 }
 
-void dispatcher_rows(const struct derivation *d, const struct endpoint_index *endpoints)
+void dispatcher_network_rows(const struct derivation *d)
 {
+    for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e)) {
+        struct id id = id_at(e);
+        const struct network *n = store_network(d->store, &id);
+
+        if (n != NULL && n->vni != 0)
+            offer_network(d, n);
+    }
+}
+
+void dispatcher_rows(const struct derivation *d)
+{
+    const struct node *n = store_node(d->store, d->node);
+
     offer_cluster(d);
-    offer_networks(d, endpoints);
+    dispatcher_network_rows(d);
+    if (n != NULL) {
+        offer_gateways(d, n);
+        offer_claims(d, n);
+    }
     offer_tasks(d, NULL);
     d->on_complete(d->ctx, "");
 }
-
-/* --- What some changes concern */
 
 static void complete_each(const struct derivation *d, const char *kind, const struct omap *ids)
 {
@@ -645,31 +622,12 @@ static void complete_each(const struct derivation *d, const char *kind, const st
     }
 }
 
-static void offer_attached(const struct derivation *d, struct id id)
+void dispatcher_changed_rows(const struct derivation *d, const struct omap *tasks)
 {
-    const struct task *t = store_task(d->store, &id);
-    const struct node *n = t == NULL ? store_node(d->store, &id) : NULL;
-
-    if (t != NULL)
-        offer_endpoints(d, t);
-    if (n != NULL)
-        offer_claims(d, n);
-}
-
-void dispatcher_changed_rows(const struct derivation *d, const struct derivation_changes *changes)
-{
-    if (omap_get(changes->nodes, id_slice(d->node)) != NULL) {
-        offer_cluster(d);
-        d->on_complete(d->ctx, "cluster/");
-    }
-    for (const struct omap_node *e = omap_first(changes->attached); e != NULL; e = omap_next(e))
-        offer_attached(d, id_at(e));
-    if (changes->own_tasks->count > 0) {
-        offer_tasks(d, changes->own_tasks);
-        d->on_complete(d->ctx, "config/");
-        offer_backup_secrets(d);
-        d->on_complete(d->ctx, "secret/");
-    }
-    complete_each(d, "port", changes->attached);
-    complete_each(d, "task", changes->own_tasks);
+    offer_tasks(d, tasks);
+    d->on_complete(d->ctx, "config/");
+    offer_backup_secrets(d);
+    d->on_complete(d->ctx, "secret/");
+    complete_each(d, "port", tasks);
+    complete_each(d, "task", tasks);
 }

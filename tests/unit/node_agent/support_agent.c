@@ -81,7 +81,8 @@ static int assign(struct bench *b, struct assign *f)
 {
     int rc;
 
-    f->version = ++b->version;
+    f->version = b->version + 1; /* the same in all of its frames */
+    b->version += !f->more;
     rc = agent_assign(b->agent, f);
     fields_deinit(&assign_type, f);
     return rc;

@@ -327,6 +327,8 @@ static void on_send(void *ctx, const struct dispatch *frame)
     if (frame->kind == DISPATCH_HELLO) {
         w->hellos++;
         w->hello_version = frame->hello->version;
+        w->session = frame->hello->holding->session;
+        w->held_version = frame->hello->holding->version;
     }
     if (frame->kind != DISPATCH_REPORT)
         return;

@@ -220,7 +220,7 @@ TEST(test_a_secret_may_arrive_later)
     driver_world_deinit(&w);
 }
 
-/* The file has everything else, and all is requested again. */
+/* The file has everything else, and an older leader is asked for all again. */
 TEST(test_secrets_are_not_saved)
 {
     struct assign f = { .version = 41 };
@@ -385,6 +385,34 @@ TEST(test_frames_that_are_not_for_it_are_refused)
     driver_world_deinit(&w);
 }
 
+TEST(test_it_continues_only_with_the_rows_that_the_leader_expects)
+{
+    uint64_t sum = 0, earlier;
+    struct assign f = { .version = 5 };
+    struct dispatch frame = { .kind = DISPATCH_ASSIGN, .assign = &f };
+    struct driver_world w;
+
+    driver_world_open(&w);
+    start(&w);
+    assert_int_equal(agent_driver_frame(w.driver, &frame), 0);
+    earlier = w.session;
+    agent_driver_connected(w.driver);
+    assert_int_equal(w.held_version, 5);
+    f = (struct assign){ .base = 5, .version = 6, .session = earlier, .part = 1, .sum = &sum };
+    assert_int_equal(agent_driver_frame(w.driver, &frame), 0);
+    assert_int_equal(agent_version(w.driver->agent), 5);
+    f.session = w.session;
+    assert_int_equal(agent_driver_frame(w.driver, &frame), 0);
+    assert_int_equal(agent_version(w.driver->agent), 6);
+    agent_driver_connected(w.driver);
+    sum = 1;
+    f = (struct assign){ .base = 6, .version = 7, .session = w.session, .part = 1, .sum = &sum };
+    assert_int_equal(agent_driver_frame(w.driver, &frame), 0);
+    assert_true(w.session != f.session);
+    assert_int_equal(w.held_version, 0);
+    driver_world_deinit(&w);
+}
+
 static bool has_said_goodbye(struct driver_world *w)
 {
     return w->report.stopping;
@@ -545,6 +573,7 @@ int main(void)
         cmocka_unit_test(test_it_can_be_closed_while_it_writes),
         cmocka_unit_test(test_closing_does_not_wait_for_a_container_s_grace),
         cmocka_unit_test(test_frames_that_are_not_for_it_are_refused),
+        cmocka_unit_test(test_it_continues_only_with_the_rows_that_the_leader_expects),
         cmocka_unit_test(test_who_shuts_down_says_goodbye_and_no_hello),
         cmocka_unit_test(test_more_rows_than_a_message_holds_are_saved),
         cmocka_unit_test(test_a_container_without_a_saved_row_makes_it_request_all_rows),

@@ -23,6 +23,41 @@ TEST(test_a_difference_needs_its_base)
     bench_close(&b);
 }
 
+/* As a leader before 0.4.0 sends them. */
+TEST(test_rows_of_a_cut_assignment_are_not_part_of_the_next)
+{
+    struct assign cut = { .more = true }, next = { 0 };
+    struct bench b;
+
+    bench_open(&b);
+    frame_network(&cut, 1);
+    assert_int_equal(bench_assign(&b, &cut), 0);
+    b.version++;
+    frame_network(&next, 2);
+    assert_int_equal(bench_assign(&b, &next), 0);
+    assert_int_equal(agent_row_count(b.agent), 1);
+    bench_close(&b);
+}
+
+TEST(test_it_confirms_versions_of_a_restored_log)
+{
+    static const uint64_t versions[] = { 90, 40 };
+    struct bench b;
+
+    bench_open(&b);
+    bench_start_task(&b, 1);
+    for (size_t i = 0; i < ARRAY_LEN(versions); i++) {
+        struct agent_output out;
+
+        assert_int_equal(
+            agent_assign(b.agent, &(struct assign){ .version = versions[i], .confirm = true }), 0);
+        agent_turn(b.agent, NS_PER_S, 0, &out);
+        assert_int_equal(out.confirm, versions[i]);
+        agent_routed(b.agent, out.confirm);
+    }
+    bench_close(&b);
+}
+
 TEST(test_a_row_must_be_what_its_key_says)
 {
     static const char *const keys[] = { "task/x", "secret/x" };
@@ -176,6 +211,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_difference_needs_its_base),
+        cmocka_unit_test(test_rows_of_a_cut_assignment_are_not_part_of_the_next),
+        cmocka_unit_test(test_it_confirms_versions_of_a_restored_log),
         cmocka_unit_test(test_a_row_must_be_what_its_key_says),
         cmocka_unit_test(test_a_cut_assignment_changes_nothing),
         cmocka_unit_test(test_memory_may_run_out_at_any_point),

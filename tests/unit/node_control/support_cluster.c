@@ -32,6 +32,8 @@ static void apply(struct world *w, struct transaction *t)
     control_changed(w->control, &changes);
     if (w->dispatcher != NULL)
         dispatcher_changed(w->dispatcher, &changes);
+    if (w->follower != NULL)
+        dispatcher_changed(w->follower, &changes);
     fields_deinit(&transaction_type, t);
 }
 

@@ -16,6 +16,7 @@ struct world {
     struct store *store;
     struct control *control;
     struct dispatcher *dispatcher; /* the caller's; gets all changes. NULL: none */
+    struct dispatcher *follower;   /* the same, of another manager */
     struct prng ids;
     struct control_time now;
     uint64_t index;

@@ -8,20 +8,37 @@
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
+#include "tests/unit/node_control/support_dispatch.h"
 
 /* Two nodes, with one task each of a service that publishes a port. */
 struct bench {
     struct world w;
     struct dispatcher *dispatcher;
     struct dispatcher_output out; /* of the last turn */
+    struct assign told[5];        /* its frames */
     struct id service, ingress;
 };
 
+static void forget_turn(struct bench *b)
+{
+    for (size_t i = 0; i < ARRAY_LEN(b->told); i++)
+        fields_deinit(&assign_type, &b->told[i]);
+    dispatcher_output_deinit(&b->out);
+}
+
+static void decode_turn(struct bench *b)
+{
+    assert_true(b->out.count <= ARRAY_LEN(b->told));
+    for (size_t i = 0; i < b->out.count; i++)
+        b->told[i] = decoded(&b->out.items[i]);
+}
+
 static void turn(struct bench *b)
 {
-    dispatcher_output_deinit(&b->out);
+    forget_turn(b);
     dispatcher_reset(b->dispatcher);
     assert_int_equal(dispatcher_turn(b->dispatcher, b->w.store, &b->out), 0);
+    decode_turn(b);
 }
 
 static void hello(struct bench *b, size_t node, uint64_t version)
@@ -54,7 +71,7 @@ static void open_told(struct bench *b)
 
 static void close_bench(struct bench *b)
 {
-    dispatcher_output_deinit(&b->out);
+    forget_turn(b);
     dispatcher_free(b->dispatcher);
     world_deinit(&b->w);
 }
@@ -73,7 +90,7 @@ static const struct assign *told(const struct bench *b, size_t node)
 {
     for (size_t i = 0; i < b->out.count; i++)
         if (id_equal(&b->out.items[i].node, &b->w.nodes[node]))
-            return b->out.items[i].frame.assign;
+            return &b->told[i];
     return NULL;
 }
 
@@ -304,6 +321,7 @@ TEST(test_after_memory_ran_out_everything_is_told_again)
         rc = dispatcher_turn(b.dispatcher, b.w.store, &b.out);
         failed = oom_has_failed();
         assert_int_equal(rc, failed ? -ENOMEM : 0);
+        decode_turn(&b);
         if (failed) {
             assert_int_equal(b.out.count, 0);
             turn(&b);
@@ -324,8 +342,8 @@ static bool is_asked(struct world *w, struct dispatcher *d, size_t i, uint64_t *
 
     assert_int_equal(dispatcher_turn(d, w->store, &out), 0);
     for (size_t j = 0; j < out.count; j++)
-        if (id_equal(&out.items[j].node, &w->nodes[i]) && out.items[j].frame.assign->confirm) {
-            *version = out.items[j].frame.assign->version;
+        if (id_equal(&out.items[j].node, &w->nodes[i]) && out.items[j].confirm) {
+            *version = out.items[j].version;
             asked = true;
         }
     dispatcher_output_deinit(&out);
@@ -457,12 +475,12 @@ TEST(test_deriving_all_rows_finds_nothing_that_the_changes_missed)
             (void)world_settle(&b.w);
             if (prng_chance(&rng, 0.3))
                 continue; /* several changes in one turn */
-            dispatcher_output_deinit(&b.out);
+            forget_turn(&b);
             assert_int_equal(dispatcher_turn(b.dispatcher, b.w.store, &b.out), 0);
             turn(&b);
             if (b.out.count > 0)
                 fail_msg("seed %d, step %d: %s was missed", (int)seed, step,
-                         b.out.items[0].frame.assign->rows.items[0].key);
+                         b.told[0].rows.items[0].key);
         }
         close_bench(&b);
     }

@@ -187,7 +187,7 @@ static size_t dispatch(void)
 
     assert_int_equal(dispatcher_turn(w.dispatcher, w.store, &out), 0);
     for (size_t i = 0; i < out.count; i++)
-        count += out.items[i].frame.assign->base == 0;
+        count += out.items[i].version != 0;
     dispatcher_output_deinit(&out);
     return count;
 }
@@ -196,7 +196,7 @@ TEST(test_nodes_that_connect_at_once_are_served_in_several_turns)
 {
     size_t served;
 
-    world_init(&w, 200);
+    world_init(&w, 400);
     assert_int_equal(dispatcher_new(&w.dispatcher), 0);
     for (size_t i = 0; i < w.node_count; i++)
         assert_int_equal(dispatcher_hello(w.dispatcher, &w.nodes[i], &(struct hello){ 0 }), 0);

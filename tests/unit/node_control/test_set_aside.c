@@ -1,6 +1,7 @@
 /* What managers do with a service that is set aside, and with what nodes report of theirs. */
 #include "node/object/work.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node_control/support_dispatch.h"
 #include "tests/unit/node_control/support_policy.h"
 
 static struct world w;
@@ -37,6 +38,7 @@ TEST(test_the_dispatcher_keeps_its_running_tasks_and_starts_none)
 {
     struct dispatcher_output out;
     struct dispatcher *d;
+    struct assign told;
     size_t tasks = 0;
 
     (void)world_settle(&w);
@@ -46,13 +48,15 @@ TEST(test_the_dispatcher_keeps_its_running_tasks_and_starts_none)
     assert_int_equal(dispatcher_new(&d), 0);
     assert_int_equal(dispatcher_hello(d, &w.nodes[0], &(struct hello){ 0 }), 0);
     assert_int_equal(dispatcher_turn(d, w.store, &out), 0);
-    for (size_t i = 0; i < out.items[0].frame.assign->rows.count; i++) {
-        const struct task *t = out.items[0].frame.assign->rows.items[i].task;
+    told = decoded(&out.items[0]);
+    for (size_t i = 0; i < told.rows.count; i++) {
+        const struct task *t = told.rows.items[i].task;
 
         tasks += t != NULL;
         assert_true(t == NULL || (t->slot == 1 && t->spec.container == NULL));
     }
     assert_int_equal(tasks, 1);
+    fields_deinit(&assign_type, &told);
     dispatcher_output_deinit(&out);
     dispatcher_free(d);
 }

@@ -5,6 +5,7 @@
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node_control/support_dispatch.h"
 #include "tests/unit/node_control/support_oci_config.h"
 #include "tests/unit/node_control/support_policy.h"
 #include "tests/unit/node_control/support_sweep.h"
@@ -63,15 +64,17 @@ static void dispatch(void)
 {
     struct dispatcher_output out;
     struct dispatcher *d;
-    struct fault why;
 
     assert_int_equal(dispatcher_new(&d), 0);
     assert_int_equal(dispatcher_hello(d, &w.nodes[0], &(struct hello){ 0 }), 0);
     assert_int_equal(dispatcher_turn(d, w.store, &out), 0);
+    if (out.refusal.text[0] != '\0')
+        fail_msg("%s: cannot be sent: %s", sweep_case, out.refusal.text);
     for (size_t i = 0; i < out.count; i++) {
-        if (fields_validate(&dispatch_type, &out.items[i].frame, &why) < 0)
-            fail_msg("%s: cannot be sent: %s", sweep_case, why.text);
-        translate_rows(&out.items[i].frame.assign->rows);
+        struct assign told = decoded(&out.items[i]);
+
+        translate_rows(&told.rows);
+        fields_deinit(&assign_type, &told);
     }
     dispatcher_output_deinit(&out);
     dispatcher_free(d);

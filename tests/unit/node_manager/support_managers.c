@@ -52,6 +52,10 @@ static void send_dispatch(void *ctx, const struct id *node, const struct dispatc
     s->acks += frame->kind == DISPATCH_ACK;
 }
 
+static void send_encoded(UNUSED void *ctx, UNUSED const struct id *node, UNUSED struct slice frame)
+{
+}
+
 static void on_removed(void *ctx)
 {
     ((struct seat *)ctx)->is_removed = true;
@@ -80,6 +84,7 @@ static void open_manager(struct seat *s, bool bootstrap)
                                   .on_reset = on_reset,
                                   .on_leader = on_leader,
                                   .send_dispatch = send_dispatch,
+                                  .send_encoded = send_encoded,
                                   .on_removed = on_removed,
                                   .on_failed = on_failed };
     struct fault why = { "" };

@@ -1,5 +1,5 @@
 /* A complete assignment is a difference too: what is not in it is gone. */
-#include "node/agent/rows.h"
+#include "node/object/assignment.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -99,8 +99,10 @@ static int stage(struct rows *r, const struct assign *a)
         struct assigned *row;
         int rc;
 
-        if (a->rows.items[i].gone)
+        if (a->rows.items[i].gone) { /* since an earlier frame */
+            free_row(omap_remove(&r->staged, slice_of_str(a->rows.items[i].key)));
             continue;
+        }
         if (r->staged.count >= ROWS_MAX)
             return ERR_FULL;
         rc = copy_row(&a->rows.items[i], &row);
@@ -159,8 +161,6 @@ static int assign_all(struct rows *r, const struct assign *a, rows_on_change on_
 {
     int rc;
 
-    if (!r->staging)
-        clear_rows(&r->staged);
     r->staging = true;
     rc = stage(r, a);
     if (rc < 0) {
@@ -195,15 +195,64 @@ static int assign_difference(struct rows *r, const struct assign *a, rows_on_cha
     return rc;
 }
 
+/* Without a session, the frames of one version have only its number in common. */
+static bool is_first_frame(const struct rows *r, const struct assign *a)
+{
+    return a->session != 0 ? a->part == 1 : a->base == 0 && a->version != r->last_version;
+}
+
+static uint64_t sum_of_rows(const struct rows *r)
+{
+    uint64_t sum = 0;
+
+    for (const struct omap_node *n = omap_first(&r->by_key); n != NULL; n = omap_next(n))
+        sum += assigned_hash(omap_value(n));
+    return sum;
+}
+
+void rows_hold(struct rows *r, const struct id *node, uint64_t session, struct holding *out)
+{
+    *out = (struct holding){ .session = session, .version = r->version };
+    r->session = session;
+    r->last_part = 0;
+    for (const struct omap_node *n = omap_first(&r->by_key); n != NULL && out->version != 0;
+         n = omap_next(n)) {
+        const struct assigned *row = omap_value(n);
+        struct held_row *held;
+
+        if (!assigned_is_own(row, node))
+            continue;
+        held = out->rows.count < HELD_ROWS_MAX ? LIST_ADD(&out->rows) : NULL;
+        if (held != NULL && str_set(&held->key, row->key) == 0) {
+            held->hash = assigned_hash(row);
+        } else {
+            fields_deinit(&holding_type, out);
+            out->session = session;
+        }
+    }
+}
+
 int rows_assign(struct rows *r, const struct assign *a, rows_on_change on_change, void *ctx)
 {
-    int rc =
-        a->base == 0 ? assign_all(r, a, on_change, ctx) : assign_difference(r, a, on_change, ctx);
+    int rc;
 
+    if (a->session != 0 && a->session != r->session)
+        return -ECANCELED;
+    if (is_first_frame(r, a)) {
+        clear_rows(&r->staged);
+        r->staging = false;
+    } else if (a->session != 0 && a->part != r->last_part + 1) {
+        return ERR_STALE;
+    }
+    rc = a->base == 0 ? assign_all(r, a, on_change, ctx) : assign_difference(r, a, on_change, ctx);
     if (rc == ERR_STALE)
         return rc;
+    r->last_part = a->more ? a->part : 0;
+    r->last_version = a->more && a->session == 0 ? a->version : 0;
+    if (rc == 0 && a->sum != NULL && *a->sum != sum_of_rows(r))
+        rc = ERR_STALE;
     if (rc < 0)
-        r->version = 0; /* half of it is here: only a complete one helps */
+        r->version = 0; /* what is here is not known: only a complete one helps */
     else if (!a->more)
         r->version = a->version;
     return rc;

@@ -1,10 +1,10 @@
-/* node/agent/rows.h - The assignment that a node holds: rows by key, and its version.
+/* node/object/assignment.h - The assignment that a node holds: rows by key, and its version.
  *
  * Takes the frames of an ASSIGN one by one and reports which rows were added, changed or removed. A
  * complete assignment (base 0) in several frames is collected first and takes effect with its last
  * frame, so that a lost connection in between changes nothing. Pure. */
-#ifndef NODE_AGENT_ROWS_H
-#define NODE_AGENT_ROWS_H
+#ifndef NODE_OBJECT_ASSIGNMENT_H
+#define NODE_OBJECT_ASSIGNMENT_H
 
 #include "base/collections/omap.h"
 #include "node/object/dispatch.h"
@@ -16,6 +16,8 @@ struct rows {
     struct omap staged; /* of a complete assignment in progress */
     uint64_t version;
     bool staging;
+    uint64_t session;                 /* of the last HELLO */
+    uint64_t last_part, last_version; /* of the last frame, if more were to follow; else 0 */
 };
 
 /* `row` has its new content (NULL: gone) and `before` what it replaces (NULL: new). Both are
@@ -26,11 +28,18 @@ typedef int (*rows_on_change)(void *ctx, const struct assigned *before, const st
 void rows_init(struct rows *r);
 void rows_deinit(struct rows *r);
 
-/* One frame. Copies. ERR_STALE (its base is not our version), ERR_FULL, -ENOMEM, or what on_change
- * returned; after -ENOMEM the version is 0: request everything. */
+/* What `node` says in a HELLO. From now on only the frames of that session count, and those of a leader
+ * that knows no sessions. Without memory for the rows it holds nothing. The caller owns *out. */
+void rows_hold(struct rows *r, const struct id *node, uint64_t session, struct holding *out);
+
+/* One frame. Copies.
+ *   -ECANCELED  it answers an earlier HELLO: nothing is done, and nothing needs to be
+ *   ERR_STALE   a frame before it is missing, or the rows are not what the leader took them for
+ *   ERR_FULL, -ENOMEM, or what on_change returned
+ * After the last two lines, send HELLO. The version is 0 if only a complete assignment helps. */
 NODISCARD int rows_assign(struct rows *r, const struct assign *a, rows_on_change on_change,
                           void *ctx);
 
 const struct assigned *rows_get(const struct rows *r, const char *key);
 
-#endif /* NODE_AGENT_ROWS_H */
+#endif /* NODE_OBJECT_ASSIGNMENT_H */

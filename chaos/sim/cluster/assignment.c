@@ -4,6 +4,7 @@
  * to a journal, and the file is a position in one. It changes in one step, as a renamed file does.
  * An entry is the key with its NUL, a size_t, and that many bytes of the row; none: it is gone. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,7 @@
 #include "chaos/sim/cluster/sim.h"
 #include "node/agent/agent_driver_impl.h"
 #include "node/agent/assignment_rekey.h"
+#include "node/control/dispatch/dispatcher.h"
 #include "node/object/assignment.h"
 
 /* --- The journal */
@@ -70,6 +72,77 @@ static void replay(const struct saved_rows *file, struct omap *out)
             CHECK(omap_set(out, slice_of_str(entry), entry) == 0);
         at = (size_t)(row.ptr + row.len - file->journal->ptr);
     }
+}
+
+/* --- At the end: nodes hold what a leader would send them that has never met them */
+
+static int accept_row(UNUSED void *ctx, UNUSED const struct assigned *before,
+                      UNUSED const struct assigned *row)
+{
+    return 0;
+}
+
+static void request_all(struct dispatcher *d, const struct store *s, const struct id *node,
+                        struct rows *out)
+{
+    CHECK(dispatcher_hello(d, node, &(struct hello){ 0 }) == 0);
+    while (dispatcher_is_due(d)) {
+        struct dispatcher_output frames;
+
+        CHECK(dispatcher_turn(d, s, &frames) == 0);
+        for (size_t i = 0; i < frames.count; i++) {
+            struct dispatch frame;
+
+            CHECK(fields_decode(&dispatch_type, buf_slice(&frames.items[i].frame), &frame, NULL) ==
+                  0);
+            CHECK(__real_rows_assign(out, frame.assign, accept_row, NULL) == 0);
+            fields_deinit(&dispatch_type, &frame);
+        }
+        dispatcher_output_deinit(&frames);
+    }
+    dispatcher_gone(d, node);
+}
+
+static const char *rows_are_off(const struct computer *c, const struct rows *wanted)
+{
+    static char why[128];
+    const struct agent *a = c->daemon->member->agent->agent;
+
+    for (const struct omap_node *n = omap_first(&wanted->by_key); n != NULL; n = omap_next(n)) {
+        const struct assigned *row = omap_value(n), *held = agent_row(a, row->key);
+
+        if (held == NULL || !fields_equal(&assigned_type, row, held)) {
+            (void)snprintf(why, sizeof(why), "%u lacks the present row %s", c->index, row->key);
+            return why;
+        }
+    }
+    if (agent_row_count(a) == wanted->by_key.count)
+        return NULL;
+    (void)snprintf(why, sizeof(why), "%u keeps a row that is gone", c->index);
+    return why;
+}
+
+const char *assignments_unsettled(const struct world *w, const struct daemon *leader)
+{
+    const char *off = NULL;
+    struct dispatcher *d;
+
+    CHECK(dispatcher_new(&d) == 0);
+    for (unsigned i = 0; i < w->computer_count && off == NULL; i++) {
+        const struct computer *c = &w->computers[i];
+        struct rows wanted;
+
+        if (c->is_outside)
+            continue;
+        rows_init(&wanted);
+        request_all(d, manager_store(manager_of(leader)), &c->cert.node, &wanted);
+        off = c->daemon->member == NULL || c->daemon->member->agent == NULL
+                  ? "a node has no agent"
+                  : rows_are_off(c, &wanted);
+        rows_deinit(&wanted);
+    }
+    dispatcher_free(d);
+    return off;
 }
 
 /* --- What the agent calls */

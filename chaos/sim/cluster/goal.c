@@ -322,5 +322,7 @@ const char *check_unsettled(struct world *w)
             off = service_is_off(w, s, service);
     if (off == NULL)
         off = managers_are_off(w, leader);
+    if (off == NULL)
+        off = assignments_unsettled(w, leader);
     return off;
 }

@@ -222,6 +222,9 @@ void check_container_started(struct computer *c, struct sim_container *k);
 void check_container_stopping(struct computer *c, const struct sim_container *k);
 void check_periodically(struct world *w);
 
+/* --- assignment.c: which row a node lacks, or should not have; NULL: none */
+const char *assignments_unsettled(const struct world *w, const struct daemon *leader);
+
 /* --- goal.c: why the cluster is not as its users want it; NULL: it is */
 const char *check_unsettled(struct world *w);
 void check_requests(struct computer *c); /* its routes have changed: planned changes lose none */

@@ -353,7 +353,9 @@ int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatch
     out->refusal = d->shared.refusal;
     d->shared.refusal.text[0] = '\0';
     turn.rows = (TURN_ROWS_MAX - budget) / 2; /* feeds get their share of every turn */
+    buf_init(&turn.frame, FRAME_LEN_MAX);
     rc = turn_feeds(d, &turn);
+    buf_deinit(&turn.frame);
     if (rc < 0) { /* nothing is sent now: next time everything is */
         for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
             feed_forget(omap_value(n));

@@ -335,7 +335,7 @@ static int end_version(struct pass *p)
 
     f->serial = p->turn->shared->serial;
     f->derived = head->version;
-    if (p->frames.open.len == 0 && head->part == 0 && !f->needs_sum)
+    if (p->frames.open->len == 0 && head->part == 0 && !f->needs_sum)
         return p->frames.err; /* nothing differs */
     head->sum = f->needs_sum ? &sum : NULL;
     head->confirm = f->changes_routing && f->confirms;
@@ -364,6 +364,7 @@ int feed_serve(struct feed *f, struct feed_turn *turn, size_t room)
                                 .on_complete = withdraw },
                       .frames = { .node = &f->node,
                                   .out = turn->out,
+                                  .open = &turn->frame,
                                   .head = { .base = f->version,
                                             .version = store_applied(turn->store),
                                             .session = f->session,

@@ -42,6 +42,7 @@ struct feed_turn {
     const struct store *store;
     const struct shared_rows *shared; /* current */
     struct dispatcher_output *out;
+    struct buf frame;   /* for frames.h; growing one for each frame would cost more than its rows */
     size_t rows, bytes; /* feeds add what they have derived and written */
 };
 

@@ -3,7 +3,7 @@
 #include "node/control/dispatch/frames.h"
 
 #include <errno.h>
-#include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 
@@ -25,33 +25,30 @@ int frames_encode_row(const struct assigned *row, struct buf *out, struct fault 
 
 static void begin(struct frames *f)
 {
-    buf_init(&f->open, FRAME_LEN_MAX);
-    if (buf_append(&f->open, opening, sizeof(opening)) < 0)
+    if (buf_append(f->open, opening, sizeof(opening)) < 0)
         f->err = -ENOMEM;
 }
 
 /* Closes the map that `opening` has begun with the fields of `head`. */
 static int append_head(struct frames *f, const struct assign *head)
 {
-    struct buf fields;
-    int rc;
+    size_t start = f->open->len;
+    int rc = fields_encode(&assign_type, head, f->open, NULL);
+    uint8_t *frame = f->open->ptr;
 
-    buf_init(&fields, FRAME_LEN_MAX);
-    rc = fields_encode(&assign_type, head, &fields, NULL);
-    if (rc == 0) {
-        CHECK(fields.ptr[0] >= 0x80 && fields.ptr[0] < 0x8f); /* a map with room for one more */
-        f->open.ptr[FIELD_COUNT_AT] = (uint8_t)(fields.ptr[0] + 1);
-        f->open.ptr[ROW_COUNT_AT] = (uint8_t)(f->open_rows >> 8);
-        f->open.ptr[ROW_COUNT_AT + 1] = (uint8_t)f->open_rows;
-        rc = buf_append(&f->open, fields.ptr + 1, fields.len - 1);
-    }
-    buf_deinit(&fields);
-    return rc;
+    if (rc < 0)
+        return rc;
+    CHECK(frame[start] >= 0x80 && frame[start] < 0x8f); /* a map with room for one more */
+    frame[FIELD_COUNT_AT] = (uint8_t)(frame[start] + 1);
+    frame[ROW_COUNT_AT] = (uint8_t)(f->open_rows >> 8);
+    frame[ROW_COUNT_AT + 1] = (uint8_t)f->open_rows;
+    f->open->len--;
+    memmove(frame + start, frame + start + 1, f->open->len - start);
+    return 0;
 }
 
 static void close_frame(struct frames *f, bool more)
 {
-    struct dispatcher_output *out = f->out;
     struct dispatcher_message *message = NULL;
     struct assign head;
 
@@ -59,25 +56,24 @@ static void close_frame(struct frames *f, bool more)
     head = f->head;
     head.more = more;
     if (f->err == 0 && append_head(f, &head) == 0)
-        message = LIST_ADD(out);
-    if (message == NULL) {
-        f->err = -ENOMEM;
-        buf_deinit(&f->open);
-    } else {
+        message = LIST_ADD(f->out);
+    if (message != NULL) {
         *message = (struct dispatcher_message){ .node = *f->node,
                                                 .version = more ? 0 : head.version,
-                                                .confirm = head.confirm,
-                                                .frame = f->open };
+                                                .confirm = head.confirm };
+        buf_init(&message->frame, f->open->len);
     }
-    f->open = (struct buf){ 0 };
+    if (message == NULL || buf_append_slice(&message->frame, buf_slice(f->open)) < 0)
+        f->err = -ENOMEM;
+    buf_clear(f->open);
     f->open_rows = 0;
 }
 
 static bool make_room(struct frames *f)
 {
-    if (f->open_rows == ASSIGNED_MAX || f->open.len >= ROWS_LEN_MAX)
+    if (f->open_rows == ASSIGNED_MAX || f->open->len >= ROWS_LEN_MAX)
         close_frame(f, /*more=*/true);
-    if (f->open.len == 0 && f->err == 0)
+    if (f->open->len == 0 && f->err == 0)
         begin(f);
     return f->err == 0;
 }
@@ -89,18 +85,18 @@ bool frames_add(struct frames *f, const struct assigned *row)
 
     if (!make_room(f))
         return false;
-    before = f->open.len;
-    rc = frames_encode_row(row, &f->open, &f->out->refusal);
+    before = f->open->len;
+    rc = frames_encode_row(row, f->open, &f->out->refusal);
     if (rc == -ENOMEM)
         f->err = rc;
-    f->len += f->open.len - before;
+    f->len += f->open->len - before;
     f->open_rows += rc == 0;
     return rc == 0;
 }
 
 void frames_add_encoded(struct frames *f, struct slice row)
 {
-    if (!make_room(f) || buf_append_slice(&f->open, row) < 0)
+    if (!make_room(f) || buf_append_slice(f->open, row) < 0)
         f->err = -ENOMEM;
     f->len += row.len;
     f->open_rows++;
@@ -108,7 +104,7 @@ void frames_add_encoded(struct frames *f, struct slice row)
 
 int frames_end(struct frames *f)
 {
-    if (f->open.len == 0 && f->err == 0)
+    if (f->open->len == 0 && f->err == 0)
         begin(f);
     close_frame(f, f->head.more);
     return f->err;

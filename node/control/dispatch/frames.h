@@ -13,10 +13,10 @@ struct frames {
     const struct id *node;
     struct dispatcher_output *out;
     struct assign head; /* without rows; `part` counts the frames that are written */
+    struct buf *open;   /* borrowed, empty, up to FRAME_LEN_MAX: the frame being written */
     size_t room;        /* bytes of rows after which they are full */
 
     size_t len; /* of all rows so far */
-    struct buf open;
     size_t open_rows;
     int err; /* -ENOMEM: rows are missing */
 };

@@ -20,11 +20,12 @@ struct dispatcher {
     struct shared_rows shared;
     dispatcher_queued queued;
     void *queues;
-    struct id resume; /* the first node that the last turn left out */
-    size_t behind;    /* nodes that it left with rows to be sent, or found with a queue */
-    uint64_t derived; /* entry that the assignments were derived from last */
-    bool dirty;       /* any own row of any node may differ from what was sent */
-    bool is_due;      /* some rows may */
+    struct id resume;  /* the first node that the last turn left out */
+    size_t queued_len; /* in all queues after it */
+    size_t behind;     /* nodes that it left with rows to be sent */
+    uint64_t derived;  /* entry that the assignments were derived from last */
+    bool dirty;        /* any own row of any node may differ from what was sent */
+    bool is_due;       /* some rows may */
     bool awaits_queues;
 };
 
@@ -289,9 +290,14 @@ int dispatcher_follow(struct dispatcher *d, const struct store *s)
     return update_shared(d, s, &budget);
 }
 
+static size_t queued_for(const struct dispatcher *d, const struct feed *f)
+{
+    return d->queued == NULL || !f->connected ? 0 : d->queued(d->queues, &f->node);
+}
+
 static int turn_feed(struct dispatcher *d, struct feed *f, struct feed_turn *turn, size_t queue_len)
 {
-    size_t queued;
+    size_t before = turn->bytes;
     int rc = 0;
 
     if (!feed_is_due(f, &d->shared)) {
@@ -304,11 +310,12 @@ static int turn_feed(struct dispatcher *d, struct feed *f, struct feed_turn *tur
         d->behind++;
         return 0;
     }
-    queued = d->queued == NULL ? 0 : d->queued(d->queues, &f->node);
-    if (queued < queue_len)
-        rc = feed_serve(f, turn, queue_len - queued);
+    f->queued = queued_for(d, f);
+    if (f->queued < queue_len)
+        rc = feed_serve(f, turn, queue_len - f->queued);
+    f->queued += turn->bytes - before;
     d->awaits_queues = d->awaits_queues || feed_is_due(f, &d->shared);
-    d->behind += queued > 0 || feed_is_due(f, &d->shared);
+    d->behind += feed_is_due(f, &d->shared);
     return rc;
 }
 
@@ -316,13 +323,13 @@ static int turn_feed(struct dispatcher *d, struct feed *f, struct feed_turn *tur
 static int turn_feeds(struct dispatcher *d, struct feed_turn *turn)
 {
     const struct omap_node *n = omap_lower_bound(&d->feeds, id_slice(&d->resume));
-    size_t share = QUEUES_LEN / (d->behind + 1);
+    size_t share = d->queued_len >= QUEUES_LEN ? 0 : QUEUES_LEN / (d->behind + 1);
     size_t queue_len = MIN(share, DISPATCHER_QUEUE_LEN_MAX);
     int rc = 0;
 
     queue_len = MAX(queue_len, QUEUE_LEN_MIN);
     d->resume = (struct id){ "" };
-    d->behind = 0;
+    d->behind = d->queued_len = 0;
     d->awaits_queues = false;
     for (size_t i = 0; i < d->feeds.count && rc == 0; i++, n = omap_next(n)) {
         struct feed *f;
@@ -332,8 +339,11 @@ static int turn_feeds(struct dispatcher *d, struct feed_turn *turn)
         f = omap_value(n);
         if (d->dirty)
             feed_changed(f);
+        if (f->queued > 0)
+            f->queued = queued_for(d, f);
         if (f->connected)
             rc = turn_feed(d, f, turn, queue_len);
+        d->queued_len += f->queued;
     }
     return rc;
 }

@@ -11,6 +11,7 @@
 struct feed {
     struct id node;
     bool connected;
+    size_t queued;    /* bytes that wait for it, at most; the dispatcher's */
     uint64_t session; /* 0: an agent before 0.4.0, which gets each version in one turn */
 
     struct omap sent;      /* key of an own row -> struct sent_row *, owned */

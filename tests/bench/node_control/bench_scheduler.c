@@ -34,7 +34,8 @@ static struct agent_end {
 static struct omap end_by_node;
 
 /* One node decodes and keeps all its rows, and so verifies what a new leader takes it to have. Its
- * memory counts, its time does not. */
+ * memory counts, its time does not. Above WITNESS_ROWS_MAX there is none: it would add 100 MB. */
+#define WITNESS_ROWS_MAX 20000
 static struct holder witness;
 static clock_t witnessing; /* in this turn */
 
@@ -358,7 +359,7 @@ static void change_leader(void)
     control_start(w.control, w.store, w.now);
     (void)control_routed(w.control, UINT64_MAX);
     connect_nodes();
-    CHECK(witness.completes == 1 && witness.rows.version != 0);
+    CHECK(id_is_none(&witness.node) || (witness.completes == 1 && witness.rows.version != 0));
 }
 
 static bool is_updated(const struct id *service)
@@ -402,6 +403,8 @@ static void run(size_t nodes, size_t tasks, bool has_network)
     label_nodes();
     settle();
     network = (struct id){ "" };
+    if (has_network && tasks > WITNESS_ROWS_MAX)
+        witness.node = (struct id){ "" };
     if (has_network)
         create_network();
     deciding = longest_turn = longest_dispatch = 0;

@@ -62,6 +62,7 @@ void dispatcher_clear(struct dispatcher *d)
     omap_deinit(&d->feeds);
     omap_init(&d->feeds);
     shared_set_all_reachable(&d->shared);
+    d->shared.has_late_readers = false;
     d->derived = 0;
     d->dirty = true;
 }
@@ -373,6 +374,7 @@ int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatch
         dispatcher_output_deinit(out);
         return rc;
     }
+    d->shared.has_late_readers = d->behind > 0;
     d->dirty = false;
     d->is_due = !id_is_none(&d->resume);
     d->derived = store_applied(s);

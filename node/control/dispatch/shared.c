@@ -412,6 +412,8 @@ static void forget_removals(struct update *u, size_t budget)
     struct shared_rows *s = u->shared;
     size_t kept = SHARED_GONE_MIN + (s->by_key.count - s->gone_count) / 2;
 
+    if (s->has_late_readers)
+        kept *= 2;
     for (; s->gone_count > kept && u->work < budget; u->work++) {
         struct shared_row *r = CONTAINER_OF(s->gone.next, struct shared_row, link);
         char key[DISPATCHER_KEY_MAX];

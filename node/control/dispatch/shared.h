@@ -30,8 +30,9 @@ struct shared_rows {
 
     struct omap due_sources, due_tasks; /* ids whose rows may have changed */
     bool are_services_due, is_all_due;
-    bool is_updating;    /* the last update has left some */
-    uint64_t current_at; /* the entry at which none was left last; 0: never */
+    bool is_updating;      /* the last update has left some */
+    uint64_t current_at;   /* the entry at which none was left last; 0: never */
+    bool has_late_readers; /* set by the owner: twice as many removals are remembered */
     uint64_t pass;
     struct fault refusal; /* of the last row that could not be encoded */
 };

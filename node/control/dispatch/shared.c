@@ -194,11 +194,8 @@ void shared_changed(struct shared_rows *s, const struct store_change *c)
             note(s, &s->due_tasks, id);
         break;
     case OBJECT_NODE:
+    case OBJECT_SERVICE: /* any change: one that was set aside has rows again */
         note(s, &s->due_sources, id);
-        break;
-    case OBJECT_SERVICE:
-        if (dispatcher_service_differs(object_service(c->before), object_service(c->after)))
-            note(s, &s->due_sources, id);
         break;
     case OBJECT_NETWORK:
         s->are_services_due = true;

@@ -61,6 +61,29 @@ TEST(test_the_dispatcher_keeps_its_running_tasks_and_starts_none)
     dispatcher_free(d);
 }
 
+TEST(test_nodes_learn_of_it_again_with_its_next_version)
+{
+    struct port port = { .target_port = 80, .published_port = 8080 };
+    struct dispatcher *fresh;
+    struct holder node;
+
+    web = world_create(&w, "site", 1, (struct task_spec){ 0 },
+                       &(struct endpoint_spec){ .ports = { &port, 1 } });
+    (void)world_settle(&w);
+    set_aside(WORK_DISPATCH);
+    assert_int_equal(dispatcher_new(&w.dispatcher), 0);
+    holder_init(&node, &w.nodes[0]);
+    holder_hello(&node, w.dispatcher);
+    holders_serve(&node, 1, w.dispatcher, w.store);
+    world_change(&w, &web, 1, "web:2", NULL);
+    holders_serve(&node, 1, w.dispatcher, w.store);
+    assert_int_equal(dispatcher_new(&fresh), 0);
+    assert_string_equal(str_or_empty(holder_differs(&node, fresh, w.store)), "");
+    dispatcher_free(fresh);
+    dispatcher_free(w.dispatcher);
+    holder_deinit(&node);
+}
+
 TEST(test_why_answers_without_explaining_it)
 {
     struct service_why why;
@@ -108,6 +131,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         IN_WORLD(test_control_skips_it_but_removes_it),
         IN_WORLD(test_the_dispatcher_keeps_its_running_tasks_and_starts_none),
+        IN_WORLD(test_nodes_learn_of_it_again_with_its_next_version),
         IN_WORLD(test_why_answers_without_explaining_it),
         IN_WORLD(test_a_refused_name_reaches_why),
     };

@@ -36,7 +36,7 @@ void rows_hold(struct rows *r, const struct id *node, uint64_t session, struct h
  *   -ECANCELED  it answers an earlier HELLO: nothing is done, and nothing needs to be
  *   ERR_STALE   a frame before it is missing, or the rows are not what the leader took them for
  *   ERR_FULL, -ENOMEM, or what on_change returned
- * After the last two lines, send HELLO. The version is 0 if only a complete assignment helps. */
+ * After any error but -ECANCELED, send HELLO. The version is 0 if only a complete assignment helps. */
 NODISCARD int rows_assign(struct rows *r, const struct assign *a, rows_on_change on_change,
                           void *ctx);
 

@@ -130,10 +130,11 @@ struct ahead ahead_read(struct plan *p, const struct service *s, const struct sl
             a.items[a.count++] = all.items[i];
         a.items[a.count - 1].slot_count++;
     }
-    for (size_t i = 0; i < a.count && a.awaited == NULL; i++) {
+    for (size_t i = 0; i < a.count; i++) {
         const struct task *t = plan_get_task(p, &a.items[i].task_id);
 
-        if (answer_of(s, t) == FETCHING)
+        a.changed_at = MAX(a.changed_at, t->updated_at);
+        if (a.awaited == NULL && answer_of(s, t) == FETCHING)
             a.awaited = t;
     }
     return a;

@@ -26,6 +26,7 @@ struct ahead {
     struct fetcher *items; /* one for each node, in id order */
     size_t count;
     const struct task *awaited; /* the first fetcher whose node is still at it; NULL: none */
+    wall_ns changed_at; /* the last change of a fetcher, such as a report of how far it is */
     bool has_new_orders;
 };
 

@@ -277,12 +277,12 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
     return has_begun;
 }
 
-static void note_progress(struct plan *p, const struct id *id)
+static void note_progress(struct plan *p, const struct id *id, wall_ns at)
 {
     struct service *s = plan_edit_service(p, id);
 
     if (s != NULL && s->update_status != NULL)
-        s->update_status->progressed_at = p->now.wall;
+        s->update_status->progressed_at = at;
 }
 
 /* A task that is being monitored is progress. */
@@ -320,12 +320,18 @@ static size_t parallelism_of(const struct update_config *c)
     return c->parallelism == 0 ? SIZE_MAX : (size_t)c->parallelism;
 }
 
-static void fail_stuck(struct plan *p, const struct service *s, const struct ahead *ahead,
-                       const struct update_progress *now)
+/* A fetch that advances is progress. That is noted only now, so that not every report changes the service. */
+static void handle_deadline(struct plan *p, const struct service *s, const struct ahead *ahead,
+                            const struct update_progress *now)
 {
     char what[AHEAD_TEXT_MAX], cause[AHEAD_TEXT_MAX + 64];
+    bool awaits_images = now->busy == 0 && ahead->awaited != NULL;
 
-    if (now->busy == 0 && ahead->awaited != NULL)
+    if (awaits_images && ahead->changed_at > s->update_status->progressed_at) {
+        note_progress(p, &s->id, ahead->changed_at);
+        return;
+    }
+    if (awaits_images)
         ahead_describe(p, s, ahead->awaited, what);
     else
         (void)snprintf(what, sizeof(what), "%zu of %zu tasks do not run", now->busy, now->total);
@@ -356,9 +362,9 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     else if ((now.dirty > 0 && now.busy < parallelism &&
               update_some(p, s, slots, ahead, parallelism - now.busy)) ||
              (now.busy == 0 && ahead->has_new_orders))
-        note_progress(p, id);
+        note_progress(p, id, p->now.wall);
     else if (!p->is_unfinished && is_stuck(p, s, &now))
-        fail_stuck(p, s, ahead, &now);
+        handle_deadline(p, s, ahead, &now);
 }
 
 static bool has_dirty(struct plan *p, const struct service *s, const struct slots *slots)

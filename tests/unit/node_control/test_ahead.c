@@ -313,6 +313,22 @@ TEST(test_a_fetch_that_hangs_ends_the_update_at_its_deadline)
     }
 }
 
+/* All nodes share the registry's line, so the first one may need as long as all of them together. */
+TEST(test_a_fetch_that_advances_is_progress)
+{
+    struct world w;
+    struct id web = begin(&w, 1, "");
+
+    update(&w, &web, IMAGE("web:2"));
+    pass(&w, 300);
+    answer(&w, w.nodes[0], (struct fetch_status){ .message = unconst("half of it") });
+    pass(&w, 590);
+    assert_verdict(&w, &web, "in_progress");
+    pass(&w, 20);
+    assert_verdict(&w, &web, "paused");
+    world_deinit(&w);
+}
+
 /* --- Changes meanwhile */
 
 TEST(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it)
@@ -399,6 +415,7 @@ int main(void)
         cmocka_unit_test(test_a_failed_fetch_is_rolled_back_without_replacing_a_task),
         cmocka_unit_test(test_a_failure_is_tolerated_only_when_all_nodes_have_answered),
         cmocka_unit_test(test_a_fetch_that_hangs_ends_the_update_at_its_deadline),
+        cmocka_unit_test(test_a_fetch_that_advances_is_progress),
         cmocka_unit_test(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it),
         cmocka_unit_test(test_a_rollback_fetches_the_earlier_image_ahead),
         cmocka_unit_test(test_a_new_leader_knows_what_has_been_fetched),

@@ -204,7 +204,9 @@ static void give_order(struct plan *p, const struct service *s, const struct id 
         t->ahead->spec_version = s->spec_version;
 }
 
-static void withdraw_unless_fetcher(struct plan *p, const struct ahead *a, const struct id *task_id)
+/* A node that has no fetcher for a while, as when its daemon restarts, keeps its order and so the images. */
+static void withdraw_if_superseded(struct plan *p, const struct service *s, const struct ahead *a,
+                                   const struct id *task_id)
 {
     const struct task *t = id_is_none(task_id) ? NULL : plan_get_task(p, task_id);
     const struct fetcher *f;
@@ -212,7 +214,7 @@ static void withdraw_unless_fetcher(struct plan *p, const struct ahead *a, const
     if (t == NULL || t->ahead == NULL)
         return;
     f = fetcher_on(a, &t->node_id);
-    if ((f == NULL || !id_equal(&f->task_id, task_id)) && plan_step(p))
+    if ((f == NULL ? !has_order(s, t) : !id_equal(&f->task_id, task_id)) && plan_step(p))
         (void)withdraw(p, task_id); /* p->err says if it failed */
 }
 
@@ -222,8 +224,8 @@ struct ahead ahead_reconcile(struct plan *p, const struct service *s, const stru
     struct ahead a = ahead_read(p, s, slots);
 
     for (size_t i = 0; i < slots->count; i++) {
-        withdraw_unless_fetcher(p, &a, &slots->items[i].live);
-        withdraw_unless_fetcher(p, &a, &slots->items[i].older);
+        withdraw_if_superseded(p, s, &a, &slots->items[i].live);
+        withdraw_if_superseded(p, s, &a, &slots->items[i].older);
     }
     for (size_t i = 0; i < a.count && p->err == 0; i++) {
         if (a.items[i].has_order || !plan_step(p))

@@ -331,6 +331,21 @@ TEST(test_a_fetch_that_advances_is_progress)
 
 /* --- Changes meanwhile */
 
+/* Without it the node could remove the image. */
+TEST(test_a_node_keeps_its_order_while_it_takes_no_tasks)
+{
+    struct world w;
+    struct id web = begin(&w, 1, THREE);
+
+    update(&w, &web, IMAGE("web:2") ", 'UpdateConfig': {'Parallelism': 1, 'Delay': 3600000000000}");
+    fetched(&w, w.nodes[0]);
+    pass(&w, 10);
+    set_node(&w, 0, AVAILABILITY_PAUSE);
+    pass(&w, 10);
+    assert_int_equal(count_orders(&w), 1);
+    world_deinit(&w);
+}
+
 TEST(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it)
 {
     struct world w;
@@ -416,6 +431,7 @@ int main(void)
         cmocka_unit_test(test_a_failure_is_tolerated_only_when_all_nodes_have_answered),
         cmocka_unit_test(test_a_fetch_that_hangs_ends_the_update_at_its_deadline),
         cmocka_unit_test(test_a_fetch_that_advances_is_progress),
+        cmocka_unit_test(test_a_node_keeps_its_order_while_it_takes_no_tasks),
         cmocka_unit_test(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it),
         cmocka_unit_test(test_a_rollback_fetches_the_earlier_image_ahead),
         cmocka_unit_test(test_a_new_leader_knows_what_has_been_fetched),

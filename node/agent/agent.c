@@ -421,8 +421,8 @@ void agent_connected(struct agent *a, mono_ns now)
         struct unit *u = omap_value(n);
 
         u->dirty = u->dirty || !u->acknowledged; /* the manager that received it may be gone */
-        if (u->ahead
-                .is_ordered) /* this leader may have stored the answer as an older version, which drops it */
+        /* This leader may have run 0.3.0 when the answer was stored, and so have dropped it. */
+        if (u->ahead.is_ordered)
             status_changed(u);
     }
 }

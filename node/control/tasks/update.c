@@ -1,6 +1,6 @@
 /* Rolling updates, computed from the store. A slot is dirty while its task has to be replaced, busy
- * while its new task is monitored, then done. A dirty slot may wait for its images (ahead.h). Slots whose node takes no tasks do not count: they are
- * updated when the node returns. */
+ * while its new task is monitored, then done. A dirty slot may wait for its images (ahead.h). Slots
+ * whose node takes no tasks do not count: they are updated when the node returns. */
 #include "node/control/tasks/update.h"
 
 #include <errno.h>

@@ -327,7 +327,7 @@ struct logs_options {
     bool out, err;        /* which streams; both false = both */
     bool follow;          /* continue until the container has exited and everything is read */
     wall_ns since, until; /* 0 = no bound */
-    uint64_t tail;        /* begin with the last n existing records; LOGS_TAIL_ALL */
+    uint64_t tail;        /* begin with the last n existing lines; LOGS_TAIL_ALL */
 };
 
 struct runtime_logs;

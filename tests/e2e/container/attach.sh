@@ -21,6 +21,7 @@ typed() { script -qec "$*" /dev/null | tr -d '\r'; }
 # story CLIENT..: one client's, which is `shoal container` or `docker`
 story() {
     local i
+    rm -f "$WORK/attached" "$WORK/caught" # or the previous client's output is found before this one has begun
     say "-- $1: output, errors, exit codes"
     expect_exit 7 "$@" run --rm web:1 sh -c 'echo out; echo err >&2; exit 7'
     expect_output out

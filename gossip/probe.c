@@ -12,11 +12,13 @@
 #include "gossip/candidate.h"
 #include "gossip/contact.h"
 #include "gossip/dissemination.h"
+#include "gossip/patience.h"
 #include "gossip/suspicion.h"
 #include "gossip/view.h"
 
 #define RTT_UNKNOWN    (150 * NS_PER_MS) /* first probe of a member */
 #define INDIRECT_PINGS 3 /* and as many direct timeouts, so that packet loss alone rarely accuses */
+#define PAUSE_DIVISOR  4 /* of a probe's age: one that lasts long pings less often */
 #define JITTER_DIVISOR 8 /* of the interval, so that members do not probe at the same time */
 #define CONTACT_WAIT   NS_PER_S
 #define FARTHEST_DECAY 16 /* each nearer answer takes this part away */
@@ -317,7 +319,7 @@ void probe_on_nack(struct gossip *g, const struct message_nack *nack)
 static void ping_again(struct gossip *g, struct probe *p, struct member *m)
 {
     p->repeats++;
-    p->deadline = mono_after(g->now, direct_timeout(g, m));
+    p->deadline = mono_after(g->now, MAX(direct_timeout(g, m), (g->now - p->sent) / PAUSE_DIVISOR));
     send_ping(g, p, m);
 }
 
@@ -381,7 +383,7 @@ static void expire(struct gossip *g, struct probe *p)
         send_ping(g, p, m);
     } else if (!p->indirect) {
         go_indirect(g, p, m);
-    } else if (p->repeats < INDIRECT_PINGS) {
+    } else if (p->repeats < INDIRECT_PINGS || g->now - p->sent < patience_get(g)) {
         ping_again(g, p, m);
     } else {
         fail_own(g, p, m);

@@ -170,6 +170,7 @@ struct gossip {
     struct reconcile reconcile;
     struct exchanges exchanges;
     unsigned health; /* local health: 0 is well; [Lifeguard] IV-A */
+    mono_ns calm_at; /* when the refutations seen so far are forgotten: patience.h */
 
     mono_ns now;     /* running time */
     mono_ns stalled; /* real time minus running time */

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "gossip/contact.h"
 #include "gossip/dissemination.h"
+#include "gossip/patience.h"
 #include "gossip/probe.h"
 #include "gossip/view.h"
 
@@ -97,7 +98,7 @@ void suspicion_repeated(struct gossip *g, struct member *m, node_ref accuser)
 
 static mono_ns verdict_at(const struct gossip *g, const struct suspicion *s)
 {
-    mono_ns near = suspicion_timeout(&g->cfg, group_size(g), s->count);
+    mono_ns near = MAX(suspicion_timeout(&g->cfg, group_size(g), s->count), patience_get(g));
 
     return mono_after(s->since, round_trip_wait(near, REFUTE_TRIPS, probe_distance(g, s->subject)));
 }

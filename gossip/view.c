@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "gossip/candidate.h"
 #include "gossip/dissemination.h"
+#include "gossip/patience.h"
 #include "gossip/pull.h"
 #include "gossip/suspicion.h"
 
@@ -105,6 +106,8 @@ static void replace_record(struct gossip *g, struct member *m, struct blob *reco
 
     if (accused)
         suspicion_drop(g, m);
+    if (before == GOSSIP_SUSPECT)
+        patience_on_refutation(g);
     if (m->record != NULL) {
         struct record old = record_of(m->record);
 

@@ -418,6 +418,52 @@ TEST(test_equal_seeds_are_equal_runs)
     assert_int_equal(traces[0], traces[1]);
 }
 
+/* Answers that are often missing, as where processor time is short. */
+static uint64_t refutations_under_loss(struct world *w, mono_ns time)
+{
+    uint64_t before = 0, after = 0;
+
+    for (unsigned i = 0; i < world_cfg(w)->node_count; i++)
+        before += stats_of(w, i).refutations;
+    world_set_loss(w, 0.5);
+    run_for(w, time);
+    world_set_loss(w, 0);
+    for (unsigned i = 0; i < world_cfg(w)->node_count; i++)
+        after += stats_of(w, i).refutations;
+    return after - before;
+}
+
+static mono_ns detection_of(struct world *w, unsigned victim)
+{
+    world_crash(w, victim);
+    return support_until_status(w, 0, victim, GOSSIP_UNREACHABLE, 60 * NS_PER_S);
+}
+
+TEST(test_wrong_accusations_slow_down_further_ones_for_a_while)
+{
+    struct world *w = support_group(100, 5);
+    uint64_t count;
+
+    (void)refutations_under_loss(w, 3 * NS_PER_S);
+    count = refutations_under_loss(w, 10 * NS_PER_S);
+    print_message("  %u refutations\n", (unsigned)count);
+    assert_true(count <= 20);
+    run_for(w, 20 * NS_PER_S);
+    assert_true(detection_of(w, 99) <= 5 * NS_PER_S);
+    world_free(w);
+}
+
+TEST(test_failures_of_many_do_not_delay_the_next_detection)
+{
+    struct world *w = support_group(100, 5);
+
+    for (unsigned i = 70; i < 100; i++)
+        world_crash(w, i);
+    run_for(w, 4 * NS_PER_S); /* most of them are detected by now */
+    assert_true(detection_of(w, 69) <= 5 * NS_PER_S);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -438,6 +484,8 @@ int main(void)
         cmocka_unit_test(test_a_suspended_node_accuses_no_member),
         cmocka_unit_test(test_a_few_one_way_failures_cause_no_lasting_accusation),
         cmocka_unit_test(test_packet_loss_delays_detection_but_causes_no_wrong_decision),
+        cmocka_unit_test(test_wrong_accusations_slow_down_further_ones_for_a_while),
+        cmocka_unit_test(test_failures_of_many_do_not_delay_the_next_detection),
         cmocka_unit_test(test_two_nodes_with_one_address_do_not_disturb_others),
         cmocka_unit_test(test_an_address_may_be_used_again),
         cmocka_unit_test(test_metadata_survives_unreachability),

@@ -1,0 +1,18 @@
+/* gossip/patience.h - How much longer to wait, because many accusations were wrong lately.
+ *
+ * Every member checks the signatures of every accusation and refutation. Where processor time is
+ * short, that work delays more answers, which causes more accusations. Local health cannot end this,
+ * because each member is accused only seldom. But all see the refutations, so all slow down together.
+ * A member that has failed refutes nothing: failures alone, however many, never slow detection. */
+#ifndef GOSSIP_PATIENCE_H
+#define GOSSIP_PATIENCE_H
+
+#include "gossip/state.h"
+
+/* A suspect has answered with a newer record. */
+void patience_on_refutation(struct gossip *g);
+
+/* The least time that a probe, and then a suspicion, lasts. Usually 0. */
+mono_ns patience_get(const struct gossip *g);
+
+#endif /* GOSSIP_PATIENCE_H */

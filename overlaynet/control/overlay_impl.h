@@ -108,6 +108,7 @@ struct overlay {
     size_t local_addr_count;
     mono_ns local_addrs_until; /* .. until they are read again */
     uint64_t relay_draw;       /* changes with each choice of relays */
+    mono_ns new_relay_at;      /* before that, only relays that have a session are tried */
     uint64_t forwards_refused; /* by overlay_may_forward() */
     /* For the table of services, also when events have stopped. May be NULL. */
     void (*on_cut)(void *ctx, const struct id *node_id, bool is_cut);

@@ -10,6 +10,8 @@
 
 #define CONFIGURED_MAX (SESSION_ADDRS_MAX + 1)
 #define CUT_TRIPS      8 /* round trips for a session with a relay, and pings through it */
+#define NEW_RELAY_NS \
+    (4 * NS_PER_S) /* pause for each relay that needs a session, in a large cluster */
 
 static size_t configured_addresses(const struct overlay *o, const struct peer *p,
                                    struct path_address out[CONFIGURED_MAX])
@@ -59,9 +61,19 @@ static uint64_t relay_score(const struct overlay *o, const struct peer *relay)
     return chance + 1 + (is_direct && is_configured(relay) ? UINT64_C(1) << 61 : 0);
 }
 
+/* A new session that is slow to come up asks for relays itself. Without a pause, a large cluster that is
+ * short of processor time would soon do nothing but handshakes between all its nodes. */
+static void pause_new_relays(struct overlay *o, const struct path_route *relays, size_t count)
+{
+    for (size_t i = 0; i < count && o->peers.count > OVERLAY_MESH_PEERS_MAX; i++)
+        if (!overlay_peer_of_number(o, relays[i].relay)->fabric.session.is_up)
+            o->new_relay_at = mono_after(MAX(o->new_relay_at, overlay_now(o)), NEW_RELAY_NS);
+}
+
 static size_t choose_relays(struct overlay *o, const struct peer *p,
                             struct path_route out[OVERLAY_RELAYS_TRIED])
 {
+    bool may_be_new = overlay_now(o) >= o->new_relay_at;
     uint64_t scores[OVERLAY_RELAYS_TRIED] = { 0 };
     struct map_iter it = { 0 };
     size_t count = 0;
@@ -69,7 +81,8 @@ static size_t choose_relays(struct overlay *o, const struct peer *p,
     o->relay_draw = table_hash(o->relay_draw + 1);
     while (map_next(&o->peers, &it)) {
         const struct peer *relay = it.value;
-        uint64_t score = relay == p ? 0 : relay_score(o, relay);
+        bool is_eligible = relay != p && (may_be_new || relay->fabric.session.is_up);
+        uint64_t score = is_eligible ? relay_score(o, relay) : 0;
         size_t worst = 0;
 
         for (size_t i = 1; i < OVERLAY_RELAYS_TRIED; i++)
@@ -80,6 +93,7 @@ static size_t choose_relays(struct overlay *o, const struct peer *p,
         out[worst] = (struct path_route){ .kind = PATH_RELAY, .relay = relay->key_number };
         count = MAX(count, worst + 1);
     }
+    pause_new_relays(o, out, count);
     return count;
 }
 

@@ -38,10 +38,50 @@ TEST(test_a_large_cluster_asks_no_relay_for_a_node_that_is_down)
     assert_int_equal(hellos_around(OVERLAY_MESH_PEERS_MAX + 1, /*is_down=*/true), 0);
 }
 
+static void add_silent_peer(size_t i)
+{
+    void *old = NULL;
+
+    peers[i] = (struct peer){ .fabric.is_stated = true, .has_paths = true, .key_number = i + 1 };
+    assert_int_equal(map_set_u64(&overlay.peers, i, &peers[i]), 0);
+    assert_int_equal(table_set(&overlay.fabric.key_ids, i + 1, &peers[i].fabric, &old), 0);
+}
+
+/* With how many other nodes two HELLOs by way of relays begin a session. */
+static unsigned new_relays(size_t peer_count)
+{
+    unsigned count = 0;
+
+    overlay = (struct overlay){ .is_closing = true }; /* so it needs no loop */
+    heap_init(&overlay.timers);
+    reclaim_init(&overlay.fabric.reclaim);
+    table_init(&overlay.fabric.key_ids, &overlay.fabric.reclaim);
+    map_init(&overlay.peers, &overlay.seed, ARRAY_LEN(peers));
+    for (size_t i = 0; i < peer_count; i++)
+        add_silent_peer(i);
+    for (unsigned attempt = 2; attempt <= 4; attempt += 2) {
+        peers[0].fabric.session.attempts = attempt;
+        overlay_path_send_hello(&overlay, &peers[0], slice_of_str("hello"));
+    }
+    for (size_t i = 0; i < peer_count; i++)
+        count += peers[i].fabric.session.is_wanted;
+    map_deinit(&overlay.peers);
+    table_deinit(&overlay.fabric.key_ids);
+    reclaim_deinit(&overlay.fabric.reclaim);
+    return count;
+}
+
+TEST(test_a_large_cluster_pauses_between_new_relays)
+{
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX), 2 * OVERLAY_RELAYS_TRIED);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1), OVERLAY_RELAYS_TRIED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_large_cluster_asks_no_relay_for_a_node_that_is_down),
+        cmocka_unit_test(test_a_large_cluster_pauses_between_new_relays),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

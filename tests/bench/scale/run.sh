@@ -42,7 +42,7 @@ restart_worker() { # HOST
     local pid
     pid=$(<"$WORK/$1/pid")
     kill "$pid"
-    until ended "$pid"; do sleep 0.5; done
+    tail --pid="$pid" -s 0.5 -f /dev/null # a loop would start 400 programs a second
     daemon_run "$1"
 }
 

@@ -64,9 +64,10 @@ static int open_backups(struct upkeep *u, const struct backup_options *o)
     return o->dir == NULL ? 0 : backup_timer_open(&cfg, &u->backups);
 }
 
-static void find_keeper(void *ctx, const char *reference, image_gc_found done, void *owner)
+static void find_keeper(void *ctx, const char *reference, bool wants_source, image_gc_found done,
+                        void *owner)
 {
-    member_find_image_keeper(ctx, reference, done, owner);
+    member_find_image_keeper(ctx, reference, wants_source, done, owner);
 }
 
 static void add_awaited(void *set, const char *image)

@@ -166,13 +166,13 @@ void member_container(struct member *m, enum container_event_kind kind,
         volumes_changed(m);
 }
 
-void member_find_image_keeper(struct member *m, const char *reference, member_keeper_found done,
-                              void *owner)
+void member_find_image_keeper(struct member *m, const char *reference, bool wants_source,
+                              member_keeper_found done, void *owner)
 {
     if (m->images == NULL || m->is_closing)
         done(owner, ERR_UNAVAILABLE, IMAGE_LOCAL);
     else
-        images_find_keeper(m->images, reference, done, owner);
+        images_find_keeper(m->images, reference, wants_source, done, owner);
 }
 
 void member_set_disk_full(struct member *m, bool is_full)

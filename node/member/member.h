@@ -161,8 +161,8 @@ void member_resolve_image(struct member *m, const char *reference, const char *p
 
 /* As images_find_keeper() there. */
 typedef void (*member_keeper_found)(void *owner, int err, enum image_origin origin);
-void member_find_image_keeper(struct member *m, const char *reference, member_keeper_found done,
-                              void *owner);
+void member_find_image_keeper(struct member *m, const char *reference, bool wants_source,
+                              member_keeper_found done, void *owner);
 
 /* As images_share() of node/peer/images.h, on a manager. */
 void member_share_image(void *member, const char *reference, member_done done, void *owner);

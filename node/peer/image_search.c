@@ -7,11 +7,9 @@ int image_search_init(struct image_search *c, const struct id *nodes, size_t cou
 {
     *c = (struct image_search){ .items = calloc(count + 1, sizeof(*c->items)),
                                 .count = count,
-                                .first_round = SEARCH_ROUND_MAX };
+                                .linked = linked };
     if (c->items == NULL)
         return -ENOMEM;
-    if (count > SEARCH_ROUND_MAX && linked > 0)
-        c->first_round = MIN(linked, c->first_round);
     for (size_t i = 0; i < count; i++)
         c->items[i].node = nodes[i];
     return 0;
@@ -21,6 +19,12 @@ void image_search_deinit(struct image_search *c)
 {
     free(c->items);
     *c = (struct image_search){ .items = NULL };
+}
+
+void image_search_stay_near(struct image_search *c)
+{
+    if (c->count > SEARCH_ROUND_MAX)
+        c->count = MIN(c->linked, (size_t)SEARCH_ROUND_MAX);
 }
 
 static struct candidate *find_state(const struct image_search *c, enum candidate_state state)
@@ -40,7 +44,11 @@ static enum search_step ask_next(struct image_search *c, struct id *node)
 
 static size_t round_size(const struct image_search *c)
 {
-    return c->next == 0 ? c->first_round : MIN(c->next, (size_t)SEARCH_ROUND_MAX);
+    size_t size = c->next == 0 ? c->linked : c->next;
+
+    if (c->count <= SEARCH_ROUND_MAX || size == 0)
+        return SEARCH_ROUND_MAX;
+    return MIN(size, (size_t)SEARCH_ROUND_MAX);
 }
 
 enum search_step image_search_next(struct image_search *c, mono_ns now, struct id *node)

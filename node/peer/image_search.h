@@ -46,7 +46,7 @@ struct candidate {
 struct image_search {
     struct candidate *items;
     size_t count;
-    size_t first_round;   /* its size */
+    size_t linked;        /* so many of the first have a link */
     size_t next;          /* the first that was not asked */
     size_t round_end;     /* the first of the next round */
     mono_ns deadline;     /* of the present round */
@@ -60,6 +60,9 @@ enum search_step { SEARCH_ASK, SEARCH_FETCH, SEARCH_PULL, SEARCH_WAIT, SEARCH_NO
 NODISCARD int image_search_init(struct image_search *c, const struct id *nodes, size_t count,
                                 size_t linked);
 void image_search_deinit(struct image_search *c);
+
+/* For a question that is not worth a new link. A small cluster is still asked whole. */
+void image_search_stay_near(struct image_search *c);
 
 enum search_step image_search_next(struct image_search *c, mono_ns now, struct id *node);
 

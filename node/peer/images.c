@@ -39,14 +39,15 @@ static int by_distance(const void *a, const void *b)
     return x->distance < y->distance ? -1 : x->distance > y->distance;
 }
 
-/* The round trip of a live link; nodes without one come last, because they may be down. Their
- * order is random, so that the nodes of a large cluster do not all ask the same ones. */
+/* The round trip of a live link; nodes without one come last, because they may be down. Of these
+ * the managers are first, where users load and build. The order of the others is random, so that the
+ * nodes of a large cluster do not all ask the same ones. */
 static mono_ns distance_to(const struct images *im, const struct id *node)
 {
     struct link_info info;
 
     if (link_get_info(im->cfg.links, node, &info) < 0)
-        return UNLINKED + randombytes_random();
+        return UNLINKED + (im->cfg.is_manager(im->cfg.ctx, node) ? 0 : randombytes_random());
     return info.rtt == 0 ? UNLINKED - 1 : info.rtt;
 }
 

@@ -57,11 +57,13 @@ void images_resolve(struct images *im, const char *reference, const char *presen
                     const struct registry_auth *auth, images_resolved done, void *owner);
 
 /* Looks for another node that allows this one to remove its copy of an image: one that has the original,
- * has pulled it, or has a copy and a lower id. `origin` is that node's. No registry is asked. `done`
- * exactly once, perhaps before it returns.  ERR_NOT_FOUND */
+ * has pulled it, or has a copy and a lower id. `origin` is that node's. No registry is asked.
+ * With `wants_source` a copy does not end the search, but a large cluster is asked only on links that
+ * exist: every node has this question about every new image. `done` exactly once, perhaps before it returns.
+ *   ERR_NOT_FOUND */
 typedef void (*images_keeper_found)(void *owner, int err, enum image_origin origin);
-void images_find_keeper(struct images *im, const char *reference, images_keeper_found done,
-                        void *owner);
+void images_find_keeper(struct images *im, const char *reference, bool wants_source,
+                        images_keeper_found done, void *owner);
 
 /* Has the other managers fetch and tag an image that a deploy has built, named with tag and digest. `done`
  * exactly once, perhaps before it returns: when the first has it, or at once if there are none. The

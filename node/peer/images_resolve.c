@@ -40,6 +40,7 @@ struct resolution {
     char registry[256];
     images_resolved done;
     images_keeper_found on_keeper; /* instead of `done`: images_find_keeper() */
+    bool wants_source;
     void *owner;
     unsigned calls; /* that will come back, with this as their owner */
 
@@ -371,8 +372,10 @@ static void ask_present(struct resolution *r)
 static void advance(struct resolution *r)
 {
     if (r->on_keeper != NULL) {
-        if (is_source(&r->best) || ask_nodes(r))
-            end(r, !str_is_empty(r->best.digest) ? 0 : ERR_NOT_FOUND, "", NULL);
+        bool has_keeper = !str_is_empty(r->best.digest);
+
+        if ((r->wants_source ? is_source(&r->best) : has_keeper) || ask_nodes(r))
+            end(r, has_keeper ? 0 : ERR_NOT_FOUND, "", NULL);
         return;
     }
     if (!ask_nodes(r) || !r->has_own_answer)
@@ -414,8 +417,8 @@ void images_resolve_close(struct images *im)
         end(CONTAINER_OF(link, struct resolution, link), ERR_CLOSED, "this node is stopping", NULL);
 }
 
-void images_find_keeper(struct images *im, const char *reference, images_keeper_found done,
-                        void *owner)
+void images_find_keeper(struct images *im, const char *reference, bool wants_source,
+                        images_keeper_found done, void *owner)
 {
     struct resolution *r = calloc(1, sizeof(*r));
 
@@ -426,6 +429,9 @@ void images_find_keeper(struct images *im, const char *reference, images_keeper_
     }
     r->images = im;
     r->on_keeper = done;
+    r->wants_source = wants_source;
+    if (wants_source)
+        image_search_stay_near(&r->nodes);
     r->owner = owner;
     (void)snprintf(r->reference, sizeof(r->reference), "%s", reference); /* cut: not found */
     list_push_back(&im->resolutions, &r->link);

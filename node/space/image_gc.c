@@ -153,7 +153,7 @@ static void on_inspected(void *owner, int err, const char *message, const struct
         (void)snprintf(p->name, sizeof(p->name), "%s", image->repo_digests[0]);
         runtime_image_remove(gc->cfg.runtime, p->current.id, on_removed, gc);
     } else {
-        gc->cfg.find_keeper(gc->cfg.ctx, image->repo_digests[0], on_keeper, gc);
+        gc->cfg.find_keeper(gc->cfg.ctx, image->repo_digests[0], !p->is_removing, on_keeper, gc);
     }
 }
 

@@ -22,7 +22,8 @@ struct image_gc_config { /* all borrowed until image_gc_close() */
 
     void *ctx;
     /* As images_find_keeper() of node/peer/images.h. */
-    void (*find_keeper)(void *ctx, const char *reference, image_gc_found done, void *owner);
+    void (*find_keeper)(void *ctx, const char *reference, bool wants_source, image_gc_found done,
+                        void *owner);
     /* It was fetched for an update that has yet to reach this node, and so counts as used. */
     bool (*is_awaited)(void *ctx, const struct image_info *image);
 };

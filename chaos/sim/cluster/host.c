@@ -107,7 +107,7 @@ void images_resolve(UNUSED struct images *im, UNUSED const char *reference,
 }
 
 void images_find_keeper(UNUSED struct images *im, UNUSED const char *reference,
-                        images_keeper_found done, void *owner)
+                        UNUSED bool wants_source, images_keeper_found done, void *owner)
 {
     done(owner, ERR_UNSUPPORTED, IMAGE_LOCAL);
 }

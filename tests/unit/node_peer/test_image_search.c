@@ -126,6 +126,24 @@ TEST(test_a_large_cluster_is_asked_in_growing_rounds)
     }
 }
 
+TEST(test_a_near_search_opens_no_link_in_a_large_cluster)
+{
+    static const struct {
+        size_t count, linked, asked;
+    } cases[] = { { NODES, 3, 3 }, { NODES, 0, 0 }, { NODES, NODES, 16 }, { 16, 3, 16 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct image_search c;
+        struct id node;
+
+        open_cluster(&c, cases[i].count, cases[i].linked);
+        image_search_stay_near(&c);
+        assert_int_equal(ask_round(&c, 0), cases[i].asked);
+        assert_int_equal(image_search_next(&c, c.deadline, &node), SEARCH_NONE);
+        image_search_deinit(&c);
+    }
+}
+
 static void search_until_pull(struct image_search *c)
 {
     struct id node;
@@ -171,6 +189,7 @@ int main(void)
         cmocka_unit_test(test_the_next_one_that_has_it_follows_a_failure),
         cmocka_unit_test(test_without_nodes_there_is_nobody_to_ask),
         cmocka_unit_test(test_a_large_cluster_is_asked_in_growing_rounds),
+        cmocka_unit_test(test_a_near_search_opens_no_link_in_a_large_cluster),
         cmocka_unit_test(test_a_silent_registry_only_pauses_the_search),
         cmocka_unit_test(test_no_node_is_asked_while_the_registry_sends),
     };

@@ -136,14 +136,14 @@ static int run_backup(struct invocation *in)
 
 static void print_volume(const struct volume *v)
 {
-    (void)printf("  volume %s, which was on ", v->name);
+    printable_printf(stdout, "  volume %s, which was on ", v->name);
     printable_put(v->node_name, stdout);
     if (v->backup.settings == NULL) {
-        (void)printf(", has no backup: put its files back, or `shoal volume abandon %s`\n",
-                     v->name);
+        printable_printf(
+            stdout, ", has no backup: put its files back, or `shoal volume abandon %s`\n", v->name);
         return;
     }
-    (void)printf(": `shoal volume restore %s` fetches it from ", v->name);
+    printable_printf(stdout, ": `shoal volume restore %s` fetches it from ", v->name);
     printable_put(v->backup.settings->repository, stdout);
     (void)putchar('\n');
 }
@@ -162,7 +162,8 @@ static void print_missing(const struct store *s)
             continue;
         (void)fputs("  image ", stdout);
         printable_put(service->spec.task.container->image, stdout);
-        (void)printf(" of service %s: load it, unless a registry has it\n", service->spec.name);
+        printable_printf(stdout, " of service %s: load it, unless a registry has it\n",
+                         service->spec.name);
     }
 }
 

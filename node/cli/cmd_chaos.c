@@ -18,6 +18,7 @@
 #include "chaos/scenario/report.h"
 #include "node/cli/chaos_search.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 #include "node/cli/spec/text_file.h"
 
 static const struct option_def lab_options[] = {
@@ -124,7 +125,7 @@ static uint64_t seed_of(const struct invocation *in)
 
 static void print_progress(const char *text)
 {
-    (void)printf("%s\n", text);
+    printable_printf(stdout, "%s\n", text);
     (void)fflush(stdout); /* people watch it */
 }
 
@@ -193,7 +194,8 @@ static void print_report(const struct record *r)
     buf_init(&text, REPORT_MAX);
     if (report_text(r, &text) < 0)
         (void)fprintf(stderr, "shoal: out of memory for the report\n");
-    (void)fwrite(text.ptr, 1, text.len, stdout);
+    if (text.len > 0)
+        printable_printf(stdout, "%.*s", (int)text.len, (const char *)text.ptr);
     buf_deinit(&text);
 }
 
@@ -279,7 +281,7 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     name_run(&record, command, path, options);
     result = rc < 0 || !record_passed(&record) ? EXIT_ERROR : EXIT_OK;
     if (rc < 0 && rc != -EINTR)
-        (void)fprintf(stderr, "shoal: %s\n", why.text);
+        printable_printf(stderr, "shoal: %s\n", why.text);
     if (rc == 0 || rc == -EINTR) {
         print_report(&record);
         result = write_reports(&record, reports) < 0 ? EXIT_ERROR : result;

@@ -11,6 +11,7 @@
 #include "base/time/time_text.h"
 #include "node/cli/client/held_volumes.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 #include "node/cli/prompt.h"
 #include "node/cli/spec/policy.h"
 
@@ -120,7 +121,8 @@ static void print_join_command(struct invocation *in, const char *role, const ch
     for (size_t i = 0; i < json_array_size(managers); i++)
         if (strcmp(text_at(json_array_get(managers, i), "NodeID"), node) == 0 || *addr == '\0')
             addr = text_at(json_array_get(managers, i), "Addr");
-    (void)printf(
+    printable_printf(
+        stdout,
         "To add a %s to this cluster, run on the new node:\n\n    shoal join --token %s %s\n\n",
         role, token, addr);
 }
@@ -136,12 +138,14 @@ static int print_unlock_key(struct invocation *in, bool quiet)
     else if (answer != NULL)
         status = EXIT_OK;
     if (status == EXIT_OK && quiet)
-        (void)puts(key);
+        printable_printf(stdout, "%s\n", key);
     else if (status == EXIT_OK)
-        (void)printf("After a restart, a manager needs `shoal unlock` with this key:\n\n    %s\n\n"
-                     "Keep it in a safe place outside the cluster: without it a manager cannot be "
-                     "restarted.\n",
-                     key);
+        printable_printf(
+            stdout,
+            "After a restart, a manager needs `shoal unlock` with this key:\n\n    %s\n\n"
+            "Keep it in a safe place outside the cluster: without it a manager cannot be "
+            "restarted.\n",
+            key);
     return status;
 }
 
@@ -179,8 +183,8 @@ static int run_init(struct invocation *in)
     }
     if (exit_of(call(in, "POST", body, &id, "/swarm/init")) != EXIT_OK)
         return EXIT_ERROR;
-    (void)printf("Cluster initialised: this node (%s) is its first manager.\n\n",
-                 str_or_empty(json_string_value(id)));
+    printable_printf(stdout, "Cluster initialised: this node (%s) is its first manager.\n\n",
+                     str_or_empty(json_string_value(id)));
     swarm = get_json(in, "/swarm");
     if (swarm != NULL) {
         print_join_command(in, "worker", text_at(swarm, "JoinTokens.Worker"));
@@ -218,7 +222,8 @@ static int run_join(struct invocation *in)
         return EXIT_ERROR;
     print_warnings(answer);
     info = get_json(in, "/info");
-    (void)printf("This node joined the cluster as node %s.\n", text_at(info, "Swarm.NodeID"));
+    printable_printf(stdout, "This node joined the cluster as node %s.\n",
+                     text_at(info, "Swarm.NodeID"));
     return EXIT_OK;
 }
 
@@ -271,7 +276,7 @@ static int run_token(struct invocation *in)
         return EXIT_ERROR;
     }
     if (args_flag(&in->args, "quiet"))
-        (void)puts(token);
+        printable_printf(stdout, "%s\n", token);
     else
         print_join_command(in, role, token);
     return EXIT_OK;
@@ -317,7 +322,7 @@ static int show_rotation(struct invocation *in, char *shown, size_t len)
         (void)snprintf(line + strlen(line), sizeof(line) - strlen(line), "; waiting for %.500s",
                        waiting);
     if (strcmp(line, shown) != 0)
-        (void)puts(line);
+        printable_printf(stdout, "%s\n", line);
     (void)fflush(stdout); /* people watch it */
     (void)snprintf(shown, len, "%s", line);
     if (!json_is_true(at(swarm, "RootRotationInProgress")))
@@ -353,7 +358,7 @@ static int show_root(struct invocation *in)
 
     if (swarm == NULL)
         return EXIT_ERROR;
-    (void)fputs(text_at(swarm, "TLSInfo.TrustRoot"), stdout);
+    printable_printf(stdout, "%s", text_at(swarm, "TLSInfo.TrustRoot"));
     if (json_is_true(at(swarm, "RootRotationInProgress"))) {
         (void)puts("\nThe root is being rotated:");
         status = show_rotation(in, shown, sizeof(shown)) == EXIT_ERROR ? EXIT_ERROR : EXIT_OK;

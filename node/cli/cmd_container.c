@@ -207,7 +207,7 @@ static int update_each(struct invocation *in, json_t *limits)
             result = EXIT_ERROR;
         warning = json_string_value(json_array_get(at(answer, "Warnings"), 0));
         if (warning != NULL)
-            (void)fprintf(stderr, "shoal: warning: %s\n", warning);
+            printable_printf(stderr, "shoal: warning: %s\n", warning);
     }
     return result;
 }

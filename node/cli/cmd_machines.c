@@ -7,6 +7,7 @@
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 #include "node/setup/run.h"
 
 const struct option_def package_options[] = {
@@ -61,9 +62,10 @@ int init_over_ssh(struct invocation *in, json_t *request)
     if (status == EXIT_OK && remembered_save(&known) < 0)
         status = EXIT_ERROR;
     if (status == EXIT_OK) {
-        (void)printf("\nCommands now go to cluster %s. To add machines:\n\n"
-                     "    shoal node add [--manager] ssh://USER@HOST..\n\n",
-                     known.cluster);
+        printable_printf(stdout,
+                         "\nCommands now go to cluster %s. To add machines:\n\n"
+                         "    shoal node add [--manager] ssh://USER@HOST..\n\n",
+                         known.cluster);
         warn_of_variable();
     }
     fields_deinit(&remembered_type, &known);
@@ -79,10 +81,11 @@ static const char *entrance_of(const json_t *info)
     const char *version = text_at(info, "ServerVersion");
 
     if (version[0] == '0' && version[1] == '.' && leading_uint(version + 2) < 4) {
-        (void)fprintf(stderr,
-                      "shoal: node add: the manager has Shoal %.32s, which cannot make tokens for "
-                      "one use; upgrade it, or use `shoal join`\n",
-                      version);
+        printable_printf(
+            stderr,
+            "shoal: node add: the manager has Shoal %.32s, which cannot make tokens for "
+            "one use; upgrade it, or use `shoal join`\n",
+            version);
         return NULL;
     }
     for (size_t i = 0; i < json_array_size(managers); i++) {

@@ -5,6 +5,7 @@
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 #include "node/cli/spec/container_network.h"
 #include "node/cli/spec/value.h"
 
@@ -114,9 +115,9 @@ static int run_create(struct invocation *in)
     if (result == EXIT_OK)
         result = exit_of(call(in, "POST", body, &answer, "/networks/create"));
     if (result == EXIT_OK && text_at(answer, "Warning")[0] != '\0')
-        (void)fprintf(stderr, "shoal: warning: %s\n", text_at(answer, "Warning"));
+        printable_printf(stderr, "shoal: warning: %s\n", text_at(answer, "Warning"));
     if (result == EXIT_OK)
-        (void)puts(text_at(answer, "Id"));
+        printable_printf(stdout, "%s\n", text_at(answer, "Id"));
     return result;
 }
 

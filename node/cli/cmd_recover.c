@@ -6,6 +6,7 @@
 #include "base/time/time_text.h"
 #include "node/backup/state_summary.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 #include "node/cli/prompt.h"
 
 static const struct option_def recover_options[] = {
@@ -30,7 +31,7 @@ static void print_state(const struct state_summary *s, const char *self)
 
         if (strcmp(name, self) == 0)
             continue;
-        (void)printf("%s%s", separator, name);
+        printable_printf(stdout, "%s%s", separator, name);
         separator = ", ";
     }
     (void)puts(*separator == '\0' ? "none" : "");

@@ -9,6 +9,7 @@
 #include "node/cli/client/exit_wait.h"
 #include "node/cli/client/upgrade.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 #include "node/cli/spec/container.h"
 
 #define EXIT_NOT_STARTED 125 /* as Docker's: not an exit code of the command */
@@ -124,7 +125,7 @@ static int run_create(struct invocation *in)
     int result = create(in, &created);
 
     if (result == EXIT_OK)
-        (void)puts(text_at(created, "Id"));
+        printable_printf(stdout, "%s\n", text_at(created, "Id"));
     return result;
 }
 
@@ -145,7 +146,7 @@ static int run_run(struct invocation *in)
     if (!args_flag(&in->args, "detach")) {
         result = run_attached(&s);
     } else if (exit_of(call(in, "POST", NULL, NULL, "/containers/%s/start", s.id)) == EXIT_OK) {
-        (void)puts(s.id);
+        printable_printf(stdout, "%s\n", s.id);
     } else {
         result = EXIT_NOT_STARTED;
     }

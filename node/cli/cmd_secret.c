@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "node/cli/client/service_progress.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 
 #define DATA_LEN_MAX (1 * MIB)
 
@@ -69,13 +70,13 @@ static int create(struct invocation *in, const char *kind)
                      pairs_of(args_list(&in->args, "label")), "Data", data);
     status = call(in, "POST", body, &answer, "/%ss/create", kind);
     if (exit_of(status) == EXIT_OK)
-        (void)puts(text_at(answer, "ID"));
+        printable_printf(stdout, "%s\n", text_at(answer, "ID"));
     return exit_of(status);
 }
 
 static int await_service(struct invocation *in, const char *name)
 {
-    (void)printf("updating service %s\n", name);
+    printable_printf(stdout, "updating service %s\n", name);
     return service_progress_wait(in, name, 0);
 }
 
@@ -90,7 +91,7 @@ static int update(struct invocation *in, const char *kind)
         result = exit_of(call(in, "POST", body, &answer, "/%ss/%s/rotate", kind, name));
     print_warnings(answer);
     if (result == EXIT_OK)
-        (void)puts(text_at(answer, "ID"));
+        printable_printf(stdout, "%s\n", text_at(answer, "ID"));
     services = args_flag(&in->args, "detach") ? NULL : at(answer, "Services");
     for (size_t i = 0; i < json_array_size(services); i++) {
         const char *service = json_string_value(json_array_get(services, i));

@@ -87,7 +87,7 @@ static int run_create(struct invocation *in)
         result = exit_of(call(in, "POST", spec, &answer, "/services/create"));
     if (result == EXIT_OK) {
         print_warnings(answer);
-        (void)puts(text_at(answer, "ID"));
+        printable_printf(stdout, "%s\n", text_at(answer, "ID"));
         if (!args_flag(&in->args, "detach"))
             result = service_progress_wait(in, text_at(answer, "ID"), 1);
     }
@@ -106,7 +106,7 @@ static int change(struct invocation *in, const json_t *service, const json_t *bo
     print_warnings(answer);
     if (exit_of(status) != EXIT_OK)
         return EXIT_ERROR;
-    (void)puts(text_at(service, "Spec.Name"));
+    printable_printf(stdout, "%s\n", text_at(service, "Spec.Name"));
     if (args_flag(&in->args, "detach"))
         return EXIT_OK;
     return service_progress_wait(in, text_at(service, "ID"), number_at(answer, "Revision"));

@@ -8,6 +8,7 @@
 #include "node/cli/client/logs.h"
 #include "node/cli/commands.h"
 #include "node/cli/doctor.h"
+#include "node/cli/output/printable.h"
 #include "node/cli/ui.h"
 #include "node/options/help.h"
 
@@ -82,10 +83,10 @@ static int run_version(struct invocation *in)
     int result = daemon == NULL ? EXIT_ERROR : EXIT_OK;
 
     if (daemon != NULL)
-        (void)printf("shoal %s (API %s)\n", text_at(daemon, "Version"),
-                     text_at(daemon, "ApiVersion"));
+        printable_printf(stdout, "shoal %s (API %s)\n", text_at(daemon, "Version"),
+                         text_at(daemon, "ApiVersion"));
     if (commit[0] != '\0')
-        (void)printf("daemon: commit %s\n", commit);
+        printable_printf(stdout, "daemon: commit %s\n", commit);
     (void)fputs("client: ", stdout);
     help_version(in->commit, stdout);
     return result;
@@ -138,7 +139,7 @@ static int run_log_level(struct invocation *in)
     }
     if (answer == NULL)
         return EXIT_ERROR;
-    (void)puts(text_at(answer, "Level"));
+    printable_printf(stdout, "%s\n", text_at(answer, "Level"));
     return EXIT_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 #include "node/control/maintenance/request.h"
 #include "node/maintenance/shelf/shelf.h"
 #include "node/release/release.h"
@@ -49,8 +50,8 @@ static void show_nodes(const json_t *run, json_t *shown)
 
         if (strcmp(phase, before == NULL ? "waiting" : before) == 0)
             continue;
-        (void)printf("%s: %s%s%s\n", text_at(n, "Node"), phase, detail[0] == '\0' ? "" : ": ",
-                     detail);
+        printable_printf(stdout, "%s: %s%s%s\n", text_at(n, "Node"), phase,
+                         detail[0] == '\0' ? "" : ": ", detail);
         (void)json_object_set_new(shown, id, json_string(phase)); /* or it is shown twice */
     }
     (void)fflush(stdout); /* people watch it */
@@ -62,16 +63,17 @@ static int show_end(const json_t *run)
     const char *message = text_at(run, "Message");
 
     if (strcmp(state, "done") == 0 && strcmp(action, "upgrade") == 0)
-        (void)printf("all nodes run %s\n", text_at(run, "TargetVersion"));
+        printable_printf(stdout, "all nodes run %s\n", text_at(run, "TargetVersion"));
     else if (strcmp(state, "done") == 0)
         (void)puts("the nodes have rebooted and are ready");
     else if (strcmp(state, "refused") == 0)
-        (void)fprintf(stderr, "shoal: no node was changed: %s\n", message);
+        printable_printf(stderr, "shoal: no node was changed: %s\n", message);
     else if (strcmp(state, "incomplete") == 0)
-        (void)fprintf(stderr, "shoal: the %s is incomplete: %s; run it again when they are able\n",
-                      action, message);
+        printable_printf(stderr,
+                         "shoal: the %s is incomplete: %s; run it again when they are able\n",
+                         action, message);
     else
-        (void)fprintf(stderr, "shoal: the %s has stopped: %s\n", action, message);
+        printable_printf(stderr, "shoal: the %s has stopped: %s\n", action, message);
     return strcmp(state, "done") == 0 ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -85,14 +87,14 @@ static json_t *await_run(struct invocation *in)
 
     while ((status = client_poll(in->client, "/maintenance", &run, why, sizeof(why))) != 200) {
         if (status >= 400 && status < 500) {
-            (void)fprintf(stderr, "shoal: %s\n", why);
+            printable_printf(stderr, "shoal: %s\n", why);
             return NULL;
         }
         if (time(NULL) - began > (time_t)SILENCE_MINUTES * 60) {
-            (void)fprintf(stderr,
-                          "shoal: no answer for %d minutes (%s); the outcome is unknown: run "
-                          "`shoal %s` without arguments on a manager\n",
-                          SILENCE_MINUTES, why, in->command->name);
+            printable_printf(stderr,
+                             "shoal: no answer for %d minutes (%s); the outcome is unknown: run "
+                             "`shoal %s` without arguments on a manager\n",
+                             SILENCE_MINUTES, why, in->command->name);
             return NULL;
         }
         (void)nanosleep(&(struct timespec){ .tv_sec = 1 }, NULL); /* a signal ends it anyhow */
@@ -150,15 +152,16 @@ static bool is_still_true(struct invocation *in, const json_t *run)
 
         if (version[0] == '\0' || strcmp(version, target) == 0)
             continue;
-        (void)printf("%s: runs %s\n", text_at(d, "Hostname"), version);
+        printable_printf(stdout, "%s: runs %s\n", text_at(d, "Hostname"), version);
         is_true = false;
     }
     (void)fflush(stdout); /* before the error */
     if (nodes != NULL && !is_true)
-        (void)fprintf(stderr,
-                      "shoal: the last upgrade brought all nodes to %s, but some now run another "
-                      "version; `shoal upgrade FILE..` upgrades the older ones\n",
-                      target);
+        printable_printf(
+            stderr,
+            "shoal: the last upgrade brought all nodes to %s, but some now run another "
+            "version; `shoal upgrade FILE..` upgrades the older ones\n",
+            target);
     return is_true;
 }
 
@@ -191,7 +194,7 @@ static bool can_begin(struct invocation *in)
     json_auto_t *version = get_json(in, "/version");
 
     if (version != NULL && version_compare(text_at(version, "Version"), "0.4.0") < 0)
-        (void)fprintf(
+        printable_printf(
             stderr,
             "shoal: this manager runs %s, and nodes before 0.4.0 cannot take part. Upgrade "
             "each once by hand, the leader last: `apt install ./FILE.deb` there\n",

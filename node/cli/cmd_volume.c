@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 
 static const struct option_def create_options[] = {
     { .name = "label",
@@ -43,7 +44,7 @@ static int run_create(struct invocation *in)
     int result = exit_of(call(in, "POST", body, &created, "/volumes/create"));
 
     if (result == EXIT_OK)
-        (void)puts(text_at(created, "Name"));
+        printable_printf(stdout, "%s\n", text_at(created, "Name"));
     return result;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/text/parse.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 
 #define POLL_US 200000
 
@@ -129,8 +130,8 @@ static json_t *await_job(struct invocation *in, const char *what, const char *id
             error = "it was cancelled, or another has followed it";
         if (id[0] == '\0' || error[0] == '\0')
             return json_incref(v);
-        (void)fprintf(stderr, "shoal: the %s of volume %s failed: %s\n", what, text_at(v, "Name"),
-                      error);
+        printable_printf(stderr, "shoal: the %s of volume %s failed: %s\n", what,
+                         text_at(v, "Name"), error);
         return NULL;
     }
 }
@@ -155,10 +156,10 @@ static int run_backup(struct invocation *in)
     v = await_job(in, "backup", text_at(begun, "ID"));
     if (v == NULL)
         return EXIT_ERROR;
-    (void)printf("volume %s is backed up as of %s\n", text_at(v, "Name"),
-                 text_at(v, "Backup.GoodAt"));
+    printable_printf(stdout, "volume %s is backed up as of %s\n", text_at(v, "Name"),
+                     text_at(v, "Backup.GoodAt"));
     if (at(v, "Backup.NextAt") != NULL)
-        (void)printf("the next backup is at %s\n", text_at(v, "Backup.NextAt"));
+        printable_printf(stdout, "the next backup is at %s\n", text_at(v, "Backup.NextAt"));
     return EXIT_OK;
 }
 
@@ -209,10 +210,11 @@ static int run_restore(struct invocation *in)
     v = await_job(in, "restore", text_at(begun, "ID"));
     if (v == NULL)
         return EXIT_ERROR;
-    (void)printf("volume %s is restored on %s, as of %s\n"
-                 "any data that it had is kept as volume %s.diverged-*\n",
-                 text_at(v, "Name"), text_at(v, "Node"), text_at(v, "Backup.RestoredFrom"),
-                 text_at(v, "Name"));
+    printable_printf(stdout,
+                     "volume %s is restored on %s, as of %s\n"
+                     "any data that it had is kept as volume %s.diverged-*\n",
+                     text_at(v, "Name"), text_at(v, "Node"), text_at(v, "Backup.RestoredFrom"),
+                     text_at(v, "Name"));
     return EXIT_OK;
 }
 

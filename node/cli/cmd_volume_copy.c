@@ -5,6 +5,7 @@
 
 #include "base/time/time_text.h"
 #include "node/cli/commands.h"
+#include "node/cli/output/printable.h"
 
 #define POLL_US 200000
 
@@ -76,12 +77,12 @@ static int print_outcome(const json_t *v, const char *id)
     if (strcmp(text_at(v, "LastMove.ID"), id) != 0)
         error = "another move has followed it";
     if (error[0] != '\0') {
-        (void)fprintf(stderr, "shoal: the move of volume %s failed: %s; it is on %s\n", name, error,
-                      text_at(v, "Node"));
+        printable_printf(stderr, "shoal: the move of volume %s failed: %s; it is on %s\n", name,
+                         error, text_at(v, "Node"));
         return EXIT_ERROR;
     }
-    (void)printf("volume %s is on %s; handed over after a pause of %.1fs\n", name,
-                 text_at(v, "Node"), seconds_at(v, "LastMove.Pause"));
+    printable_printf(stdout, "volume %s is on %s; handed over after a pause of %.1fs\n", name,
+                     text_at(v, "Node"), seconds_at(v, "LastMove.Pause"));
     return EXIT_OK;
 }
 
@@ -121,7 +122,7 @@ static int wait_for_move(struct invocation *in, const char *id)
             return print_outcome(v, id);
         describe_move(at(v, "Move"), line, sizeof(line));
         if (strcmp(line, shown) != 0)
-            (void)printf("%s\n", line);
+            printable_printf(stdout, "%s\n", line);
         (void)fflush(stdout);
         memcpy(shown, line, sizeof(shown));
     }
@@ -136,7 +137,8 @@ static int run_move(struct invocation *in)
         return result;
     if (text_at(begun, "ID")[0] != '\0')
         return wait_for_move(in, text_at(begun, "ID"));
-    (void)printf("volume %s stays on %s\n", in->args.positional[0], in->args.positional[1]);
+    printable_printf(stdout, "volume %s stays on %s\n", in->args.positional[0],
+                     in->args.positional[1]);
     return EXIT_OK;
 }
 
@@ -152,13 +154,13 @@ static int wait_for_refresh(struct invocation *in)
         if (v == NULL)
             return EXIT_ERROR;
         if (at(v, "Standby") == NULL || (is_idle && error[0] != '\0')) {
-            (void)fprintf(stderr, "shoal: the standby copy of volume %s failed: %s\n",
-                          text_at(v, "Name"), is_idle ? error : "it was ended");
+            printable_printf(stderr, "shoal: the standby copy of volume %s failed: %s\n",
+                             text_at(v, "Name"), is_idle ? error : "it was ended");
             return EXIT_ERROR;
         }
         if (is_idle && at(v, "Standby.Copy.Since") != NULL && at(v, "Standby.TakenAt") != NULL) {
-            (void)printf("volume %s has a standby copy on %s\n", text_at(v, "Name"),
-                         in->args.positional[1]);
+            printable_printf(stdout, "volume %s has a standby copy on %s\n", text_at(v, "Name"),
+                             in->args.positional[1]);
             return EXIT_OK;
         }
     }
@@ -193,8 +195,8 @@ static void print_age(const json_t *v)
     char age[64];
 
     if (taken[0] != '\0')
-        (void)printf("the standby copy of volume %s was taken %s (%s)\n", text_at(v, "Name"),
-                     ago(taken, age, sizeof(age)), taken);
+        printable_printf(stdout, "the standby copy of volume %s was taken %s (%s)\n",
+                         text_at(v, "Name"), ago(taken, age, sizeof(age)), taken);
 }
 
 static int run_failover(struct invocation *in)
@@ -224,7 +226,7 @@ static void print_node(struct invocation *in, const char *what, const char *id)
     for (size_t i = 0; i < json_array_size(nodes); i++)
         if (strcmp(text_at(json_array_get(nodes, i), "ID"), id) == 0)
             name = text_at(json_array_get(nodes, i), "Description.Hostname");
-    (void)printf("%s %s", what, name);
+    printable_printf(stdout, "%s %s", what, name);
 }
 
 static int run_status(struct invocation *in)
@@ -234,14 +236,14 @@ static int run_status(struct invocation *in)
 
     if (v == NULL)
         return EXIT_ERROR;
-    (void)printf("volume %s is %s on %s\n", text_at(v, "Name"), text_at(v, "State"),
-                 text_at(v, "Node"));
+    printable_printf(stdout, "volume %s is %s on %s\n", text_at(v, "Name"), text_at(v, "State"),
+                     text_at(v, "Node"));
     if (at(v, "Move") != NULL) {
         describe_move(at(v, "Move"), text, sizeof(text));
         print_node(in, "it moves to", text_at(v, "Move.Copy.NodeID"));
-        (void)printf(": %s\n", text);
+        printable_printf(stdout, ": %s\n", text);
     } else if (text_at(v, "LastMove.Error")[0] != '\0') {
-        (void)printf("its last move failed: %s\n", text_at(v, "LastMove.Error"));
+        printable_printf(stdout, "its last move failed: %s\n", text_at(v, "LastMove.Error"));
     }
     if (strcmp(text_at(v, "Move.Copy.Phase"), "waiting") == 0)
         (void)printf("the expected pause of %.1fs is above the limit of %.0fs; `shoal volume move` "
@@ -255,7 +257,7 @@ static int run_status(struct invocation *in)
     (void)printf(", refreshed every %s\n", text);
     print_age(v);
     if (text_at(v, "Standby.Copy.Error")[0] != '\0')
-        (void)printf("its last refresh failed: %s\n", text_at(v, "Standby.Copy.Error"));
+        printable_printf(stdout, "its last refresh failed: %s\n", text_at(v, "Standby.Copy.Error"));
     return EXIT_OK;
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/sys/process.h"
 #include "node/cli/image_archive.h"
+#include "node/cli/output/printable.h"
 
 #define OWN_ENGINE "/run/shoal/shoal.sock"
 #define IMAGES_MAX 64
@@ -109,7 +110,7 @@ static json_t *known_layers(struct client *client)
     if (status == 404 || status == 405)
         return json_object();
     if (status >= 400)
-        (void)fprintf(stderr, "shoal: %s\n", why);
+        printable_printf(stderr, "shoal: %s\n", why);
     return known;
 }
 
@@ -119,7 +120,7 @@ static int send_missing(struct client *client, int from_fd, const json_t *known,
     struct fault why;
 
     if (image_archive_thin(from_fd, known, fd, &thin, &why) < 0) {
-        (void)fprintf(stderr, "shoal: %s\n", why.text);
+        printable_printf(stderr, "shoal: %s\n", why.text);
         return EXIT_ERROR;
     }
     (void)printf("sending %zu of %zu layers, %.1f MB\n", thin.layers_kept,

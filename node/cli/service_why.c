@@ -42,7 +42,7 @@ static void print_table(const json_t *why)
     struct listing t;
     int verdict;
 
-    (void)printf("%s: ", name);
+    printable_printf(stdout, "%s: ", name);
     printable_put(text_at(why, "Message"), stdout);
     (void)putchar('\n');
     if (enum_parse(&verdict_state_names, text_at(why, "Verdict"), &verdict) == 0 &&

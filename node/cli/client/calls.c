@@ -223,7 +223,7 @@ int prune(struct invocation *in, const char *path, const char *list, const char 
         exit_of(call(in, "POST", NULL, &answer, "%s?filters=%s", path, str_or_empty(query)));
 
     json_array_foreach (at(answer, list), i, gone)
-        (void)puts(json_string_value(gone));
+        printable_printf(stdout, "%s\n", json_string_value(gone));
     free(text);
     free(query);
     return result;

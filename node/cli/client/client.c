@@ -171,7 +171,7 @@ static int report(struct client *c, CURLcode code)
     if (c->is_quiet)
         return ERR_UNAVAILABLE;
     if (c->remote.error.text[0] != '\0')
-        (void)fprintf(stderr, "shoal: %s\n", c->remote.error.text);
+        printable_printf(stderr, "shoal: %s\n", c->remote.error.text);
     else if (code == CURLE_COULDNT_CONNECT)
         (void)fprintf(
             stderr,
@@ -349,10 +349,10 @@ static bool print_progress(struct slice lines)
         if (stream != NULL)
             (void)fwrite(stream, 1, json_string_length(json_object_get(line, "stream")), stdout);
         if (status != NULL && !is_partial(line))
-            (void)puts(status);
+            printable_printf(stdout, "%s\n", status);
         (void)fflush(stdout);
         if (error != NULL) {
-            (void)fprintf(stderr, "shoal: %s\n", error);
+            printable_printf(stderr, "shoal: %s\n", error);
             good = false;
         }
         at += len + 1;
@@ -406,7 +406,7 @@ static int upload(struct client *c, const char *method, const char *path, int fd
     rc = perform(c, &status);
     if (rc == 0 && status >= 400) {
         take_why(&answer, status, why, sizeof(why));
-        (void)fprintf(stderr, "shoal: %s\n", why);
+        printable_printf(stderr, "shoal: %s\n", why);
     } else if (rc == 0 && (!print_progress(buf_slice(&answer)) || progress.has_failed)) {
         rc = ERR_INVALID;
     }
@@ -467,7 +467,7 @@ int client_stream(struct client *c, const char *path,
     (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &status);
     if (status >= 400) {
         take_why(&s.error, status, why, sizeof(why));
-        (void)fprintf(stderr, "shoal: %s\n", why);
+        printable_printf(stderr, "shoal: %s\n", why);
     }
     buf_deinit(&s.error);
     if (code == CURLE_PARTIAL_FILE && c->cut_text != NULL) {

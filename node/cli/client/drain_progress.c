@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "node/cli/client/held_volumes.h"
+#include "node/cli/output/printable.h"
 
 #define POLL_NS 300000000
 
@@ -41,8 +42,8 @@ static bool is_blocked(const struct drain *d, const json_t *task)
         if (strcmp(text_at(r, "Code"), "move_blocked") != 0 ||
             strcmp(text_at(r, "NodeID"), text_at(task, "NodeID")) != 0)
             continue;
-        (void)fprintf(stderr, "shoal: service %s: %s; `shoal service why %s` has the details\n",
-                      text_at(why, "Name"), text_at(r, "Message"), text_at(why, "Name"));
+        printable_printf(stderr, "shoal: service %s: %s; `shoal service why %s` has the details\n",
+                         text_at(why, "Name"), text_at(r, "Message"), text_at(why, "Name"));
         return true;
     }
     return false;
@@ -75,7 +76,7 @@ static bool stays(const struct drain *d, const char *name, bool *is_moving)
 
     *is_moving = *is_moving || text_at(claim, "Move.Copy.Phase")[0] != '\0';
     if (obstacle != NULL)
-        (void)fprintf(stderr, "shoal: volume %s is still on %s: %s\n", name, d->name, obstacle);
+        printable_printf(stderr, "shoal: volume %s is still on %s: %s\n", name, d->name, obstacle);
     return claim == NULL || obstacle != NULL;
 }
 
@@ -88,10 +89,10 @@ static int judge_held(struct drain *d, const json_t *node, const json_t *names)
         const char *name = json_string_value(json_array_get(names, i));
 
         if (!is_up)
-            (void)fprintf(stderr, "shoal: volume %s is still on %s, which is down\n", name,
-                          d->name);
+            printable_printf(stderr, "shoal: volume %s is still on %s, which is down\n", name,
+                             d->name);
         else if (left != d->volumes_shown)
-            (void)printf("waiting for volume %s to leave %s\n", name, d->name);
+            printable_printf(stdout, "waiting for volume %s to leave %s\n", name, d->name);
         staying += !is_up || stays(d, name, &is_moving);
     }
     (void)fflush(stdout); /* people watch it */
@@ -110,13 +111,13 @@ static int judge_volumes(struct drain *d, const json_t *node)
 
     if (status != 200 && status != 404) { /* 404: a daemon from before claims */
         if (status > 0)
-            (void)fprintf(stderr, "shoal: %s\n", why);
+            printable_printf(stderr, "shoal: %s\n", why);
         return EXIT_ERROR;
     }
     names = held_volumes(rows, text_at(node, "ID"));
     if (json_array_size(names) > 0)
         return judge_held(d, node, names);
-    (void)printf("%s runs no task and holds no claimed volume\n", d->name);
+    printable_printf(stdout, "%s runs no task and holds no claimed volume\n", d->name);
     return EXIT_OK;
 }
 
@@ -127,18 +128,19 @@ static int judge(struct drain *d, const json_t *node, const json_t *tasks)
     for (size_t i = 0; i < json_array_size(tasks); i++)
         left += may_run(json_array_get(tasks, i));
     if (strcmp(text_at(node, "Spec.Availability"), "drain") != 0) {
-        (void)fprintf(stderr, "shoal: node %s is no longer drained\n", d->name);
+        printable_printf(stderr, "shoal: node %s is no longer drained\n", d->name);
         return EXIT_ERROR;
     }
     if (left == 0)
         return judge_volumes(d, node);
     if (strcmp(text_at(node, "Status.State"), "ready") != 0) {
-        (void)fprintf(stderr, "shoal: node %s is down, so its tasks may still run there\n",
-                      d->name);
+        printable_printf(stderr, "shoal: node %s is down, so its tasks may still run there\n",
+                         d->name);
         return EXIT_ERROR;
     }
     if (left != d->shown)
-        (void)printf("waiting for %zu task%s to leave %s\n", left, left == 1 ? "" : "s", d->name);
+        printable_printf(stdout, "waiting for %zu task%s to leave %s\n", left, left == 1 ? "" : "s",
+                         d->name);
     (void)fflush(stdout); /* people watch it */
     d->shown = left;
     return count_blocked(d, tasks) > 0 ? EXIT_ERROR : GOES_ON;

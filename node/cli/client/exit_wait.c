@@ -10,6 +10,7 @@
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "node/cli/client/raw.h"
+#include "node/cli/output/printable.h"
 
 #define ANSWER_LEN_MAX (64 * KIB)
 
@@ -25,8 +26,8 @@ int exit_wait_begin(const char *socket, const char *id, bool removed)
     status = raw_post(fd, RAW_UNTIL_CLOSE, path, "", NULL);
     if (status == 200)
         return fd;
-    (void)fprintf(stderr, "shoal: cannot wait for container %s to exit: %s\n", id,
-                  status < 0 ? err_text(status) : "the node refused");
+    printable_printf(stderr, "shoal: cannot wait for container %s to exit: %s\n", id,
+                     status < 0 ? err_text(status) : "the node refused");
     (void)close(fd); /* only read */
     return ERR_UNAVAILABLE;
 }
@@ -49,8 +50,8 @@ static int parse(const struct buf *answer)
         json_is_integer(code) && error == NULL ? (int)json_integer_value(code) : ERR_UNAVAILABLE;
 
     if (result < 0)
-        (void)fprintf(stderr, "shoal: exit status unknown: %s\n",
-                      error == NULL ? "lost connection to the node" : error);
+        printable_printf(stderr, "shoal: exit status unknown: %s\n",
+                         error == NULL ? "lost connection to the node" : error);
     return result;
 }
 

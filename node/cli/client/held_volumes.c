@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/cli/output/printable.h"
+
 /* The leader begins a move a little after the drain, and an error may be that of an earlier move. */
 enum { LOOKS_AFTER_ERROR = 10, LOOKS_WITHOUT_ERROR = 50 };
 enum { ANONYMOUS_NAME_LEN = 64 };
@@ -78,7 +80,7 @@ static void warn(const char *node, const json_t *names, bool are_claimed)
     (void)fprintf(stderr, "shoal: warning: %s %s:", node,
                   are_claimed ? "held claimed volumes" : "has volumes that may be claimed");
     for (size_t i = 0; i < json_array_size(names); i++)
-        (void)fprintf(stderr, " %s", json_string_value(json_array_get(names, i)));
+        printable_printf(stderr, " %s", json_string_value(json_array_get(names, i)));
     (void)fprintf(stderr,
                   "\n%sThe data stays on that host, and tasks wait for it. Join the host again and "
                   "use `shoal volume move`, or use `shoal volume failover` or `shoal volume "

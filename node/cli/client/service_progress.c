@@ -218,7 +218,7 @@ static bool fetch_verdict(struct wait *w)
         return true;
     if (status != 200 && status != 404) {
         if (status > 0)
-            (void)fprintf(stderr, "shoal: %s\n", why);
+            printable_printf(stderr, "shoal: %s\n", why);
         return false;
     }
     if (enum_parse(&verdict_state_names, text_at(v, "State"), &state) < 0 ||
@@ -259,20 +259,20 @@ static int report(const struct wait *w, const char *name)
 
     (void)fflush(stdout); /* the progress comes first */
     if (w->state == VERDICT_DONE && w->has_verdicts && w->reason[0] != '\0') {
-        (void)fprintf(stderr, "shoal: warning: service %s: ", name);
+        printable_printf(stderr, "shoal: warning: service %s: ", name);
         printable_put(w->reason, stderr);
         (void)fputc('\n', stderr);
     }
     if (w->state == VERDICT_DONE)
         return EXIT_OK;
-    (void)fprintf(out, "%sservice %s: the change %s: ", out == stderr ? "shoal: " : "", name,
-                  verdict_phrase(w->state));
+    printable_printf(out, "%sservice %s: the change %s: ", out == stderr ? "shoal: " : "", name,
+                     verdict_phrase(w->state));
     printable_put(w->reason, out);
     if (w->state == VERDICT_ON_HOLD)
-        (void)fprintf(out, "; run `shoal service promote %s` or `shoal service rollback %s`\n",
-                      name, name);
+        printable_printf(out, "; run `shoal service promote %s` or `shoal service rollback %s`\n",
+                         name, name);
     else
-        (void)fprintf(out, "; see `shoal service why %s`\n", name);
+        printable_printf(out, "; see `shoal service why %s`\n", name);
     return w->state == VERDICT_ON_HOLD ? EXIT_OK : EXIT_ERROR;
 }
 

@@ -17,6 +17,7 @@
 #include "base/units.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/client/raw.h"
+#include "node/cli/output/printable.h"
 
 #define REFUSAL_LEN_MAX 16384
 
@@ -50,7 +51,7 @@ static int refuse(int fd, size_t len)
     json_auto_t *body = n <= 0 ? NULL : json_loadb(text, (size_t)n, 0, NULL);
     const char *message = json_string_value(json_object_get(body, "message"));
 
-    (void)fprintf(stderr, "shoal: %s\n", message == NULL ? "the node refused" : message);
+    printable_printf(stderr, "shoal: %s\n", message == NULL ? "the node refused" : message);
     return ERR_INVALID;
 }
 

@@ -1,5 +1,7 @@
 #include "node/cli/output/printable.h"
 
+#include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define ESCAPE_MAX 8
@@ -35,19 +37,44 @@ static size_t escape(const char *text, char out[ESCAPE_MAX])
     return c == 0xc2 ? 2 : 1;
 }
 
-void printable_put(const char *text, FILE *out)
+/* Ordinary text is written in one piece: standard error has no buffer, and may be shared. */
+static void put_escaped(const char *text, const char *kept, FILE *out)
 {
+    const char *plain = text;
     char escaped[ESCAPE_MAX];
 
     while (*text != '\0') {
-        size_t len = escape(text, escaped);
+        size_t len = strchr(kept, *text) != NULL ? 0 : escape(text, escaped);
 
-        if (len > 0)
-            (void)fputs(escaped, out);
-        else
-            (void)fputc(*text, out);
+        if (len > 0) {
+            (void)fprintf(out, "%.*s%s", (int)(text - plain), plain, escaped);
+            plain = text + len;
+        }
         text += len > 0 ? len : 1;
     }
+    (void)fputs(plain, out);
+}
+
+void printable_put(const char *text, FILE *out)
+{
+    put_escaped(text, "", out);
+}
+
+void printable_printf(FILE *out, const char *format, ...)
+{
+    va_list args;
+    char *text;
+    int len;
+
+    va_start(args, format);
+    len = vasprintf(&text, format, args);
+    va_end(args);
+    if (len < 0) {
+        (void)fputs("shoal: out of memory\n", stderr);
+        exit(1);
+    }
+    put_escaped(text, "\n\t", out);
+    free(text);
 }
 
 size_t printable_width(const char *text)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/time/cron.h"
@@ -12,6 +13,10 @@
 
 #define RETRY_NS       (300 * (int64_t)NS_PER_S)
 #define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
+
+/* Of the settings of all jobs of one node. Their orders travel in one row of its assignment, which must
+ * fit into a frame with all other orders. */
+#define SETTINGS_LEN_MAX (1 * MIB)
 
 /* 0: never. */
 static wall_ns next_time(const struct backup_settings *s, wall_ns now)
@@ -34,6 +39,37 @@ static int find_secret(const struct plan *p, const char *name, struct id *out, s
     return 0;
 }
 
+static size_t length_of(const struct backup_settings *s)
+{
+    const char *const texts[] = { s->repository, s->password, s->credentials,
+                                  s->host_key,   s->schedule, s->hook };
+    size_t len = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        len += strlen(str_or_empty(texts[i]));
+    return len;
+}
+
+static int check_room(const struct plan *p, const struct id *node, const struct backup_settings *s,
+                      struct fault *why)
+{
+    size_t len = length_of(s);
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+
+        if (v != NULL && v->backup.job != NULL && id_equal(&v->backup.job->node_id, node))
+            len += length_of(&v->backup.job->order.settings);
+    }
+    if (len <= SETTINGS_LEN_MAX)
+        return 0;
+    return fault_set(
+        why, ERR_CONFLICT,
+        "%.64s has too many backups and restores in progress; wait until some have ended",
+        node_name(plan_get_node(p, node)));
+}
+
 int backup_begin(struct plan *p, const struct id *volume, const struct backup_settings *settings,
                  enum backup_step step, const struct id *node, const char *snapshot,
                  struct fault *why)
@@ -47,6 +83,8 @@ int backup_begin(struct plan *p, const struct id *volume, const struct backup_se
         (!str_is_empty(settings->credentials) &&
          find_secret(p, settings->credentials, &job.order.credentials_id, why) < 0))
         return ERR_NOT_FOUND;
+    if (check_room(p, node, settings, why) < 0)
+        return ERR_CONFLICT;
     job.order.settings = *settings;
     job.order.snapshot = unconst(snapshot);
     job.order.cluster_id = store_the_cluster(p->store)->id;

@@ -1,4 +1,5 @@
 /* Backups of volumes: settings, the schedule, and the steps of a restore. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -6,6 +7,7 @@
 #include "node/control/copies/copies.h"
 #include "node/control/explain/volumes.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node_control/support_dispatch.h"
 #include "tests/unit/node_control/support_volume.h"
 
 #define SETTINGS(place, ...)    \
@@ -395,6 +397,38 @@ static void test_an_abandoned_volume_is_restored_on_its_former_holder(UNUSED voi
     world_deinit(&w);
 }
 
+static void test_a_node_gets_no_more_jobs_than_its_assignment_holds(UNUSED void **state)
+{
+    char place[1025] = "/", hook[4097] = "", name[16];
+    struct backup_request r = { .settings = SETTINGS(place, .hook = hook), .node = unconst("h2") };
+    struct dispatcher *d;
+    struct holder h2;
+    struct world w;
+    struct id job;
+    int rc = 0, count = 0;
+
+    memset(place + 1, 'p', sizeof(place) - 2);
+    memset(hook, 'h', sizeof(hook) - 1);
+    (void)begin(&w);
+    for (; rc == 0 && count < 1000; count++) {
+        (void)snprintf(name, sizeof(name), "v%d", count);
+        rc = world_apply(&w, admit_volume_backup(world_admit(&w), BACKUP_LISTING, name, &r, &job));
+    }
+    assert_int_equal(dispatcher_new(&d), 0);
+    holder_init(&h2, &w.nodes[1]);
+    holder_hello(&h2, d);
+    holders_serve(&h2, 1, d, w.store); /* fails if a row is left out */
+    assert_int_equal(rc, ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "h2 has too many backups and restores in progress"));
+    assert_true(count > 200);
+
+    r.node = unconst("h1");
+    assert_int_equal(ask(&w, BACKUP_LISTING, name, r), 0);
+    holder_deinit(&h2);
+    dispatcher_free(d);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -413,6 +447,7 @@ int main(void)
         cmocka_unit_test(test_a_restore_cancels_a_backup),
         cmocka_unit_test(test_the_secrets_of_the_settings_and_of_the_job_stay),
         cmocka_unit_test(test_an_abandoned_volume_is_restored_on_its_former_holder),
+        cmocka_unit_test(test_a_node_gets_no_more_jobs_than_its_assignment_holds),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,8 +5,9 @@
 #include "node/manager/manager_impl.h"
 #include "node/manager/membership.h"
 
-#define SYNC_RETRY_NS  (1 * NS_PER_S)
-#define QUEUES_POLL_NS (5 * NS_PER_MS)
+#define SYNC_RETRY_NS   (1 * NS_PER_S)
+#define QUEUES_POLL_NS  (5 * NS_PER_MS)
+#define MEMORY_RETRY_NS (1 * NS_PER_S)
 
 /* --- Gaining and losing leadership */
 
@@ -167,8 +168,10 @@ static void turn_dispatcher(struct manager *m, mono_ns *deadline)
     size_t asked = 0;
 
     if (uv_hrtime() >= m->pace.next_turn) {
-        if (dispatcher_turn(m->dispatcher, m->store, &out) < 0)
+        if (dispatcher_turn(m->dispatcher, m->store, &out) < 0) {
+            *deadline = MIN(*deadline, mono_after(uv_hrtime(), MEMORY_RETRY_NS));
             return;
+        }
         for (size_t i = 0; i < out.count; i++) {
             asked += out.items[i].confirm;
             m->cfg.send_encoded(m->cfg.ctx, &out.items[i].node, buf_slice(&out.items[i].frame));

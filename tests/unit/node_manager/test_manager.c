@@ -1,6 +1,8 @@
 /* Several managers: requests that travel to the leader, and what their callers hear. */
 #include "base/err.h"
+#include "node/manager/manager_impl.h"
 #include "support_managers.h"
+#include "tests/support/oom.h"
 #include "tests/support/unit.h"
 
 static struct seats seats;
@@ -243,6 +245,30 @@ TEST(test_an_agent_whose_hello_was_lost_is_sent_to_say_it_again)
     SEATS_UNTIL(&seats, leader->acks >= acks + 2);
 }
 
+/* In a quiet cluster nothing else may wake the leader. */
+TEST(test_assignments_are_tried_again_when_memory_ran_out)
+{
+    struct seat *leader = seats_leader(&seats);
+    struct manager *m = leader->manager;
+    unsigned n = 0, postponed = 0;
+    bool has_failed;
+
+    do {
+        assert_int_equal(dispatcher_hello(m->dispatcher, seat_id(leader), &(struct hello){ 0 }), 0);
+        m->pace.next_turn = 0;
+        assert_int_equal(uv_timer_stop(&m->timer), 0);
+        manager_wake(m);
+        m->planning = true; /* the control would set the timer too */
+        oom_fail_at(++n);
+        leader_on_pump(&m->pump);
+        has_failed = oom_has_failed();
+        m->planning = false;
+        postponed += dispatcher_is_due(m->dispatcher);
+        assert_true(!dispatcher_is_due(m->dispatcher) || uv_is_active((uv_handle_t *)&m->timer));
+    } while (has_failed);
+    assert_true(postponed > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +300,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_a_demoted_follower_and_then_a_demoted_leader_are_let_go, open_three, close_seats),
         cmocka_unit_test_setup_teardown(test_an_agent_whose_hello_was_lost_is_sent_to_say_it_again,
+                                        open_one, close_seats),
+        cmocka_unit_test_setup_teardown(test_assignments_are_tried_again_when_memory_ran_out,
                                         open_one, close_seats),
     };
 

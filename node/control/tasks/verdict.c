@@ -328,9 +328,6 @@ static void judge_update(struct plan *p, const struct census *c, struct change_v
     switch (u == NULL ? UPDATE_NONE : u->state) {
     case UPDATE_NONE:
         judge_tasks(p, c, v);
-        if (v->state == VERDICT_DONE && revision_present(c->s) != NULL &&
-            !allow_is_in_force(p, c->s))
-            conclude(v, VERDICT_IN_PROGRESS, "%s", "the nodes are applying its network rules");
         return;
     case UPDATE_PAUSED:
     case UPDATE_ROLLBACK_PAUSED:
@@ -359,10 +356,13 @@ struct change_verdict service_verdict(struct plan *p, const struct service *s)
     struct census c = take_census(p, s);
     struct change_verdict v = { .revision = s->spec_version, .done = c.done, .wanted = c.wanted };
 
-    if ((now != NULL && now->outcome == VERDICT_DONE) || periodic_is_wanted(&s->spec))
+    if ((now != NULL && now->outcome == VERDICT_DONE) || periodic_is_wanted(&s->spec)) {
         conclude(&v, VERDICT_DONE, "%s", now == NULL ? "" : str_or_empty(now->reason));
-    else
+    } else {
         judge_update(p, &c, &v);
+        if (v.state == VERDICT_DONE && now != NULL && !allow_is_in_force(p, s))
+            conclude(&v, VERDICT_IN_PROGRESS, "%s", "the nodes are applying its network rules");
+    }
     if (v.state == VERDICT_DONE && is_revert(s))
         conclude_reverted(s, s->spec_version, &v);
     return v;

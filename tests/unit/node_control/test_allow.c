@@ -192,11 +192,13 @@ TEST(test_a_change_of_rules_is_done_when_the_nodes_have_confirmed_it)
     world_deinit(&w);
 }
 
+static uint64_t h2_stalls_at;
+
 static uint64_t routed_by_all_but_h2(void *world, const struct id *node)
 {
     const struct world *w = world;
 
-    return id_equal(node, &w->nodes[1]) ? 0 : w->index;
+    return id_equal(node, &w->nodes[1]) ? h2_stalls_at : w->index;
 }
 
 TEST(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it)
@@ -209,6 +211,7 @@ TEST(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it)
     db = create(&w, "'Mode':{'Replicated':{'Replicas':4}}," ON_BACK);
     pass(&w, 10);
     confirm(&w);
+    h2_stalls_at = 0;
     control_set_routed_by(w.control, routed_by_all_but_h2, &w);
     assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.allow':'web:80'}"), 0);
     pass(&w, 6);
@@ -265,6 +268,60 @@ TEST(test_rules_and_older_managers_exclude_each_other)
     world_deinit(&w);
 }
 
+static int remove_labels(struct world *w, const struct id *service)
+{
+    const struct service *s = store_service(w->store, service);
+    struct service_spec spec = s->spec; /* borrowed */
+    int rc;
+
+    spec.labels = (struct str_map){ 0 };
+    rc = world_apply(w, admit_service_update(world_admit(w), service, s->version.index, &spec));
+    (void)world_settle(w);
+    return rc;
+}
+
+static int empty_rules(struct world *w, const struct id *service)
+{
+    return update_from(w, service, "'Labels':{'shoal.allow':''}");
+}
+
+static int turn_off(struct world *w, const struct id *service)
+{
+    return update_from(w, service, "'Labels':{'shoal.allow.mode':'off'}");
+}
+
+static int roll_back(struct world *w, const struct id *service)
+{
+    return change_roll_back(w, service, 0);
+}
+
+TEST(test_every_way_to_remove_all_rules_names_the_nodes_that_have_not_confirmed_it)
+{
+    static int (*const ways[])(struct world *, const struct id *) = { remove_labels, empty_rules,
+                                                                      turn_off, roll_back };
+
+    for (size_t i = 0; i < ARRAY_LEN(ways); i++) {
+        struct world w;
+        struct id db;
+
+        begin(&w, 2);
+        describe(&w, 1, /*is_new=*/true);
+        db = create(&w, "'Mode':{'Replicated':{'Replicas':4}}," ON_BACK);
+        pass(&w, 10);
+        assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.allow':'web:80'}"), 0);
+        pass(&w, 10);
+        confirm(&w);
+        h2_stalls_at = w.index;
+        control_set_routed_by(w.control, routed_by_all_but_h2, &w);
+        assert_int_equal(ways[i](&w, &db), 0);
+        pass(&w, 6);
+        assert_verdict(&w, &db, "done");
+        if (strstr(change_verdict_of(&w, &db, 0).reason, "not confirmed by h2;") == NULL)
+            fail_msg("way %zu gives no warning", i);
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -276,6 +333,8 @@ int main(void)
         cmocka_unit_test(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it),
         cmocka_unit_test(test_an_older_node_never_runs_a_task_with_rules),
         cmocka_unit_test(test_rules_and_older_managers_exclude_each_other),
+        cmocka_unit_test(
+            test_every_way_to_remove_all_rules_names_the_nodes_that_have_not_confirmed_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

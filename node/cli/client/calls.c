@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/fields/json_each.h"
 #include "base/time/time_text.h"
 #include "node/cli/output/printable.h"
 
@@ -217,13 +218,11 @@ int prune(struct invocation *in, const char *path, const char *list, const char 
     char *text = json_dumps(filters, JSON_COMPACT);
     char *query = text == NULL ? NULL : client_escape(in->client, text);
     json_auto_t *answer = NULL;
-    json_t *gone;
-    size_t i;
     int result =
         exit_of(call(in, "POST", NULL, &answer, "%s?filters=%s", path, str_or_empty(query)));
 
-    json_array_foreach (at(answer, list), i, gone)
-        printable_printf(stdout, "%s\n", json_string_value(gone));
+    EACH_ITEM (gone, at(answer, list))
+        printable_printf(stdout, "%s\n", text_at(gone.value, ""));
     free(text);
     free(query);
     return result;

@@ -21,6 +21,8 @@
 
 #define WHITEOUT_PREFIX ".wh."
 #define OPAQUE_NAME     ".wh..wh..opq"
+#define WRITE_BACK_MIN \
+    ((la_int64_t)(16 * KIB)) /* smaller files are left to the flush, which joins their writes */
 
 static bool is_whiteout(const struct stat *st)
 {
@@ -101,7 +103,8 @@ static int make_dir(struct unpacker *p, struct archive_entry *entry, int dir, co
     return rc;
 }
 
-static int write_blocks(struct unpacker *p, int fd, la_int64_t size)
+/* *len_on_disk: up to the last block that is no hole. */
+static int write_blocks(struct unpacker *p, int fd, la_int64_t size, la_int64_t *len_on_disk)
 {
     const void *block;
     size_t len;
@@ -132,6 +135,7 @@ static int write_blocks(struct unpacker *p, int fd, la_int64_t size)
             offset += n;
             len -= (size_t)n;
         }
+        *len_on_disk = offset;
     }
     /* Docker's client leaves out the last padding, which Go's reader accepts. */
     p->has_ended = got != ARCHIVE_EOF && p->r->is_at_end && end == (uint64_t)size;
@@ -141,15 +145,19 @@ static int write_blocks(struct unpacker *p, int fd, la_int64_t size)
 static int make_file(struct unpacker *p, struct archive_entry *entry, int dir, const char *base)
 {
     int fd = openat(dir, base, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    la_int64_t size = archive_entry_size(entry);
+    la_int64_t size = archive_entry_size(entry), len_on_disk = 0;
     int rc;
 
     if (fd < 0)
         return -errno;
-    rc = write_blocks(p, fd, size);
+    rc = write_blocks(p, fd, size, &len_on_disk);
     /* A sparse file may end in a hole. */
-    if (rc == 0 && size > 0 && ((uint64_t)size > UNPACKED_BYTES_MAX || ftruncate(fd, size) < 0))
+    if (rc == 0 && size > 0 &&
+        ((uint64_t)size > UNPACKED_BYTES_MAX || (len_on_disk != size && ftruncate(fd, size) < 0)))
         rc = ERR_TOO_LARGE;
+    /* The disk works while more is unpacked. The flush at the end reports errors. */
+    if (rc == 0 && len_on_disk >= WRITE_BACK_MIN)
+        (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     if (rc == 0)
         rc = unpack_set_metadata(p, entry, fd);
     close(fd);

@@ -132,12 +132,15 @@ static void on_planned(void *owner, int err, const struct fault *why)
 static void turn_control(struct manager *m, mono_ns *deadline)
 {
     struct control_output out;
-
     struct id node;
     uint64_t sequence;
 
-    if (m->planning || control_turn(m->control, m->store, manager_now(), &out) < 0)
+    if (m->planning)
         return;
+    if (control_turn(m->control, m->store, manager_now(), &out) < 0) {
+        *deadline = MIN(*deadline, mono_after(uv_hrtime(), MEMORY_RETRY_NS));
+        return;
+    }
     while (control_next_ack(m->control, &node, &sequence))
         acknowledge(m, &node, sequence);
     *deadline = MIN(*deadline, out.deadline_ns);

@@ -269,6 +269,27 @@ TEST(test_assignments_are_tried_again_when_memory_ran_out)
     assert_true(postponed > 0);
 }
 
+TEST(test_a_plan_is_tried_again_when_memory_ran_out)
+{
+    struct manager *m = seats_leader(&seats)->manager;
+    unsigned n = 0;
+    bool has_failed;
+
+    SEATS_UNTIL(&seats, !m->planning && !m->awake && !dispatcher_is_due(m->dispatcher));
+    do {
+        SEATS_UNTIL(&seats, !m->planning);
+        control_reset(m->control);
+        assert_int_equal(uv_timer_stop(&m->timer), 0);
+        manager_wake(m);
+        oom_fail_at(++n);
+        leader_on_pump(&m->pump);
+        has_failed = oom_has_failed();
+        assert_true(!has_failed || m->planning || m->awake ||
+                    uv_is_active((uv_handle_t *)&m->timer));
+    } while (has_failed);
+    assert_true(n > 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,6 +324,8 @@ int main(void)
                                         open_one, close_seats),
         cmocka_unit_test_setup_teardown(test_assignments_are_tried_again_when_memory_ran_out,
                                         open_one, close_seats),
+        cmocka_unit_test_setup_teardown(test_a_plan_is_tried_again_when_memory_ran_out, open_one,
+                                        close_seats),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

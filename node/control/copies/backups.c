@@ -14,9 +14,13 @@
 #define RETRY_NS       (300 * (int64_t)NS_PER_S)
 #define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
 
-/* Of the settings of all jobs of one node. Their orders travel in one row of its assignment, which must
- * fit into a frame with all other orders. */
-#define SETTINGS_LEN_MAX (1 * MIB)
+/* All orders of a node travel in one row of its assignment. A frame has 4 MiB, of which earlier rows may
+ * have taken 1 MiB, and the row also has keys. */
+#define ORDERS_LEN_MAX (3 * MIB - 32 * KIB)
+
+/* The most that ids, numbers and tags take when they are encoded. */
+#define COPY_ORDER_FIXED_LEN   80
+#define BACKUP_ORDER_FIXED_LEN 144
 
 /* 0: never. */
 static wall_ns next_time(const struct backup_settings *s, wall_ns now)
@@ -39,30 +43,45 @@ static int find_secret(const struct plan *p, const char *name, struct id *out, s
     return 0;
 }
 
-static size_t length_of(const struct backup_settings *s)
+static size_t length_of_backup(const struct backup_order *order)
 {
-    const char *const texts[] = { s->repository, s->password, s->credentials,
-                                  s->host_key,   s->schedule, s->hook };
-    size_t len = 0;
+    const struct backup_settings *s = &order->settings;
+    const char *const texts[] = { s->repository, s->password, s->credentials, s->host_key,
+                                  s->schedule,   s->hook,     order->snapshot };
+    size_t len = BACKUP_ORDER_FIXED_LEN;
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         len += strlen(str_or_empty(texts[i]));
     return len;
 }
 
-static int check_room(const struct plan *p, const struct id *node, const struct backup_settings *s,
+struct orders_length {
+    const struct id *node;
+    size_t len;
+};
+
+static void add_length(void *ctx, const struct id *node, const struct copy_order *order)
+{
+    struct orders_length *all = ctx;
+
+    if (id_equal(node, all->node))
+        all->len += COPY_ORDER_FIXED_LEN + strlen(order->volume) +
+                    (order->backup == NULL ? 0 : length_of_backup(order->backup));
+}
+
+static int check_room(const struct plan *p, const struct id *node, const struct backup_order *order,
                       struct fault *why)
 {
-    size_t len = length_of(s);
+    struct orders_length all = { node, length_of_backup(order) };
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         const struct volume *v = plan_get_volume(p, &stored->id);
 
-        if (v != NULL && v->backup.job != NULL && id_equal(&v->backup.job->node_id, node))
-            len += length_of(&v->backup.job->order.settings);
+        if (v != NULL)
+            volume_orders(v, add_length, &all);
     }
-    if (len <= SETTINGS_LEN_MAX)
+    if (all.len <= ORDERS_LEN_MAX)
         return 0;
     return fault_set(
         why, ERR_CONFLICT,
@@ -83,10 +102,10 @@ int backup_begin(struct plan *p, const struct id *volume, const struct backup_se
         (!str_is_empty(settings->credentials) &&
          find_secret(p, settings->credentials, &job.order.credentials_id, why) < 0))
         return ERR_NOT_FOUND;
-    if (check_room(p, node, settings, why) < 0)
-        return ERR_CONFLICT;
     job.order.settings = *settings;
     job.order.snapshot = unconst(snapshot);
+    if (check_room(p, node, &job.order, why) < 0)
+        return ERR_CONFLICT;
     job.order.cluster_id = store_the_cluster(p->store)->id;
     job.order.must_exist = v != NULL && v->backup.good_at != 0;
     job.epoch = v == NULL ? 0 : v->epoch;

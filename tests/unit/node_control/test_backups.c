@@ -420,7 +420,7 @@ static void test_a_node_gets_no_more_jobs_than_its_assignment_holds(UNUSED void 
     holders_serve(&h2, 1, d, w.store); /* fails if a row is left out */
     assert_int_equal(rc, ERR_CONFLICT);
     assert_non_null(strstr(world_error.text, "h2 has too many backups and restores in progress"));
-    assert_true(count > 200);
+    assert_true(count > 570); /* nearly 3 MiB */
 
     r.node = unconst("h1");
     assert_int_equal(ask(&w, BACKUP_LISTING, name, r), 0);

@@ -18,10 +18,11 @@ struct candidate {
     int64_t cpus_left, memory_left;
     struct generic_pool generic;
     const struct arrival *arrivals;
-    size_t tasks;          /* of all services, without those that are stopping */
-    size_t service_tasks;  /* of the service being placed */
-    size_t service_failed; /* recently */
-    size_t replaced;       /* of service_tasks, those that the task being placed replaces */
+    size_t tasks;         /* of all services, without those that are stopping */
+    size_t service_tasks; /* of the service being placed */
+    bool has_failed;      /* a task of that service, recently */
+    size_t spec_failed;   /* weight of those with the current spec */
+    size_t replaced;      /* of service_tasks, those that the task being placed replaces */
     enum filter
         misfit;    /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
     bool may_lack; /* the current spec needs a capability, so version and host access count */
@@ -67,6 +68,7 @@ struct schedule {
     struct candidate *candidates; /* in id order */
     size_t candidate_count;
     struct id service;  /* whose counts are in service_tasks */
+    bool has_failures;  /* some candidate has_failed */
     struct seat *seats; /* of that service, by slot */
     size_t seat_count;
     struct home *homes; /* of that service, by slot */

@@ -181,8 +181,11 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
         return;
     s->service = *service;
     s->is_prepared = false;
-    for (size_t i = 0; i < s->candidate_count; i++)
-        s->candidates[i].service_tasks = s->candidates[i].service_failed = 0;
+    s->has_failures = false;
+    for (size_t i = 0; i < s->candidate_count; i++) {
+        s->candidates[i].service_tasks = 0;
+        s->candidates[i].has_failed = false;
+    }
     tasks = plan_tasks_of_service(p, service);
     s->seats = arena_alloc(&p->arena, tasks.count + 1, sizeof(*s->seats));
     s->homes = arena_alloc(&p->arena, tasks.count + 1, sizeof(*s->homes));
@@ -203,7 +206,8 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
         }
         if (stops_in_this_turn(p, t))
             count_stopping(c);
-        c->service_failed += count_failure(p, t);
+        if (count_failure(p, t) > 0)
+            c->has_failed = s->has_failures = true;
     }
     qsort(s->seats, s->seat_count, sizeof(*s->seats), compare_seats);
     home_find_all(s, p, &tasks);
@@ -340,6 +344,21 @@ static enum filter misfit(const struct placement *placement, const struct node *
     return node_has_platform(n, placement) ? FILTER_COUNT : FILTER_PLATFORM;
 }
 
+/* What failed with another spec, such as a wrong image, says nothing against its node. */
+static void count_spec_failures(struct schedule *s, struct plan *p, const struct task_spec *spec)
+{
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->service);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+        size_t weight = count_failure(p, t);
+        struct candidate *c = weight > 0 ? schedule_candidate(s, &t->node_id) : NULL;
+
+        if (c != NULL && fields_equal(&task_spec_type, &t->spec, spec))
+            c->spec_failed += weight;
+    }
+}
+
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
 {
     static const struct node_description without_capabilities;
@@ -357,8 +376,11 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
     for (size_t i = 0; i < s->candidate_count; i++) {
         s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
         s->candidates[i].may_lack = needs_capability;
+        s->candidates[i].spec_failed = 0;
         add_to_block(s, &s->candidates[i], i == 0);
     }
+    if (s->has_failures)
+        count_spec_failures(s, p, &t->spec);
     if (placement != NULL && placement->preferences.count > 0)
         group_nodes(s, p, placement);
 }
@@ -391,7 +413,7 @@ struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const stru
 
 static size_t service_load(const struct candidate *c)
 {
-    return c->service_tasks - c->replaced + (c->service_failed >= RECENT_FAILURES_MAX ? FULL : 0);
+    return c->service_tasks - c->replaced + (c->spec_failed >= RECENT_FAILURES_MAX ? FULL : 0);
 }
 
 /* Negative: `a` is better for the spread of the service. */

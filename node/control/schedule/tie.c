@@ -33,7 +33,7 @@ static const struct node *find_copy(const struct schedule *s, const char *name,
         const struct node_volume *copy = node_copy(n, name);
 
         if (copy == NULL || s->candidates[i].misfit != FILTER_COUNT ||
-            (copy->size == 0 && s->candidates[i].service_failed > 0))
+            (copy->size == 0 && s->candidates[i].has_failed))
             continue;
         if (favourite != NULL && id_equal(&favourite->node_id, &n->id))
             return n;

@@ -253,6 +253,27 @@ TEST(test_a_failed_fetch_pauses_the_update_and_all_old_tasks_continue)
     world_deinit(&w);
 }
 
+TEST(test_a_wrong_image_does_not_keep_the_right_one_from_a_node)
+{
+    struct world w;
+    struct id web = begin(&w, 3, THREE), before[3];
+
+    for (uint64_t i = 0; i < 3; i++)
+        before[i] = node_of(&w, &web, i + 1);
+    update(&w, &web, IMAGE("web:typo"));
+    not_found(&w, w.nodes[0]);
+    pass(&w, 20);
+    assert_verdict(&w, &web, "paused");
+    update(&w, &web, IMAGE("web:2"));
+    for (size_t i = 0; i < 3; i++)
+        fetched(&w, w.nodes[i]);
+    pass(&w, 30);
+    assert_int_equal(change_running(&w, &web, "web:2"), 3);
+    for (uint64_t i = 0; i < 3; i++)
+        assert_string_equal(world_task(&w, &web, i + 1)->node_id.text, before[i].text);
+    world_deinit(&w);
+}
+
 TEST(test_a_failed_fetch_is_rolled_back_without_replacing_a_task)
 {
     struct world w;
@@ -427,6 +448,7 @@ int main(void)
         cmocka_unit_test(test_a_node_that_will_not_get_the_new_task_is_not_asked),
         cmocka_unit_test(test_a_task_that_serves_nobody_is_replaced_at_once),
         cmocka_unit_test(test_a_failed_fetch_pauses_the_update_and_all_old_tasks_continue),
+        cmocka_unit_test(test_a_wrong_image_does_not_keep_the_right_one_from_a_node),
         cmocka_unit_test(test_a_failed_fetch_is_rolled_back_without_replacing_a_task),
         cmocka_unit_test(test_a_failure_is_tolerated_only_when_all_nodes_have_answered),
         cmocka_unit_test(test_a_fetch_that_hangs_ends_the_update_at_its_deadline),

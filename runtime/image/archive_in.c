@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <jansson.h>
 
@@ -19,6 +20,7 @@
 #include "runtime/image/archive_members.h"
 #include "runtime/image/compose.h"
 #include "runtime/image/intake.h"
+#include "runtime/image/layer_reader.h"
 #include "runtime/limits.h"
 
 #define SAVED_IMAGE_FIELDS(X, S)                                    \
@@ -152,6 +154,51 @@ static int describe_saved_layers(struct loader *l, const struct saved_image *sav
     return MIN(rc, 0);
 }
 
+static int fail_as_damaged(struct loader *l, const char *member)
+{
+    return fault_set(
+        l->members.f, ERR_CORRUPT,
+        "archive: %.200s is damaged: it does not match its digest; save or copy the archive again",
+        member);
+}
+
+static int verify_layer(struct loader *l, const char *name, const char *diff_id)
+{
+    const struct archive_member *member = archive_find_member(&l->members, name);
+    struct digest actual = { "" };
+    uint64_t size;
+    int fd, rc;
+
+    if (member == NULL || strcmp(member->digest.text, diff_id) == 0)
+        return 0; /* borrowed, or plain and right */
+    rc = blob_open(&l->members.store->blobs, &member->digest, &fd, &size);
+    if (rc == 0) {
+        rc = layer_read_diff_id(fd, &actual);
+        close(fd);
+    }
+    if (rc < 0 && rc != ERR_MALFORMED)
+        return fault_system(l->members.f, rc, "archive member %.200s", name);
+    return strcmp(actual.text, diff_id) == 0 ? 0 : fail_as_damaged(l, name);
+}
+
+/* manifest.json has no digests, so only unpacking would notice damage, and that skips the layers that the
+ * store has. Other nodes and `docker save` would get the damaged blob. */
+static int verify_unpacked_layers(struct loader *l, const struct saved_image *saved,
+                                  const struct digest *manifest)
+{
+    struct image image;
+    struct layer layer;
+    int rc = image_open(l->members.store, manifest, &image, l->members.f);
+
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; i < image.layer_count && rc == 0; i++)
+        if (layer_find(&l->members.store->layers, &image.chains[i], &layer) == 0)
+            rc = verify_layer(l, saved->layers.items[i], image.config.rootfs.diff_ids.items[i]);
+    image_deinit(&image);
+    return rc;
+}
+
 /* An image of manifest.json has no manifest blob: this makes one. */
 static int load_saved(struct loader *l, const struct saved_image *saved)
 {
@@ -174,6 +221,8 @@ static int load_saved(struct loader *l, const struct saved_image *saved)
         rc = archive_put_manifest(&l->members, &m, &digest);
     if (rc == 0)
         rc = image_check_platform(l->members.store, &digest, l->members.f);
+    if (rc == 0)
+        rc = verify_unpacked_layers(l, saved, &digest);
     if (rc == 0)
         rc = finish_image(l, &digest, NULL, &saved->repo_tags);
     fields_deinit(&manifest_type, &m);
@@ -349,6 +398,8 @@ int archive_load(struct image_store *store, const char *dir, int fd,
     rc = fd >= 0 ? archive_take_tar(&l.members, fd) : archive_take_layout(&l.members, dir);
     if (rc == 0)
         rc = load_members(&l);
+    if (rc == ERR_NOT_FOUND && l.members.damaged.text[0] != '\0')
+        rc = fail_as_damaged(&l, l.members.damaged.text);
     intake_free(with_intake.intake);
     blob_use_end(&store->blobs, &use);
     archive_members_deinit(&l.members);

@@ -114,7 +114,7 @@ static void guess_layer(struct archive_members *all, struct blob_writer *w,
         intake_follow(all->progress->intake, w);
 }
 
-/* What "blobs/sha256/HEX" and "HEX.tar" claim; it decides nothing but the guess. */
+/* What "blobs/sha256/HEX" and "HEX.tar" claim; it decides only the guess, and how an error is explained. */
 static bool digest_in_name(const char *name, struct digest *out)
 {
     const char *slash = strrchr(name, '/');
@@ -132,10 +132,11 @@ static int take_file(struct archive_members *all, const char *name, uint64_t siz
     struct archive_member m = { 0 };
     uint8_t *chunk = malloc(256 * KIB);
     int rc = chunk == NULL ? -ENOMEM : blob_write_begin(&all->store->blobs, &w);
-    bool is_named = digest_in_name(name, &m.digest);
+    struct digest claimed = { "" };
+    bool is_named = digest_in_name(name, &claimed);
 
     if (rc == 0 && is_named)
-        guess_layer(all, &w, &m.digest, size);
+        guess_layer(all, &w, &claimed, size);
     while (rc == 0) {
         la_ssize_t n = read_some(arg, chunk, 256 * KIB);
 
@@ -159,6 +160,9 @@ static int take_file(struct archive_members *all, const char *name, uint64_t siz
         blob_write_abort(&all->store->blobs, &w);
     else
         rc = blob_write_commit(&all->store->blobs, &w, NULL, &m.digest);
+    if (rc == 0 && is_named && strncmp(name, "blobs/", 6) == 0 &&
+        !digest_equal(&claimed, &m.digest))
+        all->damaged = claimed;
     if (rc == 0)
         rc = put_member(all, name, &m);
     if (rc < 0 && all->f->text[0] == '\0')

@@ -15,8 +15,9 @@ struct archive_member {
 struct archive_members {
     struct image_store *store; /* these three are the caller's */
     const struct image_progress *progress;
-    struct fault *f;    /* of all that fails */
-    struct map by_name; /* normalised name -> struct archive_member */
+    struct fault *f;       /* of all that fails */
+    struct map by_name;    /* normalised name -> struct archive_member */
+    struct digest damaged; /* a file of that name in blobs/ has other contents; or "" */
 };
 
 void archive_members_init(struct archive_members *all, struct image_store *store,

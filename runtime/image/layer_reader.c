@@ -3,9 +3,11 @@
 #include "runtime/image/layer_reader.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "runtime/limits.h"
 
 static ssize_t read_source(struct unpack_source *source, void *bytes, size_t len)
@@ -103,4 +105,34 @@ int layer_reader_open(struct layer_reader *r)
     got = archive_read_next_header(r->outer, &entry);
     r->is_at_end = got == ARCHIVE_EOF;
     return got;
+}
+
+static int read_to_end(struct layer_reader *r, struct archive *errors)
+{
+    int got = layer_reader_open(r);
+    la_ssize_t n = got == ARCHIVE_OK || got == ARCHIVE_EOF ? 1 : -1;
+    const void *bytes;
+
+    while (n > 0)
+        n = layer_reader_read(errors, r, &bytes);
+    return n < 0 ? ERR_MALFORMED : 0;
+}
+
+int layer_read_diff_id(int fd, struct digest *out)
+{
+    struct unpack_source source = { .fd = fd };
+    struct layer_reader *r = calloc(1, sizeof(*r));
+    struct archive *errors = archive_read_new();
+    int rc = -ENOMEM;
+
+    if (r != NULL && errors != NULL) {
+        r->source = &source;
+        rc = read_to_end(r, errors);
+        if (rc == 0)
+            *out = layer_reader_diff_id(r);
+        archive_read_free(r->outer);
+    }
+    archive_read_free(errors);
+    free(r);
+    return rc;
 }

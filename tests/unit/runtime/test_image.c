@@ -241,7 +241,40 @@ TEST(test_broken_archives_are_refused_with_a_reason)
             "tar -cf %s .",
             fx.dir, fx.dir, fx.dir, fx.dir, fx.dir, path),
         0);
-    assert_true(load(path, message) < 0);
+    assert_int_equal(load(path, message), ERR_CORRUPT);
+    assert_non_null(strstr(message, "is damaged"));
+    (void)snprintf(path, sizeof(path), "%s/saved.tar", fx.dir);
+    assert_int_equal(load(path, message), 0);
+}
+
+/* Without index.json, and with its layer changed by `edit`, which has it in $big. */
+static int load_edited(const char *edit, char message[1024])
+{
+    char path[160];
+
+    (void)snprintf(path, sizeof(path), "%s/edited.tar", fx.dir);
+    assert_int_equal(run("cd %s && rm -rf x && mkdir x && cd x && tar -xf ../saved.tar && "
+                         "rm index.json && big=$(ls -S blobs/sha256/* | head -1) && "
+                         "gzip -dcf $big >plain && mv plain $big && %s && tar -cf %s .",
+                         fx.dir, edit, path),
+                     0);
+    return load(path, message);
+}
+
+/* It would run here, but no other node could use it, nor an archive saved from it. */
+TEST(test_a_damaged_layer_is_refused_although_the_store_has_it_unpacked)
+{
+    char path[160], message[1024];
+
+    NEED_RUNTIME();
+    assert_int_equal(inspect("busybox").waited.err, 0);
+    assert_int_equal(load_edited("echo x >>$big", message), ERR_CORRUPT);
+    assert_non_null(strstr(message, "is damaged"));
+    assert_int_equal(load_edited("echo x >>$big && gzip $big && mv $big.gz $big", message),
+                     ERR_CORRUPT);
+    assert_int_equal(load_edited("gzip $big && head -c 9999 $big.gz >$big", message), ERR_CORRUPT);
+    assert_int_equal(load_edited("gzip $big && mv $big.gz $big", message), 0);
+    assert_int_equal(load_edited("true", message), 0);
     (void)snprintf(path, sizeof(path), "%s/saved.tar", fx.dir);
     assert_int_equal(load(path, message), 0);
 }
@@ -453,6 +486,7 @@ int main(int argc, char **argv)
         CASE(an_image_survives_save_remove_and_load),
         CASE(foreign_archives_load),
         CASE(broken_archives_are_refused_with_a_reason),
+        CASE(a_damaged_layer_is_refused_although_the_store_has_it_unpacked),
         CASE(pull_from_a_registry),
         CASE(a_registry_that_wants_a_login),
         CASE(blobs_are_told_served_and_verified),

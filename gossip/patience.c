@@ -4,7 +4,7 @@
 #define COST_PER_MEMBER (10 * NS_PER_MS) /* a refutation is work for all of them */
 #define COST_MAX        (2 * NS_PER_S)
 #define BURST_FREE      (6 * NS_PER_S)
-#define PATIENCE_MAX    (16 * NS_PER_S) /* probes that last so long still fit GOSSIP_PROBES_MAX */
+#define PATIENCE_MAX    (8 * NS_PER_S) /* a failure takes about twice as long to detect */
 
 void patience_on_refutation(struct gossip *g)
 {

@@ -397,6 +397,18 @@ bool request_version(struct request *r, uint64_t *out)
     return true;
 }
 
+/* A double has too few digits for nanoseconds. False for other notations, such as "1e9". */
+static bool parse_exact_seconds(const char *text, wall_ns *out)
+{
+    char duration[DURATION_TEXT_MAX];
+    const char *number = text + strspn(text, " \t\n\v\f\r+0");
+
+    if (number[strspn(number, "0123456789.")] != '\0')
+        return false;
+    (void)snprintf(duration, sizeof(duration), "0%.20ss", number); /* 10 digits and 9 decimals */
+    return duration_parse(slice_of_str(duration), out) == 0;
+}
+
 bool moment_parse(const char *text, wall_ns *out)
 {
     int64_t ago;
@@ -405,7 +417,8 @@ bool moment_parse(const char *text, wall_ns *out)
     if (time_parse(slice_of_str(text), out) == 0)
         return true;
     if (parse_real(text, 0, 9e9, &seconds)) {
-        *out = (wall_ns)(seconds * 1e9);
+        if (!parse_exact_seconds(text, out))
+            *out = (wall_ns)(seconds * 1e9);
         return true;
     }
     if (duration_parse(slice_of_str(text), &ago) < 0)

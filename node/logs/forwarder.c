@@ -294,6 +294,7 @@ static void read_logs(struct forward *w)
         open_sender(w);
     f->open++;
     w->logs = runtime_logs_open(f->runtime, w->origin.id, &all, on_record, on_read, w);
+    runtime_logs_choose_pieces(w->logs);
 }
 
 static struct forward *find(const struct log_forwarder *f, const char *id)

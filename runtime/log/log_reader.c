@@ -18,6 +18,8 @@ void log_reader_init(struct log_reader *r, const char *dir, const struct logs_op
     r->dir = path_of("%s", dir);
     r->tail = options->tail;
     r->since = options->since;
+    r->has_bounds = options->since != 0 || options->until != 0;
+    r->streams = (struct log_streams){ 0 };
     r->fd = -1;
     r->at_end = false;
     r->last = 0;
@@ -51,11 +53,47 @@ static void take_file(struct log_reader *r, int fd)
     r->fd = fd;
 }
 
-/* Reading begins at `at`, or later if nothing before is recent enough. */
-static int begin_at(const struct log_reader *r, off_t at)
+/* Its rest may be older than `since`, if the clock has stepped back. */
+static bool is_in_recent_line(const struct log_reader *r)
 {
-    off_t recent = r->since == 0 ? 0 : log_marks_find(r->fd, r->since);
+    for (size_t i = STREAM_STDOUT; i <= STREAM_STDERR; i++) {
+        if (r->streams.of[i].is_mid_line && r->streams.of[i].line_time >= r->since)
+            return true;
+    }
+    return false;
+}
 
+/* Learns which lines are open where a tail begins. The streams are known at `from`. */
+static void pass_to_tail(struct log_reader *r, off_t from, off_t at)
+{
+    uint8_t block[TAIL_BLOCK];
+    off_t offset = MAX(from, at - TAIL_BLOCK);
+    ssize_t n = pread(r->fd, block, (size_t)(at - offset), offset);
+    size_t len = n < 0 ? 0 : (size_t)n, done = 0;
+    const uint8_t *end;
+
+    if (offset > from)
+        r->streams = (struct log_streams){ 0 };
+    while ((end = memchr(block + done, '\n', len - done)) != NULL) {
+        struct slice line = slice_of(block + done, (size_t)(end - block) - done);
+        bool is_cut = done == 0 && offset > from;
+        struct log_record record;
+
+        if (!is_cut && log_parse_next(&r->parser, line, &record) == 0)
+            log_streams_pass(&r->streams, &record);
+        done += line.len + 1;
+    }
+}
+
+/* Reading begins at `at`, or later if nothing before is recent enough. */
+static int begin_at(struct log_reader *r, off_t at)
+{
+    off_t recent = 0;
+
+    if (r->since != 0 && !is_in_recent_line(r))
+        recent = log_marks_find(r->fd, r->since, &r->streams);
+    if (r->has_bounds && at > recent)
+        pass_to_tail(r, recent, at);
     return lseek(r->fd, MAX(at, recent), SEEK_SET) < 0 ? -errno : 0;
 }
 
@@ -264,6 +302,7 @@ bool log_reader_next(struct log_reader *r, struct log_record *out)
             continue;
         if (!out->partial)
             out->text.len++; /* its newline is just behind it */
+        log_streams_pass(&r->streams, out);
         r->last = out->time;
         return true;
     }
@@ -276,5 +315,5 @@ bool log_record_is_wanted(const struct log_record *record, const struct logs_opt
 
     if (!both && !(record->source == STREAM_STDOUT ? o->out : o->err))
         return false;
-    return record->time >= o->since && (o->until == 0 || record->time <= o->until);
+    return record->line_time >= o->since && (o->until == 0 || record->line_time <= o->until);
 }

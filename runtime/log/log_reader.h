@@ -23,10 +23,12 @@ struct log_reader {
     struct path dir; /* STATE/containers/ID */
     uint64_t tail;   /* begin with the last n lines; LOGS_TAIL_ALL */
     wall_ns since;   /* older records may be left out */
+    bool has_bounds; /* `since` or `until` */
     int fd;          /* -1 before the first file */
     bool at_end;
     wall_ns last; /* time of the last record that was given out */
     struct log_parser parser;
+    struct log_streams streams;
     size_t len, parsed;
     uint8_t buffer[LOG_READER_CHUNK + 1]; /* room for a newline that a record gets back */
 };
@@ -42,6 +44,7 @@ NODISCARD int log_reader_fill(struct log_reader *r);
  * until the next fill(). Lines that are no records are skipped. */
 NODISCARD bool log_reader_next(struct log_reader *r, struct log_record *out);
 
+/* All pieces of a line get the same answer. */
 bool log_record_is_wanted(const struct log_record *record, const struct logs_options *options);
 
 #endif /* RUNTIME_LOG_LOG_READER_H */

@@ -57,7 +57,7 @@ int log_parse_next(struct log_parser *p, struct slice line, struct log_record *o
         return ERR_MALFORMED;
     if (!parse_time(p, time))
         return ERR_MALFORMED;
-    r.time = p->time;
+    r.time = r.line_time = p->time;
     if (slice_equal(stream, slice_of_str("stdout")))
         r.source = STREAM_STDOUT;
     else if (slice_equal(stream, slice_of_str("stderr")))
@@ -70,6 +70,16 @@ int log_parse_next(struct log_parser *p, struct slice line, struct log_record *o
     r.text = line;
     *out = r;
     return 0;
+}
+
+void log_streams_pass(struct log_streams *streams, struct log_record *record)
+{
+    struct log_stream *s = &streams->of[record->source];
+
+    if (!s->is_mid_line)
+        s->line_time = record->time;
+    s->is_mid_line = record->partial;
+    record->line_time = s->line_time;
 }
 
 /* --- Rotation */

@@ -15,6 +15,7 @@
 struct log_record {
     enum stream_source source;
     wall_ns time;
+    wall_ns line_time; /* of the first piece of its line; the parser gives `time` */
     bool partial;
     struct slice text; /* without the newline; borrows from the line */
 };
@@ -30,6 +31,16 @@ struct log_parser {
     wall_ns time;
 };
 NODISCARD int log_parse_next(struct log_parser *p, struct slice line, struct log_record *out);
+
+/* Where both streams are at some place of a log. Begins as zeros. */
+struct log_streams {
+    struct log_stream {
+        bool is_mid_line;
+        wall_ns line_time;
+    } of[STREAM_STDERR + 1];
+};
+/* Moves behind the record, and sets its `line_time`. */
+void log_streams_pass(struct log_streams *streams, struct log_record *record);
 
 struct log_rotation {
     const char *state_dir; /* of the container */

@@ -255,7 +255,7 @@ TEST(test_a_tail_reaches_back_into_rotated_files)
 
 TEST(test_records_are_chosen_by_stream_and_time)
 {
-    const struct log_record r = { .source = STREAM_STDERR, .time = 100 };
+    const struct log_record r = { .source = STREAM_STDERR, .time = 200, .line_time = 100 };
     const struct {
         const char *why;
         struct logs_options options;

@@ -1,7 +1,9 @@
 /* Where readers begin: they give what a reader of everything would select, and read little more. */
+#include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -205,32 +207,53 @@ TEST(test_marks_of_records_that_were_cut_off_do_not_count)
     assert_in_range(read_since(1), 1, 2 * LOG_MARK_STEP);
 }
 
-static void write_piece(char flag, const char *text)
+static wall_ns write_record(const char *stream, char flag, const char *text)
 {
     FILE *log = open_log();
+    char time[TIME_TEXT_MAX];
 
-    assert_true(fprintf(log, "2026-11-23T01:02:03Z stdout %c %s\n", flag, text) > 0);
+    time_format(now += SECOND, time);
+    assert_true(fprintf(log, "%s %s %c %s\n", time, stream, flag, text) > 0);
     assert_int_equal(fclose(log), 0);
+    return now;
 }
 
-static const char *tail_text(uint64_t tail)
+static void write_piece(char flag, const char *text)
+{
+    (void)write_record("stdout", flag, text);
+}
+
+static const char *chosen_text(struct logs_options options)
 {
     static struct log_reader r;
     static char text[32 * KIB];
     struct log_record record;
     size_t len = 0;
 
-    log_reader_init(&r, dir.text, &(struct logs_options){ .tail = tail });
+    log_reader_init(&r, dir.text, &options);
     do {
         assert_int_equal(log_reader_fill(&r), 0);
-        for (; log_reader_next(&r, &record); len += record.text.len) {
+        while (log_reader_next(&r, &record)) {
+            if (!log_record_is_wanted(&record, &options))
+                continue;
             assert_true(len + record.text.len < sizeof(text));
             memcpy(text + len, record.text.ptr, record.text.len);
+            len += record.text.len;
         }
     } while (!r.at_end);
     log_reader_deinit(&r);
     text[len] = '\0';
     return text;
+}
+
+static const char *tail_text(uint64_t tail)
+{
+    return chosen_text((struct logs_options){ .tail = tail });
+}
+
+static const char *text_between(uint64_t tail, wall_ns since, wall_ns until)
+{
+    return chosen_text((struct logs_options){ .tail = tail, .since = since, .until = until });
 }
 
 TEST(test_a_tail_counts_lines_and_not_their_pieces)
@@ -257,6 +280,76 @@ TEST(test_the_tail_of_an_endless_line_is_short)
     assert_in_range(strlen(tail_text(1)), 1, 16 * KIB);
 }
 
+TEST(test_a_line_is_chosen_whole_by_the_time_of_its_first_piece)
+{
+    wall_ns first = write_record("stdout", 'P', "a");
+    wall_ns other = write_record("stderr", 'F', "E");
+    wall_ns rest = write_record("stdout", 'F', "b");
+
+    write_piece('F', "c");
+    assert_string_equal(text_between(LOGS_TAIL_ALL, first, 0), "aE\nb\nc\n");
+    assert_string_equal(text_between(LOGS_TAIL_ALL, other, 0), "E\nc\n");
+    assert_string_equal(text_between(LOGS_TAIL_ALL, rest, 0), "c\n");
+    assert_string_equal(text_between(LOGS_TAIL_ALL, 0, first), "ab\n");
+    assert_string_equal(text_between(3, other, 0), "E\nc\n");
+    assert_string_equal(text_between(2, rest, 0), "c\n");
+    assert_string_equal(text_between(3, 0, first), "ab\n");
+}
+
+TEST(test_a_line_that_is_open_at_a_mark_is_left_out)
+{
+    wall_ns rest;
+
+    NEED_MARKS();
+    (void)write_record("stderr", 'P', "a");
+    write_lines(600);
+    rotate();
+    write_lines(600);
+    mark();
+    write_lines(600);
+    write_piece('P', "b");
+    write_piece('P', "c");
+    mark();
+    rest = write_record("stderr", 'F', "d");
+    write_piece('F', "e");
+    (void)write_record("stderr", 'F', "f");
+    write_piece('F', "g");
+    assert_string_equal(text_between(LOGS_TAIL_ALL, rest, 0), "f\ng\n");
+    assert_string_equal(text_between(3, rest, 0), "f\ng\n");
+}
+
+TEST(test_a_chosen_line_keeps_its_rest_when_the_clock_steps_back)
+{
+    wall_ns first = write_record("stderr", 'P', "a");
+
+    rotate();
+    now -= 10000 * SECOND;
+    (void)write_record("stderr", 'F', "b");
+    write_lines(600);
+    mark();
+    assert_string_equal(text_between(LOGS_TAIL_ALL, first, 0), "ab\n");
+}
+
+TEST(test_marks_that_lack_the_open_lines_do_not_count)
+{
+    uint64_t marks_of_0_4[32][3] = { { 0 } };
+    struct path path = log_path(dir.text, 0);
+    wall_ns first, rest;
+    struct stat st;
+
+    NEED_MARKS();
+    first = write_record("stdout", 'P', "a");
+    assert_int_equal(stat(path.text, &st), 0);
+    rest = write_record("stdout", 'F', "b");
+    write_piece('F', "c");
+    marks_of_0_4[0][0] = htole64((uint64_t)st.st_size);
+    marks_of_0_4[0][1] = htole64((uint64_t)rest);
+    marks_of_0_4[0][2] = htole64((uint64_t)first);
+    assert_int_equal(setxattr(path.text, "user.shoal.marks", marks_of_0_4, sizeof(marks_of_0_4), 0),
+                     0);
+    assert_string_equal(text_between(LOGS_TAIL_ALL, rest, 0), "c\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -271,6 +364,13 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(test_a_tail_counts_lines_and_not_their_pieces, begin, end),
         cmocka_unit_test_setup_teardown(test_the_tail_of_an_endless_line_is_short, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_line_is_chosen_whole_by_the_time_of_its_first_piece,
+                                        begin, end),
+        cmocka_unit_test_setup_teardown(test_a_line_that_is_open_at_a_mark_is_left_out, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_chosen_line_keeps_its_rest_when_the_clock_steps_back,
+                                        begin, end),
+        cmocka_unit_test_setup_teardown(test_marks_that_lack_the_open_lines_do_not_count, begin,
+                                        end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,7 +10,8 @@
 #include "runtime/log/log_marks.h"
 
 #define TAIL_BLOCK        65536
-#define TAIL_LINE_LEN_MAX 16384 /* a longer line counts as several, as in Docker */
+#define TAIL_LINE_LEN_MAX LOG_LINE_LEN_MAX /* a longer line counts as several, as in Docker */
+#define TAIL_LOOK_BACK    32768 /* for the start of a line that is open where a tail begins */
 #define OPEN_ATTEMPTS     16    /* each lost against a rotation */
 
 void log_reader_init(struct log_reader *r, const char *dir, const struct logs_options *options)
@@ -18,7 +19,7 @@ void log_reader_init(struct log_reader *r, const char *dir, const struct logs_op
     r->dir = path_of("%s", dir);
     r->tail = options->tail;
     r->since = options->since;
-    r->has_bounds = options->since != 0 || options->until != 0;
+    r->starts[STREAM_STDOUT].len = r->starts[STREAM_STDERR].len = 0;
     r->streams = (struct log_streams){ 0 };
     r->fd = -1;
     r->at_end = false;
@@ -63,11 +64,21 @@ static bool is_in_recent_line(const struct log_reader *r)
     return false;
 }
 
+static void keep_start(struct log_line_start *start, const struct log_record *record)
+{
+    if (!record->partial || record->text.len > sizeof(start->text) - start->len) {
+        start->len = 0;
+        return;
+    }
+    memcpy(start->text + start->len, record->text.ptr, record->text.len);
+    start->len += record->text.len;
+}
+
 /* Learns which lines are open where a tail begins. The streams are known at `from`. */
 static void pass_to_tail(struct log_reader *r, off_t from, off_t at)
 {
-    uint8_t block[TAIL_BLOCK];
-    off_t offset = MAX(from, at - TAIL_BLOCK);
+    uint8_t block[TAIL_LOOK_BACK];
+    off_t offset = MAX(from, at - TAIL_LOOK_BACK);
     ssize_t n = pread(r->fd, block, (size_t)(at - offset), offset);
     size_t len = n < 0 ? 0 : (size_t)n, done = 0;
     const uint8_t *end;
@@ -79,9 +90,13 @@ static void pass_to_tail(struct log_reader *r, off_t from, off_t at)
         bool is_cut = done == 0 && offset > from;
         struct log_record record;
 
-        if (!is_cut && log_parse_next(&r->parser, line, &record) == 0)
-            log_streams_pass(&r->streams, &record);
         done += line.len + 1;
+        if (is_cut || log_parse_next(&r->parser, line, &record) < 0)
+            continue;
+        log_streams_pass(&r->streams, &record);
+        keep_start(&r->starts[record.source], &record);
+        if (done == len)
+            r->starts[record.source].len = 0; /* the tail has counted it as the end of a line */
     }
 }
 
@@ -92,7 +107,7 @@ static int begin_at(struct log_reader *r, off_t at)
 
     if (r->since != 0 && !is_in_recent_line(r))
         recent = log_marks_find(r->fd, r->since, &r->streams);
-    if (r->has_bounds && at > recent)
+    if (at > recent)
         pass_to_tail(r, recent, at);
     return lseek(r->fd, MAX(at, recent), SEEK_SET) < 0 ? -errno : 0;
 }
@@ -289,6 +304,20 @@ int log_reader_fill(struct log_reader *r)
     return 0;
 }
 
+/* Puts the start of the record's line in its place, if that is still to be given out. */
+static bool take_start(struct log_reader *r, struct log_record *record)
+{
+    struct log_line_start *start = &r->starts[record->source];
+
+    if (start->len == 0)
+        return false;
+    record->time = record->line_time = r->streams.of[record->source].line_time;
+    record->partial = true;
+    record->text = slice_of(start->text, start->len);
+    start->len = 0;
+    return true;
+}
+
 bool log_reader_next(struct log_reader *r, struct log_record *out)
 {
     while (r->parsed < r->len) {
@@ -300,6 +329,10 @@ bool log_reader_next(struct log_reader *r, struct log_record *out)
         r->parsed += (size_t)(end - line) + 1;
         if (log_parse_next(&r->parser, slice_of(line, (size_t)(end - line)), out) < 0)
             continue;
+        if (take_start(r, out)) {
+            r->parsed = (size_t)(line - r->buffer);
+            return true;
+        }
         if (!out->partial)
             out->text.len++; /* its newline is just behind it */
         log_streams_pass(&r->streams, out);

@@ -16,6 +16,7 @@
 
 #include "base/sys/file.h"
 #include "runtime/log/logfile.h"
+#include "runtime/log_lines.h"
 
 #define LOG_READER_CHUNK (64 * 1024)
 
@@ -23,12 +24,15 @@ struct log_reader {
     struct path dir; /* STATE/containers/ID */
     uint64_t tail;   /* begin with the last n lines; LOGS_TAIL_ALL */
     wall_ns since;   /* older records may be left out */
-    bool has_bounds; /* `since` or `until` */
     int fd;          /* -1 before the first file */
     bool at_end;
     wall_ns last; /* time of the last record that was given out */
     struct log_parser parser;
     struct log_streams streams;
+    struct log_line_start { /* lies before the tail, and is given out when the line goes on */
+        size_t len;
+        uint8_t text[LOG_LINE_LEN_MAX];
+    } starts[STREAM_STDERR + 1];
     size_t len, parsed;
     uint8_t buffer[LOG_READER_CHUNK + 1]; /* room for a newline that a record gets back */
 };

@@ -273,6 +273,20 @@ TEST(test_a_tail_counts_lines_and_not_their_pieces)
     assert_string_equal(tail_text(2), "two\nopen");
 }
 
+TEST(test_a_tail_has_the_start_of_a_line_that_the_other_stream_cuts)
+{
+    wall_ns first = write_record("stdout", 'P', "a");
+
+    write_piece('P', "b");
+    (void)write_record("stderr", 'F', "E");
+    assert_string_equal(tail_text(0), "");
+    write_piece('F', "c");
+    write_piece('F', "d");
+    assert_string_equal(tail_text(1), "d\n");
+    assert_string_equal(tail_text(2), "abc\nd\n");
+    assert_string_equal(text_between(2, first, first), "abc\n");
+}
+
 TEST(test_the_tail_of_an_endless_line_is_short)
 {
     for (int i = 0; i < 3000; i++)
@@ -364,6 +378,8 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(test_a_tail_counts_lines_and_not_their_pieces, begin, end),
         cmocka_unit_test_setup_teardown(test_the_tail_of_an_endless_line_is_short, begin, end),
+        cmocka_unit_test_setup_teardown(
+            test_a_tail_has_the_start_of_a_line_that_the_other_stream_cuts, begin, end),
         cmocka_unit_test_setup_teardown(test_a_line_is_chosen_whole_by_the_time_of_its_first_piece,
                                         begin, end),
         cmocka_unit_test_setup_teardown(test_a_line_that_is_open_at_a_mark_is_left_out, begin, end),

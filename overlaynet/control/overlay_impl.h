@@ -47,6 +47,7 @@ struct peer {
     mono_ns suggest_at;    /* overlay_peer_suggest() does nothing before */
     size_t shared;         /* networks in which both this node and the peer have endpoints */
     mono_ns used_until;    /* counts as in use, after its last traffic */
+    mono_ns needed_until;  /* the same, after the last frame of this node's containers */
     uint64_t key_number;
     struct fabric_tx *next_tx; /* installed, not active yet */
     uint16_t next_tx_block;

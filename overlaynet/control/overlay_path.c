@@ -61,8 +61,13 @@ static uint64_t relay_score(const struct overlay *o, const struct peer *relay)
     return chance + 1 + (is_direct && is_configured(relay) ? UINT64_C(1) << 61 : 0);
 }
 
-/* A new session that is slow to come up asks for relays itself. Without a pause, a large cluster that is
- * short of processor time would soon do nothing but handshakes between all its nodes. */
+/* Asking a relay makes two sessions. If those asked for relays too when they are slow, a large cluster
+ * that is short of processor time would soon do nothing but handshakes between all its nodes. */
+static bool needs_relays(const struct overlay *o, const struct peer *p)
+{
+    return o->peers.count <= OVERLAY_MESH_PEERS_MAX || overlay_now(o) < p->needed_until;
+}
+
 static void pause_new_relays(struct overlay *o, const struct path_route *relays, size_t count)
 {
     for (size_t i = 0; i < count && o->peers.count > OVERLAY_MESH_PEERS_MAX; i++)
@@ -78,6 +83,8 @@ static size_t choose_relays(struct overlay *o, const struct peer *p,
     struct map_iter it = { 0 };
     size_t count = 0;
 
+    if (!needs_relays(o, p))
+        return 0;
     o->relay_draw = table_hash(o->relay_draw + 1);
     while (map_next(&o->peers, &it)) {
         const struct peer *relay = it.value;
@@ -110,9 +117,8 @@ static bool send_hello_around(struct overlay *o, struct peer *p, struct slice pa
     return o->cfg.carry != NULL;
 }
 
-/* A relay that is asked for a peer tries to reach it too, and would ask further relays: in the end every
- * node of a large cluster would keep searching for each dead one. */
-static bool is_worth_relays(const struct overlay *o, const struct peer *p)
+/* Else relays and the leader of a large cluster would keep forwarding to each dead node. */
+static bool is_worth_going_around(const struct overlay *o, const struct peer *p)
 {
     return !p->is_down || o->peers.count <= OVERLAY_MESH_PEERS_MAX;
 }
@@ -125,7 +131,7 @@ void overlay_path_send_hello(struct overlay *o, struct peer *p, struct slice pac
     struct path_address addresses[CONFIGURED_MAX];
     size_t count = configured_addresses(o, p, addresses);
 
-    if (attempt % 2 == 0 && is_worth_relays(o, p) && send_hello_around(o, p, packet))
+    if (attempt % 2 == 0 && is_worth_going_around(o, p) && send_hello_around(o, p, packet))
         return;
     if (attempt == 1 || p->route.kind == PATH_DIRECT)
         overlay_send_packet(o, p, &p->route, packet);

@@ -302,6 +302,8 @@ void overlay_run_timers(struct overlay *o)
 
         if (atomic_exchange_explicit(&p->fabric.is_used, false, memory_order_relaxed))
             mark_used(p, now);
+        if (atomic_exchange_explicit(&p->fabric.has_own_frames, false, memory_order_relaxed))
+            p->needed_until = mono_after(now, OVERLAY_IDLE_NS);
         overlay_path_on_timer(o, p, now);
         session_set_wanted(&p->fabric.session, overlay_peer_is_wanted(o, p, now), now);
         draw_chance(o, &chance);

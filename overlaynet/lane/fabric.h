@@ -96,6 +96,7 @@ struct fabric_peer {
     _Atomic(struct fabric_path *) path; /* set before tx */
     _Atomic uint64_t stamp_seen;        /* lanes drop older HELLOs at once */
     _Atomic bool is_used;               /* set by lanes when they send; cleared by its timer */
+    _Atomic bool has_own_frames;        /* the same, but not for what concerns it only as a relay */
     _Atomic(enum fabric_syn) syn;
     bool is_stated;         /* the key below is valid */
     struct session session; /* control thread, except its immutable MAC keys */

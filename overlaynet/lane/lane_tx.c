@@ -494,6 +494,8 @@ static bool send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame,
         fabric_count(&c->drop_tx_unknown_destination, 1);
     if (dest == NULL || dest->peer == NULL)
         return true;
+    if (!atomic_load_explicit(&dest->peer->has_own_frames, memory_order_relaxed))
+        atomic_store_explicit(&dest->peer->has_own_frames, true, memory_order_relaxed);
     note_once(l, &dest->peer->is_used, FABRIC_USED, dest->peer);
     if (frame_is_syn(frame, &view))
         note_syn(l, dest->peer);

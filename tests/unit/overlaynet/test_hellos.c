@@ -48,7 +48,7 @@ static void add_silent_peer(size_t i)
 }
 
 /* With how many other nodes two HELLOs by way of relays begin a session. */
-static unsigned new_relays(size_t peer_count)
+static unsigned new_relays(size_t peer_count, mono_ns needed_until)
 {
     unsigned count = 0;
 
@@ -59,6 +59,7 @@ static unsigned new_relays(size_t peer_count)
     map_init(&overlay.peers, &overlay.seed, ARRAY_LEN(peers));
     for (size_t i = 0; i < peer_count; i++)
         add_silent_peer(i);
+    peers[0].needed_until = needed_until;
     for (unsigned attempt = 2; attempt <= 4; attempt += 2) {
         peers[0].fabric.session.attempts = attempt;
         overlay_path_send_hello(&overlay, &peers[0], slice_of_str("hello"));
@@ -73,8 +74,14 @@ static unsigned new_relays(size_t peer_count)
 
 TEST(test_a_large_cluster_pauses_between_new_relays)
 {
-    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX), 2 * OVERLAY_RELAYS_TRIED);
-    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1), OVERLAY_RELAYS_TRIED);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX, MONO_NEVER), 2 * OVERLAY_RELAYS_TRIED);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1, MONO_NEVER), OVERLAY_RELAYS_TRIED);
+}
+
+TEST(test_a_large_cluster_asks_relays_only_for_its_own_frames)
+{
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX, 0), 2 * OVERLAY_RELAYS_TRIED);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1, 0), 0);
 }
 
 int main(void)
@@ -82,6 +89,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_large_cluster_asks_no_relay_for_a_node_that_is_down),
         cmocka_unit_test(test_a_large_cluster_pauses_between_new_relays),
+        cmocka_unit_test(test_a_large_cluster_asks_relays_only_for_its_own_frames),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -142,15 +142,20 @@ static int describe_saved_layers(struct loader *l, const struct saved_image *sav
         member = archive_find_member(&l->members, saved->layers.items[i]);
         if (d == NULL)
             rc = -ENOMEM;
-        else if (member != NULL)
+        else if (member != NULL &&
+                 member->size > 0) /* an empty one stands for a layer that is here */
             rc = archive_describe_member(d, archive_layer_media_type(&l->members, &member->digest),
                                          member);
     }
     if (rc == 0)
         rc = borrow_layers(l, m);
-    for (size_t i = 0; rc >= 0 && i < m->layers.count; i++)
-        if (str_is_empty(m->layers.items[i].digest))
-            rc = archive_require_member(&l->members, saved->layers.items[i], &member);
+    for (size_t i = 0; rc >= 0 && i < m->layers.count; i++) {
+        if (!str_is_empty(m->layers.items[i].digest))
+            continue;
+        rc = archive_require_member(&l->members, saved->layers.items[i], &member);
+        if (rc == 0)
+            rc = archive_describe_member(&m->layers.items[i], MEDIA_OCI_LAYER, member);
+    }
     return MIN(rc, 0);
 }
 
@@ -169,8 +174,10 @@ static int verify_layer(struct loader *l, const char *name, const char *diff_id)
     uint64_t size;
     int fd, rc;
 
-    if (member == NULL || strcmp(member->digest.text, diff_id) == 0)
+    if (member == NULL || member->size == 0 || strcmp(member->digest.text, diff_id) == 0)
         return 0; /* borrowed, or plain and right */
+    if (l->members.progress->cancel != NULL && atomic_load(l->members.progress->cancel))
+        return fault_set(l->members.f, ERR_CLOSED, "the runtime is closing");
     rc = blob_open(&l->members.store->blobs, &member->digest, &fd, &size);
     if (rc == 0) {
         rc = layer_read_diff_id(fd, &actual);

@@ -160,7 +160,7 @@ static int take_file(struct archive_members *all, const char *name, uint64_t siz
         blob_write_abort(&all->store->blobs, &w);
     else
         rc = blob_write_commit(&all->store->blobs, &w, NULL, &m.digest);
-    if (rc == 0 && is_named && strncmp(name, "blobs/", 6) == 0 &&
+    if (rc == 0 && is_named && strncmp(name, "blobs/sha256/", 13) == 0 &&
         !digest_equal(&claimed, &m.digest))
         all->damaged = claimed;
     if (rc == 0)

@@ -274,6 +274,7 @@ TEST(test_a_damaged_layer_is_refused_although_the_store_has_it_unpacked)
                      ERR_CORRUPT);
     assert_int_equal(load_edited("gzip $big && head -c 9999 $big.gz >$big", message), ERR_CORRUPT);
     assert_int_equal(load_edited("gzip $big && mv $big.gz $big", message), 0);
+    assert_int_equal(load_edited(": >$big", message), 0); /* as buildpack tools write it */
     assert_int_equal(load_edited("true", message), 0);
     (void)snprintf(path, sizeof(path), "%s/saved.tar", fx.dir);
     assert_int_equal(load(path, message), 0);

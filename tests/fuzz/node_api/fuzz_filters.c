@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "node/api/http/filters.h"
+#include "node/api/http/server.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
@@ -36,6 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         CHECK(err.text[0] != '\0' && f.map == NULL);
     }
     filters_deinit(&f);
+    (void)moment_parse(text, &(wall_ns){ 0 }); /* as the value of `until` */
     free(text);
     return 0;
 }

@@ -7,9 +7,10 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "runtime/log/logfile.h"
+
 #define ATTRIBUTE      "user.shoal.marks"
 #define MARKS_MAX      32
-#define MARK_WORDS     4
 #define BLOCK_LEN      (64 * KIB)
 #define SCAN_BYTES_MAX (128 * MIB) /* of one update: the rotation of other logs waits for it */
 
@@ -17,11 +18,7 @@ struct mark {
     off_t offset;   /* of a record; never 0 */
     wall_ns time;   /* of that record */
     wall_ns latest; /* of the records before it */
-    uint64_t flags; /* of the last record of each stream before it */
 };
-
-#define FLAG_FULL(source)    (UINT64_C(1) << (2 * (source)))
-#define FLAG_PARTIAL(source) (UINT64_C(2) << (2 * (source)))
 
 struct marks {
     struct mark items[MARKS_MAX]; /* by offset */
@@ -32,7 +29,7 @@ struct marks {
 
 static void load(int fd, struct marks *out)
 {
-    uint64_t words[MARKS_MAX][MARK_WORDS];
+    uint64_t words[MARKS_MAX][3];
 
     out->count = 0;
     if (fgetxattr(fd, ATTRIBUTE, words, sizeof(words)) != (ssize_t)sizeof(words))
@@ -40,19 +37,17 @@ static void load(int fd, struct marks *out)
     for (size_t i = 0; i < MARKS_MAX && words[i][0] != 0; i++)
         out->items[out->count++] = (struct mark){ .offset = (off_t)le64toh(words[i][0]),
                                                   .time = (wall_ns)le64toh(words[i][1]),
-                                                  .latest = (wall_ns)le64toh(words[i][2]),
-                                                  .flags = le64toh(words[i][3]) };
+                                                  .latest = (wall_ns)le64toh(words[i][2]) };
 }
 
 static bool store(int fd, const struct marks *m)
 {
-    uint64_t words[MARKS_MAX][MARK_WORDS] = { { 0 } };
+    uint64_t words[MARKS_MAX][3] = { { 0 } };
 
     for (size_t i = 0; i < m->count; i++) {
         words[i][0] = htole64((uint64_t)m->items[i].offset);
         words[i][1] = htole64((uint64_t)m->items[i].time);
         words[i][2] = htole64((uint64_t)m->items[i].latest);
-        words[i][3] = htole64(m->items[i].flags);
     }
     return fsetxattr(fd, ATTRIBUTE, words, sizeof(words), 0) == 0;
 }
@@ -104,15 +99,8 @@ static void add(struct marks *m, struct mark mark)
     m->items[m->count++] = mark;
 }
 
-static uint64_t flags_behind(uint64_t flags, const struct log_record *r)
-{
-    flags &= ~(FLAG_FULL(r->source) | FLAG_PARTIAL(r->source));
-    return flags | (r->partial ? FLAG_PARTIAL(r->source) : FLAG_FULL(r->source));
-}
-
-/* Moves `here` to the last whole record of the block, and `flags` behind it. Returns the bytes that
- * are done with. */
-static size_t scan_block(struct slice block, off_t offset, struct mark *here, uint64_t *flags)
+/* Moves `here` to the last whole record of the block. Returns the bytes that are done with. */
+static size_t scan_block(struct slice block, off_t offset, struct mark *here)
 {
     struct log_parser parser = { .time_len = 0 };
     const uint8_t *end;
@@ -122,13 +110,10 @@ static size_t scan_block(struct slice block, off_t offset, struct mark *here, ui
         struct slice line = slice_of(block.ptr + at, (size_t)(end - block.ptr) - at);
         struct log_record r;
 
-        if (log_parse_next(&parser, line, &r) == 0) {
+        if (log_parse_next(&parser, line, &r) == 0)
             *here = (struct mark){ .offset = offset + (off_t)at,
                                    .time = r.time,
-                                   .latest = MAX(here->latest, here->time),
-                                   .flags = *flags };
-            *flags = flags_behind(*flags, &r);
-        }
+                                   .latest = MAX(here->latest, here->time) };
         at += line.len + 1;
     }
     return at == 0 && block.len == BLOCK_LEN ? block.len : at; /* no record is that long */
@@ -140,11 +125,10 @@ static void scan(int fd, struct marks *m)
     struct mark here = last_of(m);
     const off_t start = here.offset;
     off_t offset = start;
-    uint64_t flags = here.flags;
 
     while (offset - start < (off_t)SCAN_BYTES_MAX) {
         ssize_t n = pread(fd, block, sizeof(block), offset);
-        size_t done = n <= 0 ? 0 : scan_block(slice_of(block, (size_t)n), offset, &here, &flags);
+        size_t done = n <= 0 ? 0 : scan_block(slice_of(block, (size_t)n), offset, &here);
 
         if (done == 0)
             break;
@@ -178,22 +162,12 @@ void log_marks_update(const char *path, uint64_t unmarked_max)
     close(fd);
 }
 
-off_t log_marks_find(int fd, wall_ns since, struct log_streams *streams)
+off_t log_marks_find(int fd, wall_ns since)
 {
     struct marks m;
-    struct mark found;
 
     load(fd, &m);
     while (m.count > 0 && last_of(&m).latest >= since)
         m.count--;
-    found = last_of(&m);
-    if (m.count == 0 || !is_current(fd, &found))
-        return 0;
-    for (unsigned i = STREAM_STDOUT; i <= STREAM_STDERR; i++) {
-        if ((found.flags & (FLAG_FULL(i) | FLAG_PARTIAL(i))) != 0)
-            streams->of[i] =
-                (struct log_stream){ .is_mid_line = (found.flags & FLAG_PARTIAL(i)) != 0,
-                                     .line_time = found.latest };
-    }
-    return found.offset;
+    return m.count > 0 && is_current(fd, &m.items[m.count - 1]) ? last_of(&m).offset : 0;
 }

@@ -11,7 +11,6 @@
 #include <sys/types.h>
 
 #include "base/units.h"
-#include "runtime/log/logfile.h"
 
 #define LOG_MARK_STEP (256 * KIB) /* between the newest marks; older ones are further apart */
 
@@ -19,8 +18,7 @@
  * failure only costs readers time, and is not reported. */
 void log_marks_update(const char *path, uint64_t unmarked_max);
 
-/* The start of a record before which all are older than `since`; 0 if none is known. Moves `streams`
- * from the start of the file to there: a line that is open there gets some time before `since`. */
-off_t log_marks_find(int fd, wall_ns since, struct log_streams *streams);
+/* The start of a line before which all records are older than `since`; 0 if none is known. */
+off_t log_marks_find(int fd, wall_ns since);
 
 #endif /* RUNTIME_LOG_LOG_MARKS_H */

@@ -106,7 +106,9 @@ static int begin_at(struct log_reader *r, off_t at)
     off_t recent = 0;
 
     if (r->since != 0 && !is_in_recent_line(r))
-        recent = log_marks_find(r->fd, r->since, &r->streams);
+        recent = log_marks_find(r->fd, r->since);
+    if (recent > 0)
+        r->streams = (struct log_streams){ 0 };
     if (at > recent)
         pass_to_tail(r, recent, at);
     return lseek(r->fd, MAX(at, recent), SEEK_SET) < 0 ? -errno : 0;

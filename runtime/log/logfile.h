@@ -39,7 +39,8 @@ struct log_streams {
         wall_ns line_time;
     } of[STREAM_STDERR + 1];
 };
-/* Moves behind the record, and sets its `line_time`. */
+/* Moves behind the record, and sets its `line_time`. A piece that comes much later has its own time:
+ * it belongs to a progress display, or to the next run after a prompt. */
 void log_streams_pass(struct log_streams *streams, struct log_record *record);
 
 struct log_rotation {

@@ -1,9 +1,7 @@
 /* Where readers begin: they give what a reader of everything would select, and read little more. */
-#include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -212,7 +210,7 @@ static wall_ns write_record(const char *stream, char flag, const char *text)
     FILE *log = open_log();
     char time[TIME_TEXT_MAX];
 
-    time_format(now += SECOND, time);
+    time_format(now += 1000, time);
     assert_true(fprintf(log, "%s %s %c %s\n", time, stream, flag, text) > 0);
     assert_int_equal(fclose(log), 0);
     return now;
@@ -310,26 +308,14 @@ TEST(test_a_line_is_chosen_whole_by_the_time_of_its_first_piece)
     assert_string_equal(text_between(3, 0, first), "ab\n");
 }
 
-TEST(test_a_line_that_is_open_at_a_mark_is_left_out)
+TEST(test_what_continues_a_line_much_later_has_its_own_time)
 {
-    wall_ns rest;
+    wall_ns prompt = write_record("stdout", 'P', "$ "), restart = now += SECOND;
 
-    NEED_MARKS();
-    (void)write_record("stderr", 'P', "a");
-    write_lines(600);
-    rotate();
-    write_lines(600);
-    mark();
-    write_lines(600);
-    write_piece('P', "b");
-    write_piece('P', "c");
-    mark();
-    rest = write_record("stderr", 'F', "d");
-    write_piece('F', "e");
-    (void)write_record("stderr", 'F', "f");
-    write_piece('F', "g");
-    assert_string_equal(text_between(LOGS_TAIL_ALL, rest, 0), "f\ng\n");
-    assert_string_equal(text_between(3, rest, 0), "f\ng\n");
+    write_piece('P', "next ");
+    write_piece('F', "run");
+    assert_string_equal(text_between(LOGS_TAIL_ALL, restart, 0), "next run\n");
+    assert_string_equal(text_between(LOGS_TAIL_ALL, 0, prompt), "$ ");
 }
 
 TEST(test_a_chosen_line_keeps_its_rest_when_the_clock_steps_back)
@@ -342,26 +328,6 @@ TEST(test_a_chosen_line_keeps_its_rest_when_the_clock_steps_back)
     write_lines(600);
     mark();
     assert_string_equal(text_between(LOGS_TAIL_ALL, first, 0), "ab\n");
-}
-
-TEST(test_marks_that_lack_the_open_lines_do_not_count)
-{
-    uint64_t marks_of_0_4[32][3] = { { 0 } };
-    struct path path = log_path(dir.text, 0);
-    wall_ns first, rest;
-    struct stat st;
-
-    NEED_MARKS();
-    first = write_record("stdout", 'P', "a");
-    assert_int_equal(stat(path.text, &st), 0);
-    rest = write_record("stdout", 'F', "b");
-    write_piece('F', "c");
-    marks_of_0_4[0][0] = htole64((uint64_t)st.st_size);
-    marks_of_0_4[0][1] = htole64((uint64_t)rest);
-    marks_of_0_4[0][2] = htole64((uint64_t)first);
-    assert_int_equal(setxattr(path.text, "user.shoal.marks", marks_of_0_4, sizeof(marks_of_0_4), 0),
-                     0);
-    assert_string_equal(text_between(LOGS_TAIL_ALL, rest, 0), "c\n");
 }
 
 int main(void)
@@ -382,11 +348,10 @@ int main(void)
             test_a_tail_has_the_start_of_a_line_that_the_other_stream_cuts, begin, end),
         cmocka_unit_test_setup_teardown(test_a_line_is_chosen_whole_by_the_time_of_its_first_piece,
                                         begin, end),
-        cmocka_unit_test_setup_teardown(test_a_line_that_is_open_at_a_mark_is_left_out, begin, end),
+        cmocka_unit_test_setup_teardown(test_what_continues_a_line_much_later_has_its_own_time,
+                                        begin, end),
         cmocka_unit_test_setup_teardown(test_a_chosen_line_keeps_its_rest_when_the_clock_steps_back,
                                         begin, end),
-        cmocka_unit_test_setup_teardown(test_marks_that_lack_the_open_lines_do_not_count, begin,
-                                        end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

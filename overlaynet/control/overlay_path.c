@@ -10,6 +10,7 @@
 
 #define CONFIGURED_MAX (SESSION_ADDRS_MAX + 1)
 #define CUT_TRIPS      8 /* round trips for a session with a relay, and pings through it */
+#define LONG_CUT_NS    (OVERLAY_IDLE_NS / 2)
 #define NEW_RELAY_NS \
     (4 * NS_PER_S) /* pause for each relay that needs a session, in a large cluster */
 
@@ -62,10 +63,14 @@ static uint64_t relay_score(const struct overlay *o, const struct peer *relay)
 }
 
 /* Asking a relay makes two sessions. If those asked for relays too when they are slow, a large cluster
- * that is short of processor time would soon do nothing but handshakes between all its nodes. */
+ * that is short of processor time would soon do nothing but handshakes between all its nodes. Nothing is sent
+ * to a peer that is cut off, so a long cut counts as a need. */
 static bool needs_relays(const struct overlay *o, const struct peer *p)
 {
-    return o->peers.count <= OVERLAY_MESH_PEERS_MAX || overlay_now(o) < p->needed_until;
+    mono_ns now = overlay_now(o);
+
+    return o->peers.count <= OVERLAY_MESH_PEERS_MAX || now < p->needed_until ||
+           (p->is_cut && p->shared > 0 && now >= mono_after(p->failing_since, LONG_CUT_NS));
 }
 
 static void pause_new_relays(struct overlay *o, const struct path_route *relays, size_t count)

@@ -280,6 +280,20 @@ static void mark_used(struct peer *p, mono_ns now)
         path_on_used(p->path, now);
 }
 
+/* In a large cluster the searches so far have asked no relay, and may have slowed down. */
+static void take_own_frames(const struct overlay *o, struct peer *p, mono_ns now)
+{
+    bool is_new = now >= p->needed_until && o->peers.count > OVERLAY_MESH_PEERS_MAX;
+
+    if (!atomic_exchange_explicit(&p->fabric.has_own_frames, false, memory_order_relaxed))
+        return;
+    p->needed_until = mono_after(now, OVERLAY_IDLE_NS);
+    if (is_new && p->path != NULL && p->route.kind == PATH_LINK)
+        path_search_anew(p->path, now);
+    else if (is_new && p->is_cut)
+        session_retry(&p->fabric.session, now);
+}
+
 static void send_hello(struct overlay *o, struct peer *p, const struct session_output *out)
 {
     struct path_route to = { .kind = PATH_DIRECT, .address.at = out->packet_to };
@@ -302,8 +316,7 @@ void overlay_run_timers(struct overlay *o)
 
         if (atomic_exchange_explicit(&p->fabric.is_used, false, memory_order_relaxed))
             mark_used(p, now);
-        if (atomic_exchange_explicit(&p->fabric.has_own_frames, false, memory_order_relaxed))
-            p->needed_until = mono_after(now, OVERLAY_IDLE_NS);
+        take_own_frames(o, p, now);
         overlay_path_on_timer(o, p, now);
         session_set_wanted(&p->fabric.session, overlay_peer_is_wanted(o, p, now), now);
         draw_chance(o, &chance);
@@ -471,6 +484,7 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
         break;
     case FABRIC_USED:
         mark_used(p, overlay_now(o));
+        take_own_frames(o, p, overlay_now(o));
         break;
     case FABRIC_SYN:
         break;

@@ -126,10 +126,8 @@ void path_start(struct peer_path *p, const struct path_route *first, unsigned la
 
 static void choose(struct peer_path *p, struct path_candidate *c, mono_ns now)
 {
-    if (!p->is_working) {
-        p->pause = PATH_SEARCH_MIN_NS;
-        p->search_at = now; /* offers have a way now */
-    }
+    if (!p->is_working)
+        path_search_anew(p, now); /* offers have a way now */
     p->is_working = true;
     if (c == chosen(p))
         return;
@@ -182,6 +180,12 @@ void path_on_used(struct peer_path *p, mono_ns now)
         c->ping_at = MIN(c->ping_at, MAX(now, mono_after(p->answered_at, PATH_BUSY_NS)));
     if (p->lanes_at == MONO_NEVER)
         p->lanes_at = now;
+}
+
+void path_search_anew(struct peer_path *p, mono_ns now)
+{
+    p->pause = PATH_SEARCH_MIN_NS;
+    p->search_at = now;
 }
 
 /* --- Sending --------------------------------------------------------------------------------- */

@@ -93,6 +93,9 @@ void path_on_proof(struct peer_path *p, const struct path_route *route, mono_ns 
 /* Packets are being sent to the peer. */
 void path_on_used(struct peer_path *p, mono_ns now);
 
+/* Searches at once, and then as often as at the beginning. */
+void path_search_anew(struct peer_path *p, mono_ns now);
+
 /* An authentic message. */
 void path_on_message(struct peer_path *p, const struct path_message *m,
                      const struct path_route *from, mono_ns now, struct path_output *out);

@@ -47,8 +47,10 @@ static void add_silent_peer(size_t i)
     assert_int_equal(table_set(&overlay.fabric.key_ids, i + 1, &peers[i].fabric, &old), 0);
 }
 
+enum need { IDLE, SENDS, JUST_CUT, LONG_CUT };
+
 /* With how many other nodes two HELLOs by way of relays begin a session. */
-static unsigned new_relays(size_t peer_count, mono_ns needed_until)
+static unsigned new_relays(size_t peer_count, enum need need)
 {
     unsigned count = 0;
 
@@ -59,7 +61,10 @@ static unsigned new_relays(size_t peer_count, mono_ns needed_until)
     map_init(&overlay.peers, &overlay.seed, ARRAY_LEN(peers));
     for (size_t i = 0; i < peer_count; i++)
         add_silent_peer(i);
-    peers[0].needed_until = needed_until;
+    peers[0].needed_until = need == SENDS ? MONO_NEVER : 0;
+    peers[0].is_cut = need == JUST_CUT || need == LONG_CUT;
+    peers[0].failing_since = need == LONG_CUT ? 1 : overlay_now(&overlay);
+    peers[0].shared = 1;
     for (unsigned attempt = 2; attempt <= 4; attempt += 2) {
         peers[0].fabric.session.attempts = attempt;
         overlay_path_send_hello(&overlay, &peers[0], slice_of_str("hello"));
@@ -74,14 +79,16 @@ static unsigned new_relays(size_t peer_count, mono_ns needed_until)
 
 TEST(test_a_large_cluster_pauses_between_new_relays)
 {
-    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX, MONO_NEVER), 2 * OVERLAY_RELAYS_TRIED);
-    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1, MONO_NEVER), OVERLAY_RELAYS_TRIED);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX, SENDS), 2 * OVERLAY_RELAYS_TRIED);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1, SENDS), OVERLAY_RELAYS_TRIED);
 }
 
-TEST(test_a_large_cluster_asks_relays_only_for_its_own_frames)
+TEST(test_a_large_cluster_asks_relays_only_for_its_own_frames_or_a_long_cut)
 {
-    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX, 0), 2 * OVERLAY_RELAYS_TRIED);
-    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1, 0), 0);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX, IDLE), 2 * OVERLAY_RELAYS_TRIED);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1, IDLE), 0);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1, JUST_CUT), 0);
+    assert_int_equal(new_relays(OVERLAY_MESH_PEERS_MAX + 1, LONG_CUT), OVERLAY_RELAYS_TRIED);
 }
 
 int main(void)
@@ -89,7 +96,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_large_cluster_asks_no_relay_for_a_node_that_is_down),
         cmocka_unit_test(test_a_large_cluster_pauses_between_new_relays),
-        cmocka_unit_test(test_a_large_cluster_asks_relays_only_for_its_own_frames),
+        cmocka_unit_test(test_a_large_cluster_asks_relays_only_for_its_own_frames_or_a_long_cut),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -423,7 +423,8 @@ bool moment_parse(const char *text, wall_ns *out)
     }
     if (duration_parse(slice_of_str(text), &ago) < 0)
         return false;
-    *out = clock_wall() - ago;
+    if (__builtin_sub_overflow(clock_wall(), ago, out))
+        *out = INT64_MAX;
     return true;
 }
 

@@ -18,6 +18,7 @@ TEST(test_seconds_are_read_exactly)
         { "1.5e3", INT64_C(1500000000000) },
         { "0x10", INT64_C(16000000000) },
         { "-0", 0 },
+        { "-2562047h", INT64_MAX }, /* an age that ends in the far future */
         { "1970-01-01T00:00:01.000000001Z", 1000000001 },
     };
 

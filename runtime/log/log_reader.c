@@ -70,6 +70,8 @@ static void keep_start(struct log_line_start *start, const struct log_record *re
         start->len = 0;
         return;
     }
+    if (start->len == 0)
+        start->time = record->line_time;
     memcpy(start->text + start->len, record->text.ptr, record->text.len);
     start->len += record->text.len;
 }
@@ -95,8 +97,8 @@ static void pass_to_tail(struct log_reader *r, off_t from, off_t at)
             continue;
         log_streams_pass(&r->streams, &record);
         keep_start(&r->starts[record.source], &record);
-        if (done == len)
-            r->starts[record.source].len = 0; /* the tail has counted it as the end of a line */
+        if (done == len || record.line_time < r->since)
+            r->starts[record.source].len = 0; /* the tail has counted it as a line, or too old */
     }
 }
 
@@ -106,7 +108,8 @@ static int begin_at(struct log_reader *r, off_t at)
     off_t recent = 0;
 
     if (r->since != 0 && !is_in_recent_line(r))
-        recent = log_marks_find(r->fd, r->since);
+        recent =
+            log_marks_find(r->fd, MAX(r->since, 0) - LOG_SAME_WRITE_NS); /* not within a line */
     if (recent > 0)
         r->streams = (struct log_streams){ 0 };
     if (at > recent)
@@ -313,7 +316,7 @@ static bool take_start(struct log_reader *r, struct log_record *record)
 
     if (start->len == 0)
         return false;
-    record->time = record->line_time = r->streams.of[record->source].line_time;
+    record->time = record->line_time = start->time;
     record->partial = true;
     record->text = slice_of(start->text, start->len);
     start->len = 0;

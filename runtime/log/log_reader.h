@@ -30,6 +30,7 @@ struct log_reader {
     struct log_parser parser;
     struct log_streams streams;
     struct log_line_start { /* lies before the tail, and is given out when the line goes on */
+        wall_ns time;
         size_t len;
         uint8_t text[LOG_LINE_LEN_MAX];
     } starts[STREAM_STDERR + 1];
@@ -48,7 +49,7 @@ NODISCARD int log_reader_fill(struct log_reader *r);
  * until the next fill(). Lines that are no records are skipped. */
 NODISCARD bool log_reader_next(struct log_reader *r, struct log_record *out);
 
-/* All pieces of a line get the same answer. */
+/* Pieces with the same `line_time` get the same answer. */
 bool log_record_is_wanted(const struct log_record *record, const struct logs_options *options);
 
 #endif /* RUNTIME_LOG_LOG_READER_H */

@@ -11,11 +11,13 @@
 #include "runtime/runtime.h"
 
 #define LOG_HEAD_LEN_MAX 64 /* of a record, before its text */
+#define LOG_SAME_WRITE_NS \
+    ((wall_ns)(50 * NS_PER_MS)) /* pieces so close together were cut by conmon */
 
 struct log_record {
     enum stream_source source;
     wall_ns time;
-    wall_ns line_time; /* of the first piece of its line; the parser gives `time` */
+    wall_ns line_time; /* see log_streams_pass(); the parser gives `time` */
     bool partial;
     struct slice text; /* without the newline; borrows from the line */
 };

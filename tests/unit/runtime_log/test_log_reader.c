@@ -308,6 +308,19 @@ TEST(test_a_line_is_chosen_whole_by_the_time_of_its_first_piece)
     assert_string_equal(text_between(3, 0, first), "ab\n");
 }
 
+TEST(test_a_mark_within_a_line_does_not_cut_it)
+{
+    wall_ns rest;
+
+    NEED_MARKS();
+    write_lines(600);
+    write_piece('P', "a");
+    rest = write_record("stdout", 'F', "b");
+    mark();
+    write_piece('F', "c");
+    assert_string_equal(text_between(LOGS_TAIL_ALL, rest, 0), "c\n");
+}
+
 TEST(test_what_continues_a_line_much_later_has_its_own_time)
 {
     wall_ns prompt = write_record("stdout", 'P', "$ "), restart = now += SECOND;
@@ -348,6 +361,7 @@ int main(void)
             test_a_tail_has_the_start_of_a_line_that_the_other_stream_cuts, begin, end),
         cmocka_unit_test_setup_teardown(test_a_line_is_chosen_whole_by_the_time_of_its_first_piece,
                                         begin, end),
+        cmocka_unit_test_setup_teardown(test_a_mark_within_a_line_does_not_cut_it, begin, end),
         cmocka_unit_test_setup_teardown(test_what_continues_a_line_much_later_has_its_own_time,
                                         begin, end),
         cmocka_unit_test_setup_teardown(test_a_chosen_line_keeps_its_rest_when_the_clock_steps_back,

@@ -1,4 +1,6 @@
-/* Flows are collected from a dump first and deleted then, each by its own tuple. */
+/* Flows are collected from a dump first and deleted then, each by the tuple of its replies, which names
+ * the backend. The original tuple would not do: meanwhile the client may have used the port of a closed
+ * connection again, for one to a backend that stays. */
 #include "overlaynet/kernel/conntrack.h"
 
 #include <errno.h>
@@ -17,7 +19,7 @@
 struct flow {
     uint8_t family;
     uint16_t len;
-    char tuple[TUPLE_MAX]; /* the content of CTA_TUPLE_ORIG */
+    char tuple[TUPLE_MAX]; /* the content of CTA_TUPLE_REPLY */
 };
 
 struct search {
@@ -101,14 +103,15 @@ static int on_flow(const struct nlmsghdr *h, void *ctx)
 {
     const struct nfgenmsg *g = mnl_nlmsg_get_payload(h);
     struct nfnetlink_attributes a = nfnetlink_attributes(h);
-    const struct nlattr *original = a.items[CTA_TUPLE_ORIG];
-    struct tuple there = read_tuple(original), back = read_tuple(a.items[CTA_TUPLE_REPLY]);
+    const struct nlattr *reply = a.items[CTA_TUPLE_REPLY];
+    struct tuple there = read_tuple(a.items[CTA_TUPLE_ORIG]), back = read_tuple(reply);
     struct search *s = ctx;
     uint32_t status =
         a.items[CTA_STATUS] == NULL ? 0 : ntohl(mnl_attr_get_u32(a.items[CTA_STATUS]));
     struct flow *f;
 
-    if (!is_stale(s, &there, &back, status) || mnl_attr_get_payload_len(original) > TUPLE_MAX)
+    if (reply == NULL || !is_stale(s, &there, &back, status) ||
+        mnl_attr_get_payload_len(reply) > TUPLE_MAX)
         return MNL_CB_OK;
     if (s->count == s->cap) {
         size_t cap = MAX(64, 2 * s->cap);
@@ -121,8 +124,8 @@ static int on_flow(const struct nlmsghdr *h, void *ctx)
     }
     f = &s->flows[s->count++];
     f->family = g->nfgen_family;
-    f->len = mnl_attr_get_payload_len(original);
-    memcpy(f->tuple, mnl_attr_get_payload(original), f->len);
+    f->len = mnl_attr_get_payload_len(reply);
+    memcpy(f->tuple, mnl_attr_get_payload(reply), f->len);
     return MNL_CB_OK;
 }
 
@@ -132,7 +135,7 @@ static int forget(const struct flow *f)
     int rc;
 
     nfnetlink_begin(&r, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, f->family, NLM_F_ACK);
-    mnl_attr_put(r.header, CTA_TUPLE_ORIG | NLA_F_NESTED, f->len, f->tuple);
+    mnl_attr_put(r.header, CTA_TUPLE_REPLY | NLA_F_NESTED, f->len, f->tuple);
     rc = nfnetlink_exchange(&r, NULL, NULL);
     return rc == -ENOENT ? 0 : rc; /* it expired meanwhile */
 }

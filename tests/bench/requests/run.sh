@@ -13,10 +13,11 @@ cd "$(dirname "$0")"
 
 need jq nginx
 ROUNDS=${ROUNDS:-12}
-PARTS="upgrade idle updates checked scale drain restart leader rotation thirty gap power"
+PARTS="upgrade idle updates ports checked scale drain restart leader rotation thirty gap power"
 chosen=${*:-$PARTS}
 CURRENT=$SHOAL SHOAL=${FROM:-$SHOAL}
 LOAD=$SHOAL_BUILD/bench_requests_load
+PORT_RANGE=/proc/sys/net/ipv4/ip_local_port_range
 LOST=0 REQUESTS=0
 declare -a NODES LOADS
 declare -A IDLE_P99
@@ -106,6 +107,19 @@ bench_updates() {
     for order in stop-first start-first; do
         updates_of "$order" --update-order $order --no-healthcheck
     done
+}
+
+# The clients have few ports, so they use those of closed connections again while old backends are forgotten.
+bench_ports() {
+    local usual
+    usual=$(nsenter -t "$(client_pid 1)" -n cat $PORT_RANGE)
+    set_client_ports "40000 41000"
+    updates_of "few client ports" --update-order stop-first --no-healthcheck
+    set_client_ports "$usual"
+}
+set_client_ports() { # RANGE
+    local i
+    for i in 1 2 3; do nsenter -t "$(client_pid "$i")" -n tee $PORT_RANGE <<<"$1" >/dev/null; done
 }
 
 bench_checked() {

@@ -99,8 +99,15 @@ static void add(struct marks *m, struct mark mark)
     m->items[m->count++] = mark;
 }
 
-/* Moves `here` to the last whole record of the block. Returns the bytes that are done with. */
-static size_t scan_block(struct slice block, off_t offset, struct mark *here)
+/* What a scan knows of the records that it has passed. */
+struct passed {
+    struct log_streams streams;
+    wall_ns latest;
+};
+
+/* Moves `here` to the last whole record of the block that does not continue a line: a reader that began
+ * there would not know the line's time. Returns the bytes that are done with. */
+static size_t scan_block(struct slice block, off_t offset, struct mark *here, struct passed *p)
 {
     struct log_parser parser = { .time_len = 0 };
     const uint8_t *end;
@@ -110,10 +117,14 @@ static size_t scan_block(struct slice block, off_t offset, struct mark *here)
         struct slice line = slice_of(block.ptr + at, (size_t)(end - block.ptr) - at);
         struct log_record r;
 
-        if (log_parse_next(&parser, line, &r) == 0)
-            *here = (struct mark){ .offset = offset + (off_t)at,
-                                   .time = r.time,
-                                   .latest = MAX(here->latest, here->time) };
+        if (log_parse_next(&parser, line, &r) == 0) {
+            log_streams_pass(&p->streams, &r);
+            if (r.time <= r.line_time)
+                *here = (struct mark){ .offset = offset + (off_t)at,
+                                       .time = r.time,
+                                       .latest = p->latest };
+            p->latest = MAX(p->latest, r.time);
+        }
         at += line.len + 1;
     }
     return at == 0 && block.len == BLOCK_LEN ? block.len : at; /* no record is that long */
@@ -124,11 +135,12 @@ static void scan(int fd, struct marks *m)
     uint8_t block[BLOCK_LEN];
     struct mark here = last_of(m);
     const off_t start = here.offset;
+    struct passed passed = { .latest = here.latest };
     off_t offset = start;
 
     while (offset - start < (off_t)SCAN_BYTES_MAX) {
         ssize_t n = pread(fd, block, sizeof(block), offset);
-        size_t done = n <= 0 ? 0 : scan_block(slice_of(block, (size_t)n), offset, &here);
+        size_t done = n <= 0 ? 0 : scan_block(slice_of(block, (size_t)n), offset, &here, &passed);
 
         if (done == 0)
             break;

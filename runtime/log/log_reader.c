@@ -108,8 +108,7 @@ static int begin_at(struct log_reader *r, off_t at)
     off_t recent = 0;
 
     if (r->since != 0 && !is_in_recent_line(r))
-        recent =
-            log_marks_find(r->fd, MAX(r->since, 0) - LOG_SAME_WRITE_NS); /* not within a line */
+        recent = log_marks_find(r->fd, r->since);
     if (recent > 0)
         r->streams = (struct log_streams){ 0 };
     if (at > recent)

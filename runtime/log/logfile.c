@@ -12,7 +12,8 @@
 #include "base/time/time_text.h"
 #include "runtime/log/log_marks.h"
 
-#define FILES_MAX 1000
+#define FILES_MAX     1000
+#define SAME_WRITE_NS ((wall_ns)(50 * NS_PER_MS)) /* pieces so close together were cut by conmon */
 
 struct path log_path(const char *state_dir, uint32_t number)
 {
@@ -76,7 +77,7 @@ void log_streams_pass(struct log_streams *streams, struct log_record *record)
 {
     struct log_stream *s = &streams->of[record->source];
 
-    if (!s->is_mid_line || record->time > s->line_time + LOG_SAME_WRITE_NS)
+    if (!s->is_mid_line || record->time > s->line_time + SAME_WRITE_NS)
         s->line_time = record->time;
     s->is_mid_line = record->partial;
     record->line_time = s->line_time;

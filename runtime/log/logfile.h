@@ -11,8 +11,6 @@
 #include "runtime/runtime.h"
 
 #define LOG_HEAD_LEN_MAX 64 /* of a record, before its text */
-#define LOG_SAME_WRITE_NS \
-    ((wall_ns)(50 * NS_PER_MS)) /* pieces so close together were cut by conmon */
 
 struct log_record {
     enum stream_source source;

@@ -191,7 +191,8 @@ static void advance(struct copy *c)
     } else if (is_closing || (!c->is_wanted && c->is_swept)) {
         copy_free(c);
     } else if (!c->is_wanted) {
-        IGNORE(copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
+        if (!c->copier->may_lack_orders)
+            IGNORE(copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
     } else if (!is_current(c) && uv_hrtime() >= c->retry_at) {
         begin_order(c);
     }
@@ -291,6 +292,7 @@ void copier_order(struct copier *c, const struct copy_order_list *orders)
     if (!c->has_swept)
         IGNORE(dir_each(c->copies_dir.text, note_found, c)); /* usually absent */
     c->has_swept = true;
+    c->may_lack_orders = orders->count >= COPY_ORDERS_MAX;
     EACH_COPY(c, copy)
     {
         copy->is_wanted = false;

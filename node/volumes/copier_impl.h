@@ -21,6 +21,7 @@ struct copier {
     void (*on_closed)(void *ctx); /* set while it closes */
     void *closed_ctx;
     bool has_swept;
+    bool may_lack_orders; /* their list was full, and so perhaps cut */
 };
 
 /* One errand at a time works on a copy: its order, a request of the sender, or its removal. */

@@ -1,8 +1,11 @@
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "node/volumes/copier.h"
 #include "node/volumes/rsync.h"
 #include "runtime/host/tree.h"
@@ -60,6 +63,43 @@ static void test_only_the_holder_is_admitted_and_only_with_an_order(UNUSED void 
     assert_int_equal(tree_remove(dir), 0);
 }
 
+/* Whether a copy on disk survives so many orders for others. */
+static bool is_kept_beside(size_t count)
+{
+    static struct copy_order orders[COPY_ORDERS_MAX];
+    char dir[] = "/tmp/shoal-copier.XXXXXX", name[] = "data";
+    bool is_closed = false, is_kept;
+    struct copier *c;
+    struct path data;
+    uv_loop_t loop;
+
+    assert_non_null(mkdtemp(dir));
+    data = path_of("%s/runtime/volumes/.copies/%s", dir, copy.text);
+    assert_int_equal(dir_make(data.text, 0700), 0);
+    for (size_t i = 0; i < count; i++) {
+        orders[i] = (struct copy_order){ .action = COPY_KEEP, .volume = name };
+        (void)snprintf(orders[i].copy_id.text, sizeof(orders[i].copy_id.text), "%025zu", i);
+    }
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(
+        copier_open(
+            &(struct copier_config){ .loop = &loop, .state_dir = dir, .send = ignore_frame }, &c),
+        0);
+    copier_order(c, &(struct copy_order_list){ orders, count });
+    copier_close(c, note_closed, &is_closed); /* it waits for a removal that has begun */
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    is_kept = access(data.text, F_OK) == 0;
+    assert_int_equal(tree_remove(dir), 0);
+    return is_kept;
+}
+
+static void test_no_copy_is_removed_while_orders_may_be_missing(UNUSED void **state)
+{
+    assert_false(is_kept_beside(COPY_ORDERS_MAX - 1));
+    assert_true(is_kept_beside(COPY_ORDERS_MAX));
+}
+
 static void test_a_missing_rsync_is_named(UNUSED void **state)
 {
     struct fault f = { "" };
@@ -73,6 +113,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_holder_is_admitted_and_only_with_an_order),
+        cmocka_unit_test(test_no_copy_is_removed_while_orders_may_be_missing),
         cmocka_unit_test(test_a_missing_rsync_is_named),
     };
 

@@ -167,14 +167,14 @@ static int fail_as_damaged(struct loader *l, const char *member)
         member);
 }
 
-static int verify_layer(struct loader *l, const char *name, const char *diff_id)
+static int verify_layer(struct loader *l, const char *name, const char *blob, const char *diff_id)
 {
     const struct archive_member *member = archive_find_member(&l->members, name);
     struct digest actual = { "" };
     uint64_t size;
     int fd, rc;
 
-    if (member == NULL || member->size == 0 || strcmp(member->digest.text, diff_id) == 0)
+    if (member == NULL || strcmp(member->digest.text, blob) != 0 || strcmp(blob, diff_id) == 0)
         return 0; /* borrowed, or plain and right */
     if (l->members.progress->cancel != NULL && atomic_load(l->members.progress->cancel))
         return fault_set(l->members.f, ERR_CLOSED, "the runtime is closing");
@@ -191,7 +191,7 @@ static int verify_layer(struct loader *l, const char *name, const char *diff_id)
 /* manifest.json has no digests, so only unpacking would notice damage, and that skips the layers that the
  * store has. Other nodes and `docker save` would get the damaged blob. */
 static int verify_unpacked_layers(struct loader *l, const struct saved_image *saved,
-                                  const struct digest *manifest)
+                                  const struct manifest *m, const struct digest *manifest)
 {
     struct image image;
     struct layer layer;
@@ -201,7 +201,8 @@ static int verify_unpacked_layers(struct loader *l, const struct saved_image *sa
         return rc;
     for (size_t i = 0; i < image.layer_count && rc == 0; i++)
         if (layer_find(&l->members.store->layers, &image.chains[i], &layer) == 0)
-            rc = verify_layer(l, saved->layers.items[i], image.config.rootfs.diff_ids.items[i]);
+            rc = verify_layer(l, saved->layers.items[i], m->layers.items[i].digest,
+                              image.config.rootfs.diff_ids.items[i]);
     image_deinit(&image);
     return rc;
 }
@@ -229,7 +230,7 @@ static int load_saved(struct loader *l, const struct saved_image *saved)
     if (rc == 0)
         rc = image_check_platform(l->members.store, &digest, l->members.f);
     if (rc == 0)
-        rc = verify_unpacked_layers(l, saved, &digest);
+        rc = verify_unpacked_layers(l, saved, &m, &digest);
     if (rc == 0)
         rc = finish_image(l, &digest, NULL, &saved->repo_tags);
     fields_deinit(&manifest_type, &m);

@@ -276,6 +276,8 @@ TEST(test_a_damaged_layer_is_refused_although_the_store_has_it_unpacked)
     assert_int_equal(load_edited("gzip $big && mv $big.gz $big", message), 0);
     assert_int_equal(load_edited(": >$big", message), 0); /* as buildpack tools write it */
     assert_int_equal(load_edited("true", message), 0);
+    assert_int_equal(run("find %s/blobs/sha256 -type f -size +100k -delete", fx.state_dir), 0);
+    assert_int_equal(load_edited(": >$big", message), ERR_CORRUPT); /* no blob can stand in */
     (void)snprintf(path, sizeof(path), "%s/saved.tar", fx.dir);
     assert_int_equal(load(path, message), 0);
 }

@@ -26,10 +26,6 @@ void log_lines_init(struct log_lines *l,
                     void *owner);
 void log_lines_deinit(struct log_lines *l);
 
-/* For a reader that goes on where an earlier one stopped: `since` judges each piece by its own time,
- * so that the rest of a line is not lost. Call it right after runtime_logs_open(). */
-void runtime_logs_choose_pieces(struct runtime_logs *l);
-
 /* A record as runtime_logs_open() gives it out. */
 void log_lines_add(struct log_lines *l, enum stream_source source, wall_ns time, struct slice text,
                    bool partial);

@@ -324,8 +324,10 @@ void runtime_container_resize(struct runtime *rt, const char *id, uint16_t rows,
 #define LOGS_TAIL_ALL UINT64_MAX
 
 struct logs_options {
-    bool out, err;        /* which streams; both false = both */
-    bool follow;          /* continue until the container has exited and everything is read */
+    bool out, err; /* which streams; both false = both */
+    bool follow;   /* continue until the container has exited and everything is read */
+    bool
+        is_resuming; /* `since` judges each piece by its own time: the rest of a line is not lost */
     wall_ns since, until; /* 0 = no bound */
     uint64_t tail;        /* begin with the last n existing lines; LOGS_TAIL_ALL */
 };

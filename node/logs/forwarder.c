@@ -286,6 +286,7 @@ static void read_logs(struct forward *w)
 {
     struct log_forwarder *f = w->forwarder;
     const struct logs_options all = { .follow = true,
+                                      .is_resuming = true,
                                       .since = w->read_until == 0 ? 0 : w->read_until + 1,
                                       .tail = LOGS_TAIL_ALL };
 
@@ -294,7 +295,6 @@ static void read_logs(struct forward *w)
         open_sender(w);
     f->open++;
     w->logs = runtime_logs_open(f->runtime, w->origin.id, &all, on_record, on_read, w);
-    runtime_logs_choose_pieces(w->logs);
 }
 
 static struct forward *find(const struct log_forwarder *f, const char *id)

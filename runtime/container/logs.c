@@ -8,7 +8,6 @@
 #include "runtime/container/runtime_impl.h"
 #include "runtime/log/log_marks.h"
 #include "runtime/log/log_reader.h"
-#include "runtime/log_lines.h"
 
 struct runtime_logs {
     struct list link;
@@ -26,7 +25,7 @@ struct runtime_logs {
     int err;
     struct fault fault;
 
-    bool reading, again, held, ended, closed, chooses_pieces;
+    bool reading, again, held, ended, closed;
     uv_fs_event_t watch;
     bool watching;
 };
@@ -86,8 +85,6 @@ static void hand_out(struct runtime_logs *l)
     struct log_record r;
 
     while (!l->held && !l->closed && log_reader_next(&l->reader, &r)) {
-        if (l->chooses_pieces)
-            r.line_time = r.time;
         if (log_record_is_wanted(&r, &l->options))
             l->on_record(l->owner, r.source, r.time, r.text, r.partial);
     }
@@ -192,11 +189,6 @@ runtime_logs_open(struct runtime *rt, const char *id, const struct logs_options 
     else
         read_on(l);
     return l;
-}
-
-void runtime_logs_choose_pieces(struct runtime_logs *l)
-{
-    l->chooses_pieces = true;
 }
 
 void runtime_logs_hold(struct runtime_logs *l)

@@ -348,9 +348,10 @@ bool log_reader_next(struct log_reader *r, struct log_record *out)
 
 bool log_record_is_wanted(const struct log_record *record, const struct logs_options *o)
 {
+    wall_ns time = o->is_resuming ? record->time : record->line_time;
     bool both = !o->out && !o->err;
 
     if (!both && !(record->source == STREAM_STDOUT ? o->out : o->err))
         return false;
-    return record->line_time >= o->since && (o->until == 0 || record->line_time <= o->until);
+    return time >= o->since && (o->until == 0 || time <= o->until);
 }

@@ -49,7 +49,7 @@ NODISCARD int log_reader_fill(struct log_reader *r);
  * until the next fill(). Lines that are no records are skipped. */
 NODISCARD bool log_reader_next(struct log_reader *r, struct log_record *out);
 
-/* Pieces with the same `line_time` get the same answer. */
+/* Pieces with the same `line_time` get the same answer, unless the reader is resuming. */
 bool log_record_is_wanted(const struct log_record *record, const struct logs_options *options);
 
 #endif /* RUNTIME_LOG_LOG_READER_H */

@@ -266,6 +266,8 @@ TEST(test_records_are_chosen_by_stream_and_time)
         { "only the other stream", { .out = true }, false },
         { "since is inclusive", { .since = 100 }, true },
         { "before since", { .since = 101 }, false },
+        { "a reader that resumes gets the rest", { .since = 200, .is_resuming = true }, true },
+        { "but no piece again", { .since = 201, .is_resuming = true }, false },
         { "until is inclusive", { .until = 100 }, true },
         { "after until", { .until = 99 }, false },
     };

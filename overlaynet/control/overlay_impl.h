@@ -173,6 +173,12 @@ mono_ns overlay_path_deadline(const struct peer *p);
 void overlay_path_status(const struct overlay *o, const struct peer *p,
                          struct overlay_peer_status *out);
 
+/* Then sessions are made on demand. */
+static inline bool overlay_is_large(const struct overlay *o)
+{
+    return o->peers.count > OVERLAY_MESH_PEERS_MAX;
+}
+
 static inline bool peer_has_paths(const struct peer *p)
 {
     return p->has_paths || p->has_pinged;

@@ -69,13 +69,13 @@ static bool needs_relays(const struct overlay *o, const struct peer *p)
 {
     mono_ns now = overlay_now(o);
 
-    return o->peers.count <= OVERLAY_MESH_PEERS_MAX || now < p->needed_until ||
+    return !overlay_is_large(o) || now < p->needed_until ||
            (p->is_cut && p->shared > 0 && now >= mono_after(p->failing_since, LONG_CUT_NS));
 }
 
 static void pause_new_relays(struct overlay *o, const struct path_route *relays, size_t count)
 {
-    for (size_t i = 0; i < count && o->peers.count > OVERLAY_MESH_PEERS_MAX; i++)
+    for (size_t i = 0; i < count && overlay_is_large(o); i++)
         if (!overlay_peer_of_number(o, relays[i].relay)->fabric.session.is_up)
             o->new_relay_at = mono_after(MAX(o->new_relay_at, overlay_now(o)), NEW_RELAY_NS);
 }
@@ -125,7 +125,7 @@ static bool send_hello_around(struct overlay *o, struct peer *p, struct slice pa
 /* Else relays and the leader of a large cluster would keep forwarding to each dead node. */
 static bool is_worth_going_around(const struct overlay *o, const struct peer *p)
 {
-    return !p->is_down || o->peers.count <= OVERLAY_MESH_PEERS_MAX;
+    return !p->is_down || !overlay_is_large(o);
 }
 
 /* Only the first copy of a HELLO is answered, on the route that it came on. So direct and other routes

@@ -270,7 +270,7 @@ bool overlay_peer_is_wanted(const struct overlay *o, const struct peer *p, mono_
     if (now < p->used_until || atomic_load_explicit(&p->fabric.is_used, memory_order_relaxed))
         return true;
     /* Nothing is sent to a peer that is cut off, so only trying shows that it is back. */
-    return p->shared > 0 && (o->peers.count <= OVERLAY_MESH_PEERS_MAX || p->is_cut);
+    return p->shared > 0 && (!overlay_is_large(o) || p->is_cut);
 }
 
 static void mark_used(struct peer *p, mono_ns now)
@@ -283,7 +283,7 @@ static void mark_used(struct peer *p, mono_ns now)
 /* In a large cluster the searches so far have asked no relay, and may have slowed down. */
 static void take_own_frames(const struct overlay *o, struct peer *p, mono_ns now)
 {
-    bool is_new = now >= p->needed_until && o->peers.count > OVERLAY_MESH_PEERS_MAX;
+    bool is_new = now >= p->needed_until && overlay_is_large(o);
 
     if (!atomic_exchange_explicit(&p->fabric.has_own_frames, false, memory_order_relaxed))
         return;

@@ -16,6 +16,8 @@ sandbox a web back 10.0.9.11 fd00:9::11
 sandbox b db back 10.0.9.21 fd00:9::21
 ! is_up a c || fail "a session without any frame"
 
+in_sandbox a web ping -c 1 -W 0.1 10.0.9.21 >/dev/null || true
+wait_for "a session with the relay" is_up a c # long before a cut would count as a need
 wait_for "an answer through the relay" in_sandbox a web ping -c 1 -W 0.3 10.0.9.21
 counter_is_at_least c relayed_bytes 1 || fail "the relay's counters: $(say c stats)"
 echo ok

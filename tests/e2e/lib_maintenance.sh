@@ -29,15 +29,25 @@ make_package() { # VERSION [ANOTHER PROGRAM]
     dpkg-deb --root-owner-group -Znone --build "$root" "$(package_of "$1")" >/dev/null
 }
 
-packaged_cluster_up() { # COUNT: three of them are managers
+# The package of a released commit has that commit's units and maintainer scripts.
+make_released_package() { # COMMIT VERSION PROGRAM
+    mkdir "$WORK/source-$1"
+    git -C "$SOURCE" archive "$1" packaging 'node/*.service' | tar -C "$WORK/source-$1" -x
+    SOURCE=$WORK/source-$1 make_package "$2" "$3"
+}
+
+install_package() { # HOST VERSION
+    machine_put "$1" "$(package_of "$2")" /tmp/shoal.deb
+    machine "$1" dpkg --install /tmp/shoal.deb >>"$WORK/$1/log" 2>&1
+}
+
+# Three of the machines are managers. Without a version, they get this build.
+packaged_cluster_up() { # COUNT [VERSION OF A PACKAGE THAT WAS MADE]
     local i
     machines_up "$1"
-    make_package "$VERSION"
+    [ $# = 2 ] || make_package "$VERSION"
     make_image
-    for i in $(seq 1 "$1"); do
-        machine_put "$i" "$(package_of "$VERSION")" /tmp/shoal.deb
-        machine "$i" dpkg --install /tmp/shoal.deb >>"$WORK/$i/log" 2>&1 &
-    done
+    for i in $(seq 1 "$1"); do install_package "$i" "${2:-$VERSION}" & done
     wait
     for i in $(seq 1 "$1"); do expect_within 60 shoal "$i" version; done
     cluster_join

@@ -16,6 +16,46 @@ need_released() { # COMMIT: its program is $RELEASED
 }
 
 is_early() { [ "$RELEASE" = 4af5701 ]; } # the early build of 0.1.0
+has_protections() { ! is_early && [ "$RELEASE" != 4490a00 ]; }
+
+# --- A database, and its protections: the claim of its volume, a network rule, and a grant
+
+# It serves its volume on the ports 80 and 81.
+start_db() { # HOST
+    expect_exit 0 shoal 1 service create -d --name db --network back --constraint "node.hostname==h$1" \
+        --mount type=volume,source=rows,target=/rows --stop-grace-period 0s web:1 \
+        sh -c '[ -e /rows/index.html ] || hostname >/rows/index.html; httpd -p 81 -h /rows; exec httpd -f -p 80 -h /rows'
+    expect_running 1 db 1
+    DB_HOST=$1
+    expect_within 30 test -s "$WORK/$1/state/runtime/volumes/rows/_data/index.html"
+    ROW=$(cat "$WORK/$1/state/runtime/volumes/rows/_data/index.html")
+}
+
+protect() {
+    expect_match_within 30 "^rows +h$DB_HOST " shoal 1 volume ls --cluster
+    expect_exit 0 shoal 1 service update --allow-add web:80 db
+    TOKEN=$(shoal 1 access grant watcher --role read --token)
+}
+
+as_watcher() { SHOAL_ACCESS_TOKEN=$TOKEN shoal "$@"; }
+from_task() { shoal 1 exec "$1" curl -sSf -m 20 "http://$2/"; } # TASK NAME:PORT
+
+expect_protected() {
+    local i id
+    expect_exit 0 api 1 GET /cluster/volumes/rows
+    expect_json '.NodeID == "'"$(shoal 1 node inspect "h$DB_HOST" | jq -r '.[0].ID')"'"'
+    expect_exit 0 rows 1 web
+    expect_match .
+    for id in $(cut -d ' ' -f 1 <<<"$OUT"); do
+        expect_prints "$ROW" from_task "$id" db:80
+        expect_exit 7 from_task "$id" db:81 # refused
+    done
+    expect_prints "$ROW" from_task db.1 127.0.0.1:81
+    for i in $(seq 1 "$HOSTS"); do
+        expect_exit 0 as_watcher "$i" log-level
+        expect_error 'needs the role admin, and this client has the role read' as_watcher "$i" log-level info
+    done
+}
 
 # --- A cluster
 
@@ -80,29 +120,50 @@ expect_upgraded() {
     expect_json '.Nodes == 4 and all(.Findings[]; .Code != "versions_differ")'
 }
 
-# A cluster of released nodes is upgraded host by host, the leader last, while its services run: no request
-# fails and no container is touched, and between the steps nodes of both versions do all kinds of work for
-# each other.
+all_containers() { local i; for i in 1 2 3 4; do containers "$i"; done | sort; }
+
+# A web server on each of the four hosts, which a client keeps asking, and the database on the worker.
+start_work() {
+    local i
+    shoal 1 network create back >/dev/null
+    echo kept | shoal 1 secret create word - >/dev/null
+    shoal 1 service create -d --name web --mode global --network back --secret word -p 8080:80 \
+        --stop-grace-period 1s web:1 sh -c "$(web_server web)" >/dev/null
+    expect_running 1 web 4
+    start_db 4
+    for i in 1 2 3 4; do within 20 ask "$i" || fail "host $i does not answer"; done
+    for i in 1 2 3 4; do LOAD_PAUSE=0.1 load_start "host$i" ask "$i"; done
+    CONTAINERS=$(all_containers)
+    [ "$(wc -l <<<"$CONTAINERS")" -ge 5 ] || fail "the containers cannot be listed: $CONTAINERS"
+}
+
+expect_work_undisturbed() {
+    local i lost good bad
+    lost=$(comm -23 - <(all_containers) <<<"$CONTAINERS")
+    [ -z "$lost" ] || fail "containers were replaced: $lost"
+    for i in 1 2 3 4; do
+        read -r good bad <<<"$(load_stop "host$i")"
+        say "host $i: $good requests answered, $bad failed"
+        [ "$good" -gt 20 ] || fail "too few requests to host $i to judge by"
+        [ "$bad" = 0 ] || fail "requests to host $i failed"
+    done
+}
+
+# A cluster of 0.1.0 is upgraded host by host, the leader last, while its services run: no request fails and
+# no container is touched, and between the steps nodes of both versions do all kinds of work for each other.
+# Afterwards the volume that was in use is claimed, and its service can be protected.
 upgrade_cluster() { # COMMIT
-    local i lead order before step other lost good bad
+    local i lead order step other
     need_released "$1"
     export SHOAL=$RELEASED
     cluster_up 4
     cluster_join 3
     make_image
     shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
-    shoal 1 network create back >/dev/null
-    echo kept | shoal 1 secret create word - >/dev/null
-    shoal 1 service create -d --name web --mode global --network back --secret word -p 8080:80 \
-        --stop-grace-period 1s web:1 sh -c "$(web_server web)" >/dev/null
-    expect_running 1 web 4
-    for i in 1 2 3 4; do within 20 ask "$i" || fail "host $i does not answer"; done
-    for i in 1 2 3 4; do LOAD_PAUSE=0.1 load_start "host$i" ask "$i"; done
+    start_work
 
     lead=$(leader 1)
     order="4 $(for i in 1 2 3; do [ "$i" = "$lead" ] || printf '%s ' "$i"; done)$lead"
-    before=$(for i in 1 2 3 4; do containers "$i"; done)
-    [ "$(wc -l <<<"$before")" -ge 4 ] || fail "the containers cannot be listed: $before"
 
     step=0
     for i in $order; do
@@ -118,14 +179,9 @@ upgrade_cluster() { # COMMIT
     done
 
     expect_upgraded
-    lost=$(comm -23 <(sort <<<"$before") <(for i in 1 2 3 4; do containers "$i"; done | sort))
-    [ -z "$lost" ] || fail "containers were replaced: $lost"
-    for i in 1 2 3 4; do
-        read -r good bad <<<"$(load_stop "host$i")"
-        say "host $i: $good requests answered, $bad failed"
-        [ "$good" -gt 20 ] || fail "too few requests to host $i to judge by"
-        [ "$bad" = 0 ] || fail "requests to host $i failed"
-    done
+    protect
+    expect_protected
+    expect_work_undisturbed
     say "upgraded host by host"
 }
 
@@ -183,6 +239,25 @@ expect_later_formats() {
     expect_exit 0 shoal 1 restore --check "$WORK/cluster.backup" <"$WORK/backup.key"
 }
 
+store_protections() {
+    need restic rsync
+    start_db 1
+    protect
+    mkdir "$WORK/repository"
+    expect_exit 0 shoal 1 volume backup --repository "$WORK/repository" --password-secret word --schedule '0 3 1 1 *' rows
+    api 1 GET /cluster/volumes/rows 2>/dev/null >"$WORK/rows.json"
+}
+
+expect_stored_protections() {
+    expect_within 60 running 1 db 1
+    expect_protected
+    expect_exit 0 api 1 GET /cluster/volumes/rows
+    expect_json "contains($(jq '{ Backup }' "$WORK/rows.json")) and .Backup != null"
+    echo damaged >"$WORK/1/state/runtime/volumes/rows/_data/index.html"
+    expect_exit 0 shoal 1 volume restore --replace rows
+    expect_match_within 60 "^$ROW\$" from_task db.1 127.0.0.1:80
+}
+
 # What a released node stored opens whole. The node loses its power in the middle of an update of a
 # service; the current program then finds every object, finishes the update and takes new work.
 upgrade_state() { # COMMIT
@@ -206,6 +281,7 @@ upgrade_state() { # COMMIT
     expect_running 1 web 2
     shoal 1 container run -d --name alone web:1 sleep 1d >/dev/null
     is_early || store_later_formats
+    ! has_protections || store_protections
     shoal 1 service update -d --env-add VERSION=2 web >/dev/null
     has_version_2() { grep -qx 2 "$WORK/1/state/runtime/volumes/keep/_data/versions"; }
     within 20 has_version_2 || fail "the update does not begin"
@@ -235,6 +311,7 @@ upgrade_state() { # COMMIT
     within 20 ask 1 || fail "the service does not answer"
     [ "$(ask 1)" = $'secret\nconfig' ] || fail "the service answers: $(ask 1)"
     is_early || expect_later_formats
+    ! has_protections || expect_stored_protections
     shoal 1 service create -d --name more --network back web:1 sleep 1d >/dev/null
     expect_running 1 more 1
     say "the state opens whole"

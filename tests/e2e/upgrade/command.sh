@@ -72,8 +72,7 @@ expect_prints "$NEW" version_on 1 5
 
 say "-- the last run is not taken for the present state"
 expect_success "^all nodes run $NEW" shoal 1 upgrade
-machine_put 5 "$(package_of "$VERSION")" /tmp/shoal.deb
-expect_exit 0 machine 5 dpkg --install /tmp/shoal.deb
+expect_exit 0 install_package 5 "$VERSION"
 expect_match_within 90 "^$VERSION\$" version_on 1 5
 expect_error "^h5: runs $VERSION" shoal 1 upgrade
 say "ok: $good rounds of requests"

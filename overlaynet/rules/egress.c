@@ -45,6 +45,7 @@ static void put_value(const struct egress_rules *r, struct slice name, struct bu
     const char *const values[][2] = {
         { "table", EGRESS_TABLE },
         { "bridge", EGRESS_BRIDGE },
+        { "ingress", INGRESS_IFNAME_PREFIX },
         { "local", LOCAL_IFNAME_PREFIX },
         { "subnet4", ip_prefix_format(&r->subnet4, four) },
         { "subnet6", ip_prefix_format(&r->subnet6, six) },

@@ -3,7 +3,8 @@
  *     sandbox -> egress0 -> shoal0 (bridge of the host) -> outside    masqueraded as the host
  *     client -> host:8080 -> shoal0 -> sandbox                       DNAT; source unchanged
  *
- * From outside only published ports and replies reach sandboxes, even by a route to their addresses.
+ * The host forwards to sandboxes only replies and connections to published ports, even if the sender has a
+ * route to their addresses. That holds for the bridge, and for the interfaces on ingress and local networks.
  *
  * The host forwards packets for its containers only. If forwarding was off before, packets between
  * two other interfaces are dropped: the host does not become a router between its networks. */

@@ -142,6 +142,25 @@ catches length base/long.c "a file that is too long"
 fresh && printf 'int late(void)\n{\n    int a[2] = { 0 };\n\n    return a[2];\n}\n' >>base/sum.c
 catches cppcheck base/sum.c "an index out of range"
 
+reach_tree() { # with a page that was made from the table
+    fresh && mkdir -p docs tests/e2e/overlay
+    printf 'way | node | a port\nsource | lan | neighbour\ntarget | web | service | no\n' >tests/e2e/overlay/reach.txt
+    grep '^<!-- ' "$root/docs/security.md" >docs/security.md
+    REWRITE=1 passes reach
+}
+reach_tree
+passes reach
+sed -i 's/| no$/| node/' tests/e2e/overlay/reach.txt
+catches reach 'docs/security.md: differs' "a table that was changed without the page"
+reach_tree && sed -i 's/| no |/| node |/' docs/security.md
+catches reach 'docs/security.md: differs' "a page that was changed without the table"
+reach_tree && : >docs/security.md
+catches reach 'docs/security.md: needs' "a page without the section"
+reach_tree && sed -i 's/| no$/| nod/' tests/e2e/overlay/reach.txt
+catches reach 'reach.txt:3: unknown way nod' "a misspelt way"
+reach_tree && sed -i 's/| no$/| no | no/' tests/e2e/overlay/reach.txt
+catches reach 'reach.txt:3: needs one cell' "a cell without a source"
+
 # tidy needs a real build directory: what is found, what is remembered, what is forgotten again.
 fresh
 cat >CMakeLists.txt <<'C'

@@ -1,101 +1,260 @@
 #include "overlaynet/kernel/forwarding.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/sys/file.h"
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/kernel/netns.h"
-#include "overlaynet/overlay.h"
+#include "overlaynet/kernel/settings.h"
+#include "overlaynet/rules/interfaces.h"
 
-#define IP4_CONF  "ipv4/conf"
-#define IP6_CONF  "ipv6/conf"
-#define NAME_MAX_ (64 + OVERLAY_IFNAME_MAX)
+#define IP4_CONF "ipv4/conf"
+#define IP6_CONF "ipv6/conf"
+#define ALL4     IP4_CONF "/all/forwarding" /* another name of net.ipv4.ip_forward */
+#define DEFAULT4 IP4_CONF "/default/forwarding"
+#define ALL6     IP6_CONF "/all/forwarding"
+#define DEFAULT6 IP6_CONF "/default/forwarding"
 
-/* The first character of a setting; '\0' = there is none. */
-static char read_setting(const char *family, const char *ifname, const char *setting)
-{
-    char path[16 + NAME_MAX_], value = '\0';
-    int fd;
+#define RESET_TIMEOUT          "netfilter/nf_conntrack_tcp_timeout_close"
+#define RESET_TIMEOUT_S        1
+#define RESET_TIMEOUT_KERNEL_S 10
 
-    (void)snprintf(path, sizeof(path), "/proc/sys/net/%s/%.15s/%s", family, ifname, setting);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return '\0';
-    if (read(fd, &value, 1) != 1)
-        value = '\0';
-    (void)close(fd);
-    return value;
-}
+/* A setting that each interface has. That of "default" is for the interfaces to come. */
+struct knob {
+    const char *family, *setting;
+    int off, on;
+};
 
-static int write_setting(const char *family, const char *ifname, const char *setting,
-                         const char *value)
-{
-    char name[NAME_MAX_];
+static const struct knob forwarding4 = { IP4_CONF, "forwarding", 0, 1 };
+static const struct knob loopback4 = { IP4_CONF, "route_localnet", 0, 1 };
+/* 0 never, 1 unless the interface forwards, 2 always. */
+static const struct knob advertisements = { IP6_CONF, "accept_ra", 1, 2 };
+/* Writing ALL6 overwrites these. */
+static const struct knob below_all6[] = { { IP6_CONF, "forwarding", 0, 1 },
+                                          { IP6_CONF, "force_forwarding", 0, 1 } };
 
-    (void)snprintf(name, sizeof(name), "%s/%.15s/%s", family, ifname, setting);
-    return netns_sysctl(name, value);
-}
+/* Two threads change settings, and one must not take for the host's what the other has written. */
+static pthread_mutex_t changing = PTHREAD_MUTEX_INITIALIZER;
 
 struct forwarding forwarding_read(void)
 {
-    return (struct forwarding){
-        .for_others4 = read_setting(IP4_CONF, "all", "forwarding") == '1',
-        .for_others6 = read_setting(IP6_CONF, "all", "forwarding") == '1' &&
-                       read_setting(IP6_CONF, "default", "forwarding") == '1',
-    };
+    struct forwarding f;
+
+    (void)pthread_mutex_lock(&changing); /* cannot fail */
+    f.for_others4 = setting_read(ALL4) == 1;
+    f.for_others6 = setting_read(ALL6) == 1 && setting_read(DEFAULT6) == 1;
+    (void)pthread_mutex_unlock(&changing);
+    return f;
 }
 
-/* Calls back for "default", which is for interfaces to come, and for each interface. */
-static void each_interface(const char *family, void (*each)(const char *ifname))
-{
-    char path[32];
-    const struct dirent *entry;
-    DIR *dir;
+/* --- Each interface -------------------------------------------------------------------------- */
 
-    (void)snprintf(path, sizeof(path), "/proc/sys/net/%s", family);
-    dir = opendir(path);
-    while (dir != NULL && (entry = readdir(dir)) != NULL)
-        if (entry->d_name[0] != '.' && strcmp(entry->d_name, "all") != 0)
-            each(entry->d_name);
-    if (dir != NULL)
-        (void)closedir(dir);
+struct setting_name {
+    char text[64];
+};
+
+static struct setting_name name_of(const struct knob *k, const char *ifname)
+{
+    struct setting_name name;
+
+    (void)snprintf(name.text, sizeof(name.text), "%s/%.15s/%s", k->family, ifname, k->setting);
+    return name;
 }
 
-static void forward_ip4(const char *ifname)
+typedef int (*knob_step)(const char *run_dir, const struct knob *k, const char *ifname);
+
+struct walk {
+    const char *run_dir;
+    const struct knob *knob;
+    knob_step step;
+    int err;
+};
+
+static int visit(void *arg, UNUSED int dir_fd, const char *ifname)
 {
-    if (read_setting(IP4_CONF, ifname, "forwarding") == '0')
-        (void)write_setting(IP4_CONF, ifname, "forwarding",
-                            "1"); /* removed meanwhile, or checked below */
+    struct walk *w = arg;
+    int rc = 0;
+
+    if (strcmp(ifname, "all") != 0 && strcmp(ifname, "default") != 0)
+        rc = w->step(w->run_dir, w->knob, ifname);
+    if (w->err == 0)
+        w->err = rc;
+    return 0;
 }
 
-/* accept_ra: 0 never, 1 unless the interface forwards, 2 always. */
-static void keep_advertisements(const char *ifname)
+/* "default" is first, so that an interface that appears meanwhile is not missed. Returns the first
+ * error. */
+static int each_interface(const char *run_dir, const struct knob *k, knob_step step)
 {
-    if (read_setting(IP6_CONF, ifname, "accept_ra") == '1')
-        (void)write_setting(IP6_CONF, ifname, "accept_ra",
-                            "2"); /* removed meanwhile, or read-only */
+    struct walk w = { run_dir, k, step, step(run_dir, k, "default") };
+    int rc = dir_each(path_of("/proc/sys/net/%s", k->family).text, visit, &w);
+
+    return rc < 0 && rc != -ENOENT ? rc : w.err;
 }
 
-int forwarding_enable(void)
+/* --- Changing -------------------------------------------------------------------------------- */
+
+/* What is off is not recorded, unless it has a record from a time when it was on. */
+static int record_if_on(const char *run_dir, const struct knob *k, const char *ifname)
 {
-    if (read_setting(IP6_CONF, "all", "forwarding") == '0') {
-        each_interface(IP6_CONF, keep_advertisements);
-        (void)write_setting(IP6_CONF, "all", "forwarding", "1"); /* read-only: IPv4 says so */
-        (void)write_setting(IP6_CONF, "default", "forwarding", "0");
+    struct setting_name name = name_of(k, ifname);
+    int value = setting_read(name.text);
+
+    if (value == SETTING_NONE ||
+        (value != k->on && setting_recorded(run_dir, name.text) == SETTING_NONE))
+        return 0;
+    return setting_record(run_dir, name.text, value);
+}
+
+static int turn_on(const char *run_dir, const struct knob *k, const char *ifname)
+{
+    struct setting_name name = name_of(k, ifname);
+
+    return setting_read(name.text) == k->off ? setting_change(run_dir, name.text, k->on) : 0;
+}
+
+/* Once the default is changed, an interface that is on and has no record got that from the default. */
+static int turn_on_everywhere(const char *run_dir, const struct knob *k)
+{
+    struct setting_name fallback = name_of(k, "default");
+    int rc = 0;
+
+    if (setting_read(fallback.text) == k->off &&
+        setting_recorded(run_dir, fallback.text) == SETTING_NONE)
+        rc = each_interface(run_dir, k, record_if_on);
+    return rc < 0 ? rc : each_interface(run_dir, k, turn_on);
+}
+
+static int enable_ip6(const char *run_dir)
+{
+    int rc = turn_on_everywhere(run_dir, &advertisements);
+
+    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(below_all6); i++)
+        rc = each_interface(run_dir, &below_all6[i], record_if_on);
+    if (rc == 0)
+        rc = setting_change(run_dir, ALL6, 1);
+    return rc < 0 ? rc : setting_write(DEFAULT6, 0);
+}
+
+int forwarding_enable(const char *run_dir)
+{
+    int rc = 0;
+
+    (void)pthread_mutex_lock(&changing); /* cannot fail */
+    if (setting_read(ALL6) == 0)
+        IGNORE(enable_ip6(run_dir)); /* what keeps it from writing, IPv4 reports */
+    if (setting_read(ALL4) == 0)     /* so the record says 1 only if it was always on */
+        rc = setting_record(run_dir, ALL4, 0);
+    if (rc == 0)
+        rc = turn_on_everywhere(run_dir, &forwarding4);
+    (void)pthread_mutex_unlock(&changing);
+    return rc;
+}
+
+void forwarding_forget_resets_soon(const char *run_dir)
+{
+    IGNORE(setting_change(run_dir, RESET_TIMEOUT, RESET_TIMEOUT_S)); /* few connections need it */
+}
+
+/* Nobody else leaves the switch and the default of a family with different values. accept_ra keeps its
+ * 2, which may be the administrator's, and means the same as 1 on a host that does not forward. */
+static int record_older_version(const char *run_dir)
+{
+    int rc = 0;
+
+    if (setting_read(ALL4) == 0 && setting_read(DEFAULT4) == 1)
+        rc = setting_record(run_dir, DEFAULT4, 0);
+    if (rc == 0 && setting_read(ALL6) == 1 && setting_read(DEFAULT6) == 0)
+        rc = setting_record(run_dir, ALL6, 0);
+    if (rc == 0 && setting_read(RESET_TIMEOUT) == RESET_TIMEOUT_S)
+        rc = setting_record(run_dir, RESET_TIMEOUT, RESET_TIMEOUT_KERNEL_S);
+    return rc;
+}
+
+/* The record of ALL4 shows that there is a record, so it is written last. */
+int forwarding_begin(const char *run_dir, enum forwarding_host host)
+{
+    int rc = 0;
+
+    if (setting_recorded(run_dir, ALL4) != SETTING_NONE)
+        return 0;
+    if (host == FORWARDING_HOST_USED)
+        rc = record_older_version(run_dir);
+    return rc < 0 ? rc : setting_record(run_dir, ALL4, setting_read(ALL4) == 1);
+}
+
+/* --- Restoring ------------------------------------------------------------------------------- */
+
+static int turn_back_off(const char *run_dir, const struct knob *k, const char *ifname)
+{
+    struct setting_name name = name_of(k, ifname);
+    int before = setting_recorded(run_dir, name.text);
+
+    if (before == SETTING_NONE)
+        before = setting_recorded(run_dir, name_of(k, "default").text);
+    if (before != k->off || setting_read(name.text) != k->on)
+        return 0;
+    return setting_write(name.text, k->off);
+}
+
+static int turn_back_on(const char *run_dir, const struct knob *k, const char *ifname)
+{
+    struct setting_name name = name_of(k, ifname);
+
+    return setting_recorded(run_dir, name.text) == k->on ? setting_write(name.text, k->on) : 0;
+}
+
+static int restore_ip6(const char *run_dir)
+{
+    int rc = 0;
+
+    if (setting_recorded(run_dir, ALL6) == 0 && setting_read(ALL6) == 1) {
+        rc = setting_write(ALL6, 0);
+        for (size_t i = 0; rc == 0 && i < ARRAY_LEN(below_all6); i++)
+            rc = each_interface(run_dir, &below_all6[i], turn_back_on);
     }
-    each_interface(IP4_CONF, forward_ip4); /* "default" is checked last: it may be read-only */
-    return read_setting(IP4_CONF, "default", "forwarding") == '1' ? 0 : -EROFS;
+    return rc < 0 ? rc : each_interface(run_dir, &advertisements, turn_back_off);
 }
+
+/* Shoal's interfaces are about to be deleted, but the rules that guard this setting go first. */
+static int close_loopback(UNUSED const char *run_dir, const struct knob *k, const char *ifname)
+{
+    struct setting_name name = name_of(k, ifname);
+    bool is_ours = strcmp(ifname, EGRESS_BRIDGE) == 0 ||
+                   strncmp(ifname, INGRESS_IFNAME_PREFIX, strlen(INGRESS_IFNAME_PREFIX)) == 0;
+
+    return is_ours && setting_read(name.text) == k->on ? setting_write(name.text, k->off) : 0;
+}
+
+int forwarding_restore(const char *run_dir)
+{
+    struct forwarding now = forwarding_read();
+    int rc = forwarding_begin(run_dir, FORWARDING_HOST_USED);
+    int timeout = setting_recorded(run_dir, RESET_TIMEOUT);
+
+    /* On a host that was always a router, only the interfaces that it had left out are recorded. */
+    if (rc == 0 && (!now.for_others4 || setting_recorded(run_dir, ALL4) == 1))
+        rc = each_interface(run_dir, &forwarding4, turn_back_off);
+    if (rc == 0 && !now.for_others6)
+        rc = restore_ip6(run_dir);
+    if (rc == 0)
+        rc = each_interface(run_dir, &loopback4, close_loopback);
+    if (rc == 0 && timeout != SETTING_NONE && setting_read(RESET_TIMEOUT) == RESET_TIMEOUT_S)
+        rc = setting_write(RESET_TIMEOUT, timeout);
+    return rc;
+}
+
+/* --- Loopback -------------------------------------------------------------------------------- */
 
 int forwarding_allow_loopback(const char *ifname, bool has_ip6)
 {
     struct netlink *nl = NULL;
     uint32_t index;
-    int rc = write_setting(IP4_CONF, ifname, "route_localnet", "1");
+    int rc = netns_sysctl(name_of(&loopback4, ifname).text, "1");
 
     if (rc < 0 || !has_ip6 || access("/proc/sys/net/" IP6_CONF, F_OK) < 0)
         return rc;

@@ -5,7 +5,9 @@
  * whether anybody else wants it, now or later: IPv4 for each interface, and not by net.ipv4.ip_forward;
  * IPv6, which has one switch only, without net.ipv6.conf.default.forwarding, which that switch sets
  * too. Docker, libvirt and administrators use these switches. While they are off, rules drop what is not
- * of containers (rules/egress.h). */
+ * of containers (rules/egress.h).
+ *
+ * What a setting was before is recorded in `run_dir` (settings.h), for forwarding_restore(). */
 #ifndef OVERLAYNET_KERNEL_FORWARDING_H
 #define OVERLAYNET_KERNEL_FORWARDING_H
 
@@ -19,10 +21,23 @@ struct forwarding {
 
 struct forwarding forwarding_read(void);
 
+enum forwarding_host { FORWARDING_HOST_NEW, FORWARDING_HOST_USED }; /* by Shoal, since its boot */
+
+/* Begins the record, unless there is one. A used host without one was set up by a version that kept
+ * none: its settings are recorded as that version must have found them. Call it before the rest. */
+NODISCARD int forwarding_begin(const char *run_dir, enum forwarding_host host);
+
 /* Turns forwarding on for both families. A kernel that forwards IPv6 ignores routers' advertisements
  * on interfaces that do not ask for them explicitly; those that accept them now are told to, or the
  * host would lose its default route.  Errors of IPv4; a host without IPv6 is none. */
-NODISCARD int forwarding_enable(void);
+NODISCARD int forwarding_enable(const char *run_dir);
+
+/* Makes the host remember for 1 s instead of 10 where a connection went that was reset. */
+void forwarding_forget_resets_soon(const char *run_dir);
+
+/* Undoes the settings of a used host, also on interfaces that inherited them. A family whose switch
+ * another program has turned on meanwhile is left alone. */
+NODISCARD int forwarding_restore(const char *run_dir);
 
 /* Lets replies to 127.0.0.1 and ::1 come in at an interface, when NAT has sent connections from there
  * out of it. The caller's rules drop everything else that comes to 127.0.0.0/8 there. `has_ip6`: the

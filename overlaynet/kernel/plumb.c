@@ -54,7 +54,8 @@ int plumb_new(const struct plumb_config *cfg, struct plumb **out, struct fault *
         goto fail;
     }
     if (!cfg->no_egress) {
-        struct uplink_config uplink = { .netns_dir = path,
+        struct uplink_config uplink = { .run_dir = cfg->run_dir,
+                                        .netns_dir = path,
                                         .egress4 = cfg->egress4,
                                         .egress6 = cfg->egress6,
                                         .last4 = cfg->last_egress4 };

@@ -21,7 +21,7 @@
 
 static const struct slice lease_network = { (const uint8_t *)"egress", 6 };
 
-static void port_name(const struct id *sandbox_id, char out[OVERLAY_IFNAME_MAX])
+void uplink_port_name(const struct id *sandbox_id, char out[OVERLAY_IFNAME_MAX])
 {
     (void)snprintf(out, OVERLAY_IFNAME_MAX, "e%.*s", PORT_ID_LEN, sandbox_id->text);
 }
@@ -190,6 +190,12 @@ int uplink_new(struct netlink *nl, const struct uplink_config *cfg, struct uplin
     list_init(&u->published);
     buf_init(&u->rules, RULES_TEXT_MAX);
     u->bridge = netlink_index(nl, EGRESS_BRIDGE);
+    (void)snprintf(u->run_dir, sizeof(u->run_dir), "%s", cfg->run_dir);
+    rc = forwarding_begin(u->run_dir, u->bridge == 0 ? FORWARDING_HOST_NEW : FORWARDING_HOST_USED);
+    if (rc < 0) {
+        (void)fault_system(why, rc, "cannot record this host's settings in %s", u->run_dir);
+        goto fail;
+    }
     rc = choose_subnets(u, cfg, why);
     if (rc < 0)
         goto fail;
@@ -203,7 +209,7 @@ int uplink_new(struct netlink *nl, const struct uplink_config *cfg, struct uplin
     rc = uplink_load_rules(u, &changes, why);
     if (rc < 0)
         goto fail;
-    IGNORE(forwarding_enable()); /* uplink_check() reports it */
+    IGNORE(forwarding_enable(u->run_dir)); /* uplink_check() reports it */
     *out = u;
     return 0;
 fail:
@@ -299,7 +305,7 @@ int uplink_connect(struct uplink *u, const struct id *sandbox_id, struct netlink
     mac_for(sandbox_id, &addr4, who.mac);
     memcpy(who.ip4, addr4.bytes, IP4_LEN);
     memcpy(who.ip6, addr6.bytes, IP6_LEN);
-    port_name(sandbox_id, name);
+    uplink_port_name(sandbox_id, name);
     rc = netlink_find(u->nl, name, &port);
     if (rc == 0 && netlink_index(sandbox, UPLINK_IFNAME) == 0) {
         rc =
@@ -326,7 +332,7 @@ void uplink_disconnect(struct uplink *u, const struct id *sandbox_id)
     uint32_t index;
 
     uplink_close_ports(u, sandbox_id);
-    port_name(sandbox_id, port);
+    uplink_port_name(sandbox_id, port);
     index = netlink_index(u->nl, port);
     if (index != 0)
         (void)netlink_delete_link(u->nl, index); /* what stays is purged at the next start */

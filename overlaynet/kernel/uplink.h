@@ -19,6 +19,7 @@
 struct uplink;
 
 struct uplink_config {
+    const char *run_dir;      /* for the record of settings; copied */
     const char *netns_dir;    /* namespaces of sandboxes, by their ids */
     struct ip_prefix egress4; /* none = automatic: address/egress_subnet.h */
     struct ip_prefix egress6;
@@ -33,6 +34,9 @@ NODISCARD int uplink_new(struct netlink *nl, const struct uplink_config *cfg, st
 void uplink_free(struct uplink *u); /* kernel objects stay; accepts NULL */
 
 struct ip_prefix uplink_subnet4(const struct uplink *u);
+
+/* The name of a sandbox's port on the bridge. */
+void uplink_port_name(const struct id *sandbox_id, char out[OVERLAY_IFNAME_MAX]);
 
 /* Restores what other programs removed: our rules, forwarding, and the acceptance of containers'
  * traffic by other firewalls. *changes counts what was missing. */

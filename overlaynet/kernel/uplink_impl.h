@@ -19,6 +19,7 @@ struct published {
 
 struct uplink {
     struct netlink *nl;
+    char run_dir[OVERLAY_PATH_MAX];
     struct ip_prefix subnet4, subnet6;
     struct ipam *leases;
     uint32_t bridge;

@@ -103,7 +103,7 @@ int uplink_check(struct uplink *u, unsigned *changes, struct fault *why)
     if (rc < 0)
         return rc;
     IGNORE(uplink_set_gateways(u)); /* without the bridge, the checks of sandboxes report it */
-    rc = forwarding_enable();
+    rc = forwarding_enable(u->run_dir);
     if (rc < 0)
         return fault_system(why, rc,
                             "cannot turn on IP forwarding; containers reach only this host");

@@ -367,8 +367,8 @@ int services_apply_host(const struct services_apply_host *a, struct fault *why)
 
     if (rc < 0 || a->network_count == 0)
         return rc;
-    remember_resets_for("1"); /* it is for all of the host; the rules make clients wait that long */
-    rc = forwarding_enable();
+    forwarding_forget_resets_soon(a->run_dir); /* the rules make clients wait that long */
+    rc = forwarding_enable(a->run_dir);
     if (rc < 0)
         (void)fault_system(why, rc, "cannot turn on IP forwarding");
     for (size_t i = 0; rc == 0 && i < a->network_count; i++) {

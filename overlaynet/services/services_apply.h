@@ -63,6 +63,7 @@ NODISCARD int services_apply_sandbox(const struct services_apply_sandbox *a, str
 struct services_apply_host {
     struct services_rule_counts *counts; /* as for a sandbox */
     bool is_check;
+    const char *run_dir;              /* for the record of settings */
     const struct buf *rules;          /* ingress_write_host() */
     const struct nft_batch *contents; /* tried first; NULL: the table must be replaced */
     struct mnl_socket **netlink;

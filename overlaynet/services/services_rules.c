@@ -239,6 +239,7 @@ int services_write_host(struct rule_target *target, struct rules_op *op)
         return rc;
     op->hash = hash_of(s, hash_bytes(&s->seed, buf_slice(&op->rules)), op->neighbours,
                        op->host.neighbour_count * sizeof(*op->neighbours));
+    op->host.run_dir = s->cfg.overlay->run_dir;
     op->host.rules = &op->rules;
     op->host.networks = op->networks;
     op->host.has_ip6 = op->has_ip6;

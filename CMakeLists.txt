@@ -384,7 +384,7 @@ shoal_library(node_maintenance DIR node/maintenance
        node_manager node_member LIBS PkgConfig::UV)
 shoal_embed(node/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/maintenance/guard.sh)
 shoal_library(node DIR node
-  USES base base_sys overlaynet_address runtime runtime_build node_object node_control_allocate
+  USES base base_sys overlaynet_address overlaynet runtime runtime_host runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
        node_task_api node_control_explain LIBS PkgConfig::UV)

@@ -8,14 +8,18 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/file.h"
 #include "node/daemon.h"
 #include "node/host/state_lock.h"
+#include "node/leftovers.h"
+#include "overlaynet/removal.h"
 
 struct shutdown {
     uv_loop_t loop;
     struct runtime *runtime;
     size_t running; /* as found */
-    int exit_code;
+    struct fault *why;
+    int err;
 };
 
 /* --- With a running daemon */
@@ -61,8 +65,7 @@ static void on_ready(void *owner, int err, const char *message)
     struct shutdown *s = owner;
 
     if (err < 0) {
-        log_error("shutdown", "cannot list the containers: %s", message);
-        s->exit_code = 1;
+        s->err = fault_set(s->why, err, "cannot list the containers: %s", message);
         runtime_close(s->runtime, on_closed, s);
         return;
     }
@@ -80,9 +83,9 @@ static void ignore_event(void *owner, enum container_event_kind kind,
     (void)info;
 }
 
-static int stop_rest(const struct daemon_options *options)
+static int stop_rest(const struct daemon_options *options, struct fault *why)
 {
-    struct shutdown s = { 0 };
+    struct shutdown s = { .why = why };
     struct runtime_config cfg = {
         .loop = &s.loop, .owner = &s, .on_ready = on_ready, .on_event = ignore_event
     };
@@ -90,24 +93,41 @@ static int stop_rest(const struct daemon_options *options)
 
     if (rc == 0)
         rc = daemon_open_runtime(options, &cfg, &s.runtime);
-    if (rc < 0) {
-        log_error("shutdown", "cannot list the containers: %s", err_text(rc));
-        return 1;
-    }
+    if (rc < 0)
+        return fault_system(why, rc, "cannot list the containers");
     (void)uv_run(&s.loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&s.loop); /* the process exits anyway */
-    return s.exit_code;
+    return s.err;
+}
+
+/* --- The host */
+
+/* Containers stop before the traffic process does: they may need the network to save their work. */
+static int clear_host(const struct daemon_options *options, struct fault *why)
+{
+    int rc = stop_rest(options, why);
+
+    if (rc < 0 && leftovers_have_containers(options)) /* a host that cannot run any has none */
+        return rc;
+    leftovers_kill_containers(options);
+    rc = overlay_remove_from_host(path_of("%s/overlay", options->state_dir).text, options->run_dir,
+                                  why);
+    return rc < 0 ? rc : leftovers_remove(options, why);
 }
 
 int shutdown_main(const struct daemon_options *options)
 {
     int lock = state_lock_open(options->state_dir);
     int rc = lock < 0 ? lock : stop_daemon(lock);
+    struct fault why = { "" };
 
     if (rc < 0) {
         (void)fprintf(stderr, "shoal: %s/lock: %s: run as root\n", options->state_dir,
                       err_text(rc));
         return 1;
     }
-    return stop_rest(options);
+    if (clear_host(options, &why) == 0)
+        return 0;
+    log_error("shutdown", "%s; correct that, and run `shoal daemon --shut-down` again", why.text);
+    return 1;
 }

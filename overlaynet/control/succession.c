@@ -96,3 +96,25 @@ int succession_take(const char *state_dir, int *out, struct fault *why)
     return fault_set(why, ERR_IN_USE, "another process still holds %s: stop it (see fuser %s)",
                      path, path);
 }
+
+int succession_end(const char *state_dir, struct fault *why)
+{
+    int fd = open(path_of("%s/lock", state_dir).text, O_RDWR | O_CLOEXEC);
+    char path[OVERLAY_PATH_MAX + 16];
+    uint32_t epoch;
+    int rc;
+
+    if (fd < 0)
+        return errno == ENOENT ? 0 : fault_system(why, -errno, "cannot open %s/lock", state_dir);
+    rc = flock(fd, LOCK_EX | LOCK_NB);
+    (void)close(fd);
+    if (rc == 0)
+        return 0;
+    epoch_path(state_dir, path);
+    if (succession_announce(state_dir, &epoch, why) < 0)
+        (void)unlink(path); /* this works on a full disk too; the clock replaces the file */
+    rc = succession_take(state_dir, &fd, why);
+    if (rc == 0)
+        (void)close(fd);
+    return rc;
+}

@@ -23,6 +23,9 @@ NODISCARD int succession_announce(const char *state_dir, uint32_t *out, struct f
  *   ERR_IN_USE: the process before does not end */
 NODISCARD int succession_take(const char *state_dir, int *out, struct fault *why);
 
+/* Ends the process that carries the traffic, if there is one, and waits for it.  ERR_IN_USE as above */
+NODISCARD int succession_end(const char *state_dir, struct fault *why);
+
 /* Whether a later start than `boot` has been announced. */
 bool succession_is_over(const char *state_dir, uint32_t boot);
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/netfilter.h>
 #include <string.h>
 #include <unistd.h>
@@ -46,6 +47,58 @@ static int accept_in_chain(struct firewall_table *t, size_t chain, unsigned *cha
                             t->chains[chain].name, t->name);
     (*changes)++;
     return 0;
+}
+
+/* The index of our chain, or the number of chains. */
+static size_t find_our_chain(const struct firewall_table *t)
+{
+    size_t i = 0;
+
+    while (i < t->chain_count && strcmp(t->chains[i].name, FIREWALL_CHAIN) != 0)
+        i++;
+    return i;
+}
+
+/* The commands of nft, or of iptables-restore for a table that has no name, which delete our chain. */
+static int write_withdrawal(const struct firewall_table *t, size_t ours, struct buf *out)
+{
+    const char *family = t->family == NFPROTO_IPV4   ? "ip"
+                         : t->family == NFPROTO_IPV6 ? "ip6"
+                                                     : "inet";
+    int rc = t->name == NULL ? buf_append_str(out, "*filter\n") : 0;
+
+    for (const struct firewall_chain *c = t->chains; c < t->chains + t->chain_count; c++) {
+        for (size_t i = 0; rc == 0 && i < c->rule_count; i++) {
+            if (c->rules[i].verdict != FIREWALL_JUMP || c->rules[i].target != ours)
+                continue;
+            rc = t->name == NULL ? buf_printf(out, "-D %s -j " FIREWALL_CHAIN "\n", c->name)
+                                 : buf_printf(out, "delete rule %s %s %s handle %" PRIu64 "\n",
+                                              family, t->name, c->name, c->rules[i].handle);
+        }
+    }
+    if (rc == 0 && t->name == NULL)
+        rc = buf_append_str(out, "-F " FIREWALL_CHAIN "\n-X " FIREWALL_CHAIN "\nCOMMIT\n");
+    else if (rc == 0)
+        rc = buf_printf(
+            out, "flush chain %s %s " FIREWALL_CHAIN "\ndelete chain %s %s " FIREWALL_CHAIN "\n",
+            family, t->name, family, t->name);
+    return rc < 0 ? rc : buf_append_byte(out, '\0');
+}
+
+static int withdraw_from_table(const struct firewall_table *t, struct fault *why)
+{
+    size_t ours = find_our_chain(t);
+    struct buf change;
+    int rc;
+
+    if (ours == t->chain_count)
+        return 0;
+    buf_init(&change, BATCH_MAX);
+    rc = write_withdrawal(t, ours, &change);
+    if (rc == 0)
+        rc = nft_load((const char *)change.ptr, why);
+    buf_deinit(&change);
+    return rc < 0 ? fault_prefix(why, rc, "rules of table %s", t->name) : 0;
 }
 
 static bool is_own(const struct firewall_table *t)
@@ -94,10 +147,25 @@ static int run(const char *const *argv, const char *input, struct buf *output, s
     return command_run(copy, input, output, why);
 }
 
-static int accept_in_legacy(const struct legacy *l, unsigned *changes, struct fault *why)
+static int read_legacy(const struct legacy *l, struct buf *text, struct firewall_table *t,
+                       struct fault *why)
 {
     const char *const list[] = { l->tool, "-w", "-t", "filter", "-S", NULL };
+    int rc = run(list, NULL, text, why);
+
+    return rc < 0 ? rc : firewall_parse_iptables(buf_slice(text), t);
+}
+
+static int change_legacy(const struct legacy *l, const struct buf *change, struct buf *output,
+                         struct fault *why)
+{
     const char *const restore[] = { l->restore, "-w", "--noflush", NULL };
+
+    return run(restore, (const char *)change->ptr, output, why);
+}
+
+static int accept_in_legacy(const struct legacy *l, unsigned *changes, struct fault *why)
+{
     struct firewall_table t = { 0 };
     struct buf text, change;
     size_t before;
@@ -107,9 +175,7 @@ static int accept_in_legacy(const struct legacy *l, unsigned *changes, struct fa
         return 0;
     buf_init(&text, IPTABLES_TEXT_MAX);
     buf_init(&change, IPTABLES_TEXT_MAX);
-    rc = run(list, NULL, &text, why);
-    if (rc == 0)
-        rc = firewall_parse_iptables(buf_slice(&text), &t);
+    rc = read_legacy(l, &text, &t, why);
     for (size_t i = 0; rc == 0 && i < t.chain_count; i++) {
         if (!t.chains[i].filters_forwarded || !firewall_needs_jump(&t, i, &before))
             continue;
@@ -117,7 +183,7 @@ static int accept_in_legacy(const struct legacy *l, unsigned *changes, struct fa
         if (rc == 0)
             rc = buf_append_byte(&change, '\0');
         if (rc == 0)
-            rc = run(restore, (const char *)change.ptr, &text, why);
+            rc = change_legacy(l, &change, &text, why);
         *changes += rc == 0;
     }
     if (rc < 0)
@@ -126,6 +192,28 @@ static int accept_in_legacy(const struct legacy *l, unsigned *changes, struct fa
     buf_deinit(&text);
     buf_deinit(&change);
     return rc;
+}
+
+static int withdraw_from_legacy(const struct legacy *l, struct fault *why)
+{
+    struct firewall_table t = { 0 };
+    struct buf text, change;
+    int rc;
+
+    if (!has_filter_table(l))
+        return 0;
+    buf_init(&text, IPTABLES_TEXT_MAX);
+    buf_init(&change, IPTABLES_TEXT_MAX);
+    rc = read_legacy(l, &text, &t, why);
+    if (rc == 0 && find_our_chain(&t) < t.chain_count) {
+        rc = write_withdrawal(&t, find_our_chain(&t), &change);
+        if (rc == 0)
+            rc = change_legacy(l, &change, &text, why);
+    }
+    firewall_table_deinit(&t);
+    buf_deinit(&text);
+    buf_deinit(&change);
+    return rc < 0 ? fault_prefix(why, rc, "rules of %s", l->tool) : 0;
 }
 
 /* --- firewalld ------------------------------------------------------------------------------- */
@@ -221,21 +309,24 @@ static void keep_first(int *first, int rc, struct fault *why, const struct fault
     }
 }
 
+static int list_tables(struct nft_tables *out, struct fault *why)
+{
+    int rc = nft_list_forwarding(out);
+
+    for (int tries = 1; rc == -EINTR && tries < LIST_TRIES; tries++) {
+        nft_tables_deinit(out);
+        rc = nft_list_forwarding(out);
+    }
+    return rc < 0 ? fault_system(why, rc, "cannot read the rules of other firewalls") : 0;
+}
+
 int firewalls_accept(struct firewalls *f, unsigned *changes, struct fault *why)
 {
     struct nft_tables tables;
     struct fault reason = { "" };
     bool has_firewalld = false;
-    int rc = -EINTR, first = 0;
+    int rc = list_tables(&tables, why), first = rc;
 
-    for (int tries = 0; rc == -EINTR && tries < LIST_TRIES; tries++) {
-        if (tries > 0)
-            nft_tables_deinit(&tables);
-        rc = nft_list_forwarding(&tables);
-    }
-    if (rc < 0)
-        keep_first(&first, fault_system(&reason, rc, "cannot read the rules of other firewalls"),
-                   why, &reason);
     for (size_t i = 0; rc == 0 && i < tables.count; i++) {
         has_firewalld = has_firewalld || is_firewalld(&tables.items[i]);
         if (!is_own(&tables.items[i]))
@@ -246,5 +337,19 @@ int firewalls_accept(struct firewalls *f, unsigned *changes, struct fault *why)
     f->has_firewalld_zone = f->has_firewalld_zone && has_firewalld;
     for (size_t i = 0; i < ARRAY_LEN(legacy); i++)
         keep_first(&first, accept_in_legacy(&legacy[i], changes, &reason), why, &reason);
+    return first;
+}
+
+int firewalls_withdraw(struct fault *why)
+{
+    struct nft_tables tables;
+    struct fault reason = { "" };
+    int rc = list_tables(&tables, why), first = rc;
+
+    for (size_t i = 0; rc == 0 && i < tables.count; i++)
+        keep_first(&first, withdraw_from_table(&tables.items[i], &reason), why, &reason);
+    nft_tables_deinit(&tables);
+    for (size_t i = 0; i < ARRAY_LEN(legacy); i++)
+        keep_first(&first, withdraw_from_legacy(&legacy[i], &reason), why, &reason);
     return first;
 }

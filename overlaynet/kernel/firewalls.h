@@ -22,4 +22,8 @@ struct firewalls {
  * the others from being changed; the first error is returned, with its reason in `why`. */
 NODISCARD int firewalls_accept(struct firewalls *f, unsigned *changes, struct fault *why);
 
+/* Deletes the chain and the jumps to it, with errors as above. The zone and the policy of firewalld stay:
+ * they are configuration, which outlasts a boot, and each change of it needs a reload. */
+NODISCARD int firewalls_withdraw(struct fault *why);
+
 #endif /* OVERLAYNET_KERNEL_FIREWALLS_H */

@@ -69,6 +69,18 @@ daemon_start 1
 expect_ended slow 5
 shoal 1 container rm term usr1 slow >/dev/null
 
+say "== After a crash, with a container whose record is damaged; what others have in the run directory stays"
+run damaged TERM 3
+id=$(shoal 1 container inspect damaged | jq -r '.[0].Id')
+daemon_stop 1 KILL
+echo nonsense >"$WORK/1/state/runtime/containers/$id/spec"
+touch "$WORK/1/run/foreign"
+shut_down 1
+expect_prints '' group_dirs "/$GROUP/h1"
+expect_prints foreign ls -A "$WORK/1/run"
+rm -r "$WORK/1/state/runtime/containers/$id"
+daemon_start 1
+
 say "== In a cluster: tasks run elsewhere at once, whatever their exit code"
 cluster_join 1
 shoal 1 service create -d --name web --replicas 3 --restart-condition on-failure web:1 sh -c \
@@ -80,6 +92,11 @@ within 20 run_elsewhere || { shoal 1 service ps web; fail "its task is missed"; 
 say "   elsewhere after $(($(milliseconds) - started)) ms"
 [ "$(status_of h3)" = down ] || fail "the node is '$(status_of h3)'"
 [ -z "$(group_pids "/$GROUP/h3")" ] || fail "processes are left on it"
+
+say "== The network of a daemon is not undone by the shutdown of another one on its host"
+expect_exit 0 host 1 "$SHOAL" daemon --state-dir "$WORK/other/state" --run-dir "$WORK/other/run" \
+    --cgroup-parent "/$GROUP/other" --shut-down
+expect_exit 0 host 1 ip link show shoal0
 
 say "== And it comes back"
 daemon_start 3

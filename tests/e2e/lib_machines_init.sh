@@ -163,6 +163,12 @@ systemctl() {
         *) words+=("$word") ;;
         esac
     done
+    if [ "${words[0]}" = stop ]; then # as one transaction: a unit that waits for its turn is not restarted
+        for word in "${words[@]:1}"; do
+            word=$UNITS/${word%.service}.service
+            [ ! -d "$word" ] || : >"$word/stopping"
+        done
+    fi
     case ${words[0]} in
     daemon-reload | reset-failed) ;;
     reboot) echo reboot >$UNITS/requests ;;

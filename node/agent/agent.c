@@ -3,7 +3,7 @@
  * Network rows become operations at once and in the order of the assignment, before those of units,
  * so that a sandbox is never made before its network is known. Units are visited in id order.
  * Reports are gathered for REPORT_INTERVAL_NS, so that a burst of starts is one message; what the
- * managers have not acknowledged is sent again after a reconnect. */
+ * managers have not acknowledged, or have lost since, is sent again after a reconnect. */
 #include "node/agent/agent.h"
 
 #include <errno.h>
@@ -140,6 +140,17 @@ static void free_row_operations(struct list *head)
     }
 }
 
+/* Managers that went back to a backup have lost what they once acknowledged. Details that this daemon has
+ * only read from the saved rows may be older than theirs, so of those only the state counts. */
+static void report_again_if_lost(struct unit *u)
+{
+    if (u->task == NULL || !u->acknowledged || u->status.state < u->task->status.state)
+        return;
+    if (u->status.state > u->task->status.state ||
+        (u->reported != 0 && !fields_equal(&task_status_type, &u->status, &u->task->status)))
+        status_changed(u);
+}
+
 static int on_task_row(struct agent *a, const struct assigned *before, const struct assigned *row)
 {
     struct unit *u;
@@ -166,6 +177,7 @@ static int on_task_row(struct agent *a, const struct assigned *before, const str
         u->status = status;
     }
     u->task = row->task;
+    report_again_if_lost(u);
     return 0;
 }
 
@@ -421,6 +433,7 @@ void agent_connected(struct agent *a, mono_ns now)
         struct unit *u = omap_value(n);
 
         u->dirty = u->dirty || !u->acknowledged; /* the manager that received it may be gone */
+        report_again_if_lost(u); /* a row that is the same there is not sent again */
         /* This leader may have run 0.3.0 when the answer was stored, and so have dropped it. */
         if (u->ahead.is_ordered)
             status_changed(u);

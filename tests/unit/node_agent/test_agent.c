@@ -613,6 +613,23 @@ TEST(test_a_node_without_tasks_says_goodbye_too)
     bench_close(&b);
 }
 
+/* The managers send the row of task 1 with this status. */
+static void assign_status(struct bench *b, const struct task_status *status)
+{
+    struct assign f = { 0 };
+
+    assert_int_equal(
+        fields_copy(&task_status_type, status, &frame_task(&f, 1, TASK_RUNNING)->status), 0);
+    assert_int_equal(bench_assign(b, &f), 0);
+}
+
+/* The last report is in the log. */
+static void store_report(struct bench *b)
+{
+    agent_acknowledged(b->agent, b->report->sequence);
+    assign_status(b, bench_status(b, 1));
+}
+
 TEST(test_a_report_is_repeated_until_it_is_in_the_log)
 {
     struct bench b;
@@ -626,11 +643,91 @@ TEST(test_a_report_is_repeated_until_it_is_in_the_log)
     agent_connected(b.agent, b.now);
     bench_turn_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
-    agent_acknowledged(b.agent, b.report->sequence);
+    store_report(&b);
     agent_connected(b.agent, b.now);
     bench_turn_later(&b);
     assert_null(b.report);
     bench_close(&b);
+}
+
+/* Its failure is in the last report. */
+static void open_with_failed_task(struct bench *b)
+{
+    bench_open(b);
+    bench_start_task(b, 1);
+    exit_task(b, 1, 1);
+    (void)bench_settle(b);
+    bench_turn_later(b);
+    assert_int_equal(bench_state(b, 1), TASK_FAILED);
+}
+
+TEST(test_managers_that_went_back_hear_the_end_of_a_task_again)
+{
+    enum { ROW_IS_HELD, ROW_NEVER_CAME, TASK_IS_FORGOTTEN, CASES };
+
+    for (int how = 0; how < CASES; how++) {
+        struct assign f = { 0 };
+        struct bench b;
+
+        open_with_failed_task(&b);
+        if (how == ROW_NEVER_CAME)
+            agent_acknowledged(b.agent, b.report->sequence);
+        else
+            store_report(&b);
+        if (how == TASK_IS_FORGOTTEN) {
+            frame_gone(&f, "task", 1);
+            assert_int_equal(bench_assign(&b, &f), 0);
+            assert_int_equal(bench_settle(&b), 1); /* its container is removed */
+        }
+        agent_connected(b.agent, b.now);
+        b.now += 20 * MS;
+        if (how != ROW_NEVER_CAME)
+            assign_status(&b, &(struct task_status){ .state = TASK_RUNNING, .healthy = true });
+        bench_turn(&b);
+        assert_int_equal(bench_state(&b, 1), TASK_FAILED);
+        assert_int_equal(b.count, 0); /* it is not started again */
+        bench_close(&b);
+    }
+}
+
+TEST(test_managers_that_went_back_hear_the_details_of_a_task_again)
+{
+    struct bench b;
+
+    bench_open(&b);
+    bench_start_task(&b, 1);
+    store_report(&b);
+    agent_connected(b.agent, b.now);
+    assign_status(&b,
+                  &(struct task_status){ .state = TASK_RUNNING, .cause = TASK_CAUSE_READINESS });
+    bench_turn_later(&b);
+    assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
+    assert_true(bench_status(&b, 1)->healthy);
+    bench_close(&b);
+}
+
+TEST(test_of_a_saved_status_only_a_later_state_is_reported)
+{
+    for (int has_failed = 0; has_failed < 2; has_failed++) {
+        const struct agent_observed found = { .task_id = id_of(1),
+                                              .started = true,
+                                              .running = !has_failed };
+        struct assign f = { .version = 1 };
+        struct bench b;
+
+        bench_open_stopped(&b);
+        frame_task(&f, 1, TASK_RUNNING)->status.state = has_failed ? TASK_FAILED : TASK_RUNNING;
+        assert_int_equal(agent_load(b.agent, &f), 0);
+        fields_deinit(&assign_type, &f);
+        b.version = 1;
+        assert_int_equal(agent_observe(b.agent, &found, b.wall), 0);
+        agent_started(b.agent, b.now);
+        agent_connected(b.agent, b.now);
+        assign_status(&b, &(struct task_status){ .state = TASK_RUNNING, .healthy = true });
+        bench_turn(&b);
+        assert_int_equal(bench_state(&b, 1), has_failed ? TASK_FAILED : TASK_NEW);
+        bench_close(&b);
+    }
 }
 
 TEST(test_reports_are_gathered)
@@ -738,6 +835,9 @@ int main(void)
         cmocka_unit_test(test_before_the_host_goes_down_tasks_end_as_shut_down),
         cmocka_unit_test(test_a_node_without_tasks_says_goodbye_too),
         cmocka_unit_test(test_a_report_is_repeated_until_it_is_in_the_log),
+        cmocka_unit_test(test_managers_that_went_back_hear_the_end_of_a_task_again),
+        cmocka_unit_test(test_managers_that_went_back_hear_the_details_of_a_task_again),
+        cmocka_unit_test(test_of_a_saved_status_only_a_later_state_is_reported),
         cmocka_unit_test(test_reports_are_gathered),
         cmocka_unit_test(test_a_long_report_is_continued),
         cmocka_unit_test(test_a_node_departs_when_its_tasks_on_networks_have_stopped),

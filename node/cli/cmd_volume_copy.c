@@ -189,9 +189,15 @@ static int run_standby(struct invocation *in)
                                                                          : wait_for_refresh(in);
 }
 
+/* Of the copy that a failover would use; "": there is none. */
+static const char *copy_time(const json_t *v)
+{
+    return str_or(text_at(v, "Standby.TakenAt"), text_at(v, "Standby.Former.TakenAt"));
+}
+
 static void print_age(const json_t *v)
 {
-    const char *taken = text_at(v, "Standby.TakenAt");
+    const char *taken = copy_time(v);
     char age[64];
 
     if (taken[0] != '\0')
@@ -206,7 +212,7 @@ static int run_failover(struct invocation *in)
     if (v == NULL)
         return EXIT_ERROR;
     print_age(v);
-    if (!args_flag(&in->args, "yes") && at(v, "Standby.TakenAt") != NULL) {
+    if (!args_flag(&in->args, "yes") && copy_time(v)[0] != '\0') {
         (void)fflush(stdout);
         (void)fputs("shoal: what was written since then will be missing; repeat with --yes\n",
                     stderr);
@@ -255,6 +261,11 @@ static int run_status(struct invocation *in)
     duration_format(number_at(v, "Standby.Interval"), text);
     print_node(in, "its standby node is", text_at(v, "Standby.Copy.NodeID"));
     (void)printf(", refreshed every %s\n", text);
+    if (at(v, "Standby.Former") != NULL) {
+        print_node(in, "until its first copy there is complete, it keeps the one on",
+                   text_at(v, "Standby.Former.NodeID"));
+        (void)printf("\n");
+    }
     print_age(v);
     if (text_at(v, "Standby.Copy.Error")[0] != '\0')
         printable_printf(stdout, "its last refresh failed: %s\n", text_at(v, "Standby.Copy.Error"));

@@ -8,6 +8,7 @@ FIELDS_DEFINE(volume_copy, VOLUME_COPY_FIELDS);
 FIELDS_DEFINE(copy_progress, COPY_PROGRESS_FIELDS);
 FIELDS_DEFINE(volume_move, VOLUME_MOVE_FIELDS);
 FIELDS_DEFINE(move_outcome, MOVE_OUTCOME_FIELDS);
+FIELDS_DEFINE(former_standby, FORMER_STANDBY_FIELDS);
 FIELDS_DEFINE(volume_standby, VOLUME_STANDBY_FIELDS);
 FIELDS_DEFINE(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 FIELDS_DEFINE(copy_order, COPY_ORDER_FIELDS);
@@ -65,14 +66,23 @@ void volume_orders(const struct volume *v,
     const struct visit at = { v, each, ctx };
     /* A failover, and what it leaves, has the id of the standby copy. */
     bool has_standby = v->standby != NULL && (v->move == NULL || !v->move->is_failover);
+    bool has_former = v->standby != NULL && !id_is_none(&v->standby->former.id);
 
     for (size_t i = 0; i < v->leftovers.count; i++) {
         const struct volume_leftover *l = &v->leftovers.items[i];
 
         each(ctx, &l->node_id,
-             &(struct copy_order){ .copy_id = l->copy_id, .volume = v->name, .action = l->action });
+             &(struct copy_order){ .copy_id = l->copy_id,
+                                   .volume = v->name,
+                                   .action = l->action,
+                                   .discards = l->discards });
         has_standby = has_standby && !id_equal(&l->copy_id, &v->standby->copy.id);
+        has_former = has_former && !id_equal(&l->copy_id, &v->standby->former.id);
     }
+    if (has_former)
+        each(ctx, &v->standby->former.node_id,
+             &(struct copy_order){
+                 .copy_id = v->standby->former.id, .volume = v->name, .action = COPY_KEEP });
     if (v->backup.job != NULL)
         visit_job(&at, v->backup.job);
     if (v->move != NULL)
@@ -84,9 +94,15 @@ void volume_orders(const struct volume *v,
 bool volume_has_leftover_on(const struct volume *v, const struct id *node)
 {
     for (size_t i = 0; i < v->leftovers.count; i++)
-        if (id_equal(&v->leftovers.items[i].node_id, node))
+        if (id_equal(&v->leftovers.items[i].node_id, node) && !v->leftovers.items[i].discards)
             return true;
     return false;
+}
+
+bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id)
+{
+    return v->standby != NULL &&
+           (id_equal(&v->standby->copy.id, copy_id) || id_equal(&v->standby->former.id, copy_id));
 }
 
 bool volume_is_paused(const struct volume *v)

@@ -81,20 +81,32 @@ static inline bool move_has_just_failed(const struct move_outcome *last)
     return !str_is_empty(last->error) && !last->is_past;
 }
 
-#define VOLUME_STANDBY_FIELDS(X, S)                                      \
-    X(S, 1, STRUCT, volume_copy, copy, "Copy", ALWAYS)                   \
-    X(S, 2, DURATION, RANGE(0, INT64_MAX), interval, "Interval", ALWAYS) \
-    X(S, 3, TIME, ANY, taken_at, "TakenAt", OPTIONAL) /* of the last complete copy */
+/* The complete copy on the last standby node, until the present one has its first. */
+#define FORMER_STANDBY_FIELDS(X, S)                                        \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL) /* none: there is no such copy */ \
+    X(S, 2, ID, ANY, node_id, "NodeID", OPTIONAL)                          \
+    X(S, 3, TIME, ANY, taken_at, "TakenAt", OPTIONAL)
+FIELDS_STRUCT(former_standby, FORMER_STANDBY_FIELDS);
+
+#define VOLUME_STANDBY_FIELDS(X, S)                                                   \
+    X(S, 1, STRUCT, volume_copy, copy, "Copy", ALWAYS)                                \
+    X(S, 2, DURATION, RANGE(0, INT64_MAX), interval, "Interval", ALWAYS)              \
+    X(S, 3, TIME, ANY, taken_at, "TakenAt", OPTIONAL) /* of the last complete copy */ \
+    X(S, 4, STRUCT, former_standby, former, "Former", OPTIONAL)
 FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
 
-/* Data under the volume's name on a node that is not its holder, until that node has put it away. */
-#define VOLUME_LEFTOVER_FIELDS(X, S)          \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED) \
-    X(S, 2, ID, ANY, node_id, NULL, REQUIRED) \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)
+/* Data under the volume's name on a node that is not its holder, until that node has put it away; or a copy
+ * that is to be deleted, until its node has agreed. */
+#define VOLUME_LEFTOVER_FIELDS(X, S)                   \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)          \
+    X(S, 2, ID, ANY, node_id, NULL, REQUIRED)          \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL) \
+    X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
-/* A node has at most one order for each copy. */
+/* A node has at most one order for each copy. It deletes a complete copy only after one that `discards`.
+ * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
+ * receive from no peer. */
 #define COPY_ORDER_FIELDS(X, S)                                                             \
     X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                               \
     X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                       \
@@ -102,6 +114,7 @@ FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
     X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                 \
     X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                  \
     X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */ \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                            \
     X(S, 40, OPT, backup_order, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_order, COPY_ORDER_FIELDS);
 
@@ -125,7 +138,11 @@ void volume_orders(const struct volume *v,
                    void (*each)(void *ctx, const struct id *node, const struct copy_order *order),
                    void *ctx);
 
+/* One that concerns the data under the volume's name. */
 bool volume_has_leftover_on(const struct volume *v, const struct id *node);
+
+/* Also the former one. */
+bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id);
 
 /* Its tasks stop, and no other gets a node. */
 bool volume_is_paused(const struct volume *v);

@@ -188,6 +188,11 @@ static int save(struct copy *c, const struct restic *r)
                   : list(c, r);
 }
 
+bool copy_is_fetched(const struct copy *c)
+{
+    return access(path_of("%s/labels", c->dir.text).text, F_OK) == 0;
+}
+
 static int complete_fetched(struct copy *c)
 {
     struct volume_sync meta = { 0 };

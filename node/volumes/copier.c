@@ -158,16 +158,24 @@ static void begin_order(struct copy *c)
 
 static int run_sweep(struct errand *e)
 {
+    int rc = keep_unordered(e);
+
+    if (rc < 0)
+        return rc;
     btrfs_snapshot_remove(copy_of(e)->dir.text);
     tree_remove_leftover(copy_of(e)->dir.text);
     return 0;
 }
 
-static void on_swept(struct errand *e, UNUSED int err)
+static void on_swept(struct errand *e, int err)
 {
     struct copy *c = copy_of(e);
 
-    c->is_swept = true;
+    if (err < 0)
+        log_warn("volumes", "the copy in %s stays, as it cannot become a volume: %s", c->dir.text,
+                 str_or(e->fault.text, err_text(err)));
+    c->is_swept = err == 0;
+    c->sweep_at = err == 0 ? 0 : uv_hrtime() + RETRY_NS;
     c->report.order.copy_id = (struct id){ "" };
     baseline_clear(&c->baseline);
     copy_ended(c);
@@ -191,7 +199,7 @@ static void advance(struct copy *c)
     } else if (is_closing || (!c->is_wanted && c->is_swept)) {
         copy_free(c);
     } else if (!c->is_wanted) {
-        if (!c->copier->may_lack_orders)
+        if (!c->copier->may_lack_orders && uv_hrtime() >= c->sweep_at)
             IGNORE(copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
     } else if (!is_current(c) && uv_hrtime() >= c->retry_at) {
         begin_order(c);

@@ -1,5 +1,6 @@
 /* node/volumes/copier.h - Carries out this node's orders for copies of volumes
- * (node/object/volume_copy.h), and deletes the copies for which it has none. */
+ * (node/object/volume_copy.h), and clears away the copies for which it has none: a complete
+ * one becomes a volume, and the others are deleted. */
 #ifndef NODE_VOLUMES_COPIER_H
 #define NODE_VOLUMES_COPIER_H
 

@@ -33,7 +33,7 @@ struct copy {
     struct copy_order wanted;  /* the last order */
     struct copy_report report; /* of the one that was begun last */
     bool is_wanted, is_busy, is_swept;
-    mono_ns retry_at;
+    mono_ns retry_at, sweep_at;
     struct errand errand;
 
     struct relay *relay;
@@ -70,5 +70,8 @@ int run_uninstall(struct errand *e);
 int run_retire(struct errand *e);
 int run_backup(struct errand *e); /* backup.c */
 int run_hook(struct errand *e);   /* hook.c */
+
+int keep_unordered(struct errand *e);       /* names.c: a complete copy becomes a volume */
+bool copy_is_fetched(const struct copy *c); /* backup.c: from a repository */
 
 #endif /* NODE_VOLUMES_COPIER_IMPL_H */

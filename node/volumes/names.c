@@ -124,10 +124,10 @@ static int retire(void *errand)
 }
 
 /* 1: the node had a complete copy that never got the volume's name. It may be all that is left of the data. */
-static int keep_staged(struct errand *e)
+static int keep_staged(struct errand *e, const char *volume)
 {
     const struct copy *c = copy_of(e);
-    const struct path name = path_of("%.200s.copied-%.8s", c->report.order.volume, c->id.text);
+    const struct path name = path_of("%.200s.copied-%.8s", volume, c->id.text);
     const struct path data_dir = copy_data_dir(c, name.text);
     struct volume_sync meta = { 0 };
     struct fault why = { "" };
@@ -142,15 +142,31 @@ static int keep_staged(struct errand *e)
         rc = staging_install(c->dir.text, data_dir.text, &e->fault);
     if (rc < 0)
         return rc;
-    log_info("volumes", "volume %s: the copy of an unfinished move is kept as %s",
-             c->report.order.volume, name.text);
+    log_warn(
+        "volumes",
+        "volume %s: this node's copy of it is kept as the volume %s, as it may be the last one; "
+        "`shoal volume rm %s` deletes it",
+        volume, name.text, name.text);
     return 1;
+}
+
+/* The managers may be new, or have gone back to a backup. Versions before 0.6 did not note the name. */
+int keep_unordered(struct errand *e)
+{
+    const struct copy *c = copy_of(e);
+    const struct path noted = staging_name(c->dir.text);
+    int rc;
+
+    if (copy_is_fetched(c))
+        return 0; /* the repository has it */
+    rc = keep_staged(e, str_or(noted.text, str_or(c->report.order.volume, "unnamed")));
+    return MIN(rc, 0);
 }
 
 int run_retire(struct errand *e)
 {
     const struct copy *c = copy_of(e);
-    int rc = c->report.order.action == COPY_DIVERGE ? keep_staged(e) : 0;
+    int rc = c->report.order.action == COPY_DIVERGE ? keep_staged(e, c->report.order.volume) : 0;
 
     /* If it was never installed, what has the name here is other data. */
     return rc == 0 ? while_unused(e, retire) : MIN(rc, 0);

@@ -10,9 +10,15 @@
 
 int run_prepare(struct errand *e)
 {
-    int rc = rsync_check(&e->fault);
+    const struct copy *c = copy_of(e);
+    int rc;
 
-    return rc < 0 ? rc : staging_prepare(copy_of(e)->dir.text, 0, NULL, &e->fault);
+    if (c->report.order.discards)
+        return staging_discard(c->dir.text, &e->fault);
+    rc = rsync_check(&e->fault);
+    if (rc == 0)
+        rc = staging_prepare(c->dir.text, 0, NULL, &e->fault);
+    return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.order.volume, &e->fault);
 }
 
 static int run_files(struct errand *e)

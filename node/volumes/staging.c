@@ -12,6 +12,7 @@
 #include "base/sys/process.h"
 #include "base/sys/state_file.h"
 #include "base/text/parse.h"
+#include "node/object/volume.h"
 #include "runtime/host/tree.h"
 
 #define COPY_PREFIX     "copy-"
@@ -97,6 +98,40 @@ int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min
     return rc < 0 && f->text[0] == '\0' ? fault_system(f, rc, "%s", dir) : rc;
 }
 
+struct path staging_name(const char *dir)
+{
+    struct path name = { "" };
+    struct buf bytes;
+
+    buf_init(&bytes, VOLUME_NAME_LEN_MAX);
+    if (state_file_read(dir, "volume", &bytes) == 0 && bytes.len > 0)
+        name = path_of("%.*s", (int)bytes.len, (const char *)bytes.ptr);
+    buf_deinit(&bytes);
+    return name;
+}
+
+int staging_set_name(const char *dir, const char *volume, struct fault *f)
+{
+    int rc = strcmp(staging_name(dir).text, volume) == 0
+                 ? 0
+                 : state_file_write(dir, "volume", slice_of_str(volume));
+
+    return rc < 0 ? fault_system(f, rc, "%s/volume", dir) : 0;
+}
+
+/* A full disk may refuse a new name, but not a removal. */
+int staging_discard(const char *dir, struct fault *f)
+{
+    uint64_t time;
+    int rc = 0;
+
+    while (rc == 0 && (time = newest_copy(dir)) != 0)
+        rc = move(copy_path(dir, time).text, path_of("%s/discarded-%" PRIu64, dir, time).text);
+    if (rc < 0)
+        rc = tree_remove(dir);
+    return rc < 0 ? fault_system(f, rc, "cannot delete the copy in %s", dir) : 0;
+}
+
 static int sync_file_system(const char *dir)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
@@ -158,12 +193,15 @@ static uint64_t installed_copy(const char *dir)
 
 int staging_describe(const char *dir, struct volume_sync *out, struct fault *f)
 {
+    uint64_t newest = 0;
     struct buf bytes;
-    int rc;
+    int rc = dir_each(dir, note_copy, &newest);
 
+    if (rc < 0 && rc != -ENOENT)
+        return fault_system(f, rc, "cannot read %s", dir);
     if (installed_copy(dir) != 0)
         return 0;
-    if (newest_copy(dir) == 0)
+    if (newest == 0)
         return fault_set(f, ERR_NOT_FOUND, "there is no complete copy in %s", dir);
     buf_init(&bytes, LINK_HEADER_LEN_MAX);
     rc = state_file_read(dir, "meta", &bytes);

@@ -3,12 +3,14 @@
  *     data/        what the sender writes to
  *     copy-TIME/   the last complete copy; data/ begins as hard links to its files, which rsync replaces
  *     installed    the name of the copy that has become the volume
+ *     volume       the name of the volume
  *
  * Each call can be repeated after a crash. */
 #ifndef NODE_VOLUMES_STAGING_H
 #define NODE_VOLUMES_STAGING_H
 
 #include "base/fault.h"
+#include "base/sys/file.h"
 #include "node/peer/requests.h"
 #include "node/space/space_rules.h"
 
@@ -16,10 +18,18 @@
 NODISCARD int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
                               struct fault *f);
 
+/* The name outlasts the orders, so that a copy without any can be kept under it. "": it is not known. */
+NODISCARD int staging_set_name(const char *dir, const char *volume, struct fault *f);
+struct path staging_name(const char *dir);
+
+/* Afterwards there is no complete copy. Quick: the files stay, for the removal of `dir`. */
+NODISCARD int staging_discard(const char *dir, struct fault *f);
+
 /* Brings data/ to the disk. With a time, it becomes the complete copy. */
 NODISCARD int staging_sync(const char *dir, const struct volume_sync *request, struct fault *f);
 
-/* 1: there is a complete copy, and *out is the request that completed it, owned. 0: it is installed. */
+/* 1: there is a complete copy, and *out is the request that completed it, owned. 0: it is installed.
+ *   ERR_NOT_FOUND: there is certainly none */
 NODISCARD int staging_describe(const char *dir, struct volume_sync *out, struct fault *f);
 
 /* The copy takes the place of `data_dir`.  -ENOTEMPTY: nothing is overwritten */

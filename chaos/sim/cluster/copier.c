@@ -170,6 +170,8 @@ static int end_work(const struct copier *c, const struct job *j)
         return send_pass(c, j);
     if (disk_fails(c->computer))
         return -EIO;
+    if (order->discards && copy->staged == STAGED_COMPLETE)
+        copy->staged = STAGED_NOTHING;
     if (order->action == COPY_RECEIVE)
         return 0;
     if (order->action == COPY_INSTALL)
@@ -291,8 +293,10 @@ void copier_order(struct copier *c, const struct copy_order_list *orders)
          n = omap_next(n)) {
         struct sim_copy *copy = omap_value(n);
 
-        if (job_of_copy(c, &copy->id) == NULL)
-            copy->staged = STAGED_NOTHING;
+        if (job_of_copy(c, &copy->id) != NULL)
+            continue;
+        copy->has_copied = copy->has_copied || copy->staged == STAGED_COMPLETE;
+        copy->staged = STAGED_NOTHING;
     }
 }
 

@@ -180,7 +180,9 @@ static void hand_over(struct plan *p, struct volume *v)
         if (l == NULL)
             p->err = -ENOMEM;
         else
-            *l = (struct volume_leftover){ fresh_id(p), v->node_id, COPY_DIVERGE };
+            *l = (struct volume_leftover){ .copy_id = fresh_id(p),
+                                           .node_id = v->node_id,
+                                           .action = COPY_DIVERGE };
     }
     volume_hand_over(p, v, to);
     v->state = VOLUME_HELD;

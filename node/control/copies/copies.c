@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "node/control/copies/backups.h"
 #include "node/control/copies/impl.h"
+#include "node/control/volumes/claim.h"
 
 /* --- Requests */
 
@@ -88,12 +89,28 @@ static int check_standby_on(const struct volume *v, const struct id *node, struc
     return 0;
 }
 
+/* While the standby node changes, the complete copy is the former one. */
+static void prefer_complete_copies(struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume_standby *s = plan_get_volume(p, &g->volumes[i])->standby;
+        struct volume *v =
+            s == NULL || id_is_none(&s->former.id) ? NULL : plan_edit_volume(p, &g->volumes[i]);
+
+        if (v != NULL)
+            standby_return_to_former(p, v);
+    }
+}
+
 int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct fault *why)
 {
+    const struct id id = v->id;
     const struct node *holder = plan_get_node(p, &v->node_id);
     struct volume_move like = { .is_failover = true };
     struct group g = group_by_tasks(p, v);
 
+    prefer_complete_copies(p, &g);
+    v = plan_get_volume(p, &id);
     if (check_no_install(p, &g, why) < 0 || check_standby_on(v, NULL, why) < 0)
         return ERR_CONFLICT;
     like.copy.node_id = v->standby->copy.node_id;
@@ -125,8 +142,10 @@ struct match {
 static void match_order(void *ctx, const struct id *node, const struct copy_order *order)
 {
     struct match *m = ctx;
+    struct copy_order as_read = *order; /* borrows */
 
-    if (id_equal(node, m->node) && fields_equal(&copy_order_type, order, m->order))
+    as_read.discards = order->discards && m->order->discards; /* a node before 0.6 skips it */
+    if (id_equal(node, m->node) && fields_equal(&copy_order_type, &as_read, m->order))
         m->is_found = true;
 }
 
@@ -138,19 +157,24 @@ static void remove_leftover(struct plan *p, const struct id *volume, size_t inde
         v->leftovers.items[index] = v->leftovers.items[--v->leftovers.count];
 }
 
-/* A node deletes a copy that no order names. Without the source, that of a failed move may be the only one. */
+/* Without the source, the copy of a failed move may be the only one. */
 static void end_leftover(struct plan *p, const struct volume *seen, size_t index)
 {
-    const struct volume_leftover *l = &seen->leftovers.items[index];
-    bool is_standby = seen->standby != NULL && id_equal(&l->copy_id, &seen->standby->copy.id);
-    bool has_source = seen->state != VOLUME_MISSING &&
-                      check_copies(plan_get_node(p, &seen->node_id), &(struct fault){ "" }) == 0;
-    struct volume *v;
+    const struct volume_leftover l = seen->leftovers.items[index];
+    bool is_spare = l.action == COPY_UNINSTALL && !volume_has_standby_copy(seen, &l.copy_id);
+    struct volume *v = plan_edit_volume(p, &seen->id);
 
-    if (l->action != COPY_UNINSTALL || is_standby || has_source)
-        remove_leftover(p, &seen->id, index);
-    else if ((v = plan_edit_volume(p, &seen->id)) != NULL)
+    if (v == NULL)
+        return;
+    if (is_spare && !volume_has_source(p, v)) {
         v->leftovers.items[index].action = COPY_DIVERGE;
+        return;
+    }
+    remove_leftover(p, &v->id, index);
+    if (is_spare)
+        volume_discard_copy(p, v, l.copy_id, l.node_id);
+    if (l.discards && v->backup.drop_at != 0 && !volume_awaits_discard(p, v))
+        v->backup.drop_at = p->now.wall; /* the claim of a removed volume has waited for this */
 }
 
 /* The target's order to receive stands through several phases. */
@@ -188,15 +212,15 @@ static void note_move(struct plan *p, const struct id *node, const struct copy_r
 }
 
 static void note_standby(struct plan *p, const struct id *node, const struct copy_report *r,
-                         struct volume_standby *s)
+                         struct volume *v)
 {
+    struct volume_standby *s = v->standby;
+
     note_result(p, node, r, &s->copy);
     if (str_is_empty(r->error) && r->order.action == COPY_RECEIVE)
         return;
-    if (str_is_empty(r->error)) {
-        s->taken_at = MAX(MIN(r->taken_at, p->now.wall), 1);
-        copy_set_error(p, &s->copy.error, "");
-    }
+    if (str_is_empty(r->error))
+        standby_completed(p, v, r->taken_at);
     copy_enter(p, &s->copy, PHASE_IDLE);
 }
 
@@ -215,8 +239,11 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
         return;
     }
     for (size_t i = 0; i < seen->leftovers.count; i++) {
-        if (id_equal(&seen->leftovers.items[i].copy_id, &r->order.copy_id)) {
-            if (r->has_ended && str_is_empty(r->error))
+        const struct volume_leftover *l = &seen->leftovers.items[i];
+
+        if (id_equal(&l->copy_id, &r->order.copy_id) && id_equal(&l->node_id, node)) {
+            /* A node before 0.6 may fail to prepare the copy that it is to delete. */
+            if (r->has_ended && (str_is_empty(r->error) || l->action == COPY_RECEIVE))
                 end_leftover(p, seen, i);
             return;
         }
@@ -227,7 +254,7 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     } else if (seen->standby != NULL && r->has_ended && r->order.action != COPY_INSTALL &&
                is_awaited(&seen->standby->copy, r)) {
         if ((v = plan_edit_volume(p, &seen->id)) != NULL)
-            note_standby(p, node, r, v->standby);
+            note_standby(p, node, r, v);
     }
 }
 

@@ -26,6 +26,8 @@ NODISCARD int check_target(struct plan *p, const struct group *g, const struct n
 /* move.c */
 struct id fresh_id(struct plan *p);
 bool volume_has_tasks(const struct plan *p, const struct volume *v); /* on its holder */
+bool volume_has_source(const struct plan *p,
+                       const struct volume *v); /* its holder is up, with the data */
 void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
 void copy_set_error(struct plan *p, char **error, const char *text);
 struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like);
@@ -35,6 +37,8 @@ bool move_advance(struct plan *p, const struct group *g); /* as copies_reconcile
 /* drain.c, standby.c */
 void drain_volume(struct plan *p, const struct volume *v);
 void standby_advance(struct plan *p, const struct volume *v);
+void standby_completed(struct plan *p, struct volume *v, wall_ns taken_at);
+void standby_return_to_former(struct plan *p, struct volume *v); /* it has one */
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);
 
 #endif /* NODE_CONTROL_COPIES_IMPL_H */

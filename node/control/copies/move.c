@@ -58,12 +58,20 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
 
 /* --- The end */
 
+bool volume_has_source(const struct plan *p, const struct volume *v)
+{
+    return v->state != VOLUME_MISSING &&
+           check_copies(plan_get_node(p, &v->node_id), &(struct fault){ "" }) == 0;
+}
+
 static void add_leftover(struct plan *p, struct volume *v, struct id node, enum copy_action action)
 {
     struct volume_leftover *l = id_is_none(&node) ? NULL : LIST_ADD(&v->leftovers);
 
     if (l != NULL)
-        *l = (struct volume_leftover){ v->move->copy.id, node, action };
+        *l = (struct volume_leftover){ .copy_id = v->move->copy.id,
+                                       .node_id = node,
+                                       .action = action };
     else if (!id_is_none(&node))
         p->err = -ENOMEM;
 }
@@ -118,6 +126,10 @@ void move_end(struct plan *p, const struct group *g, const char *error)
             add_leftover(p, v, v->move->copy.node_id,
                          v->state == VOLUME_ABANDONED && !v->move->is_failover ? COPY_DIVERGE
                                                                                : COPY_UNINSTALL);
+        else if (v->move->copy.phase == PHASE_LAST_PASS && v->move->copy.epoch == v->epoch &&
+                 volume_has_source(p, v))
+            volume_discard_copy(p, v, v->move->copy.id,
+                                v->move->copy.node_id); /* it may be complete */
         note_outcome(p, v, error);
         fields_deinit(&volume_move_type, v->move);
         free(v->move);

@@ -4,14 +4,7 @@
 
 #include "base/err.h"
 #include "node/control/copies/impl.h"
-
-static void drop(struct volume *v)
-{
-    if (v->standby != NULL)
-        fields_deinit(&volume_standby_type, v->standby);
-    free(v->standby);
-    v->standby = NULL;
-}
+#include "node/control/volumes/claim.h"
 
 static void start_over(struct plan *p, struct volume *v, const struct id *node)
 {
@@ -19,6 +12,42 @@ static void start_over(struct plan *p, struct volume *v, const struct id *node)
     v->standby->copy = (struct volume_copy){ .id = fresh_id(p), .node_id = *node };
     v->standby->taken_at = 0;
     copy_set_error(p, &v->standby->copy.error, "");
+}
+
+void standby_return_to_former(struct plan *p, struct volume *v)
+{
+    struct volume_standby *s = v->standby;
+
+    s->copy.id = s->former.id;
+    s->copy.node_id = s->former.node_id;
+    s->taken_at = s->former.taken_at;
+    s->former = (struct former_standby){ 0 };
+    copy_enter(p, &s->copy, PHASE_IDLE);
+    copy_set_error(p, &s->copy.error, "");
+}
+
+/* A copy that is not known to be complete only loses its order: its node knows whether to keep it. */
+static void change_node(struct plan *p, struct volume *v, const struct id *node)
+{
+    struct volume_standby *s = v->standby;
+
+    if (id_equal(&s->former.node_id, node)) {
+        standby_return_to_former(p, v);
+        return;
+    }
+    if (s->taken_at != 0)
+        s->former = (struct former_standby){ s->copy.id, s->copy.node_id, s->taken_at };
+    start_over(p, v, node);
+}
+
+void standby_completed(struct plan *p, struct volume *v, wall_ns taken_at)
+{
+    struct volume_standby *s = v->standby;
+
+    s->taken_at = MAX(MIN(taken_at, p->now.wall), 1);
+    copy_set_error(p, &s->copy.error, "");
+    volume_discard_copy(p, v, s->former.id, s->former.node_id);
+    s->former = (struct former_standby){ 0 };
 }
 
 int standby_request(struct plan *p, const struct volume *seen, const struct node *on,
@@ -37,13 +66,14 @@ int standby_request(struct plan *p, const struct volume *seen, const struct node
     if (v == NULL)
         return p->err;
     if (on == NULL) {
-        drop(v);
+        volume_discard_standby(p, v);
+        volume_end_standby(v);
         return 0;
     }
     if (v->standby == NULL && (v->standby = calloc(1, sizeof(*v->standby))) == NULL)
         return fault_set(why, ERR_UNAVAILABLE, "out of memory");
     if (!id_equal(&v->standby->copy.node_id, &on->id))
-        start_over(p, v, &on->id);
+        change_node(p, v, &on->id);
     v->standby->interval = interval;
     v->standby->copy.epoch = v->epoch;
     copy_enter(p, &v->standby->copy, PHASE_IDLE);
@@ -55,12 +85,19 @@ int standby_request(struct plan *p, const struct volume *seen, const struct node
 /* If the new holder had the copy, the two nodes exchange their roles. */
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former)
 {
+    bool is_of_this_data;
+
     if (v->standby == NULL)
         return;
+    is_of_this_data = v->standby->copy.epoch + 1 == v->epoch;
     if (!id_equal(&v->standby->copy.node_id, &v->node_id)) {
-        v->standby->copy.epoch += v->standby->copy.epoch + 1 == v->epoch;
-    } else if (plan_get_node(p, former) == NULL) {
-        drop(v);
+        v->standby->copy.epoch += is_of_this_data;
+        return;
+    }
+    if (is_of_this_data && !v->move->is_failover) /* the move has brought a newer one */
+        volume_discard_copy(p, v, v->standby->copy.id, v->node_id);
+    if (plan_get_node(p, former) == NULL) {
+        volume_end_standby(v);
     } else {
         start_over(p, v, former);
         v->standby->copy.epoch = v->epoch;

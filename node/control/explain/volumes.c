@@ -19,20 +19,28 @@ bool node_holds_volumes(const struct store *s, const struct id *node)
     return false;
 }
 
-/* What an earlier move has left on a node that is up; "": nothing. */
+static bool is_named_after(const struct node_volume *kept, const struct volume *v, const char *how)
+{
+    size_t len = strlen(v->name);
+
+    return !kept->is_removed && strncmp(kept->name, v->name, len) == 0 &&
+           strncmp(kept->name + len, how, strlen(how)) == 0;
+}
+
+/* What an earlier move or standby copy has left on a node that is up; "": nothing. */
 static void describe_kept(const struct store *s, const struct volume *v, char out[TEXT_LEN_MAX])
 {
-    char prefix[VOLUME_NAME_LEN_MAX + sizeof(".moved-")];
     struct store_iter it;
 
     out[0] = '\0';
-    (void)snprintf(prefix, sizeof(prefix), "%s.moved-", v->name);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         const struct node_volume_list *all = &n->description.volumes.list;
 
         for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++)
-            if (!all->items[i].is_removed &&
-                strncmp(all->items[i].name, prefix, strlen(prefix)) == 0)
+            if (is_named_after(&all->items[i], v, ".copied-"))
+                (void)snprintf(out, TEXT_LEN_MAX, "; %s keeps a copy of it as the volume %s",
+                               node_name(n), all->items[i].name);
+            else if (is_named_after(&all->items[i], v, ".moved-"))
                 (void)snprintf(out, TEXT_LEN_MAX,
                                "; %s keeps the data from before a move as %s, for a day after it",
                                node_name(n), all->items[i].name);

@@ -1,6 +1,7 @@
 #include "node/control/volumes/claim.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/control/plan/leave.h"
@@ -40,9 +41,60 @@ void volume_abandon(struct volume *v, wall_ns now)
     v->abandoned_at = now;
     str_list_clear(&v->services);
     /* What a move has left may now be the only data. That of a failover remains the standby copy. */
+    for (size_t i = 0; i < v->leftovers.count; i++) {
+        struct volume_leftover *l = &v->leftovers.items[i];
+
+        if (l->action == COPY_RECEIVE)
+            l->discards = false;
+        else if (!volume_has_standby_copy(v, &l->copy_id))
+            l->action = COPY_DIVERGE;
+    }
+}
+
+void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, struct id node)
+{
+    struct volume_leftover *l;
+
+    if (id_is_none(&copy_id))
+        return;
     for (size_t i = 0; i < v->leftovers.count; i++)
-        if (v->standby == NULL || !id_equal(&v->leftovers.items[i].copy_id, &v->standby->copy.id))
-            v->leftovers.items[i].action = COPY_DIVERGE;
+        if (id_equal(&v->leftovers.items[i].copy_id, &copy_id) &&
+            id_equal(&v->leftovers.items[i].node_id, &node))
+            return; /* of a failed failover; its end decides */
+    l = LIST_ADD(&v->leftovers);
+    if (l == NULL)
+        p->err = -ENOMEM;
+    else
+        *l = (struct volume_leftover){
+            .copy_id = copy_id, .node_id = node, .action = COPY_RECEIVE, .discards = true
+        };
+}
+
+void volume_discard_standby(struct plan *p, struct volume *v)
+{
+    if (v->standby == NULL)
+        return;
+    volume_discard_copy(p, v, v->standby->copy.id, v->standby->copy.node_id);
+    volume_discard_copy(p, v, v->standby->former.id, v->standby->former.node_id);
+}
+
+void volume_end_standby(struct volume *v)
+{
+    if (v->standby != NULL)
+        fields_deinit(&volume_standby_type, v->standby);
+    free(v->standby);
+    v->standby = NULL;
+}
+
+bool volume_awaits_discard(const struct plan *p, const struct volume *v)
+{
+    for (size_t i = 0; i < v->leftovers.count; i++) {
+        const struct node *n = plan_get_node(p, &v->leftovers.items[i].node_id);
+
+        if (v->leftovers.items[i].discards && n != NULL && n->status.state == NODE_READY)
+            return true;
+    }
+    return false;
 }
 
 bool volume_may_be_claimed(const struct plan *p, const char *name)

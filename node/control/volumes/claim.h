@@ -22,6 +22,17 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n);
 
 void volume_abandon(struct volume *v, wall_ns now);
 
+/* Has a node delete a copy; without this, it keeps a complete one as a volume. Only for a copy that a user
+ * has given up, or of which a newer whole one was seen. `v` is being edited in `p`. */
+void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, struct id node);
+void volume_discard_standby(struct plan *p, struct volume *v); /* also the former one */
+
+/* Forgets the standby copy, if there is one. */
+void volume_end_standby(struct volume *v);
+
+/* A node that is up has not yet agreed to delete a copy. */
+bool volume_awaits_discard(const struct plan *p, const struct volume *v);
+
 /* Of a name without a claim. Not while a manager is too old to store one, nor if a node mounts a volume of
  * that name from elsewhere. */
 bool volume_may_be_claimed(const struct plan *p, const char *name);

@@ -8,6 +8,7 @@
 #include "node/control/volumes/claim.h"
 
 #define ABANDONED_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
+#define DISCARD_WAIT_NS   (15 * (int64_t)NS_PER_S)
 
 /* --- Nodes */
 
@@ -47,6 +48,27 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
     v->made_at = made_at;
 }
 
+/* A user has removed the volume, and so its standby copy, unless that is of other data. The order to delete it
+ * is part of the claim, which stays for that moment without a holder, and holds tasks back. */
+static void release(struct plan *p, const struct volume *seen)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return;
+    if (v->standby != NULL && v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch)
+        volume_discard_standby(p, v);
+    if (v->move != NULL || !volume_awaits_discard(p, v)) {
+        plan_remove(p, OBJECT_VOLUME, &v->id);
+        return;
+    }
+    volume_end_standby(v);
+    fields_deinit(&volume_backup_type, &v->backup);
+    v->backup.drop_at = p->now.wall + DISCARD_WAIT_NS;
+    v->node_id = (struct id){ "" };
+    v->state = VOLUME_ABANDONED;
+}
+
 /* Until the holder has listed the volume, its list may be older than the claim. */
 static void follow_holder(struct plan *p, const struct volume *v, const struct node *holder)
 {
@@ -56,9 +78,12 @@ static void follow_holder(struct plan *p, const struct volume *v, const struct n
     if (listed == NULL) {
         if (all->is_complete && v->made_at != 0)
             set_state(p, v, VOLUME_MISSING);
-    } else if (listed->is_removed ? v->made_at != 0 : listed->has_options) {
+    } else if (listed->is_removed) {
+        if (v->made_at != 0)
+            release(p, v);
+    } else if (listed->has_options) {
         plan_remove(p, OBJECT_VOLUME, &v->id);
-    } else if (!listed->is_removed) {
+    } else {
         note_listed(p, v, listed);
     }
 }
@@ -107,7 +132,7 @@ static bool is_forgotten(const struct plan *p, const struct volume *v)
     if (v->state != VOLUME_ABANDONED || p->now.wall < v->abandoned_at + ABANDONED_KEPT_NS)
         return false;
     if (v->standby != NULL || v->move != NULL || v->backup.job != NULL || v->leftovers.count > 0)
-        return false; /* nodes delete the copies that no claim names */
+        return false; /* their orders are part of the claim */
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (node_copy(n, v->name) != NULL)
             return false;

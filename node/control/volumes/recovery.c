@@ -20,12 +20,18 @@ const char *volume_restore_option(const struct store *s, const struct volume *v)
     return v->state != VOLUME_MISSING && store_node(s, &v->node_id) != NULL ? "--replace " : "";
 }
 
-static bool can_fail_over(const struct store *s, const struct volume *v)
+/* The time of the copy that a failover would use; 0: there is none. */
+static wall_ns failover_time(const struct store *s, const struct volume *v)
 {
-    const struct node *n = v->standby == NULL ? NULL : store_node(s, &v->standby->copy.node_id);
+    const struct volume_standby *standby = v->standby;
+    const struct node *n;
 
-    return n != NULL && n->status.state == NODE_READY && v->standby->taken_at != 0 &&
-           !id_equal(&n->id, &v->node_id);
+    if (standby == NULL)
+        return 0;
+    n = store_node(s, standby->taken_at != 0 ? &standby->copy.node_id : &standby->former.node_id);
+    if (n == NULL || n->status.state != NODE_READY || id_equal(&n->id, &v->node_id))
+        return 0;
+    return standby->taken_at != 0 ? standby->taken_at : standby->former.taken_at;
 }
 
 static const char *when(wall_ns taken, wall_ns now, char out[WHEN_MAX])
@@ -50,10 +56,10 @@ void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns
     out[0] = '\0';
     if (!volume_is_lost(s, v))
         return;
-    if (can_fail_over(s, v))
+    if (failover_time(s, v) != 0)
         len = (size_t)snprintf(out, RECOVERY_TEXT_MAX,
                                "use the standby copy of %s: `shoal volume failover %.253s`, or ",
-                               when(v->standby->taken_at, now, text), v->name);
+                               when(failover_time(s, v), now, text), v->name);
     if (v->backup.settings != NULL && v->backup.good_at != 0)
         (void)snprintf(out + len, RECOVERY_TEXT_MAX - len,
                        "use the backup of %s: `shoal volume restore %s%.253s`, or ",

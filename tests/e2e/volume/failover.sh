@@ -54,6 +54,21 @@ standby
 expect_exit 0 shoal 1 exec db.1 sh -c 'echo later >/data/rows' # it is thawed
 expect_error 'h2 is not down' shoal 1 volume failover --yes data
 
+say "-- --off and the removal of a volume delete its complete copy"
+expect_exit 0 shoal 1 volume standby --off data
+expect_within 30 has_no_copies 1
+expect_exit 0 shoal 1 service create --name brief --constraint node.hostname==h2 --stop-signal KILL \
+    --mount type=volume,source=scratch,target=/data web:1 sleep 1d
+expect_exit 0 shoal 1 volume standby scratch h1
+expect_exit 0 shoal 1 service rm brief
+expect_within 60 shoal 2 volume rm scratch
+expect_within 30 has_no_copies 1
+expect_within 30 prints_no scratch shoal 1 volume ls --cluster
+expect_absent copied shoal 1 volume ls
+put rows new
+standby
+expect_exit 0 shoal 1 exec db.1 sh -c 'echo later >/data/rows'
+
 say "-- failover"
 daemon_kill 2
 expect_within 60 node_is 1 2 down
@@ -70,3 +85,11 @@ expect_match_within 30 '^data.diverged-' shoal 2 volume ls
 expect_match_within 60 'was taken' shoal 1 volume status data
 expect_prints later cat "$(volumes_of 2)"/data.diverged-*/_data/rows
 expect_prints new cat "$(volumes_of 2)"/.copies/*/copy-*/rows
+
+say "-- new managers, which know nothing of the copy, do not cost it"
+expect_exit 0 shoal 2 leave --force
+expect_exit 0 shoal 2 init --advertise-addr "$(address 2)"
+expect_within 30 has_no_copies 2
+expect_success '^data.copied-' shoal 2 volume ls
+expect_prints new cat "$(volumes_of 2)"/data.copied-*/_data/rows
+expect_exit 0 grep -q 'is kept as the volume data.copied-' "$WORK/2/log"

@@ -14,6 +14,7 @@ static const char *const names[] = { "a", "b" };
 /* What a node has of a volume: the number of writes in each place. */
 struct disk {
     uint64_t named, staged;
+    unsigned discards; /* orders to delete a copy that it has carried out */
 };
 
 struct lab {
@@ -25,6 +26,7 @@ struct lab {
     size_t volume;  /* whose orders are visited */
     size_t failing; /* a node; NODES: none */
     bool is_down[NODES];
+    bool is_old; /* the nodes skip the tag that discards */
 };
 
 static size_t number_of(const struct lab *l, const struct id *node)
@@ -49,6 +51,8 @@ static void obey(void *ctx, const struct id *node, const struct copy_order *orde
     for (size_t i = 1; i + 2 < sizeof(error); i += 2) /* the managers cut it inside a character */
         memcpy(error + i, "\xc3\xa4", 3);
     r.progress.pause = l->pause;
+    r.order.discards = order->discards && !l->is_old;
+    own->discards += r.order.discards;
     if (at == l->failing)
         r.error = error;
     else if (order->action >= COPY_SEND_LIVE && order->action <= COPY_SEND_FROZEN)
@@ -281,6 +285,163 @@ static void test_a_volume_that_is_made_again_spares_the_standby_copy(UNUSED void
         steps(l, 20);
         assert_int_equal(l->disks[to][0].staged, staged);
         assert_int_equal(request(l, REQUEST_FAILOVER, "a", to), 0);
+        world_deinit(&l->w);
+    }
+}
+
+struct wanted_node {
+    const struct id *node;
+    bool has_order;
+};
+
+static void note_order(void *ctx, const struct id *node, UNUSED const struct copy_order *order)
+{
+    struct wanted_node *w = ctx;
+
+    w->has_order = w->has_order || id_equal(node, w->node);
+}
+
+static bool has_order(const struct lab *l, size_t node)
+{
+    struct wanted_node w = { .node = &l->w.nodes[node] };
+
+    volume_orders(claim_of(&l->w, "a"), note_order, &w);
+    return w.has_order;
+}
+
+/* Returns the node that has complete copies of both volumes. */
+static size_t lab_init_with_standby(struct lab *l)
+{
+    size_t to;
+
+    lab_init(l);
+    to = (holder(l) + 1) % NODES;
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", to), 0);
+    assert_int_equal(request(l, REQUEST_STANDBY, "b", to), 0);
+    steps(l, 10);
+    return to;
+}
+
+static void test_the_old_standby_copy_goes_when_the_new_one_is_complete(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t old = lab_init_with_standby(l), new = (old + 1) % NODES;
+
+    l->failing = new;
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", new), 0);
+    steps(l, 20);
+    assert_true(has_order(l, old));
+    assert_int_equal(l->disks[old][0].discards, 0);
+    l->failing = NODES;
+    steps(l, 20);
+    assert_false(has_order(l, old));
+    assert_int_equal(l->disks[old][0].discards, 1);
+    assert_int_equal(l->disks[new][0].discards, 0);
+    world_deinit(&l->w);
+}
+
+static void test_the_old_standby_copy_serves_until_the_new_one_is_complete(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t old = lab_init_with_standby(l), new = (old + 1) % NODES;
+    const struct id copy = claim_of(&l->w, "a")->standby->copy.id;
+
+    l->failing = new;
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", new), 0);
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", old), 0);
+    assert_string_equal(claim_of(&l->w, "a")->standby->copy.id.text, copy.text);
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", new), 0);
+    assert_int_equal(request(l, REQUEST_STANDBY, "b", new), 0);
+    steps(l, 10);
+    set_down(l, holder(l), true);
+    assert_int_equal(request(l, REQUEST_FAILOVER, "a", old), 0);
+    assert_string_equal(claim_of(&l->w, "a")->move->copy.id.text, copy.text);
+    l->writes = l->disks[old][0].staged;
+    steps(l, 10);
+    assert_int_equal(holder(l), old);
+    assert_int_equal(l->disks[old][0].discards, 0);
+    world_deinit(&l->w);
+}
+
+static void test_off_discards_the_copies_also_on_nodes_that_were_away(UNUSED void **state)
+{
+    for (int is_old = 0; is_old < 2; is_old++) {
+        struct lab *l = &lab;
+        size_t old = lab_init_with_standby(l), new = (old + 1) % NODES;
+        struct id move;
+
+        l->is_old = is_old;
+        l->failing = new;
+        assert_int_equal(request(l, REQUEST_STANDBY, "a", new), 0);
+        set_down(l, old, true);
+        assert_int_equal(world_apply(&l->w, admit_volume_copy(world_admit(&l->w), REQUEST_STANDBY,
+                                                              "a", "", 0, &move)),
+                         0);
+        steps(l, 5);
+        set_down(l, old, false);
+        steps(l, 2);
+        assert_int_equal(l->disks[old][0].discards, !is_old);
+        assert_int_equal(l->disks[new][0].discards, !is_old);
+        assert_false(has_order(l, old) || has_order(l, new));
+        world_deinit(&l->w);
+    }
+}
+
+static void test_a_removal_discards_only_a_copy_of_the_removed_data(UNUSED void **state)
+{
+    for (int is_other_data = 0; is_other_data < 2; is_other_data++) {
+        struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
+        struct lab *l = &lab;
+        size_t to = lab_init_with_standby(l);
+        const struct id *from = &l->w.nodes[holder(l)];
+
+        list_volume(&l->w, from, &listed);
+        assert_int_equal(world_apply(&l->w, admit_service_remove(world_admit(&l->w), &l->service)),
+                         0);
+        pass(&l->w, 4);
+        listed.made_at += is_other_data;
+        list_volume(&l->w, from, &listed);
+        listed.is_removed = true;
+        list_volume(&l->w, from, &listed);
+        l->volume = 0;
+        if (!is_other_data)
+            volume_orders(claim_of(&l->w, "a"), obey, l);
+        (void)world_settle(&l->w);
+        assert_null(claim_of(&l->w, "a"));
+        assert_int_equal(l->disks[to][0].discards, !is_other_data);
+        world_deinit(&l->w);
+    }
+}
+
+static void test_a_move_to_the_standby_node_discards_the_copy_there(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t to = lab_init_with_standby(l);
+
+    assert_int_equal(request(l, REQUEST_MOVE, "a", to), 0);
+    assert_settled_on(l, to);
+    assert_int_equal(l->disks[to][0].discards, 1);
+    world_deinit(&l->w);
+}
+
+static void test_a_failed_move_discards_its_copy_only_if_the_source_is_up(UNUSED void **state)
+{
+    for (int i = 0; i < 4; i++) {
+        bool is_source_lost = i % 2 == 1;
+        struct lab *l = &lab;
+        size_t from, to;
+
+        lab_init(l);
+        from = holder(l);
+        to = (from + 1) % NODES;
+        assert_int_equal(request(l, REQUEST_MOVE, "a", to), 0);
+        step_to(l, i < 2 ? PHASE_LAST_PASS : PHASE_INSTALLING);
+        set_down(l, from, is_source_lost);
+        set_down(l, to, true);
+        set_down(l, to, false);
+        steps(l, 4);
+        assert_false(has_order(l, to));
+        assert_int_equal(l->disks[to][0].discards, !is_source_lost);
         world_deinit(&l->w);
     }
 }
@@ -535,6 +696,12 @@ int main(void)
         cmocka_unit_test(test_a_drain_waits_above_the_limit_until_the_pause_is_accepted),
         cmocka_unit_test(test_a_failover_continues_from_the_standby_copy),
         cmocka_unit_test(test_a_volume_that_is_made_again_spares_the_standby_copy),
+        cmocka_unit_test(test_the_old_standby_copy_goes_when_the_new_one_is_complete),
+        cmocka_unit_test(test_the_old_standby_copy_serves_until_the_new_one_is_complete),
+        cmocka_unit_test(test_off_discards_the_copies_also_on_nodes_that_were_away),
+        cmocka_unit_test(test_a_removal_discards_only_a_copy_of_the_removed_data),
+        cmocka_unit_test(test_a_move_to_the_standby_node_discards_the_copy_there),
+        cmocka_unit_test(test_a_failed_move_discards_its_copy_only_if_the_source_is_up),
         cmocka_unit_test(test_a_removed_standby_node_is_not_said_to_keep_data),
         cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),

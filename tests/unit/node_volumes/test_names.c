@@ -90,6 +90,88 @@ TEST(test_a_complete_copy_that_was_never_installed_becomes_a_volume)
     assert_int_equal(rows_of("db"), 1); /* the node's own data is not the move's */
 }
 
+static struct path dir_of(const struct id *id)
+{
+    return path_of("%s/runtime/volumes/.copies/%s", dir, id->text);
+}
+
+/* As a sender leaves it. */
+static void complete(const struct id *id)
+{
+    write_rows(path_of("%s/data", dir_of(id).text).text, "7\n");
+    assert_int_equal(staging_sync(dir_of(id).text,
+                                  &(struct volume_sync){ .copy_id = *id, .taken_at = 5 },
+                                  &(struct fault){ "" }),
+                     0);
+}
+
+static void receive(const struct id *id, bool discards)
+{
+    struct copy_order order = {
+        .copy_id = *id, .volume = (char[]){ "db" }, .action = COPY_RECEIVE, .discards = discards
+    };
+
+    obey(&(struct copy_order_list){ &order, 1 }, NULL);
+}
+
+/* Whether the copy is that volume, once no order names it. */
+static bool becomes(const struct id *id, const char *volume)
+{
+    obey(&(struct copy_order_list){ 0 }, dir_of(id).text);
+    return access(path_of("%s/runtime/volumes/%s", dir, volume).text, F_OK) == 0 &&
+           rows_of(volume) == 7;
+}
+
+TEST(test_a_complete_copy_without_an_order_becomes_a_volume)
+{
+    const struct id named = { "n000000000000000000000000" }, old = { "o000000000000000000000000" };
+
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    receive(&named, /*discards=*/false);
+    complete(&named);
+    assert_true(becomes(&named, "db.copied-n0000000"));
+    complete(&old);
+    assert_true(becomes(&old, "unnamed.copied-o0000000"));
+}
+
+TEST(test_a_copy_goes_if_it_is_discarded_or_incomplete_or_from_a_repository)
+{
+    const struct id id = { "d000000000000000000000000" };
+
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    receive(&id, /*discards=*/false);
+    complete(&id);
+    receive(&id, /*discards=*/true);
+    assert_false(becomes(&id, "db.copied-d0000000"));
+
+    receive(&id, /*discards=*/false);
+    write_rows(path_of("%s/data", dir_of(&id).text).text, "7\n");
+    assert_false(becomes(&id, "db.copied-d0000000"));
+
+    complete(&id);
+    assert_int_equal(
+        file_write(path_of("%s/labels", dir_of(&id).text).text, slice_of_str(""), 0600), 0);
+    assert_false(becomes(&id, "unnamed.copied-d0000000"));
+}
+
+TEST(test_a_copy_that_cannot_become_a_volume_stays)
+{
+    const struct id id = { "s000000000000000000000000" };
+    struct path taken = path_of("%s/runtime/volumes/unnamed.copied-s0000000/_data", dir);
+    struct volume_sync meta = { 0 };
+
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    complete(&id);
+    write_rows(taken.text, "1\n");
+    obey(&(struct copy_order_list){ 0 }, "/nonexistent"); /* closing waits for what has begun */
+    assert_int_equal(staging_describe(dir_of(&id).text, &meta, &(struct fault){ "" }), 1);
+    fields_deinit(&volume_sync_type, &meta);
+    assert_int_equal(rows_of("unnamed.copied-s0000000"), 1);
+}
+
 static int set_up(UNUSED void **state)
 {
     struct path state_dir, run_dir, cgroup = path_of("/shoal-names-%d", (int)getpid());
@@ -124,6 +206,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_complete_copy_that_was_never_installed_becomes_a_volume),
+        cmocka_unit_test(test_a_complete_copy_without_an_order_becomes_a_volume),
+        cmocka_unit_test(test_a_copy_goes_if_it_is_discarded_or_incomplete_or_from_a_repository),
+        cmocka_unit_test(test_a_copy_that_cannot_become_a_volume_stays),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -256,6 +256,8 @@ static int run_status(struct invocation *in)
                      "accepts it\n",
                      seconds_at(v, "Move.Progress.ExpectedPause"),
                      seconds_at(v, "Move.Copy.MaxPause"));
+    if (text_at(v, "Backup.Error")[0] != '\0')
+        printable_printf(stdout, "its last backup failed: %s\n", text_at(v, "Backup.Error"));
     if (at(v, "Standby") == NULL)
         return EXIT_OK;
     duration_format(number_at(v, "Standby.Interval"), text);

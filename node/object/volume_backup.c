@@ -1,5 +1,6 @@
 #include "node/object/volume_backup.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -17,6 +18,42 @@ FIELDS_DEFINE(backup_request, BACKUP_REQUEST_FIELDS);
 static const char *after(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+/* The first that fits. The marks are words of node/volumes, also of its earlier versions. */
+static const struct {
+    const char *mark, *outline;
+} causes[] = {
+    { "old ones were not removed", "it is saved, but old ones were not removed" },
+    { "the hook ", "the hook has failed" },
+    { "earlier backups are not found", "its earlier backups are not found" },
+    { "create or mount it", "the directory of its repository is missing" },
+    { "wrong password", "wrong password for its repository" },
+    { "another key than --host-key", "the server of its repository has another key" },
+    { "no space left", "no space left" },
+    { "restic is not installed", "restic is not installed" },
+    { "rsync is not installed", "rsync is not installed" },
+    { "could not read all files", "restic could not read all files" },
+};
+
+/* Only a node's text begins with "node NAME: ". The managers' own quote no hidden setting. */
+char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
+{
+    const char *text = str_or_empty(error), *outline = "an error that only an admin sees";
+    const char *of_node = after(text, "node ") == NULL ? NULL : strstr(text, ": ");
+
+    if (of_node == NULL) {
+        (void)snprintf(out, BACKUP_ERROR_MAX + 1, "%s", text);
+        return out;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(causes); i++) {
+        if (strstr(of_node, causes[i].mark) != NULL) {
+            outline = causes[i].outline;
+            break;
+        }
+    }
+    (void)snprintf(out, BACKUP_ERROR_MAX + 1, "%.*s: %s", (int)(of_node - text), text, outline);
+    return out;
 }
 
 /* HOST[:PORT]/PATH. The length before the slash; 0: it has another form, such as with a password. */

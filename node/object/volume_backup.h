@@ -80,6 +80,11 @@ FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
     X(S, 5, BOOL, ANY, is_off, "Off", OPTIONAL)
 FIELDS_STRUCT(backup_request, BACKUP_REQUEST_FIELDS);
 
+/* What every role may see of `error` or `last_job_error`: the node, and the cause in fixed words. A node's
+ * text may quote the repository and the hook, in whatever form restic, ssh or a shell prints them, so none
+ * of it is copied. Returns `out`. */
+char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1]);
+
 enum repository_kind { REPOSITORY_DIRECTORY, REPOSITORY_SFTP, REPOSITORY_S3 };
 
 /* *out_server borrows "user@host:port" of SFTP.  ERR_INVALID */

@@ -41,6 +41,18 @@ void handle_volume_failover(struct request *r)
     handle(r, REQUEST_FAILOVER);
 }
 
+static void reply_volume(struct request *r, const struct volume *v)
+{
+    char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1];
+    struct volume shown = *v; /* borrows */
+
+    if (!role_includes(r->role, ACCESS_ADMIN)) {
+        shown.backup.error = backup_error_outline(v->backup.error, error);
+        shown.backup.last_job_error = backup_error_outline(v->backup.last_job_error, job_error);
+    }
+    reply_object(r, &volume_type, &shown);
+}
+
 void handle_cluster_volume_inspect(struct request *r)
 {
     const struct object *v = store_find_name(request_store(r), OBJECT_VOLUME, r->args[0]);
@@ -50,5 +62,5 @@ void handle_cluster_volume_inspect(struct request *r)
                      "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes",
                      r->args[0]);
     else
-        reply_object(r, &volume_type, v);
+        reply_volume(r, object_volume(v));
 }

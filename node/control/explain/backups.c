@@ -12,8 +12,10 @@ static int check_backup(const struct store *s, const struct volume *v, wall_ns n
 {
     const struct volume_backup *b = &v->backup;
     bool is_late = b->next_at != 0 && now > b->next_at + LATE_NS;
-    const char *trouble = str_or(b->error, is_late ? "the next one is overdue" : "");
-    char age[DURATION_TEXT_MAX], good[64] = "no good backup", message[1024], remedy[400];
+    char outline[BACKUP_ERROR_MAX + 1]; /* findings are also for the role read */
+    const char *trouble =
+        str_or(backup_error_outline(b->error, outline), is_late ? "the next one is overdue" : "");
+    char age[DURATION_TEXT_MAX], good[64] = "no good backup", message[1024], remedy[700];
 
     duration_format(MAX(now - b->good_at, 0) / (int64_t)NS_PER_S * (int64_t)NS_PER_S, age);
     if (b->good_at != 0)
@@ -25,6 +27,11 @@ static int check_backup(const struct store *s, const struct volume *v, wall_ns n
                        volume_restore_option(s, v), v->name);
     else if (volume_is_lost(s, v))
         (void)snprintf(remedy, sizeof(remedy), "none can be made until its data is back");
+    else if (strcmp(outline, str_or_empty(b->error)) != 0)
+        (void)snprintf(remedy, sizeof(remedy),
+                       "`shoal volume status %s` shows an admin the whole error; `shoal volume "
+                       "backup %s` tries again",
+                       v->name, v->name);
     else
         (void)snprintf(remedy, sizeof(remedy), "`shoal volume backup %s` makes one now", v->name);
     return finding_add(out, FINDING_VOLUME_BACKUP,

@@ -5,7 +5,7 @@
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
-need jq
+need jq restic
 cluster_up 2
 cluster_join 1
 make_image
@@ -73,6 +73,10 @@ expect_task_error broken $PRINTED
 expect_exit 0 shoal 1 service create -d --name changed --replicas 0 --env KEY=$HIDDEN plain:1 sleep 600
 expect_exit 0 shoal 1 service update -d --env-rm KEY --canary 1 --canary-check "echo $HIDDEN" changed
 expect_match_within 30 $PRINTED get admin containers/solo/json
+# A failed backup and a failed list leave two texts: one of Shoal's own, and one that quotes restic.
+expect_error "$HIDDEN" shoal 1 volume backup --repository "$WORK/$HIDDEN" --password-secret key --hook "echo $HIDDEN" shop_data
+mkdir "$WORK/$HIDDEN-other"
+expect_error "$HIDDEN-other/shop_data/config" shoal 1 volume backups --repository "$WORK/$HIDDEN-other" --password-secret key shop_data
 JOIN=$(shoal 1 token worker -q)
 TASKS=$(get admin tasks | head -n 1 | jq -r '.[].ID')
 LOCAL=$(get admin 'containers/json?all=1' | head -n 1 | jq -r '.[].Id')
@@ -126,7 +130,7 @@ for pattern in $ROUTES; do
         fail "GET /$pattern was never answered with 200: give it an object in samples()"
 done
 for pattern in events swarm services 'services/*' 'services/*/logs' tasks 'tasks/*' configs 'configs/*' 'stacks/*/revisions/*' \
-    containers/json 'containers/*/json' 'containers/*/logs' 'images/**/json' volumes 'volumes/*' system/df; do
+    containers/json 'containers/*/json' 'containers/*/logs' 'images/**/json' volumes 'volumes/*' 'cluster/volumes/*' system/df; do
     [[ $REVEALING == *" $pattern "* ]] || fail "an admin finds no marker in GET /$pattern, so nothing was tested there"
 done
 
@@ -134,6 +138,10 @@ say "-- read sees output and errors; proxies and monitors see their labels"
 for path in tasks containers/solo/json containers/absent/json 'services/shop_web/logs?stdout=1'; do
     expect_success $PRINTED get read "$path"
 done
+for path in health/cluster cluster/volumes/shop_data; do
+    expect_success 'node h1: the directory of its repository is missing' get read "$path"
+done
+expect_success "its last backup failed: .*$HIDDEN" shoal 1 volume status shop_data
 expect_success '"prometheus.job":"web"' get discover services
 expect_success '"traefik.enable":"true"' get discover containers/solo/json
 expect_success '"Status":"healthy"' get discover containers/solo/json

@@ -112,6 +112,27 @@ static void assert_finding(struct world *w, enum finding_severity severity, cons
     fields_deinit(&cluster_health_type, &health);
 }
 
+static void test_the_outline_of_an_error_quotes_nothing_that_a_node_has_written(UNUSED void **state)
+{
+    static const char *const cases[][2] = {
+        { "node h2: directory /mnt/b: No such file or directory; create or mount it",
+          "node h2: the directory of its repository is missing" },
+        { "node h2: wrong password for repository s3:https://h/b/data; name the secret",
+          "node h2: wrong password for its repository" },
+        { "node h2: the hook exited with code 127: sh: hunter2: not found",
+          "node h2: the hook has failed" },
+        { "node h2: repository sftp://u@h//b/data: ssh: connect to host 192.0.2.1 port 22",
+          "node h2: an error that only an admin sees" },
+        { "its holder: node h2 is down or stopping", "its holder: node h2 is down or stopping" },
+        { "node h2 is down or stopping", "node h2 is down or stopping" },
+        { NULL, "" },
+    };
+    char outline[BACKUP_ERROR_MAX + 1];
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_string_equal(backup_error_outline(cases[i][0], outline), cases[i][1]);
+}
+
 static void test_settings_that_cannot_work_are_refused(UNUSED void **state)
 {
     struct backup_settings *const all[] = {
@@ -144,8 +165,8 @@ static void test_backups_follow_the_schedule_and_a_failure_is_retried_sooner(UNU
     assert_null(backup(&w)->job);
     assert_finding(&w, SEVERITY_NOTE, "59m0s old");
     wait_minutes(&w, 1);
-    answer(&w, COPY_SAVE, "full");
-    assert_finding(&w, SEVERITY_WARNING, "1h0m0s old; its backups fail: node h2: full");
+    answer(&w, COPY_SAVE, "no space left; make room for repository /b/data");
+    assert_finding(&w, SEVERITY_WARNING, "1h0m0s old; its backups fail: node h2: no space left");
     wait_minutes(&w, 5);
     answer(&w, COPY_SAVE, "");
     assert_finding(&w, SEVERITY_NOTE, " 0s old");
@@ -282,10 +303,11 @@ static void test_a_failed_retention_brings_no_early_backup(UNUSED void **state)
 
     (void)begin(&w);
     wait_minutes(&w, 60);
-    answer_with(&w, "data", COPY_SAVE, "locked", w.now.wall);
+    answer_with(&w, "data", COPY_SAVE, "it is saved, but old ones were not removed: locked",
+                w.now.wall);
     wait_minutes(&w, 6);
     assert_null(backup(&w)->job);
-    assert_finding(&w, SEVERITY_WARNING, "locked");
+    assert_finding(&w, SEVERITY_WARNING, "old ones were not removed");
     world_deinit(&w);
 }
 
@@ -433,6 +455,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_settings_that_cannot_work_are_refused),
+        cmocka_unit_test(test_the_outline_of_an_error_quotes_nothing_that_a_node_has_written),
         cmocka_unit_test(test_backups_follow_the_schedule_and_a_failure_is_retried_sooner),
         cmocka_unit_test(test_the_schedule_does_not_back_up_what_replaced_abandoned_data),
         cmocka_unit_test(test_a_restore_stops_tasks_only_after_the_fetch_and_begins_an_epoch),

@@ -4,6 +4,7 @@
  * The program is the first process of its own PID namespace, in a root of its own:
  *
  *     /usr, a few files of /etc, `readable`    read-only
+ *     /etc/containers                          Shoal's settings; /usr/share/containers is empty
  *     `writable`                               as on the host
  *     /proc, /sys, /dev                        for the OCI runtime; never mounted into a RUN step
  *     /run, /tmp, /var/tmp ..                  empty

@@ -21,6 +21,8 @@
 #include "base/sys/file.h"
 #include "base/units.h"
 
+#define PACKAGED_SETTINGS "/usr/share/containers" /* with mounts and hooks for every step */
+
 /* Programs, libraries, and the settings that they read. None holds a secret; each may be missing. */
 static const char *const host_paths[] = {
     "/usr",
@@ -39,11 +41,28 @@ static const char *const host_paths[] = {
     "/etc/pki/tls/certs",
     "/etc/pki/ca-trust",
     "/etc/ca-certificates",
-    "/etc/containers/policy.json",
-    "/etc/containers/containers.conf",
-    "/etc/containers/seccomp.json",
-    "/etc/containers/storage.conf",
-    "/etc/containers/registries.conf",
+};
+
+/* All settings that buildah finds. Left to itself, it chooses a network backend by what is installed,
+ * and remembers the choice in its storage. It never runs one here, so an empty file stands for it. */
+static const struct {
+    const char *dir, *name;
+    mode_t mode;
+    const char *text;
+} own_files[] = {
+    { "etc/containers", "containers.conf", 0644,
+      "[containers]\n"
+      "default_capabilities = ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'KILL',\n"
+      "  'NET_BIND_SERVICE', 'SETFCAP', 'SETGID', 'SETPCAP', 'SETUID', 'SYS_CHROOT']\n"
+      "default_sysctls = ['net.ipv4.ping_group_range=0 0']\n"
+      "[network]\n"
+      "network_backend = 'netavark'\n"
+      "network_config_dir = '/run/networks'\n"
+      "[engine]\n"
+      "helper_binaries_dir = ['/shoal']\n" },
+    { "etc/containers", "policy.json", 0644, /* Images come only from the image store. */
+      "{\"default\": [{\"type\": \"insecureAcceptAnything\"}]}\n" },
+    { "shoal", "netavark", 0700, "" },
 };
 static const char *const devices[] = { "/dev/null",   "/dev/zero",    "/dev/full",
                                        "/dev/random", "/dev/urandom", "/dev/tty" };
@@ -129,6 +148,23 @@ static int add_resolv_conf(struct fault *f)
     return rc < 0 ? fault_system(f, rc, "/etc/resolv.conf") : 0;
 }
 
+static int add_settings(struct fault *f)
+{
+    for (size_t i = 0; i < ARRAY_LEN(own_files); i++) {
+        struct path path = path_of("%s/%s", own_files[i].dir, own_files[i].name);
+        int rc = dir_make(own_files[i].dir, 0755);
+
+        if (rc == 0)
+            rc = file_write(path.text, slice_of_str(own_files[i].text), own_files[i].mode);
+        if (rc < 0)
+            return fault_system(f, rc, "/%s", path.text);
+    }
+    if (access(PACKAGED_SETTINGS, F_OK) == 0 &&
+        mount("tmpfs", &PACKAGED_SETTINGS[1], "tmpfs", MS_RDONLY, "mode=755") < 0)
+        return fault_system(f, err_errno(), PACKAGED_SETTINGS);
+    return 0;
+}
+
 /* A copy: after an upgrade the running executable has no name that could be bound. */
 static int copy_executable(const char *to, struct fault *f)
 {
@@ -152,6 +188,8 @@ static int fill(const struct confinement *c, struct fault *f)
 
     if (rc == 0)
         rc = add_resolv_conf(f);
+    if (rc == 0)
+        rc = add_settings(f);
     if (rc == 0 && !str_is_empty(c->readable))
         rc = bind_path(c->readable, c->readable, MS_RDONLY, f);
     for (size_t i = 0; rc == 0 && i < c->writable.count; i++)

@@ -19,11 +19,31 @@ expect_confined() { # INSTRUCTIONS MOUNT: whether the build succeeds depends on 
 
 cluster_up 1
 expect_store 1
+
+# Each of these settings would break every build, whichever packages this machine has.
+mkdir "$WORK/settings"
+printf '[network]\nnetwork_backend = "netavark"\n[containers]\ndefault_ulimits = ["wrong"]\n' >"$WORK/settings/containers.conf"
+echo '{"default": [{"type": "reject"}]}' >"$WORK/settings/policy.json"
+for name in storage.conf registries.conf seccomp.json; do echo wrong >"$WORK/settings/$name"; done
+echo /etc/passwd:/from-host >"$WORK/settings/mounts.conf"
+for dir in /etc/containers /usr/share/containers; do
+    [ ! -d $dir ] || nsenter -t "$(cat "$WORK/1/mounts.pid")" -m mount --bind "$WORK/settings" $dir
+done
+
 shell_tar | d import - base:1 >/dev/null
 mkdir "$CONTEXT" "$OUTSIDE"
 echo marker >"$OUTSIDE/file"
 echo page >"$CONTEXT/page"
 ln -s "$OUTSIDE" "$CONTEXT/link"
+
+say "-- the host's settings for containers do not steer a build"
+expect_exit 0 build 'RUN [ ! -e /from-host ] && cat /proc/self/status'
+expect_match '^CapEff:\s+00000000800405fb$'
+expect_match '^Seccomp:\s+2$'
+
+say "-- nor does the network backend that buildah has noted in the cache"
+printf gone >"$WORK/1/state/runtime/build-cache/defaultNetworkBackend"
+expect_exit 0 build 'RUN true'
 
 say "-- mounts of the context, of a stage and of a cache work"
 expect_exit 0 build 'COPY page /\nFROM base:1\nRUN --mount=type=bind,target=/c --mount=type=bind,from=0,target=/s --mount=type=cache,target=/k --mount=type=tmpfs,target=/t cat /c/page >/k/page && ls /s/bin/sh && cat /k/page'

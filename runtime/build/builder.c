@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -321,6 +322,7 @@ static int write_dockerfile(struct builder *b, const struct provided *p, struct 
     struct buf text;
     int rc;
 
+    randombytes_buf(&r.nonce, sizeof(r.nonce));
     buf_init(&text, 2 * DOCKERFILE_BYTES_MAX);
     rc = bases_replace(&b->bases, (const char *)b->dockerfile.ptr, &p->ids, &text);
     if (rc == 0)
@@ -331,6 +333,7 @@ static int write_dockerfile(struct builder *b, const struct provided *p, struct 
                 : buildah_write(&b->buildah, "steps/Dockerfile", buf_slice(&r.text), f);
     if (rc == 0)
         rc = write_heredocs(b, &r.files, f);
+    b->options.no_cache |= r.forbids_cache;
     if (r.dropped_start_interval)
         buildah_print(
             &b->buildah,

@@ -20,6 +20,8 @@ struct pass {
     const char *copied; /* the text before it is done */
     size_t file_bytes;
     struct fault *f;
+    bool mounts_stage;        /* anywhere in the text */
+    bool has_unkeyed_trigger; /* so far */
 
     /* of the present instruction */
     struct slice keyword;
@@ -49,12 +51,109 @@ static int refuse(struct pass *p, const char *why)
                      why);
 }
 
-/* --- Options */
+/* --- The cache. buildah's key for a RUN is its text, without the files that it mounts. */
+
+enum { READS_CONTEXT = 1, READS_STAGE = 2 };
 
 static bool is_option(struct slice word, const char *prefix)
 {
     return word_strip(&word, prefix);
 }
+
+/* Empty if the mount has no such option. */
+static struct slice mount_option(struct slice options, const char *name)
+{
+    struct slice found = slice_of_str("");
+
+    while (options.len > 0) {
+        struct slice value = word_cut(&options, ',');
+
+        if (word_is(word_cut(&value, '='), name))
+            found = value;
+    }
+    return found;
+}
+
+static unsigned unkeyed_by_mount(const struct stages *s, struct slice options)
+{
+    struct slice type = mount_option(options, "type"), from = mount_option(options, "from");
+
+    if (options.len > 0 && options.ptr[options.len - 1] == ',') /* continued on the next line */
+        return READS_CONTEXT | READS_STAGE;
+    for (size_t i = 0; i < s->base_count; i++)
+        if (word_is(from, s->bases[i].id))
+            return 0; /* the id stands for the files */
+    if (from.len > 0)
+        return READS_STAGE;
+    return word_is(type, "cache") || word_is(type, "tmpfs") || word_is(type, "secret") ||
+                   word_is(type, "ssh")
+               ? 0
+               : READS_CONTEXT;
+}
+
+/* What an instruction reads and its key lacks. `words` is after the keyword. */
+static unsigned unkeyed_by_instruction(const struct stages *s, struct dockerfile words)
+{
+    struct slice word;
+    unsigned inputs = 0;
+
+    while (dockerfile_next_word(&words, &word) && is_option(word, "--"))
+        if (word_is(word_cut(&word, '='), "--mount"))
+            inputs |= unkeyed_by_mount(s, word);
+    return inputs;
+}
+
+static unsigned unkeyed_by_text(const struct stages *s, const char *text)
+{
+    struct dockerfile d = dockerfile_begin(text);
+    struct slice keyword;
+    unsigned inputs = 0;
+
+    while (dockerfile_next_instruction(&d, &keyword))
+        inputs |= unkeyed_by_instruction(s, d);
+    return inputs;
+}
+
+static bool has_base_with_unkeyed_trigger(const struct stages *s)
+{
+    for (size_t i = 0; i < s->base_count; i++) {
+        const struct str_list *triggers = &s->bases[i].config->on_build;
+
+        for (size_t k = 0; k < triggers->count; k++)
+            if (unkeyed_by_text(s, str_or_empty(triggers->items[k])) != 0)
+                return true;
+    }
+    return false;
+}
+
+/* A trigger becomes part of the image, where a nonce would be the same for each later build. */
+static void keep_from_cache(struct pass *p)
+{
+    struct dockerfile ahead = p->file;
+    struct slice first;
+
+    if (unkeyed_by_instruction(&p->r->stages, p->file) == 0)
+        return;
+    p->has_unkeyed_trigger |= p->is_trigger;
+    if (p->is_trigger || !dockerfile_next_word(&ahead, &first))
+        return;
+    cut(p, slice_of(first.ptr, 0));
+    buf_putf(&p->r->text, "--mount=type=tmpfs,target=" REWRITE_UNCACHED "%016" PRIx64 " ",
+             p->r->nonce);
+}
+
+/* buildah 1.28 mounts a stage as it was before its last step, if that came from the cache. So each
+ * stage gets a last step that changes no file. */
+static void end_stage(struct pass *p)
+{
+    p->r->forbids_cache |= p->has_unkeyed_trigger;
+    if (!p->mounts_stage || p->r->stages.count == 0)
+        return;
+    cut(p, slice_of(p->keyword.ptr, 0));
+    buf_putf(&p->r->text, REWRITE_STAGE_END);
+}
+
+/* --- Options */
 
 static int rewrite_target(struct pass *p, struct slice value)
 {
@@ -77,6 +176,11 @@ static int rewrite_mount(struct pass *p, struct slice options)
 {
     int rc = 0;
 
+    /* buildah 1.28 would take the type of the mount before. A type that follows still counts. */
+    if (options.len > 0 && mount_option(options, "type").len == 0 && !p->is_trigger) {
+        cut(p, slice_of(options.ptr, 0));
+        buf_putf(&p->r->text, "type=bind,");
+    }
     while (rc == 0 && options.len > 0) {
         struct slice value = word_cut(&options, ','), name = word_cut(&value, '=');
 
@@ -324,6 +428,10 @@ static int rewrite_instruction(struct pass *p)
     p->end = after.at;
     p->is_trigger = word_is(keyword, "ONBUILD") && dockerfile_next_word(&p->file, &keyword);
     is_copy = word_is(keyword, "COPY") || word_is(keyword, "ADD");
+    if (word_is(p->keyword, "FROM"))
+        end_stage(p);
+    if (word_is(keyword, "RUN"))
+        keep_from_cache(p);
     if (is_copy && p->heredoc_count > 0)
         rc = rewrite_copy(p);
     else if (is_copy || word_is(keyword, "RUN") || word_is(keyword, "HEALTHCHECK"))
@@ -341,6 +449,8 @@ int rewrite_dockerfile(struct rewrite *r, const char *text, struct fault *f)
     struct pass p = { .r = r, .file = dockerfile_begin(text), .copied = text, .f = f };
     int rc = 0;
 
+    p.mounts_stage = (unkeyed_by_text(&r->stages, text) & READS_STAGE) != 0;
+    r->forbids_cache = has_base_with_unkeyed_trigger(&r->stages);
     buf_init(&r->text, TEXT_BYTES_MAX);
     while (rc == 0 && dockerfile_next_instruction(&p.file, &p.keyword))
         rc = rewrite_instruction(&p);

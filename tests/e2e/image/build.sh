@@ -100,6 +100,27 @@ EOF
 END
 expect_prints $'page\npage\n1\nexpanded \'text\'\na\\nb\n600' run syntax:1 sh -c 'cat page copy interfaces note; stat -c %a note'
 
+say "-- a step sees the present files of its mounts; the steps before it are cached"
+mkdir "$WORK/mounted"
+cat >"$WORK/mounted/Dockerfile" <<'END'
+FROM base:1 AS made
+RUN cat /proc/sys/kernel/random/uuid >/unique
+FROM made AS context
+RUN --mount=type=cache,target=/k --mount=target=/c cat /c/word >/word
+FROM base:1
+RUN --mount=from=made,target=/m --mount=type=bind,from=context,target=/s cat /m/unique /s/word >/seen
+ONBUILD RUN --mount=type=bind,source=word,target=/w cat /w >>/seen
+END
+unique=
+for word in old new; do
+    echo $word >"$WORK/mounted/word"
+    expect_exit 0 d build -t "mounted:$word" "$WORK/mounted"
+    expect_exit 0 d build -t triggered -f - "$WORK/mounted" <<<'FROM mounted:old'
+    unique=${unique:-$(run mounted:old cat /seen | sed -n 1p)}
+    expect_prints "$unique"$'\n'"$word" run "mounted:$word" cat /seen
+    expect_prints "$unique"$'\nold\n'"$word" run triggered cat /seen
+done
+
 say "-- errors"
 expect_error 'last words é' d build -t never - <<'END'
 FROM base:1

@@ -9,6 +9,8 @@
 #include "runtime/build/rewrite.h"
 #include "tests/support/unit.h"
 
+#define UNCACHED "--mount=type=tmpfs,target=" REWRITE_UNCACHED "00000000000000ab "
+
 /* `expected` has each image as <NAME>. */
 static void expect_bases(const char *text, const char *expected)
 {
@@ -114,7 +116,8 @@ static int rewrite(const char *text, struct rewrite *r, struct fault *f)
     static const struct stage_base base = { .id = "base", .config = &config };
     static const struct str_map args = { 0 };
 
-    *r = (struct rewrite){ .stages = { .args = &args, .bases = &base, .base_count = 1 } };
+    *r = (struct rewrite){ .stages = { .args = &args, .bases = &base, .base_count = 1 },
+                           .nonce = 0xab };
     return rewrite_dockerfile(r, text, f);
 }
 
@@ -130,8 +133,8 @@ TEST(test_newer_syntax_is_said_in_old_words)
         { "RUN echo $((1 << 2)) <<<a\nUSER a", "RUN echo $((1 << 2)) <<<a\nUSER a" },
         { "COPY --link=true --chown=1 a --link", "COPY  --chown=1 a --link" },
         { "FROM base AS a\nWORKDIR $OF_BASE\nFROM A\nRUN --mount=target=c --mount=dst=/d x",
-          "FROM base AS a\nWORKDIR $OF_BASE\nFROM A\nRUN --mount=target=/srv/b/c --mount=dst=/d "
-          "x" },
+          "FROM base AS a\nWORKDIR $OF_BASE\nFROM A\nRUN " UNCACHED
+          "--mount=type=bind,target=/srv/b/c --mount=type=bind,dst=/d x" },
         { "RUN --network=none a", "RUN --mount=type=tmpfs,target=" REWRITE_NO_NETWORK " a" },
         { "RUN --network=host a", "RUN --network=host a" },
         { "HEALTHCHECK --start-interval=1s CMD a", "HEALTHCHECK  CMD a" },
@@ -144,6 +147,62 @@ TEST(test_newer_syntax_is_said_in_old_words)
         assert_int_equal(rewrite(cases[i][0], &r, &f), 0);
         assert_int_equal(buf_append_byte(&r.text, 0), 0);
         assert_string_equal(r.text.ptr, cases[i][1]);
+        rewrite_deinit(&r);
+    }
+}
+
+TEST(test_a_step_that_mounts_what_its_text_does_not_identify_is_not_cached)
+{
+    static const char *const cases[][2] = {
+        /* NULL: unchanged */
+        { "RUN --mount=type=bind,dst=/a x", "RUN " UNCACHED "--mount=type=bind,dst=/a x" },
+        { "run \\\n --mount=type=cache,dst=/a --mount=dst=/b x",
+          "run \\\n " UNCACHED "--mount=type=cache,dst=/a --mount=type=bind,dst=/b x" },
+        { "RUN --mount=type=$T,dst=/a x", "RUN " UNCACHED "--mount=type=$T,dst=/a x" },
+        { "RUN --mount=type=cache,\\\nfrom=0 x",
+          "RUN " UNCACHED "--mount=type=cache,\\\nfrom=0 x" },
+        { "RUN --mount=type=bind <<E\nx\nE", "RUN " UNCACHED "--mount=type=bind " EVAL("x\\n") },
+        { "FROM base\nFROM base\nRUN --mount=type=cache,from=0 x",
+          "FROM base\n" REWRITE_STAGE_END "FROM base\nRUN " UNCACHED
+          "--mount=type=cache,from=0 x" },
+        { "FROM base\nFROM base\nRUN --mount=type=bind,from=base,dst=/a x", NULL },
+        { "RUN --mount=type=cache --mount=type=tmpfs --mount=type=secret --mount=type=ssh x",
+          NULL },
+        { "RUN x --mount=type=bind", NULL },
+        { "FROM base\nONBUILD RUN --mount=dst=/a x", NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct rewrite r;
+        struct fault f;
+
+        assert_int_equal(rewrite(cases[i][0], &r, &f), 0);
+        assert_int_equal(buf_append_byte(&r.text, 0), 0);
+        assert_string_equal(r.text.ptr, str_or(cases[i][1], cases[i][0]));
+        assert_false(r.forbids_cache);
+        rewrite_deinit(&r);
+    }
+}
+
+TEST(test_a_trigger_with_such_a_mount_forbids_the_cache)
+{
+    static char triggers[][40] = { "RUN --mount=type=cache,dst=/a x", "RUN --mount=dst=/a x" };
+
+    for (size_t i = 0; i < ARRAY_LEN(triggers); i++) {
+        const struct image_run config = { .on_build = { .items = (char *[]){ triggers[i] },
+                                                        .count = 1 } };
+        const struct stage_base base = { .id = "base", .config = &config };
+        struct rewrite r = { .stages = { .bases = &base, .base_count = 1 } };
+        struct fault f;
+        char text[200];
+
+        assert_int_equal(rewrite_dockerfile(&r, "FROM base", &f), 0);
+        assert_int_equal(r.forbids_cache, i == 1);
+        rewrite_deinit(&r);
+
+        (void)snprintf(text, sizeof(text), "FROM base AS a\nONBUILD %s\nFROM a", triggers[i]);
+        assert_int_equal(rewrite(text, &r, &f), 0);
+        assert_int_equal(r.forbids_cache, i == 1);
         rewrite_deinit(&r);
     }
 }
@@ -222,6 +281,8 @@ int main(void)
         cmocka_unit_test(test_images_are_told_from_stages),
         cmocka_unit_test(test_only_the_stages_that_the_target_needs_stay),
         cmocka_unit_test(test_newer_syntax_is_said_in_old_words),
+        cmocka_unit_test(test_a_step_that_mounts_what_its_text_does_not_identify_is_not_cached),
+        cmocka_unit_test(test_a_trigger_with_such_a_mount_forbids_the_cache),
         cmocka_unit_test(test_a_copied_here_document_has_the_variables_of_its_stage),
         cmocka_unit_test(test_lines_continue_over_comments),
         cmocka_unit_test(test_only_declared_arguments_are_replaced),

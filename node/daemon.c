@@ -328,18 +328,47 @@ static void on_container(void *owner, enum container_event_kind kind,
 
 /* --- Start */
 
-/* The run directory is open to members of the group docker, who may use the socket; the runtime's
- * part of it, with the root file systems of containers, is not. */
-static int make_run_dirs(const struct daemon_options *o)
+/* It may have been there before, as the mount point of a disk is. */
+static int set_boundary(const char *dir, mode_t mode)
 {
-    char runtime[DAEMON_PATH_MAX + 16];
-    int rc;
+    struct stat st;
+    int rc = state_dir_make(dir);
 
-    (void)snprintf(runtime, sizeof(runtime), "%s/runtime", o->run_dir);
-    rc = state_dir_make(runtime);
-    if (rc == 0 && (chmod(runtime, 0700) < 0 || chmod(o->run_dir, 0711) < 0))
-        rc = err_errno();
-    return rc;
+    if (rc < 0)
+        return rc;
+    if (stat(dir, &st) < 0 || (st.st_uid != geteuid() && chown(dir, geteuid(), (gid_t)-1) < 0) ||
+        ((st.st_mode & ACCESSPERMS) != mode && chmod(dir, mode) < 0))
+        return err_errno();
+    return 0;
+}
+
+/* These directories keep other users from what is below them, where volumes and root file systems
+ * have the modes that containers gave them. Members of the group docker must reach the socket. */
+static int set_boundaries(const struct daemon_options *o)
+{
+    const struct {
+        const char *top, *below;
+        mode_t mode;
+    } dirs[] = { { o->state_dir, "", 0700 },
+                 { o->state_dir, "/runtime", 0700 },
+                 { o->run_dir, "/runtime", 0700 },
+                 { o->run_dir, "", 0711 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
+        char dir[DAEMON_PATH_MAX + 16];
+        int rc;
+
+        (void)snprintf(dir, sizeof(dir), "%s%s", dirs[i].top, dirs[i].below);
+        rc = set_boundary(dir, dirs[i].mode);
+        if (rc < 0) {
+            (void)fprintf(stderr,
+                          "shoal: cannot make %s the daemon's own, with mode %o: %s; run as root, "
+                          "on a file system that has owners and modes\n",
+                          dir, (unsigned)dirs[i].mode, err_text(rc));
+            return rc;
+        }
+    }
+    return 0;
 }
 
 /* Two daemons on one state directory would destroy each other's files. */
@@ -347,11 +376,13 @@ static int lock_state(const struct daemon_options *o, int *out)
 {
     int lock = state_lock_open(o->state_dir); /* kept open until the process exits */
 
-    if (lock < 0 || make_run_dirs(o) < 0) {
+    if (lock < 0) {
         (void)fprintf(stderr, "shoal: cannot create %s and %s: run as root\n", o->state_dir,
                       o->run_dir);
         return ERR_FORBIDDEN;
     }
+    if (set_boundaries(o) < 0)
+        return ERR_FORBIDDEN;
     if (state_lock_take(lock) < 0) {
         (void)fprintf(stderr, "shoal: another daemon uses %s\n", o->state_dir);
         return ERR_IN_USE;

@@ -229,7 +229,7 @@ static int run_update(struct op *op)
         return rc;
     record.spec.limits = u->limits;
     rc = apply_limits(c, &c->record.spec.limits, &u->limits, &op->fault);
-    if (rc == 0)
+    if (rc == 0 || container_has_exited(c)) /* then they are for its next start */
         rc = record_write(c->state_dir.text, &record, &op->fault);
     if (rc < 0) /* some of them may be in force */
         IGNORE(apply_limits(c, &u->limits, &c->record.spec.limits, &ignored));

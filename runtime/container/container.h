@@ -35,6 +35,10 @@ enum work_pool container_pool(const struct container *c);
 void container_lend_state(struct container *c);
 void container_take_state(struct container *c);
 
+/* On the thread of an operation that has failed: whether the process is gone, which the loop may not
+ * have seen yet. Blocks for a moment. */
+bool container_has_exited(const struct container *c);
+
 /* Runs the next operation: call it whenever an operation or a collection has finished. */
 void container_pump(struct container *c);
 

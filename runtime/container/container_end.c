@@ -11,6 +11,8 @@
 #include "base/sys/process.h"
 #include "runtime/container/container.h"
 
+#define EXITING_MS 200 /* the OCI runtime sees the end of a process before its threads have ended */
+
 /* --- Threads: they change `next`, which becomes `state` when they are done */
 
 void container_lend_state(struct container *c)
@@ -56,6 +58,11 @@ void container_forget_process(struct container *c)
     stop_monitoring(c);
     close_fd(&c->conmon_fd);
     close_fd(&c->init_fd);
+}
+
+bool container_has_exited(const struct container *c)
+{
+    return c->init_fd < 0 || process_wait_fd(c->init_fd, EXITING_MS) == 0;
 }
 
 /* --- Callers that wait for its exit */

@@ -53,6 +53,9 @@ static int set_paused(struct op *op, bool is_paused)
     int rc =
         oci_command(&c->rt->oci, is_paused ? "pause" : "resume", c->record.spec.id, &op->fault);
 
+    if (rc < 0 && container_has_exited(c))
+        return fault_set(&op->fault, ERR_CONFLICT, "container %s is not running",
+                         c->record.spec.id);
     if (rc < 0)
         return rc;
     c->next.paused = is_paused;

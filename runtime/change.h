@@ -25,4 +25,7 @@ void runtime_container_set_netns(struct runtime *rt, const char *id, const char 
 /* Changes nothing: done when the operations that were called before it are, such as a start. */
 void runtime_container_settle(struct runtime *rt, const char *id, runtime_done done, void *owner);
 
+/* Its process may run and write already, though its state does not say so yet. */
+bool runtime_container_is_starting(struct runtime *rt, const char *id);
+
 #endif /* RUNTIME_CHANGE_H */

@@ -154,6 +154,14 @@ void runtime_container_settle(struct runtime *rt, const char *id, runtime_done d
     container_enqueue_steps(rt, id, op);
 }
 
+bool runtime_container_is_starting(struct runtime *rt, const char *id)
+{
+    const struct container *c = runtime_find_id(rt, id);
+    struct list *head = c == NULL ? NULL : list_first(&c->ops);
+
+    return head != NULL && c->busy && CONTAINER_OF(head, struct op, link)->kind == OP_START;
+}
+
 /* --- Limits */
 
 #define RESOURCES_JSON_MAX (64 * KIB)

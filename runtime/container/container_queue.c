@@ -133,6 +133,7 @@ static void after_start(struct op *op)
     end_op(op, err);
     attach_after_start(c, err);
     if (err < 0) {
+        runtime_logs_poke(c); /* followers wait for an exit that will not come */
         container_wake_waiters(c);
         return;
     }

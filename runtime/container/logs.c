@@ -201,8 +201,10 @@ void runtime_logs_resume(struct runtime_logs *l)
     if (!l->held || l->closed)
         return;
     l->held = false;
-    if (l->reading)
+    if (l->reading) {
+        l->again = true; /* changes during the hold were not noted */
         return;
+    }
     hand_out(l);
     if (!l->held && !l->closed)
         read_on(l);

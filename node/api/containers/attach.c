@@ -2,22 +2,35 @@
  *
  * The upgraded connection (upgraded.h) carries the container's own input and output. A container that
  * is not running is attached to before its next start, so that no output is lost: clients attach,
- * then start. logs=1 sends earlier output first; stream=1 then follows new output. */
+ * then start. logs=1 sends earlier output first; stream=1 then follows new output.
+ *
+ * Nothing tells at which byte of the log a new connection to a running process begins. So with both:
+ *
+ *     it runs or is starting    all output comes from the log; the connection only takes input
+ *     it does not               the log up to now, then the connection, which waits for the start */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "node/api/containers/target.h"
 #include "node/api/http/upgraded.h"
+#include "runtime/change.h"
 
 struct attached {
     struct upgraded upgraded;
     char id[CONTAINER_ID_LEN_MAX + 1];
-    bool out, err;             /* what is wanted of it */
-    bool stream;               /* also what is yet to come */
-    bool awaits_start;         /* attached to a container that does not run yet */
-    struct runtime_logs *logs; /* of the past, until they have been sent */
+    bool out, err;     /* what is wanted of it */
+    bool stream;       /* also what is yet to come */
+    bool awaits_start; /* attached to a container that does not run yet */
+
+    /* with logs=1; it ends when both of the first two have */
+    struct runtime_logs *logs;
+    struct runtime_stream *live;
+    bool follows_log, is_held;
+    int failure;
+    struct fault fault;
 };
 
 static void on_idle(struct upgraded *s)
@@ -25,13 +38,18 @@ static void on_idle(struct upgraded *s)
     free(CONTAINER_OF(s, struct attached, upgraded));
 }
 
+static void send_output(struct attached *a, enum stream_source source, struct slice bytes)
+{
+    if (source == STREAM_STDERR ? a->err : a->out)
+        upgraded_on_output(&a->upgraded, source, bytes);
+}
+
 static void on_output(void *owner, enum stream_source source, struct slice bytes)
 {
     struct attached *a = owner;
 
     a->awaits_start = false;
-    if (source == STREAM_STDERR ? a->err : a->out)
-        upgraded_on_output(&a->upgraded, source, bytes);
+    send_output(a, source, bytes);
 }
 
 static void on_end(void *owner, int err, const char *message, int exit_code)
@@ -43,45 +61,89 @@ static void on_end(void *owner, int err, const char *message, int exit_code)
     upgraded_on_end(&a->upgraded, err, message, exit_code);
 }
 
+static struct runtime_stream *open_stream(struct attached *a,
+                                          const struct stream_callbacks *callbacks)
+{
+    struct runtime *rt = a->upgraded.api->cfg.runtime;
+
+    return a->awaits_start ? runtime_attach_start(rt, a->id, callbacks)
+                           : runtime_attach(rt, a->id, callbacks);
+}
+
 /* The call that upgraded_begin announces. */
-static void attach(struct attached *a, const struct container_info *info)
+static void attach(struct attached *a)
 {
     const struct stream_callbacks callbacks = { .owner = a,
                                                 .on_output = on_output,
                                                 .on_end = on_end };
-    struct runtime *rt = a->upgraded.api->cfg.runtime;
 
-    a->awaits_start =
-        info == NULL || (info->state != CONTAINER_RUNNING && info->state != CONTAINER_PAUSED);
-    upgraded_begun(&a->upgraded, &upgraded_local_ops,
-                   a->awaits_start ? runtime_attach_start(rt, a->id, &callbacks)
-                                   : runtime_attach(rt, a->id, &callbacks));
+    upgraded_begun(&a->upgraded, &upgraded_local_ops, open_stream(a, &callbacks));
 }
 
-/* --- The past ------------------------------------------------------------------------------- */
+/* --- With the past -------------------------------------------------------------------------- */
 
-static void logs_hold(void *process, bool is_held)
-{
-    upgraded_log_ops.hold(((struct attached *)process)->logs, is_held);
-}
-
-static void logs_close(void *process)
+static int both_write(void *process, struct slice bytes)
 {
     struct attached *a = process;
 
-    a->stream = false;
-    runtime_logs_close(a->logs);
+    return a->live == NULL ? ERR_CLOSED : runtime_stream_write(a->live, bytes);
 }
 
-/* Input waits for the container's turn. */
-static const struct process_ops logs_ops = { .hold = logs_hold, .close = logs_close };
+static void both_shut_input(void *process)
+{
+    struct attached *a = process;
+
+    if (a->live != NULL)
+        runtime_stream_shut_input(a->live);
+}
+
+static void both_hold(void *process, bool is_held)
+{
+    struct attached *a = process;
+
+    a->is_held = is_held;
+    if (a->logs != NULL)
+        upgraded_log_ops.hold(a->logs, is_held);
+    else if (a->live != NULL)
+        upgraded_local_ops.hold(a->live, is_held);
+}
+
+static void both_close(void *process)
+{
+    struct attached *a = process;
+
+    if (a->logs != NULL)
+        runtime_logs_close(a->logs);
+    if (a->live != NULL)
+        runtime_stream_close(a->live);
+}
+
+static const struct process_ops both_ops = {
+    .write = both_write, .shut_input = both_shut_input, .hold = both_hold, .close = both_close
+};
+
+static void end_part(struct attached *a, int err, const char *message)
+{
+    if (err < 0 && a->failure == 0)
+        a->failure = fault_set(&a->fault, err, "%s", message);
+    if (a->logs == NULL && a->live == NULL)
+        upgraded_on_end(&a->upgraded, a->failure, a->fault.text, 0);
+}
+
+static void on_live_end(void *owner, int err, const char *message, UNUSED int exit_code)
+{
+    struct attached *a = owner;
+
+    a->live = NULL;
+    end_part(a, a->awaits_start || a->follows_log ? 0 : err, message);
+}
 
 static void on_record(void *owner, enum stream_source source, wall_ns time, struct slice text,
                       bool partial)
 {
     (void)time;
     (void)partial;
-    on_output(owner, source, text);
+    send_output(owner, source, text);
 }
 
 static void on_logs_end(void *owner, int err, const char *message)
@@ -89,22 +151,35 @@ static void on_logs_end(void *owner, int err, const char *message)
     struct attached *a = owner;
 
     a->logs = NULL;
-    if (err == 0 && a->stream)
-        attach(a, runtime_container_inspect(a->upgraded.api->cfg.runtime, a->id));
+    if (err < 0 || a->follows_log)
+        both_close(a);
     else
-        on_end(a, err, message, 0);
+        both_hold(a, a->is_held);
+    end_part(a, err, message);
 }
 
-static void read_past(struct attached *a)
+/* The call that upgraded_begin announces. */
+static void attach_with_past(struct attached *a, const struct container_info *info)
 {
-    const struct logs_options options = { .out = a->out, .err = a->err, .tail = LOGS_TAIL_ALL };
+    struct runtime *rt = a->upgraded.api->cfg.runtime;
+    struct stream_callbacks callbacks = { .owner = a, .on_end = on_live_end };
+    struct logs_options options = { .out = a->out, .err = a->err, .tail = LOGS_TAIL_ALL };
 
-    a->logs =
-        runtime_logs_open(a->upgraded.api->cfg.runtime, a->id, &options, on_record, on_logs_end, a);
-    if (a->logs != NULL)
-        upgraded_begun(&a->upgraded, &logs_ops, a);
-    else
-        upgraded_not_begun(&a->upgraded, -ENOMEM, NULL);
+    a->follows_log = a->stream && (!a->awaits_start || runtime_container_is_starting(rt, a->id));
+    options.follow = a->follows_log;
+    if (a->follows_log && a->upgraded.input) {
+        a->live = open_stream(a, &callbacks);
+    } else if (a->stream && !a->follows_log) {
+        wall_ns now = clock_wall_exact();
+
+        options.until = MAX(now, info->finished);
+        options.is_resuming = true; /* the next run may continue the last line */
+        callbacks.on_output = on_output;
+        a->live = open_stream(a, &callbacks);
+        runtime_stream_hold(a->live);
+    }
+    a->logs = runtime_logs_open(rt, a->id, &options, on_record, on_logs_end, a);
+    upgraded_begun(&a->upgraded, &both_ops, a);
 }
 
 /* --- The request ---------------------------------------------------------------------------- */
@@ -126,10 +201,11 @@ static void begin(struct request *r, struct attached *a, const struct container_
 
     if (a->stream || request_flag(r, "logs")) {
         upgraded_begin(s, r->api);
+        a->awaits_start = info->state != CONTAINER_RUNNING;
         if (request_flag(r, "logs"))
-            read_past(a);
+            attach_with_past(a, info);
         else
-            attach(a, info);
+            attach(a);
         if (s->process != NULL)
             s->ops->hold(s->process, /*is_held=*/true);
     }

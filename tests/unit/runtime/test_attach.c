@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "runtime/change.h"
 #include "support_runtime.h"
 #include "tests/support/unit.h"
 
@@ -190,6 +191,32 @@ TEST(test_one_that_waits_ends_with_what_it_waits_for)
     assert_int_equal(wait_call(&late.waited), ERR_NOT_FOUND);
 }
 
+static void on_record(UNUSED void *owner, UNUSED enum stream_source source, UNUSED wall_ns time,
+                      UNUSED struct slice text, UNUSED bool partial)
+{
+}
+
+/* An attach that arrives during a start follows the log, and must not outlast a start that fails. */
+TEST(test_following_the_log_ends_with_a_start_that_fails)
+{
+    const struct logs_options options = { .follow = true, .tail = LOGS_TAIL_ALL };
+    struct waited started = { .fixture = &fx }, followed = started;
+    struct container_spec spec;
+
+    NEED_CONTAINERS();
+    spec_init(&spec, "failing", "true");
+    assert_int_equal(str_set(&spec.user, "absent"), 0);
+    create(&spec);
+    assert_false(runtime_container_is_starting(fx.rt, "failing"));
+    runtime_container_start(fx.rt, "failing", on_waited, &started);
+    assert_true(runtime_container_is_starting(fx.rt, "failing"));
+    (void)runtime_logs_open(fx.rt, "failing", &options, on_record, on_waited, &followed);
+    assert_true(wait_call(&started) < 0);
+    assert_false(runtime_container_is_starting(fx.rt, "failing"));
+    assert_int_equal(wait_call(&followed), 0);
+    remove_it("failing");
+}
+
 /* The loop turns while the thread has the stream. */
 TEST(test_one_may_go_while_the_start_is_under_way)
 {
@@ -221,6 +248,7 @@ int main(void)
         cmocka_unit_test(test_input_stays_open_unless_it_is_for_one),
         cmocka_unit_test(test_input_may_end_before_the_start),
         cmocka_unit_test(test_one_that_waits_ends_with_what_it_waits_for),
+        cmocka_unit_test(test_following_the_log_ends_with_a_start_that_fails),
         cmocka_unit_test(test_one_may_go_while_the_start_is_under_way),
     };
 

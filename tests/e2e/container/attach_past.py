@@ -55,25 +55,27 @@ class Attached:
         assert got == expected, (len(got), len(expected), got[-60:])
 
 
-def output_that_the_monitor_has_not_read_yet():
-    create("gap", "echo past; cat /shared/a; echo between; cat /shared/b; echo $(cat)", OpenStdin=True, StdinOnce=True)
+def output_before_the_monitor_accepts_the_connection():
+    script = "echo past; read line; echo $line; cat /shared/a; echo between; echo $(cat)"
+    create("gap", script, OpenStdin=True, StdinOnce=True)
     call("POST", "gap/start")
-    with open(f"/proc/{json.loads(call('GET', 'gap/json'))['State']['Pid']}/stat") as stat:
-        conmon = int(stat.read().rpartition(")")[2].split()[1])
-    attached = Attached("gap", "&stdin=1")
-    assert attached.frame() == b"past\n"
-    os.kill(conmon, signal.SIGSTOP)
-    try:
-        meet("a")
-        meet("b")
+    typing = Attached("gap", "&stdin=1")
+    typing.socket.sendall(b"first\n")
+    assert typing.frame() + typing.frame() == b"past\nfirst\n"
+
+    # From here on, a socket that never accepts stands for a monitor that is slow to.
+    os.chdir(f"{os.path.dirname(SOCKET)}/runtime/containers/{json.loads(call('GET', 'gap/json'))['Id']}")
+    os.unlink("attach")
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as slow:
+        slow.bind("attach")
+        slow.listen()
         late = Attached("gap")
-        assert late.frame() == b"past\n"
-    finally:
-        os.kill(conmon, signal.SIGCONT)
-    attached.socket.sendall(b"typed")
-    attached.socket.shutdown(socket.SHUT_WR)
-    attached.expect_rest(b"between\ntyped\n")
-    late.expect_rest(b"between\ntyped\n")
+        assert late.frame() + late.frame() == b"past\nfirst\n"
+        meet("a")
+        typing.socket.sendall(b"last")
+        typing.socket.shutdown(socket.SHUT_WR)
+        typing.expect_rest(b"between\nlast\n")
+    late.expect_rest(b"between\nlast\n")
 
 
 def an_exit_and_a_start_while_the_past_is_sent():
@@ -112,7 +114,7 @@ def an_attach_during_a_start():
 os.mkfifo(SHARED + "/a")
 os.mkfifo(SHARED + "/b")
 signal.alarm(240)
-output_that_the_monitor_has_not_read_yet()
+output_before_the_monitor_accepts_the_connection()
 an_exit_and_a_start_while_the_past_is_sent()
 an_attach_before_a_start()
 an_attach_during_a_start()

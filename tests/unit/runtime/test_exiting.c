@@ -10,27 +10,13 @@
 
 static struct fixture fx;
 
-static int set_up(UNUSED void **state)
-{
-    if (fixture_missing() == NULL) {
-        fixture_init(&fx);
-        fixture_import_busybox(&fx);
-    }
-    return 0;
-}
-
-static int tear_down(UNUSED void **state)
-{
-    if (fixture_missing() == NULL)
-        fixture_deinit(&fx);
-    return 0;
-}
-
 /* The loop does not turn after the kill, so the next call finds the container running. */
-static void start_and_end_unseen(const char *id)
+static void start_and_end_unseen(const char *oci_runtime, const char *id)
 {
     int fd;
 
+    fixture_init_with(&fx, oci_runtime);
+    fixture_import_busybox(&fx);
     start_forever(&fx, id);
     fd = process_open_child(runtime_container_inspect(fx.rt, id)->pid);
     assert_int_equal(process_signal(fd, SIGKILL), 0);
@@ -45,23 +31,28 @@ TEST(test_a_pause_is_a_conflict)
     struct waited w = { .fixture = &fx };
 
     NEED_CONTAINERS();
-    start_and_end_unseen("paused");
+    start_and_end_unseen(NULL, "paused");
     runtime_container_pause(fx.rt, "paused", on_waited, &w);
     assert_int_equal(wait_call(&w), ERR_CONFLICT);
     assert_string_equal(w.message, "container paused is not running");
     assert_int_equal(wait_exited(&fx, "paused")->exit_code, 128 + SIGKILL);
+    fixture_deinit(&fx);
 }
 
+/* runc refuses them; crun does not. */
 TEST(test_limits_are_kept_for_the_next_start)
 {
     struct waited w = { .fixture = &fx };
 
     NEED_CONTAINERS();
-    start_and_end_unseen("updated");
+    if (access("/usr/sbin/runc", X_OK) < 0 && access("/usr/bin/runc", X_OK) < 0)
+        SKIP("%s", "needs runc");
+    start_and_end_unseen("runc", "updated");
     runtime_container_update(fx.rt, "updated", &(struct container_limits){ .pids = 77 }, on_waited,
                              &w);
     assert_int_equal(wait_call(&w), 0);
     assert_int_equal(wait_exited(&fx, "updated")->spec->limits.pids, 77);
+    fixture_deinit(&fx);
 }
 
 int main(void)
@@ -71,5 +62,5 @@ int main(void)
         cmocka_unit_test(test_limits_are_kept_for_the_next_start),
     };
 
-    return cmocka_run_group_tests(tests, set_up, tear_down);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

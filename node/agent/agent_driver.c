@@ -143,7 +143,7 @@ static void turn(struct agent_driver *d)
     mono_ns listen_at = listen_turn(d, uv_hrtime());
     mono_ns load_at = load_turn(d, uv_hrtime());
     struct agent_output out;
-    mono_ns stop_at;
+    mono_ns stop_at, publish_at;
 
     d->awake = false;
     agent_turn(d->agent, uv_hrtime(), clock_wall(), &out);
@@ -154,6 +154,8 @@ static void turn(struct agent_driver *d)
         start_noted(d, &out.operations.items[i]);
     stop_at = stop_turn(d, uv_hrtime());
     out.deadline_ns = MIN(out.deadline_ns, stop_at);
+    publish_at = publish_turn(d, uv_hrtime());
+    out.deadline_ns = MIN(out.deadline_ns, publish_at);
     if (out.confirm != 0)
         confirm(d, out.confirm);
     settle(d);
@@ -168,6 +170,10 @@ static void on_pump(uv_prepare_t *pump)
 
     if (!d->awake || d->phase < AGENT_RUNNING || d->phase == AGENT_CLOSING || d->writing)
         return;
+    if (publish_decide(d, uv_hrtime()) < 0) {
+        set_deadline(d, mono_after(uv_hrtime(), 100 * NS_PER_MS)); /* there may be memory then */
+        return;
+    }
     if (d->row_changed && start_writing(d) == 0)
         return;
     turn(d);
@@ -188,6 +194,7 @@ int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame)
     }
     if (frame->kind != DISPATCH_ASSIGN || frame->assign == NULL)
         return ERR_MALFORMED;
+    d->are_ports_stale = true;
     rc = agent_assign(d->agent, frame->assign);
     if (rc == ERR_MALFORMED)
         return rc;
@@ -337,6 +344,8 @@ static void load(struct agent_driver *d)
 
     if (rc == 0) {
         rc = agent_load(d->agent, &rows);
+        if (rc == 0)
+            rc = publish_loaded(d, uv_hrtime());
         note_secrets(d, &rows);
         fields_deinit(&assign_type, &rows);
     }
@@ -357,19 +366,18 @@ int agent_driver_open(const struct agent_driver_config *cfg, struct agent_driver
     d->cfg = *cfg;
     d->state_dir = strdup(cfg->state_dir);
     d->cfg.state_dir = d->state_dir;
-    if (d->state_dir == NULL) {
-        free(d);
-        return -ENOMEM;
-    }
+    d->ports = malloc(sizeof(*d->ports));
     list_init(&d->operations);
     list_init(&d->listen_waits);
     randombytes_buf(&d->boot, sizeof(d->boot));
-    rc = agent_new(&cfg->node_id, &d->agent);
+    rc = d->state_dir == NULL || d->ports == NULL ? -ENOMEM : agent_new(&cfg->node_id, &d->agent);
     if (rc < 0) {
+        free(d->ports);
         free(d->state_dir);
         free(d);
         return rc;
     }
+    ports_init(d->ports);
     load(d);
     CHECK(uv_prepare_init(cfg->loop, &d->pump) == 0); /* cannot fail */
     CHECK(uv_timer_init(cfg->loop, &d->timer) == 0);
@@ -398,6 +406,8 @@ static void finish_close(struct agent_driver *d)
         return;
     agent_free(d->agent);
     str_map_clear(&d->refusals);
+    ports_deinit(d->ports);
+    free(d->ports);
     sodium_memzero(d->cfg.file_key, sizeof(d->cfg.file_key));
     free(d->state_dir);
     free(d);

@@ -18,6 +18,7 @@
 #include <uv.h>
 
 #include "node/agent/agent.h"
+#include "node/object/port_conflict.h"
 #include "overlaynet/services.h"
 #include "runtime/runtime.h"
 
@@ -83,5 +84,11 @@ void agent_driver_images_ahead(const struct agent_driver *d,
 
 /* Appends the names and ports of services that this node has refused, as many as fit.  -ENOMEM */
 NODISCARD int agent_driver_refusals(const struct agent_driver *d, struct service_problem_list *out);
+
+/* Appends the conflicts of published ports with programs of this host, or with `q` those that its ports
+ * would have.  -ENOMEM, errors of the kernel */
+NODISCARD int agent_driver_port_conflicts(const struct agent_driver *d,
+                                          const struct port_question *q,
+                                          struct port_conflict_list *out);
 
 #endif /* NODE_AGENT_AGENT_DRIVER_H */

@@ -4,6 +4,7 @@
 
 #include "base/collections/list.h"
 #include "node/agent/agent_driver.h"
+#include "node/agent/ports.h"
 #include "node/object/sidecar.h"
 
 #define LEAVING_MAX 256
@@ -35,6 +36,10 @@ struct agent_driver {
     size_t leaving_count;
 
     struct str_map refusals; /* key of a service's row -> why it is not in force */
+
+    struct ports *ports;  /* owned; saved with the assignment */
+    bool are_ports_stale; /* rows have changed since they were read for it */
+    mono_ns reopen_at;    /* next attempt to open released ports */
 
     bool
         lacks_secrets; /* since the start: they are not on disk, and older leaders must send all rows */
@@ -100,6 +105,15 @@ void load_close(struct agent_driver *d);
 void stop_begin(struct driver_operation *op, mono_ns now);
 mono_ns stop_turn(struct agent_driver *d, mono_ns now);
 
+/* Which published ports go to the overlay. The decision comes before the assignment is saved. */
+NODISCARD int publish_loaded(struct agent_driver *d, mono_ns now); /* -ENOMEM */
+NODISCARD int publish_decide(struct agent_driver *d, mono_ns now); /* -ENOMEM */
+mono_ns publish_turn(struct agent_driver *d, mono_ns now);         /* when it is due again */
+struct port_wish publish_wish_of_service(const struct service_record *s, const struct port *port);
+struct port_wish publish_wish_of_task(const struct task *t, const struct port *port);
+
+bool wants_host_network(const struct task *task);
+
 /* Applies a network row within the call. */
 void network_row(struct agent_driver *d, const struct agent_operation *op);
 /* Notes why a service's row is not fully in force; "": it is, or it is gone. */
@@ -126,7 +140,7 @@ NODISCARD int task_addresses(const struct agent_driver *d, const struct task *ta
 const char *task_host_gateway(const struct agent_driver *d, bool host_network,
                               char out[IP_TEXT_MAX]);
 
-/* The encrypted assignment on disk. */
+/* The encrypted assignment on disk, with d->ports. */
 NODISCARD int assignment_load(const struct agent_driver *d, struct assign *out);
 NODISCARD int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_len);
 NODISCARD int assignment_write(const char *state_dir, const uint8_t *bytes,

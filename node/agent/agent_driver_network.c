@@ -9,7 +9,6 @@
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "node/agent/agent_driver_impl.h"
-#include "node/object/host_access.h"
 #include "node/object/work.h"
 #include "node/translate/translate.h"
 #include "overlaynet/names/services_table.h"
@@ -189,11 +188,13 @@ static int set_endpoint(struct agent_driver *d, const struct endpoint *e)
     return rc;
 }
 
-static void add_ports(const struct port_list *list, struct overlay_published out[OVERLAY_PORTS_MAX],
+static void add_ports(struct agent_driver *d, const struct service_record *s,
+                      const struct port_list *list, struct overlay_published out[OVERLAY_PORTS_MAX],
                       size_t *count)
 {
     for (size_t i = 0; i < list->count && *count < OVERLAY_PORTS_MAX; i++) {
         const struct port *p = &list->items[i];
+        const struct port_wish wish = publish_wish_of_service(s, p);
         struct overlay_published port = {
             .protocol = p->protocol == PORT_UDP ? IPPROTO_UDP : IPPROTO_TCP,
             .published_port = (uint16_t)p->published_port,
@@ -202,7 +203,8 @@ static void add_ports(const struct port_list *list, struct overlay_published out
 
         if (parse_addr(p->address, &port.addr) < 0)
             (void)snprintf(port.ifname, sizeof(port.ifname), "%.15s", p->address);
-        if (p->published_port != 0) /* else a task's node chooses, or none is free */
+        /* Without a number, a task's node chooses, or none is free. */
+        if (p->published_port != 0 && ports_admit(d->ports, &wish))
             out[(*count)++] = port;
     }
 }
@@ -224,8 +226,8 @@ static int set_service(struct agent_driver *d, const struct service_record *s)
 
     if (d->cfg.services == NULL)
         return 0;
-    add_ports(&s->ports, ports, &out.port_count);
-    add_ports(&s->bound_ports, ports, &out.port_count);
+    add_ports(d, s, &s->ports, ports, &out.port_count);
+    add_ports(d, s, &s->bound_ports, ports, &out.port_count);
     return rc < 0 ? rc : overlay_service_set(d->cfg.services, &out);
 }
 
@@ -474,15 +476,16 @@ int sandbox_of_task(const struct agent_driver *d, const struct task *task, struc
     for (size_t i = 0; i < task->ports.count && out->sandbox.publish_count < OVERLAY_PUBLISH_MAX;
          i++) {
         const struct port *p = &task->ports.items[i];
-        /* The ports of a new task can be older than its spec; one that is set aside has no spec. */
-        const char *address = str_or(host_access_port_address(&task->spec, p), p->address);
+        const struct port_wish wish = publish_wish_of_task(task, p);
         struct ip_addr host_addr;
 
         if (p->publish_mode != PUBLISH_HOST)
             continue;
-        if (parse_addr(address, &host_addr) < 0)
+        if (parse_addr(wish.address, &host_addr) < 0)
             return fault_set(err, ERR_INVALID, "address %s of port %u: must be an IP address",
-                             address, p->published_port);
+                             wish.address, p->published_port);
+        if (p->published_port != 0 && !ports_admit(d->ports, &wish))
+            continue;
         out->publish[out->sandbox.publish_count++] = (struct overlay_publish){
             .host_addr = host_addr,
             .protocol = p->protocol == PORT_UDP ? IPPROTO_UDP : IPPROTO_TCP,

@@ -87,7 +87,7 @@ static void ensure_image(struct driver_operation *op)
 
 /* --- Sandbox: the namespace, then resolver, virtual IPs and rules in it */
 
-static bool wants_host_network(const struct task *task)
+bool wants_host_network(const struct task *task)
 {
     for (size_t i = 0; i < task->spec.networks.count; i++)
         if (strcmp(task->spec.networks.items[i].target, "host") == 0)

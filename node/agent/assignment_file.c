@@ -18,9 +18,10 @@
 #define ASSIGNMENT_LEN_MAX (512 * MIB)
 
 /* Encoded as an ASSIGN, but not limited to the rows of one message. */
-#define SAVED_ASSIGNMENT_FIELDS(X, S)          \
-    X(S, 2, U64, ANY, version, NULL, REQUIRED) \
-    X(S, 3, LIST, OF(assigned, ROWS_MAX), rows, NULL, OPTIONAL)
+#define SAVED_ASSIGNMENT_FIELDS(X, S)                           \
+    X(S, 2, U64, ANY, version, NULL, REQUIRED)                  \
+    X(S, 3, LIST, OF(assigned, ROWS_MAX), rows, NULL, OPTIONAL) \
+    X(S, 20, OPT, saved_ports, ports, NULL, OPTIONAL) /* absent: all ports of the rows are open */
 FIELDS_STRUCT(saved_assignment, SAVED_ASSIGNMENT_FIELDS);
 FIELDS_DEFINE(saved_assignment, SAVED_ASSIGNMENT_FIELDS);
 
@@ -41,8 +42,13 @@ static int decrypt(const struct agent_driver *d, struct buf *encrypted, struct a
             sizeof(domain), encrypted->ptr, d->cfg.file_key) != 0)
         return ERR_CORRUPT;
     rc = fields_decode(&saved_assignment_type, slice_of(text, (size_t)plain_len), &saved, NULL);
-    if (rc == 0)
+    if (rc == 0 && saved.ports != NULL)
+        rc = ports_load(d->ports, saved.ports, uv_hrtime());
+    if (rc == 0) {
         *out = (struct assign){ .version = saved.version, .rows = saved.rows };
+        saved.rows = (struct assigned_list){ 0 };
+    }
+    fields_deinit(&saved_assignment_type, &saved);
     sodium_memzero(encrypted->ptr, encrypted->len);
     return rc == ERR_MALFORMED || rc == ERR_TOO_LARGE ? ERR_CORRUPT : rc;
 }
@@ -86,13 +92,16 @@ static int gather(const struct agent_driver *d, struct saved_assignment *all)
 
 int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_len)
 {
-    struct saved_assignment all = { 0 };
+    struct saved_ports ports = { 0 };
+    struct saved_assignment all = { .ports = &ports };
     uint8_t *encrypted = NULL;
     struct buf plain;
     int rc;
 
     buf_init(&plain, ASSIGNMENT_LEN_MAX);
     rc = gather(d, &all);
+    if (rc == 0)
+        rc = ports_save(d->ports, &ports);
     if (rc == 0)
         rc = fields_encode(&saved_assignment_type, &all, &plain, NULL);
     if (rc == 0 && (encrypted = malloc(NONCE_LEN + plain.len + TAG_LEN)) == NULL)
@@ -108,6 +117,7 @@ int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_
         *out_len = NONCE_LEN + (size_t)encrypted_len;
     }
     free(all.rows.items); /* the rows are the agent's */
+    fields_deinit(&saved_ports_type, &ports);
     if (plain.ptr != NULL)
         sodium_memzero(plain.ptr, plain.len);
     buf_deinit(&plain);

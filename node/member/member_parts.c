@@ -374,6 +374,7 @@ int member_activate(struct member *m)
                                            .ctx = m,
                                            .report = member_report,
                                            .usage = member_usage,
+                                           .ports = member_report_ports,
                                            .service_images = member_list_service_images,
                                            .read_grant = member_read_grant,
                                            .serve_copy = copier_serve,

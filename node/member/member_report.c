@@ -225,6 +225,15 @@ const struct node_usage *member_usage(void *member)
     return m->usage;
 }
 
+int member_report_ports(void *member, const struct port_question *q, struct node_report *out)
+{
+    const struct member *m = member;
+
+    if (m->agent == NULL || m->is_closing)
+        return 0;
+    return agent_driver_port_conflicts(m->agent, q, &out->ports);
+}
+
 int member_report(void *member, struct node_report *out)
 {
     const struct member *m = member;
@@ -242,6 +251,8 @@ int member_report(void *member, struct node_report *out)
     rc = read_overlay(m, out);
     if (rc == 0)
         rc = read_refusals(m, out);
+    if (rc == 0)
+        rc = member_report_ports(member, NULL, out);
     if (rc == 0 && manager != NULL)
         rc = find_relayed_manager(m, out);
     if (rc == 0 && uv_hrtime() - m->duplicate_at < DUPLICATE_KEPT_NS)
@@ -265,9 +276,11 @@ int member_survey(void *member, struct survey *survey, void (*done)(void *owner)
     for (size_t i = 0; i < survey->probes.count; i++) {
         struct node_probe *p = &survey->probes.items[i];
 
-        if (p->wants_usage == NULL || !id_equal(&p->node, &m->identity.cert.node))
+        if (!id_equal(&p->node, &m->identity.cert.node))
             continue;
-        if (usage_select(m->usage, p->wants_usage, &p->usage) < 0)
+        if (p->wants_ports != NULL)
+            IGNORE(member_report_ports(member, p->wants_ports, &p->report)); /* others may know */
+        if (p->wants_usage != NULL && usage_select(m->usage, p->wants_usage, &p->usage) < 0)
             return -ENOMEM;
         p->result = PROBE_ANSWERED; /* there is no link to itself */
     }

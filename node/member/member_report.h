@@ -6,6 +6,9 @@
 
 /* `member` is a struct member, in any state. */
 NODISCARD int member_report(void *member, struct node_report *out);
+/* As peer_server.ports. */
+NODISCARD int member_report_ports(void *member, const struct port_question *q,
+                                  struct node_report *out);
 const struct node_usage *member_usage(void *member); /* as peer_server.usage */
 NODISCARD int member_survey(void *member, struct survey *survey, void (*done)(void *owner),
                             void *owner);

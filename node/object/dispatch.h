@@ -56,7 +56,8 @@ FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
     X(S, 7, LIST, OF(port, OBJECT_LIST_MAX), ports, NULL,                                     \
       OPTIONAL) /* published, on the ingress network only */                                  \
     /* those with an address, which an older node must not open on all */                     \
-    X(S, 8, LIST, OF(port, OBJECT_LIST_MAX), bound_ports, NULL, OPTIONAL)
+    X(S, 8, LIST, OF(port, OBJECT_LIST_MAX), bound_ports, NULL, OPTIONAL)                     \
+    X(S, 9, BOOL, ANY, takes_ports, NULL, OPTIONAL) /* port_conflict.h */
 FIELDS_STRUCT(service_record, SERVICE_RECORD_FIELDS);
 
 /* Another node: what the data path and image fetching need. */

@@ -18,6 +18,16 @@ int reports_serve(const struct peer_call *call)
     return 0;
 }
 
+int reports_serve_ports(const struct peer_call *call)
+{
+    const struct peer_server *server = call->server;
+    struct node_report report = { 0 };
+
+    peer_reply(call->reply, server->ports(server->ctx, call->request, &report), &report);
+    fields_deinit(&node_report_type, &report);
+    return 0;
+}
+
 int reports_serve_usage(const struct peer_call *call)
 {
     const struct peer_server *server = call->server;
@@ -96,10 +106,15 @@ static void ask(struct collection *c, struct links *links, struct node_probe *pr
 {
     struct question *q = &c->questions[c->count++];
     enum peer_request kind = probe->wants_usage != NULL ? PEER_USAGE : PEER_REPORT;
+    const void *request = probe->wants_usage;
 
+    if (probe->wants_ports != NULL) {
+        kind = PEER_PORTS;
+        request = probe->wants_ports;
+    }
     *q = (struct question){ .collection = c, .probe = probe };
     probe->asked_at = clock_wall();
-    if (peer_ask(links, &probe->node, kind, probe->wants_usage, on_answer, q, &q->stream) == 0)
+    if (peer_ask(links, &probe->node, kind, request, on_answer, q, &q->stream) == 0)
         c->open++;
 }
 

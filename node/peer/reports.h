@@ -8,6 +8,7 @@
 #define REPORTS_WAIT_MS 3000
 
 NODISCARD int reports_serve(const struct peer_call *call);
+NODISCARD int reports_serve_ports(const struct peer_call *call);
 NODISCARD int reports_serve_usage(const struct peer_call *call);
 
 /* Asks the nodes of all unanswered probes at once, and fills in their answers. Borrows `survey` until

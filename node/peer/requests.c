@@ -61,6 +61,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_REPORT] = { "report", LINK_LOGS, true, NULL, &node_report_type, reports_serve },
     [PEER_USAGE] = { "usage", LINK_LOGS, true, &usage_request_type, &node_usage_type,
                      reports_serve_usage },
+    [PEER_PORTS] = { "ports", LINK_LOGS, true, &port_question_type, &node_report_type,
+                     reports_serve_ports },
     [PEER_EXEC] = { "exec", LINK_EXEC, true, &exec_request_type, NULL, task_exec_serve },
     [PEER_FILES] = { "files", LINK_EXEC, true, &files_request_type, NULL, task_files_serve },
     [PEER_VOLUME_FILES] = { "volume-files", LINK_BLOBS, false, &volume_files_type, NULL,

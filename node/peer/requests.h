@@ -32,6 +32,7 @@ enum peer_request {
     PEER_TASK_API,
     PEER_KEEP,
     PEER_USAGE,
+    PEER_PORTS,
     PEER_REQUEST_COUNT
 };
 
@@ -79,6 +80,7 @@ struct grant;
 struct node_report;
 struct node_usage;
 struct peer_call;
+struct port_question;
 struct service_images;
 struct task_api;
 
@@ -96,7 +98,8 @@ struct peer_server {
     void *ctx;
     /* *out comes zeroed, and is freed after errors too. */
     int (*report)(void *ctx, struct node_report *out);
-    int (*service_images)(void *ctx, struct service_images *out);      /* the same */
+    int (*service_images)(void *ctx, struct service_images *out);                    /* the same */
+    int (*ports)(void *ctx, const struct port_question *q, struct node_report *out); /* the same */
     void (*read_grant)(void *ctx, const struct credential *credential, /* node/peer/grants.h */
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);
     const struct node_usage *(*usage)(void *ctx); /* borrowed; may be NULL */

@@ -3,6 +3,7 @@
 #include "base/sys/clock.h"
 #include "node/api/cluster/certificates.h"
 #include "node/api/cluster/defaults.h"
+#include "node/api/cluster/port_warnings.h"
 #include "node/api/cluster/zone_file.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pin.h"
@@ -130,7 +131,7 @@ void handle_service_create(struct request *r)
     int rc;
 
     if (!request_parse(r, &service_spec_type, &spec) || !images_keep_login(r, NULL, &spec) ||
-        !images_pin(r, NULL, &spec))
+        !images_pin(r, NULL, &spec) || !port_warnings_of_service(r, NULL, &spec))
         return;
     request_admit(r, &a);
     rc = refuse_local_networks(r, &spec);
@@ -192,7 +193,7 @@ void handle_service_update(struct request *r)
         rc = admit_service_rollback(&a, &s->id, version);
     } else {
         if (!request_parse(r, &service_spec_type, &spec) || !images_keep_login(r, s, &spec) ||
-            !images_pin(r, s, &spec))
+            !images_pin(r, s, &spec) || !port_warnings_of_service(r, s, &spec))
             return;
         request_admit(r, &a);
         rc = refuse_local_networks(r, &spec);

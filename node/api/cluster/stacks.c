@@ -8,6 +8,7 @@
 #include "base/fields/json_each.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
+#include "node/api/cluster/port_warnings.h"
 #include "node/api/cluster/zone_file.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pin.h"
@@ -136,6 +137,22 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
     return rc < 0 && rc != -ENOMEM ? fault_prefix(&r->err, rc, "%s", s->name) : rc;
 }
 
+/* Drops those of an attempt that lost a race; those about ports came before the first. False: answered. */
+static bool reset_warnings(struct request *r)
+{
+    size_t *kept = r->state;
+
+    if (kept == NULL) {
+        kept = request_state(r, sizeof(*kept));
+        if (kept == NULL)
+            return false;
+        *kept = json_array_size(r->warnings);
+    }
+    while (json_array_size(r->warnings) > *kept)
+        (void)json_array_remove(r->warnings, *kept); /* it is there */
+    return true;
+}
+
 void handle_stack_deploy(struct request *r)
 {
     struct stack_request request;
@@ -143,10 +160,13 @@ void handle_stack_deploy(struct request *r)
     uint64_t revision = 0;
     int rc = 0;
 
-    if (!request_parse(r, &stack_request_type, &request))
+    if (!request_parse(r, &stack_request_type, &request) || !port_warnings_of_stack(r, &request))
         return;
+    if (!reset_warnings(r)) {
+        fields_deinit(&stack_request_type, &request);
+        return;
+    }
     request_admit(r, &a);
-    (void)json_array_clear(r->warnings); /* of an attempt that lost a race */
     for (size_t i = 0; rc == 0 && i < request.services.count; i++)
         if (request.services.items[i].spec != NULL)
             rc = complete_spec(r, json_array_get(json_object_get(r->json, "Services"), i),

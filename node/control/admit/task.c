@@ -7,6 +7,7 @@
 #include "node/object/capability.h"
 #include "node/object/generic.h"
 #include "node/object/host_access.h"
+#include "node/object/port_conflict.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
 #include "runtime/spec/names.h"
@@ -20,7 +21,7 @@ static int check_misplaced(struct admit *a, const struct str_map *labels, bool i
         if (is_sidecar && (strcmp(key, PRIVILEGED_LABEL) == 0 || strcmp(key, DEVICES_LABEL) == 0))
             continue;
         if (strcmp(key, SIDECARS_LABEL) == 0 || host_access_is_label(key) ||
-            strcmp(key, API_ACCESS_LABEL) == 0 ||
+            strcmp(key, API_ACCESS_LABEL) == 0 || strcmp(key, TAKE_PORTS_LABEL) == 0 ||
             strncmp(key, READINESS_LABEL_PREFIX, strlen(READINESS_LABEL_PREFIX)) == 0)
             return refuse(a, ERR_INVALID,
                           "label %.100s: must be a label of the main container: use "
@@ -136,6 +137,8 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
         rc = check_container_access(a, spec->task.container);
     if (rc == 0)
         rc = check_port_addresses(a, spec);
+    if (rc == 0)
+        rc = port_conflict_check_label(spec->task.container, a->err);
     if (rc == 0)
         rc = check_readiness(a, spec->task.container);
     if (rc == 0)

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/slice.h"
 #include "node/object/capability.h"
+#include "node/object/port_conflict.h"
 #include "node/object/text/template.h"
 #include "node/object/work.h"
 
@@ -334,8 +335,10 @@ static void offer_service(const struct derivation *d, const struct service *s,
             r.vip = vip;
         }
     }
-    if (n->spec.ingress)
+    if (n->spec.ingress) {
         split_ports(&s->endpoint.ports, ports, &r);
+        r.takes_ports = port_conflict_is_overridden(&s->spec.task);
+    }
     (void)snprintf(key, sizeof(key), "service/%s/%s", s->id.text, n->id.text);
     offer(d, &(struct assigned){ .key = key, .service = &r });
 }
@@ -386,6 +389,8 @@ bool dispatcher_service_differs(const struct service *before, const struct servi
     a = dispatched_part(before);
     b = dispatched_part(after);
     return !fields_equal(&service_spec_type, &a, &b) ||
+           port_conflict_is_overridden(&before->spec.task) !=
+               port_conflict_is_overridden(&after->spec.task) ||
            !fields_equal(&service_endpoint_type, &before->endpoint, &after->endpoint);
 }
 

@@ -47,6 +47,7 @@
     E(FINDING_TRAFFIC_OVER_TCP, 32, "traffic_over_tcp")                                        \
     E(FINDING_MANAGER_RELAYED, 33, "manager_relayed")                                          \
     E(FINDING_SUBNET_OVERLAP, 110, "subnet_overlap")                                           \
+    E(FINDING_PORT_CONFLICT, 140, "port_conflict")                                             \
     E(FINDING_REFUSED_BY_RULES, 130, "refused_by_rules")                                       \
     E(FINDING_FULL_SOCKET, 120, "full_socket") /* a service mounts the daemon's */             \
     E(FINDING_STACK_DEPLOY, 90, "stack_deploy")                                                \

@@ -309,6 +309,18 @@ static void check_refused(struct checkup *c, const struct node_report *r)
                REPORT_REFUSED_MAX);
 }
 
+static void check_port_conflicts(struct checkup *c, const struct node_report *r)
+{
+    for (size_t i = 0; i < r->ports.count; i++) {
+        const struct port_conflict *p = &r->ports.items[i];
+        char text[PORT_CONFLICT_TEXT_MAX], remedy[PORT_CONFLICT_TEXT_MAX];
+
+        report(c, FINDING_PORT_CONFLICT, p->use == PORT_HIDING ? SEVERITY_NOTE : SEVERITY_WARNING,
+               port_conflict_remedy(p, remedy), "service %s: %s", str_or_empty(p->service),
+               port_conflict_text(p, text));
+    }
+}
+
 static void check_answer(struct checkup *c, const struct node_probe *p)
 {
     const struct node_report *r = &p->report;
@@ -320,6 +332,7 @@ static void check_answer(struct checkup *c, const struct node_probe *p)
     check_host(c, r);
     check_paths(c, r);
     check_refused(c, r);
+    check_port_conflicts(c, r);
     if (r->applied > 0 && p->applied > r->applied && p->applied - r->applied > LOG_LAG_MAX)
         report(c, FINDING_LOG_LAGS, SEVERITY_WARNING,
                "if this lasts, check its disk and its connection to the leader",

@@ -8,6 +8,7 @@
 #include "node/control/explain/health.h"
 #include "node/control/explain/usage.h"
 #include "node/https/served.h"
+#include "node/object/port_conflict.h"
 
 #define REPORT_PEERS_MAX 16
 #define REPORT_PATHS_MAX 64 /* those that are not direct come first */
@@ -68,7 +69,8 @@ FIELDS_STRUCT(refused_source, REFUSED_SOURCE_FIELDS);
     X(S, 35, STR, LEN(256), relayed_manager, "RelayedManager", OPTIONAL) /* via a third */       \
     X(S, 36, BOOL, ANY, is_refused, "RefusedByManagers", OPTIONAL)                               \
     X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */            \
-    X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)
+    X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)  \
+    X(S, 60, LIST, OF(port_conflict, PORT_CONFLICTS_MAX), ports, "PortConflicts", OPTIONAL)
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 
 #define PROBE_RESULT_LIST(E)           \
@@ -87,7 +89,8 @@ FIELDS_ENUM(probe_result, PROBE_RESULT_LIST);
     X(S, 6, TIME, ANY, answered_at, NULL, OPTIONAL)          \
     X(S, 7, U64, ANY, applied, NULL, OPTIONAL)               \
     X(S, 8, OPT, usage_request, wants_usage, NULL, OPTIONAL) \
-    X(S, 9, STRUCT, node_usage, usage, NULL, OPTIONAL)
+    X(S, 9, STRUCT, node_usage, usage, NULL, OPTIONAL)       \
+    X(S, 10, OPT, port_question, wants_ports, NULL, OPTIONAL) /* the report has only `ports` */
 FIELDS_STRUCT(node_probe, NODE_PROBE_FIELDS);
 
 #define SURVEY_FIELDS(X, S) \
@@ -101,6 +104,15 @@ NODISCARD int survey_plan(const struct store *s, const struct id *self, struct s
  * are not ready are left out.  ERR_NOT_FOUND, -ENOMEM */
 NODISCARD int survey_plan_usage(const struct store *s, const struct id *subject,
                                 struct survey *out);
+
+/* Adds the ports of `spec` to a probe of each ready node that would open them. `now` is the service
+ * before this change, or NULL; if it has the same ports and no node complains, nothing is added.
+ *   -ENOMEM */
+NODISCARD int survey_plan_ports(const struct store *s, const struct service *now,
+                                const struct service_spec *spec, struct survey *out);
+
+/* Appends a warning for each conflict that those probes have found.  -ENOMEM */
+NODISCARD int survey_warn_of_ports(const struct survey *survey, struct str_list *out);
 
 /* Adds the findings that those in `out` do not explain.  -ENOMEM */
 NODISCARD int survey_check(const struct survey *survey, struct cluster_health *out);

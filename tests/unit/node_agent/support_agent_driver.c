@@ -1,10 +1,12 @@
 #include "tests/unit/node_agent/support_agent_driver.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "overlaynet/listeners.h"
 
 /* --- Answers that are due, given one each time the loop goes round */
 
@@ -26,6 +28,8 @@ size_t fake_created, fake_fetched, fake_sandboxes;
 bool fake_running;
 uint16_t fake_listens;
 size_t fake_listen_checks;
+uint16_t fake_host_listens;
+size_t fake_published;
 struct container_spec fake_spec;
 static struct container_info fake_info;
 static bool fake_exists;
@@ -212,7 +216,7 @@ void overlay_sandbox_create(struct overlay *o, const struct overlay_sandbox *san
                             overlay_done done, void *ctx)
 {
     (void)o;
-    (void)sandbox;
+    fake_published = sandbox->publish_count;
     fake_sandboxes++;
     answer_done(done, ctx, 0);
 }
@@ -224,6 +228,19 @@ void overlay_sandbox_destroy(struct overlay *o, const struct id *sandbox_id, ove
     (void)sandbox_id;
     fake_sandboxes--;
     answer_done(done, ctx, 0);
+}
+
+int overlay_listeners_read(UNUSED const struct overlay *o, const struct overlay_port_set *ports,
+                           UNUSED enum overlay_naming naming, struct overlay_listeners *out)
+{
+    struct overlay_listener *l;
+
+    if (!overlay_port_set_has(ports, fake_host_listens))
+        return 0;
+    l = LIST_ADD(&out->all);
+    assert_non_null(l);
+    *l = (struct overlay_listener){ .protocol = IPPROTO_TCP, .port = fake_host_listens };
+    return 0;
 }
 
 void overlay_status(UNUSED const struct overlay *o, struct overlay_status *out)
@@ -388,7 +405,8 @@ void driver_world_open(struct driver_world *w)
     world = w;
     fake_created = fake_fetched = fake_sandboxes = due_count = 0;
     fake_running = fake_exists = false;
-    fake_listens = 0;
+    fake_listens = fake_host_listens = 0;
+    fake_published = 0;
     fake_listen_checks = 0;
     (void)snprintf(w->dir, sizeof(w->dir), "/tmp/shoal-agent.XXXXXX");
     assert_non_null(mkdtemp(w->dir));

@@ -42,6 +42,8 @@ extern size_t fake_created, fake_fetched, fake_sandboxes;
 extern bool fake_running;     /* the container of task 1 */
 extern uint16_t fake_listens; /* the port that its program listens on */
 extern size_t fake_listen_checks;
+extern uint16_t fake_host_listens;      /* the TCP port of a program of the host */
+extern size_t fake_published;           /* ports of the last sandbox */
 extern struct container_spec fake_spec; /* of the last container created */
 void fake_exit(struct driver_world *w, int code);
 

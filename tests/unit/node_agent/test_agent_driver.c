@@ -1,6 +1,7 @@
 /* The host: what the agent decides is carried out, and survives a restart. */
 #include <errno.h>
 #include <jansson.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -556,6 +557,80 @@ TEST(test_a_refused_alias_is_reported_until_it_is_changed)
     driver_world_deinit(&w);
 }
 
+static void add_task_on_port_22(struct assign *f)
+{
+    struct task *t = frame_task(f, 1, TASK_RUNNING);
+
+    publish(t, PORT_TCP);
+    t->ports.items[0].publish_mode = PUBLISH_HOST;
+    t->ports.items[0].published_port = 22;
+    fake_listens = 80;
+    fake_host_listens = 22;
+}
+
+static bool has_published(UNUSED struct driver_world *w)
+{
+    return fake_published == 1;
+}
+
+TEST(test_a_running_task_gets_the_port_that_a_program_has_given_up)
+{
+    struct assign f = { 0 };
+    struct driver_world w;
+    mono_ns later;
+
+    driver_world_open(&w);
+    start(&w);
+    add_task_on_port_22(&f);
+    driver_world_assign(&w, &f);
+    driver_world_until(&w, is_running);
+    assert_int_equal(fake_published, 0);
+    fake_host_listens = 0;
+    later = uv_hrtime() + PORT_CHECK_NS;
+    assert_int_equal(publish_decide(w.driver, later), 0);
+    assert_int_equal(publish_decide(w.driver, later + PORT_RELEASE_NS), 0);
+    agent_driver_described(w.driver); /* wakes it */
+    ;
+    driver_world_until(&w, has_published);
+    driver_world_deinit(&w);
+}
+
+/* As 0.5 writes it: only the version and the rows. */
+static void save_without_ports(const struct driver_world *w, const struct assign *f)
+{
+    enum { NONCE_LEN = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES };
+    static const char domain[] = "shoal assignment 1";
+    uint8_t file[1024] = { 0 };
+    unsigned long long len;
+    struct buf plain;
+
+    buf_init(&plain, sizeof(file) / 2);
+    assert_int_equal(fields_encode(&assign_type, f, &plain, NULL), 0);
+    assert_int_equal(crypto_aead_xchacha20poly1305_ietf_encrypt(
+                         file + NONCE_LEN, &len, plain.ptr, plain.len, (const uint8_t *)domain,
+                         sizeof(domain), NULL, file, w->driver->cfg.file_key),
+                     0);
+    assert_int_equal(assignment_write(w->dir, file, NONCE_LEN + (size_t)len), 0);
+    buf_deinit(&plain);
+}
+
+TEST(test_a_port_that_an_earlier_version_has_served_stays_served)
+{
+    struct assign f = { .version = 1 };
+    struct driver_world w;
+
+    driver_world_open(&w);
+    add_task_on_port_22(&f);
+    save_without_ports(&w, &f);
+    fields_deinit(&assign_type, &f);
+    driver_world_close(&w);
+    driver_world_reopen(&w);
+    start(&w);
+    driver_world_until(&w, is_running);
+    assert_int_equal(fake_published, 1);
+    driver_world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -567,6 +642,8 @@ int main(void)
         cmocka_unit_test(test_steps_that_end_at_once_do_not_wait),
         cmocka_unit_test(test_a_secret_may_arrive_later),
         cmocka_unit_test(test_a_refused_alias_is_reported_until_it_is_changed),
+        cmocka_unit_test(test_a_running_task_gets_the_port_that_a_program_has_given_up),
+        cmocka_unit_test(test_a_port_that_an_earlier_version_has_served_stays_served),
         cmocka_unit_test(test_secrets_are_not_saved),
         cmocka_unit_test(test_after_a_restart_it_holds_what_it_held),
         cmocka_unit_test(test_a_broken_file_counts_as_none),

@@ -1,0 +1,66 @@
+#include "node/object/port_conflict.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+
+FIELDS_DEFINE(port_conflict, PORT_CONFLICT_FIELDS);
+FIELDS_DEFINE(port_range, PORT_RANGE_FIELDS);
+FIELDS_DEFINE(port_question, PORT_QUESTION_FIELDS);
+
+static const char *label_of(const struct task_container *c)
+{
+    return str_or(str_map_get(&c->labels, TAKE_PORTS_LABEL), "false");
+}
+
+int port_conflict_check_label(const struct task_container *c, struct fault *err)
+{
+    if (strcmp(label_of(c), "true") != 0 && strcmp(label_of(c), "false") != 0)
+        return fault_set(err, ERR_INVALID, "label " TAKE_PORTS_LABEL ": must be true or false");
+    return 0;
+}
+
+bool port_conflict_is_overridden(const struct task_spec *spec)
+{
+    return spec->container != NULL && strcmp(label_of(spec->container), "true") == 0;
+}
+
+const char *port_conflict_text(const struct port_conflict *c, char out[PORT_CONFLICT_TEXT_MAX])
+{
+    const char *program = str_or(c->program, "a program");
+    char ports[64], others[32] = "";
+
+    if (c->others > 0)
+        (void)snprintf(others, sizeof(others), " (and %" PRIu32 " more)", c->others);
+    (void)snprintf(ports, sizeof(ports), "port %" PRIu32 "/%s%s", c->port,
+                   enum_text(&port_protocol_names, (int)c->protocol), others);
+    if (c->use == PORT_RESERVED)
+        (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
+                       "%s is left to Shoal, which needs it for the cluster", ports);
+    else if (c->use == PORT_HIDING)
+        (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
+                       "%s is served, and hides %s from the node's own processes", ports, program);
+    else
+        (void)snprintf(out, PORT_CONFLICT_TEXT_MAX, "%s is left to %s, which %s on it", ports,
+                       program, c->has_stopped ? "has stopped listening" : "listens");
+    return out;
+}
+
+const char *port_conflict_remedy(const struct port_conflict *c, char out[PORT_CONFLICT_TEXT_MAX])
+{
+    if (c->use == PORT_RESERVED)
+        (void)snprintf(out, PORT_CONFLICT_TEXT_MAX, "publish another port");
+    else if (c->use == PORT_HIDING)
+        (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
+                       "publish another port, or this one on one address; if it is intended, set "
+                       "the container label " TAKE_PORTS_LABEL "=true");
+    else
+        (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
+                       "publish another port; or move the program, and the service gets the port "
+                       "%d minutes later; or take it at once, on all nodes, with the container "
+                       "label " TAKE_PORTS_LABEL "=true",
+                       PORT_RELEASE_MINUTES);
+    return out;
+}

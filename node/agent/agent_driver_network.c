@@ -17,12 +17,10 @@
 
 static int parse_addr(const char *text, struct ip_addr *out)
 {
-    const char *slash = text == NULL ? NULL : strchr(text, '/');
-
     *out = (struct ip_addr){ 0 };
-    if (str_is_empty(text))
+    if (text == NULL || text[0] == '\0')
         return 0;
-    return ip_parse(slice_of(text, slash != NULL ? (size_t)(slash - text) : strlen(text)), out);
+    return ip_parse(slice_of(text, strcspn(text, "/")), out);
 }
 
 /* "10.0.0.1:7947", "[fd00::1]:7947" or an address alone. */

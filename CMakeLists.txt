@@ -301,7 +301,7 @@ shoal_library(node_manager DIR node/manager
 shoal_library(node_agent DIR node/agent
   USES base base_sys node_object runtime_spec runtime_image runtime overlaynet_names overlaynet node_translate
   LIBS PkgConfig::UV
-  PURE_FILES agent.c footprint.c unit.c unit_ahead.c unit_status.c data.c)
+  PURE_FILES agent.c footprint.c ports.c unit.c unit_ahead.c unit_status.c data.c)
 shoal_library(node_local DIR node/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES interface.c policy.c ports.c record.c subnets.c)

@@ -14,9 +14,11 @@
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
@@ -26,8 +28,9 @@
 #include "runtime/build/rewrite.h"
 #include "runtime/image/compose.h"
 
-#define ARGUMENTS_MAX        2400 /* more than the lists of build_options can hold */
-#define START_INTERVAL_MINOR 37   /* the first buildah that has it */
+#define ARGUMENTS_MAX        2400    /* more than the lists of build_options can hold */
+#define START_INTERVAL_MINOR 37      /* the first buildah that has it */
+#define ULIMIT_MAX           1048576 /* buildah's default */
 
 FIELDS_DEFINE(build_options, BUILD_OPTIONS_FIELDS);
 
@@ -190,6 +193,17 @@ static void add_limit(struct arguments *a, const char *option, uint64_t value)
         add(a, "--%s=%llu", option, (unsigned long long)value);
 }
 
+/* A newer buildah would ask for its default also where root cannot raise a limit, as in a container. */
+static void add_ulimit(struct arguments *a, const char *name, unsigned resource)
+{
+    struct rlimit own;
+    unsigned value;
+
+    CHECK(getrlimit(resource, &own) == 0);
+    value = (unsigned)MIN(own.rlim_max, ULIMIT_MAX);
+    add(a, "--ulimit=%s=%u:%u", name, value, value);
+}
+
 static void add_options(struct arguments *a, const struct build_options *o)
 {
     add(a, "--network=%s", o->no_network ? "none" : "host"); /* "host": see confine.h */
@@ -208,6 +222,8 @@ static void add_options(struct arguments *a, const struct build_options *o)
     add_limit(a, "cpu-period", o->cpu_period_us);
     add_limit(a, "cpu-quota", o->cpu_quota_us);
     add_limit(a, "shm-size", o->shm_bytes);
+    add_ulimit(a, "nofile", RLIMIT_NOFILE);
+    add_ulimit(a, "nproc", RLIMIT_NPROC);
 }
 
 static int keep_id(const struct builder *b, const char *steps, struct fault *f)

@@ -5,7 +5,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_image.sh
 
-need jq docker buildah
+need jq docker buildah prlimit
 CONTEXT=$WORK/context OUTSIDE=$WORK/outside
 build() { # INSTRUCTIONS [OPTION..]
     printf 'FROM base:1\n%b\n' "$1" >"$CONTEXT/Dockerfile"
@@ -37,13 +37,15 @@ echo page >"$CONTEXT/page"
 ln -s "$OUTSIDE" "$CONTEXT/link"
 
 say "-- the host's settings for containers do not steer a build"
-expect_exit 0 build 'RUN [ ! -e /from-host ] && cat /proc/self/status'
+prlimit --pid "$(cat "$WORK/1/pid")" --nofile=3000:3000 --nproc=4000:4000
+expect_exit 0 build 'RUN [ ! -e /from-host ] && cat /proc/self/status /proc/self/limits'
 expect_match '^CapEff:\s+00000000800405fb$'
 expect_match '^Seccomp:\s+2$'
+expect_match '^Max open files +3000 +3000 '
+expect_match '^Max processes +4000 +4000 '
 
-say "-- nor does the network backend that buildah has noted in the cache"
+# Nor does the network backend that buildah has noted in the cache steer the next builds.
 printf gone >"$WORK/1/state/runtime/build-cache/defaultNetworkBackend"
-expect_exit 0 build 'RUN true'
 
 say "-- mounts of the context, of a stage and of a cache work"
 expect_exit 0 build 'COPY page /\nFROM base:1\nRUN --mount=type=bind,target=/c --mount=type=bind,from=0,target=/s --mount=type=cache,target=/k --mount=type=tmpfs,target=/t cat /c/page >/k/page && ls /s/bin/sh && cat /k/page'

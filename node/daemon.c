@@ -328,7 +328,7 @@ static void on_container(void *owner, enum container_event_kind kind,
 
 /* --- Start */
 
-/* It may have been there before, as the mount point of a disk is. */
+/* The directory may be there already, with another owner or mode. */
 static int set_boundary(const char *dir, mode_t mode)
 {
     struct stat st;
@@ -343,14 +343,14 @@ static int set_boundary(const char *dir, mode_t mode)
 }
 
 /* These directories keep other users from what is below them, where volumes and root file systems
- * have the modes that containers gave them. Members of the group docker must reach the socket. */
+ * have the modes that containers gave them. Members of the group docker must reach the socket.
+ * The state directory itself stays as it is: it may be a disk that others use too. */
 static int set_boundaries(const struct daemon_options *o)
 {
     const struct {
         const char *top, *below;
         mode_t mode;
-    } dirs[] = { { o->state_dir, "", 0700 },
-                 { o->state_dir, "/runtime", 0700 },
+    } dirs[] = { { o->state_dir, "/runtime", 0700 },
                  { o->run_dir, "/runtime", 0700 },
                  { o->run_dir, "", 0711 } };
 

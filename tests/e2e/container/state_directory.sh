@@ -9,13 +9,14 @@ STATE=$WORK/1/state RUN=$WORK/1/run
 as_other() { setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
 once() { shoal 1 container run --rm --network none -v data:/data "$@"; }
 expect_closed() {
-    expect_prints $'0 700\n0 700\n0 711\n0 700' stat -c '%u %a' "$STATE" "$STATE/runtime" "$RUN" "$RUN/runtime"
+    expect_prints $'0 700\n0 711\n0 700' stat -c '%u %a' "$STATE/runtime" "$RUN" "$RUN/runtime"
     expect_error 'Permission denied' as_other cat "$STATE/runtime/volumes/data/_data/file"
+    expect_prints "$STATE/neighbour" as_other find "$STATE" -mindepth 1 -maxdepth 1 -readable
     expect_exit 0 as_other test -S "$RUN/shoal.sock"
 }
 
-say "-- a directory that was there before the first start"
-install -d -m 755 "$WORK/1" "$STATE"
+say "-- a directory that was there before the first start, and is not only Shoal's"
+install -d -m 755 "$WORK/1" "$STATE" "$STATE/neighbour"
 chmod 711 "$WORK"
 cluster_up 1
 make_image

@@ -10,7 +10,7 @@ if(SHOAL_FUZZ)
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
   string(JOIN "|" wanted
     "unit/(node|node_manager|overlaynet|overlaynet_lane)/.*"
-    "unit/runtime/(attach|container|crash|event|exec|files|image|logs|mounts|opening|outlive|volume)"
+    "unit/runtime/(attach|container|crash|event|exec|exiting|files|image|logs|mounts|opening|outlive|volume)"
     "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)" "unit/runtime_image/intake"
     "e2e/(recover/backup_files|container/files|exec/streams|image/(build|peers|serve)|local/networks)"
     "e2e/(cluster/paths|daemon/log_drivers|overlay/(restart|two_hosts)|volume/failover)")

@@ -8,8 +8,8 @@
 /* Ends the process that carries the traffic, and undoes what overlay.h and services.h have left in the
  * thread's namespace: settings, then rules, then interfaces and namespaces. It stops at the first step
  * that fails, so the rules stay as long as the host forwards for Shoal, and it may be called again.
- * The directories are those of overlay_config. If no overlay was opened with `run_dir`, the kernel is
- * left alone: what is there belongs to another daemon. Blocks. */
+ * The directories are those of overlay_config. If no overlay was opened with `run_dir` in this namespace,
+ * the kernel is left alone: what is there belongs to another daemon. Blocks. */
 NODISCARD int overlay_remove_from_host(const char *state_dir, const char *run_dir,
                                        struct fault *why);
 

@@ -114,6 +114,13 @@ int overlay_remove_from_host(const char *state_dir, const char *run_dir, struct 
         settings_forget(run_dir);
         return 0;
     }
+    if (settings_are_of_other_namespace(run_dir)) {
+        log_warn("overlay",
+                 "the networks of %s are in another network namespace and stay; to remove them, "
+                 "run this command there",
+                 run_dir);
+        return 0;
+    }
     rc = forwarding_restore(run_dir);
     if (rc < 0)
         return fault_system(why, rc, "cannot restore the settings in /proc/sys/net");

@@ -178,10 +178,10 @@ static int record_older_version(const char *run_dir)
 /* The record of ALL4 shows that there is a record, so it is written last. */
 int forwarding_begin(const char *run_dir, enum forwarding_host host)
 {
-    int rc = 0;
+    int rc = settings_record_namespace(run_dir);
 
-    if (setting_recorded(run_dir, ALL4) != SETTING_NONE)
-        return 0;
+    if (rc < 0 || setting_recorded(run_dir, ALL4) != SETTING_NONE)
+        return rc;
     if (host == FORWARDING_HOST_USED)
         rc = record_older_version(run_dir);
     return rc < 0 ? rc : setting_record(run_dir, ALL4, setting_read(ALL4) == 1);

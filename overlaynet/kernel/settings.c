@@ -5,10 +5,13 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
 #include "overlaynet/kernel/netns.h"
+
+#define NAMESPACE "namespace"
 
 static int read_number(const char *path)
 {
@@ -75,6 +78,28 @@ int setting_change(const char *run_dir, const char *name, int value)
         return 0;
     rc = setting_record(run_dir, name, present);
     return rc < 0 ? rc : setting_write(name, value);
+}
+
+/* The inode numbers of all namespaces have the highest of 32 bits set. */
+static int own_namespace(void)
+{
+    struct stat st;
+
+    return stat("/proc/thread-self/ns/net", &st) < 0 ? -errno : (int)(st.st_ino & INT_MAX);
+}
+
+int settings_record_namespace(const char *run_dir)
+{
+    int own = own_namespace();
+
+    return own < 0 ? own : setting_record(run_dir, NAMESPACE, own);
+}
+
+bool settings_are_of_other_namespace(const char *run_dir)
+{
+    int recorded = setting_recorded(run_dir, NAMESPACE);
+
+    return recorded != SETTING_NONE && recorded != own_namespace();
 }
 
 static int delete_file(UNUSED void *arg, int dir_fd, const char *name)

@@ -6,6 +6,8 @@
 #ifndef OVERLAYNET_KERNEL_SETTINGS_H
 #define OVERLAYNET_KERNEL_SETTINGS_H
 
+#include <stdbool.h>
+
 #include "base/attr.h"
 
 #define SETTING_NONE (-1)
@@ -20,6 +22,10 @@ NODISCARD int setting_record(const char *run_dir, const char *name, int value);
 
 /* Writes `value` unless the setting has it, and only after its present value was recorded. */
 NODISCARD int setting_change(const char *run_dir, const char *name, int value);
+
+/* Notes that the record is of the thread's network namespace. One without a note is of any. */
+NODISCARD int settings_record_namespace(const char *run_dir);
+bool settings_are_of_other_namespace(const char *run_dir);
 
 void settings_forget(const char *run_dir); /* deletes the record */
 

@@ -108,4 +108,11 @@ say "== A worker stops its tasks and leaves"
 LIMIT=20
 timeout $LIMIT "$SHOAL" --socket "$WORK/3/run/shoal.sock" leave >/dev/null || fail "it has not left after $LIMIT s"
 [ -z "$(group_pids "/$GROUP/h3")" ] || fail "processes are left on it"
+
+say "== From another network namespace, the command undoes no network: the one there belongs to another daemon"
+expect_success 'another network namespace' nsenter -t "$(cat "$WORK/3/mounts.pid")" -m --net="/run/netns/$CLUSTER-1" \
+    "$SHOAL" daemon --state-dir "$WORK/3/state" --run-dir "$WORK/3/run" --cgroup-parent "/$GROUP/h3" --shut-down
+expect_exit 0 host 1 ip link show shoal0
+shut_down 3
+expect_absent shoal0 host 3 ip link
 say "ok"

@@ -114,8 +114,8 @@ static int find_mount_below(const char *dir, struct path *out)
     struct mntent entry;
     int found = 0;
 
-    if (mounts == NULL)
-        return err_errno();
+    if (mounts == NULL) /* a chroot may have no /proc; tree_remove() enters no mount */
+        return errno == ENOENT ? 0 : err_errno();
     while (!found && getmntent_r(mounts, &entry, line, sizeof(line)) != NULL) {
         found = strncmp(entry.mnt_dir, dir, len) == 0 && entry.mnt_dir[len] == '/' &&
                 strlen(entry.mnt_dir) < PATH_MAX;

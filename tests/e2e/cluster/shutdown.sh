@@ -98,6 +98,11 @@ expect_exit 0 host 1 "$SHOAL" daemon --state-dir "$WORK/other/state" --run-dir "
     --cgroup-parent "/$GROUP/other" --shut-down
 expect_exit 0 host 1 ip link show shoal0
 
+say "== Without /proc, as when the package is removed in a chroot"
+expect_exit 0 host 1 unshare -m sh -c 'mount -t tmpfs none /proc && exec "$@"' - "$SHOAL" daemon \
+    --state-dir "$WORK/other/state" --run-dir "$WORK/other/run" --cgroup-parent "/$GROUP/other" --shut-down
+[ ! -e "$WORK/other/run" ] || fail "the run directory is left"
+
 say "== And it comes back"
 daemon_start 3
 expect_ready 1 3

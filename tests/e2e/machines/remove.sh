@@ -103,6 +103,13 @@ expect_within 30 machine 2 test -e /run/shoal/sysctl/ipv4:conf:all:forwarding
 machine 2 sh -ec ': >/run/units/shoal.service/stopping; kill -KILL "$(systemctl show -p MainPID --value shoal)"'
 machine 2 sh -ec 'mkdir -p /etc/firewalld/zones; : >/etc/firewalld/zones/shoal.xml'
 before=$(sed -E '/\/all\//!s/accept_ra:1$/accept_ra:2/' <<<"$before") # not known to be Shoal's
+# A bind mount has the device of the state directory, so only the table of mounts shows it.
+machine 2 sh -ec 'cd /var/lib/shoal; mkdir mine volume; : >mine/data; mount --bind mine volume'
+mv "$WORK/2/state/mine" "$WORK/2/mine"
+run_command machine 2 dpkg --no-triggers --purge shoal
+[ -e "$WORK/2/mine/data" ] || fail "the purge has deleted a user's files through a mount"
+expect_match 'unmount.* /var/lib/shoal/volume'
+machine 2 umount /var/lib/shoal/volume
 remove --purge
 expect_prints '' machine 2 sh -c 'ls -A /var/lib/shoal; find /etc/firewalld -name "shoal*"'
 

@@ -163,7 +163,7 @@ systemctl() {
         *) words+=("$word") ;;
         esac
     done
-    if [ "${words[0]}" = stop ]; then # as one transaction: a unit that waits for its turn is not restarted
+    if [ "${words[0]}" = stop ]; then # all jobs are queued first: a unit that waits for its turn is not restarted
         for word in "${words[@]:1}"; do
             word=$UNITS/${word%.service}.service
             [ ! -d "$word" ] || : >"$word/stopping"

@@ -35,6 +35,8 @@ protect() {
     expect_match_within 30 "^rows +h$DB_HOST " shoal 1 volume ls --cluster
     expect_exit 0 shoal 1 service update --allow-add web:80 db
     TOKEN=$(shoal 1 access grant watcher --role read --token)
+    # The command returns before the database's node has applied the rule.
+    expect_within 30 fails_with '^curl: \(7\)' from_task "$(rows 1 web | sed -n '1s/ .*//p')" db:81
 }
 
 as_watcher() { SHOAL_ACCESS_TOKEN=$TOKEN shoal "$@"; }

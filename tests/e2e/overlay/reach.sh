@@ -145,6 +145,8 @@ addresses() { # NAME [PATTERN OF INTERFACES]: lines of "INTERFACE ADDRESS"
 # Containers on internal networks get the routes that they could add with CAP_NET_ADMIN.
 for n in 1 2; do
     for gateway in 10.73.0.1 fd73::1; do inside "inside$n" ip route replace default via $gateway; done
+    expect_match_within 60 '\.' addresses "host$n" ^sh- # Without a route, every probe would count as closed.
+    expect_match_within 60 : addresses "host$n" ^sh-
     for gateway in $(addresses "host$n" ^sh- | cut -d ' ' -f 2); do
         inside "internal$n" ip route replace default via "$gateway"
     done
@@ -233,12 +235,12 @@ probes() {
     for source in $sources; do probe_machine "$source"; done
 }
 
-walk() { # STATE
+walk() { # STATE: with the probes that were written last
     say "-- $1"
-    probes >"$WORK/probes"
     python3 reach.py <"$WORK/probes" || fail "$1: the nodes do not behave as reach.txt says"
 }
 
+probes >"$WORK/probes"
 walk "a running cluster"
 for cell in "${!CELL[@]}"; do
     grep -q " ${cell% *}: from ${cell#* }[12]$" "$WORK/probes" || fail "no probe tries the cell '$cell'"
@@ -281,7 +283,8 @@ forwarding() { # 0|1
     for n in 1 2; do host $n sysctl -qw "net.ipv4.ip_forward=$1" "net.ipv6.conf.default.forwarding=$1"; done
 }
 forwarding 1
-IS_ROUTER=1 walk "on nodes that the administrator has made routers"
+IS_ROUTER=1 probes >"$WORK/probes"
+walk "on nodes that the administrator has made routers"
 forwarding 0
 for n in 1 2; do expect_match_within 60 'nfproto ipv6 drop' host $n nft list chain inet shoal_egress others; done
 
@@ -289,5 +292,6 @@ for n in 2 1; do expect_exit 0 shoal $n leave --force; done
 for name in "${!TASKS[@]}"; do unset "NETNS[$name]"; done
 for n in 1 2; do expect_within 60 prints_no '^sh-' addresses "host$n"; done
 expect_within 60 prints_no ' 10\.71\.' addresses solo
+probes >"$WORK/probes"
 walk "after the nodes have left the cluster"
 say ok

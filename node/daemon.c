@@ -371,7 +371,8 @@ static int set_boundaries(const struct daemon_options *o)
     return 0;
 }
 
-/* Two daemons on one state directory would destroy each other's files. */
+/* Two daemons on one state directory would destroy each other's files. The run directory is made
+ * under the lock, because `--shut-down` removes it under the lock. */
 static int lock_state(const struct daemon_options *o, int *out)
 {
     int lock = state_lock_open(o->state_dir); /* kept open until the process exits */
@@ -381,12 +382,12 @@ static int lock_state(const struct daemon_options *o, int *out)
                       o->run_dir);
         return ERR_FORBIDDEN;
     }
-    if (set_boundaries(o) < 0)
-        return ERR_FORBIDDEN;
     if (state_lock_take(lock) < 0) {
         (void)fprintf(stderr, "shoal: another daemon uses %s\n", o->state_dir);
         return ERR_IN_USE;
     }
+    if (set_boundaries(o) < 0)
+        return ERR_FORBIDDEN;
     *out = lock;
     return 0;
 }

@@ -103,6 +103,10 @@ expect_exit 0 host 1 unshare -m sh -c 'mount -t tmpfs none /proc && exec "$@"' -
     --state-dir "$WORK/other/state" --run-dir "$WORK/other/run" --cgroup-parent "/$GROUP/other" --shut-down
 [ ! -e "$WORK/other/run" ] || fail "the run directory is left"
 
+say "== A daemon that does not get the lock leaves the run directory to the process that may be removing it"
+expect_error 'another daemon uses' host 1 "$SHOAL" daemon --state-dir "$WORK/1/state" --run-dir "$WORK/other/run"
+[ ! -e "$WORK/other/run" ] || fail "it has made the run directory"
+
 say "== And it comes back"
 daemon_start 3
 expect_ready 1 3

@@ -270,6 +270,20 @@ static void forget_removed_nodes(struct plan *p, const struct volume *v)
     }
 }
 
+/* A node that is away has not yet deleted its copy. Without the holder's data, that may be the last one. */
+static void withdraw_discards(struct plan *p, const struct volume *seen)
+{
+    for (size_t i = 0; i < seen->leftovers.count; i++) {
+        const struct node *n = plan_get_node(p, &seen->leftovers.items[i].node_id);
+        struct volume *v;
+
+        if (seen->leftovers.items[i].discards && n != NULL && n->status.state != NODE_READY &&
+            seen->state != VOLUME_ABANDONED && !volume_has_source(p, seen) &&
+            (v = plan_edit_volume(p, &seen->id)) != NULL)
+            v->leftovers.items[i].discards = false;
+    }
+}
+
 static bool reconcile_volume(struct plan *p, const struct id *id)
 {
     const struct volume *v = plan_get_volume(p, id);
@@ -286,6 +300,7 @@ static bool reconcile_volume(struct plan *p, const struct id *id)
     v = plan_get_volume(p, id);
     if (v->standby != NULL)
         standby_advance(p, v);
+    withdraw_discards(p, plan_get_volume(p, id));
     forget_removed_nodes(p, plan_get_volume(p, id));
     return backup_advance(p, plan_get_volume(p, id)) || concerns_tasks;
 }

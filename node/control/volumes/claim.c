@@ -40,7 +40,12 @@ void volume_abandon(struct volume *v, wall_ns now)
     v->state = VOLUME_ABANDONED;
     v->abandoned_at = now;
     str_list_clear(&v->services);
-    /* What a move has left may now be the only data. That of a failover remains the standby copy. */
+    volume_keep_leftovers(v);
+}
+
+/* What a failover has left remains the standby copy. */
+void volume_keep_leftovers(struct volume *v)
+{
     for (size_t i = 0; i < v->leftovers.count; i++) {
         struct volume_leftover *l = &v->leftovers.items[i];
 

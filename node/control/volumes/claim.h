@@ -22,6 +22,9 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n);
 
 void volume_abandon(struct volume *v, wall_ns now);
 
+/* The holder's data is gone, so what other nodes were to put away or delete may be all that is left. */
+void volume_keep_leftovers(struct volume *v);
+
 /* Has a node delete a copy; without this, it keeps a complete one as a volume. Only for a copy that a user
  * has given up, or of which a newer whole one was seen. `v` is being edited in `p`. */
 void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, struct id node);

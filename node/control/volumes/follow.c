@@ -40,9 +40,11 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
     v = plan_edit_volume(p, &seen->id);
     if (v == NULL)
         return;
-    if (v->standby != NULL &&
-        (v->state == VOLUME_MISSING || (v->made_at != 0 && v->made_at != made_at)))
-        v->standby->copy.epoch = 0; /* of other data, so no refresh overwrites it */
+    if (v->state == VOLUME_MISSING || (v->made_at != 0 && v->made_at != made_at)) {
+        volume_keep_leftovers(v);
+        if (v->standby != NULL)
+            v->standby->copy.epoch = 0; /* of other data, so no refresh overwrites it */
+    }
     v->state = state;
     v->size = size;
     v->made_at = made_at;

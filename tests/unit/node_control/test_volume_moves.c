@@ -446,6 +446,53 @@ static void test_a_failed_move_discards_its_copy_only_if_the_source_is_up(UNUSED
     }
 }
 
+static void test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost(UNUSED void **state)
+{
+    enum { NOTHING, HOLDER_DOWN, MISSING, MADE_AGAIN, ABANDONED, CASES };
+
+    for (int loss = 0; loss < CASES; loss++) {
+        struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
+        struct lab *l = &lab;
+        size_t old = lab_init_with_standby(l), new = (old + 1) % NODES, from = holder(l);
+
+        list_volume(&l->w, &l->w.nodes[from], &listed);
+        set_down(l, old, true);
+        assert_int_equal(request(l, REQUEST_STANDBY, "a", new), 0);
+        steps(l, 10);
+        assert_int_equal(claim_of(&l->w, "a")->leftovers.count, 1);
+        set_down(l, new, true);
+        set_node(&l->w, from, AVAILABILITY_PAUSE);
+        set_down(l, from, loss == HOLDER_DOWN);
+        listed.made_at += loss == MADE_AGAIN;
+        list_volume(&l->w, &l->w.nodes[from], loss == MISSING ? NULL : &listed);
+        if (loss == ABANDONED)
+            assert_int_equal(world_apply(&l->w, admit_volume_abandon(world_admit(&l->w), "a")), 0);
+        set_down(l, old, false);
+        l->volume = 0;
+        volume_orders(claim_of(&l->w, "a"), obey, l);
+        (void)world_settle(&l->w);
+        assert_false(has_order(l, old));
+        assert_int_equal(l->disks[old][0].discards, loss == NOTHING);
+        world_deinit(&l->w);
+    }
+}
+
+static void test_off_discards_the_copy_also_if_the_holder_is_down(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t to = lab_init_with_standby(l);
+    struct id move;
+
+    set_down(l, holder(l), true);
+    assert_int_equal(world_apply(&l->w, admit_volume_copy(world_admit(&l->w), REQUEST_STANDBY, "a",
+                                                          "", 0, &move)),
+                     0);
+    (void)world_settle(&l->w);
+    step(l);
+    assert_int_equal(l->disks[to][0].discards, 1);
+    world_deinit(&l->w);
+}
+
 static void test_a_removed_standby_node_is_not_said_to_keep_data(UNUSED void **state)
 {
     struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
@@ -702,6 +749,8 @@ int main(void)
         cmocka_unit_test(test_a_removal_discards_only_a_copy_of_the_removed_data),
         cmocka_unit_test(test_a_move_to_the_standby_node_discards_the_copy_there),
         cmocka_unit_test(test_a_failed_move_discards_its_copy_only_if_the_source_is_up),
+        cmocka_unit_test(test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost),
+        cmocka_unit_test(test_off_discards_the_copy_also_if_the_holder_is_down),
         cmocka_unit_test(test_a_removed_standby_node_is_not_said_to_keep_data),
         cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),

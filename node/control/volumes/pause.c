@@ -44,6 +44,8 @@ bool task_wait_for_move(struct plan *p, const struct task *t)
             &why, 0,
             "waiting for volume %s, whose old copy a node puts aside once no container uses it",
             v->name);
+    else if (v->move == NULL && v->backup.job == NULL && volume_awaits_discard(p, v))
+        fault_set(&why, 0, "waiting for volume %s, whose standby copy is being deleted", v->name);
     else
         fault_set(&why, 0, "waiting for volume %s, which is being %s", v->name,
                   v->move == NULL ? "restored" : "moved");

@@ -493,6 +493,39 @@ static void test_off_discards_the_copy_also_if_the_holder_is_down(UNUSED void **
     world_deinit(&l->w);
 }
 
+/* The standby node is up, and does not answer. */
+static void test_a_removed_volume_holds_its_name_only_for_a_while(UNUSED void **state)
+{
+    struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
+    struct lab *l = &lab;
+    const struct id *from;
+    const char *err = "";
+    struct store_iter it;
+    struct id removed;
+
+    (void)lab_init_with_standby(l);
+    from = &l->w.nodes[holder(l)];
+    removed = claim_of(&l->w, "a")->id;
+    list_volume(&l->w, from, &listed);
+    assert_int_equal(world_apply(&l->w, admit_service_remove(world_admit(&l->w), &l->service)), 0);
+    pass(&l->w, 4);
+    listed.is_removed = true;
+    list_volume(&l->w, from, &listed);
+    assert_int_equal(
+        create_from(&l->w,
+                    "'Name':'db','TaskTemplate':{'ContainerSpec':{'Mounts':[" MOUNT("a") "]}}",
+                    &l->service),
+        0);
+    pass(&l->w, 2);
+    STORE_EACH_OF_SERVICE (&it, l->w.store, &l->service, t)
+        err = t->status.err;
+    assert_string_equal(err, "waiting for volume a, whose standby copy is being deleted");
+    pass(&l->w, 15);
+    assert_string_not_equal(claim_of(&l->w, "a")->id.text, removed.text);
+    assert_int_equal(claim_of(&l->w, "a")->state, VOLUME_HELD);
+    world_deinit(&l->w);
+}
+
 static void test_a_removed_standby_node_is_not_said_to_keep_data(UNUSED void **state)
 {
     struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
@@ -751,6 +784,7 @@ int main(void)
         cmocka_unit_test(test_a_failed_move_discards_its_copy_only_if_the_source_is_up),
         cmocka_unit_test(test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost),
         cmocka_unit_test(test_off_discards_the_copy_also_if_the_holder_is_down),
+        cmocka_unit_test(test_a_removed_volume_holds_its_name_only_for_a_while),
         cmocka_unit_test(test_a_removed_standby_node_is_not_said_to_keep_data),
         cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),

@@ -121,6 +121,31 @@ static int check_copies(const struct store *s, const struct node *n, struct clus
     return rc;
 }
 
+/* Nothing else tells of them, and each takes the room of a whole volume. */
+static int check_kept_copies(const struct store *s, const struct node *n,
+                             struct cluster_health *out)
+{
+    const struct node_volume_list *all = &n->description.volumes.list;
+    char message[TEXT_LEN_MAX], remedy[TEXT_LEN_MAX];
+    int rc = 0;
+
+    for (size_t i = 0; i < all->count && rc == 0 && n->status.state == NODE_READY; i++) {
+        const char *name = all->items[i].name;
+
+        if (all->items[i].is_removed || strstr(name, ".copied-") == NULL ||
+            store_find_name(s, OBJECT_VOLUME, name) != NULL)
+            continue;
+        (void)snprintf(message, sizeof(message),
+                       "%s keeps a copy that may be the last one as the volume %s", node_name(n),
+                       name);
+        (void)snprintf(remedy, sizeof(remedy),
+                       "save what you need from it, then run `shoal volume rm %s` on %s", name,
+                       node_name(n));
+        rc = finding_add(out, FINDING_VOLUME_COPY, SEVERITY_NOTE, &n->id, message, remedy);
+    }
+    return rc;
+}
+
 static int check_standby(const struct volume *v, struct cluster_health *out)
 {
     char message[TEXT_LEN_MAX], remedy[TEXT_LEN_MAX];
@@ -149,5 +174,8 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         if (rc == 0)
             rc = check_copies(s, n, out);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (rc == 0)
+            rc = check_kept_copies(s, n, out);
     return rc;
 }

@@ -4,7 +4,7 @@
 
 #include "node/control/explain/health.h"
 
-/* Data that is lost, and other nodes' volumes with the name of a claim.  -ENOMEM */
+/* Data that is lost, other nodes' volumes with the name of a claim, and copies that were kept.  -ENOMEM */
 NODISCARD int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out);
 
 bool node_holds_volumes(const struct store *s, const struct id *node);

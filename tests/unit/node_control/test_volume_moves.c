@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/control/explain/volumes.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
 
@@ -526,6 +527,38 @@ static void test_a_removed_volume_holds_its_name_only_for_a_while(UNUSED void **
     world_deinit(&l->w);
 }
 
+static bool doctor_advises(const struct lab *l, enum finding_code code, const char *text)
+{
+    struct cluster_health health = { 0 };
+    bool is_found = false;
+
+    assert_int_equal(health_check_volumes(l->w.store, l->w.now.wall, &health), 0);
+    for (size_t i = 0; i < health.findings.count; i++)
+        is_found = is_found || (health.findings.items[i].code == code &&
+                                strstr(health.findings.items[i].remedy, text) != NULL);
+    fields_deinit(&cluster_health_type, &health);
+    return is_found;
+}
+
+static void test_doctor_names_a_copy_that_has_become_a_volume(UNUSED void **state)
+{
+    struct node_volume kept = { .name = (char[]){ "a.copied-12345678" }, .made_at = 5 };
+    struct lab *l = &lab;
+    const struct id *other;
+
+    lab_init(l);
+    other = &l->w.nodes[(holder(l) + 1) % NODES];
+    list_volume(&l->w, other, &kept);
+    assert_true(doctor_advises(l, FINDING_VOLUME_COPY, "`shoal volume rm a.copied-12345678`"));
+    set_down(l, holder(l), true);
+    assert_true(doctor_advises(l, FINDING_VOLUME_LOST, "of it as the volume a.copied-12345678"));
+    kept.is_removed = true;
+    list_volume(&l->w, other, &kept);
+    assert_false(doctor_advises(l, FINDING_VOLUME_COPY, "copied"));
+    assert_false(doctor_advises(l, FINDING_VOLUME_LOST, "copied"));
+    world_deinit(&l->w);
+}
+
 static void test_a_removed_standby_node_is_not_said_to_keep_data(UNUSED void **state)
 {
     struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
@@ -785,6 +818,7 @@ int main(void)
         cmocka_unit_test(test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost),
         cmocka_unit_test(test_off_discards_the_copy_also_if_the_holder_is_down),
         cmocka_unit_test(test_a_removed_volume_holds_its_name_only_for_a_while),
+        cmocka_unit_test(test_doctor_names_a_copy_that_has_become_a_volume),
         cmocka_unit_test(test_a_removed_standby_node_is_not_said_to_keep_data),
         cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),

@@ -121,7 +121,8 @@ void member_restore(struct member *m, struct backup *b, const char *advertise, m
 void member_join(struct member *m, const struct join_params *join, member_done done, void *owner);
 
 enum member_leave_how { LEAVE_CAREFULLY, LEAVE_FORCED };
-/* ERR_FORBIDDEN: a manager, and not forced; the message is Docker's. */
+/* After success, `why` is a warning or "".
+ *   ERR_FORBIDDEN: a manager, and not forced; the message is Docker's. */
 void member_leave(struct member *m, enum member_leave_how how, member_done done, void *owner);
 
 /* Done when the node is active again. `key` is the text that users have.

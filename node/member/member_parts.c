@@ -520,6 +520,7 @@ static void close_rest(void *ctx)
 static void reset_membership(struct member *m)
 {
     int err = m->abandoned;
+    struct fault warning;
 
     m->is_closing = m->forgets = false;
     m->abandoned = 0;
@@ -529,7 +530,8 @@ static void reset_membership(struct member *m)
     member_list_init(&m->members);
     m->contact_count = 0;
     report_answers(m);
-    member_finish(m, err, err < 0 ? m->error : "");
+    copier_describe_left(m->cfg.options->state_dir, &warning);
+    member_finish(m, err, err < 0 ? m->error : warning.text);
 }
 
 static void after_close(struct member *m)

@@ -188,9 +188,9 @@ static int save(struct copy *c, const struct restic *r)
                   : list(c, r);
 }
 
-bool copy_is_fetched(const struct copy *c)
+bool copy_is_fetched(const char *dir)
 {
-    return access(path_of("%s/labels", c->dir.text).text, F_OK) == 0;
+    return access(path_of("%s/labels", dir).text, F_OK) == 0;
 }
 
 static int complete_fetched(struct copy *c)

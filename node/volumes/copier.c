@@ -11,10 +11,13 @@
 #include "base/text/parse.h"
 #include "node/volumes/btrfs.h"
 #include "node/volumes/copier_impl.h"
+#include "node/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
 #include "runtime/volume/retired.h"
 
+#define VOLUMES_DIR    "runtime/volumes"
+#define COPIES_DIR     VOLUMES_DIR "/.copies"
 #define TICK_MS        1000
 #define RETRY_NS       (30 * NS_PER_S)
 #define EXPIRE_TICK_NS (600 * NS_PER_S)
@@ -286,6 +289,38 @@ static void on_tick(uv_timer_t *timer)
         CHECK(uv_timer_start(timer, on_tick, EXPIRE_TICK_NS / NS_PER_MS + 1, TICK_MS) == 0);
 }
 
+/* --- Copies that outlast a cluster */
+
+struct left_copies {
+    struct path dir, names;
+};
+
+static int note_left(void *arg, UNUSED int dir_fd, const char *id)
+{
+    struct left_copies *left = arg;
+    const struct path dir = path_of("%s/%s", left->dir.text, id), name = staging_name(dir.text);
+    struct volume_sync meta = { 0 };
+
+    if (copy_is_fetched(dir.text) || staging_describe(dir.text, &meta, &(struct fault){ "" }) != 1)
+        return 0;
+    fields_deinit(&volume_sync_type, &meta);
+    left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
+    return 0;
+}
+
+void copier_describe_left(const char *state_dir, struct fault *out)
+{
+    struct left_copies left = { .dir = path_of("%s/" COPIES_DIR, state_dir) };
+
+    *out = (struct fault){ "" };
+    IGNORE(dir_each(left.dir.text, note_left, &left)); /* usually absent */
+    if (left.names.text[0] != '\0')
+        fault_set(out, 0,
+                  "this node keeps copies of volumes:%.400s%s; each becomes a volume "
+                  "NAME.copied-ID after `shoal init` or `shoal join`",
+                  left.names.text, strlen(left.names.text) > 400 ? "..." : "");
+}
+
 /* --- Life */
 
 static int note_found(void *arg, UNUSED int dir_fd, const char *name)
@@ -329,9 +364,9 @@ int copier_open(const struct copier_config *cfg, struct copier **out)
     if (c == NULL)
         return -ENOMEM;
     c->cfg = *cfg;
-    c->volumes_dir = path_of("%s/runtime/volumes", cfg->state_dir);
+    c->volumes_dir = path_of("%s/" VOLUMES_DIR, cfg->state_dir);
     /* On the volumes' file system, so that a copy becomes a volume by a new name. */
-    c->copies_dir = path_of("%s/.copies", c->volumes_dir.text);
+    c->copies_dir = path_of("%s/" COPIES_DIR, cfg->state_dir);
     list_init(&c->copies);
     CHECK(uv_timer_init(cfg->loop, &c->timer) == 0);
     c->timer.data = c;

@@ -4,6 +4,7 @@
 #ifndef NODE_VOLUMES_COPIER_H
 #define NODE_VOLUMES_COPIER_H
 
+#include "base/fault.h"
 #include "node/object/dispatch.h"
 #include "node/peer/requests.h"
 #include "node/space/space_rules.h"
@@ -26,6 +27,9 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx);
 
 /* All orders of this node; copies. The runtime is ready. */
 void copier_order(struct copier *c, const struct copy_order_list *orders);
+
+/* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
+void copier_describe_left(const char *state_dir, struct fault *out);
 
 /* PEER_VOLUME_FILES and PEER_VOLUME_SYNC.  ERR_FORBIDDEN: no order to receive this from that node */
 int copier_serve(const struct peer_call *call);

@@ -71,7 +71,7 @@ int run_retire(struct errand *e);
 int run_backup(struct errand *e); /* backup.c */
 int run_hook(struct errand *e);   /* hook.c */
 
-int keep_unordered(struct errand *e);       /* names.c: a complete copy becomes a volume */
-bool copy_is_fetched(const struct copy *c); /* backup.c: from a repository */
+int keep_unordered(struct errand *e);  /* names.c: a complete copy becomes a volume */
+bool copy_is_fetched(const char *dir); /* backup.c: from a repository */
 
 #endif /* NODE_VOLUMES_COPIER_IMPL_H */

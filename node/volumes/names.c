@@ -157,7 +157,7 @@ int keep_unordered(struct errand *e)
     const struct path noted = staging_name(c->dir.text);
     int rc;
 
-    if (copy_is_fetched(c))
+    if (copy_is_fetched(c->dir.text))
         return 0; /* the repository has it */
     rc = keep_staged(e, str_or(noted.text, str_or(c->report.order.volume, "unnamed")));
     return MIN(rc, 0);

@@ -323,6 +323,11 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx)
     on_closed(ctx);
 }
 
+void copier_describe_left(UNUSED const char *state_dir, struct fault *out)
+{
+    *out = (struct fault){ "" };
+}
+
 int copier_serve(UNUSED const struct peer_call *call)
 {
     return ERR_UNSUPPORTED; /* passes do not use the links */

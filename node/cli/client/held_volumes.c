@@ -91,14 +91,15 @@ static void warn(const char *node, const json_t *names, bool are_claimed)
 /* Only managers know the claims. */
 int leave_with_warning(struct invocation *in, const char *query)
 {
-    json_auto_t *info = NULL, *rows = NULL, *own = NULL, *names = NULL;
+    json_auto_t *info = NULL, *rows = NULL, *own = NULL, *names = NULL, *answer = NULL;
 
     if (!ask(in, "/info", &info) || !ask(in, "/volumes", &own))
         return EXIT_ERROR;
     if (json_array_size(at(own, "Volumes")) > 0 && !ask(in, "/cluster/volumes", &rows))
         return EXIT_ERROR;
-    if (exit_of(call(in, "POST", NULL, NULL, "/swarm/leave%s", query)) != EXIT_OK)
+    if (exit_of(call(in, "POST", NULL, &answer, "/swarm/leave%s", query)) != EXIT_OK)
         return EXIT_ERROR;
+    print_warnings(answer);
     names = rows != NULL ? held_volumes(rows, text_at(info, "Swarm.NodeID"))
                          : named_volumes(at(own, "Volumes"));
     warn("this node", names, rows != NULL);

@@ -87,7 +87,7 @@ expect_prints later cat "$(volumes_of 2)"/data.diverged-*/_data/rows
 expect_prints new cat "$(volumes_of 2)"/.copies/*/copy-*/rows
 
 say "-- new managers, which know nothing of the copy, do not cost it"
-expect_exit 0 shoal 2 leave --force
+expect_success 'keeps copies of volumes: data;' shoal 2 leave --force
 expect_exit 0 shoal 2 init --advertise-addr "$(address 2)"
 expect_within 30 has_no_copies 2
 expect_success '^data.copied-' shoal 2 volume ls

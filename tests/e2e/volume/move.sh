@@ -51,6 +51,17 @@ nsenter -t "$(cat "$WORK/3/mounts.pid")" -m mount -t tmpfs -o size=1m none "$(vo
 task=$(rows 1 db)
 expect_error 'no space left.*it is on h2' shoal 1 volume move data h3
 expect_prints "$task" rows 1 db
+
+say "-- and a standby copy stays where it is"
+expect_exit 0 shoal 1 volume standby --every 1h data h1
+expect_error 'no space left' shoal 1 volume standby --every 1h data h3
+expect_success 'it keeps the one on h1' shoal 1 volume status data
+expect_error 'repeat with --yes' shoal 1 volume failover data
+expect_error 'standby copy of volume data was taken' shoal 1 volume failover data
+expect_exit 0 test -s "$(volumes_of 1)"/.copies/*/copy-*/big
+expect_exit 0 shoal 1 volume standby --off data
+expect_within 30 has_no_copies 1
+expect_absent copied shoal 1 volume ls
 expect_within 30 prints_no . nsenter -t "$(cat "$WORK/3/mounts.pid")" -m ls "$(volumes_of 3)/.copies"
 nsenter -t "$(cat "$WORK/3/mounts.pid")" -m umount -l "$(volumes_of 3)/.copies"
 

@@ -46,15 +46,18 @@ api() {
         -H 'Content-Type: application/json' ${4:+--data-binary "$4"}
 }
 ask() { ip netns exec "$CLUSTER-client" curl -sf -m 2 "http://$(address "$1"):${2:-8080}/"; }
+# The same for a load: most of what curl costs is the loading of its libraries, and busybox has none.
+ask_cheaply() { timeout 2 nsenter --net="/run/netns/$CLUSTER-client" busybox wget -q -Y off -O - "http://$(address "$1"):8080/"; }
 
 # within SECONDS COMMAND..: waits until the command succeeds. A long wait asks less often, because asking
 # takes processor time from what it waits for.
 within() {
-    local limit=$1 start=$SECONDS
+    local limit=$1 start=$SECONDS tries=0
     shift
     until "$@" >/dev/null 2>&1; do
         [ $((SECONDS - start)) -lt "$limit" ] || return 1
-        if [ $((SECONDS - start)) -lt 2 ]; then sleep 0.05; else sleep 0.2; fi
+        tries=$((tries + 1))
+        if [ $tries -le 3 ]; then sleep 0.05; elif [ $tries -le 8 ]; then sleep 0.15; else sleep 0.3; fi
     done
 }
 
@@ -122,10 +125,11 @@ expect_ready() { # MANAGER HOST..
 
 # --- Questions about the cluster, asked of manager $1
 
-# rows MANAGER SERVICE: "task node" of every task that should run and does
+# rows MANAGER SERVICE: "task node" of every task that should run and does. Tests poll this most, and jq 1.6
+# needs longer to start than the command to answer.
 rows() {
-    shoal "$1" service ps "$2" --format json | jq -r \
-        'select(.DESIRED == "running" and (.STATE | startswith("running"))) | .ID + " " + .NODE'
+    shoal "$1" service ps "$2" --format json |
+        sed -n 's/.*"ID":"\([^"]*\)".*"NODE":"\([^"]*\)".*"DESIRED":"running".*"STATE":"running.*/\1 \2/p'
 }
 running() { [ "$(rows "$1" "$2" | wc -l)" -eq "$3" ]; }                      # MANAGER SERVICE COUNT
 running_off() { [ "$(rows "$1" "$2" | grep -vcw "h$4")" -eq "$3" ]; }        # .. not on HOST
@@ -142,13 +146,16 @@ runs_command() {
 runs_no_command() { ! runs_command "$@"; }
 # containers HOST: "id pid" of every container that lives there: the same as long as nobody touched it
 containers() {
-    local dir pid
+    local dir pid stat fields oldest began
     group_dirs "/$GROUP/h$1/*" | while read -r dir; do
-        # The oldest, not the lowest: numbers begin again at the end of their range.
-        pid=$(sed 's|.*|/proc/&/stat|' "$dir/cgroup.procs" 2>/dev/null | xargs -r cat 2>/dev/null |
-            awk '{ pid = $1; sub(/.*\) /, ""); print $20, pid }' | sort -n | head -n 1 | cut -d ' ' -f 2)
-        [ -z "$pid" ] || echo "${dir##*/} $pid"
-    done | sort -u
+        oldest='' # not the lowest: numbers begin again at the end of their range
+        for pid in $(<"$dir/cgroup.procs"); do
+            read -r stat <"/proc/$pid/stat" || continue
+            read -ra fields <<<"${stat##*) }"
+            [ -n "$oldest" ] && ((fields[19] > began || (fields[19] == began && pid > oldest))) || oldest=$pid began=${fields[19]}
+        done
+        [ -z "$oldest" ] || echo "${dir##*/} $oldest"
+    done 2>/dev/null | sort -u
 }
 
 # --- Load: a command again and again; what it answered is counted.
@@ -286,10 +293,7 @@ make_image() { # [PROGRAM..]
     # Static programs cannot resolve names through glibc: curl, with its libraries, can.
     for program in curl "$@"; do
         cp -L "$(command -v "$program")" "$root/bin/$program"
-        ldd "$(command -v "$program")" | grep -o '/[^ ]*' | while read -r library; do
-            mkdir -p "$root$(dirname "$library")"
-            cp "$library" "$root$library"
-        done
+        ldd "$(command -v "$program")" | grep -o '/[^ ]*' | xargs -r cp -L --parents -t "$root"
     done
     cp --parents /lib/*/libnss_{dns,files}.so.2 "$root" 2>/dev/null || true # glibc before 2.34 loads them
     echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
@@ -304,17 +308,28 @@ web_server() { # TEXT
 
 # --- The end
 
-group_dirs() { find /sys/fs/cgroup -maxdepth 4 -type d -path "*$1" 2>/dev/null; }
-group_pids() { group_dirs "$1" | while read -r dir; do find "$dir" -name cgroup.procs -exec cat {} +; done | sort -un; }
+group_dirs() { # /PATTERN: in every hierarchy
+    local - hierarchy dir
+    set +f
+    for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/*; do
+        [ ! -L "$hierarchy" ] || continue
+        for dir in "$hierarchy"$1; do [ ! -d "$dir" ] || echo "$dir"; done
+    done
+}
+group_find() { # /PATTERN EXPRESSION..: find, below these groups
+    local dirs
+    mapfile -t dirs < <(group_dirs "$1")
+    [ ${#dirs[@]} = 0 ] || find "${dirs[@]}" "${@:2}"
+}
+group_pids() { group_find "$1" -name cgroup.procs -exec cat {} + | sort -un; }
 group_kill() { # with cgroup v1, a frozen process dies only when it is thawed
     local pid state
     for pid in $(group_pids "$1"); do kill -9 "$pid" 2>/dev/null || true; done
-    for state in $(group_dirs "$1" | xargs -r -I{} find {} -name freezer.state); do echo THAWED >"$state" || true; done
+    for state in $(group_find "$1" -name freezer.state); do echo THAWED >"$state" || true; done
 }
 group_gone() {
-    local dir
     group_kill "$1"
-    for dir in $(group_dirs "$1"); do find "$dir" -depth -type d -exec rmdir {} +; done
+    group_find "$1" -depth -type d -exec rmdir {} +
     [ -z "$(group_dirs "$1")" ]
 }
 

@@ -134,7 +134,7 @@ start_work() {
     expect_running 1 web 4
     start_db 4
     for i in 1 2 3 4; do within 20 ask "$i" || fail "host $i does not answer"; done
-    for i in 1 2 3 4; do LOAD_PAUSE=0.1 load_start "host$i" ask "$i"; done
+    for i in 1 2 3 4; do LOAD_PAUSE=0.1 load_start "host$i" ask_cheaply "$i"; done
     CONTAINERS=$(all_containers)
     [ "$(wc -l <<<"$CONTAINERS")" -ge 5 ] || fail "the containers cannot be listed: $CONTAINERS"
 }

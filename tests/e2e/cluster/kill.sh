@@ -22,7 +22,7 @@ shoal 1 service create -d --name work --replicas 2 --network back web:1 sleep 1d
 expect_running 1 web 4
 expect_running 1 work 2
 for i in $hosts; do within 10 ask "$i" || fail "host $i does not answer"; done
-for i in $hosts; do LOAD_PAUSE=0.1 load_start "host$i" ask "$i"; done
+for i in $hosts; do LOAD_PAUSE=0.1 load_start "host$i" ask_cheaply "$i"; done
 
 another_manager() { for i in 1 2 3; do [ "$i" = "$1" ] || { echo "$i"; return; }; done; }
 

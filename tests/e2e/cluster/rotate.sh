@@ -23,7 +23,7 @@ each_its_own() {
 }
 within 20 each_its_own || fail "hosts do not answer by their own web servers"
 
-for i in 1 2 3; do LOAD_PAUSE=0.02 load_start "host$i" ask "$i"; done
+for i in 1 2 3; do LOAD_PAUSE=0.02 load_start "host$i" ask_cheaply "$i"; done
 
 say "-- the gossip key changes when a node is removed"
 host_kill 4

@@ -57,6 +57,7 @@ struct overlay_published {
     struct ip_addr addr; /* only at this address of a host; none = all */
     char ifname
         [OVERLAY_IFNAME_MAX]; /* only through this interface, and for the host itself; "" = all */
+    bool spares_loopback;     /* not at 127.0.0.0/8 and ::1; only without `addr` */
 };
 
 struct overlay_service {

@@ -197,6 +197,7 @@ static void add_ports(struct agent_driver *d, const struct service_record *s,
             .protocol = p->protocol == PORT_UDP ? IPPROTO_UDP : IPPROTO_TCP,
             .published_port = (uint16_t)p->published_port,
             .target_port = (uint16_t)p->target_port,
+            .spares_loopback = ports_spares_loopback(d->ports, &wish),
         };
 
         if (parse_addr(p->address, &port.addr) < 0)

@@ -33,7 +33,7 @@ struct port_entry {
     bool is_elsewhere; /* another node has its address; it may move here */
     bool has_stopped;  /* the program did not listen at the last check, nor at any since ... */
     mono_ns stopped_at;
-    bool is_withheld; /* from the overlay */
+    bool is_withheld; /* from the overlay, wholly or on loopback */
 };
 
 void ports_init(struct ports *p)
@@ -97,7 +97,7 @@ int ports_load(struct ports *p, const struct saved_ports *saved, mono_ns now)
 
         if (e == NULL)
             return -ENOMEM;
-        set_result(e, s->use > PORT_RESERVED ? PORT_LEFT : (enum port_use)s->use,
+        set_result(e, s->use > PORT_LEFT_ON_LOOPBACK ? PORT_LEFT : (enum port_use)s->use,
                    str_or_empty(s->program));
         e->is_host_mode = s->is_host_mode;
         e->wanted_at = now;
@@ -157,6 +157,8 @@ int ports_want(struct ports *p, const struct port_wish *wish, mono_ns now)
     e->is_wanted = true;
     e->is_overridden = e->is_overridden || wish->is_overridden;
     e->is_host_mode = wish->port->publish_mode == PUBLISH_HOST;
+    if (e->is_host_mode && e->use == PORT_LEFT_ON_LOOPBACK)
+        e->use = PORT_HIDING; /* its mode has changed */
     e->service_id = wish->service_id;
     e->protocol = wish->port->protocol;
     e->port = (uint16_t)wish->port->published_port;
@@ -254,8 +256,8 @@ static bool is_loopback(const struct ip_addr *a)
     return a->len == IP4_LEN ? a->bytes[0] == 127 : ip_equal(a, &six);
 }
 
-/* The rules cannot spare one address. Where the program has only clients on this node, closing the port
- * to all others would do more harm than hiding it. */
+/* The rules can spare only loopback, and only in ingress mode. Where the program has only clients on this
+ * node, closing the port to all others would do more harm than hiding it. */
 static enum port_use use_beside(const struct port_entry *e, const struct overlay_listener *l,
                                 const struct overlay_listeners *found)
 {
@@ -271,8 +273,10 @@ static enum port_use use_beside(const struct port_entry *e, const struct overlay
                    : PORT_SERVED;
     if (is_on_all)
         return PORT_LEFT;
+    if (is_loopback(&l->addr) && !e->is_host_mode)
+        return PORT_LEFT_ON_LOOPBACK;
     if (is_loopback(&l->addr)) /* ports in host mode do not answer at ::1 */
-        return e->is_host_mode && l->addr.len == IP6_LEN ? PORT_SERVED : PORT_HIDING;
+        return l->addr.len == IP6_LEN ? PORT_SERVED : PORT_HIDING;
     return e->ifname[0] == '\0' || host_has(found, &l->addr, e->ifname) ? PORT_LEFT : PORT_HIDING;
 }
 
@@ -289,12 +293,18 @@ static enum port_use judge(const struct port_entry *e, const struct overlay_list
     for (size_t i = 0; i < found->all.count && worst != PORT_LEFT; i++) {
         enum port_use use = use_beside(e, &found->all.items[i], found);
 
-        if (use != PORT_SERVED) {
+        if (use == PORT_LEFT || use == PORT_LEFT_ON_LOOPBACK ||
+            (use == PORT_HIDING && worst == PORT_SERVED)) {
             worst = use;
             *program = found->all.items[i].program;
         }
     }
     return worst;
+}
+
+static bool is_served_beside_program(const struct port_entry *e)
+{
+    return e->use == PORT_HIDING || e->use == PORT_LEFT_ON_LOOPBACK;
 }
 
 /* True: its result has changed. */
@@ -306,7 +316,7 @@ static bool check_port(struct port_entry *e, const struct overlay_listeners *fou
 
     e->is_elsewhere = use == PORT_LEFT && !ip_is_none(&e->addr) && !is_loopback(&e->addr) &&
                       !host_has(found, &e->addr, NULL);
-    if (e->is_judged && (use == e->use || (e->use == PORT_HIDING && use != PORT_SERVED))) {
+    if (e->is_judged && (use == e->use || (is_served_beside_program(e) && use != PORT_SERVED))) {
         e->has_stopped = false;
         return false;
     }
@@ -351,11 +361,18 @@ bool ports_check(struct ports *p, const struct overlay_listeners *found,
 
 /* --- For the overlay */
 
+bool ports_spares_loopback(const struct ports *p, const struct port_wish *wish)
+{
+    const struct port_entry *e = find(p, wish);
+
+    return e != NULL && e->use == PORT_LEFT_ON_LOOPBACK && !wish->is_overridden;
+}
+
 bool ports_admit(struct ports *p, const struct port_wish *wish)
 {
     struct port_entry *e = find(p, wish);
 
-    if (e != NULL && !is_open(e, wish->is_overridden))
+    if (e != NULL && (!is_open(e, wish->is_overridden) || ports_spares_loopback(p, wish)))
         e->is_withheld = true;
     return is_open(e, wish->is_overridden);
 }
@@ -373,7 +390,8 @@ void ports_released_are_open(struct ports *p)
     for (const struct omap_node *n = omap_first(&p->by_key); n != NULL; n = omap_next(n)) {
         struct port_entry *e = omap_value(n);
 
-        e->is_withheld = e->is_withheld && !is_open(e, /*is_overridden=*/false);
+        e->is_withheld = e->is_withheld &&
+                         (!is_open(e, /*is_overridden=*/false) || e->use == PORT_LEFT_ON_LOOPBACK);
     }
 }
 

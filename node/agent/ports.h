@@ -79,7 +79,8 @@ bool ports_check(struct ports *p, const struct overlay_listeners *found,
 
 /* Whether the port may be opened. One that is not judged yet may not. */
 bool ports_admit(struct ports *p, const struct port_wish *wish);
-/* It was not admitted, and would be now. */
+bool ports_spares_loopback(const struct ports *p, const struct port_wish *wish);
+/* It was not admitted, or not on loopback, and may have to be given to the overlay again. */
 bool ports_is_released(const struct ports *p, const struct port_wish *wish);
 void ports_released_are_open(struct ports *p);
 

@@ -27,6 +27,11 @@ bool port_conflict_is_overridden(const struct task_spec *spec)
     return spec->container != NULL && strcmp(label_of(spec->container), "true") == 0;
 }
 
+bool port_conflict_is_served(const struct port_conflict *c)
+{
+    return c->use == PORT_HIDING || c->use == PORT_LEFT_ON_LOOPBACK;
+}
+
 const char *port_conflict_text(const struct port_conflict *c, char out[PORT_CONFLICT_TEXT_MAX])
 {
     const char *program = str_or(c->program, "a program");
@@ -42,6 +47,9 @@ const char *port_conflict_text(const struct port_conflict *c, char out[PORT_CONF
     else if (c->use == PORT_HIDING)
         (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
                        "%s is served, and hides %s from the node's own processes", ports, program);
+    else if (c->use == PORT_LEFT_ON_LOOPBACK)
+        (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
+                       "%s is served, except on loopback, where it is left to %s", ports, program);
     else
         (void)snprintf(out, PORT_CONFLICT_TEXT_MAX, "%s is left to %s, which %s on it", ports,
                        program, c->has_stopped ? "has stopped listening" : "listens");
@@ -56,6 +64,10 @@ const char *port_conflict_remedy(const struct port_conflict *c, char out[PORT_CO
         (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
                        "publish another port, or this one on one address; if it is intended, set "
                        "the container label " TAKE_PORTS_LABEL "=true");
+    else if (c->use == PORT_LEFT_ON_LOOPBACK)
+        (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
+                       "reach the service at another address of the node, or take loopback too "
+                       "with the container label " TAKE_PORTS_LABEL "=true");
     else
         (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
                        "publish another port; or move the program, and the service gets the port "

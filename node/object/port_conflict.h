@@ -18,9 +18,10 @@
 /* A number on the wire and on disk. */
 enum port_use {
     PORT_SERVED = 0,
-    PORT_LEFT = 1,     /* to the program */
-    PORT_HIDING = 2,   /* served; the program had only clients on its own node */
-    PORT_RESERVED = 3, /* the nodes talk to each other through it, so no label takes it */
+    PORT_LEFT = 1,             /* to the program */
+    PORT_HIDING = 2,           /* served; the program had only clients on its own node */
+    PORT_RESERVED = 3,         /* the nodes talk to each other through it, so no label takes it */
+    PORT_LEFT_ON_LOOPBACK = 4, /* and served at all other addresses */
 };
 
 /* Ports of one service that meet the same program. */
@@ -51,6 +52,9 @@ FIELDS_STRUCT(port_question, PORT_QUESTION_FIELDS);
 /* ERR_INVALID */
 NODISCARD int port_conflict_check_label(const struct task_container *c, struct fault *err);
 bool port_conflict_is_overridden(const struct task_spec *spec);
+
+/* Whether clients on other machines reach the service all the same. */
+bool port_conflict_is_served(const struct port_conflict *c);
 
 /* "port 22/tcp is left to sshd, which listens on it". Both return `out`. */
 const char *port_conflict_text(const struct port_conflict *c, char out[PORT_CONFLICT_TEXT_MAX]);

@@ -296,6 +296,7 @@ static bool ports_equal(const struct service_group *g, const struct overlay_serv
         if (g->ports[i].protocol != s->ports[i].protocol ||
             g->ports[i].published_port != s->ports[i].published_port ||
             g->ports[i].target_port != s->ports[i].target_port ||
+            g->ports[i].spares_loopback != s->ports[i].spares_loopback ||
             !ip_equal(&g->ports[i].addr, &s->ports[i].addr) ||
             strcmp(g->ports[i].ifname, s->ports[i].ifname) != 0)
             return false;

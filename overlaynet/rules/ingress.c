@@ -224,6 +224,16 @@ static int write_guard(const struct overlay_published *port, enum ingress_side s
                       ip_format(&port->addr, text), match);
 }
 
+static int write_loopback_guard(const struct overlay_published *port, struct buf *out)
+{
+    const char *protocol = port->protocol == PROTOCOL_TCP ? "tcp" : "udp";
+
+    return buf_printf(out,
+                      "    ip daddr 127.0.0.0/8 %s dport %u return\n"
+                      "    ip6 daddr ::1 %s dport %u return\n",
+                      protocol, port->published_port, protocol, port->published_port);
+}
+
 int ingress_write_guards(const struct services_table *table, const struct id *networks,
                          size_t count, enum ingress_side side, struct buf *out)
 {
@@ -236,8 +246,11 @@ int ingress_write_guards(const struct services_table *table, const struct id *ne
         while (rc == 0 && net != NULL && map_next(&net->groups, &it)) {
             const struct service_group *g = it.value;
 
-            for (size_t k = 0; rc == 0 && k < g->port_count; k++)
+            for (size_t k = 0; rc == 0 && k < g->port_count; k++) {
                 rc = write_guard(&g->ports[k], side, out);
+                if (rc == 0 && g->ports[k].spares_loopback)
+                    rc = write_loopback_guard(&g->ports[k], out);
+            }
         }
     }
     return rc;

@@ -51,8 +51,8 @@ NODISCARD int ingress_write_host(const struct services_table *table, const struc
                                  const struct id *networks, size_t count, enum ingress_form form,
                                  struct buf *out);
 
-/* Appends the rules among those that keep connections from ports on one address or interface. When they
- * change, new contents do not suffice.  ERR_TOO_LARGE, -ENOMEM */
+/* Appends the rules among those that keep connections from ports that are not on all addresses and
+ * interfaces. When they change, new contents do not suffice.  ERR_TOO_LARGE, -ENOMEM */
 enum ingress_side { INGRESS_FROM_OUTSIDE, INGRESS_FROM_HERE };
 NODISCARD int ingress_write_guards(const struct services_table *table, const struct id *networks,
                                    size_t count, enum ingress_side side, struct buf *out);

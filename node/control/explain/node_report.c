@@ -315,7 +315,8 @@ static void check_port_conflicts(struct checkup *c, const struct node_report *r)
         const struct port_conflict *p = &r->ports.items[i];
         char text[PORT_CONFLICT_TEXT_MAX], remedy[PORT_CONFLICT_TEXT_MAX];
 
-        report(c, FINDING_PORT_CONFLICT, p->use == PORT_HIDING ? SEVERITY_NOTE : SEVERITY_WARNING,
+        report(c, FINDING_PORT_CONFLICT,
+               port_conflict_is_served(p) ? SEVERITY_NOTE : SEVERITY_WARNING,
                port_conflict_remedy(p, remedy), "service %s: %s", str_or_empty(p->service),
                port_conflict_text(p, text));
     }

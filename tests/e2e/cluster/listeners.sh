@@ -20,6 +20,7 @@ listen() { # HOST PORT ADDRESS-OF-SOCAT
 answer() { echo who | ip netns exec "$CLUSTER-client" timeout 5 socat -t 3 - "$1" 2>/dev/null; }
 is() { [ "$(answer "${4:-tcp}:$(address "$2"):$3")" = "$1" ]; } # WHO HOST PORT [PROTOCOL]
 leads_to() { within 60 is "$@" || fail "port $3 of host $2 does not lead to the $1"; }
+on_loopback() { [ "$(echo who | host 1 timeout 5 socat -t 3 - tcp:127.0.0.53:53 2>/dev/null)" = "$1" ]; } # WHO
 server='exec socat TCP-LISTEN:80,fork,reuseaddr SYSTEM:"read x; echo service"'
 stack() { # LABEL
     cat >"$WORK/compose.yml" <<YAML
@@ -50,10 +51,11 @@ say "-- the deploy succeeds, and warns"
 stack false
 expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yml" app
 expect_match 'service app_git on node h1: port 54/udp is left to socat.*shoal.take-ports=true'
-expect_match 'port 53/tcp is served, and hides socat'
+expect_match 'port 53/tcp is served, except on loopback, where it is left to socat'
 expect_match 'port 55/tcp is left to a standalone container'
 leads_to service 1 22
 leads_to service 1 53
+expect_within 60 on_loopback program
 leads_to program 1 54 udp
 leads_to container 1 55
 
@@ -92,9 +94,11 @@ stack true
 expect_exit 0 docker_on 1 stack deploy --resolve-image never -c "$WORK/compose.yml" app
 leads_to service 2 22
 leads_to service 2 24
+expect_within 60 on_loopback service
 expect_absent app_git:.port shoal 1 doctor
 stack false
 expect_success 'on node h2: port 22/tcp' shoal 1 stack deploy -d -c "$WORK/compose.yml" app
 leads_to program 2 22
 leads_to program 2 24
+expect_within 60 on_loopback program
 say "ok"

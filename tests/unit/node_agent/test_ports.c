@@ -104,8 +104,9 @@ static const char *said(void)
     return text;
 }
 
-#define LEFT  "port 22/tcp is left to sshd, which listens on it"
-#define HIDES "port 22/tcp is served, and hides sshd from the node's own processes"
+#define LEFT   "port 22/tcp is left to sshd, which listens on it"
+#define HIDES  "port 22/tcp is served, and hides sshd from the node's own processes"
+#define SPARES "port 22/tcp is served, except on loopback, where it is left to sshd"
 
 TEST(test_a_port_is_left_where_it_would_take_a_programs_clients)
 {
@@ -118,8 +119,8 @@ TEST(test_a_port_is_left_where_it_would_take_a_programs_clients)
         { "", "0.0.0.0", false, LEFT },
         { "", "10.0.0.1", false, LEFT },
         { "", "fd00::1", false, LEFT },
-        { "", "127.0.0.53", true, HIDES },
-        { "", "::1", true, HIDES },
+        { "", "127.0.0.53", true, SPARES },
+        { "", "::1", true, SPARES },
         { "10.0.0.1", "", false, LEFT },
         { "10.0.0.1", "0.0.0.0", false, LEFT },
         { "10.0.0.1", "10.0.0.1", false, LEFT },
@@ -133,6 +134,7 @@ TEST(test_a_port_is_left_where_it_would_take_a_programs_clients)
         { "wg0", "0.0.0.0", false, LEFT },
         { "wg0", "10.9.0.1", false, LEFT },
         { "wg0", "10.0.0.1", true, HIDES },
+        { "wg0", "127.0.0.1", true, SPARES },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -210,6 +212,39 @@ TEST(test_a_port_goes_to_the_service_when_its_program_stays_away)
     ports_released_are_open(&ports);
     assert_false(ports.has_released || ports_is_released(&ports, &wish));
     assert_true(ports_admit(&ports, &wish));
+}
+
+TEST(test_loopback_is_spared_until_its_program_stays_away)
+{
+    listener.addr = addr_of("127.0.0.53");
+    assert_true(publish() && ports_spares_loopback(&ports, &wish));
+    reboot();
+    listener.addr = addr_of("0.0.0.0");
+    assert_true(publish());
+    pass(2 * PORT_RELEASE_NS);
+    assert_true(publish() && ports_spares_loopback(&ports, &wish));
+    ports_released_are_open(&ports); /* those of other services */
+    found.all.count = 0;
+    pass(PORT_RELEASE_NS + PORT_CHECK_NS);
+    assert_true(ports.has_released && ports_is_released(&ports, &wish));
+    assert_false(ports_spares_loopback(&ports, &wish));
+}
+
+TEST(test_loopback_is_not_spared_with_the_label_or_in_host_mode)
+{
+    listener.addr = addr_of("127.0.0.53");
+    wish.is_overridden = true;
+    assert_true(publish() && !ports_spares_loopback(&ports, &wish));
+    wish.is_overridden = false;
+    assert_true(publish() && ports_spares_loopback(&ports, &wish));
+    port.publish_mode = PUBLISH_HOST;
+    assert_true(publish());
+    assert_string_equal(said(), HIDES);
+    start_over();
+    listener.addr = addr_of("127.0.0.53");
+    port.publish_mode = PUBLISH_HOST;
+    assert_true(publish());
+    assert_string_equal(said(), HIDES);
 }
 
 TEST(test_the_label_takes_a_port_and_without_it_the_port_is_judged_again)
@@ -292,6 +327,8 @@ int main(void)
         ON_NODE(test_a_served_port_stays_served_also_after_a_boot),
         ON_NODE(test_a_left_port_stays_left_while_its_program_starts),
         ON_NODE(test_a_port_goes_to_the_service_when_its_program_stays_away),
+        ON_NODE(test_loopback_is_spared_until_its_program_stays_away),
+        ON_NODE(test_loopback_is_not_spared_with_the_label_or_in_host_mode),
         ON_NODE(test_the_label_takes_a_port_and_without_it_the_port_is_judged_again),
         ON_NODE(test_the_clusters_ports_are_kept_before_they_are_open_and_against_the_label),
         ON_NODE(test_a_result_outlasts_a_gap_in_the_rows_but_not_the_ports_removal),

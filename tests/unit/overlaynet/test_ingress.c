@@ -264,6 +264,23 @@ TEST(test_a_port_on_loopback_is_closed_to_neighbours)
     assert_int_equal(count_of("meta nfproto ipv6 tcp dport 99 return"), 2);
 }
 
+TEST(test_a_port_can_spare_loopback)
+{
+    struct overlay_published port = { .protocol = 17, .published_port = 53, .target_port = 80 };
+    const struct overlay_service s = { .network_id = services_id("blue"),
+                                       .service_id = services_id("own"),
+                                       .name = "own",
+                                       .ports = &port,
+                                       .port_count = 1 };
+
+    assert_int_equal(services_table_set(&table, &s), 1);
+    port.spares_loopback = true;
+    assert_int_equal(services_table_set(&table, &s), 1);
+    write_host("far");
+    assert_int_equal(count_of("ip daddr 127.0.0.0/8 udp dport 53 return"), 4);
+    assert_int_equal(count_of("ip6 daddr ::1 udp dport 53 return"), 4);
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -276,6 +293,7 @@ int main(void)
         CASE(test_ip6_backends_of_published_ports_are_neighbours),
         CASE(test_the_table_of_the_host),
         CASE(test_a_port_on_loopback_is_closed_to_neighbours),
+        CASE(test_a_port_can_spare_loopback),
     };
 
     return cmocka_run_group_tests_name("ingress", tests, NULL, NULL);

@@ -590,7 +590,6 @@ TEST(test_a_running_task_gets_the_port_that_a_program_has_given_up)
     assert_int_equal(publish_decide(w.driver, later), 0);
     assert_int_equal(publish_decide(w.driver, later + PORT_RELEASE_NS), 0);
     agent_driver_described(w.driver); /* wakes it */
-    ;
     driver_world_until(&w, has_published);
     driver_world_deinit(&w);
 }

@@ -11,6 +11,7 @@
 /* A bit for each number. */
 struct overlay_port_set {
     uint8_t bits[(UINT16_MAX + 1) / 8];
+    bool has_udp; /* else only TCP sockets are read */
 };
 
 static inline void overlay_port_set_add(struct overlay_port_set *s, uint16_t port)
@@ -53,7 +54,7 @@ enum overlay_naming {
     OVERLAY_WITH_NAMES, /* if there are listeners, it looks at the open files of all processes */
 };
 
-/* Those on `ports`, of both protocols. The caller frees both lists, also after an error.
+/* Those on `ports`. The caller frees both lists, also after an error.
  *   -ENOMEM, errors of the kernel */
 NODISCARD int overlay_listeners_read(const struct overlay *o, const struct overlay_port_set *ports,
                                      enum overlay_naming naming, struct overlay_listeners *out);

@@ -229,6 +229,7 @@ bool ports_to_check(const struct ports *p, struct overlay_port_set *out,
         if (!is_watched(e))
             continue;
         overlay_port_set_add(out, e->port);
+        out->has_udp = out->has_udp || e->protocol == PORT_UDP;
         has_any = true;
         if (!e->is_judged)
             *naming = OVERLAY_WITH_NAMES;

@@ -114,9 +114,11 @@ static int read_table(const char *name, uint8_t protocol, const struct overlay_p
 int sockets_read(const struct overlay_port_set *ports, struct overlay_listeners *out)
 {
     static const char *const tables[] = { "tcp", "tcp6", "udp", "udp6" };
+    /* For each page of a UDP table, the kernel walks all sockets before it. */
+    size_t count = ports->has_udp ? ARRAY_LEN(tables) : 2;
     int rc = 0;
 
-    for (size_t i = 0; i < ARRAY_LEN(tables) && rc == 0; i++)
+    for (size_t i = 0; i < count && rc == 0; i++)
         rc = read_table(tables[i], tables[i][0] == 't' ? IPPROTO_TCP : IPPROTO_UDP, ports, out);
     return rc;
 }

@@ -13,7 +13,7 @@ static size_t count_own(uint16_t port, uint8_t protocol)
 {
     const struct ip_addr loopback = ip4_of_u32(INADDR_LOOPBACK);
     struct overlay_listeners found = { 0 };
-    struct overlay_port_set ports = { 0 };
+    struct overlay_port_set ports = { .has_udp = protocol == IPPROTO_UDP };
     size_t count = 0;
 
     overlay_port_set_add(&ports, port);
@@ -51,6 +51,24 @@ TEST(test_only_sockets_that_take_new_clients_are_listeners)
     }
 }
 
+TEST(test_udp_sockets_are_read_only_on_request)
+{
+    struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
+    int fd = socket(AF_INET, SOCK_DGRAM, 0);
+    struct overlay_listeners found = { 0 };
+    struct overlay_port_set ports = { 0 };
+    socklen_t len = sizeof(at);
+
+    assert_int_equal(bind(fd, (struct sockaddr *)&at, len), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
+    overlay_port_set_add(&ports, ntohs(at.sin_port));
+    assert_int_equal(sockets_read(&ports, &found), 0);
+    for (size_t i = 0; i < found.all.count; i++)
+        assert_int_equal(found.all.items[i].protocol, IPPROTO_TCP);
+    free(found.all.items);
+    assert_int_equal(close(fd), 0);
+}
+
 TEST(test_an_ipv6_socket_may_stand_for_ipv4)
 {
     const struct ip_addr loopback = ip4_of_u32(INADDR_LOOPBACK);
@@ -70,6 +88,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_sockets_that_take_new_clients_are_listeners),
+        cmocka_unit_test(test_udp_sockets_are_read_only_on_request),
         cmocka_unit_test(test_an_ipv6_socket_may_stand_for_ipv4),
     };
 

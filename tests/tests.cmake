@@ -1,5 +1,5 @@
 # A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
-# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, clients, lint, mutation.
+# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, clients, machine, lint, mutation.
 enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
@@ -210,12 +210,13 @@ endif()
 # --- Scripts
 
 # A script's test is named by its path below tests/.
-file(GLOB scripts CONFIGURE_DEPENDS tests/e2e/*.sh tests/e2e/*/*.sh tests/clients/*.sh tests/lint/*.sh)
+file(GLOB scripts CONFIGURE_DEPENDS tests/e2e/*.sh tests/e2e/*/*.sh tests/clients/*.sh tests/lint/*.sh
+  tests/machine/*.sh)
 list(FILTER scripts EXCLUDE REGEX "/lib[^/]*\\.sh$")
 foreach(script ${scripts})
   file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR}/tests ${script})
   string(REGEX REPLACE "\\.sh$" "" name ${name})
-  if(name MATCHES "^lint/")
+  if(name MATCHES "^(lint|machine)/")
     shoal_add_test(${name} 3000 bash ${script})
   elseif(name STREQUAL "e2e/stack/tutorial") # the work of several tests
     shoal_add_test(${name} 1200 bash ${script})

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# image.sh DIR [bare]: DIR/disk, DIR/vmlinuz and DIR/initrd of a Debian 12 as users have it, with systemd,
+# image.sh DIR: DIR/disk, DIR/vmlinuz and DIR/initrd of a Debian 12 as users have it, with systemd,
 # its own kernel, and Shoal as `cmake --install` lays it down. Besides what Debian calls the minimum
-# it has the packages that shoal-daemon(8) names, and what a test needs: TEST_PACKAGES. A bare one has
-# neither those nor Shoal, but an sshd.
+# it has the packages that shoal-daemon(8) names, and what a test needs: TEST_PACKAGES.
 #
 # The part without Shoal is made once and kept in DIR/base: it comes from the Debian mirror that this
 # machine is set up with. KERNEL (linux-image-cloud-amd64) is the package with the kernel.
 set -euo pipefail
-dir=$1 kind=${2:-}
+dir=$1
 base=$dir/base
 KERNEL=${KERNEL:-linux-image-cloud-amd64}
 SYSTEM_PACKAGES="apparmor systemd-sysv dbus udev kmod iproute2 procps"
@@ -114,17 +113,13 @@ install_shoal() {
 }
 
 mkdir -p "$dir"
-if [ "$kind" = bare ]; then
-    needed=openssh-server
-else
-    needed="$TEST_PACKAGES ${RUN_PACKAGES:?} $(libraries "${SHOAL_BUILD:?}/shoal" | tr '\n' ' ')"
-fi
+needed="$TEST_PACKAGES ${RUN_PACKAGES:?} $(libraries "${SHOAL_BUILD:?}/shoal" | tr '\n' ' ')"
 if [ "$(cat "$base.list" 2>/dev/null)" != "$KERNEL $SYSTEM_PACKAGES $needed" ]; then
     make_base "$needed"
     echo "$KERNEL $SYSTEM_PACKAGES $needed" >"$base.list"
 fi
 configure
-[ "$kind" = bare ] || install_shoal
+install_shoal
 cp "$(ls "$base"/boot/vmlinuz-*)" "$dir/vmlinuz"
 cp "$(ls "$base"/boot/initrd.img-*)" "$dir/initrd"
 rm -f "$dir/disk"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./dev vm [v2|v1|hybrid|standalone|cluster|first-hour]..: Shoal on stock Debian 12 with its own kernel and systemd,
+# ./dev vm [v2|v1|hybrid|standalone|cluster]..: Shoal on stock Debian 12 with its own kernel and systemd,
 # in virtual machines; all parts unless some are named. MEMORY (768) MB for each; KERNEL is another
 # package of the kernel than linux-image-cloud-amd64; KEEP=1 keeps consoles and disks; SLOW=20 waits
 # so many times as long as a quick machine needs (1 with KVM, else 6), for one that is busy besides;
@@ -13,15 +13,14 @@ WORK=$(mktemp -d /tmp/shoal-vm.XXXXXX)
 . ./machine.sh
 . ./standalone.sh
 . ./cluster.sh
-. ./first_hour.sh
 
 for part in "$@"; do
     case $part in
-    v2 | v1 | hybrid | standalone | cluster | first-hour) ;;
-    *) echo "usage: ./dev vm [v2|v1|hybrid|standalone|cluster|first-hour].." >&2; exit 2 ;;
+    v2 | v1 | hybrid | standalone | cluster) ;;
+    *) echo "usage: ./dev vm [v2|v1|hybrid|standalone|cluster].." >&2; exit 2 ;;
     esac
 done
-[ $# -gt 0 ] || set -- v2 v1 hybrid standalone cluster first-hour
+[ $# -gt 0 ] || set -- v2 v1 hybrid standalone cluster
 
 end() {
     trap '' INT TERM HUP EXIT
@@ -31,8 +30,7 @@ end() {
 trap end EXIT
 trap 'exit 130' INT TERM HUP
 
-[ "$*" = first-hour ] || flock "$IMAGE.lock" bash ./image.sh "$IMAGE" || exit 1
-[[ $* != *first-hour* ]] || flock "$IMAGE.lock" bash ./image.sh "$BARE" bare || exit 1
+flock "$IMAGE.lock" bash ./image.sh "$IMAGE" || exit 1
 vms_up
 for part in "$@"; do
     case $part in
@@ -41,7 +39,6 @@ for part in "$@"; do
     hybrid) machine hybrid systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=0 ;;
     standalone) standalone ;;
     cluster) cluster ;;
-    first-hour) first_hour ;;
     esac
 done
 printf '%d passed, %d failed\n' $PASSED $FAILED

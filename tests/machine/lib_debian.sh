@@ -151,7 +151,7 @@ debian_start() { # NAME ADDRESS: the packages of Shoal are in /srv/shoal
 # --- What a removal must not leave
 
 kernel_state() { # NAME
-    on "$1" 'ip -br link | cut -d " " -f 1; ip rule; ip -6 rule; ip route; sed -n "\|/srv/shoal|d; /shoal/p" /proc/mounts
+    on "$1" 'ip -br link | sed "s,[@ ].*,,"; ip rule; ip -6 rule; ip route; sed -n "\|/srv/shoal|d; /shoal/p" /proc/mounts
         cd /proc/sys/net && grep . ipv4/ip_forward ipv?/conf/{all,default,eth0}/forwarding' && host "$1" nft list ruleset
 }
 

@@ -189,5 +189,6 @@ for i in 1 2 3; do expect_within 120 shows_entry $i; done
 expect_no_token_in ''
 
 step "apt purge on a node that serves the guestbook"
+on h3 'rm -r /etc/shoal' # the test's own file, which a purge keeps
 expect_purge h3
 step "the first hour works"

@@ -71,9 +71,6 @@ release() {
     [ "${PART#*-}" != deb ] || bin=/usr/bin
     step root make_bare_root && step install install_release &&
         step tools install_tools "busybox-static curl jq iproute2 procps tcpdump binutils" || return
-    # Debian 13's buildah raises these limits, which fails where root may not, as in a container.
-    printf '[containers]\ndefault_ulimits = ["nofile=%s", "nproc=%s"]\n' "$(ulimit -Hn):$(ulimit -Hn)" 4096:4096 |
-        install -D -m 644 /dev/stdin "$DIR/$PART/etc/containers/containers.conf"
     for test in cluster/demo image/build; do
         [ "$PART:$test" != debian11-archive:image/build ] || continue # its buildah is too old
         SHOAL_SOURCE=/root SHOAL_BUILD=$bin step "$test" without_sources bash "tests/e2e/$test.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The Debian package on a copy of this machine's root: it installs, is upgraded while a container runs,
 # stops its containers before it is removed, keeps the node's state until it is purged, and then leaves
-# nothing behind. `./dev vm` installs it on a bare Debian with systemd.
+# nothing behind. tests/machine/package.sh installs it on a bare Debian with systemd.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/start/tutorial.md from its second section on; `./dev vm first-hour` has the first.
+# Runs the commands of docs/start/tutorial.md from its second section on; `./dev first-hour` has the first.
 # Only the names of machines, the ACME server and the folder of backups are replaced.
 set -eu
 cd "$(dirname "$0")"

@@ -1,10 +1,13 @@
 # A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
-# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, clients, machine, lint, mutation.
+# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, history, clients, machine,
+# lint, mutation.
 enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
 # The tests of Docker's contract run a second time, with its current clients.
 set(contract "e2e/(docker/.*|container/.*|cluster/docker|stack/deploy)")
+# These need releases before the newest, whose builds only ./dev ci waits for.
+set(history "e2e/(upgrade/.*_(4af5701|4490a00)|stack/managed)")
 if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
@@ -28,6 +31,9 @@ endif()
 function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
   if(name MATCHES "^(${wanted})$")
     string(REGEX REPLACE "/.*" "" label ${name})
+    if(name MATCHES "^${history}$")
+      set(label history)
+    endif()
     add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh ${ARGN})
     set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout_s}
       SKIP_RETURN_CODE 77 ENVIRONMENT "SHOAL_SOURCE=${CMAKE_SOURCE_DIR};SHOAL_BUILD=${CMAKE_BINARY_DIR}")
@@ -232,8 +238,8 @@ endforeach()
 shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)
 
 # The longest scripts start first, so that none runs alone at the end.
-foreach(name e2e/stack/tutorial e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/upgrade/cluster_4490a00
-    e2e/upgrade/cluster_4af5701 e2e/upgrade/command e2e/upgrade/reboot lint/tidy)
+foreach(name e2e/stack/tutorial e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
+    e2e/upgrade/cluster_47a59ab2 e2e/upgrade/command e2e/upgrade/reboot lint/tidy)
   if(TEST ${name})
     set_tests_properties(${name} PROPERTIES COST 1000)
   endif()

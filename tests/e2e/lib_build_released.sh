@@ -2,7 +2,7 @@
 # Builds the released programs from the git history, for the tests of upgrades. They are kept in the
 # user's cache, which all builds and clones share.
 #   lib_build_released.sh           builds those that are missing
-#   lib_build_released.sh COMMIT    builds that one if it is missing
+#   lib_build_released.sh COMMIT    builds that one if it is missing; COMMIT may be "newest"
 # Prints the path of each program. Exits with 77 if the history lacks a commit that must be built.
 set -euo pipefail
 
@@ -42,6 +42,7 @@ provide() { # COMMIT
     echo "$dir/shoal"
 }
 
+[ "${1:-}" != newest ] || set -- "${RELEASES##* }"
 [[ $# = 0 || " $RELEASES" = *" $1"* ]] || { echo "$1 is not a released commit: $RELEASES" >&2; exit 2; }
 for commit in $RELEASES; do
     [[ $commit != "${1:-}"* ]] || provide "$commit"

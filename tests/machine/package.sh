@@ -7,9 +7,8 @@ cd "$(dirname "$0")"
 . ./lib_debian.sh
 
 need git
-released=$(bash ../e2e/lib_build_released.sh) || { [ $? = 77 ] && skip "the git history lacks the released commits"; } ||
-    fail "the released commits do not build"
-released=$(tail -n 1 <<<"$released")
+released=$(bash ../e2e/lib_build_released.sh newest) || { [ $? = 77 ] && skip "the git history lacks the newest release"; } ||
+    fail "the newest release does not build"
 
 run() { expect_exit 0 on h1 "$1"; }
 apt_install() { run "apt-get install -y /srv/shoal/$(package_file "$1")"; } # VERSION

@@ -146,10 +146,11 @@ runs_command() {
 runs_no_command() { ! runs_command "$@"; }
 # containers HOST: "id pid" of every container that lives there: the same as long as nobody touched it
 containers() {
-    local dir pid stat fields oldest began
+    local dir pids pid stat fields oldest began
     group_dirs "/$GROUP/h$1/*" | while read -r dir; do
         oldest='' # not the lowest: numbers begin again at the end of their range
-        for pid in $(<"$dir/cgroup.procs"); do
+        mapfile -t pids <"$dir/cgroup.procs" || continue # the container has just gone
+        for pid in "${pids[@]}"; do
             read -r stat <"/proc/$pid/stat" || continue
             read -ra fields <<<"${stat##*) }"
             [ -n "$oldest" ] && ((fields[19] > began || (fields[19] == began && pid > oldest))) || oldest=$pid began=${fields[19]}

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/control/explain/impl.h"
+#include "node/control/explain/volumes.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/ahead.h"
@@ -150,6 +151,22 @@ static void explain_lost(struct explainer *e, struct why_reason *r, struct resta
                      : "the task will be replaced on another node");
 }
 
+/* A task's status cannot have these: it is not written again when another node lists a volume. */
+static void add_kept_volumes(struct explainer *e, struct why_reason *r, const struct task *t)
+{
+    struct wanted_volumes all = volumes_of_task(&e->p, t);
+    char kept[KEPT_TEXT_MAX];
+
+    for (size_t i = 0; i < all.count && e->p.err == 0; i++) {
+        const struct volume *v = volume_named(&e->p, all.items[i].name);
+
+        if (v == NULL)
+            continue;
+        volume_kept_text(e->p.store, v, kept);
+        explain_text(e, &r->message, "%s%s", r->message, kept);
+    }
+}
+
 /* Of a task on a node that is gone. False: no volume keeps it there. */
 static bool explain_tied(struct explainer *e, struct why_reason *r, const struct task *t)
 {
@@ -161,6 +178,7 @@ static bool explain_tied(struct explainer *e, struct why_reason *r, const struct
     schedule_tie_text(&e->p, t, v, NULL, FILTER_READY, text);
     r->code = WHY_WAITS_FOR_VOLUME;
     explain_text(e, &r->message, "%s", text);
+    add_kept_volumes(e, r, t);
     return true;
 }
 
@@ -236,6 +254,8 @@ static void explain_pending(struct explainer *e, struct why_reason *r, const str
     if (schedule_is_waiting(t) || schedule_is_tied(t)) {
         r->code = schedule_is_tied(t) ? WHY_WAITS_FOR_VOLUME : WHY_WAITS_FOR_PREDECESSOR;
         explain_text(e, &r->message, "%s", t->status.err);
+        if (schedule_is_tied(t))
+            add_kept_volumes(e, r, t);
         return;
     }
     if (e->misplaced > 0) {

@@ -27,24 +27,33 @@ static bool is_named_after(const struct node_volume *kept, const struct volume *
            strncmp(kept->name + len, how, strlen(how)) == 0;
 }
 
-/* What an earlier move or standby copy has left on a node that is up; "": nothing. */
-static void describe_kept(const struct store *s, const struct volume *v, char out[TEXT_LEN_MAX])
+/* Appends a clause for each volume that is called after `v` in that way, as long as whole ones fit. */
+static void add_kept(const struct store *s, const struct volume *v, const char *how,
+                     const char *what, const char *until, char out[KEPT_TEXT_MAX])
 {
     struct store_iter it;
 
-    out[0] = '\0';
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         const struct node_volume_list *all = &n->description.volumes.list;
 
-        for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++)
-            if (is_named_after(&all->items[i], v, ".copied-"))
-                (void)snprintf(out, TEXT_LEN_MAX, "; %s keeps a copy of it as the volume %s",
-                               node_name(n), all->items[i].name);
-            else if (is_named_after(&all->items[i], v, ".moved-"))
-                (void)snprintf(out, TEXT_LEN_MAX,
-                               "; %s keeps the data from before a move as %s, for a day after it",
-                               node_name(n), all->items[i].name);
+        for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++) {
+            size_t len = strlen(out);
+
+            if (is_named_after(&all->items[i], v, how) &&
+                (size_t)snprintf(out + len, KEPT_TEXT_MAX - len, "; %s keeps %s %s%s", node_name(n),
+                                 what, all->items[i].name, until) >= KEPT_TEXT_MAX - len)
+                out[len] = '\0';
+        }
     }
+}
+
+void volume_kept_text(const struct store *s, const struct volume *v, char out[KEPT_TEXT_MAX])
+{
+    out[0] = '\0';
+    if (!volume_is_lost(s, v))
+        return;
+    add_kept(s, v, ".copied-", "a copy of it as the volume", ", which may be the newest", out);
+    add_kept(s, v, ".moved-", "the data from before a move as", ", for a day after it", out);
 }
 
 static int check_holder(const struct store *s, const struct volume *v, wall_ns now,
@@ -52,13 +61,13 @@ static int check_holder(const struct store *s, const struct volume *v, wall_ns n
 {
     bool is_removed = store_node(s, &v->node_id) == NULL;
     bool is_down = !is_removed && v->state != VOLUME_MISSING;
-    char message[TEXT_LEN_MAX], ways[RECOVERY_TEXT_MAX], kept[TEXT_LEN_MAX];
+    char message[TEXT_LEN_MAX], ways[RECOVERY_TEXT_MAX], kept[KEPT_TEXT_MAX];
     char remedy[3 * TEXT_LEN_MAX];
 
     if (!volume_is_lost(s, v))
         return 0;
     volume_recovery_text(s, v, now, ways);
-    describe_kept(s, v, kept);
+    volume_kept_text(s, v, kept);
     if (is_down && ways[0] == '\0' && kept[0] == '\0')
         return 0; /* the node's finding says all */
     (void)snprintf(message, sizeof(message),

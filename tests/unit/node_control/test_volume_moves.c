@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "node/control/explain/volumes.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node_control/support_explain.h"
 #include "tests/unit/node_control/support_volume.h"
 
 #define MOUNT(name) "{'Type':'volume','Source':'" name "','Target':'/" name "'}"
@@ -559,6 +560,61 @@ static void test_doctor_names_a_copy_that_has_become_a_volume(UNUSED void **stat
     world_deinit(&l->w);
 }
 
+static bool why_advises(struct lab *l, const char *text)
+{
+    struct service_why why = explain(&l->w, &l->service);
+    bool is_found;
+
+    assert_int_equal(why.slots.count, 1);
+    assert_int_equal(why.slots.items[0].code, WHY_WAITS_FOR_VOLUME);
+    is_found = strstr(why.slots.items[0].message, text) != NULL;
+    fields_deinit(&service_why_type, &why);
+    return is_found;
+}
+
+/* After a restore the standby copy on record may be gone, and a kept one may be the newest. */
+static void test_the_advice_for_a_lost_volume_names_all_that_is_kept(UNUSED void **state)
+{
+    struct node_volume kept[] = { { .name = (char[]){ "a.copied-11111111" }, .made_at = 5 },
+                                  { .name = (char[]){ "a.copied-22222222" }, .made_at = 5 },
+                                  { .name = (char[]){ "a.moved-33333333" }, .made_at = 5 } };
+    struct lab *l = &lab;
+
+    for (int is_missing = 0; is_missing < 2; is_missing++) {
+        size_t from;
+
+        lab_init(l);
+        from = holder(l);
+        list_volume(&l->w, &l->w.nodes[from],
+                    &(struct node_volume){ .name = (char[]){ "a" }, .made_at = 5, .size = 1 });
+        assert_int_equal(request(l, REQUEST_STANDBY, "a", (from + 1) % NODES), 0);
+        steps(l, 10);
+        if (is_missing) {
+            const struct task *running = NULL;
+            struct store_iter it;
+
+            list_volume(&l->w, &l->w.nodes[from], NULL);
+            STORE_EACH_OF_SERVICE (&it, l->w.store, &l->service, t)
+                running = t;
+            report(&l->w, running, TASK_FAILED, "exit 1");
+            pass(&l->w, 10);
+        } else {
+            set_down(l, from, true);
+        }
+        for (size_t i = 0; i < ARRAY_LEN(kept); i++) {
+            list_volume(&l->w, &l->w.nodes[(from + 1 + (i > 0)) % NODES], &kept[i]);
+            assert_true(doctor_advises(l, FINDING_VOLUME_LOST, "`shoal volume failover a`"));
+            assert_true(doctor_advises(l, FINDING_VOLUME_LOST, kept[0].name));
+            assert_true(doctor_advises(l, FINDING_VOLUME_LOST, kept[i].name));
+            assert_true(why_advises(l, "`shoal volume failover a`"));
+            assert_true(why_advises(l, kept[0].name));
+            assert_true(why_advises(l, kept[i].name));
+        }
+        assert_false(why_advises(l, kept[1].name)); /* its node lists only the last one */
+        world_deinit(&l->w);
+    }
+}
+
 static void test_a_removed_standby_node_is_not_said_to_keep_data(UNUSED void **state)
 {
     struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
@@ -819,6 +875,7 @@ int main(void)
         cmocka_unit_test(test_off_discards_the_copy_also_if_the_holder_is_down),
         cmocka_unit_test(test_a_removed_volume_holds_its_name_only_for_a_while),
         cmocka_unit_test(test_doctor_names_a_copy_that_has_become_a_volume),
+        cmocka_unit_test(test_the_advice_for_a_lost_volume_names_all_that_is_kept),
         cmocka_unit_test(test_a_removed_standby_node_is_not_said_to_keep_data),
         cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),

@@ -74,7 +74,11 @@ static int list_cluster(struct invocation *in)
         listing_add(&t, text_at(sorted[i], "Name"));
         listing_add(&t, text_at(sorted[i], "Node"));
         listing_add(&t, text_at(sorted[i], "State"));
-        listing_addf(&t, "%.1f MB", (double)number_at(sorted[i], "Size") / 1e6);
+        /* A node also lists 0 until it has measured. Programs get a number in any case. */
+        if (number_at(sorted[i], "Size") == 0 && format_of(in) != LISTING_JSON)
+            listing_add(&t, "unknown");
+        else
+            listing_addf(&t, "%.1f MB", (double)number_at(sorted[i], "Size") / 1e6);
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);

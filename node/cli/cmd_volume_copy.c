@@ -77,8 +77,9 @@ static int print_outcome(const json_t *v, const char *id)
     if (strcmp(text_at(v, "LastMove.ID"), id) != 0)
         error = "another move has followed it";
     if (error[0] != '\0') {
-        printable_printf(stderr, "shoal: the move of volume %s failed: %s; it is on %s\n", name,
-                         error, text_at(v, "Node"));
+        printable_printf(stderr, "shoal: the move of volume %s failed: %s; it is %son %s\n", name,
+                         error, strcmp(text_at(v, "State"), "missing") == 0 ? "missing " : "",
+                         text_at(v, "Node"));
         return EXIT_ERROR;
     }
     printable_printf(stdout, "volume %s is on %s; handed over after a pause of %.1fs\n", name,

@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq
+need jq rsync
 
 volumes() { shoal 1 volume ls --cluster; }
 create() { expect_exit 0 shoal 1 service create -d --name db --stop-signal KILL --restart-delay 100ms \
@@ -30,6 +30,7 @@ expect_error 'in use by service db on h2' shoal 1 volume abandon data
 expect_error 'has no claim' shoal 1 volume abandon other
 
 say "-- a volume that has vanished is not created again"
+expect_exit 0 shoal 1 volume standby data h1
 scale_to_0 2
 daemon_stop 2
 mv "$WORK/2/state/runtime/volumes/data" "$WORK/aside"
@@ -39,6 +40,9 @@ expect_why db 'volume data on h2, which no longer has it'
 expect_task_error db 'shoal volume abandon data'
 expect_match_within 30 'volume data is missing on h2' shoal 1 doctor
 [ ! -e "$WORK/2/state/runtime/volumes/data" ] || fail "an empty volume was created"
+rm -r "$WORK"/1/state/runtime/volumes/.copies/*
+expect_error 'no complete copy.*; it is missing on h2' shoal 1 volume failover --yes data
+expect_exit 0 shoal 1 volume standby --off data
 daemon_stop 2
 mv "$WORK/aside" "$WORK/2/state/runtime/volumes/data"
 daemon_start 2
@@ -55,6 +59,8 @@ expect_prints data shoal 1 volume abandon data
 expect_running 1 db 1
 expect_exit 1 shoal 1 exec db.1 sh -c '[ -e /data/rows ]'
 expect_success '^data +h2 +copy' volumes
+expect_success '^data +h1 +[a-z]+ +unknown$' volumes # empty, which looks like not measured
+expect_success '"0\.0 MB"' shoal 1 volume ls --cluster --format json
 expect_match_within 30 'volume data is on h1, and h2 has another' shoal 1 doctor
 expect_exit 0 api 1 GET /overview
 expect_json '.Volumes | map(.Node) == ["h1", "h2"]'

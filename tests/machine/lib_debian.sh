@@ -148,6 +148,11 @@ debian_start() { # NAME ADDRESS: the packages of Shoal are in /srv/shoal
     kernel_state "$1" >"$WORK/$1/bare"
 }
 
+expect_bare() { # NAME: it has nothing that the package needs or recommends
+    expect_prints '' on "$1" 'type -P shoal crun conmon nft buildah restic rsync || true'
+    expect_absent libuv on "$1" 'ldconfig -p'
+}
+
 # --- What a removal must not leave
 
 kernel_state() { # NAME

@@ -20,6 +20,7 @@ daemon_version() { on h1 'shoal info' | jq -r '.ServerVersion'; }
 upgrade_to() { # VERSION: the daemon is replaced, and the container is not
     local before
     before=$(task_process)
+    [ -n "$before" ] || fail "the task's container cannot be inspected"
     apt_install "$1~$SYSTEM"
     run 'test "$(readlink /proc/$(systemctl show -P MainPID shoal)/exe)" = /usr/bin/shoal'
     expect_prints "$1" daemon_version
@@ -65,7 +66,7 @@ debian_start h1 "$(address 1)"
 write_application "$(root_of h1)/root"
 
 step install
-run '! type -P crun conmon nft buildah restic rsync && ! ldconfig -p | grep libuv'
+expect_bare h1
 run 'apt-get update'
 apt_install "$VERSION~$SYSTEM"
 run 'systemctl is-enabled shoal && systemctl is-active shoal shoal-containers'

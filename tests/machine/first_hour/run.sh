@@ -58,7 +58,8 @@ provide() { # NAME ADDRESS: a machine, as its provider hands it over
     echo "$HUB_ADDRESS $HUB" >>"$root/etc/hosts"
     install -D -m 600 "$WORK/key.pub" "$root/root/.ssh/authorized_keys"
     install -D -m 644 "$WORK/hub.crt" "$root/usr/local/share/ca-certificates/hub.crt"
-    expect_exit 0 on "$1" 'systemctl is-active ssh && ! type -P shoal crun conmon nft buildah rsync && ! ldconfig -p | grep libuv'
+    expect_exit 0 on "$1" 'systemctl is-active ssh'
+    expect_bare "$1"
 }
 
 furnish_laptop() {

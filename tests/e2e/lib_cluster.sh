@@ -302,6 +302,9 @@ make_image() { # [PROGRAM..]
     tar -C "$root" -cf "$WORK/image.tar" .
 }
 
+# Makes a program report another version of the same length. Versions of symbols, such as LIBBPF_0.6.0, stay.
+rename_version() { LC_ALL=C sed -i "s/\([^_]\)${2//./\\.}\\x00/\\1$3\\x00/g" "$1"; } # PROGRAM OLD NEW
+
 # A web server as a service's command: says TEXT and the container's name.
 web_server() { # TEXT
     echo "mkdir -p /www; echo \"$1 \$(hostname)\" >/www/index.html; exec httpd -f -v -p 80 -h /www"

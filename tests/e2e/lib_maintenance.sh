@@ -17,7 +17,7 @@ make_package() { # VERSION [ANOTHER PROGRAM]
         cp "$2" "$root/usr/bin/shoal"
     else
         strip -o "$root/usr/bin/shoal" "$SHOAL"
-        LC_ALL=C sed -i "s/${VERSION//./\\.}\\x00/$1\\x00/g" "$root/usr/bin/shoal"
+        rename_version "$root/usr/bin/shoal" "$VERSION" "$1"
     fi
     chmod 755 "$root/usr/bin/shoal"
     for unit in shoal shoal-containers; do

@@ -33,7 +33,7 @@ make_package() { # VERSION: $WORK/packages/$(package_file VERSION), of the files
 }
 
 # The program in $WORK/deb then reports $NEWER.
-make_newer() { LC_ALL=C sed -i "s/${VERSION//./\\.}\\x00/$NEWER\\x00/g" "$WORK/deb/usr/bin/shoal"; }
+make_newer() { rename_version "$WORK/deb/usr/bin/shoal" "$VERSION" "$NEWER"; }
 
 make_built_package() { # sets VERSION, NEWER and SYSTEM
     VERSION=$("$SHOAL" --version | cut -d ' ' -f 2)

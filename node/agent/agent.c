@@ -728,6 +728,15 @@ static int make_report(struct agent *a, mono_ns now, struct agent_output *out)
     return 0;
 }
 
+const struct report *agent_last_report(struct agent *a)
+{
+    struct agent_output out = { 0 };
+
+    if (a->shutting_down) /* without memory, failure detection notices it */
+        IGNORE(make_report(a, a->report_at, &out));
+    return out.report;
+}
+
 void agent_turn(struct agent *a, mono_ns now, wall_ns wall, struct agent_output *out)
 {
     int rc;

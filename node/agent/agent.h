@@ -148,6 +148,10 @@ bool agent_may_depart(const struct agent *a, mono_ns waited);
  * its exit code, and starts nothing any more. Cannot be undone. */
 void agent_shut_down(struct agent *a);
 
+/* For a driver that closes before the next turn, or before the next report is due: what the managers have not
+ * yet been told of a shutdown. NULL: nothing. Borrowed until the next call of any function here. */
+const struct report *agent_last_report(struct agent *a);
+
 /* When memory runs out, the rest of the turn is tried again at an early deadline. */
 void agent_turn(struct agent *a, mono_ns now, wall_ns wall, struct agent_output *out);
 

@@ -424,8 +424,11 @@ static void on_handle_closed(uv_handle_t *handle)
 
 void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), void *ctx)
 {
+    const struct report *last = agent_last_report(d->agent);
     struct list *link;
 
+    if (last != NULL)
+        send_report(d, last);
     (void)stop_turn(d, MONO_NEVER); /* sends the signals that wait */
     while ((link = list_pop_front(&d->operations)) != NULL)
         CONTAINER_OF(link, struct driver_operation, link)->driver = NULL;

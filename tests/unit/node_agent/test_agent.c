@@ -613,6 +613,33 @@ TEST(test_a_node_without_tasks_says_goodbye_too)
     bench_close(&b);
 }
 
+TEST(test_a_goodbye_that_is_not_yet_due_is_the_last_report)
+{
+    const struct report *last;
+    struct bench b;
+
+    bench_open(&b);
+    agent_shut_down(b.agent);
+    bench_turn_later(&b);
+    agent_connected(b.agent, b.now);
+    last = agent_last_report(b.agent);
+    assert_non_null(last);
+    assert_true(last->stopping);
+    assert_null(agent_last_report(b.agent));
+    bench_close(&b);
+}
+
+TEST(test_a_daemon_that_only_stops_has_no_last_report)
+{
+    struct bench b;
+
+    bench_open(&b);
+    bench_start_task(&b, 1);
+    agent_routed(b.agent, 1);
+    assert_null(agent_last_report(b.agent));
+    bench_close(&b);
+}
+
 /* The managers send the row of task 1 with this status. */
 static void assign_status(struct bench *b, const struct task_status *status)
 {
@@ -834,6 +861,8 @@ int main(void)
         cmocka_unit_test(test_its_disconnect_policy_stops_a_task),
         cmocka_unit_test(test_before_the_host_goes_down_tasks_end_as_shut_down),
         cmocka_unit_test(test_a_node_without_tasks_says_goodbye_too),
+        cmocka_unit_test(test_a_goodbye_that_is_not_yet_due_is_the_last_report),
+        cmocka_unit_test(test_a_daemon_that_only_stops_has_no_last_report),
         cmocka_unit_test(test_a_report_is_repeated_until_it_is_in_the_log),
         cmocka_unit_test(test_managers_that_went_back_hear_the_end_of_a_task_again),
         cmocka_unit_test(test_managers_that_went_back_hear_the_details_of_a_task_again),

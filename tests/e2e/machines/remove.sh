@@ -83,7 +83,9 @@ expect_exit 0 shoal 2 container run -d --name alone --network own -p 8081:80 --r
 expect_serving
 expect_within 30 has_chains
 remove --remove
-node_is 1 2 down || fail "the cluster was not told: $(shoal 1 node ls)"
+expect_within 30 node_is 1 2 down
+expect_exit 0 shoal 1 node inspect h2
+expect_json '.[0].Status.Message == "the node left or was stopped"' # it has said so, and was not merely missed
 
 say "-- a daemon that was stopped, and has left its traffic process"
 install_on 2

@@ -9,7 +9,7 @@ PACKAGE=shoal_$VERSION~$(. /etc/os-release && echo "$ID$VERSION_ID")_$(dpkg --pr
 setup_up() { # COUNT: the package is also in /tmp of the laptop
     machines_up "$1"
     (cd "$SHOAL_BUILD" && cpack -G DEB -B "$WORK" -D "CPACK_DEBIAN_FILE_NAME=$PACKAGE" \
-        -D CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF) >"$WORK/cpack" 2>&1 || fail "$(cat "$WORK/cpack")"
+        -D CPACK_DEBIAN_COMPRESSION_TYPE=none -D CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF) >"$WORK/cpack" 2>&1 || fail "$(cat "$WORK/cpack")"
     machine_put laptop "$WORK/$PACKAGE" "/tmp/$PACKAGE"
     expect_exit 0 machine laptop dpkg --no-triggers --unpack "/tmp/$PACKAGE"
 }

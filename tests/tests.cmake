@@ -1,13 +1,13 @@
 # A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
-# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, history, clients, machine,
+# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, released, clients, machine,
 # lint, mutation.
 enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
 # The tests of Docker's contract run a second time, with its current clients.
 set(contract "e2e/(docker/.*|container/.*|cluster/docker|stack/deploy)")
-# These need releases before the newest, whose builds only ./dev ci waits for.
-set(history "e2e/(upgrade/.*_(4af5701|4490a00)|stack/managed)")
+# These need builds of the released commits, which only ./dev ci waits for.
+set(released "e2e/(upgrade/(cluster|state)_.*|stack/managed)")
 if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
@@ -31,8 +31,8 @@ endif()
 function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
   if(name MATCHES "^(${wanted})$")
     string(REGEX REPLACE "/.*" "" label ${name})
-    if(name MATCHES "^${history}$")
-      set(label history)
+    if(name MATCHES "^${released}$")
+      set(label released)
     endif()
     add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh ${ARGN})
     set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout_s}
@@ -239,7 +239,7 @@ shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/goss
 
 # The longest scripts start first, so that none runs alone at the end.
 foreach(name e2e/stack/tutorial e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
-    e2e/upgrade/cluster_47a59ab2 e2e/upgrade/command e2e/upgrade/reboot lint/tidy)
+    e2e/release/installer e2e/upgrade/cluster_47a59ab2 e2e/upgrade/command e2e/upgrade/reboot lint/tidy)
   if(TEST ${name})
     set_tests_properties(${name} PROPERTIES COST 1000)
   endif()

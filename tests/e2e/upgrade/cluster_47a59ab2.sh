@@ -20,7 +20,7 @@ expect_all_kept() {
 need_released 47a59ab2
 make_package "$VERSION"
 make_released_package "$RELEASE" $OLD "$RELEASED"
-SHOAL=$RELEASED
+export SHOAL=$RELEASED
 packaged_cluster_up 4 $OLD
 start_work
 protect
@@ -30,7 +30,7 @@ expect_all_kept
 
 say "-- the released client and leader upgrade the cluster"
 expect_success "^all nodes run $VERSION" shoal 1 upgrade "$(package_of "$VERSION")"
-SHOAL=$CURRENT
+export SHOAL=$CURRENT
 expect_upgraded
 expect_all_kept
 works_together 0

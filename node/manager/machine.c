@@ -37,10 +37,10 @@ static void on_committed(uv_work_t *req, int status)
     if (m->commit_err < 0 && m->gathering != NULL &&
         store_batch_replace(m->gathering, m->store) < 0)
         m->cfg.on_failed(m->cfg.ctx, -ENOMEM, "out of memory while copying the store to disk");
+    if (m->commit_err == 0) /* also when closing: the next start must not find an older store */
+        start_commit(m);
     if (m->closing)
         manager_finish_close(m);
-    else if (m->commit_err == 0)
-        start_commit(m);
 }
 
 static void start_commit(struct manager *m)

@@ -151,6 +151,8 @@ static bool uses(const struct container *c, const struct image_description *d)
 {
     const struct str_map *mounted = image_mounts_of(c);
 
+    if (atomic_load(&c->is_resolving_image))
+        return false;
     for (size_t i = 0; i < mounted->count; i++) {
         if (strcmp(mounted->items[i].value, d->manifest.text) == 0)
             return true;

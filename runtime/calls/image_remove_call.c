@@ -35,7 +35,7 @@ static void note_containers(struct runtime *rt, struct remove_job *r, bool runni
         const struct container *c = CONTAINER_OF(it, struct container, link);
         const struct str_map *mounted = image_mounts_of(c);
 
-        if ((c->info.pid != 0) != running)
+        if ((c->info.pid != 0) != running || atomic_load(&c->is_resolving_image))
             continue;
         note_manifest(r, c->record.manifest);
         for (size_t i = 0; i < mounted->count; i++)

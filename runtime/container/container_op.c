@@ -127,6 +127,7 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
         goto fail;
     container_refresh(c);
     c->info.volumes = &no_volumes; /* until the thread has filled the record's */
+    atomic_store(&c->is_resolving_image, true);
     op->kind = OP_CREATE;
     op->done = done;
     op->owner = owner;

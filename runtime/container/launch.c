@@ -241,6 +241,7 @@ int launch_create(struct container *c, struct fault *f)
 
     blob_use_begin(&c->rt->images.blobs, &use);
     rc = find_image(c, f);
+    atomic_store(&c->is_resolving_image, false);
     if (rc == 0)
         rc = image_mounts_resolve(c, f);
     if (rc == 0)

@@ -166,6 +166,8 @@ struct container {
     struct digest manifest;
     size_t layer_count;
     struct bytes more_hosts; /* changes between starts */
+    /* The thread that creates the container has yet to write record.image_id and record.manifest. */
+    atomic_bool is_resolving_image;
 
     /* belongs to the thread that runs an operation or the collection, while on_thread */
     struct container_state_record next;

@@ -59,7 +59,7 @@ static int run(const char *format, ...)
 struct found_image {
     struct waited waited;
     char id[80], manifest[80], name[512];
-    size_t name_count;
+    size_t name_count, container_count;
 };
 
 static void on_found(void *owner, int err, const char *message, const struct image_info *image)
@@ -73,6 +73,7 @@ static void on_found(void *owner, int err, const char *message, const struct ima
             f->name_count++;
         if (f->name_count > 0)
             (void)snprintf(f->name, sizeof(f->name), "%s", image->names[0]);
+        f->container_count = image->container_count;
         assert_true(image->size > 0);
         assert_true(image->blob_size > 0);
         assert_string_equal(image->os, "linux");
@@ -480,6 +481,33 @@ TEST(test_an_image_in_use_is_not_removed)
     remove_image("other:2");
 }
 
+/* ThreadSanitizer judges this one: the loop counts an image's users while threads create containers. */
+static void test_images_are_inspected_while_containers_are_created(void **state)
+{
+    struct waited created[16];
+    char ids[ARRAY_LEN(created)][8];
+
+    NEED_RUNTIME();
+    fixture_import_busybox(&fx);
+    for (size_t i = 0; i < ARRAY_LEN(created); i++) {
+        struct found_image f = { .waited = { .fixture = &fx } };
+        struct container_spec spec;
+
+        (void)snprintf(ids[i], sizeof(ids[i]), "new%zu", i);
+        spec_init(&spec, ids[i], "true");
+        created[i] = (struct waited){ .fixture = &fx };
+        runtime_image_inspect(fx.rt, "busybox", on_found, &f);
+        runtime_container_create(fx.rt, &spec, on_waited, &created[i]);
+        fields_deinit(&container_spec_type, &spec);
+        assert_int_equal(wait_call(&f.waited), 0);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(created); i++)
+        assert_int_equal(wait_call(&created[i]), 0);
+    assert_int_equal(inspect("busybox").container_count, ARRAY_LEN(created));
+    for (size_t i = 0; i < ARRAY_LEN(created); i++)
+        remove_container(&fx, ids[i], REMOVE_STOPPED);
+}
+
 #define CASE(name) cmocka_unit_test(test_##name)
 
 int main(int argc, char **argv)
@@ -495,6 +523,7 @@ int main(int argc, char **argv)
         CASE(blobs_are_told_served_and_verified),
         CASE(an_image_is_registered_only_under_its_own_digest),
         CASE(an_image_in_use_is_not_removed),
+        CASE(images_are_inspected_while_containers_are_created),
     };
 
     if (argc > 1)

@@ -30,12 +30,9 @@ daemon_start 1
 within 20 execute "$task" echo || fail "no command runs after the manager's return"
 
 say "-- no more than a node is willing to run for others"
-clients=()
-for _ in $(seq "$SERVED_MAX"); do
-    execute -d "$task" sleep 5432 &
-    clients+=($!)
-done
-for client in "${clients[@]}"; do wait "$client" || fail "a command below the limit is refused"; done
+# Four at a time: the start of all clients at once can keep a daemon from the processor until its link times out.
+seq "$SERVED_MAX" | xargs -P 4 -I {} "$SHOAL" --socket "$WORK/1/run/shoal.sock" exec -d "$task" sleep 5432 ||
+    fail "a command below the limit is refused"
 full() { ! execute "$@" 2>"$WORK/errors" && grep -qw "$SERVED_MAX" "$WORK/errors"; }
 full "$task" echo || fail "there is no limit: $(cat "$WORK/errors")"
 full -d "$task" echo || fail "a detached command is refused in silence: $(cat "$WORK/errors")"

@@ -203,8 +203,10 @@ shoal_library(runtime_host DIR runtime/host USES base base_sys runtime_spec
   LIBS PkgConfig::MNL PkgConfig::UV PkgConfig::SECCOMP PkgConfig::YAML PkgConfig::CRYPTO)
 shoal_library(runtime_image DIR runtime/image USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::SSL PkgConfig::ARCHIVE)
-shoal_library(runtime_build DIR runtime/build USES base base_sys runtime_spec runtime_host runtime_image
-  PURE_FILES bases.c build_args.c dockerfile.c image_change.c rewrite.c stage.c)
+shoal_library(runtime_dockerfile DIR runtime/dockerfile PURE USES base)
+shoal_library(runtime_build DIR runtime/build
+  USES base base_sys runtime_spec runtime_host runtime_image runtime_dockerfile
+  PURE_FILES build_args.c image_change.c rewrite.c stage.c)
 shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
   LIBS PkgConfig::MHD crypt PURE_FILES logins.c route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)
@@ -349,7 +351,7 @@ shoal_library(node_stack_plan DIR node/stack/plan
   USES base node_object node_control_explain node_https node_cli_output node_cli_client
        node_stack_file node_control_stacks)
 shoal_library(node_stack_build DIR node/stack/build
-  USES base base_sys runtime_build node_cli_client node_stack_file node_stack_plan
+  USES base base_sys runtime_dockerfile node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
 shoal_library(node_setup DIR node/setup
   USES base base_sys node_release node_remote node_cli_output node_cli_client

@@ -23,9 +23,9 @@
 #include "base/log.h"
 #include "base/slice.h"
 #include "runtime/build/build_args.h"
-#include "runtime/build/dockerfile.h"
 #include "runtime/build/exchange.h"
 #include "runtime/build/rewrite.h"
+#include "runtime/dockerfile/dockerfile.h"
 #include "runtime/image/compose.h"
 
 #define ARGUMENTS_MAX        2400    /* more than the lists of build_options can hold */

@@ -3,8 +3,8 @@
 #define RUNTIME_BUILD_BUILDER_H
 
 #include "runtime/build.h"
-#include "runtime/build/bases.h"
 #include "runtime/build/buildah.h"
+#include "runtime/dockerfile/bases.h"
 #include "runtime/host/cgroup.h"
 #include "runtime/image/image.h"
 

@@ -10,7 +10,7 @@
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
-#include "runtime/build/dockerfile.h"
+#include "runtime/dockerfile/dockerfile.h"
 
 #define PORT_RANGE_MAX 4096 /* as many as an image config may have */
 

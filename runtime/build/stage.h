@@ -2,7 +2,7 @@
 #ifndef RUNTIME_BUILD_STAGE_H
 #define RUNTIME_BUILD_STAGE_H
 
-#include "runtime/build/dockerfile.h"
+#include "runtime/dockerfile/dockerfile.h"
 #include "runtime/spec/image_config.h"
 
 struct stage_base {

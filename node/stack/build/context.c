@@ -19,8 +19,8 @@
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "node/stack/build/ignore.h"
-#include "runtime/build/bases.h"
-#include "runtime/build/dockerfile.h"
+#include "runtime/dockerfile/bases.h"
+#include "runtime/dockerfile/dockerfile.h"
 
 #define RULES_FILE ".dockerignore"
 #define OWN_RULES  RULES_FILE "\n" CONTEXT_DOCKERFILE "\n"

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "runtime/build/bases.h"
 #include "runtime/build/image_change.h"
 #include "runtime/build/rewrite.h"
+#include "runtime/dockerfile/bases.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "runtime/build/bases.h"
 #include "runtime/build/image_change.h"
 #include "runtime/build/rewrite.h"
+#include "runtime/dockerfile/bases.h"
 #include "tests/support/unit.h"
 
 #define UNCACHED "--mount=type=tmpfs,target=" REWRITE_UNCACHED "00000000000000ab "

@@ -1,10 +1,10 @@
-#include "runtime/build/bases.h"
+#include "runtime/dockerfile/bases.h"
 
 #include <stdlib.h>
 
 #include "base/err.h"
 #include "base/text/parse.h"
-#include "runtime/build/dockerfile.h"
+#include "runtime/dockerfile/dockerfile.h"
 
 struct scan {
     struct dockerfile file;

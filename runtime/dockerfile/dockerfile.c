@@ -1,4 +1,4 @@
-#include "runtime/build/dockerfile.h"
+#include "runtime/dockerfile/dockerfile.h"
 
 #include <ctype.h>
 

@@ -1,6 +1,6 @@
-/* runtime/build/bases.h - Where a Dockerfile names images: FROM, COPY --from, RUN --mount. Pure. */
-#ifndef RUNTIME_BUILD_BASES_H
-#define RUNTIME_BUILD_BASES_H
+/* runtime/dockerfile/bases.h - Where a Dockerfile names images: FROM, COPY --from, RUN --mount. Pure. */
+#ifndef RUNTIME_DOCKERFILE_BASES_H
+#define RUNTIME_DOCKERFILE_BASES_H
 
 #include "base/buf.h"
 #include "base/fault.h"
@@ -39,4 +39,4 @@ void bases_deinit(struct bases *b);
 NODISCARD int bases_replace(const struct bases *b, const char *text, const struct str_list *ids,
                             struct buf *out);
 
-#endif /* RUNTIME_BUILD_BASES_H */
+#endif /* RUNTIME_DOCKERFILE_BASES_H */

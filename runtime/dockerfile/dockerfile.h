@@ -1,12 +1,12 @@
-/* runtime/build/dockerfile.h - Instructions, words and variables of a Dockerfile. Pure.
+/* runtime/dockerfile/dockerfile.h - Instructions, words and variables of a Dockerfile. Pure.
  *
  *     struct dockerfile d = dockerfile_begin(text);
  *     while (dockerfile_next_instruction(&d, &keyword))
  *         while (dockerfile_next_word(&d, &word))
  *
  * Slices are parts of the text, with their quotes. Any text can be read; the builder finds mistakes. */
-#ifndef RUNTIME_BUILD_DOCKERFILE_H
-#define RUNTIME_BUILD_DOCKERFILE_H
+#ifndef RUNTIME_DOCKERFILE_DOCKERFILE_H
+#define RUNTIME_DOCKERFILE_DOCKERFILE_H
 
 #include "base/fields/fields.h"
 
@@ -53,4 +53,4 @@ NODISCARD int dockerfile_expand(const struct dockerfile *d, struct slice word,
 NODISCARD int dockerfile_expand_text(struct slice text, const struct str_map *variables,
                                      struct buf *out);
 
-#endif /* RUNTIME_BUILD_DOCKERFILE_H */
+#endif /* RUNTIME_DOCKERFILE_DOCKERFILE_H */

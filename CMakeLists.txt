@@ -358,10 +358,13 @@ shoal_library(node_setup DIR node/setup
   PURE_FILES checks.c facts.c script.c setup.c)
 shoal_embed(node/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/setup/machine.sh)
 shoal_library(node_cli DIR node/cli
-  USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
+  USES base base_sys runtime_host node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
        node_stack_build node_setup node_remote
        node_release node_shelf node_control_maintenance LIBS PkgConfig::ARCHIVE)
+shoal_library(node_tools DIR node/tools
+  USES base base_sys runtime_copy runtime chaos_scenario chaos_lab node_options node_cli_output node_cli_client
+       node_cli_spec node_cli)
 
 shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
@@ -387,7 +390,7 @@ shoal_library(node_maintenance DIR node/maintenance
 shoal_embed(node/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/maintenance/guard.sh)
 shoal_library(node DIR node
   USES base base_sys overlaynet_address overlaynet runtime runtime_host runtime_build node_object node_control_allocate
-       node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli
+       node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli node_tools
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
        node_task_api node_control_explain LIBS PkgConfig::UV)
 

@@ -4,6 +4,7 @@
 
 #include "node/cli/cli.h"
 #include "node/daemon.h"
+#include "node/tools/tools.h"
 #include "runtime/build/confine.h"
 
 int main(int argc, char **argv)
@@ -11,5 +12,9 @@ int main(int argc, char **argv)
     confine_main(argc, argv);
     if (argc > 1 && strcmp(argv[1], "daemon") == 0)
         return daemon_main(argc - 1, argv + 1, SHOAL_COMMIT);
-    return cli_main(argc, argv, SHOAL_COMMIT);
+    return cli_main(argc, argv,
+                    &(struct cli_program){ .commit = SHOAL_COMMIT,
+                                           .copy_commands = copy_commands,
+                                           .chaos_commands = chaos_commands,
+                                           .offline_logs = run_offline_logs });
 }

@@ -16,15 +16,7 @@
 
 #define SOCKET_DEFAULT "/run/shoal/shoal.sock"
 
-static const struct command *const tables[] = {
-    cluster_commands,   machine_commands, node_commands,        reboot_commands,
-    service_commands,   stack_commands,   https_commands,       network_commands,
-    secret_commands,    image_commands,   run_commands,         exec_commands,
-    container_commands, volume_commands,  volume_copy_commands, volume_backup_commands,
-    system_commands,    chaos_commands,   backup_commands,      recover_commands,
-    upgrade_commands,   access_commands,
-};
-static const struct command_groups groups = { tables, ARRAY_LEN(tables) };
+static struct command_groups groups; /* all commands, set by cli_main() */
 
 /* The number of words of argv that are the command's name; 0: another command. */
 static size_t matches(const struct command *c, int argc, char **argv)
@@ -98,9 +90,9 @@ static int open_client(struct invocation *in, const char *socket)
 }
 
 static int run(const struct command *c, int argc, char **argv, const char *socket,
-               const char *commit)
+               const struct cli_program *program)
 {
-    struct invocation in = { .command = c, .commit = commit };
+    struct invocation in = { .command = c, .program = program };
     struct fault err = { "out of memory" };
     int result = EXIT_USAGE;
 
@@ -162,7 +154,7 @@ static int without_command(int argc, char **argv)
     return unknown(argc, argv);
 }
 
-static int dispatch(int argc, char **argv, const char *commit)
+static int dispatch(int argc, char **argv, const struct cli_program *program)
 {
     const char *socket = socket_of_environment();
     const struct command *c;
@@ -185,7 +177,7 @@ static int dispatch(int argc, char **argv, const char *commit)
         return EXIT_USAGE;
     }
     if (strcmp(argv[0], "--version") == 0) {
-        help_version(commit, stdout);
+        help_version(program->commit, stdout);
         return EXIT_OK;
     }
     if (strcmp(argv[0], "help") == 0 || strcmp(argv[0], "--help") == 0 ||
@@ -194,7 +186,7 @@ static int dispatch(int argc, char **argv, const char *commit)
     c = find(argc, argv, &words);
     if (c == NULL)
         return without_command(argc, argv);
-    return run(c, argc - (int)words, argv + words, socket, commit);
+    return run(c, argc - (int)words, argv + words, socket, program);
 }
 
 /* A socket would take the number of a closed stream, and get what is printed. */
@@ -218,12 +210,24 @@ static bool has_lost_output(void)
     return ferror(stdout) && poll(&gone, 1, 0) != 1;
 }
 
-int cli_main(int argc, char **argv, const char *commit)
+int cli_main(int argc, char **argv, const struct cli_program *program)
 {
+    const struct command *const tables[] = {
+        cluster_commands,        machine_commands,       node_commands,
+        reboot_commands,         service_commands,       stack_commands,
+        https_commands,          network_commands,       secret_commands,
+        image_commands,          run_commands,           exec_commands,
+        container_commands,      program->copy_commands, volume_commands,
+        volume_copy_commands,    volume_backup_commands, system_commands,
+        program->chaos_commands, backup_commands,        recover_commands,
+        upgrade_commands,        access_commands,
+    };
     int status;
 
+    groups = (struct command_groups){ tables, ARRAY_LEN(tables) };
     fill_closed_streams();
-    status = dispatch(argc, argv, commit);
+    status = dispatch(argc, argv, program);
+    groups = (struct command_groups){ 0 };
     if (status != EXIT_OK || !has_lost_output())
         return status;
     (void)fprintf(stderr, "shoal: the output is incomplete: standard output could not be written; "

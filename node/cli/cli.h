@@ -2,8 +2,9 @@
 #ifndef NODE_CLI_CLI_H
 #define NODE_CLI_CLI_H
 
-/* argv[1] is the command. Returns the exit status: 0, 1 (error), 2 (usage).
- * `commit`: that the program was built from; "" if unknown. */
-int cli_main(int argc, char **argv, const char *commit);
+#include "node/options/command.h"
+
+/* argv[1] is the command. Returns the exit status: 0, 1 (error), 2 (usage). */
+int cli_main(int argc, char **argv, const struct cli_program *program);
 
 #endif /* NODE_CLI_CLI_H */

@@ -8,15 +8,11 @@
 #include "base/text/parse.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/commands.h"
-#include "node/cli/container_copy.h"
 #include "node/cli/container_tar.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/spec/container_options.h"
 #include "node/cli/spec/list.h"
 #include "node/cli/spec/value.h"
-#include "runtime/runtime.h"
-
-#define STATE_DIR_DEFAULT "/var/lib/shoal"
 
 /* POST /containers/NAME/<action>?<query>; what it answers, or NULL. */
 static int act_on(struct invocation *in, const char *name, const char *action, const char *query,
@@ -39,35 +35,10 @@ static const struct option_def container_logs_options[] = {
     OPTIONS_END,
 };
 
-static void print_record(void *owner, enum stream_source source, wall_ns time, struct slice text,
-                         bool partial)
-{
-    (void)owner;
-    (void)time;
-    (void)partial;
-    (void)fwrite(text.ptr, 1, text.len, source == STREAM_STDERR ? stderr : stdout);
-}
-
-static int run_offline(struct invocation *in)
-{
-    const char *tail = args_text(&in->args, "tail", "all");
-    struct logs_options options = { .tail = LOGS_TAIL_ALL };
-    char message[RUNTIME_MESSAGE_MAX], dir[PATH_MAX_LEN];
-
-    if (strcmp(tail, "all") != 0)
-        options.tail = leading_uint(tail);
-    (void)snprintf(dir, sizeof(dir), "%.900s/runtime",
-                   args_text(&in->args, "state-dir", STATE_DIR_DEFAULT));
-    if (runtime_logs_offline(dir, in->args.positional[0], &options, print_record, NULL, message) ==
-        0)
-        return EXIT_OK;
-    (void)fprintf(stderr, "shoal: %s\n", message);
-    return EXIT_ERROR;
-}
-
 static int run_logs(struct invocation *in)
 {
-    return args_flag(&in->args, "offline") ? run_offline(in) : logs_run(in, "/containers");
+    return args_flag(&in->args, "offline") ? in->program->offline_logs(in)
+                                           : logs_run(in, "/containers");
 }
 
 /* --- Files */
@@ -348,13 +319,6 @@ const struct command container_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_logs },
-    { .name = "container cp",
-      .usage = "[CONTAINER:]SOURCE [CONTAINER:]DESTINATION",
-      .help = "copy files to or from a container or task; - is a tar archive",
-      .options = container_copy_options,
-      .min_args = 2,
-      .max_args = 2,
-      .run = run_container_copy },
     { .name = "container diff",
       .usage = "CONTAINER",
       .help = "list the files that a container has added, changed or deleted",

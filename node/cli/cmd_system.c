@@ -88,7 +88,7 @@ static int run_version(struct invocation *in)
     if (commit[0] != '\0')
         printable_printf(stdout, "daemon: commit %s\n", commit);
     (void)fputs("client: ", stdout);
-    help_version(in->commit, stdout);
+    help_version(in->program->commit, stdout);
     return result;
 }
 

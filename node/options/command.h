@@ -12,11 +12,21 @@ struct client;
 #define EXIT_ERROR 1
 #define EXIT_USAGE 2
 
+struct invocation;
+
+/* What main() tells the commands of the program that they are a part of. */
+struct cli_program {
+    const char *commit; /* that it was built from; "" if unknown */
+    /* Commands that need more of this machine than a connection to the API. */
+    const struct command *copy_commands, *chaos_commands;
+    int (*offline_logs)(struct invocation *in);
+};
+
 struct invocation {
     const struct command *command;
     struct client *client;
     struct args args;
-    const char *commit; /* of this program; "" if unknown */
+    const struct cli_program *program;
 };
 
 /* Rows of the tables below are written with the names of these members. */

@@ -1,5 +1,5 @@
-/* node/cli/chaos_search.c - One lab after the other, and a line about each. */
-#include "node/cli/chaos_search.h"
+/* node/tools/chaos_search.c - One lab after the other, and a line about each. */
+#include "node/tools/chaos_search.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
-/* node/cli/chaos_search.h - `chaos lab` more than once: --seeds and --shrink. */
-#ifndef NODE_CLI_CHAOS_SEARCH_H
-#define NODE_CLI_CHAOS_SEARCH_H
+/* node/tools/chaos_search.h - `chaos lab` more than once: --seeds and --shrink. */
+#ifndef NODE_TOOLS_CHAOS_SEARCH_H
+#define NODE_TOOLS_CHAOS_SEARCH_H
 
 #include "chaos/lab/lab.h"
 
@@ -14,4 +14,4 @@ NODISCARD int chaos_try_seeds(struct lab_options *options, uint64_t count, struc
 NODISCARD int chaos_shrink(const struct lab_options *options, struct slice text,
                            const struct record *failed);
 
-#endif /* NODE_CLI_CHAOS_SEARCH_H */
+#endif /* NODE_TOOLS_CHAOS_SEARCH_H */

@@ -1,7 +1,6 @@
-/* Both directions have the same steps: look at source and destination, choose the directory and the name of
- * the copy, transfer a tar archive. */
-#include "node/cli/container_copy.h"
-
+/* `shoal container cp` copies files to or from a container, with the rules of `docker cp`. Both directions have
+ * the same steps: look at source and destination, choose the directory and the name of the copy, transfer a
+ * tar archive. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -12,12 +11,15 @@
 
 #include "base/slice.h"
 #include "base/sys/file.h"
+#include "node/cli/client/calls.h"
 #include "node/cli/container_tar.h"
+#include "node/tools/tools.h"
+#include "node/tools/tree_transfer.h"
 
 #define ARGUMENT_LEN_MAX 1000 /* fits into a URL when it is escaped */
 #define GO_MODE_DIR      (INT64_C(1) << 31)
 
-const struct option_def container_copy_options[] = {
+static const struct option_def container_copy_options[] = {
     { .name = "archive",
       .letter = 'a',
       .kind = OPTION_FLAG,
@@ -184,7 +186,7 @@ static int copy_in(struct invocation *in, const struct side *from, const struct 
 
     if (fd < 0)
         return fail(from->path.text, strerror(errno));
-    result = container_tar_put(in->client, url_of(in, to, p->dir.text).text, fd,
+    result = tree_transfer_put(in->client, url_of(in, to, p->dir.text).text, fd,
                                p->name.text[0] == '\0' ? NULL : p->name.text);
     (void)close(fd);
     return result;
@@ -206,7 +208,7 @@ static int copy_out(struct invocation *in, const struct side *from, const struct
 
     if (target.root_fd < 0)
         return fail(p->dir.text, strerror(errno));
-    result = container_tar_extract(in->client, url_of(in, from, from->path.text).text, &target);
+    result = tree_transfer_extract(in->client, url_of(in, from, from->path.text).text, &target);
     (void)close(target.root_fd);
     return result;
 }
@@ -236,7 +238,7 @@ static int copy(struct invocation *in, const char *source, const char *destinati
     return is_inward ? copy_in(in, &from, &to, &place) : copy_out(in, &from, &place);
 }
 
-int run_container_copy(struct invocation *in)
+static int run_container_copy(struct invocation *in)
 {
     for (size_t i = 0; i < 2; i++) {
         if (strlen(in->args.positional[i]) > ARGUMENT_LEN_MAX)
@@ -244,3 +246,14 @@ int run_container_copy(struct invocation *in)
     }
     return copy(in, in->args.positional[0], in->args.positional[1]);
 }
+
+const struct command copy_commands[] = {
+    { .name = "container cp",
+      .usage = "[CONTAINER:]SOURCE [CONTAINER:]DESTINATION",
+      .help = "copy files to or from a container or task; - is a tar archive",
+      .options = container_copy_options,
+      .min_args = 2,
+      .max_args = 2,
+      .run = run_container_copy },
+    COMMANDS_END,
+};

@@ -16,10 +16,11 @@
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
 #include "chaos/scenario/report.h"
-#include "node/cli/chaos_search.h"
-#include "node/cli/commands.h"
+#include "node/cli/client/calls.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/spec/text_file.h"
+#include "node/tools/chaos_search.h"
+#include "node/tools/tools.h"
 
 static const struct option_def lab_options[] = {
     { .name = "seed",

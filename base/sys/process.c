@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -247,4 +248,14 @@ int process_open(pid_t pid, uint64_t start_ticks)
 int process_signal(int pidfd, int signal)
 {
     return syscall(SYS_pidfd_send_signal, pidfd, signal, NULL, 0) < 0 ? -errno : 0;
+}
+
+int process_end_with_parent(void)
+{
+    return prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 ? err_errno() : 0;
+}
+
+void process_close_from(int fd)
+{
+    (void)syscall(__NR_close_range, fd, ~0U, 0); /* glibc has it only since 2.34 */
 }

@@ -40,6 +40,14 @@ NODISCARD int process_run_until_idle(const char *const argv[], const char *const
                                      int input_fd, uint64_t idle_ms, struct buf *output,
                                      int *out_status);
 
+/* The path by which this process finds its own program. */
+#define PROCESS_OWN_PROGRAM "/proc/self/exe"
+
+/* For a child after fork(): the first makes it get SIGTERM when its parent ends; the second closes its
+ * descriptors from `fd` up. */
+NODISCARD int process_end_with_parent(void);
+void process_close_from(int fd);
+
 /* When the process with that pid was started, in the kernel's ticks since boot: with the pid, a
  * name that is never reused during one boot.  -ESRCH */
 NODISCARD int process_start_ticks(pid_t pid, uint64_t *out);

@@ -8,6 +8,18 @@
 
 #include "base/err.h"
 
+int socket_open(int family, int type)
+{
+    int fd = socket(family, type | SOCK_CLOEXEC, 0);
+
+    return fd < 0 ? err_errno() : fd;
+}
+
+int socket_pair(int fds[2])
+{
+    return socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0 ? err_errno() : 0;
+}
+
 int socket_connect(const char *path)
 {
     struct sockaddr_un to = { .sun_family = AF_UNIX };
@@ -44,10 +56,10 @@ int socket_send(int fd, struct slice bytes)
 
 int socket_pair_polled(uv_loop_t *loop, uv_poll_t *poll, int *near)
 {
-    int fds[2], rc;
+    int fds[2], rc = socket_pair(fds);
 
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
-        return err_errno();
+    if (rc < 0)
+        return rc;
     rc = uv_poll_init(loop, poll, fds[0]);
     if (rc < 0) {
         (void)close(fds[0]); /* nothing was written */

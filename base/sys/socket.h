@@ -1,9 +1,15 @@
-/* base/sys/socket.h - Unix sockets. */
+/* base/sys/socket.h - Opens sockets that child processes do not inherit, and connects to Unix sockets. */
 #ifndef BASE_SYS_SOCKET_H
 #define BASE_SYS_SOCKET_H
 
 #include "base/attr.h"
 #include "base/slice.h"
+
+/* As socket(2); returns the descriptor or a negative errno. */
+NODISCARD int socket_open(int family, int type);
+
+/* Makes a connected pair of blocking Unix stream sockets. */
+NODISCARD int socket_pair(int fds[2]);
 
 /* Returns a blocking stream socket that is connected to `path`.  -ENAMETOOLONG, -ENOENT, .. */
 NODISCARD int socket_connect(const char *path);

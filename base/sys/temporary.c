@@ -5,6 +5,10 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/err.h"
 
 #define NAME_LEN_KEPT 128 /* some file systems allow less than NAME_MAX */
 
@@ -23,4 +27,16 @@ int temporary_open_beside(const char *path, struct path *out)
     *out = path_of("%.*s.XXXXXX", (int)(name + len - path), path);
     fd = mkostemp(out->text, O_CLOEXEC);
     return fd < 0 ? -errno : fd;
+}
+
+int temporary_open_memory(const char *name, struct slice content)
+{
+    int fd = memfd_create(name, MFD_CLOEXEC);
+    int rc = fd < 0 ? err_errno() : file_write_all(fd, content);
+
+    if (rc == 0 && lseek(fd, 0, SEEK_SET) < 0)
+        rc = err_errno();
+    if (rc < 0 && fd >= 0)
+        (void)close(fd); /* nothing of it is needed */
+    return rc < 0 ? rc : fd;
 }

@@ -47,7 +47,7 @@ static void write_command(const char *engine, const struct args *a, const char *
     if (is_podman || strcmp(engine, "docker") == 0) {
         *argv++ = engine;
     } else {
-        *argv++ = "/proc/self/exe";
+        *argv++ = PROCESS_OWN_PROGRAM;
         *argv++ = "--host";
         *argv++ = strcmp(engine, "shoal") == 0 ? OWN_ENGINE : engine;
     }

@@ -7,15 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/sys/process.h"
 #include "base/sys/socket.h"
 #include "base/unconst.h"
 #include "node/remote/relay.h"
@@ -49,18 +48,18 @@ static pid_t *place_for_child(void)
 /* Calls `run` in a child whose standard input and output are the other end of the returned socket. */
 static int start_child(void (*run)(void *arg), void *arg, struct fault *why)
 {
-    int pair[2], rc;
+    int pair[2], rc = socket_pair(pair);
     pid_t pid, *place = place_for_child();
 
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-        return fault_system(why, err_errno(), "cannot create a socket");
+    if (rc < 0)
+        return fault_system(why, rc, "cannot create a socket");
     pid = fork();
     if (pid == 0) {
         /* Ctrl-C is for the command, which may pass it on and wait for the container's output. */
         (void)signal(SIGINT, SIG_IGN);
         (void)signal(SIGQUIT, SIG_IGN);
         (void)signal(SIGTERM, SIG_DFL);
-        if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && dup2(pair[1], STDIN_FILENO) >= 0 &&
+        if (process_end_with_parent() == 0 && dup2(pair[1], STDIN_FILENO) >= 0 &&
             dup2(pair[1], STDOUT_FILENO) >= 0)
             run(arg);
         _exit(0);
@@ -129,8 +128,8 @@ static void run_relay(void *ssl)
     /* Copies of the parent's other sockets would keep them open. */
     for (int other = STDERR_FILENO + 1; other < fd; other++)
         (void)close(other);
-    (void)syscall(__NR_close_range, fd + 1, ~0U, 0); /* glibc has it only since 2.34 */
-    (void)fcntl(fd, F_SETFL, O_NONBLOCK);            /* cannot fail for a socket */
+    process_close_from(fd + 1);
+    (void)fcntl(fd, F_SETFL, O_NONBLOCK); /* cannot fail for a socket */
     relay_init(&r);
     while ((rc = relay_step(&r)) == 0) {
         struct pollfd p[] = {

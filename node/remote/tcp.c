@@ -1,6 +1,7 @@
 #include "node/remote/tcp.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/socket.h"
 
 #define BACKLOG 128
 
@@ -30,10 +32,11 @@ static int discard(int fd)
 
 static int listen_at(const struct addrinfo *a)
 {
-    int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = socket_open(a->ai_family, SOCK_STREAM);
 
     if (fd < 0)
-        return err_errno();
+        return fd;
+    (void)fcntl(fd, F_SETFL, O_NONBLOCK); /* cannot fail for a socket */
     set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
     return bind(fd, a->ai_addr, a->ai_addrlen) == 0 && listen(fd, BACKLOG) == 0 ? fd : discard(fd);
 }
@@ -59,10 +62,10 @@ int tcp_listen(const char *address, struct fault *why)
 static int connect_to(const struct addrinfo *a)
 {
     const struct timeval limit = { .tv_sec = TCP_CONNECT_S };
-    int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket_open(a->ai_family, SOCK_STREAM);
 
     if (fd < 0)
-        return err_errno();
+        return fd;
     if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) < 0 ||
         setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0 ||
         connect(fd, a->ai_addr, a->ai_addrlen) < 0)

@@ -2,13 +2,14 @@
 #include "node/setup/login.h"
 
 #include <sodium.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/process.h"
+#include "base/sys/socket.h"
+#include "base/sys/temporary.h"
 #include "node/remote/dial.h"
 
 #define OUTPUT_LEN_MAX MIB
@@ -24,12 +25,11 @@ int login_start(struct login *l, const struct api_url *url, const char *command,
 
     buf_init(&l->output, OUTPUT_LEN_MAX);
     dial_ssh_arguments(url, options, command, argv);
-    l->errors_fd = memfd_create("ssh", MFD_CLOEXEC);
+    l->errors_fd = temporary_open_memory("ssh", slice_of_str(""));
     if (l->errors_fd < 0)
-        return err_errno();
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-        rc = err_errno();
-    else
+        return l->errors_fd;
+    rc = socket_pair(pair);
+    if (rc == 0)
         rc = process_spawn(argv, NULL, process_inherit,
                            (const struct process_fds[]){ { STDIN_FILENO, pair[1] },
                                                          { STDOUT_FILENO, pair[1] },

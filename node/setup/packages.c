@@ -4,13 +4,13 @@
 #include <limits.h>
 #include <sodium.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "base/sys/temporary.h"
 #include "base/unconst.h"
 #include "base/units.h"
 #include "base/version.h"
@@ -129,7 +129,7 @@ static const char *cut_name(char *path)
 
 int packages_open(struct packages *p, const char *path, struct fault *why)
 {
-    const char *named = path == NULL ? "/proc/self/exe" : path;
+    const char *named = path == NULL ? PROCESS_OWN_PROGRAM : path;
     char dir[PATH_MAX + 2];
     struct release_file file;
     struct stat status;
@@ -162,15 +162,13 @@ int packages_open(struct packages *p, const char *path, struct fault *why)
 static int repack(const char *dir, struct fault *why)
 {
     const char *const argv[] = { "sh", "-s", "repack", dir, NULL };
-    int status = 0, input = memfd_create("shoal-install", MFD_CLOEXEC);
-    int rc = input < 0 ? err_errno() : file_write_all(input, slice_of_str(release_installer()));
+    int status = 0,
+        input = temporary_open_memory("shoal-install", slice_of_str(release_installer()));
+    int rc;
     struct buf said;
 
     buf_init(&said, sizeof(why->text));
-    if (rc == 0 && lseek(input, 0, SEEK_SET) < 0)
-        rc = err_errno();
-    if (rc == 0)
-        rc = process_run(argv, NULL, input, PACK_WAIT_MS, &said, &status);
+    rc = input < 0 ? input : process_run(argv, NULL, input, PACK_WAIT_MS, &said, &status);
     while (said.len > 0 && said.ptr[said.len - 1] == '\n')
         said.len--;
     if (rc < 0)

@@ -3,24 +3,12 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/process.h"
-
-static int open_input(const char *text)
-{
-    size_t len = text == NULL ? 0 : strlen(text);
-    int fd = memfd_create("input", MFD_CLOEXEC);
-
-    if (fd >= 0 && (write(fd, text, len) != (ssize_t)len || lseek(fd, 0, SEEK_SET) < 0)) {
-        (void)close(fd);
-        return -ENOSPC;
-    }
-    return fd < 0 ? -errno : fd;
-}
+#include "base/sys/temporary.h"
 
 static void keep_first_line(const struct buf *output, size_t from, struct fault *why)
 {
@@ -35,7 +23,7 @@ static void keep_first_line(const struct buf *output, size_t from, struct fault 
 
 int command_run(char *const argv[], const char *input, struct buf *output, struct fault *why)
 {
-    int in = open_input(input), status = 0, rc;
+    int in = temporary_open_memory("input", slice_of_str(str_or_empty(input))), status = 0, rc;
     size_t from = output->len;
 
     if (in < 0)

@@ -3,37 +3,35 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "base/sys/temporary.h"
 #include "node/cli/client/calls.h"
 
 #define ANSWER_LEN_MAX (64 * KIB)
 #define TIMEOUT_MS     120000 /* it may ask for a passphrase */
 
-static int run_with(const char *program, const char *server, int in, int out, int *status)
+static int run_with(const char *program, int in, int out, int *status)
 {
     const struct process_fds fds[] = { { STDIN_FILENO, in },
                                        { STDOUT_FILENO, out },
                                        { STDERR_FILENO, STDERR_FILENO } };
     pid_t pid = 0;
-    int rc = file_write_all(in, slice_of_str(server));
-
-    (void)lseek(in, 0, SEEK_SET); /* a regular file */
-    if (rc == 0)
-        rc = process_spawn((const char *[]){ program, "get", NULL }, NULL, process_inherit, fds,
+    int rc = process_spawn((const char *[]){ program, "get", NULL }, NULL, process_inherit, fds,
                            ARRAY_LEN(fds), &pid);
+
     return rc < 0 ? rc : process_wait(pid, TIMEOUT_MS, status);
 }
 
 /* Appends what it prints, and NUL. */
 static int run(const char *program, const char *server, struct buf *answer, int *status)
 {
-    int in = memfd_create("server", MFD_CLOEXEC), out = memfd_create("login", MFD_CLOEXEC);
-    int rc = in < 0 || out < 0 ? err_errno() : run_with(program, server, in, out, status);
+    int in = temporary_open_memory("server", slice_of_str(server));
+    int out = temporary_open_memory("login", slice_of_str(""));
+    int rc = in < 0 || out < 0 ? MIN(in, out) : run_with(program, in, out, status);
 
     if (rc == 0)
         rc = lseek(out, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(out, answer);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/socket.h"
 #include "node/remote/dial.h"
 
 #if CURL_AT_LEAST_VERSION(7, 80, 0)
@@ -16,7 +17,7 @@ static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl
 {
     const struct sockaddr any_name = { .sa_family = AF_UNIX }; /* "autobind" in unix(7) */
     struct client_remote *r = ctx;
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    int fd = socket_open(AF_UNIX, SOCK_DGRAM);
 
     (void)purpose;
     address->addrlen = sizeof(address->addr);
@@ -25,7 +26,7 @@ static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl
         r->placeholder = fd;
         return fd;
     }
-    (void)fault_system(&r->error, err_errno(), "cannot create a socket");
+    (void)fault_system(&r->error, fd < 0 ? fd : err_errno(), "cannot create a socket");
     if (fd >= 0)
         (void)close(fd); /* nothing was written */
     return CURL_SOCKET_BAD;

@@ -419,7 +419,7 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
   foreach(unit shoal.service shoal-containers.service)
     install(CODE "
       set(unit \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/${unit}\") # the prefix is known now
-      configure_file(${CMAKE_SOURCE_DIR}/node/${unit} \"\$ENV{DESTDIR}\${unit}\" @ONLY)
+      configure_file(${CMAKE_SOURCE_DIR}/packaging/${unit} \"\$ENV{DESTDIR}\${unit}\" @ONLY)
       list(APPEND CMAKE_INSTALL_MANIFEST_FILES \"\${unit}\")")
   endforeach()
   install(TARGETS shoal RUNTIME DESTINATION bin)

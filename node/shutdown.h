@@ -1,7 +1,7 @@
 /* node/shutdown.h - `shoal daemon --shut-down`: when it returns, nothing of Shoal runs, and the kernel
  * has none of its settings, rules, interfaces, mounts and control groups. The state directory stays.
  *
- * Called before the host shuts down, by systemd (node/shoal-containers.service) or a script of
+ * Called before the host shuts down, by systemd (packaging/shoal-containers.service) or a script of
  * another init, and before Shoal is removed. A running daemon gets SIGPWR, stops its containers and
  * exits. Containers that still run, because there was no daemon or it was killed, are stopped by this
  * process: each by its stop signal and within its grace period. It may be called in any state of the

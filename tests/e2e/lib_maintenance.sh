@@ -21,7 +21,7 @@ make_package() { # VERSION [ANOTHER PROGRAM]
     fi
     chmod 755 "$root/usr/bin/shoal"
     for unit in shoal shoal-containers; do
-        sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' "$SOURCE/node/$unit.service" >"$root/usr/lib/systemd/system/$unit.service"
+        sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' "$SOURCE/packaging/$unit.service" >"$root/usr/lib/systemd/system/$unit.service"
     done
     install -m 755 "$SOURCE"/packaging/{postinst,prerm,postrm} "$root/DEBIAN"
     printf '%s\n' 'Package: shoal' "Version: $1~$SYSTEM" "Architecture: $(dpkg --print-architecture)" \
@@ -32,7 +32,8 @@ make_package() { # VERSION [ANOTHER PROGRAM]
 # The package of a released commit has that commit's units and maintainer scripts.
 make_released_package() { # COMMIT VERSION PROGRAM
     mkdir "$WORK/source-$1"
-    git -C "$SOURCE" archive "$1" packaging 'node/*.service' | tar -C "$WORK/source-$1" -x
+    git -C "$SOURCE" archive "$1" packaging '*/shoal*.service' |
+        tar -C "$WORK/source-$1" -x --transform 's,^node,packaging,' # up to 0.5, the units are in node/
     SOURCE=$WORK/source-$1 make_package "$2" "$3"
 }
 

@@ -1,7 +1,7 @@
 # Round trips while containers keep all cores busy. Sourced by run.sh.
 #
 # The control groups are those of an installed node, as they decide who gets a core:
-#   SLICE/a, SLICE/b   the nodes, with the weight of node/shoal.service; stands for system.slice
+#   SLICE/a, SLICE/b   the nodes, with the weight of packaging/shoal.service; stands for system.slice
 #   PARENT/NAME        each container: client, server, and a busy one for each core; stands for /shoal
 # shellcheck shell=bash
 CPU_TREE=/sys/fs/cgroup/cpu
@@ -13,7 +13,7 @@ join_group() { # GROUP PID
     echo "$2" >"$1/cgroup.procs"
 }
 groups_up() {
-    weight=$(sed -n 's/^CPUWeight=//p' "$SHOAL_SOURCE/node/shoal.service")
+    weight=$(sed -n 's/^CPUWeight=//p' "$SHOAL_SOURCE/packaging/shoal.service")
     mkdir "$SLICE" "$PARENT"
     if [ ! -e "$SLICE/cpu.shares" ]; then
         for group in "$CPU_TREE" "$SLICE" "$PARENT"; do echo +cpu >"$group/cgroup.subtree_control"; done

@@ -240,7 +240,7 @@ shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
 
 shoal_library(node_object DIR node/object ROOMS text PURE USES base)
 shoal_library(node_remote DIR node/remote USES base base_sys
-  LIBS PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c credential.c)
+  LIBS PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c credential.c)
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
 file(GLOB page_files CONFIGURE_DEPENDS node/ui/page/*)
 shoal_embed(node/ui/files.c PAGE_DIR ${CMAKE_SOURCE_DIR}/node/ui/page ${page_files})
@@ -292,7 +292,7 @@ shoal_library(node_control DIR node/control PURE
 
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity
-  LIBS PkgConfig::UV PkgConfig::ZSTD PURE_FILES restore.c)
+  LIBS PkgConfig::ZSTD PURE_FILES restore.c)
 shoal_library(node_driver DIR node/driver USES base raft gossip LIBS PkgConfig::UV PURE_FILES gossip_detour.c)
 shoal_library(node_link DIR node/link USES base base_sys node_identity node_driver
   LIBS PkgConfig::UV PkgConfig::CRYPTO

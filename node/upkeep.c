@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "node/agent/agent_driver.h"
-#include "node/backup/backup_timer.h"
+#include "node/backup_timer.h"
 #include "node/control/admit/https.h"
 #include "node/host/memory.h"
 #include "node/https/watch/watch.h"

@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/api/http/server.h"
-#include "node/remote/listener.h"
+#include "node/api/http/tls_listener.h"
 #include "node/remote/tls.h"
 
 _Static_assert(LISTENER_SESSIONS_MAX + LISTENER_GUESTS_MAX + 2 * ANONYMOUS_CLIENTS_MAX <

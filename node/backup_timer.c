@@ -1,7 +1,7 @@
 /* timer -> refresh -> draft -> a worker thread writes it, if it is due -> timer
  *
  * Only the worker touches the directory, which may be on a slow network file system. */
-#include "node/backup/backup_timer.h"
+#include "node/backup_timer.h"
 
 #include <stdlib.h>
 

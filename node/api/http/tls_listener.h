@@ -1,9 +1,9 @@
-/* node/remote/listener.h - Accepts TCP connections on the loop, with or without TLS.
+/* node/api/http/tls_listener.h - Accepts TCP connections on the loop, with or without TLS.
  *
  * The owner gets a plain socket for each. With TLS that is one end of a socket pair, and comes only
  * after the client's certificate has been verified, if it has one. The program ignores SIGPIPE. */
-#ifndef NODE_REMOTE_LISTENER_H
-#define NODE_REMOTE_LISTENER_H
+#ifndef NODE_API_HTTP_TLS_LISTENER_H
+#define NODE_API_HTTP_TLS_LISTENER_H
 
 #include <stdbool.h>
 #include <uv.h>
@@ -37,4 +37,4 @@ NODISCARD int listener_open(const struct listener_config *cfg, struct tcp_listen
 /* Closes its TLS connections too. No callback follows; the loop frees it. Accepts NULL. */
 void listener_close(struct tcp_listener *l);
 
-#endif /* NODE_REMOTE_LISTENER_H */
+#endif /* NODE_API_HTTP_TLS_LISTENER_H */

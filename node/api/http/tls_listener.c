@@ -1,4 +1,4 @@
-#include "node/remote/listener.h"
+#include "node/api/http/tls_listener.h"
 
 #include <openssl/err.h>
 #include <poll.h>

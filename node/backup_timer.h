@@ -1,9 +1,9 @@
-/* node/backup/backup_timer.h - Scheduled backups, for as long as this node is a manager.
+/* node/backup_timer.h - Scheduled backups, for as long as this node is a manager.
  *
  * The schedule follows the newest file in the directory, so a restart neither adds nor delays a backup.
  * Failures are logged and retried. */
-#ifndef NODE_BACKUP_BACKUP_TIMER_H
-#define NODE_BACKUP_BACKUP_TIMER_H
+#ifndef NODE_BACKUP_TIMER_H
+#define NODE_BACKUP_TIMER_H
 
 #include <uv.h>
 
@@ -30,4 +30,4 @@ NODISCARD int backup_timer_open(const struct backup_timer_config *cfg,
 /* Completes a backup that is being written. Only `on_closed` is called from now on. */
 void backup_timer_close(struct backup_timer *t, void (*on_closed)(void *ctx), void *ctx);
 
-#endif /* NODE_BACKUP_BACKUP_TIMER_H */
+#endif /* NODE_BACKUP_TIMER_H */

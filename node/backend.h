@@ -1,4 +1,5 @@
-/* node/backend.h - The API's access to the cluster: this node's membership. */
+/* node/backend.h - Connects the API to the cluster: it fills the API's table of functions with
+ * those of this node's membership. */
 #ifndef NODE_BACKEND_H
 #define NODE_BACKEND_H
 

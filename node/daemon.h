@@ -1,4 +1,5 @@
-/* node/daemon.h - `shoal daemon`: the program's life, from options to exit status. */
+/* node/daemon.h - Runs `shoal daemon`, the process of a node, from reading its options to its exit
+ * status. */
 #ifndef NODE_DAEMON_H
 #define NODE_DAEMON_H
 

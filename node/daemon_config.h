@@ -1,5 +1,5 @@
-/* node/daemon_config.h - The configuration file of this process: which one it is, and which options
- * came from it. docs/reference/configuration.md is the manual. */
+/* node/daemon_config.h - Loads the daemon's configuration file, and remembers which file it was and
+ * which options came from it. docs/reference/configuration.md is the manual. */
 #ifndef NODE_DAEMON_CONFIG_H
 #define NODE_DAEMON_CONFIG_H
 

@@ -1,6 +1,6 @@
-/* node/leftovers.h - What a daemon keeps on the host for the next one, apart from networks: the run
- * directory with its mounts, control groups, and the link for Docker's clients. For the process that
- * holds the state lock and has no runtime open. Blocks. */
+/* node/leftovers.h - Removes what a daemon keeps on the host for the next one, apart from networks:
+ * the run directory with its mounts, control groups, and the link for Docker's clients. The caller
+ * holds the state lock and has no runtime open. All calls block. */
 #ifndef NODE_LEFTOVERS_H
 #define NODE_LEFTOVERS_H
 

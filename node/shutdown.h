@@ -1,5 +1,6 @@
-/* node/shutdown.h - `shoal daemon --shut-down`: when it returns, nothing of Shoal runs, and the kernel
- * has none of its settings, rules, interfaces, mounts and control groups. The state directory stays.
+/* node/shutdown.h - Carries out `shoal daemon --shut-down`. When it returns, nothing of Shoal runs,
+ * and the kernel has none of Shoal's settings, rules, interfaces, mounts and control groups. The
+ * state directory stays.
  *
  * Called before the host shuts down, by systemd (node/shoal-containers.service) or a script of
  * another init, and before Shoal is removed. A running daemon gets SIGPWR, stops its containers and

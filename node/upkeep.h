@@ -1,5 +1,6 @@
-/* node/upkeep.h - The daemon's periodic work: disk space, unused images, scheduled backups, the
- * routes and certificates of the HTTPS proxy, the usage of tasks, upgrades and reboots. */
+/* node/upkeep.h - Runs the daemon's periodic tasks, which look after disk space, unused images,
+ * scheduled backups, the routes and certificates of the HTTPS proxy, the usage of tasks, upgrades
+ * and reboots. */
 #ifndef NODE_UPKEEP_H
 #define NODE_UPKEEP_H
 

@@ -1,4 +1,5 @@
-/* node/upkeep_options.h - The options of `shoal daemon` for node/upkeep.h. */
+/* node/upkeep_options.h - Declares and reads the options of `shoal daemon` that configure its
+ * periodic tasks (node/upkeep.h). */
 #ifndef NODE_UPKEEP_OPTIONS_H
 #define NODE_UPKEEP_OPTIONS_H
 

@@ -1,4 +1,5 @@
-/* node/agent/agent.h - Makes this host match its assignments. The pure core.
+/* node/agent/agent.h - Decides what this host must do to run the tasks that the managers have
+ * assigned to it. This is the agent's pure core; a driver carries the decisions out.
  *
  * Desired: the rows of dispatch.h, saved by the driver before the agent acts on them, so that a
  * node that restarts or loses its managers keeps its containers. Observed: what the runtime and the

@@ -1,4 +1,5 @@
-/* node/agent/agent_driver.h - Carries out what the agent decides, on libuv.
+/* node/agent/agent_driver.h - Carries out on libuv the operations with which the agent runs this
+ * node's tasks.
  *
  * Owns a struct agent; uses the runtime and the overlay that the program opened. Inputs (frames from
  * the managers, results, events) are noted; once per turn of the loop, the pump lets the agent decide

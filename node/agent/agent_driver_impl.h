@@ -1,4 +1,9 @@
-/* node/agent/agent_driver_impl.h - Private to agent_driver*.c and assignment_file.c. */
+/* node/agent/agent_driver_impl.h - Declares the state and the functions that the files of the
+ * agent's driver share. Private to agent_driver*.c and assignment_file.c.
+ *
+ *     OPEN --start--> RUNNING --shut_down--> SHUTTING_DOWN --close--> CLOSING
+ *
+ * The driver's phase only goes forward, and closing can begin in any phase. */
 #ifndef NODE_AGENT_AGENT_DRIVER_IMPL_H
 #define NODE_AGENT_AGENT_DRIVER_IMPL_H
 

@@ -1,4 +1,5 @@
-/* node/agent/assignment_rekey.h - A copy of the saved assignment under another key. */
+/* node/agent/assignment_rekey.h - Copies the file with this node's assignment (all that the
+ * managers told it to run and know), and encrypts the copy with another key. */
 #ifndef NODE_AGENT_ASSIGNMENT_REKEY_H
 #define NODE_AGENT_ASSIGNMENT_REKEY_H
 

@@ -1,4 +1,5 @@
-/* node/agent/data.h - The secrets and configs of the assignment, for node/translate. Pure. */
+/* node/agent/data.h - Finds a secret or config in this node's assignment, so that node/translate
+ * can give it to a container. Pure. */
 #ifndef NODE_AGENT_DATA_H
 #define NODE_AGENT_DATA_H
 

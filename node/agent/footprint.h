@@ -1,4 +1,5 @@
-/* node/agent/footprint.h - What a task must not share with another one on its node. Pure.
+/* node/agent/footprint.h - Finds a task's exclusive resources, its slot and the volumes that it
+ * writes, and decides whether it must wait for another task on its node. Pure.
  *
  * The leader keeps the order of a replacement, but it takes the tasks of a node that is down for stopped,
  * and knows no order between services. So the node checks again before each start. */

@@ -1,4 +1,5 @@
-/* node/agent/login.h - Credentials as objects have them, and as the runtime takes them. Pure. */
+/* node/agent/login.h - Converts the credentials for a registry between their form in the cluster's
+ * objects and the form that the runtime takes. Pure. */
 #ifndef NODE_AGENT_LOGIN_H
 #define NODE_AGENT_LOGIN_H
 

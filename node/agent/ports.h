@@ -1,4 +1,5 @@
-/* node/agent/ports.h - Which published ports this node serves, and which it leaves to its programs. Pure.
+/* node/agent/ports.h - Decides which published ports this node serves, and which it leaves to
+ * programs of the host that listen on them. Pure.
  *
  * Whoever had a port first keeps it. So a port is judged once, when a service begins to publish it here,
  * and the result is saved with the assignment: after a boot it does not matter who starts first. A port

@@ -1,4 +1,5 @@
-/* node/agent/unit.h - One task on this node, as a state machine. Private to the agent.
+/* node/agent/unit.h - Runs one task on this node: a task runner is the state machine that takes the
+ * task's containers from creation to removal. Private to the agent.
  *
  * A unit has at most one operation in progress. `unit_next` looks at what is desired, what is held
  * and what is observed, and returns the next operation; `unit_result` and `unit_event` record what

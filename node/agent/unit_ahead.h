@@ -1,4 +1,4 @@
-/* node/agent/unit_ahead.h - The images of an update, which a unit fetches while its task still runs
+/* node/agent/unit_ahead.h - Pre-pulls the images of an update while the old task still runs
  * (node/control/tasks/ahead.h). Private to the agent.
  *
  * This goes on beside the unit's other operations, and never delays them or fails the task. One image

@@ -1,5 +1,6 @@
-/* node/agent/unit_status.h - What a unit reports, derived from the state of its containers.
- * Private to unit.c. Texts are left out if memory runs out: the state matters more. */
+/* node/agent/unit_status.h - Derives the status that a task reports to the managers from the state
+ * of its containers. Private to unit.c. Texts are left out if memory runs out: the state matters
+ * more. */
 #ifndef NODE_AGENT_UNIT_STATUS_H
 #define NODE_AGENT_UNIT_STATUS_H
 

@@ -1,4 +1,4 @@
-/* node/api/api.h - The Docker Engine API over HTTP on a unix socket.
+/* node/api/api.h - Serves the Docker Engine API over HTTP on a unix socket.
  *
  * Serves the stock docker client and our own commands. A request is parsed by the field tables of
  * node/object, turned into a transaction by node/control/admit/admit.h, and proposed. Every manager can

@@ -1,4 +1,5 @@
-/* node/api/handlers.h - The functions that serve requests; routes/routes.c says which serves which path. */
+/* node/api/handlers.h - Declares the functions that serve the API's requests; routes/routes.c says
+ * which serves which path. */
 #ifndef NODE_API_HANDLERS_H
 #define NODE_API_HANDLERS_H
 

@@ -1,4 +1,5 @@
-/* node/backup/backup.h - A backup: the cluster's objects and the identity of one manager.
+/* node/backup/backup.h - Encodes and decodes a backup, which holds the cluster's objects and the
+ * identity of one manager.
  *
  *     backup_draft_init    on the loop: copies the store, which may change afterwards
  *     backup_encode        on any thread: compresses and encrypts the draft

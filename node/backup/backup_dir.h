@@ -1,4 +1,5 @@
-/* node/backup/backup_dir.h - The scheduled backups of one manager in a directory. All calls block.
+/* node/backup/backup_dir.h - Keeps the scheduled backups of one manager in a directory, and removes
+ * the oldest ones. All calls block.
  *
  * Their names are "shoal-<node id>-20270131T120000Z.backup". Files with other names are never touched, so
  * managers can share a directory. */

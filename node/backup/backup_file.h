@@ -1,4 +1,5 @@
-/* node/backup/backup_file.h - Backups as files. All calls block. */
+/* node/backup/backup_file.h - Reads and writes a backup of the cluster as a file. All calls
+ * block. */
 #ifndef NODE_BACKUP_BACKUP_FILE_H
 #define NODE_BACKUP_BACKUP_FILE_H
 

@@ -1,4 +1,5 @@
-/* node/backup/backup_timer.h - Scheduled backups, for as long as this node is a manager.
+/* node/backup/backup_timer.h - Makes backups of the cluster on a schedule, for as long as this node
+ * is a manager.
  *
  * The schedule follows the newest file in the directory, so a restart neither adds nor delays a backup.
  * Failures are logged and retried. */

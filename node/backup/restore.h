@@ -1,4 +1,5 @@
-/* node/backup/restore.h - What changes in a cluster's objects when it is restored. Pure. */
+/* node/backup/restore.h - Changes the objects of a backup so that the cluster can continue from
+ * them with one manager. Pure. */
 #ifndef NODE_BACKUP_RESTORE_H
 #define NODE_BACKUP_RESTORE_H
 

@@ -1,5 +1,6 @@
-/* node/backup/state_summary.h - What a manager's own copy of the cluster's state has: the answer to
- * GET /swarm/recovery, by which a user chooses the manager to recover. */
+/* node/backup/state_summary.h - Declares the summary of a manager's own copy of the cluster's
+ * state. It is the answer to GET /swarm/recovery, by which a user chooses the manager to
+ * recover. */
 #ifndef NODE_BACKUP_STATE_SUMMARY_H
 #define NODE_BACKUP_STATE_SUMMARY_H
 

@@ -1,4 +1,5 @@
-/* node/driver/gossip_addr.h - Socket addresses and the core's, private to the driver. */
+/* node/driver/gossip_addr.h - Converts between socket addresses and the addresses of the gossip
+ * core. Private to the driver. */
 #ifndef NODE_DRIVER_GOSSIP_ADDR_H
 #define NODE_DRIVER_GOSSIP_ADDR_H
 

@@ -1,4 +1,5 @@
-/* node/driver/gossip_detour.h - A packet of gossip on another way than its own UDP. Pure.
+/* node/driver/gossip_detour.h - Wraps a gossip packet so that it can take another route than
+ * gossip's own UDP socket. Pure.
  *
  *     kind u8 | length u8 | the sender's gossip address | packet
  *

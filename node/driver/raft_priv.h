@@ -1,4 +1,5 @@
-/* node/driver/raft_priv.h - State shared by the files of the raft driver. Private to them.
+/* node/driver/raft_priv.h - Declares the state that the files of the Raft driver share. Private to
+ * them.
  *
  * raft_driver.c opens, queues inputs and stops. raft_pump.c steps the core and carries out its
  * output: messages in raft_outbox.c, writes in raft_flush.c, snapshots in raft_snapshot.c.

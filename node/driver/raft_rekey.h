@@ -1,4 +1,5 @@
-/* node/driver/raft_rekey.h - A copy of a closed Raft log under another data key. */
+/* node/driver/raft_rekey.h - Copies a closed Raft log, and encrypts the copy with another data
+ * key. */
 #ifndef NODE_DRIVER_RAFT_REKEY_H
 #define NODE_DRIVER_RAFT_REKEY_H
 

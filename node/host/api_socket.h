@@ -1,4 +1,4 @@
-/* node/host/api_socket.h - Where other programs find the API's socket.
+/* node/host/api_socket.h - Makes the API's socket reachable where other programs look for it.
  *
  * Programs made for Docker use /var/run/docker.sock, and containers that manage others get the
  * socket as a bind mount. Both must reach the API also after a restart of the daemon, which makes a

@@ -1,6 +1,7 @@
-/* node/host/crashes.h - Keeps the history of node/object/work.h in the file `crashes`.
+/* node/host/crashes.h - Records in the file `crashes` what the daemon was working on when it
+ * crashed: the history that node/object/work.h defines.
  *
- * It is written by the handler of a fatal signal, so work costs no I/O, and SIGKILL or a loss of
+ * The handler of a fatal signal writes the file, so work costs no I/O, and SIGKILL or a loss of
  * power leaves no trace. */
 #ifndef NODE_HOST_CRASHES_H
 #define NODE_HOST_CRASHES_H

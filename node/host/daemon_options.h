@@ -1,5 +1,5 @@
-/* node/host/daemon_options.h - The command line of `shoal daemon`, read by
- * node/daemon_options.h. */
+/* node/host/daemon_options.h - Declares the settings of `shoal daemon`. node/daemon_options.h reads
+ * them from the command line and the configuration file. */
 #ifndef NODE_HOST_DAEMON_OPTIONS_H
 #define NODE_HOST_DAEMON_OPTIONS_H
 

@@ -1,5 +1,5 @@
-/* node/host/host_address.h - Addresses of this machine: what users may write for one, and where its
- * neighbours are. */
+/* node/host/host_address.h - Finds addresses of this machine: the one that a user means by an
+ * address, an interface or a host name, and where the machine's neighbours are. */
 #ifndef NODE_HOST_HOST_ADDRESS_H
 #define NODE_HOST_HOST_ADDRESS_H
 

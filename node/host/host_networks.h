@@ -1,4 +1,5 @@
-/* node/host/host_networks.h - What networks of the cluster must not take from this machine. */
+/* node/host/host_networks.h - Lists the addresses and routes of this machine, which the networks of
+ * the cluster must not overlap. */
 #ifndef NODE_HOST_HOST_NETWORKS_H
 #define NODE_HOST_HOST_NETWORKS_H
 

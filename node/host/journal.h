@@ -1,5 +1,5 @@
-/* node/host/journal.h - Whether systemd's journal reads what the program writes: systemd.exec(5),
- * JOURNAL_STREAM. The journal then adds time and process to every line. */
+/* node/host/journal.h - Finds out whether systemd's journal reads what the program writes:
+ * systemd.exec(5), JOURNAL_STREAM. The journal then adds time and process to every line. */
 #ifndef NODE_HOST_JOURNAL_H
 #define NODE_HOST_JOURNAL_H
 

@@ -1,4 +1,5 @@
-/* node/host/loop_check.h - Logs each turn of a loop that takes long: for builds with SHOAL_DCHECK.
+/* node/host/loop_check.h - Logs each iteration of an event loop that takes long, in builds with
+ * SHOAL_DCHECK.
  *
  * A turn's length is the time that the loop's thread computed or was blocked in a call. Waiting for events
  * does not count, nor does waiting for a processor, so an overloaded machine raises no alarm. */

@@ -1,4 +1,5 @@
-/* node/host/priority.h - Managers get a processor before other work of their machine does.
+/* node/host/priority.h - Raises a manager's scheduling priority, so that it gets a processor before
+ * other work of its machine does.
  *
  * A leader that waits for a processor for a second loses its leadership, and the election adds to
  * the load. Without the privilege nothing changes. */

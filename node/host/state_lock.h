@@ -1,4 +1,5 @@
-/* node/host/state_lock.h - One daemon per state directory: the lock STATE/lock.
+/* node/host/state_lock.h - Allows only one daemon per state directory, by a lock on the file
+ * STATE/lock.
  *
  * The kernel knows the holder and releases the lock when that process exits, however it exits. The
  * lock is the process's (fcntl): children do not inherit it, and no other descriptor of the file

@@ -1,4 +1,5 @@
-/* node/identity/backup_key.h - The key that encrypts a cluster's backups. Pure.
+/* node/identity/backup_key.h - Derives, prints and parses the key that encrypts a cluster's
+ * backups. Pure.
  *
  * A cluster that stores none derives it from its root CA key. So every cluster has one without a change
  * of its state, also when its managers have no majority. It is stored before that root is replaced. */

@@ -1,4 +1,5 @@
-/* node/identity/ca.h - The cluster's certificate authority: one Ed25519 root key.
+/* node/identity/ca.h - Signs the certificates of nodes: this is the cluster's certificate
+ * authority, which has one Ed25519 root key.
  *
  * The seed of the root key is cluster state (encrypted, replicated, on managers only); the caller
  * passes it in. Rotation: make a new seed, cross-sign its root with the old one, give every node

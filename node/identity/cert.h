@@ -1,4 +1,4 @@
-/* node/identity/cert.h - The certificate by which a node proves its identity.
+/* node/identity/cert.h - Defines and verifies the certificate by which a node proves its identity.
  *
  * A certificate states that in this cluster the holder of these two public keys is this node and
  * has this role, for a limited time. It is a msgpack map signed by a root key of the cluster

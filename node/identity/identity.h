@@ -1,4 +1,5 @@
-/* node/identity/identity.h - This node's keys, its certificate and the roots it trusts.
+/* node/identity/identity.h - Loads and saves this node's keys, its certificate and the root keys
+ * that it trusts.
  *
  * The keys are made once per membership; the certificate and the roots are what the
  * cluster gave. On disk, in one directory of mode 0700 (files 0600, each replaced in one

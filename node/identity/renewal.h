@@ -1,4 +1,4 @@
-/* node/identity/renewal.h - When a node asks for a new certificate.
+/* node/identity/renewal.h - Decides when a node asks for a new certificate.
  *
  * For age, at a point between half and two thirds of the validity that differs from node to node,
  * so that nodes which joined together do not ask together; at once when its role is another one;

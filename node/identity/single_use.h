@@ -1,4 +1,5 @@
-/* node/identity/single_use.h - Secrets of join tokens that admit one node, for a short time. Pure.
+/* node/identity/single_use.h - Makes and checks the secrets of join tokens that admit only one
+ * node, for a short time. Pure.
  *
  * Nothing is stored for such a secret. It is authenticated by the lasting secret of its role, so a
  * rotation revokes it. It also determines the id of the node that it admits, and the cluster refuses

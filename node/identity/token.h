@@ -1,4 +1,5 @@
-/* node/identity/token.h - Join tokens: SHTKN-1-<digest of the root key>-<secret>.
+/* node/identity/token.h - Prints and parses the tokens with which nodes join a cluster:
+ * SHTKN-1-<digest of the root key>-<secret>.
  *
  * The digest lets a joiner recognise the cluster over a link that it cannot trust yet; the
  * secret lets the cluster recognise the joiner, and which of the two secrets it is decides

@@ -1,5 +1,5 @@
-/* node/identity/unlock_key.h - The key that managers need after a start while autolock is on, as
- * Docker writes it: "SWMKEY-1-" and 32 bytes in base 64. Pure. */
+/* node/identity/unlock_key.h - Prints and parses the key that managers need after a start while
+ * autolock is on. Its text is as Docker writes it: "SWMKEY-1-" and 32 bytes in base 64. Pure. */
 #ifndef NODE_IDENTITY_UNLOCK_KEY_H
 #define NODE_IDENTITY_UNLOCK_KEY_H
 

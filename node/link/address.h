@@ -1,4 +1,5 @@
-/* node/link/address.h - "10.0.0.1:2377" and "[fd00::1]:2377". */
+/* node/link/address.h - Parses and prints the addresses of nodes, such as "10.0.0.1:2377" and
+ * "[fd00::1]:2377". */
 #ifndef NODE_LINK_ADDRESS_H
 #define NODE_LINK_ADDRESS_H
 

@@ -1,4 +1,5 @@
-/* node/link/attempts.h - Who has offered too many wrong tokens lately. Pure.
+/* node/link/attempts.h - Counts the wrong join tokens that each host has offered lately, so that
+ * one with too many can be refused. Pure.
  *
  * A token's secret cannot be guessed; this keeps a confused or hostile host from filling
  * the log and the managers' time with attempts. */

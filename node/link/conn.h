@@ -1,4 +1,5 @@
-/* node/link/conn.h - One connection: TCP, handshake, encrypted records, pings.
+/* node/link/conn.h - Runs one connection to another node: TCP, the handshake, encrypted records and
+ * pings.
  *
  * Carries frames for its owner, whose callbacks are called in this order:
  *

@@ -1,4 +1,5 @@
-/* node/link/conn_priv.h - Private to link_conn*.c. */
+/* node/link/conn_priv.h - Declares how the files of a connection between nodes write bytes to its
+ * socket. Private to conn*.c. */
 #ifndef NODE_LINK_CONN_PRIV_H
 #define NODE_LINK_CONN_PRIV_H
 

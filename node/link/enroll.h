@@ -1,4 +1,5 @@
-/* node/link/enroll.h - Becoming a member: join with a token, renew a certificate.
+/* node/link/enroll.h - Gets this node a certificate from a manager: it joins the cluster with a
+ * token, or renews the certificate that it has.
  *
  * Each takes one connection of its own, because the client may have no valid certificate:
  *

@@ -1,4 +1,5 @@
-/* node/link/frame.h - What is inside a record: one frame.
+/* node/link/frame.h - Encodes and decodes frames. Each encrypted record on a link between two nodes
+ * holds one frame:
  *
  *     type u8 | channel u8 | stream u32 | body        (big-endian)
  *

@@ -1,4 +1,4 @@
-/* node/link/gossip_streams.h - Gossip streams over the node's secure links.
+/* node/link/gossip_streams.h - Carries the streams of gossip over the node's secure links.
  *
  *     gossip_link_new(links, &gl)             handles LINK_GOSSIP: before links_listen()
  *     cfg.transport = gossip_link_transport(gl)

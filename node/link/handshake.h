@@ -1,4 +1,5 @@
-/* node/link/handshake.h - The three messages before a connection is encrypted.
+/* node/link/handshake.h - Writes and reads the three messages by which two nodes agree on keys
+ * before their connection is encrypted.
  *
  *     dialler                          responder
  *     start, put_offer  -- 1 -->       read_offer

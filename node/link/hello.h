@@ -1,4 +1,5 @@
-/* node/link/hello.h - Authenticates the peer: the rules of the handshake. Pure.
+/* node/link/hello.h - Authenticates the node at the other end of a connection, by checking what it
+ * sends in the handshake. Pure.
  *
  *     dialler                                     responder
  *        | -- message 1: offer (versions) -----------> |  offer_check

@@ -1,4 +1,5 @@
-/* node/link/limits.h - Every bound of the links, and where it comes from. */
+/* node/link/limits.h - Defines every size and time limit of the links between nodes, and says where
+ * each comes from. */
 #ifndef NODE_LINK_LIMITS_H
 #define NODE_LINK_LIMITS_H
 

@@ -1,4 +1,5 @@
-/* node/link/link.h - Secure links: every byte between two nodes goes through here.
+/* node/link/link.h - Sends messages and streams to other nodes over secure links: every byte
+ * between two nodes goes through here.
  *
  * One struct links per process keeps at most one link to each other node: TCP, inside
  * it Noise_XX_25519_ChaChaPoly_SHA256 with both certificates in the handshake, inside

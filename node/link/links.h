@@ -1,5 +1,5 @@
-/* node/link/links.h - The inside of struct links, shared by link.c, peer.c and
- * enroll_serve.c. */
+/* node/link/links.h - Declares the inside of struct links, which holds this node's links to all
+ * others. Shared by link.c, peer.c and enroll_serve.c. */
 #ifndef NODE_LINK_LINKS_H
 #define NODE_LINK_LINKS_H
 

@@ -1,4 +1,5 @@
-/* node/link/msg.h - The messages of the handshake and of enrolment. Tags are forever. */
+/* node/link/msg.h - Declares the messages that nodes exchange in the handshake of a link, and to
+ * join or to renew a certificate. Their tags never change. */
 #ifndef NODE_LINK_MSG_H
 #define NODE_LINK_MSG_H
 

@@ -1,4 +1,5 @@
-/* node/link/mux.h - Messages and streams of one peer, multiplexed into frames. Pure.
+/* node/link/mux.h - Multiplexes the messages and streams between this node and one peer into
+ * frames. Pure.
  *
  * Knows no socket, no clock and no keys: frames of the peer go in, frames for the peer come out one
  * at a time, each chosen when there is room for it (node/link/sched.h). The same code runs

@@ -1,4 +1,5 @@
-/* node/link/probe.h - Whether a node listens for links, without opening one. */
+/* node/link/probe.h - Finds out whether a node listens for links at one of several addresses,
+ * without opening a link. */
 #ifndef NODE_LINK_PROBE_H
 #define NODE_LINK_PROBE_H
 

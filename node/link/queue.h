@@ -1,4 +1,5 @@
-/* node/link/queue.h - Bytes waiting to be sent, in the pieces they were given in. Pure. */
+/* node/link/queue.h - Queues the bytes that wait to be sent on a link, in the pieces that they were
+ * given in. Pure. */
 #ifndef NODE_LINK_QUEUE_H
 #define NODE_LINK_QUEUE_H
 

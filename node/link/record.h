@@ -1,5 +1,5 @@
-/* node/link/record.h - Encrypts and decrypts a record in place: the bytes and errors of noise_seal() and
- * noise_open() without associated data, but faster for bulk. */
+/* node/link/record.h - Encrypts and decrypts a record of a link in place. Bytes and errors are
+ * those of noise_seal() and noise_open() without associated data, but this is faster for bulk. */
 #ifndef NODE_LINK_RECORD_H
 #define NODE_LINK_RECORD_H
 

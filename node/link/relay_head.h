@@ -1,4 +1,6 @@
-/* node/link/relay_head.h - What is in front of messages on LINK_RELAY, and the header of its streams. Pure.
+/* node/link/relay_head.h - Encodes and decodes the head that names the far node when a third one
+ * relays traffic. It is in front of each message on LINK_RELAY, and is the header of that channel's
+ * streams. Pure.
  *
  *     hop u8 | length u8 | node id */
 #ifndef NODE_LINK_RELAY_HEAD_H

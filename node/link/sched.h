@@ -1,4 +1,5 @@
-/* node/link/sched.h - Which channel may send the next piece. Pure.
+/* node/link/sched.h - Chooses which channel of a link may send the next piece, so that large
+ * transfers do not delay small messages. Pure.
  *
  * Start-time fair queuing (Goyal, Vin and Cheng 1996): each channel has a virtual time
  * that advances by what it sent divided by its weight, and the one that is furthest behind

@@ -1,4 +1,5 @@
-/* node/link/stream.h - The inside of a stream, for mux.c. Pure.
+/* node/link/stream.h - Declares the state of one stream of bytes on a link between nodes, for
+ * mux.c. Pure.
  *
  * Each direction is closed by itself (finish) or both at once (reset). The stream leaves the table
  * when both have finished, when a reset was sent or received, or with the link. */

@@ -1,4 +1,5 @@
-/* node/link/tunnel.h - A stream on LINK_RELAY that carries a connection between two other ends.
+/* node/link/tunnel.h - Carries a connection between two nodes through a third one, the relay, in
+ * streams on LINK_RELAY.
  *
  *     conn -- tunnel ==link== tunnel -- tunnel ==link== tunnel -- conn
  *        dialler                   relay                  responder

@@ -1,4 +1,5 @@
-/* node/local/interface.h - What a request says about an endpoint's interface: its address and name. Pure. */
+/* node/local/interface.h - Checks the MAC address and the name that a request gives to a standalone
+ * container's network interface. Pure. */
 #ifndef NODE_LOCAL_INTERFACE_H
 #define NODE_LOCAL_INTERFACE_H
 

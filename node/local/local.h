@@ -1,4 +1,5 @@
-/* node/local/local.h - Networks, published ports and restart policies of standalone containers.
+/* node/local/local.h - Manages the networks, published ports and restart policies of standalone
+ * containers, those that belong to no service.
  *
  * Decides for this host what the managers decide for tasks: subnets, addresses, ports, restarts. The
  * overlay and the runtime carry it out, as for tasks. Works in a cluster and outside one.

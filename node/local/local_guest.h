@@ -1,4 +1,5 @@
-/* node/local/local_guest.h - A place on the default network for what is no container: a build.
+/* node/local/local_guest.h - Gives a build, which is not a container, a sandbox on this host's
+ * default network.
  *
  * It is not saved: the next daemon removes a sandbox that no container keeps. */
 #ifndef NODE_LOCAL_LOCAL_GUEST_H

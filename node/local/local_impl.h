@@ -1,4 +1,9 @@
-/* node/local/local_impl.h - What local*.c share. Private to them. */
+/* node/local/local_impl.h - Declares the state of this host's own networks and standalone
+ * containers, and the functions that local*.c share. Private to those files.
+ *
+ *     OPEN --start--> RUNNING --shut_down--> SHUTTING_DOWN --close--> CLOSING
+ *
+ * The phase only goes forward, and may skip some. */
 #ifndef NODE_LOCAL_LOCAL_IMPL_H
 #define NODE_LOCAL_LOCAL_IMPL_H
 

@@ -1,4 +1,5 @@
-/* node/local/policy.h - Whether and when a standalone container starts again: Docker's rules. Pure. */
+/* node/local/policy.h - Decides by Docker's rules whether and when a standalone container starts
+ * again. Pure. */
 #ifndef NODE_LOCAL_POLICY_H
 #define NODE_LOCAL_POLICY_H
 

@@ -1,4 +1,5 @@
-/* node/local/ports.h - Published ports of a standalone container: their text, and their choice. Pure. */
+/* node/local/ports.h - Parses the published ports of a standalone container, and chooses ports of
+ * the host for them. Pure. */
 #ifndef NODE_LOCAL_PORTS_H
 #define NODE_LOCAL_PORTS_H
 

@@ -1,4 +1,5 @@
-/* node/local/record.h - What this host stores about its own networks and standalone containers. Pure.
+/* node/local/record.h - Declares what this host stores about its own networks and standalone
+ * containers. Pure.
  *
  * The file is described in docs/formats/local.md. The runtime stores the rest of a container. */
 #ifndef NODE_LOCAL_RECORD_H

@@ -1,4 +1,5 @@
-/* node/local/subnets.h - Subnets of local networks, and the addresses of their containers. Pure.
+/* node/local/subnets.h - Allocates subnets to this host's own networks, and addresses to their
+ * containers. Pure.
  *
  * The allocator is the managers' (ipam.h), with the network's name as its key. Automatic subnets come from
  * Docker's pools: 172.17.0.0/16 to 172.30.0.0/16, then pieces of 192.168.0.0/16. */

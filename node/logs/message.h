@@ -1,4 +1,5 @@
-/* node/logs/message.h - What a container prints, in the form that its collector takes. */
+/* node/logs/message.h - Formats what a container prints as the messages that its log collector
+ * takes. */
 #ifndef NODE_LOGS_MESSAGE_H
 #define NODE_LOGS_MESSAGE_H
 

@@ -1,4 +1,5 @@
-/* node/logs/origin.h - What messages say of a container. */
+/* node/logs/origin.h - Gathers what messages to a log collector say about their container: its
+ * name, image, tag, and the chosen labels and variables. */
 #ifndef NODE_LOGS_ORIGIN_H
 #define NODE_LOGS_ORIGIN_H
 

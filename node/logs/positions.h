@@ -1,4 +1,5 @@
-/* node/logs/positions.h - How far the output of each container has been sent, over restarts of the daemon. */
+/* node/logs/positions.h - Saves how far the output of each container has been sent to its log
+ * collector, so that a restarted daemon continues there. */
 #ifndef NODE_LOGS_POSITIONS_H
 #define NODE_LOGS_POSITIONS_H
 

@@ -1,4 +1,5 @@
-/* node/logs/queue.h - Packets that wait for a collector. Pure.
+/* node/logs/queue.h - Queues the packets of a container's output that wait for its log collector.
+ * Pure.
  *
  * What does not fit is dropped and counted: a container is never held up. */
 #ifndef NODE_LOGS_QUEUE_H

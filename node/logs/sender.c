@@ -1,5 +1,8 @@
-/*     DOWN -> LOOKING_UP (of a host's name) -> CONNECTING -> UP
+/* Sends the packets of a queue to one log collector, and connects again after each error.
+ *
+ *     DOWN -> LOOKING_UP (of a host's name) -> CONNECTING -> UP
  *      ^----------------- an error, then a pause ------------|
+ *
  * Datagram sockets are connected too, so that the kernel reports a collector that is not there. */
 #include "node/logs/sender.h"
 

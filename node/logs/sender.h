@@ -1,4 +1,5 @@
-/* node/logs/sender.h - Sends a queue's packets to a collector; connects again until that succeeds. */
+/* node/logs/sender.h - Sends a queue's packets to a log collector, and connects again until that
+ * succeeds. */
 #ifndef NODE_LOGS_SENDER_H
 #define NODE_LOGS_SENDER_H
 

@@ -1,4 +1,5 @@
-/* node/maintenance/impl.h - Private to this folder. */
+/* node/maintenance/impl.h - Declares the state of the upgrade agent, which does this node's part in
+ * upgrades and reboots. Private to this folder. */
 #ifndef NODE_MAINTENANCE_IMPL_H
 #define NODE_MAINTENANCE_IMPL_H
 

@@ -1,4 +1,5 @@
-/* node/maintenance/machine.h - What orders do to this machine. All calls block, one at a time.
+/* node/maintenance/machine.h - Carries out on this machine the commands that managers send during
+ * an upgrade or a reboot. All calls block, one at a time.
  *
  * It installs and reboots only if this process is the machine's shoal.service: a daemon that was started
  * in another way, as tests start theirs, changes nothing. Each call returns the outcome of its order,

@@ -1,4 +1,4 @@
-/* node/maintenance/maintainer.h - This node's part in upgrades and reboots.
+/* node/maintenance/maintainer.h - Does this node's part in upgrades and reboots of the cluster.
  *
  * Every node carries out the orders of managers. The leader also runs the conductor of
  * node/control/maintenance, and sends them. */

@@ -1,4 +1,5 @@
-/* node/manager/forward.h - Forwards proposals to the leader.
+/* node/manager/forward.h - Forwards a manager's proposals, the changes that it wants in the Raft
+ * log, to the leader.
  *
  * A manager that is not the leader sends the transaction over a stream of the FORWARD channel:
  *     follower -> leader   header: "propose"; data: the encoded transaction; finish

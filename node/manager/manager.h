@@ -1,4 +1,5 @@
-/* node/manager/manager.h - The manager role: log, store, decisions, dispatch.
+/* node/manager/manager.h - Runs the manager role of a node: the Raft log, the store of objects, the
+ * decisions about them, and the dispatch of assignments to nodes.
  *
  * Wires raft_driver, store, store_disk, control and dispatcher together. Every manager has one;
  * only on the leader do control and dispatcher run.

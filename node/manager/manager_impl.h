@@ -1,4 +1,5 @@
-/* node/manager/manager_impl.h - Private to node/manager. */
+/* node/manager/manager_impl.h - Declares the state of a running manager and the functions that its
+ * files share. Private to node/manager. */
 #ifndef NODE_MANAGER_MANAGER_IMPL_H
 #define NODE_MANAGER_MANAGER_IMPL_H
 

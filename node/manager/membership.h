@@ -1,5 +1,5 @@
-/* node/manager/membership.h - The members that Raft should have, from the nodes in the store.
- * Pure.
+/* node/manager/membership.h - Derives the members that Raft should have from the nodes in the
+ * store, and the next change towards them. Pure.
  *
  * A node whose desired role is manager and that has a Raft id becomes a voter; Raft lets it catch up
  * as a learner first. A node that has lost its Raft id by a demotion, or that was removed, leaves Raft;

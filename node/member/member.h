@@ -1,4 +1,11 @@
-/* node/member/member.h - This node's membership of a cluster: none, joining, active, leaving.
+/* node/member/member.h - Manages this node's membership of a cluster: it creates, joins, reopens
+ * and leaves one.
+ *
+ *     NONE --init, join, restore--> PENDING --> ACTIVE --leave--> LEAVING --> NONE
+ *
+ * A node that is PENDING returns to NONE if that fails. After a start, a saved membership becomes
+ * ACTIVE; or LOCKED until it is unlocked, with autolock; or ERROR if its state cannot be used. A node
+ * can also leave from LOCKED and ERROR, but only by force.
  *
  * Owns what exists only in a cluster: links, gossip, the agent and, on managers, the manager; and the
  * overlay. The runtime belongs to the program: containers run with or without a cluster.

@@ -1,4 +1,5 @@
-/* node/member/member_grants.h - The grant of a credential, as the leader has it now. */
+/* node/member/member_grants.h - Looks up the grant that gives a client's credential its role in the
+ * API, as the leader has it now. */
 #ifndef NODE_MEMBER_MEMBER_GRANTS_H
 #define NODE_MEMBER_MEMBER_GRANTS_H
 

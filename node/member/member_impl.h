@@ -1,4 +1,5 @@
-/* node/member/member_impl.h - Private to member*.c. */
+/* node/member/member_impl.h - Declares the state of this node's membership of a cluster, its file,
+ * and the functions that member*.c share. Private to those files. */
 #ifndef NODE_MEMBER_MEMBER_IMPL_H
 #define NODE_MEMBER_MEMBER_IMPL_H
 

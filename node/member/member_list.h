@@ -1,4 +1,5 @@
-/* node/member/member_list.h - The cluster's members, as the managers last sent them. Pure.
+/* node/member/member_list.h - Keeps the list of the cluster's members as the managers last sent it,
+ * and admits peers by it. Pure.
  *
  * Every node checks its peers against this list, because a certificate stays valid after its node
  * was removed or demoted. The rows of peers in the assignment fill it:

@@ -1,4 +1,5 @@
-/* node/member/member_rekey.h - A new data key for a manager, while it is being unlocked.
+/* node/member/member_rekey.h - Encrypts a manager's stored state with a new data key, while the
+ * manager is being unlocked.
  *
  *     rekey_mark()   the present key may be known to others: a file in member/ says so
  *     rekey_run()    copies the state under a new key into rekey/, then replaces the file node/keys,

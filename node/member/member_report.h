@@ -1,4 +1,5 @@
-/* node/member/member_report.h - Health reports, as api_backend.report and .survey. */
+/* node/member/member_report.h - Collects the health reports of this node and of others, for
+ * api_backend.report and api_backend.survey. */
 #ifndef NODE_MEMBER_MEMBER_REPORT_H
 #define NODE_MEMBER_MEMBER_REPORT_H
 

@@ -1,4 +1,4 @@
-/* node/options/args.h - Options and arguments of a command, from a table. Pure.
+/* node/options/args.h - Parses the options and arguments of a command by a table. Pure.
  *
  * Options may stand anywhere before "--"; --name=value and --name value are the same; short
  * ones may be bundled when they are flags. What the table does not know is an error.

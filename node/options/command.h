@@ -1,4 +1,5 @@
-/* node/options/command.h - What a command is. */
+/* node/options/command.h - Declares a command of the `shoal` program: its name, its help, its
+ * options and the function that runs it. */
 #ifndef NODE_OPTIONS_COMMAND_H
 #define NODE_OPTIONS_COMMAND_H
 

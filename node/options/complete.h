@@ -1,4 +1,4 @@
-/* node/options/complete.h - Completion of command lines in a shell, from the commands' own tables.
+/* node/options/complete.h - Completes command lines in a shell, from the commands' own tables.
  * packaging/completion/ has the part that each shell needs. */
 #ifndef NODE_OPTIONS_COMPLETE_H
 #define NODE_OPTIONS_COMPLETE_H

@@ -1,4 +1,5 @@
-/* node/options/config.h - Options from a file, by the same table as the command line. No I/O.
+/* node/options/config.h - Parses options from a configuration file, by the same table as the
+ * command line. No I/O.
  *
  *     # a comment
  *     listen = 0.0.0.0:2378           # the option's name and its value

@@ -1,4 +1,4 @@
-/* node/options/help.h - --help and the manual page shoal(1), both generated from the tables of the
+/* node/options/help.h - Generates --help and the manual page shoal(1) from the tables of the
  * commands. */
 #ifndef NODE_OPTIONS_HELP_H
 #define NODE_OPTIONS_HELP_H

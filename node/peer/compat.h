@@ -1,5 +1,5 @@
-/* node/peer/compat.h - The forms in which released nodes send and expect requests. Private to
- * requests.c; a new request has none. Pure. */
+/* node/peer/compat.h - Encodes and decodes requests between nodes in the forms that released
+ * versions send and expect; a new request has no such form. Private to requests.c. Pure. */
 #ifndef NODE_PEER_COMPAT_H
 #define NODE_PEER_COMPAT_H
 

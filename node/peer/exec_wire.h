@@ -1,4 +1,5 @@
-/* node/peer/exec_wire.h - Commands in tasks of other nodes, as bytes on the EXEC channel. Pure.
+/* node/peer/exec_wire.h - Encodes a command that runs in a task of another node, with its input and
+ * output, as bytes on the EXEC channel. Pure.
  *
  * A stream is one command. Its header is an EXEC_REQUEST; then both sides send frames:
  *

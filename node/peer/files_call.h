@@ -1,4 +1,5 @@
-/* node/peer/files_call.h - A call of runtime/files.h as a value, so that it can be made on any node. */
+/* node/peer/files_call.h - Describes an operation on a container's files (runtime/files.h) as a
+ * value, so that it can be carried out on any node. */
 #ifndef NODE_PEER_FILES_CALL_H
 #define NODE_PEER_FILES_CALL_H
 

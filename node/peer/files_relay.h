@@ -1,4 +1,5 @@
-/* node/peer/files_relay.h - One end of a stream of files_wire.h, and the socket of its archive.
+/* node/peer/files_relay.h - Passes a tar archive of a task's files between a socket and one end of
+ * a stream between nodes (files_wire.h).
  *
  * The archive goes one way: from the socket to the stream at one end, and from the stream to the socket at
  * the other. Each is read only while the other has room. */

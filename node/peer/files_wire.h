@@ -1,4 +1,5 @@
-/* node/peer/files_wire.h - Files of tasks on other nodes, as bytes on the EXEC channel. Pure.
+/* node/peer/files_wire.h - Encodes operations on the files of a task of another node as bytes on
+ * the EXEC channel. Pure.
  *
  * A stream is one call of node/peer/files_call.h. Its header is a FILES_REQUEST, which is no valid
  * EXEC_REQUEST, so older nodes reset the stream. The frames are those of exec_wire.h:

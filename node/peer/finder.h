@@ -1,7 +1,12 @@
-/* node/peer/finder.h - Which manager this node's agent talks to. Pure.
+/* node/peer/finder.h - Chooses the manager that this node's agent talks to. Pure.
  *
  * There is one leader; any manager knows it. The finder tries the managers that it knows in
- * turn until one serves, follows a redirect at once, and moves on when a manager is silent. */
+ * turn until one serves, follows a redirect at once, and moves on when a manager is silent.
+ *
+ *     IDLE --the pause is over--> ASKING --that manager answers--> SERVED
+ *
+ * Silence, a lost link or a redirect leads back to IDLE. Only one manager is asked at a time, and
+ * the last one that is known is never forgotten. */
 #ifndef NODE_PEER_FINDER_H
 #define NODE_PEER_FINDER_H
 

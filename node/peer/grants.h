@@ -1,5 +1,6 @@
-/* node/peer/grants.h - Any node asks a manager for the grant of a credential that a client has shown it.
- * So a worker holds no grants, and none that is out of date. */
+/* node/peer/grants.h - Asks a manager for the grant, and so the role, of a credential that a client
+ * has shown to this node. Because any node can ask, a worker holds no grants, and none that is out
+ * of date. */
 #ifndef NODE_PEER_GRANTS_H
 #define NODE_PEER_GRANTS_H
 

@@ -1,4 +1,5 @@
-/* node/peer/image_answer.h - What a reference means on one node, as it answers "resolve". */
+/* node/peer/image_answer.h - Finds the digest and the platforms that an image's name means on this
+ * node, as its answer to another node's request "resolve". */
 #ifndef NODE_PEER_IMAGE_ANSWER_H
 #define NODE_PEER_IMAGE_ANSWER_H
 

@@ -1,5 +1,5 @@
-/* node/peer/image_fallback.h - Whether the nodes may say what a tag means after its registry did not.
- * Pure.
+/* node/peer/image_fallback.h - Decides whether the cluster's nodes may say which image a tag means
+ * after its registry did not. Pure.
  *
  * They may if nothing shows that the tag is one of that registry. Clusters without a registry use names
  * that mean Docker Hub, which they cannot reach, or which wants a login for what it does not have.

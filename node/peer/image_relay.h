@@ -1,4 +1,5 @@
-/* node/peer/image_relay.h - Lines up the nodes that want the same large blob. Pure.
+/* node/peer/image_relay.h - Lines up the nodes that want the same large blob of an image, so that
+ * each passes it on to the next. Pure.
  *
  * A node that has the blob sends it to the first node that asks, and refers each further one to the
  * node that asked before it. Nodes pass bytes on as they arrive, so every node of the chain sends

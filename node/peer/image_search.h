@@ -1,4 +1,5 @@
-/* node/peer/image_search.h - Which node to ask for an image next, and which to fetch it from. Pure.
+/* node/peer/image_search.h - Decides which node to ask for an image next, and which to fetch it
+ * from. Pure.
  *
  * All other nodes are candidates, in the order given: nearest first. They are asked in rounds. A round
  * is over when all its nodes have answered, or after SEARCH_ROUND_NS; an answer that comes later

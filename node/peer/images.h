@@ -1,4 +1,4 @@
-/* node/peer/images.h - Images from and for the other nodes, by digest.
+/* node/peer/images.h - Fetches images from the other nodes and serves images to them, by digest.
  *
  * A node that lacks an image asks all others, nearest first (image_search.h), and fetches the missing
  * blobs from those that have it, one blob from each at a time. Every blob is verified by its digest. A reference with a digest means

@@ -1,4 +1,5 @@
-/* node/peer/images_impl.h - Private to images*.c. */
+/* node/peer/images_impl.h - Declares the state of the exchange of images between nodes, and the
+ * functions that images*.c share. Private to those files. */
 #ifndef NODE_PEER_IMAGES_IMPL_H
 #define NODE_PEER_IMAGES_IMPL_H
 

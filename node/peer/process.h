@@ -1,4 +1,5 @@
-/* node/peer/process.h - Logs of tasks and commands in them, as their clients see them. */
+/* node/peer/process.h - Declares how a client reads the log of a task or talks to a command in it,
+ * whichever node the task runs on. */
 #ifndef NODE_PEER_PROCESS_H
 #define NODE_PEER_PROCESS_H
 

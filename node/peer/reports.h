@@ -1,4 +1,5 @@
-/* node/peer/reports.h - Health reports of other nodes, and the usage of their tasks. */
+/* node/peer/reports.h - Asks other nodes for their health reports and the resource usage of their
+ * tasks, and answers such requests. */
 #ifndef NODE_PEER_REPORTS_H
 #define NODE_PEER_REPORTS_H
 

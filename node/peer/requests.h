@@ -1,4 +1,5 @@
-/* node/peer/requests.h - What one node can ask of another. The table is in requests.c.
+/* node/peer/requests.h - Declares the requests that one node can make of another, and sends and
+ * serves them. The table is in requests.c.
  *
  * A request is a link stream whose header is NUL, the row's name, NUL, and the encoded request. If the
  * row has an answer, that is all the other node sends: peer_ask(). Otherwise the stream carries bytes

@@ -1,5 +1,6 @@
-/* node/peer/service_images.h - Which images the cluster's services need. A manager tells any node, as a set
- * of hashes: that is short, and a worker learns no names. A collision only keeps an image. */
+/* node/peer/service_images.h - Finds out which images the cluster's services need, so that a node
+ * does not remove them. A manager tells any node, as a set of hashes: that is short, and a worker
+ * learns no names. A collision only keeps an image. */
 #ifndef NODE_PEER_SERVICE_IMAGES_H
 #define NODE_PEER_SERVICE_IMAGES_H
 

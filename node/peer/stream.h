@@ -1,4 +1,5 @@
-/* node/peer/stream.h - One end of a request between nodes: a link stream with a pump each way.
+/* node/peer/stream.h - Runs one end of a request between nodes: a link stream, with a queue and
+ * back-pressure (a pump) each way.
  *
  *     peer -> in -> take()                 the peer's window opens as bytes are taken
  *     peer_stream_send() -> out -> peer    hold() stops the sender while the peer is slow

@@ -1,4 +1,4 @@
-/* node/peer/task_exec.h - Commands in tasks of any node. Wire format: exec_wire.h.
+/* node/peer/task_exec.h - Runs commands in tasks of any node. exec_wire.h has the wire format.
  *
  * Two ends of one stream on the EXEC channel. The client's end is a process of the API; the
  * serving end runs the command in this node's runtime. Both pass back-pressure on: a terminal that

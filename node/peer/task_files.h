@@ -1,4 +1,5 @@
-/* node/peer/task_files.h - Files of tasks on any node: cp, diff and export. Wire format: files_wire.h.
+/* node/peer/task_files.h - Reaches the files of tasks on any node, for cp, diff and export.
+ * files_wire.h has the wire format.
  *
  * These calls share the channel, the permission and the limit of commands in tasks (task_exec.h). */
 #ifndef NODE_PEER_TASK_FILES_H

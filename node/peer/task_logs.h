@@ -1,4 +1,5 @@
-/* node/peer/task_logs.h - Logs of tasks of any node.
+/* node/peer/task_logs.h - Reads the logs of tasks on any node, and serves those of this node's
+ * tasks.
  *
  * The answer to a LOG_REQUEST is a sequence of records:
  * source (1 byte), partial (1 byte), length (4 bytes), time (8 bytes), text; numbers little-endian.

@@ -1,4 +1,5 @@
-/* node/peer/task_stream.h - Sends the frames of exec_wire.h. Results as peer_stream_send(). */
+/* node/peer/task_stream.h - Sends the input, output and result of a command in a task to another
+ * node, as the frames of exec_wire.h. The results are those of peer_stream_send(). */
 #ifndef NODE_PEER_TASK_STREAM_H
 #define NODE_PEER_TASK_STREAM_H
 

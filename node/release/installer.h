@@ -1,4 +1,5 @@
-/* node/release/installer.h - The text of packaging/shoal-install, whose head is its manual.
+/* node/release/installer.h - Provides the text of the script packaging/shoal-install, which
+ * installs Shoal on a machine. The script's head is its manual.
  *
  * It runs as `sh FILE VERB..`, or from standard input as `sh -s VERB..`. It prints what it does
  * line by line, and on failure the cause to standard error. */

@@ -1,4 +1,5 @@
-/* node/release/release.h - The names of release files, and which file suits a machine. Pure.
+/* node/release/release.h - Parses the names of release files, and chooses the file that suits a
+ * machine. Pure.
  *
  *     shoal_VERSION~SYSTEM_ARCH.deb       shoal_0.4.0~debian12_amd64.deb
  *     shoal-VERSION-linux-ARCH.tar.gz     shoal-0.4.0-linux-x86_64.tar.gz

@@ -1,4 +1,4 @@
-/* node/remote/api_url.h - Where a node's API is, as users write it. Pure.
+/* node/remote/api_url.h - Parses the address of a node's API, as users write it. Pure.
  *
  *     /run/shoal/shoal.sock, unix:///run/shoal/shoal.sock
  *     ssh://[USER@]HOST[:PORT][/SOCKET][?sudo]

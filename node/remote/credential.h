@@ -1,4 +1,5 @@
-/* node/remote/credential.h - Tokens and SSH keys as text, and the digests by which grants know them. Pure. */
+/* node/remote/credential.h - Reads and writes access tokens and SSH keys as text, and computes the
+ * digests by which grants know them. Pure. */
 #ifndef NODE_REMOTE_CREDENTIAL_H
 #define NODE_REMOTE_CREDENTIAL_H
 

@@ -1,4 +1,5 @@
-/* node/remote/dial.h - A connection to a node's API, wherever it is. For commands: it blocks.
+/* node/remote/dial.h - Connects a client to a node's API, on this machine or another. It blocks, so
+ * it is for the command line only.
  *
  * The caller always gets a unix socket. For a remote node a child process is at its other end: ssh,
  * or a copy of this process that speaks TLS. The child prints its errors, and exits when the socket

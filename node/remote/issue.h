@@ -1,4 +1,5 @@
-/* node/remote/issue.h - Makes the certificates of tls.h. For commands: it blocks. */
+/* node/remote/issue.h - Makes the certificates for access to the API over TLS, as tls.h reads them.
+ * It blocks, so it is for the command line only. */
 #ifndef NODE_REMOTE_ISSUE_H
 #define NODE_REMOTE_ISSUE_H
 

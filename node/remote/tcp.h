@@ -1,4 +1,5 @@
-/* node/remote/tcp.h - TCP sockets by the text of their address. All are close-on-exec. */
+/* node/remote/tcp.h - Opens TCP sockets that listen at or connect to an address given as text. All
+ * are close-on-exec. */
 #ifndef NODE_REMOTE_TCP_H
 #define NODE_REMOTE_TCP_H
 

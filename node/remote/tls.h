@@ -1,4 +1,5 @@
-/* node/remote/tls.h - TLS 1.2 and newer, with certificates on both sides.
+/* node/remote/tls.h - Sets up TLS 1.2 and newer for remote access to the API, with certificates on
+ * both sides.
  *
  * Both sides read a directory with Docker's file names: ca.pem (the only CAs that are trusted),
  * cert.pem, key.pem, and crl.pem (revoked certificates) if it exists. */

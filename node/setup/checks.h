@@ -1,4 +1,5 @@
-/* node/setup/checks.h - Whether a machine can become a node, from its facts. Pure. */
+/* node/setup/checks.h - Decides from what a machine reports about itself whether it can become a
+ * node. Pure. */
 #ifndef NODE_SETUP_CHECKS_H
 #define NODE_SETUP_CHECKS_H
 

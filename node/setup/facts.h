@@ -1,4 +1,5 @@
-/* node/setup/facts.h - What a machine reports about itself: the NAME=VALUE lines of machine.sh. Pure. */
+/* node/setup/facts.h - Parses what a machine reports about itself before it is made a node: the
+ * NAME=VALUE lines of machine.sh. Pure. */
 #ifndef NODE_SETUP_FACTS_H
 #define NODE_SETUP_FACTS_H
 

@@ -1,4 +1,5 @@
-/* node/setup/login.h - One run of the system's ssh that carries out one step, without blocking. */
+/* node/setup/login.h - Runs the system's ssh once, without blocking, to carry out one step of
+ * making a machine a node. */
 #ifndef NODE_SETUP_LOGIN_H
 #define NODE_SETUP_LOGIN_H
 

@@ -1,4 +1,5 @@
-/* node/setup/packages.h - The release files that the client can send, all of one version. */
+/* node/setup/packages.h - Finds the release files, all of one version, that the client can send to
+ * the machines that it sets up. */
 #ifndef NODE_SETUP_PACKAGES_H
 #define NODE_SETUP_PACKAGES_H
 

@@ -1,4 +1,5 @@
-/* node/setup/run.h - Carries out what setup.h decides, and prints the progress. It blocks. */
+/* node/setup/run.h - Makes machines nodes of a cluster: it carries out the steps that setup.h
+ * decides, and prints the progress. It blocks. */
 #ifndef NODE_SETUP_RUN_H
 #define NODE_SETUP_RUN_H
 

@@ -1,4 +1,5 @@
-/* node/setup/script.h - What is sent to a machine for one step: machine.sh with its variables. Pure.
+/* node/setup/script.h - Builds the shell script that is sent to a machine for one step of its
+ * setup: machine.sh with its variables. Pure.
  *
  * The text travels on standard input, before the step's own data, so neither is in a process list. */
 #ifndef NODE_SETUP_SCRIPT_H

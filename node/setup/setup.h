@@ -1,6 +1,11 @@
-/* node/setup/setup.h - Which step comes next on which machine, as a state machine without I/O.
+/* node/setup/setup.h - Decides which step comes next on each machine that is being made a node, as
+ * a state machine without I/O.
  *
  *     inspect all -> judge all -> on each: [install] -> create or join -> wait until ready
+ *
+ * So each machine goes through these phases, and can go to FAILED instead of the next one:
+ *
+ *     UNSEEN -> SEEN -> [TO_INSTALL] -> [TO_ENTER] -> AWAITED -> READY
  *
  * Nothing is changed unless every machine passes. From then on a failure stops only its machine. What
  * a machine needs follows from what it reports, never from a record of earlier runs: so a second run

@@ -1,4 +1,4 @@
-/* node/space/disk_watch.h - The free space of the state directory.
+/* node/space/disk_watch.h - Watches the free space on the disk of the state directory.
  *
  * Removing an image first writes the list of the others, which fails without any space. So a file,
  * "<dir>/reserve", holds some space back and is removed when nothing else is left. */

@@ -1,4 +1,5 @@
-/* node/space/image_uses.h - When each image was last used: the file "<state_dir>/image-uses". */
+/* node/space/image_uses.h - Records when each image was last used, in the file
+ * "<state_dir>/image-uses", so that unused ones can be removed. */
 #ifndef NODE_SPACE_IMAGE_USES_H
 #define NODE_SPACE_IMAGE_USES_H
 

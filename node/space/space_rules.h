@@ -1,4 +1,5 @@
-/* node/space/space_rules.h - When a disk is full, and which image is removed next. Pure. */
+/* node/space/space_rules.h - Decides when a disk counts as full, and which unused image is removed
+ * next. Pure. */
 #ifndef NODE_SPACE_SPACE_RULES_H
 #define NODE_SPACE_SPACE_RULES_H
 

@@ -1,4 +1,5 @@
-/* node/store/store.h - The replicated objects of the cluster, as one manager holds them.
+/* node/store/store.h - Holds one manager's copy of the cluster's replicated objects, such as nodes,
+ * services and tasks.
  *
  * The state machine behind the log: every manager applies the same transactions in the same order
  * and gets the same objects, versions and refusals. Everything is in memory and can be read at any

@@ -1,4 +1,5 @@
-/* node/store/store_disk.h - An encrypted copy of the store in LMDB.
+/* node/store/store_disk.h - Keeps an encrypted copy of a manager's store of objects on disk, in
+ * LMDB.
  *
  * The log is authoritative; the copy shortens its replay. The loop's thread encodes changes into a
  * batch; a worker commits it with the applied index in one transaction, because LMDB binds a

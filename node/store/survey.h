@@ -1,4 +1,5 @@
-/* node/store/survey.h - Questions about all tasks that the store answers without a walk over them.
+/* node/store/survey.h - Answers questions about all tasks of the store, such as the load of a node,
+ * without a walk over them.
  *
  * Every manager keeps the answers up to date as it applies entries, so a new leader has them at once. */
 #ifndef NODE_STORE_SURVEY_H

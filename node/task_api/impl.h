@@ -1,4 +1,5 @@
-/* node/task_api/impl.h - Private to node/task_api. */
+/* node/task_api/impl.h - Declares the state behind the API sockets of tasks, on their own node and
+ * on the manager that serves them. Private to node/task_api. */
 #ifndef NODE_TASK_API_IMPL_H
 #define NODE_TASK_API_IMPL_H
 

@@ -1,4 +1,5 @@
-/* node/task_api/limits.h - What tasks can take of a daemon. */
+/* node/task_api/limits.h - Limits how many connections to the API tasks can hold in a daemon, and
+ * how long they wait for a manager. */
 #ifndef NODE_TASK_API_LIMITS_H
 #define NODE_TASK_API_LIMITS_H
 

@@ -1,4 +1,5 @@
-/* node/task_api/task_api.h - Sockets of the API for tasks, on every node: see README.md.
+/* node/task_api/task_api.h - Gives each task that asks for one a socket of the API, on any node,
+ * and passes its connections on to a manager. README.md has the invariants.
  *
  *     task_api_open           before the runtime is ready
  *     task_api_start          when it is: makes the sockets of the containers that it has found

@@ -1,4 +1,5 @@
-/* node/translate/placeholders.h - The templates in a service's spec, checked before it is stored. Pure. */
+/* node/translate/placeholders.h - Checks the templates in a service's spec before it is stored, so
+ * that every node can expand them. Pure. */
 #ifndef NODE_TRANSLATE_PLACEHOLDERS_H
 #define NODE_TRANSLATE_PLACEHOLDERS_H
 

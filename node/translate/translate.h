@@ -1,4 +1,5 @@
-/* node/translate/translate.h - From a task and what it refers to, to a container. Pure. */
+/* node/translate/translate.h - Translates a task, with the secrets and configs that it refers to,
+ * into the spec of a container for the runtime. Pure. */
 #ifndef NODE_TRANSLATE_TRANSLATE_H
 #define NODE_TRANSLATE_TRANSLATE_H
 

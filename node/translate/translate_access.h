@@ -1,4 +1,5 @@
-/* node/translate/translate_access.h - Privileges, devices and the seccomp profile of a container. Pure. */
+/* node/translate/translate_access.h - Translates a task's privileges, devices and seccomp profile
+ * into the spec of its container. Pure. */
 #ifndef NODE_TRANSLATE_TRANSLATE_ACCESS_H
 #define NODE_TRANSLATE_TRANSLATE_ACCESS_H
 

@@ -1,4 +1,5 @@
-/* node/translate/translate_files.h - A task's secrets and configs as files of its container. Pure. */
+/* node/translate/translate_files.h - Translates a task's secrets and configs into files of its
+ * container. Pure. */
 #ifndef NODE_TRANSLATE_TRANSLATE_FILES_H
 #define NODE_TRANSLATE_TRANSLATE_FILES_H
 

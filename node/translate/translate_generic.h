@@ -1,4 +1,5 @@
-/* node/translate/translate_generic.h - A task's generic resources, as variables and devices. Pure. */
+/* node/translate/translate_generic.h - Translates a task's generic resources, such as GPUs, into
+ * variables and devices of its container. Pure. */
 #ifndef NODE_TRANSLATE_TRANSLATE_GENERIC_H
 #define NODE_TRANSLATE_TRANSLATE_GENERIC_H
 

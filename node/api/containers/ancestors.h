@@ -1,4 +1,5 @@
-/* node/api/containers/ancestors.h - The filter "ancestor" of the list of containers.
+/* node/api/containers/ancestors.h - Finds the images that are built on a given one, for the filter
+ * "ancestor" of the list of containers.
  *
  * Images do not name their parents: one descends from another if it continues its layers and its history. */
 #ifndef NODE_API_CONTAINERS_ANCESTORS_H

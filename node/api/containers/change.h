@@ -1,4 +1,5 @@
-/* node/api/containers/change.h - POST /containers/ID/update. What is 0 or empty stays as it is. */
+/* node/api/containers/change.h - Declares the body of POST /containers/ID/update, which changes a
+ * container's limits and restart policy. What is 0 or empty stays as it is. */
 #ifndef NODE_API_CONTAINERS_CHANGE_H
 #define NODE_API_CONTAINERS_CHANGE_H
 

@@ -1,4 +1,5 @@
-/* node/api/containers/containers.h - What happens to a container of this host without a request. */
+/* node/api/containers/containers.h - Removes a container of this host that was created with
+ * AutoRemove when it ends, without a request. */
 #ifndef NODE_API_CONTAINERS_CONTAINERS_H
 #define NODE_API_CONTAINERS_CONTAINERS_H
 

@@ -1,4 +1,5 @@
-/* node/api/containers/create.h - POST /containers/create: a standalone container.
+/* node/api/containers/create.h - Turns the body of POST /containers/create into the spec of a
+ * standalone container, one that belongs to no service.
  *
  * Its id has 64 hex digits, so no agent takes it for a task's. Members that are not in these tables
  * are refused or harmless: members.c. Networks, ports and restart policy: standalone.h.

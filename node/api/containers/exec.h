@@ -1,4 +1,5 @@
-/* node/api/containers/exec.h - Commands run in containers: made, then started, then asked about. */
+/* node/api/containers/exec.h - Keeps track of the commands that `docker exec` runs in containers: a
+ * client creates one, starts it, and then asks for its result. */
 #ifndef NODE_API_CONTAINERS_EXEC_H
 #define NODE_API_CONTAINERS_EXEC_H
 

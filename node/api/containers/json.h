@@ -1,4 +1,4 @@
-/* node/api/containers/json.h - Containers as Docker's clients see them. */
+/* node/api/containers/json.h - Describes containers in the JSON that Docker's clients expect. */
 #ifndef NODE_API_CONTAINERS_JSON_H
 #define NODE_API_CONTAINERS_JSON_H
 

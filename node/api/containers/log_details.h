@@ -1,4 +1,5 @@
-/* node/api/containers/log_details.h - What `docker logs --details` prints before each line. */
+/* node/api/containers/log_details.h - Builds the labels and variables that `docker logs --details`
+ * prints before each line. */
 #ifndef NODE_API_CONTAINERS_LOG_DETAILS_H
 #define NODE_API_CONTAINERS_LOG_DETAILS_H
 

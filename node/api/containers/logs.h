@@ -1,4 +1,5 @@
-/* node/api/containers/logs.h - Logs of containers, tasks and services as one stream. */
+/* node/api/containers/logs.h - Serves the logs of a container, of a task or of all tasks of a
+ * service as one stream. */
 #ifndef NODE_API_CONTAINERS_LOGS_H
 #define NODE_API_CONTAINERS_LOGS_H
 

@@ -1,4 +1,5 @@
-/* node/api/containers/mounts_json.h - The mounts of a container in inspections and lists. NULL: no memory. */
+/* node/api/containers/mounts_json.h - Describes the mounts of a container as JSON, for inspections
+ * and lists. The functions return NULL when memory runs out. */
 #ifndef NODE_API_CONTAINERS_MOUNTS_JSON_H
 #define NODE_API_CONTAINERS_MOUNTS_JSON_H
 

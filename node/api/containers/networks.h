@@ -1,4 +1,5 @@
-/* node/api/containers/networks.h - Networks, addresses and ports of containers, which their tasks know. */
+/* node/api/containers/networks.h - Adds networks, addresses and ports to the JSON of containers.
+ * They come from the container's task, because the runtime does not know them. */
 #ifndef NODE_API_CONTAINERS_NETWORKS_H
 #define NODE_API_CONTAINERS_NETWORKS_H
 

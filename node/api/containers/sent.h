@@ -1,4 +1,5 @@
-/* node/api/containers/sent.h - Members of a creation that an inspection returns as they were sent. Pure.
+/* node/api/containers/sent.h - Keeps some fields of the request that created a container, so that
+ * an inspection returns them as they were sent. Pure.
  *
  * Programs compare an inspection with their request, and replace the container if "10m" has become
  * "10485760". So the members that have several spellings, or no effect, are stored as text with the

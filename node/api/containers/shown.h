@@ -1,4 +1,5 @@
-/* node/api/containers/shown.h - As node/api/http/shown.h, for containers and volumes. */
+/* node/api/containers/shown.h - Marks the fields in answers about containers and volumes that not
+ * every role may see. node/api/http/shown.h does so for other answers. */
 #ifndef NODE_API_CONTAINERS_SHOWN_H
 #define NODE_API_CONTAINERS_SHOWN_H
 

@@ -1,5 +1,5 @@
-/* node/api/containers/sizes.h - How much containers have written, and how large they are with their images.
- * Finding that out looks at every file, so only answers that need it do. */
+/* node/api/containers/sizes.h - Measures how much containers have written, and how large they are
+ * with their images. Finding that out looks at every file, so only answers that need it do. */
 #ifndef NODE_API_CONTAINERS_SIZES_H
 #define NODE_API_CONTAINERS_SIZES_H
 

@@ -1,5 +1,5 @@
-/* node/api/containers/standalone.h - The members of requests that node/local serves: networks, ports and restart
- * policy of a standalone container. Pure. */
+/* node/api/containers/standalone.h - Reads the fields of requests that set the networks, ports and
+ * restart policy of a standalone container, for node/local to serve. Pure. */
 #ifndef NODE_API_CONTAINERS_STANDALONE_H
 #define NODE_API_CONTAINERS_STANDALONE_H
 

@@ -1,4 +1,5 @@
-/* node/api/containers/standalone_json.h - Networks, ports and restarts of standalone containers, as clients see them.
+/* node/api/containers/standalone_json.h - Adds the networks, ports and restarts of standalone
+ * containers to the JSON that clients get.
  *
  * All accept NULL for `l`. What memory lacks for is missing. */
 #ifndef NODE_API_CONTAINERS_STANDALONE_JSON_H

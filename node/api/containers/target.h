@@ -1,5 +1,5 @@
-/* node/api/containers/target.h - What a path of /containers names: a container of this host, or a task of the
- * cluster wherever it runs.
+/* node/api/containers/target.h - Finds what a path below /containers names: a container of this
+ * host, or a task of the cluster wherever it runs.
  *
  * Containers of this host come first, by id, prefix or name. On a manager a name that is none of
  * those may be a task's: its id or a prefix of it, "web.1" (the one that runs in that slot), or

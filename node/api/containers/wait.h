@@ -1,4 +1,5 @@
-/* node/api/containers/wait.h - POST /containers/ID/wait. */
+/* node/api/containers/wait.h - Answers POST /containers/ID/wait when the event that the client
+ * waits for has happened to the container. */
 #ifndef NODE_API_CONTAINERS_WAIT_H
 #define NODE_API_CONTAINERS_WAIT_H
 

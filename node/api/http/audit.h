@@ -1,5 +1,5 @@
-/* node/api/http/audit.h - Who changed what: log lines for each request that can change something
- * or read secrets: one at its start, in case it ends the daemon, and one with its answer.
+/* node/api/http/audit.h - Logs who changed what. Each request that can change something or read
+ * secrets gets two lines: one at its start, in case it ends the daemon, and one with its answer.
  *
  * A line has the client, the route, the object's name and the status. Nothing else of a request is
  * logged: bodies, queries and headers may contain secrets. Lines are written at every log level. */

@@ -1,5 +1,5 @@
-/* node/api/http/detach_keys.h - The key sequence that detaches from a terminal without stopping its process.
- * Pure.
+/* node/api/http/detach_keys.h - Finds in a client's input the key sequence that detaches from a
+ * terminal without stopping its process. Pure.
  *
  * A sequence is written as Docker's clients do: "ctrl-p,ctrl-q", "a", "ctrl-@,x". Bytes that may start
  * the sequence are held until the next ones decide. */

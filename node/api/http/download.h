@@ -1,4 +1,5 @@
-/* node/api/http/download.h - Answers that are tar archives of any size, written by a thread of the runtime.
+/* node/api/http/download.h - Answers a request with a tar archive of any size, which a thread of
+ * the runtime writes.
  *
  * The answer begins with the first byte, so an error before it has its status and message. A later
  * error breaks the connection: an incomplete archive never looks complete. */

@@ -1,4 +1,5 @@
-/* node/api/http/events.h - The latest events. */
+/* node/api/http/events.h - Publishes what happens in the cluster and on this host to the clients of
+ * GET /events, and keeps the latest events for those that ask later. */
 #ifndef NODE_API_HTTP_EVENTS_H
 #define NODE_API_HTTP_EVENTS_H
 

@@ -1,4 +1,5 @@
-/* node/api/http/filters.h - The "filters" parameter of lists: {"name":{"web":true}}. Pure.
+/* node/api/http/filters.h - Parses and applies the "filters" parameter of requests for lists, such
+ * as {"name":{"web":true}}. Pure.
  *
  * Values of one key are alternatives, keys must all hold. Old clients send lists instead of
  * maps: {"name":["web"]}. */

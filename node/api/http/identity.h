@@ -1,4 +1,5 @@
-/* node/api/http/identity.h - Which role the client of a request has: docs/decisions/grants.md.
+/* node/api/http/identity.h - Finds out which role the client of a request has, and so what it may
+ * do. docs/decisions/grants.md has the reasons for the design.
  *
  * A client has a role of its own, or shows a credential. The managers are asked for a credential's grant
  * before each request, and then every second while the connection is open. Without their word the request

@@ -1,4 +1,5 @@
-/* node/api/http/members.h - What the API does with each member of a Docker request. Pure.
+/* node/api/http/members.h - Checks each field of a Docker request against a table that says whether
+ * the API serves it, refuses it, warns of it or may ignore it. Pure.
  *
  * No member is accepted and then ignored. The tables of node/api/routes/members*.c give every query
  * parameter, header and body member of Docker's API one of these classes, and requests are checked

@@ -1,4 +1,5 @@
-/* node/api/http/messages.h - Request bodies that are no objects of the cluster. Names are Docker's. */
+/* node/api/http/messages.h - Declares the bodies of those requests that carry no object of the
+ * cluster, such as init and join. The names of their fields are Docker's. */
 #ifndef NODE_API_HTTP_MESSAGES_H
 #define NODE_API_HTTP_MESSAGES_H
 

@@ -1,4 +1,5 @@
-/* node/api/http/object_stream.h - A JSON array of large objects of the store, as an answer.
+/* node/api/http/object_stream.h - Answers a request with a JSON array of large objects of the
+ * store, without building the whole array in memory.
  *
  * Objects are encoded as the client reads, a few in each turn of the loop. So the manager keeps working, and
  * needs memory for one of them. Each is sent as it is at its turn; removed ones are left out. */

@@ -1,4 +1,5 @@
-/* node/api/http/platform.h - The platform of this host, and whether a request asks for another one. */
+/* node/api/http/platform.h - Names the platform of this host as Docker does, and checks whether a
+ * request asks for another one. */
 #ifndef NODE_API_HTTP_PLATFORM_H
 #define NODE_API_HTTP_PLATFORM_H
 

@@ -1,4 +1,5 @@
-/* node/api/http/remote_clients.h - The connections of the API, and what is known of their clients.
+/* node/api/http/remote_clients.h - Keeps track of the API's connections, and of what is known about
+ * their clients.
  *
  * Those of TCP addresses together cannot use up the connections of the socket, and anonymous ones
  * displace only each other. What a client may do: identity.h. */

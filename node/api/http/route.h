@@ -1,4 +1,5 @@
-/* node/api/http/route.h - A path of the API, and how the server finds it. */
+/* node/api/http/route.h - Declares a route, which joins a method and a path of the API to a
+ * handler, and the functions by which the server finds one. */
 #ifndef NODE_API_HTTP_ROUTE_H
 #define NODE_API_HTTP_ROUTE_H
 

@@ -1,4 +1,5 @@
-/* node/api/http/server.h - Private to node/api: the server and its requests.
+/* node/api/http/server.h - Declares the API's HTTP server, its requests, and the functions with
+ * which handlers answer them. Private to node/api.
  *
  * A request's life:
  *

@@ -1,4 +1,5 @@
-/* node/api/http/shown.h - Tables for request_shown() of answers that are built by hand.
+/* node/api/http/shown.h - Marks the fields that not every role may see in answers that are built by
+ * hand. request_shown() hides them by these tables.
  *
  * They have only the members that lead to something that a role may not see. */
 #ifndef NODE_API_HTTP_SHOWN_H

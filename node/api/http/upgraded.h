@@ -1,4 +1,5 @@
-/* node/api/http/upgraded.h - Upgraded connections: they carry a process's input and output (HTTP 101).
+/* node/api/http/upgraded.h - Carries a process's input and output over an HTTP connection that was
+ * upgraded (status 101).
  *
  * After the 101 the client sends the process's input and receives its output, framed as logs are,
  * or raw if the process has a terminal.

@@ -1,5 +1,5 @@
-/* node/api/http/websocket.h - The server's side of a WebSocket (RFC 6455), as a stream of bytes: the
- * borders of messages mean nothing. No I/O. */
+/* node/api/http/websocket.h - Implements the server's side of a WebSocket (RFC 6455) as a stream of
+ * bytes: the borders of messages mean nothing. No I/O. */
 #ifndef NODE_API_HTTP_WEBSOCKET_H
 #define NODE_API_HTTP_WEBSOCKET_H
 

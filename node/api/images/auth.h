@@ -1,4 +1,5 @@
-/* node/api/images/auth.h - Credentials for a registry, as clients send them with a request. Pure. */
+/* node/api/images/auth.h - Parses the credentials for a registry that clients send in the headers
+ * of a request. Pure. */
 #ifndef NODE_API_IMAGES_AUTH_H
 #define NODE_API_IMAGES_AUTH_H
 

@@ -1,4 +1,5 @@
-/* node/api/images/pin.h - The image of a service: its digest and the credentials for its registry.
+/* node/api/images/pin.h - Pins the image of a service to a digest, and keeps the credentials for
+ * its registry in the service's spec.
  *
  * A service that is created or updated runs one digest on all nodes, whatever happens to its tag. */
 #ifndef NODE_API_IMAGES_PIN_H

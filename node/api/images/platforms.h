@@ -1,4 +1,5 @@
-/* node/api/images/platforms.h - The platforms of a service's image, which restrict its nodes.
+/* node/api/images/platforms.h - Records which platforms a service's image is for, so that its tasks
+ * are placed only on such nodes.
  *
  * A placement is shown as it was sent, because tools compare the two. So platforms that the daemon adds
  * are marked, and left out of answers. They are stored in Placement.Platforms with the mark in place of

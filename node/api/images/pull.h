@@ -1,4 +1,5 @@
-/* node/api/images/pull.h - A pull for a request whose answer is a stream of progress. */
+/* node/api/images/pull.h - Pulls an image for a request, and streams the progress to the client as
+ * the answer. */
 #ifndef NODE_API_IMAGES_PULL_H
 #define NODE_API_IMAGES_PULL_H
 

@@ -1,4 +1,5 @@
-/* node/api/images/query.h - Parameters that several requests about images have. False, NULL: answered. */
+/* node/api/images/query.h - Reads the query parameters that several requests about images have. A
+ * result of false or NULL means that the request has been answered with an error. */
 #ifndef NODE_API_IMAGES_QUERY_H
 #define NODE_API_IMAGES_QUERY_H
 

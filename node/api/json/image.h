@@ -1,4 +1,4 @@
-/* node/api/json/image.h - Images as Docker's clients see them. */
+/* node/api/json/image.h - Describes images in the JSON that Docker's clients expect. */
 #ifndef NODE_API_JSON_IMAGE_H
 #define NODE_API_JSON_IMAGE_H
 

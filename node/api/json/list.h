@@ -1,4 +1,5 @@
-/* node/api/json/list.h - JSON arrays that grow one by one. */
+/* node/api/json/list.h - Builds a JSON array item by item, so that a lack of memory never leaves
+ * half a list. */
 #ifndef NODE_API_JSON_LIST_H
 #define NODE_API_JSON_LIST_H
 

@@ -1,4 +1,4 @@
-/* node/api/json/map.h - A map of texts as a JSON object: labels, options. */
+/* node/api/json/map.h - Converts a map of texts, such as labels or options, to a JSON object. */
 #ifndef NODE_API_JSON_MAP_H
 #define NODE_API_JSON_MAP_H
 

@@ -1,4 +1,5 @@
-/* node/maintenance/shelf/shelf.h - The release files that this node has, of one version.
+/* node/maintenance/shelf/shelf.h - Keeps this node's package cache: the release files of one
+ * version, for an upgrade.
  *
  * They are in "<state_dir>/upgrade/files". All calls block. */
 #ifndef NODE_MAINTENANCE_SHELF_SHELF_H

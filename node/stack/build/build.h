@@ -1,4 +1,5 @@
-/* node/stack/build/build.h - Gives the services that have `build` their images, before a stack is planned.
+/* node/stack/build/build.h - Gives an image to each service of a compose file that has `build`,
+ * before the stack is planned.
  *
  * An image is named shoal.alt/NAME:FINGERPRINT (context.h), so any client can ask any manager whether
  * it exists. If not, the node that the client talks to builds it. No service is changed here. */

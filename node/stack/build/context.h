@@ -1,4 +1,5 @@
-/* node/stack/build/context.h - The files of a build: their fingerprint, and their archive.
+/* node/stack/build/context.h - Computes the fingerprint of a build's context, the files that an
+ * image is built from, and packs them into an archive.
  *
  * The fingerprint covers the Dockerfile, the settings, and the names, contents and modes of the files
  * that are not ignored. It leaves out what differs between two checkouts of one commit: times, owners,

@@ -1,4 +1,5 @@
-/* node/stack/build/ignore.h - Which files a .dockerignore leaves out of a context. Pure.
+/* node/stack/build/ignore.h - Decides which files a .dockerignore leaves out of a build's context.
+ * Pure.
  *
  * A line is a pattern with ?, *, ** and [a-z], or an exception if it starts with '!'. It applies to
  * the paths that it matches and to all below them; the last line that applies decides. Paths start

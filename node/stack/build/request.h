@@ -1,4 +1,4 @@
-/* node/stack/build/request.h - One build on the node that the client talks to. */
+/* node/stack/build/request.h - Builds one image of a stack on the node that the client talks to. */
 #ifndef NODE_STACK_BUILD_REQUEST_H
 #define NODE_STACK_BUILD_REQUEST_H
 

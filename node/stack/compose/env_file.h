@@ -1,4 +1,5 @@
-/* node/stack/compose/env_file.h - Files of KEY=VALUE lines: .env, env_file, label_file. */
+/* node/stack/compose/env_file.h - Parses the files of KEY=VALUE lines that Compose uses: .env,
+ * env_file and label_file. */
 #ifndef NODE_STACK_COMPOSE_ENV_FILE_H
 #define NODE_STACK_COMPOSE_ENV_FILE_H
 

@@ -1,4 +1,5 @@
-/* node/stack/compose/merge.h - One form for each key, and the merging of files and of extended services. */
+/* node/stack/compose/merge.h - Brings each key of a compose file to one form, and merges files and
+ * extended services. */
 #ifndef NODE_STACK_COMPOSE_MERGE_H
 #define NODE_STACK_COMPOSE_MERGE_H
 

@@ -1,4 +1,5 @@
-/* node/stack/compose/parse.h - From YAML to a tree, with aliases and merge keys ("<<") expanded. */
+/* node/stack/compose/parse.h - Parses the YAML of a compose file into a tree, with aliases and
+ * merge keys ("<<") expanded. */
 #ifndef NODE_STACK_COMPOSE_PARSE_H
 #define NODE_STACK_COMPOSE_PARSE_H
 

@@ -1,4 +1,4 @@
-/* node/stack/compose/project.h - From compose files to one tree.
+/* node/stack/compose/project.h - Loads the compose files of a project into one tree of values.
  *
  * Each file is parsed, interpolated and normalized (merge.h), and its `extends` and `include` are
  * resolved. Then the files are merged, services outside the active profiles are removed, and

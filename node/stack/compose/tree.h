@@ -1,4 +1,5 @@
-/* node/stack/compose/tree.h - The values of compose files, each with the file and line that it comes from.
+/* node/stack/compose/tree.h - Holds the values of compose files as a tree, each with the file and
+ * line that it comes from.
  *
  * Scalars stay text: only their key decides whether "010" is a number. All values live in the arena
  * of a struct compose. */

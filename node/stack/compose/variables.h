@@ -1,5 +1,6 @@
-/* node/stack/compose/variables.h - Interpolation: $NAME, ${NAME}, ${NAME:-default}, ${NAME:?error},
- * ${NAME:+other}, the last three also without the colon, and $$ for a dollar sign. */
+/* node/stack/compose/variables.h - Replaces the variables in compose files: $NAME, ${NAME},
+ * ${NAME:-default}, ${NAME:?error}, ${NAME:+other}, the last three also without the colon, and $$
+ * for a dollar sign. */
 #ifndef NODE_STACK_COMPOSE_VARIABLES_H
 #define NODE_STACK_COMPOSE_VARIABLES_H
 

@@ -1,5 +1,6 @@
-/* runtime/arrival.h - An image whose blobs are being received from peers: its layers are unpacked
- * meanwhile. Nothing of that can be used before runtime_image_register() of the same digest has verified it. */
+/* runtime/arrival.h - Unpacks the layers of an image while its blobs are still being received from
+ * other nodes. Nothing of that can be used before runtime_image_register() of the same digest has
+ * verified it. */
 #ifndef RUNTIME_ARRIVAL_H
 #define RUNTIME_ARRIVAL_H
 

@@ -1,4 +1,5 @@
-/* runtime/build.h - New images from Dockerfiles and from containers. The rules of runtime.h apply.
+/* runtime/build.h - Makes new images from Dockerfiles and from containers. The rules of runtime.h
+ * apply.
  *
  *     runtime_build_open     unpacks the context; reports the images that the Dockerfile uses
  *                            (the caller gets those into the store)

@@ -1,4 +1,5 @@
-/* runtime/change.h - Changes of an existing container, running or not.
+/* runtime/change.h - Changes the name, the limits or the network namespace of an existing
+ * container, running or not.
  *
  * The rules of runtime.h apply. A change is on disk when `done` reports success. */
 #ifndef RUNTIME_CHANGE_H

@@ -1,4 +1,4 @@
-/* runtime/files.h - The files of a container, running or not.
+/* runtime/files.h - Reads, writes and compares the files of a container, running or not.
  *
  * Paths are resolved as in the container: no symbolic link leads out of it, its mounts are in place
  * and as writable as they are for it. A start waits for these calls; a removal cancels them.

@@ -1,4 +1,5 @@
-/* runtime/limits.h - Every bound of this folder, with its reason. */
+/* runtime/limits.h - Defines every size and time limit of the container runtime, with its
+ * reason. */
 #ifndef RUNTIME_LIMITS_H
 #define RUNTIME_LIMITS_H
 

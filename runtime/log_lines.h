@@ -1,4 +1,4 @@
-/* runtime/log_lines.h - Whole lines of the pieces in which programs print them.
+/* runtime/log_lines.h - Joins the pieces in which programs print their output into whole lines.
  *
  * Log drivers send one message per line, so they need whole lines. A line that is longer than LOG_LINE_LEN_MAX
  * comes in pieces, as with Docker. One that its program has not finished waits. */

@@ -1,4 +1,4 @@
-/* runtime/runtime.h - Containers, images and volumes on this host.
+/* runtime/runtime.h - Runs containers and keeps images and volumes on this host.
  *
  * A struct runtime owns two directories and everything in them. It runs containers through
  * an OCI runtime (crun or runc), each under its own conmon, so that they outlive this process:

@@ -1,4 +1,5 @@
-/* runtime/serve.h - The built-in registry: docs/guides/registries.md. */
+/* runtime/serve.h - Starts the built-in registry, which serves this host's image store.
+ * docs/guides/registries.md is the manual. */
 #ifndef RUNTIME_SERVE_H
 #define RUNTIME_SERVE_H
 

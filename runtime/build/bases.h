@@ -1,4 +1,5 @@
-/* runtime/build/bases.h - Where a Dockerfile names images: FROM, COPY --from, RUN --mount. Pure. */
+/* runtime/build/bases.h - Finds where a Dockerfile names other images: in FROM, COPY --from and RUN
+ * --mount. Pure. */
 #ifndef RUNTIME_BUILD_BASES_H
 #define RUNTIME_BUILD_BASES_H
 

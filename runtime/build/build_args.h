@@ -1,4 +1,5 @@
-/* runtime/build/build_args.h - What the names and values of build arguments mean for a build. Pure. */
+/* runtime/build/build_args.h - Decides from the names and values of build arguments how they reach
+ * the builder, and whether the build needs the host's network. Pure. */
 #ifndef RUNTIME_BUILD_BUILD_ARGS_H
 #define RUNTIME_BUILD_BUILD_ARGS_H
 

@@ -1,4 +1,4 @@
-/* runtime/build/buildah.h - One command of buildah.
+/* runtime/build/buildah.h - Runs one command of buildah, the program that builds images.
  *
  * It is confined (confine.h) to `storage` and `work`. When it exits or is killed, or the daemon is, the
  * kernel removes all its processes and mounts. */

@@ -1,4 +1,5 @@
-/* runtime/build/builder.h - One build: builder_prepare(), then builder_run(). */
+/* runtime/build/builder.h - Builds one image from a Dockerfile and its context. Call
+ * builder_prepare(), then builder_run(). */
 #ifndef RUNTIME_BUILD_BUILDER_H
 #define RUNTIME_BUILD_BUILDER_H
 

@@ -1,4 +1,5 @@
-/* runtime/build/confine_root.h - The root of a confined program: see confine.h. */
+/* runtime/build/confine_root.h - Sets up the root file system in which buildah is confined, so that
+ * a build cannot reach the host's files. confine.h lists what is in it. */
 #ifndef RUNTIME_BUILD_CONFINE_ROOT_H
 #define RUNTIME_BUILD_CONFINE_ROOT_H
 

@@ -1,4 +1,5 @@
-/* runtime/build/dockerfile.h - Instructions, words and variables of a Dockerfile. Pure.
+/* runtime/build/dockerfile.h - Splits a Dockerfile into instructions and words, and expands its
+ * variables. Pure.
  *
  *     struct dockerfile d = dockerfile_begin(text);
  *     while (dockerfile_next_instruction(&d, &keyword))

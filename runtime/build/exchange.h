@@ -1,5 +1,6 @@
-/* runtime/build/exchange.h - Images between the image store and buildah's storage. In both directions
- * only missing layers are copied. Hold a blob_use meanwhile. */
+/* runtime/build/exchange.h - Copies images between the image store and the storage of buildah,
+ * which builds them. In both directions only missing layers are copied. Hold a blob_use
+ * meanwhile. */
 #ifndef RUNTIME_BUILD_EXCHANGE_H
 #define RUNTIME_BUILD_EXCHANGE_H
 

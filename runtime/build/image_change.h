@@ -1,4 +1,5 @@
-/* runtime/build/image_change.h - The option --change of commit and import. Pure. */
+/* runtime/build/image_change.h - Applies the option --change of `docker commit` and `docker import`
+ * to an image's config. Pure. */
 #ifndef RUNTIME_BUILD_IMAGE_CHANGE_H
 #define RUNTIME_BUILD_IMAGE_CHANGE_H
 

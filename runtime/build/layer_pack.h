@@ -1,4 +1,5 @@
-/* runtime/build/layer_pack.h - An upper directory of overlayfs as a layer: the reverse of unpack.h. */
+/* runtime/build/layer_pack.h - Packs an upper directory of overlayfs, which has a container's
+ * changes, into an image layer: the reverse of unpack.h. */
 #ifndef RUNTIME_BUILD_LAYER_PACK_H
 #define RUNTIME_BUILD_LAYER_PACK_H
 

@@ -1,4 +1,5 @@
-/* runtime/build/rewrite.h - Says BuildKit's additions to Dockerfiles in words that every buildah reads. Pure.
+/* runtime/build/rewrite.h - Rewrites BuildKit's additions to Dockerfiles as instructions that every
+ * version of buildah reads. Pure.
  *
  *     RUN with here-documents      one line, which the stage's shell evaluates
  *     COPY <<NAME                  COPY from the context REWRITE_CONTEXT, which has `files`

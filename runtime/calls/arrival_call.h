@@ -1,4 +1,5 @@
-/* runtime/calls/arrival_call.h - What ingests and registrations need of an arrival. On the loop. */
+/* runtime/calls/arrival_call.h - Declares the state of an arrival, an image whose blobs are being
+ * received, for the calls that ingest its blobs and register it. Use it on the loop's thread. */
 #ifndef RUNTIME_CALLS_ARRIVAL_CALL_H
 #define RUNTIME_CALLS_ARRIVAL_CALL_H
 

@@ -1,4 +1,5 @@
-/* runtime/calls/credentials.h - A call's own copy of the credentials for a registry. */
+/* runtime/calls/credentials.h - Copies the credentials for a registry, so that a call of the
+ * runtime has its own, and wipes them afterwards. */
 #ifndef RUNTIME_CALLS_CREDENTIALS_H
 #define RUNTIME_CALLS_CREDENTIALS_H
 

@@ -1,5 +1,5 @@
-/* runtime/calls/image_describe.h - An image as callers see it: struct image_info and what it
- * borrows. */
+/* runtime/calls/image_describe.h - Describes a stored image to the runtime's callers: it fills a
+ * struct image_info and owns what that borrows. */
 #ifndef RUNTIME_CALLS_IMAGE_DESCRIBE_H
 #define RUNTIME_CALLS_IMAGE_DESCRIBE_H
 

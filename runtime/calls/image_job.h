@@ -1,4 +1,5 @@
-/* runtime/calls/image_job.h - A call about one image: for image_*call.c only. */
+/* runtime/calls/image_job.h - Runs a call about one image as a job on a thread, and reports its
+ * result. Private to image_*call.c. */
 #ifndef RUNTIME_CALLS_IMAGE_JOB_H
 #define RUNTIME_CALLS_IMAGE_JOB_H
 

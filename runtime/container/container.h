@@ -1,5 +1,5 @@
-/* runtime/container/container.h - What the files about containers share of the state machine. Loop
- * only. */
+/* runtime/container/container.h - Declares the functions by which the files of this folder queue
+ * operations on a container and change its state. Call them on the loop's thread only. */
 #ifndef RUNTIME_CONTAINER_CONTAINER_H
 #define RUNTIME_CONTAINER_CONTAINER_H
 

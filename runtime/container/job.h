@@ -1,5 +1,5 @@
-/* runtime/container/job.h - A call about images, blobs or volumes: work on a thread, results on the
- * loop.
+/* runtime/container/job.h - Runs a call about images, blobs or volumes as a job: the work is done
+ * on a thread, and the result is reported on the loop.
  *
  * A job is embedded in the call's own struct. `run` fills in err and fault; `done` reports and
  * frees. Progress reaches the loop through the job, only the latest for each layer, so that a slow

@@ -1,5 +1,5 @@
-/* runtime/container/launch.h - What starting, clearing up after and recovering a container share.
- * All of it runs on threads, on a container whose operation is theirs. */
+/* runtime/container/launch.h - Declares the steps that starting a container, clearing up after it
+ * and recovering it share. All of it runs on threads, on a container whose operation is theirs. */
 #ifndef RUNTIME_CONTAINER_LAUNCH_H
 #define RUNTIME_CONTAINER_LAUNCH_H
 

@@ -1,4 +1,5 @@
-/* runtime/container/opening.h - The state of opening: for runtime.c, opening.c and found.c only. */
+/* runtime/container/opening.h - Holds the runtime's state while it opens and finds the containers
+ * of an earlier run. Private to runtime.c, opening.c and found.c. */
 #ifndef RUNTIME_CONTAINER_OPENING_H
 #define RUNTIME_CONTAINER_OPENING_H
 

@@ -1,8 +1,15 @@
-/* runtime/container/record.h - A container on disk: STATE/containers/ID/{spec,state}.
+/* runtime/container/record.h - Reads and writes a container's record on disk:
+ * STATE/containers/ID/{spec,state}.
  *
  * `spec` is written when the container is created or changed; `state` is replaced as a whole at each
  * step of its life. docs/formats/runtime.md describes both. Neither has the bytes of secrets.
- * Functions block; any thread. */
+ * Functions block; any thread.
+ *
+ *     CREATED --> STARTING --> RUNNING --> EXITED --> STARTING ..
+ *
+ * STARTING is on disk before the container's program is started, so that after a crash no program
+ * runs in a container whose record says CREATED or EXITED. An interrupted start becomes RUNNING or
+ * EXITED when the next daemon has asked the OCI runtime. */
 #ifndef RUNTIME_CONTAINER_RECORD_H
 #define RUNTIME_CONTAINER_RECORD_H
 

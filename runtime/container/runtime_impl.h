@@ -1,4 +1,5 @@
-/* runtime/container/runtime_impl.h - What the files of this folder share of a struct runtime.
+/* runtime/container/runtime_impl.h - Declares the inside of struct runtime and of its containers,
+ * for the files that implement the runtime.
  *
  * The struct and all containers belong to the loop's thread. What threads use of it is marked:
  * either it never changes after opening, or it locks itself. */

@@ -1,4 +1,5 @@
-/* runtime/container/view.h - A container's file systems, opened for the daemon.
+/* runtime/container/view.h - Opens a container's file systems for the daemon, so that files can be
+ * copied in and out.
  *
  * Copies that overlap in time share one view, because a writable layer must not be in two overlay
  * mounts at once. For the same reason a container does not start while it has a view. */

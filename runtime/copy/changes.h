@@ -1,4 +1,5 @@
-/* runtime/copy/changes.h - How a container's root file system differs from its image. Blocks. */
+/* runtime/copy/changes.h - Lists how a container's root file system differs from its image.
+ * Blocks. */
 #ifndef RUNTIME_COPY_CHANGES_H
 #define RUNTIME_COPY_CHANGES_H
 

@@ -1,4 +1,5 @@
-/* runtime/copy/channel.h - A stream socket for a thread, whose waits are bounded and can be cancelled. */
+/* runtime/copy/channel.h - Lets a thread send and receive on a stream socket, with waits that are
+ * bounded and can be cancelled. */
 #ifndef RUNTIME_COPY_CHANNEL_H
 #define RUNTIME_COPY_CHANNEL_H
 

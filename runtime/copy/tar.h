@@ -1,4 +1,5 @@
-/* runtime/copy/tar.h - Trees of a container to and from tar archives. Blocks.
+/* runtime/copy/tar.h - Packs trees of a container's files into tar archives, and unpacks archives
+ * into a container. Blocks.
  *
  * libarchive reads and writes the format. Its functions for disks are not used: they take paths, which
  * a running container can redirect to the host with a symbolic link. */

@@ -1,4 +1,5 @@
-/* runtime/host/apparmor.h - The AppArmor profile of containers. Blocks.
+/* runtime/host/apparmor.h - Loads the default AppArmor profile of containers into the kernel, and
+ * checks that a profile is loaded. Blocks.
  *
  * It denies what Docker's "docker-default" denies. It has its own name, so that it does not replace the
  * profile of a dockerd on the same host. */

@@ -1,4 +1,5 @@
-/* runtime/host/cdi.h - Devices by their names in the Container Device Interface. Blocks.
+/* runtime/host/cdi.h - Finds devices, such as GPUs, by their names in the Container Device
+ * Interface (CDI). Blocks.
  *
  * Their files are read each time, because they change with the drivers. */
 #ifndef RUNTIME_HOST_CDI_H

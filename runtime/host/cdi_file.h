@@ -1,4 +1,5 @@
-/* runtime/host/cdi_file.h - A vendor's description of its devices, by the Container Device Interface. */
+/* runtime/host/cdi_file.h - Parses the file in which a vendor describes its devices by the
+ * Container Device Interface (CDI). */
 #ifndef RUNTIME_HOST_CDI_FILE_H
 #define RUNTIME_HOST_CDI_FILE_H
 

@@ -1,4 +1,5 @@
-/* runtime/host/cgroup.h - Where this host keeps control groups, and what they count. */
+/* runtime/host/cgroup.h - Finds where this host keeps control groups, and reads what they count for
+ * a container. */
 #ifndef RUNTIME_HOST_CGROUP_H
 #define RUNTIME_HOST_CGROUP_H
 

@@ -1,4 +1,5 @@
-/* runtime/host/conmon_cgroup.h - The control group of all monitors: PARENT/_conmon.
+/* runtime/host/conmon_cgroup.h - Puts the monitors of all containers, their conmon processes, into
+ * one control group: PARENT/_conmon.
  *
  * A service manager stops, measures and limits a service by its control group. Containers outlive
  * the daemon, so neither they nor their monitors may be in the daemon's group. The OCI runtime

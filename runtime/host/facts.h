@@ -1,4 +1,5 @@
-/* runtime/host/facts.h - What a container's config depends on in this kernel and this process. */
+/* runtime/host/facts.h - Finds the properties of this kernel and this process that a container's
+ * OCI config depends on. */
 #ifndef RUNTIME_HOST_FACTS_H
 #define RUNTIME_HOST_FACTS_H
 

@@ -1,4 +1,5 @@
-/* runtime/host/mount_tree.h - Copies of mounts that are attached nowhere.
+/* runtime/host/mount_tree.h - Makes copies of mounts that are attached nowhere, and attaches them
+ * where they are needed.
  *
  * Such a tree exists until its descriptor is closed, whatever happens to the original, and a crash
  * leaves nothing of it. Unless a flag says otherwise, nothing propagates from or to it, and no device

@@ -1,4 +1,5 @@
-/* runtime/host/mountns.h - A mount namespace in which the OCI runtime sees a plain cgroup v1 host.
+/* runtime/host/mountns.h - Makes a mount namespace in which the OCI runtime sees a plain cgroup v1
+ * host.
  *
  * crun refuses a hybrid host: v1 controllers, and a v2 tree at /sys/fs/cgroup/unified that has
  * controllers too. There the runtime's threads live in a mount namespace of their own without

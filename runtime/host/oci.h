@@ -1,4 +1,5 @@
-/* runtime/host/oci.h - The OCI runtime and conmon, as commands. All functions block. */
+/* runtime/host/oci.h - Runs the OCI runtime (crun or runc) and conmon, the monitor of a container,
+ * as commands. All functions block. */
 #ifndef RUNTIME_HOST_OCI_H
 #define RUNTIME_HOST_OCI_H
 

@@ -1,4 +1,5 @@
-/* runtime/host/program.h - A program, and a copy of it in memory that cannot be changed.
+/* runtime/host/program.h - Keeps a copy of a program in memory that cannot be changed, so that the
+ * OCI runtime can be run from it.
  *
  * An OCI runtime that runs from its file makes such a copy of itself for every command, or mounts
  * its file read-only for a moment, and then runs itself a second time: otherwise a container could

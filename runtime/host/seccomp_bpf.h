@@ -1,4 +1,5 @@
-/* runtime/host/seccomp_bpf.h - The default system call filter as the program that the kernel runs.
+/* runtime/host/seccomp_bpf.h - Compiles the default system call filter of containers into the BPF
+ * program that the kernel runs.
  *
  * Compiling it takes longer than everything else in a container's start, so each set of capabilities
  * is compiled once and kept in memory. crun accepts the program as an annotation; other OCI runtimes

@@ -1,4 +1,4 @@
-/* runtime/host/tcp_sockets.h - The listening TCP sockets of a process's network namespace.
+/* runtime/host/tcp_sockets.h - Lists the listening TCP sockets of a process's network namespace.
  *
  * From sock_diag(7). Reading /proc/net/tcp would walk the connections of the whole host twice. */
 #ifndef RUNTIME_HOST_TCP_SOCKETS_H

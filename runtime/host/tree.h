@@ -1,4 +1,5 @@
-/* runtime/host/tree.h - Whole trees of files, for threads that may block. */
+/* runtime/host/tree.h - Measures, removes and copies whole trees of files, for threads that may
+ * block. */
 #ifndef RUNTIME_HOST_TREE_H
 #define RUNTIME_HOST_TREE_H
 

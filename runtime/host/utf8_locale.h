@@ -1,5 +1,5 @@
-/* runtime/host/utf8_locale.h - Names in archives are UTF-8, and libarchive converts them to and from the
- * charset of the calling thread's locale. */
+/* runtime/host/utf8_locale.h - Gives a thread a UTF-8 locale. Names in archives are UTF-8, and
+ * libarchive converts them to and from the charset of the calling thread's locale. */
 #ifndef RUNTIME_HOST_UTF8_LOCALE_H
 #define RUNTIME_HOST_UTF8_LOCALE_H
 

@@ -1,4 +1,5 @@
-/* runtime/host/work.h - Threads for work that blocks; its results return to the loop.
+/* runtime/host/work.h - Runs work that blocks on threads of the runtime, and returns its results to
+ * the loop.
  *
  * A pull can stall for minutes and an OCI command for seconds; neither may hold the few threads
  * of libuv's pool, which others need to flush logs. Quick work waits only for this host, and shares a

@@ -1,5 +1,5 @@
-/* runtime/image/archive_in.h - Images from archives: `docker save`, OCI layouts, root file systems.
- */
+/* runtime/image/archive_in.h - Loads images from archives: those of `docker save`, OCI layouts, and
+ * root file systems. */
 #ifndef RUNTIME_IMAGE_ARCHIVE_IN_H
 #define RUNTIME_IMAGE_ARCHIVE_IN_H
 

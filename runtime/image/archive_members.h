@@ -1,5 +1,5 @@
-/* runtime/image/archive_members.h - The files in an archive, stored as blobs while it is read: for
- * this folder only. */
+/* runtime/image/archive_members.h - Stores the files of an image archive as blobs while the archive
+ * is read. Private to this folder. */
 #ifndef RUNTIME_IMAGE_ARCHIVE_MEMBERS_H
 #define RUNTIME_IMAGE_ARCHIVE_MEMBERS_H
 

@@ -1,4 +1,5 @@
-/* runtime/image/blob.h - Blobs by digest: STATE/blobs/sha256/HEX, complete and verified, or absent.
+/* runtime/image/blob.h - Stores the blobs of images by their digest. A file STATE/blobs/sha256/HEX
+ * is complete and verified, or absent.
  *
  * A blob is written to STATE/blobs/tmp/ while it is hashed, flushed, and renamed to its name.
  * Pruning removes blobs that no image refers to, except those added or touched since the oldest

@@ -1,4 +1,5 @@
-/* runtime/image/compose.h - New images from blobs that are in the store. Hold a blob_use meanwhile. */
+/* runtime/image/compose.h - Puts new images together from blobs that are in the store. Hold a
+ * blob_use meanwhile. */
 #ifndef RUNTIME_IMAGE_COMPOSE_H
 #define RUNTIME_IMAGE_COMPOSE_H
 

@@ -1,4 +1,5 @@
-/* runtime/image/image.h - Which images there are: names, and what they stand for.
+/* runtime/image/image.h - Keeps the list of this host's images: their names, and the manifest and
+ * config that each name stands for.
  *
  * STATE/references holds { name: { manifest, config } }. A name is a full reference ("docker.io/
  * library/web:1", "..web@sha256:..") or "@sha256:.." for an image that has lost its names. What

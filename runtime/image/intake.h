@@ -1,4 +1,5 @@
-/* runtime/image/intake.h - Unpacks layers while their blobs arrive, for one load, pull or fetch.
+/* runtime/image/intake.h - Unpacks the layers of an image while their blobs arrive, for one load,
+ * pull or fetch.
  *
  *     intake_follow()   for each blob, while it is written
  *     image_unpack()    takes the layers, checks them against the config and publishes them

@@ -1,4 +1,4 @@
-/* runtime/image/layer.h - Unpacked layers, each once: STATE/layers.
+/* runtime/image/layer.h - Stores the unpacked layers of images, each once, in STATE/layers.
  *
  *     N/root/          the tree, a lower directory of overlayfs; N is a small number, so that a
  *                      hundred of them fit into one mount's options

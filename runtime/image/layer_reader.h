@@ -1,4 +1,5 @@
-/* runtime/image/layer_reader.h - The plain bytes of a packed layer, hashed on their way. Blocks. */
+/* runtime/image/layer_reader.h - Decompresses a packed layer of an image, and hashes the plain
+ * bytes as they are read. Blocks. */
 #ifndef RUNTIME_IMAGE_LAYER_READER_H
 #define RUNTIME_IMAGE_LAYER_READER_H
 

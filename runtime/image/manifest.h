@@ -1,5 +1,5 @@
-/* runtime/image/manifest.h - Manifests, indexes and configs of images: OCI image-spec v1.1 and
- * Docker's schema 2, which differ only in media types.
+/* runtime/image/manifest.h - Parses the manifests, indexes and configs of images, by OCI image-spec
+ * v1.1 and Docker's schema 2, which differ only in media types.
  *
  * What is read here comes from registries and archives, so it is checked whole: after a success
  * every digest is well-formed, every size bounded, every layer of a kind that can be unpacked. Entries

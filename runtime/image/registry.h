@@ -1,4 +1,5 @@
-/* runtime/image/registry.h - Reading from a registry: OCI distribution-spec v1.1 over libcurl.
+/* runtime/image/registry.h - Reads manifests and blobs from a registry, by OCI distribution-spec
+ * v1.1 over libcurl.
  *
  * One struct registry serves one repository for one pull. Everything blocks; several threads may
  * use it at once, they share only the bearer token. Broken transfers are retried with back-off

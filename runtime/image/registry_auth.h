@@ -1,4 +1,5 @@
-/* runtime/image/registry_auth.h - Showing a registry who asks: for registry*.c only. Blocks. */
+/* runtime/image/registry_auth.h - Authenticates requests to a registry, by answering its
+ * challenges. Private to registry*.c. Blocks. */
 #ifndef RUNTIME_IMAGE_REGISTRY_AUTH_H
 #define RUNTIME_IMAGE_REGISTRY_AUTH_H
 

@@ -1,4 +1,5 @@
-/* runtime/image/registry_config.h - How this host reaches registries: docs/guides/registries.md.
+/* runtime/image/registry_config.h - Reads the settings by which this host reaches registries.
+ * docs/guides/registries.md is the manual.
  *
  * One JSON file, with the names that Docker's daemon.json has, read for every pull: changes count at
  * once. Certificates are where Docker has them, in <certificates>/HOST[:PORT]/. */

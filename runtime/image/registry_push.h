@@ -1,4 +1,4 @@
-/* runtime/image/registry_push.h - Writing to a registry. Blocks. */
+/* runtime/image/registry_push.h - Uploads blobs and manifests to a registry. Blocks. */
 #ifndef RUNTIME_IMAGE_REGISTRY_PUSH_H
 #define RUNTIME_IMAGE_REGISTRY_PUSH_H
 

@@ -1,4 +1,5 @@
-/* runtime/image/registry_request.h - One request to a registry, with its retries: for registry*.c. */
+/* runtime/image/registry_request.h - Makes one request to a registry, with its retries. Private to
+ * registry*.c. */
 #ifndef RUNTIME_IMAGE_REGISTRY_REQUEST_H
 #define RUNTIME_IMAGE_REGISTRY_REQUEST_H
 

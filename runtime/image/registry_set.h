@@ -1,4 +1,4 @@
-/* runtime/image/registry_set.h - A registry and its mirrors, which are asked first.
+/* runtime/image/registry_set.h - Reads from a registry and its mirrors, which are asked first.
  *
  * Whatever a mirror cannot give comes from the registry, whose answer is final. Mirrors are those of
  * Docker's public registry; they never get the credentials for it. */

@@ -1,4 +1,5 @@
-/* runtime/image/transfer.h - One HTTP transfer from a registry, over libcurl: for registry*.c only.
+/* runtime/image/transfer.h - Carries out one HTTP transfer from a registry, over libcurl. Private
+ * to registry*.c.
  *
  *     t.curl = curl_easy_init(), then for each try:
  *         transfer_set_up, further options, curl_easy_perform

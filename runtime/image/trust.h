@@ -1,4 +1,4 @@
-/* runtime/image/trust.h - The system's CAs and a registry's private ones, for libcurl. */
+/* runtime/image/trust.h - Makes libcurl trust the system's CAs and a registry's private ones. */
 #ifndef RUNTIME_IMAGE_TRUST_H
 #define RUNTIME_IMAGE_TRUST_H
 

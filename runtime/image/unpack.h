@@ -1,4 +1,5 @@
-/* runtime/image/unpack.h - A layer's tar into a directory that overlayfs can use as a lower one.
+/* runtime/image/unpack.h - Unpacks the tar archive of a layer into a directory that overlayfs can
+ * use as a lower one.
  *
  * Whiteouts become overlayfs's: `.wh.NAME` a character device 0:0, `.wh..wh..opq` the xattr
  * trusted.overlay.opaque. Names are resolved as if the directory were "/": no entry, link or

@@ -1,4 +1,5 @@
-/* runtime/image/unpack_impl.h - What the files of the unpacker share: for unpack*.c only. */
+/* runtime/image/unpack_impl.h - Declares the state and the functions that are shared while a
+ * layer's tar archive is unpacked. Private to unpack*.c. */
 #ifndef RUNTIME_IMAGE_UNPACK_IMPL_H
 #define RUNTIME_IMAGE_UNPACK_IMPL_H
 

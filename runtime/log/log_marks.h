@@ -1,4 +1,5 @@
-/* runtime/log/log_marks.h - Where in a log file the records since some time begin.
+/* runtime/log/log_marks.h - Finds where in a container's log file the records since a given time
+ * begin.
  *
  * The clock may step back, so the times in a file are not sorted and cannot be bisected. Instead the
  * file is read once as it grows, and gets marks: each says how late the latest record before it is.

@@ -1,4 +1,4 @@
-/* runtime/log/log_reader.h - Reading one container's log files in the order in which they were
+/* runtime/log/log_reader.h - Reads one container's log files in the order in which they were
  * written.
  *
  *     log_reader_init(&r, dir, &options)

@@ -1,4 +1,5 @@
-/* runtime/log/logfile.h - Log files as conmon writes them, and their rotation.
+/* runtime/log/logfile.h - Parses and rotates the log files that conmon writes of a container's
+ * output.
  *
  * One line per piece of output: "2026-11-23T01:02:03.456789012+00:00 stdout F text". F ends a
  * line of the container, P is a piece of a longer one. STATE/containers/ID/log is being written,

@@ -1,4 +1,5 @@
-/* runtime/serve/call.h - One request to the registry, its answer and its handlers. Private. */
+/* runtime/serve/call.h - Declares one request to the built-in registry, its answer and its
+ * handlers. Private to this folder. */
 #ifndef RUNTIME_SERVE_CALL_H
 #define RUNTIME_SERVE_CALL_H
 

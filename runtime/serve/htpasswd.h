@@ -1,4 +1,5 @@
-/* runtime/serve/htpasswd.h - Files of lines "USER:HASH", with the hashes of crypt(5). */
+/* runtime/serve/htpasswd.h - Checks passwords against a file of lines "USER:HASH", with the hashes
+ * of crypt(5). */
 #ifndef RUNTIME_SERVE_HTPASSWD_H
 #define RUNTIME_SERVE_HTPASSWD_H
 

@@ -1,4 +1,5 @@
-/* runtime/serve/logins.h - What the built-in registry remembers of logins. Pure; the caller locks.
+/* runtime/serve/logins.h - Remembers the accepted and the wrong logins at the built-in registry.
+ * Pure; the caller locks.
  *
  * Hashing a password is slow on purpose. So a login that was accepted is not hashed again, and an address
  * that sends wrong ones has to pause. */

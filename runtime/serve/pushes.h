@@ -1,4 +1,5 @@
-/* runtime/serve/pushes.h - What unfinished pushes keep between their requests. Any thread. */
+/* runtime/serve/pushes.h - Keeps what unfinished pushes to the built-in registry need between their
+ * requests. Any thread may call it. */
 #ifndef RUNTIME_SERVE_PUSHES_H
 #define RUNTIME_SERVE_PUSHES_H
 

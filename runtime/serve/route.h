@@ -1,4 +1,5 @@
-/* runtime/serve/route.h - What a request of the distribution API refers to. Pure. */
+/* runtime/serve/route.h - Parses what a request to the built-in registry refers to, by the paths of
+ * the OCI distribution API. Pure. */
 #ifndef RUNTIME_SERVE_ROUTE_H
 #define RUNTIME_SERVE_ROUTE_H
 

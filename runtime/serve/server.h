@@ -1,4 +1,5 @@
-/* runtime/serve/server.h - The distribution API on the image store, in threads of its own. */
+/* runtime/serve/server.h - Serves the image store as a registry, by the OCI distribution API, in
+ * threads of its own. */
 #ifndef RUNTIME_SERVE_SERVER_H
 #define RUNTIME_SERVE_SERVER_H
 

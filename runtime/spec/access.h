@@ -1,4 +1,5 @@
-/* runtime/spec/access.h - What a container shares with the host and with other containers. Pure.
+/* runtime/spec/access.h - Reads and checks what a container shares with the host and with other
+ * containers, such as namespaces and devices. Pure.
  *
  * The modes of namespaces are Docker's:
  *     pid      "host", "container:ID"

@@ -1,4 +1,5 @@
-/* runtime/spec/caps.h - Capabilities as a set of bits, by name and by Docker's default. */
+/* runtime/spec/caps.h - Represents Linux capabilities as a set of bits, and makes such sets from
+ * names and from Docker's default. */
 #ifndef RUNTIME_SPEC_CAPS_H
 #define RUNTIME_SPEC_CAPS_H
 

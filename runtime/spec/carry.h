@@ -1,4 +1,5 @@
-/* runtime/spec/carry.h - From one description of a container to another. Pure.
+/* runtime/spec/carry.h - Copies the settings of a container from one struct that describes it to
+ * another, by the names of their fields. Pure.
  *
  * A task, a request of Docker's API and the runtime's record each have their own tags, JSON names
  * and limits, which cannot change. Members that mean the same have the same name in C. */

@@ -1,4 +1,5 @@
-/* runtime/spec/container_spec.h - The complete description of a container.
+/* runtime/spec/container_spec.h - Declares the complete description of a container, from which the
+ * runtime creates it.
  *
  * The caller has decided everything: templates are expanded, secrets are bytes, networks are a
  * namespace. Empty fields take the image's value, then Docker's default. The runtime stores the

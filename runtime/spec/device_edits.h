@@ -1,6 +1,6 @@
-/* runtime/spec/device_edits.h - What devices add to a container: nodes, and for GPUs and the like
- * also libraries, variables and hooks. The tables are the "containerEdits" of the Container Device
- * Interface (CDI). They are not stored. */
+/* runtime/spec/device_edits.h - Declares what devices add to a container: device nodes, and for
+ * GPUs and the like also libraries, variables and hooks. The tables are the "containerEdits" of the
+ * Container Device Interface (CDI). They are not stored. */
 #ifndef RUNTIME_SPEC_DEVICE_EDITS_H
 #define RUNTIME_SPEC_DEVICE_EDITS_H
 

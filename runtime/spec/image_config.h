@@ -1,4 +1,5 @@
-/* runtime/spec/image_config.h - An image's config blob: defaults for its containers, and layers. */
+/* runtime/spec/image_config.h - Declares the fields of an image's config blob, which has the
+ * defaults for its containers and lists its layers. */
 #ifndef RUNTIME_SPEC_IMAGE_CONFIG_H
 #define RUNTIME_SPEC_IMAGE_CONFIG_H
 

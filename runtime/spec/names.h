@@ -1,4 +1,5 @@
-/* runtime/spec/names.h - The one form of a name and of a path. Pure.
+/* runtime/spec/names.h - Checks the names of containers and volumes, and brings paths to one form.
+ * Pure.
  *
  * Paths come from users, images and archives in many spellings: "/data/", "//data", "/data/.".
  * Whatever compares paths first brings them to one form. */

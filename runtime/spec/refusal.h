@@ -1,4 +1,5 @@
-/* runtime/spec/refusal.h - Why an OCI runtime could not start a program, as Docker reports it.
+/* runtime/spec/refusal.h - Explains why an OCI runtime could not start a program, in the words and
+ * with the exit codes of Docker.
  *
  * crun and runc print a sentence to their standard error and exit with codes of their own. Docker's
  * clients derive their exit code from three phrases in the daemon's error. Pure. */

@@ -1,4 +1,5 @@
-/* runtime/spec/resources.h - Rules for a container's limits of CPU, memory and processes. Pure. */
+/* runtime/spec/resources.h - Checks and merges a container's limits of CPU, memory and processes.
+ * Pure. */
 #ifndef RUNTIME_SPEC_RESOURCES_H
 #define RUNTIME_SPEC_RESOURCES_H
 

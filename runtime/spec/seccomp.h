@@ -1,4 +1,5 @@
-/* runtime/spec/seccomp.h - The default system call filter: an allow-list equivalent to Docker's. */
+/* runtime/spec/seccomp.h - Builds the default system call filter of containers: an allow-list
+ * equivalent to Docker's. */
 #ifndef RUNTIME_SPEC_SECCOMP_H
 #define RUNTIME_SPEC_SECCOMP_H
 

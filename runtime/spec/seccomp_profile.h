@@ -1,4 +1,5 @@
-/* runtime/spec/seccomp_profile.h - A user's seccomp profile, from Docker's format to the OCI runtime's. Pure.
+/* runtime/spec/seccomp_profile.h - Converts a user's seccomp profile from Docker's format to the
+ * OCI runtime's. Pure.
  *
  * In Docker's format a rule can depend on capabilities, architecture and kernel. OCI runtimes ignore
  * these conditions, and would allow everything that the profile allows to any container. */

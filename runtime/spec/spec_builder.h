@@ -1,4 +1,5 @@
-/* runtime/spec/spec_builder.h - What the parts of an OCI config are built with: for spec*.c only.
+/* runtime/spec/spec_builder.h - Declares the helpers that build the parts of a container's OCI
+ * config. Private to spec*.c.
  *
  * The config is a JSON tree. Every step that can run out of memory sets `failed` in the builder
  * instead of returning, and the end, spec.c, looks at it once. Pure. */

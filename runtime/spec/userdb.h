@@ -1,4 +1,5 @@
-/* runtime/spec/userdb.h - Users and groups of the image's own /etc/passwd and /etc/group. */
+/* runtime/spec/userdb.h - Resolves a container's user and groups by the image's own /etc/passwd and
+ * /etc/group. */
 #ifndef RUNTIME_SPEC_USERDB_H
 #define RUNTIME_SPEC_USERDB_H
 

@@ -1,5 +1,6 @@
-/* runtime/volume/retired.h - The mark of a volume that a move has left behind: the file `retired` beside
- * its data. It ends when the volume is created again or mounted. Each call takes the mountpoint, and blocks. */
+/* runtime/volume/retired.h - Marks a volume that a move to another node has left behind, by the
+ * file `retired` beside its data. The mark ends when the volume is created again or mounted. Each
+ * call takes the mountpoint, and blocks. */
 #ifndef RUNTIME_VOLUME_RETIRED_H
 #define RUNTIME_VOLUME_RETIRED_H
 

@@ -1,3 +1,10 @@
+/* Keeps this host's volumes, for any number of threads. Each volume is in one of three states:
+ *
+ *     RESERVED --created--> IDLE --removal begins--> RESERVED --> forgotten
+ *                           IDLE <--> BUSY    being mounted, filled or unmounted
+ *
+ * The store's mutex guards the states. In BUSY and RESERVED one thread works on the volume without
+ * the mutex, so that a slow file server holds up no other volume. */
 #include "runtime/volume/volume.h"
 #include "base/attr.h"
 #include "runtime/host/tree.h"

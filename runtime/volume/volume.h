@@ -1,4 +1,5 @@
-/* runtime/volume/volume.h - Named directories that outlive containers: STATE/volumes/NAME/.
+/* runtime/volume/volume.h - Keeps this host's volumes, the named directories that outlive
+ * containers, in STATE/volumes/NAME/.
  *
  *     _data/   what is mounted
  *     meta     labels, options, when created

@@ -1,8 +1,9 @@
-/* runtime/volume/volume_mount.h - The options type, device and o of a volume. Blocks.
+/* runtime/volume/volume_mount.h - Mounts a volume that has the options type, device and o, such as
+ * an NFS share. Blocks.
  *
- * They are given to mount(8), which knows the option words and helpers of every file system. Docker
- * calls the kernel directly, so its users write ":/export" with "addr=SERVER" for NFS and install no
- * helpers. In these cases the server's name is resolved here. */
+ * The options are given to mount(8), which knows the option words and helpers of every file system.
+ * Docker calls the kernel directly, so its users write ":/export" with "addr=SERVER" for NFS and
+ * install no helpers. In these cases the server's name is resolved here. */
 #ifndef RUNTIME_VOLUME_VOLUME_MOUNT_H
 #define RUNTIME_VOLUME_VOLUME_MOUNT_H
 

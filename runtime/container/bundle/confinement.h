@@ -1,4 +1,4 @@
-/* runtime/container/bundle/confinement.h - Which AppArmor profile a container has.
+/* runtime/container/bundle/confinement.h - Chooses the AppArmor profile that confines a container.
  *
  * It is chosen at creation and kept in the record, so that commands that are run in the container later
  * have the same one as its first process. */

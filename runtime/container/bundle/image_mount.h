@@ -1,4 +1,4 @@
-/* runtime/container/bundle/image_mount.h - Other images as read-only mounts of a container.
+/* runtime/container/bundle/image_mount.h - Mounts other images into a container, read-only.
  *
  * Each name is resolved once, at creation. The container then keeps that image in the store, like its own. */
 #ifndef RUNTIME_CONTAINER_BUNDLE_IMAGE_MOUNT_H

@@ -1,4 +1,5 @@
-/* runtime/container/bundle/propagation.h - Shared and slave bind mounts on a hybrid host.
+/* runtime/container/bundle/propagation.h - Makes shared and slave bind mounts work on a hybrid
+ * host, one with controllers in both cgroup v1 and v2.
  *
  * There the OCI runtime has a mount namespace of its own (host/mountns.h), from which nothing reaches
  * the host. So such a source is copied from the host's namespace, with its propagation, and stays in

@@ -1,5 +1,6 @@
-/* runtime/container/bundle/rootfs.h - What a container sees as "/": an overlay of its image's layers,
- * below a directory of its own that it writes to and above a layer that all containers share.
+/* runtime/container/bundle/rootfs.h - Mounts what a container sees as "/": an overlay of its
+ * image's layers, below a directory of its own that it writes to and above a layer that all
+ * containers share.
  *
  * That lowest layer holds what mounts that every container has are put upon: /proc, /etc/hosts and
  * so on. What an image has of its own hides it. Without it the OCI runtime would make what is

@@ -1,5 +1,6 @@
-/* runtime/container/stream/stream.h - Running a command in a container and reading its output: for this
- * folder only. The public calls are in runtime.h. */
+/* runtime/container/stream/stream.h - Declares the state of a stream, which runs a command in a
+ * container or attaches to one, and carries the input and output. Private to this folder; the
+ * public calls are in runtime.h. */
 #ifndef RUNTIME_CONTAINER_STREAM_STREAM_H
 #define RUNTIME_CONTAINER_STREAM_STREAM_H
 

@@ -1,4 +1,5 @@
-/* overlaynet/listeners.h - What a published port would hide on this host.
+/* overlaynet/listeners.h - Finds the programs and containers that listen on a port of this host,
+ * which publishing that port would hide.
  *
  * Rules publish a port, not a socket, so the kernel reports no conflict. */
 #ifndef OVERLAYNET_LISTENERS_H

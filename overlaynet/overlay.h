@@ -1,4 +1,5 @@
-/* overlaynet/overlay.h - The networks of one host and their encrypted connection to others.
+/* overlaynet/overlay.h - Sets up the container networks of one host, and connects them to other
+ * hosts with encryption.
  *
  * Containers of one network share one Ethernet segment whatever host they run on. Between hosts
  * every frame is encrypted with keys that only the two hosts have; a network is unencrypted only

@@ -1,4 +1,5 @@
-/* overlaynet/services.h - Names, virtual IPs and published ports on one host.
+/* overlaynet/services.h - Provides the DNS names, virtual IPs and published ports of services on
+ * one host.
  *
  * Builds on overlay.h. The caller sets services and their backends, network by network, in any
  * order and as often as it likes; these follow from them and are kept up to date:

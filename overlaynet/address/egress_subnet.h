@@ -1,4 +1,5 @@
-/* overlaynet/address/egress_subnet.h - Chooses the subnet of containers' external connectivity. Pure.
+/* overlaynet/address/egress_subnet.h - Chooses the subnet through which containers reach addresses
+ * outside the cluster. Pure.
  *
  * The subnet never leaves the host, so any will do that the host does not need itself. A route of the
  * host is a conflict only if it is as specific as the subnet or more: of other overlapping routes the

@@ -1,4 +1,5 @@
-/* overlaynet/address/ip.h - Addresses and prefixes of both families, and their text. Pure. */
+/* overlaynet/address/ip.h - Represents IPv4 and IPv6 addresses and prefixes, and parses and prints
+ * their text. Pure. */
 #ifndef OVERLAYNET_ADDRESS_IP_H
 #define OVERLAYNET_ADDRESS_IP_H
 

@@ -1,5 +1,5 @@
-/* overlaynet/address/ip_range.h - Which offsets of a subnet are leased. Pure; private to address
- * allocation. */
+/* overlaynet/address/ip_range.h - Records which addresses of a subnet are leased, by their offsets
+ * in it. Pure; private to address allocation. */
 #ifndef OVERLAYNET_ADDRESS_IP_RANGE_H
 #define OVERLAYNET_ADDRESS_IP_RANGE_H
 

@@ -1,4 +1,5 @@
-/* overlaynet/address/ipam.h - Allocation of subnets, addresses and VNIs. Pure.
+/* overlaynet/address/ipam.h - Allocates the subnets, the addresses and the VNIs (VXLAN network
+ * identifiers) of networks. Pure.
  *
  * The managers' control code owns one struct ipam. Nothing here is stored: on becoming leader,
  * control rebuilds it from the replicated objects and then allocates:

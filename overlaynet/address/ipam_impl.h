@@ -1,5 +1,5 @@
-/* overlaynet/address/ipam_impl.h - What the files of the address table share. Private to the
- * folder.
+/* overlaynet/address/ipam_impl.h - Declares the tables in which the address allocator keeps
+ * networks and leases. Private to the folder.
  *
  * struct ipam -> networks (in order of creation) -> two ranges (IPv4, IPv6). */
 #ifndef OVERLAYNET_ADDRESS_IPAM_IMPL_H

@@ -1,5 +1,5 @@
-/* overlaynet/control/overlay_impl.h - What the files of the control side share. Private to the
- * folder. */
+/* overlaynet/control/overlay_impl.h - Declares the state of the overlay's control side, which
+ * manages networks, peers and keys for the data-path threads. Private to the folder. */
 #ifndef OVERLAYNET_CONTROL_OVERLAY_IMPL_H
 #define OVERLAYNET_CONTROL_OVERLAY_IMPL_H
 

@@ -1,4 +1,11 @@
-/* The kernel side of networks: up, checked, down, and the static entries of unencrypted ones. */
+/* Has the worker thread bring networks up in the kernel, check them and take them down, and keep the
+ * static entries of unencrypted ones.
+ *
+ *     DOWN --> RISING --> UP
+ *              RISING <--> FAILED
+ *
+ * A sandbox starts the networks that it needs. The periodic check repairs a network that is UP, and
+ * tries a FAILED one again if it has interfaces. A network with interfaces is never removed. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
-/* overlaynet/control/overlay_op.h - What the worker is told to do, and what follows. Private to
- * overlay_op, overlay_net and overlay_sandbox.
+/* overlaynet/control/overlay_op.h - Declares the operations in which the overlay's worker thread
+ * configures networks and sandboxes, and what follows when each is done. Private to overlaynet.
  *
  * Operations run on the worker in the order in which they were submitted, so a network is up
  * before the sandbox that needed it. An operation carries copies; the tables change on the loop

@@ -1,4 +1,5 @@
-/* overlaynet/control/succession.h - One process at a time carries the traffic of a node.
+/* overlaynet/control/succession.h - Ensures that only one process at a time carries the container
+ * traffic of a node.
  *
  * That is the daemon, or the child that it leaves behind when it stops (overlay_services_linger()).
  * The next daemon announces itself by a new number in the file `epoch`; the child sees that and ends,

@@ -1,4 +1,5 @@
-/* overlaynet/kernel/bridge_port.h - The bridge's side of a sandbox's interface. */
+/* overlaynet/kernel/bridge_port.h - Connects a sandbox's interface to a bridge, so that it can send
+ * only from its own addresses. */
 #ifndef OVERLAYNET_KERNEL_BRIDGE_PORT_H
 #define OVERLAYNET_KERNEL_BRIDGE_PORT_H
 

@@ -1,5 +1,5 @@
-/* overlaynet/kernel/forwarding.h - Settings of the host's namespace that let packets of containers
- * pass through it.
+/* overlaynet/kernel/forwarding.h - Changes the settings of the host's network namespace so that
+ * packets of containers can pass through it.
  *
  * They stay when the program stops, as the containers do. Forwarding is turned on in a way that shows
  * whether anybody else wants it, now or later: IPv4 for each interface, and not by net.ipv4.ip_forward;

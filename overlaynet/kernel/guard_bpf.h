@@ -1,4 +1,5 @@
-/* overlaynet/kernel/guard_bpf.h - The rules of guard.h as an eBPF program for one bridge port.
+/* overlaynet/kernel/guard_bpf.h - Builds the eBPF program that drops, at one port of a bridge, the
+ * frames that a container may not send. guard.h has the rules.
  *
  * Made for one identity, with its addresses as constants, so nothing is looked up and no table has
  * to be kept; it runs on every frame that a container sends, also to its neighbours on the same

@@ -1,4 +1,5 @@
-/* overlaynet/kernel/host_watch.h - Tells when rules or forwarding of the host were changed.
+/* overlaynet/kernel/host_watch.h - Reports when the firewall rules or the forwarding settings of
+ * the host were changed.
  *
  * The kernel reports every transaction of nf_tables and every change of forwarding to a socket. The
  * tables of iptables-legacy are not reported: their size is compared every few seconds, if there are

@@ -1,5 +1,5 @@
-/* overlaynet/kernel/netlink.h - The kernel's links, addresses, routes and bridge tables
- * (rtnetlink).
+/* overlaynet/kernel/netlink.h - Reads and changes the kernel's links, addresses, routes and bridge
+ * tables, by rtnetlink.
  *
  * A socket speaks to the network namespace in which it was opened, for as long as it is open. All
  * calls wait for the kernel's answer and run on the plumbing thread. Names are at most

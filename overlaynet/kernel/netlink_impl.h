@@ -1,4 +1,5 @@
-/* overlaynet/kernel/netlink_impl.h - One exchange with the kernel. Private to netlink*.c. */
+/* overlaynet/kernel/netlink_impl.h - Sends one netlink message to the kernel and reads the answer.
+ * Private to netlink*.c. */
 #ifndef OVERLAYNET_KERNEL_NETLINK_IMPL_H
 #define OVERLAYNET_KERNEL_NETLINK_IMPL_H
 

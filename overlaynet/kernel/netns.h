@@ -1,4 +1,5 @@
-/* overlaynet/kernel/netns.h - Named network namespaces, and working inside one.
+/* overlaynet/kernel/netns.h - Creates and removes named network namespaces, and lets a thread work
+ * inside one.
  *
  * A namespace is kept alive by a bind mount of its handle on a file, as ip-netns(8) does; so it
  * survives this process. Entering changes the calling thread only: use it on the plumbing thread.

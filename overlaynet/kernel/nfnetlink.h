@@ -1,5 +1,5 @@
-/* overlaynet/kernel/nfnetlink.h - Requests to the parts of netfilter in the thread's namespace, and
- * their answers. Private to nft_list.c and conntrack.c. */
+/* overlaynet/kernel/nfnetlink.h - Sends requests to the parts of netfilter in the thread's network
+ * namespace, and reads their answers. Private to nft_list.c and conntrack.c. */
 #ifndef OVERLAYNET_KERNEL_NFNETLINK_H
 #define OVERLAYNET_KERNEL_NFNETLINK_H
 

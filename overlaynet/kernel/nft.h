@@ -1,4 +1,5 @@
-/* overlaynet/kernel/nft.h - Rules into the kernel, in the thread's network namespace.
+/* overlaynet/kernel/nft.h - Loads nf_tables rules into the kernel, in the thread's network
+ * namespace.
  *
  * As text by nft(8), because its library is under the GPL: 10 ms, mostly the start of a process.
  * As a batch (nft_batch.h) over a socket of our own: less than one, for what is loaded often. */

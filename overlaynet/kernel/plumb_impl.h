@@ -1,4 +1,5 @@
-/* overlaynet/kernel/plumb_impl.h - What plumb*.c share. Private to them. */
+/* overlaynet/kernel/plumb_impl.h - Declares the kernel's network objects as the worker thread knows
+ * them, and the functions that plumb*.c share. Private to those files. */
 #ifndef OVERLAYNET_KERNEL_PLUMB_IMPL_H
 #define OVERLAYNET_KERNEL_PLUMB_IMPL_H
 

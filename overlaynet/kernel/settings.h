@@ -1,5 +1,5 @@
-/* overlaynet/kernel/settings.h - Numbers below /proc/sys/net of the thread's namespace, and a record of
- * what they were before Shoal changed them.
+/* overlaynet/kernel/settings.h - Reads and writes the numbers below /proc/sys/net of the thread's
+ * namespace, and records what they were before Shoal changed them.
  *
  * The record is in the run directory, so that it lasts as long as the settings do: until the next boot.
  * Its format: docs/formats/overlay.md. A name is such as "ipv4/conf/eth0/forwarding". */

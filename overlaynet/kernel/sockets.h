@@ -1,4 +1,5 @@
-/* overlaynet/kernel/sockets.h - The listening sockets of this network namespace, and their programs.
+/* overlaynet/kernel/sockets.h - Lists the listening sockets of this network namespace, and finds
+ * their programs.
  *
  * From /proc/net, which every kernel has; sock_diag(7) needs a module for each protocol. */
 #ifndef OVERLAYNET_KERNEL_SOCKETS_H

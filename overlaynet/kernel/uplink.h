@@ -1,4 +1,5 @@
-/* overlaynet/kernel/uplink.h - External connectivity: a bridge of the host, masqueraded.
+/* overlaynet/kernel/uplink.h - Connects containers to addresses outside the cluster, through a
+ * bridge of the host and masquerading.
  *
  * Sandboxes with external connectivity get an interface "egress0" on the bridge "shoal0" in the host's
  * namespace, an address of the egress subnets, which never leave the host, and a default route. Ports

@@ -1,4 +1,5 @@
-/* overlaynet/kernel/uplink_impl.h - What uplink*.c share. Private to them. */
+/* overlaynet/kernel/uplink_impl.h - Declares the state of the bridge that gives containers external
+ * connectivity, and of the ports published through it. Private to uplink*.c. */
 #ifndef OVERLAYNET_KERNEL_UPLINK_IMPL_H
 #define OVERLAYNET_KERNEL_UPLINK_IMPL_H
 

@@ -1,4 +1,4 @@
-/* overlaynet/kernel/worker.h - One thread for work that waits for the kernel, in order of
+/* overlaynet/kernel/worker.h - Runs work that waits for the kernel on one thread, in the order of
  * submission.
  *
  * One thread and not a pool: it moves between network namespaces, and what it does for a network

@@ -1,4 +1,5 @@
-/* overlaynet/lane/aead.h - Sealing of data packets: one interface, two suites, two engines.
+/* overlaynet/lane/aead.h - Encrypts and decrypts the packets of container traffic, with one
+ * interface for two cipher suites and two libraries.
  *
  * AES-256-GCM (NIST SP 800-38D) by libipsec-mb where it was built in and the processor has AES
  * and carry-less multiplication, else by libsodium; ChaCha20-Poly1305 (RFC 8439) by libsodium. The

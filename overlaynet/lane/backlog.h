@@ -1,4 +1,5 @@
-/* overlaynet/lane/backlog.h - Frames that wait for a handshake with their destination's node.
+/* overlaynet/lane/backlog.h - Holds Ethernet frames while they wait for a handshake with their
+ * destination's node.
  *
  * One for each lane, oldest first. When it is full, a new frame replaces the oldest ones, so a node
  * that never answers cannot keep frames for others out. */

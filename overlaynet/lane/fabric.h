@@ -1,4 +1,5 @@
-/* overlaynet/lane/fabric.h - What the control thread and the data-path lanes share.
+/* overlaynet/lane/fabric.h - Declares the tables, keys and counters that the overlay's control
+ * thread shares with the data-path threads.
  *
  * The control thread writes, lanes read; objects are replaced, never changed under a reader, and
  * freed through the reclaimer. Each lane owns its own part of a session (one key and counter for

@@ -1,4 +1,5 @@
-/* overlaynet/lane/lane.h - A data-path thread: TAP queues on one side, a UDP socket on the other.
+/* overlaynet/lane/lane.h - Runs a data-path thread, which carries container traffic between TAP
+ * queues on one side and a UDP socket on the other.
  *
  * A lane takes large frames from its queue of each network's TAP, checks them, cuts them, encrypts
  * the pieces into one buffer and sends that with one call (UDP segmentation offload); and takes

@@ -1,5 +1,5 @@
-/* overlaynet/lane/reclaim.h - Freeing what lanes may still be reading (quiescent-state
- * reclamation).
+/* overlaynet/lane/reclaim.h - Frees memory only when no data-path thread can still be reading it
+ * (quiescent-state reclamation).
  *
  * A lane says with every turn of its loop that it holds nothing from before (McKenney & Slingwine,
  * "Read-Copy Update", 1998). What the control thread takes out of a shared table is freed once

@@ -1,4 +1,5 @@
-/* overlaynet/lane/table.h - Hash table with one writer and readers that never wait.
+/* overlaynet/lane/table.h - Implements a hash table with one writer and with readers that never
+ * wait.
  *
  * Keys are non-zero 64-bit numbers, values pointers. The writer is the control thread; lanes read
  * while it writes. A slot's key never changes once set, a removed entry leaves its key with a NULL

@@ -1,4 +1,5 @@
-/* overlaynet/lane/tap.h - The TAP device that leads from a network's bridge to the data path. */
+/* overlaynet/lane/tap.h - Opens the TAP device that leads from a network's bridge to the data-path
+ * threads. */
 #ifndef OVERLAYNET_LANE_TAP_H
 #define OVERLAYNET_LANE_TAP_H
 

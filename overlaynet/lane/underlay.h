@@ -1,5 +1,5 @@
-/* overlaynet/lane/underlay.h - The data port: sockets of the lanes, and what the kernel offers
- * them. */
+/* overlaynet/lane/underlay.h - Opens the UDP sockets by which the data-path threads reach other
+ * nodes, on the data port, and finds which offloads the kernel offers them. */
 #ifndef OVERLAYNET_LANE_UNDERLAY_H
 #define OVERLAYNET_LANE_UNDERLAY_H
 

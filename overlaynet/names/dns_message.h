@@ -1,5 +1,5 @@
-/* overlaynet/names/dns_message.h - The part of the DNS that a forwarding resolver needs: reading a
- * question, writing addresses. Pure. RFC 1035 section 4; EDNS: RFC 6891. */
+/* overlaynet/names/dns_message.h - Reads questions and writes addresses in DNS messages: the part
+ * of the DNS that a forwarding resolver needs. Pure. RFC 1035 section 4; EDNS: RFC 6891. */
 #ifndef OVERLAYNET_NAMES_DNS_MESSAGE_H
 #define OVERLAYNET_NAMES_DNS_MESSAGE_H
 

@@ -1,4 +1,5 @@
-/* overlaynet/names/resolver_answer.h - Answers to a sandbox's queries: query bytes in, reply bytes out. Pure.
+/* overlaynet/names/resolver_answer.h - Answers a sandbox's DNS queries for services and tasks:
+ * query bytes go in, reply bytes come out. Pure.
  *
  *     web             the virtual IP of service "web", or with dnsrr its ready backends
  *     tasks.web       its ready backends, always; if one of them asks, also the starting ones

@@ -1,4 +1,5 @@
-/* overlaynet/names/services_table.h - Services and their backends, network by network. Pure.
+/* overlaynet/names/services_table.h - Keeps the services and their backends, the tasks that serve
+ * them, network by network. Pure.
  *
  * Copies of the caller's services and backends, indexed for the resolver. A backend may be set
  * before its service: the service then exists as a group without a name. Names are compared

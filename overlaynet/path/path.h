@@ -1,4 +1,4 @@
-/* overlaynet/path/path.h - Which route packets to one peer take. Pure.
+/* overlaynet/path/path.h - Chooses the route that container traffic to one other node takes. Pure.
  *
  * One machine for each peer with which this node has a session. It pings routes, and uses the best
  * one that has answered, in this order:

@@ -1,4 +1,5 @@
-/* overlaynet/path/path_message.h - What two nodes tell each other about the routes between them. Pure.
+/* overlaynet/path/path_message.h - Encodes and decodes the messages by which two nodes find and
+ * test the routes between them. Pure.
  *
  * The body of an encrypted control packet; docs/formats/overlay.md has the bytes. */
 #ifndef OVERLAYNET_PATH_PATH_MESSAGE_H

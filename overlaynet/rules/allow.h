@@ -1,4 +1,5 @@
-/* overlaynet/rules/allow.h - Who may connect to a sandbox: the rules inside it. Pure.
+/* overlaynet/rules/allow.h - Builds the nf_tables rules inside a sandbox that say who may connect
+ * to it. Pure.
  *
  * Every packet that is no reply is looked up in sets of sources, so the number of rules does not
  * matter, and a connection ends when its rule goes. A source is its MAC and its address. The port

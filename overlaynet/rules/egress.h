@@ -1,4 +1,5 @@
-/* overlaynet/rules/egress.h - External connectivity: rules of the host. Pure.
+/* overlaynet/rules/egress.h - Builds the host's nf_tables rules for connections between containers
+ * and addresses outside the cluster. Pure.
  *
  *     sandbox -> egress0 -> shoal0 (bridge of the host) -> outside    masqueraded as the host
  *     client -> host:8080 -> shoal0 -> sandbox                       DNAT; source unchanged

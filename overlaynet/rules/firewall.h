@@ -1,4 +1,5 @@
-/* overlaynet/rules/firewall.h - Places where other firewalls must accept containers' traffic. Pure.
+/* overlaynet/rules/firewall.h - Finds the places where the host's other firewalls must accept
+ * containers' traffic. Pure.
  *
  * In netfilter a packet passes only if every chain at a hook accepts it. So our own chains cannot let
  * a packet through a firewall that drops forwarded traffic: the firewall's chain must accept it. It

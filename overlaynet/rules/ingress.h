@@ -1,5 +1,5 @@
-/* overlaynet/rules/ingress.h - Published ports: the rules of the host and of the sandboxes behind.
- * Pure.
+/* overlaynet/rules/ingress.h - Builds the nf_tables rules for the published ports of services, on
+ * the host and in the sandboxes behind the ports. Pure.
  *
  *     client -> host:8080   DNAT to a backend, one of this host first; source unchanged
  *            -> gateway interface of the host on the ingress network -> backend's sandbox

@@ -1,4 +1,4 @@
-/* overlaynet/rules/interfaces.h - Interfaces of the host that lead to containers. */
+/* overlaynet/rules/interfaces.h - Names the interfaces of the host that lead to containers. */
 #ifndef OVERLAYNET_RULES_INTERFACES_H
 #define OVERLAYNET_RULES_INTERFACES_H
 

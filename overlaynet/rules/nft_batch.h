@@ -1,4 +1,5 @@
-/* overlaynet/rules/nft_batch.h - One transaction of nf_tables as the kernel reads it. Pure.
+/* overlaynet/rules/nft_batch.h - Encodes one transaction of nf_tables in the form that the kernel
+ * reads. Pure.
  *
  * For tables that are made and changed so often that starting nft(8) each time would be most of
  * the cost: virtual IPs, in every sandbox. And for rules in tables of others, which must have the

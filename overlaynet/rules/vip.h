@@ -1,4 +1,5 @@
-/* overlaynet/rules/vip.h - Virtual IPs: the rules inside a sandbox. Pure.
+/* overlaynet/rules/vip.h - Builds the nf_tables rules inside a sandbox that lead connections from a
+ * service's virtual IP to one of its tasks. Pure.
  *
  * Where a connection begins, in the sandbox of the client, its destination is changed to a ready
  * backend: one rule looks up (virtual IP, random slot) in one flat map. After that it is an

@@ -1,5 +1,5 @@
-/* overlaynet/rules/vip_leads.h - The backends that flows to a sandbox's virtual IPs may lead to,
- * and which of these flows must end after a change. Pure.
+/* overlaynet/rules/vip_leads.h - Tracks the backends that a sandbox's flows to virtual IPs may lead
+ * to, and decides which of these flows must end after a change. Pure.
  *
  * UDP leaves a backend as soon as that takes no new flows. TCP stays until the task is gone. */
 #ifndef OVERLAYNET_RULES_VIP_LEADS_H

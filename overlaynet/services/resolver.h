@@ -1,5 +1,5 @@
-/* overlaynet/services/resolver.h - The resolver's sockets: one of UDP and one of TCP in every
- * sandbox.
+/* overlaynet/services/resolver.h - Serves DNS to containers, on one UDP socket and one TCP socket
+ * in every sandbox.
  *
  * They are made by the worker inside the sandbox's namespace and served on the loop; a socket stays
  * in the namespace where it was made. They listen on high ports, so that a

@@ -1,5 +1,5 @@
-/* overlaynet/services/resolver_upstream.h - Asking other name servers: the host's, as /etc/resolv.conf
- * names them, or those that a container's spec names.
+/* overlaynet/services/resolver_upstream.h - Forwards containers' DNS queries to other name servers:
+ * the host's, as /etc/resolv.conf names them, or those that a container's spec names.
  *
  * Runs on the loop, by c-ares: retries and other servers. Replies are those of the server, also
  * truncated ones. A changed resolv.conf is used from the next question on. */

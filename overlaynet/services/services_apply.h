@@ -1,5 +1,5 @@
-/* overlaynet/services/services_apply.h - The worker's part of names, virtual IPs and published
- * ports.
+/* overlaynet/services/services_apply.h - Loads the rules for DNS names, virtual IPs and published
+ * ports into the kernel.
  *
  * Tables are loaded whole: the first time creates, a repetition repairs, one after a restart
  * adopts. The maps of virtual IPs and ports, which change with every backend, are the only

@@ -1,5 +1,5 @@
-/* overlaynet/services/services_impl.h - Private to services*.c: namespaces with rules, and a change of
- * rules that the worker applies. */
+/* overlaynet/services/services_impl.h - Declares the network namespaces that have rules for
+ * services, and a change of those rules that the worker thread applies. Private to services*.c. */
 #ifndef OVERLAYNET_SERVICES_SERVICES_IMPL_H
 #define OVERLAYNET_SERVICES_SERVICES_IMPL_H
 

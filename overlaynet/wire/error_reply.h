@@ -1,5 +1,5 @@
-/* overlaynet/wire/error_reply.h - What a container is told about a packet that cannot be delivered.
- * Pure.
+/* overlaynet/wire/error_reply.h - Builds the replies that tell a container that its packet cannot
+ * be delivered. Pure.
  *
  * Each seems to come from the packet's destination: it is on the same segment, there is no router to
  * name. So connections fail at once instead of timing out. */

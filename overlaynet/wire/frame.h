@@ -1,4 +1,5 @@
-/* overlaynet/wire/frame.h - Finding the headers of an Ethernet frame, and Internet checksums. Pure.
+/* overlaynet/wire/frame.h - Finds the headers of an Ethernet frame, and computes Internet
+ * checksums. Pure.
  *
  * Frames come from containers and from other hosts: every length in them is checked before it is
  * used. A view borrows nothing; it is offsets into the frame it was made from. */

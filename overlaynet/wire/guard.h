@@ -1,4 +1,4 @@
-/* overlaynet/wire/guard.h - What a container may send, decided from one frame. Pure.
+/* overlaynet/wire/guard.h - Decides from one Ethernet frame whether a container may send it. Pure.
  *
  * A frame must come from the MAC and the address that were given to the sender, and must be one
  * of: IPv4, IPv6, an ARP request or reply, a neighbour solicitation or advertisement, all about

@@ -1,5 +1,5 @@
-/* overlaynet/wire/neigh.h - Answers to "who has this address?" (ARP, RFC 826; neighbour
- * solicitation, RFC 4861) from the endpoint table instead of the wire. Pure. */
+/* overlaynet/wire/neigh.h - Answers a container's question "who has this address?" (ARP, RFC 826;
+ * neighbour solicitation, RFC 4861) from the endpoint table instead of the wire. Pure. */
 #ifndef OVERLAYNET_WIRE_NEIGH_H
 #define OVERLAYNET_WIRE_NEIGH_H
 

@@ -1,5 +1,5 @@
-/* overlaynet/wire/pace.h - How long a lane lets datagrams gather before it takes more of them.
- * Pure.
+/* overlaynet/wire/pace.h - Decides how long a data-path thread lets datagrams gather before it
+ * takes more of them. Pure.
  *
  * Waking a lane costs more than sealing or opening a datagram. A lane that takes each one as it
  * comes finds one to three together and is woken for every few, which makes a dense stream dear;

@@ -1,4 +1,5 @@
-/* overlaynet/wire/packet.h - The 16 bytes in front of everything that the data port carries. Pure.
+/* overlaynet/wire/packet.h - Encodes and decodes the 16 bytes in front of every packet on the data
+ * port, which carries container traffic between nodes. Pure.
  *
  *      0        1        2        3
  *   +--------+--------+--------+--------+

@@ -1,4 +1,5 @@
-/* overlaynet/wire/pmtu.h - How large a packet reaches a peer. Pure.
+/* overlaynet/wire/pmtu.h - Discovers the path MTU: the size of the largest packet that reaches
+ * another node. Pure.
  *
  * In the manner of RFC 8899: encrypted probes of a size are sent with fragmentation forbidden and
  * answered by the peer; what the network says by ICMP is ignored. A round begins with one probe of

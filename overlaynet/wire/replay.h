@@ -1,8 +1,9 @@
-/* overlaynet/wire/replay.h - Which packet counters were seen: a sliding bitmap. Pure.
+/* overlaynet/wire/replay.h - Detects replayed packets, by a sliding bitmap of the packet counters
+ * that were seen. Pure.
  *
  * RFC 6479: the bitmap is a ring of words, and moving the window on clears whole words, so nothing
  * is ever shifted. Check before opening a packet, accept only after it was authentic: an attacker
- * an attacker that moves the window by forged counters would block real packets. */
+ * that moves the window by forged counters would block real packets. */
 #ifndef OVERLAYNET_WIRE_REPLAY_H
 #define OVERLAYNET_WIRE_REPLAY_H
 

@@ -1,5 +1,5 @@
-/* overlaynet/wire/segment.h - Cutting a container's large frame into packets, and the inverse.
- * Pure.
+/* overlaynet/wire/segment.h - Cuts a container's large frame into packets, and joins such packets
+ * again. Pure.
  *
  * The kernel hands over up to 64 KiB of TCP or UDP payload behind one set of headers, with a
  * vnet header (virtio 1.2, 5.1.6) that says how it is to be cut. Every piece gets headers of its

@@ -1,4 +1,5 @@
-/* overlaynet/wire/session.h - Keys with one other node: handshakes, renewal, loss. Pure.
+/* overlaynet/wire/session.h - Agrees with one other node on the keys for container traffic, renews
+ * them, and notices when they are lost. Pure.
  *
  * A state machine for each peer. Two nodes that know each other's static keys agree on session
  * keys by Noise_KK_25519_ChaChaPoly_SHA256, in one round trip:

@@ -1,4 +1,5 @@
-/* overlaynet/wire/suite.h - The ciphers of data packets, as nodes name them to each other. */
+/* overlaynet/wire/suite.h - Numbers the ciphers for container traffic, as nodes name them to each
+ * other. */
 #ifndef OVERLAYNET_WIRE_SUITE_H
 #define OVERLAYNET_WIRE_SUITE_H
 

@@ -1,4 +1,5 @@
-/* raft/conf.h - The configuration: voters, learners and removed members.
+/* raft/conf.h - Describes and changes the configuration of a Raft group: its voters, learners and
+ * removed members.
  *
  * A configuration entry carries the whole new configuration, not a difference, so that each is
  * complete by itself: after a snapshot, after truncation, after any restart. While members change,

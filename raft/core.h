@@ -1,4 +1,5 @@
-/* raft/core.h - The state behind raft.h, shared by the files that each handle one concern.
+/* raft/core.h - Declares the state of one Raft member, the inside of raft.h, for the files that
+ * each handle one concern of the protocol.
  *
  *     raft.c         step: reserve memory, handle one event, run what is due, collect the output
  *     start.c        from what the disk held to a running node

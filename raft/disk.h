@@ -1,4 +1,5 @@
-/* raft/disk.h - What a log needs of a disk, as data.
+/* raft/disk.h - Describes the disk operations that the Raft log needs as data, for the host to
+ * carry out.
  *
  * Pure code cannot write files, so it describes what must happen as a disk_job: a short list of
  * operations that one queue of the host runs strictly in order. The host reports each job once,

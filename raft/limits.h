@@ -1,4 +1,5 @@
-/* raft/limits.h - All limits of the consensus core, and the memory that follows from them.
+/* raft/limits.h - Defines all limits of the consensus core, and states the memory that follows from
+ * them.
  *
  * Memory of one struct raft, without the log:
  *     members     RAFT_MEMBERS_MAX x sizeof(struct progress), of which the window is

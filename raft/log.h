@@ -1,4 +1,5 @@
-/* raft/log.h - The log in memory: everything after the base, and how much of it is on disk.
+/* raft/log.h - Holds the Raft log in memory: all entries after its base, up to which it was
+ * compacted, and how many of them are on disk.
  *
  *     base.last.index   entries in memory                   last
  *     |-----------------|------------------------|----------|

@@ -1,4 +1,5 @@
-/* raft/progress.h - What the leader knows about one member's log, and flow control.
+/* raft/progress.h - Tracks what the leader knows about one member's log, and limits how much is
+ * sent to that member.
  *
  *     PROBE      how far the logs agree is unknown: one append at a time
  *     REPLICATE  it is known: appends are sent without waiting for acks, within a window of

@@ -1,4 +1,5 @@
-/* raft/quorum.h - Majorities, in one configuration or in both halves of a joint one. Pure.
+/* raft/quorum.h - Computes majorities of Raft's voters, in one configuration or in both halves of a
+ * joint one. Pure.
  *
  * Each function takes one value per member of the configuration, in the order of its members. */
 #ifndef RAFT_QUORUM_H

@@ -1,4 +1,5 @@
-/* raft/raft.h - Raft consensus as a state machine, without I/O.
+/* raft/raft.h - Lets a group of nodes agree on one log by Raft consensus, as a state machine
+ * without I/O.
  *
  * Feed events to a struct raft; each returns a struct raft_output that lists what
  * to write, send and apply, and when to call next. It reads no clock, opens no

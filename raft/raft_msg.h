@@ -1,4 +1,5 @@
-/* raft/raft_msg.h - The messages between members, and their encoding.
+/* raft/raft_msg.h - Declares the messages between the members of a Raft group, and encodes and
+ * decodes them.
  *
  * An envelope (kind, cluster, epoch, sender, receiver, term) and one body per kind. The bytes are
  * described in docs/formats/raft.md. Decoding checks every bound; raft_step() checks whether the

@@ -1,4 +1,5 @@
-/* raft/session.h - Exactly once: which proposals the state machine has applied already.
+/* raft/session.h - Remembers which proposals the state machine has applied already, so that one
+ * that is retried takes effect exactly once.
  *
  * A client whose proposal got no answer does not know whether it was applied: the leader may have
  * failed after committing it. It may retry with the same session and sequence, and this table has

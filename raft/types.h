@@ -1,4 +1,5 @@
-/* raft/types.h - The nouns that the core, its messages and its log on disk share. */
+/* raft/types.h - Declares the types, such as terms, indexes and entries, that the Raft core, its
+ * messages and its log on disk share. */
 #ifndef RAFT_TYPES_H
 #define RAFT_TYPES_H
 

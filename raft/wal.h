@@ -1,4 +1,4 @@
-/* raft/wal.h - The Raft log on disk, as a state machine without I/O.
+/* raft/wal.h - Keeps the Raft log on disk, as a state machine without I/O.
  *
  * A segmented write-ahead log. It turns the write operations of the core (hard state, entries,
  * truncation, reset, compaction) into encrypted records, records into disk jobs, and the files of a

@@ -1,4 +1,5 @@
-/* raft/wal_internal.h - What the parts of the log share. Private to it.
+/* raft/wal_internal.h - Declares the state and the functions that the parts of the Raft log on disk
+ * share. Private to those parts.
  *
  * wal.c appends and flushes, wal_spare.c keeps segments and manifest, wal_scan.c reads records back
  * from files, wal_recover.c decides what they mean, wal_resume.c continues after them. */

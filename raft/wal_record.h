@@ -1,4 +1,5 @@
-/* raft/wal_record.h - The bytes of a record and of the manifest. Private to the log.
+/* raft/wal_record.h - Encodes and decodes the records and the manifest of the Raft log on disk.
+ * Private to the log.
  *
  * A record is an unencrypted header and an encrypted payload. The header is authenticated twice: by
  * its own check, so that it can be trusted when the payload is damaged, and as associated data of

@@ -1,4 +1,4 @@
-/* raft/wal_snapshot.h - An installed snapshot on disk, encrypted like the log.
+/* raft/wal_snapshot.h - Stores an installed Raft snapshot on disk, encrypted like the log.
  *
  * One file in the log's directory. It is written before the log is reset to its base, and read at
  * start when the state machine's own copy is older than the log's base: without it, a crash right

@@ -1,4 +1,4 @@
-/* gossip/blob.h - Immutable bytes with a reference count, each kept once.
+/* gossip/blob.h - Stores immutable bytes with a reference count, and keeps equal bytes only once.
  *
  * The same record arrives many times from many members. The pool stores equal bytes once, and
  * remembers with which key their signature was verified, so that it is checked once. */

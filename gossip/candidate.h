@@ -1,4 +1,5 @@
-/* gossip/candidate.h - Records of ids that the host has neither trusted nor refused.
+/* gossip/candidate.h - Holds the records of nodes that the host has neither trusted nor refused
+ * yet.
  *
  * They are kept unverified in a table of fixed size; a new one replaces the one that has not
  * changed for the longest time. They are not forwarded, not probed and not part of the digest. Only

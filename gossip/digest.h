@@ -1,4 +1,4 @@
-/* gossip/digest.h - Synchronises the views of two members with packets.
+/* gossip/digest.h - Synchronises what two members know about the group, their views, with packets.
  *
  * Every packet carries the sum of the hashes of all records and accusations that its sender holds.
  * If it stays different from ours, the two members compare:

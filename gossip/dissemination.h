@@ -1,4 +1,5 @@
-/* gossip/dissemination.h - The queue of records and accusations to send, and their packets.
+/* gossip/dissemination.h - Queues the records and accusations that this node has to spread, and
+ * builds the packets that carry them.
  *
  * An item is sent in 4 * ceil(log10(n + 1)) packets and then removed: [SWIM] 4.1. The least-sent
  * items go first, the oldest first among equals, so many new items never keep an old one waiting;

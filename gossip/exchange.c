@@ -1,6 +1,12 @@
-/* One place per exchange. Received bytes are collected into one frame at a time, and the next frame
- * to send is made when the host reports that the last one was sent, so neither side holds more than
- * a frame, whatever the size of the cluster. */
+/* Runs the exchanges in which two members synchronise their views over a stream, each in a slot of
+ * its own that is FREE before and after:
+ *
+ *     opener      CONNECTING -> LISTING -> AWAITING -> [ANSWERING] -> CLOSING
+ *     responder   AWAITING -> ANSWERING -> [AWAITING] -> CLOSING
+ *
+ * Received bytes are collected into one frame at a time, and the next frame to send is made when the
+ * host reports that the last one was sent, so neither side holds more than a frame, whatever the
+ * size of the cluster. */
 #include "gossip/exchange.h"
 
 #include <assert.h>

@@ -1,4 +1,5 @@
-/* gossip/exchange.h - Synchronises whole views over a stream: joining, healing, large metadata.
+/* gossip/exchange.h - Synchronises all that two members know about the group over a stream: for
+ * joining, for healing a partition, and for large metadata.
  *
  *     opener     HELLO, own RECORD, LIST of (ref, version).., END
  *     responder  WANT.., RECORD and ACCUSATION that the opener lacks or has otherwise.., END

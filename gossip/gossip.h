@@ -1,4 +1,5 @@
-/* gossip/gossip.h - Which nodes are alive: SWIM membership as a state machine, without I/O.
+/* gossip/gossip.h - Finds out which nodes are alive, by the SWIM membership protocol, as a state
+ * machine without I/O.
  *
  * Feed events to a struct gossip; each returns a struct gossip_output with the packets to send, the
  * stream operations to carry out, what changed, and when to call next. It reads no clock, opens no

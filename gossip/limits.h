@@ -1,4 +1,4 @@
-/* gossip/limits.h - All limits of this folder, with their calculation. */
+/* gossip/limits.h - Defines all limits of the gossip protocol, with their calculation. */
 #ifndef GOSSIP_LIMITS_H
 #define GOSSIP_LIMITS_H
 

@@ -1,4 +1,4 @@
-/* gossip/member.h - The member table.
+/* gossip/member.h - Keeps the table of the group's members, with what this node knows about each.
  *
  * A member exists from GOSSIP_TRUST to GOSSIP_FORGET. Members have stable addresses in memory and
  * slot numbers, so that a walk over the table survives changes. `live` is the set of others that

@@ -1,4 +1,5 @@
-/* gossip/output.h - Collects the output of one step. */
+/* gossip/output.h - Collects what one step of gossip hands to the host: packets, stream operations
+ * and notices. */
 #ifndef GOSSIP_OUTPUT_H
 #define GOSSIP_OUTPUT_H
 

@@ -1,4 +1,5 @@
-/* gossip/patience.h - How much longer to wait, because many accusations were wrong lately.
+/* gossip/patience.h - Lengthens the timeouts of failure detection when many accusations, the claims
+ * that a member does not answer, were wrong lately.
  *
  * Every member checks the signatures of every accusation and refutation. Where processor time is
  * short, that work delays more answers, which causes more accusations. Local health cannot end this,

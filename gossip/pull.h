@@ -1,4 +1,4 @@
-/* gossip/pull.h - Requests metadata that did not come with its record. */
+/* gossip/pull.h - Requests a member's metadata when it did not come with the member's record. */
 #ifndef GOSSIP_PULL_H
 #define GOSSIP_PULL_H
 

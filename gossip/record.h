@@ -1,4 +1,5 @@
-/* gossip/record.h - The two signed statements: a node's record about itself, and an accusation.
+/* gossip/record.h - Encodes, signs and verifies the two statements that gossip spreads: a node's
+ * record about itself, and an accusation that a member does not answer.
  *
  * Both are forwarded as the bytes that were signed. The signature also covers a context string and
  * the cluster's id, so a statement is not valid in another cluster or as another type. */

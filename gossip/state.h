@@ -1,4 +1,4 @@
-/* gossip/state.h - The whole state of one node, for the files of this folder.
+/* gossip/state.h - Declares the whole state of gossip on one node, for the files of this folder.
  *
  * Each file owns its part and offers x_run(g), which does what is due, and x_deadline(g). Times
  * are this node's running time (g->now): see gossip.c on stalls. */

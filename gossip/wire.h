@@ -1,4 +1,4 @@
-/* gossip/wire.h - The compact codec of gossip packets, and its messages.
+/* gossip/wire.h - Encodes and decodes gossip packets and their messages, in a compact format.
  *
  * Why not the tagged maps of base/fields/fields.h: a record must be sent as exactly the bytes that were
  * signed, each of thousands of nodes sends a probe more than twice a second, and a packet must fit

@@ -1,4 +1,4 @@
-/* base/attr.h - Compiler attributes and small macros that every file uses. */
+/* base/attr.h - Defines the compiler attributes and small macros that every file uses. */
 #ifndef BASE_ATTR_H
 #define BASE_ATTR_H
 

@@ -1,4 +1,4 @@
-/* base/buf.h - A growable byte buffer with a hard limit.
+/* base/buf.h - Provides a growable byte buffer with a hard limit.
  *
  * The limit is part of the buffer, so code that fills it from outside data cannot
  * forget it. A failed call leaves the contents as they were. Growing moves the

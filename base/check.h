@@ -1,4 +1,4 @@
-/* base/check.h - Assertions that stay on in release builds.
+/* base/check.h - Provides assertions that stay on in release builds.
  *
  * CHECK verifies what our own logic guarantees. A stopped node is a fault that the
  * cluster survives; a node that continues with broken state is not. No byte sequence

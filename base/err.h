@@ -1,4 +1,4 @@
-/* base/err.h - One namespace of error numbers.
+/* base/err.h - Defines the error numbers of the whole program, in one namespace.
  *
  * A function that can fail returns int: 0 or more is success, a negative errno is
  * what the system or libuv reported, and numbers from -20000 down are our own, all

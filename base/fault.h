@@ -1,4 +1,5 @@
-/* base/fault.h - An error's explanation for people; programs use the error code. */
+/* base/fault.h - Holds an error message, which explains an error to people; programs use the error
+ * code. */
 #ifndef BASE_FAULT_H
 #define BASE_FAULT_H
 

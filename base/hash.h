@@ -1,4 +1,4 @@
-/* base/hash.h - Keyed hash for tables that outsiders can fill: SipHash-2-4. */
+/* base/hash.h - Computes a keyed hash, SipHash-2-4, for tables that outsiders can fill. */
 #ifndef BASE_HASH_H
 #define BASE_HASH_H
 

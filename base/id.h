@@ -1,4 +1,5 @@
-/* base/id.h - Object ids: 25 lower-case base-36 characters from 128 random bits.
+/* base/id.h - Makes and parses the ids of objects: 25 lower-case base-36 characters from 128 random
+ * bits.
  *
  * The bits come from the caller, so that pure code stays pure: a manager draws them when it
  * proposes, a simulation from its prng. Docker uses the same form. */

@@ -1,4 +1,4 @@
-/* base/log.h - Structured log lines.
+/* base/log.h - Writes the program's log as structured lines.
  *
  *     log_info("raft", "became leader term=%" PRIu64, term);
  *     log_warn_kv("link", "hello rejected", LOG_STR("peer", name), LOG_ERR("cause", rc));

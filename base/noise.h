@@ -1,4 +1,5 @@
-/* base/noise.h - Noise handshakes XX and KK with 25519, ChaChaPoly and SHA256.
+/* base/noise.h - Agrees on keys with a peer by the Noise handshakes XX and KK, with 25519,
+ * ChaChaPoly and SHA256.
  *
  * A state machine without I/O and without randomness: the caller transfers the messages and
  * provides a new random ephemeral secret.

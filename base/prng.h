@@ -1,4 +1,5 @@
-/* base/prng.h - Deterministic pseudo-random numbers: xoshiro256** (Blackman & Vigna 2018).
+/* base/prng.h - Generates deterministic pseudo-random numbers with xoshiro256** (Blackman & Vigna
+ * 2018).
  *
  * For jitter, fair choice and simulation; never for keys, tokens or ids. The same seed gives
  * the same numbers on every machine. A stream is forked by name and does not depend

@@ -1,4 +1,5 @@
-/* base/slice.h - Bytes with their length; borrows, never owns. */
+/* base/slice.h - Defines the slice, a pointer to bytes with their length, and small helpers for
+ * strings. A slice borrows and never owns. */
 #ifndef BASE_SLICE_H
 #define BASE_SLICE_H
 

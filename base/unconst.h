@@ -1,4 +1,4 @@
-/* base/unconst.h - The one way to drop `const` from a pointer. */
+/* base/unconst.h - Provides the one way to drop `const` from a pointer. */
 #ifndef BASE_UNCONST_H
 #define BASE_UNCONST_H
 

@@ -1,4 +1,5 @@
-/* base/units.h - Time with its unit in the name.
+/* base/units.h - Defines types for time that have their clock and unit in the name, and constants
+ * for times and sizes.
  *
  * mono: nanoseconds of a clock that never goes back, meaningful on one node only.
  * wall: nanoseconds since 1970-01-01 UTC, for people and certificates; it may jump. */

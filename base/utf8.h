@@ -1,4 +1,5 @@
-/* base/utf8.h - UTF-8 as RFC 3629 defines it: no overlong forms, no surrogates. */
+/* base/utf8.h - Validates and repairs UTF-8 as RFC 3629 defines it: no overlong forms, no
+ * surrogates. */
 #ifndef BASE_UTF8_H
 #define BASE_UTF8_H
 

@@ -1,4 +1,4 @@
-/* base/collections/arena.h - Memory that is freed all at once.
+/* base/collections/arena.h - Allocates memory that is freed all at once.
  *
  * For data that lives exactly as long as one message, one request or one plan:
  * allocate freely, free everything at the end. The byte limit bounds what a

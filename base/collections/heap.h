@@ -1,4 +1,5 @@
-/* base/collections/heap.h - Intrusive binary heap of deadlines.
+/* base/collections/heap.h - Keeps deadlines in an intrusive binary heap, so that the earliest is
+ * found at once.
  *
  * Embed a struct heap_node per timer; insertion cannot fail. Equal deadlines come out in the
  * order in which they were set, so a simulation run is the same every time. Insert, update and

@@ -1,4 +1,4 @@
-/* base/collections/list.h - Intrusive doubly linked list.
+/* base/collections/list.h - Implements an intrusive doubly linked list.
  *
  * A struct list is both the head and the link embedded in each item; the item comes back
  * with CONTAINER_OF. Nothing is allocated. A link that is in no list points to itself, so

@@ -1,4 +1,4 @@
-/* base/collections/map.h - Hash map that iterates in insertion order.
+/* base/collections/map.h - Implements a hash map that iterates in insertion order.
  *
  * Keys are bytes or uint64 numbers (not both in one map) and are copied; keys up to
  * MAP_KEY_INLINE bytes cost no allocation. Values are pointers that the map borrows; they are

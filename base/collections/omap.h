@@ -1,4 +1,4 @@
-/* base/collections/omap.h - Ordered map from byte strings to pointers.
+/* base/collections/omap.h - Implements an ordered map from byte strings to pointers.
  *
  * An AVL tree. The map owns copies of the keys and borrows the values, which are never NULL.
  * Order is memcmp order, a prefix first. Nodes stay where they are until their key is removed,

@@ -1,4 +1,5 @@
-/* base/fields/fields.h - A type is declared once, as a table of fields.
+/* base/fields/fields.h - Derives a struct, its codecs and its validation from one declaration: a
+ * table of its fields.
  *
  * Messages, objects and records on disk are all declared like this:
  *

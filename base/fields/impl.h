@@ -1,4 +1,5 @@
-/* base/fields/impl.h - What the files of the field tables share; private to them.
+/* base/fields/impl.h - Declares the helpers with which the codecs reach the fields of any struct
+ * that a field table describes. Private to this folder.
  *
  * Members are accessed by address: a row has the member's offset, its shape, and the kind of its
  * values. The untyped structs below have the same layout as the typed ones of FIELDS_STRUCT. */

@@ -1,4 +1,5 @@
-/* base/fields/jansson_compat.h - Functions of jansson 2.14 for older versions, such as Ubuntu 22.04's. */
+/* base/fields/jansson_compat.h - Supplies functions of the JSON library jansson 2.14 where it is
+ * older, as in Ubuntu 22.04. */
 #ifndef BASE_FIELDS_JANSSON_COMPAT_H
 #define BASE_FIELDS_JANSSON_COMPAT_H
 

@@ -1,4 +1,5 @@
-/* base/fields/json_each.h - Loops over JSON that declare their own variables. Both accept NULL. */
+/* base/fields/json_each.h - Defines loops over JSON arrays and objects that declare their own
+ * variables. Both accept NULL. */
 #ifndef BASE_FIELDS_JSON_EACH_H
 #define BASE_FIELDS_JSON_EACH_H
 

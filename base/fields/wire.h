@@ -1,4 +1,4 @@
-/* base/fields/wire.h - Reading msgpack token by token, without allocating.
+/* base/fields/wire.h - Reads msgpack token by token, without allocating.
  *
  * A token is a scalar, the bytes of a text or binary, or the header of an array or map, whose
  * elements are the tokens after it. A header is refused unless the remaining bytes could

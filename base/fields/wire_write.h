@@ -1,4 +1,5 @@
-/* base/fields/wire_write.h - msgpack-c's packing routines, writing straight into memory.
+/* base/fields/wire_write.h - Writes msgpack straight into memory, with the packing routines of
+ * msgpack-c.
  *
  * msgpack-c makes its packer from a template over "append these bytes". Here the template is
  * instantiated over a window of memory instead of a callback, so that appending a token is

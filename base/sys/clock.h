@@ -1,4 +1,4 @@
-/* base/sys/clock.h - The clocks of this host. */
+/* base/sys/clock.h - Reads the wall clock and the monotonic clock of this host. */
 #ifndef BASE_SYS_CLOCK_H
 #define BASE_SYS_CLOCK_H
 

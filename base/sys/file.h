@@ -1,4 +1,5 @@
-/* base/sys/file.h - Files and directories on this host, for threads that may block. */
+/* base/sys/file.h - Reads and writes files and directories on this host, for threads that may
+ * block. */
 #ifndef BASE_SYS_FILE_H
 #define BASE_SYS_FILE_H
 

@@ -1,4 +1,5 @@
-/* base/sys/pattern.h - Users' regular expressions. Not pure: the C library matches by the locale. */
+/* base/sys/pattern.h - Matches texts against regular expressions that users have written. Not pure:
+ * the C library matches by the locale. */
 #ifndef BASE_SYS_PATTERN_H
 #define BASE_SYS_PATTERN_H
 

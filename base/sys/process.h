@@ -1,4 +1,4 @@
-/* base/sys/process.h - Child processes, for threads that may block.
+/* base/sys/process.h - Starts child processes and waits for them, for threads that may block.
  *
  * The threads wait for their children by pid; libuv reaps only those that it started itself. */
 #ifndef BASE_SYS_PROCESS_H

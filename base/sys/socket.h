@@ -1,4 +1,5 @@
-/* base/sys/socket.h - Unix sockets. */
+/* base/sys/socket.h - Connects to Unix sockets, makes pairs of them, and sends on them without
+ * blocking. */
 #ifndef BASE_SYS_SOCKET_H
 #define BASE_SYS_SOCKET_H
 

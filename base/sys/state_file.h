@@ -1,4 +1,5 @@
-/* base/sys/state_file.h - Small files that survive a crash.
+/* base/sys/state_file.h - Reads and writes small files of a node's state so that they survive a
+ * crash.
  *
  * A file is replaced in one step: written under another name, synced, renamed, and the directory
  * synced. After a crash either the old or the new file is there. Blocks: call it at start or

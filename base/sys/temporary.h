@@ -1,4 +1,5 @@
-/* base/sys/temporary.h - Files that will take the place of one that a user has named. */
+/* base/sys/temporary.h - Creates a temporary file beside one that a user has named, to take its
+ * place later. */
 #ifndef BASE_SYS_TEMPORARY_H
 #define BASE_SYS_TEMPORARY_H
 

@@ -1,4 +1,5 @@
-/* base/text/cluster_registry.h - The registry in the names of images that a deploy has built. */
+/* base/text/cluster_registry.h - Defines the registry that stands in the names of images that a
+ * deploy has built. */
 #ifndef BASE_TEXT_CLUSTER_REGISTRY_H
 #define BASE_TEXT_CLUSTER_REGISTRY_H
 

@@ -1,4 +1,5 @@
-/* base/text/digest.h - Content digests as text: "sha256:" and 64 lower-case hex digits. */
+/* base/text/digest.h - Holds and parses content digests as text: "sha256:" and 64 lower-case hex
+ * digits. */
 #ifndef BASE_TEXT_DIGEST_H
 #define BASE_TEXT_DIGEST_H
 

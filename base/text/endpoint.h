@@ -1,4 +1,4 @@
-/* base/text/endpoint.h - The parts of HOST:PORT. */
+/* base/text/endpoint.h - Splits a text of the form HOST:PORT into its parts. */
 #ifndef BASE_TEXT_ENDPOINT_H
 #define BASE_TEXT_ENDPOINT_H
 

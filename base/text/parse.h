@@ -1,4 +1,4 @@
-/* base/text/parse.h - Numbers and sizes from text.
+/* base/text/parse.h - Parses numbers and sizes from text.
  *
  * parse_*() read the whole text, take_*() a part of it. They return false and change nothing if it
  * is not such a number or is outside the bounds, which are inclusive. */

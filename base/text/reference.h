@@ -1,4 +1,5 @@
-/* base/text/reference.h - Names of images, in the forms that people write and in full. */
+/* base/text/reference.h - Parses the names of images in the forms that people write, and prints
+ * them in full. */
 #ifndef BASE_TEXT_REFERENCE_H
 #define BASE_TEXT_REFERENCE_H
 

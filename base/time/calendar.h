@@ -1,4 +1,5 @@
-/* base/time/calendar.h - Dates of the Gregorian calendar, and days since 1970-01-01. */
+/* base/time/calendar.h - Converts between dates of the Gregorian calendar and days since
+ * 1970-01-01. */
 #ifndef BASE_TIME_CALENDAR_H
 #define BASE_TIME_CALENDAR_H
 

@@ -1,4 +1,5 @@
-/* base/time/cron.h - Schedules as in crontab(5), and "@every 90s". Pure.
+/* base/time/cron.h - Parses schedules as in crontab(5), and "@every 90s", and finds when they are
+ * due. Pure.
  *
  * Also "?" for any day, "fri-mon", a sixth field for seconds in front, and "CRON_TZ=ZONE" before all.
  *

@@ -1,4 +1,5 @@
-/* base/time/round_trip.h - How far away a peer is, and how long to wait for it.
+/* base/time/round_trip.h - Estimates the round-trip time to a peer, and from that how long to wait
+ * for its answers.
  *
  * The round trip is the shortest of the last three samples. An average would not do: one answer of a
  * peer that was stopped for seconds would slow down the detection of its failure for a minute. */

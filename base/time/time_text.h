@@ -1,4 +1,5 @@
-/* base/time/time_text.h - Durations and times as text, in the forms that Docker and Go print. */
+/* base/time/time_text.h - Prints and parses durations and times, in the forms that Docker and Go
+ * print. */
 #ifndef BASE_TIME_TIME_TEXT_H
 #define BASE_TIME_TIME_TEXT_H
 

@@ -1,4 +1,4 @@
-/* base/time/time_zone.h - A time zone's offset from UTC, from its TZif file: RFC 8536. Pure.
+/* base/time/time_zone.h - Finds a time zone's offset from UTC in its TZif file (RFC 8536). Pure.
  *
  * The C library converts only for the zone of the process. Times are seconds since 1970, not before. */
 #ifndef BASE_TIME_TIME_ZONE_H

@@ -1,4 +1,5 @@
-/* chaos/lab/api.h - Requests to a node's API, and to services, with a time limit each.
+/* chaos/lab/api.h - Sends the lab's requests to a node's API and to services, with a time limit
+ * each.
  *
  * Safe on any thread. A request that gets no answer in time may or may not have been carried out:
  * that is ERR_UNKNOWN_OUTCOME, and different from a refusal. */

@@ -1,5 +1,5 @@
-/* chaos/lab/disk.h - A node's disk: ext4 on a loop device over memory, which can lose what was not
- * flushed.
+/* chaos/lab/disk.h - Gives a node of the lab a disk that can lose what was not flushed: ext4 on a
+ * loop device over memory.
  *
  * It is mounted at the node's folder "state", in the keeper's mount namespace. The memory is in no file
  * and the device clears itself, so both go with the lab's last process, however that ends. */

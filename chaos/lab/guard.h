@@ -1,4 +1,5 @@
-/* chaos/lab/guard.h - The process that holds one fault. Private to chaos/lab.
+/* chaos/lab/guard.h - Runs a guard, the process that injects one fault into the lab and holds it
+ * until its time is over. Private to chaos/lab.
  *
  * `begin` makes the fault, `hold` (NULL: nothing to do) works while it lasts, `end` takes it back.
  * `end` may know only the order: it also runs alone, after a guard that died. */

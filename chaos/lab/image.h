@@ -1,4 +1,5 @@
-/* chaos/lab/image.h - The image of services that name none: busybox with a web server. */
+/* chaos/lab/image.h - Makes the image for those services of a scenario that name none: busybox with
+ * a web server. */
 #ifndef CHAOS_LAB_IMAGE_H
 #define CHAOS_LAB_IMAGE_H
 

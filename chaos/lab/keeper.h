@@ -1,4 +1,4 @@
-/* chaos/lab/keeper.h - The process that owns a lab's machines and faults.
+/* chaos/lab/keeper.h - Runs the keeper, the process that owns a lab's machines and faults.
  *
  * It is forked before the lab starts threads, and has one thread itself. It keeps the machines and
  * their daemons as they should be, starts a guard for each fault, and takes everything away when

@@ -1,4 +1,5 @@
-/* chaos/lab/lab.h - Real nodes on one machine, broken by a scenario.
+/* chaos/lab/lab.h - Runs a lab: real nodes on one machine, which a scenario breaks in order to test
+ * the cluster.
  *
  * Makes a cluster of machines that are namespaces (machine.h), runs the scenario's services, probes and
  * loads on it, carries out its faults, and checks the rules of record.h. Needs root. Whatever it

@@ -1,4 +1,4 @@
-/* chaos/lab/lab_dir.h - The folder and the control groups of one lab, and their removal.
+/* chaos/lab/lab_dir.h - Makes and removes the folder and the control groups of one lab.
  *
  * Everything that outlives a process lies in one folder or carries the lab's name, so that removing
  * them is one call. A lock says that the lab lives; what a killed one left is found by it. */

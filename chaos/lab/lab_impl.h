@@ -1,4 +1,5 @@
-/* chaos/lab/lab_impl.h - Shared by the files that make up a running lab. Private to chaos/lab.
+/* chaos/lab/lab_impl.h - Declares the state of a running lab, for the files that make it up.
+ * Private to chaos/lab.
  *
  * The main thread makes the cluster, starts the faults and waits. Threads watch the nodes, probe and
  * load; they write into the record under the lock, and end when `stopping` is set. */

@@ -1,4 +1,5 @@
-/* chaos/lab/machine.h - A machine of the lab: namespaces with a process 1 of its own.
+/* chaos/lab/machine.h - Starts a machine of the lab, which is a set of namespaces with a process 1
+ * of its own, and runs programs in it.
  *
  * Killing process 1 kills everything in the machine, as when its power fails, and with the last
  * process its network, mounts and names are gone: nothing has to be cleaned up. What survives is

@@ -1,4 +1,5 @@
-/* chaos/scenario/arguments.h - The arguments of a command, as a value that can be copied. */
+/* chaos/scenario/arguments.h - Holds the arguments of a command in a scenario, as a value that can
+ * be copied. */
 #ifndef CHAOS_SCENARIO_ARGUMENTS_H
 #define CHAOS_SCENARIO_ARGUMENTS_H
 

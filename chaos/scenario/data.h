@@ -1,4 +1,5 @@
-/* chaos/scenario/data.h - The `data` lines: how clients write and read the user's own data.
+/* chaos/scenario/data.h - Describes the `data` lines of a scenario, which say how clients write and
+ * read the user's own data.
  *
  *     data db write psql -h db -c "insert into t values ($N)"
  *     data db list  psql -h db -c "select n from t"

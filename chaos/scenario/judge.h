@@ -1,4 +1,5 @@
-/* chaos/scenario/judge.h - Rules over a record, and the figures that a report shows. */
+/* chaos/scenario/judge.h - Checks the record of a chaos run against the rules, and computes the
+ * figures that a report shows. */
 #ifndef CHAOS_SCENARIO_JUDGE_H
 #define CHAOS_SCENARIO_JUDGE_H
 

@@ -1,5 +1,5 @@
-/* chaos/scenario/ledger.h - The values that clients wrote to the user's service, and what became
- * of each according to the lists that were read meanwhile and at the end.
+/* chaos/scenario/ledger.h - Tracks the values that clients wrote to the user's service, and what
+ * became of each according to the lists that were read meanwhile and at the end.
  *
  * A value must be in every list that was asked for after it was acknowledged or first listed. */
 #ifndef CHAOS_SCENARIO_LEDGER_H

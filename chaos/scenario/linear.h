@@ -1,4 +1,5 @@
-/* chaos/scenario/linear.h - Is this history of a register linearizable?
+/* chaos/scenario/linear.h - Checks whether a history of reads and writes of a register is
+ * linearizable.
  *
  * [HW] Herlihy & Wing 1990; the search is Wing & Gong's with Lowe's memory of visited
  * configurations ("Testing for linearizability", 2017). One register at a time: linearizability is

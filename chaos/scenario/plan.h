@@ -1,4 +1,5 @@
-/* chaos/scenario/plan.h - Which fault starts when: a scenario and a seed give the same plan. */
+/* chaos/scenario/plan.h - Plans when each fault of a scenario starts. The same scenario and seed
+ * give the same plan. */
 #ifndef CHAOS_SCENARIO_PLAN_H
 #define CHAOS_SCENARIO_PLAN_H
 

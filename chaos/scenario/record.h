@@ -1,5 +1,5 @@
-/* chaos/scenario/record.h - What happened in one run: the history that rules are checked against
- * and reports are made of.
+/* chaos/scenario/record.h - Records what happened in one chaos run: the history that rules are
+ * checked against and reports are made of.
  *
  * All times are monotonic; reports count from `began` or the first phase. Who fills it also orders access to it. When
  * memory runs out the record is marked, and the run says that it knows not everything. */

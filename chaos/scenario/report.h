@@ -1,4 +1,5 @@
-/* chaos/scenario/report.h - A record for people and for programs. Pure: text goes into a buffer. */
+/* chaos/scenario/report.h - Writes the record of a chaos run as a report, for people and for
+ * programs. Pure: text goes into a buffer. */
 #ifndef CHAOS_SCENARIO_REPORT_H
 #define CHAOS_SCENARIO_REPORT_H
 

@@ -1,4 +1,5 @@
-/* chaos/scenario/report_impl.h - Shared by the writers of reports. Private to chaos/scenario. */
+/* chaos/scenario/report_impl.h - Declares the helpers that the writers of a chaos run's reports
+ * share. Private to chaos/scenario. */
 #ifndef CHAOS_SCENARIO_REPORT_IMPL_H
 #define CHAOS_SCENARIO_REPORT_IMPL_H
 

@@ -1,4 +1,5 @@
-/* chaos/scenario/scenario.h - What is done to a cluster, as text.
+/* chaos/scenario/scenario.h - Parses a scenario: a text that describes a cluster, the faults that
+ * are done to it, and what is expected of it.
  *
  *     # The leader loses power, then a worker is cut off.
  *     cluster managers=3 workers=2

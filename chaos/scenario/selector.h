@@ -1,4 +1,5 @@
-/* chaos/scenario/selector.h - Which nodes: "leader", "2 workers", "half nodes", "node of web".
+/* chaos/scenario/selector.h - Chooses the nodes that a fault hits, by words such as "leader", "2
+ * workers", "half nodes" and "node of web".
  *
  * A selector names roles, not machines, and is resolved when its fault starts. */
 #ifndef CHAOS_SCENARIO_SELECTOR_H

@@ -1,4 +1,5 @@
-/* chaos/scenario/shaper.h - What a bad link does to each packet: lost, late, twice, damaged.
+/* chaos/scenario/shaper.h - Decides what a bad network link does to each packet: whether it is
+ * lost, late, repeated or damaged.
  *
  * One per direction. It decides only; chaos/lab carries the packets, a simulator may too. */
 #ifndef CHAOS_SCENARIO_SHAPER_H

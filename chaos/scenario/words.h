@@ -1,5 +1,5 @@
-/* chaos/scenario/words.h - The words of a line, and values such as 5s, 20% and 64m. Private to
- * chaos/scenario. */
+/* chaos/scenario/words.h - Splits a line of a scenario into words, and parses values such as 5s,
+ * 20% and 64m. Private to chaos/scenario. */
 #ifndef CHAOS_SCENARIO_WORDS_H
 #define CHAOS_SCENARIO_WORDS_H
 

@@ -1,4 +1,5 @@
-/* chaos/sim/clock.h - Virtual time: it jumps to the next scheduled event, without waiting.
+/* chaos/sim/clock.h - Keeps the virtual time of a simulation, which jumps to the next scheduled
+ * event without waiting.
  *
  * Events at the same time run in the order in which they were scheduled. Everything in a simulated
  * world happens in these events. */

@@ -1,4 +1,5 @@
-/* chaos/sim/disk.h - A disk with latency: chaos/sim/disk_mem.h in virtual time.
+/* chaos/sim/disk.h - Simulates a disk with latency, by running the disk of chaos/sim/disk_mem.h in
+ * virtual time.
  *
  * Jobs of one lane (a queue of the log) run one operation at a time, each after its own latency, so
  * that a crash can happen between any two. */

@@ -1,4 +1,5 @@
-/* chaos/sim/disk_mem.h - A disk in memory that loses, tears and damages its contents on request.
+/* chaos/sim/disk_mem.h - Simulates a disk in memory that loses, tears and damages its contents on
+ * request.
  *
  * Carries out disk operations (raft/disk.h) as a drive with a volatile write cache does: reads see
  * every write at once, but only what was synced survives disk_mem_crash(). For tests and the

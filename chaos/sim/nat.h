@@ -1,4 +1,4 @@
-/* chaos/sim/nat.h - A gateway that masquerades the packets of one computer.
+/* chaos/sim/nat.h - Simulates a gateway that masquerades the packets of one computer.
  *
  * Each inner port has one mapping to an outer port. It lets in those that it has sent to lately. When
  * it has sent to nobody for that long it ends, and the next packet gets another outer port. */

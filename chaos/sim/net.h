@@ -1,4 +1,4 @@
-/* chaos/sim/net.h - A network between numbered endpoints with loss, delay, repetition
+/* chaos/sim/net.h - Simulates a network between numbered endpoints, with loss, delay, repetition
  * and partitions.
  *
  * Each direction of each pair is a separate path. Packets are copied. Each one is lost or arrives

@@ -1,4 +1,5 @@
-/* chaos/sim/process.h - A simulated process: it runs, stops, may be paused, and has its own clock.
+/* chaos/sim/process.h - Simulates a process, which runs, stops, may be paused, and has its own
+ * clock.
  *
  * All events for a process go through sim_process_run(). A paused process gets them in order when
  * it resumes; a process that has crashed meanwhile does not get them. Its monotonic clock may run

@@ -1,4 +1,5 @@
-/* chaos/sim/program.h - The command line of a simulator: seeds until one breaks a rule.
+/* chaos/sim/program.h - Provides the command line of a simulator, which runs seeds until one breaks
+ * a rule.
  *
  *     NAME [--seed N] [--count M] [--seconds S] [--once] [--text] [--minimise] [--set column=n]
  *          [--scenario FILE]

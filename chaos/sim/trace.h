@@ -1,4 +1,4 @@
-/* chaos/sim/trace.h - The events of a run as one hash and, on request, as text.
+/* chaos/sim/trace.h - Records the events of a simulated run as one hash and, on request, as text.
  *
  * Two runs of a seed must give the same hash. A difference is a bug of the simulator, or pure code
  * that depends on something else than its input. */

@@ -1,6 +1,6 @@
-/* chaos/lab/preload/preload.h - What a node's clock and disk are made to do. One file per node,
- * mapped by its daemon and by the processes that hold the faults; zeros are a right clock and a
- * good disk. */
+/* chaos/lab/preload/preload.h - Declares the file through which the lab makes a node's clock wrong
+ * and its disk slow or failing. There is one per node, mapped by its daemon and by the processes
+ * that hold the faults; zeros are a right clock and a good disk. */
 #ifndef CHAOS_LAB_PRELOAD_PRELOAD_H
 #define CHAOS_LAB_PRELOAD_PRELOAD_H
 

@@ -1,4 +1,5 @@
-/* chaos/lab/sites/sites.h - What a running lab needs of its topology. Private to chaos/lab. */
+/* chaos/lab/sites/sites.h - Answers a running lab's questions about its network topology, such as
+ * the address at which a node is reached. Private to chaos/lab. */
 #ifndef CHAOS_LAB_SITES_SITES_H
 #define CHAOS_LAB_SITES_SITES_H
 

@@ -1,4 +1,4 @@
-/* chaos/lab/sites/wiring.h - A topology in the kernel. Private to chaos/lab.
+/* chaos/lab/sites/wiring.h - Builds a lab's network topology in the kernel. Private to chaos/lab.
  *
  * The keeper's network namespace has a bridge for the internet, each site and each network, and
  * no address. Machines are numbered: the nodes, the clients' machine, then a gateway per site. */

@@ -1,4 +1,5 @@
-/* chaos/scenario/search/shrink.h - From a run that failed to a small scenario that still does.
+/* chaos/scenario/search/shrink.h - Reduces a chaos run that failed to a small scenario that still
+ * fails.
  *
  * The run's faults become fixed lines. Then ever smaller groups of them are left out (Zeller and
  * Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002), and what remains is made

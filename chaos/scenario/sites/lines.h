@@ -1,4 +1,5 @@
-/* chaos/scenario/sites/lines.h - The lines of a topology. Private to chaos/scenario. */
+/* chaos/scenario/sites/lines.h - Parses the lines of a scenario that describe its network topology.
+ * Private to chaos/scenario. */
 #ifndef CHAOS_SCENARIO_SITES_LINES_H
 #define CHAOS_SCENARIO_SITES_LINES_H
 

@@ -1,4 +1,5 @@
-/* chaos/scenario/sites/topology.h - Where the nodes of a lab stand, and what lies between them.
+/* chaos/scenario/sites/topology.h - Describes the network of a lab: where its nodes stand, and what
+ * lies between them.
  *
  *     h1   h2   clients                    h4   h5
  *      |    |      |                        |    |

@@ -1,4 +1,5 @@
-/* chaos/sim/cluster/sim.h - Shared by the files that make up the cluster world.
+/* chaos/sim/cluster/sim.h - Declares the computers and daemons of a simulated cluster, for the
+ * files that make up that simulation.
  *
  * A computer has a disk, containers and a place in the network; it survives. A daemon is one life
  * of the program on it: the real node/member with all that it opens, over simulated libuv, disk,

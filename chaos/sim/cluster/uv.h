@@ -1,4 +1,5 @@
-/* chaos/sim/cluster/uv.h - libuv as a simulated daemon sees it: one loop per daemon, virtual time.
+/* chaos/sim/cluster/uv.h - Replaces libuv for simulated daemons, with one loop per daemon and
+ * virtual time.
  *
  * uv.c defines the few functions of <uv.h> that members use, so that the real
  * drivers run unchanged. A loop runs when something has happened on it: due timers, then prepare

@@ -1,4 +1,5 @@
-/* chaos/sim/cluster/volumes.h - Named volumes without files: one number stands for all of their data. */
+/* chaos/sim/cluster/volumes.h - Simulates named volumes without files: one number stands for all of
+ * a volume's data. */
 #ifndef SIM_CLUSTER_VOLUMES_H
 #define SIM_CLUSTER_VOLUMES_H
 

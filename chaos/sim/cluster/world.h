@@ -1,4 +1,4 @@
-/* chaos/sim/cluster/world.h - Whole clusters in one thread, from one seed.
+/* chaos/sim/cluster/world.h - Simulates whole clusters in one thread, from one seed.
  *
  * Three to sixteen computers run the real node/member, with its manager, agent, links and gossip.
  * What is simulated is what they stand on: clock and event loop, disks, sockets, the container

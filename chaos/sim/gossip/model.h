@@ -1,5 +1,5 @@
-/* chaos/sim/gossip/model.h - The rules of other protocols, on the same network with the same
- * faults.
+/* chaos/sim/gossip/model.h - Models the rules of other membership protocols, to compare them with
+ * Shoal's on the same network with the same faults.
  *
  * memberlist: its LAN defaults and Lifeguard: probe 1 s, timeout 500 ms, 3 indirect probes and a
  * ping over TCP at the same time, suspicion of 4 log10(n) s decaying from six times that with two

@@ -1,4 +1,5 @@
-/* chaos/sim/gossip/model_priv.h - One modelled node, for the files gossip_model*.c. */
+/* chaos/sim/gossip/model_priv.h - Declares one node of a modelled membership protocol. Private to
+ * model*.c. */
 #ifndef CHAOS_SIM_GOSSIP_MODEL_PRIV_H
 #define CHAOS_SIM_GOSSIP_MODEL_PRIV_H
 

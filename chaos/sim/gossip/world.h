@@ -1,4 +1,4 @@
-/* chaos/sim/gossip/world.h - A group of gossiping nodes under one virtual clock.
+/* chaos/sim/gossip/world.h - Simulates a group of gossiping nodes under one virtual clock.
  *
  * A seed determines the run. Network, stalls and every node have separate random streams, so an
  * additional fault does not change the others. The nodes are the real core, or a model of another

@@ -1,4 +1,5 @@
-/* chaos/sim/gossip/world_priv.h - The insides of the world, for the files gossip_world*.c. */
+/* chaos/sim/gossip/world_priv.h - Declares the events and streams inside the simulation of gossip.
+ * Private to world*.c. */
 #ifndef CHAOS_SIM_GOSSIP_WORLD_PRIV_H
 #define CHAOS_SIM_GOSSIP_WORLD_PRIV_H
 

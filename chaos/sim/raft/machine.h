@@ -1,5 +1,5 @@
-/* chaos/sim/raft/machine.h - The replicated state machine of the simulation: a few registers,
- * client sessions, and a chain over everything that was applied. */
+/* chaos/sim/raft/machine.h - Implements the state machine that the simulated Raft nodes replicate:
+ * a few registers, client sessions, and a hash chain over everything that was applied. */
 #ifndef SIM_RAFT_MACHINE_H
 #define SIM_RAFT_MACHINE_H
 

@@ -1,4 +1,5 @@
-/* chaos/sim/raft/sim.h - Shared by the files that make up the raft world. */
+/* chaos/sim/raft/sim.h - Declares the nodes and clients of a simulated Raft cluster, for the files
+ * that make up that simulation. */
 #ifndef SIM_RAFT_SIM_H
 #define SIM_RAFT_SIM_H
 

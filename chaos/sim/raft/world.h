@@ -1,4 +1,5 @@
-/* chaos/sim/raft/world.h - A cluster of raft nodes, its clients and its faults, from one seed.
+/* chaos/sim/raft/world.h - Simulates a cluster of Raft nodes, its clients and its faults, from one
+ * seed.
  *
  *     raft_options_draw(&o, seed)         which faults, how often, how large: swarm testing
  *     raft_world_run(&o, &result)         safety phase, then liveness phase

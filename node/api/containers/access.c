@@ -1,4 +1,5 @@
-/* node/api/containers/access.c - Devices and namespaces of a new container. */
+/* node/api/containers/access.c - Reads from a request to create a container which devices it gets
+ * and whose namespaces it joins. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

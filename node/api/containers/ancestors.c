@@ -1,3 +1,5 @@
+/* node/api/containers/ancestors.c - Finds the images built on a given one, by their layers and
+ * history. */
 #include "node/api/containers/ancestors.h"
 
 #include <stdio.h>

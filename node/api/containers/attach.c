@@ -1,4 +1,5 @@
-/* node/api/containers/attach.c - POST /containers/ID/attach, and the same over a WebSocket.
+/* node/api/containers/attach.c - Serves POST /containers/ID/attach, also over a WebSocket, which
+ * connects a client to a container's input and output.
  *
  * The upgraded connection (upgraded.h) carries the container's own input and output. A container that
  * is not running is attached to before its next start, so that no output is lost: clients attach,

@@ -1,5 +1,8 @@
-/* Headers are compressed with a state, so the request is known by its shape: of BuildKit's messages only
- * SolveRequest has the fields below. What cannot be read passes. */
+/* node/api/containers/buildx.c - Notices in buildx's gRPC traffic a build whose image would be
+ * lost.
+ *
+ * Headers are compressed with a state, so the request is known by its shape: of BuildKit's messages
+ * only SolveRequest has the fields below. What cannot be read passes. */
 #include "node/api/containers/buildx.h"
 
 #include <string.h>

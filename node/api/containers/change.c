@@ -1,4 +1,5 @@
-/* node/api/containers/change.c - Requests that change an existing container. */
+/* node/api/containers/change.c - Serves the requests that rename an existing container, remove a
+ * link to it, or update its limits and restart policy. */
 #include "node/api/containers/change.h"
 
 #include <stdio.h>

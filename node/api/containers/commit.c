@@ -1,4 +1,5 @@
-/* node/api/containers/commit.c - POST /commit: inspect the image, pause, commit, unpause.
+/* node/api/containers/commit.c - Serves POST /commit, which makes an image of a container. Its
+ * steps are to inspect the container's image, pause, commit and unpause.
  *
  * The new image's settings are the container's, then those of the body, then "changes". */
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* node/api/containers/config.c - Config and HostConfig of a container, as its clients gave them.
+/* node/api/containers/config.c - Builds the Config and HostConfig of a container's inspection, as
+ * its clients gave them.
  *
  * Config also has what the image adds: clients read from there what a container really runs. */
 #include <errno.h>

@@ -1,5 +1,6 @@
-/* node/api/containers/containers.c - /containers: those of this host. The tasks' own are the agent's: what is
- * stopped or removed here, it will replace. */
+/* node/api/containers/containers.c - Serves the requests below /containers that list, inspect,
+ * start, stop and remove the containers of this host. Those of tasks belong to the agent, which
+ * replaces what is stopped or removed here. */
 #include "node/api/containers/containers.h"
 
 #include <signal.h>

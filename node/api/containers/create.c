@@ -1,4 +1,5 @@
-/* node/api/containers/create.c - From the message to the runtime's spec. Pure. */
+/* node/api/containers/create.c - Turns the body of POST /containers/create into the runtime's spec
+ * of a container. Pure. */
 #include "node/api/containers/create.h"
 
 #include <errno.h>

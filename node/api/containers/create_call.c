@@ -1,4 +1,5 @@
-/* node/api/containers/create_call.c - The request POST /containers/create: what concerns this host, then the runtime. */
+/* node/api/containers/create_call.c - Serves POST /containers/create: it checks what concerns this
+ * host, then has the runtime create the container. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

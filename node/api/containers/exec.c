@@ -1,4 +1,5 @@
-/* node/api/containers/exec.c - /exec and /containers/ID/exec.
+/* node/api/containers/exec.c - Serves /exec and /containers/ID/exec, with which `docker exec` runs
+ * a command in a container.
  *
  * The connection that starts a command is taken over (upgraded.h). The exit code is there for GET
  * /exec/ID/json before that connection closes. A command in a task of another node goes through the

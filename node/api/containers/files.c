@@ -1,4 +1,5 @@
-/* node/api/containers/files.c - Files of containers: docker cp, export and diff. */
+/* node/api/containers/files.c - Serves the requests for a container's files: `docker cp`, `export`
+ * and `diff`. */
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>

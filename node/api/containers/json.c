@@ -1,4 +1,4 @@
-/* node/api/containers/json.c - See json.h. */
+/* node/api/containers/json.c - Builds the JSON of containers for lists and inspections. */
 #include "node/api/containers/json.h"
 
 #include <stdio.h>

@@ -1,3 +1,4 @@
+/* node/api/containers/log_details.c - Builds the prefix that `docker logs --details` prints. */
 #include "node/api/containers/log_details.h"
 
 #include <assert.h>

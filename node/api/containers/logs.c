@@ -1,4 +1,5 @@
-/* node/api/containers/logs.c - GET /services/ID/logs, /tasks/ID/logs, /containers/ID/logs.
+/* node/api/containers/logs.c - Serves logs: GET /services/ID/logs, /tasks/ID/logs and
+ * /containers/ID/logs.
  *
  * One stream to the client, fed by one source per task (the program brings them from whatever
  * node they run on) or by the runtime for a container of this host. When the client is slow all

@@ -1,4 +1,5 @@
-/* node/api/containers/mounts.c - Mounts of a new container: Binds, Mounts, Tmpfs and Volumes. */
+/* node/api/containers/mounts.c - Reads the mounts of a new container from the request's Binds,
+ * Mounts, Tmpfs and Volumes. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

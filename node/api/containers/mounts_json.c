@@ -1,4 +1,4 @@
-/* node/api/containers/mounts_json.c - See mounts_json.h. */
+/* node/api/containers/mounts_json.c - Builds the JSON of a container's mounts. */
 #include "node/api/containers/mounts_json.h"
 
 #include <string.h>

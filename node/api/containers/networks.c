@@ -1,3 +1,5 @@
+/* node/api/containers/networks.c - Adds the networks and ports of a task to its container's
+ * JSON. */
 #include "node/api/containers/networks.h"
 
 #include <stdio.h>

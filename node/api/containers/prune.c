@@ -1,4 +1,5 @@
-/* node/api/containers/prune.c - Removing unused objects: /containers/prune, /volumes/prune.
+/* node/api/containers/prune.c - Serves /containers/prune and /volumes/prune, which remove unused
+ * containers and volumes.
  *
  * What is to go is drawn up first and then removed one after the other. What has come into use
  * meanwhile the runtime refuses to remove, and the answer does not list it. */

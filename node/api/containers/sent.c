@@ -1,3 +1,4 @@
+/* node/api/containers/sent.c - Keeps fields of a container's creation request as they were sent. */
 #include "node/api/containers/sent.h"
 
 #include <errno.h>

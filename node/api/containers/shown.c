@@ -1,3 +1,5 @@
+/* node/api/containers/shown.c - Defines the field tables that hide parts of answers about
+ * containers and volumes from some roles. */
 #include "node/api/containers/shown.h"
 
 FIELDS_DEFINE(shown_check, SHOWN_CHECK_FIELDS);

@@ -1,3 +1,5 @@
+/* node/api/containers/sizes.c - Measures the disk space of containers for the answers that show
+ * it. */
 #include "node/api/containers/sizes.h"
 
 #include <stdlib.h>

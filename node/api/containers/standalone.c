@@ -1,3 +1,5 @@
+/* node/api/containers/standalone.c - Reads the networks, ports and restart policy in requests about
+ * standalone containers. */
 #include "node/api/containers/standalone.h"
 
 #include <stdlib.h>

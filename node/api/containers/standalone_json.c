@@ -1,3 +1,5 @@
+/* node/api/containers/standalone_json.c - Adds the networks, ports and restarts of a standalone
+ * container to its JSON. */
 #include "node/api/containers/standalone_json.h"
 
 #include <stdio.h>

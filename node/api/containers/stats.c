@@ -1,5 +1,6 @@
-/* node/api/containers/stats.c - /containers/ID/stats: resource use of a container. A rate needs two readings,
- * so an answer has the newest one and that of a second before, unless the client asks for one-shot. */
+/* node/api/containers/stats.c - Serves /containers/ID/stats, the resource use of a container. A
+ * rate needs two readings, so an answer has the newest one and that of a second before, unless the
+ * client asks for one-shot. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,3 +1,5 @@
+/* node/api/containers/target.c - Finds the container or task that a path below /containers
+ * names. */
 #include "node/api/containers/target.h"
 
 #include <inttypes.h>

@@ -1,4 +1,5 @@
-/* node/api/containers/top.c - /containers/ID/top: the table of ps, cut into cells. */
+/* node/api/containers/top.c - Serves /containers/ID/top, a container's processes: it cuts the table
+ * that ps prints into cells. */
 #include <string.h>
 
 #include "node/api/containers/json.h"

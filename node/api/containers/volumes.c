@@ -1,4 +1,5 @@
-/* node/api/containers/volumes.c - /volumes and /system/df: what else is on this host. */
+/* node/api/containers/volumes.c - Serves /volumes, the volumes of this host, and /system/df, what
+ * takes up its disk space. */
 #include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "base/sys/clock.h"

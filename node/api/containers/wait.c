@@ -1,4 +1,5 @@
-/* node/api/containers/wait.c - POST /containers/ID/wait.
+/* node/api/containers/wait.c - Serves POST /containers/ID/wait, which answers when a container has
+ * stopped or been removed.
  *
  * The head of the answer goes out at once, as clients expect that start the container only then;
  * its body follows when what they wait for has happened. */

@@ -1,3 +1,5 @@
+/* node/api/http/audit.c - Writes the audit log's lines about requests that change or reveal
+ * something. */
 #include "node/api/http/audit.h"
 
 #include <stdio.h>

@@ -1,3 +1,5 @@
+/* node/api/http/detach_keys.c - Parses the keys that detach from a terminal, and finds them in a
+ * client's input. */
 #include "node/api/http/detach_keys.h"
 
 #include <string.h>

@@ -1,5 +1,7 @@
-/* node/api/http/download.c - The runtime writes to one end of a socket pair, and the client gets what comes
- * out of the other. The answer ends when the socket is drained and the runtime has reported. */
+/* node/api/http/download.c - Streams an archive from the runtime to a client of the API.
+ *
+ * The runtime writes to one end of a socket pair, and the client gets what comes out of the other.
+ * The answer ends when the socket is drained and the runtime has reported. */
 #include "node/api/http/download.h"
 
 #include <stdlib.h>

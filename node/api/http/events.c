@@ -1,4 +1,5 @@
-/* node/api/http/events.c - GET /events: what happens in the cluster and to this host's containers.
+/* node/api/http/events.c - Serves GET /events, the stream of what happens in the cluster and to
+ * this host's containers.
  *
  * The last API_EVENTS_KEPT are kept for "since", fewer if they are large. A listener that does not read is cut off by
  * its stream's limit instead of growing. */

@@ -1,4 +1,5 @@
-/* node/api/http/filters.c - See filters.h. Both forms become lists, so that the rest knows only one. */
+/* node/api/http/filters.c - Parses and applies the "filters" parameter of requests for lists. Its
+ * two forms, maps and lists, both become lists, so that the rest knows only one. */
 #include "node/api/http/filters.h"
 
 #include <jansson.h>

@@ -1,3 +1,5 @@
+/* node/api/http/identity.c - Finds the role of a request's client, from its connection or its
+ * credential. */
 #include "node/api/http/identity.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* node/api/http/members_check.c - Finding the row of a member, and comparing its value with the default.
+/* node/api/http/members_check.c - Checks the fields of a request's JSON body against a table: it
+ * finds each field's row, and compares the value with the default.
  *
  * A body is walked from the top. Paths of members do not name the elements of lists: the Type of any
  * element of HostConfig.Mounts is HostConfig.Mounts.Type. */

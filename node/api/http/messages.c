@@ -1,4 +1,5 @@
-/* node/api/http/messages.c - The field tables of messages.h. */
+/* node/api/http/messages.c - Defines the field tables of request bodies such as those of init and
+ * join. */
 #include "node/api/http/messages.h"
 
 #include "base/fields/impl.h"

@@ -1,3 +1,5 @@
+/* node/api/http/object_stream.c - Streams a JSON array of the store's objects as the client reads
+ * it. */
 #include "node/api/http/object_stream.h"
 
 #include <stdlib.h>

@@ -1,3 +1,5 @@
+/* node/api/http/platform.c - Names this host's platform, and compares it with the one that a
+ * request asks for. */
 #include "node/api/http/platform.h"
 
 #include <jansson.h>

@@ -1,3 +1,5 @@
+/* node/api/http/remote_clients.c - Tracks the API's connections and their clients, and limits their
+ * number. */
 #include "node/api/http/remote_clients.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* node/api/http/reply.c - Answers: whole ones and streams. */
+/* node/api/http/reply.c - Sends the API's answers to its clients, either whole or as streams. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* node/api/http/request.c - A request from its headers to its handler, and what handlers ask of it. */
+/* node/api/http/request.c - Takes a request of the API from its headers to its handler, and
+ * provides the functions with which handlers read it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>

@@ -1,4 +1,4 @@
-/* node/api/http/server.c - libmicrohttpd on the loop.
+/* node/api/http/server.c - Runs the API's HTTP server, libmicrohttpd, on the event loop.
  *
  * libmicrohttpd runs without threads; its epoll descriptor is watched by libuv, and its deadline
  * is a timer. A connection whose answer takes a while is suspended, which makes libmicrohttpd deaf

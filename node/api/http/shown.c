@@ -1,3 +1,5 @@
+/* node/api/http/shown.c - Defines the field tables that hide parts of hand-built answers from some
+ * roles. */
 #include "node/api/http/shown.h"
 
 FIELDS_DEFINE(shown_actor, SHOWN_ACTOR_FIELDS);

@@ -1,3 +1,5 @@
+/* node/api/http/upgraded.c - Copies a process's input and output over an upgraded HTTP
+ * connection. */
 #include "node/api/http/upgraded.h"
 
 #include <poll.h>

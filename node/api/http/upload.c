@@ -1,4 +1,5 @@
-/* node/api/http/upload.c - Request bodies of any size: bytes are passed on as they arrive.
+/* node/api/http/upload.c - Receives request bodies of any size, by passing their bytes on as they
+ * arrive.
  *
  * The reader has one end of a socket pair. While that is full the connection is suspended. A socket
  * that is closed with unread input resets its peer: one byte waits in ours until the upload is whole. */

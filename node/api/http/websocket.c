@@ -1,3 +1,5 @@
+/* node/api/http/websocket.c - Implements the server's side of a WebSocket (RFC 6455), without
+ * I/O. */
 #include "node/api/http/websocket.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* node/api/images/auth.c - See auth.h. */
+/* node/api/images/auth.c - Parses the credentials for a registry in a request's headers. */
 #include "node/api/images/auth.h"
 
 #include <sodium.h>

@@ -1,4 +1,5 @@
-/* node/api/images/auth_check.c - POST /auth: `docker login` stores what this accepts. */
+/* node/api/images/auth_check.c - Serves POST /auth, which checks credentials for a registry.
+ * `docker login` stores what this accepts. */
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/api/http/messages.h"

@@ -1,4 +1,5 @@
-/* node/api/images/build.c - POST /build, as the classic builder's clients send it, and /build/prune.
+/* node/api/images/build.c - Serves POST /build, as the classic builder's clients send it, and
+ * /build/prune. A build has these steps:
  *
  *     open     the body streams to the runtime; errors are plain answers, later ones end the stream
  *     pull     each image that the Dockerfile uses

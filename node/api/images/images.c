@@ -1,4 +1,5 @@
-/* node/api/images/images.c - /images and /distribution: what is in this host's store. */
+/* node/api/images/images.c - Serves the requests that list, inspect and tag the images in this
+ * host's store, and /distribution, which looks up what an image's name means. */
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,3 +1,5 @@
+/* node/api/images/pin.c - Pins a service's image to a digest when the service is created or
+ * updated. */
 #include "node/api/images/pin.h"
 
 #include <sodium.h>

@@ -1,3 +1,5 @@
+/* node/api/images/platforms.c - Records in a service's placement which platforms its image is
+ * for. */
 #include "node/api/images/platforms.h"
 
 #include <errno.h>

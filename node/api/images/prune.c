@@ -1,4 +1,5 @@
-/* node/api/images/prune.c - POST /images/prune: images that neither a container nor a service uses.
+/* node/api/images/prune.c - Serves POST /images/prune, which removes the images that neither a
+ * container nor a service uses.
  *
  *     ask which images the services have -> list and choose -> remove, in one call of the runtime */
 #include "base/err.h"

@@ -1,4 +1,7 @@
-/* node/api/images/pull.c - In a cluster: inspect, resolve, fetch by digest, tag. Else: inspect, pull. */
+/* node/api/images/pull.c - Pulls an image for a client of the API.
+ *
+ * In a cluster the steps are to inspect the local image, resolve the name, fetch by digest and tag.
+ * Outside a cluster they are to inspect and pull. */
 #include "node/api/images/pull.h"
 
 #include <errno.h>

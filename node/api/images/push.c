@@ -1,4 +1,4 @@
-/* node/api/images/push.c - POST /images/NAME/push. */
+/* node/api/images/push.c - Serves POST /images/NAME/push, which sends an image to its registry. */
 #include <stdio.h>
 #include <string.h>
 

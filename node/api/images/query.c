@@ -1,3 +1,4 @@
+/* node/api/images/query.c - Reads the query parameters that requests about images share. */
 #include "node/api/images/query.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* node/api/images/remove.c - DELETE /images/NAME. The answer is composed before the image is gone.
+/* node/api/images/remove.c - Serves DELETE /images/NAME, which removes an image or one of its
+ * names. The answer is composed before the image is gone.
  *
  *                                      by a name                by id
  *     it has other names               the name goes            needs force or allnames

@@ -1,4 +1,5 @@
-/* node/api/images/share.c - What `shoal stack deploy` and `shoal image send` need beyond Docker's API. */
+/* node/api/images/share.c - Serves POST /images/NAME/share and GET /images/layers, which `shoal
+ * stack deploy` and `shoal image send` need beyond Docker's API. */
 #include "base/err.h"
 #include "base/fields/json_each.h"
 #include "node/api/http/server.h"

@@ -1,4 +1,5 @@
-/* node/api/images/transfer.c - Images in and out: load, import, pull, save.
+/* node/api/images/transfer.c - Serves the requests that move images into and out of this host:
+ * load, import, pull and save.
  *
  * Archives stream through a socket pair between the connection and the runtime's own threads:
  * upload.c on the way in, download.c on the way out. */

@@ -1,5 +1,5 @@
-/* node/api/json/image.c - See image.h. The config blob is JSON from outside: missing members and
- * those of the wrong type are left empty. */
+/* node/api/json/image.c - Builds the JSON of images for Docker's clients. An image's config blob is
+ * JSON from outside, so missing fields and those of the wrong type are left empty. */
 #include "node/api/json/image.h"
 #include "base/attr.h"
 #include "base/slice.h"

@@ -1,3 +1,4 @@
+/* node/api/json/list.c - Builds a JSON array that is either complete or absent. */
 #include "node/api/json/list.h"
 
 void list_json_add(json_t **list, json_t *item)

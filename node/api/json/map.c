@@ -1,3 +1,4 @@
+/* node/api/json/map.c - Converts a map of texts to a JSON object. */
 #include "node/api/json/map.h"
 
 json_t *map_json(const struct str_map *map)

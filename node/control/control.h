@@ -1,4 +1,5 @@
-/* node/control/control.h - What the managers decide.
+/* node/control/control.h - Makes the managers' decisions: it computes the changes that bring the
+ * cluster to the state that its users want.
  *
  * Reconcilers compare desired with observed state in the store and write the difference as one
  * plan, which is one log entry. Every manager has a struct control; only the leader's is started.

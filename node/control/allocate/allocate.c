@@ -1,3 +1,5 @@
+/* node/control/allocate/allocate.c - Allocates subnets, VNIs and addresses, and keeps their leases
+ * in step with the store. */
 #include "node/control/allocate/allocate.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* node/control/allocate/allocate.h - Addresses, networks' VNIs and subnets, published ports. Pure.
+/* node/control/allocate/allocate.h - Allocates the addresses of services, tasks and nodes, the
+ * subnets and VNIs (numbers on the wire) of networks, and published ports. Pure.
  *
  * Leases are not stored: they follow from the addresses of services, tasks and nodes in the store. A
  * new leader rebuilds them, then keeps them up to date. */

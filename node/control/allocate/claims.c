@@ -1,3 +1,5 @@
+/* node/control/allocate/claims.c - Gives standalone containers the addresses that their nodes
+ * claim. */
 #include "node/control/allocate/claims.h"
 
 #include "base/err.h"

@@ -1,4 +1,5 @@
-/* node/control/allocate/claims.h - Answers the nodes' claims for addresses (node/object/claim.h). Pure. */
+/* node/control/allocate/claims.h - Answers the claims in which nodes ask for addresses for their
+ * standalone containers (node/object/claim.h). Pure. */
 #ifndef NODE_CONTROL_ALLOCATE_CLAIMS_H
 #define NODE_CONTROL_ALLOCATE_CLAIMS_H
 

@@ -1,3 +1,5 @@
+/* node/control/allocate/host_networks.c - Finds where networks of the cluster overlap those of the
+ * nodes' hosts. */
 #include "node/control/allocate/host_networks.h"
 
 #include <errno.h>

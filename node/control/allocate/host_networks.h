@@ -1,5 +1,5 @@
-/* node/control/allocate/host_networks.h - The IPv4 addresses and routes that the nodes' hosts have for
- * themselves, and where networks of the cluster overlap them. Pure. */
+/* node/control/allocate/host_networks.h - Collects the IPv4 addresses and routes that the nodes'
+ * hosts have for themselves, and finds where networks of the cluster overlap them. Pure. */
 #ifndef NODE_CONTROL_ALLOCATE_HOST_NETWORKS_H
 #define NODE_CONTROL_ALLOCATE_HOST_NETWORKS_H
 

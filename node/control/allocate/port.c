@@ -1,3 +1,4 @@
+/* node/control/allocate/port.c - Allocates the published ports of a service. */
 #include "node/control/allocate/port.h"
 
 #include "node/object/host_access.h"

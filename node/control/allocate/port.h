@@ -1,4 +1,4 @@
-/* node/control/allocate/port.h - The published ports of services. Pure.
+/* node/control/allocate/port.h - Allocates the published ports of services. Pure.
  *
  * A port that the user left open is chosen here for ingress mode, by the task's node for host mode.
  * A port is in use while a service in the store has it. */

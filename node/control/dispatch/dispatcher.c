@@ -1,5 +1,7 @@
-/* A turn brings the shared rows up to date, and then serves the feeds that are due, in a circle, until
- * it has derived or written enough. */
+/* node/control/dispatch/dispatcher.c - Sends each connected node the changes of its assignment.
+ *
+ * A pass brings the rows that nodes share up to date, and then serves the nodes' feeds that are
+ * due, in a circle, until it has derived or written enough. */
 #include "node/control/dispatch/dispatcher.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* node/control/dispatch/dispatcher.h - Keeps the assignment of every connected node up to date.
+/* node/control/dispatch/dispatcher.h - Keeps the assignment of every connected node up to date: the
+ * rows that tell it which tasks to run, and what they need.
  *
  * It derives rows from the store (rows.h), keeps those that many nodes get once (shared.h), remembers
  * what each node has (feed.h) and sends only differences. A node continues from the version that it

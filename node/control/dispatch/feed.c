@@ -1,5 +1,9 @@
-/* Own rows are derived again and compared by hash with those that were sent. A HELLO with a holding
- * replaces that memory by what the node says; see docs/formats/dispatch.md. */
+/* node/control/dispatch/feed.c - Works out which rows of its assignment one node lacks, and writes
+ * them as frames.
+ *
+ * The node's own rows are derived again and compared by hash with those that were sent. If the
+ * node's HELLO lists the rows that it holds, that list replaces the memory of what was sent; see
+ * docs/formats/dispatch.md. */
 #include "node/control/dispatch/feed.h"
 
 #include <errno.h>
@@ -158,7 +162,8 @@ static int join(struct feed *f, const struct shared_rows *shared, struct id topi
     return 0;
 }
 
-/* Joins and leaves, as its tasks and containers have. */
+/* Makes the feed join and leave the topics of networks, as the node's tasks and containers have
+ * joined and left those networks. */
 static int update_topics(struct feed *f, const struct feed_turn *turn)
 {
     int rc;
@@ -180,7 +185,8 @@ static int update_topics(struct feed *f, const struct feed_turn *turn)
     return rc;
 }
 
-/* Its word is not enough to be told the keys of that network's rows. */
+/* True if a reconnecting node reports a network that is not assigned to it. Resuming would reveal
+ * that network's row keys, so the assignment starts over. */
 static bool holds_other_network(const struct feed *f)
 {
     struct slice prefix = slice_of_str(network_prefix);

@@ -1,4 +1,5 @@
-/* node/control/dispatch/feed.h - What one node has been sent, and what it is sent next. Pure.
+/* node/control/dispatch/feed.h - Remembers what one node has been sent of its assignment, and
+ * decides what it is sent next. This record is the node's feed. Pure.
  *
  * Of the node's own rows (rows.h) a feed remembers the hashes, of the shared ones (shared.h) a position
  * in each topic. The frames of one version have its networks first, then shared rows, then the other own

@@ -1,4 +1,6 @@
-/* A frame is a `struct dispatch` as in docs/formats/wire.md. Its rows come first, because the other
+/* node/control/dispatch/frames.c - Packs the rows of a node's assignment into frames.
+ *
+ * A frame is a `struct dispatch` as in docs/formats/wire.md. Its rows come first, because the other
  * fields are known only at its end; readers accept any order. */
 #include "node/control/dispatch/frames.h"
 

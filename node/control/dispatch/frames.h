@@ -1,5 +1,5 @@
-/* node/control/dispatch/frames.h - Writes the ASSIGN frames of one node, from rows that may be
- * encoded already. Pure.
+/* node/control/dispatch/frames.h - Writes the ASSIGN frames that carry one node's assignment, from
+ * rows that may be encoded already. Pure.
  *
  *     frames_add(), frames_add_encoded() ..   then frames_end(), also after an error */
 #ifndef NODE_CONTROL_DISPATCH_FRAMES_H

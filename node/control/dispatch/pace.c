@@ -1,3 +1,5 @@
+/* node/control/dispatch/pace.c - Delays the dispatcher's next pass by how long nodes took to
+ * confirm the last one. */
 #include "node/control/dispatch/pace.h"
 
 #include "base/attr.h"

@@ -1,4 +1,5 @@
-/* node/control/dispatch/pace.h - When the dispatcher takes its next turn. Pure.
+/* node/control/dispatch/pace.h - Decides when the dispatcher, which sends nodes their assignments,
+ * makes its next pass. Pure.
  *
  * Many changes concern all nodes: a node joins, a task starts on a shared network. One frame to each
  * node for each change would cost the square of the cluster's size. So after a turn that has asked

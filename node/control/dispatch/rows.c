@@ -1,3 +1,4 @@
+/* node/control/dispatch/rows.c - Derives the rows of the nodes' assignments from the store. */
 #include "node/control/dispatch/rows.h"
 #include "node/control/allocate/host_networks.h"
 

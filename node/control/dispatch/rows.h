@@ -1,4 +1,5 @@
-/* node/control/dispatch/rows.h - From the store to the rows of assignments (dispatch.h). Pure.
+/* node/control/dispatch/rows.h - Derives the rows of the nodes' assignments (dispatch.h) from the
+ * objects in the store. Pure.
  *
  * A node's own rows are the cluster's keys, the networks of its tasks and the ingress networks, the
  * endpoints on this node, and its tasks, each after the secrets and configs that it refers to. It

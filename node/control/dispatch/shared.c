@@ -1,4 +1,6 @@
-/* Each row comes from a source, a node or a service. An update derives the rows of the sources and
+/* node/control/dispatch/shared.c - Keeps the rows that many nodes' assignments share up to date.
+ *
+ * Each row comes from a source, a node or a service. An update derives the rows of the sources and
  * tasks that are due, and compares them by hash. A row that differs leaves a hole in its topic, and
  * its successor goes to the end. */
 #include "node/control/dispatch/shared.h"

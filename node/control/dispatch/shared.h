@@ -1,4 +1,5 @@
-/* node/control/dispatch/shared.h - The rows that many nodes get, derived and encoded once. Pure.
+/* node/control/dispatch/shared.h - Keeps the rows that are in the assignments of many nodes, so
+ * that they are derived and encoded only once. Pure.
  *
  * A topic is the peers, or one network with its endpoints and services. Its rows are kept in the
  * order of their last change, removed ones as `gone`. So what a node has of a topic is a position in

@@ -1,3 +1,5 @@
+/* node/control/schedule/constraint.c - Parses placement constraints, and tests nodes against
+ * them. */
 #include "node/control/schedule/constraint.h"
 
 #include <ctype.h>

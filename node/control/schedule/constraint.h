@@ -1,4 +1,5 @@
-/* node/control/schedule/constraint.h - Docker's placement constraints: "node.labels.zone != a". Pure.
+/* node/control/schedule/constraint.h - Parses Docker's placement constraints, such as
+ * "node.labels.zone != a", and tests nodes against them. Pure.
  *
  * Keys: node.id, node.hostname, node.ip (an address or a CIDR), node.role, node.platform.os,
  * node.platform.arch, node.labels.<key>, engine.labels.<key>. Operators == and !=. Values are

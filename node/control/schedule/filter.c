@@ -1,4 +1,5 @@
-/* Whether a node suits a task. */
+/* node/control/schedule/filter.c - Decides whether a node suits a task, and which filter excludes
+ * it if not. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,3 +1,4 @@
+/* node/control/schedule/generic_pool.c - Counts the free generic resources of a node. */
 #include "node/control/schedule/generic_pool.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* node/control/schedule/generic_pool.h - The generic resources of one node that no task holds. Pure. */
+/* node/control/schedule/generic_pool.h - Keeps track of those generic resources of one node, such
+ * as GPUs, that no task holds. Pure. */
 #ifndef NODE_CONTROL_SCHEDULE_GENERIC_POOL_H
 #define NODE_CONTROL_SCHEDULE_GENERIC_POOL_H
 

@@ -1,4 +1,5 @@
-/* The node on which a replacement would like to stay: that of its predecessor. */
+/* node/control/schedule/home.c - Finds the node on which a replacement task would like to stay:
+ * that of its predecessor. */
 #include <stdlib.h>
 
 #include "node/control/plan/leave.h"

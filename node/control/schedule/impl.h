@@ -1,4 +1,5 @@
-/* node/control/schedule/impl.h - What the files of the scheduler share. */
+/* node/control/schedule/impl.h - Declares what the files of the scheduler share while they choose
+ * nodes for tasks. Private to node/control/schedule. */
 #ifndef NODE_CONTROL_SCHEDULE_IMPL_H
 #define NODE_CONTROL_SCHEDULE_IMPL_H
 

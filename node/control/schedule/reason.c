@@ -1,3 +1,4 @@
+/* node/control/schedule/reason.c - Writes into a task's status why it has no node. */
 #include "node/control/schedule/reason.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* node/control/schedule/reason.h - Why a task has no node. Pure. */
+/* node/control/schedule/reason.h - Explains in a task's status why the scheduler has given it no
+ * node. Pure. */
 #ifndef NODE_CONTROL_SCHEDULE_REASON_H
 #define NODE_CONTROL_SCHEDULE_REASON_H
 

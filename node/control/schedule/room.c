@@ -1,4 +1,5 @@
-/* Whether a task gets room on the node where it wants to stay, now or when tasks there have stopped. */
+/* node/control/schedule/room.c - Decides whether a task gets room on the node where it wants to
+ * stay, now or when tasks there have stopped. */
 #include "node/control/schedule/impl.h"
 
 /* Whether `other` still needs its room after the stops, if `t` gets there by `how`. The room of another

@@ -1,3 +1,5 @@
+/* node/control/schedule/schedule.c - Chooses a node for each task that waits for one, by the rules
+ * in schedule.h. */
 #include "node/control/schedule/schedule.h"
 
 #include <errno.h>

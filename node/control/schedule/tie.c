@@ -1,4 +1,5 @@
-/* The claims that decide a task's node: docs/guides/volumes.md. */
+/* node/control/schedule/tie.c - Finds the volumes whose claims or data tie a task to one node.
+ * docs/guides/volumes.md has the rules. */
 #include <errno.h>
 #include <string.h>
 

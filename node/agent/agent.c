@@ -1,4 +1,5 @@
-/* The set of units and the order of operations.
+/* node/agent/agent.c - Implements the agent's pure core: it keeps a task runner for each task of
+ * this node, and decides the order of their operations.
  *
  * Network rows become operations at once and in the order of the assignment, before those of units,
  * so that a sandbox is never made before its network is known. Units are visited in id order.

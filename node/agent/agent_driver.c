@@ -1,6 +1,8 @@
-/* The pump. Order within one turn of the loop: frames and results have been noted; if rows
- * changed, they are written first and the turn comes when they are on disk; then the agent
- * decides, operations start, the report goes out. */
+/* node/agent/agent_driver.c - Runs the agent on the event loop, in a function called the pump.
+ *
+ * The order within one iteration of the loop is fixed: frames and results have been noted; if rows
+ * changed, they are written first and the agent waits until they are on disk; then the agent
+ * decides, operations start, and the report goes out. */
 #include "node/agent/agent_driver.h"
 #include "base/sys/clock.h"
 

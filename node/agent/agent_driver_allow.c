@@ -1,4 +1,5 @@
-/* Who may connect to a task: from the labels of its row to the overlay. */
+/* node/agent/agent_driver_allow.c - Tells the overlay network who may connect to a task, from the
+ * labels in the task's row of the assignment. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>

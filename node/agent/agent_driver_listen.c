@@ -1,6 +1,9 @@
-/* A task without a health check that publishes TCP ports is running once it listens on them: before
- * that, its address would refuse connections. Any of its containers may be the one that listens, so the
- * wait follows the start of the last one. */
+/* node/agent/agent_driver_listen.c - Waits until a task that has started listens on its published
+ * ports.
+ *
+ * A task without a health check that publishes TCP ports is running once it listens on them: before
+ * that, its address would refuse connections. Any of its containers may be the one that listens, so
+ * the wait follows the start of the last one. */
 #include <stdlib.h>
 
 #include "base/sys/clock.h"

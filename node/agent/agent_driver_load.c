@@ -1,5 +1,6 @@
-/* Reports the counters of tasks that are autoscaled; the leader computes the rates. A round reads one
- * task after the other and sends one report. A node without such tasks has no rounds. */
+/* node/agent/agent_driver_load.c - Reports the usage counters of this node's autoscaled tasks to
+ * the leader, which computes the rates. A round reads one task after the other and sends one
+ * report. A node without such tasks has no rounds. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,5 +1,6 @@
-/* Rows about networks, translated for the overlay. A row that cannot be applied is logged. It is
- * tried again when it changes, and the overlay reconciles the kernel by itself. */
+/* node/agent/agent_driver_network.c - Applies the assignment's rows about networks to this node's
+ * overlay network. A row that cannot be applied is logged. It is tried again when it changes, and
+ * the overlay reconciles the kernel by itself. */
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>

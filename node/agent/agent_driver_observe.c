@@ -1,4 +1,5 @@
-/* From what the runtime reports about containers to the agent's inputs. */
+/* node/agent/agent_driver_observe.c - Translates what the runtime reports about containers into
+ * inputs for the agent. */
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"

@@ -1,4 +1,5 @@
-/* Each kind of operation, one function: what it asks of the runtime or the overlay. */
+/* node/agent/agent_driver_operation.c - Starts the operations that the agent has decided on. Each
+ * kind has one function, which makes its requests of the runtime or the overlay network. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

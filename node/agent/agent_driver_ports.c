@@ -1,4 +1,6 @@
-/* Gives ports.h the published ports of the rows and the listeners of this host. */
+/* node/agent/agent_driver_ports.c - Gathers the published ports of this node's assignment and the
+ * ports on which programs of the host listen, so that ports.h can decide which ones this node
+ * serves. */
 #include <errno.h>
 #include <stdlib.h>
 

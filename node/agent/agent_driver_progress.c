@@ -1,4 +1,6 @@
-/* How far an image is, for people who wait for its task. A message each PAUSE_NS: the managers store them. */
+/* node/agent/agent_driver_progress.c - Reports how much of an image has been fetched, for people
+ * who wait for its task. There is at most one message in PAUSE_NS, because the managers store
+ * them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* Names and ports that are not in force on this node. They belong to no task, so they reach the
- * managers with the node's description. */
+/* node/agent/agent_driver_refusals.c - Collects the names and published ports that are not in force
+ * on this node. They belong to no task, so they reach the managers with the node's description. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

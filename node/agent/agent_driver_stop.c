@@ -1,6 +1,9 @@
-/* A task gets its stop signal when it has accepted the connections that were sent to it before it left
- * the routing. A server that stops gracefully closes its listening socket, and the kernel then resets
- * those that still wait there. */
+/* node/agent/agent_driver_stop.c - Stops a task's container without losing connections that wait
+ * for it.
+ *
+ * A task gets its stop signal when it has accepted the connections that were sent to it before it
+ * left the routing. A server that stops gracefully closes its listening socket, and the kernel then
+ * resets those that still wait there. */
 #include "node/agent/agent_driver_impl.h"
 
 #define ACCEPT_WAIT_NS (1 * NS_PER_S) /* it may hang, or have clients that know its address */

@@ -1,5 +1,8 @@
-/* The assignment on disk: nonce, then one ASSIGN encrypted with XChaCha20-Poly1305. It has all rows
- * but those of secrets, which stay in memory: the key is on the same disk. A file that cannot be
+/* node/agent/assignment_file.c - Saves and loads this node's assignment, the rows in which the
+ * managers say what it must run.
+ *
+ * The file is a nonce, then one ASSIGN frame encrypted with XChaCha20-Poly1305. It has all rows but
+ * those of secrets, which stay in memory: the key is on the same disk. A file that cannot be
  * decrypted is renamed; the managers send everything again. */
 #include <errno.h>
 #include <sodium.h>

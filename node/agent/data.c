@@ -1,3 +1,4 @@
+/* node/agent/data.c - Looks up secrets and configs in this node's assignment. */
 #include "node/agent/data.h"
 
 #include <stdio.h>

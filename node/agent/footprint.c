@@ -1,3 +1,5 @@
+/* node/agent/footprint.c - Finds a task's exclusive resources, and whether another task's overlap
+ * them. */
 #include "node/agent/footprint.h"
 
 #include <errno.h>

@@ -1,3 +1,5 @@
+/* node/agent/login.c - Converts a registry's credentials between the cluster's form and the
+ * runtime's. */
 #include "node/agent/login.h"
 
 #include <string.h>

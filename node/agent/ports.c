@@ -1,3 +1,5 @@
+/* node/agent/ports.c - Decides which published ports this node serves and which stay with the
+ * host. */
 #include "node/agent/ports.h"
 
 #include <errno.h>

@@ -1,5 +1,6 @@
-/* The steps of one task. Everything here is a function of the unit's fields, so any step may
- * be the first one after a restart. */
+/* node/agent/unit.c - Implements the task runner, which takes one task through the steps listed in
+ * unit.h. Everything here is a function of the runner's fields, so any step may be the first one
+ * after a restart. */
 #include "node/agent/unit.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* node/agent/unit_ahead.c - Pre-pulls the images of a task's update, one after the other. */
 #include "node/agent/unit_ahead.h"
 
 #include <stdlib.h>

@@ -1,3 +1,4 @@
+/* node/agent/unit_status.c - Derives a task's reported status from the state of its containers. */
 #include "node/agent/unit_status.h"
 
 #include <inttypes.h>

@@ -1,4 +1,6 @@
-/* A mount is made in another mount namespace in three steps: open_tree(2) copies it here, a child
+/* node/host/api_socket.c - Makes the API's socket reachable at Docker's path and inside containers.
+ *
+ * A mount is made in another mount namespace in three steps: open_tree(2) copies it here, a child
  * joins the namespace, and move_mount(2) attaches the copy there. The child is needed because a
  * thread that shares its root directory with others cannot change its mount namespace. It makes
  * system calls only. */

@@ -1,3 +1,4 @@
+/* node/host/crashes.c - Records what the daemon was working on when a fatal signal ended it. */
 #include "node/host/crashes.h"
 
 #include <errno.h>

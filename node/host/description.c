@@ -1,3 +1,4 @@
+/* node/host/description.c - Finds this machine's name, platform, resources and addresses. */
 #include "node/host/description.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* node/host/host_address.c - Finds the addresses of this machine and of its neighbours. */
 #include "node/host/host_address.h"
 
 #include <arpa/inet.h>

@@ -1,3 +1,4 @@
+/* node/host/host_networks.c - Lists the addresses and routes of this machine. */
 #include "node/host/host_networks.h"
 
 #include <ifaddrs.h>

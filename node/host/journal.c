@@ -1,3 +1,4 @@
+/* node/host/journal.c - Finds out whether the program's output goes to systemd's journal. */
 #include "node/host/journal.h"
 
 #include <inttypes.h>

@@ -1,3 +1,5 @@
+/* node/host/log_output.c - Writes the daemon's log to standard error without waiting for its
+ * reader. */
 #include "node/host/log_output.h"
 
 #include <errno.h>

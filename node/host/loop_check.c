@@ -1,3 +1,5 @@
+/* node/host/loop_check.c - Logs the iterations of an event loop that take long, in checked
+ * builds. */
 #include "node/host/loop_check.h"
 
 #include <fcntl.h>

@@ -1,4 +1,6 @@
-/* Segments that are not writable are never changed, relocations included: those are in writable
+/* node/host/memory.c - Gives memory that the process does not need back to the system.
+ *
+ * Segments that are not writable are never changed, relocations included: those are in writable
  * ones, also where they are made read-only afterwards. So the file has the same bytes, and dropping
  * the mapping loses nothing. */
 #include "node/host/memory.h"

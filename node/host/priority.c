@@ -1,3 +1,4 @@
+/* node/host/priority.c - Raises the scheduling priority of a manager's process. */
 #include "node/host/priority.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+/* node/host/sd_notify.c - Sends the daemon's state to systemd, as sd_notify(3) does. */
 #include "node/host/sd_notify.h"
 
 #include <stddef.h>

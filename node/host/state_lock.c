@@ -1,3 +1,4 @@
+/* node/host/state_lock.c - Locks the state directory, so that only one daemon uses it. */
 #include "node/host/state_lock.h"
 
 #include <errno.h>

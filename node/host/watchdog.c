@@ -1,3 +1,4 @@
+/* node/host/watchdog.c - Tells systemd's watchdog that the event loop still runs. */
 #include "node/host/watchdog.h"
 
 #include <inttypes.h>

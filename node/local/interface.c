@@ -1,3 +1,5 @@
+/* node/local/interface.c - Checks the MAC address and name of a standalone container's
+ * interface. */
 #include "node/local/interface.h"
 
 #include <stdio.h>

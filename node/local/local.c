@@ -1,4 +1,5 @@
-/* Opening and closing, and the table of containers. */
+/* node/local/local.c - Opens and closes the part of the daemon that serves standalone containers,
+ * those that belong to no service, and keeps the table of them. */
 #include <sodium.h>
 #include <stdlib.h>
 

@@ -1,5 +1,6 @@
-/* What can be refused before anything is created. An unknown network or container is ERR_INVALID in a
- * creation: clients take ERR_NOT_FOUND for a missing image, and pull it. */
+/* node/local/local_admit.c - Checks the networks of a standalone container, so that a request is
+ * refused before anything is created. An unknown network or container is ERR_INVALID in a creation:
+ * clients take ERR_NOT_FOUND for a missing image, and pull it. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,5 +1,6 @@
-/* Runs the calls of a container, one at a time and step by step. No step runs once the daemon is stopping:
- * the next one continues from the file. */
+/* node/local/local_call.c - Runs the calls that change a standalone container, such as create and
+ * start, one at a time and step by step. No step runs once the daemon is stopping: the next daemon
+ * continues from the file. */
 #include <stdlib.h>
 
 #include "base/err.h"

@@ -1,5 +1,6 @@
-/* Endpoints on attachable networks of the cluster. Their addresses come from the managers, as answers to
- * claims (node/object/claim.h); the network and its names come with the agent's assignment. */
+/* node/local/local_cluster.c - Connects standalone containers to attachable networks of the
+ * cluster. Their addresses come from the managers, as answers to claims (node/object/claim.h); the
+ * network and its names come with the agent's assignment. */
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/local/local_impl.h"

@@ -1,4 +1,5 @@
-/* The calls about a container, each as its list of steps. The record is on disk before anything is
+/* node/local/local_container.c - Defines the calls that create, start, connect and disconnect a
+ * standalone container, each as its list of steps. The record is on disk before anything is
  * created, so the next daemon knows what a crash has left. */
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* The file with all networks and records. One write at a time, on a thread; changes that are made
+/* node/local/local_file.c - Reads and writes the file with this host's own networks and the records
+ * of its standalone containers. There is one write at a time, on a thread; changes that are made
  * meanwhile share the next one. */
 #include <stdlib.h>
 

@@ -1,3 +1,4 @@
+/* node/local/local_guest.c - Gives a build a sandbox on this host's default network. */
 #include "node/local/local_guest.h"
 
 #include <stdlib.h>

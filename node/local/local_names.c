@@ -1,5 +1,5 @@
-/* The names of a container in the DNS, and the lines of its /etc/hosts that depend on addresses: its own
- * name, host-gateway, links. */
+/* node/local/local_names.c - Gives a standalone container its names in the DNS, and writes the
+ * lines of its /etc/hosts that depend on addresses: its own name, host-gateway and links. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

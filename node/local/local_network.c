@@ -1,4 +1,5 @@
-/* The networks of this host. The overlay gets one when its first container starts. */
+/* node/local/local_network.c - Creates, finds and removes this host's own networks. The overlay
+ * gets one when its first container starts. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* What happens without a request: after an exit, after a removal, and when the daemon starts. */
+/* node/local/local_restart.c - Does for standalone containers what happens without a request, such
+ * as a restart by their policy: after an exit, after a removal, and when the daemon starts. */
 #include "base/err.h"
 #include "base/log.h"
 #include "node/local/local_impl.h"

@@ -1,4 +1,5 @@
-/* What a container holds while it runs: addresses, ports, names, and the overlay's sandbox. */
+/* node/local/local_sandbox.c - Acquires and releases what a standalone container holds while it
+ * runs: addresses, ports, names, and the overlay's sandbox. */
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>

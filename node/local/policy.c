@@ -1,3 +1,4 @@
+/* node/local/policy.c - Applies Docker's restart policies to a standalone container. */
 #include "node/local/policy.h"
 
 #include "base/err.h"

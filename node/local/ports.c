@@ -1,3 +1,4 @@
+/* node/local/ports.c - Parses a standalone container's published ports, and chooses host ports. */
 #include "node/local/ports.h"
 
 #include <netinet/in.h>

@@ -1,3 +1,5 @@
+/* node/local/record.c - Implements the stored records of this host's own networks and standalone
+ * containers. */
 #include "node/local/record.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* node/local/subnets.c - Allocates the subnets and addresses of this host's own networks. */
 #include "node/local/subnets.h"
 
 #include <stdlib.h>

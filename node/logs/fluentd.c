@@ -1,4 +1,5 @@
-/* Fluentd's forward protocol, version 1: an array of the tag, the time and the record in MessagePack. */
+/* node/logs/fluentd.c - Formats a container's output for Fluentd's forward protocol, version 1: an
+ * array of the tag, the time and the record in MessagePack. */
 #include <errno.h>
 #include <inttypes.h>
 #include <msgpack.h>

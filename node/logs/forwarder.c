@@ -1,6 +1,9 @@
-/* For each container with a collector: a reader of its log files, a queue and a sender. The reader never
- * waits for the sender, so what the queue cannot take is lost and counted. Once a second the forwarder looks
- * how far each has come. */
+/* node/logs/forwarder.c - Follows the log files of containers, and sends their output to log
+ * collectors.
+ *
+ * Each container with a collector has a reader of its log files, a queue and a sender. The reader
+ * never waits for the sender, so what the queue cannot take is lost and counted. Once a second the
+ * forwarder looks how far each has come. */
 #include "node/logs/forwarder.h"
 
 #include <errno.h>

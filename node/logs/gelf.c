@@ -1,4 +1,5 @@
-/* Graylog Extended Log Format 1.1: a JSON object, compressed and in packets over UDP. */
+/* node/logs/gelf.c - Formats a container's output in the Graylog Extended Log Format 1.1: a JSON
+ * object, compressed and in packets over UDP. */
 #include <archive.h>
 #include <archive_entry.h>
 #include <errno.h>

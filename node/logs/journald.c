@@ -1,4 +1,5 @@
-/* The journal's own protocol: a datagram of fields (systemd's "Native Journal Protocol"). */
+/* node/logs/journald.c - Formats a container's output for systemd's journal, as a datagram of
+ * fields (its "Native Journal Protocol"). */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

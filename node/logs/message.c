@@ -1,3 +1,4 @@
+/* node/logs/message.c - Turns a container's output into the messages of its log driver. */
 #include "node/logs/message.h"
 
 #include "base/err.h"

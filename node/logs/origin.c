@@ -1,3 +1,4 @@
+/* node/logs/origin.c - Gathers what messages to a log collector say about their container. */
 #include "node/logs/origin.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* node/logs/positions.c - Saves and loads how far each container's output has been forwarded. */
 #include "node/logs/positions.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* node/logs/queue.c - Queues the packets for a log collector, and counts those that it drops. */
 #include "node/logs/queue.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* RFC 3164 and 5424, and the form of the C library, which has no host name. */
+/* node/logs/syslog.c - Formats a container's output as syslog messages: by RFC 3164, by RFC 5424,
+ * or in the form of the C library, which has no host name. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

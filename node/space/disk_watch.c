@@ -1,3 +1,4 @@
+/* node/space/disk_watch.c - Watches the free space on the disk of the state directory. */
 #include "node/space/disk_watch.h"
 
 #include <fcntl.h>

@@ -1,4 +1,5 @@
-/* One pass, with one call in progress at a time:
+/* node/space/image_gc.c - Removes this node's unused images. A pass has these steps, with one call
+ * in progress at a time:
  *
  *     list -> for each new copy: inspect -> ask
  *          -> for each image to remove: inspect [-> ask -> inspect] -> remove

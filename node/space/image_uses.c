@@ -1,3 +1,4 @@
+/* node/space/image_uses.c - Saves and loads when each image was last used. */
 #include "node/space/image_uses.h"
 
 #include "base/sys/state_file.h"

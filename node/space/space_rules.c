@@ -1,3 +1,4 @@
+/* node/space/space_rules.c - Decides when a disk is full, and which unused image goes next. */
 #include "node/space/space_rules.h"
 
 #include "base/attr.h"

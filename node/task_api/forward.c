@@ -1,4 +1,5 @@
-/* One connection of a task, on the task's node.
+/* node/task_api/forward.c - Passes a task's connection to the API on to a manager. This runs on the
+ * task's node, where a connection has these states:
  *
  *     asking --a manager greets--> passing bytes --either end closes--> closed
  *        \--refused, or late--> waiting for the request, which gets an error --> closed

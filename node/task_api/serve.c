@@ -1,5 +1,6 @@
-/* Connections of tasks, on a manager. Each is a pair of sockets: the API answers on one, and the other is
- * joined to the stream from the task's node. */
+/* node/task_api/serve.c - Serves on a manager the connections that tasks make to the API. Each is a
+ * pair of sockets: the API answers on one, and the other is joined to the stream from the task's
+ * node. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

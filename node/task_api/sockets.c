@@ -1,5 +1,8 @@
-/* The sockets follow the runtime's containers and not the assignment, so that they also exist, and say
- * what is wrong, on a node that is locked or has lost its managers.
+/* node/task_api/sockets.c - Makes and removes the sockets through which tasks of this node reach
+ * the API.
+ *
+ * The sockets follow the runtime's containers and not the assignment, so that they also exist, and
+ * say what is wrong, on a node that is locked or has lost its managers.
  *
  * The socket itself is mounted. A mounted directory would outlast the daemon, but needs a link to it at
  * /var/run/docker.sock, which a tmpfs or a volume on /run would hide. */

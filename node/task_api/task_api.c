@@ -1,3 +1,5 @@
+/* node/task_api/task_api.c - Opens and closes the part of the daemon that gives tasks access to the
+ * API. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>

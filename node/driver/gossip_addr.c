@@ -1,4 +1,5 @@
-/* Addresses: text, sockets', the core's. */
+/* node/driver/gossip_addr.c - Converts addresses between text, the form of sockets and that of the
+ * gossip core. */
 #include "node/driver/gossip_addr.h"
 
 #include <arpa/inet.h>

@@ -1,3 +1,5 @@
+/* node/driver/gossip_detour.c - Wraps and unwraps gossip packets that take another route than
+ * UDP. */
 #include "node/driver/gossip_detour.h"
 
 #include <string.h>

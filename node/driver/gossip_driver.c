@@ -1,4 +1,7 @@
-/* Callbacks queue events. The pump, which runs just before the loop sleeps, feeds them to the core
+/* node/driver/gossip_driver.c - Runs the pure gossip core on the event loop, with its UDP socket,
+ * timer and streams.
+ *
+ * Callbacks queue events. The pump, which runs just before the loop sleeps, feeds them to the core
  * in order and carries out each output: packets, streams, notices. Calls that the host makes while
  * it handles a notice are queued too, and handled in the same turn.
  *

@@ -1,4 +1,7 @@
-/* Each queue has a thread that waits on a semaphore:
+/* node/driver/raft_disk.c - Carries out the disk jobs of the Raft log on threads, one for each
+ * queue of jobs.
+ *
+ * Each queue has a thread that waits on a semaphore:
  *
  *     submit: queue.job = job, post(wake) -> thread runs it -> done = true, uv_async_send
  *     on_async (loop): for each queue with done: on_done

@@ -1,5 +1,6 @@
-/* Opens, queues inputs, stops. raft_pump.c handles the inputs; raft_request.c queues proposals,
- * reads and changes.
+/* node/driver/raft_driver.c - Opens the driver that runs one Raft member, queues its inputs and
+ * stops it. raft_pump.c handles the inputs; raft_request.c queues proposals, reads and changes. The
+ * driver has these states:
  *
  *     RUNNING       --raft_driver_stop()-->                                        HANDING_OVER
  *     HANDING_OVER  --another node leads and every request is answered, or 1 s-->  FLUSHING

@@ -1,4 +1,5 @@
-/* When and where the log's jobs run.
+/* node/driver/raft_flush.c - Decides when the Raft log is flushed to disk, and whether on the event
+ * loop or on a thread.
  *
  *     leader    on a thread, at the same time as its followers. With few requests under way the
  *               flush starts only after the appends were sent, because waking the thread first

@@ -1,4 +1,5 @@
-/* Outgoing messages: each waits for the write that it depends on.
+/* node/driver/raft_outbox.c - Holds each outgoing Raft message until the write that it depends on
+ * is durable.
  *
  * A heartbeat that only carries the commit index (a notice) waits up to a millisecond for the next
  * append to the same member, which carries it too. Under load there always is one, so commits cost

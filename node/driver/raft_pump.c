@@ -1,4 +1,5 @@
-/* One pass over everything that happened:
+/* node/driver/raft_pump.c - Feeds the Raft core its queued inputs and carries out its output, in
+ * one pass over everything that has happened:
  *
  *     raft_step() for each finished write, message, request, signal and timeout
  *       its writes go into the log at once, the rest of its output is queued

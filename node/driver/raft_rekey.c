@@ -1,4 +1,5 @@
-/* Records are bound to their position and predecessor, so the copy is a new log with the same contents. */
+/* node/driver/raft_rekey.c - Copies a Raft log under another data key. Records are bound to their
+ * position and predecessor, so the copy is a new log with the same contents. */
 #include "node/driver/raft_rekey.h"
 
 #include <errno.h>

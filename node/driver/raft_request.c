@@ -1,4 +1,5 @@
-/* Requests: proposals, reads and configuration changes, from the call to the outcome.
+/* node/driver/raft_request.c - Follows the requests made of Raft (proposals, reads and
+ * configuration changes) from the call to the outcome. A request has these states:
  *
  *     queued    (d->requests)  --stepped, accepted--> open
  *                              --refused--> finished

@@ -1,4 +1,5 @@
-/* Carries out the core's work on snapshots.
+/* node/driver/raft_snapshot.c - Creates, sends, receives and installs snapshots of the replicated
+ * state, as the Raft core asks.
  *
  * Snapshots made for other members are held in memory until the core releases them: the state of a
  * cluster is small, and the machine has its own durable copy. A received snapshot is staged in

@@ -1,4 +1,4 @@
-/* node/link/address.c - see address.h. */
+/* node/link/address.c - Parses and prints a node's address with its port. */
 #include "node/link/address.h"
 
 #include <netinet/in.h>

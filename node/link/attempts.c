@@ -1,4 +1,4 @@
-/* node/link/attempts.c - see attempts.h. */
+/* node/link/attempts.c - Counts the wrong join tokens that each host has offered lately. */
 #include "node/link/attempts.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* node/link/conn.c - see conn.h.
+/* node/link/conn.c - Takes one connection to another node through its handshake, and reads its
+ * records. Each end has these states:
  *
  *     dialler   CONNECTING -> AWAITING_HELLO -> AWAITING_ACCEPT -> OPEN -> (LINGERING) -> CLOSED
  *     responder AWAITING_OFFER -> AWAITING_REPLY ----------------> OPEN -> (LINGERING) -> CLOSED

@@ -1,4 +1,5 @@
-/* node/link/conn_write.c - What a connection sends: see conn.h.
+/* node/link/conn_write.c - Encrypts and writes the frames that one connection sends to another
+ * node.
  *
  * As many frames as fit into WRITE_LEN are encrypted into the shared buffer and offered to the
  * kernel; only what it does not take is copied and waited for. TCP_NOTSENT_LOWAT keeps the kernel

@@ -1,4 +1,5 @@
-/* node/link/enroll.c - The client's side of enrolment: see enroll.h.
+/* node/link/enroll.c - Asks a manager for a certificate, to join a cluster or to renew one. This is
+ * the client's side of enrolment, and has these states:
  *
  *     RESOLVING -> CONNECTING (conn.c: TCP, handshake) -> ASKING -> done
  *         ^              |                                       |

@@ -1,4 +1,5 @@
-/* node/link/enroll_serve.c - The manager's side of enrolment: see enroll.h.
+/* node/link/enroll_serve.c - Answers a node that asks for a certificate, to join the cluster or to
+ * renew one. This is the manager's side of enrolment:
  *
  *     begin (hello was checked) -> frame (the request) -> on_enroll ... grant or refuse -> answer
  *

@@ -1,4 +1,4 @@
-/* node/link/frame.c - see frame.h. */
+/* node/link/frame.c - Encodes and decodes the frames that travel on a link between two nodes. */
 #include "node/link/frame.h"
 
 #include <string.h>

@@ -1,5 +1,7 @@
-/* One struct pipe per stream. The core has one frame in flight; if the link's buffer is full, the
- * pipe keeps the frame until there is room. */
+/* node/link/gossip_streams.c - Carries the streams of gossip over the links between nodes.
+ *
+ * Each stream has one struct pipe. The gossip core has one frame in flight; if the link's buffer is
+ * full, the pipe keeps the frame until there is room. */
 #include "node/link/gossip_streams.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* node/link/handshake.c - see handshake.h. */
+/* node/link/handshake.c - Writes and reads the three messages in which two nodes agree on keys. */
 #include "node/link/handshake.h"
 
 #include <string.h>

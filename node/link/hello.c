@@ -1,4 +1,5 @@
-/* node/link/hello.c - see hello.h. */
+/* node/link/hello.c - Checks what the node at the other end of a connection sends in the
+ * handshake. */
 #include "node/link/hello.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* node/link/identity_file.c - An identity on disk: see identity.h. */
+/* node/link/identity_file.c - Loads and saves this node's keys, its certificate and the root keys
+ * that it trusts, as node/identity/identity.h declares. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* node/link/link.c - The manager of all links: see link.h.
+/* node/link/link.c - Manages all of this node's secure links to other nodes.
  *
  * Calls from outside only queue and note: they mark a peer dirty. The pump, which runs as the last
  * thing before the loop sleeps, does what has been noted: closes links, dials, encrypts and writes,

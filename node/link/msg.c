@@ -1,4 +1,4 @@
-/* node/link/msg.c - see msg.h. */
+/* node/link/msg.c - Defines the field tables of the messages for handshakes, joins and renewals. */
 #include "node/link/msg.h"
 
 #include <errno.h>

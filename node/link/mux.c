@@ -1,4 +1,5 @@
-/* node/link/mux.c - see mux.h.
+/* node/link/mux.c - Multiplexes the messages and streams between this node and one peer into
+ * frames.
  *
  * What is sent, in this order: credit and resets; then, by the scheduler, a piece of the channel
  * whose turn it is, alternating between its messages and its streams, streams one after another.

@@ -1,4 +1,5 @@
-/* node/link/peer.c - Peers: where they may be, when to dial, which link to keep.
+/* node/link/peer.c - Keeps track of the other nodes: at which addresses each may be, when to dial
+ * it, and which link to it to keep.
  *
  * A round of dialling tries every address and one relay; then comes a pause with back-off, in which
  * sending fails at once. What was queued before is kept for one round.

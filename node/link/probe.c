@@ -1,3 +1,4 @@
+/* node/link/probe.c - Tries whether a node listens at one of several addresses. */
 #include "node/link/probe.h"
 
 #include <poll.h>

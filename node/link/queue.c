@@ -1,4 +1,4 @@
-/* node/link/queue.c - see queue.h. */
+/* node/link/queue.c - Queues the bytes that wait to be sent on a link. */
 #include "node/link/queue.h"
 
 #include <assert.h>

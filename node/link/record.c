@@ -1,5 +1,8 @@
-/* libcrypto has ChaCha20-Poly1305 for more vector units than libsodium, but takes longer to begin a message.
- * So it gets only long records. A context serves one record, so that no copy of a key outlives a rekeying. */
+/* node/link/record.c - Encrypts and decrypts the records of a link between nodes.
+ *
+ * libcrypto has ChaCha20-Poly1305 for more vector units than libsodium, but takes longer to begin a
+ * message. So it gets only long records. A context serves one record, so that no copy of a key
+ * outlives a rekeying. */
 #include "node/link/record.h"
 
 #include <openssl/err.h>

@@ -1,4 +1,5 @@
-/* node/link/relay.c - LINK_RELAY: datagrams, and who forwards what for whom.
+/* node/link/relay.c - Sends datagrams on the channel LINK_RELAY, and decides which node forwards
+ * what for nodes that cannot reach each other.
  *
  * Only managers forward, because every node has a link to one, and the leader has one to every node.
  * They forward only over links that are up, and tunnels only over direct ones: so there are no loops. */

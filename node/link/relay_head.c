@@ -1,3 +1,5 @@
+/* node/link/relay_head.c - Encodes and decodes the head that names the far node of relayed
+ * traffic. */
 #include "node/link/relay_head.h"
 
 #include <string.h>

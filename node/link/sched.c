@@ -1,4 +1,4 @@
-/* node/link/sched.c - see sched.h. */
+/* node/link/sched.c - Chooses the channel of a link that sends next, by start-time fair queuing. */
 #include "node/link/sched.h"
 
 #include <string.h>

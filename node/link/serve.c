@@ -1,4 +1,5 @@
-/* node/link/serve.c - What connections and their frames mean to struct links.
+/* node/link/serve.c - Handles the events of connections to other nodes: it admits each connection,
+ * and passes its frames on.
  *
  * A connection that has shown a certificate is admitted and claimed for its peer (peer.c); one
  * that wants to join or renew gets an enrolment (enroll_serve.c). Frames of members go to their

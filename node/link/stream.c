@@ -1,4 +1,5 @@
-/* node/link/stream.c - One stream: its two directions, flow control and end.
+/* node/link/stream.c - Implements one stream of bytes on a link between nodes: its two directions,
+ * its flow control and its end.
  *
  *     ours    open -> data* -> finish        theirs   data* -> finish
  *

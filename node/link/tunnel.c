@@ -1,3 +1,4 @@
+/* node/link/tunnel.c - Carries a connection between two nodes in streams through a third one. */
 #include "node/link/tunnel.h"
 
 #include <errno.h>

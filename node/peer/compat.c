@@ -1,3 +1,4 @@
+/* node/peer/compat.c - Encodes and decodes requests between nodes as released versions do. */
 #include "node/peer/compat.h"
 
 #include <errno.h>

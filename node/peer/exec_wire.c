@@ -1,3 +1,4 @@
+/* node/peer/exec_wire.c - Encodes and decodes the frames of a command in another node's task. */
 #include "node/peer/exec_wire.h"
 
 #include "base/err.h"

@@ -1,3 +1,5 @@
+/* node/peer/files_call.c - Carries out an operation on a container's files that is given as a
+ * value. */
 #include "node/peer/files_call.h"
 
 void files_call_run(struct runtime *rt, const char *id, const struct files_call *call)

@@ -1,3 +1,5 @@
+/* node/peer/files_relay.c - Passes an archive of a task's files between a socket and another
+ * node. */
 #include "node/peer/files_relay.h"
 
 #include <errno.h>

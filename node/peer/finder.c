@@ -1,3 +1,4 @@
+/* node/peer/finder.c - Implements the search for the manager that this node's agent talks to. */
 #include "node/peer/finder.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* node/peer/grants.c - Asks a manager for the grant of a credential, and answers such requests. */
 #include "node/peer/grants.h"
 
 #include <stdlib.h>

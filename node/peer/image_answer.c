@@ -1,3 +1,5 @@
+/* node/peer/image_answer.c - Finds the digest and platforms that an image's name has on this
+ * node. */
 #include "node/peer/image_answer.h"
 
 #include <errno.h>

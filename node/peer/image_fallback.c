@@ -1,3 +1,5 @@
+/* node/peer/image_fallback.c - Decides whether nodes may resolve a tag that its registry did
+ * not. */
 #include "node/peer/image_fallback.h"
 
 #include "base/err.h"

@@ -1,3 +1,4 @@
+/* node/peer/image_relay.c - Lines up the nodes that want one blob, so that each serves the next. */
 #include "node/peer/image_relay.h"
 
 #include <stdio.h>

@@ -1,3 +1,5 @@
+/* node/peer/image_search.c - Chooses the nodes to ask for an image, and the one to fetch it
+ * from. */
 #include "node/peer/image_search.h"
 
 #include <errno.h>

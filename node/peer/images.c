@@ -1,4 +1,5 @@
-/* What fetches and resolutions share: the list of peers and the timer. */
+/* node/peer/images.c - Keeps what all fetches of images from other nodes and all lookups of their
+ * names share: the list of peers and the timer. */
 #include "node/peer/images.h"
 
 #include <errno.h>

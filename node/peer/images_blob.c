@@ -1,4 +1,6 @@
-/* Bytes arrive in pieces of at most a window's size. They are written one piece at a time, and the
+/* node/peer/images_blob.c - Fetches one blob of an image from another node.
+ *
+ * Bytes arrive in pieces of at most a window's size. They are written one piece at a time, and the
  * next one waits in the stream.
  *
  * For a large blob the source is first asked which node relays it (image_relay.h). If the relay fails,

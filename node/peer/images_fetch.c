@@ -1,9 +1,12 @@
-/* A fetch, step by step:
+/* node/peer/images_fetch.c - Fetches an image from other nodes, or else from its registry, in these
+ * steps:
+ *
  *     search    which node has the reference?                          image_search.h
  *     missing   which blobs of its manifest are not on this node?
  *     blobs     one after the other from that node, and from other nodes that have the image
  *     register  the layers, unpacked as they arrived, are checked; the image is named
  *     pull      from a registry, if no node has it; in a large cluster also during the search
+ *
  * An error of the other node leads back to the search, an error of this one ends the fetch. */
 #include <errno.h>
 #include <stdio.h>

@@ -1,5 +1,6 @@
-/* Copies of a built image on the other managers, so that it outlives the node that has built it. Each
- * fetches it and gives it its tag, which also keeps it from being removed as an unused copy. */
+/* node/peer/images_keep.c - Copies a built image to the other managers, so that it outlives the
+ * node that has built it. Each fetches it and gives it its tag, which also keeps it from being
+ * removed as an unused copy. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

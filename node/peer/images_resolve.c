@@ -1,4 +1,5 @@
-/* What a reference means: its registry is asked, and at the same time all nodes.
+/* node/peer/images_resolve.c - Finds the digest that an image's reference means, by asking its
+ * registry and, at the same time, all nodes.
  *
  *     the registry answers             its answer counts
  *     it fails                         the latest answer of the nodes counts, once all have answered

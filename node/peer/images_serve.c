@@ -1,4 +1,5 @@
-/* Answers to peers: a digest, what a reference means, who relays a blob, or the bytes of a blob. */
+/* node/peer/images_serve.c - Answers other nodes' requests about images: for the digest of an image
+ * that is here, for what a reference means, for the node that relays a blob, or for a blob's bytes. */
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,3 +1,4 @@
+/* node/peer/reports.c - Requests and serves the health reports of nodes and their tasks' usage. */
 #include "node/peer/reports.h"
 
 #include <stdlib.h>

@@ -1,3 +1,4 @@
+/* node/peer/requests.c - Holds the table of requests between nodes, and sends and serves them. */
 #include "node/peer/requests.h"
 
 #include <errno.h>

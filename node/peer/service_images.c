@@ -1,3 +1,4 @@
+/* node/peer/service_images.c - Requests and serves the set of images that the services need. */
 #include "node/peer/service_images.h"
 
 #include <stdlib.h>

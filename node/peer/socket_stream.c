@@ -1,3 +1,5 @@
+/* node/peer/socket_stream.c - Copies bytes both ways between a socket and a stream between
+ * nodes. */
 #include "node/peer/socket_stream.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* node/peer/stream.c - Implements one end of a request between nodes, with a queue each way. */
 #include "node/peer/stream.h"
 
 #include "base/err.h"

@@ -1,6 +1,6 @@
-/* The client's end. Frames from the node are passed on as they arrive; while the client is slow
- * they stay here and the window stays closed. on_end is called after everything before it was
- * passed on. */
+/* node/peer/task_exec.c - Runs a command in a task of any node; this is the client's end of the
+ * stream. Frames from the node are passed on as they arrive; while the client is slow they stay
+ * here and the window stays closed. on_end is called after everything before it was passed on. */
 #include "node/peer/task_exec.h"
 
 #include <errno.h>

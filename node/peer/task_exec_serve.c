@@ -1,4 +1,6 @@
-/* The serving end. A command whose client has disconnected is killed, unless it is detached. */
+/* node/peer/task_exec_serve.c - Runs a command in a task of this node for a client on any node;
+ * this is the serving end of the stream. A command whose client has disconnected is killed, unless
+ * it is detached. */
 #include <errno.h>
 #include <stdlib.h>
 

@@ -1,4 +1,6 @@
-/* The client's end. The result is reported when the relay has closed, so the whole archive is in the socket. */
+/* node/peer/task_files.c - Reaches the files of a task on any node; this is the client's end of the
+ * stream. The result is reported when the relay has closed, so the whole archive is in the
+ * socket. */
 #include "node/peer/task_files.h"
 
 #include <errno.h>

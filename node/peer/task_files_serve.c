@@ -1,5 +1,6 @@
-/* The serving end. The runtime has one end of a socket pair and the relay the other, so a lost stream
- * stops the copy. The result follows the last byte of the archive. */
+/* node/peer/task_files_serve.c - Serves the files of a task of this node to a client on any node.
+ * The runtime has one end of a socket pair and the relay the other, so a lost stream stops the
+ * copy. The result follows the last byte of the archive. */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/socket.h>

@@ -1,3 +1,4 @@
+/* node/peer/task_logs.c - Reads the logs of tasks on any node, and serves those of this node. */
 #include "node/peer/task_logs.h"
 
 #include <errno.h>

@@ -1,3 +1,5 @@
+/* node/peer/task_stream.c - Sends a command's input, output and result to another node as
+ * frames. */
 #include "node/peer/task_stream.h"
 
 /* `rc` is that of filling `frames`, which is freed. */

@@ -1,5 +1,9 @@
-/* A file travels in pieces, one question each, so a source that is away for a moment costs nothing: the
- * leader's next order continues where it has stopped. It is stored only if it has the order's digest. */
+/* node/maintenance/download.c - Fetches a release file for an upgrade from the manager that has it,
+ * and serves such files to other nodes.
+ *
+ * A file travels in pieces, one request each, so a source that is away for a moment costs nothing:
+ * the leader's next command continues where it has stopped. It is stored only if it has the
+ * command's digest. */
 #include <stdio.h>
 #include <stdlib.h>
 

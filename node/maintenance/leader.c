@@ -1,4 +1,5 @@
-/* Runs the conductor while this node leads and a run is in progress. */
+/* node/maintenance/leader.c - Runs the coordinator of an upgrade or reboot of the cluster, while
+ * this node leads and one is in progress. */
 #include <stdlib.h>
 
 #include "base/err.h"

@@ -1,3 +1,4 @@
+/* node/maintenance/machine.c - Carries out the steps of an upgrade or a reboot on this machine. */
 #include "node/maintenance/machine.h"
 
 #include <errno.h>

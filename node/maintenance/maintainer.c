@@ -1,3 +1,5 @@
+/* node/maintenance/maintainer.c - Opens and closes the upgrade agent, which does this node's part
+ * in upgrades and reboots. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

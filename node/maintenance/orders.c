@@ -1,4 +1,5 @@
-/* Answers the orders of managers. All but fetching are carried out on a worker thread, one at a time. */
+/* node/maintenance/orders.c - Answers the commands that managers send to this node during an
+ * upgrade or a reboot. All but fetching are carried out on a worker thread, one at a time. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,7 @@
-/* Two small flows on streams: the follower's and the leader's side of a request. Each is on a list of
- * its struct forward, so that forward_close() finds the requests in progress. */
+/* node/manager/forward.c - Forwards a follower's proposals to the leader, and serves them there.
+ *
+ * Each side of a request is a small flow on a stream. Each is on a list of its struct forward, so
+ * that forward_close() finds the requests in progress. */
 #include "node/manager/forward.h"
 
 #include <errno.h>

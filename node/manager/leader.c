@@ -1,5 +1,6 @@
-/* The leader's turn, from uv_prepare: control, then the dispatcher, then Raft's members. Plans go
- * through the log like requests. The turn of another manager only keeps its dispatcher ready to lead. */
+/* node/manager/leader.c - Runs the leader's reconcile pass, from uv_prepare: first the decisions of
+ * node/control, then the dispatcher, then changes of Raft's members. Plans go through the log like
+ * requests. On any other manager the pass only keeps the dispatcher ready to lead. */
 #include "base/err.h"
 #include "base/log.h"
 #include "node/manager/manager_impl.h"

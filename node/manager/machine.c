@@ -1,5 +1,6 @@
-/* The state machine behind the log: entries change the store, and a worker writes the changed objects
- * to LMDB in batches. Changes during a write make the next batch. */
+/* node/manager/machine.c - Applies the entries of the Raft log to a manager's store of objects. A
+ * worker thread writes the changed objects to LMDB in batches. Changes during a write make the next
+ * batch. */
 #include <errno.h>
 
 #include "base/check.h"

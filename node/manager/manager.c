@@ -1,5 +1,5 @@
-/* Opens and closes the parts of a manager; reads. The work between: machine.c, route.c, request.c,
- * leader.c. */
+/* node/manager/manager.c - Opens and closes the parts of a manager, and answers questions about its
+ * state. The work in between is in machine.c, route.c, request.c and leader.c. */
 #include "node/manager/manager.h"
 #include "base/sys/clock.h"
 #include "base/sys/state_file.h"

@@ -1,4 +1,5 @@
-/* Compares Raft's members with the store's nodes. The context of a member is its node's id. */
+/* node/manager/membership.c - Compares Raft's members with the nodes in the store, to find the next
+ * change of members. The context of a member is its node's id. */
 #include "node/manager/membership.h"
 
 #include <errno.h>

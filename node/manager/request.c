@@ -1,7 +1,9 @@
-/* Proposals and reads, from the call to the outcome. A follower forwards a proposal to the leader and
- * waits until it has applied the change itself. A forwarded proposal is never forwarded again. If a
- * leader refuses a request because it is stepping down, the manager that got the request first sends
- * it to the next leader. A leader's own plan is not retried: the next leader makes its own. */
+/* node/manager/request.c - Follows a manager's proposals and reads from the call to the outcome.
+ *
+ * A follower forwards a proposal to the leader and waits until it has applied the change itself. A
+ * forwarded proposal is never forwarded again. If a leader refuses a request because it is stepping
+ * down, the manager that got the request first sends it to the next leader. A leader's own plan is
+ * not retried: the next leader makes its own. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,7 @@
-/* Raft's messages on the links. Raft identifies members by a number, links by the node's id: that id
- * is the member's context in Raft's configuration. Messages carry the sender's number, because a new
- * manager gets messages of the leader before it has the configuration. */
+/* node/manager/route.c - Sends and receives Raft's messages on the links between managers. Raft
+ * identifies members by a number, links by the node's id: that id is the member's context in Raft's
+ * configuration. Messages carry the sender's number, because a new manager gets messages of the
+ * leader before it has the configuration. */
 #include <stdlib.h>
 #include <string.h>
 

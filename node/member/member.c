@@ -1,5 +1,6 @@
-/* Start of the program, when the node is or is not a member already, and the functions that read.
- * Becoming a member: member_init.c, member_join.c; leaving: member_leave.c. */
+/* node/member/member.c - Sets up this node's membership at the start of the program, whether or not
+ * the node is in a cluster already, and has the functions that read it. A node becomes a member in
+ * member_init.c or member_join.c, and leaves in member_leave.c. */
 #include "node/member/member.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* Where this node is: for other nodes, for its listeners, and for container traffic.
+/* node/member/member_address.c - Determines this node's addresses: for other nodes, for its
+ * listeners, and for container traffic.
  *
  * What the user wrote is kept and resolved again at every start, because the machine may have moved.
  * The daemon's options come first, then what was given at init or join, then the only address. If that

@@ -1,4 +1,5 @@
-/* Backups of this manager, and a cluster from a backup.
+/* node/member/member_backup.c - Drafts backups of this manager, and restores a cluster from a
+ * backup.
  *
  *     member_restore -> the store is written -> the parts are opened, with a manager whose new log
  *                       continues after the store -> it leads -> the identity is saved: active

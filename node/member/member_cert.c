@@ -1,4 +1,4 @@
-/* This node's certificate.
+/* node/member/member_cert.c - Renews this node's certificate.
  *
  * renewal.h decides when a new one is due. A manager has the root CA key and signs its own
  * certificate; a worker requests one from a manager. The old one is used until the new one is on

@@ -1,4 +1,6 @@
-/* Claims of standalone containers travel in this node's description; the answers in its cluster record. */
+/* node/member/member_claims.c - Asks the managers for the addresses of standalone containers on
+ * networks of the cluster. These claims travel in this node's description, and the answers in its
+ * cluster record. */
 #include "node/member/member_impl.h"
 
 int member_describe_claims(const struct member *m, struct node_description *out)

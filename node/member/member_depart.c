@@ -1,5 +1,6 @@
-/* Before a node leaves or shuts down, it asks the managers to drain it, and waits while its tasks may
- * still get requests: docs/decisions/draining.md. The agent decides for how long. */
+/* node/member/member_depart.c - Drains this node before it leaves or shuts down: it asks the
+ * managers to do so, and waits while its tasks may still get requests (docs/decisions/draining.md).
+ * The agent decides for how long. */
 #include "base/err.h"
 #include "base/log.h"
 #include "node/member/member_impl.h"

@@ -1,4 +1,5 @@
-/* Gossip for nodes that its own UDP does not reach.
+/* node/member/member_detour.c - Carries gossip to the nodes that gossip's own UDP packets do not
+ * reach.
  *
  * A node that is new or suspected gets each packet twice: at its address, and by a detour, which is the
  * overlay's path to it or else the links. When both copies arrive it says so, and the detour ends. So

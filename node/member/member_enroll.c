@@ -1,4 +1,5 @@
-/* Enrolment, on a manager: a new node, or a new certificate for a known one. */
+/* node/member/member_enroll.c - Decides on a manager whether a new node may join or a known one
+ * gets a new certificate, and signs the certificate. */
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>

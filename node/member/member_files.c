@@ -1,7 +1,10 @@
-/* The files of a member, below <state_dir>:
+/* node/member/member_files.c - Reads, writes and deletes the files that this node has as a member
+ * of a cluster. They are below <state_dir>:
+ *
  *     node/     identity: keys, certificate, roots (identity.h)
  *     member/   file "member" (struct member_file), file "data-key" (with autolock: in node/)
  *     raft/ store/   of a manager     agent/   the assignment     overlay/   its epoch
+ *
  * A node is a member if its identity has a certificate. It is written last at init and join, and
  * removed first when the node leaves. */
 #include "node/member/member_impl.h"

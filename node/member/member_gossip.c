@@ -1,4 +1,5 @@
-/* Gossip's notices about other nodes, and its configuration: keys, certificate, boot epoch. */
+/* node/member/member_gossip.c - Configures this node's gossip with its keys, certificate and boot
+ * epoch, and acts on gossip's notices about other nodes. */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,3 +1,5 @@
+/* node/member/member_grants.c - Looks up the grant of a client's credential, as the leader has
+ * it. */
 #include "node/member/member_grants.h"
 
 #include <stdlib.h>

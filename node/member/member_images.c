@@ -1,4 +1,5 @@
-/* Which images the services need: from the store of this manager, or from the one that serves this worker. */
+/* node/member/member_images.c - Finds out which images the cluster's services need, from the store
+ * of this manager, or from the manager that serves this worker. */
 #include "base/err.h"
 #include "node/member/member_impl.h"
 #include "node/object/sidecar.h"

@@ -1,4 +1,5 @@
-/* Joins a cluster: requests a certificate with a token, then opens the parts. */
+/* node/member/member_join.c - Joins a cluster: it requests a certificate with a token, then opens
+ * the parts of the daemon that exist only in a cluster. */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>

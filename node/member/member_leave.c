@@ -1,5 +1,6 @@
-/* Leaving. After member_depart(), a worker stops its remaining tasks, then leaves. A manager is first
- * demoted, while it can still vote for that:
+/* node/member/member_leave.c - Takes this node out of its cluster. After member_depart(), a worker
+ * stops its remaining tasks, then leaves. A manager is first demoted, while it can still vote for
+ * that:
  *
  *     LEAVE_DEMOTING   its role in the store becomes worker; refused for the last manager
  *     LEAVE_LET_GO     the leader, if need be a new one, removes it from raft's members

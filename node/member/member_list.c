@@ -1,3 +1,4 @@
+/* node/member/member_list.c - Keeps the list of the cluster's members, and admits peers by it. */
 #include "node/member/member_list.h"
 
 #include <stdlib.h>

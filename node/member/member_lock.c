@@ -1,6 +1,7 @@
-/* Autolock. While it is on, a manager's keys are encrypted on disk with the cluster's unlock key,
- * which is in the store and in the memory of managers only. After a start the node is locked: it
- * runs the containers that it has, and does nothing else until a user brings the key.
+/* node/member/member_lock.c - Implements autolock, which protects a manager's state on disk. While
+ * it is on, a manager's keys are encrypted on disk with the cluster's unlock key, which is in the
+ * store and in the memory of managers only. After a start the node is locked: it runs the
+ * containers that it has, and does nothing else until a user brings the key.
  *
  *     the file node/keys     the node's own keys, and the data key, encrypted with the unlock key
  *     the data key           encrypts Raft's log, the store with the CA key, the saved assignment

@@ -1,5 +1,5 @@
-/* The parts that exist only in a cluster, opened in the order of their dependencies and closed in
- * reverse:
+/* node/member/member_parts.c - Opens the parts of the daemon that exist only in a cluster, in the
+ * order of their dependencies, and closes them in reverse:
  *
  *     overlay, services <- links <- gossip, host, images <- manager
  *

@@ -1,5 +1,6 @@
-/* Joins the overlay's paths and the links: each carries for the other what cannot go directly, and
- * learns the addresses that the other has found. Also follows this node's own address. */
+/* node/member/member_paths.c - Joins the overlay network's paths and the links between nodes: each
+ * carries for the other what cannot go directly, and learns the addresses that the other has found.
+ * This file also follows changes of this node's own address. */
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>

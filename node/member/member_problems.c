@@ -1,5 +1,5 @@
-/* What this node knows about its own condition. It is part of its description, so every manager can show
- * it, and the scheduler can use it. */
+/* node/member/member_problems.c - Collects what this node knows about its own problems. They are
+ * part of its description, so every manager can show them, and the scheduler can use them. */
 #include <string.h>
 
 #include "base/err.h"

@@ -1,4 +1,5 @@
-/* See member_rekey.h. The steps after the change of node/keys can be repeated from the first. */
+/* node/member/member_rekey.c - Encrypts a manager's stored state with a new data key. The steps
+ * after the change of node/keys can be repeated from the first. */
 #include "node/member/member_rekey.h"
 
 #include <assert.h>

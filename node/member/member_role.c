@@ -1,4 +1,5 @@
-/* Admission of peers, and this node's own role. */
+/* node/member/member_role.c - Decides which peers this node admits to its links, and makes the node
+ * a manager or a worker when the cluster changes its role. */
 #include <string.h>
 
 #include "base/err.h"

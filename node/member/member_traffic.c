@@ -1,4 +1,5 @@
-/* Frames of the dispatch channel, and events of links. */
+/* node/member/member_traffic.c - Passes the frames of the dispatch channel between agents and
+ * managers, and handles the events of this node's links to other nodes. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,6 @@
-/* This node's named volumes are part of its description. They are listed when one is created or removed,
- * and measured now and then; the runtime does both on its threads. */
+/* node/member/member_volumes.c - Keeps the list of this node's named volumes in its description.
+ * They are listed when one is created or removed, and measured now and then; the runtime does both
+ * on its threads. */
 #include <stdlib.h>
 #include <string.h>
 

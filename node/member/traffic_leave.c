@@ -1,4 +1,5 @@
-/* node/member/traffic_leave.c - The process that carries this node's traffic while no daemon runs. */
+/* node/member/traffic_leave.c - Forks the process that carries the network traffic of this node's
+ * containers while no daemon runs. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -1,3 +1,5 @@
+/* node/maintenance/shelf/shelf.c - Stores and verifies the release files in this node's package
+ * cache. */
 #include "node/maintenance/shelf/shelf.h"
 
 #include <fcntl.h>

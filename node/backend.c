@@ -1,4 +1,5 @@
-/* An adapter without decisions of its own. */
+/* node/backend.c - Implements the API's table of functions by calling this node's membership of the
+ * cluster. It is an adapter without decisions of its own. */
 #include "node/backend.h"
 
 #include <stdio.h>

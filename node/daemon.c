@@ -1,6 +1,9 @@
-/* Runtime, membership and API on one loop. SIGTERM and SIGINT stop the daemon gracefully: a leader
- * transfers its leadership, containers keep running. A second signal exits at once. SIGPWR
- * announces a host shutdown: the managers are told, containers stop, then the daemon does. */
+/* node/daemon.c - Runs the daemon: the container runtime, the membership of the cluster and the
+ * API, all on one event loop.
+ *
+ * SIGTERM and SIGINT stop the daemon gracefully: a leader transfers its leadership, containers keep
+ * running. A second signal exits at once. SIGPWR announces a host shutdown: the managers are told,
+ * containers stop, then the daemon does. */
 #include "node/daemon.h"
 #include "base/sys/clock.h"
 #include "base/sys/state_file.h"

@@ -1,3 +1,4 @@
+/* node/daemon_config.c - Finds and loads the daemon's configuration file. */
 #include "node/daemon_config.h"
 
 #include <errno.h>

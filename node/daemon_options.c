@@ -1,3 +1,4 @@
+/* node/daemon_options.c - Turns the options of `shoal daemon` into its settings. */
 #include "node/daemon_options.h"
 
 #include <stdio.h>

@@ -1,3 +1,4 @@
+/* node/leftovers.c - Removes what a stopped daemon has left on the host for the next one. */
 #include "node/leftovers.h"
 
 #include <errno.h>

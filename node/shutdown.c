@@ -1,4 +1,7 @@
-/* The state lock shows whether a daemon runs. If this process gets it, no daemon uses the
+/* node/shutdown.c - Carries out `shoal daemon --shut-down`, which stops everything of Shoal on this
+ * host.
+ *
+ * The state lock shows whether a daemon runs. If this process gets it, no daemon uses the
  * containers, and this process may open the runtime. */
 #include "node/shutdown.h"
 

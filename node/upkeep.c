@@ -1,4 +1,5 @@
-/* Connects the parts; they make the decisions. */
+/* node/upkeep.c - Starts and stops the daemon's periodic tasks. This file only connects them; they
+ * make the decisions. */
 #include "node/upkeep.h"
 
 #include <errno.h>

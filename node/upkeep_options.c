@@ -1,3 +1,4 @@
+/* node/upkeep_options.c - Reads the options that configure the daemon's periodic tasks. */
 #include "node/upkeep_options.h"
 
 #include <stdio.h>

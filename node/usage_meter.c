@@ -1,4 +1,6 @@
-/* A round reads one container after the other, so it takes one thread of the pool at most. Without
+/* node/usage_meter.c - Samples the CPU and memory use of this node's tasks.
+ *
+ * A round reads one container after the other, so it takes one thread of the pool at most. Without
  * memory a sample is missing, and nothing else depends on it. */
 #include "node/usage_meter.h"
 

@@ -1,4 +1,6 @@
-/* record -> msgpack -> zstd -> XChaCha20-Poly1305, after a header that is authenticated with it. */
+/* node/backup/backup.c - Encodes and decodes a backup of the cluster. Its record is encoded as
+ * msgpack, compressed with zstd and encrypted with XChaCha20-Poly1305, after a header that is
+ * authenticated with it. */
 #include "node/backup/backup.h"
 
 #include <sodium.h>

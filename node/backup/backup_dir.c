@@ -1,3 +1,5 @@
+/* node/backup/backup_dir.c - Keeps a manager's scheduled backups in a directory, and removes the
+ * oldest. */
 #include "node/backup/backup_dir.h"
 
 #include <dirent.h>

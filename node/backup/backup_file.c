@@ -1,3 +1,4 @@
+/* node/backup/backup_file.c - Reads and writes the file of a backup of the cluster. */
 #include "node/backup/backup_file.h"
 
 #include <fcntl.h>

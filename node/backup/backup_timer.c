@@ -1,4 +1,6 @@
-/* timer -> refresh -> draft -> a worker thread writes it, if it is due -> timer
+/* node/backup/backup_timer.c - Makes a manager's scheduled backups of the cluster, in this cycle:
+ *
+ *     timer -> refresh -> draft -> a worker thread writes it, if it is due -> timer
  *
  * Only the worker touches the directory, which may be on a slow network file system. */
 #include "node/backup/backup_timer.h"

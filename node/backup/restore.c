@@ -1,3 +1,5 @@
+/* node/backup/restore.c - Adapts a backup's objects to a cluster that continues with one
+ * manager. */
 #include "node/backup/restore.h"
 
 static int make_only_manager(struct transaction *t, const struct node *n, uint64_t raft_id)

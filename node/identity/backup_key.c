@@ -1,3 +1,4 @@
+/* node/identity/backup_key.c - Derives, prints and parses the key that encrypts backups. */
 #include "node/identity/backup_key.h"
 
 #include <sodium.h>

@@ -1,4 +1,4 @@
-/* node/identity/ca.c - see ca.h. */
+/* node/identity/ca.c - Implements the cluster's certificate authority, which signs for nodes. */
 #include "node/identity/ca.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* node/identity/cert.c - see cert.h.
+/* node/identity/cert.c - Encodes and verifies the certificates by which nodes prove their identity.
  *
  * What is signed is a hash over a domain, a NUL and the canonical bytes of the certificate with its
  * signature set to zeros. Decoding and encoding again gives the same bytes or, if something

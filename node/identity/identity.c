@@ -1,4 +1,5 @@
-/* node/identity/identity.c - A node's keys; the disk is in identity_file.c. */
+/* node/identity/identity.c - Makes and holds a node's keys in memory. node/link/identity_file.c
+ * keeps them on disk. */
 #include "node/identity/identity.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* node/identity/renewal.c - see renewal.h. */
+/* node/identity/renewal.c - Computes when a node asks for a new certificate. */
 #include "node/identity/renewal.h"
 
 #include <string.h>

@@ -1,5 +1,9 @@
-/* A secret is: the low 16 bits of its expiry in seconds, the nonce, and 80 bits of a keyed hash of the
- * whole expiry and the nonce. The checker completes the expiry to the time nearest to its own. */
+/* node/identity/single_use.c - Makes and checks the secrets of join tokens that admit only one
+ * node.
+ *
+ * A secret is: the low 16 bits of its expiry in seconds, the nonce, and 80 bits of a keyed hash of
+ * the whole expiry and the nonce. The checker completes the expiry to the time nearest to its
+ * own. */
 #include "node/identity/single_use.h"
 
 #include <sodium.h>

@@ -1,4 +1,4 @@
-/* node/identity/token.c - see token.h.
+/* node/identity/token.c - Prints and parses the tokens with which nodes join a cluster.
  *
  * Base 36 has no power of two in it, so the numbers are converted as wholes: repeated division
  * of the big-endian bytes by 36, and back by multiplication. 36^50 > 2^256 and 36^25 > 2^128, so

@@ -1,3 +1,4 @@
+/* node/identity/unlock_key.c - Prints and parses the key that unlocks a manager under autolock. */
 #include "node/identity/unlock_key.h"
 
 #include <assert.h>

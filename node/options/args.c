@@ -1,3 +1,4 @@
+/* node/options/args.c - Parses a command's options and arguments by its table. */
 #include "node/options/args.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* node/options/complete.c - Computes a shell's completions from the tables of the commands. */
 #include "node/options/complete.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* node/options/config.c - Parses a configuration file by the table of a command's options. */
 #include "node/options/config.h"
 
 #include <ctype.h>

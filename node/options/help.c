@@ -1,3 +1,4 @@
+/* node/options/help.c - Prints --help and the manual page from the tables of the commands. */
 #include "node/options/help.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* node/release/installer.c - Embeds the script packaging/shoal-install in the program. */
 #include "node/release/installer.h"
 
 __asm__(".pushsection .rodata\n"

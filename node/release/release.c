@@ -1,3 +1,4 @@
+/* node/release/release.c - Parses the names of release files, and chooses one for a machine. */
 #include "node/release/release.h"
 
 #include <stdio.h>

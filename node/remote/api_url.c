@@ -1,3 +1,4 @@
+/* node/remote/api_url.c - Parses the address of a node's API: a socket's path, ssh:// or tcp://. */
 #include "node/remote/api_url.h"
 
 #include <stdbool.h>

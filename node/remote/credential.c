@@ -1,3 +1,4 @@
+/* node/remote/credential.c - Reads, writes and hashes access tokens and SSH keys. */
 #include "node/remote/credential.h"
 
 #include <sodium.h>

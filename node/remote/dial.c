@@ -1,3 +1,4 @@
+/* node/remote/dial.c - Connects a client to a node's API, directly or through a child process. */
 #include "node/remote/dial.h"
 
 #include <fcntl.h>

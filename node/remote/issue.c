@@ -1,4 +1,5 @@
-/* Keys are P-256, which every Docker client accepts. */
+/* node/remote/issue.c - Makes the certificates for access to the API over TLS. Keys are P-256,
+ * which every Docker client accepts. */
 #include "node/remote/issue.h"
 
 #include <arpa/inet.h>

@@ -1,3 +1,4 @@
+/* node/remote/listener.c - Accepts TCP connections on the event loop, with or without TLS. */
 #include "node/remote/listener.h"
 
 #include <openssl/err.h>

@@ -1,3 +1,4 @@
+/* node/remote/relay.c - Copies bytes both ways between a TLS connection and a plain socket. */
 #include "node/remote/relay.h"
 
 #include <errno.h>

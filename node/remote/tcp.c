@@ -1,3 +1,4 @@
+/* node/remote/tcp.c - Opens TCP sockets for addresses that are given as text. */
 #include "node/remote/tcp.h"
 
 #include <errno.h>

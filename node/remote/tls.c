@@ -1,3 +1,5 @@
+/* node/remote/tls.c - Sets up TLS for remote access to the API, from a directory of
+ * certificates. */
 #include "node/remote/tls.h"
 
 #include <errno.h>

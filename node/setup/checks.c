@@ -1,3 +1,4 @@
+/* node/setup/checks.c - Decides whether a machine can become a node, from what it reports. */
 #include "node/setup/checks.h"
 
 #include <inttypes.h>

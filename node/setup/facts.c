@@ -1,3 +1,4 @@
+/* node/setup/facts.c - Parses what a machine reports about itself before it is made a node. */
 #include "node/setup/facts.h"
 
 #include <stdio.h>

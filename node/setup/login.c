@@ -1,4 +1,5 @@
-/* Standard input and output of ssh are one socket. Its errors collect in a file in memory. */
+/* node/setup/login.c - Runs ssh for one step of making a machine a node. Standard input and output
+ * of ssh are one socket. Its errors collect in a file in memory. */
 #include "node/setup/login.h"
 
 #include <sodium.h>

@@ -1,3 +1,4 @@
+/* node/setup/packages.c - Finds the release files that the client can send to new machines. */
 #include "node/setup/packages.h"
 
 #include <fcntl.h>

@@ -1,4 +1,5 @@
-/* Logins run side by side in one poll(2) loop. Requests to the API are short, and block it. */
+/* node/setup/run.c - Carries out the steps that make machines nodes of a cluster. Logins run side
+ * by side in one poll(2) loop. Requests to the API are short, and block it. */
 #include "node/setup/run.h"
 
 #include <stdarg.h>

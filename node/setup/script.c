@@ -1,3 +1,5 @@
+/* node/setup/script.c - Embeds machine.sh, and builds from it the script for one step of a
+ * machine's setup. */
 #include "node/setup/script.h"
 
 #include <stdio.h>

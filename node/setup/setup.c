@@ -1,3 +1,5 @@
+/* node/setup/setup.c - Decides the next step for each machine that is being made a node. setup.h
+ * has the phases. */
 #include "node/setup/setup.h"
 
 #include "base/check.h"

@@ -1,4 +1,5 @@
-/* Tables by id, indices by name, service and node, and an undo log for one transaction.
+/* node/store/store.c - Holds the cluster's objects in memory: in tables by id, with indices by
+ * name, service and node, and an undo log for one transaction.
  *
  * Changes are applied one by one; if one is refused, the previous ones are undone in reverse order.
  * Objects that a transaction replaced or removed are freed by the next apply, because its changes

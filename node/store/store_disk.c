@@ -1,5 +1,8 @@
-/* One LMDB database: key = kind, id; value = nonce, sealed object. The key of kind 0 holds the
- * applied index. No MDB_WRITEMAP: a stray pointer of ours must not reach the file. */
+/* node/store/store_disk.c - Keeps an encrypted copy of a manager's objects in one LMDB database.
+ *
+ * A key is the object's kind and id; a value is a nonce and the encrypted object. The key of kind 0
+ * holds the applied index. MDB_WRITEMAP is not used, because a stray pointer of ours must not reach
+ * the file. */
 #include "node/store/store_disk.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* node/translate/placeholders.c - The members that node/translate/translate.c expands. */
+/* node/translate/placeholders.c - Checks the templates in those fields of a service's spec that
+ * node/translate/translate.c expands. */
 #include "node/translate/placeholders.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
-/* Members of the same name are carried over; the others are translated here. What both sides
- * leave empty is the image's or the runtime's default. */
+/* node/translate/translate.c - Translates a task into the runtime's spec of a container. Fields of
+ * the same name are carried over; the others are translated here. What both sides leave empty is
+ * the image's or the runtime's default. */
 #include "node/translate/translate.h"
 
 #include <errno.h>

@@ -1,3 +1,5 @@
+/* node/translate/translate_access.c - Translates a task's privileges, devices and seccomp profile
+ * for the runtime. */
 #include "node/translate/translate_access.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* node/translate/translate_files.c - See translate_files.h. Those with a template are expanded for the task. */
+/* node/translate/translate_files.c - Translates a task's secrets and configs into files of its
+ * container. Those with a template are expanded for the task. */
 #include "node/translate/translate_files.h"
 
 #include <errno.h>

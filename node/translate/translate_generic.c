@@ -1,3 +1,5 @@
+/* node/translate/translate_generic.c - Gives a container the variables and devices of its task's
+ * generic resources. */
 #include "node/translate/translate_generic.h"
 
 #include <ctype.h>

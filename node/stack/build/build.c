@@ -1,4 +1,5 @@
-/* Three passes, so that nothing is built while another context cannot be read:
+/* node/stack/build/build.c - Gives an image to each service of a compose file that has `build`.
+ * There are three passes, so that nothing is built while another context cannot be read:
  *
  *     choose    whether the service's `image` is used as it is; else the name of what is built
  *     provide   that image: a service runs it, or a node has it, or it is built

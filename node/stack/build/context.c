@@ -1,5 +1,8 @@
-/* Files are visited in the order of their names' bytes, and links are not followed. The archive has
- * only what the rules have let through, so its own .dockerignore hides no more than the Dockerfile. */
+/* node/stack/build/context.c - Fingerprints and packs the files that an image is built from.
+ *
+ * Files are visited in the order of their names' bytes, and links are not followed. The archive has
+ * only what the rules have let through, so its own .dockerignore hides no more than the
+ * Dockerfile. */
 #include "node/stack/build/context.h"
 
 #include <archive.h>

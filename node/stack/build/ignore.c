@@ -1,5 +1,8 @@
-/* A rule is '+' (an exception) or '-', and a pattern without empty parts, "." and "..". Matching keeps
- * the set of places in the path that the pattern so far can end at, so that no pattern takes long. */
+/* node/stack/build/ignore.c - Matches paths against the rules of a .dockerignore.
+ *
+ * A rule is '+' (an exception) or '-', and a pattern without empty parts, "." and "..". Matching
+ * keeps the set of places in the path that the pattern so far can end at, so that no pattern takes
+ * long. */
 #include "node/stack/build/ignore.h"
 
 #include <ctype.h>

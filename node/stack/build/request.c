@@ -1,4 +1,5 @@
-/* The context is packed into a temporary file first, so that no image is built from a part of it. */
+/* node/stack/build/request.c - Asks a node to build one image of a stack. The context is packed
+ * into a temporary file first, so that no image is built from a part of it. */
 #include "node/stack/build/request.h"
 
 #include <errno.h>

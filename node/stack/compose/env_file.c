@@ -1,4 +1,5 @@
-/* Values are decoded in place, in a copy of the file: no escape is shorter than what it stands for. */
+/* node/stack/compose/env_file.c - Parses Compose's files of KEY=VALUE lines. Values are decoded in
+ * place, in a copy of the file: no escape is shorter than what it stands for. */
 #include "node/stack/compose/env_file.h"
 
 #include <string.h>

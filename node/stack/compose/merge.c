@@ -1,3 +1,5 @@
+/* node/stack/compose/merge.c - Normalizes the keys of compose files, and merges files and
+ * services. */
 #include "node/stack/compose/merge.h"
 
 #include <string.h>

@@ -1,5 +1,6 @@
-/* Recursive descent over libyaml's events. An anchor is known only once its value is complete, so no
- * value can contain itself. */
+/* node/stack/compose/parse.c - Parses the YAML of a compose file into a tree, by recursive descent
+ * over libyaml's events. An anchor is known only once its value is complete, so no value can
+ * contain itself. */
 #include "node/stack/compose/parse.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* node/stack/compose/project.c - Loads a project's compose files into one tree of values. */
 #include "node/stack/compose/project.h"
 
 #include <ctype.h>

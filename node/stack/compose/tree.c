@@ -1,3 +1,4 @@
+/* node/stack/compose/tree.c - Implements the tree that holds the values of compose files. */
 #include "node/stack/compose/tree.h"
 
 #include <stdarg.h>

@@ -1,3 +1,4 @@
+/* node/stack/compose/variables.c - Replaces $NAME and ${NAME} in the values of compose files. */
 #include "node/stack/compose/variables.h"
 
 #include <ctype.h>

@@ -1,4 +1,5 @@
-/* runtime/dockerfile/bases.h - Where a Dockerfile names images: FROM, COPY --from, RUN --mount. Pure. */
+/* runtime/dockerfile/bases.h - Finds where a Dockerfile names other images: in FROM, COPY --from and RUN
+ * --mount. Pure. */
 #ifndef RUNTIME_DOCKERFILE_BASES_H
 #define RUNTIME_DOCKERFILE_BASES_H
 

@@ -1,3 +1,4 @@
+/* node/api/http/tls_listener.c - Accepts TCP connections on the event loop, with or without TLS. */
 #include "node/api/http/tls_listener.h"
 
 #include <openssl/err.h>

@@ -174,16 +174,8 @@ static void hand_over(struct plan *p, struct volume *v)
     const struct backup_job *job = v->backup.job;
     const struct node *to = plan_get_node(p, &job->node_id);
 
-    if (!id_is_none(&v->node_id) && !id_equal(&v->node_id, &to->id)) {
-        struct volume_leftover *l = LIST_ADD(&v->leftovers);
-
-        if (l == NULL)
-            p->err = -ENOMEM;
-        else
-            *l = (struct volume_leftover){ .copy_id = fresh_id(p),
-                                           .node_id = v->node_id,
-                                           .action = COPY_DIVERGE };
-    }
+    if (!id_is_none(&v->node_id) && !id_equal(&v->node_id, &to->id))
+        volume_add_leftover(p, v, fresh_id(p), v->node_id, COPY_DIVERGE);
     volume_hand_over(p, v, to);
     v->state = VOLUME_HELD;
     v->backup.abandoned_at = v->abandoned_at;

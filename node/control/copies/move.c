@@ -64,24 +64,14 @@ bool volume_has_source(const struct plan *p, const struct volume *v)
            check_copies(plan_get_node(p, &v->node_id), &(struct fault){ "" }) == 0;
 }
 
-static void add_leftover(struct plan *p, struct volume *v, struct id node, enum copy_action action)
-{
-    struct volume_leftover *l = id_is_none(&node) ? NULL : LIST_ADD(&v->leftovers);
-
-    if (l != NULL)
-        *l = (struct volume_leftover){ .copy_id = v->move->copy.id,
-                                       .node_id = node,
-                                       .action = action };
-    else if (!id_is_none(&node))
-        p->err = -ENOMEM;
-}
-
 static void hand_over(struct plan *p, struct volume *v)
 {
     const struct id former = v->node_id;
     uint64_t size = v->size;
 
-    add_leftover(p, v, former, v->move->is_failover ? COPY_DIVERGE : COPY_RETIRE);
+    if (!id_is_none(&former))
+        volume_add_leftover(p, v, v->move->copy.id, former,
+                            v->move->is_failover ? COPY_DIVERGE : COPY_RETIRE);
     volume_hand_over(p, v, plan_get_node(p, &v->move->copy.node_id));
     v->state = VOLUME_HELD;
     v->size = size;
@@ -123,9 +113,10 @@ void move_end(struct plan *p, const struct group *g, const char *error)
         if (error == NULL)
             hand_over(p, v);
         else if (v->move->copy.phase == PHASE_INSTALLING)
-            add_leftover(p, v, v->move->copy.node_id,
-                         v->state == VOLUME_ABANDONED && !v->move->is_failover ? COPY_DIVERGE
-                                                                               : COPY_UNINSTALL);
+            volume_add_leftover(p, v, v->move->copy.id, v->move->copy.node_id,
+                                v->state == VOLUME_ABANDONED && !v->move->is_failover
+                                    ? COPY_DIVERGE
+                                    : COPY_UNINSTALL);
         else if (v->move->copy.phase == PHASE_LAST_PASS && v->move->copy.epoch == v->epoch &&
                  volume_has_source(p, v))
             volume_discard_copy(p, v, v->move->copy.id,

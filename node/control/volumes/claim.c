@@ -56,23 +56,29 @@ void volume_keep_leftovers(struct volume *v)
     }
 }
 
+struct volume_leftover *volume_add_leftover(struct plan *p, struct volume *v, struct id copy_id,
+                                            struct id node, enum copy_action action)
+{
+    struct volume_leftover *l = LIST_ADD(&v->leftovers);
+
+    if (l == NULL)
+        p->err = -ENOMEM;
+    else
+        *l = (struct volume_leftover){ .copy_id = copy_id, .node_id = node, .action = action };
+    return l;
+}
+
 void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, struct id node)
 {
     struct volume_leftover *l;
 
-    if (id_is_none(&copy_id))
-        return;
     for (size_t i = 0; i < v->leftovers.count; i++)
         if (id_equal(&v->leftovers.items[i].copy_id, &copy_id) &&
             id_equal(&v->leftovers.items[i].node_id, &node))
-            return; /* of a failed failover; its end decides */
-    l = LIST_ADD(&v->leftovers);
-    if (l == NULL)
-        p->err = -ENOMEM;
-    else
-        *l = (struct volume_leftover){
-            .copy_id = copy_id, .node_id = node, .action = COPY_RECEIVE, .discards = true
-        };
+            return; /* a failed failover has left this copy, and the end of that order decides */
+    if (!id_is_none(&copy_id) &&
+        (l = volume_add_leftover(p, v, copy_id, node, COPY_RECEIVE)) != NULL)
+        l->discards = true;
 }
 
 void volume_discard_standby(struct plan *p, struct volume *v)

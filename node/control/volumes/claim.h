@@ -25,6 +25,11 @@ void volume_abandon(struct volume *v, wall_ns now);
 /* The holder's data is gone, so what other nodes were to put away or delete may be all that is left. */
 void volume_keep_leftovers(struct volume *v);
 
+/* Orders a node to put its data of that name away; the order stands until the node reports success. `v` is
+ * being edited in `p`. Returns the new entry of `v`, or NULL if memory is short. */
+struct volume_leftover *volume_add_leftover(struct plan *p, struct volume *v, struct id copy_id,
+                                            struct id node, enum copy_action action);
+
 /* Has a node delete a copy; without this, it keeps a complete one as a volume. Only for a copy that a user
  * has given up, or of which a newer whole one was seen. `v` is being edited in `p`. */
 void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, struct id node);

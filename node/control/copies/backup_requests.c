@@ -235,7 +235,7 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
     if (rc < 0)
         return rc;
     if (v->backup.job != NULL && v->backup.job->step == BACKUP_SAVING)
-        backup_end(p, v, "it was cancelled by a restore");
+        backup_machine.fail(p, v, "it was cancelled by a restore");
     rc = check_restore(p, v, r, why);
     if (rc < 0)
         return rc;

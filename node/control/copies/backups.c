@@ -152,7 +152,8 @@ static void note_attempt(struct plan *p, struct volume_backup *b, const char *er
     copy_set_error(p, &b->error, error);
 }
 
-void backup_end(struct plan *p, struct volume *v, const char *error)
+/* `error` is "" after a success. */
+static void end(struct plan *p, struct volume *v, const char *error)
 {
     struct volume_backup *b = &v->backup;
 
@@ -185,91 +186,73 @@ static void hand_over(struct plan *p, struct volume *v)
 
 static void take_listing(struct plan *p, struct volume_backup *b, const struct copy_report *r)
 {
-    struct volume_backup listed = { .snapshots = r->snapshots }, copy;
+    struct volume_backup old = { .snapshots = b->snapshots }, copy;
 
-    if (fields_copy(&volume_backup_type, &listed, &copy) < 0) {
+    if (fields_copy(&volume_backup_type, &(struct volume_backup){ .snapshots = r->snapshots },
+                    &copy) < 0)
         p->err = -ENOMEM;
-        return;
-    }
-    listed.snapshots = copy.snapshots;
-    copy.snapshots = b->snapshots;
-    b->snapshots = listed.snapshots;
-    fields_deinit(&volume_backup_type, &copy);
+    b->snapshots = copy.snapshots; /* the copy owns nothing else, and is empty after a failure */
+    fields_deinit(&volume_backup_type, &old);
 }
 
-void backup_reported(struct plan *p, const struct volume *seen, const struct copy_report *r)
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
 {
-    const struct node *n = plan_get_node(p, &seen->backup.job->node_id);
-    struct fault why = { "" };
-    struct backup_job *job;
-    struct volume *v;
-    bool is_saved;
+    struct backup_job *job = v->backup.job;
+    bool is_saved =
+        job->step == BACKUP_SAVING && r->taken_at > 0; /* also if the retention has failed */
 
-    if (n == NULL || !r->has_ended || r->order.action == COPY_KEEP ||
-        (v = plan_edit_volume(p, &seen->id)) == NULL)
-        return;
-    job = v->backup.job;
-    is_saved = job->step == BACKUP_SAVING && r->taken_at > 0; /* also if the retention has failed */
-    if (is_saved)
-        v->backup.good_at = MIN(r->taken_at, p->now.wall);
-    if (!str_is_empty(r->error)) {
-        fault_set(&why, 0, "node %.64s: %.560s", node_name(n), r->error);
-    } else if (job->step == BACKUP_FETCHING) {
+    if (str_is_empty(error) && job->step == BACKUP_FETCHING) {
         job->step = BACKUP_STOPPING;
         job->taken_at = r->taken_at;
         return;
-    } else if (job->step == BACKUP_INSTALLING) {
-        hand_over(p, v);
-    } else {
-        take_listing(p, &v->backup, r);
     }
-    backup_end(p, v, why.text);
-    if (is_saved) /* a retry would only add snapshots */
-        v->backup.next_at = next_time(v->backup.settings, p->now.wall);
+    if (str_is_empty(error) && job->step == BACKUP_INSTALLING)
+        hand_over(p, v);
+    else if (str_is_empty(error))
+        take_listing(p, &v->backup, r);
+    end(p, v, error);
+    if (is_saved) {
+        v->backup.good_at = MIN(r->taken_at, p->now.wall);
+        v->backup.next_at =
+            next_time(v->backup.settings, p->now.wall); /* a retry would only add snapshots */
+    }
 }
 
 /* --- Turns */
 
-static int check_job(const struct plan *p, const struct volume *v, struct fault *why)
+static int decide(struct plan *p, const struct volume *v, struct fault *why)
 {
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
     /* The data may have been exchanged already, and only that node knows. */
     if (job->step == BACKUP_INSTALLING && n != NULL)
-        return 0;
+        return STAY;
     if (check_copies(n, why) < 0)
         return ERR_CONFLICT;
     if (job->step == BACKUP_LISTING)
-        return 0;
+        return STAY;
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
         return fault_set(why, ERR_CONFLICT, "the volume was moved or abandoned meanwhile");
-    return job->step == BACKUP_SAVING ? backup_check_source(p, v, why) : 0;
+    if (job->step == BACKUP_STOPPING &&
+        (check_copies(plan_get_node(p, &v->node_id), why) < 0 || !volume_has_tasks(p, v)))
+        return BACKUP_INSTALLING;
+    return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
 }
 
-static bool advance_job(struct plan *p, const struct volume *seen)
+static void enter(UNUSED struct plan *p, struct volume *v, int step)
 {
-    struct fault why;
-    struct volume *v;
-
-    if (check_job(p, seen, &why) < 0) {
-        bool was_paused = volume_is_paused(seen);
-
-        if ((v = plan_edit_volume(p, &seen->id)) != NULL)
-            backup_end(p, v, why.text);
-        return was_paused;
-    }
-    if (seen->backup.job->step == BACKUP_STOPPING &&
-        (check_copies(plan_get_node(p, &seen->node_id), &why) < 0 || !volume_has_tasks(p, seen)) &&
-        (v = plan_edit_volume(p, &seen->id)) != NULL)
-        v->backup.job->step = BACKUP_INSTALLING;
-    return false;
+    v->backup.job->step = (enum backup_step)step;
 }
+
+const struct machine backup_machine = { decide, NULL, enter, end, reported };
 
 static void begin_due(struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
     struct fault why;
+    int rc = ERR_CONFLICT;
 
     if (v == NULL)
         return;
@@ -279,10 +262,11 @@ static void begin_due(struct plan *p, const struct volume *seen)
                   "its data was %s; restore it, or back up the new data with `shoal volume "
                   "backup %s`",
                   v->backup.was_missing ? "missing" : "abandoned", v->name);
-    else if (backup_check_source(p, v, &why) == 0 &&
-             backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why) == 0)
-        return;
-    note_attempt(p, &v->backup, why.text);
+    else if (backup_check_source(p, v, &why) == 0)
+        rc = backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why);
+    if (rc < 0)
+        note_attempt(p, &v->backup, why.text);
+    plan_wake_at(p, v->backup.next_at);
 }
 
 /* Left in place, it would keep a node's volume of that name from being adopted. True: it is removed. */
@@ -293,27 +277,19 @@ static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
     if (seen->state != VOLUME_ABANDONED) {
         if ((v = plan_edit_volume(p, &seen->id)) != NULL)
             v->backup.drop_at = 0;
-    } else if (seen->backup.job == NULL && p->now.wall >= seen->backup.drop_at) {
+    } else if (seen->backup.job == NULL && has_come(p, seen->backup.drop_at)) {
         plan_remove(p, OBJECT_VOLUME, &seen->id);
         return true;
-    } else if (seen->backup.job == NULL) {
-        plan_wake_at(p, seen->backup.drop_at);
     }
     return false;
 }
 
-bool backup_advance(struct plan *p, const struct volume *v)
+bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
-    const struct id id = v->id;
-    bool concerns_tasks = v->backup.job != NULL && advance_job(p, v);
-
-    v = plan_get_volume(p, &id);
     if (v->backup.drop_at != 0)
-        return drop_claim_of_job(p, v) || concerns_tasks;
-    if (v->backup.job != NULL || v->backup.next_at == 0 || v->move != NULL)
-        return concerns_tasks;
-    if (p->now.wall >= v->backup.next_at)
+        return drop_claim_of_job(p, v);
+    if (v->backup.job == NULL && v->backup.next_at != 0 && v->move == NULL &&
+        has_come(p, v->backup.next_at))
         begin_due(p, v);
-    plan_wake_at(p, plan_get_volume(p, &id)->backup.next_at);
-    return concerns_tasks;
+    return false;
 }

@@ -26,20 +26,4 @@ NODISCARD int backup_request_restore(struct plan *p, const char *name, const str
 NODISCARD int backup_check_not_installing(const struct store *s, const struct volume *v,
                                           struct fault *why);
 
-/* --- Turns */
-
-/* `r` is of the order that the volume's job has now. */
-void backup_reported(struct plan *p, const struct volume *v, const struct copy_report *r);
-/* As copies_reconcile(). May remove the volume. */
-bool backup_advance(struct plan *p, const struct volume *v);
-
-/* --- For this folder */
-
-/* Copies its arguments. */
-NODISCARD int backup_begin(struct plan *p, const struct id *volume,
-                           const struct backup_settings *settings, enum backup_step step,
-                           const struct id *node, const char *snapshot, struct fault *why);
-NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct fault *why);
-void backup_end(struct plan *p, struct volume *v, const char *error);
-
 #endif /* NODE_CONTROL_COPIES_BACKUPS_H */

@@ -1,35 +1,68 @@
 /* Requests, reports and turns. */
+#include <errno.h>
+#include <limits.h>
+
 #include "base/err.h"
 #include "node/control/copies/backups.h"
 #include "node/control/copies/impl.h"
 #include "node/control/volumes/claim.h"
 
-/* --- Requests */
+/* --- Steps */
 
-static int cancel(struct plan *p, const struct volume *v, struct fault *why)
+struct id fresh_id(struct plan *p)
 {
-    struct group g = group_by_move(p, &v->move->id);
+    uint8_t random[ID_RANDOM_LEN];
 
-    if (v->move->copy.phase == PHASE_INSTALLING)
-        return fault_set(why, ERR_CONFLICT, "it is being handed over; try again");
-    move_end(p, &g, "it was cancelled");
-    return 0;
+    for (size_t i = 0; i < sizeof(random); i++)
+        random[i] = (uint8_t)prng_u64(p->rng);
+    return id_from_random(random);
 }
 
-/* Whoever asks for the move that waits accepts its pause. */
-static void lift_limit(struct plan *p, const struct id *move_id)
+void copy_set_error(struct plan *p, char **error, const char *text)
 {
-    struct group g = group_by_move(p, move_id);
+    if (copy_error_set(error, text) < 0)
+        p->err = -ENOMEM;
+}
 
-    for (size_t i = 0; i < g.count; i++) {
-        struct volume *v = plan_edit_volume(p, &g.volumes[i]);
+void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
+{
+    c->phase = phase;
+    c->since = p->now.wall;
+    c->is_done = false;
+    c->step++;
+}
 
-        if (v != NULL) {
-            v->move->copy.max_pause = 0;
-            v->move->is_drain = false;
-        }
+bool has_come(struct plan *p, wall_ns when)
+{
+    if (p->now.wall < when)
+        plan_wake_at(p, when);
+    return p->now.wall >= when;
+}
+
+/* Takes the group one step, and returns what was decided. */
+static int step(struct plan *p, const struct machine *m, const struct group *g)
+{
+    const struct volume *seen = NULL;
+    struct fault why = { "" };
+    int next = INT_MAX;
+    struct volume *v;
+
+    for (size_t i = 0; i < g->count && next >= 0; i++) {
+        int wanted = m->decide(p, seen = plan_get_volume(p, &g->volumes[i]), &why);
+
+        next = MIN(next, wanted);
     }
+    if (next > STAY && m->confirm != NULL && m->confirm(p, seen, next, &why) < 0)
+        next = ERR_CONFLICT;
+    for (size_t i = 0; next != STAY && (v = group_edit(p, g, i)) != NULL; i++)
+        if (next < 0)
+            m->fail(p, v, why.text);
+        else
+            m->enter(p, v, next);
+    return next;
 }
+
+/* --- Requests */
 
 static int check_no_install(const struct plan *p, const struct group *g, struct fault *why)
 {
@@ -43,16 +76,23 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
                  struct fault *why)
 {
     const struct id id = v->id;
-    struct group g;
+    struct group g = v->move == NULL ? (struct group){ 0 } : group_by_move(p, &v->move->id);
+    struct volume *moving;
 
     *out_id = (struct id){ "" };
     if (v->move != NULL && id_equal(&v->move->copy.node_id, &to->id)) {
+        /* Whoever asks for the move that waits accepts its pause. */
         *out_id = v->move->id;
-        lift_limit(p, out_id);
+        for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++) {
+            moving->move->copy.max_pause = 0;
+            moving->move->is_drain = false;
+        }
         return 0;
     }
-    if (v->move != NULL && cancel(p, v, why) < 0)
-        return ERR_CONFLICT;
+    if (v->move != NULL && v->move->copy.phase == PHASE_INSTALLING)
+        return fault_set(why, ERR_CONFLICT, "it is being handed over; try again");
+    for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++)
+        move_machine.fail(p, moving, "it was cancelled");
     v = plan_get_volume(p, &id);
     if (id_equal(&v->node_id, &to->id))
         return 0;
@@ -89,27 +129,18 @@ static int check_standby_on(const struct volume *v, const struct id *node, struc
     return 0;
 }
 
-/* While the standby node changes, the complete copy is the former one. */
-static void prefer_complete_copies(struct plan *p, const struct group *g)
-{
-    for (size_t i = 0; i < g->count; i++) {
-        const struct volume_standby *s = plan_get_volume(p, &g->volumes[i])->standby;
-        struct volume *v =
-            s == NULL || id_is_none(&s->former.id) ? NULL : plan_edit_volume(p, &g->volumes[i]);
-
-        if (v != NULL)
-            standby_return_to_former(p, v);
-    }
-}
-
 int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct fault *why)
 {
     const struct id id = v->id;
     const struct node *holder = plan_get_node(p, &v->node_id);
     struct volume_move like = { .is_failover = true };
     struct group g = group_by_tasks(p, v);
+    struct volume *each;
 
-    prefer_complete_copies(p, &g);
+    /* While the standby node changes, the complete copy is the former one. */
+    for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
+        if (each->standby != NULL && !id_is_none(&each->standby->former.id))
+            standby_return_to_former(p, each);
     v = plan_get_volume(p, &id);
     if (check_no_install(p, &g, why) < 0 || check_standby_on(v, NULL, why) < 0)
         return ERR_CONFLICT;
@@ -149,14 +180,6 @@ static void match_order(void *ctx, const struct id *node, const struct copy_orde
         m->is_found = true;
 }
 
-static void remove_leftover(struct plan *p, const struct id *volume, size_t index)
-{
-    struct volume *v = plan_edit_volume(p, volume);
-
-    if (v != NULL)
-        v->leftovers.items[index] = v->leftovers.items[--v->leftovers.count];
-}
-
 /* Without the source, the copy of a failed move may be the only one. */
 static void end_leftover(struct plan *p, const struct volume *seen, size_t index)
 {
@@ -170,7 +193,7 @@ static void end_leftover(struct plan *p, const struct volume *seen, size_t index
         v->leftovers.items[index].action = COPY_DIVERGE;
         return;
     }
-    remove_leftover(p, &v->id, index);
+    v->leftovers.items[index] = v->leftovers.items[--v->leftovers.count];
     if (is_spare)
         volume_discard_copy(p, v, l.copy_id, l.node_id);
     if (l.discards && v->backup.drop_at != 0 && !volume_awaits_discard(p, v))
@@ -185,60 +208,34 @@ static bool is_awaited(const struct volume_copy *c, const struct copy_report *r)
             (!c->is_done && (r->order.action != COPY_RECEIVE || c->phase == PHASE_PREPARING)));
 }
 
-static void note_result(struct plan *p, const struct id *node, const struct copy_report *r,
-                        struct volume_copy *c)
+/* Returns the machine whose phase waits for this report, or NULL. */
+static const struct machine *machine_awaiting(const struct volume *v, const struct copy_report *r)
 {
-    const struct node *n = plan_get_node(p, node);
-    struct fault why;
-
-    c->is_done = r->has_ended;
-    if (str_is_empty(r->error))
-        return;
-    fault_set(&why, 0, "node %s: %.500s", n == NULL ? node->text : node_name(n), r->error);
-    copy_set_error(p, &c->error, why.text);
-}
-
-static void note_move(struct plan *p, const struct id *node, const struct copy_report *r,
-                      struct volume_move *m)
-{
-    int64_t pause = m->progress.pause;
-
-    note_result(p, node, r, &m->copy);
-    if (r->order.action != COPY_SEND_LIVE && r->order.action != COPY_SEND_LAST)
-        return;
-    m->progress = r->progress;
-    if (r->progress.pause == 0)
-        m->progress.pause = pause;
-}
-
-static void note_standby(struct plan *p, const struct id *node, const struct copy_report *r,
-                         struct volume *v)
-{
-    struct volume_standby *s = v->standby;
-
-    note_result(p, node, r, &s->copy);
-    if (str_is_empty(r->error) && r->order.action == COPY_RECEIVE)
-        return;
-    if (str_is_empty(r->error))
-        standby_completed(p, v, r->taken_at);
-    copy_enter(p, &s->copy, PHASE_IDLE);
+    if (r->order.backup != NULL)
+        return r->has_ended && r->order.action != COPY_KEEP ? &backup_machine : NULL;
+    if (v->move != NULL && is_awaited(&v->move->copy, r))
+        return &move_machine;
+    if (v->standby != NULL && r->has_ended && r->order.action != COPY_INSTALL &&
+        is_awaited(&v->standby->copy, r))
+        return &standby_machine;
+    return NULL;
 }
 
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r)
 {
     const struct volume *seen = object_volume(plan_find_name(p, OBJECT_VOLUME, r->order.volume));
+    const struct node *n = plan_get_node(p, node);
     struct match m = { .node = node, .order = &r->order };
+    bool is_job = r->order.backup != NULL;
+    const struct machine *machine;
+    struct fault why = { "" };
     struct volume *v;
 
     if (seen != NULL)
         volume_orders(seen, match_order, &m);
-    if (!m.is_found)
+    if (!m.is_found || (is_job && n == NULL))
         return;
-    if (r->order.backup != NULL) {
-        backup_reported(p, seen, r);
-        return;
-    }
-    for (size_t i = 0; i < seen->leftovers.count; i++) {
+    for (size_t i = 0; !is_job && i < seen->leftovers.count; i++) {
         const struct volume_leftover *l = &seen->leftovers.items[i];
 
         if (id_equal(&l->copy_id, &r->order.copy_id) && id_equal(&l->node_id, node)) {
@@ -248,61 +245,65 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
             return;
         }
     }
-    if (seen->move != NULL && is_awaited(&seen->move->copy, r)) {
-        if ((v = plan_edit_volume(p, &seen->id)) != NULL)
-            note_move(p, node, r, v->move);
-    } else if (seen->standby != NULL && r->has_ended && r->order.action != COPY_INSTALL &&
-               is_awaited(&seen->standby->copy, r)) {
-        if ((v = plan_edit_volume(p, &seen->id)) != NULL)
-            note_standby(p, node, r, v);
-    }
+    if (!str_is_empty(r->error))
+        fault_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
+                  n == NULL ? node->text : node_name(n), r->error);
+    machine = machine_awaiting(seen, r);
+    if (machine != NULL && (v = plan_edit_volume(p, &seen->id)) != NULL)
+        machine->reported(p, v, r, why.text);
 }
 
 /* --- Turns */
 
-static void forget_removed_nodes(struct plan *p, const struct volume *v)
+/* Forgets the leftover of a removed node, one in each turn: the change brings another turn. A node that is
+ * away has not yet deleted its copy, and keeps it if the holder's data is gone: it may be the last one. */
+static void follow_leftovers(struct plan *p, const struct volume *seen)
 {
-    for (size_t i = 0; i < v->leftovers.count; i++) {
-        if (plan_get_node(p, &v->leftovers.items[i].node_id) == NULL) {
-            remove_leftover(p, &v->id, i);
-            return; /* the change brings another turn */
-        }
-    }
-}
+    size_t removed = SIZE_MAX;
+    struct volume *v;
 
-/* A node that is away has not yet deleted its copy. Without the holder's data, that may be the last one. */
-static void withdraw_discards(struct plan *p, const struct volume *seen)
-{
     for (size_t i = 0; i < seen->leftovers.count; i++) {
         const struct node *n = plan_get_node(p, &seen->leftovers.items[i].node_id);
-        struct volume *v;
 
-        if (seen->leftovers.items[i].discards && n != NULL && n->status.state != NODE_READY &&
-            seen->state != VOLUME_ABANDONED && !volume_has_source(p, seen) &&
-            (v = plan_edit_volume(p, &seen->id)) != NULL)
+        if (n == NULL)
+            removed = MIN(removed, i);
+        else if (seen->leftovers.items[i].discards && n->status.state != NODE_READY &&
+                 seen->state != VOLUME_ABANDONED && !volume_has_source(p, seen) &&
+                 (v = plan_edit_volume(p, &seen->id)) != NULL)
             v->leftovers.items[i].discards = false;
     }
+    if (removed != SIZE_MAX && (v = plan_edit_volume(p, &seen->id)) != NULL)
+        v->leftovers.items[removed] = v->leftovers.items[--v->leftovers.count];
 }
 
-static bool reconcile_volume(struct plan *p, const struct id *id)
+/* The first volume of a move takes the steps for all. True: tasks have to stop, or may get a node. */
+static bool step_move(struct plan *p, const struct volume *v)
 {
-    const struct volume *v = plan_get_volume(p, id);
-    bool concerns_tasks = false;
+    struct group g = group_by_move(p, &v->move->id);
+    int next = g.count > 0 && id_equal(&g.volumes[0], &v->id) ? step(p, &move_machine, &g) : STAY;
 
-    if (v->move == NULL) {
+    return next < 0 || next == PHASE_STOPPING || next == MOVE_HANDED_OVER;
+}
+
+/* Each step may edit the volume, so it is looked up again after each. */
+static bool reconcile_volume(struct plan *p, struct id id)
+{
+    const struct group alone = { .volumes = &id, .count = 1 };
+    const struct volume *v = plan_get_volume(p, &id);
+    bool concerns_tasks = false, was_paused;
+
+    if (v->move == NULL)
         drain_volume(p, v);
-    } else {
-        struct group g = group_by_move(p, &v->move->id);
-
-        if (g.count > 0 && id_equal(&g.volumes[0], id))
-            concerns_tasks = move_advance(p, &g);
-    }
-    v = plan_get_volume(p, id);
-    if (v->standby != NULL)
-        standby_advance(p, v);
-    withdraw_discards(p, plan_get_volume(p, id));
-    forget_removed_nodes(p, plan_get_volume(p, id));
-    return backup_advance(p, plan_get_volume(p, id)) || concerns_tasks;
+    else
+        concerns_tasks = step_move(p, v);
+    if (plan_get_volume(p, &id)->standby != NULL)
+        (void)step(p, &standby_machine, &alone);
+    follow_leftovers(p, plan_get_volume(p, &id));
+    v = plan_get_volume(p, &id);
+    was_paused = volume_is_paused(v);
+    if (v->backup.job != NULL && step(p, &backup_machine, &alone) < 0 && was_paused)
+        concerns_tasks = true;
+    return backup_follow_schedule(p, plan_get_volume(p, &id)) || concerns_tasks;
 }
 
 bool copies_reconcile(struct plan *p)
@@ -311,7 +312,7 @@ bool copies_reconcile(struct plan *p)
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
-        if (p->err == 0 && plan_get_volume(p, &v->id) != NULL && reconcile_volume(p, &v->id))
+        if (p->err == 0 && plan_get_volume(p, &v->id) != NULL && reconcile_volume(p, v->id))
             concerns_tasks = true;
     return concerns_tasks;
 }

@@ -87,6 +87,11 @@ struct group group_by_move(struct plan *p, const struct id *move_id)
     return g;
 }
 
+struct volume *group_edit(struct plan *p, const struct group *g, size_t index)
+{
+    return index < g->count ? plan_edit_volume(p, &g->volumes[index]) : NULL;
+}
+
 int64_t group_max_pause(const struct plan *p, const struct group *g)
 {
     mono_ns least = MONO_NEVER;

@@ -10,37 +10,13 @@
 /* Of each phase in which the tasks are stopped, besides ten times the expected pause. */
 #define PAUSED_PHASE_NS (600 * (int64_t)NS_PER_S)
 
-struct id fresh_id(struct plan *p)
-{
-    uint8_t random[ID_RANDOM_LEN];
-
-    for (size_t i = 0; i < sizeof(random); i++)
-        random[i] = (uint8_t)prng_u64(p->rng);
-    return id_from_random(random);
-}
-
-void copy_set_error(struct plan *p, char **error, const char *text)
-{
-    if (copy_error_set(error, text) < 0)
-        p->err = -ENOMEM;
-}
-
-void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
-{
-    c->phase = phase;
-    c->since = p->now.wall;
-    c->is_done = false;
-    c->step++;
-}
-
 struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like)
 {
     struct id id = fresh_id(p);
+    struct volume *v;
 
-    for (size_t i = 0; i < g->count && p->err == 0; i++) {
-        struct volume *v = plan_edit_volume(p, &g->volumes[i]);
-
-        if (v == NULL || (v->move = malloc(sizeof(*v->move))) == NULL) {
+    for (size_t i = 0; p->err == 0 && (v = group_edit(p, g, i)) != NULL; i++) {
+        if ((v->move = malloc(sizeof(*v->move))) == NULL) {
             p->err = -ENOMEM;
             break;
         }
@@ -78,7 +54,8 @@ static void hand_over(struct plan *p, struct volume *v)
     standby_follow_holder(p, v, &former);
 }
 
-static void note_outcome(struct plan *p, struct volume *v, const char *error)
+/* `error` is NULL after a handover. */
+static void end(struct plan *p, struct volume *v, const char *error)
 {
     const struct volume_move *m = v->move;
     struct move_outcome *last = &v->last_move;
@@ -99,33 +76,22 @@ static void note_outcome(struct plan *p, struct volume *v, const char *error)
             DRAIN_FAILED_STOPS_MAX, error);
         error = why.text;
     }
-    copy_set_error(p, &last->error, error == NULL ? "" : error);
+    copy_set_error(p, &last->error, str_or_empty(error));
+    fields_deinit(&volume_move_type, v->move);
+    free(v->move);
+    v->move = NULL;
 }
 
-/* `error` NULL: the target becomes the holder. */
-void move_end(struct plan *p, const struct group *g, const char *error)
+static void fail(struct plan *p, struct volume *v, const char *error)
 {
-    for (size_t i = 0; i < g->count; i++) {
-        struct volume *v = plan_edit_volume(p, &g->volumes[i]);
+    const struct volume_copy *c = &v->move->copy;
+    bool may_be_all = v->state == VOLUME_ABANDONED && !v->move->is_failover;
 
-        if (v == NULL)
-            return;
-        if (error == NULL)
-            hand_over(p, v);
-        else if (v->move->copy.phase == PHASE_INSTALLING)
-            volume_add_leftover(p, v, v->move->copy.id, v->move->copy.node_id,
-                                v->state == VOLUME_ABANDONED && !v->move->is_failover
-                                    ? COPY_DIVERGE
-                                    : COPY_UNINSTALL);
-        else if (v->move->copy.phase == PHASE_LAST_PASS && v->move->copy.epoch == v->epoch &&
-                 volume_has_source(p, v))
-            volume_discard_copy(p, v, v->move->copy.id,
-                                v->move->copy.node_id); /* it may be complete */
-        note_outcome(p, v, error);
-        fields_deinit(&volume_move_type, v->move);
-        free(v->move);
-        v->move = NULL;
-    }
+    if (c->phase == PHASE_INSTALLING)
+        volume_add_leftover(p, v, c->id, c->node_id, may_be_all ? COPY_DIVERGE : COPY_UNINSTALL);
+    else if (c->phase == PHASE_LAST_PASS && c->epoch == v->epoch && volume_has_source(p, v))
+        volume_discard_copy(p, v, c->id, c->node_id); /* the target would keep a complete copy */
+    end(p, v, error);
 }
 
 /* --- The phases */
@@ -144,18 +110,25 @@ bool volume_has_tasks(const struct plan *p, const struct volume *v)
     return false;
 }
 
-static wall_ns deadline_of(const struct volume *v)
+/* True once the phase has lasted as long as it may. Copying has no limit. */
+static bool is_overdue(struct plan *p, const struct volume_move *m)
 {
-    const struct volume_move *m = v->move;
-    int64_t pause = MIN(m->progress.pause, 1000 * PAUSED_PHASE_NS);
+    int64_t limit = PAUSED_PHASE_NS + 10 * MIN(m->progress.pause, 1000 * PAUSED_PHASE_NS);
 
-    if (m->copy.phase == PHASE_COPYING)
-        return 0;
-    return m->copy.since +
-           (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : PAUSED_PHASE_NS + 10 * pause);
+    return m->copy.phase != PHASE_COPYING &&
+           has_come(p, m->copy.since + (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
 }
 
-static int check_volume(struct plan *p, const struct volume *v, struct fault *why)
+/* Without tasks, nobody notices a pause. */
+static bool is_pause_too_long(const struct plan *p, const struct volume *v)
+{
+    const struct volume_move *m = v->move;
+
+    return m->copy.max_pause != 0 && m->progress.pause > m->copy.max_pause &&
+           volume_has_tasks(p, v);
+}
+
+static int decide(struct plan *p, const struct volume *v, struct fault *why)
 {
     const struct node *source = plan_get_node(p, &v->node_id);
     const struct volume_move *m = v->move;
@@ -172,43 +145,29 @@ static int check_volume(struct plan *p, const struct volume *v, struct fault *wh
         return fault_set(why, ERR_CONFLICT, "%s", m->copy.error);
     if (m->is_drain && !volume_is_paused(v) && source->spec.availability != AVAILABILITY_DRAIN)
         return fault_set(why, ERR_CONFLICT, "the drain of %s was ended", node_name(source));
-    if (m->copy.phase != PHASE_WAITING && deadline_of(v) != 0 && p->now.wall >= deadline_of(v))
+    if (m->copy.phase == PHASE_WAITING)
+        return is_overdue(p, m) || m->copy.max_pause == 0 ? PHASE_COPYING : STAY;
+    if (is_overdue(p, m))
         return fault_set(why, ERR_TIMEOUT, "the phase \"%s\" took too long",
                          enum_text(&copy_phase_names, (int)m->copy.phase));
-    return 0;
+    if (m->copy.phase == PHASE_STOPPING ? volume_has_tasks(p, v) : !m->copy.is_done)
+        return STAY;
+    if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
+        return PHASE_STOPPING;
+    return (int)m->copy.phase + 1; /* the phases are numbered in their order */
 }
 
-static bool is_ready(const struct plan *p, const struct volume *v)
+static void enter(struct plan *p, struct volume *v, int phase)
 {
-    const struct volume_copy *c = &v->move->copy;
-
-    if (c->phase == PHASE_WAITING)
-        return c->max_pause == 0 || p->now.wall >= deadline_of(v);
-    return c->phase == PHASE_STOPPING ? !volume_has_tasks(p, v) : c->is_done;
-}
-
-static enum copy_phase next_phase(const struct volume_copy *c, int64_t pause)
-{
-    if (c->phase == PHASE_PREPARING || c->phase == PHASE_WAITING)
-        return PHASE_COPYING;
-    if (c->phase == PHASE_COPYING)
-        return c->max_pause != 0 && pause > c->max_pause ? PHASE_WAITING : PHASE_STOPPING;
-    return c->phase == PHASE_STOPPING ? PHASE_LAST_PASS : PHASE_INSTALLING;
-}
-
-static void enter(struct plan *p, const struct group *g, enum copy_phase phase)
-{
-    for (size_t i = 0; i < g->count; i++) {
-        struct volume *v = plan_edit_volume(p, &g->volumes[i]);
-
-        if (v == NULL)
-            return;
-        copy_enter(p, &v->move->copy, phase);
-        if (phase == PHASE_STOPPING)
-            v->move->paused_at = p->now.wall;
-        if (deadline_of(v) != 0)
-            plan_wake_at(p, deadline_of(v));
+    if (phase == MOVE_HANDED_OVER) {
+        hand_over(p, v);
+        end(p, v, NULL);
+        return;
     }
+    copy_enter(p, &v->move->copy, (enum copy_phase)phase);
+    if (phase == PHASE_STOPPING)
+        v->move->paused_at = p->now.wall;
+    (void)is_overdue(p, v->move); /* requests a turn for the end of the new phase */
 }
 
 /* A move stops only the tasks that have the claim. */
@@ -234,10 +193,13 @@ static int check_other_users(const struct plan *p, const struct volume *v, struc
 }
 
 /* The target may have changed while the data was copied. */
-static int check_before_stop(struct plan *p, const struct volume *v, struct fault *why)
+static int confirm(struct plan *p, const struct volume *v, int phase, struct fault *why)
 {
-    struct group now = group_by_tasks(p, v);
+    struct group now;
 
+    if (phase != PHASE_STOPPING)
+        return 0;
+    now = group_by_tasks(p, v);
     for (size_t i = 0; i < now.count; i++) {
         const struct volume *other = plan_get_volume(p, &now.volumes[i]);
 
@@ -250,34 +212,19 @@ static int check_before_stop(struct plan *p, const struct volume *v, struct faul
     return check_target(p, &now, plan_get_node(p, &v->move->copy.node_id), why);
 }
 
-bool move_advance(struct plan *p, const struct group *g)
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
 {
-    const struct volume *v = NULL;
-    struct fault why = { "" };
-    enum copy_phase phase;
-    bool all_ready = true;
-    int64_t pause = 0;
+    struct volume_move *m = v->move;
+    int64_t pause = r->progress.pause != 0 ? r->progress.pause : m->progress.pause;
 
-    for (size_t i = 0; i < g->count; i++) {
-        v = plan_get_volume(p, &g->volumes[i]);
-        if (check_volume(p, v, &why) < 0) {
-            move_end(p, g, why.text);
-            return true;
-        }
-        all_ready = all_ready && is_ready(p, v);
-        if (volume_has_tasks(p, v)) /* else nobody notices the pause */
-            pause = MAX(pause, v->move->progress.pause);
-        if (deadline_of(v) > p->now.wall)
-            plan_wake_at(p, deadline_of(v));
+    m->copy.is_done = r->has_ended;
+    if (!str_is_empty(error))
+        copy_set_error(p, &m->copy.error, error);
+    if (r->order.action == COPY_SEND_LIVE || r->order.action == COPY_SEND_LAST) {
+        m->progress = r->progress;
+        m->progress.pause = pause;
     }
-    if (v == NULL || !all_ready)
-        return false;
-    phase = next_phase(&v->move->copy, pause);
-    if (v->move->copy.phase == PHASE_INSTALLING ||
-        (phase == PHASE_STOPPING && check_before_stop(p, v, &why) < 0)) {
-        move_end(p, g, why.text[0] == '\0' ? NULL : why.text);
-        return true;
-    }
-    enter(p, g, phase);
-    return phase == PHASE_STOPPING;
 }
+
+const struct machine move_machine = { decide, confirm, enter, fail, reported };

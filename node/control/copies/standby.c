@@ -40,16 +40,6 @@ static void change_node(struct plan *p, struct volume *v, const struct id *node)
     start_over(p, v, node);
 }
 
-void standby_completed(struct plan *p, struct volume *v, wall_ns taken_at)
-{
-    struct volume_standby *s = v->standby;
-
-    s->taken_at = MAX(MIN(taken_at, p->now.wall), 1);
-    copy_set_error(p, &s->copy.error, "");
-    volume_discard_copy(p, v, s->former.id, s->former.node_id);
-    s->former = (struct former_standby){ 0 };
-}
-
 int standby_request(struct plan *p, const struct volume *seen, const struct node *on,
                     int64_t interval, struct fault *why)
 {
@@ -124,41 +114,53 @@ static int check_standby(const struct plan *p, const struct volume *v, struct fa
     return check_copies(plan_get_node(p, &v->node_id), why);
 }
 
-static void enter(struct plan *p, const struct volume *seen, enum copy_phase phase,
-                  const char *error)
-{
-    struct group g = phase == PHASE_COPYING ? group_by_tasks(p, seen) : (struct group){ 0 };
-    struct volume *v = plan_edit_volume(p, &seen->id);
-
-    if (v == NULL)
-        return;
-    copy_enter(p, &v->standby->copy, phase);
-    v->standby->copy.max_pause = group_max_pause(p, &g);
-    if (error != NULL) {
-        v->standby->copy.since = 0; /* due as soon as the obstacle is gone */
-        copy_set_error(p, &v->standby->copy.error, error);
-    }
-}
-
-void standby_advance(struct plan *p, const struct volume *v)
+static int decide(struct plan *p, const struct volume *v, struct fault *why)
 {
     const struct volume_copy *c = &v->standby->copy;
-    /* Also after a failure: each attempt may freeze the tasks. */
-    wall_ns due = c->since + v->standby->interval;
-    struct fault why = { "" };
+    const char *error = str_or_empty(c->error);
 
-    if (check_standby(p, v, &why) < 0) {
-        if (c->phase != PHASE_IDLE || strcmp(str_or_empty(c->error), why.text) != 0)
-            enter(p, v, PHASE_IDLE, why.text);
-    } else if (v->move != NULL || v->state != VOLUME_HELD ||
-               volume_has_leftover_on(v, &c->node_id)) {
-        if (c->phase != PHASE_IDLE)
-            enter(p, v, PHASE_IDLE, str_or_empty(c->error)); /* it is still due */
-    } else if (c->phase == PHASE_PREPARING && c->is_done) {
-        enter(p, v, PHASE_COPYING, NULL);
-    } else if (c->phase == PHASE_IDLE && (c->since == 0 || p->now.wall >= due)) {
-        enter(p, v, PHASE_PREPARING, NULL);
-    } else if (c->phase == PHASE_IDLE) {
-        plan_wake_at(p, due);
-    }
+    if (check_standby(p, v, why) < 0)
+        return c->phase == PHASE_IDLE && strcmp(error, why->text) == 0 ? STAY : ERR_CONFLICT;
+    /* The refresh gives way, and keeps the error of the last attempt. */
+    if (v->move != NULL || v->state != VOLUME_HELD || volume_has_leftover_on(v, &c->node_id))
+        return c->phase == PHASE_IDLE ? STAY : fault_set(why, ERR_CONFLICT, "%s", error);
+    if (c->phase != PHASE_IDLE)
+        return c->phase == PHASE_PREPARING && c->is_done ? PHASE_COPYING : STAY;
+    /* The interval also follows an error that a node has reported: each attempt may freeze the tasks. */
+    return c->since == 0 || has_come(p, c->since + v->standby->interval) ? PHASE_PREPARING : STAY;
 }
+
+static void enter(struct plan *p, struct volume *v, int phase)
+{
+    struct group g = phase == PHASE_COPYING ? group_by_tasks(p, v) : (struct group){ 0 };
+
+    copy_enter(p, &v->standby->copy, (enum copy_phase)phase);
+    v->standby->copy.max_pause = group_max_pause(p, &g);
+}
+
+static void fail(struct plan *p, struct volume *v, const char *error)
+{
+    enter(p, v, PHASE_IDLE);
+    v->standby->copy.since = 0; /* due as soon as the obstacle is gone */
+    copy_set_error(p, &v->standby->copy.error, error);
+}
+
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
+{
+    struct volume_standby *s = v->standby;
+
+    if (str_is_empty(error) && r->order.action == COPY_RECEIVE) {
+        s->copy.is_done = true;
+        return;
+    }
+    if (str_is_empty(error)) {
+        s->taken_at = MAX(MIN(r->taken_at, p->now.wall), 1);
+        volume_discard_copy(p, v, s->former.id, s->former.node_id);
+        s->former = (struct former_standby){ 0 };
+    }
+    copy_set_error(p, &s->copy.error, error);
+    copy_enter(p, &s->copy, PHASE_IDLE);
+}
+
+const struct machine standby_machine = { decide, NULL, enter, fail, reported };

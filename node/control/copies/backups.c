@@ -277,7 +277,7 @@ static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
     if (seen->state != VOLUME_ABANDONED) {
         if ((v = plan_edit_volume(p, &seen->id)) != NULL)
             v->backup.drop_at = 0;
-    } else if (seen->backup.job == NULL && has_come(p, seen->backup.drop_at)) {
+    } else if (seen->backup.job == NULL && plan_is_due(p, seen->backup.drop_at)) {
         plan_remove(p, OBJECT_VOLUME, &seen->id);
         return true;
     }
@@ -289,7 +289,7 @@ bool backup_follow_schedule(struct plan *p, const struct volume *v)
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
     if (v->backup.job == NULL && v->backup.next_at != 0 && v->move == NULL &&
-        has_come(p, v->backup.next_at))
+        plan_is_due(p, v->backup.next_at))
         begin_due(p, v);
     return false;
 }

@@ -32,13 +32,6 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
     c->step++;
 }
 
-bool has_come(struct plan *p, wall_ns when)
-{
-    if (p->now.wall < when)
-        plan_wake_at(p, when);
-    return p->now.wall >= when;
-}
-
 /* Takes the group one step, and returns what was decided. */
 static int step(struct plan *p, const struct machine *m, const struct group *g)
 {

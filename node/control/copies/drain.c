@@ -109,7 +109,7 @@ void drain_volume(struct plan *p, const struct volume *v)
     if (v->state != VOLUME_HELD || stops == DRAIN_FAILED_STOPS_MAX ||
         check_copies(holder, &why) < 0 || is_cache(p, v))
         return;
-    if (move_has_just_failed(&v->last_move) && !has_come(p, retry_at))
+    if (move_has_just_failed(&v->last_move) && !plan_is_due(p, retry_at))
         return;
     g = group_by_tasks(p, v);
     if (!is_idle(p, &g))

@@ -3,6 +3,7 @@
 #define NODE_CONTROL_COPIES_IMPL_H
 
 #include "node/control/copies/copies.h"
+#include "node/control/plan/due.h"
 #include "node/control/plan/nodes.h"
 
 #define COPY_RETRY_NS          (60 * (int64_t)NS_PER_S)
@@ -36,7 +37,6 @@ extern const struct machine move_machine, standby_machine, backup_machine;
 struct id fresh_id(struct plan *p);
 void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
 void copy_set_error(struct plan *p, char **error, const char *text);
-bool has_come(struct plan *p, wall_ns when); /* if not, it requests a turn for that time */
 
 /* group.c */
 struct group group_by_tasks(struct plan *p, const struct volume *v);

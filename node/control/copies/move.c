@@ -116,7 +116,7 @@ static bool is_overdue(struct plan *p, const struct volume_move *m)
     int64_t limit = PAUSED_PHASE_NS + 10 * MIN(m->progress.pause, 1000 * PAUSED_PHASE_NS);
 
     return m->copy.phase != PHASE_COPYING &&
-           has_come(p, m->copy.since + (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
+           plan_is_due(p, m->copy.since + (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
 }
 
 /* Without tasks, nobody notices a pause. */

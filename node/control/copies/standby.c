@@ -127,7 +127,8 @@ static int decide(struct plan *p, const struct volume *v, struct fault *why)
     if (c->phase != PHASE_IDLE)
         return c->phase == PHASE_PREPARING && c->is_done ? PHASE_COPYING : STAY;
     /* The interval also follows an error that a node has reported: each attempt may freeze the tasks. */
-    return c->since == 0 || has_come(p, c->since + v->standby->interval) ? PHASE_PREPARING : STAY;
+    return c->since == 0 || plan_is_due(p, c->since + v->standby->interval) ? PHASE_PREPARING
+                                                                            : STAY;
 }
 
 static void enter(struct plan *p, struct volume *v, int phase)

@@ -131,9 +131,7 @@ static bool all_proven(struct plan *p, const struct service *s, const struct slo
             return false;
         latest = MAX(latest, at);
     }
-    if (latest > p->now.wall)
-        plan_wake_at(p, latest);
-    return latest <= p->now.wall && canaries->count == canary_count(&s->spec);
+    return plan_is_due(p, latest) && canaries->count == canary_count(&s->spec);
 }
 
 static void hold(struct plan *p, const struct id *id)
@@ -167,10 +165,8 @@ static void judge(struct plan *p, const struct service *s)
         return;
     else if (all_proven(p, s, &canaries))
         hold(p, &s->id);
-    else if (deadline != 0 && p->now.wall >= deadline)
+    else if (deadline != 0 && plan_is_due(p, deadline))
         update_fail(p, s, action, "due to no progress within the deadline: canaries do not run");
-    else if (deadline != 0)
-        plan_wake_at(p, deadline);
 }
 
 void canary_reconcile(struct plan *p, const struct service *s)

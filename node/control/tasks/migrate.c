@@ -13,11 +13,7 @@ static bool is_moving(struct plan *p, const struct service *s, const struct slot
         t->status.state < TASK_ASSIGNED || task_serves(p, t))
         return false;
     deadline = replace_deadline(s, t->created_at);
-    if (deadline != 0 && deadline <= p->now.wall)
-        return false;
-    if (deadline != 0)
-        plan_wake_at(p, deadline);
-    return true;
+    return deadline == 0 || !plan_is_due(p, deadline);
 }
 
 static size_t room_to_move(struct plan *p, const struct service *s, const struct slots *slots)

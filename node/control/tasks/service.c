@@ -105,10 +105,8 @@ static void restart_slot(struct plan *p, const struct service *s, struct slot *s
 
     if (!r.allowed)
         return; /* it stays as what it ended as; the slot counts as taken */
-    if (dead->status.state == TASK_REJECTED && r.at > p->now.wall) {
-        plan_wake_at(p, r.at); /* preparing is what failed: it waits too */
-        return;
-    }
+    if (dead->status.state == TASK_REJECTED && !plan_is_due(p, r.at))
+        return; /* the preparation has failed, so it waits for the restart delay too */
     if (!plan_step(p))
         return;
     if (task_state_is_terminal(dead->status.state) || !id_is_none(&slot->older))
@@ -260,10 +258,8 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
 
         if (t == NULL || t->desired_state != TASK_READY || predecessor_runs(p, slot, count))
             continue;
-        if (t->start_after > p->now.wall) {
-            plan_wake_at(p, t->start_after);
+        if (!plan_is_due(p, t->start_after))
             continue;
-        }
         if (must_be_known && (t->status.state < TASK_ASSIGNED || !task_is_known(p, t)))
             continue;
         edited = plan_step_with(p, t) ? plan_edit_task(p, &t->id) : NULL;

@@ -13,8 +13,8 @@
 #define NODE_CONTROL_TASKS_SERVICE_H
 
 #include "node/control/allocate/allocate.h"
+#include "node/control/plan/due.h"
 #include "node/control/plan/leave.h"
-#include "node/control/plan/plan.h"
 #include "node/control/schedule/schedule.h"
 #include "node/control/tasks/update.h"
 

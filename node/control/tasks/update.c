@@ -122,7 +122,6 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
                          const struct update_config *c, struct update_progress *out)
 {
     const struct task *t = plan_get_task(p, &slot->live);
-    wall_ns proven;
 
     if (t == NULL || !is_available(p, s, slot))
         return;
@@ -144,11 +143,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     if (t->status.state != TASK_RUNNING)
         return;
     out->unrouted += !task_serves(p, t);
-    proven = t->running_since + MIN(c->delay, WAIT_MAX);
-    if (proven > p->now.wall) {
-        out->busy++;
-        plan_wake_at(p, proven);
-    }
+    out->busy += !plan_is_due(p, t->running_since + MIN(c->delay, WAIT_MAX));
     out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
 }
 
@@ -291,12 +286,7 @@ static bool is_stuck(struct plan *p, const struct service *s, const struct updat
     int64_t deadline = update_deadline(s);
     wall_ns at = MAX(update_later(s->update_status->progressed_at, deadline), now->settles_at);
 
-    if (deadline == 0)
-        return false;
-    if (p->now.wall >= at)
-        return true;
-    plan_wake_at(p, at);
-    return false;
+    return deadline != 0 && plan_is_due(p, at);
 }
 
 static void complete(struct plan *p, const struct service *s, const struct update_progress *now)
@@ -305,10 +295,8 @@ static void complete(struct plan *p, const struct service *s, const struct updat
 
     if (now->unrouted > 0)
         return; /* a turn follows when the nodes route to it */
-    if (now->settles_at > p->now.wall) {
-        plan_wake_at(p, now->settles_at);
+    if (!plan_is_due(p, now->settles_at))
         return;
-    }
     if (is_rolling_back(s))
         update_set_status(p, &id, UPDATE_ROLLBACK_COMPLETED, "rollback completed");
     else

@@ -150,11 +150,7 @@ static bool has_settled(struct plan *p, struct census *c, const struct task *t)
     c->done++;
     if (t->restart_count == 0 && at != 0)
         c->progressed_at = MAX(c->progressed_at, MIN(at, p->now.wall));
-    if (at != 0 && c->skips_monitor && t->restart_count == 0)
-        return true;
-    if (at > p->now.wall)
-        plan_wake_at(p, at);
-    return at != 0 && at <= p->now.wall;
+    return at != 0 && ((c->skips_monitor && t->restart_count == 0) || plan_is_due(p, at));
 }
 
 static void count_slot(struct plan *p, struct census *c, const struct slot *slot,
@@ -244,11 +240,7 @@ static bool is_overdue(struct plan *p, const struct census *c)
     wall_ns at =
         update_later(update_later(c->progressed_at, update_deadline(c->s)), update_pause(c->s));
 
-    if (update_deadline(c->s) == 0 || c->working > 0)
-        return false;
-    if (p->now.wall < at)
-        plan_wake_at(p, at);
-    return p->now.wall >= at;
+    return update_deadline(c->s) != 0 && c->working == 0 && plan_is_due(p, at);
 }
 
 static const char *what_is_awaited(struct plan *p, const struct census *c,

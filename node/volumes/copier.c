@@ -127,7 +127,6 @@ static void on_order_done(struct errand *e, int err)
     if (e->is_cancelled || (err < 0 && (is_repeated(c->report.order.action, err) ||
                                         copy_error_set(&c->report.error, why) < 0))) {
         fields_deinit(&copy_report_type, &c->report);
-        c->report = (struct copy_report){ 0 };
         c->retry_at = e->is_cancelled ? 0 : uv_hrtime() + (awaits_stop ? NS_PER_S / 2 : RETRY_NS);
     } else {
         c->report.has_ended = true;
@@ -150,7 +149,6 @@ static void begin_order(struct copy *c)
     int rc;
 
     fields_deinit(&copy_report_type, &c->report);
-    c->report = (struct copy_report){ 0 };
     c->is_swept = false;
     rc = fields_copy(&copy_order_type, &c->wanted, &c->report.order);
     if (rc == 0 && c->wanted.action != COPY_KEEP)
@@ -299,12 +297,9 @@ static int note_left(void *arg, UNUSED int dir_fd, const char *id)
 {
     struct left_copies *left = arg;
     const struct path dir = path_of("%s/%s", left->dir.text, id), name = staging_name(dir.text);
-    struct volume_sync meta = { 0 };
 
-    if (copy_is_fetched(dir.text) || staging_describe(dir.text, &meta, &(struct fault){ "" }) != 1)
-        return 0;
-    fields_deinit(&volume_sync_type, &meta);
-    left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
+    if (!copy_is_fetched(dir.text) && staging_describe(dir.text, NULL, &(struct fault){ "" }) == 1)
+        left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
     return 0;
 }
 

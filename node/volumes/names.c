@@ -129,14 +129,11 @@ static int keep_staged(struct errand *e, const char *volume)
     const struct copy *c = copy_of(e);
     const struct path name = path_of("%.200s.copied-%.8s", volume, c->id.text);
     const struct path data_dir = copy_data_dir(c, name.text);
-    struct volume_sync meta = { 0 };
-    struct fault why = { "" };
-    int rc = staging_describe(c->dir.text, &meta, &why);
+    int rc = staging_describe(c->dir.text, NULL, &(struct fault){ "" });
 
     if (rc == 0 || rc == ERR_NOT_FOUND)
         return !is_empty(data_dir.text); /* done before */
-    if (rc > 0)
-        fields_deinit(&volume_sync_type, &meta); /* damaged labels do not cost the files */
+    /* The files are kept also if their labels are damaged. */
     rc = errand_call(e, create_volume, &(struct creation){ name.text, &(struct str_map){ 0 } });
     if (rc == 0)
         rc = staging_install(c->dir.text, data_dir.text, &e->fault);
@@ -195,10 +192,7 @@ static int try_install(struct errand *e, bool *has_volume)
     if (rc < 0)
         return rc;
     *has_volume = true;
-    return freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
-                                                      .volume = c->report.order.volume,
-                                                      .pass = install,
-                                                      .arg = e });
+    return while_unused(e, install);
 }
 
 /* A restore that has made the volume, or put its data aside, may not give up: tasks would start on an empty
@@ -229,11 +223,8 @@ static int uninstall(void *errand)
 
 int run_uninstall(struct errand *e)
 {
-    struct volume_sync meta = { 0 };
-    int rc = staging_describe(copy_of(e)->dir.text, &meta, &(struct fault){ "" });
+    int rc = staging_describe(copy_of(e)->dir.text, NULL, &(struct fault){ "" });
 
-    if (rc == 1)
-        fields_deinit(&volume_sync_type, &meta);
     /* If it was never installed, whoever uses the volume has other data. */
     return rc == 0 ? while_unused(e, uninstall) : 0;
 }

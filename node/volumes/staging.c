@@ -193,6 +193,7 @@ static uint64_t installed_copy(const char *dir)
 
 int staging_describe(const char *dir, struct volume_sync *out, struct fault *f)
 {
+    struct volume_sync unwanted = { 0 };
     uint64_t newest = 0;
     struct buf bytes;
     int rc = dir_each(dir, note_copy, &newest);
@@ -206,7 +207,9 @@ int staging_describe(const char *dir, struct volume_sync *out, struct fault *f)
     buf_init(&bytes, LINK_HEADER_LEN_MAX);
     rc = state_file_read(dir, "meta", &bytes);
     if (rc == 0)
-        rc = fields_decode(&volume_sync_type, buf_slice(&bytes), out, NULL);
+        rc = fields_decode(&volume_sync_type, buf_slice(&bytes), out != NULL ? out : &unwanted,
+                           NULL);
+    fields_deinit(&volume_sync_type, &unwanted);
     buf_deinit(&bytes);
     return rc < 0 ? fault_system(f, rc, "%s/meta", dir) : 1;
 }

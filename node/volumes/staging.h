@@ -28,7 +28,8 @@ NODISCARD int staging_discard(const char *dir, struct fault *f);
 /* Brings data/ to the disk. With a time, it becomes the complete copy. */
 NODISCARD int staging_sync(const char *dir, const struct volume_sync *request, struct fault *f);
 
-/* 1: there is a complete copy, and *out is the request that completed it, owned. 0: it is installed.
+/* 1: there is a complete copy, and *out is the request that completed it, owned; `out` may be NULL.
+ * 0: the copy is installed.
  *   ERR_NOT_FOUND: there is certainly none */
 NODISCARD int staging_describe(const char *dir, struct volume_sync *out, struct fault *f);
 

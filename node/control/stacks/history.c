@@ -4,10 +4,9 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/utf8.h"
 #include "node/control/admit/impl.h"
 #include "node/control/stacks/impl.h"
-#include "node/control/tasks/verdict.h"
+#include "node/control/tasks/revisions.h"
 
 const struct stack *stack_named(const struct store *s, const char *name)
 {
@@ -107,8 +106,7 @@ int set_text(char **member, const char *text, size_t len_max)
     char copy[STACK_REASON_LEN_MAX + 1];
 
     (void)snprintf(copy, MIN(len_max + 1, sizeof(copy)), "%s", text);
-    while (!utf8_is_valid(slice_of_str(copy)))
-        copy[strlen(copy) - 1] = '\0';
+    revision_mend_text(copy);
     return str_set(member, copy);
 }
 

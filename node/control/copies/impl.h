@@ -23,7 +23,7 @@ struct machine {
      * volumes' answers: one failure fails all, and none goes on before the others. */
     int (*decide)(struct plan *p, const struct volume *v, struct fault *why);
     /* May still refuse the phase that all volumes of a group are ready for. NULL: it never does. */
-    int (*confirm)(struct plan *p, const struct volume *v, int phase, struct fault *why);
+    int (*confirm)(struct plan *p, const struct group *g, int phase, struct fault *why);
     void (*enter)(struct plan *p, struct volume *v, int phase);
     void (*fail)(struct plan *p, struct volume *v, const char *error);
     /* Takes the report that the phase waits for. `error` names the node, and is "" after a success. */

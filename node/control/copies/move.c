@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/control/copies/backups.h"
 #include "node/control/copies/impl.h"
 #include "node/control/volumes/claim.h"
 
@@ -30,6 +31,106 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
             copy_enter(p, &v->standby->copy, PHASE_IDLE);
     }
     return id;
+}
+
+/* --- Requests */
+
+static int check_no_install(const struct plan *p, const struct group *g, struct fault *why)
+{
+    for (size_t i = 0; i < g->count; i++)
+        if (backup_check_not_installing(p->store, plan_get_volume(p, &g->volumes[i]), why) < 0)
+            return ERR_CONFLICT;
+    return 0;
+}
+
+int move_request(struct plan *p, const struct volume *v, const struct node *to, struct id *out_id,
+                 struct fault *why)
+{
+    const struct id id = v->id;
+    struct group g = v->move == NULL ? (struct group){ 0 } : group_by_move(p, &v->move->id);
+    struct volume *moving;
+
+    *out_id = (struct id){ "" };
+    if (v->move != NULL && id_equal(&v->move->copy.node_id, &to->id)) {
+        /* Whoever asks for the move that waits accepts its pause. */
+        *out_id = v->move->id;
+        for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++) {
+            moving->move->copy.max_pause = 0;
+            moving->move->is_drain = false;
+        }
+        return 0;
+    }
+    if (v->move != NULL && v->move->copy.phase == PHASE_INSTALLING)
+        return fault_set(why, ERR_CONFLICT, "it is being handed over; try again");
+    for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++)
+        move_machine.fail(p, moving, "it was cancelled");
+    v = plan_get_volume(p, &id);
+    if (id_equal(&v->node_id, &to->id))
+        return 0;
+    g = group_by_tasks(p, v);
+    if (check_no_install(p, &g, why) < 0)
+        return ERR_CONFLICT;
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *each = plan_get_volume(p, &g.volumes[i]);
+
+        if (each->state != VOLUME_HELD || each->move != NULL)
+            return fault_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
+                             each->move != NULL ? "being moved"
+                                                : enum_text(&volume_state_names, (int)each->state));
+    }
+    if (check_copies(plan_get_node(p, &v->node_id), why) < 0)
+        return fault_prefix(why, ERR_CONFLICT, "its holder");
+    if (check_target(p, &g, to, why) < 0)
+        return ERR_CONFLICT;
+    *out_id = move_begin(p, &g, &(struct volume_move){ .copy.node_id = to->id });
+    return 0;
+}
+
+static int check_standby_on(const struct volume *v, const struct id *node, struct fault *why)
+{
+    if (v->move != NULL)
+        return fault_set(why, ERR_CONFLICT, "volume %s is being moved", v->name);
+    if (v->standby == NULL || v->standby->taken_at == 0)
+        return fault_set(why, ERR_CONFLICT, "volume %s has no complete standby copy", v->name);
+    if (node != NULL && !id_equal(&v->standby->copy.node_id, node))
+        return fault_set(why, ERR_CONFLICT,
+                         "its task also mounts volume %s, whose standby copy is on another node; "
+                         "abandon that volume first",
+                         v->name);
+    return 0;
+}
+
+int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct fault *why)
+{
+    const struct id id = v->id;
+    const struct node *holder = plan_get_node(p, &v->node_id);
+    struct volume_move like = { .is_failover = true };
+    struct group g = group_by_tasks(p, v);
+    struct volume *each;
+
+    /* While the standby node changes, the complete copy is the former one. */
+    for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
+        if (each->standby != NULL && !id_is_none(&each->standby->former.id))
+            standby_return_to_former(p, each);
+    v = plan_get_volume(p, &id);
+    if (check_no_install(p, &g, why) < 0 || check_standby_on(v, NULL, why) < 0)
+        return ERR_CONFLICT;
+    like.copy.node_id = v->standby->copy.node_id;
+    if (id_equal(&like.copy.node_id, &v->node_id))
+        return fault_set(why, ERR_CONFLICT, "the node of its standby copy holds it; move it first");
+    if (holder != NULL && holder->status.state != NODE_DOWN &&
+        holder->status.state != NODE_DISCONNECTED && v->state != VOLUME_MISSING &&
+        v->standby->copy.epoch == v->epoch)
+        return fault_set(why, ERR_CONFLICT,
+                         "its holder %s is not down; `shoal volume move` loses no data",
+                         node_name(holder));
+    for (size_t i = 1; i < g.count; i++)
+        if (check_standby_on(plan_get_volume(p, &g.volumes[i]), &like.copy.node_id, why) < 0)
+            return ERR_CONFLICT;
+    if (check_target(p, &g, plan_get_node(p, &like.copy.node_id), why) < 0)
+        return ERR_CONFLICT;
+    *out_id = move_begin(p, &g, &like);
+    return 0;
 }
 
 /* --- The end */
@@ -85,10 +186,10 @@ static void end(struct plan *p, struct volume *v, const char *error)
 static void fail(struct plan *p, struct volume *v, const char *error)
 {
     const struct volume_copy *c = &v->move->copy;
-    bool may_be_all = v->state == VOLUME_ABANDONED && !v->move->is_failover;
+    bool may_be_last = v->state == VOLUME_ABANDONED && !v->move->is_failover;
 
     if (c->phase == PHASE_INSTALLING)
-        volume_add_leftover(p, v, c->id, c->node_id, may_be_all ? COPY_DIVERGE : COPY_UNINSTALL);
+        volume_add_leftover(p, v, c->id, c->node_id, may_be_last ? COPY_DIVERGE : COPY_UNINSTALL);
     else if (c->phase == PHASE_LAST_PASS && c->epoch == v->epoch && volume_has_source(p, v))
         volume_discard_copy(p, v, c->id, c->node_id); /* the target would keep a complete copy */
     end(p, v, error);
@@ -193,8 +294,9 @@ static int check_other_users(const struct plan *p, const struct volume *v, struc
 }
 
 /* The target may have changed while the data was copied. */
-static int confirm(struct plan *p, const struct volume *v, int phase, struct fault *why)
+static int confirm(struct plan *p, const struct group *g, int phase, struct fault *why)
 {
+    const struct volume *v = plan_get_volume(p, &g->volumes[g->count - 1]);
     struct group now;
 
     if (phase != PHASE_STOPPING)

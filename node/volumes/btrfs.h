@@ -1,4 +1,5 @@
-/* node/volumes/btrfs.h - A volume as a crash could have left it, without a copy or a freeze. Blocks. */
+/* node/volumes/btrfs.h - Gives a backup a consistent view of a volume on btrfs, by a snapshot instead
+ * of a copy or a freeze. Blocks. */
 #ifndef NODE_VOLUMES_BTRFS_H
 #define NODE_VOLUMES_BTRFS_H
 

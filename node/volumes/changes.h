@@ -1,4 +1,5 @@
-/* node/volumes/changes.h - Which files may differ from a copy, whatever their size and mtime. Blocks.
+/* node/volumes/changes.h - Finds the files of a volume that may differ from its copy, whatever their
+ * size and mtime. Blocks.
  *
  * A round notes the time, syncs the file system, and copies. The next one takes every file whose ctime is
  * later. The sync matters for mmap: a store changes ctime only if its page was clean. A directory that has

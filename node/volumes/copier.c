@@ -1,3 +1,16 @@
+/* Carries out the managers' orders for the copies of volumes on this node, and reports the results. Each
+ * copy is in one of these states:
+ *
+ *     ordered -> working -> ended     the result is reported again and again, until the order changes
+ *        ^---------'                  cancelled by a new order, or failed at an order that must succeed
+ *     without an order -> sweeping -> forgotten
+ *
+ * Invariants:
+ *   - At most one errand works on a copy. A new order cancels it, and begins when it has returned.
+ *   - Only the result of the present order is reported.
+ *   - An order that puts data away never reports a failure: it is repeated until it succeeds.
+ *   - Sweeping turns a complete copy into a volume, unless it came from a backup. Nothing is swept while
+ *     the list of orders may have been cut. */
 #include "node/volumes/copier.h"
 
 #include <errno.h>
@@ -108,7 +121,7 @@ int copy_start(struct copy *c, int (*run)(struct errand *e),
     return rc;
 }
 
-/* Managers wait for these to succeed. */
+/* True if a failure is tried again instead of reported, because the managers wait for a success. */
 static bool is_repeated(enum copy_action action, int err)
 {
     return action == COPY_UNINSTALL || action == COPY_RETIRE || action == COPY_DIVERGE ||
@@ -189,7 +202,7 @@ static void cancel(struct copy *c)
         peer_stream_abort(c->question, -ECANCELED);
 }
 
-/* May free it. */
+/* Starts or cancels the work that the copy's state asks for. May free the copy. */
 static void advance(struct copy *c)
 {
     bool is_closing = c->copier->on_closed != NULL;

@@ -1,4 +1,5 @@
-/* node/volumes/copier_impl.h - Private to the copier. */
+/* node/volumes/copier_impl.h - Declares what the files that copy volumes on a node share: the state of
+ * each copy, and the work for each order. */
 #ifndef NODE_VOLUMES_COPIER_IMPL_H
 #define NODE_VOLUMES_COPIER_IMPL_H
 

@@ -1,4 +1,4 @@
-/* node/volumes/errand.h - Long work that blocks, on a thread of its own.
+/* node/volumes/errand.h - Runs long work that blocks on a thread of its own.
  *
  * The thread ends with the errand, so it may enter namespaces. It reaches the loop through errand_call(). */
 #ifndef NODE_VOLUMES_ERRAND_H

@@ -1,4 +1,5 @@
-/* node/volumes/freeze.h - A copy of a volume that a crash could have left.
+/* node/volumes/freeze.h - Freezes the containers of a volume, so that its copy is one that a crash
+ * could have left.
  *
  * Copy the volume while its containers run; then copy what has changed inside freeze_during(). They are
  * thawed when that returns, at a deadline, or by the next daemon. */

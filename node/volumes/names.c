@@ -1,5 +1,6 @@
-/* Which data has the volume's name on this node. Data that loses the name becomes a volume of its own, so it
- * can be listed, mounted and removed like any other. Each order can be repeated after a crash. */
+/* Decides which data has a volume's name on this node, by installing copies and putting old data aside.
+ * Data that loses the name becomes a volume of its own, so it can be listed, mounted and removed like any
+ * other. Each order can be repeated after a crash. */
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
@@ -57,7 +58,7 @@ static bool is_empty(const char *dir)
     return rc == 0 || rc == -ENOENT;
 }
 
-/* It stays, marked, while a stopped container refers to it. */
+/* Removes the volume if it has no data. While a stopped container refers to it, it stays with a mark. */
 static int remove_if_empty(struct errand *e, const char *data_dir)
 {
     int rc;
@@ -123,7 +124,8 @@ static int retire(void *errand)
     return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
 }
 
-/* 1: the node had a complete copy that never got the volume's name. It may be all that is left of the data. */
+/* Makes a volume of a complete copy that was never installed, as it may be all that is left of the data.
+ * Returns 1 if there was such a copy. */
 static int keep_staged(struct errand *e, const char *volume)
 {
     const struct copy *c = copy_of(e);
@@ -147,7 +149,8 @@ static int keep_staged(struct errand *e, const char *volume)
     return 1;
 }
 
-/* The managers may be new, or have gone back to a backup. Versions before 0.6 did not note the name. */
+/* A copy without an order is kept, because the managers may be new or have gone back to a backup. Versions
+ * before 0.6 did not note the name of its volume. */
 int keep_unordered(struct errand *e)
 {
     const struct copy *c = copy_of(e);
@@ -165,7 +168,7 @@ int run_retire(struct errand *e)
     const struct copy *c = copy_of(e);
     int rc = c->report.order.action == COPY_DIVERGE ? keep_staged(e, c->report.order.volume) : 0;
 
-    /* If it was never installed, what has the name here is other data. */
+    /* If the copy never left staging, a local volume of this name is unrelated. Leave it alone. */
     return rc == 0 ? while_unused(e, retire) : MIN(rc, 0);
 }
 
@@ -225,6 +228,6 @@ int run_uninstall(struct errand *e)
 {
     int rc = staging_describe(copy_of(e)->dir.text, NULL, &(struct fault){ "" });
 
-    /* If it was never installed, whoever uses the volume has other data. */
+    /* If the copy was never installed, a local volume of this name is unrelated, and may be in use. */
     return rc == 0 ? while_unused(e, uninstall) : 0;
 }

@@ -1,4 +1,5 @@
-/* node/volumes/rsync.h - The two ends of a copy, each with a socket to the other: docs/decisions/rsync.md.
+/* node/volumes/rsync.h - Runs rsync at the two ends of a copy, each with a socket to the other:
+ * docs/decisions/rsync.md.
  *
  * For the thread of an errand: these calls block, and leave it in a mount namespace of its own, in which no
  * symbolic link below the directory is followed and no device there can be opened. */

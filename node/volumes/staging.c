@@ -1,3 +1,4 @@
+/* Changes the directory of a copy by steps that survive a crash. staging.h has its layout. */
 #include "node/volumes/staging.h"
 
 #include <errno.h>
@@ -32,7 +33,7 @@ static int note_copy(void *arg, UNUSED int dir_fd, const char *name)
     return 0;
 }
 
-/* 0: there is none. */
+/* Returns the time in the name of the last complete copy, or 0 if there is none. */
 static uint64_t newest_copy(const char *dir)
 {
     uint64_t newest = 0;
@@ -46,7 +47,7 @@ static struct path copy_path(const char *dir, uint64_t time)
     return path_of("%s/" COPY_PREFIX "%" PRIu64, dir, time);
 }
 
-/* rename(2), on disk. */
+/* Renames, and brings the new name to the disk. */
 static int move(const char *from, const char *to)
 {
     int rc = file_rename(from, to);
@@ -181,7 +182,7 @@ int staging_sync(const char *dir, const struct volume_sync *request, struct faul
     return rc < 0 ? fault_system(f, rc, "cannot write the copy to disk") : 0;
 }
 
-/* Of the copy that was about to be installed, and is gone; 0: none. */
+/* Returns the time of the copy that was noted for installing and has left the directory, or 0. */
 static uint64_t installed_copy(const char *dir)
 {
     uint64_t time = 0;

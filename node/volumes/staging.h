@@ -1,4 +1,5 @@
-/* node/volumes/staging.h - The directory in which a node keeps a copy of another node's volume. Blocks.
+/* node/volumes/staging.h - Manages the directory in which a node keeps a copy of another node's
+ * volume. Blocks.
  *
  *     data/        what the sender writes to
  *     copy-TIME/   the last complete copy; data/ begins as hard links to its files, which rsync replaces

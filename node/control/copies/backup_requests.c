@@ -1,4 +1,4 @@
-/* What users ask of a volume's backups. */
+/* Checks users' requests to back up, list and restore a volume, and chooses the node for the job. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +22,7 @@ static bool contains(const struct bytes *data, const char *word)
     return false;
 }
 
-/* Without these, restic would look for credentials elsewhere on the node. */
+/* Without these lines in the secret, restic would look for credentials elsewhere on the node. */
 static int check_s3_credentials(const struct plan *p, const char *name, struct fault *why)
 {
     const struct secret *s = object_secret(store_find_name(p->store, OBJECT_SECRET, name));
@@ -124,7 +124,7 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
     return backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", why);
 }
 
-/* `g` NULL: it need not take tasks. */
+/* With `g` NULL, the node need not be able to run the volume's tasks. */
 static int check_node(struct plan *p, const struct volume *v, const struct group *g,
                       const struct node *n, struct fault *why)
 {
@@ -132,7 +132,7 @@ static int check_node(struct plan *p, const struct volume *v, const struct group
                                                       : check_target(p, g, n, why);
 }
 
-/* Always the first that suits, so that the volumes of one task meet again. */
+/* Prefers the holder, then always the first node that suits, so that the volumes of one task meet again. */
 static const struct node *choose_node(struct plan *p, const struct volume *v, const struct group *g,
                                       const struct node *on, struct fault *why)
 {
@@ -150,7 +150,7 @@ static const struct node *choose_node(struct plan *p, const struct volume *v, co
     return NULL;
 }
 
-/* The claim, being edited. A new one has no holder until a restore is complete. */
+/* Gives the claim of that name for editing. A new one has no holder until a restore is complete. */
 static int claim_for_job(struct plan *p, const char *name, struct volume **out, struct fault *why)
 {
     const struct volume *seen = volume_named(p, name);
@@ -191,7 +191,7 @@ int backup_request_list(struct plan *p, const char *name, const struct node *on,
                : backup_begin(p, &v->id, settings_of(v, r), BACKUP_LISTING, &on->id, "", why);
 }
 
-/* NULL: none. */
+/* Returns a node whose data a restore would replace, or NULL. */
 static const struct node *node_with_data(const struct plan *p, const struct volume *v)
 {
     struct store_iter it;

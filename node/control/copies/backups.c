@@ -1,4 +1,15 @@
-/* The job of a volume, and its schedule. */
+/* Runs the backup job of a volume, and begins the backups that its schedule asks for.
+ *
+ *     backup    saving -> ended
+ *     listing   listing -> ended
+ *     restore   fetching -> stopping -> installing -> handed over, in a new epoch
+ *
+ * Invariants:
+ *   - A volume has one job at a time.
+ *   - Running tasks stop only after the fetch, and a restore that fails before installing changes no data.
+ *   - Installing ends only by its node's report or that node's removal. The node may have exchanged the
+ *     data already, so nothing else may change the holder meanwhile.
+ *   - The schedule never backs up data that has replaced missing or abandoned data. */
 #include "node/control/copies/backups.h"
 
 #include <errno.h>
@@ -22,7 +33,7 @@
 #define COPY_ORDER_FIXED_LEN   80
 #define BACKUP_ORDER_FIXED_LEN 144
 
-/* 0: never. */
+/* Returns when the schedule asks for the next backup, or 0 for never. */
 static wall_ns next_time(const struct backup_settings *s, wall_ns now)
 {
     struct cron cron;
@@ -226,7 +237,7 @@ static int decide(struct plan *p, const struct volume *v, struct fault *why)
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
-    /* The data may have been exchanged already, and only that node knows. */
+    /* The data may have been exchanged already, and only the job's node knows. */
     if (job->step == BACKUP_INSTALLING && n != NULL)
         return STAY;
     if (check_copies(n, why) < 0)
@@ -269,7 +280,8 @@ static void begin_due(struct plan *p, const struct volume *seen)
     plan_wake_at(p, v->backup.next_at);
 }
 
-/* Left in place, it would keep a node's volume of that name from being adopted. True: it is removed. */
+/* A claim that was made only for a job would keep a node's volume of that name from being adopted.
+ * True: the claim is removed. */
 static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
 {
     struct volume *v;

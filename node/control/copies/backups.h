@@ -1,10 +1,5 @@
-/* node/control/copies/backups.h - Backups of volumes, and restores: docs/guides/volume-backups.md. Pure.
- *
- * A volume has one job at a time: saving, listing, or a restore, which is
- *
- *     fetching -> stopping -> installing -> handed over, in a new epoch
- *
- * Until it is installed, a failure changes nothing. */
+/* node/control/copies/backups.h - Takes users' requests to back up and restore volumes
+ * (docs/guides/volume-backups.md). backups.c describes the steps that follow. Pure. */
 #ifndef NODE_CONTROL_COPIES_BACKUPS_H
 #define NODE_CONTROL_COPIES_BACKUPS_H
 
@@ -15,14 +10,14 @@
 
 NODISCARD int backup_request_save(struct plan *p, const struct volume *v,
                                   const struct backup_request *r, struct fault *why);
-/* These two make a claim if there is none. It ends soon after the job, unless it has a holder by then. */
+/* These two make a claim if there is none. That claim ends soon after the job, unless it has a holder. */
 NODISCARD int backup_request_list(struct plan *p, const char *name, const struct node *on,
                                   const struct backup_request *r, struct fault *why);
 NODISCARD int backup_request_restore(struct plan *p, const char *name, const struct node *on,
                                      const struct backup_request *r, struct fault *why);
 
-/* Before anything else changes the holder: the job's node may have exchanged the data already, and would put
- * it aside when it returns.  ERR_CONFLICT */
+/* Call it before anything else changes the holder. The node that installs a restore may have exchanged the
+ * data already, and would put it aside when it returns.  ERR_CONFLICT */
 NODISCARD int backup_check_not_installing(const struct store *s, const struct volume *v,
                                           struct fault *why);
 

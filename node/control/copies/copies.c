@@ -1,4 +1,12 @@
-/* Requests, reports and turns. */
+/* Steps moves (move.c), standby copies (standby.c) and backups (backups.c), each a struct machine
+ * that holds only its decisions. In each turn a machine says whether its volumes stay in their phase,
+ * enter another or fail, and this file edits them. Entering a phase is what issues its orders.
+ *
+ * Invariants:
+ *   - A report counts only if it repeats an order that its node has now, so a late one changes nothing.
+ *   - The volumes of a group change their phase together, and the failure of one fails all.
+ *   - A node is ordered to delete a copy only if a user gave it up, or a newer whole one was seen. The
+ *     order is withdrawn if that node is away while the holder's data is out of reach. */
 #include <errno.h>
 #include <limits.h>
 
@@ -71,7 +79,8 @@ static void match_order(void *ctx, const struct id *node, const struct copy_orde
         m->is_found = true;
 }
 
-/* Without the source, the copy of a failed move may be the only one. */
+/* A node has carried out the order for a leftover. The copy of a failed move is then deleted, unless the
+ * source is gone: it may be the only one. */
 static void end_leftover(struct plan *p, const struct volume *seen, size_t index)
 {
     const struct volume_leftover l = seen->leftovers.items[index];
@@ -91,7 +100,7 @@ static void end_leftover(struct plan *p, const struct volume *seen, size_t index
         v->backup.drop_at = p->now.wall; /* the claim of a removed volume has waited for this */
 }
 
-/* The target's order to receive stands through several phases. */
+/* The target's order to receive stands through several phases, but its success ends only the first. */
 static bool is_awaited(const struct volume_copy *c, const struct copy_report *r)
 {
     return id_equal(&c->id, &r->order.copy_id) && r->order.action != COPY_KEEP &&

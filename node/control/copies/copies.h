@@ -1,11 +1,8 @@
-/* node/control/copies/copies.h - Moves (docs/guides/volume-moves.md), standby copies and failover. Pure.
+/* node/control/copies/copies.h - Decides where copies of volumes go: moves
+ * (docs/guides/volume-moves.md), standby copies and failovers. Pure.
  *
- *     preparing -> copying <-> waiting
- *                     `-> stopping -> last pass -> installing -> handed over
- *
- * The volumes of a task go through the phases together. The holder changes only in the last step, which is
- * one log entry. Up to there any failure ends the move, and the tasks run at the source again. A failover is
- * a move that begins with installing the standby copy. */
+ * A request stores the work in the volume. The nodes' orders follow from what is stored
+ * (node/object/volume_copy.h), so a new leader continues where the last one stopped. */
 #ifndef NODE_CONTROL_COPIES_COPIES_H
 #define NODE_CONTROL_COPIES_COPIES_H
 
@@ -15,12 +12,12 @@
 
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. */
 
-/* To the holder itself: cancels a move. *out_id is the move's, or none. */
+/* A request to move to the holder itself cancels a move. *out_id is the id of the move, or none. */
 NODISCARD int move_request(struct plan *p, const struct volume *v, const struct node *to,
                            struct id *out_id, struct fault *why);
 NODISCARD int failover_request(struct plan *p, const struct volume *v, struct id *out_id,
                                struct fault *why);
-/* `on` NULL: ends it, and deletes the copy. */
+/* With `on` NULL, the volume gives up its standby copy, which is deleted. */
 NODISCARD int standby_request(struct plan *p, const struct volume *v, const struct node *on,
                               int64_t interval, struct fault *why);
 
@@ -28,7 +25,7 @@ NODISCARD int standby_request(struct plan *p, const struct volume *v, const stru
 
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r);
 
-/* Before the services. True: tasks have to stop, or may get a node. */
+/* Call it before the services are reconciled. True: tasks have to stop, or may get a node. */
 bool copies_reconcile(struct plan *p);
 
 #endif /* NODE_CONTROL_COPIES_COPIES_H */

@@ -1,10 +1,20 @@
-/* A drain moves the volumes of its node. A node that only shuts down keeps them. */
+/* Begins the moves that take the volumes off a drained node. A node that only shuts down keeps them.
+ * The drain has no state of its own; it follows from the volume's move and from how the last one ended.
+ *
+ *     due -> moving -> done
+ *      ^       `-> failed -> given up, after DRAIN_FAILED_STOPS_MAX attempts that stopped the tasks
+ *      `------------'        the wait doubles with each such attempt
+ *
+ * Invariants:
+ *   - A drain begins a move only from a holder that is up and has the data, and never for a cache.
+ *   - Its moves wait while the expected pause exceeds the limit of a service that mounts the volumes.
+ *   - When the drain is ended, its failures do not count for the next one. */
 #include <string.h>
 
 #include "node/control/copies/impl.h"
 #include "node/control/volumes/claim.h"
 
-/* By its last task. */
+/* The last task that mounted the volume says whether it is a cache. */
 static bool is_cache(const struct plan *p, const struct volume *v)
 {
     const struct task *last = NULL;
@@ -32,7 +42,7 @@ static size_t load_of(const struct plan *p, const struct node *n)
     return load;
 }
 
-/* The one with the fewest tasks; the target of the last attempt only if no other suits. */
+/* Chooses the node with the fewest tasks, and the target of the last attempt only if no other suits. */
 static const struct node *choose_target(struct plan *p, const struct group *g,
                                         const struct volume *v, struct fault *why)
 {
@@ -82,7 +92,7 @@ static bool is_idle(const struct plan *p, const struct group *g)
     return g->count > 0;
 }
 
-/* A later drain neither waits because of that failure, nor reports it as its own. */
+/* Marks a failed move as past, so that a later drain neither waits for it nor reports it as its own. */
 static void outdate_error(struct plan *p, const struct volume *seen)
 {
     struct volume *v =

@@ -1,4 +1,4 @@
-/* What has to move with a volume, and which node can take it. */
+/* Finds the volumes that have to move together, and checks whether a node can take them. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -58,7 +58,7 @@ struct group group_by_tasks(struct plan *p, const struct volume *first)
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *v = plan_get_volume(p, &g.volumes[i]);
 
-        /* The first slot also of a service that is scaled to 0. */
+        /* The first slot counts even if the service is scaled to 0. */
         STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
             add_slot(p, &g, v, s, 1);
         STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t) {
@@ -162,7 +162,7 @@ static int check_services(const struct plan *p, const struct group *g, const str
     return 0;
 }
 
-/* A task of a service that the claim does not serve, which has used the node's own copy. */
+/* Finds a task that has used the node's own volume of that name, and whose service the claim does not serve. */
 static const struct task *user_of_copy(struct plan *p, const struct volume *v, const struct node *n)
 {
     struct store_iter it;

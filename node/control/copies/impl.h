@@ -1,4 +1,5 @@
-/* node/control/copies/impl.h - Private to this folder. */
+/* node/control/copies/impl.h - Declares what the files of this folder share: groups of volumes,
+ * and the interface between the three machines and the code that steps them. */
 #ifndef NODE_CONTROL_COPIES_IMPL_H
 #define NODE_CONTROL_COPIES_IMPL_H
 
@@ -9,7 +10,7 @@
 #define COPY_RETRY_NS          (60 * (int64_t)NS_PER_S)
 #define DRAIN_FAILED_STOPS_MAX 5
 
-/* Volumes that move together, and the services that mount them. From the plan's arena. */
+/* Volumes that move together, and the services that mount them. The plan's arena owns both lists. */
 struct group {
     struct id *volumes, *services;
     size_t count, service_count;
@@ -44,8 +45,9 @@ struct group group_by_move(struct plan *p, const struct id *move_id);
 /* Returns a volume of the group for editing; NULL after the last, or if memory is short. */
 struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
 int64_t group_max_pause(const struct plan *p, const struct group *g);
-/* Whether the node can take part in a copy now; whether it can also take the group and its tasks. */
+/* Fails unless the node is up and can take part in a copy. Accepts NULL, for a removed node. */
 NODISCARD int check_copies(const struct node *n, struct fault *why);
+/* Also fails unless the node can take the group and its tasks. */
 NODISCARD int check_target(struct plan *p, const struct group *g, const struct node *n,
                            struct fault *why);
 
@@ -58,7 +60,7 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
 
 /* drain.c, standby.c */
 void drain_volume(struct plan *p, const struct volume *v);
-void standby_return_to_former(struct plan *p, struct volume *v); /* it has one */
+void standby_return_to_former(struct plan *p, struct volume *v); /* `v` must have a former copy */
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);
 
 /* backups.c */

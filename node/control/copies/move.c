@@ -1,4 +1,18 @@
-/* The phases of a move. */
+/* Moves a task's volumes to another node: prepare, copy live, stop the tasks, copy the rest, install.
+ *
+ *     preparing -> copying -> stopping -> last pass -> installing -> handed over
+ *                   |   ^
+ *                  waiting      while the expected pause is too long
+ *
+ * A failover is a move that begins with installing the standby copy.
+ *
+ * Invariants:
+ *   - The volumes that a task mounts move together.
+ *   - The source owns the data until the handover, which is one log entry and begins a new epoch. So any
+ *     failure ends the move, and the tasks run at the source again.
+ *   - From stopping on, no task that mounts the volumes gets a node.
+ *   - Only installing can do without the source, because by then the target has every write.
+ *   - Copying has no time limit, waiting ends in another attempt, and any other phase fails at its limit. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +22,7 @@
 #include "node/control/copies/impl.h"
 #include "node/control/volumes/claim.h"
 
-/* Of each phase in which the tasks are stopped, besides ten times the expected pause. */
+/* The time limit of a phase, to which ten times the expected pause is added. */
 #define PAUSED_PHASE_NS (600 * (int64_t)NS_PER_S)
 
 struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like)
@@ -271,7 +285,7 @@ static void enter(struct plan *p, struct volume *v, int phase)
     (void)is_overdue(p, v->move); /* requests a turn for the end of the new phase */
 }
 
-/* A move stops only the tasks that have the claim. */
+/* A move stops only the tasks that have the claim. Any other task would go on writing at the source. */
 static int check_other_users(const struct plan *p, const struct volume *v, struct fault *why)
 {
     struct store_iter it;
@@ -293,7 +307,7 @@ static int check_other_users(const struct plan *p, const struct volume *v, struc
     return 0;
 }
 
-/* The target may have changed while the data was copied. */
+/* Services and the target may have changed during the copy, so they are checked again before tasks stop. */
 static int confirm(struct plan *p, const struct group *g, int phase, struct fault *why)
 {
     const struct volume *v = plan_get_volume(p, &g->volumes[g->count - 1]);

@@ -1,4 +1,12 @@
-/* A standby copy is refreshed in two phases, preparing and copying. Its error is that of the last attempt. */
+/* Keeps a standby copy of a volume on another node, and refreshes it at an interval.
+ *
+ *     idle -> preparing -> copying -> idle      a failure returns to idle, and its error stays in view
+ *
+ * Invariants:
+ *   - A copy of another epoch, or of data that is missing or abandoned, is never refreshed: it may be all
+ *     that is left. Only a user's request overwrites it.
+ *   - When the standby node changes, the former copy stays until the new one is complete.
+ *   - A refresh gives way to a move, and is due again as soon as that has ended. */
 #include <stdlib.h>
 #include <string.h>
 

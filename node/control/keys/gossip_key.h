@@ -1,6 +1,6 @@
-/* node/control/keys/gossip_key.h - Rotation of the gossip encryption key. Private to control. Pure.
+/* node/control/keys/gossip_key.h - Rotates the key that encrypts gossip. Private to control. Pure.
  *
- * Every period, and as soon as a node was removed, because it must not read gossip any more:
+ * A rotation begins every period, and as soon as a node is removed, which must not read gossip any more:
  *
  *     [old]  ->  [old, new]  ->  [new, old]  ->  [new]
  *      rest      all nodes        encrypts;       rest
@@ -11,7 +11,9 @@
  * link, but delays no other node. The state is the order of the cluster's keys, so a new leader
  * continues where the old one stopped.
  *
- * A node that is removed while a new key is distributed may have that key: it is replaced, too. */
+ * Invariants:
+ *   - A key encrypts only after all ready nodes have it, or were waited for.
+ *   - A key that a removed node may know is replaced, even one that is still being distributed. */
 #ifndef NODE_CONTROL_KEYS_GOSSIP_KEY_H
 #define NODE_CONTROL_KEYS_GOSSIP_KEY_H
 

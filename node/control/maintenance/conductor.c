@@ -1,3 +1,15 @@
+/* Takes an upgrade or a reboot of the cluster through its states. visit.c has the phases of each node.
+ *
+ *     checking -> running -> done
+ *        |           |-> incomplete   nodes were skipped
+ *        |           `-> stopped      by a failure or a user
+ *        `-> refused                  no node was changed
+ *
+ * Invariants:
+ *   - Workers come first, then followers, then the leader.
+ *   - Nodes go one at a time. Only workers whose file has succeeded on another node upgrade in parallel.
+ *   - After a failure no further node begins, and the run ends when those in progress have ended.
+ *   - A run is done only if every node is. */
 #include "node/control/maintenance/conductor.h"
 
 #include <stdlib.h>
@@ -39,7 +51,7 @@ static int follow(struct conductor *c, const struct maintenance *m, mono_ns now)
     return 0;
 }
 
-/* What a node in this phase is asked; 0: nothing. */
+/* Returns what a node in this phase is asked, or 0 for nothing. */
 static enum order_verb verb_of(enum visit_phase phase)
 {
     static const enum order_verb verbs[] = {
@@ -103,7 +115,7 @@ static enum rank rank_of(const struct round *r, const struct node_visit *v)
     return id_equal(&n->id, &r->host->self) ? RANK_LEADER : RANK_FOLLOWER;
 }
 
-/* Whether it is a worker whose file another node has installed with success. */
+/* True if the node is a worker whose file another node has installed with success. */
 static bool may_share_turn(const struct round *r, const struct node_visit *v)
 {
     if (r->next.action != MAINTENANCE_UPGRADE || rank_of(r, v) != RANK_WORKER)
@@ -132,7 +144,7 @@ static struct node_visit *first_waiting(struct round *r)
 
 /* --- The end */
 
-/* Also of nodes that have joined, or have lost the version again, since their turn. */
+/* Marks each node without the new version as skipped, also one that has joined or gone back meanwhile. */
 static void note_other_versions(struct round *r)
 {
     struct store_iter it;
@@ -173,7 +185,7 @@ static void finish(struct round *r)
 static void begin_next(struct round *r)
 {
     size_t active = 0;
-    bool is_shared = true; /* all that are active may have company */
+    bool is_shared = true; /* every node in progress may upgrade in parallel with others */
     struct node_visit *v;
 
     for (size_t i = 0; i < r->next.visits.count; i++)
@@ -225,7 +237,7 @@ static void advance(struct round *r)
     begin_next(r);
 }
 
-/* The indexes are used without a further check. */
+/* Checks the stored indexes of files, which are used without a further check. */
 static bool is_sound(const struct maintenance *m)
 {
     for (size_t i = 0; i < m->visits.count; i++) {

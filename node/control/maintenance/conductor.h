@@ -1,4 +1,5 @@
-/* node/control/maintenance/conductor.h - Takes a run from node to node. Pure.
+/* node/control/maintenance/conductor.h - Takes an upgrade or a reboot of the cluster, called a run, from
+ * node to node. Pure.
  *
  * The run is in the store. A conductor has only the last answers and the times of waits, so a new leader
  * starts with a zeroed one. On the leader, several times a second while a run is in progress:

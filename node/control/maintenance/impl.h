@@ -1,4 +1,5 @@
-/* node/control/maintenance/impl.h - Private to this folder: one turn of the conductor. */
+/* node/control/maintenance/impl.h - Declares what the files of this folder share during one step of an
+ * upgrade or a reboot. */
 #ifndef NODE_CONTROL_MAINTENANCE_IMPL_H
 #define NODE_CONTROL_MAINTENANCE_IMPL_H
 

@@ -1,4 +1,5 @@
-/* node/control/maintenance/order.h - What the leader asks of a node during a run, and the answer.
+/* node/control/maintenance/order.h - Defines what the leader asks of a node during an upgrade or a
+ * reboot, and how the node answers.
  *
  * The leader repeats an order until the answer lets the run continue, and so does the next leader: a node
  * carries out each at most once. */

@@ -1,4 +1,5 @@
-/* node/control/maintenance/request.h - Users' requests to begin and to stop a run. Pure.
+/* node/control/maintenance/request.h - Takes users' requests to begin and to stop an upgrade or a
+ * reboot of the cluster, called a run. Pure.
  *
  * What the store can tell is refused here; what only the nodes know is refused by the run's first step.
  * Errors as in node/control/admit/admit.h. */

@@ -1,4 +1,12 @@
-/* One step of a deploy. The first of these that applies is done:
+/* Takes the deploy of a stack one step further. Its revision has these states, and steps.h has those of
+ * each service:
+ *
+ *     in progress <-> on hold, while only canaries wait
+ *          |-> done
+ *          |-> undoing -> rolled back, or failed
+ *          `-> failed, if the failure is to be kept or cannot be undone
+ *
+ * The first of these steps that applies is done:
  *
  *     remove services      first: a renamed service needs the ports
  *     send one spec        one, because admission does not see the rest of the transaction
@@ -6,8 +14,11 @@
  *     watch                the verdicts of the services
  *     end
  *
- * After a failure the same steps run towards the last revision that was done. There, and in a rollback
- * that a user has asked for, a service that fails does not hold up the others. */
+ * Invariants:
+ *   - A change of a service and the stack's note of it are one transaction, so none is sent twice.
+ *   - Undoing runs the same steps towards the last revision that was done. There, and in a rollback that a
+ *     user has asked for, a service that fails does not hold up the others.
+ *   - Time without a leader does not count towards a timeout. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -53,7 +64,7 @@ static int end_undone(struct run *r)
     return rc < 0 ? rc : history_end(&r->st, VERDICT_ROLLED_BACK, r->st.deploy.failure, r->a->wall);
 }
 
-/* That of the first changed service that is done with a warning; "": none. */
+/* Returns the warning of the first changed service that is done with one, or "". */
 static struct fault warning_of(const struct run *r)
 {
     struct fault warning = { "" };
@@ -126,7 +137,7 @@ static bool may_undo(const struct stack_deploy *d, const struct stack_step *fail
             (failed->is_changed && failed->revision == 0));
 }
 
-/* Afterwards the steps may be others. */
+/* Beginning to undo replaces the list of steps, so `s` is invalid afterwards. */
 static int fail(struct run *r, struct stack_step *s, const char *text)
 {
     struct stack_deploy *d = &r->st.deploy;
@@ -155,7 +166,7 @@ static int fail_refused(struct run *r, struct stack_step *s, int err)
     return fail(r, s, why.text);
 }
 
-/* Somebody removes the stack: a rollback would bring it back. */
+/* Finds a step whose service is gone. A user is removing the stack then, and undoing would bring it back. */
 static const struct stack_step *find_vanished(const struct run *r)
 {
     for (size_t i = 0; i < r->st.deploy.steps.count; i++) {
@@ -216,7 +227,7 @@ static int put_service(struct run *r, const struct service *live, const struct s
     return rc;
 }
 
-/* NULL: the stored deploy is damaged. */
+/* Returns NULL only if the stored deploy is damaged. */
 static const struct service_spec *spec_of(const struct run *r, const struct stack_step *s)
 {
     const struct stack_service *wanted = content_find(r->wanted, s->name);
@@ -289,6 +300,7 @@ static int start_next(struct run *r)
 
 /* --- Watching */
 
+/* Tasks that are being restarted may recover, so only the deploy's timeout fails their step. */
 static struct step_news news_of(const struct stack_step *s, const struct change_verdict *v)
 {
     struct step_news news = { .state = STEP_WAITING,
@@ -300,7 +312,7 @@ static struct step_news news_of(const struct stack_step *s, const struct change_
         news.state = STEP_DONE;
     else if (v->state == VERDICT_ON_HOLD)
         news.state = STEP_HELD;
-    else if (!is_over && verdict_is_bad(v->state) && !v->may_recover) /* that is for the timeout */
+    else if (!is_over && verdict_is_bad(v->state) && !v->may_recover)
         news.state = STEP_FAILED;
     else if (s->is_new && !s->is_job && v->wanted > 0 && news.obstacles == 0)
         news.state = STEP_READY;
@@ -326,7 +338,8 @@ static int note_hold(struct run *r)
                     STACK_REASON_LEN_MAX);
 }
 
-/* The time without a leader is not the service's. */
+/* Returns 0, for no timeout, until this leader has watched for that long: the service is not to blame for
+ * the time without one. */
 static int64_t timeout_of(const struct run *r)
 {
     int64_t timeout = r->st.deploy.settings.timeout;
@@ -334,7 +347,7 @@ static int64_t timeout_of(const struct run *r)
     return r->a->wall - r->listens_since > timeout ? timeout : 0;
 }
 
-/* Of a step that is about to time out: with the error of a task, if one has any. */
+/* If the step is about to time out, the verdict also gets the error of a task that has one. */
 static int read_verdict(const struct run *r, const struct stack_step *s, struct change_verdict *v)
 {
     const struct service *service = service_named(r->a->store, s->name);
@@ -377,7 +390,7 @@ static int watch(struct run *r)
     return 0;
 }
 
-/* With nothing on its way, what is still blocked either may start or never will. */
+/* Ends the deploy once no service is watched and none may start. One that is still blocked never will. */
 static int conclude(struct run *r)
 {
     const struct stack_step_list *steps = &r->st.deploy.steps;

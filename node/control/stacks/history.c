@@ -1,4 +1,4 @@
-/* The revisions of a stack. */
+/* Keeps the revisions of a stack, and tells from them whether it is deploying and where a rollback leads. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -136,7 +136,7 @@ struct stack_revision *history_add(struct stack *st, enum stack_cause cause, wal
     return r;
 }
 
-/* Only what is done can be returned to. */
+/* A rollback can return only to a revision that is done, so any other loses its specs. */
 int history_end(struct stack *st, enum verdict_state state, const char *reason, wall_ns now)
 {
     struct stack_revision *r = history_last(st);

@@ -1,4 +1,5 @@
-/* node/control/stacks/impl.h - Private to this folder. Functions that return int may fail with -ENOMEM. */
+/* node/control/stacks/impl.h - Declares what the files that deploy stacks share. Functions that return
+ * int may fail with -ENOMEM. */
 #ifndef NODE_CONTROL_STACKS_IMPL_H
 #define NODE_CONTROL_STACKS_IMPL_H
 

@@ -1,4 +1,5 @@
-/* node/control/stacks/stacks.h - Deploys of stacks, as the leader runs them: docs/guides/stacks.md. Pure.
+/* node/control/stacks/stacks.h - Lets the leader deploy stacks and roll them back:
+ * docs/guides/stacks.md. Pure.
  *
  * A request stores what is wanted. Then each transaction of the leader holds one change of a service,
  * made by admit.h as for a user, together with the stack that notes it: whoever leads next continues

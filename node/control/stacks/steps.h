@@ -1,5 +1,6 @@
-/* node/control/stacks/steps.h - The order of a deploy, and its patience. Pure, and without the store:
- * a client whose managers are too old to deploy drives the same steps.
+/* node/control/stacks/steps.h - Decides in which order a deploy changes its services, and how long it
+ * waits for each. Pure, and without the store: a client whose managers are too old to deploy drives the
+ * same steps.
  *
  *     BLOCKED --its dependencies are ready; the spec is sent--> WAITING <--> READY --> DONE
  *

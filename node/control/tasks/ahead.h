@@ -1,4 +1,5 @@
-/* node/control/tasks/ahead.h - Nodes fetch the images of an update while the old tasks still serve. Pure.
+/* node/control/tasks/ahead.h - Has nodes fetch the images of an update while the old tasks still
+ * serve. Pure.
  *
  * When an update begins, each node that has such tasks gets an order, in one of them: its fetcher. The node
  * answers in that task's status, so the store has all of it and a new leader continues. A slot is not

@@ -1,4 +1,4 @@
-/* node/control/tasks/allow.h - The rules of tasks: who may connect to them. Pure.
+/* node/control/tasks/allow.h - Gives each task the rules that say who may connect to it. Pure.
  *
  * A task's labels (node/object/allow.h) follow its service while it runs. They have the service's rules
  * with full names, those that its host names and its canary check imply, and the isolation of the HTTPS

@@ -1,3 +1,5 @@
+/* Keeps the old tasks and the canaries of a held update as two groups, and judges the canaries. canary.h
+ * has the states. */
 #include "node/control/tasks/canary.h"
 
 #include <errno.h>

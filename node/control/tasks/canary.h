@@ -1,4 +1,5 @@
-/* node/control/tasks/canary.h - The held phase of an update: docs/guides/updates.md. Pure.
+/* node/control/tasks/canary.h - Holds an update while a few new tasks, the canaries, run beside the
+ * old ones: docs/guides/updates.md. Pure.
  *
  *     start -> held -> promoted: as many old tasks go, and update.c replaces the others
  *                   -> rolled back: the canaries go

@@ -1,4 +1,5 @@
-/* node/control/tasks/handover.h - What a replacement asks of a task's claimed volumes. Pure. */
+/* node/control/tasks/handover.h - Says whether the volumes of a task keep it on its node, or make it
+ * stop. Pure. */
 #ifndef NODE_CONTROL_TASKS_HANDOVER_H
 #define NODE_CONTROL_TASKS_HANDOVER_H
 

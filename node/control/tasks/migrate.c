@@ -1,9 +1,9 @@
-/* Which tasks leave a node that does not suit them any more, and when. With stop-first only as many move
- * at a time as an update replaces; a node that is about to leave or shut down cannot wait for that. */
+/* Moves tasks off a node that does not suit them any more. With stop-first only as many move at a time as
+ * an update replaces; a node that is about to leave or shut down cannot wait for that. */
 #include "node/control/tasks/replace.h"
 
-/* Its predecessor has stopped, and it does not serve yet. A task without a node, one that has failed
- * before and one that is overdue may stay like this for long: they hold no other up. */
+/* True if the slot's new task does not serve yet. A task without a node, one that has failed before and
+ * one that is overdue may stay like this for long, so they hold no other up. */
 static bool is_moving(struct plan *p, const struct service *s, const struct slot *slot)
 {
     const struct task *t = plan_get_task(p, &slot->live);

@@ -1,4 +1,4 @@
-/* node/control/tasks/periodic.h - Jobs that run on a schedule. Pure.
+/* node/control/tasks/periodic.h - Starts the runs of jobs that have a schedule. Pure.
  *
  * A run is an iteration of the job. Its start and the time of the next run are one change of the
  * service, so a new leader neither repeats a run nor forgets one. */

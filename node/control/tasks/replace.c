@@ -1,3 +1,15 @@
+/* Replaces the task of a slot. While the old task runs beside the new one, the replacement is open, and
+ * each turn judges it again. replace.h says for each cause how long that lasts.
+ *
+ *     open -> done, overdue       the old task stops
+ *         `-> undone, failed      the new task stops, and the old one continues
+ *
+ * Invariants:
+ *   - A slot has at most two tasks that are meant to run.
+ *   - Only an update may put both on one node.
+ *   - A task that may keep data stops before its successor starts, unless the service asks for start-first
+ *     or the task's node is lost.
+ *   - What the old task's node demands now comes before the cause that began the replacement. */
 #include "node/control/tasks/replace.h"
 
 #include <errno.h>
@@ -72,7 +84,7 @@ static bool keeps_data(const struct task_container *c)
     return false;
 }
 
-/* Either kind of mount may be storage that the nodes share. */
+/* A named volume or a writable host path may be storage that the nodes share. */
 bool replace_keeps_data(struct plan *p, const struct task_spec *spec)
 {
     bool found = keeps_data(spec->container);
@@ -100,7 +112,7 @@ bool replace_starts_first(struct plan *p, const struct service *s, enum replace_
 
 /* --- The beginning */
 
-/* Only an update may put both on one node. */
+/* Only an update may put the old and the new task on one node. */
 static enum task_sharing sharing_for(enum replace_cause cause)
 {
     return cause == REPLACE_UPDATE ? TASK_SHARING_BESIDE : TASK_SHARING_ALONE;
@@ -120,7 +132,7 @@ static struct task *add_successor(struct plan *p, const struct service *s, struc
     return t;
 }
 
-/* Of two tasks the older one has proved itself. The other one stops. */
+/* Returns the task to replace. If the slot has two, the older has proved itself and the newer stops. */
 static const struct task *take_old(struct plan *p, struct slot *slot)
 {
     struct id old = slot->live;
@@ -133,7 +145,7 @@ static const struct task *take_old(struct plan *p, struct slot *slot)
     return plan_get_task(p, &old);
 }
 
-/* One that has not run serves nobody, and would take the room of its replacement. */
+/* An old task that has not run is not kept: it serves nobody, and would take its replacement's room. */
 static bool keeps_old(struct plan *p, const struct task *old, enum replace_cause cause,
                       bool starts_first)
 {
@@ -226,8 +238,9 @@ static bool node_is_down(struct plan *p, const struct task *t)
     return n != NULL && (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED);
 }
 
-/* The old task may well be running. It is given up only for one that has a node. If it is back before
- * that is carried out, it continues, unless the new one works or may have written to its data. */
+/* A node that seems down may still run the old task, so that task is given up only once its replacement is
+ * scheduled. If the node returns first, the old task continues, unless the new one works or may have
+ * written to its data. */
 static enum replace_outcome judge_lost(struct plan *p, const struct task *old, const struct task *t,
                                        wall_ns proven_at)
 {
@@ -254,7 +267,7 @@ static enum replace_outcome judge_rebalance(struct plan *p, const struct service
     return n == NULL || !node_takes_tasks(n) || is_dirty(p, s, t) ? REPLACE_UNDONE : REPLACE_OPEN;
 }
 
-/* The node cannot wait long, and not at all for a task that found no node. */
+/* A node that shuts down cannot wait long, and does not wait for a replacement that has found no node. */
 static enum replace_outcome judge_shutdown(const struct plan *p, const struct task *t,
                                            wall_ns deadline)
 {
@@ -277,7 +290,7 @@ static enum replace_outcome judge(struct plan *p, const struct service *s, const
     if (task_is_dead(p, old) || r->cause == REPLACE_VOLUME)
         return REPLACE_DONE;
     if (r->cause == REPLACE_NO_CAUSE || (is_dirty(p, s, t) && !is_dirty(p, s, old)))
-        return REPLACE_UNDONE; /* the second is a rollback */
+        return REPLACE_UNDONE; /* the cause is gone, or the service was rolled back */
     if (r->cause == REPLACE_SHUTDOWN)
         return judge_shutdown(p, t, r->deadline);
     if (!task_is_dead(p, t) &&
@@ -389,7 +402,7 @@ void replace_advance(struct plan *p, const struct service *s, struct slots *slot
     }
 }
 
-/* --- Where both may not run */
+/* --- Nodes without room for both tasks */
 
 static bool is_at_limit(const struct verdicts *v, const struct id *node)
 {

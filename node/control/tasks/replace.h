@@ -1,4 +1,4 @@
-/* node/control/tasks/replace.h - The one way in which a slot gets a new task for an old one. Pure.
+/* node/control/tasks/replace.h - Gives a slot a new task in place of an old one, whatever the cause. Pure.
  *
  *     choose a node -> [its volumes] -> start and stop in the service's order -> monitor -> outcome
  *

@@ -1,4 +1,4 @@
-/* node/control/tasks/replica_count.h - How many replicas a load needs. Pure.
+/* node/control/tasks/replica_count.h - Computes how many replicas an autoscaled service needs. Pure.
  *
  * The need is the sum of the tasks' load divided by the target for one task. A sum stays the same
  * while new tasks start, so waiting for them adds no further ones. Tasks without a measurement count

@@ -1,4 +1,4 @@
-/* node/control/tasks/revisions.h - The last revisions of a service, oldest first. Pure.
+/* node/control/tasks/revisions.h - Keeps the last revisions of a service, oldest first. Pure.
  *
  * They are a part of the service, so one log entry has a change and its record. Nodes are not sent them.
  * A manager of 0.2.0 drops them when it writes the service; the next change begins them again. */

@@ -1,4 +1,5 @@
-/* One service: first what must go, then what must come, then what may start. */
+/* Reconciles the tasks of one service: first those that must go, then those that must come, then those that
+ * may start. */
 #include "node/control/tasks/service.h"
 
 #include <errno.h>
@@ -40,7 +41,7 @@ static int copy_ports(const struct service *s, struct task *t)
     return 0;
 }
 
-/* What its tasks are to reach. */
+/* Returns the state that the service's tasks are to reach. */
 static enum task_state wanted_state(const struct service *s)
 {
     return service_is_job(&s->spec) ? TASK_COMPLETE : TASK_RUNNING;
@@ -328,7 +329,7 @@ static void place_tasks(struct plan *p, struct allocator *a, struct schedule **s
         if (*s != NULL)
             schedule_task(*s, p, &id);
         if (waits_as_before(p, &id))
-            p->steps = steps; /* it was none */
+            p->steps = steps; /* a task that still waits costs no step */
     }
 }
 

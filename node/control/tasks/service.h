@@ -1,4 +1,5 @@
-/* node/control/tasks/service.h - Tasks of a service: how many, which die, which are replaced. Pure.
+/* node/control/tasks/service.h - Decides how many tasks a service has, which of them stop, and which
+ * are replaced. Pure.
  *
  * Everything is computed from the store, so a new leader continues where the last one stopped. A
  * replicated service has slots 1 .. n, a global one a slot on every suitable node. A slot has at most

@@ -1,6 +1,17 @@
-/* Rolling updates, computed from the store. A slot is dirty while its task has to be replaced, busy
- * while its new task is monitored, then done. A dirty slot may wait for its images (ahead.h). Slots
- * whose node takes no tasks do not count: they are updated when the node returns. */
+/* Runs the rolling update of a service, computed from the store in each turn.
+ *
+ *     none -> updating -> completed
+ *                |-> paused
+ *                `-> rollback started -> rollback completed, or rollback paused
+ *
+ * A slot is dirty while its task has to be replaced, busy while its new task is monitored, then done. A
+ * dirty slot may wait for its images (ahead.h).
+ *
+ * Invariants:
+ *   - No further slot is replaced while `parallelism` slots are busy.
+ *   - An update completes only when the new tasks have run for the monitor time, and nodes route to them.
+ *   - A rollback that fails is paused, never rolled back. A pause lasts until a user changes the service.
+ *   - A global service's slots whose node takes no tasks do not count: they are updated when it returns. */
 #include "node/control/tasks/update.h"
 
 #include <errno.h>
@@ -62,7 +73,7 @@ bool update_ignores_failures(const struct service *s)
     return config_of(s)->failure_action == FAILURE_CONTINUE;
 }
 
-/* Two tasks on one node cannot both have its port. */
+/* A fixed host port forces stop-first, because two tasks on one node cannot both have it. */
 bool update_starts_first(const struct service *s)
 {
     for (size_t i = 0; i < s->endpoint.ports.count; i++)
@@ -91,7 +102,7 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct slot 
            update_is_dirty(s, t, plan_get_node(p, &t->node_id));
 }
 
-/* It may still become ready. */
+/* True for a task that is not ready, but may still become so. */
 static bool is_unready(const struct task *t)
 {
     return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
@@ -131,7 +142,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         return;
     }
     if (t->spec_version != s->spec_version) {
-        /* It stays, but the update before may just have made it. */
+        /* The task need not be replaced, but the previous update may have just started it. */
         out->busy += is_unready(t) && t->status.state >= TASK_ASSIGNED;
         return;
     }
@@ -280,7 +291,7 @@ static void note_progress(struct plan *p, const struct id *id, wall_ns at)
         s->update_status->progressed_at = at;
 }
 
-/* A task that is being monitored is progress. */
+/* True if the progress deadline has passed. Monitoring a new task counts as progress. */
 static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
 {
     int64_t deadline = update_deadline(s);
@@ -363,8 +374,8 @@ static bool has_dirty(struct plan *p, const struct service *s, const struct slot
     return false;
 }
 
-/* After an update: nodes that were away have the old tasks. If the new ones fail there, the restart
- * policy applies; the other nodes are not rolled back. */
+/* Replaces the old tasks of nodes that were away during the update. If the new ones fail there, the
+ * restart policy applies; the other nodes are not rolled back. */
 static void catch_up(struct plan *p, const struct service *s, struct slots *slots,
                      const struct ahead *ahead)
 {

@@ -1,4 +1,4 @@
-/* node/control/tasks/update.h - Which tasks an update has to replace. Pure.
+/* node/control/tasks/update.h - Decides which tasks an update of their service has to replace. Pure.
  *
  * A task runs its service's spec as of its creation. A later change of the service replaces it only
  * if it makes a difference to the task:

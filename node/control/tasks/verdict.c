@@ -1,3 +1,4 @@
+/* Judges a change of a service by the state of its update, its tasks and its later revisions. */
 #include "node/control/tasks/verdict.h"
 
 #include <errno.h>
@@ -142,7 +143,7 @@ static bool skips_monitor(struct plan *p, const struct service *s, struct tasks_
            (check_stands_for_monitor(&s->spec) || has_proven_task(p, s, tasks));
 }
 
-/* Of a slot of a service that is no job. */
+/* Counts a ready task of a service that is not a job. True if it needs no further monitoring. */
 static bool has_settled(struct plan *p, struct census *c, const struct task *t)
 {
     wall_ns at = replace_proven_at(p, c->s, t);
@@ -285,7 +286,8 @@ static void judge_tasks(struct plan *p, const struct census *c, struct change_ve
 
 /* --- The change */
 
-/* Without a record: only an automatic rollback leaves no previous spec. */
+/* True if the present revision is an automatic rollback. Without a record of the revision, that shows in
+ * the lack of a previous spec. */
 static bool is_revert(const struct service *s)
 {
     const struct revision *now = revision_present(s);

@@ -1,4 +1,5 @@
-/* node/control/tasks/verdict.h - How a change of a service has ended: docs/guides/updates.md. Pure.
+/* node/control/tasks/verdict.h - Tells whether a change of a service has ended, and how:
+ * docs/guides/updates.md. Pure.
  *
  * Computed from the store, so every manager gives the same answer; everything else only displays it.
  * A change leaves "in progress" within the service's progress deadline after its last progress; a job

@@ -1,4 +1,4 @@
-/* node/control/turn/agenda.h - Which services are reconciled next. Pure.
+/* node/control/turn/agenda.h - Decides which services are reconciled next. Pure.
  *
  * A queue, first come first served, so that a turn can stop at any service. Besides by changes, a
  * service enters it at its deadline, or when what its tasks lack may have become free. */

@@ -1,4 +1,5 @@
-/* node/control/turn/report_bounds.h - What the table of a report allows, but a plan cannot use. Pure. */
+/* node/control/turn/report_bounds.h - Mends values that a node's report may carry, but that a plan
+ * cannot use. Pure. */
 #ifndef NODE_CONTROL_TURN_REPORT_BOUNDS_H
 #define NODE_CONTROL_TURN_REPORT_BOUNDS_H
 

@@ -1,3 +1,4 @@
+/* Gives claims their holders, ties tasks to them, and keeps the list of copies that nodes have to put away. */
 #include "node/control/volumes/claim.h"
 
 #include <errno.h>
@@ -43,7 +44,7 @@ void volume_abandon(struct volume *v, wall_ns now)
     volume_keep_leftovers(v);
 }
 
-/* What a failover has left remains the standby copy. */
+/* A copy that a failed failover has left keeps its order, because it remains the standby copy. */
 void volume_keep_leftovers(struct volume *v)
 {
     for (size_t i = 0; i < v->leftovers.count; i++) {

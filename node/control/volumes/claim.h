@@ -1,10 +1,11 @@
-/* node/control/volumes/claim.h - The claims of volumes in a plan: docs/guides/volumes.md. Pure. */
+/* node/control/volumes/claim.h - Reads and changes claims, which say what node holds the data of a
+ * named volume: docs/guides/volumes.md. Pure. */
 #ifndef NODE_CONTROL_VOLUMES_CLAIM_H
 #define NODE_CONTROL_VOLUMES_CLAIM_H
 
 #include "node/control/volumes/wanted.h"
 
-/* As the plan has it; NULL: none. */
+/* Returns the claim as the plan has it, or NULL. */
 const struct volume *volume_named(const struct plan *p, const char *name);
 
 /* A claim that keeps the task's slot on the task's node: a replacement could go nowhere else. NULL: none,
@@ -41,8 +42,8 @@ void volume_end_standby(struct volume *v);
 /* A node that is up has not yet agreed to delete a copy. */
 bool volume_awaits_discard(const struct plan *p, const struct volume *v);
 
-/* Of a name without a claim. Not while a manager is too old to store one, nor if a node mounts a volume of
- * that name from elsewhere. */
+/* Whether a name without a claim may get one. It may not while a manager is too old to store claims, or if
+ * a node mounts a volume of that name from elsewhere. */
 bool volume_may_be_claimed(const struct plan *p, const char *name);
 
 /* NULL: out of memory. */
@@ -64,13 +65,13 @@ const struct task *volume_other_user(struct plan *p, const struct task *t, const
 /* The size of the copy on the task's node, as far as it is listed. */
 uint64_t task_copy_size(const struct plan *p, const struct task *t, const char *name);
 
-/* It runs, and may write to the volume. */
+/* True if the task runs, and may write to the volume. */
 bool task_writes(struct plan *p, const struct task *t, const char *name);
 
-/* Only if every service that mounts it says so. */
+/* A volume is a cache only if every service that mounts it says so. */
 bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_volume *w);
 
-/* It is meant to run, its node is fine, and no task of its service waits for a node. */
+/* True if the task is meant to run, its node is fine, and no task of its service waits for a node. */
 bool task_is_settled(const struct store *s, const struct task *t);
 
 /* The volume with that name on the node's own disk, as far as it has listed it; NULL: none. */

@@ -1,4 +1,5 @@
-/* node/control/volumes/follow.h - Claims follow what nodes and tasks report. Pure. */
+/* node/control/volumes/follow.h - Keeps the claims of volumes in line with what nodes and tasks
+ * report. Pure. */
 #ifndef NODE_CONTROL_VOLUMES_FOLLOW_H
 #define NODE_CONTROL_VOLUMES_FOLLOW_H
 

@@ -1,4 +1,5 @@
-/* node/control/volumes/recovery.h - The ways to the data of a volume whose holder is lost. Pure. */
+/* node/control/volumes/recovery.h - Tells users how to get back the data of a volume whose holder is
+ * lost. Pure. */
 #ifndef NODE_CONTROL_VOLUMES_RECOVERY_H
 #define NODE_CONTROL_VOLUMES_RECOVERY_H
 
@@ -6,7 +7,7 @@
 
 #define RECOVERY_TEXT_MAX 768
 
-/* Its holder is down or removed, or no longer has it. */
+/* True if the holder is down or removed, or has lost the volume. */
 bool volume_is_lost(const struct store *s, const struct volume *v);
 
 /* "--replace " where a restore needs it: a holder that is only down still has the data. Else "". */

@@ -1,4 +1,4 @@
-/* node/control/volumes/wanted.h - The volumes of a task that can be claimed. Pure.
+/* node/control/volumes/wanted.h - Lists the volumes of a task that can be tied to one node. Pure.
  *
  * Those are named, have no options of mount(8), and have the same name for each task of a slot, on any
  * node. A global service has none. */
@@ -19,9 +19,9 @@ struct wanted_volumes {
     size_t count;
 };
 
-/* With those of its sidecars, each name once. Out of memory: p->err. */
+/* Includes the volumes of sidecars, and has each name once. Out of memory: p->err. */
 struct wanted_volumes volumes_of_task(struct plan *p, const struct task *t);
-/* Of the next task of a slot. */
+/* Lists what the next task of a slot would mount. */
 struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, uint64_t slot);
 
 /* NULL: none. */

@@ -225,6 +225,45 @@ static void test_a_drain_waits_above_the_limit_until_the_pause_is_accepted(UNUSE
     world_deinit(&l->w);
 }
 
+/* The nodes carry out the orders of one volume, and those of the other wait. */
+static void step_volume(struct lab *l, size_t volume)
+{
+    l->volume = volume;
+    volume_orders(claim_of(&l->w, names[volume]), obey, l);
+    (void)world_settle(&l->w);
+}
+
+static void test_either_volume_holds_back_or_fails_the_move_of_both(UNUSED void **state)
+{
+    struct lab *l = &lab;
+
+    for (size_t slow = 0; slow < ARRAY_LEN(names); slow++) {
+        size_t from;
+
+        lab_init(l);
+        from = holder(l);
+        set_node(&l->w, from, AVAILABILITY_DRAIN);
+        step_volume(l, 1 - slow);
+        assert_int_equal(phase(l), PHASE_PREPARING);
+        step_volume(l, slow);
+        l->pause = SECOND;
+        step_volume(l, 1 - slow);
+        assert_int_equal(phase(l), PHASE_COPYING);
+        l->pause = 31 * SECOND;
+        step_volume(l, slow);
+        assert_int_equal(phase(l), PHASE_WAITING);
+
+        l->failing = number_of(l, &claim_of(&l->w, "a")->move->copy.node_id);
+        step_volume(l, slow);
+        for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+            assert_null(claim_of(&l->w, names[i])->move);
+            assert_true(move_has_just_failed(&claim_of(&l->w, names[i])->last_move));
+        }
+        assert_int_equal(holder(l), from);
+        world_deinit(&l->w);
+    }
+}
+
 static void test_a_failover_continues_from_the_standby_copy(UNUSED void **state)
 {
     struct lab *l = &lab;
@@ -863,6 +902,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_failure_in_any_phase_leaves_one_holder_with_every_write),
         cmocka_unit_test(test_a_drain_waits_above_the_limit_until_the_pause_is_accepted),
+        cmocka_unit_test(test_either_volume_holds_back_or_fails_the_move_of_both),
         cmocka_unit_test(test_a_failover_continues_from_the_standby_copy),
         cmocka_unit_test(test_a_volume_that_is_made_again_spares_the_standby_copy),
         cmocka_unit_test(test_the_old_standby_copy_goes_when_the_new_one_is_complete),

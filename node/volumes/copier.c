@@ -1,3 +1,16 @@
+/* Carries out the managers' orders for the copies of volumes on this node, and reports the results. Each
+ * copy is in one of these states:
+ *
+ *     ordered -> working -> ended     the result is reported again and again, until the order changes
+ *        ^---------'                  cancelled by a new order, or failed at an order that must succeed
+ *     without an order -> sweeping -> forgotten
+ *
+ * Invariants:
+ *   - At most one errand works on a copy. A new order cancels it, and begins when it has returned.
+ *   - Only the result of the present order is reported.
+ *   - An order that puts data away never reports a failure: it is repeated until it succeeds.
+ *   - Sweeping turns a complete copy into a volume, unless it came from a backup. Nothing is swept while
+ *     the list of orders may have been cut. */
 #include "node/volumes/copier.h"
 
 #include <errno.h>
@@ -108,7 +121,7 @@ int copy_start(struct copy *c, int (*run)(struct errand *e),
     return rc;
 }
 
-/* Managers wait for these to succeed. */
+/* True if a failure is tried again instead of reported, because the managers wait for a success. */
 static bool is_repeated(enum copy_action action, int err)
 {
     return action == COPY_UNINSTALL || action == COPY_RETIRE || action == COPY_DIVERGE ||
@@ -127,7 +140,6 @@ static void on_order_done(struct errand *e, int err)
     if (e->is_cancelled || (err < 0 && (is_repeated(c->report.order.action, err) ||
                                         copy_error_set(&c->report.error, why) < 0))) {
         fields_deinit(&copy_report_type, &c->report);
-        c->report = (struct copy_report){ 0 };
         c->retry_at = e->is_cancelled ? 0 : uv_hrtime() + (awaits_stop ? NS_PER_S / 2 : RETRY_NS);
     } else {
         c->report.has_ended = true;
@@ -150,7 +162,6 @@ static void begin_order(struct copy *c)
     int rc;
 
     fields_deinit(&copy_report_type, &c->report);
-    c->report = (struct copy_report){ 0 };
     c->is_swept = false;
     rc = fields_copy(&copy_order_type, &c->wanted, &c->report.order);
     if (rc == 0 && c->wanted.action != COPY_KEEP)
@@ -191,7 +202,7 @@ static void cancel(struct copy *c)
         peer_stream_abort(c->question, -ECANCELED);
 }
 
-/* May free it. */
+/* Starts or cancels the work that the copy's state asks for. May free the copy. */
 static void advance(struct copy *c)
 {
     bool is_closing = c->copier->on_closed != NULL;
@@ -299,12 +310,9 @@ static int note_left(void *arg, UNUSED int dir_fd, const char *id)
 {
     struct left_copies *left = arg;
     const struct path dir = path_of("%s/%s", left->dir.text, id), name = staging_name(dir.text);
-    struct volume_sync meta = { 0 };
 
-    if (copy_is_fetched(dir.text) || staging_describe(dir.text, &meta, &(struct fault){ "" }) != 1)
-        return 0;
-    fields_deinit(&volume_sync_type, &meta);
-    left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
+    if (!copy_is_fetched(dir.text) && staging_describe(dir.text, NULL, &(struct fault){ "" }) == 1)
+        left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
     return 0;
 }
 

@@ -1,5 +1,6 @@
-/* Which data has the volume's name on this node. Data that loses the name becomes a volume of its own, so it
- * can be listed, mounted and removed like any other. Each order can be repeated after a crash. */
+/* Decides which data has a volume's name on this node, by installing copies and putting old data aside.
+ * Data that loses the name becomes a volume of its own, so it can be listed, mounted and removed like any
+ * other. Each order can be repeated after a crash. */
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
@@ -57,7 +58,7 @@ static bool is_empty(const char *dir)
     return rc == 0 || rc == -ENOENT;
 }
 
-/* It stays, marked, while a stopped container refers to it. */
+/* Removes the volume if it has no data. While a stopped container refers to it, it stays with a mark. */
 static int remove_if_empty(struct errand *e, const char *data_dir)
 {
     int rc;
@@ -123,20 +124,18 @@ static int retire(void *errand)
     return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
 }
 
-/* 1: the node had a complete copy that never got the volume's name. It may be all that is left of the data. */
+/* Makes a volume of a complete copy that was never installed, as it may be all that is left of the data.
+ * Returns 1 if there was such a copy. */
 static int keep_staged(struct errand *e, const char *volume)
 {
     const struct copy *c = copy_of(e);
     const struct path name = path_of("%.200s.copied-%.8s", volume, c->id.text);
     const struct path data_dir = copy_data_dir(c, name.text);
-    struct volume_sync meta = { 0 };
-    struct fault why = { "" };
-    int rc = staging_describe(c->dir.text, &meta, &why);
+    int rc = staging_describe(c->dir.text, NULL, &(struct fault){ "" });
 
     if (rc == 0 || rc == ERR_NOT_FOUND)
         return !is_empty(data_dir.text); /* done before */
-    if (rc > 0)
-        fields_deinit(&volume_sync_type, &meta); /* damaged labels do not cost the files */
+    /* The files are kept also if their labels are damaged. */
     rc = errand_call(e, create_volume, &(struct creation){ name.text, &(struct str_map){ 0 } });
     if (rc == 0)
         rc = staging_install(c->dir.text, data_dir.text, &e->fault);
@@ -150,7 +149,8 @@ static int keep_staged(struct errand *e, const char *volume)
     return 1;
 }
 
-/* The managers may be new, or have gone back to a backup. Versions before 0.6 did not note the name. */
+/* A copy without an order is kept, because the managers may be new or have gone back to a backup. Versions
+ * before 0.6 did not note the name of its volume. */
 int keep_unordered(struct errand *e)
 {
     const struct copy *c = copy_of(e);
@@ -168,7 +168,7 @@ int run_retire(struct errand *e)
     const struct copy *c = copy_of(e);
     int rc = c->report.order.action == COPY_DIVERGE ? keep_staged(e, c->report.order.volume) : 0;
 
-    /* If it was never installed, what has the name here is other data. */
+    /* If the copy never left staging, a local volume of this name is unrelated. Leave it alone. */
     return rc == 0 ? while_unused(e, retire) : MIN(rc, 0);
 }
 
@@ -195,10 +195,7 @@ static int try_install(struct errand *e, bool *has_volume)
     if (rc < 0)
         return rc;
     *has_volume = true;
-    return freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
-                                                      .volume = c->report.order.volume,
-                                                      .pass = install,
-                                                      .arg = e });
+    return while_unused(e, install);
 }
 
 /* A restore that has made the volume, or put its data aside, may not give up: tasks would start on an empty
@@ -229,11 +226,8 @@ static int uninstall(void *errand)
 
 int run_uninstall(struct errand *e)
 {
-    struct volume_sync meta = { 0 };
-    int rc = staging_describe(copy_of(e)->dir.text, &meta, &(struct fault){ "" });
+    int rc = staging_describe(copy_of(e)->dir.text, NULL, &(struct fault){ "" });
 
-    if (rc == 1)
-        fields_deinit(&volume_sync_type, &meta);
-    /* If it was never installed, whoever uses the volume has other data. */
+    /* If the copy was never installed, a local volume of this name is unrelated, and may be in use. */
     return rc == 0 ? while_unused(e, uninstall) : 0;
 }

@@ -1,4 +1,5 @@
-/* node/volumes/staging.h - The directory in which a node keeps a copy of another node's volume. Blocks.
+/* node/volumes/staging.h - Manages the directory in which a node keeps a copy of another node's
+ * volume. Blocks.
  *
  *     data/        what the sender writes to
  *     copy-TIME/   the last complete copy; data/ begins as hard links to its files, which rsync replaces
@@ -28,7 +29,8 @@ NODISCARD int staging_discard(const char *dir, struct fault *f);
 /* Brings data/ to the disk. With a time, it becomes the complete copy. */
 NODISCARD int staging_sync(const char *dir, const struct volume_sync *request, struct fault *f);
 
-/* 1: there is a complete copy, and *out is the request that completed it, owned. 0: it is installed.
+/* 1: there is a complete copy, and *out is the request that completed it, owned; `out` may be NULL.
+ * 0: the copy is installed.
  *   ERR_NOT_FOUND: there is certainly none */
 NODISCARD int staging_describe(const char *dir, struct volume_sync *out, struct fault *f);
 

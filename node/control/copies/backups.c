@@ -1,4 +1,15 @@
-/* The job of a volume, and its schedule. */
+/* Runs the backup job of a volume, and begins the backups that its schedule asks for.
+ *
+ *     backup    saving -> ended
+ *     listing   listing -> ended
+ *     restore   fetching -> stopping -> installing -> handed over, in a new epoch
+ *
+ * Invariants:
+ *   - A volume has one job at a time.
+ *   - Running tasks stop only after the fetch, and a restore that fails before installing changes no data.
+ *   - Installing ends only by its node's report or that node's removal. The node may have exchanged the
+ *     data already, so nothing else may change the holder meanwhile.
+ *   - The schedule never backs up data that has replaced missing or abandoned data. */
 #include "node/control/copies/backups.h"
 
 #include <errno.h>
@@ -22,7 +33,7 @@
 #define COPY_ORDER_FIXED_LEN   80
 #define BACKUP_ORDER_FIXED_LEN 144
 
-/* 0: never. */
+/* Returns when the schedule asks for the next backup, or 0 for never. */
 static wall_ns next_time(const struct backup_settings *s, wall_ns now)
 {
     struct cron cron;
@@ -152,7 +163,8 @@ static void note_attempt(struct plan *p, struct volume_backup *b, const char *er
     copy_set_error(p, &b->error, error);
 }
 
-void backup_end(struct plan *p, struct volume *v, const char *error)
+/* `error` is "" after a success. */
+static void end(struct plan *p, struct volume *v, const char *error)
 {
     struct volume_backup *b = &v->backup;
 
@@ -174,16 +186,8 @@ static void hand_over(struct plan *p, struct volume *v)
     const struct backup_job *job = v->backup.job;
     const struct node *to = plan_get_node(p, &job->node_id);
 
-    if (!id_is_none(&v->node_id) && !id_equal(&v->node_id, &to->id)) {
-        struct volume_leftover *l = LIST_ADD(&v->leftovers);
-
-        if (l == NULL)
-            p->err = -ENOMEM;
-        else
-            *l = (struct volume_leftover){ .copy_id = fresh_id(p),
-                                           .node_id = v->node_id,
-                                           .action = COPY_DIVERGE };
-    }
+    if (!id_is_none(&v->node_id) && !id_equal(&v->node_id, &to->id))
+        volume_add_leftover(p, v, fresh_id(p), v->node_id, COPY_DIVERGE);
     volume_hand_over(p, v, to);
     v->state = VOLUME_HELD;
     v->backup.abandoned_at = v->abandoned_at;
@@ -193,91 +197,73 @@ static void hand_over(struct plan *p, struct volume *v)
 
 static void take_listing(struct plan *p, struct volume_backup *b, const struct copy_report *r)
 {
-    struct volume_backup listed = { .snapshots = r->snapshots }, copy;
+    struct volume_backup old = { .snapshots = b->snapshots }, copy;
 
-    if (fields_copy(&volume_backup_type, &listed, &copy) < 0) {
+    if (fields_copy(&volume_backup_type, &(struct volume_backup){ .snapshots = r->snapshots },
+                    &copy) < 0)
         p->err = -ENOMEM;
-        return;
-    }
-    listed.snapshots = copy.snapshots;
-    copy.snapshots = b->snapshots;
-    b->snapshots = listed.snapshots;
-    fields_deinit(&volume_backup_type, &copy);
+    b->snapshots = copy.snapshots; /* the copy owns nothing else, and is empty after a failure */
+    fields_deinit(&volume_backup_type, &old);
 }
 
-void backup_reported(struct plan *p, const struct volume *seen, const struct copy_report *r)
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
 {
-    const struct node *n = plan_get_node(p, &seen->backup.job->node_id);
-    struct fault why = { "" };
-    struct backup_job *job;
-    struct volume *v;
-    bool is_saved;
+    struct backup_job *job = v->backup.job;
+    bool is_saved =
+        job->step == BACKUP_SAVING && r->taken_at > 0; /* also if the retention has failed */
 
-    if (n == NULL || !r->has_ended || r->order.action == COPY_KEEP ||
-        (v = plan_edit_volume(p, &seen->id)) == NULL)
-        return;
-    job = v->backup.job;
-    is_saved = job->step == BACKUP_SAVING && r->taken_at > 0; /* also if the retention has failed */
-    if (is_saved)
-        v->backup.good_at = MIN(r->taken_at, p->now.wall);
-    if (!str_is_empty(r->error)) {
-        fault_set(&why, 0, "node %.64s: %.560s", node_name(n), r->error);
-    } else if (job->step == BACKUP_FETCHING) {
+    if (str_is_empty(error) && job->step == BACKUP_FETCHING) {
         job->step = BACKUP_STOPPING;
         job->taken_at = r->taken_at;
         return;
-    } else if (job->step == BACKUP_INSTALLING) {
-        hand_over(p, v);
-    } else {
-        take_listing(p, &v->backup, r);
     }
-    backup_end(p, v, why.text);
-    if (is_saved) /* a retry would only add snapshots */
-        v->backup.next_at = next_time(v->backup.settings, p->now.wall);
+    if (str_is_empty(error) && job->step == BACKUP_INSTALLING)
+        hand_over(p, v);
+    else if (str_is_empty(error))
+        take_listing(p, &v->backup, r);
+    end(p, v, error);
+    if (is_saved) {
+        v->backup.good_at = MIN(r->taken_at, p->now.wall);
+        v->backup.next_at =
+            next_time(v->backup.settings, p->now.wall); /* a retry would only add snapshots */
+    }
 }
 
 /* --- Turns */
 
-static int check_job(const struct plan *p, const struct volume *v, struct fault *why)
+static int decide(struct plan *p, const struct volume *v, struct fault *why)
 {
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
-    /* The data may have been exchanged already, and only that node knows. */
+    /* The data may have been exchanged already, and only the job's node knows. */
     if (job->step == BACKUP_INSTALLING && n != NULL)
-        return 0;
+        return STAY;
     if (check_copies(n, why) < 0)
         return ERR_CONFLICT;
     if (job->step == BACKUP_LISTING)
-        return 0;
+        return STAY;
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
         return fault_set(why, ERR_CONFLICT, "the volume was moved or abandoned meanwhile");
-    return job->step == BACKUP_SAVING ? backup_check_source(p, v, why) : 0;
+    if (job->step == BACKUP_STOPPING &&
+        (check_copies(plan_get_node(p, &v->node_id), why) < 0 || !volume_has_tasks(p, v)))
+        return BACKUP_INSTALLING;
+    return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
 }
 
-static bool advance_job(struct plan *p, const struct volume *seen)
+static void enter(UNUSED struct plan *p, struct volume *v, int step)
 {
-    struct fault why;
-    struct volume *v;
-
-    if (check_job(p, seen, &why) < 0) {
-        bool was_paused = volume_is_paused(seen);
-
-        if ((v = plan_edit_volume(p, &seen->id)) != NULL)
-            backup_end(p, v, why.text);
-        return was_paused;
-    }
-    if (seen->backup.job->step == BACKUP_STOPPING &&
-        (check_copies(plan_get_node(p, &seen->node_id), &why) < 0 || !volume_has_tasks(p, seen)) &&
-        (v = plan_edit_volume(p, &seen->id)) != NULL)
-        v->backup.job->step = BACKUP_INSTALLING;
-    return false;
+    v->backup.job->step = (enum backup_step)step;
 }
+
+const struct machine backup_machine = { decide, NULL, enter, end, reported };
 
 static void begin_due(struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
     struct fault why;
+    int rc = ERR_CONFLICT;
 
     if (v == NULL)
         return;
@@ -287,13 +273,15 @@ static void begin_due(struct plan *p, const struct volume *seen)
                   "its data was %s; restore it, or back up the new data with `shoal volume "
                   "backup %s`",
                   v->backup.was_missing ? "missing" : "abandoned", v->name);
-    else if (backup_check_source(p, v, &why) == 0 &&
-             backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why) == 0)
-        return;
-    note_attempt(p, &v->backup, why.text);
+    else if (backup_check_source(p, v, &why) == 0)
+        rc = backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why);
+    if (rc < 0)
+        note_attempt(p, &v->backup, why.text);
+    plan_wake_at(p, v->backup.next_at);
 }
 
-/* Left in place, it would keep a node's volume of that name from being adopted. True: it is removed. */
+/* A claim that was made only for a job would keep a node's volume of that name from being adopted.
+ * True: the claim is removed. */
 static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
 {
     struct volume *v;
@@ -301,27 +289,19 @@ static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
     if (seen->state != VOLUME_ABANDONED) {
         if ((v = plan_edit_volume(p, &seen->id)) != NULL)
             v->backup.drop_at = 0;
-    } else if (seen->backup.job == NULL && p->now.wall >= seen->backup.drop_at) {
+    } else if (seen->backup.job == NULL && plan_is_due(p, seen->backup.drop_at)) {
         plan_remove(p, OBJECT_VOLUME, &seen->id);
         return true;
-    } else if (seen->backup.job == NULL) {
-        plan_wake_at(p, seen->backup.drop_at);
     }
     return false;
 }
 
-bool backup_advance(struct plan *p, const struct volume *v)
+bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
-    const struct id id = v->id;
-    bool concerns_tasks = v->backup.job != NULL && advance_job(p, v);
-
-    v = plan_get_volume(p, &id);
     if (v->backup.drop_at != 0)
-        return drop_claim_of_job(p, v) || concerns_tasks;
-    if (v->backup.job != NULL || v->backup.next_at == 0 || v->move != NULL)
-        return concerns_tasks;
-    if (p->now.wall >= v->backup.next_at)
+        return drop_claim_of_job(p, v);
+    if (v->backup.job == NULL && v->backup.next_at != 0 && v->move == NULL &&
+        plan_is_due(p, v->backup.next_at))
         begin_due(p, v);
-    plan_wake_at(p, plan_get_volume(p, &id)->backup.next_at);
-    return concerns_tasks;
+    return false;
 }

@@ -1,46 +1,37 @@
-/* The phases of a move. */
+/* Moves a task's volumes to another node: prepare, copy live, stop the tasks, copy the rest, install.
+ *
+ *     preparing -> copying -> stopping -> last pass -> installing -> handed over
+ *                   |   ^
+ *                  waiting      while the expected pause is too long
+ *
+ * A failover is a move that begins with installing the standby copy.
+ *
+ * Invariants:
+ *   - The volumes that a task mounts move together.
+ *   - The source owns the data until the handover, which is one log entry and begins a new epoch. So any
+ *     failure ends the move, and the tasks run at the source again.
+ *   - From stopping on, no task that mounts the volumes gets a node.
+ *   - Only installing can do without the source, because by then the target has every write.
+ *   - Copying has no time limit, waiting ends in another attempt, and any other phase fails at its limit. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "node/control/copies/backups.h"
 #include "node/control/copies/impl.h"
 #include "node/control/volumes/claim.h"
 
-/* Of each phase in which the tasks are stopped, besides ten times the expected pause. */
+/* The time limit of a phase, to which ten times the expected pause is added. */
 #define PAUSED_PHASE_NS (600 * (int64_t)NS_PER_S)
-
-struct id fresh_id(struct plan *p)
-{
-    uint8_t random[ID_RANDOM_LEN];
-
-    for (size_t i = 0; i < sizeof(random); i++)
-        random[i] = (uint8_t)prng_u64(p->rng);
-    return id_from_random(random);
-}
-
-void copy_set_error(struct plan *p, char **error, const char *text)
-{
-    if (copy_error_set(error, text) < 0)
-        p->err = -ENOMEM;
-}
-
-void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
-{
-    c->phase = phase;
-    c->since = p->now.wall;
-    c->is_done = false;
-    c->step++;
-}
 
 struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like)
 {
     struct id id = fresh_id(p);
+    struct volume *v;
 
-    for (size_t i = 0; i < g->count && p->err == 0; i++) {
-        struct volume *v = plan_edit_volume(p, &g->volumes[i]);
-
-        if (v == NULL || (v->move = malloc(sizeof(*v->move))) == NULL) {
+    for (size_t i = 0; p->err == 0 && (v = group_edit(p, g, i)) != NULL; i++) {
+        if ((v->move = malloc(sizeof(*v->move))) == NULL) {
             p->err = -ENOMEM;
             break;
         }
@@ -56,6 +47,106 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
     return id;
 }
 
+/* --- Requests */
+
+static int check_no_install(const struct plan *p, const struct group *g, struct fault *why)
+{
+    for (size_t i = 0; i < g->count; i++)
+        if (backup_check_not_installing(p->store, plan_get_volume(p, &g->volumes[i]), why) < 0)
+            return ERR_CONFLICT;
+    return 0;
+}
+
+int move_request(struct plan *p, const struct volume *v, const struct node *to, struct id *out_id,
+                 struct fault *why)
+{
+    const struct id id = v->id;
+    struct group g = v->move == NULL ? (struct group){ 0 } : group_by_move(p, &v->move->id);
+    struct volume *moving;
+
+    *out_id = (struct id){ "" };
+    if (v->move != NULL && id_equal(&v->move->copy.node_id, &to->id)) {
+        /* Whoever asks for the move that waits accepts its pause. */
+        *out_id = v->move->id;
+        for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++) {
+            moving->move->copy.max_pause = 0;
+            moving->move->is_drain = false;
+        }
+        return 0;
+    }
+    if (v->move != NULL && v->move->copy.phase == PHASE_INSTALLING)
+        return fault_set(why, ERR_CONFLICT, "it is being handed over; try again");
+    for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++)
+        move_machine.fail(p, moving, "it was cancelled");
+    v = plan_get_volume(p, &id);
+    if (id_equal(&v->node_id, &to->id))
+        return 0;
+    g = group_by_tasks(p, v);
+    if (check_no_install(p, &g, why) < 0)
+        return ERR_CONFLICT;
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *each = plan_get_volume(p, &g.volumes[i]);
+
+        if (each->state != VOLUME_HELD || each->move != NULL)
+            return fault_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
+                             each->move != NULL ? "being moved"
+                                                : enum_text(&volume_state_names, (int)each->state));
+    }
+    if (check_copies(plan_get_node(p, &v->node_id), why) < 0)
+        return fault_prefix(why, ERR_CONFLICT, "its holder");
+    if (check_target(p, &g, to, why) < 0)
+        return ERR_CONFLICT;
+    *out_id = move_begin(p, &g, &(struct volume_move){ .copy.node_id = to->id });
+    return 0;
+}
+
+static int check_standby_on(const struct volume *v, const struct id *node, struct fault *why)
+{
+    if (v->move != NULL)
+        return fault_set(why, ERR_CONFLICT, "volume %s is being moved", v->name);
+    if (v->standby == NULL || v->standby->taken_at == 0)
+        return fault_set(why, ERR_CONFLICT, "volume %s has no complete standby copy", v->name);
+    if (node != NULL && !id_equal(&v->standby->copy.node_id, node))
+        return fault_set(why, ERR_CONFLICT,
+                         "its task also mounts volume %s, whose standby copy is on another node; "
+                         "abandon that volume first",
+                         v->name);
+    return 0;
+}
+
+int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct fault *why)
+{
+    const struct id id = v->id;
+    const struct node *holder = plan_get_node(p, &v->node_id);
+    struct volume_move like = { .is_failover = true };
+    struct group g = group_by_tasks(p, v);
+    struct volume *each;
+
+    /* While the standby node changes, the complete copy is the former one. */
+    for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
+        if (each->standby != NULL && !id_is_none(&each->standby->former.id))
+            standby_return_to_former(p, each);
+    v = plan_get_volume(p, &id);
+    if (check_no_install(p, &g, why) < 0 || check_standby_on(v, NULL, why) < 0)
+        return ERR_CONFLICT;
+    like.copy.node_id = v->standby->copy.node_id;
+    if (id_equal(&like.copy.node_id, &v->node_id))
+        return fault_set(why, ERR_CONFLICT, "the node of its standby copy holds it; move it first");
+    if (holder != NULL && holder->status.state != NODE_DOWN &&
+        holder->status.state != NODE_DISCONNECTED && v->state != VOLUME_MISSING &&
+        v->standby->copy.epoch == v->epoch)
+        return fault_set(why, ERR_CONFLICT,
+                         "its holder %s is not down; `shoal volume move` loses no data",
+                         node_name(holder));
+    for (size_t i = 1; i < g.count; i++)
+        if (check_standby_on(plan_get_volume(p, &g.volumes[i]), &like.copy.node_id, why) < 0)
+            return ERR_CONFLICT;
+    if (check_target(p, &g, plan_get_node(p, &like.copy.node_id), why) < 0)
+        return ERR_CONFLICT;
+    *out_id = move_begin(p, &g, &like);
+    return 0;
+}
+
 /* --- The end */
 
 bool volume_has_source(const struct plan *p, const struct volume *v)
@@ -64,31 +155,22 @@ bool volume_has_source(const struct plan *p, const struct volume *v)
            check_copies(plan_get_node(p, &v->node_id), &(struct fault){ "" }) == 0;
 }
 
-static void add_leftover(struct plan *p, struct volume *v, struct id node, enum copy_action action)
-{
-    struct volume_leftover *l = id_is_none(&node) ? NULL : LIST_ADD(&v->leftovers);
-
-    if (l != NULL)
-        *l = (struct volume_leftover){ .copy_id = v->move->copy.id,
-                                       .node_id = node,
-                                       .action = action };
-    else if (!id_is_none(&node))
-        p->err = -ENOMEM;
-}
-
 static void hand_over(struct plan *p, struct volume *v)
 {
     const struct id former = v->node_id;
     uint64_t size = v->size;
 
-    add_leftover(p, v, former, v->move->is_failover ? COPY_DIVERGE : COPY_RETIRE);
+    if (!id_is_none(&former))
+        volume_add_leftover(p, v, v->move->copy.id, former,
+                            v->move->is_failover ? COPY_DIVERGE : COPY_RETIRE);
     volume_hand_over(p, v, plan_get_node(p, &v->move->copy.node_id));
     v->state = VOLUME_HELD;
     v->size = size;
     standby_follow_holder(p, v, &former);
 }
 
-static void note_outcome(struct plan *p, struct volume *v, const char *error)
+/* `error` is NULL after a handover. */
+static void end(struct plan *p, struct volume *v, const char *error)
 {
     const struct volume_move *m = v->move;
     struct move_outcome *last = &v->last_move;
@@ -109,32 +191,22 @@ static void note_outcome(struct plan *p, struct volume *v, const char *error)
             DRAIN_FAILED_STOPS_MAX, error);
         error = why.text;
     }
-    copy_set_error(p, &last->error, error == NULL ? "" : error);
+    copy_set_error(p, &last->error, str_or_empty(error));
+    fields_deinit(&volume_move_type, v->move);
+    free(v->move);
+    v->move = NULL;
 }
 
-/* `error` NULL: the target becomes the holder. */
-void move_end(struct plan *p, const struct group *g, const char *error)
+static void fail(struct plan *p, struct volume *v, const char *error)
 {
-    for (size_t i = 0; i < g->count; i++) {
-        struct volume *v = plan_edit_volume(p, &g->volumes[i]);
+    const struct volume_copy *c = &v->move->copy;
+    bool may_be_last = v->state == VOLUME_ABANDONED && !v->move->is_failover;
 
-        if (v == NULL)
-            return;
-        if (error == NULL)
-            hand_over(p, v);
-        else if (v->move->copy.phase == PHASE_INSTALLING)
-            add_leftover(p, v, v->move->copy.node_id,
-                         v->state == VOLUME_ABANDONED && !v->move->is_failover ? COPY_DIVERGE
-                                                                               : COPY_UNINSTALL);
-        else if (v->move->copy.phase == PHASE_LAST_PASS && v->move->copy.epoch == v->epoch &&
-                 volume_has_source(p, v))
-            volume_discard_copy(p, v, v->move->copy.id,
-                                v->move->copy.node_id); /* it may be complete */
-        note_outcome(p, v, error);
-        fields_deinit(&volume_move_type, v->move);
-        free(v->move);
-        v->move = NULL;
-    }
+    if (c->phase == PHASE_INSTALLING)
+        volume_add_leftover(p, v, c->id, c->node_id, may_be_last ? COPY_DIVERGE : COPY_UNINSTALL);
+    else if (c->phase == PHASE_LAST_PASS && c->epoch == v->epoch && volume_has_source(p, v))
+        volume_discard_copy(p, v, c->id, c->node_id); /* the target would keep a complete copy */
+    end(p, v, error);
 }
 
 /* --- The phases */
@@ -153,18 +225,25 @@ bool volume_has_tasks(const struct plan *p, const struct volume *v)
     return false;
 }
 
-static wall_ns deadline_of(const struct volume *v)
+/* True once the phase has lasted as long as it may. Copying has no limit. */
+static bool is_overdue(struct plan *p, const struct volume_move *m)
 {
-    const struct volume_move *m = v->move;
-    int64_t pause = MIN(m->progress.pause, 1000 * PAUSED_PHASE_NS);
+    int64_t limit = PAUSED_PHASE_NS + 10 * MIN(m->progress.pause, 1000 * PAUSED_PHASE_NS);
 
-    if (m->copy.phase == PHASE_COPYING)
-        return 0;
-    return m->copy.since +
-           (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : PAUSED_PHASE_NS + 10 * pause);
+    return m->copy.phase != PHASE_COPYING &&
+           plan_is_due(p, m->copy.since + (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
 }
 
-static int check_volume(struct plan *p, const struct volume *v, struct fault *why)
+/* Without tasks, nobody notices a pause. */
+static bool is_pause_too_long(const struct plan *p, const struct volume *v)
+{
+    const struct volume_move *m = v->move;
+
+    return m->copy.max_pause != 0 && m->progress.pause > m->copy.max_pause &&
+           volume_has_tasks(p, v);
+}
+
+static int decide(struct plan *p, const struct volume *v, struct fault *why)
 {
     const struct node *source = plan_get_node(p, &v->node_id);
     const struct volume_move *m = v->move;
@@ -181,46 +260,32 @@ static int check_volume(struct plan *p, const struct volume *v, struct fault *wh
         return fault_set(why, ERR_CONFLICT, "%s", m->copy.error);
     if (m->is_drain && !volume_is_paused(v) && source->spec.availability != AVAILABILITY_DRAIN)
         return fault_set(why, ERR_CONFLICT, "the drain of %s was ended", node_name(source));
-    if (m->copy.phase != PHASE_WAITING && deadline_of(v) != 0 && p->now.wall >= deadline_of(v))
+    if (m->copy.phase == PHASE_WAITING)
+        return is_overdue(p, m) || m->copy.max_pause == 0 ? PHASE_COPYING : STAY;
+    if (is_overdue(p, m))
         return fault_set(why, ERR_TIMEOUT, "the phase \"%s\" took too long",
                          enum_text(&copy_phase_names, (int)m->copy.phase));
-    return 0;
+    if (m->copy.phase == PHASE_STOPPING ? volume_has_tasks(p, v) : !m->copy.is_done)
+        return STAY;
+    if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
+        return PHASE_STOPPING;
+    return (int)m->copy.phase + 1; /* the phases are numbered in their order */
 }
 
-static bool is_ready(const struct plan *p, const struct volume *v)
+static void enter(struct plan *p, struct volume *v, int phase)
 {
-    const struct volume_copy *c = &v->move->copy;
-
-    if (c->phase == PHASE_WAITING)
-        return c->max_pause == 0 || p->now.wall >= deadline_of(v);
-    return c->phase == PHASE_STOPPING ? !volume_has_tasks(p, v) : c->is_done;
-}
-
-static enum copy_phase next_phase(const struct volume_copy *c, int64_t pause)
-{
-    if (c->phase == PHASE_PREPARING || c->phase == PHASE_WAITING)
-        return PHASE_COPYING;
-    if (c->phase == PHASE_COPYING)
-        return c->max_pause != 0 && pause > c->max_pause ? PHASE_WAITING : PHASE_STOPPING;
-    return c->phase == PHASE_STOPPING ? PHASE_LAST_PASS : PHASE_INSTALLING;
-}
-
-static void enter(struct plan *p, const struct group *g, enum copy_phase phase)
-{
-    for (size_t i = 0; i < g->count; i++) {
-        struct volume *v = plan_edit_volume(p, &g->volumes[i]);
-
-        if (v == NULL)
-            return;
-        copy_enter(p, &v->move->copy, phase);
-        if (phase == PHASE_STOPPING)
-            v->move->paused_at = p->now.wall;
-        if (deadline_of(v) != 0)
-            plan_wake_at(p, deadline_of(v));
+    if (phase == MOVE_HANDED_OVER) {
+        hand_over(p, v);
+        end(p, v, NULL);
+        return;
     }
+    copy_enter(p, &v->move->copy, (enum copy_phase)phase);
+    if (phase == PHASE_STOPPING)
+        v->move->paused_at = p->now.wall;
+    (void)is_overdue(p, v->move); /* requests a turn for the end of the new phase */
 }
 
-/* A move stops only the tasks that have the claim. */
+/* A move stops only the tasks that have the claim. Any other task would go on writing at the source. */
 static int check_other_users(const struct plan *p, const struct volume *v, struct fault *why)
 {
     struct store_iter it;
@@ -242,11 +307,15 @@ static int check_other_users(const struct plan *p, const struct volume *v, struc
     return 0;
 }
 
-/* The target may have changed while the data was copied. */
-static int check_before_stop(struct plan *p, const struct volume *v, struct fault *why)
+/* Services and the target may have changed during the copy, so they are checked again before tasks stop. */
+static int confirm(struct plan *p, const struct group *g, int phase, struct fault *why)
 {
-    struct group now = group_by_tasks(p, v);
+    const struct volume *v = plan_get_volume(p, &g->volumes[g->count - 1]);
+    struct group now;
 
+    if (phase != PHASE_STOPPING)
+        return 0;
+    now = group_by_tasks(p, v);
     for (size_t i = 0; i < now.count; i++) {
         const struct volume *other = plan_get_volume(p, &now.volumes[i]);
 
@@ -259,34 +328,19 @@ static int check_before_stop(struct plan *p, const struct volume *v, struct faul
     return check_target(p, &now, plan_get_node(p, &v->move->copy.node_id), why);
 }
 
-bool move_advance(struct plan *p, const struct group *g)
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
 {
-    const struct volume *v = NULL;
-    struct fault why = { "" };
-    enum copy_phase phase;
-    bool all_ready = true;
-    int64_t pause = 0;
+    struct volume_move *m = v->move;
+    int64_t pause = r->progress.pause != 0 ? r->progress.pause : m->progress.pause;
 
-    for (size_t i = 0; i < g->count; i++) {
-        v = plan_get_volume(p, &g->volumes[i]);
-        if (check_volume(p, v, &why) < 0) {
-            move_end(p, g, why.text);
-            return true;
-        }
-        all_ready = all_ready && is_ready(p, v);
-        if (volume_has_tasks(p, v)) /* else nobody notices the pause */
-            pause = MAX(pause, v->move->progress.pause);
-        if (deadline_of(v) > p->now.wall)
-            plan_wake_at(p, deadline_of(v));
+    m->copy.is_done = r->has_ended;
+    if (!str_is_empty(error))
+        copy_set_error(p, &m->copy.error, error);
+    if (r->order.action == COPY_SEND_LIVE || r->order.action == COPY_SEND_LAST) {
+        m->progress = r->progress;
+        m->progress.pause = pause;
     }
-    if (v == NULL || !all_ready)
-        return false;
-    phase = next_phase(&v->move->copy, pause);
-    if (v->move->copy.phase == PHASE_INSTALLING ||
-        (phase == PHASE_STOPPING && check_before_stop(p, v, &why) < 0)) {
-        move_end(p, g, why.text[0] == '\0' ? NULL : why.text);
-        return true;
-    }
-    enter(p, g, phase);
-    return phase == PHASE_STOPPING;
 }
+
+const struct machine move_machine = { decide, confirm, enter, fail, reported };

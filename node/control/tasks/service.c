@@ -1,4 +1,5 @@
-/* One service: first what must go, then what must come, then what may start. */
+/* Reconciles the tasks of one service: first those that must go, then those that must come, then those that
+ * may start. */
 #include "node/control/tasks/service.h"
 
 #include <errno.h>
@@ -40,7 +41,7 @@ static int copy_ports(const struct service *s, struct task *t)
     return 0;
 }
 
-/* What its tasks are to reach. */
+/* Returns the state that the service's tasks are to reach. */
 static enum task_state wanted_state(const struct service *s)
 {
     return service_is_job(&s->spec) ? TASK_COMPLETE : TASK_RUNNING;
@@ -105,10 +106,8 @@ static void restart_slot(struct plan *p, const struct service *s, struct slot *s
 
     if (!r.allowed)
         return; /* it stays as what it ended as; the slot counts as taken */
-    if (dead->status.state == TASK_REJECTED && r.at > p->now.wall) {
-        plan_wake_at(p, r.at); /* preparing is what failed: it waits too */
-        return;
-    }
+    if (dead->status.state == TASK_REJECTED && !plan_is_due(p, r.at))
+        return; /* the preparation has failed, so it waits for the restart delay too */
     if (!plan_step(p))
         return;
     if (task_state_is_terminal(dead->status.state) || !id_is_none(&slot->older))
@@ -260,10 +259,8 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
 
         if (t == NULL || t->desired_state != TASK_READY || predecessor_runs(p, slot, count))
             continue;
-        if (t->start_after > p->now.wall) {
-            plan_wake_at(p, t->start_after);
+        if (!plan_is_due(p, t->start_after))
             continue;
-        }
         if (must_be_known && (t->status.state < TASK_ASSIGNED || !task_is_known(p, t)))
             continue;
         edited = plan_step_with(p, t) ? plan_edit_task(p, &t->id) : NULL;
@@ -332,7 +329,7 @@ static void place_tasks(struct plan *p, struct allocator *a, struct schedule **s
         if (*s != NULL)
             schedule_task(*s, p, &id);
         if (waits_as_before(p, &id))
-            p->steps = steps; /* it was none */
+            p->steps = steps; /* a task that still waits costs no step */
     }
 }
 

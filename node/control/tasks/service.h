@@ -1,4 +1,5 @@
-/* node/control/tasks/service.h - Tasks of a service: how many, which die, which are replaced. Pure.
+/* node/control/tasks/service.h - Decides how many tasks a service has, which of them stop, and which
+ * are replaced. Pure.
  *
  * Everything is computed from the store, so a new leader continues where the last one stopped. A
  * replicated service has slots 1 .. n, a global one a slot on every suitable node. A slot has at most
@@ -13,8 +14,8 @@
 #define NODE_CONTROL_TASKS_SERVICE_H
 
 #include "node/control/allocate/allocate.h"
+#include "node/control/plan/due.h"
 #include "node/control/plan/leave.h"
-#include "node/control/plan/plan.h"
 #include "node/control/schedule/schedule.h"
 #include "node/control/tasks/update.h"
 

@@ -1,6 +1,17 @@
-/* Rolling updates, computed from the store. A slot is dirty while its task has to be replaced, busy
- * while its new task is monitored, then done. A dirty slot may wait for its images (ahead.h). Slots
- * whose node takes no tasks do not count: they are updated when the node returns. */
+/* Runs the rolling update of a service, computed from the store in each turn.
+ *
+ *     none -> updating -> completed
+ *                |-> paused
+ *                `-> rollback started -> rollback completed, or rollback paused
+ *
+ * A slot is dirty while its task has to be replaced, busy while its new task is monitored, then done. A
+ * dirty slot may wait for its images (ahead.h).
+ *
+ * Invariants:
+ *   - No further slot is replaced while `parallelism` slots are busy.
+ *   - An update completes only when the new tasks have run for the monitor time, and nodes route to them.
+ *   - A rollback that fails is paused, never rolled back. A pause lasts until a user changes the service.
+ *   - A global service's slots whose node takes no tasks do not count: they are updated when it returns. */
 #include "node/control/tasks/update.h"
 
 #include <errno.h>
@@ -62,7 +73,7 @@ bool update_ignores_failures(const struct service *s)
     return config_of(s)->failure_action == FAILURE_CONTINUE;
 }
 
-/* Two tasks on one node cannot both have its port. */
+/* A fixed host port forces stop-first, because two tasks on one node cannot both have it. */
 bool update_starts_first(const struct service *s)
 {
     for (size_t i = 0; i < s->endpoint.ports.count; i++)
@@ -91,7 +102,7 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct slot 
            update_is_dirty(s, t, plan_get_node(p, &t->node_id));
 }
 
-/* It may still become ready. */
+/* True for a task that is not ready, but may still become so. */
 static bool is_unready(const struct task *t)
 {
     return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
@@ -122,7 +133,6 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
                          const struct update_config *c, struct update_progress *out)
 {
     const struct task *t = plan_get_task(p, &slot->live);
-    wall_ns proven;
 
     if (t == NULL || !is_available(p, s, slot))
         return;
@@ -132,7 +142,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         return;
     }
     if (t->spec_version != s->spec_version) {
-        /* It stays, but the update before may just have made it. */
+        /* The task need not be replaced, but the previous update may have just started it. */
         out->busy += is_unready(t) && t->status.state >= TASK_ASSIGNED;
         return;
     }
@@ -144,11 +154,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     if (t->status.state != TASK_RUNNING)
         return;
     out->unrouted += !task_serves(p, t);
-    proven = t->running_since + MIN(c->delay, WAIT_MAX);
-    if (proven > p->now.wall) {
-        out->busy++;
-        plan_wake_at(p, proven);
-    }
+    out->busy += !plan_is_due(p, t->running_since + MIN(c->delay, WAIT_MAX));
     out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
 }
 
@@ -285,18 +291,13 @@ static void note_progress(struct plan *p, const struct id *id, wall_ns at)
         s->update_status->progressed_at = at;
 }
 
-/* A task that is being monitored is progress. */
+/* True if the progress deadline has passed. Monitoring a new task counts as progress. */
 static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
 {
     int64_t deadline = update_deadline(s);
     wall_ns at = MAX(update_later(s->update_status->progressed_at, deadline), now->settles_at);
 
-    if (deadline == 0)
-        return false;
-    if (p->now.wall >= at)
-        return true;
-    plan_wake_at(p, at);
-    return false;
+    return deadline != 0 && plan_is_due(p, at);
 }
 
 static void complete(struct plan *p, const struct service *s, const struct update_progress *now)
@@ -305,10 +306,8 @@ static void complete(struct plan *p, const struct service *s, const struct updat
 
     if (now->unrouted > 0)
         return; /* a turn follows when the nodes route to it */
-    if (now->settles_at > p->now.wall) {
-        plan_wake_at(p, now->settles_at);
+    if (!plan_is_due(p, now->settles_at))
         return;
-    }
     if (is_rolling_back(s))
         update_set_status(p, &id, UPDATE_ROLLBACK_COMPLETED, "rollback completed");
     else
@@ -375,8 +374,8 @@ static bool has_dirty(struct plan *p, const struct service *s, const struct slot
     return false;
 }
 
-/* After an update: nodes that were away have the old tasks. If the new ones fail there, the restart
- * policy applies; the other nodes are not rolled back. */
+/* Replaces the old tasks of nodes that were away during the update. If the new ones fail there, the
+ * restart policy applies; the other nodes are not rolled back. */
 static void catch_up(struct plan *p, const struct service *s, struct slots *slots,
                      const struct ahead *ahead)
 {

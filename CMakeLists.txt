@@ -277,6 +277,9 @@ shoal_library(node_control_explain DIR node/control/explain PURE
        node_control_policy node_control_volumes node_control_allocate overlaynet_address)
 shoal_library(node_control_maintenance DIR node/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)
+shoal_library(node_control_operations DIR node/control/operations PURE
+  USES base node_object node_store node_control_plan node_control_tasks node_control_keys node_control_admit
+       node_control_stacks node_control_explain node_control_maintenance)
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE
   USES base node_object node_store node_control_allocate)
 shoal_library(node_control_turn DIR node/control/turn PURE
@@ -286,7 +289,7 @@ shoal_library(node_control DIR node/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
        node_control_dispatch node_control_turn node_control_volumes node_control_copies node_control_stacks
-       node_control_maintenance)
+       node_control_maintenance node_control_operations)
 
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity
@@ -326,7 +329,7 @@ shoal_library(node_api_cluster DIR node/api/cluster
        node_control_maintenance node_shelf)
 shoal_library(node_api_system DIR node/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
-       node_api_containers node_api_cluster node_control_stacks)
+       node_api_containers node_api_cluster node_control_stacks node_control_operations)
 shoal_library(node_api_routes DIR node/api/routes
   USES base node_object node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
 shoal_library(node_api DIR node/api

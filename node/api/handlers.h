@@ -17,6 +17,10 @@ void handle_health(struct request *r);
 void handle_cluster_health(struct request *r);
 void handle_overview(struct request *r);
 void handle_metrics(struct request *r);
+/* operations.c */
+void handle_operation_list(struct request *r);
+void handle_operation_inspect(struct request *r);
+
 /* usage.c */
 void handle_usage(struct request *r);
 /* log_level.c */

@@ -81,6 +81,16 @@ NODISCARD int operation_init(struct operation *op, enum operation_kind kind, con
 /* Does the same with the parts of an ID.  ERR_INVALID: `why` says what an ID looks like. */
 NODISCARD int operation_parse(struct operation *op, const char *id, struct fault *why);
 
+/* Replaces the target and the instance, and with them the ID. Both may be the record's own. */
+NODISCARD int operation_rename(struct operation *op, const char *target, const char *instance);
+
+/* Does the same for the instance alone, which is a revision. */
+NODISCARD int operation_set_revision(struct operation *op, uint64_t revision);
+
+/* Sets the phase and the progress. */
+NODISCARD int operation_count(struct operation *op, const char *phase, uint64_t done,
+                              uint64_t total, const char *unit);
+
 /* Sets the state and the message. */
 NODISCARD int operation_say(struct operation *op, enum verdict_state state, const char *format, ...)
     PRINTF_LIKE(3, 4);

@@ -30,6 +30,8 @@ static const struct route routes[] = {
     { "GET", "health/cluster", ROUTE_LOCAL, handle_cluster_health, ACCESS_READ },
     { "GET", "overview", ROUTE_LOCAL, handle_overview, ACCESS_READ },
     { "GET", "overview/usage/*", ROUTE_LOCAL, handle_usage, ACCESS_READ },
+    { "GET", "operations", ROUTE_MANAGER, handle_operation_list, ACCESS_READ },
+    { "GET", "operations/*", ROUTE_MANAGER, handle_operation_inspect, ACCESS_READ },
     { "GET", "metrics", ROUTE_PUBLIC, handle_metrics, ACCESS_READ },
     { "GET", "log-level", ROUTE_LOCAL, handle_log_level, ACCESS_READ },
     { "POST", "log-level", ROUTE_LOCAL, handle_log_level_set, ACCESS_ADMIN },

@@ -16,8 +16,8 @@ NODISCARD int operations_list(const struct store *s, wall_ns now, enum access_ro
 void operations_deinit(struct operation_list *list);
 
 /* Computes the record with that ID. The caller owns *out, which is zeroed, also after an error.
- *   ERR_INVALID  it is no ID
- *   -EACCES      `role` may not see that kind
+ *   ERR_INVALID    it is no ID
+ *   ERR_FORBIDDEN  `role` may not see that kind
  *   -ENOMEM */
 NODISCARD int operations_get(const struct store *s, wall_ns now, enum access_role role,
                              const char *id, struct operation *out, struct fault *why);

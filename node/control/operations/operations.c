@@ -22,7 +22,7 @@
 struct walk {
     const struct store *store;
     wall_ns now;
-    enum access_role role;
+    bool may_quote;    /* a backup's error may be shown whole, though it can quote a password */
     struct map drains; /* a struct drain for each drained node's id, filled at the first need */
 };
 
@@ -84,7 +84,7 @@ static int derive_backup(struct walk *w, const struct object *o, struct operatio
     char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1];
     struct volume shown = *object_volume(o); /* borrows */
 
-    if (!role_includes(w->role, ACCESS_ADMIN)) {
+    if (!w->may_quote) {
         shown.backup.error = backup_error_outline(shown.backup.error, error);
         shown.backup.last_job_error = backup_error_outline(shown.backup.last_job_error, job_error);
     }
@@ -279,9 +279,9 @@ static int derive(struct walk *w, const struct object *o, struct operation *op)
     return str_set(&op->id, id);
 }
 
-static struct walk walk_begin(const struct store *s, wall_ns now, enum access_role role)
+static struct walk walk_begin(const struct store *s, wall_ns now)
 {
-    struct walk w = { .store = s, .now = now, .role = role };
+    struct walk w = { .store = s, .now = now };
 
     map_init(&w.drains, &(struct hash_seed){ 0 }, INT32_MAX);
     return w;
@@ -326,7 +326,7 @@ static int list_kind(struct walk *w, enum operation_kind kind, struct operation_
 int operations_list(const struct store *s, wall_ns now, enum access_role role,
                     struct operation_list *out)
 {
-    struct walk w = walk_begin(s, now, role);
+    struct walk w = walk_begin(s, now);
     int rc = 0;
 
     *out = (struct operation_list){ 0 };
@@ -377,7 +377,8 @@ int operations_get(const struct store *s, wall_ns now, enum access_role role, co
     o = find_target(s, k->target, out->target, why);
     if (o == NULL)
         return operation_say(out, VERDICT_UNKNOWN, "%s", why->text);
-    w = walk_begin(s, now, role);
+    w = walk_begin(s, now);
+    w.may_quote = role_includes(role, ACCESS_ADMIN);
     rc = operation_rename(out, target_name(k->target, o), out->instance);
     if (rc == 0)
         rc = derive(&w, o, out);

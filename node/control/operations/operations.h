@@ -10,6 +10,7 @@
 #include "node/store/store.h"
 
 /* Lists, kind by kind, the present or last operation of each target, as far as `role` may see it. The
+ * error of a backup is only outlined, because a list also goes to the web page and to doctor. The
  * caller frees *out with operations_deinit(), also after an error.  -ENOMEM */
 NODISCARD int operations_list(const struct store *s, wall_ns now, enum access_role role,
                               struct operation_list *out);

@@ -93,6 +93,7 @@ samples() { # PATTERN: what its first wildcard stands for
     secrets/*) echo key ;;
     configs/*) echo settings ;;
     stacks/*) echo shop ;;
+    operations/*) echo update:broken deploy:shop backup:shop_data ;;
     overview/usage/*) get admin services | head -n 1 | jq -r '.[].ID' ;;
     *) echo none ;;
     esac
@@ -130,7 +131,8 @@ for pattern in $ROUTES; do
         fail "GET /$pattern was never answered with 200: give it an object in samples()"
 done
 for pattern in events swarm services 'services/*' 'services/*/logs' tasks 'tasks/*' configs 'configs/*' 'stacks/*/revisions/*' \
-    containers/json 'containers/*/json' 'containers/*/logs' 'images/**/json' volumes 'volumes/*' 'cluster/volumes/*' system/df; do
+    containers/json 'containers/*/json' 'containers/*/logs' 'images/**/json' volumes 'volumes/*' 'cluster/volumes/*' system/df \
+    'operations/*'; do
     [[ $REVEALING == *" $pattern "* ]] || fail "an admin finds no marker in GET /$pattern, so nothing was tested there"
 done
 
@@ -138,9 +140,10 @@ say "-- read sees output and errors; proxies and monitors see their labels"
 for path in tasks containers/solo/json containers/absent/json 'services/shop_web/logs?stdout=1'; do
     expect_success $PRINTED get read "$path"
 done
-for path in health/cluster cluster/volumes/shop_data; do
+for path in health/cluster cluster/volumes/shop_data operations/backup:shop_data; do
     expect_success 'node h1: the directory of its repository is missing' get read "$path"
 done
+expect_absent $HIDDEN get admin operations overview
 expect_success "its last backup failed: .*$HIDDEN" shoal 1 volume status shop_data
 expect_success '"prometheus.job":"web"' get discover services
 expect_success '"traefik.enable":"true"' get discover containers/solo/json

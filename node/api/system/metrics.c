@@ -16,9 +16,8 @@
 #include "base/version.h"
 #include "node/api/http/server.h"
 #include "node/api/system/health.h"
-#include "node/control/stacks/stacks.h"
+#include "node/control/operations/operations.h"
 #include "node/control/tasks/periodic.h"
-#include "node/control/tasks/verdict.h"
 
 #define METRICS_LEN_MAX (16 * MIB)
 
@@ -231,23 +230,6 @@ static void print_jobs(struct metrics *m, const struct store *s)
     }
 }
 
-static void print_verdicts(struct metrics *m, const struct store *s)
-{
-    wall_ns now = clock_wall();
-    struct change_verdict v;
-    struct store_iter it;
-
-    describe(m, "shoal_service_change", "gauge", "1 for the verdict of a service's last change.");
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
-        if (service->pending_delete || !id_is_none(&service->checks) ||
-            verdict_read(s, now, service, 0, &v) < 0)
-            continue;
-        PRINT(m, "%s{service=", "shoal_service_change");
-        quote(m, service->spec.name);
-        PRINT(m, ",verdict=\"%s\"} 1\n", enum_text(&verdict_state_names, (int)v.state));
-    }
-}
-
 static void print_findings(struct metrics *m, const struct cluster_health *health)
 {
     uint64_t count[SEVERITY_ERROR + 1] = { 0 };
@@ -275,7 +257,6 @@ static void print_cluster(struct metrics *m, const struct store *s,
           store_count(s, OBJECT_TASK));
     print_services(m, s);
     print_jobs(m, s);
-    print_verdicts(m, s);
 }
 
 static void print_backups(struct metrics *m, const struct store *s)
@@ -293,17 +274,42 @@ static void print_backups(struct metrics *m, const struct store *s)
     }
 }
 
-static void print_stacks(struct metrics *m, const struct store *s)
+/* These series are older than shoal_operation, and alerts use them. */
+static void print_verdicts(struct metrics *m, const struct operation_list *all,
+                           enum operation_kind kind, const char *name, const char *label)
 {
-    struct store_iter it;
-
-    describe(m, "shoal_stack_deploy", "gauge", "1 for the verdict of a stack's last deploy.");
-    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st) {
-        PRINT(m, "%s{stack=", "shoal_stack_deploy");
-        quote(m, st->name);
-        PRINT(m, ",verdict=\"%s\"} 1\n",
-              enum_text(&verdict_state_names, (int)stack_last(st)->state));
+    for (size_t i = 0; i < all->count; i++) {
+        if (all->items[i].kind != kind)
+            continue;
+        PRINT(m, "%s{%s=", name, label);
+        quote(m, all->items[i].target);
+        PRINT(m, ",verdict=\"%s\"} 1\n", enum_text(&verdict_state_names, (int)all->items[i].state));
     }
+}
+
+/* Every kind is shown whatever the role, because no message is: an alert must see a stopped reboot. */
+static int print_operations(struct metrics *m, const struct store *s)
+{
+    struct operation_list all;
+    int rc = operations_list(s, clock_wall(), ACCESS_ADMIN, &all);
+
+    describe(m, "shoal_operation", "gauge",
+             "1 for the state of a target's last operation of a kind.");
+    for (size_t i = 0; i < all.count; i++) {
+        const struct operation *op = &all.items[i];
+
+        PRINT(m, "shoal_operation{kind=\"%s\",target=",
+              enum_text(&operation_kind_names, (int)op->kind));
+        quote(m, op->target);
+        PRINT(m, ",target_id=\"%s\",state=\"%s\"} 1\n", op->target_id.text,
+              enum_text(&verdict_state_names, (int)op->state));
+    }
+    describe(m, "shoal_service_change", "gauge", "1 for the verdict of a service's last change.");
+    print_verdicts(m, &all, OPERATION_UPDATE, "shoal_service_change", "service");
+    describe(m, "shoal_stack_deploy", "gauge", "1 for the verdict of a stack's last deploy.");
+    print_verdicts(m, &all, OPERATION_DEPLOY, "shoal_stack_deploy", "stack");
+    operations_deinit(&all);
+    return rc;
 }
 
 void handle_metrics(struct request *r)
@@ -325,10 +331,10 @@ void handle_metrics(struct request *r)
         if (store != NULL) {
             print_cluster(&m, store, &health);
             print_backups(&m, store);
-            print_stacks(&m, store);
+            rc = print_operations(&m, store);
         }
         buf_put_byte(&m.text, '\0');
-        rc = buf_error(&m.text);
+        rc = rc < 0 ? rc : buf_error(&m.text);
     }
     if (rc == 0)
         reply_text(r, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",

@@ -52,6 +52,7 @@ echo 'services: {once: {image: "web:1", command: [/missing], restart: "no"}}' >c
 expect_exit 1 shoal 1 stack deploy shop
 expect_metric 'shoal_stack_deploy\{stack="shop",verdict="rolled_back"\} 1'
 expect_exit 0 shoal 1 exec web.1 sh -c ': >/down'
+expect_metric 'shoal_operation\{kind="deploy",target="shop",target_id="[0-9a-z]{25}",state="rolled_back"\} 1'
 expect_metric 'shoal_service_change\{service="changed",verdict="rolled_back"\} 1'
 expect_metric 'shoal_job_runs_skipped\{service="hangs"\} [1-9]'
 expect_metric 'shoal_service_tasks_ready\{service="hangs"\} 1'
@@ -62,9 +63,11 @@ expect_metric 'shoal_service_tasks_ready\{service="web"\} 0'
     for row in none:0 soon:$((EPOCHSECONDS + 86400)) good:$((EPOCHSECONDS + 30 * 86400)); do
         echo "shoal_https_certificate_expiry_timestamp_seconds{host=\"${row%:*}\"} ${row#*:}"
     done
+    echo 'shoal_operation{kind="reboot",target="cluster",state="failed"} 1'
 } >faults
 expect_alerts 30 ShoalError ShoalTasksNotReady:web ShoalChangeFailed:changed ShoalJobFailed:fails \
-    ShoalJobHangs:hangs ShoalDeployFailed:shop ShoalCertificateEnds:none ShoalCertificateEnds:soon <faults
+    ShoalJobHangs:hangs ShoalDeployFailed:shop ShoalCertificateEnds:none ShoalCertificateEnds:soon \
+    ShoalOperationFailed <faults
 expect_exit 1 shoal 1 doctor
 expect_match 'service web is unreachable'
 expect_match 'service changed: its last change .*rolled back'

@@ -5,6 +5,7 @@
 #include "node/api/cluster/volumes.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
+#include "node/api/system/operations.h"
 #include "node/api/system/overview_stacks.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
@@ -244,6 +245,7 @@ json_t *overview_json(const struct request *r, json_t *health)
     json_put(&b, "Services", services);
     json_put(&b, "Tasks", tasks);
     json_put(&b, "Stacks", overview_stacks_json(store));
+    json_put(&b, "Operations", operations_json(r));
     json_put(&b, "Networks", networks);
     json_put(&b, "Volumes", cluster_volumes_json(store, OVERVIEW_VOLUMES_MAX));
     json_put_int(&b, "TasksLeftOut", left_out);

@@ -1,7 +1,7 @@
 // The sections that list one kind of object. Each takes the objects, and applies the filter.
 import { h, joined, matches, plural, set, shortImage, size, withCode } from './elements.js';
 import { lastLine } from './logs.js';
-import { VERDICTS, ago, cluster, current, sum, updateOf } from './model.js';
+import { VERDICTS, ago, cluster, current, sum } from './model.js';
 import { anchor, badge, bar, between, empty, links, linkTo, list, pressure, section, table } from './parts.js';
 import { usageCells } from './usage.js';
 
@@ -26,7 +26,7 @@ function chips(rows, owner) {
     !rows.length && h('span.soft', 'No tasks'));
 }
 
-// --- Problems and updates
+// --- Problems and operations
 
 // A link replaces the advice to run a command that only shows what the service's page has.
 function serviceAdvice(service, all) {
@@ -42,13 +42,16 @@ export function findings(all, max = Infinity, leftOut = 0) {
     found.slice(0, max).map(f => [badge(f.state), h('p', f.subject?.href ? linkTo(f.subject, f.Message, 'a') : f.Message), advice(f)]));
 }
 
-export function updates(services, max = Infinity) {
-  const found = services.filter(s => updateOf(s) && matches(s.Name));
-  return list('Updates in progress', counted(found.length, max, '#/services'), found.slice(0, max).map(s => {
-    const done = current(s).filter(t => !t.Outdated && t.State === 'running').length;
-    return [badge(updateOf(s)),
-      h('.row', linkTo(s), h('span.soft.cut', shortImage(s.Image)), h('span.end', `${done} of ${plural(s.Desired, 'task')} updated`)),
-      bar(done / s.Desired, updateOf(s)[0]), h('p.soft', s.Why.Reasons[0]?.Message ?? s.Update.Message)];
+export function operations(all, max = Infinity) {
+  const found = all.filter(op => matches(op.Kind, op.Target, op.state[1], op.Message));
+  const progress = ({ Kind, Done, Total, Unit }) => Unit === 'bytes' ? `${size(Done)} of ${size(Total)}`
+    : `${Done} of ${plural(Total, Unit.slice(0, -1))}${Kind === 'update' ? ' updated' : ''}`;
+  return list('Operations', counted(found.length, max, '#/operations'), found.slice(0, max).map(op => {
+    const isCounted = op.Total > 0 && op.State !== 'done';
+    return [badge(op.state),
+      h('.row', op.subject ? linkTo(op.subject) : h('b', op.Target),
+        h('span.soft.cut', joined(op.Kind, op.Phase, ago(Date.parse(op.EndedAt ?? op.StartedAt)))), isCounted && h('span.end', progress(op))),
+      isCounted && bar(op.Done / op.Total, op.state[0]), op.Message && h('p.soft', withCode(op.Message))];
   }));
 }
 

@@ -30,11 +30,11 @@ export const VERDICTS = {
   done: ['good', 'done'], in_progress: ['busy', 'deploying'], paused: ['bad', 'paused'], failed: ['bad', 'failed'],
   rolled_back: ['warn', 'rolled back'], held: ['warn', 'held'], replaced: ['idle', 'replaced'],
 };
-export const UPDATES = {
+const UPDATES = {
   updating: ['busy', 'updating'], paused: VERDICTS.paused,
   rollback_started: ['warn', 'rollback'], rollback_paused: VERDICTS.paused,
 };
-export const updateOf = ({ Update, Why }) =>
+const updateOf = ({ Update, Why }) =>
   UPDATES[Update?.State] && (['failed', 'held'].includes(Why.Verdict) ? VERDICTS[Why.Verdict] : UPDATES[Update.State]);
 
 const hasFailed = task => task.State === 'failed' || task.State === 'rejected';
@@ -132,6 +132,19 @@ function linkVolumes(data) {
   data.Volumes.sort(worstFirst);
 }
 
+// A manager without operations tells only of each service's last change.
+function linkOperations(data) {
+  data.Operations ??= data.Services.map(s => ({
+    Kind: 'update', Target: s.Name, TargetID: s.ID, State: s.Why.Verdict, Message: s.Why.VerdictReason,
+    Done: current(s).filter(t => !t.Outdated && t.State === 'running').length, Total: s.Desired, Unit: 'tasks',
+  }));
+  for (const op of data.Operations) {
+    const state = op.State === 'in_progress' ? ['busy', 'in progress'] : VERDICTS[op.State] ?? ['idle', op.State];
+    Object.assign(op, { Name: op.Target, state, subject: data.byId.get(op.TargetID) });
+  }
+  data.Operations.sort(worstFirst);
+}
+
 // An update that keeps all replicas is no problem. The load is one only here: it comes and goes, and
 // scripts rely on the findings of `shoal doctor`.
 function collectFindings(data) {
@@ -171,6 +184,7 @@ function link(answer) {
   linkStacks(data);
   linkNetworks(data);
   linkVolumes(data);
+  linkOperations(data);
   data.findings = collectFindings(data);
   data.byHref = new Map([...data.Nodes, ...data.Services, ...data.Stacks, ...data.Networks].map(item => [item.href, item]));
   return data;

@@ -2,15 +2,17 @@
 import { h, joined, plural, shortImage } from './elements.js';
 import * as lists from './lists.js';
 import { loadLastWords, loadSearch, loadTail, searchLink, searchPage, tail } from './logs.js';
-import { ago, cluster, current, isWrong, sum, updateOf } from './model.js';
+import { ago, cluster, current, isWrong, sum } from './model.js';
 import { bar, between, empty, figure, heading, linkTo, list, nothing, pressure, ratio } from './parts.js';
 import { loadUsage, usageCharts } from './usage.js';
 
-const FIRST_FINDINGS = 5, FIRST_UPDATES = 3, FIRST_CARDS = 8, FIRST_SERVICES = 10; // on the overview
+const FIRST_FINDINGS = 5, FIRST_OPERATIONS = 5, FIRST_CARDS = 8, FIRST_SERVICES = 10; // on the overview
 
 const unlessEmpty = (items, part) => items.length ? part(items) : nothing();
 const volumesOf = services => cluster.Volumes.filter(v => v.services.some(s => services.includes(s)));
 const findingsOf = (...subjects) => cluster.findings.filter(f => subjects.includes(f.subject));
+const operationsOf = (...subjects) => cluster.Operations.filter(op => op.subject && subjects.includes(op.subject));
+const unfinished = operations => operations.filter(op => op.State !== 'done');
 
 function tasksRunning(services) {
   const lasting = lists.lasting(services);
@@ -25,7 +27,8 @@ function overviewPage() {
     h('.grid.figures', ratio('Nodes ready', health.NodesReady, health.Nodes),
       ratio('Managers reachable', health.ManagersReachable, health.Managers),
       ratio('Services converged', health.ServicesConverged, health.Services), tasksRunning(cluster.Services)),
-    lists.findings(cluster.findings, FIRST_FINDINGS, health.FindingsLeftOut), lists.updates(cluster.Services, FIRST_UPDATES),
+    lists.findings(cluster.findings, FIRST_FINDINGS, health.FindingsLeftOut),
+    lists.operations(unfinished(cluster.Operations), FIRST_OPERATIONS),
     unlessEmpty(cluster.Stacks, stacks => lists.stacks(stacks, FIRST_CARDS)), lists.nodes(cluster.Nodes, FIRST_CARDS),
     lists.services(cluster.Services, FIRST_SERVICES)];
 }
@@ -35,23 +38,22 @@ const problemsPage = () =>
 
 const stackPage = stack => [
   heading(stack.Name, stack.state, between(' · ', ['stack', lists.lastDeploy(stack), searchLink(stack)])),
-  lists.findings(findingsOf(stack, ...stack.services), FIRST_FINDINGS), lists.updates(stack.services),
+  lists.findings(findingsOf(stack, ...stack.services), FIRST_FINDINGS),
+  lists.operations(unfinished(operationsOf(stack, ...stack.services))),
   lists.services(stack.services), lists.history(stack),
   unlessEmpty(cluster.Networks.filter(n => n.stack === stack || n.services.some(s => s.stack === stack)), lists.networks),
   unlessEmpty(volumesOf(stack.services), lists.volumes)];
 
 function servicePage(s) {
   const place = why => why.Slot ? `${s.Name}.${why.Slot}` : why.Node ?? s.Name;
-  const reasons = [...s.Why.Reasons.slice(updateOf(s) ? 1 : 0), ...s.Why.Places.filter(why => why.Code !== 'outdated')];
+  const reasons = [...s.Why.Reasons, ...s.Why.Places.filter(why => why.Code !== 'outdated')];
   return [
     heading(s.Name, s.state, between(' · ', [s.stack && ['stack ', linkTo(s.stack, s.Stack, 'a.more')],
       joined(s.Mode, shortImage(s.Image), lists.portsOf(s), `changed ${ago(s.Changed)}`)])),
-    h('p.soft', `Last change: ${s.Why.Verdict.replace('_', ' ')}${s.Why.VerdictReason ? ` (${s.Why.VerdictReason})` : ''}` +
-      (s.StackVerdict ? `. Last deploy of its stack: ${s.StackVerdict.replace('_', ' ')}` : '')),
     h('.grid.figures', ratio('Tasks running', s.Running, s.Desired),
       figure('Nodes in use', new Set(current(s).map(t => t.node).filter(Boolean)).size, `of ${cluster.Nodes.length}`),
       figure('Recent failures', s.tasks.filter(t => t.state[0] === 'bad' && t.state[1] !== 'restarting').length, '')),
-    lists.updates([s]),
+    lists.operations(operationsOf(s, s.stack)),
     list('Reasons', s.Why.Message, reasons.map(why => [h('p.soft', place(why)), h('p', why.Message),
       (why.Filters ?? []).filter(f => !why.Message.includes(f.Message)).map(f => h('p.soft', f.Message))])),
     usageCharts(s), tail(s), lists.tasks(s.tasks), unlessEmpty(s.networks, lists.networks), unlessEmpty(volumesOf([s]), lists.volumes)];
@@ -64,7 +66,7 @@ function nodePage(n) {
       joined(n.Role, n.Address, `version ${n.Version}`, end && `certificate valid until ${end.slice(0, 10)}`, n.ID)),
     n.report && h('.grid.figures',
       lists.meters(n).map(([label, share, value, unit]) => figure(label, value, unit, bar(share, pressure(share))))),
-    lists.findings(findingsOf(n)), usageCharts(n), lists.tasks(n.tasks),
+    lists.findings(findingsOf(n)), lists.operations(operationsOf(n)), usageCharts(n), lists.tasks(n.tasks),
     unlessEmpty(cluster.Volumes.filter(v => v.node === n), lists.volumes), lists.paths(n)];
 }
 
@@ -76,10 +78,11 @@ const networkPage = n => [
 export const PAGES = new Map([
   ['', { draw: overviewPage, load: loadLastWords }],
   ['problems', { draw: problemsPage, load: loadLastWords }],
+  ['operations', { draw: () => cluster.Operations.length ? lists.operations(cluster.Operations) : empty('No operations yet.') }],
   ['stacks', { draw: () => lists.stacks(cluster.Stacks) }],
   ['stacks/*', { draw: stackPage, load: loadLastWords }],
   ['stacks/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
-  ['services', { draw: () => [lists.updates(cluster.Services), lists.services(cluster.Services)] }],
+  ['services', { draw: () => [lists.operations(unfinished(operationsOf(...cluster.Services))), lists.services(cluster.Services)] }],
   ['services/*', { draw: servicePage, load: s => Promise.all([loadUsage(s), loadTail(s)]) }],
   ['services/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
   ['nodes', { draw: () => lists.nodes(cluster.Nodes) }],

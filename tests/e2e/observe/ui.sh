@@ -123,6 +123,8 @@ expect_all 'certificate valid until' '>agent.h1<' 'class="plot"' 'class="spark '
 say "-- stacks, networks, volumes and the search"
 page stack /stacks/blog light
 expect_all '>Revision 2 <' 'blog_db: [^<]*shop:1 → [^<]*shop:2<' '>blog_db added<' '>blog_default<' '>blog_data<'
+page operations /operations light
+expect_all '>failed<.*>mailer<.*>in progress<.*>web<.*1 of 4 tasks updated.*>done<.*>blog<[^·]*>deploy · '
 page network "/networks/$(id_of blog_default)" dark
 expect_all ' encrypted' '>blog_db<' 'title="blog_db.1 · h[1-4]">10\.'
 page search '/stacks/blog/logs?q=%3CIMG+src%3Dx%3E+(1%2B' light

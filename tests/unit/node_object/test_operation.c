@@ -79,7 +79,7 @@ TEST(test_only_a_whole_id_of_a_known_kind_is_accepted)
 {
     static const char *const bad[] = {
         "",          "update",      "update:",      "update:web:", "update::3",  ":web",
-        "dance:web", "update:w:3:", "update:w:3:4", "update:w:-1", "drain:\xff", "move:v:" A A,
+        "dance:web", "update:w:3:", "update:w:3:4", "update:w:-1", "drain:\xff", ("move:v:" A A),
     };
     struct operation op = named("update:web:3");
 

@@ -1,4 +1,4 @@
-/* node/object/operation.h - The one record through which every long operation is seen. Pure.
+/* node/object/operation.h - Every long operation is seen through this one record. Pure.
  *
  * A record is computed from the objects that exist, and never stored, so every manager gives the same
  * answer. GET /operations lists the records, and GET /operations/ID returns one.

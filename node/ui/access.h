@@ -1,4 +1,4 @@
-/* node/ui/access.h - What a browser may ask. No I/O.
+/* node/ui/access.h - Decides which requests of a browser `shoal ui` serves. It does no I/O.
  *
  *     /TOKEN/            the page, and below it its files
  *     /TOKEN/overview    GET /overview

@@ -1,4 +1,4 @@
-/* node/ui/files.h - The files of page/, which are part of the program. */
+/* node/ui/files.h - Finds the files of the web page, which are built into the program. */
 #ifndef NODE_UI_FILES_H
 #define NODE_UI_FILES_H
 

@@ -1,4 +1,4 @@
-/* node/api/routes/members.h - The members of each request of Docker's API. */
+/* node/api/routes/members.h - Finds the table that says which fields of a Docker request are served. */
 #ifndef NODE_API_ROUTES_MEMBERS_H
 #define NODE_API_ROUTES_MEMBERS_H
 

@@ -1,4 +1,5 @@
-/* node/api/routes/members_rows.h - How rows of members.h are written, and tables that other files include. */
+/* node/api/routes/members_rows.h - These macros write the rows that mark a request's fields as served,
+ * refused or ignored. Tables that several requests share are declared here too. */
 #ifndef NODE_API_ROUTES_MEMBERS_ROWS_H
 #define NODE_API_ROUTES_MEMBERS_ROWS_H
 

@@ -1,4 +1,4 @@
-/* node/api/routes/routes.c - The table of paths, and finding a request's row in it.
+/* node/api/routes/routes.c - Holds the table of the API's paths, and finds a request's row in it.
  *
  * The table is searched from the top: about a hundred string comparisons, a few microseconds. */
 #include "node/api/routes/routes.h"

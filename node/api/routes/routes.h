@@ -1,4 +1,4 @@
-/* node/api/routes/routes.h - Which function serves which path. */
+/* node/api/routes/routes.h - Finds the function that serves the method and path of an API request. */
 #ifndef NODE_API_ROUTES_ROUTES_H
 #define NODE_API_ROUTES_ROUTES_H
 

@@ -1,4 +1,4 @@
-/* node/api/system/health.h - The cluster's health for /health, /metrics and /overview. */
+/* node/api/system/health.h - Collects the findings that /health, /metrics and /overview report. */
 #ifndef NODE_API_SYSTEM_HEALTH_H
 #define NODE_API_SYSTEM_HEALTH_H
 

@@ -1,6 +1,6 @@
-/* node/api/system/metrics.c - GET /metrics, in the text format of Prometheus.
+/* node/api/system/metrics.c - Serves GET /metrics in the text format of Prometheus.
  *
- * Answered without asking the other managers: figures must also come while there is no leader. */
+ * It does not ask the other managers, because figures must also come while there is no leader. */
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>

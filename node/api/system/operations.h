@@ -1,4 +1,4 @@
-/* node/api/system/operations.h - The records of long operations as JSON, for GET /operations and /overview. */
+/* node/api/system/operations.h - Lists long operations as JSON, for GET /operations and /overview. */
 #ifndef NODE_API_SYSTEM_OPERATIONS_H
 #define NODE_API_SYSTEM_OPERATIONS_H
 

@@ -1,3 +1,4 @@
+/* node/api/system/overview.c - Builds the answer to GET /overview from a manager's store. */
 #include "node/api/system/overview.h"
 
 #include "base/fields/json_builder.h"

@@ -1,4 +1,4 @@
-/* node/api/system/overview.h - What the web page shows of the cluster, as one JSON object.
+/* node/api/system/overview.h - Gathers what the web page shows of the cluster into one JSON object.
  *
  * Every member is chosen by name. Environment, commands, labels, paths of mounts, secrets and configs
  * are not among them, and a new field of a spec does not appear by itself. */

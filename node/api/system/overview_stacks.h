@@ -1,4 +1,4 @@
-/* node/api/system/overview_stacks.h - The stacks of the overview, with their history. */
+/* node/api/system/overview_stacks.h - Lists the stacks and their deploys for the web page. */
 #ifndef NODE_API_SYSTEM_OVERVIEW_STACKS_H
 #define NODE_API_SYSTEM_OVERVIEW_STACKS_H
 

@@ -134,7 +134,7 @@ function linkVolumes(data) {
 
 // A manager without operations tells only of each service's last change.
 function linkOperations(data) {
-  data.Operations ??= data.Services.map(s => ({
+  data.Operations ??= data.Services.filter(s => s.Why.Verdict).map(s => ({
     Kind: 'update', Target: s.Name, TargetID: s.ID, State: s.Why.Verdict, Message: s.Why.VerdictReason,
     Done: current(s).filter(t => !t.Outdated && t.State === 'running').length, Total: s.Desired, Unit: 'tasks',
   }));

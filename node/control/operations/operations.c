@@ -226,8 +226,8 @@ static int derive_key_rotation(UNUSED struct walk *w, const struct object *o, st
     enum gossip_key_step step = gossip_keys_step(c);
 
     op->started_at = c->gossip_key_rotated_at;
-    if (step == GOSSIP_KEYS_REST)
-        return op->started_at == 0
+    if (step == GOSSIP_KEYS_REST) /* a cluster begins with the key of epoch 1 */
+        return c->gossip_keys.count == 0 || c->gossip_keys.items[0].epoch == 1
                    ? 0
                    : operation_say(op, VERDICT_DONE, "the cluster's gossip has a new key");
     if (str_set(&op->phase, step == GOSSIP_KEYS_SETTLING ? "switching" : "distributing") < 0)

@@ -188,6 +188,10 @@ TEST(test_rotations_last_while_the_cluster_has_two_keys)
     c = *store_the_cluster(w.store);
     c.roots.count = c.gossip_keys.count = 1;
     put(OBJECT_CLUSTER, &c);
+    expect("key-rotation:cluster", "unknown", "no record"); /* the first key */
+    c = *store_the_cluster(w.store);
+    c.gossip_keys = (struct gossip_secret_list){ &keys[1], 1 };
+    put(OBJECT_CLUSTER, &c);
     expect_list(ACCESS_ADMIN, "ca-rotation:cluster=done key-rotation:cluster=done ");
     expect_list(ACCESS_READ, "ca-rotation:cluster=done ");
 }

@@ -3,8 +3,8 @@
 #define NODE_HTTPS_HOSTS_H
 
 #include "base/fault.h"
+#include "node/object/labels.h"
 
-#define HTTPS_HOSTS_LABEL  "shoal.https.hosts"
 #define HTTPS_HOST_LEN_MAX 253
 
 struct https_host {

@@ -8,11 +8,9 @@
 #include <jansson.h>
 
 #include "node/https/served.h"
+#include "node/object/labels.h"
 #include "node/object/service.h"
 
-#define HTTPS_PROXY        "shoal-https"      /* its service, network and volume */
-#define HTTPS_ACME_LABEL   "shoal.https.acme" /* URL of the directory, or "off" */
-#define HTTPS_EMAIL_LABEL  "shoal.https.email"
 #define HTTPS_VARIABLE     "SHOAL_HTTPS_CONFIG"
 #define HTTPS_KEY_VARIABLE "SHOAL_HTTPS_KEY" /* with it, tasks get each other's certificates */
 #define HTTPS_KEY_LEN      32

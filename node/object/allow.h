@@ -7,12 +7,7 @@
 #define NODE_OBJECT_ALLOW_H
 
 #include "node/object/common.h"
-
-#define ALLOW_LABEL         "shoal.allow"         /* rules, with commas; a task's have full names */
-#define ALLOW_MODE_LABEL    "shoal.allow.mode"    /* enforce, audit or off */
-#define ALLOW_ISOLATE_LABEL "shoal.https.isolate" /* of the HTTPS proxy: true or false */
-#define ALLOW_ONLY_LABEL \
-    "shoal.allow.only" /* of a task: on NETWORK-ID only SERVICE, with a colon */
+#include "node/object/labels.h"
 
 #define ALLOW_RULES_MAX     256 /* of a service */
 #define ALLOW_RULE_TEXT_MAX (OBJECT_NAME_LEN_MAX + sizeof("/:65535/tcp"))

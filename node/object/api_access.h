@@ -5,9 +5,9 @@
 #ifndef NODE_OBJECT_API_ACCESS_H
 #define NODE_OBJECT_API_ACCESS_H
 
+#include "node/object/labels.h"
 #include "node/object/task.h"
 
-#define API_ACCESS_LABEL    "shoal.api-access"
 #define API_ACCESS_DISCOVER "discover"             /* its only value */
 #define API_ACCESS_TARGET   "/var/run/docker.sock" /* in the container */
 

@@ -6,14 +6,12 @@
 #ifndef NODE_OBJECT_HOST_ACCESS_H
 #define NODE_OBJECT_HOST_ACCESS_H
 
+#include "node/object/labels.h"
 #include "node/object/node.h"
 #include "node/object/task_spec.h"
 
-#define PRIVILEGED_LABEL     "shoal.privileged" /* true or false */
-#define DEVICES_LABEL        "shoal.devices"    /* PATH[:TARGET][:rwm] or a CDI name, with commas */
-#define PUBLISH_LABEL_PREFIX "shoal.publish."   /* and "8080.tcp": an address or an interface */
-#define PUBLISH_LABEL_MAX    32
-#define DEVICE_NAME_LEN_MAX  255
+#define PUBLISH_LABEL_MAX   32
+#define DEVICE_NAME_LEN_MAX 255
 
 bool host_access_is_label(const char *key);
 /* Of the container's labels.  ERR_INVALID */

@@ -6,20 +6,7 @@
 #define NODE_OBJECT_POLICY_H
 
 #include "node/object/common.h"
-
-#define LABEL_REBALANCE          "shoal.rebalance"       /* of a service, or of the cluster */
-#define LABEL_REBALANCE_DELAY    "shoal.rebalance.delay" /* of the cluster */
-#define LABEL_SCHEDULE           "shoal.schedule"
-#define LABEL_TIME_ZONE          "shoal.schedule.timezone"
-#define LABEL_AUTOSCALE          "shoal.autoscale" /* only a prefix */
-#define LABEL_AUTOSCALE_MIN      LABEL_AUTOSCALE ".min"
-#define LABEL_AUTOSCALE_MAX      LABEL_AUTOSCALE ".max"
-#define LABEL_AUTOSCALE_CPU      LABEL_AUTOSCALE ".cpu"
-#define LABEL_AUTOSCALE_REQUESTS LABEL_AUTOSCALE ".requests"
-#define LABEL_AUTOSCALE_WARM_UP  LABEL_AUTOSCALE ".warm-up"
-#define LABEL_AUTOSCALE_DELAY    LABEL_AUTOSCALE ".down-delay"
-#define LABEL_CANARY             "shoal.canary" /* docs/guides/updates.md */
-#define LABEL_CANARY_CHECK       LABEL_CANARY ".check"
+#include "node/object/labels.h"
 
 #define TIME_ZONE_LEN_MAX (16 * 1024) /* of a file of tzdata */
 #define JOB_RUNS_MAX      20

@@ -4,10 +4,8 @@
 #ifndef NODE_OBJECT_PORT_CONFLICT_H
 #define NODE_OBJECT_PORT_CONFLICT_H
 
+#include "node/object/labels.h"
 #include "node/object/task_spec.h"
-
-/* Of the container, so that a change replaces the tasks, which hold the ports in host mode. */
-#define TAKE_PORTS_LABEL "shoal.take-ports"
 
 #define PORT_RELEASE_MINUTES   5 /* without a listener; a restart or a boot takes less */
 #define PORT_PROGRAM_LEN_MAX   31

@@ -2,10 +2,8 @@
 #ifndef NODE_OBJECT_READINESS_H
 #define NODE_OBJECT_READINESS_H
 
+#include "node/object/labels.h"
 #include "node/object/task_spec.h"
-
-#define READINESS_LABEL_PREFIX "shoal.readiness."
-#define READINESS_CMD_LABEL    READINESS_LABEL_PREFIX "cmd"
 
 /* The check with all defaults filled in; its `test` is empty if there is none. The caller owns *out
  * (health_config_type), also after an error.  ERR_INVALID, -ENOMEM */

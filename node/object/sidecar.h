@@ -6,10 +6,9 @@
 #ifndef NODE_OBJECT_SIDECAR_H
 #define NODE_OBJECT_SIDECAR_H
 
+#include "node/object/labels.h"
 #include "node/object/task_spec.h"
 
-#define SIDECARS_LABEL       "shoal.sidecars"
-#define SIDECAR_NAME_LABEL   "shoal.sidecar" /* on a sidecar's container */
 #define SIDECARS_MAX         8
 #define SIDECARS_LEN_MAX     (64 * 1024) /* of the label */
 #define SIDECAR_NAME_LEN_MAX 32

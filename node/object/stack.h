@@ -4,13 +4,12 @@
 #ifndef NODE_OBJECT_STACK_H
 #define NODE_OBJECT_STACK_H
 
+#include "node/object/labels.h"
 #include "node/object/revision.h"
 #include "node/object/service.h"
 
-#define STACK_LABEL         "com.docker.stack.namespace"
-#define STACK_VERSION_LABEL "shoal.stack.version-of" /* of later versions of a secret or config */
-#define STACK_RECORD_LABEL  "shoal.stack.record"     /* of the config that a client keeps */
-#define STACK_NO_ID         "-" /* of a secret or config that goes by its name */
+#define STACK_LABEL "com.docker.stack.namespace"
+#define STACK_NO_ID "-" /* of a secret or config that goes by its name */
 
 #define STACK_SERVICES_MAX    2048
 #define STACK_PARTS_MAX       4096

@@ -6,12 +6,12 @@
 #ifndef NODE_OBJECT_VOLUME_H
 #define NODE_OBJECT_VOLUME_H
 
+#include "node/object/labels.h"
 #include "node/object/volume_copy.h"
 
 #define VOLUME_NAME_LEN_MAX 253
-#define NODE_VOLUMES_MAX    1024                 /* that a node lists */
-#define VOLUME_SERVICES_MAX 32                   /* that a claim remembers */
-#define LABEL_VOLUME_CACHE  "shoal.volume.cache" /* among the volume labels of a mount */
+#define NODE_VOLUMES_MAX    1024 /* that a node lists */
+#define VOLUME_SERVICES_MAX 32   /* that a claim remembers */
 
 #define VOLUME_STATE_LIST(E)                                                             \
     E(VOLUME_NEW, 0, "new")             /* its first task is placed, and may have run */ \

@@ -5,11 +5,11 @@
 #ifndef NODE_OBJECT_VOLUME_COPY_H
 #define NODE_OBJECT_VOLUME_COPY_H
 
+#include "node/object/labels.h"
 #include "node/object/volume_backup.h"
 
 #define COPY_ORDERS_MAX 4096 /* of one node */
 #define COPY_ERROR_MAX  1024
-#define LABEL_MAX_PAUSE "shoal.volume.max-pause" /* of a service */
 
 #define COPY_PHASE_LIST(E)                                                        \
     E(PHASE_IDLE, 0, "idle")           /* a standby copy between two refreshes */ \

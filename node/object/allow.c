@@ -110,7 +110,7 @@ const char *allow_mode_text(enum allow_mode mode)
 
 bool allow_isolates(const struct str_map *labels)
 {
-    return strcmp(str_or_empty(str_map_get(labels, ALLOW_ISOLATE_LABEL)), "true") == 0;
+    return label_is_true(labels, ALLOW_ISOLATE_LABEL);
 }
 
 bool allow_is_used(const struct str_map *labels)
@@ -132,11 +132,6 @@ bool allow_equal(const struct str_map *a, const struct str_map *b)
 {
     return allow_mode_of(a) == allow_mode_of(b) && has_same(a, b, ALLOW_LABEL) &&
            has_same(a, b, ALLOW_ONLY_LABEL);
-}
-
-bool allow_is_label(const char *key)
-{
-    return take_text(&key, ALLOW_LABEL) && (key[0] == '\0' || key[0] == '.');
 }
 
 static int check_list(const struct str_map *labels, struct fault *err)
@@ -161,23 +156,7 @@ static int check_list(const struct str_map *labels, struct fault *err)
 
 int allow_check(const struct str_map *labels, struct fault *err)
 {
-    const char *mode = str_map_get(labels, ALLOW_MODE_LABEL);
-    int rc;
+    int rc = check_list(labels, err);
 
-    for (size_t i = 0; i < labels->count; i++) {
-        const char *key = labels->items[i].key;
-
-        if (allow_is_label(key) && strcmp(key, ALLOW_LABEL) != 0 &&
-            strcmp(key, ALLOW_MODE_LABEL) != 0)
-            return fault_set(err, ERR_INVALID,
-                             "label %.100s: unknown setting; there are " ALLOW_LABEL
-                             " and " ALLOW_MODE_LABEL,
-                             key);
-    }
-    if (mode != NULL && strcmp(mode, modes[allow_mode_of(labels)]) != 0)
-        return fault_set(err, ERR_INVALID,
-                         "label " ALLOW_MODE_LABEL
-                         " (--allow-mode): must be enforce, audit or off");
-    rc = check_list(labels, err);
     return rc < 0 ? fault_prefix(err, rc, "label " ALLOW_LABEL " (--allow)") : 0;
 }

@@ -42,8 +42,7 @@ bool allow_concerns(const struct str_map *labels);
 /* Whether two tasks have the same. */
 bool allow_equal(const struct str_map *a, const struct str_map *b);
 
-bool allow_is_label(const char *key);
-/* Of the labels of a service.  ERR_INVALID */
+/* Checks the rules in the labels of a service.  ERR_INVALID */
 NODISCARD int allow_check(const struct str_map *labels, struct fault *err);
 
 #endif /* NODE_OBJECT_ALLOW_H */

@@ -8,30 +8,14 @@
 #include "node/object/dispatch.h"
 #include "node/object/generic.h"
 #include "node/object/host_access.h"
-#include "node/object/readiness.h"
 #include "node/object/sidecar.h"
 #include "node/object/text/log_collector.h"
 
 #define PLUGIN_TYPE "Task"
 
-static bool has_label(const struct task_spec *spec, const char *key)
-{
-    return spec->container != NULL && str_map_get(&spec->container->labels, key) != NULL;
-}
-
 static bool uses_generic(const struct task_spec *spec)
 {
     return generic_reserved(spec).count > 0;
-}
-
-static bool uses_readiness(const struct task_spec *spec)
-{
-    return has_label(spec, READINESS_CMD_LABEL);
-}
-
-static bool uses_sidecars(const struct task_spec *spec)
-{
-    return has_label(spec, SIDECARS_LABEL);
 }
 
 static bool has_parent(const struct file_target *file)
@@ -66,14 +50,14 @@ static bool uses_log_options(const struct task_spec *spec)
 
 static const struct {
     const char *name;                                /* stored: it never changes */
-    bool (*is_needed)(const struct task_spec *spec); /* NULL: by no task */
+    bool (*is_needed)(const struct task_spec *spec); /* NULL: the table of labels decides */
     bool is_flag; /* sent as 0.1.0 does, in `has_policies` or `confirms`, and not as a plugin */
 } capabilities[CAPABILITY_COUNT] = {
     [CAPABILITY_POLICIES] = { .name = "policies", .is_flag = true },
     [CAPABILITY_CONFIRMATION] = { .name = "confirmation", .is_flag = true },
     [CAPABILITY_GENERIC_RESOURCES] = { .name = "generic-resources", .is_needed = uses_generic },
-    [CAPABILITY_READINESS] = { .name = "readiness", .is_needed = uses_readiness },
-    [CAPABILITY_SIDECARS] = { .name = "sidecars", .is_needed = uses_sidecars },
+    [CAPABILITY_READINESS] = { .name = "readiness" },
+    [CAPABILITY_SIDECARS] = { .name = "sidecars" },
     [CAPABILITY_HEARTBEAT] = { .name = "heartbeat" },
     [CAPABILITY_PATHS] = { .name = "paths" },
     [CAPABILITY_VOLUMES] = { .name = "volumes" },
@@ -141,15 +125,28 @@ bool hello_has(const struct hello *h, enum capability c)
     return c == CAPABILITY_CONFIRMATION ? h->confirms : node_has(&h->description, c);
 }
 
+static uint64_t needs_of_labels(const struct task_spec *spec)
+{
+    return spec->container == NULL ? 0 : labels_need(&spec->container->labels, LABEL_ON_CONTAINER);
+}
+
+static bool is_needed(const struct task_spec *spec, uint64_t by_labels, enum capability c)
+{
+    return capabilities[c].is_needed != NULL ? capabilities[c].is_needed(spec)
+                                             : (by_labels >> c & 1) != 0;
+}
+
 bool task_needs(const struct task_spec *spec, enum capability c)
 {
-    return capabilities[c].is_needed != NULL && capabilities[c].is_needed(spec);
+    return is_needed(spec, needs_of_labels(spec), c);
 }
 
 const char *capability_missing(const struct task_spec *spec, const struct node_description *d)
 {
+    uint64_t by_labels = needs_of_labels(spec);
+
     for (enum capability c = 0; c < CAPABILITY_COUNT; c++)
-        if (task_needs(spec, c) && !node_has(d, c))
+        if (is_needed(spec, by_labels, c) && !node_has(d, c))
             return capabilities[c].name;
     return NULL;
 }

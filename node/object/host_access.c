@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/object/capability.h"
 #include "node/object/sidecar.h"
 
 #define PLUGIN_TYPE "Allow"
@@ -12,15 +13,9 @@
 
 /* --- Labels */
 
-bool host_access_is_label(const char *key)
-{
-    return strcmp(key, PRIVILEGED_LABEL) == 0 || strcmp(key, DEVICES_LABEL) == 0 ||
-           strncmp(key, PUBLISH_LABEL_PREFIX, strlen(PUBLISH_LABEL_PREFIX)) == 0;
-}
-
 bool host_access_is_privileged(const struct task_container *c)
 {
-    return strcmp(str_or_empty(str_map_get(&c->labels, PRIVILEGED_LABEL)), "true") == 0;
+    return label_is_true(&c->labels, PRIVILEGED_LABEL);
 }
 
 static struct slice take_until(const char **at, const char *ends)
@@ -64,12 +59,9 @@ static bool is_device_name(struct slice name)
 
 int host_access_check(const struct task_container *c, struct fault *err)
 {
-    const char *privileged = str_or(str_map_get(&c->labels, PRIVILEGED_LABEL), "false");
     const char *at = str_map_get(&c->labels, DEVICES_LABEL);
     struct device_text d;
 
-    if (strcmp(privileged, "true") != 0 && strcmp(privileged, "false") != 0)
-        return fault_set(err, ERR_INVALID, "label " PRIVILEGED_LABEL ": must be true or false");
     while (host_access_next_device(&at, &d))
         if (!is_device_name(d.source) || d.permissions.len > 3)
             return fault_set(err, ERR_INVALID,
@@ -115,10 +107,8 @@ static struct sidecar_list sidecars_with_access(const struct task_spec *spec)
 
 static bool uses_access(const struct task_container *c)
 {
-    for (size_t i = 0; i < c->labels.count; i++)
-        if (host_access_is_label(c->labels.items[i].key))
-            return true;
-    return c->privileges != NULL && c->privileges->seccomp.mode != SECCOMP_OPTION_DEFAULT;
+    return (labels_need(&c->labels, LABEL_ON_CONTAINER) >> CAPABILITY_HOST_ACCESS & 1) != 0 ||
+           (c->privileges != NULL && c->privileges->seccomp.mode != SECCOMP_OPTION_DEFAULT);
 }
 
 bool host_access_is_used(const struct task_spec *spec)

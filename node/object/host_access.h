@@ -13,8 +13,7 @@
 #define PUBLISH_LABEL_MAX   32
 #define DEVICE_NAME_LEN_MAX 255
 
-bool host_access_is_label(const char *key);
-/* Of the container's labels.  ERR_INVALID */
+/* Checks the devices in the container's labels.  ERR_INVALID */
 NODISCARD int host_access_check(const struct task_container *c, struct fault *err);
 /* Whether a container of the task has one of the labels or a seccomp mode. */
 bool host_access_is_used(const struct task_spec *spec);

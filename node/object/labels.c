@@ -114,12 +114,12 @@ bool label_is_true(const struct str_map *labels, const char *key)
     return label_number(labels, key) == 1;
 }
 
-bool labels_have_family(const struct str_map *labels, const char *family)
+const char *labels_first_of(const struct str_map *labels, const char *family)
 {
     for (size_t i = 0; i < labels->count; i++)
         if (is_in_family(labels->items[i].key, family))
-            return true;
-    return false;
+            return labels->items[i].key;
+    return NULL;
 }
 
 uint64_t labels_need(const struct str_map *labels, unsigned places)

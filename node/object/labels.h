@@ -5,7 +5,7 @@
  * their --help, and docs/reference/labels.md all follow from the table.
  *
  * To add a label, give it a name and a row here, read it where it has its effect, and rewrite the page:
- * REWRITE=1 ./dev check -R unit/node_object/labels. */
+ * REWRITE=1 ./dev test -R unit/node_object/labels. */
 #ifndef NODE_OBJECT_LABELS_H
 #define NODE_OBJECT_LABELS_H
 
@@ -111,13 +111,13 @@ enum label_place {
       LABEL_IS_TEXT("a shell command"), .is_sensitive = true) \
     X(ALLOW_LABEL, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "", "", \
       "let these services connect, and refuse all others", \
-      LABEL_IS_TEXT("SERVICE[:PORT[/udp]], with commas"), .list_option = "allow") \
+      LABEL_IS_TEXT("SERVICE[:PORT[/udp]], with commas"), .own_option = "allow") \
     X(ALLOW_MODE_LABEL, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "allow-mode", "MODE", \
       "for connections that no rule allows: enforce (refuse), audit (only count) or off", \
       LABEL_IS_CHOICE("enforce, audit or off", "enforce", "audit", "off"), .names_option = true) \
     X(HTTPS_HOSTS_LABEL, LABEL_ON_SERVICE, "", "", "", \
       "serve https://HOST on every node from the tasks' HTTP port, by default 80", \
-      LABEL_IS_TEXT("HOST[:PORT], with commas"), .list_option = "publish-host") \
+      LABEL_IS_TEXT("HOST[:PORT], with commas"), .own_option = "publish-host") \
     X(LABEL_MAX_PAUSE, LABEL_ON_SERVICE, "30s", "", "", \
       "longest time for which the tasks may be stopped or frozen to move or copy their volumes", \
       LABEL_IS_DELAY) \
@@ -134,18 +134,18 @@ enum label_place {
       "consecutive failures until the task is not ready", LABEL_IS_NUMBER(LABEL_INTEGER, 1, 1000)) \
     X(SIDECARS_LABEL, LABEL_ON_CONTAINER, "", "", "", \
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
-      .list_option = "sidecar", .is_sensitive = true) \
-    X(PRIVILEGED_LABEL, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "privileged", "", \
+      .own_option = "sidecar", .is_sensitive = true) \
+    X(PRIVILEGED_LABEL, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
       "grant all capabilities and devices; a node needs --allow-privileged", LABEL_IS_FLAG, \
-      LABEL_NEEDS(HOST_ACCESS), .off = "false") \
+      LABEL_NEEDS(HOST_ACCESS), .own_option = "privileged") \
     X(DEVICES_LABEL, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
       "add devices of the node; a node needs --allow-device", \
       LABEL_IS_TEXT("PATH[:TARGET][:rwm] or a CDI name, with commas"), LABEL_NEEDS(HOST_ACCESS), \
-      .list_option = "device") \
+      .own_option = "device") \
     X(PUBLISH_LABEL_PREFIX "PORT.PROTOCOL", LABEL_ON_CONTAINER, "", "", "", \
       "open that published port, such as 8080.tcp, only there", \
       LABEL_IS_TEXT("an IP address or an interface"), LABEL_NEEDS(HOST_ACCESS), \
-      .list_option = "publish", .prefix = PUBLISH_LABEL_PREFIX) \
+      .own_option = "publish", .prefix = PUBLISH_LABEL_PREFIX) \
     /* It is a label of the container so that a change replaces the tasks, which hold ports in host mode. */ \
     X(TAKE_PORTS_LABEL, LABEL_ON_CONTAINER, "false", "", "", \
       "take the published ports even where a program of a node listens on them", LABEL_IS_FLAG) \
@@ -221,9 +221,9 @@ struct label_def {
     uint64_t needs;
 
     const char *option, *placeholder;
-    const char *off;         /* the option's value that removes the label; for most it is "" */
-    const char *family;      /* that value also removes the other options' labels that begin so */
-    const char *list_option; /* edits the entries of the value, with code of its own in cli/spec */
+    const char *off;        /* the option's value that removes the label; for most it is "" */
+    const char *family;     /* that value also removes the other options' labels that begin so */
+    const char *own_option; /* one with code of its own in cli/spec, such as for a list */
 
     bool names_option; /* in the message about a wrong value */
     bool is_sensitive; /* the value may hold a password, so only an admin sees it */
@@ -240,13 +240,13 @@ const struct label_def *label_find(const char *key, unsigned places);
 
 bool label_accepts(const struct label_def *def, const char *text);
 
-/* The label's value; its default if it is absent or wrong; without a default, 0 or false. */
+/* The label's value; the default of its first row if it is absent or wrong; without a default, 0 or false. */
 int64_t label_number(const struct str_map *labels, const char *key);
 double label_amount(const struct str_map *labels, const char *key);
 bool label_is_true(const struct str_map *labels, const char *key);
 
-/* Whether some key is `family`, or begins with it and a dot. */
-bool labels_have_family(const struct str_map *labels, const char *family);
+/* The first key that is `family` or lies below it. Borrowed; NULL: there is none. */
+const char *labels_first_of(const struct str_map *labels, const char *family);
 /* The capabilities that the labels need: bit N is enum capability N. */
 uint64_t labels_need(const struct str_map *labels, unsigned places);
 

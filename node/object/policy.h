@@ -1,7 +1,6 @@
-/* node/object/policy.h - What the leader does by itself: the labels that ask for it, and its records.
+/* node/object/policy.h - The leader runs scheduled jobs and autoscales by itself; these are its records.
  *
- * Settings are labels because Docker's clients keep labels and stack files can set them.
- * docs/reference/policies.md describes them. */
+ * Users ask for both with the labels in labels.h. */
 #ifndef NODE_OBJECT_POLICY_H
 #define NODE_OBJECT_POLICY_H
 

@@ -2,29 +2,14 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
-
-#include "base/err.h"
 
 FIELDS_DEFINE(port_conflict, PORT_CONFLICT_FIELDS);
 FIELDS_DEFINE(port_range, PORT_RANGE_FIELDS);
 FIELDS_DEFINE(port_question, PORT_QUESTION_FIELDS);
 
-static const char *label_of(const struct task_container *c)
-{
-    return str_or(str_map_get(&c->labels, TAKE_PORTS_LABEL), "false");
-}
-
-int port_conflict_check_label(const struct task_container *c, struct fault *err)
-{
-    if (strcmp(label_of(c), "true") != 0 && strcmp(label_of(c), "false") != 0)
-        return fault_set(err, ERR_INVALID, "label " TAKE_PORTS_LABEL ": must be true or false");
-    return 0;
-}
-
 bool port_conflict_is_overridden(const struct task_spec *spec)
 {
-    return spec->container != NULL && strcmp(label_of(spec->container), "true") == 0;
+    return spec->container != NULL && label_is_true(&spec->container->labels, TAKE_PORTS_LABEL);
 }
 
 bool port_conflict_is_served(const struct port_conflict *c)

@@ -47,8 +47,6 @@ FIELDS_STRUCT(port_range, PORT_RANGE_FIELDS);
     X(S, 1, LIST, OF(port_range, PORT_RANGES_MAX), ranges, NULL, OPTIONAL)
 FIELDS_STRUCT(port_question, PORT_QUESTION_FIELDS);
 
-/* ERR_INVALID */
-NODISCARD int port_conflict_check_label(const struct task_container *c, struct fault *err);
 bool port_conflict_is_overridden(const struct task_spec *spec);
 
 /* Whether clients on other machines reach the service all the same. */

@@ -1,21 +1,14 @@
 #include "node/object/role.h"
 
-#include <string.h>
-
-#include "node/object/policy.h"
-#include "node/object/readiness.h"
-#include "node/object/sidecar.h"
+#include "node/object/labels.h"
 
 FIELDS_ENUM_DEFINE(access_role, ACCESS_ROLE_LIST);
 
 bool label_is_sensitive(const char *key)
 {
-    static const char *const keys[] = { SIDECARS_LABEL, READINESS_CMD_LABEL, LABEL_CANARY_CHECK };
+    const struct label_def *d = label_find(key, LABEL_ANYWHERE);
 
-    for (size_t i = 0; i < ARRAY_LEN(keys); i++)
-        if (strcmp(key, keys[i]) == 0)
-            return true;
-    return false;
+    return d != NULL && d->is_sensitive;
 }
 
 void role_hide(enum access_role role, const struct fields *type, struct json_t *json)

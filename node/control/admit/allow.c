@@ -4,23 +4,11 @@
 #include "base/err.h"
 #include "node/control/admit/impl.h"
 #include "node/control/plan/nodes.h"
-#include "node/control/plan/settings.h"
 #include "node/control/tasks/allow.h"
 #include "node/control/tasks/service.h"
 #include "node/https/proxy.h"
 #include "node/object/allow.h"
 #include "node/object/capability.h"
-
-int check_no_rules(struct admit *a, const struct str_map *labels)
-{
-    for (size_t i = 0; i < labels->count; i++)
-        if (allow_is_label(labels->items[i].key))
-            return refuse(a, ERR_INVALID,
-                          "label %.100s: must be a label of the service: use --allow, or `labels` "
-                          "inside `deploy` in a stack file",
-                          labels->items[i].key);
-    return 0;
-}
 
 /* Of the tasks of `service`, unless that is NULL, and those on `network`, likewise. */
 static int check_nodes_enforce(struct admit *a, const struct id *service, const struct id *network)
@@ -46,13 +34,10 @@ static int check_nodes_enforce(struct admit *a, const struct id *service, const 
 int check_rules(struct admit *a, const struct service_spec *spec, const struct id *self)
 {
     const struct object *network = store_find_name(a->store, OBJECT_NETWORK, HTTPS_PROXY);
-    bool has_rules = allow_mode_of(&spec->labels) != ALLOW_OFF, isolates = false;
+    bool has_rules = allow_mode_of(&spec->labels) != ALLOW_OFF;
+    bool isolates = allow_isolates(&spec->labels);
     int rc = allow_check(&spec->labels, a->err);
 
-    if (rc == 0)
-        rc = check_no_rules(a, &spec->task.container->labels);
-    if (rc == 0)
-        rc = setting_flag(&spec->labels, ALLOW_ISOLATE_LABEL, &isolates, a->err);
     if (rc < 0 || (!has_rules && !isolates))
         return rc;
     if (isolates && !https_is_proxy(spec))

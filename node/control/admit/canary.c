@@ -7,7 +7,6 @@
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
-#include "node/control/plan/settings.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/revisions.h"
 
@@ -32,17 +31,10 @@ static const char *obstacle(const struct service_spec *spec, int *rc)
 
 int check_canary_labels(struct admit *a, const struct service_spec *spec)
 {
-    static const char *const known[] = { LABEL_CANARY, LABEL_CANARY_CHECK, NULL };
-    const char *other = setting_other(&spec->labels, LABEL_CANARY, known), *why;
-    const char *check = str_map_get(&spec->labels, LABEL_CANARY_CHECK);
-    uint64_t count = 0;
-    int rc = setting_replicas(&spec->labels, LABEL_CANARY, &count, a->err);
+    const char *check = str_map_get(&spec->labels, LABEL_CANARY_CHECK), *why;
+    int64_t count = label_number(&spec->labels, LABEL_CANARY);
+    int rc;
 
-    if (rc < 0)
-        return rc;
-    if (other != NULL)
-        return refuse(a, ERR_INVALID,
-                      "label %.100s: unknown setting; docs/guides/updates.md lists them", other);
     if (check != NULL && (count == 0 || check[0] == '\0' || strlen(check) > TASK_ARGUMENT_LEN_MAX))
         return refuse(a, ERR_INVALID,
                       "label " LABEL_CANARY_CHECK " (--canary-check): must be a shell command, and "
@@ -67,7 +59,7 @@ int check_canary_labels(struct admit *a, const struct service_spec *spec)
             "canaries run beside the old tasks, but the service %s; remove the label " LABEL_CANARY
             " (--canary 0)",
             why);
-    return rc < 0 ? rc : check_managers_have(a, CAPABILITY_CANARIES, "canaries");
+    return rc;
 }
 
 /* Both belong to the service as a whole, so the old tasks would lose theirs. */

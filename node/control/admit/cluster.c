@@ -8,6 +8,7 @@
 #include "node/control/admit/impl.h"
 #include "node/control/keys/gossip_key.h"
 #include "node/identity/backup_key.h"
+#include "node/object/labels.h"
 #include "overlaynet/address/ip.h"
 
 #define HEARTBEAT_PERIOD_MAX_NS (INT64_C(8) * 3600 * 1000000000)
@@ -95,7 +96,7 @@ int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
         return refuse(a, ERR_INVALID, "swarm spec must be named \"default\"");
     if (spec->ca.node_cert_expiry != 0 && spec->ca.node_cert_expiry < ADMIT_CERT_EXPIRY_MIN_NS)
         return refuse(a, ERR_INVALID, "minimum certificate expiry time is 1h0m0s");
-    if (check_cluster_policies(a, spec) < 0 || check_raft(a, &spec->raft) < 0)
+    if (labels_check(&spec->labels, LABEL_ON_CLUSTER, a->err) < 0 || check_raft(a, &spec->raft) < 0)
         return ERR_INVALID;
     return check_heartbeat(a, spec->dispatcher.heartbeat_period);
 }

@@ -61,10 +61,9 @@ NODISCARD int admit_service_follow(struct admit *a, const struct service *s,
                                    const struct service_spec *spec);
 NODISCARD int admit_service_refresh(struct admit *a, const struct service *s);
 
-/* policy.c: checks the labels of node/object/policy.h and sets what follows from them. `s` has
+/* policy.c: checks the policies of node/object/policy.h and sets what follows from them. `s` has
  * its new spec, which is `asked` with defaults. */
 NODISCARD int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s);
-NODISCARD int check_cluster_policies(struct admit *a, const struct cluster_spec *spec);
 
 /* Any manager may become the leader, so all must have `c`. The error names `feature`. */
 NODISCARD int check_managers_have(struct admit *a, enum capability c, const char *feature);
@@ -77,8 +76,7 @@ NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 NODISCARD int check_container_access(struct admit *a, const struct task_container *c);
 NODISCARD int check_port_addresses(struct admit *a, const struct service_spec *spec);
 
-/* allow.c. The second is for labels of a container. */
+/* allow.c */
 NODISCARD int check_rules(struct admit *a, const struct service_spec *spec, const struct id *self);
-NODISCARD int check_no_rules(struct admit *a, const struct str_map *labels);
 
 #endif /* NODE_CONTROL_ADMIT_IMPL_H */

@@ -1,10 +1,10 @@
 /* Requests for rebalancing, schedules and autoscaling. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
 #include "node/control/plan/nodes.h"
-#include "node/control/plan/settings.h"
 #include "node/control/policy/rebalance.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replica_count.h"
@@ -28,6 +28,11 @@ int check_managers_have(struct admit *a, enum capability c, const char *feature)
                   node_name(n), feature);
 }
 
+static bool labels_ask_for(const struct service *s, enum capability c)
+{
+    return (labels_need(&s->spec.labels, LABEL_ON_SERVICE | LABEL_ON_PROXY) >> c & 1) != 0;
+}
+
 /* What the node would ignore as the leader; NULL: nothing. */
 static const char *unsupported(const struct service *s, const struct node *n)
 {
@@ -41,9 +46,9 @@ static const char *unsupported(const struct service *s, const struct node *n)
         if (https_is_proxy(&s->spec))
             return "HTTPS proxy";
     }
-    if (str_map_get(&s->spec.labels, LABEL_CANARY) != NULL &&
-        !node_has(&n->description, CAPABILITY_CANARIES))
-        return "canaries";
+    for (enum capability c = 0; c < CAPABILITY_COUNT; c++)
+        if (labels_ask_for(s, c) && !node_has(&n->description, c))
+            return capability_name(c);
     if (periodic_is_wanted(&s->spec) &&
         periodic_read(&s->spec, &when, &(struct fault){ "" }) == 0 && when.cron.is_extended &&
         !node_has(&n->description, CAPABILITY_SCHEDULE_FORMS))
@@ -66,41 +71,16 @@ int check_may_promote(struct admit *a, const struct node *n)
     return check_stores_volumes(a, n);
 }
 
-/* A misspelled setting would have no effect. */
-static int check_keys(struct admit *a, const struct str_map *labels, const char *const *known)
-{
-    static const char *const families[] = { LABEL_REBALANCE, LABEL_SCHEDULE, LABEL_AUTOSCALE };
-
-    for (size_t i = 0; i < ARRAY_LEN(families); i++) {
-        const char *key = setting_other(labels, families[i], known);
-
-        if (key != NULL)
-            return refuse(a, ERR_INVALID,
-                          "label %s: unknown setting; docs/reference/policies.md lists them", key);
-    }
-    return 0;
-}
-
-int check_cluster_policies(struct admit *a, const struct cluster_spec *spec)
-{
-    static const char *const known[] = { LABEL_REBALANCE, LABEL_REBALANCE_DELAY, NULL };
-    struct rebalance_settings settings;
-    int rc = check_keys(a, &spec->labels, known);
-
-    return rc < 0 ? rc : rebalance_settings_read(&spec->labels, &settings, a->err);
-}
-
 static int check_rebalance(struct admit *a, const struct service_spec *spec)
 {
     const char *obstacle = rebalance_obstacle(spec);
-    bool asked = false;
-    int rc = setting_flag(&spec->labels, LABEL_REBALANCE, &asked, a->err);
 
-    if (asked && obstacle != NULL)
+    if (obstacle != NULL &&
+        strcmp(str_or_empty(str_map_get(&spec->labels, LABEL_REBALANCE)), "true") == 0)
         return refuse(a, ERR_INVALID,
                       "cannot rebalance this service: %s; remove the label " LABEL_REBALANCE,
                       obstacle);
-    return rc;
+    return 0;
 }
 
 static int admit_schedule(struct admit *a, struct service *s)
@@ -151,20 +131,14 @@ static int admit_autoscale(struct admit *a, const struct service_spec *asked, st
 
 int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s)
 {
-    static const char *const known[] = {
-        LABEL_REBALANCE,          LABEL_SCHEDULE,
-        LABEL_TIME_ZONE,          LABEL_AUTOSCALE_MIN,
-        LABEL_AUTOSCALE_MAX,      LABEL_AUTOSCALE_CPU,
-        LABEL_AUTOSCALE_REQUESTS, LABEL_AUTOSCALE_DELAY,
-        LABEL_AUTOSCALE_WARM_UP,  NULL,
-    };
-    int rc = check_keys(a, &s->spec.labels, known);
+    int rc = check_rebalance(a, &s->spec);
 
     if (rc == 0)
-        rc = setting_delay(&s->spec.labels, LABEL_MAX_PAUSE, &(mono_ns){ 0 }, a->err);
-    if (rc == 0)
-        rc = check_rebalance(a, &s->spec);
-    if (rc == 0)
         rc = admit_schedule(a, s);
-    return rc == 0 && autoscale_is_wanted(&s->spec) ? admit_autoscale(a, asked, s) : rc;
+    if (rc == 0 && autoscale_is_wanted(&s->spec))
+        rc = admit_autoscale(a, asked, s);
+    for (enum capability c = 0; c < CAPABILITY_COUNT && rc == 0; c++)
+        if (labels_ask_for(s, c))
+            rc = check_managers_have(a, c, capability_name(c));
+    return rc;
 }

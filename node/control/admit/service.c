@@ -67,19 +67,15 @@ static int check_volume_driver(struct admit *a, const struct mount *m)
         str_or_empty(m->target), d->name);
 }
 
-/* Another word would be taken for "false". */
-static int check_cache_label(struct admit *a, const struct mount *m)
+static int check_mount_labels(struct admit *a, const struct mount *m)
 {
-    const char *value = m->volume_options == NULL
-                            ? NULL
-                            : str_map_get(&m->volume_options->labels, LABEL_VOLUME_CACHE);
+    int rc = m->volume_options == NULL
+                 ? 0
+                 : labels_check(&m->volume_options->labels, LABEL_ON_MOUNT, a->err);
 
-    if (value == NULL || strcmp(value, "true") == 0 || strcmp(value, "false") == 0)
-        return 0;
-    return refuse(a, ERR_INVALID,
-                  "ContainerSpec.Mounts: %.100s: label " LABEL_VOLUME_CACHE
-                  ": must be true or false",
-                  str_or_empty(m->target));
+    return rc < 0
+               ? fault_prefix(a->err, rc, "ContainerSpec.Mounts: %.100s", str_or_empty(m->target))
+               : 0;
 }
 
 int check_data_references(struct admit *a, const struct task_container *c)
@@ -110,7 +106,7 @@ static int check_mounts(struct admit *a, const struct mount_list *mounts)
         int rc = check_volume_driver(a, &mounts->items[i]);
 
         if (rc == 0)
-            rc = check_cache_label(a, &mounts->items[i]);
+            rc = check_mount_labels(a, &mounts->items[i]);
         if (rc < 0)
             return rc;
         for (size_t j = 0; j < i; j++)

@@ -1,4 +1,4 @@
-/* Checks of a service's sidecars, readiness check, access to the API and generic resources. */
+/* This file checks a service's labels, sidecars, readiness check, access to the API and generic resources. */
 #include <string.h>
 
 #include "base/err.h"
@@ -6,40 +6,17 @@
 #include "node/object/api_access.h"
 #include "node/object/capability.h"
 #include "node/object/generic.h"
-#include "node/object/host_access.h"
-#include "node/object/port_conflict.h"
 #include "node/object/readiness.h"
 #include "node/object/sidecar.h"
 #include "runtime/spec/names.h"
-
-/* For labels where ours would have no effect. */
-static int check_misplaced(struct admit *a, const struct str_map *labels, bool is_sidecar)
-{
-    for (size_t i = 0; i < labels->count; i++) {
-        const char *key = labels->items[i].key;
-
-        if (is_sidecar && (strcmp(key, PRIVILEGED_LABEL) == 0 || strcmp(key, DEVICES_LABEL) == 0))
-            continue;
-        if (strcmp(key, SIDECARS_LABEL) == 0 || host_access_is_label(key) ||
-            strcmp(key, API_ACCESS_LABEL) == 0 || strcmp(key, TAKE_PORTS_LABEL) == 0 ||
-            strncmp(key, READINESS_LABEL_PREFIX, strlen(READINESS_LABEL_PREFIX)) == 0)
-            return refuse(a, ERR_INVALID,
-                          "label %.100s: must be a label of the main container: use "
-                          "--container-label, or `labels` outside `deploy` in a stack file",
-                          key);
-    }
-    return 0;
-}
 
 /* --- Sidecars */
 
 static int check_sidecar(struct admit *a, const struct sidecar *s)
 {
     const struct task_container *c = &s->container;
-    int rc = check_misplaced(a, &c->labels, /*is_sidecar=*/true);
+    int rc = labels_check(&c->labels, LABEL_ON_SIDECAR, a->err);
 
-    if (rc == 0)
-        rc = check_no_rules(a, &c->labels);
     if (rc == 0 && c->secrets.count + c->configs.count > 0)
         rc = refuse(
             a, ERR_INVALID,
@@ -113,10 +90,8 @@ static int check_api_access(struct admit *a, const struct task_spec *task)
 {
     const struct task_container *c = task->container;
 
-    if (str_map_get(&c->labels, API_ACCESS_LABEL) == NULL)
-        return 0;
     if (!api_access_is_used(task))
-        return refuse(a, ERR_INVALID, "label " API_ACCESS_LABEL ": must be " API_ACCESS_DISCOVER);
+        return 0;
     for (size_t i = 0; i < c->mounts.count; i++)
         if (is_api_target(c->mounts.items[i].target))
             return refuse(a, ERR_INVALID,
@@ -132,13 +107,13 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
     int rc = generic_check_reserved(&reserved, a->err);
 
     if (rc == 0)
-        rc = check_misplaced(a, &spec->labels, /*is_sidecar=*/false);
+        rc = labels_check(&spec->labels, LABEL_ON_SERVICE | LABEL_ON_PROXY, a->err);
+    if (rc == 0)
+        rc = labels_check(&spec->task.container->labels, LABEL_ON_CONTAINER, a->err);
     if (rc == 0)
         rc = check_container_access(a, spec->task.container);
     if (rc == 0)
         rc = check_port_addresses(a, spec);
-    if (rc == 0)
-        rc = port_conflict_check_label(spec->task.container, a->err);
     if (rc == 0)
         rc = check_readiness(a, spec->task.container);
     if (rc == 0)

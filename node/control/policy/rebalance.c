@@ -5,30 +5,15 @@
 #include <string.h>
 
 #include "node/control/plan/nodes.h"
-#include "node/control/plan/settings.h"
 #include "node/control/policy/best_move.h"
 #include "node/control/tasks/replace.h"
 #include "node/object/sidecar.h"
 
-#define DELAY_DEFAULT_NS  (120 * NS_PER_S)
 #define REST_NS           (500 * NS_PER_MS) /* between two turns that examine services */
 #define RETRY_NS          (2 * NS_PER_S)    /* of a service that will soon be steady */
 #define FAILURE_MEMORY_NS (INT64_C(3600) * 1000000000)
 #define EXAMINED_MAX      32 /* services in a turn */
 #define ARRIVING_MAX      4  /* moved tasks that start on one node at the same time */
-
-int rebalance_settings_read(const struct str_map *labels, struct rebalance_settings *out,
-                            struct fault *why)
-{
-    int rc;
-
-    *out = (struct rebalance_settings){ .enabled = true, .delay = DELAY_DEFAULT_NS };
-    rc = setting_flag(labels, LABEL_REBALANCE, &out->enabled, why);
-    if (rc == 0)
-        rc = setting_delay(labels, LABEL_REBALANCE_DELAY, &out->delay, why);
-    out->enabled = out->enabled && rc == 0;
-    return rc;
-}
 
 /* --- Which services, and when */
 
@@ -340,21 +325,21 @@ static void unpin(struct plan *p, const struct id *task_id)
 mono_ns rebalancer_turn(struct rebalancer *r, struct plan *p, struct allocator *a,
                         struct schedule **schedule)
 {
-    struct rebalance_settings settings;
+    const struct str_map *labels = &store_the_cluster(p->store)->spec.labels;
+    mono_ns delay = (mono_ns)label_number(labels, LABEL_REBALANCE_DELAY);
     const struct task *started;
-    struct fault why;
     mono_ns queue_at;
 
-    IGNORE(rebalance_settings_read(&store_the_cluster(p->store)->spec.labels, &settings, &why));
-    if (!settings.enabled) {
+    if (!label_is_true(labels, LABEL_REBALANCE) ||
+        labels_check_values(labels, LABEL_ON_CLUSTER, LABEL_REBALANCE, &(struct fault){ "" }) < 0) {
         rebalancer_clear(r);
         return MONO_NEVER;
     }
     if (r->started == 0)
         r->started = p->now.mono;
-    follow_nodes(r, p, settings.delay);
-    if (p->now.mono < r->started + settings.delay)
-        return r->started + settings.delay;
+    follow_nodes(r, p, delay);
+    if (p->now.mono < r->started + delay)
+        return r->started + delay;
     if (p->now.mono < r->rests_until)
         return r->rests_until;
     if (!r->has_queued_all)
@@ -367,5 +352,5 @@ mono_ns rebalancer_turn(struct rebalancer *r, struct plan *p, struct allocator *
             unpin(p, &started->id);
     }
     queue_at = MAX(timers_next(&r->queue), r->rests_until);
-    return MIN(queue_at, mono_after(timers_next(&r->unsteady), settings.delay));
+    return MIN(queue_at, mono_after(timers_next(&r->unsteady), delay));
 }

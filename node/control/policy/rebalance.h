@@ -11,15 +11,6 @@
 
 #define REBALANCE_PAUSE_NS (INT64_C(600) * 1000000000) /* of a service, after a move failed */
 
-struct rebalance_settings {
-    bool enabled;
-    mono_ns delay;
-};
-
-/* From the cluster's labels.  ERR_INVALID: *out is disabled */
-NODISCARD int rebalance_settings_read(const struct str_map *labels, struct rebalance_settings *out,
-                                      struct fault *why);
-
 /* Why tasks of such a service never move: "it mounts a volume". NULL: they may. */
 const char *rebalance_obstacle(const struct service_spec *spec);
 

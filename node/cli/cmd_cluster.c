@@ -13,7 +13,7 @@
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/prompt.h"
-#include "node/cli/spec/policy.h"
+#include "node/cli/spec/labels.h"
 
 static const struct option_def init_options[] = {
     { .name = "advertise-addr",
@@ -104,7 +104,7 @@ static const struct option_def update_options[] = {
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
       .help = "interval at which the gossip encryption key is replaced (default 12h)" },
-    { .include = cluster_policy_options },
+    { .include = cluster_label_options },
     { .name = "task-history-limit",
       .kind = OPTION_COUNT,
       .placeholder = "N",
@@ -420,7 +420,7 @@ static int change_settings(struct invocation *in, json_t *spec)
         (void)json_object_set_new(json_object_get(spec, "CAConfig"), "NodeCertExpiry",
                                   json_integer(ns));
     }
-    if (spec_policy_of_cluster(&in->args, spec) < 0)
+    if (spec_labels_apply(&in->args, LABEL_ON_CLUSTER, spec) < 0)
         return EXIT_USAGE;
     if (history != NULL)
         (void)json_object_set_new(json_object_get(spec, "Orchestration"),

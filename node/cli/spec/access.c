@@ -7,7 +7,6 @@
 #include "base/err.h"
 #include "node/cli/spec/text_file.h"
 #include "node/cli/spec/words.h"
-#include "node/object/api_access.h"
 #include "node/object/host_access.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
@@ -178,28 +177,11 @@ static int read_seccomp(const char *path, json_t *container)
     return rc;
 }
 
-/* --- The API */
-
-static int read_api_access(const char *role, json_t *container)
-{
-    if (strcmp(role, "none") == 0)
-        remove_label(container, API_ACCESS_LABEL);
-    else if (strcmp(role, API_ACCESS_DISCOVER) == 0)
-        set_label(container, API_ACCESS_LABEL, json_string(role));
-    else
-        return spec_refuse("api-access", role, "must be " API_ACCESS_DISCOVER " or none");
-    return 0;
-}
-
 int spec_access_apply(const struct args *a, json_t *spec)
 {
     json_t *container = spec_object(spec, CONTAINER);
     const char *seccomp = args_text(a, "seccomp", NULL);
-    const char *role = args_text(a, "api-access", NULL);
-    int rc = role == NULL ? 0 : read_api_access(role, container);
 
-    if (rc < 0)
-        return rc;
     spec_access_fold_container(container);
     spec_access_fold_ports(spec);
     return seccomp == NULL || spec_seccomp_mode(seccomp, container)

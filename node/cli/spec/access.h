@@ -1,4 +1,4 @@
-/* node/cli/spec/access.h - Privileges, devices, seccomp, the API and addresses of ports, for services.
+/* node/cli/spec/access.h - Privileges, devices, seccomp and addresses of ports, for services.
  *
  * Options and compose keys fill members that the API does not have: Privileged and Devices of a container,
  * HostIP of a port. Folding turns those into the labels of node/object/host_access.h. */

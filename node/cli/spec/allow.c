@@ -55,21 +55,9 @@ static int apply(const struct option *o, json_t *labels)
     return rc;
 }
 
-static int apply_mode(const char *text, json_t *spec)
-{
-    for (enum allow_mode m = ALLOW_OFF; m <= ALLOW_AUDIT; m++)
-        if (strcmp(text, allow_mode_text(m)) == 0) {
-            (void)json_object_set_new(spec_object(spec, "Labels"), ALLOW_MODE_LABEL,
-                                      json_string(text));
-            return 0;
-        }
-    return spec_refuse("allow-mode", text, "must be enforce, audit or off");
-}
-
 int spec_allow_apply(const struct args *a, json_t *spec)
 {
-    const char *mode = args_text(a, "allow-mode", NULL);
-    int rc = mode == NULL ? 0 : apply_mode(mode, spec);
+    int rc = 0;
 
     for (int removals = 1; removals >= 0; removals--)
         for (size_t i = 0; i < a->options.count && rc == 0; i++) {

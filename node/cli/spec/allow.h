@@ -1,4 +1,4 @@
-/* node/cli/spec/allow.h - `--allow` and `--allow-mode`: the short form of the labels in node/object/allow.h. */
+/* node/cli/spec/allow.h - The option `--allow` edits the rules of node/object/allow.h. */
 #ifndef NODE_CLI_SPEC_ALLOW_H
 #define NODE_CLI_SPEC_ALLOW_H
 

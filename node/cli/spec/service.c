@@ -9,8 +9,7 @@
 #include "node/cli/spec/env.h"
 #include "node/cli/spec/health.h"
 #include "node/cli/spec/https.h"
-#include "node/cli/spec/policy.h"
-#include "node/cli/spec/readiness.h"
+#include "node/cli/spec/labels.h"
 #include "node/cli/spec/sidecars.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
@@ -116,13 +115,13 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
     if (rc == 0)
         rc = spec_health_apply(a, container);
     if (rc == 0)
-        rc = spec_readiness_apply(a, container);
+        rc = spec_labels_apply(a, LABEL_ON_CONTAINER, container);
     if (rc == 0)
         rc = spec_caps_apply(a, container);
     if (rc == 0)
         rc = set_log(a, spec);
     if (rc == 0)
-        rc = spec_policy_of_service(a, spec);
+        rc = spec_labels_apply(a, LABEL_ON_SERVICE, spec);
     complete_change(spec, "UpdateConfig");
     complete_change(spec, "RollbackConfig");
     return rc;

@@ -2,8 +2,7 @@
  * the service's spec; those without a path are handled by service.c. */
 #include "node/cli/spec/access.h"
 #include "node/cli/spec/health.h"
-#include "node/cli/spec/policy.h"
-#include "node/cli/spec/readiness.h"
+#include "node/cli/spec/labels.h"
 #include "node/cli/spec/service.h"
 #include "node/cli/spec/shared_options.h"
 
@@ -12,9 +11,6 @@
 /* Update replaces these. */
 static const struct option_def value_options[] = {
     SHARED_OPTIONS(AS_SERVICE_OPTION),
-    { .name = "allow-mode",
-      .placeholder = "MODE",
-      .help = "for connections that no rule allows: enforce (refuse), audit (only count) or off" },
     { .name = "entrypoint",
       .kind = OPTION_WORDS,
       .placeholder = "COMMAND",
@@ -24,10 +20,6 @@ static const struct option_def value_options[] = {
       .kind = OPTION_FLAG,
       .path = CONTAINER "Privileged",
       .help = "grant all capabilities and devices; a node needs --allow-privileged" },
-    { .name = "api-access",
-      .placeholder = "ROLE",
-      .help = "discover: each task gets a socket at /var/run/docker.sock that lists the cluster; "
-              "or none" },
     { .name = "seccomp",
       .placeholder = "FILE",
       .help = "seccomp profile in Docker's format, or unconfined, or default" },
@@ -309,7 +301,7 @@ static const struct option_def shared_options[] = {
     { .name = "with-registry-auth",
       .kind = OPTION_FLAG,
       .help = "send the credentials of `docker login` for the image's registry" },
-    { .include = service_policy_options },
+    { .include = service_label_options },
     { .name = "cap-add",
       .kind = OPTION_LIST,
       .placeholder = "CAPABILITY",
@@ -326,7 +318,6 @@ static const struct option_def shared_options[] = {
       .placeholder = "KEY=VALUE",
       .help = "log driver option, such as max-size=10m or max-file=3" },
     { .include = spec_health_options },
-    { .include = spec_readiness_options },
     { .include = value_options },
     OPTIONS_END,
 };

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "node/object/labels.h"
 #include "node/object/service.h"
 #include "support_spec.h"
 #include "tests/support/unit.h"
@@ -32,6 +33,10 @@ static const struct row {
     { "--publish-host A.test --publish-host b.test:81",
       "\"shoal.https.hosts\":\"a.test:80,b.test:81\"" },
     { "--allow web:80 --allow /dns:53/udp", "\"shoal.allow\":\"web:80/tcp,/dns:53/udp\"" },
+    { "-l shoal.canary=1 -l shoal.canary.check=x -l a=b --canary 0", "\"Labels\":{\"a\":\"b\"}" },
+    { "--container-label shoal.readiness.retries=1 --container-label shoal.api-access=discover "
+      "--container-label a=b --ready-cmd '' --api-access none",
+      "\"Labels\":{\"a\":\"b\"}" },
     { "--allow-mode audit", "\"shoal.allow.mode\":\"audit\"" },
     { "--replicas 4", "\"Mode\":{\"Replicated\":{\"Replicas\":4}}" },
     { "--rebalance=false", "{\"shoal.rebalance\":\"false\"}" },
@@ -184,6 +189,28 @@ static bool is_tried(const struct option_def *o)
     return false;
 }
 
+/* An option from the table of labels is tried here, so that it needs no row above. */
+static bool sets_its_label(const struct option_def *o)
+{
+    for (const struct label_def *d = label_defs; d->key != NULL; d++) {
+        const char *value = d->type == LABEL_CHOICE ? d->words[0] : "7";
+        bool is_inner = (d->places & LABEL_ON_CONTAINER) != 0;
+        json_auto_t *spec = NULL;
+        char line[128];
+
+        if (strcmp(d->option, o->name) != 0 || (!is_inner && (d->places & LABEL_ON_SERVICE) == 0))
+            continue;
+        (void)snprintf(line, sizeof(line), "--%s=%s", o->name, value);
+        spec = support_spec(before, line, false);
+        assert_string_equal(
+            str_or_empty(json_string_value(json_object_get(
+                spec_at(spec, is_inner ? "TaskTemplate.ContainerSpec.Labels" : "Labels"), d->key))),
+            value);
+        return true;
+    }
+    return false;
+}
+
 TEST(test_every_option_is_in_these_rows)
 {
     static const char *const elsewhere[] = { "name", "detach", "env-file", "with-registry-auth" };
@@ -193,7 +220,7 @@ TEST(test_every_option_is_in_these_rows)
     options_expand(service_create_options, &all);
     for (size_t k = 0; k < all.count; k++) {
         const struct option_def *o = all.items[k].def;
-        bool known = is_tried(o);
+        bool known = sets_its_label(o) || is_tried(o);
 
         for (size_t i = 0; i < ARRAY_LEN(elsewhere); i++)
             known |= strcmp(o->name, elsewhere[i]) == 0;
@@ -229,6 +256,7 @@ TEST(test_values_that_make_no_sense_are_refused)
         "--allow web:http",
         "--allow ''",
         "--allow-mode on",
+        "--allow-mode ''",
         "--api-access admin",
         "--publish 0",
         "--publish 70000:80",

@@ -1,28 +1,20 @@
 #include "node/api/cluster/certificates.h"
 
-#include <errno.h>
-
-#include "base/fields/json_each.h"
 #include "base/sys/clock.h"
+#include "node/api/cluster/warnings.h"
 #include "node/https/certificate.h"
 #include "node/https/proxy.h"
 
 static int warn(struct request *r, const char *secret, struct slice data)
 {
-    json_auto_t *text = NULL;
     struct fault why;
 
     if (!https_certificate_has_expired(data, clock_wall(), &why))
         return 0;
-    text = json_sprintf("secret %s %s, so clients will refuse its sites; give it a valid one with "
+    return warnings_add(
+        r, json_sprintf("secret %s %s, so clients will refuse its sites; give it a valid one with "
                         "`shoal secret update`",
-                        secret, why.text);
-    if (r->warnings == NULL) /* a route that is not Docker's */
-        r->warnings = json_array();
-    EACH_ITEM (earlier, r->warnings)
-        if (json_equal(earlier.value, text))
-            return 0; /* of an attempt that lost a race */
-    return json_array_append(r->warnings, text) < 0 ? -ENOMEM : 0;
+                        secret, why.text));
 }
 
 int certificates_warn_of_spec(struct request *r, const struct service_spec *spec)

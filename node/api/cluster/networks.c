@@ -8,6 +8,7 @@
 #include "base/time/time_text.h"
 #include "node/api/cluster/networks_local.h"
 #include "node/api/cluster/networks_tasks.h"
+#include "node/api/cluster/warnings.h"
 #include "node/api/containers/standalone_json.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
@@ -265,6 +266,8 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
         rc = fault_set(&r->err, ERR_EXISTS, "network with name %s already exists", spec->name);
     else
         rc = admit_network_create(&a, spec, &id);
+    if (rc == 0)
+        rc = warnings_of_labels(r, &spec->labels, LABEL_ON_NETWORK);
     request_commit(r, rc, MHD_HTTP_CREATED, networks_created_json(r, &id));
 }
 

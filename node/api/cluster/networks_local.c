@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "node/api/cluster/warnings.h"
 #include "node/api/containers/standalone.h"
 #include "node/local/local.h"
 #include "node/local/subnets.h"
@@ -60,6 +61,7 @@ void networks_local_create(struct request *r, const struct network_spec *spec)
              : NULL;
     if (id == NULL)
         return;
+    IGNORE(warnings_of_labels(r, &spec->labels, LABEL_ON_NETWORK)); /* then there are fewer */
     request_hold(r);
     local_network_create(r->api->cfg.local, spec, id, on_created, r);
 }

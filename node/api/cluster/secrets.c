@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/api/cluster/certificates.h"
+#include "node/api/cluster/warnings.h"
 #include "node/api/http/object_stream.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
@@ -87,6 +88,9 @@ static void create(struct request *r, unsigned kind)
     rc = check_template(kind, &spec, &r->err);
     if (rc == 0)
         rc = admit_data_create(&a, kind, &spec, &id);
+    if (rc == 0)
+        rc = warnings_of_labels(
+            r, kind == OBJECT_SECRET ? &spec.secret.labels : &spec.config.labels, LABEL_ON_SECRET);
     fields_deinit(spec_type(kind), &spec);
     request_commit(r, rc, MHD_HTTP_CREATED,
                    json_pack("{s:s,s:O*}", "ID", id.text, "Warnings",

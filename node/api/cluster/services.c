@@ -4,6 +4,7 @@
 #include "node/api/cluster/certificates.h"
 #include "node/api/cluster/defaults.h"
 #include "node/api/cluster/port_warnings.h"
+#include "node/api/cluster/warnings.h"
 #include "node/api/cluster/zone_file.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pin.h"
@@ -141,6 +142,8 @@ void handle_service_create(struct request *r)
         rc = admit_service_create(&a, &spec, &id);
     if (rc == 0)
         rc = certificates_warn_of_spec(r, &spec);
+    if (rc == 0)
+        rc = warnings_of_service(r, &spec, NULL);
     fields_deinit(&service_spec_type, &spec);
     request_commit(r, rc, MHD_HTTP_CREATED,
                    json_pack("{s:s,s:o}", "ID", id.text, "Warnings", request_warnings(r)));
@@ -203,6 +206,8 @@ void handle_service_update(struct request *r)
             rc = admit_service_update(&a, &s->id, version, &spec);
         if (rc == 0)
             rc = certificates_warn_of_spec(r, &spec);
+        if (rc == 0)
+            rc = warnings_of_service(r, &spec, NULL);
         fields_deinit(&service_spec_type, &spec);
     }
     request_commit(r, rc, MHD_HTTP_OK,

@@ -9,6 +9,7 @@
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "node/api/cluster/port_warnings.h"
+#include "node/api/cluster/warnings.h"
 #include "node/api/cluster/zone_file.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pin.h"
@@ -130,6 +131,8 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
 
     if (rc == 0)
         rc = zone_file_attach(s->spec);
+    if (rc == 0)
+        rc = warnings_of_service(r, s->spec, s->name);
     if (rc == 0 && login != NULL)
         rc = images_read_login(login, s->spec);
     if (rc == ERR_TOO_LARGE)

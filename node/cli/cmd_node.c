@@ -5,6 +5,7 @@
 #include "node/cli/client/drain_progress.h"
 #include "node/cli/client/held_volumes.h"
 #include "node/cli/commands.h"
+#include "node/cli/spec/labels.h"
 
 static const struct option_def remove_options[] = {
     { .name = "force",
@@ -233,6 +234,7 @@ static int run_update(struct invocation *in)
         (void)fputs("shoal: node update: --wait needs --availability drain\n", stderr);
         return EXIT_USAGE;
     }
+    spec_labels_warn(args_list(&in->args, "label-add"), LABEL_ON_NODE);
     status = update_node(in, name, change_by_options);
     return status == EXIT_OK && waits ? drain_wait(in, name) : status;
 }

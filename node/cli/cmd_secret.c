@@ -69,6 +69,7 @@ static int create(struct invocation *in, const char *kind)
     body = json_pack("{s:s, s:o, s:o}", "Name", in->args.positional[0], "Labels",
                      pairs_of(args_list(&in->args, "label")), "Data", data);
     status = call(in, "POST", body, &answer, "/%ss/create", kind);
+    print_warnings(answer);
     if (exit_of(status) == EXIT_OK)
         printable_printf(stdout, "%s\n", text_at(answer, "ID"));
     return exit_of(status);

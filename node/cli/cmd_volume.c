@@ -5,6 +5,7 @@
 
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
+#include "node/cli/spec/labels.h"
 
 static const struct option_def create_options[] = {
     { .name = "label",
@@ -43,6 +44,7 @@ static int run_create(struct invocation *in)
     json_auto_t *created = NULL;
     int result = exit_of(call(in, "POST", body, &created, "/volumes/create"));
 
+    spec_labels_warn(args_list(&in->args, "label"), LABEL_ON_VOLUME);
     if (result == EXIT_OK)
         printable_printf(stdout, "%s\n", text_at(created, "Name"));
     return result;

@@ -17,6 +17,22 @@ expect_error 'the hour must be 0 to 23' shoal 1 service create --schedule '0 24 
 expect_error 'no date matches' shoal 1 service create --schedule '0 0 30 2 *' web:1
 expect_error 'needs the mode' shoal 1 service create --schedule @daily --mode global web:1
 expect_error 'unknown setting' shoal 1 service create --label shoal.schedule.zone=UTC web:1
+
+# A label without effect is accepted with one warning.
+warns() { # PATTERN ARGUMENT..
+    expect_exit 0 shoal 1 "${@:2}"
+    [ "$(grep -c "warning: .*$1" <<<"$ERR")" = 1 ] || unexpected "did not warn once: $1"
+}
+warns 'shoal.shedule .* nearest is shoal.schedule$' service create -d --replicas 0 --name typo -l shoal.shedule=@daily web:1
+warns 'shoal.schedule has no effect here' service update -d --container-label-add shoal.schedule=@daily typo
+printf 'services:\n  job: {image: "web:1", labels: {shoal.schedule: "@daily"}, deploy: {replicas: 0}}\n' >"$WORK/typo.yaml"
+warns 'typos_job: label shoal.schedule .* inside `deploy`' stack deploy -c "$WORK/typo.yaml" typos
+warns 'shoal.rebalance has no effect here' node update --label-add shoal.rebalance=false self
+warns 'shoal.volume.cache has no effect here' volume create --label shoal.volume.cache=true typo
+warns 'shoal.allow has no effect here' network create --label shoal.allow=web typo
+warns 'shoal.allow has no effect here' config create --label shoal.allow=web typo "$WORK/typo.yaml"
+expect_exit 0 shoal 1 service rm typo typos_job
+
 for zone in Mars/Olympus Europe ../zoneinfo/UTC; do
     expect_error 'must be a time zone' shoal 1 service create --schedule @daily --schedule-timezone $zone web:1
 done

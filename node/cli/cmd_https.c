@@ -5,22 +5,16 @@
 
 #include "node/cli/certificates.h"
 #include "node/cli/commands.h"
+#include "node/cli/spec/labels.h"
 #include "node/cli/spec/list.h"
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
-#include "node/object/allow.h"
 #include "node/stack/plan/apply.h"
 
 #define START_TIMEOUT_NS (300 * NS_PER_S)
 
 static const struct option_def enable_options[] = {
-    { .name = "email",
-      .placeholder = "ADDRESS",
-      .help = "contact address for the certificate authority" },
-    { .name = "acme",
-      .placeholder = "URL",
-      .help =
-          "directory of the ACME server, whose terms you accept, or off (default: Let's Encrypt)" },
+    { .include = proxy_label_options },
     { .name = "acme-ca",
       .kind = OPTION_LIST,
       .placeholder = "CONFIG",
@@ -43,9 +37,6 @@ static const struct option_def enable_options[] = {
       .placeholder = "IMAGE",
       .path = STACK_CONTAINER ".Image",
       .help = "image with caddy, sh, wget, mkdir and sleep (default caddy:2)" },
-    { .name = "isolate",
-      .kind = OPTION_FLAG,
-      .help = "let only the proxy connect on its network; --isolate=false ends that" },
     OPTIONS_END,
 };
 
@@ -70,8 +61,6 @@ static json_t *find_named(void *ctx, const char *collection, const char *name)
 
 static bool apply_options(struct stack_api *api, const struct args *a, json_t *spec)
 {
-    static const char *const labels[][2] = { { "acme", HTTPS_ACME_LABEL },
-                                             { "email", HTTPS_EMAIL_LABEL } };
     const struct spec_names names = { find_named, api };
     uint8_t key[HTTPS_KEY_LEN];
 
@@ -80,17 +69,8 @@ static bool apply_options(struct stack_api *api, const struct args *a, json_t *s
     randombytes_buf(key, sizeof(key));
     if (https_proxy_renew(spec, key) < 0)
         return stack_report("out of memory");
-    for (size_t i = 0; i < ARRAY_LEN(labels); i++) {
-        const char *text = args_text(a, labels[i][0], NULL);
-
-        if (text != NULL &&
-            json_object_set_new(spec_object(spec, "Labels"), labels[i][1], json_string(text)) < 0)
-            return stack_report("--%s: must be text in UTF-8", labels[i][0]);
-    }
-    if (args_given(a, "isolate") &&
-        json_object_set_new(spec_object(spec, "Labels"), ALLOW_ISOLATE_LABEL,
-                            json_string(args_flag(a, "isolate") ? "true" : "false")) < 0)
-        return stack_report("out of memory");
+    if (spec_labels_apply(a, LABEL_ON_PROXY, spec) < 0)
+        return false;
     if (args_given(a, "constraint"))
         spec_put(spec, "TaskTemplate.Placement.Constraints", NULL);
     if (args_given(a, "acme")) /* the CA belongs to the previous server */

@@ -1,4 +1,5 @@
-/* node/https/certificate.h - Certificates that users provide. Pure. */
+/* node/https/certificate.h - These functions check the certificates that users provide for the HTTPS proxy.
+ * Pure. */
 #ifndef NODE_HTTPS_CERTIFICATE_H
 #define NODE_HTTPS_CERTIFICATE_H
 

@@ -1,4 +1,4 @@
-/* node/https/hosts.h - The label that publishes a service: "app.example.com,api.example.com:8080". */
+/* node/https/hosts.h - A label publishes a service under host names: "app.example.com,api.example.com:8080". */
 #ifndef NODE_HTTPS_HOSTS_H
 #define NODE_HTTPS_HOSTS_H
 

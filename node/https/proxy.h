@@ -1,4 +1,4 @@
-/* node/https/proxy.h - The cluster's proxy: an ordinary global service that runs Caddy.
+/* node/https/proxy.h - The cluster's HTTPS proxy is an ordinary global service that runs Caddy.
  *
  * Its spec holds all settings: two labels for ACME, a config with the ACME server's CA, a secret for
  * each provided certificate. Managers derive Caddy's configuration and put it into a variable. */

@@ -1,4 +1,4 @@
-/* node/https/scripts.h - The texts of start.sh and check.sh, which run in the proxy's containers. */
+/* node/https/scripts.h - The program embeds start.sh and check.sh, which run in the HTTPS proxy's containers. */
 #ifndef NODE_HTTPS_SCRIPTS_H
 #define NODE_HTTPS_SCRIPTS_H
 

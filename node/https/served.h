@@ -1,4 +1,5 @@
-/* node/https/served.h - What a task of the proxy presents to a client that asks for a host name. */
+/* node/https/served.h - This type describes the certificate that a task of the HTTPS proxy presents for a host
+ * name. */
 #ifndef NODE_HTTPS_SERVED_H
 #define NODE_HTTPS_SERVED_H
 

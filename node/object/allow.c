@@ -1,3 +1,4 @@
+/* This file reads, writes and checks the network rules in the labels of services and tasks. */
 #include "node/object/allow.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* node/object/allow.h - Who may connect to a service: docs/guides/network-rules.md. Pure.
+/* node/object/allow.h - Network rules say who may connect to a service: docs/guides/network-rules.md. Pure.
  *
  * Users put the rules into labels of the service, so that a change replaces no task. The leader writes
  * what follows from them into the labels of each task (node/control/tasks/allow.h), and nodes read

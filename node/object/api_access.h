@@ -1,4 +1,4 @@
-/* node/object/api_access.h - Which tasks have a socket of the API: docs/guides/tools.md. Pure.
+/* node/object/api_access.h - A label gives a service's tasks a socket of the API: docs/guides/tools.md. Pure.
  *
  * It is a label of the main container, because Docker's clients drop members that they do not know. Only
  * the spec is read: the labels of an image grant nothing. */

@@ -1,4 +1,5 @@
-/* node/object/assignment.h - The assignment that a node holds: rows by key, and its version.
+/* node/object/assignment.h - An assignment is what the managers have told one node: rows by key, and a
+ * version.
  *
  * Takes the frames of an ASSIGN one by one and reports which rows were added, changed or removed. A
  * complete assignment (base 0) in several frames is collected first and takes effect with its last

@@ -1,3 +1,4 @@
+/* This file names each capability, and tells which ones a task needs and a node has. */
 #include "node/object/capability.h"
 
 #include <errno.h>

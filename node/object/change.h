@@ -1,4 +1,4 @@
-/* node/object/change.h - A log entry: a transaction of object changes.
+/* node/object/change.h - Each entry of the Raft log is a transaction of changes to objects.
  *
  * Every manager applies it in log order, completely or not at all, with the same result. A change
  * carries the version that it is based on; if the object has changed since, the whole transaction is

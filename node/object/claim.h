@@ -1,4 +1,5 @@
-/* node/object/claim.h - The address of a standalone container on an attachable network of the cluster.
+/* node/object/claim.h - A claim reserves an address for a standalone container on an attachable network of the
+ * cluster.
  *
  * A node lists its claims in its description. The leader answers each with a copy that has network_id and
  * the addresses, or a refusal. Answers are stored with the node, and reach it in its cluster_record. */

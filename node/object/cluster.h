@@ -1,4 +1,4 @@
-/* node/object/cluster.h - The cluster itself: one object, its settings and its keys.
+/* node/object/cluster.h - One object describes the cluster itself, with its settings and its keys.
  *
  * Members marked SECRET never leave the managers except where their comment says so. */
 #ifndef NODE_OBJECT_CLUSTER_H

@@ -1,4 +1,4 @@
-/* node/object/common.h - What several object types share.
+/* node/object/common.h - These limits, fields and types are shared by several kinds of objects.
  *
  * JSON names are those of the Docker Engine API; a field with a NULL name is internal to the cluster.
  * Tags never change. */

@@ -1,4 +1,4 @@
-/* node/object/dispatch.h - The protocol between the managers and a node's agent.
+/* node/object/dispatch.h - The managers and a node's agent exchange these messages.
  *
  * On the dispatch channel of the node's link. The agent opens it:
  *     agent   -> manager   HELLO   { version it has, description of the node }

@@ -1,4 +1,4 @@
-/* node/object/generic.h - Generic resources: GPUs and other things that nodes offer and tasks reserve.
+/* node/object/generic.h - Generic resources are GPUs and other things that nodes offer and tasks reserve.
  *
  * A node has each kind either as one count or as names. A task reserves a count, and is assigned that
  * count or so many names: docs/guides/gpus-and-devices.md. Pure. */

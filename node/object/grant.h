@@ -1,4 +1,4 @@
-/* node/object/grant.h - A role for whoever shows a certificate, an SSH key or a token:
+/* node/object/grant.h - A grant gives a role to whoever shows a certificate, an SSH key or a token:
  * docs/formats/grants.md. A grant never changes; revoking removes it. */
 #ifndef NODE_OBJECT_GRANT_H
 #define NODE_OBJECT_GRANT_H

@@ -1,3 +1,4 @@
+/* This file reads what a task asks of its host, and compares it with what a node allows. */
 #include "node/object/host_access.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* node/object/host_access.h - What a task gets of its host: privileges, devices, and ports on one address
+/* node/object/host_access.h - A task can get parts of its host: privileges, devices, and ports on one address
  * or interface (docs/guides/gpus-and-devices.md). Pure.
  *
  * They are labels of the container, because Docker's clients drop members that they do not know: an

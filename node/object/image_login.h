@@ -1,4 +1,5 @@
-/* node/object/image_login.h - Credentials for the registry of a service's image.
+/* node/object/image_login.h - The cluster keeps the credentials for the registry of a service's image in this
+ * form.
  *
  * Clients send them when they create or update the service. The service's spec has them encoded; a
  * node that runs one of its tasks gets them as a secret whose id is that of the service. */

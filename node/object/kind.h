@@ -1,4 +1,4 @@
-/* node/object/kind.h - The kinds of objects, in one list.
+/* node/object/kind.h - This file lists the kinds of objects that the cluster stores.
  *
  * Code for all kinds (store, snapshots, events, dispatch) uses this list; a new kind is one row here
  * and one header with its fields. */

@@ -1,4 +1,4 @@
-/* node/object/maintenance.h - An upgrade or a reboot of nodes, one after the other.
+/* node/object/maintenance.h - A maintenance run upgrades or reboots nodes, one after the other.
  *
  * A cluster has at most one such object, with the cluster's id: the run in progress, or the last one.
  * Rules: node/control/maintenance/README.md. */

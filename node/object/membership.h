@@ -1,4 +1,4 @@
-/* node/object/membership.h - What a node needs to create or join a cluster. */
+/* node/object/membership.h - A node needs these settings to create or join a cluster. */
 #ifndef NODE_OBJECT_MEMBERSHIP_H
 #define NODE_OBJECT_MEMBERSHIP_H
 

@@ -1,4 +1,4 @@
-/* node/object/network.h - A network of the cluster. */
+/* node/object/network.h - A network object describes one network of the cluster. */
 #ifndef NODE_OBJECT_NETWORK_H
 #define NODE_OBJECT_NETWORK_H
 

@@ -1,4 +1,4 @@
-/* node/object/node.h - A machine of the cluster, as the managers know it. */
+/* node/object/node.h - A node object describes a machine of the cluster, as the managers know it. */
 #ifndef NODE_OBJECT_NODE_H
 #define NODE_OBJECT_NODE_H
 

@@ -1,3 +1,4 @@
+/* This file words the conflicts between published ports and the programs of a node. */
 #include "node/object/port_conflict.h"
 
 #include <inttypes.h>

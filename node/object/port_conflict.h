@@ -1,4 +1,5 @@
-/* node/object/port_conflict.h - A published port on which a program of a node listens. Pure.
+/* node/object/port_conflict.h - A port conflict is a published port on which a program of a node listens.
+ * Pure.
  *
  * Each node decides this for itself: node/agent/ports.h. These are its answers, and their words. */
 #ifndef NODE_OBJECT_PORT_CONFLICT_H

@@ -1,3 +1,4 @@
+/* This file makes a task's readiness check from the labels of its container. */
 #include "node/object/readiness.h"
 
 #include <jansson.h>

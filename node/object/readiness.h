@@ -1,4 +1,5 @@
-/* node/object/readiness.h - A task's readiness check, from labels of its container: docs/guides/readiness-checks.md. Pure. */
+/* node/object/readiness.h - Labels of a task's container describe its readiness check:
+ * docs/guides/readiness-checks.md. Pure. */
 #ifndef NODE_OBJECT_READINESS_H
 #define NODE_OBJECT_READINESS_H
 

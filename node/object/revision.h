@@ -1,4 +1,5 @@
-/* node/object/revision.h - The changes of a service, and how they ended: docs/guides/updates.md. */
+/* node/object/revision.h - A revision records one change of a service, and how it ended:
+ * docs/guides/updates.md. */
 #ifndef NODE_OBJECT_REVISION_H
 #define NODE_OBJECT_REVISION_H
 

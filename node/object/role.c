@@ -1,3 +1,4 @@
+/* This file takes out of an answer what a client's role may not see. */
 #include "node/object/role.h"
 
 #include "node/object/labels.h"

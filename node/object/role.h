@@ -1,4 +1,4 @@
-/* node/object/role.h - What a client of the API may do and see: docs/security.md. Pure. */
+/* node/object/role.h - A role says what a client of the API may do and see: docs/security.md. Pure. */
 #ifndef NODE_OBJECT_ROLE_H
 #define NODE_OBJECT_ROLE_H
 

@@ -1,4 +1,4 @@
-/* node/object/secret.h - Secrets and configs: bytes that tasks get as files. */
+/* node/object/secret.h - Secrets and configs are bytes that tasks get as files. */
 #ifndef NODE_OBJECT_SECRET_H
 #define NODE_OBJECT_SECRET_H
 

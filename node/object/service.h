@@ -1,4 +1,4 @@
-/* node/object/service.h - A service: its spec, its endpoint and the progress of its update. */
+/* node/object/service.h - A service object holds a spec, its endpoint and the progress of its update. */
 #ifndef NODE_OBJECT_SERVICE_H
 #define NODE_OBJECT_SERVICE_H
 

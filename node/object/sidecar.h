@@ -1,4 +1,4 @@
-/* node/object/sidecar.h - Further containers of a task: docs/guides/sidecars.md.
+/* node/object/sidecar.h - Sidecars are further containers of a task: docs/guides/sidecars.md.
  *
  * They are JSON in a label of the main container, because Docker's clients drop members that they do
  * not know. The containers of a task have numbers: the main one is 0, the sidecars follow in the order

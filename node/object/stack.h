@@ -1,4 +1,4 @@
-/* node/object/stack.h - A stack's history and its last deploy: docs/formats/stack.md.
+/* node/object/stack.h - A stack object holds the stack's history and its last deploy: docs/formats/stack.md.
  *
  * Each step of a deploy rewrites the stack, so specs are in objects of their own, which never change. */
 #ifndef NODE_OBJECT_STACK_H

@@ -1,4 +1,4 @@
-/* node/object/task.h - One attempt to run one container, with its sidecars, on one node.
+/* node/object/task.h - A task is one attempt to run one container, with its sidecars, on one node.
  *
  * The state only goes forward: of two observations the greater one is newer. A task's node never
  * changes; restarting a slot makes a new task. Who sets which state:

@@ -1,4 +1,4 @@
-/* node/object/task_spec.h - The spec of a task: Docker's TaskTemplate. */
+/* node/object/task_spec.h - A task's spec says what the task runs and where; Docker calls it TaskTemplate. */
 #ifndef NODE_OBJECT_TASK_SPEC_H
 #define NODE_OBJECT_TASK_SPEC_H
 

@@ -1,4 +1,4 @@
-/* node/object/volume.h - Which node has the data of a named volume: docs/guides/volumes.md.
+/* node/object/volume.h - These types record which node has the data of a named volume: docs/guides/volumes.md.
  *
  * A struct volume is the managers' claim: one node, the holder, has the data of that name. A node lists
  * its own volumes in its description (node_volume). A task has the claims that it was placed by

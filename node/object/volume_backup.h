@@ -1,4 +1,4 @@
-/* node/object/volume_backup.h - Backups of a volume: docs/formats/volume-backups.md.
+/* node/object/volume_backup.h - These types record the backups of a volume: docs/formats/volume-backups.md.
  *
  * The managers keep the settings and one job in the volume. The job's node gets it as an order for a copy
  * (volume_copy.h), and the two secrets as rows of its assignment. */

@@ -1,4 +1,5 @@
-/* node/object/volume_copy.h - Copies of a volume on other nodes: docs/formats/volume-copies.md.
+/* node/object/volume_copy.h - These types record the copies of a volume on other nodes:
+ * docs/formats/volume-copies.md.
  *
  * The managers keep moves, standby copies and leftovers in the volume. A node's orders follow from them, and
  * come with its cluster record. It repeats the result of an order until the order changes. */

@@ -1,4 +1,5 @@
-/* node/object/work.h - Which service the event loop is working on, and which ones it sets aside.
+/* node/object/work.h - The daemon notes which service it is working on, so that it can skip one that crashes
+ * it.
  *
  * A stored spec that ends the daemon would end it again at each start. So work on one service is
  * enclosed in work_begin() and work_end(), and a crash in between is counted. After

@@ -1,3 +1,4 @@
+/* This file warns of expired certificates among the secrets of the HTTPS proxy. */
 #include "node/api/cluster/certificates.h"
 
 #include "base/sys/clock.h"

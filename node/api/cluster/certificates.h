@@ -1,4 +1,5 @@
-/* node/api/cluster/certificates.h - Warnings about the certificates that the HTTPS proxy is given.
+/* node/api/cluster/certificates.h - The API warns when the HTTPS proxy is given a certificate that has
+ * expired.
  *
  * An expired one is not refused, because earlier versions took it. Both add to the warnings of the
  * request, and return 0 or -ENOMEM. */

@@ -1,4 +1,5 @@
-/* node/api/cluster/defaults.h - What a service's spec leaves open, as it is understood. */
+/* node/api/cluster/defaults.h - On request, an inspection shows the defaults for what a service's spec leaves
+ * open. */
 #ifndef NODE_API_CLUSTER_DEFAULTS_H
 #define NODE_API_CLUSTER_DEFAULTS_H
 

@@ -1,4 +1,5 @@
-/* node/api/cluster/networks.c - /networks. Docker's network JSON is older than the cluster's and differs.
+/* node/api/cluster/networks.c - This file answers /networks. Docker's network JSON is older than the cluster's
+ * and differs.
  */
 #include <stdio.h>
 

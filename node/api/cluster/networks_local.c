@@ -1,4 +1,4 @@
-/* Creating and removing local networks; connecting and disconnecting containers. */
+/* This file creates and removes local networks, and connects and disconnects containers. */
 #include "node/api/cluster/networks_local.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* node/api/cluster/networks_local.h - Changes of this host's own networks, for networks.c. */
+/* node/api/cluster/networks_local.h - These functions answer the requests that change this host's own
+ * networks. */
 #ifndef NODE_API_CLUSTER_NETWORKS_LOCAL_H
 #define NODE_API_CLUSTER_NETWORKS_LOCAL_H
 

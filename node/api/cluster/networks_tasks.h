@@ -1,4 +1,4 @@
-/* node/api/cluster/networks_tasks.h - The tasks on a network of the cluster, for its inspection. */
+/* node/api/cluster/networks_tasks.h - The inspection of a network of the cluster lists the tasks on it. */
 #ifndef NODE_API_CLUSTER_NETWORKS_TASKS_H
 #define NODE_API_CLUSTER_NETWORKS_TASKS_H
 

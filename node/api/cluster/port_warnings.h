@@ -1,4 +1,5 @@
-/* node/api/cluster/port_warnings.h - Asks the nodes whether their programs listen on the ports of a spec.
+/* node/api/cluster/port_warnings.h - Before a change, the API asks the nodes whether their programs listen on
+ * the ports of a spec.
  *
  * It comes before admission, which must see the store as it is when the change is proposed. */
 #ifndef NODE_API_CLUSTER_PORT_WARNINGS_H

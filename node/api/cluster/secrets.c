@@ -1,4 +1,5 @@
-/* node/api/cluster/secrets.c - /secrets and /configs: the same requests on two kinds of objects.
+/* node/api/cluster/secrets.c - This file answers /secrets and /configs: the same requests on two kinds of
+ * objects.
  *
  * A secret's data never leaves the managers this way: its field is SECRET, so JSON leaves it
  * out. A config's data does. */

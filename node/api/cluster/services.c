@@ -1,4 +1,4 @@
-/* node/api/cluster/services.c - /services. */
+/* node/api/cluster/services.c - This file answers the requests below /services. */
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/api/cluster/certificates.h"

@@ -1,4 +1,4 @@
-/* node/api/cluster/stacks.c - /stacks, which Docker does not have: docs/formats/stack.md. */
+/* node/api/cluster/stacks.c - This file answers /stacks, which Docker does not have: docs/formats/stack.md. */
 #include "node/control/stacks/stacks.h"
 
 #include <errno.h>

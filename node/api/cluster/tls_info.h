@@ -1,4 +1,4 @@
-/* node/api/cluster/tls_info.h - A root CA key of the cluster as Docker's TLSInfo.
+/* node/api/cluster/tls_info.h - The API shows a root CA key of the cluster as Docker's TLSInfo.
  *
  * Ours is a bare Ed25519 key and no X.509 certificate: TrustRoot is the public key in PEM (RFC
  * 8410), the issuer's public key the same in DER, and its subject, which exists for clients that

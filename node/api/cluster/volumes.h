@@ -1,4 +1,4 @@
-/* node/api/cluster/volumes.h - The named volumes of all nodes. */
+/* node/api/cluster/volumes.h - The API lists the named volumes of all nodes. */
 #ifndef NODE_API_CLUSTER_VOLUMES_H
 #define NODE_API_CLUSTER_VOLUMES_H
 

@@ -1,4 +1,4 @@
-/* node/api/cluster/zone_file.h - The rules of a schedule's time zone, from this machine's tzdata. */
+/* node/api/cluster/zone_file.h - A scheduled job gets the rules of its time zone from this machine's tzdata. */
 #ifndef NODE_API_CLUSTER_ZONE_FILE_H
 #define NODE_API_CLUSTER_ZONE_FILE_H
 

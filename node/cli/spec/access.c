@@ -1,3 +1,4 @@
+/* This file turns a service's options for access to its host into labels and a seccomp profile. */
 #include "node/cli/spec/access.h"
 
 #include <sodium.h>

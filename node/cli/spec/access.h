@@ -1,4 +1,5 @@
-/* node/cli/spec/access.h - Privileges, devices, seccomp and addresses of ports, for services.
+/* node/cli/spec/access.h - These functions give a service its privileges, devices, seccomp profile and
+ * addresses of ports.
  *
  * Options and compose keys fill members that the API does not have: Privileged and Devices of a container,
  * HostIP of a port. Folding turns those into the labels of node/object/host_access.h. */

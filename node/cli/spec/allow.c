@@ -1,3 +1,4 @@
+/* This file adds and removes the network rules in a service's label. */
 #include "node/cli/spec/allow.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* node/cli/spec/caps.h - Capabilities that a service's containers have more or less than usual. */
+/* node/cli/spec/caps.h - The options --cap-add and --cap-drop change the Linux capabilities of a service's
+ * containers. */
 #ifndef NODE_CLI_SPEC_CAPS_H
 #define NODE_CLI_SPEC_CAPS_H
 

@@ -1,4 +1,5 @@
-/* node/cli/spec/container.h - A container of its own, from options: the body of a creation. */
+/* node/cli/spec/container.h - These functions turn options into the request that creates a standalone
+ * container. */
 #ifndef NODE_CLI_SPEC_CONTAINER_H
 #define NODE_CLI_SPEC_CONTAINER_H
 

@@ -1,4 +1,5 @@
-/* node/cli/spec/container_network.h - Networks, ports and restart policy in the options of `shoal run`. */
+/* node/cli/spec/container_network.h - These functions read the networks, ports and restart policy in the
+ * options of `shoal run`. */
 #ifndef NODE_CLI_SPEC_CONTAINER_NETWORK_H
 #define NODE_CLI_SPEC_CONTAINER_NETWORK_H
 

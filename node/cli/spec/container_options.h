@@ -1,4 +1,4 @@
-/* node/cli/spec/container_options.h - Options for what a container may use of its host. */
+/* node/cli/spec/container_options.h - These options say what a standalone container may use of its host. */
 #ifndef NODE_CLI_SPEC_CONTAINER_OPTIONS_H
 #define NODE_CLI_SPEC_CONTAINER_OPTIONS_H
 

@@ -1,4 +1,4 @@
-/* node/cli/spec/env.h - Variables of the environment, from options and from files. */
+/* node/cli/spec/env.h - These functions read environment variables from options and from files. */
 #ifndef NODE_CLI_SPEC_ENV_H
 #define NODE_CLI_SPEC_ENV_H
 

@@ -1,4 +1,4 @@
-/* node/cli/spec/health.h - The health check of services and standalone containers. */
+/* node/cli/spec/health.h - These options describe the health check of a service or a standalone container. */
 #ifndef NODE_CLI_SPEC_HEALTH_H
 #define NODE_CLI_SPEC_HEALTH_H
 

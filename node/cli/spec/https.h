@@ -1,4 +1,4 @@
-/* node/cli/spec/https.h - `--publish-host`: the short form of the label in node/https/hosts.h. */
+/* node/cli/spec/https.h - The option `--publish-host` edits the label that lists a service's host names. */
 #ifndef NODE_CLI_SPEC_HTTPS_H
 #define NODE_CLI_SPEC_HTTPS_H
 

@@ -1,4 +1,5 @@
-/* node/cli/spec/list.h - Lists of a spec: entries are added, replaced and removed.
+/* node/cli/spec/list.h - Options add, replace and remove the entries of a spec's lists through these
+ * functions.
  *
  * `create` has one repeatable option for each list; `update` has two, NAME-add and NAME-rm, and
  * leaves the other entries unchanged. An added entry replaces the one with the same key: a variable

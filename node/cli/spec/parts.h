@@ -1,4 +1,5 @@
-/* node/cli/spec/parts.h - Values of several parts: "type=volume,source=data,target=/data". Pure.
+/* node/cli/spec/parts.h - Some options take a value of several parts: "type=volume,source=data,target=/data".
+ * Pure.
  *
  * What `--mount`, `--network`, `--secret`, `--config` and `--publish` take. Each part is
  * NAME=VALUE, or NAME alone for a flag; a table has the place of each. */

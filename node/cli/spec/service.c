@@ -1,3 +1,4 @@
+/* This file applies the options of `service create` and `service update` to a spec. */
 #include "node/cli/spec/service.h"
 
 #include <string.h>

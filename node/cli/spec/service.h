@@ -1,4 +1,4 @@
-/* node/cli/spec/service.h - A service's spec, as options describe it.
+/* node/cli/spec/service.h - These functions make or change a service's spec as options describe it.
  *
  * Create fills a new spec. Update changes only what was given: a value is replaced, and NAME-add and
  * NAME-rm change one entry of a list (list.h). The tables are in service_options.c. Pure,

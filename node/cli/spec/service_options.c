@@ -1,4 +1,5 @@
-/* Options of service create and update. A row says what --help prints and where the value goes in
+/* These are the options of service create and update. A row says what --help prints and where the value goes
+ * in
  * the service's spec; those without a path are handled by service.c. */
 #include "node/cli/spec/access.h"
 #include "node/cli/spec/health.h"

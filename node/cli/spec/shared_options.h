@@ -1,4 +1,5 @@
-/* node/cli/spec/shared_options.h - Options that services, containers and compose files all have. */
+/* node/cli/spec/shared_options.h - Services, containers and compose files all have the options in these
+ * tables. */
 #ifndef NODE_CLI_SPEC_SHARED_OPTIONS_H
 #define NODE_CLI_SPEC_SHARED_OPTIONS_H
 

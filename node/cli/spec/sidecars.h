@@ -1,4 +1,5 @@
-/* node/cli/spec/sidecars.h - The option --sidecar. Its entries are JSON in a label of the container. */
+/* node/cli/spec/sidecars.h - The option --sidecar edits a service's sidecars, which are JSON in a label of the
+ * container. */
 #ifndef NODE_CLI_SPEC_SIDECARS_H
 #define NODE_CLI_SPEC_SIDECARS_H
 

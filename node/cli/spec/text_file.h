@@ -1,4 +1,5 @@
-/* node/cli/spec/text_file.h - Text files as people save them: UTF-8 or UTF-16, with or without a byte-order
+/* node/cli/spec/text_file.h - This reader takes text files as people save them: UTF-8 or UTF-16, with or
+ * without a byte-order
  * mark, or in the code page of Western Windows. */
 #ifndef NODE_CLI_SPEC_TEXT_FILE_H
 #define NODE_CLI_SPEC_TEXT_FILE_H

@@ -1,4 +1,4 @@
-/* node/cli/spec/value.h - One value of an option, and its place in the JSON of a spec.
+/* node/cli/spec/value.h - These functions put one value of an option at its place in the JSON of a spec.
  *
  * What people write ("1m30s", "64m", "a=b") becomes what the API takes: enum option_kind of args.h.
  * Paths are dotted: "TaskTemplate.Resources.Limits.Pids". */

@@ -1,4 +1,5 @@
-/* node/cli/spec/words.h - Texts that hold several: command lines, and comma-separated parts. Pure.
+/* node/cli/spec/words.h - These functions split command lines into words, and other texts at their commas.
+ * Pure.
  */
 #ifndef NODE_CLI_SPEC_WORDS_H
 #define NODE_CLI_SPEC_WORDS_H

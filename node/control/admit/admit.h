@@ -1,4 +1,4 @@
-/* node/control/admit/admit.h - Turns users' requests into transactions, or refuses them.
+/* node/control/admit/admit.h - Admission turns users' requests into transactions, or refuses them.
  *
  * Each function validates one request against the store, fills in defaults, resolves names to ids
  * and appends the changes to `out`. Reconcilers allocate and schedule later, but what can never

@@ -1,4 +1,4 @@
-/* Checks of the rules that say who may connect to a service. */
+/* This file checks the rules that say who may connect to a service. */
 #include <string.h>
 
 #include "base/err.h"

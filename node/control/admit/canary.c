@@ -1,4 +1,4 @@
-/* Which services can have canaries, and which changes begin or end them. */
+/* This file decides which services can have canaries, and which changes begin or end them. */
 #include "node/control/tasks/canary.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Requests about the cluster: its settings, its root CA keys, its tokens. */
+/* This file admits requests about the cluster: its settings, its root CA keys and its tokens. */
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* node/control/admit/https.h - Services that are published under host names, and their proxy. */
+/* node/control/admit/https.h - These functions admit services that are published under host names, and their
+ * proxy. */
 #ifndef NODE_CONTROL_ADMIT_HTTPS_H
 #define NODE_CONTROL_ADMIT_HTTPS_H
 

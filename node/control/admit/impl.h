@@ -1,4 +1,5 @@
-/* node/control/admit/impl.h - Private to admit*.c. */
+/* node/control/admit/impl.h - The files that admit users' requests share these checks; no other folder uses
+ * them. */
 #ifndef NODE_CONTROL_ADMIT_IMPL_H
 #define NODE_CONTROL_ADMIT_IMPL_H
 

@@ -1,4 +1,4 @@
-/* Requests for rebalancing, schedules and autoscaling. */
+/* This file admits requests for rebalancing, schedules and autoscaling. */
 #include <inttypes.h>
 #include <string.h>
 

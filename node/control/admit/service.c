@@ -1,4 +1,4 @@
-/* What the spec of a service must meet; creating and removing one. */
+/* This file checks the spec of a service, and admits its creation and its removal. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

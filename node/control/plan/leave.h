@@ -1,4 +1,4 @@
-/* node/control/plan/leave.h - Whether a task runs and serves, and how it is stopped. Pure. */
+/* node/control/plan/leave.h - These functions tell whether a task runs and serves, and stop it. Pure. */
 #ifndef NODE_CONTROL_PLAN_LEAVE_H
 #define NODE_CONTROL_PLAN_LEAVE_H
 

@@ -1,4 +1,5 @@
-/* node/control/plan/names.h - Names for services and containers that users did not name: "brave_otter". Pure. */
+/* node/control/plan/names.h - Services and containers that users did not name get a name such as
+ * "brave_otter". Pure. */
 #ifndef NODE_CONTROL_PLAN_NAMES_H
 #define NODE_CONTROL_PLAN_NAMES_H
 

@@ -1,3 +1,11 @@
+/* This file sets each node's state from what the leader last heard of it.
+ *
+ *   alive          READY at once
+ *   left           DOWN at once
+ *   unreachable    the state stays, and becomes DOWN after a grace time
+ *   nothing yet    READY stays, and becomes DOWN a grace time after this leader began
+ *
+ * Only a report makes a node READY, and a change of leader alone makes no node DOWN before its grace time. */
 #include "node/control/plan/nodes.h"
 #include "node/object/allow.h"
 

@@ -1,4 +1,5 @@
-/* node/control/plan/nodes.h - Liveness of nodes, from links and gossip, and the state that follows. Pure. */
+/* node/control/plan/nodes.h - The leader derives each node's state from what links and gossip report of it.
+ * Pure. */
 #ifndef NODE_CONTROL_PLAN_NODES_H
 #define NODE_CONTROL_PLAN_NODES_H
 

@@ -1,4 +1,4 @@
-/* node/control/plan/plan.h - The working view of one turn.
+/* node/control/plan/plan.h - A plan is the leader's working view of the store during one reconcile pass.
  *
  * The store, overlaid with the changes of this turn: all reconcilers of a turn see each other's
  * changes, and the result is one transaction with one change per object. Private to control. */

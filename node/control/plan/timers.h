@@ -1,4 +1,5 @@
-/* node/control/plan/timers.h - At most one time for each id, the earliest first. Zeros are an empty set. */
+/* node/control/plan/timers.h - A set of timers keeps at most one time for each id, the earliest first. Zeros
+ * are an empty set. */
 #ifndef NODE_CONTROL_PLAN_TIMERS_H
 #define NODE_CONTROL_PLAN_TIMERS_H
 

@@ -1,4 +1,5 @@
-/* node/control/policy/autoscaler.h - Collects the load of tasks and applies the decisions of tasks/replica_count.h. Pure.
+/* node/control/policy/autoscaler.h - The autoscaler collects the load of tasks, and changes the replicas of
+ * their services to match it. Pure.
  *
  * Measurements stay in the leader's memory; only decisions go into the log. A new leader starts
  * without any, and changes nothing until it has them. */

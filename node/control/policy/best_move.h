@@ -1,4 +1,5 @@
-/* node/control/policy/best_move.h - The move of one task that improves a service's spread. Pure.
+/* node/control/policy/best_move.h - This search finds the move of one task that improves a service's spread.
+ * Pure.
  *
  * Spread preferences divide the nodes into groups, level by level; at the last level each node is a
  * group. The imbalance of a level is the sum of the squares of its groups' tasks. A move must lower

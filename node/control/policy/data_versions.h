@@ -1,4 +1,5 @@
-/* node/control/policy/data_versions.h - Versions of secrets and configs, and who uses them. Pure.
+/* node/control/policy/data_versions.h - The leader tracks the versions of secrets and configs, and who uses
+ * them. Pure.
  *
  * admit_data_rotate makes the next version; the leader removes a replaced one when it is unused.
  * `kind` is OBJECT_SECRET or OBJECT_CONFIG. */

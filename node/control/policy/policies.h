@@ -1,4 +1,5 @@
-/* node/control/policy/policies.h - What the leader does without a request, and when. Private to control.
+/* node/control/policy/policies.h - Policies are what the leader does without a request; this file runs them
+ * when they are due. Private to control.
  *
  * Rebalancing, autoscaling and the removal of replaced secrets have timers of their own: they mostly
  * find nothing to do, and then no service is reconciled. Zeros are the state of a new leader. */

@@ -1,3 +1,4 @@
+/* This file decides when the leader moves a task to even out a service, and starts that move. */
 #include "node/control/policy/rebalance.h"
 
 #include <errno.h>

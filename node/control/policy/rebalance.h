@@ -1,4 +1,4 @@
-/* node/control/policy/rebalance.h - Moves tasks to nodes that have joined or returned. Pure.
+/* node/control/policy/rebalance.h - The rebalancer moves tasks to nodes that have joined or returned. Pure.
  *
  * When a node has taken tasks for the cluster's delay without a change, every service is queued. A
  * service leaves the queue when no move improves its spread (best_move.h), so an even cluster costs

@@ -1,4 +1,5 @@
-/* node/https/watch/handshake.h - Asks the proxy for a name's certificate, as a client would. Blocks. */
+/* node/https/watch/handshake.h - A handshake asks the HTTPS proxy for a name's certificate, as a client would.
+ * It blocks. */
 #ifndef NODE_HTTPS_WATCH_HANDSHAKE_H
 #define NODE_HTTPS_WATCH_HANDSHAKE_H
 

@@ -1,4 +1,4 @@
-/* node/https/watch/watch.h - The certificates that this node's task of the proxy serves.
+/* node/https/watch/watch.h - Each node watches which certificates its task of the HTTPS proxy serves.
  *
  * A thread asks it for each of its names: when the task is new, and then once a minute, or every few
  * seconds while one is missing. A node without a ready task starts no thread. */

@@ -1,4 +1,5 @@
-/* node/object/text/log_collector.h - Where a log driver sends what a container prints. Pure. */
+/* node/object/text/log_collector.h - A log collector is the server to which a log driver sends what a
+ * container prints. Pure. */
 #ifndef NODE_OBJECT_TEXT_LOG_COLLECTOR_H
 #define NODE_OBJECT_TEXT_LOG_COLLECTOR_H
 

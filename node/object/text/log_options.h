@@ -1,4 +1,4 @@
-/* node/object/text/log_options.h - What a log driver's name and options ask for. Pure. */
+/* node/object/text/log_options.h - These functions read what a log driver's name and options ask for. Pure. */
 #ifndef NODE_OBJECT_TEXT_LOG_OPTIONS_H
 #define NODE_OBJECT_TEXT_LOG_OPTIONS_H
 

@@ -1,4 +1,5 @@
-/* node/object/text/log_tag.h - The option "tag" of log drivers: "{{.Name}}/{{.ID}}". Pure. */
+/* node/object/text/log_tag.h - The option "tag" of log drivers is a template, such as "{{.Name}}/{{.ID}}".
+ * Pure. */
 #ifndef NODE_OBJECT_TEXT_LOG_TAG_H
 #define NODE_OBJECT_TEXT_LOG_TAG_H
 

@@ -1,4 +1,5 @@
-/* node/object/text/template.h - Docker's templates, as Swarm's users write them. Pure.
+/* node/object/text/template.h - These functions check and expand Docker's templates, as Swarm's users write
+ * them. Pure.
  *
  *     {{.Service.ID}} {{.Service.Name}} {{index .Service.Labels "key"}}
  *     {{.Node.ID}} {{.Node.Hostname}} {{.Node.Platform.Architecture}} {{.Node.Platform.OS}}

@@ -1,4 +1,5 @@
-/* node/object/text/template_value.h - What stands between {{ and }} of a template. Pure. */
+/* node/object/text/template_value.h - These functions evaluate what stands between {{ and }} of a template.
+ * Pure. */
 #ifndef NODE_OBJECT_TEXT_TEMPLATE_VALUE_H
 #define NODE_OBJECT_TEXT_TEMPLATE_VALUE_H
 

@@ -1,4 +1,4 @@
-/* node/stack/file/file.h - From compose files to a stack (stack.h).
+/* node/stack/file/file.h - The client reads compose files into the JSON of a stack (stack.h).
  *
  * For the keys that `docker stack deploy` serves, the specs are the same as its own, down to the order
  * of lists: either command can take over from the other without replacing a task. */

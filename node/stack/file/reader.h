@@ -1,4 +1,5 @@
-/* node/stack/file/reader.h - From values of compose files to members of specs. Private to stack_file*.c.
+/* node/stack/file/reader.h - These functions turn values of compose files into fields of specs. Only this
+ * folder uses them.
  *
  * An error is printed and reading continues, so that one run shows them all. Every key that is read
  * is marked; reader_report_unused() names the others, so no key is dropped silently. All functions

@@ -1,4 +1,5 @@
-/* node/stack/file/stack.h - A stack as JSON: what its files ask for, what the cluster has, what a rollback
+/* node/stack/file/stack.h - The client holds a stack as JSON: what its files ask for, what the cluster has,
+ * what a rollback
  * returns to.
  *
  *     { "Name": STACK,

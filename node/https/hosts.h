@@ -1,10 +1,10 @@
-/* node/https/hosts.h - The label that publishes a service: "app.example.com,api.example.com:8080". */
+/* node/https/hosts.h - A label publishes a service under host names: "app.example.com,api.example.com:8080". */
 #ifndef NODE_HTTPS_HOSTS_H
 #define NODE_HTTPS_HOSTS_H
 
 #include "base/fault.h"
+#include "node/object/labels.h"
 
-#define HTTPS_HOSTS_LABEL  "shoal.https.hosts"
 #define HTTPS_HOST_LEN_MAX 253
 
 struct https_host {

@@ -1,4 +1,4 @@
-/* node/object/allow.h - Who may connect to a service: docs/guides/network-rules.md. Pure.
+/* node/object/allow.h - Network rules say who may connect to a service: docs/guides/network-rules.md. Pure.
  *
  * Users put the rules into labels of the service, so that a change replaces no task. The leader writes
  * what follows from them into the labels of each task (node/control/tasks/allow.h), and nodes read
@@ -7,12 +7,7 @@
 #define NODE_OBJECT_ALLOW_H
 
 #include "node/object/common.h"
-
-#define ALLOW_LABEL         "shoal.allow"         /* rules, with commas; a task's have full names */
-#define ALLOW_MODE_LABEL    "shoal.allow.mode"    /* enforce, audit or off */
-#define ALLOW_ISOLATE_LABEL "shoal.https.isolate" /* of the HTTPS proxy: true or false */
-#define ALLOW_ONLY_LABEL \
-    "shoal.allow.only" /* of a task: on NETWORK-ID only SERVICE, with a colon */
+#include "node/object/labels.h"
 
 #define ALLOW_RULES_MAX     256 /* of a service */
 #define ALLOW_RULE_TEXT_MAX (OBJECT_NAME_LEN_MAX + sizeof("/:65535/tcp"))
@@ -47,8 +42,7 @@ bool allow_concerns(const struct str_map *labels);
 /* Whether two tasks have the same. */
 bool allow_equal(const struct str_map *a, const struct str_map *b);
 
-bool allow_is_label(const char *key);
-/* Of the labels of a service.  ERR_INVALID */
+/* Checks the rules in the labels of a service.  ERR_INVALID */
 NODISCARD int allow_check(const struct str_map *labels, struct fault *err);
 
 #endif /* NODE_OBJECT_ALLOW_H */

@@ -1,13 +1,13 @@
-/* node/object/api_access.h - Which tasks have a socket of the API: docs/guides/tools.md. Pure.
+/* node/object/api_access.h - A label gives a service's tasks a socket of the API: docs/guides/tools.md. Pure.
  *
  * It is a label of the main container, because Docker's clients drop members that they do not know. Only
  * the spec is read: the labels of an image grant nothing. */
 #ifndef NODE_OBJECT_API_ACCESS_H
 #define NODE_OBJECT_API_ACCESS_H
 
+#include "node/object/labels.h"
 #include "node/object/task.h"
 
-#define API_ACCESS_LABEL    "shoal.api-access"
 #define API_ACCESS_DISCOVER "discover"             /* its only value */
 #define API_ACCESS_TARGET   "/var/run/docker.sock" /* in the container */
 

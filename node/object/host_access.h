@@ -1,4 +1,4 @@
-/* node/object/host_access.h - What a task gets of its host: privileges, devices, and ports on one address
+/* node/object/host_access.h - A task can get parts of its host: privileges, devices, and ports on one address
  * or interface (docs/guides/gpus-and-devices.md). Pure.
  *
  * They are labels of the container, because Docker's clients drop members that they do not know: an
@@ -6,17 +6,14 @@
 #ifndef NODE_OBJECT_HOST_ACCESS_H
 #define NODE_OBJECT_HOST_ACCESS_H
 
+#include "node/object/labels.h"
 #include "node/object/node.h"
 #include "node/object/task_spec.h"
 
-#define PRIVILEGED_LABEL     "shoal.privileged" /* true or false */
-#define DEVICES_LABEL        "shoal.devices"    /* PATH[:TARGET][:rwm] or a CDI name, with commas */
-#define PUBLISH_LABEL_PREFIX "shoal.publish."   /* and "8080.tcp": an address or an interface */
-#define PUBLISH_LABEL_MAX    32
-#define DEVICE_NAME_LEN_MAX  255
+#define PUBLISH_LABEL_MAX   32
+#define DEVICE_NAME_LEN_MAX 255
 
-bool host_access_is_label(const char *key);
-/* Of the container's labels.  ERR_INVALID */
+/* Checks the devices in the container's labels.  ERR_INVALID */
 NODISCARD int host_access_check(const struct task_container *c, struct fault *err);
 /* Whether a container of the task has one of the labels or a seccomp mode. */
 bool host_access_is_used(const struct task_spec *spec);

@@ -1,13 +1,12 @@
-/* node/object/port_conflict.h - A published port on which a program of a node listens. Pure.
+/* node/object/port_conflict.h - A port conflict is a published port on which a program of a node listens.
+ * Pure.
  *
  * Each node decides this for itself: node/agent/ports.h. These are its answers, and their words. */
 #ifndef NODE_OBJECT_PORT_CONFLICT_H
 #define NODE_OBJECT_PORT_CONFLICT_H
 
+#include "node/object/labels.h"
 #include "node/object/task_spec.h"
-
-/* Of the container, so that a change replaces the tasks, which hold the ports in host mode. */
-#define TAKE_PORTS_LABEL "shoal.take-ports"
 
 #define PORT_RELEASE_MINUTES   5 /* without a listener; a restart or a boot takes less */
 #define PORT_PROGRAM_LEN_MAX   31
@@ -49,8 +48,6 @@ FIELDS_STRUCT(port_range, PORT_RANGE_FIELDS);
     X(S, 1, LIST, OF(port_range, PORT_RANGES_MAX), ranges, NULL, OPTIONAL)
 FIELDS_STRUCT(port_question, PORT_QUESTION_FIELDS);
 
-/* ERR_INVALID */
-NODISCARD int port_conflict_check_label(const struct task_container *c, struct fault *err);
 bool port_conflict_is_overridden(const struct task_spec *spec);
 
 /* Whether clients on other machines reach the service all the same. */

@@ -1,11 +1,10 @@
-/* node/object/readiness.h - A task's readiness check, from labels of its container: docs/guides/readiness-checks.md. Pure. */
+/* node/object/readiness.h - Labels of a task's container describe its readiness check:
+ * docs/guides/readiness-checks.md. Pure. */
 #ifndef NODE_OBJECT_READINESS_H
 #define NODE_OBJECT_READINESS_H
 
+#include "node/object/labels.h"
 #include "node/object/task_spec.h"
-
-#define READINESS_LABEL_PREFIX "shoal.readiness."
-#define READINESS_CMD_LABEL    READINESS_LABEL_PREFIX "cmd"
 
 /* The check with all defaults filled in; its `test` is empty if there is none. The caller owns *out
  * (health_config_type), also after an error.  ERR_INVALID, -ENOMEM */

@@ -1,4 +1,4 @@
-/* node/object/sidecar.h - Further containers of a task: docs/guides/sidecars.md.
+/* node/object/sidecar.h - Sidecars are further containers of a task: docs/guides/sidecars.md.
  *
  * They are JSON in a label of the main container, because Docker's clients drop members that they do
  * not know. The containers of a task have numbers: the main one is 0, the sidecars follow in the order
@@ -6,10 +6,9 @@
 #ifndef NODE_OBJECT_SIDECAR_H
 #define NODE_OBJECT_SIDECAR_H
 
+#include "node/object/labels.h"
 #include "node/object/task_spec.h"
 
-#define SIDECARS_LABEL       "shoal.sidecars"
-#define SIDECAR_NAME_LABEL   "shoal.sidecar" /* on a sidecar's container */
 #define SIDECARS_MAX         8
 #define SIDECARS_LEN_MAX     (64 * 1024) /* of the label */
 #define SIDECAR_NAME_LEN_MAX 32

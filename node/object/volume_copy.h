@@ -1,15 +1,16 @@
-/* node/object/volume_copy.h - Copies of a volume on other nodes: docs/formats/volume-copies.md.
+/* node/object/volume_copy.h - These types record the copies of a volume on other nodes:
+ * docs/formats/volume-copies.md.
  *
  * The managers keep moves, standby copies and leftovers in the volume. A node's orders follow from them, and
  * come with its cluster record. It repeats the result of an order until the order changes. */
 #ifndef NODE_OBJECT_VOLUME_COPY_H
 #define NODE_OBJECT_VOLUME_COPY_H
 
+#include "node/object/labels.h"
 #include "node/object/volume_backup.h"
 
 #define COPY_ORDERS_MAX 4096 /* of one node */
 #define COPY_ERROR_MAX  1024
-#define LABEL_MAX_PAUSE "shoal.volume.max-pause" /* of a service */
 
 #define COPY_PHASE_LIST(E)                                                        \
     E(PHASE_IDLE, 0, "idle")           /* a standby copy between two refreshes */ \

@@ -1,4 +1,4 @@
-/* node/control/policy/rebalance.h - Moves tasks to nodes that have joined or returned. Pure.
+/* node/control/policy/rebalance.h - The rebalancer moves tasks to nodes that have joined or returned. Pure.
  *
  * When a node has taken tasks for the cluster's delay without a change, every service is queued. A
  * service leaves the queue when no move improves its spread (best_move.h), so an even cluster costs
@@ -10,15 +10,6 @@
 #include "node/control/tasks/service.h"
 
 #define REBALANCE_PAUSE_NS (INT64_C(600) * 1000000000) /* of a service, after a move failed */
-
-struct rebalance_settings {
-    bool enabled;
-    mono_ns delay;
-};
-
-/* From the cluster's labels.  ERR_INVALID: *out is disabled */
-NODISCARD int rebalance_settings_read(const struct str_map *labels, struct rebalance_settings *out,
-                                      struct fault *why);
 
 /* Why tasks of such a service never move: "it mounts a volume". NULL: they may. */
 const char *rebalance_obstacle(const struct service_spec *spec);

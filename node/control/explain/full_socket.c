@@ -1,7 +1,6 @@
-#include "node/control/explain/full_socket.h"
-
+/* Finds the services that mount the daemon's own socket. The store does not have the paths of the
+ * nodes' sockets, so they are recognized by their usual names. */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "node/control/explain/impl.h"
@@ -31,25 +30,19 @@ static const char *mounted_socket(const struct task_container *c)
     return NULL;
 }
 
-int health_check_full_socket(const struct service *s, struct cluster_health *out)
+void health_check_full_socket(const struct service *s, struct cluster_health *out)
 {
     const char *source = mounted_socket(s->spec.task.container);
     struct sidecar_list sidecars;
-    char message[OBJECT_TEXT_LEN_MAX];
-    int rc =
-        sidecars_read(&s->spec.task, &sidecars, &(struct fault){ "" }) == -ENOMEM ? -ENOMEM : 0;
 
+    if (sidecars_read(&s->spec.task, &sidecars, &(struct fault){ "" }) == -ENOMEM)
+        out->err = -ENOMEM;
     for (size_t i = 0; i < sidecars.count && source == NULL; i++)
         source = mounted_socket(&sidecars.items[i].container);
-    if (source != NULL) {
-        (void)snprintf(message, sizeof(message),
-                       "service %s mounts %.*s: its tasks are root on their node, and on a manager "
-                       "control the cluster",
-                       s->spec.name, EXPLAIN_ERR(source));
-        rc = finding_add(out, FINDING_FULL_SOCKET, SEVERITY_NOTE, &s->id, message,
-                         "if it only looks for services, as a proxy does, replace the mount with "
-                         "`--api-access discover`");
-    }
+    if (source != NULL)
+        finding_add(out, FINDING_FULL_SOCKET, &s->id,
+                    "service %s mounts %.*s: its tasks are root on their node, and on a manager "
+                    "control the cluster",
+                    s->spec.name, EXPLAIN_ERR(source));
     sidecars_clear(&sidecars);
-    return rc;
 }

@@ -4,17 +4,12 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fields/fields.h"
 #include "base/slice.h"
-#include "base/utf8.h"
 #include "node/control/allocate/host_networks.h"
 #include "node/control/explain/explain.h"
-#include "node/control/explain/full_socket.h"
 #include "node/control/explain/impl.h"
 #include "node/control/explain/volumes.h"
 #include "node/control/plan/leave.h"
@@ -23,9 +18,6 @@
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/service.h"
 
-FIELDS_ENUM_DEFINE(finding_code, FINDING_CODE_LIST);
-FIELDS_ENUM_DEFINE(finding_severity, FINDING_SEVERITY_LIST);
-FIELDS_DEFINE(finding, FINDING_FIELDS);
 FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
 
 #define FIRST_CONTACT_LATE_NS INT64_C(20000000000)
@@ -35,7 +27,6 @@ struct checkup {
     const struct health_view *view;
     wall_ns now;
     struct cluster_health *out;
-    int rc;
 };
 
 static bool is_on_lost_node(const struct store *s, const struct task *t)
@@ -90,86 +81,6 @@ void health_count_tasks(const struct store *s, const struct service *service,
 
 /* --- Findings */
 
-static int append(struct cluster_health *out, struct finding *f)
-{
-    struct finding *items = realloc(out->findings.items, (out->findings.count + 1) * sizeof(*f));
-
-    if (items == NULL)
-        return -ENOMEM;
-    out->findings.items = items;
-    items[out->findings.count++] = *f;
-    return 0;
-}
-
-/* Removes the last finding that is less severe. False: there is none. */
-static bool displace(struct cluster_health *out, enum finding_severity severity)
-{
-    struct finding *items = out->findings.items;
-
-    for (size_t i = out->findings.count; i-- > 0;)
-        if (items[i].severity < severity) {
-            fields_deinit(&finding_type, &items[i]);
-            items[i] = items[--out->findings.count];
-            return true;
-        }
-    return false;
-}
-
-int finding_add(struct cluster_health *out, enum finding_code code, enum finding_severity severity,
-                const struct id *subject, const char *message, const char *remedy)
-{
-    struct finding f = { .code = code, .severity = severity };
-    int rc;
-
-    out->is_healthy = out->is_healthy && severity != SEVERITY_ERROR;
-    if (out->findings.count == HEALTH_FINDINGS_MAX) {
-        out->findings_left_out++;
-        if (!displace(out, severity))
-            return 0;
-    }
-    if (subject != NULL)
-        f.subject = *subject;
-    rc = str_set(&f.message, message);
-    if (rc == 0)
-        rc = str_set(&f.remedy, remedy);
-    if (rc == 0)
-        rc = append(out, &f);
-    if (rc < 0)
-        fields_deinit(&finding_type, &f);
-    return rc;
-}
-
-const struct finding *finding_find(const struct cluster_health *health, enum finding_code code,
-                                   const struct id *subject)
-{
-    for (size_t i = 0; i < health->findings.count; i++) {
-        const struct finding *f = &health->findings.items[i];
-
-        if (f->code == code && (subject == NULL || id_equal(&f->subject, subject)))
-            return f;
-    }
-    return NULL;
-}
-
-static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
-                   const struct id *subject, const char *remedy, const char *format, ...)
-    PRINTF_LIKE(6, 7);
-
-static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
-                   const struct id *subject, const char *remedy, const char *format, ...)
-{
-    char message[OBJECT_TEXT_LEN_MAX];
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(message, sizeof(message), format, args);
-    va_end(args);
-    while (!utf8_is_valid(slice_of_str(message))) /* it was cut inside a character */
-        message[strlen(message) - 1] = '\0';
-    if (c->rc == 0)
-        c->rc = finding_add(c->out, code, severity, subject, message, remedy);
-}
-
 static void check_set_aside(struct checkup *c, const struct node *n)
 {
     for (size_t i = 0; i < n->description.problems.services.count; i++) {
@@ -177,9 +88,8 @@ static void check_set_aside(struct checkup *c, const struct node *n)
         const struct service *s = store_service(c->s, &p->service_id);
 
         if (p->is_set_aside && s != NULL && explain_problem_concerns(p, s))
-            report(c, FINDING_SET_ASIDE, SEVERITY_ERROR, &s->id,
-                   "a changed service is tried again; report the crash, with that node's log",
-                   "service %s on %s: %s", s->spec.name, node_name(n), p->message);
+            finding_add(c->out, FINDING_SET_ASIDE, &s->id, "service %s on %s: %s", s->spec.name,
+                        node_name(n), p->message);
     }
 }
 
@@ -195,8 +105,9 @@ static void check_paths(struct checkup *c, const struct node *n)
 
         if (other == NULL || other->status.state != NODE_READY)
             continue;
-        report(c, FINDING_TRAFFIC_BLOCKED, SEVERITY_ERROR, &n->id, NO_PATH_REMEDY,
-               "node %s: its containers cannot reach those of %s", node_name(n), node_name(other));
+        finding_add(c->out, FINDING_NO_PATH, &n->id,
+                    "node %s: its containers cannot reach those of %s", node_name(n),
+                    node_name(other));
         return;
     }
 }
@@ -218,24 +129,16 @@ static void check_node(struct checkup *c, const struct node *n)
         c->out->managers_reachable += is_reachable;
     }
     if (!is_reachable)
-        report(
-            c, FINDING_MANAGER_UNREACHABLE, SEVERITY_WARNING, &n->id,
-            "start its daemon, or check the network to it; if it is lost for good, run `shoal node "
-            "demote` and `shoal node rm`",
-            "manager %s is unreachable", node_name(n));
+        finding_add(c->out, FINDING_MANAGER_UNREACHABLE, &n->id, "manager %s is unreachable",
+                    node_name(n));
     else if (n->status.state == NODE_UNKNOWN && c->now - n->created_at > FIRST_CONTACT_LATE_NS)
-        report(c, FINDING_NODE_DOWN, SEVERITY_WARNING, &n->id,
-               "it must reach the leader's advertised address (default port 2377/tcp); `shoal node "
-               "inspect` shows that address",
-               "node %s joined, but has never become ready", node_name(n));
+        finding_add(c->out, FINDING_NEVER_READY, &n->id,
+                    "node %s joined, but has never become ready", node_name(n));
     else if (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED)
-        report(c, FINDING_NODE_DOWN, SEVERITY_WARNING, &n->id,
-               "start its daemon, or check the network to it; if it is lost for good, run `shoal "
-               "node rm`",
-               "node %s is down; %s", node_name(n),
-               node_holds_volumes(c->s, &n->id)
-                   ? "tasks with its volumes wait for it, the others run elsewhere"
-                   : "its tasks run elsewhere");
+        finding_add(c->out, FINDING_NODE_DOWN, &n->id, "node %s is down; %s", node_name(n),
+                    node_holds_volumes(c->s, &n->id)
+                        ? "tasks with its volumes wait for it, the others run elsewhere"
+                        : "its tasks run elsewhere");
 }
 
 static void check_managers(struct checkup *c)
@@ -244,21 +147,20 @@ static void check_managers(struct checkup *c)
     uint64_t majority = count / 2 + 1;
 
     if (count > 0 && reachable < majority) {
-        report(c, FINDING_NO_SPARE_MANAGER, SEVERITY_ERROR, NULL,
-               "bring the unreachable managers back",
-               "%" PRIu64 " of %" PRIu64 " managers are reachable; changes need %" PRIu64,
-               reachable, count, majority);
+        finding_add(c->out, FINDING_NO_MAJORITY, NULL,
+                    "%" PRIu64 " of %" PRIu64 " managers are reachable; changes need %" PRIu64,
+                    reachable, count, majority);
         return;
     }
     if (count > 1 && reachable == majority && reachable < count)
-        report(c, FINDING_NO_SPARE_MANAGER, SEVERITY_ERROR, NULL,
-               "bring the unreachable managers back, or replace them",
-               "%" PRIu64 " of %" PRIu64 " managers are reachable: if one more fails, the cluster "
-               "accepts no changes",
-               reachable, count);
+        finding_add(c->out, FINDING_NO_SPARE_MANAGER, NULL,
+                    "%" PRIu64 " of %" PRIu64 " managers are reachable: if one more fails, the "
+                    "cluster accepts no changes",
+                    reachable, count);
     else if (count > 0 && count % 2 == 0)
-        report(c, FINDING_EVEN_MANAGERS, SEVERITY_NOTE, NULL, "promote one node, or demote one",
-               "%" PRIu64 " managers tolerate no more failures than %" PRIu64, count, count - 1);
+        finding_add(c->out, FINDING_EVEN_MANAGERS, NULL,
+                    "%" PRIu64 " managers tolerate no more failures than %" PRIu64, count,
+                    count - 1);
 }
 
 static void check_versions(struct checkup *c)
@@ -275,10 +177,9 @@ static void check_versions(struct checkup *c)
             first = n;
         if (strcmp(version, first->description.engine.version) == 0)
             continue;
-        report(c, FINDING_VERSIONS_DIFFER, SEVERITY_NOTE, &n->id,
-               "finish the upgrade; `shoal node ls` shows the version of each node",
-               "%s runs version %s, %s runs version %s", node_name(first),
-               first->description.engine.version, node_name(n), version);
+        finding_add(c->out, FINDING_VERSIONS_DIFFER, &n->id,
+                    "%s runs version %s, %s runs version %s", node_name(first),
+                    first->description.engine.version, node_name(n), version);
         return;
     }
 }
@@ -296,7 +197,8 @@ static bool has_closed_ports(const struct node *n, const struct network *network
 static void check_overlap(struct checkup *c, const struct network *network)
 {
     struct host_overlap worst = { HOST_OVERLAP_NONE, "", "" };
-    enum finding_severity severity = SEVERITY_WARNING;
+    bool is_ingress = network->spec.ingress, are_closed = false;
+    enum finding_kind kind = is_ingress ? FINDING_INGRESS_OVERLAP : FINDING_SUBNET_OVERLAP;
     const struct node *node = NULL;
     struct store_iter it;
 
@@ -308,31 +210,27 @@ static void check_overlap(struct checkup *c, const struct network *network)
             worst = found;
             node = n;
         }
-        if (is_closed)
-            severity = SEVERITY_ERROR;
+        are_closed = are_closed || is_closed;
     }
     if (node == NULL)
         return;
     if (worst.kind == HOST_OVERLAP_WIDE_ROUTE)
-        severity = SEVERITY_NOTE;
-    report(c, FINDING_SUBNET_OVERLAP, severity, &node->id,
-           network->spec.ingress ? HOST_OVERLAP_REMEDY
-                                 : "if they need to, move its services to a new network",
-           "network %s (%s) overlaps the %s %s of node %s: %s", network->spec.name, worst.subnet,
-           worst.kind == HOST_OVERLAP_ADDRESS ? "address" : "route", worst.hosts, node_name(node),
-           severity == SEVERITY_ERROR ? "published ports are closed on that node"
-           : network->spec.ingress    ? "hosts and containers may not reach machines in that subnet"
-                                      : "its containers cannot reach machines in that subnet");
+        kind = is_ingress ? FINDING_INGRESS_IN_ROUTE : FINDING_SUBNET_IN_ROUTE;
+    finding_add(c->out, are_closed ? FINDING_INGRESS_CLOSED : kind, &node->id,
+                "network %s (%s) overlaps the %s %s of node %s: %s", network->spec.name,
+                worst.subnet, worst.kind == HOST_OVERLAP_ADDRESS ? "address" : "route", worst.hosts,
+                node_name(node),
+                are_closed   ? "published ports are closed on that node"
+                : is_ingress ? "hosts and containers may not reach machines in that subnet"
+                             : "its containers cannot reach machines in that subnet");
 }
 
 static void check_moves(struct checkup *c, const struct service_why *why)
 {
     for (size_t i = 0; i < why->reasons.count; i++)
         if (why->reasons.items[i].code == WHY_MOVE_BLOCKED)
-            report(c, FINDING_MOVE_BLOCKED, SEVERITY_WARNING, &why->reasons.items[i].node_id,
-                   "`shoal service why` has the details; make room on another node, scale the "
-                   "service down, or undo the change of the node",
-                   "service %s: %s", why->name, why->reasons.items[i].message);
+            finding_add(c->out, FINDING_MOVE_BLOCKED, &why->reasons.items[i].node_id,
+                        "service %s: %s", why->name, why->reasons.items[i].message);
 }
 
 static void check_change(struct checkup *c, const struct service_why *why)
@@ -341,12 +239,12 @@ static void check_change(struct checkup *c, const struct service_why *why)
 
     if (why->verdict == VERDICT_IN_PROGRESS || why->verdict == VERDICT_DONE)
         return;
-    report(c, FINDING_CHANGE, needs_help ? SEVERITY_WARNING : SEVERITY_NOTE, &why->service_id,
-           why->verdict == VERDICT_ON_HOLD
-               ? "run `shoal service promote` or `shoal service rollback`"
-               : "mend the cause and update the service; `shoal service history` lists its changes",
-           "service %s: its last change %s: %s", why->name, verdict_phrase(why->verdict),
-           why->verdict_reason);
+    finding_add(c->out,
+                why->verdict == VERDICT_ON_HOLD ? FINDING_CHANGE_ON_HOLD
+                : needs_help                    ? FINDING_CHANGE_FAILED
+                                                : FINDING_CHANGE_UNDONE,
+                &why->service_id, "service %s: its last change %s: %s", why->name,
+                verdict_phrase(why->verdict), why->verdict_reason);
 }
 
 /* The rollback of a rotation brings back an earlier version, and later updates keep it. */
@@ -360,11 +258,10 @@ static void check_data_versions(struct checkup *c, const struct service *s, unsi
             id_parse(slice_of_str(*ref.id), &id) < 0 ? NULL : store_get(c->s, kind, &id);
 
         if (o != NULL && !str_is_empty(rotation_of(kind, o)->replaced_by))
-            report(c, FINDING_REPLACED_DATA, SEVERITY_WARNING, &s->id,
-                   kind == OBJECT_SECRET ? "run `shoal secret update` again, with the right data"
-                                         : "run `shoal config update` again, with the right data",
-                   "service %s uses %s, an earlier version of %s %s", s->spec.name,
-                   object_name(kind, o), object_kind_text(kind), rotation_of(kind, o)->replaced_by);
+            finding_add_with(
+                c->out, FINDING_REPLACED_DATA, &s->id, PARTICULARS(object_kind_text(kind)),
+                "service %s uses %s, an earlier version of %s %s", s->spec.name,
+                object_name(kind, o), object_kind_text(kind), rotation_of(kind, o)->replaced_by);
     }
 }
 
@@ -394,12 +291,11 @@ static void check_readiness(struct checkup *c, const struct service *s,
     for (size_t i = 0; i < why->slots.count; i++)
         are_blocked = are_blocked && is_blocked(&why->slots.items[i]);
     if (count.running > 0)
-        report(c, FINDING_NONE_READY, SEVERITY_ERROR, &s->id,
-               "`shoal service why` has the output of the readiness check",
-               "service %s is unreachable: its tasks run, but none is ready", s->spec.name);
+        finding_add(c->out, FINDING_NONE_READY, &s->id,
+                    "service %s is unreachable: its tasks run, but none is ready", s->spec.name);
     else if (are_blocked)
-        report(c, FINDING_NONE_READY, SEVERITY_ERROR, &s->id, "`shoal service why` has the cause",
-               "service %s is unreachable: none of its tasks runs", s->spec.name);
+        finding_add(c->out, FINDING_NONE_RUNS, &s->id,
+                    "service %s is unreachable: none of its tasks runs", s->spec.name);
 }
 
 static void check_runs(struct checkup *c, const struct service *s)
@@ -407,27 +303,23 @@ static void check_runs(struct checkup *c, const struct service *s)
     struct periodic_summary runs = periodic_summarize(s->schedule);
 
     if (runs.skipped > 0)
-        report(c, FINDING_JOB_RUN, SEVERITY_WARNING, &s->id,
-               "see `shoal service logs`; if it hangs, `shoal service update --force` starts a new "
-               "run",
-               "job %s: its run has not ended, so %" PRIu64 " later run%s skipped", s->spec.name,
-               runs.skipped, runs.skipped == 1 ? " was" : "s were");
+        finding_add(c->out, FINDING_JOB_HANGS, &s->id,
+                    "job %s: its run has not ended, so %" PRIu64 " later run%s skipped",
+                    s->spec.name, runs.skipped, runs.skipped == 1 ? " was" : "s were");
     else if (runs.has_failed)
-        report(c, FINDING_JOB_RUN, SEVERITY_WARNING, &s->id,
-               "see `shoal service ps` and `shoal service logs`; `shoal service update --force` "
-               "runs it now",
-               "job %s: its last run has failed", s->spec.name);
+        finding_add(c->out, FINDING_JOB_FAILED, &s->id, "job %s: its last run has failed",
+                    s->spec.name);
 }
 
 static void check_service(struct checkup *c, const struct service *s)
 {
     struct service_why why = { 0 };
     const char *first = NULL;
-    int rc = c->rc < 0 ? c->rc : explain_service(c->s, c->now, &s->id, &why);
+    int rc = explain_service(c->s, c->now, &s->id, &why);
 
     c->out->services++;
     if (rc < 0) {
-        c->rc = rc;
+        c->out->err = rc;
         return;
     }
     c->out->services_converged += why.as_desired;
@@ -435,17 +327,15 @@ static void check_service(struct checkup *c, const struct service *s)
         first = why.slots.count > 0     ? why.slots.items[0].message
                 : why.reasons.count > 0 ? why.reasons.items[0].message
                                         : NULL;
-        report(c, FINDING_SERVICE_NOT_CONVERGED, SEVERITY_WARNING, &s->id,
-               "`shoal service why` lists all reasons", "service %s: %s%s%s", why.name, why.message,
-               str_is_empty(first) ? "" : ": ", str_or_empty(first));
+        finding_add(c->out, FINDING_SERVICE_NOT_CONVERGED, &s->id, "service %s: %s%s%s", why.name,
+                    why.message, str_is_empty(first) ? "" : ": ", str_or_empty(first));
         if (why.verdict != VERDICT_IN_PROGRESS) /* a start takes time, and has its own deadline */
             check_readiness(c, s, &why);
     }
     if (s->schedule != NULL)
         check_runs(c, s);
     check_change(c, &why);
-    if (c->rc == 0)
-        c->rc = health_check_full_socket(s, c->out);
+    health_check_full_socket(s, c->out);
     check_data_versions(c, s, OBJECT_SECRET);
     check_data_versions(c, s, OBJECT_CONFIG);
     check_moves(c, &why);
@@ -470,15 +360,11 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (!service->pending_delete && id_is_none(&service->checks))
             check_service(&c, service);
-    if (c.rc == 0)
-        c.rc = health_check_volumes(s, now, &health);
-    if (c.rc == 0)
-        c.rc = health_check_backups(s, now, &health);
-    if (c.rc == 0)
-        c.rc = health_check_stacks(s, now, &health);
-    if (c.rc < 0)
-        fields_deinit(&cluster_health_type, &health);
-    else
+    if (health_check_volumes(s, now, &health) == 0 && health_check_backups(s, now, &health) == 0 &&
+        health_check_stacks(s, now, &health) == 0) {
         *out = health;
-    return c.rc;
+        return 0;
+    }
+    fields_deinit(&cluster_health_type, &health);
+    return -ENOMEM;
 }

@@ -4,6 +4,7 @@
 
 #include "base/time/time_text.h"
 #include "node/control/explain/explain.h"
+#include "node/control/explain/health.h"
 #include "node/control/tasks/service.h"
 
 struct explainer {
@@ -45,6 +46,9 @@ void explain_rules(struct explainer *e);
 /* problems.c: what nodes have set aside or refused. */
 void explain_problems(struct explainer *e);
 bool explain_problem_concerns(const struct service_problem *p, const struct service *s);
+
+/* full_socket.c: adds a finding if a container of the service mounts the daemon's socket. */
+void health_check_full_socket(const struct service *s, struct cluster_health *out);
 
 /* Adds a reason that concerns the service; NULL: out of memory. */
 struct why_reason *explain_service_reason(struct explainer *e, enum why_code code);

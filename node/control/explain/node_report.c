@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -83,7 +82,6 @@ struct checkup {
     const struct node_probe *probe;
     struct cluster_health *out;
     bool has_leader; /* if not, that is the finding, and not what follows from it */
-    int rc;
 };
 
 static const char *name_of(const struct node_probe *p)
@@ -91,22 +89,11 @@ static const char *name_of(const struct node_probe *p)
     return str_or(p->name, p->node.text);
 }
 
-static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
-                   const char *remedy, const char *format, ...) PRINTF_LIKE(5, 6);
-
-static void report(struct checkup *c, enum finding_code code, enum finding_severity severity,
-                   const char *remedy, const char *format, ...)
-{
-    char message[2048]; /* fits the longest name and text of a report */
-    size_t len = (size_t)snprintf(message, sizeof(message), "node %.256s: ", name_of(c->probe));
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(message + len, sizeof(message) - len, format, args);
-    va_end(args);
-    if (c->rc == 0)
-        c->rc = finding_add(c->out, code, severity, &c->probe->node, message, remedy);
-}
+/* Adds a finding about the node whose answer is being checked. */
+#define REPORT_WITH(c, kind, particulars, format, ...)                                       \
+    finding_add_with((c)->out, kind, &(c)->probe->node, particulars, "node %.256s: " format, \
+                     name_of((c)->probe), __VA_ARGS__)
+#define REPORT(c, kind, ...) REPORT_WITH(c, kind, NULL, __VA_ARGS__)
 
 /* Differences of these cannot overflow. */
 static int64_t seconds(wall_ns t)
@@ -121,22 +108,18 @@ static void check_clock(struct checkup *c, const struct node_probe *p)
     int64_t behind = seconds(p->asked_at) - seconds(p->report.time);
 
     if (MAX(ahead, behind) > CLOCK_OFFSET_MAX_S)
-        report(c, FINDING_CLOCK_DIFFERS, SEVERITY_WARNING,
-               "synchronize the clocks of all hosts: `timedatectl set-ntp true`",
-               "its clock is %" PRId64 " s %s this manager's", MAX(ahead, behind),
-               ahead > 0 ? "ahead of" : "behind");
+        REPORT(c, FINDING_CLOCK_DIFFERS, "its clock is %" PRId64 " s %s this manager's",
+               MAX(ahead, behind), ahead > 0 ? "ahead of" : "behind");
 }
 
 static void check_disk(struct checkup *c, const struct node_report *r)
 {
-    static const char remedy[] = "free space there, for example with `shoal image prune --all`";
-
     if (r->disk > 0 && r->disk_free < DISK_FREE_MIN)
-        report(c, FINDING_DISK_FULL, SEVERITY_ERROR, remedy,
+        REPORT(c, FINDING_DISK_FULL,
                "the disk of its state directory has only %" PRIu64 " MiB left",
                (uint64_t)(r->disk_free / MIB));
     else if (r->lacks_inodes)
-        report(c, FINDING_DISK_FULL, SEVERITY_ERROR, remedy,
+        REPORT(c, FINDING_DISK_FULL, "%s",
                "the disk of its state directory has almost no inodes left");
 }
 
@@ -148,14 +131,11 @@ static void check_identity(struct checkup *c, const struct node_report *r)
 
     time_format(end * (wall_ns)NS_PER_S, text);
     if (end != 0 && left < (end - seconds(r->cert_start)) / 8)
-        report(c, FINDING_CERTIFICATE_EXPIRES, left > 0 ? SEVERITY_WARNING : SEVERITY_ERROR,
-               "check its clock and its connection to the managers; its log has the cause",
+        REPORT(c, left > 0 ? FINDING_CERTIFICATE_EXPIRES : FINDING_CERTIFICATE_EXPIRED,
                "its certificate was not renewed and %s at %s", left > 0 ? "expires" : "expired",
                text);
     if (!str_is_empty(r->duplicate))
-        report(c, FINDING_DUPLICATE_IDENTITY, SEVERITY_ERROR,
-               "on the copy, stop the daemon and move its state directory away, then join it as a "
-               "new node",
+        REPORT(c, FINDING_DUPLICATE_IDENTITY,
                "another daemon at %s has the same identity, as on a cloned machine", r->duplicate);
 }
 
@@ -179,18 +159,13 @@ static void check_https(struct checkup *c, const struct node_report *r)
         }
     }
     if (missing != NULL)
-        report(
-            c, FINDING_HTTPS_MISSING, SEVERITY_WARNING,
-            "`shoal https ls` lists all names, and `shoal service logs shoal-https` has the cause",
-            "its HTTPS proxy has no certificate for %s%s", missing->host,
-            missing_count > 1 ? " and others" : "");
+        REPORT(c, FINDING_HTTPS_MISSING, "its HTTPS proxy has no certificate for %s%s",
+               missing->host, missing_count > 1 ? " and others" : "");
     if (ending == NULL)
         return;
     is_over = ending->end <= r->time;
     time_format(seconds(ending->end) * (wall_ns)NS_PER_S, text);
-    report(c, FINDING_HTTPS_EXPIRES, is_over ? SEVERITY_ERROR : SEVERITY_WARNING,
-           "renew your own certificate with `shoal secret update`; for one by ACME, `shoal service "
-           "logs shoal-https` has the cause",
+    REPORT(c, is_over ? FINDING_HTTPS_EXPIRED : FINDING_HTTPS_EXPIRES,
            "the certificate of %s, issued by %s, %s at %s%s", ending->host,
            str_or_empty(ending->issuer), is_over ? "expired" : "expires", text,
            ending_count > 1 ? "; `shoal https ls` lists others" : "");
@@ -199,19 +174,14 @@ static void check_https(struct checkup *c, const struct node_report *r)
 static void check_host(struct checkup *c, const struct node_report *r)
 {
     if (!str_is_empty(r->foreign_addr))
-        report(c, FINDING_FOREIGN_ADDRESS, SEVERITY_NOTE,
-               "unless it is behind NAT, set advertise in its /etc/shoal/daemon.conf to its "
-               "current address, and restart its daemon",
-               "it advertises %s, which none of its interfaces has", r->foreign_addr);
+        REPORT(c, FINDING_FOREIGN_ADDRESS, "it advertises %s, which none of its interfaces has",
+               r->foreign_addr);
     if (!str_is_empty(r->firewall_error))
-        report(c, FINDING_FIREWALL, SEVERITY_ERROR,
-               "correct the host's firewall; the daemon keeps retrying",
-               "cannot set the rules for containers' traffic: %s", r->firewall_error);
+        REPORT(c, FINDING_FIREWALL, "cannot set the rules for containers' traffic: %s",
+               r->firewall_error);
     if (r->lacks_manager && c->has_leader)
-        report(
-            c, FINDING_NO_MANAGER, SEVERITY_ERROR,
-            "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377)",
-            "it has no connection to a leader, so its tasks are not updated");
+        REPORT(c, FINDING_NO_MANAGER, "%s",
+               "it has no connection to a leader, so its tasks are not updated");
 }
 
 /* NULL: that node has not answered. */
@@ -232,14 +202,12 @@ static void check_ports(struct checkup *c, const struct node_report *r)
     const struct node_probe *peer = NULL;
 
     if (!str_is_empty(r->silent_addr))
-        report(c, FINDING_GOSSIP_BLOCKED, SEVERITY_WARNING,
-               "allow that UDP port between all nodes, and check that no other program uses it",
-               "no packets for failure detection arrive at %s", r->silent_addr);
+        REPORT(c, FINDING_GOSSIP_BLOCKED, "no packets for failure detection arrive at %s",
+               r->silent_addr);
     for (size_t i = 0; i < r->peers_down.count && peer == NULL; i++)
         peer = answer_of(c->survey, r->peers_down.items[i]);
     if (peer != NULL) /* only earlier versions list them, idle ones too: so it is no error */
-        report(c, FINDING_TRAFFIC_BLOCKED, SEVERITY_WARNING,
-               "allow that UDP port between all nodes",
+        REPORT(c, FINDING_TRAFFIC_BLOCKED,
                "its containers cannot reach those of %s over port %" PRIu32, name_of(peer),
                r->data_port);
 }
@@ -257,54 +225,34 @@ static void check_paths(struct checkup *c, const struct node_report *r)
     const struct node_path *none = first_path(r, ROUTE_NONE), *tcp = first_path(r, ROUTE_TCP);
 
     if (none != NULL && c->has_leader &&
-        finding_find(c->out, FINDING_TRAFFIC_BLOCKED, &c->probe->node) == NULL)
-        report(c, FINDING_TRAFFIC_BLOCKED, SEVERITY_ERROR, NO_PATH_REMEDY,
-               "its containers cannot reach those of %s", none->name);
+        finding_find(c->out, FINDING_NO_PATH, &c->probe->node) == NULL)
+        REPORT(c, FINDING_NO_PATH, "its containers cannot reach those of %s", none->name);
     if (tcp != NULL)
-        report(c, FINDING_TRAFFIC_OVER_TCP, SEVERITY_NOTE,
-               "allow UDP to port 2377 or to the data port; `shoal node paths` lists all pairs",
+        REPORT(c, FINDING_TRAFFIC_OVER_TCP,
                "its containers reach those of %s only over TCP, which is slower", tcp->name);
     if (!str_is_empty(r->relayed_manager))
-        report(c, FINDING_MANAGER_RELAYED, SEVERITY_WARNING,
-               "allow TCP to port 2377 between all managers",
+        REPORT(c, FINDING_MANAGER_RELAYED,
                "its link to the manager %s passes through a third manager, and fails with that one",
                r->relayed_manager);
 }
 
-/* With the slash, because a stack would put its name before the source's full name. */
-static void refusal_remedy(const struct refused_source *s, char *out, size_t len)
-{
-    struct ip_addr addr;
-
-    if (ip_parse(slice_of_str(str_or_empty(s->source)), &addr) == 0)
-        (void)snprintf(out, len,
-                       "rules can name only services: if that client needs the port, "
-                       "run it as a service on the same network");
-    else
-        (void)snprintf(out, len,
-                       "if it needs the port: `shoal service update --allow-add /%s:%" PRIu32
-                       "/%s %s`; the network of a proxy with --isolate stays closed",
-                       str_or_empty(s->source), s->port, str_or_empty(s->protocol),
-                       str_or_empty(s->service));
-}
-
-/* Only notes: refusing is what rules are for. */
 static void check_refused(struct checkup *c, const struct node_report *r)
 {
     for (size_t i = 0; i < r->refused.count; i++) {
         const struct refused_source *s = &r->refused.items[i];
-        char remedy[512];
+        const char *source = str_or_empty(s->source), *protocol = str_or_empty(s->protocol);
+        bool is_address = ip_parse(slice_of_str(source), &(struct ip_addr){ 0 }) == 0;
+        char port[16];
 
-        refusal_remedy(s, remedy, sizeof(remedy));
-        report(c, FINDING_REFUSED_BY_RULES, SEVERITY_NOTE, remedy,
-               "service %s %s %s on port %" PRIu32 "/%s, %" PRIu64 " time%s",
-               str_or_empty(s->service), s->is_audit ? "would have refused" : "has refused",
-               str_or_empty(s->source), s->port, str_or_empty(s->protocol), s->count,
-               s->count == 1 ? "" : "s");
+        (void)snprintf(port, sizeof(port), "%" PRIu32, s->port);
+        REPORT_WITH(c, is_address ? FINDING_REFUSED_ADDRESS : FINDING_REFUSED_BY_RULES,
+                    PARTICULARS(source, port, protocol, str_or_empty(s->service)),
+                    "service %s %s %s on port %s/%s, %" PRIu64 " time%s", str_or_empty(s->service),
+                    s->is_audit ? "would have refused" : "has refused", source, port, protocol,
+                    s->count, s->count == 1 ? "" : "s");
     }
     if (r->refused.count == REPORT_REFUSED_MAX)
-        report(c, FINDING_REFUSED_BY_RULES, SEVERITY_NOTE,
-               "add the rules that are needed, and look again",
+        REPORT(c, FINDING_MANY_REFUSED,
                "it reports only the %d most frequent refusals, and may have more",
                REPORT_REFUSED_MAX);
 }
@@ -315,10 +263,9 @@ static void check_port_conflicts(struct checkup *c, const struct node_report *r)
         const struct port_conflict *p = &r->ports.items[i];
         char text[PORT_CONFLICT_TEXT_MAX], remedy[PORT_CONFLICT_TEXT_MAX];
 
-        report(c, FINDING_PORT_CONFLICT,
-               port_conflict_is_served(p) ? SEVERITY_NOTE : SEVERITY_WARNING,
-               port_conflict_remedy(p, remedy), "service %s: %s", str_or_empty(p->service),
-               port_conflict_text(p, text));
+        REPORT_WITH(c, port_conflict_is_served(p) ? FINDING_PORT_SHARED : FINDING_PORT_CONFLICT,
+                    PARTICULARS(port_conflict_remedy(p, remedy)), "service %s: %s",
+                    str_or_empty(p->service), port_conflict_text(p, text));
     }
 }
 
@@ -335,9 +282,7 @@ static void check_answer(struct checkup *c, const struct node_probe *p)
     check_refused(c, r);
     check_port_conflicts(c, r);
     if (r->applied > 0 && p->applied > r->applied && p->applied - r->applied > LOG_LAG_MAX)
-        report(c, FINDING_LOG_LAGS, SEVERITY_WARNING,
-               "if this lasts, check its disk and its connection to the leader",
-               "its copy of the cluster's log is %" PRIu64 " entries behind",
+        REPORT(c, FINDING_LOG_LAGS, "its copy of the cluster's log is %" PRIu64 " entries behind",
                p->applied - r->applied);
 }
 
@@ -346,10 +291,7 @@ static void check_silence(struct checkup *c, const struct node_probe *p)
     if (!c->has_leader && c->out->nodes_ready > 0)
         c->out->nodes_ready--; /* only a leader marks nodes as down */
     if (finding_find(c->out, FINDING_MANAGER_UNREACHABLE, &p->node) == NULL)
-        report(
-            c, FINDING_NO_REPORT, SEVERITY_WARNING,
-            "check that its daemon runs, and allow TCP to its port (default 2377) from all nodes",
-            "it does not answer this manager");
+        REPORT(c, FINDING_NO_REPORT, "%s", "it does not answer this manager");
 }
 
 int survey_check(const struct survey *survey, struct cluster_health *out)
@@ -368,7 +310,7 @@ int survey_check(const struct survey *survey, struct cluster_health *out)
             check_silence(&c, c.probe);
             break;
         case PROBE_UNSUPPORTED:
-            report(&c, FINDING_VERSIONS_DIFFER, SEVERITY_NOTE, "finish the upgrade",
+            REPORT(&c, FINDING_EARLY_BUILD, "%s",
                    "it runs an early build of 0.1.0, which does not report its health");
             break;
         case PROBE_ANSWERED:
@@ -378,5 +320,5 @@ int survey_check(const struct survey *survey, struct cluster_health *out)
             break;
         }
     }
-    return c.rc;
+    return out->err;
 }

@@ -4,14 +4,10 @@
 
 #include "node/control/explain/health.h"
 
-/* Data that is lost, other nodes' volumes with the name of a claim, and copies that were kept.  -ENOMEM */
-NODISCARD int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out);
-
 /* What standby copies and moves of a lost volume have left on nodes that are up, each after "; "; else "". */
 #define KEPT_TEXT_MAX 1024
 void volume_kept_text(const struct store *s, const struct volume *v, char out[KEPT_TEXT_MAX]);
 
 bool node_holds_volumes(const struct store *s, const struct id *node);
-NODISCARD int health_check_backups(const struct store *s, wall_ns now, struct cluster_health *out);
 
 #endif /* NODE_CONTROL_EXPLAIN_VOLUMES_H */

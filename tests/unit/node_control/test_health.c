@@ -23,12 +23,9 @@ static struct cluster_health check(struct world *w)
     return health;
 }
 
-static const struct finding *find(const struct cluster_health *health, enum finding_code code)
+static const struct finding *find(const struct cluster_health *health, enum finding_kind code)
 {
-    for (size_t i = 0; i < health->findings.count; i++)
-        if (health->findings.items[i].code == code)
-            return &health->findings.items[i];
-    return NULL;
+    return finding_find(health, code, NULL);
 }
 
 TEST(test_a_cluster_that_works_has_no_findings)

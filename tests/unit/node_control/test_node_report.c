@@ -5,7 +5,7 @@
 #include "tests/support/unit.h"
 
 #define AT(s) ((wall_ns)(1800000000 + (s)) * (wall_ns)NS_PER_S)
-#define NONE  FINDING_OTHER
+#define NONE  FINDING_LOCKED /* no report of a node leads to it */
 
 static struct node_probe answered(struct node_report report)
 {
@@ -18,16 +18,17 @@ static struct node_probe answered(struct node_report report)
                                 .applied = 1000 };
 }
 
-/* The code of the only finding. */
-static enum finding_code finding_of(struct node_probe *probes, size_t count)
+/* The row of the only finding. */
+static enum finding_kind finding_of(struct node_probe *probes, size_t count)
 {
     struct cluster_health health = { 0 };
-    enum finding_code code = NONE;
+    enum finding_kind code = NONE;
 
     assert_int_equal(survey_check(&(struct survey){ { probes, count } }, &health), 0);
     assert_in_range(health.findings.count, 0, 1);
     if (health.findings.count == 1) {
-        code = health.findings.items[0].code;
+        code = health.findings.items[0].kind;
+        assert_int_not_equal(code, NONE);
         assert_false(str_is_empty(health.findings.items[0].remedy));
     }
     fields_deinit(&cluster_health_type, &health);
@@ -43,7 +44,7 @@ TEST(test_each_fault_has_one_finding)
     static struct refused_source refused = { .service = text, .count = UINT64_MAX };
     static const struct {
         struct node_report report;
-        enum finding_code code;
+        enum finding_kind code;
     } rows[] = {
         { { .time = AT(5) }, NONE }, /* the answer took 3 s */
         { { .time = AT(6) }, FINDING_CLOCK_DIFFERS },
@@ -56,7 +57,7 @@ TEST(test_each_fault_has_one_finding)
         { { .lacks_inodes = true }, FINDING_DISK_FULL },
         { { .cert_start = AT(-700), .cert_end = AT(100) }, NONE },
         { { .cert_start = AT(-701), .cert_end = AT(99) }, FINDING_CERTIFICATE_EXPIRES },
-        { { .cert_start = INT64_MAX, .cert_end = INT64_MIN }, FINDING_CERTIFICATE_EXPIRES },
+        { { .cert_start = INT64_MAX, .cert_end = INT64_MIN }, FINDING_CERTIFICATE_EXPIRED },
         { { .applied = 2000 }, NONE },
         { { .applied = 900 }, NONE },
         { { .applied = 899 }, FINDING_LOG_LAGS },
@@ -65,7 +66,7 @@ TEST(test_each_fault_has_one_finding)
         { { .duplicate = text }, FINDING_DUPLICATE_IDENTITY },
         { { .foreign_addr = text }, FINDING_FOREIGN_ADDRESS },
         { { .firewall_error = text }, FINDING_FIREWALL },
-        { { .paths = { &paths[0], 1 } }, FINDING_TRAFFIC_BLOCKED },
+        { { .paths = { &paths[0], 1 } }, FINDING_NO_PATH },
         { { .paths = { &paths[1], 1 } }, FINDING_TRAFFIC_OVER_TCP },
         { { .paths = { &paths[2], 1 } }, NONE },
     };
@@ -138,10 +139,8 @@ TEST(test_consequences_of_a_lost_majority_are_not_repeated)
                                    { .node = { "b" } } };
     struct cluster_health h = { .nodes_ready = 2 };
 
-    assert_int_equal(finding_add(&h, FINDING_NO_LEADER, SEVERITY_ERROR, NULL, "m", "r"), 0);
-    assert_int_equal(
-        finding_add(&h, FINDING_MANAGER_UNREACHABLE, SEVERITY_WARNING, &probes[1].node, "m", "r"),
-        0);
+    finding_add(&h, FINDING_NO_LEADER, NULL, "m");
+    finding_add(&h, FINDING_MANAGER_UNREACHABLE, &probes[1].node, "m");
     assert_int_equal(survey_check(&(struct survey){ { probes, 2 } }, &h), 0);
     assert_int_equal(h.findings.count, 2);
     assert_int_equal(h.nodes_ready, 1);
@@ -152,10 +151,10 @@ TEST(test_a_certificate_of_the_proxy_is_reported_when_it_is_missing_or_ends)
 {
     static const struct {
         wall_ns start, end;
-        enum finding_code code;
+        enum finding_kind code;
     } rows[] = { { AT(-700), AT(100), NONE },
                  { AT(-701), AT(99), FINDING_HTTPS_EXPIRES },
-                 { AT(-800), AT(-1), FINDING_HTTPS_EXPIRES },
+                 { AT(-800), AT(-1), FINDING_HTTPS_EXPIRED },
                  { 0, 0, FINDING_HTTPS_MISSING } };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -174,11 +173,12 @@ TEST(test_many_warnings_do_not_hide_an_error)
     struct cluster_health h = { 0 };
 
     for (size_t i = 0; i <= HEALTH_FINDINGS_MAX; i++)
-        assert_int_equal(finding_add(&h, FINDING_OTHER, SEVERITY_WARNING, NULL, "m", "r"), 0);
-    assert_int_equal(finding_add(&h, FINDING_DISK_FULL, SEVERITY_ERROR, NULL, "m", "r"), 0);
+        finding_add(&h, FINDING_NODE_DOWN, NULL, "m");
+    finding_add(&h, FINDING_DISK_FULL, NULL, "m");
     assert_non_null(finding_find(&h, FINDING_DISK_FULL, NULL));
     assert_int_equal(h.findings.count, HEALTH_FINDINGS_MAX);
     assert_int_equal(h.findings_left_out, 2);
+    assert_int_equal(h.err, 0);
     fields_deinit(&cluster_health_type, &h);
 }
 

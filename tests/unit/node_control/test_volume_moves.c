@@ -528,15 +528,17 @@ static void test_a_removed_volume_holds_its_name_only_for_a_while(UNUSED void **
     world_deinit(&l->w);
 }
 
-static bool doctor_advises(const struct lab *l, enum finding_code code, const char *text)
+static bool doctor_advises(const struct lab *l, enum finding_kind code, const char *text)
 {
     struct cluster_health health = { 0 };
     bool is_found = false;
 
     assert_int_equal(health_check_volumes(l->w.store, l->w.now.wall, &health), 0);
     for (size_t i = 0; i < health.findings.count; i++)
-        is_found = is_found || (health.findings.items[i].code == code &&
-                                strstr(health.findings.items[i].remedy, text) != NULL);
+        is_found =
+            is_found || (strcmp(enum_text(&finding_kind_names, (int)health.findings.items[i].kind),
+                                enum_text(&finding_kind_names, (int)code)) == 0 &&
+                         strstr(health.findings.items[i].remedy, text) != NULL);
     fields_deinit(&cluster_health_type, &health);
     return is_found;
 }

@@ -100,7 +100,7 @@ static enum reachability is_reachable(UNUSED void *ctx, UNUSED const struct id *
     return REACHABILITY_REACHABLE;
 }
 
-static void assert_finding(struct world *w, enum finding_code code, size_t node, const char *name)
+static void assert_finding(struct world *w, enum finding_kind code, size_t node, const char *name)
 {
     struct cluster_health health;
     const struct finding *f;

@@ -1,0 +1,128 @@
+/* The table of findings, and the page of the manual that is made from it. */
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/utf8.h"
+#include "node/control/explain/health.h"
+#include "tests/support/unit.h"
+
+#define PAGE SOURCE_DIR "/docs/reference/findings.md"
+#define MARK "<!-- The rest is made from node/control/explain/findings.h. -->\n"
+
+#define ROW_OF(constant, code, severity, sentence, remedy) { code, severity, sentence, remedy },
+
+static const struct row {
+    const char *code;
+    enum finding_severity severity;
+    const char *sentence, *remedy;
+} rows[] = { FINDING_TABLE(ROW_OF) };
+
+static void put_table(struct buf *page)
+{
+    buf_put_str(page, "\n| code | severity | meaning | way out |\n|---|---|---|---|\n");
+    for (const struct row *r = rows; r < rows + ARRAY_LEN(rows); r++) {
+        buf_putf(page, "| `%s` | %s | %s | ", r->code,
+                 enum_text(&finding_severity_names, (int)r->severity), r->sentence);
+        for (const char *c = r->remedy; *c != '\0'; c++)
+            if (*c != '{' && *c != '}')
+                buf_put(page, c, 1);
+        buf_put_str(page, " |\n");
+    }
+}
+
+TEST(test_the_manual_has_the_table)
+{
+    static char text[64 * 1024];
+    FILE *f = fopen(PAGE, "r");
+    struct buf page;
+
+    assert_non_null(f);
+    assert_in_range(fread(text, 1, sizeof(text) - 1, f), 1, sizeof(text) - 2);
+    assert_int_equal(fclose(f), 0);
+    assert_non_null(strstr(text, MARK));
+    buf_init(&page, sizeof(text));
+    buf_put(&page, text, (size_t)(strstr(text, MARK) - text) + strlen(MARK));
+    put_table(&page);
+    assert_int_equal(page.error, 0);
+    if (getenv("REWRITE") != NULL) {
+        f = fopen(PAGE, "w");
+        assert_non_null(f);
+        assert_int_equal(fwrite(page.ptr, 1, page.len, f), page.len);
+        assert_int_equal(fclose(f), 0);
+    } else if (!slice_equal(slice_of(page.ptr, page.len), slice_of_str(text))) {
+        fail_msg("%s differs from the table; run this test with REWRITE=1", PAGE);
+    }
+    buf_deinit(&page);
+}
+
+TEST(test_each_row_gives_its_code_its_severity_and_a_whole_way_out)
+{
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct cluster_health h = { .is_healthy = true };
+        json_auto_t *json = NULL;
+        const char *code, *remedy, *severity;
+
+        finding_add_with(&h, (enum finding_kind)i, NULL, PARTICULARS("a", "b", "c", "d"), "m");
+        assert_int_equal(h.is_healthy, rows[i].severity != SEVERITY_ERROR);
+        assert_int_equal(fields_to_json(&cluster_health_type, &h, FIELDS_JSON_PLAIN, &json), 0);
+        assert_int_equal(json_unpack(json, "{s:[{s:s,s:s,s:s}]}", "Findings", "Code", &code,
+                                     "Severity", &severity, "Remedy", &remedy),
+                         0);
+        assert_string_equal(code, rows[i].code);
+        assert_string_equal(severity, enum_text(&finding_severity_names, (int)rows[i].severity));
+        assert_false(str_is_empty(remedy));
+        assert_null(strpbrk(remedy, "{}"));
+        fields_deinit(&cluster_health_type, &h);
+    }
+}
+
+TEST(test_particulars_fill_the_way_out_in_order_and_stay_text)
+{
+    struct cluster_health h = { 0 };
+
+    finding_add_with(&h, FINDING_VOLUME_COPY, NULL, PARTICULARS("{NODE}%s", "h1"), "m");
+    assert_string_equal(h.findings.items[0].remedy,
+                        "save what you need from it, then run `shoal volume rm {NODE}%s` on h1");
+    fields_deinit(&cluster_health_type, &h);
+}
+
+TEST(test_texts_that_are_too_long_are_cut_and_stay_valid)
+{
+    static char text[2 * OBJECT_TEXT_LEN_MAX + 1];
+    struct cluster_health h = { 0 };
+
+    for (size_t i = 0; i + 1 < sizeof(text); i++)
+        text[i] = "\xc3\xa4"[i % 2];
+    finding_add_with(&h, FINDING_VOLUME_DOWN, NULL, PARTICULARS(text, text, text), "%s", text);
+    assert_int_equal(strlen(h.findings.items[0].message), OBJECT_TEXT_LEN_MAX - 1);
+    assert_int_equal(strlen(h.findings.items[0].remedy), OBJECT_TEXT_LEN_MAX - 1);
+    assert_true(utf8_is_valid(slice_of_str(h.findings.items[0].message)));
+    assert_true(utf8_is_valid(slice_of_str(h.findings.items[0].remedy)));
+    fields_deinit(&cluster_health_type, &h);
+}
+
+TEST(test_a_finding_is_found_by_any_row_of_its_code)
+{
+    struct cluster_health h = { 0 };
+
+    finding_add(&h, FINDING_EXCLUDED, NULL, "m");
+    assert_non_null(finding_find(&h, FINDING_NO_LEADER, NULL));
+    assert_null(finding_find(&h, FINDING_NO_MANAGER, NULL));
+    fields_deinit(&cluster_health_type, &h);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_manual_has_the_table),
+        cmocka_unit_test(test_each_row_gives_its_code_its_severity_and_a_whole_way_out),
+        cmocka_unit_test(test_particulars_fill_the_way_out_in_order_and_stay_text),
+        cmocka_unit_test(test_texts_that_are_too_long_are_cut_and_stay_valid),
+        cmocka_unit_test(test_a_finding_is_found_by_any_row_of_its_code),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

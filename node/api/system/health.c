@@ -35,11 +35,10 @@ int health_probe_self(const struct request *r, struct survey *survey)
 
 static int add_no_leader(struct cluster_health *out)
 {
-    return finding_add(out, FINDING_NO_LEADER, SEVERITY_ERROR, NULL,
-                       "this manager is not in sync with a leader: it accepts no changes, and what "
-                       "it shows may be outdated",
-                       "bring more than half of the managers back; if they are lost for good, run "
-                       "`shoal recover`");
+    finding_add(out, FINDING_NO_LEADER, NULL,
+                "this manager is not in sync with a leader: it accepts no changes, and what "
+                "it shows may be outdated");
+    return out->err;
 }
 
 static bool lacks_leader(const struct api_status *status)
@@ -53,12 +52,12 @@ static int check_membership(const struct request *r, struct cluster_health *out)
 
     request_status(r, &status);
     if (status.membership == API_LOCKED)
-        return finding_add(out, FINDING_NOT_ACTIVE, SEVERITY_ERROR, NULL, "this manager is locked",
-                           "run `shoal unlock`");
-    if (status.membership == API_ERROR)
-        return finding_add(out, FINDING_NOT_ACTIVE, SEVERITY_ERROR, NULL, status.error,
-                           "correct that, and restart the daemon");
-    return lacks_leader(&status) ? add_no_leader(out) : 0;
+        finding_add(out, FINDING_LOCKED, NULL, "this manager is locked");
+    else if (status.membership == API_ERROR)
+        finding_add(out, FINDING_NOT_ACTIVE, NULL, "%s", status.error);
+    else if (lacks_leader(&status))
+        return add_no_leader(out);
+    return out->err;
 }
 
 /* The first probe is this node's. */
@@ -73,11 +72,10 @@ static bool is_excluded(const struct request *r, const struct survey *survey)
 
 static int add_excluded(struct cluster_health *out)
 {
-    return finding_add(
-        out, FINDING_NO_LEADER, SEVERITY_ERROR, NULL,
-        "the other managers refuse this node: it accepts no changes, and what it shows is outdated",
-        "if `shoal node ls` on one of them does not list it, it was removed: run "
-        "`shoal leave --force` here, and join again");
+    finding_add(out, FINDING_EXCLUDED, NULL,
+                "the other managers refuse this node: it accepts no changes, and what it shows is "
+                "outdated");
+    return out->err;
 }
 
 int health_collect(const struct request *r, const struct survey *survey, struct cluster_health *out)
@@ -99,14 +97,10 @@ int health_collect(const struct request *r, const struct survey *survey, struct 
 /* Why this node cannot do its work; NULL: it can. */
 static const struct finding *outage_of(const struct cluster_health *health)
 {
-    for (size_t i = 0; i < health->findings.count; i++) {
-        const struct finding *f = &health->findings.items[i];
+    const struct finding *f = finding_find(health, FINDING_NOT_ACTIVE, NULL);
 
-        if (f->code == FINDING_NOT_ACTIVE || f->code == FINDING_NO_LEADER ||
-            f->code == FINDING_NO_MANAGER)
-            return f;
-    }
-    return NULL;
+    f = f != NULL ? f : finding_find(health, FINDING_NO_LEADER, NULL);
+    return f != NULL ? f : finding_find(health, FINDING_NO_MANAGER, NULL);
 }
 
 /* --- This node */

@@ -16,7 +16,6 @@ void explain_rules(struct explainer *e)
     while (e->out->reasons.count < count_max && allow_next(&at, &rule, &ignored) > 0) {
         const struct service *source;
         char text[ALLOW_RULE_TEXT_MAX];
-        struct why_reason *r;
 
         (void)allow_format(&rule, text);
         if (!allow_resolve(&rule, labels))
@@ -24,11 +23,8 @@ void explain_rules(struct explainer *e)
         source = object_service(store_find_name(e->p.store, OBJECT_SERVICE, rule.source));
         if (source != NULL && allow_share_network(&source->spec.task, &e->s->spec.task))
             continue;
-        r = explain_service_reason(e, WHY_UNUSED_RULE);
-        if (r == NULL)
-            return;
-        explain_text(e, &r->message, "the rule %s has no effect: the service %s %s", text,
-                     rule.source,
-                     source == NULL ? "does not exist" : "shares no network with this one");
+        explain_reason(e, WHY_UNUSED_RULE, "the rule %s has no effect: the service %s %s", text,
+                       rule.source,
+                       source == NULL ? "does not exist" : "shares no network with this one");
     }
 }

@@ -77,10 +77,11 @@ struct why_reason *explain_service_reason(struct explainer *e, enum why_code cod
 {
     struct why_reason *r = LIST_ADD(&e->out->reasons);
 
-    if (r == NULL)
+    if (r == NULL) {
         e->p.err = -ENOMEM;
-    else
-        r->code = code;
+        r = &e->spare;
+    }
+    r->code = code;
     return r;
 }
 
@@ -451,17 +452,6 @@ static bool has_completed(struct explainer *e, const struct task *t)
            !update_is_dirty(e->s, t, plan_get_node(&e->p, &t->node_id));
 }
 
-static void note_completed(struct explainer *e, size_t count)
-{
-    struct why_reason *r = count == 0 ? NULL : explain_service_reason(e, WHY_COMPLETED);
-
-    if (r != NULL)
-        explain_text(e, &r->message,
-                     "%zu task%s ended with exit status 0; the restart condition is %s", count,
-                     count == 1 ? "" : "s",
-                     enum_text(&restart_condition_names, (int)e->s->spec.task.restart->condition));
-}
-
 static void add_slot(struct explainer *e, const struct subject *of)
 {
     struct why_reason *r;
@@ -525,7 +515,11 @@ static void explain_slots(struct explainer *e, const struct slots *slots)
             add_slot(e, &of);
         begin = end;
     }
-    note_completed(e, completed);
+    if (completed > 0)
+        explain_reason(
+            e, WHY_COMPLETED, "%zu task%s ended with exit status 0; the restart condition is %s",
+            completed, completed == 1 ? "" : "s",
+            enum_text(&restart_condition_names, (int)e->s->spec.task.restart->condition));
 }
 
 /* --- The service */
@@ -545,24 +539,17 @@ static void explain_replicas(struct explainer *e, const struct slots *slots)
     const struct replicated *mode = e->s->spec.mode.replicated;
     uint64_t wanted = mode == NULL || mode->replicas == NULL ? 1 : *mode->replicas;
     uint64_t live = count_live(slots);
-    struct why_reason *r;
 
     if (service_is_global(&e->s->spec) || service_is_job(&e->s->spec))
         return;
-    if (wanted == 0) {
-        r = explain_service_reason(e, WHY_SCALED_TO_ZERO);
-        if (r != NULL)
-            explain_text(e, &r->message, "the service is scaled to 0 tasks");
-    }
+    if (wanted == 0)
+        explain_reason(e, WHY_SCALED_TO_ZERO, "the service is scaled to 0 tasks");
     if (canary_is_active(e->s))
         wanted += canary_count(&e->s->spec);
-    if (live == wanted)
-        return;
-    r = explain_service_reason(e, WHY_WAITS_FOR_MANAGERS);
-    if (r != NULL)
-        explain_text(e, &r->message,
-                     "%" PRIu64 " tasks wanted, %" PRIu64 " exist; waiting for the leader", wanted,
-                     live);
+    if (live != wanted)
+        explain_reason(e, WHY_WAITS_FOR_MANAGERS,
+                       "%" PRIu64 " tasks wanted, %" PRIu64 " exist; waiting for the leader",
+                       wanted, live);
 }
 
 /* A global service without a task: why each node is unsuitable. */
@@ -572,14 +559,10 @@ static void explain_no_slots(struct explainer *e, const struct slots *slots)
                           .spec = e->s->spec.task, /* borrowed, like the others */
                           .labels = e->s->spec.labels,
                           .ports = e->s->endpoint.ports };
-    struct why_reason *r;
 
-    if (!service_is_global(&e->s->spec) || count_live(slots) > 0 ||
-        periodic_is_waiting(&e->p, e->s))
-        return;
-    r = explain_service_reason(e, WHY_NO_SUITABLE_NODE);
-    if (r != NULL)
-        explain_placement(e, r, &probe);
+    if (service_is_global(&e->s->spec) && count_live(slots) == 0 &&
+        !periodic_is_waiting(&e->p, e->s))
+        explain_placement(e, explain_service_reason(e, WHY_NO_SUITABLE_NODE), &probe);
 }
 
 static void explain_stopping(struct explainer *e)
@@ -596,9 +579,9 @@ static void explain_stopping(struct explainer *e)
         first = first == NULL ? t : first;
         count++;
     }
-    r = count == 0 ? NULL : explain_service_reason(e, WHY_STOPPING);
-    if (r == NULL)
+    if (first == NULL)
         return;
+    r = explain_service_reason(e, WHY_STOPPING);
     r->task_id = first->id;
     r->node_id = first->node_id;
     explain_text(e, &r->node, "%s", explain_node_name(plan_get_node(&e->p, &first->node_id)));
@@ -663,6 +646,7 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
     work_end();
     rc = e.p.err;
     plan_deinit(&e.p);
+    fields_deinit(&why_reason_type, &e.spare);
     if (rc < 0)
         fields_deinit(&service_why_type, &why);
     else

@@ -13,6 +13,7 @@ struct explainer {
     struct schedule *schedule; /* made when first needed */
     struct tasks_view tasks;   /* of the service, by slot */
     struct service_why *out;
+    struct why_reason spare; /* written in place of a reason for which memory was lacking */
     size_t misplaced; /* 1 + index in out->slots of the last without a suitable node; 0: none */
 };
 
@@ -50,7 +51,11 @@ bool explain_problem_concerns(const struct service_problem *p, const struct serv
 /* full_socket.c: adds a finding if a container of the service mounts the daemon's socket. */
 void health_check_full_socket(const struct service *s, struct cluster_health *out);
 
-/* Adds a reason that concerns the service; NULL: out of memory. */
+/* Adds a reason that concerns the service. Never NULL: without memory it sets p.err and returns `spare`. */
 struct why_reason *explain_service_reason(struct explainer *e, enum why_code code);
+
+/* Adds such a reason that has only a message. */
+#define explain_reason(e, code, ...) \
+    explain_text(e, &explain_service_reason(e, code)->message, __VA_ARGS__)
 
 #endif /* NODE_CONTROL_EXPLAIN_IMPL_H */

@@ -29,11 +29,12 @@ static bool is_said(const struct explainer *e, enum why_code code, const struct 
 static void say(struct explainer *e, enum why_code code, const struct task *t,
                 const struct replacement *state, const char *why)
 {
-    struct why_reason *r = is_said(e, code, t) ? NULL : explain_service_reason(e, code);
+    struct why_reason *r;
     char left[DURATION_TEXT_MAX] = "";
 
-    if (r == NULL)
+    if (is_said(e, code, t))
         return;
+    r = explain_service_reason(e, code);
     r->slot = t->slot;
     r->task_id = t->id;
     r->node_id = t->node_id;

@@ -16,18 +16,11 @@
 
 /* --- Counting */
 
-static int64_t wanted_memory(const struct task *t)
+static struct resources reserved(const struct task *t)
 {
-    return t->spec.resources == NULL || t->spec.resources->reservations == NULL
-               ? 0
-               : t->spec.resources->reservations->memory_bytes;
-}
+    const struct resources *r = t->spec.resources == NULL ? NULL : t->spec.resources->reservations;
 
-static int64_t wanted_cpus(const struct task *t)
-{
-    return t->spec.resources == NULL || t->spec.resources->reservations == NULL
-               ? 0
-               : t->spec.resources->reservations->nano_cpus;
+    return r == NULL ? (struct resources){ 0 } : *r;
 }
 
 static enum why_filter_kind kind_of_unready(const struct node *n)
@@ -49,7 +42,7 @@ static enum why_filter_kind kind_of(const struct verdict *v, const struct task *
     case FILTER_RESOURCES:
         if (generic_pool_lacks(&v->generic, t) != NULL)
             return WHY_FILTER_GENERIC;
-        return wanted_memory(t) > v->memory_left ? WHY_FILTER_MEMORY : WHY_FILTER_CPU;
+        return reserved(t).memory_bytes > v->memory_left ? WHY_FILTER_MEMORY : WHY_FILTER_CPU;
     case FILTER_CONSTRAINT:
         return WHY_FILTER_CONSTRAINT;
     case FILTER_PLATFORM:
@@ -120,7 +113,7 @@ static void note_node(struct explainer *e, struct why_filter *f, const struct ve
     f->node_id = v->node->id;
     explain_text(e, &f->node, "%s", explain_node_name(v->node));
     if (f->kind == WHY_FILTER_MEMORY || f->kind == WHY_FILTER_CPU) {
-        f->wanted = f->kind == WHY_FILTER_MEMORY ? wanted_memory(t) : wanted_cpus(t);
+        f->wanted = f->kind == WHY_FILTER_MEMORY ? reserved(t).memory_bytes : reserved(t).nano_cpus;
         f->left = MAX(f->kind == WHY_FILTER_MEMORY ? v->memory_left : v->cpus_left, 0);
     } else if (f->kind == WHY_FILTER_GENERIC) {
         const struct generic_resource *wanted = generic_pool_lacks(&v->generic, t);

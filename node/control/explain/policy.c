@@ -11,13 +11,7 @@
 #define RUNS_SHOWN 5 /* `service inspect` has more */
 
 /* Only an older manager stores such labels. */
-static void explain_invalid(struct explainer *e, const struct fault *why)
-{
-    struct why_reason *r = explain_service_reason(e, WHY_OTHER);
-
-    if (r != NULL)
-        explain_text(e, &r->message, "%s; update the service", why->text);
-}
+#define INVALID_LABELS "%s; update the service"
 
 static const char *node_of(const struct explainer *e, const struct id *task)
 {
@@ -33,17 +27,14 @@ static void explain_moves(struct explainer *e, const struct slots *slots)
     for (size_t i = 0; i < slots->count; i++) {
         const struct slot *slot = &slots->items[i];
 
-        r = replace_state(&e->p, e->s, slot).cause == REPLACE_REBALANCE
-                ? explain_service_reason(e, WHY_REBALANCING)
-                : NULL;
-        if (r != NULL)
-            explain_text(e, &r->message,
-                         "moving task %" PRIu64 " from %s to %s to even out the spread",
-                         slot->number, node_of(e, &slot->older), node_of(e, &slot->live));
+        if (replace_state(&e->p, e->s, slot).cause == REPLACE_REBALANCE)
+            explain_reason(e, WHY_REBALANCING,
+                           "moving task %" PRIu64 " from %s to %s to even out the spread",
+                           slot->number, node_of(e, &slot->older), node_of(e, &slot->live));
     }
-    r = resumes > e->p.now.wall ? explain_service_reason(e, WHY_REBALANCING) : NULL;
-    if (r == NULL)
+    if (resumes <= e->p.now.wall)
         return;
+    r = explain_service_reason(e, WHY_REBALANCING);
     r->since = e->s->move_failed_at;
     r->until = resumes;
     explain_duration(resumes - e->p.now.wall, left);
@@ -59,8 +50,6 @@ static void explain_run(struct explainer *e, const struct job_run *run)
     bool active = run->state == RUN_ACTIVE;
     char took[DURATION_TEXT_MAX], skipped[80] = "";
 
-    if (r == NULL)
-        return;
     r->since = run->started_at;
     explain_duration((active ? e->p.now.wall : run->finished_at) - run->started_at, took);
     if (run->skipped > 0)
@@ -80,12 +69,12 @@ static void explain_schedule(struct explainer *e, const struct schedule_status *
     struct fault why;
 
     if (periodic_read(&e->s->spec, &when, &why) < 0) {
-        explain_invalid(e, &why);
+        explain_reason(e, WHY_OTHER, INVALID_LABELS, why.text);
         return;
     }
-    r = status->next_run == 0 ? NULL : explain_service_reason(e, WHY_SCHEDULED);
-    if (r == NULL)
+    if (status->next_run == 0)
         return;
+    r = explain_service_reason(e, WHY_SCHEDULED);
     if (zone.len == 0)
         zone = slice_of_str(str_or(str_map_get(&e->s->spec.labels, LABEL_TIME_ZONE), "UTC"));
     r->until = status->next_run;
@@ -104,12 +93,10 @@ static void explain_autoscale(struct explainer *e, const struct autoscale_status
     struct fault why;
 
     if (autoscale_read(&e->s->spec, &rule, &why) < 0) {
-        explain_invalid(e, &why);
+        explain_reason(e, WHY_OTHER, INVALID_LABELS, why.text);
         return;
     }
     r = explain_service_reason(e, WHY_AUTOSCALED);
-    if (r == NULL)
-        return;
     r->since = status->scaled_at;
     explain_text(
         e, &r->message, "%s; minimum %" PRIu64 ", maximum %" PRIu64 "%s%s",

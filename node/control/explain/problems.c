@@ -21,8 +21,6 @@ static void add_problem(struct explainer *e, const struct node *n, const struct 
     struct why_reason *r =
         explain_service_reason(e, p->is_set_aside ? WHY_SET_ASIDE : WHY_REFUSED_BY_NODE);
 
-    if (r == NULL)
-        return;
     r->node_id = n->id;
     explain_text(e, &r->node, "%s", explain_node_name(n));
     explain_text(e, &r->err, "%s", p->message);

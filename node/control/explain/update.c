@@ -24,62 +24,34 @@ static const struct task *failed_before(struct explainer *e, size_t *count)
     return newest;
 }
 
-static void note_cause(struct explainer *e, struct why_reason *r)
-{
-    size_t count;
-    const struct task *failed = failed_before(e, &count);
-    const char *err = failed == NULL ? NULL : failed->status.err;
-
-    if (r == NULL || failed == NULL)
-        return;
-    r->task_id = failed->id;
-    explain_text(e, &r->err, "%s", str_or_empty(err));
-}
-
-static void explain_progress(struct explainer *e, struct why_reason *r,
-                             const struct update_progress *at)
-{
-    if (r == NULL)
-        return;
-    r->since = e->s->update_status->started_at;
-    explain_text(e, &r->message,
-                 "%.*s: %zu of %zu tasks not updated yet; %zu updated task%s still being monitored",
-                 EXPLAIN_ERR(e->s->update_status->message), at->dirty, at->total, at->busy,
-                 at->busy == 1 ? "" : "s");
-}
-
-/* All tasks are replaced, but a failure of a new one still counts. */
-static void explain_monitored(struct explainer *e, struct why_reason *r,
-                              const struct update_progress *at)
-{
-    char left[DURATION_TEXT_MAX];
-
-    if (r == NULL)
-        return;
-    r->since = e->s->update_status->started_at;
-    r->until = at->settles_at;
-    explain_duration(at->settles_at - e->p.now.wall, left);
-    explain_text(e, &r->message,
-                 "all tasks are updated; a failure in the next %s still counts against the update",
-                 left);
-}
-
 static void explain_running(struct explainer *e, const struct slots *slots, enum why_code code)
 {
     struct update_progress at = update_measure(&e->p, e->s, slots);
+    /* All tasks are replaced, but a failure of a new one still counts. */
+    bool is_monitored = at.dirty == 0 && at.busy == 0 && at.settles_at > e->p.now.wall;
+    struct why_reason *r = explain_service_reason(e, is_monitored ? WHY_UPDATE_MONITORED : code);
+    char left[DURATION_TEXT_MAX];
 
-    if (at.dirty == 0 && at.busy == 0 && at.settles_at > e->p.now.wall)
-        explain_monitored(e, explain_service_reason(e, WHY_UPDATE_MONITORED), &at);
-    else
-        explain_progress(e, explain_service_reason(e, code), &at);
+    r->since = e->s->update_status->started_at;
+    if (!is_monitored) {
+        explain_text(
+            e, &r->message,
+            "%.*s: %zu of %zu tasks not updated yet; %zu updated task%s still being monitored",
+            EXPLAIN_ERR(e->s->update_status->message), at.dirty, at.total, at.busy,
+            at.busy == 1 ? "" : "s");
+        return;
+    }
+    r->until = at.settles_at;
+    explain_duration(at.settles_at - e->p.now.wall, left);
+    explain_text(e, &r->message,
+                 "all tasks are updated; a failure in the next %s still counts against the update",
+                 left);
 }
 
 static void explain_paused(struct explainer *e, enum why_code code, const char *what)
 {
     struct why_reason *r = explain_service_reason(e, code);
 
-    if (r == NULL)
-        return;
     r->since = e->s->update_status->completed_at;
     explain_text(e, &r->message, "the %s is paused (%.*s); update the service or roll it back",
                  what, EXPLAIN_ERR(e->s->update_status->message));
@@ -91,16 +63,16 @@ static void explain_rolled_back(struct explainer *e)
     const struct task *failed = failed_before(e, &count);
     struct why_reason *r = explain_service_reason(e, WHY_ROLLED_BACK);
 
-    if (r == NULL)
-        return;
     r->since = e->s->update_status->completed_at;
-    note_cause(e, r);
-    if (failed == NULL)
+    if (failed == NULL) {
         explain_text(e, &r->message, "the service was rolled back to its previous spec");
-    else
-        explain_text(e, &r->message,
-                     "the update was rolled back after %zu failed task%s; last error: %.*s", count,
-                     count == 1 ? "" : "s", EXPLAIN_ERR(str_or(failed->status.err, "none")));
+        return;
+    }
+    r->task_id = failed->id;
+    explain_text(e, &r->err, "%s", str_or_empty(failed->status.err));
+    explain_text(e, &r->message,
+                 "the update was rolled back after %zu failed task%s; last error: %.*s", count,
+                 count == 1 ? "" : "s", EXPLAIN_ERR(str_or(failed->status.err, "none")));
 }
 
 void explain_update(struct explainer *e, const struct slots *slots)

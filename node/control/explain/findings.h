@@ -170,6 +170,17 @@
       "The last deploy was rolled back.", \
       "the earlier revision runs; mend the cause and deploy again; see `shoal stack history " \
       "{STACK}`") \
+    F(FINDING_LABEL, "label_without_effect", SEVERITY_WARNING, \
+      "A `shoal.` label of any object is unknown or misplaced. At most 16 are listed.", \
+      "correct the label or remove it; docs/reference/labels.md lists all") \
+    /* Long operations */ \
+    F(FINDING_RUN_STOPPED, "operation_failed", SEVERITY_WARNING, \
+      "An upgrade or reboot has stopped or skipped nodes. This is shown for 7 days, until the " \
+      "next run, or until all nodes have that version.", \
+      "`shoal operation wait {ID}` shows an admin why; mend that, and run it for the other nodes") \
+    F(FINDING_OPERATION_FAILED, "operation_failed", SEVERITY_WARNING, \
+      "Another operation cannot finish, such as a drain that leaves a volume behind.", \
+      "mend the cause; `shoal operation wait {ID}` has the details") \
     /* Volumes */ \
     F(FINDING_VOLUME_DOWN, "volume_lost", SEVERITY_WARNING, \
       "A volume's node is down, and a copy or backup exists.", "{}bring the node back" TO_ABANDON) \

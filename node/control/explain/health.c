@@ -233,20 +233,6 @@ static void check_moves(struct checkup *c, const struct service_why *why)
                         "service %s: %s", why->name, why->reasons.items[i].message);
 }
 
-static void check_change(struct checkup *c, const struct service_why *why)
-{
-    bool needs_help = why->verdict == VERDICT_PAUSED || why->verdict == VERDICT_FAILED;
-
-    if (why->verdict == VERDICT_IN_PROGRESS || why->verdict == VERDICT_DONE)
-        return;
-    finding_add(c->out,
-                why->verdict == VERDICT_ON_HOLD ? FINDING_CHANGE_ON_HOLD
-                : needs_help                    ? FINDING_CHANGE_FAILED
-                                                : FINDING_CHANGE_UNDONE,
-                &why->service_id, "service %s: its last change %s: %s", why->name,
-                verdict_phrase(why->verdict), why->verdict_reason);
-}
-
 /* The rollback of a rotation brings back an earlier version, and later updates keep it. */
 static void check_data_versions(struct checkup *c, const struct service *s, unsigned kind)
 {
@@ -334,7 +320,6 @@ static void check_service(struct checkup *c, const struct service *s)
     }
     if (s->schedule != NULL)
         check_runs(c, s);
-    check_change(c, &why);
     health_check_full_socket(s, c->out);
     check_data_versions(c, s, OBJECT_SECRET);
     check_data_versions(c, s, OBJECT_CONFIG);
@@ -360,6 +345,7 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (!service->pending_delete && id_is_none(&service->checks))
             check_service(&c, service);
+    health_check_labels(s, &health);
     if (health_check_volumes(s, now, &health) == 0 && health_check_backups(s, now, &health) == 0 &&
         health_check_stacks(s, now, &health) == 0) {
         *out = health;

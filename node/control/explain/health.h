@@ -6,6 +6,7 @@
 #define NODE_CONTROL_EXPLAIN_HEALTH_H
 
 #include "node/control/explain/findings.h"
+#include "node/object/operation.h"
 #include "node/object/service.h"
 #include "node/store/store.h"
 
@@ -41,6 +42,11 @@ struct health_view {
 /* The caller owns *out (cluster_health_type).  -ENOMEM */
 NODISCARD int health_check(const struct store *s, const struct health_view *view, wall_ns now,
                            struct cluster_health *out);
+
+/* Adds findings for the records of operations_list(), unless those of health_check() in `out` explain
+ * them. The list may be an admin's: the findings quote nothing that the role read may not see.  -ENOMEM */
+NODISCARD int health_check_operations(const struct store *s, wall_ns now,
+                                      const struct operation_list *all, struct cluster_health *out);
 
 /* These are parts of health_check(), and return out->err. */
 NODISCARD int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out);

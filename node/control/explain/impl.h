@@ -51,6 +51,9 @@ bool explain_problem_concerns(const struct service_problem *p, const struct serv
 /* full_socket.c: adds a finding if a container of the service mounts the daemon's socket. */
 void health_check_full_socket(const struct service *s, struct cluster_health *out);
 
+/* labels.c: adds a finding for each label without effect. */
+void health_check_labels(const struct store *s, struct cluster_health *out);
+
 /* Adds a reason that concerns the service. Never NULL: without memory it sets p.err and returns `spare`. */
 struct why_reason *explain_service_reason(struct explainer *e, enum why_code code);
 

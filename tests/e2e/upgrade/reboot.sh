@@ -23,6 +23,7 @@ expect_exit 0 laptop shoal node add --manager ssh://root@h2 ssh://root@h3
 say "-- all nodes, but one has opted out; the client follows over SSH while its managers reboot"
 expect_error "incomplete: these nodes were skipped: h4" laptop shoal node reboot --all
 expect_match "^h4: skipped: its daemon has the option no-cluster-reboot"
+expect_match_within 30 '^warning: the last reboot has ended with 3 of 4 nodes done' shoal 1 doctor
 for i in 1 2 3; do [ "$(boot_of "$i")" != "${boots[i]}" ] || fail "h$i has not rebooted"; done
 expect_prints "${boots[4]}" boot_of 4
 expect_prints "h1 active h2 active h3 pause h4 active" availabilities

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/control/explain/health.h"
+#include "node/control/operations/operations.h"
 #include "tests/support/unit.h"
 
 static bool has_image(const struct task *t, const char *image)
@@ -95,12 +96,16 @@ static enum reachability reachable(UNUSED void *ctx, UNUSED const struct id *man
 
 bool change_doctor_says(const struct world *w, const char *text)
 {
+    struct operation_list all;
     struct cluster_health health;
     bool is_found = false;
 
     assert_int_equal(health_check(w->store, &(struct health_view){ .reachability = reachable },
                                   w->now.wall, &health),
                      0);
+    assert_int_equal(operations_list(w->store, w->now.wall, ACCESS_ADMIN, &all), 0);
+    assert_int_equal(health_check_operations(w->store, w->now.wall, &all, &health), 0);
+    operations_deinit(&all);
     for (size_t i = 0; i < health.findings.count; i++)
         is_found |= strstr(health.findings.items[i].message, text) != NULL;
     fields_deinit(&cluster_health_type, &health);

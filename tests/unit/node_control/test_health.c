@@ -1,8 +1,11 @@
 /* What `shoal doctor` reports, case by case. */
+#include <stdio.h>
 #include <string.h>
 
 #include "node/control/explain/health.h"
+#include "node/control/operations/operations.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node_control/support_change.h"
 #include "tests/unit/node_control/support_explain.h"
 
 static const struct id *unreachable;
@@ -17,9 +20,13 @@ static enum reachability reachability(void *ctx, const struct id *manager)
 static struct cluster_health check(struct world *w)
 {
     const struct health_view view = { .reachability = reachability };
+    struct operation_list all;
     struct cluster_health health;
 
     assert_int_equal(health_check(w->store, &view, w->now.wall, &health), 0);
+    assert_int_equal(operations_list(w->store, w->now.wall, ACCESS_ADMIN, &all), 0);
+    assert_int_equal(health_check_operations(w->store, w->now.wall, &all, &health), 0);
+    operations_deinit(&all);
     return health;
 }
 
@@ -272,6 +279,157 @@ TEST(test_a_mount_of_the_full_socket_is_a_note)
     }
 }
 
+/* --- Labels */
+
+static void set_node(struct world *w, const char *label, const char *version)
+{
+    struct node n;
+
+    assert_int_equal(fields_copy(&node_type, store_node(w->store, &w->nodes[0]), &n), 0);
+    assert_int_equal(str_map_set(&n.spec.labels, label, "x"), 0);
+    assert_int_equal(str_set(&n.description.engine.version, version), 0);
+    assert_int_equal(
+        world_apply(w, transaction_update(world_admit(w)->out, OBJECT_NODE, node_object(&n))), 0);
+    fields_deinit(&node_type, &n);
+}
+
+TEST(test_a_label_without_effect_is_a_warning_and_the_cluster_stays_healthy)
+{
+    struct cluster_health health;
+    struct service_spec spec;
+    const struct finding *f;
+    struct world w;
+    struct id web;
+
+    world_init(&w, 1);
+    web = world_service(&w, "web", 0);
+    spec = change_spec(&w, &web);
+    assert_int_equal(str_map_set(&spec.labels, "shoal.canry", "1"), 0);
+    assert_int_equal(str_map_set(&spec.labels, "com.example.canry", "1"), 0);
+    assert_int_equal(change_submit(&w, &web, &spec), 0);
+    set_node(&w, "shoal.schedule", "1");
+    health = check(&w);
+    assert_true(health.is_healthy);
+    assert_int_equal(health.findings.count, 2);
+    assert_non_null(f = finding_find(&health, FINDING_LABEL, &web));
+    assert_int_equal(f->severity, SEVERITY_WARNING);
+    assert_non_null(strstr(f->message, "service web: label shoal.canry"));
+    assert_non_null(strstr(f->message, "shoal.canary"));
+    assert_non_null(f = finding_find(&health, FINDING_LABEL, &w.nodes[0]));
+    assert_non_null(strstr(f->message, "shoal.schedule"));
+    fields_deinit(&cluster_health_type, &health);
+    world_deinit(&w);
+}
+
+TEST(test_many_labels_are_counted_and_leave_room_for_other_findings)
+{
+    struct cluster_health health;
+    struct world w;
+    char key[32];
+
+    world_init(&w, 1);
+    for (int i = 0; i < 20; i++) {
+        (void)snprintf(key, sizeof(key), "shoal.wrong%d", i);
+        set_node(&w, key, "1");
+    }
+    health = check(&w);
+    assert_int_equal(health.findings.count, 16);
+    assert_int_equal(health.findings_left_out, 4);
+    fields_deinit(&cluster_health_type, &health);
+    world_deinit(&w);
+}
+
+/* --- Long operations */
+
+TEST(test_a_stopped_run_is_a_warning_while_it_needs_a_person)
+{
+    static const struct {
+        enum maintenance_action action;
+        enum maintenance_state state;
+        const char *version; /* of the node; the target is 0.10.0 */
+        int64_t days;
+        size_t count;
+    } rows[] = {
+        { MAINTENANCE_REBOOT, MAINTENANCE_STOPPED, "0.10.0", 6, 1 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_STOPPED, "0.10.0", 8, 0 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_INCOMPLETE, "0.10.0", 0, 1 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_REFUSED, "0.10.0", 0, 0 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_RUNNING, "0.10.0", 0, 0 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_DONE, "0.10.0", 0, 0 },
+        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "0.9.0", 0, 1 },
+        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "0.10.0", 0, 0 },
+        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "0.11.0", 0, 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct maintenance m = { .action = rows[i].action,
+                                 .state = rows[i].state,
+                                 .target = (char[]){ "0.10.0" },
+                                 .message = (char[]){ "for admins" } };
+        struct cluster_health health;
+        struct world w;
+
+        world_init(&w, 1);
+        set_node(&w, "own", rows[i].version);
+        m.id = m.run = store_the_cluster(w.store)->id;
+        assert_int_equal(
+            world_apply(&w, transaction_create(world_admit(&w)->out, OBJECT_MAINTENANCE,
+                                               maintenance_object(&m))),
+            0);
+        w.now.wall += rows[i].days * 24 * 3600 * SECOND;
+        health = check(&w);
+        assert_true(health.is_healthy);
+        assert_int_equal(health.findings.count, rows[i].count);
+        if (rows[i].count > 0) {
+            assert_int_equal(health.findings.items[0].kind, FINDING_RUN_STOPPED);
+            assert_null(strstr(health.findings.items[0].message, m.message));
+        }
+        fields_deinit(&cluster_health_type, &health);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_failed_operation_is_reported_unless_another_finding_covers_it)
+{
+    static const struct {
+        enum operation_kind kind;
+        enum verdict_state state;
+        enum finding_kind before, added; /* the same: nothing is added */
+    } rows[] = {
+        { OPERATION_DRAIN, VERDICT_FAILED, FINDING_DISK_FULL, FINDING_OPERATION_FAILED },
+        { OPERATION_DRAIN, VERDICT_IN_PROGRESS, FINDING_DISK_FULL, FINDING_DISK_FULL },
+        { OPERATION_DRAIN, VERDICT_FAILED, FINDING_MOVE_BLOCKED, FINDING_MOVE_BLOCKED },
+        { OPERATION_DRAIN, VERDICT_FAILED, FINDING_VOLUME_LOST, FINDING_VOLUME_LOST },
+        { OPERATION_BACKUP, VERDICT_FAILED, FINDING_BACKUP_FAILS, FINDING_BACKUP_FAILS },
+        { OPERATION_STANDBY, VERDICT_FAILED, FINDING_VOLUME_STANDBY, FINDING_VOLUME_STANDBY },
+        { OPERATION_DEPLOY, VERDICT_FAILED, FINDING_STACK_DEPLOY, FINDING_STACK_DEPLOY },
+        { OPERATION_CA_ROTATION, VERDICT_FAILED, FINDING_DISK_FULL, FINDING_OPERATION_FAILED },
+        { OPERATION_UPDATE, VERDICT_PAUSED, FINDING_DISK_FULL, FINDING_CHANGE_FAILED },
+        { OPERATION_UPDATE, VERDICT_FAILED, FINDING_DISK_FULL, FINDING_CHANGE_FAILED },
+        { OPERATION_UPDATE, VERDICT_ON_HOLD, FINDING_DISK_FULL, FINDING_CHANGE_ON_HOLD },
+        { OPERATION_UPDATE, VERDICT_ROLLED_BACK, FINDING_DISK_FULL, FINDING_CHANGE_UNDONE },
+    };
+    struct world w;
+
+    world_init(&w, 1);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct operation op = { .target_id = w.nodes[0] };
+        struct cluster_health h = { 0 };
+
+        assert_int_equal(operation_init(&op, rows[i].kind, "t", ""), 0);
+        op.state = rows[i].state;
+        finding_add_with(&h, rows[i].before, &w.nodes[0], PARTICULARS("", "", ""), "m");
+        assert_int_equal(
+            health_check_operations(w.store, w.now.wall, &(struct operation_list){ &op, 1 }, &h),
+            0);
+        assert_int_equal(h.findings.items[h.findings.count - 1].kind, rows[i].added);
+        assert_int_equal(h.findings.count, 1 + (rows[i].added != rows[i].before));
+        fields_deinit(&cluster_health_type, &h);
+        fields_deinit(&operation_type, &op);
+    }
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +443,10 @@ int main(void)
         cmocka_unit_test(test_a_service_that_cannot_run_is_named_with_the_reason),
         cmocka_unit_test(test_an_unreachable_manager_is_an_error_when_no_spare_one_is_left),
         cmocka_unit_test(test_a_mount_of_the_full_socket_is_a_note),
+        cmocka_unit_test(test_a_label_without_effect_is_a_warning_and_the_cluster_stays_healthy),
+        cmocka_unit_test(test_many_labels_are_counted_and_leave_room_for_other_findings),
+        cmocka_unit_test(test_a_stopped_run_is_a_warning_while_it_needs_a_person),
+        cmocka_unit_test(test_a_failed_operation_is_reported_unless_another_finding_covers_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* What managers do with a service that is set aside, and with what nodes report of theirs. */
 #include "node/object/work.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node_control/support_change.h"
 #include "tests/unit/node_control/support_dispatch.h"
 #include "tests/unit/node_control/support_policy.h"
 
@@ -92,6 +93,7 @@ TEST(test_why_answers_without_explaining_it)
     why = explain(&w, &web);
     assert_false(why.as_desired);
     assert_string_equal(why.message, work_set_aside_text(WORK_EXPLAIN));
+    assert_false(change_doctor_says(&w, "its last change"));
     fields_deinit(&service_why_type, &why);
 }
 

@@ -8,6 +8,7 @@
 #include "base/sys/clock.h"
 #include "node/api/http/server.h"
 #include "node/api/system/overview.h"
+#include "node/control/operations/operations.h"
 
 static enum reachability reachability_of(void *ctx, const struct id *manager)
 {
@@ -83,12 +84,18 @@ int health_collect(const struct request *r, const struct survey *survey, struct 
     const struct health_view view = { .ctx = &r->api->cfg.backend,
                                       .reachability = reachability_of };
     const struct store *store = request_store(r);
+    struct operation_list operations = { 0 };
     int rc;
 
     *out = (struct cluster_health){ .is_healthy = true };
     if (is_excluded(r, survey))
         return add_excluded(out); /* its store would blame the others */
     rc = store == NULL ? 0 : health_check(store, &view, clock_wall(), out);
+    if (rc == 0 && store != NULL)
+        rc = operations_list(store, clock_wall(), ACCESS_ADMIN, &operations);
+    if (rc == 0)
+        rc = health_check_operations(store, clock_wall(), &operations, out);
+    operations_deinit(&operations);
     if (rc == 0)
         rc = check_membership(r, out);
     return rc < 0 ? rc : survey_check(survey, out);

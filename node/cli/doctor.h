@@ -1,4 +1,4 @@
-/* node/cli/doctor.h - What an operator should fix, with the remedies. */
+/* node/cli/doctor.h - `shoal doctor` prints the findings of GET /health/cluster with their ways out. */
 #ifndef NODE_CLI_DOCTOR_H
 #define NODE_CLI_DOCTOR_H
 

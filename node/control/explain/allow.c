@@ -1,4 +1,5 @@
-/* Rules that can allow nothing. They are no error: the source may be deployed later. */
+/* Explains which network rules of a service can allow nothing. They are no error, because their
+ * source may be deployed later. */
 #include "node/control/tasks/allow.h"
 #include "node/control/explain/impl.h"
 #include "node/object/allow.h"

@@ -1,4 +1,4 @@
-/* How old the last good backup of each volume is. */
+/* Reports for each volume with backups how old its last good one is, and whether later ones fail. */
 #include <stdio.h>
 #include <string.h>
 

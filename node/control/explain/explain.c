@@ -1,3 +1,5 @@
+/* Answers `shoal service why`: it finds the first obstacle of each slot that has not converged, and
+ * collects the reasons that concern the whole service. */
 #include "node/control/explain/explain.h"
 #include "node/control/tasks/canary.h"
 

@@ -1,4 +1,4 @@
-/* node/control/explain/explain.h - Why a service has not converged. Pure.
+/* node/control/explain/explain.h - Explains why a service has not converged. Pure.
  *
  * Computed from the store by the code that makes the decisions: the scheduler's filters, the restart
  * policy, the update's progress. It changes nothing and needs no leader, so every manager answers

@@ -1,4 +1,6 @@
-/* A service whose tasks all run can still be in the middle of an update, so its state comes from
+/* Checks the nodes, managers, networks and services in the store for `shoal doctor`.
+ *
+ * A service whose tasks all run can still be in the middle of an update, so its state comes from
  * explain_service(). That costs a pass over its tasks, as counting them does. */
 #include "node/control/explain/health.h"
 

@@ -1,6 +1,6 @@
-/* node/control/explain/health.h - The cluster's health: figures, and findings with their remedies. Pure.
+/* node/control/explain/health.h - Computes the cluster's health: its figures and its findings. Pure.
  *
- * Computed from the store, so every manager gives the same answer. `shoal doctor`, GET /health and
+ * It reads only the store, so every manager gives the same answer. `shoal doctor`, GET /health and
  * GET /metrics only display it. */
 #ifndef NODE_CONTROL_EXPLAIN_HEALTH_H
 #define NODE_CONTROL_EXPLAIN_HEALTH_H

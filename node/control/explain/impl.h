@@ -1,4 +1,4 @@
-/* node/control/explain/impl.h - Private to explain*.c. */
+/* node/control/explain/impl.h - Declares what the files of this folder share; no other folder uses it. */
 #ifndef NODE_CONTROL_EXPLAIN_IMPL_H
 #define NODE_CONTROL_EXPLAIN_IMPL_H
 

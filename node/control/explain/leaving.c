@@ -1,5 +1,5 @@
-/* Tasks that are still on a node which they have to leave: one reason for each node, and one more if a
- * move there is blocked. */
+/* Explains why tasks are still on a node that they have to leave. Each such node gets one reason, and
+ * one more if a move from it is blocked. */
 #include "node/control/explain/impl.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/handover.h"

@@ -1,3 +1,4 @@
+/* Plans which nodes are asked for their reports, and turns their answers into findings. */
 #include "node/control/explain/node_report.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* node/control/explain/node_report.h - What only a node knows of its health, and the findings from it. Pure.
+/* node/control/explain/node_report.h - Describes what only a node knows of its health, and derives
+ * findings from that. Pure.
  *
  * Reports are made on request and never stored, so they cost an idle cluster nothing. They come
  * from other nodes: any value is possible. */

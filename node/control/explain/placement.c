@@ -1,4 +1,4 @@
-/* Why no node is suitable for a task: the verdicts of the scheduler's filters, counted. */
+/* Explains why no node suits a task, by counting the nodes that each filter of the scheduler excludes. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>

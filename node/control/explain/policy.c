@@ -1,4 +1,4 @@
-/* What the leader does to a service by itself, and why. */
+/* Explains what the leader does to a service by itself: rebalancing, scheduled runs and autoscaling. */
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-/* What nodes report in their descriptions that they do not do for a service. */
+/* Explains which work for a service the nodes refuse or skip, as their descriptions report it. */
 #include "node/control/explain/impl.h"
 
 bool explain_problem_concerns(const struct service_problem *p, const struct service *s)

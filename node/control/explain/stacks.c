@@ -1,4 +1,4 @@
-/* Deploys that have failed, or do not move. */
+/* Reports the stacks whose last deploy has failed, was rolled back, or does not move. */
 #include "node/control/stacks/stacks.h"
 
 #include "node/control/explain/health.h"

@@ -1,4 +1,4 @@
-/* Where an update or a rollback stands. */
+/* Explains where the update or the rollback of a service stands. */
 #include <inttypes.h>
 
 #include "base/slice.h"

@@ -1,4 +1,4 @@
-/* node/control/explain/usage.h - Recent CPU and memory of a node's tasks. Pure.
+/* node/control/explain/usage.h - Keeps the recent use of CPU and memory of a node's tasks. Pure.
  *
  * Each node keeps this in memory and tells it on request; it is never stored. A task that has ended
  * stays until its last sample is too old, since its memory may show why it ended. */

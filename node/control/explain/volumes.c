@@ -1,3 +1,4 @@
+/* Reports volumes whose data is lost, standby copies that fail, and copies that nodes still keep. */
 #include "node/control/explain/volumes.h"
 
 #include <stdio.h>

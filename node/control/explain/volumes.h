@@ -1,4 +1,4 @@
-/* node/control/explain/volumes.h - Findings about volumes. Pure. */
+/* node/control/explain/volumes.h - Tells what nodes hold of volumes, for findings and reasons. Pure. */
 #ifndef NODE_CONTROL_EXPLAIN_VOLUMES_H
 #define NODE_CONTROL_EXPLAIN_VOLUMES_H
 

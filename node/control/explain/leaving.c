@@ -1,5 +1,5 @@
-/* Tasks that are still on a node which they have to leave: one reason for each node, and one more if a
- * move there is blocked. */
+/* Explains why tasks are still on a node that they have to leave. Each such node gets one reason, and
+ * one more if a move from it is blocked. */
 #include "node/control/explain/impl.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/handover.h"
@@ -29,11 +29,12 @@ static bool is_said(const struct explainer *e, enum why_code code, const struct 
 static void say(struct explainer *e, enum why_code code, const struct task *t,
                 const struct replacement *state, const char *why)
 {
-    struct why_reason *r = is_said(e, code, t) ? NULL : explain_service_reason(e, code);
+    struct why_reason *r;
     char left[DURATION_TEXT_MAX] = "";
 
-    if (r == NULL)
+    if (is_said(e, code, t))
         return;
+    r = explain_service_reason(e, code);
     r->slot = t->slot;
     r->task_id = t->id;
     r->node_id = t->node_id;

@@ -1,4 +1,4 @@
-/* What nodes report in their descriptions that they do not do for a service. */
+/* Explains which work for a service the nodes refuse or skip, as their descriptions report it. */
 #include "node/control/explain/impl.h"
 
 bool explain_problem_concerns(const struct service_problem *p, const struct service *s)
@@ -21,8 +21,6 @@ static void add_problem(struct explainer *e, const struct node *n, const struct 
     struct why_reason *r =
         explain_service_reason(e, p->is_set_aside ? WHY_SET_ASIDE : WHY_REFUSED_BY_NODE);
 
-    if (r == NULL)
-        return;
     r->node_id = n->id;
     explain_text(e, &r->node, "%s", explain_node_name(n));
     explain_text(e, &r->err, "%s", p->message);

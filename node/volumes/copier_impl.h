@@ -5,12 +5,11 @@
 
 #include "base/collections/list.h"
 #include "base/sys/file.h"
+#include "node/object/labels.h"
 #include "node/volumes/changes.h"
 #include "node/volumes/copier.h"
 #include "node/volumes/errand.h"
 #include "node/volumes/relay.h"
-
-#define LABEL_EXPIRES "shoal.volume.expires" /* of a retired volume: seconds since 1970 */
 
 struct copier {
     struct copier_config cfg;

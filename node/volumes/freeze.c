@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
+#include "node/object/labels.h"
 
 static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 
@@ -145,7 +146,7 @@ static void end(UNUSED struct errand *e, void *arg)
     if (z->is_late)
         z->err = fault_set(&z->fault, ERR_TIMEOUT,
                            "the last pass took longer than the %.1fs for which the tasks may be "
-                           "frozen; raise the label shoal.volume.max-pause of their service",
+                           "frozen; raise the label " LABEL_MAX_PAUSE " of their service",
                            (double)z->request->limit / NS_PER_S);
     else if (z->err == 0)
         runtime_container_list(z->request->runtime, note_runner, z);

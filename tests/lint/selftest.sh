@@ -78,7 +78,7 @@ catches() { # catches CHECK TEXT WHAT
 }
 
 fresh && compile
-for check in includes purity symbols floor format headers words shell length cppcheck; do passes "$check"; done
+for check in includes purity symbols floor labels format headers words shell length cppcheck; do passes "$check"; done
 
 fresh && printf '#include "gossip/gossip.h"\n' >>raft/raft.c
 catches includes raft/raft.c "a forbidden include"
@@ -116,6 +116,11 @@ for call in strtoul atoi rename fork posix_spawnp popen; do
     fresh && printf 'int n = %s();\n' "$call" >>runtime/drive.c
     catches floor "runtime/drive.c:9: calls $call" "$call outside base/"
 done
+
+fresh && printf 'const char *s = "/run/shoal/shoal.sock";\n' >>runtime/drive.c
+passes labels
+fresh && printf 'const char *s = "raise shoal.new-one";\n' >>runtime/drive.c
+catches labels 'runtime/drive.c:9: spells out shoal.new-one' "a label outside the table"
 
 fresh && printf 'int  x ;\n' >>base/sum.h
 catches format base/sum.h "bad formatting"

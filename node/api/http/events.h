@@ -7,9 +7,7 @@
 
 #include "base/collections/list.h"
 #include "node/api/api.h"
-
-/* Marks a container that is removed when it exits. Not the user's: events leave it out. */
-#define CONTAINER_LABEL_AUTO_REMOVE "shoal.auto-remove"
+#include "node/object/labels.h"
 
 struct network;
 struct store_change;

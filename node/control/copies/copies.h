@@ -8,8 +8,6 @@
 
 #include "node/control/plan/plan.h"
 
-#define MAX_PAUSE_DEFAULT_NS (30 * NS_PER_S)
-
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. */
 
 /* A request to move to the holder itself cancels a move. *out_id is the id of the move, or none. */

@@ -3,7 +3,6 @@
 
 #include "base/err.h"
 #include "node/control/copies/impl.h"
-#include "node/control/plan/settings.h"
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/schedule.h"
 #include "node/control/volumes/claim.h"
@@ -94,17 +93,14 @@ struct volume *group_edit(struct plan *p, const struct group *g, size_t index)
 
 int64_t group_max_pause(const struct plan *p, const struct group *g)
 {
-    mono_ns least = MONO_NEVER;
+    int64_t least = INT64_MAX;
 
     for (size_t i = 0; i < g->service_count; i++) {
         const struct service *s = store_service(p->store, &g->services[i]);
-        mono_ns limit = MAX_PAUSE_DEFAULT_NS;
 
-        IGNORE(setting_delay(&s->spec.labels, LABEL_MAX_PAUSE, &limit,
-                             &(struct fault){ "" })); /* checked at admission */
-        least = MIN(least, limit);
+        least = MIN(least, label_number(&s->spec.labels, LABEL_MAX_PAUSE));
     }
-    return (int64_t)(least == MONO_NEVER ? MAX_PAUSE_DEFAULT_NS : least);
+    return least == INT64_MAX ? label_number(&(struct str_map){ 0 }, LABEL_MAX_PAUSE) : least;
 }
 
 int check_copies(const struct node *n, struct fault *why)

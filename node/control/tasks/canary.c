@@ -5,16 +5,13 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "node/control/plan/settings.h"
 #include "node/control/tasks/ahead.h"
 #include "node/control/tasks/replace.h"
 
 uint64_t canary_count(const struct service_spec *spec)
 {
-    uint64_t count = 0;
+    uint64_t count = (uint64_t)label_number(&spec->labels, LABEL_CANARY);
 
-    if (setting_replicas(&spec->labels, LABEL_CANARY, &count, &(struct fault){ "" }) < 0)
-        return 0; /* an older manager has admitted it */
     return MIN(count, service_replicas(spec));
 }
 

@@ -1,32 +1,29 @@
 #include "node/control/tasks/replica_count.h"
 
 #include "base/err.h"
-#include "node/control/plan/settings.h"
 #include "node/control/tasks/service.h"
 
-#define DOWN_DELAY_DEFAULT_NS (300 * NS_PER_S)
-#define WARM_UP_DEFAULT_NS    (30 * NS_PER_S)
-#define TOLERANCE             1.1 /* so a load near the target does not go up and down */
-#define STEP_MIN              4   /* a step up doubles the replicas at most, or adds so many */
+#define TOLERANCE 1.1 /* so a load near the target does not go up and down */
+#define STEP_MIN  4   /* a step up doubles the replicas at most, or adds so many */
 
 bool autoscale_is_wanted(const struct service_spec *spec)
 {
-    return setting_other(&spec->labels, LABEL_AUTOSCALE, (const char *const[]){ NULL }) != NULL;
+    return labels_first_of(&spec->labels, LABEL_AUTOSCALE) != NULL;
 }
 
 int autoscale_read(const struct service_spec *spec, struct autoscale_rule *out, struct fault *why)
 {
     const struct str_map *labels = &spec->labels;
 
-    *out = (struct autoscale_rule){ .min = 1,
-                                    .down_delay = DOWN_DELAY_DEFAULT_NS,
-                                    .warm_up = WARM_UP_DEFAULT_NS };
-    if (setting_replicas(labels, LABEL_AUTOSCALE_MIN, &out->min, why) < 0 ||
-        setting_replicas(labels, LABEL_AUTOSCALE_MAX, &out->max, why) < 0 ||
-        setting_amount(labels, LABEL_AUTOSCALE_CPU, &out->target[LOAD_CPU], why) < 0 ||
-        setting_amount(labels, LABEL_AUTOSCALE_REQUESTS, &out->target[LOAD_REQUESTS], why) < 0 ||
-        setting_delay(labels, LABEL_AUTOSCALE_WARM_UP, &out->warm_up, why) < 0 ||
-        setting_delay(labels, LABEL_AUTOSCALE_DELAY, &out->down_delay, why) < 0)
+    *out = (struct autoscale_rule){
+        .min = (uint64_t)label_number(labels, LABEL_AUTOSCALE_MIN),
+        .max = (uint64_t)label_number(labels, LABEL_AUTOSCALE_MAX),
+        .target[LOAD_CPU] = label_amount(labels, LABEL_AUTOSCALE_CPU),
+        .target[LOAD_REQUESTS] = label_amount(labels, LABEL_AUTOSCALE_REQUESTS),
+        .down_delay = (mono_ns)label_number(labels, LABEL_AUTOSCALE_DELAY),
+        .warm_up = (mono_ns)label_number(labels, LABEL_AUTOSCALE_WARM_UP),
+    };
+    if (labels_check_values(labels, LABEL_ON_SERVICE, LABEL_AUTOSCALE, why) < 0)
         return ERR_INVALID;
     if (service_is_global(spec) || service_is_job(spec) || spec->mode.replicated == NULL ||
         spec->mode.replicated->replicas == NULL)

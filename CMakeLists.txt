@@ -249,6 +249,7 @@ shoal_library(node_translate DIR node/translate PURE USES base node_object runti
 shoal_library(node_https DIR node/https PURE USES base node_object LIBS PkgConfig::CRYPTO)
 shoal_embed(node/https/scripts.c SCRIPTS_DIR ${CMAKE_SOURCE_DIR}/node/https
   ${CMAKE_SOURCE_DIR}/node/https/start.sh ${CMAKE_SOURCE_DIR}/node/https/check.sh)
+shoal_library(node_report DIR node/report PURE USES base node_object node_https)
 shoal_library(node_https_watch DIR node/https/watch USES base runtime node_https
   LIBS PkgConfig::UV PkgConfig::SSL)
 
@@ -275,7 +276,7 @@ shoal_library(node_control_stacks DIR node/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
        node_control_admit)
 shoal_library(node_control_explain DIR node/control/explain PURE
-  USES base node_object node_https node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
+  USES base node_object node_https node_report node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes node_control_allocate node_control_maintenance overlaynet_address)
 shoal_library(node_control_maintenance DIR node/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)
@@ -376,7 +377,7 @@ shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfi
 shoal_library(node_host DIR node/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
   LIBS PkgConfig::UV)
 shoal_library(node_peer DIR node/peer
-  USES base base_sys runtime node_object node_control_explain node_control_maintenance node_link node_agent LIBS PkgConfig::UV
+  USES base base_sys runtime node_object node_report node_control_maintenance node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_volumes DIR node/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer LIBS PkgConfig::UV)
@@ -395,7 +396,7 @@ shoal_library(node DIR node
   USES base base_sys overlaynet_address overlaynet runtime runtime_host runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli node_tools
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
-       node_task_api node_control_explain LIBS PkgConfig::UV)
+       node_task_api node_report node_control_explain LIBS PkgConfig::UV)
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)

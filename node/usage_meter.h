@@ -2,7 +2,7 @@
 #ifndef NODE_USAGE_METER_H
 #define NODE_USAGE_METER_H
 
-#include "node/control/explain/usage.h"
+#include "node/report/usage.h"
 
 struct agent_driver;
 struct runtime;

@@ -3,8 +3,8 @@
 #ifndef NODE_PEER_REPORTS_H
 #define NODE_PEER_REPORTS_H
 
-#include "node/control/explain/node_report.h"
 #include "node/peer/requests.h"
+#include "node/report/report.h"
 
 #define REPORTS_WAIT_MS 3000
 

@@ -15,14 +15,6 @@
 #define DISK_FREE_MIN      (256 * MIB) /* the log, assignments and containers' files need some */
 #define LOG_LAG_MAX        100         /* entries */
 
-FIELDS_ENUM_DEFINE(node_route, NODE_ROUTE_LIST);
-FIELDS_DEFINE(node_path, NODE_PATH_FIELDS);
-FIELDS_DEFINE(refused_source, REFUSED_SOURCE_FIELDS);
-FIELDS_DEFINE(node_report, NODE_REPORT_FIELDS);
-FIELDS_ENUM_DEFINE(probe_result, PROBE_RESULT_LIST);
-FIELDS_DEFINE(node_probe, NODE_PROBE_FIELDS);
-FIELDS_DEFINE(survey, SURVEY_FIELDS);
-
 int survey_plan(const struct store *s, const struct id *self, struct survey *out)
 {
     struct store_iter it;

@@ -1,5 +1,5 @@
 /* The tasks are in the order of their last samples. */
-#include "node/control/explain/usage.h"
+#include "node/report/usage.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* node/control/explain/usage.h - Keeps the recent use of CPU and memory of a node's tasks. Pure.
+/* node/report/usage.h - Keeps the recent use of CPU and memory of a node's tasks. Pure.
  *
  * Each node keeps this in memory and tells it on request; it is never stored. A task that has ended
  * stays until its last sample is too old, since its memory may show why it ended. */
-#ifndef NODE_CONTROL_EXPLAIN_USAGE_H
-#define NODE_CONTROL_EXPLAIN_USAGE_H
+#ifndef NODE_REPORT_USAGE_H
+#define NODE_REPORT_USAGE_H
 
 #include "base/fields/fields.h"
 #include "base/units.h"
@@ -49,4 +49,4 @@ void usage_expire(struct node_usage *u, wall_ns now);
 NODISCARD int usage_select(const struct node_usage *u, const struct usage_request *request,
                            struct node_usage *out);
 
-#endif /* NODE_CONTROL_EXPLAIN_USAGE_H */
+#endif /* NODE_REPORT_USAGE_H */

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "node/maintenance/impl.h"
 #include "node/maintenance/shelf/shelf.h"
+#include "node/release/release.h"
 
 /* --- Fetching */
 
@@ -113,7 +114,7 @@ enum order_outcome download_advance(struct maintainer *m, const struct maintenan
     if (!id_equal(&d->order.run, &order->run)) {
         download_deinit(d);
         *d = (struct download){ 0 };
-        buf_init(&d->bytes, SHELF_FILE_MAX);
+        buf_init(&d->bytes, RELEASE_FILE_MAX);
         if (fields_copy(&maintenance_order_type, order, &d->order) == 0)
             start_work(m, look);
         return ORDER_PENDING;

@@ -211,3 +211,25 @@ bool release_sum(struct slice sums, const char *path, char out[RELEASE_SUM_CAP])
     }
     return false;
 }
+
+static int rank_of(char c)
+{
+    return c == '~' ? -1 : (unsigned char)c;
+}
+
+int version_compare(const char *a, const char *b)
+{
+    for (;;) {
+        size_t a_digits = strspn(a, "0123456789"), b_digits = strspn(b, "0123456789");
+        int order = a_digits == b_digits ? memcmp(a, b, a_digits) : (a_digits < b_digits ? -1 : 1);
+
+        if (order != 0)
+            return order;
+        a += a_digits;
+        b += b_digits;
+        if (*a != *b || *a == '\0')
+            return rank_of(*a) - rank_of(*b);
+        a++;
+        b++;
+    }
+}

@@ -13,8 +13,10 @@
 
 #include "base/attr.h"
 #include "base/slice.h"
+#include "base/units.h"
 
 #define RELEASE_SUMS_NAME "SHA256SUMS"
+#define RELEASE_FILE_MAX  (256 * MIB)
 
 enum { RELEASE_WORD_CAP = 64, RELEASE_SUM_CAP = 65, RELEASE_WHY_CAP = 320 };
 
@@ -52,5 +54,8 @@ NODISCARD int release_choose(const struct release_machine *m, const char *const 
 /* The checksum, in hexadecimal, that the text of a SHA256SUMS has for the last part of the path.
  * False: it has none. */
 NODISCARD bool release_sum(struct slice sums, const char *path, char out[RELEASE_SUM_CAP]);
+
+/* Below 0 if `a` is older. Numbers count as numbers, and 0.5.0~rc1 is before 0.5.0. */
+int version_compare(const char *a, const char *b);
 
 #endif /* NODE_RELEASE_RELEASE_H */

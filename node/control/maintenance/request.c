@@ -37,28 +37,6 @@ int maintenance_check_idle(const struct store *s, struct fault *why)
                      m->action == MAINTENANCE_UPGRADE ? "upgrade" : "node reboot");
 }
 
-static int rank_of(char c)
-{
-    return c == '~' ? -1 : (unsigned char)c;
-}
-
-int version_compare(const char *a, const char *b)
-{
-    for (;;) {
-        size_t a_digits = strspn(a, "0123456789"), b_digits = strspn(b, "0123456789");
-        int order = a_digits == b_digits ? memcmp(a, b, a_digits) : (a_digits < b_digits ? -1 : 1);
-
-        if (order != 0)
-            return order;
-        a += a_digits;
-        b += b_digits;
-        if (*a != *b || *a == '\0')
-            return rank_of(*a) - rank_of(*b);
-        a++;
-        b++;
-    }
-}
-
 /* --- What is asked for */
 
 static int take_files(struct admit *a, const struct maintenance_request *r, struct maintenance *m)

@@ -27,7 +27,4 @@ const struct maintenance *maintenance_last(const struct store *s);
 const struct maintenance *maintenance_in_progress(const struct store *s);
 NODISCARD int maintenance_check_idle(const struct store *s, struct fault *why); /* ERR_IN_USE */
 
-/* Below 0 if `a` is older. Numbers count as numbers, and 0.5.0~rc1 is before 0.5.0. */
-int version_compare(const char *a, const char *b);
-
 #endif /* NODE_CONTROL_MAINTENANCE_REQUEST_H */

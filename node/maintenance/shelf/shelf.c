@@ -48,9 +48,9 @@ int shelf_put(const char *state_dir, const struct maintenance_file *file, struct
 
     if (!parse_name(file->name, &parsed))
         return fault_set(why, ERR_INVALID, "%.128s is not the name of a release file", file->name);
-    if (bytes.len > SHELF_FILE_MAX)
+    if (bytes.len > RELEASE_FILE_MAX)
         return fault_set(why, ERR_INVALID, "%s is larger than %d MiB", file->name,
-                         (int)(SHELF_FILE_MAX / MIB));
+                         (int)(RELEASE_FILE_MAX / MIB));
     if (!has_digest(bytes, file))
         return fault_set(why, ERR_INVALID,
                          "%s has arrived with another digest than %.71s; run the command again",
@@ -77,7 +77,7 @@ int shelf_verify(const char *state_dir, const struct maintenance_file *file)
     struct buf bytes;
     int rc = shelf_find(state_dir, file->name, &path);
 
-    buf_init(&bytes, SHELF_FILE_MAX);
+    buf_init(&bytes, RELEASE_FILE_MAX);
     if (rc == 0)
         rc = file_read(AT_FDCWD, path.text, &bytes);
     if (rc == 0 && !has_digest(buf_slice(&bytes), file))

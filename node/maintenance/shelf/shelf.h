@@ -7,8 +7,6 @@
 #include "base/sys/file.h"
 #include "node/object/maintenance.h"
 
-#define SHELF_FILE_MAX (256 * MIB)
-
 /* Stores the bytes if they have the digest, and removes the files of other versions.
  *   ERR_INVALID (the name, the digest, the size), errno */
 NODISCARD int shelf_put(const char *state_dir, const struct maintenance_file *file,

@@ -7,6 +7,7 @@
 #include "node/control/maintenance/conductor.h"
 #include "node/control/maintenance/request.h"
 #include "node/object/capability.h"
+#include "node/release/release.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

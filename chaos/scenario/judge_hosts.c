@@ -48,7 +48,8 @@ static bool gives_up_volume(const char *command, const struct record_run *run)
     if (arguments_parse(&a, command, &(struct fault){ "" }) < 0 ||
         strcmp(arguments_at(&a, 1), "volume") != 0)
         return false;
-    is_meant = strcmp(arguments_at(&a, 2), "abandon") == 0;
+    is_meant =
+        strcmp(arguments_at(&a, 2), "abandon") == 0 || strcmp(arguments_at(&a, 2), "unbind") == 0;
     for (size_t i = 3; i < a.count; i++) {
         const char *word = arguments_at(&a, i);
 

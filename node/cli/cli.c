@@ -32,6 +32,9 @@ static size_t matches(const struct command *c, int argc, char **argv)
     const char *space = strchr(c->name, ' ');
     size_t len = space == NULL ? strlen(c->name) : (size_t)(space - c->name);
 
+    if (argc >= 2 && strcmp(c->name, "volume unbind") == 0 && strcmp(argv[0], "volume") == 0 &&
+        strcmp(argv[1], "abandon") == 0) /* Scripts use this second name, which help omits. */
+        return 2;
     if (argc < 1 || strlen(argv[0]) != len || strncmp(argv[0], c->name, len) != 0)
         return 0;
     if (space == NULL)

@@ -140,7 +140,7 @@ static void print_volume(const struct volume *v)
     printable_put(v->node_name, stdout);
     if (v->backup.settings == NULL) {
         printable_printf(
-            stdout, ", has no backup: put its files back, or `shoal volume abandon %s`\n", v->name);
+            stdout, ", has no backup: put its files back, or `shoal volume unbind %s`\n", v->name);
         return;
     }
     printable_printf(stdout, ": `shoal volume restore %s` fetches it from ", v->name);

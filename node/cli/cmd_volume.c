@@ -27,10 +27,7 @@ static const struct option_def prune_options[] = {
 
 static const struct option_def ls_options[] = {
     { .name = "cluster", .kind = OPTION_FLAG, .help = "list the named volumes of all nodes" },
-    { .name = "format",
-      .placeholder = "FORMAT",
-      .help = "output format: table or json (default table)" },
-    { .name = "quiet", .letter = 'q', .kind = OPTION_FLAG, .help = "print only the first column" },
+    { .include = list_options },
     OPTIONS_END,
 };
 
@@ -113,7 +110,7 @@ static int run_list(struct invocation *in)
     return args_flag(&in->args, "cluster") ? list_cluster(in) : list_local(in);
 }
 
-static int run_abandon(struct invocation *in)
+static int run_unbind(struct invocation *in)
 {
     int result = EXIT_OK;
 
@@ -168,12 +165,12 @@ const struct command volume_commands[] = {
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_remove },
-    { .name = "volume abandon",
+    { .name = "volume unbind",
       .usage = "VOLUME..",
       .help = "let tasks start on any node, without the data of these volumes",
       .min_args = 1,
       .max_args = ARGS_ANY,
-      .run = run_abandon },
+      .run = run_unbind },
     { .name = "volume prune",
       .help = "remove anonymous volumes that no container uses",
       .options = prune_options,

@@ -28,6 +28,7 @@ expect_exit 0 shoal 1 exec db.1 sh -c '[ -s /data/rows ]'
 expect_match_within 30 '^data +h2 +held' volumes
 expect_error 'in use by service db on h2' shoal 1 volume abandon data
 expect_error 'has no claim' shoal 1 volume abandon other
+expect_error 'has no claim' shoal 1 volume unbind other
 
 say "-- a volume that has vanished is not created again"
 expect_exit 0 shoal 1 volume standby data h1

@@ -340,6 +340,7 @@ TEST(test_only_a_command_that_gives_up_the_volume_excuses_its_loss)
         bool excuses;
     } commands[] = {
         { "shoal volume abandon data", "", 8, true },
+        { "shoal volume unbind data", "", 8, true },
         { "shoal volume failover --yes data", "", 8, true },
         { "shoal volume failover data", "", 8, false },
         { "shoal volume abandon data2", "", 8, false },

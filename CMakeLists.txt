@@ -349,7 +349,7 @@ shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgC
 shoal_library(node_stack_file DIR node/stack/file
   USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)
 shoal_library(node_stack_plan DIR node/stack/plan
-  USES base node_object node_control_explain node_https node_cli_output node_cli_client
+  USES base base_sys node_object node_https node_cli_output node_cli_client
        node_stack_file node_control_stacks)
 shoal_library(node_stack_build DIR node/stack/build
   USES base base_sys runtime_build node_cli_client node_stack_file node_stack_plan
@@ -362,7 +362,7 @@ shoal_library(node_cli DIR node/cli
   USES base base_sys runtime_host runtime_copy runtime chaos_scenario chaos_lab node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
        node_stack_build node_setup node_remote
-       node_release node_shelf node_control_maintenance LIBS PkgConfig::ARCHIVE)
+       node_release LIBS PkgConfig::ARCHIVE)
 
 shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)

@@ -22,7 +22,7 @@ static const struct command *const tables[] = {
     secret_commands,    image_commands,   run_commands,         exec_commands,
     container_commands, volume_commands,  volume_copy_commands, volume_backup_commands,
     system_commands,    chaos_commands,   backup_commands,      recover_commands,
-    upgrade_commands,   access_commands,
+    upgrade_commands,   access_commands,  operation_commands,
 };
 static const struct command_groups groups = { tables, ARRAY_LEN(tables) };
 

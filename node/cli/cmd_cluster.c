@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/fields/json_builder.h"
@@ -10,6 +9,7 @@
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/cli/client/held_volumes.h"
+#include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/prompt.h"
@@ -73,10 +73,7 @@ static const struct option_def ca_options[] = {
     { .name = "rotate",
       .kind = OPTION_FLAG,
       .help = "create a new root CA key and renew the certificates of all nodes" },
-    { .name = "detach",
-      .letter = 'd',
-      .kind = OPTION_FLAG,
-      .help = "return before all nodes have renewed their certificates" },
+    { .include = detach_options },
     OPTIONS_END,
 };
 
@@ -284,8 +281,6 @@ static int run_token(struct invocation *in)
 
 /* --- The root CA key */
 
-#define POLL_NS 200000000
-
 /* The number of nodes with a certificate of the new root; `waiting` names the others. */
 static size_t count_renewed(const json_t *swarm, const json_t *nodes, char *waiting, size_t len)
 {
@@ -306,39 +301,18 @@ static size_t count_renewed(const json_t *swarm, const json_t *nodes, char *wait
     return renewed;
 }
 
-/* Prints the progress if it has changed. EXIT_OK: complete; EXIT_ERROR; -1: not complete yet. */
-static int show_rotation(struct invocation *in, char *shown, size_t len)
+static int look_at_rotation(struct wait *w)
 {
-    json_auto_t *swarm = get_json(in, "/swarm");
-    json_auto_t *nodes = swarm == NULL ? NULL : get_json(in, "/nodes");
-    char waiting[512], line[640];
-    int status = -1;
+    json_auto_t *swarm = wait_get(w, "/swarm");
+    json_auto_t *nodes = swarm == NULL ? NULL : wait_get(w, "/nodes");
+    char waiting[512];
+    size_t renewed = count_renewed(swarm, nodes, waiting, sizeof(waiting));
 
     if (nodes == NULL)
         return EXIT_ERROR;
-    (void)snprintf(line, sizeof(line), "%zu of %zu nodes have a certificate signed by the new root",
-                   count_renewed(swarm, nodes, waiting, sizeof(waiting)), json_array_size(nodes));
-    if (waiting[0] != '\0')
-        (void)snprintf(line + strlen(line), sizeof(line) - strlen(line), "; waiting for %.500s",
-                       waiting);
-    if (strcmp(line, shown) != 0)
-        printable_printf(stdout, "%s\n", line);
-    (void)fflush(stdout); /* people watch it */
-    (void)snprintf(shown, len, "%s", line);
-    if (!json_is_true(at(swarm, "RootRotationInProgress")))
-        status = EXIT_OK;
-    return status;
-}
-
-static int wait_for_rotation(struct invocation *in)
-{
-    const struct timespec pause = { .tv_nsec = POLL_NS };
-    char shown[640] = "";
-    int status;
-
-    while ((status = show_rotation(in, shown, sizeof(shown))) == -1)
-        (void)nanosleep(&pause, NULL); /* a signal ends the program anyhow */
-    return status;
+    wait_say(w, "%zu of %zu nodes have a certificate signed by the new root%s%.500s", renewed,
+             json_array_size(nodes), waiting[0] == '\0' ? "" : "; waiting for ", waiting);
+    return json_is_true(at(swarm, "RootRotationInProgress")) ? WAIT_AGAIN : EXIT_OK;
 }
 
 static int start_rotation(struct invocation *in)
@@ -353,30 +327,30 @@ static int start_rotation(struct invocation *in)
 static int show_root(struct invocation *in)
 {
     json_auto_t *swarm = get_json(in, "/swarm");
-    char shown[640] = "";
-    int status = EXIT_OK;
 
     if (swarm == NULL)
         return EXIT_ERROR;
     printable_printf(stdout, "%s", text_at(swarm, "TLSInfo.TrustRoot"));
-    if (json_is_true(at(swarm, "RootRotationInProgress"))) {
-        (void)puts("\nThe root is being rotated:");
-        status = show_rotation(in, shown, sizeof(shown)) == EXIT_ERROR ? EXIT_ERROR : EXIT_OK;
-    }
-    return status;
+    if (!json_is_true(at(swarm, "RootRotationInProgress")))
+        return EXIT_OK;
+    (void)puts("\nThe root is being rotated:");
+    return look_at_rotation(&(struct wait){ .client = in->client }) == EXIT_ERROR ? EXIT_ERROR
+                                                                                  : EXIT_OK;
 }
 
 static int run_ca(struct invocation *in)
 {
+    struct wait w = { .client = in->client,
+                      .look = look_at_rotation,
+                      .detaches = args_flag(&in->args, "detach") };
     int status;
 
     if (!args_flag(&in->args, "rotate"))
         return show_root(in);
     status = start_rotation(in);
-    if (status != EXIT_OK || args_flag(&in->args, "detach"))
-        return status;
-    status = wait_for_rotation(in);
     if (status == EXIT_OK)
+        status = wait_for(&w, "ca-rotation:" OPERATION_CLUSTER);
+    if (status == EXIT_OK && !w.detaches)
         (void)puts("The old root is no longer trusted, and the join tokens have changed.");
     return status;
 }

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/cli/client/drain_progress.h"
 #include "node/cli/client/held_volumes.h"
+#include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 
 static const struct option_def remove_options[] = {
@@ -234,7 +234,8 @@ static int run_update(struct invocation *in)
         return EXIT_USAGE;
     }
     status = update_node(in, name, change_by_options);
-    return status == EXIT_OK && waits ? drain_wait(in, name) : status;
+    return status == EXIT_OK && waits ? operation_wait(in, SHOWS_PROGRESS, false, "drain:%s", name)
+                                      : status;
 }
 
 static void make_manager(struct invocation *in, json_t *spec)

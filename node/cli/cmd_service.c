@@ -8,6 +8,7 @@
 #include "node/cli/client/docker_login.h"
 #include "node/cli/client/logs.h"
 #include "node/cli/client/service_progress.h"
+#include "node/cli/client/wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/service_history.h"
@@ -21,18 +22,8 @@ static const struct option_def why_options[] = {
       .help = "output format: table or json (default table)" },
     OPTIONS_END,
 };
-static const struct option_def wait_options[] = {
-    { .name = "detach",
-      .letter = 'd',
-      .kind = OPTION_FLAG,
-      .help = "return before the service has converged" },
-    OPTIONS_END,
-};
 static const struct option_def rollback_options[] = {
-    { .name = "detach",
-      .letter = 'd',
-      .kind = OPTION_FLAG,
-      .help = "return before the service has converged" },
+    { .include = detach_options },
     { .name = "to",
       .placeholder = "REVISION",
       .help = "a revision that `service history` lists (default: the previous spec)" },
@@ -88,8 +79,7 @@ static int run_create(struct invocation *in)
     if (result == EXIT_OK) {
         print_warnings(answer);
         printable_printf(stdout, "%s\n", text_at(answer, "ID"));
-        if (!args_flag(&in->args, "detach"))
-            result = service_progress_wait(in, text_at(answer, "ID"), 1);
+        result = service_progress_wait(in, text_at(answer, "ID"), 1);
     }
     return result;
 }
@@ -107,8 +97,6 @@ static int change(struct invocation *in, const json_t *service, const json_t *bo
     if (exit_of(status) != EXIT_OK)
         return EXIT_ERROR;
     printable_printf(stdout, "%s\n", text_at(service, "Spec.Name"));
-    if (args_flag(&in->args, "detach"))
-        return EXIT_OK;
     return service_progress_wait(in, text_at(service, "ID"), number_at(answer, "Revision"));
 }
 
@@ -304,7 +292,7 @@ const struct command service_commands[] = {
     { .name = "service scale",
       .usage = "SERVICE=N..",
       .help = "change the number of tasks of one or more services",
-      .options = wait_options,
+      .options = detach_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_scale },
@@ -318,7 +306,7 @@ const struct command service_commands[] = {
     { .name = "service promote",
       .usage = "SERVICE",
       .help = "let an update continue after its canaries",
-      .options = wait_options,
+      .options = detach_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_promote },

@@ -2,126 +2,41 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
-#include "node/control/maintenance/request.h"
-#include "node/maintenance/shelf/shelf.h"
 #include "node/release/release.h"
 #include "runtime/host/digest.h"
 
-#define POLL_NS         300000000
-#define SILENCE_MINUTES 20 /* longer than the managers wait for a node */
-#define SUMS_LEN_MAX    (64 * KIB)
+#define SUMS_LEN_MAX (64 * KIB)
 
-#define STOP_OPTION                                                             \
-    {                                                                           \
-        .name = "stop", .kind = OPTION_FLAG,                                    \
-        .help = "end the run in progress after the nodes that it is working on" \
-    }
-
-static const struct option_def upgrade_options[] = { STOP_OPTION, OPTIONS_END };
+static const struct option_def upgrade_options[] = {
+    { .name = "stop",
+      .kind = OPTION_FLAG,
+      .help = "end the run in progress after the nodes that it is working on" },
+    { .include = detach_options },
+    OPTIONS_END,
+};
 static const struct option_def reboot_options[] = {
     { .name = "all", .kind = OPTION_FLAG, .help = "reboot every node" },
     { .name = "force",
       .letter = 'f',
       .kind = OPTION_FLAG,
       .help = "also reboot with tasks that cannot leave, and with fewer than three managers" },
-    STOP_OPTION,
+    { .include = upgrade_options },
     OPTIONS_END,
 };
 
 /* --- Progress */
 
-/* `shown` has the last phase of each node. */
-static void show_nodes(const json_t *run, json_t *shown)
+static int follow(struct invocation *in, const char *action, const char *run)
 {
-    const json_t *nodes = at(run, "Nodes");
-
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *n = json_array_get(nodes, i);
-        const char *id = text_at(n, "NodeID"), *phase = text_at(n, "Phase");
-        const char *before = json_string_value(json_object_get(shown, id));
-        const char *detail = strcmp(phase, "failed") == 0 ? "" : text_at(n, "Message");
-
-        if (strcmp(phase, before == NULL ? "waiting" : before) == 0)
-            continue;
-        printable_printf(stdout, "%s: %s%s%s\n", text_at(n, "Node"), phase,
-                         detail[0] == '\0' ? "" : ": ", detail);
-        (void)json_object_set_new(shown, id, json_string(phase)); /* or it is shown twice */
-    }
-    (void)fflush(stdout); /* people watch it */
-}
-
-static int show_end(const json_t *run)
-{
-    const char *state = text_at(run, "State"), *action = text_at(run, "Action");
-    const char *message = text_at(run, "Message");
-
-    if (strcmp(state, "done") == 0 && strcmp(action, "upgrade") == 0)
-        printable_printf(stdout, "all nodes run %s\n", text_at(run, "TargetVersion"));
-    else if (strcmp(state, "done") == 0)
-        (void)puts("the nodes have rebooted and are ready");
-    else if (strcmp(state, "refused") == 0)
-        printable_printf(stderr, "shoal: no node was changed: %s\n", message);
-    else if (strcmp(state, "incomplete") == 0)
-        printable_printf(stderr,
-                         "shoal: the %s is incomplete: %s; run it again when they are able\n",
-                         action, message);
-    else
-        printable_printf(stderr, "shoal: the %s has stopped: %s\n", action, message);
-    return strcmp(state, "done") == 0 ? EXIT_OK : EXIT_ERROR;
-}
-
-/* The manager that this command talks to has its turn too. NULL: the error has been printed. */
-static json_t *await_run(struct invocation *in)
-{
-    const time_t began = time(NULL);
-    json_t *run = NULL;
-    char why[512] = "";
-    int status;
-
-    while ((status = client_poll(in->client, "/maintenance", &run, why, sizeof(why))) != 200) {
-        if (status >= 400 && status < 500) {
-            printable_printf(stderr, "shoal: %s\n", why);
-            return NULL;
-        }
-        if (time(NULL) - began > (time_t)SILENCE_MINUTES * 60) {
-            printable_printf(stderr,
-                             "shoal: no answer for %d minutes (%s); the outcome is unknown: run "
-                             "`shoal %s` without arguments on a manager\n",
-                             SILENCE_MINUTES, why, in->command->name);
-            return NULL;
-        }
-        (void)nanosleep(&(struct timespec){ .tv_sec = 1 }, NULL); /* a signal ends it anyhow */
-    }
-    return run;
-}
-
-static int follow(struct invocation *in, const char *id)
-{
-    json_auto_t *shown = json_object();
-
-    for (;;) {
-        json_auto_t *run = await_run(in);
-        const char *state = text_at(run, "State");
-
-        if (run == NULL)
-            return EXIT_ERROR;
-        if (strcmp(text_at(run, "Run"), id) != 0) {
-            (void)fputs("shoal: another run has begun since, so this one's outcome is unknown\n",
-                        stderr);
-            return EXIT_ERROR;
-        }
-        show_nodes(run, shown);
-        if (strcmp(state, "checking") != 0 && strcmp(state, "running") != 0)
-            return show_end(run);
-        (void)nanosleep(&(struct timespec){ .tv_nsec = POLL_NS }, NULL); /* the same */
-    }
+    return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
+                          "%s:" OPERATION_CLUSTER ":%s", action, run);
 }
 
 static int begin(struct invocation *in, const json_t *request)
@@ -131,7 +46,7 @@ static int begin(struct invocation *in, const json_t *request)
     if (exit_of(call(in, "POST", request, &answer, "/maintenance")) != EXIT_OK)
         return EXIT_ERROR;
     (void)puts("asking the nodes; the managers continue if this command is interrupted");
-    return follow(in, text_at(answer, "Run"));
+    return follow(in, text_at(request, "Action"), text_at(answer, "Run"));
 }
 
 /* Since that run, nodes may have joined, or got another version by hand. */
@@ -177,10 +92,12 @@ static int follow_last(struct invocation *in, const char *action)
         return EXIT_ERROR;
     }
     if (!args_flag(&in->args, "stop"))
-        return is_still_true(in, run) ? follow(in, text_at(run, "Run")) : EXIT_ERROR;
+        return is_still_true(in, run) ? follow(in, action, text_at(run, "Run")) : EXIT_ERROR;
     if (exit_of(call(in, "POST", NULL, NULL, "/maintenance/stop")) != EXIT_OK)
         return EXIT_ERROR;
-    (void)follow(in, text_at(run, "Run")); /* it says why the run has ended */
+    (void)follow(in, action, text_at(run, "Run")); /* it says why the run has ended */
+    if (args_flag(&in->args, "detach"))
+        return EXIT_OK;
     end = get_json(in, "/maintenance");
     return strcmp(text_at(end, "State"), "stopped") == 0 ||
                    strcmp(text_at(end, "State"), "refused") == 0
@@ -237,7 +154,7 @@ static json_t *describe_file(const char *path, struct slice sums)
                       path);
         return NULL;
     }
-    buf_init(&bytes, SHELF_FILE_MAX);
+    buf_init(&bytes, RELEASE_FILE_MAX);
     is_read = read_file(path, &bytes);
     digest = digest_of(buf_slice(&bytes));
     buf_deinit(&bytes);

@@ -1,13 +1,11 @@
 /* volume backup, backups and restore. Each begins a job on a node, and waits for it. */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/text/parse.h"
+#include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
-
-#define POLL_US 200000
 
 static const struct option_def repository_options[] = {
     { .name = "repository",
@@ -23,19 +21,14 @@ static const struct option_def repository_options[] = {
     OPTIONS_END,
 };
 
-static const struct option_def job_options[] = {
-    { .include = repository_options },
-    { .name = "detach", .letter = 'd', .kind = OPTION_FLAG, .help = "do not wait for the result" },
-    OPTIONS_END,
-};
-
 #define KEEP_OPTION(option, text)                                                  \
     {                                                                              \
         .name = (option), .kind = OPTION_COUNT, .placeholder = "N", .help = (text) \
     }
 
 static const struct option_def backup_options[] = {
-    { .include = job_options },
+    { .include = repository_options },
+    { .include = detach_options },
     { .name = "schedule",
       .placeholder = "CRON",
       .help = "times of further backups, as in crontab(5) and in UTC, or \"@every 6h\"" },
@@ -60,7 +53,8 @@ static const struct option_def backups_options[] = {
 };
 
 static const struct option_def restore_options[] = {
-    { .include = job_options },
+    { .include = repository_options },
+    { .include = detach_options },
     { .name = "node", .placeholder = "NODE", .help = "node that gets the volume" },
     { .name = "replace",
       .kind = OPTION_FLAG,
@@ -115,52 +109,29 @@ static bool add_settings(const struct invocation *in, size_t count, json_t *body
     return false;
 }
 
-/* The volume after the job, owned. NULL: an error has been printed. */
-static json_t *await_job(struct invocation *in, const char *what, const char *id)
+/* Begins a job with the first `count` settings, and returns the exit status. */
+static int begin(struct invocation *in, const char *action, size_t count, json_t *body,
+                 json_t **out)
 {
-    for (;; (void)usleep(POLL_US)) {
-        json_auto_t *v = poll_volume(in);
-        const char *error = text_at(v, "Backup.LastJobError");
-
-        if (v == NULL)
-            return NULL;
-        if (id[0] != '\0' && strcmp(text_at(v, "Backup.Job.ID"), id) == 0)
-            continue;
-        if (id[0] != '\0' && strcmp(text_at(v, "Backup.LastJob"), id) != 0)
-            error = "it was cancelled, or another has followed it";
-        if (id[0] == '\0' || error[0] == '\0')
-            return json_incref(v);
-        printable_printf(stderr, "shoal: the %s of volume %s failed: %s\n", what,
-                         text_at(v, "Name"), error);
-        return NULL;
-    }
-}
-
-static int begin(struct invocation *in, const char *action, const json_t *body, json_t **out)
-{
+    if (!add_settings(in, count, body))
+        return EXIT_USAGE;
     return exit_of(call(in, "POST", body, out, "/volumes/%s/%s",
                         in_url(in, in->args.positional[0]).text, action));
+}
+
+static int await_job(struct invocation *in, const char *kind, const json_t *begun)
+{
+    return operation_wait(in, SHOWS_RESULT, args_flag(&in->args, "detach"), "%s:%s:%s", kind,
+                          in->args.positional[0], text_at(begun, "ID"));
 }
 
 static int run_backup(struct invocation *in)
 {
     bool is_off = args_flag(&in->args, "off");
-    json_auto_t *body = json_pack("{s:b}", "Off", is_off), *begun = NULL, *v = NULL;
+    json_auto_t *body = json_pack("{s:b}", "Off", is_off), *begun = NULL;
+    int result = begin(in, "backup", ARRAY_LEN(settings), body, &begun);
 
-    if (!add_settings(in, ARRAY_LEN(settings), body))
-        return EXIT_USAGE;
-    if (begin(in, "backup", body, &begun) != EXIT_OK)
-        return EXIT_ERROR;
-    if (is_off || args_flag(&in->args, "detach"))
-        return EXIT_OK;
-    v = await_job(in, "backup", text_at(begun, "ID"));
-    if (v == NULL)
-        return EXIT_ERROR;
-    printable_printf(stdout, "volume %s is backed up as of %s\n", text_at(v, "Name"),
-                     text_at(v, "Backup.GoodAt"));
-    if (at(v, "Backup.NextAt") != NULL)
-        printable_printf(stdout, "the next backup is at %s\n", text_at(v, "Backup.NextAt"));
-    return EXIT_OK;
+    return result != EXIT_OK || is_off ? result : await_job(in, "backup", begun);
 }
 
 static int run_backups(struct invocation *in)
@@ -168,26 +139,31 @@ static int run_backups(struct invocation *in)
     static const char *const titles[] = { "ID", "TIME", "AGE", NULL };
     json_auto_t *body = json_pack("{s:s}", "Node", args_text(&in->args, "node", ""));
     json_auto_t *begun = NULL, *v = NULL;
-    const json_t *all;
+    int result = begin(in, "backups", REPOSITORY_SETTINGS, body, &begun);
+    const char *name = in->args.positional[0], *id = text_at(begun, "ID");
     struct listing t;
     char age[64];
 
-    if (!add_settings(in, REPOSITORY_SETTINGS, body))
-        return EXIT_USAGE;
-    if (begin(in, "backups", body, &begun) != EXIT_OK ||
-        (v = await_job(in, "list of backups", text_at(begun, "ID"))) == NULL)
+    if (result != EXIT_OK)
+        return result;
+    if (id[0] != '\0') /* The record would call a failed listing a failed backup. */
+        result = operation_wait(in, SHOWS_NOTHING, false, "backup:%s:%s", name, id);
+    v = get_json(in, "/cluster/volumes/%s", in_url(in, name).text);
+    if (v != NULL && result != EXIT_OK)
+        printable_printf(stderr, "shoal: the list of backups of volume %s failed: %s\n", name,
+                         text_is(v, "Backup.LastJob", id)
+                             ? text_at(v, "Backup.LastJobError")
+                             : "it was cancelled, or another has followed it");
+    if (v == NULL || result != EXIT_OK)
         return EXIT_ERROR;
-    if (text_at(begun, "ID")[0] == '\0')
+    if (id[0] == '\0')
         (void)fputs("shoal: a backup or restore is in progress; this list is from before\n",
                     stderr);
-    all = at(v, "Backup.Snapshots");
     listing_init(&t, titles);
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        const json_t *s = json_array_get(all, i);
-
-        listing_addf(&t, "%.8s", text_at(s, "ID"));
-        listing_addf(&t, "%.19sZ", text_at(s, "Time"));
-        listing_add(&t, ago(text_at(s, "Time"), age, sizeof(age)));
+    EACH_ITEM (s, at(v, "Backup.Snapshots")) {
+        listing_addf(&t, "%.8s", text_at(s.value, "ID"));
+        listing_addf(&t, "%.19sZ", text_at(s.value, "Time"));
+        listing_add(&t, ago(text_at(s.value, "Time"), age, sizeof(age)));
     }
     listing_print(&t, format_of(in));
     listing_deinit(&t);
@@ -199,23 +175,10 @@ static int run_restore(struct invocation *in)
     json_auto_t *body = json_pack("{s:s,s:s,s:b}", "Node", args_text(&in->args, "node", ""),
                                   "Snapshot", in->args.count > 1 ? in->args.positional[1] : "",
                                   "Replace", args_flag(&in->args, "replace"));
-    json_auto_t *begun = NULL, *v = NULL;
+    json_auto_t *begun = NULL;
+    int result = begin(in, "restore", REPOSITORY_SETTINGS, body, &begun);
 
-    if (!add_settings(in, REPOSITORY_SETTINGS, body))
-        return EXIT_USAGE;
-    if (begin(in, "restore", body, &begun) != EXIT_OK)
-        return EXIT_ERROR;
-    if (args_flag(&in->args, "detach"))
-        return EXIT_OK;
-    v = await_job(in, "restore", text_at(begun, "ID"));
-    if (v == NULL)
-        return EXIT_ERROR;
-    printable_printf(stdout,
-                     "volume %s is restored on %s, as of %s\n"
-                     "any data that it had is kept as volume %s.diverged-*\n",
-                     text_at(v, "Name"), text_at(v, "Node"), text_at(v, "Backup.RestoredFrom"),
-                     text_at(v, "Name"));
-    return EXIT_OK;
+    return result != EXIT_OK ? result : await_job(in, "restore", begun);
 }
 
 const struct command volume_backup_commands[] = {

@@ -1,27 +1,18 @@
 /* Commands that copy a volume to another node. */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/time/time_text.h"
+#include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
-
-#define POLL_US 200000
-
-#define DETACH_OPTION                                                                              \
-    {                                                                                              \
-        .name = "detach", .letter = 'd', .kind = OPTION_FLAG, .help = "do not wait for the result" \
-    }
-
-static const struct option_def move_options[] = { DETACH_OPTION, OPTIONS_END };
 
 static const struct option_def standby_options[] = {
     { .name = "every",
       .placeholder = "DURATION",
       .help = "time from one refresh to the next (default 5m)" },
     { .name = "off", .kind = OPTION_FLAG, .help = "stop refreshing, and delete the copy" },
-    DETACH_OPTION,
+    { .include = detach_options },
     OPTIONS_END,
 };
 
@@ -30,6 +21,7 @@ static const struct option_def failover_options[] = {
       .letter = 'y',
       .kind = OPTION_FLAG,
       .help = "accept the loss of what was written after the copy" },
+    { .include = detach_options },
     OPTIONS_END,
 };
 
@@ -53,80 +45,10 @@ static double seconds_at(const json_t *v, const char *path)
     return (double)number_at(v, path) / 1e9;
 }
 
-static void describe_move(const json_t *move, char *out, size_t cap)
+static int wait_for_move(struct invocation *in, const char *kind, const json_t *begun)
 {
-    const char *phase = text_at(move, "Copy.Phase");
-    json_int_t total = number_at(move, "Progress.Total");
-
-    if (strcmp(phase, "copying") == 0 && total > 0)
-        (void)snprintf(out, cap, "copying, round %lld: %.1f of %.1f MB",
-                       (long long)number_at(move, "Progress.Round"),
-                       (double)MIN(number_at(move, "Progress.Sent"), total) / 1e6,
-                       (double)total / 1e6);
-    else if (strcmp(phase, "stopping") == 0 || strcmp(phase, "last pass") == 0)
-        (void)snprintf(out, cap, "%s; expected pause: %.1fs, and the restart of its tasks", phase,
-                       seconds_at(move, "Progress.ExpectedPause"));
-    else
-        (void)snprintf(out, cap, "%s", phase);
-}
-
-static int print_outcome(const json_t *v, const char *id)
-{
-    const char *name = text_at(v, "Name"), *error = text_at(v, "LastMove.Error");
-
-    if (strcmp(text_at(v, "LastMove.ID"), id) != 0)
-        error = "another move has followed it";
-    if (error[0] != '\0') {
-        printable_printf(stderr, "shoal: the move of volume %s failed: %s; it is %son %s\n", name,
-                         error, strcmp(text_at(v, "State"), "missing") == 0 ? "missing " : "",
-                         text_at(v, "Node"));
-        return EXIT_ERROR;
-    }
-    printable_printf(stdout, "volume %s is on %s; handed over after a pause of %.1fs\n", name,
-                     text_at(v, "Node"), seconds_at(v, "LastMove.Pause"));
-    return EXIT_OK;
-}
-
-/* A leader may be elected meanwhile; the move goes on. */
-json_t *poll_volume(struct invocation *in)
-{
-    char path[PATH_MAX_LEN + 32], why[256];
-
-    (void)snprintf(path, sizeof(path), "/cluster/volumes/%s",
-                   in_url(in, in->args.positional[0]).text);
-    for (int i = 0; i < 10; i++) {
-        json_t *v = NULL;
-        int status = client_try(in->client, "GET", path, NULL, &v, why, sizeof(why));
-
-        if (status == 200)
-            return v;
-        json_decref(v);
-        if (status < 500)
-            break;
-        (void)usleep(4 * POLL_US);
-    }
-    return get_volume(in);
-}
-
-static int wait_for_move(struct invocation *in, const char *id)
-{
-    char shown[160] = "", line[sizeof(shown)];
-
-    for (;; (void)usleep(POLL_US)) {
-        json_auto_t *v = poll_volume(in);
-
-        if (v == NULL) {
-            (void)fputs("shoal: the move may continue; `shoal volume status` shows it\n", stderr);
-            return EXIT_ERROR;
-        }
-        if (strcmp(text_at(v, "Move.ID"), id) != 0)
-            return print_outcome(v, id);
-        describe_move(at(v, "Move"), line, sizeof(line));
-        if (strcmp(line, shown) != 0)
-            printable_printf(stdout, "%s\n", line);
-        (void)fflush(stdout);
-        memcpy(shown, line, sizeof(shown));
-    }
+    return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "%s:%s:%s", kind,
+                          in->args.positional[0], text_at(begun, "ID"));
 }
 
 static int run_move(struct invocation *in)
@@ -134,10 +56,10 @@ static int run_move(struct invocation *in)
     json_auto_t *begun = NULL;
     int result = post(in, "move", json_pack("{s:s}", "Node", in->args.positional[1]), &begun);
 
+    if (text_at(begun, "ID")[0] != '\0')
+        return wait_for_move(in, "move", begun);
     if (result != EXIT_OK || args_flag(&in->args, "detach"))
         return result;
-    if (text_at(begun, "ID")[0] != '\0')
-        return wait_for_move(in, text_at(begun, "ID"));
     printable_printf(stdout, "volume %s stays on %s\n", in->args.positional[0],
                      in->args.positional[1]);
     return EXIT_OK;
@@ -145,32 +67,10 @@ static int run_move(struct invocation *in)
 
 /* --- Standby copies */
 
-static int wait_for_refresh(struct invocation *in)
-{
-    for (;; (void)usleep(POLL_US)) {
-        json_auto_t *v = poll_volume(in);
-        const char *error = text_at(v, "Standby.Copy.Error");
-        bool is_idle = strcmp(text_at(v, "Standby.Copy.Phase"), "idle") == 0;
-
-        if (v == NULL)
-            return EXIT_ERROR;
-        if (at(v, "Standby") == NULL || (is_idle && error[0] != '\0')) {
-            printable_printf(stderr, "shoal: the standby copy of volume %s failed: %s\n",
-                             text_at(v, "Name"), is_idle ? error : "it was ended");
-            return EXIT_ERROR;
-        }
-        if (is_idle && at(v, "Standby.Copy.Since") != NULL && at(v, "Standby.TakenAt") != NULL) {
-            printable_printf(stdout, "volume %s has a standby copy on %s\n", text_at(v, "Name"),
-                             in->args.positional[1]);
-            return EXIT_OK;
-        }
-    }
-}
-
 static int run_standby(struct invocation *in)
 {
     const char *every = args_text(&in->args, "every", "5m");
-    bool is_off = args_flag(&in->args, "off");
+    bool is_off = args_flag(&in->args, "off"), detaches = args_flag(&in->args, "detach");
     int64_t interval;
     int result;
 
@@ -186,8 +86,13 @@ static int run_standby(struct invocation *in)
                   json_pack("{s:s,s:I}", "Node", is_off ? "" : in->args.positional[1], "Interval",
                             (json_int_t)interval),
                   NULL);
-    return result != EXIT_OK || is_off || args_flag(&in->args, "detach") ? result
-                                                                         : wait_for_refresh(in);
+    if (result != EXIT_OK || is_off)
+        return result;
+    result = operation_wait(in, SHOWS_FAILURE, detaches, "standby:%s", in->args.positional[0]);
+    if (result == EXIT_OK && !detaches)
+        printable_printf(stdout, "volume %s has a standby copy on %s\n", in->args.positional[0],
+                         in->args.positional[1]);
+    return result;
 }
 
 /* Of the copy that a failover would use; "": there is none. */
@@ -220,7 +125,7 @@ static int run_failover(struct invocation *in)
         return EXIT_ERROR;
     }
     return post(in, "failover", NULL, &begun) != EXIT_OK ? EXIT_ERROR
-                                                         : wait_for_move(in, text_at(begun, "ID"));
+                                                         : wait_for_move(in, "failover", begun);
 }
 
 /* --- Status */
@@ -246,9 +151,14 @@ static int run_status(struct invocation *in)
     printable_printf(stdout, "volume %s is %s on %s\n", text_at(v, "Name"), text_at(v, "State"),
                      text_at(v, "Node"));
     if (at(v, "Move") != NULL) {
-        describe_move(at(v, "Move"), text, sizeof(text));
+        struct operation op = { 0 };
+
+        if (operation_init(&op, OPERATION_MOVE, text_at(v, "Name"), text_at(v, "Move.ID")) < 0 ||
+            !operation_from_volume(&op, v, &(struct fault){ "" }))
+            str_clear(&op.message); /* A newer manager may have phases that this client lacks. */
         print_node(in, "it moves to", text_at(v, "Move.Copy.NodeID"));
-        printable_printf(stdout, ": %s\n", text);
+        printable_printf(stdout, ": %s\n", str_or(op.message, text_at(v, "Move.Copy.Phase")));
+        fields_deinit(&operation_type, &op);
     } else if (text_at(v, "LastMove.Error")[0] != '\0') {
         printable_printf(stdout, "its last move failed: %s\n", text_at(v, "LastMove.Error"));
     }
@@ -279,7 +189,7 @@ const struct command volume_copy_commands[] = {
     { .name = "volume move",
       .usage = "VOLUME NODE",
       .help = "move a volume and its tasks to another node",
-      .options = move_options,
+      .options = detach_options,
       .min_args = 2,
       .max_args = 2,
       .run = run_move },

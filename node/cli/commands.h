@@ -10,7 +10,7 @@ extern const struct command cluster_commands[], node_commands[], service_command
     volume_commands[], volume_copy_commands[], volume_backup_commands[], exec_commands[],
     run_commands[], system_commands[], chaos_commands[], stack_commands[], https_commands[],
     backup_commands[], recover_commands[], upgrade_commands[], reboot_commands[], access_commands[],
-    machine_commands[];
+    machine_commands[], operation_commands[];
 
 /* `init ssh://..`. `request` is the body of POST /swarm/init. Afterwards in->client calls that node. */
 extern const struct option_def package_options[];
@@ -19,8 +19,5 @@ int init_over_ssh(struct invocation *in, json_t *request);
 /* The containers of this node: `ps`, also as `container ps`. */
 extern const struct option_def ps_options[];
 int run_ps(struct invocation *in);
-
-/* The claim that the first argument names, also during an election. NULL: the error has been printed. */
-json_t *poll_volume(struct invocation *in);
 
 #endif /* NODE_CLI_COMMANDS_H */

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/fields/json_each.h"
 #include "base/time/time_text.h"
 #include "node/cli/output/printable.h"
 
@@ -78,6 +77,11 @@ const char *text_at(const json_t *object, const char *path)
     const char *text = json_string_value(at(object, path));
 
     return str_or_empty(text);
+}
+
+bool text_is(const json_t *object, const char *path, const char *text)
+{
+    return strcmp(text_at(object, path), text) == 0;
 }
 
 json_int_t number_at(const json_t *object, const char *path)

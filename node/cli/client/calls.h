@@ -4,6 +4,7 @@
 
 #include <jansson.h>
 
+#include "base/fields/json_each.h"
 #include "node/cli/client/client.h"
 #include "node/cli/output/listing.h"
 #include "node/options/command.h"
@@ -30,6 +31,7 @@ struct url_part in_url(struct invocation *in, const char *text);
 
 /* Texts and numbers inside objects; "" and 0 when absent. `path` is dotted: "Spec.Name". */
 const char *text_at(const json_t *object, const char *path);
+bool text_is(const json_t *object, const char *path, const char *text);
 json_int_t number_at(const json_t *object, const char *path);
 const json_t *at(const json_t *object, const char *path);
 

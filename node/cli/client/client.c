@@ -32,6 +32,7 @@ struct client {
     const char *header, *advice;
     unsigned moves; /* by client_point_at() */
     client_chooser choose;
+    CURLcode code;   /* of the last transfer */
     bool is_quiet;   /* during client_poll() */
     bool lacks_node; /* only with `choose` */
 };
@@ -84,11 +85,6 @@ void client_set_chooser(struct client *c, client_chooser choose)
 {
     c->choose = choose;
     c->lacks_node = choose != NULL;
-}
-
-bool client_has_chooser(const struct client *c)
-{
-    return c->choose != NULL;
 }
 
 void client_set_advice(struct client *c, const char *text)
@@ -160,7 +156,8 @@ static void prepare(struct client *c, const char *method, const char *path)
 
 static CURLcode transfer(struct client *c)
 {
-    return c->lacks_node ? CURLE_COULDNT_CONNECT : curl_easy_perform(c->curl);
+    c->code = c->lacks_node ? CURLE_COULDNT_CONNECT : curl_easy_perform(c->curl);
+    return c->code;
 }
 
 static int report(struct client *c, CURLcode code)
@@ -285,6 +282,8 @@ int client_try(struct client *c, const char *method, const char *path, const jso
 
     buf_init(&answer, ANSWER_LEN_MAX);
     prepare(c, method, path);
+    if (c->is_quiet)
+        (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, (long)CLIENT_POLL_S);
     if (body == NULL && strcmp(method, "POST") == 0)
         text = strdup("");
     why[0] = '\0';
@@ -481,30 +480,16 @@ int client_stream(struct client *c, const char *path,
 
 int client_poll(struct client *c, const char *path, json_t **out, char *why, size_t why_len)
 {
-    struct buf answer;
-    long status = 0;
-    CURLcode code;
+    int status;
 
-    buf_init(&answer, ANSWER_LEN_MAX);
     c->is_quiet = true;
-    prepare(c, "GET", path);
-    (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, (long)CLIENT_POLL_S);
-    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_answer);
-    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &answer);
-    code = transfer(c);
-    (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &status);
-    if (code != CURLE_OK)
-        (void)snprintf(why, why_len, "%s: %s", str_or(c->socket, "the remembered managers"),
-                       curl_easy_strerror(code));
-    else if (status >= 400)
-        take_why(&answer, status, why, why_len);
-    else
-        *out = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
-    buf_deinit(&answer);
-    if (code != CURLE_OK)
-        status = report(c, code);
+    status = client_try(c, "GET", path, NULL, out, why, why_len);
+    c->is_quiet = false;
+    if (status < 0)
+        (void)snprintf(why, why_len, "no answer from %s: %s",
+                       str_or(c->socket, "the remembered managers"),
+                       str_or(c->remote.error.text, curl_easy_strerror(c->code)));
     else if (status == HTTP_UNAVAILABLE) /* it is cut off, locked, or no longer a manager */
         c->lacks_node = c->choose != NULL;
-    c->is_quiet = false;
-    return (int)status;
+    return status;
 }

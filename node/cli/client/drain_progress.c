@@ -1,168 +1,101 @@
+/* This file collects what is still on a drained node; node/object/operation.c judges it. */
 #include "node/cli/client/drain_progress.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <time.h>
+#include <stdlib.h>
 
+#include "base/sys/file.h"
 #include "node/cli/client/held_volumes.h"
-#include "node/cli/output/printable.h"
-
-#define POLL_NS 300000000
-
-enum { GOES_ON = -1 };
-
-struct drain {
-    struct invocation *in;
-    const char *name; /* of the node, as the user gave it */
-    size_t shown;     /* the number of tasks that was printed last */
-    size_t volumes_shown;
-    unsigned idle_looks; /* in a row, at which none of its volumes was being moved */
-};
+#include "node/object/task.h"
 
 static bool may_run(const json_t *task)
 {
-    static const char *const states[] = { "assigned", "accepted", "preparing",
-                                          "ready",    "starting", "running" };
+    int state;
 
-    for (size_t i = 0; i < ARRAY_LEN(states); i++)
-        if (strcmp(text_at(task, "Status.State"), states[i]) == 0)
-            return true;
-    return false;
+    return enum_parse(&task_state_names, text_at(task, "Status.State"), &state) == 0 &&
+           state >= TASK_ASSIGNED && state <= TASK_RUNNING;
 }
 
-/* Prints the reason. */
-static bool is_blocked(const struct drain *d, const json_t *task)
+static void note_blocked(struct wait *w, const json_t *task, struct str_list *blocked)
 {
-    json_auto_t *why = get_json(d->in, "/services/%s/why", text_at(task, "ServiceID"));
-    const json_t *reasons = at(why, "Reasons");
+    json_auto_t *why = wait_get(w, "/services/%s/why", text_at(task, "ServiceID"));
+    const char *name = text_at(why, "Name");
 
-    for (size_t i = 0; i < json_array_size(reasons); i++) {
-        const json_t *r = json_array_get(reasons, i);
-
-        if (strcmp(text_at(r, "Code"), "move_blocked") != 0 ||
-            strcmp(text_at(r, "NodeID"), text_at(task, "NodeID")) != 0)
+    EACH_ITEM (r, at(why, "Reasons")) {
+        if (!text_is(r.value, "Code", "move_blocked") ||
+            !text_is(r.value, "NodeID", text_at(task, "NodeID")))
             continue;
-        printable_printf(stderr, "shoal: service %s: %s; `shoal service why %s` has the details\n",
-                         text_at(why, "Name"), text_at(r, "Message"), text_at(why, "Name"));
-        return true;
+        /* Without memory, the next look finds it again. */
+        IGNORE(str_list_append(
+            blocked, path_of("service %.256s: %.1024s; `shoal service why %.256s` has the details",
+                             name, text_at(r.value, "Message"), name)
+                         .text));
+        return;
     }
-    return false;
 }
 
 /* Asks once for each service. A task that was told to stop is on its way; its service may be gone. */
-static size_t count_blocked(const struct drain *d, const json_t *tasks)
+static bool read_tasks(struct wait *w, const char *node, struct drain_remains *left)
 {
     json_auto_t *asked = json_object();
-    size_t count = 0;
+    json_auto_t *tasks =
+        wait_get(w, "/tasks?filters=%%7B%%22node%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%%7D", node);
 
-    for (size_t i = 0; i < json_array_size(tasks); i++) {
-        const json_t *t = json_array_get(tasks, i);
-        const char *desired = text_at(t, "DesiredState"), *service = text_at(t, "ServiceID");
+    EACH_ITEM (t, tasks) {
+        const char *service = text_at(t.value, "ServiceID");
 
-        if (!may_run(t) || strcmp(desired, "shutdown") == 0 || strcmp(desired, "remove") == 0 ||
-            json_object_get(asked, service) != NULL)
+        left->tasks += may_run(t.value);
+        if (!may_run(t.value) || text_is(t.value, "DesiredState", "shutdown") ||
+            text_is(t.value, "DesiredState", "remove") || json_object_get(asked, service) != NULL)
             continue;
         (void)json_object_set_new(asked, service, json_true()); /* or it is asked twice */
-        count += is_blocked(d, t);
+        note_blocked(w, t.value, &left->blocked);
     }
-    return count;
+    return tasks != NULL;
 }
 
-/* Prints the reason. */
-static bool stays(const struct drain *d, const char *name, bool *is_moving)
+static bool read_volumes(struct wait *w, struct invocation *in, const char *node,
+                         struct volume_list *out, struct fault *why)
 {
-    json_auto_t *claim = get_json(d->in, "/cluster/volumes/%s", in_url(d->in, name).text);
-    const char *obstacle = held_volume_obstacle(claim, d->idle_looks);
+    json_auto_t *rows = NULL;
+    int status = wait_try(w, "/cluster/volumes", 404, &rows); /* 404: a daemon from before claims */
+    json_auto_t *names = held_volumes(rows, node);
 
-    *is_moving = *is_moving || text_at(claim, "Move.Copy.Phase")[0] != '\0';
-    if (obstacle != NULL)
-        printable_printf(stderr, "shoal: volume %s is still on %s: %s\n", name, d->name, obstacle);
-    return claim == NULL || obstacle != NULL;
-}
+    EACH_ITEM (name, names) {
+        json_auto_t *json =
+            wait_get(w, "/cluster/volumes/%s", in_url(in, text_at(name.value, "")).text);
+        struct volume *v = json == NULL ? NULL : LIST_ADD(out);
 
-static int judge_held(struct drain *d, const json_t *node, const json_t *names)
-{
-    size_t left = json_array_size(names), staying = 0;
-    bool is_up = strcmp(text_at(node, "Status.State"), "ready") == 0, is_moving = false;
-
-    for (size_t i = 0; i < left; i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-
-        if (!is_up)
-            printable_printf(stderr, "shoal: volume %s is still on %s, which is down\n", name,
-                             d->name);
-        else if (left != d->volumes_shown)
-            printable_printf(stdout, "waiting for volume %s to leave %s\n", name, d->name);
-        staying += !is_up || stays(d, name, &is_moving);
+        if (v == NULL || fields_from_json(&volume_type, json, 0, v, why) < 0)
+            return false;
+        v->last_move.ended_at = 0; /* The manager's clock may differ from this one. */
     }
-    (void)fflush(stdout); /* people watch it */
-    d->volumes_shown = left;
-    d->idle_looks = is_moving ? 0 : d->idle_looks + 1;
-    return staying > 0 ? EXIT_ERROR : GOES_ON;
+    return status == 200 || status == 404;
 }
 
-/* A move stops the tasks before its last pass, and a volume may have no task at all. */
-static int judge_volumes(struct drain *d, const json_t *node)
+bool drain_progress_read(struct wait *w, struct invocation *in, wall_ns *idle, struct operation *op,
+                         struct fault *why)
 {
-    json_auto_t *rows = NULL, *names = NULL;
-    char why[512];
-    int status =
-        client_try(d->in->client, "GET", "/cluster/volumes", NULL, &rows, why, sizeof(why));
+    json_auto_t *json = wait_get(w, "/nodes/%s", in_url(in, op->target).text);
+    const struct node n = { .spec.availability = text_is(json, "Spec.Availability", "drain")
+                                                     ? AVAILABILITY_DRAIN
+                                                     : AVAILABILITY_ACTIVE,
+                            .status.state =
+                                text_is(json, "Status.State", "ready") ? NODE_READY : NODE_DOWN };
+    struct drain_remains left = { 0 };
+    struct volume_list volumes = { 0 };
+    bool is_read = json != NULL && read_tasks(w, text_at(json, "ID"), &left) &&
+                   (left.tasks > 0 || read_volumes(w, in, text_at(json, "ID"), &volumes, why));
 
-    if (status != 200 && status != 404) { /* 404: a daemon from before claims */
-        if (status > 0)
-            printable_printf(stderr, "shoal: %s\n", why);
-        return EXIT_ERROR;
+    left.volumes = volumes.items;
+    left.volume_count = volumes.count;
+    is_read = is_read && operation_of_drain(op, &n, &left, *idle) == 0;
+    *idle = left.tasks > 0 ? 0 : *idle + (wall_ns)WAIT_POLL_NS;
+    for (size_t i = 0; i < volumes.count; i++) {
+        if (volumes.items[i].move != NULL)
+            *idle = 0;
+        fields_deinit(&volume_type, &volumes.items[i]);
     }
-    names = held_volumes(rows, text_at(node, "ID"));
-    if (json_array_size(names) > 0)
-        return judge_held(d, node, names);
-    printable_printf(stdout, "%s runs no task and holds no claimed volume\n", d->name);
-    return EXIT_OK;
-}
-
-static int judge(struct drain *d, const json_t *node, const json_t *tasks)
-{
-    size_t left = 0;
-
-    for (size_t i = 0; i < json_array_size(tasks); i++)
-        left += may_run(json_array_get(tasks, i));
-    if (strcmp(text_at(node, "Spec.Availability"), "drain") != 0) {
-        printable_printf(stderr, "shoal: node %s is no longer drained\n", d->name);
-        return EXIT_ERROR;
-    }
-    if (left == 0)
-        return judge_volumes(d, node);
-    if (strcmp(text_at(node, "Status.State"), "ready") != 0) {
-        printable_printf(stderr, "shoal: node %s is down, so its tasks may still run there\n",
-                         d->name);
-        return EXIT_ERROR;
-    }
-    if (left != d->shown)
-        printable_printf(stdout, "waiting for %zu task%s to leave %s\n", left, left == 1 ? "" : "s",
-                         d->name);
-    (void)fflush(stdout); /* people watch it */
-    d->shown = left;
-    return count_blocked(d, tasks) > 0 ? EXIT_ERROR : GOES_ON;
-}
-
-static int look(struct drain *d)
-{
-    json_auto_t *node = get_json(d->in, "/nodes/%s", in_url(d->in, d->name).text), *tasks = NULL;
-
-    if (node != NULL)
-        tasks = get_json(d->in, "/tasks?filters=%%7B%%22node%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%%7D",
-                         text_at(node, "ID"));
-    return tasks == NULL ? EXIT_ERROR : judge(d, node, tasks);
-}
-
-int drain_wait(struct invocation *in, const char *node)
-{
-    const struct timespec pause = { .tv_nsec = POLL_NS };
-    struct drain d = { .in = in, .name = node };
-    int status;
-
-    while ((status = look(&d)) == GOES_ON)
-        (void)nanosleep(&pause, NULL); /* a signal ends the program anyhow */
-    return status;
+    free(volumes.items);
+    str_list_clear(&left.blocked);
+    return is_read;
 }

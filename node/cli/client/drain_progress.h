@@ -1,11 +1,13 @@
-/* node/cli/client/drain_progress.h - Follows the drain of a node. */
+/* node/cli/client/drain_progress.h - Finds out how far a drain is, from a manager without GET /operations. */
 #ifndef NODE_CLI_CLIENT_DRAIN_PROGRESS_H
 #define NODE_CLI_CLIENT_DRAIN_PROGRESS_H
 
-#include "node/cli/client/calls.h"
+#include "node/cli/client/wait.h"
+#include "node/object/operation.h"
 
-/* EXIT_OK once the node has reported the end of all its tasks and holds no claimed volume. EXIT_ERROR,
- * with the reason printed, when one of them cannot leave, or the node is down or no longer drained. */
-int drain_wait(struct invocation *in, const char *node);
+/* Completes the record of a drain. `idle` is zero at the first call, and adds up the time for which no
+ * volume of the node was seen moving. False: a request has failed and said why, or `why` says it. */
+bool drain_progress_read(struct wait *w, struct invocation *in, wall_ns *idle, struct operation *op,
+                         struct fault *why);
 
 #endif /* NODE_CLI_CLIENT_DRAIN_PROGRESS_H */

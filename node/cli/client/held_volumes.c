@@ -5,8 +5,6 @@
 
 #include "node/cli/output/printable.h"
 
-/* The leader begins a move a little after the drain, and an error may be that of an earlier move. */
-enum { LOOKS_AFTER_ERROR = 10, LOOKS_WITHOUT_ERROR = 50 };
 enum { ANONYMOUS_NAME_LEN = 64 };
 
 json_t *held_volumes(const json_t *rows, const char *node_id)
@@ -23,24 +21,6 @@ json_t *held_volumes(const json_t *rows, const char *node_id)
             (void)json_array_append_new(names, json_string(text_at(row, "Name")));
     }
     return names;
-}
-
-const char *held_volume_obstacle(const json_t *claim, unsigned idle_looks)
-{
-    const char *phase = text_at(claim, "Move.Copy.Phase"),
-               *error = text_at(claim, "LastMove.Error");
-
-    if (strcmp(phase, "waiting") == 0)
-        return "its move would pause the tasks for too long; `shoal volume move` accepts that";
-    if (phase[0] != '\0' || idle_looks < LOOKS_AFTER_ERROR)
-        return NULL;
-    if (strcmp(text_at(claim, "State"), "missing") == 0)
-        return "its data is missing; restore or abandon it";
-    if (error[0] != '\0')
-        return error;
-    return idle_looks < LOOKS_WITHOUT_ERROR
-               ? NULL
-               : "the drain does not move it, as with a cache; move or abandon it";
 }
 
 /* --- Warnings */

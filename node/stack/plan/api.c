@@ -3,31 +3,22 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
 
 #include "base/slice.h"
-#include "base/units.h"
+#include "base/sys/clock.h"
 #include "node/cli/client/docker_login.h"
+#include "node/cli/client/wait.h"
 #include "node/stack/plan/diff.h"
 
-#define POLL_MS         200
-#define PATIENCE_NS     (60 * NS_PER_S) /* with a cluster that has no leader */
-#define UPDATE_ATTEMPTS 5               /* of a service that other clients change too */
+#define UPDATE_ATTEMPTS 5 /* of a service that other clients change too */
 #define VERSIONS_MAX    999
-
-void stack_api_pause(void)
-{
-    (void)fflush(stdout);
-    uv_sleep(POLL_MS);
-}
 
 int stack_api_try(struct stack_api *api, const char *method, const char *collection,
                   const char *name, const char *suffix, const json_t *body, json_t **out)
 {
     char path[PATH_MAX_LEN], *escaped = client_escape(api->client, str_or_empty(name));
-    mono_ns deadline = uv_hrtime() + PATIENCE_NS;
-    bool may_fall_over =
-        api->is_manager && strcmp(method, "GET") == 0 && client_has_chooser(api->client);
+    const mono_ns began = clock_mono();
+    bool polls = api->is_manager && strcmp(method, "GET") == 0;
     int status;
 
     if (escaped == NULL) {
@@ -38,15 +29,15 @@ int stack_api_try(struct stack_api *api, const char *method, const char *collect
                    suffix);
     free(escaped);
     for (api->was_repeated = false;; api->was_repeated = true) {
-        status = client_try(api->client, method, path, body, out, api->why, sizeof(api->why));
-        if (status < 0 && may_fall_over) /* the client chooses another manager */
-            status = client_try(api->client, method, path, body, out, api->why, sizeof(api->why));
-        if (status != HTTP_UNAVAILABLE || !api->is_manager || uv_hrtime() > deadline)
+        status = polls
+                     ? client_poll(api->client, path, out, api->why, sizeof(api->why))
+                     : client_try(api->client, method, path, body, out, api->why, sizeof(api->why));
+        if (!(polls || (api->is_manager && status == HTTP_UNAVAILABLE)) ||
+            !wait_to_repeat(status, began, /*may_reboot=*/false))
             break;
-        stack_api_pause();
     }
     api->is_manager |= exit_of(status) == EXIT_OK;
-    return status;
+    return polls && status < 0 ? HTTP_UNAVAILABLE : status; /* A poll has printed nothing. */
 }
 
 bool stack_api_check(const struct stack_api *api, int status, const char *subject)

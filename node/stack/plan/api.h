@@ -30,7 +30,6 @@ int stack_api_try(struct stack_api *api, const char *method, const char *collect
                   const char *name, const char *suffix, const json_t *body, json_t **out);
 /* Prints that message if `status` is an error. */
 bool stack_api_check(const struct stack_api *api, int status, const char *subject);
-void stack_api_pause(void); /* between two polls */
 
 json_t *stack_api_get(struct stack_api *api, const char *collection, const char *name,
                       const char *suffix);

@@ -7,7 +7,7 @@
 #include <uv.h>
 
 #include "node/cli/client/service_progress.h"
-#include "node/control/explain/explain.h"
+#include "node/cli/client/wait.h"
 #include "node/control/stacks/steps.h"
 #include "node/stack/plan/progress.h"
 #include "node/stack/plan/record.h"
@@ -27,13 +27,9 @@ struct rollout {
     struct step_times *times; /* of each step */
 };
 
-static enum why_code code_of(const json_t *reason)
+static bool has_code(const json_t *reason, const char *code)
 {
-    int code;
-
-    if (enum_parse(&why_code_names, text_at(reason, "Code"), &code) < 0)
-        return WHY_OTHER; /* of a newer manager */
-    return (enum why_code)code;
+    return stack_text_is(reason, "Code", code);
 }
 
 static void judge_reason(const json_t *reason, bool is_fatal, struct stack_verdict *v)
@@ -48,22 +44,23 @@ struct stack_verdict stack_judge(const json_t *why, bool was_changed)
     struct stack_verdict v = { .message = "waiting for its tasks" };
 
     EACH_ITEM (slot, at(why, "Places")) {
-        bool has_ended = code_of(slot.value) == WHY_GIVEN_UP;
+        bool has_ended = has_code(slot.value, "given_up");
         bool is_on_lost_node =
-            code_of(slot.value) == WHY_NODE_LOST && at(slot.value, "Slot") == NULL; /* global */
+            has_code(slot.value, "node_lost") && at(slot.value, "Slot") == NULL; /* global */
 
         if (!is_on_lost_node && !(has_ended && stack_text_is(slot.value, "State", "complete")))
             judge_reason(slot.value, has_ended, &v);
     }
     EACH_ITEM (reason, at(why, "Reasons")) {
-        enum why_code code = code_of(reason.value);
-        bool is_paused = code == WHY_UPDATE_PAUSED || code == WHY_ROLLBACK_PAUSED;
-        bool is_reverted = code == WHY_ROLLING_BACK || code == WHY_ROLLED_BACK;
+        bool is_paused =
+            has_code(reason.value, "update_paused") || has_code(reason.value, "rollback_paused");
+        bool is_reverted =
+            has_code(reason.value, "rolling_back") || has_code(reason.value, "rolled_back");
 
         if (is_paused || (is_reverted && was_changed))
             judge_reason(reason.value, /*is_fatal=*/true, &v);
-        else if (code == WHY_WAITS_FOR_MANAGERS || code == WHY_UPDATING ||
-                 code == WHY_UPDATE_MONITORED)
+        else if (has_code(reason.value, "waits_for_managers") ||
+                 has_code(reason.value, "updating") || has_code(reason.value, "update_monitored"))
             judge_reason(reason.value, /*is_fatal=*/false, &v);
     }
     v.obstacles += (size_t)number_at(why, "PlacesLeftOut");
@@ -94,7 +91,7 @@ static bool mark_outdated(struct stack_api *api, const struct stack_step *s, jso
     json_auto_t *outdated = NULL;
 
     EACH_ITEM (slot, at(why, "Places")) {
-        if (code_of(slot.value) != WHY_GIVEN_UP)
+        if (!has_code(slot.value, "given_up"))
             continue;
         if (outdated == NULL)
             outdated = stack_api_filter(
@@ -157,7 +154,7 @@ static bool poll_step(const struct rollout *r, struct stack_step *s)
     return is_good && (!s->is_job || count_unfinished(r->api, s, &v.obstacles)) && act_on(r, s, &v);
 }
 
-/* --- The loop */
+/* --- The steps */
 
 static bool start_step(const struct rollout *r, struct stack_step *s)
 {
@@ -174,29 +171,27 @@ static bool start_step(const struct rollout *r, struct stack_step *s)
     return stack_api_put_service(r->api, spec_of(r, s));
 }
 
-static bool roll_out(struct rollout *r)
+static int roll_out(struct wait *w)
 {
+    const struct rollout *r = w->ctx;
     const struct stack_step_list *steps = &r->deploy.steps;
-    bool is_busy = true;
+    bool is_busy = false;
 
-    while (is_busy) {
-        is_busy = false;
-        for (size_t i = 0; i < steps->count; i++) {
-            struct stack_step *s = &steps->items[i];
+    for (size_t i = 0; i < steps->count; i++) {
+        struct stack_step *s = &steps->items[i];
 
-            if (!step_is_watched(s) && !steps_may_start(steps, s))
-                continue;
-            is_busy = true;
-            if (step_is_watched(s) ? poll_step(r, s) : start_step(r, s))
-                continue;
-            if (!r->restores)
-                return false;
-            s->state = STEP_FAILED;
-        }
-        if (is_busy)
-            stack_api_pause();
+        if (!step_is_watched(s) && !steps_may_start(steps, s))
+            continue;
+        is_busy = true;
+        if (step_is_watched(s) ? poll_step(r, s) : start_step(r, s))
+            continue;
+        if (!r->restores)
+            return EXIT_ERROR;
+        s->state = STEP_FAILED;
     }
-    return steps_count(steps, STEP_FAILED) == 0;
+    if (is_busy)
+        return WAIT_AGAIN;
+    return steps_count(steps, STEP_FAILED) == 0 ? EXIT_OK : EXIT_ERROR;
 }
 
 static bool list_steps(struct rollout *r)
@@ -236,7 +231,7 @@ static bool apply(struct stack_api *api, const struct stack_plan *plan,
     }
     EACH_MEMBER (m, plan->removed) /* first: a renamed service needs the ports */
         is_good = is_good && stack_api_remove(api, "services", m.key);
-    is_good = is_good && roll_out(&r);
+    is_good = is_good && wait_without_id(&(struct wait){ .look = roll_out, .ctx = &r }) == EXIT_OK;
     fields_deinit(&stack_deploy_type, &r.deploy);
     free(r.times);
     return is_good;

@@ -5,6 +5,7 @@
 #include <uv.h>
 
 #include "base/fields/json_builder.h"
+#include "node/cli/client/wait.h"
 #include "node/stack/plan/progress.h"
 
 static const char *const part_kinds[] = { "networks", "secrets", "configs" };
@@ -44,24 +45,33 @@ bool stack_status_is_running(const json_t *status)
     return stack_text_is(last, "State", "in_progress") || stack_text_is(last, "State", "held");
 }
 
+struct idle {
+    struct stack_api *api;
+    const char *name;
+    json_t *status;
+};
+
+static int look_for_idle(struct wait *w)
+{
+    struct idle *i = w->ctx;
+
+    json_decref(i->status);
+    i->status = stack_status(i->api, i->name);
+    if (!json_is_true(at(i->status, "Busy")))
+        return EXIT_OK;
+    wait_say(
+        w,
+        "waiting for revision %lld of the stack, which is being deployed; --replace does not wait",
+        (long long)number_at(stack_status_last(i->status), "Revision"));
+    return WAIT_AGAIN;
+}
+
 json_t *stack_status_when_idle(struct stack_api *api, const char *name)
 {
-    json_int_t announced = 0;
+    struct idle i = { api, name, NULL };
 
-    for (;;) {
-        json_t *status = stack_status(api, name);
-        json_int_t revision = number_at(stack_status_last(status), "Revision");
-
-        if (!json_is_true(at(status, "Busy")))
-            return status;
-        if (revision != announced)
-            (void)printf("waiting for revision %lld of the stack, which is being deployed; "
-                         "--replace does not wait\n",
-                         (long long)revision);
-        announced = revision;
-        json_decref(status);
-        stack_api_pause();
-    }
+    (void)wait_without_id(&(struct wait){ .look = look_for_idle, .ctx = &i });
+    return i.status;
 }
 
 json_t *stack_revision_read(struct stack_api *api, const char *name, json_int_t revision)
@@ -212,6 +222,9 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
 
 struct display {
     struct stack_api *api;
+    const char *name;
+    json_int_t revision;
+    bool detaches;
     json_t *seen; /* service -> how much has been said of it */
     bool is_undoing;
     mono_ns started_at, explain_at;
@@ -311,26 +324,29 @@ static const json_t *find_revision(const json_t *status, json_int_t number)
     return NULL;
 }
 
+static int look(struct wait *w)
+{
+    struct display *d = w->ctx;
+    json_auto_t *status = stack_status(d->api, d->name);
+    const json_t *revision = find_revision(status, d->revision);
+    bool is_sent;
+
+    w->is_lost = status == NULL;
+    if (w->is_lost)
+        return EXIT_ERROR;
+    is_sent = revision == stack_status_last(status) && show(d, at(status, "Deploy"));
+    if (!stack_text_is(revision, "State", "in_progress"))
+        return report(d, d->name, status, revision) ? EXIT_OK : EXIT_ERROR;
+    w->detaches = is_sent && d->detaches;
+    return w->detaches ? EXIT_OK : WAIT_AGAIN;
+}
+
 bool stack_follow(struct stack_api *api, const char *name, json_int_t number, bool detaches)
 {
     json_auto_t *seen = json_object();
-    struct display d = { .api = api, .seen = seen, .started_at = uv_hrtime() };
+    struct display d = { api, name, number, detaches, seen, .started_at = uv_hrtime() };
 
     d.explain_at = d.started_at + STACK_EXPLAIN_NS;
-    for (;;) {
-        json_auto_t *status = stack_status(api, name);
-        const json_t *revision = find_revision(status, number);
-        bool is_sent;
-
-        if (status == NULL)
-            return stack_report("the managers continue the deploy; `shoal stack history %s` "
-                                "shows how it ends",
-                                name);
-        is_sent = revision == stack_status_last(status) && show(&d, at(status, "Deploy"));
-        if (!stack_text_is(revision, "State", "in_progress"))
-            return report(&d, name, status, revision);
-        if (is_sent && detaches)
-            return true;
-        stack_api_pause();
-    }
+    return wait_for(&(struct wait){ .look = look, .ctx = &d }, "deploy:%s:%lld", name,
+                    (long long)number) == EXIT_OK;
 }

@@ -11,6 +11,7 @@ cluster_up 1
 make_image
 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
+expect_error "too old to show operations" "$CURRENT" --socket "$WORK/1/run/shoal.sock" operation wait deploy:shop
 cd "$WORK"
 mkdir gate
 cat >compose.yaml <<FILE

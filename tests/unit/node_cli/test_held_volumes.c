@@ -1,5 +1,6 @@
 /* Which volumes keep the wait for a drain going, and which end it. */
 #include "node/cli/client/held_volumes.h"
+#include "node/object/operation.h"
 #include "tests/support/unit.h"
 
 TEST(test_only_the_claims_of_the_node_count)
@@ -17,20 +18,40 @@ TEST(test_only_the_claims_of_the_node_count)
     assert_true(json_equal(names, wanted));
 }
 
+/* The state of the drain of a node whose only volume has not moved for so many seconds. */
+static enum verdict_state state_after(const struct volume *v, int64_t seconds, const char *message)
+{
+    const struct node n = { .spec.availability = AVAILABILITY_DRAIN, .status.state = NODE_READY };
+    const struct drain_remains left = { .volumes = v, .volume_count = 1 };
+    struct operation op = { 0 };
+    enum verdict_state state;
+
+    assert_int_equal(operation_init(&op, OPERATION_DRAIN, "h1", ""), 0);
+    assert_int_equal(operation_of_drain(&op, &n, &left, seconds * (int64_t)NS_PER_S), 0);
+    if (message != NULL)
+        assert_string_equal(op.message, message);
+    state = op.state;
+    fields_deinit(&operation_type, &op);
+    return state;
+}
+
 TEST(test_the_wait_ends_when_a_move_waits_fails_or_never_begins)
 {
-    json_auto_t *moves = json_pack("{s:{s:{s:s}},s:{s:s}}", "Move", "Copy", "Phase", "last pass",
-                                   "LastMove", "Error", "earlier");
-    json_auto_t *waits = json_pack("{s:{s:{s:s}}}", "Move", "Copy", "Phase", "waiting");
-    json_auto_t *failed = json_pack("{s:{s:s}}", "LastMove", "Error", "no space");
-    json_auto_t *rests = json_object();
+    char name[] = "data", error[] = "no space";
+    struct volume_move last = { .copy.phase = PHASE_LAST_PASS },
+                       waiting = { .copy.phase = PHASE_WAITING };
+    const struct volume moves = { .name = name, .move = &last, .last_move.error = error },
+                        waits = { .name = name, .move = &waiting };
+    const struct volume failed = { .name = name, .last_move.error = error },
+                        rests = { .name = name };
 
-    assert_null(held_volume_obstacle(moves, 1000));
-    assert_non_null(held_volume_obstacle(waits, 0));
-    assert_null(held_volume_obstacle(failed, 1));
-    assert_string_equal(held_volume_obstacle(failed, 10), "no space");
-    assert_null(held_volume_obstacle(rests, 10));
-    assert_non_null(held_volume_obstacle(rests, 1000));
+    assert_int_equal(state_after(&moves, 300, NULL), VERDICT_IN_PROGRESS);
+    assert_int_equal(state_after(&waits, 0, NULL), VERDICT_FAILED);
+    assert_int_equal(state_after(&failed, 1, NULL), VERDICT_IN_PROGRESS);
+    assert_int_equal(state_after(&failed, 3, "volume data is still on h1: no space"),
+                     VERDICT_FAILED);
+    assert_int_equal(state_after(&rests, 3, NULL), VERDICT_IN_PROGRESS);
+    assert_int_equal(state_after(&rests, 300, NULL), VERDICT_FAILED);
 }
 
 int main(void)

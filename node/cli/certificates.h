@@ -1,4 +1,5 @@
-/* node/cli/certificates.h - What the proxies serve, from the "NodeReports" of GET /health/cluster. */
+/* node/cli/certificates.h - Shows the certificates that the HTTPS proxies serve, from the "NodeReports" of
+ * GET /health/cluster. */
 #ifndef NODE_CLI_CERTIFICATES_H
 #define NODE_CLI_CERTIFICATES_H
 

@@ -1,4 +1,4 @@
-/* node/cli/cli.h - The shoal commands: a client of the API. */
+/* node/cli/cli.h - Runs the shoal command that a command line names, as a client of the API. */
 #ifndef NODE_CLI_CLI_H
 #define NODE_CLI_CLI_H
 

@@ -1,4 +1,5 @@
-/* backup, backup-key, restore. Files are those of the client's machine, and are verified here. */
+/* These commands back up and restore the cluster's state. Files are those of the client's machine, and are
+ * verified here. */
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>

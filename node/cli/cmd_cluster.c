@@ -1,4 +1,4 @@
-/* init, join, leave, token, ca, update, unlock, unlock-key. */
+/* These commands create, join and leave a cluster, and manage its tokens, keys and settings. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Nodes. */
+/* These commands list, inspect, change and remove the nodes of a cluster. */
 #include <stdio.h>
 #include <string.h>
 

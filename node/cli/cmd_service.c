@@ -1,4 +1,4 @@
-/* The commands of services: a spec is built or changed, sent, and waited for. */
+/* These commands build or change the spec of a service, send it, and wait for the result. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* Upgrades and reboots of nodes. The managers do the work: these commands begin a run, and show it. */
+/* These commands begin an upgrade or a reboot of nodes, and show it. The managers do the work. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>

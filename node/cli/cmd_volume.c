@@ -1,4 +1,4 @@
-/* Volumes of this node, and of the cluster. */
+/* These commands create, list and remove the volumes of this node, and those of the cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* volume backup, backups and restore. Each begins a job on a node, and waits for it. */
+/* These commands back up a volume, list its backups and restore it. Each waits for a job on a node. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* Commands that copy a volume to another node. */
+/* These commands copy a volume to another node, for a move or as a standby, and fail over to it. */
 #include <stdio.h>
 #include <string.h>
 

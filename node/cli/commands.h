@@ -1,4 +1,4 @@
-/* node/cli/commands.h - The tables of all commands. */
+/* node/cli/commands.h - Declares the table of commands that each cmd_*.c file defines. */
 #ifndef NODE_CLI_COMMANDS_H
 #define NODE_CLI_COMMANDS_H
 

@@ -1,4 +1,4 @@
-/* node/cli/image_archive.h - An archive of images without the layers that its receiver has.
+/* node/cli/image_archive.h - Makes an archive of images without the layers that its receiver has.
  *
  * Reads the formats of `docker save` and OCI, plain or compressed. What it does not understand stays
  * in the archive, for the receiver to judge. */

@@ -1,4 +1,4 @@
-/* node/cli/image_build.h - `shoal image build`. */
+/* node/cli/image_build.h - Sends a build context to a node and shows the build, for `shoal image build`. */
 #ifndef NODE_CLI_IMAGE_BUILD_H
 #define NODE_CLI_IMAGE_BUILD_H
 

@@ -1,4 +1,4 @@
-/* node/cli/prompt.h - Questions to the user. */
+/* node/cli/prompt.h - Asks the user a question and reads the answer. */
 #ifndef NODE_CLI_PROMPT_H
 #define NODE_CLI_PROMPT_H
 

@@ -1,4 +1,4 @@
-/* node/cli/service_history.h - `shoal service history`. */
+/* node/cli/service_history.h - Lists the revisions of a service, for `shoal service history`. */
 #ifndef NODE_CLI_SERVICE_HISTORY_H
 #define NODE_CLI_SERVICE_HISTORY_H
 

@@ -1,4 +1,4 @@
-/* node/cli/service_listing.h - Services and their tasks, as tables. */
+/* node/cli/service_listing.h - Prints services and their tasks as tables. */
 #ifndef NODE_CLI_SERVICE_LISTING_H
 #define NODE_CLI_SERVICE_LISTING_H
 

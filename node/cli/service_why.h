@@ -1,4 +1,4 @@
-/* node/cli/service_why.h - What keeps a service from being as it should be. */
+/* node/cli/service_why.h - Prints what keeps a service from running as its spec says. */
 #ifndef NODE_CLI_SERVICE_WHY_H
 #define NODE_CLI_SERVICE_WHY_H
 

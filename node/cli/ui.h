@@ -1,4 +1,4 @@
-/* node/cli/ui.h - `shoal ui`: the cluster's web page, until the command is stopped. */
+/* node/cli/ui.h - Serves the cluster's web page for `shoal ui`, until the command is stopped. */
 #ifndef NODE_CLI_UI_H
 #define NODE_CLI_UI_H
 

@@ -1,3 +1,4 @@
+/* This file wraps the requests of commands, and reads and prints their JSON answers. */
 #include "node/cli/client/calls.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"

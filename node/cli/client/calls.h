@@ -1,4 +1,4 @@
-/* node/cli/client/calls.h - What commands have in common: requests, and reading and printing answers. */
+/* node/cli/client/calls.h - Helps commands to send requests, and to read and print the JSON answers. */
 #ifndef NODE_CLI_CLIENT_CALLS_H
 #define NODE_CLI_CLIENT_CALLS_H
 

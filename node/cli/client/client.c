@@ -1,4 +1,4 @@
-/* HTTP by libcurl; the socket, JSON and error messages are handled here. */
+/* This file sends requests to the API with libcurl, and turns failures into messages for users. */
 #include "node/cli/client/client.h"
 
 #include <curl/curl.h>

@@ -1,4 +1,4 @@
-/* node/cli/client/client.h - Requests to a node's API: over its unix socket, SSH or TLS. */
+/* node/cli/client/client.h - Sends requests to a node's API over its unix socket, SSH or TLS. */
 #ifndef NODE_CLI_CLIENT_CLIENT_H
 #define NODE_CLI_CLIENT_CLIENT_H
 

@@ -1,4 +1,4 @@
-/* node/cli/client/dial_stdio.h - The API on standard input and output: what clients run over SSH. */
+/* node/cli/client/dial_stdio.h - Connects standard input and output to the API. Clients run this over SSH. */
 #ifndef NODE_CLI_CLIENT_DIAL_STDIO_H
 #define NODE_CLI_CLIENT_DIAL_STDIO_H
 

@@ -1,4 +1,4 @@
-/* node/cli/client/docker_login.h - The credentials that `docker login` has saved: in config.json, or with the
+/* node/cli/client/docker_login.h - Reads the credentials that `docker login` has saved: in config.json, or with the
  * credential helper that it names. */
 #ifndef NODE_CLI_CLIENT_DOCKER_LOGIN_H
 #define NODE_CLI_CLIENT_DOCKER_LOGIN_H

@@ -1,3 +1,4 @@
+/* This file finds the claimed volumes of a node, and warns when they stay behind. */
 #include "node/cli/client/held_volumes.h"
 
 #include <stdio.h>

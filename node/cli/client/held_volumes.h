@@ -1,4 +1,5 @@
-/* node/cli/client/held_volumes.h - The claimed volumes of a node that is drained, leaves or is removed. */
+/* node/cli/client/held_volumes.h - Finds the claimed volumes of a node that is drained, leaves or is
+ * removed, and warns about those that stay behind. */
 #ifndef NODE_CLI_CLIENT_HELD_VOLUMES_H
 #define NODE_CLI_CLIENT_HELD_VOLUMES_H
 

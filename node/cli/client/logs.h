@@ -1,4 +1,4 @@
-/* node/cli/client/logs.h - Printing Docker's framed log streams: 8 bytes of header, then text. */
+/* node/cli/client/logs.h - Prints Docker's log streams, whose frames are 8 bytes of header and then text. */
 #ifndef NODE_CLI_CLIENT_LOGS_H
 #define NODE_CLI_CLIENT_LOGS_H
 

@@ -1,4 +1,4 @@
-/* node/cli/client/raw.h - A request without libcurl, for callers that go on using its connection. */
+/* node/cli/client/raw.h - Sends a request without libcurl, for callers that go on using its connection. */
 #ifndef NODE_CLI_CLIENT_RAW_H
 #define NODE_CLI_CLIENT_RAW_H
 

@@ -1,4 +1,4 @@
-/* node/cli/client/remembered.h - The cluster that commands go to when the user names no node.
+/* node/cli/client/remembered.h - Keeps the cluster that commands go to when the user names no node.
  *
  * `shoal init ssh://..` writes it to $XDG_CONFIG_HOME/shoal/cluster.json, by default in ~/.config.
  * It holds no secret. Functions that fail have printed why. */

@@ -1,3 +1,4 @@
+/* This file follows a change of a service. For managers that report no outcome, it counts the tasks itself. */
 #include "node/cli/client/service_progress.h"
 
 #include <stdio.h>

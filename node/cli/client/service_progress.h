@@ -1,4 +1,4 @@
-/* node/cli/client/service_progress.h - Waiting for the verdict of a change of a service. */
+/* node/cli/client/service_progress.h - Waits for a change of a service, and shows its progress and outcome. */
 #ifndef NODE_CLI_CLIENT_SERVICE_PROGRESS_H
 #define NODE_CLI_CLIENT_SERVICE_PROGRESS_H
 

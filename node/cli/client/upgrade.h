@@ -1,4 +1,4 @@
-/* node/cli/client/upgrade.h - A request whose connection then carries a command's input and output. */
+/* node/cli/client/upgrade.h - Sends a request whose connection then carries a command's input and output. */
 #ifndef NODE_CLI_CLIENT_UPGRADE_H
 #define NODE_CLI_CLIENT_UPGRADE_H
 

@@ -1,4 +1,4 @@
-/* node/cli/output/listing.h - Rows of text in aligned columns, or the same as JSON lines. */
+/* node/cli/output/listing.h - Prints rows of text in aligned columns, or as lines of JSON. */
 #ifndef NODE_CLI_OUTPUT_LISTING_H
 #define NODE_CLI_OUTPUT_LISTING_H
 

@@ -1,4 +1,4 @@
-/* node/cli/output/printable.h - Text that may come from another node, for a terminal. Pure but for the output. */
+/* node/cli/output/printable.h - Prints text from other nodes so that it cannot control the terminal. */
 #ifndef NODE_CLI_OUTPUT_PRINTABLE_H
 #define NODE_CLI_OUTPUT_PRINTABLE_H
 

@@ -1,4 +1,4 @@
-/* node/cli/output/progress_display.h - A headline and what is being waited for, shown again and again.
+/* node/cli/output/progress_display.h - Shows a headline and what is being waited for, again and again.
  *
  * On a terminal each call replaces the lines of the previous one. In a file or pipe a line is printed
  * when it is new, and a reason whose figures have changed every PROGRESS_REPEAT_NS. */

@@ -1,3 +1,4 @@
+/* This file reads and writes a stack's services, networks, secrets and configs through the API. */
 #include "node/stack/plan/api.h"
 
 #include <errno.h>

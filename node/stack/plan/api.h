@@ -1,4 +1,4 @@
-/* node/stack/plan/api.h - Requests about a stack's objects, which outlast the election of a leader.
+/* node/stack/plan/api.h - Sends requests about a stack's objects, and repeats them while there is no leader.
  *
  * `collection` is "services", "networks", "secrets" or "configs". Results are owned by the caller.
  * False or NULL: the error has been printed. */

@@ -1,5 +1,6 @@
-/* One loop polls all services that are on their way. A task that crashes at its start runs for a moment
- * too. Managers monitor an update for that; a new service is monitored here. */
+/* This file deploys a stack from the client, for managers that are too old to do it. Each look polls all
+ * services that are on their way. A task that crashes at its start runs for a moment too. Managers monitor an
+ * update for that; a new service is monitored here. */
 #include "node/stack/plan/apply.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* node/stack/plan/apply.h - A deploy in the client, while a manager is too old to run it. The order is
+/* node/stack/plan/apply.h - Runs a deploy in the client, while a manager is too old for it. The order is
  * that of the managers (node/control/stacks/steps.h); a record (record.h) stands in for the history.
  * False: the reason has been printed. */
 #ifndef NODE_STACK_PLAN_APPLY_H

@@ -1,3 +1,4 @@
+/* This file submits the plan of a stack to the managers, and prints the progress of their deploy. */
 #include "node/stack/plan/deploy.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* node/stack/plan/diff.h - What differs between two specs of a service. Pure. */
+/* node/stack/plan/diff.h - Lists what differs between two specs of a service. Pure. */
 #ifndef NODE_STACK_PLAN_DIFF_H
 #define NODE_STACK_PLAN_DIFF_H
 

@@ -1,4 +1,4 @@
-/* node/stack/plan/plan.h - The changes that lead from the stack in the cluster to a wanted one. */
+/* node/stack/plan/plan.h - Works out the changes that lead from the stack in the cluster to a wanted one. */
 #ifndef NODE_STACK_PLAN_PLAN_H
 #define NODE_STACK_PLAN_PLAN_H
 

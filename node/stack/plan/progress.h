@@ -1,4 +1,4 @@
-/* node/stack/plan/progress.h - The lines of a deploy, whoever runs it. */
+/* node/stack/plan/progress.h - Prints the lines of a deploy, whether the managers or the client run it. */
 #ifndef NODE_STACK_PLAN_PROGRESS_H
 #define NODE_STACK_PLAN_PROGRESS_H
 

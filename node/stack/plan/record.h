@@ -1,4 +1,4 @@
-/* node/stack/plan/record.h - What a stack was before its last change, kept in a config of the stack:
+/* node/stack/plan/record.h - Keeps what a stack was before its last change in a config of the stack:
  * docs/formats/stack.md. Results are owned; NULL or false: the error has been printed. */
 #ifndef NODE_STACK_PLAN_RECORD_H
 #define NODE_STACK_PLAN_RECORD_H

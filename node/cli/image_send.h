@@ -1,4 +1,4 @@
-/* node/cli/image_send.h - Sends an image of this machine to the cluster, for `shoal image send`. */
+/* node/cli/image_send.h - Sends images of this machine to a node, for `shoal image send`. */
 #ifndef NODE_CLI_IMAGE_SEND_H
 #define NODE_CLI_IMAGE_SEND_H
 

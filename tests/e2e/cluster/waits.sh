@@ -45,7 +45,7 @@ begin left '0 of 1 tasks' "${JOB[@]}"
 kill -INT "${pids[left]}"
 ends_with left 130 'the operation continues; .shoal operation wait update:'
 id=$(sed -n 's/.*shoal operation wait \(.*\). follows it/\1/p' left)
-expect_running 1 left 1
+expect_match_within 60 'h2 +complete +running' shoal 1 service ps left
 expect_success '^update:left:1 +in_progress' shoal 1 operation ls
 expect_exit 0 shoal 1 operation ls --format json
 jq -es 'any(.ID == "update:left:1" and .STATE == "in_progress")' <<<"$OUT" >/dev/null || unexpected "lacks the update"

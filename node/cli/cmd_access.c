@@ -296,9 +296,7 @@ static int run_ls(struct invocation *in)
         listing_add(&t, ago(text_at(g.value, "CreatedAt"), when, sizeof(when)));
         listing_add(&t, text_at(g.value, "Author"));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_revoke(struct invocation *in)

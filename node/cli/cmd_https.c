@@ -204,9 +204,7 @@ static int run_list(struct invocation *in)
             (void)stack_report("warning: %s: label " HTTPS_HOSTS_LABEL ": %s",
                                text_at(s.value, "Spec.Name"), why.text);
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 const struct command https_commands[] = {

@@ -98,9 +98,7 @@ static int run_list(struct invocation *in)
             listing_addf(&t, "%.1f MB", (double)number_at(image, "Size") / 1e6);
         }
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_inspect(struct invocation *in)

@@ -143,9 +143,7 @@ static int run_list(struct invocation *in)
         listing_add(&t, text_at(json_array_get(at(n, "IPAM.Config"), 0), "Subnet"));
         listing_add(&t, is_bridge || strcmp(encrypted, "false") == 0 ? "no" : "yes");
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_inspect(struct invocation *in)

@@ -108,9 +108,7 @@ static int run_list(struct invocation *in)
         if (has_version)
             listing_add(&t, version_of(n));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static void add_path(struct listing *t, const char *from, const json_t *path)
@@ -163,9 +161,7 @@ static int run_paths(struct invocation *in)
         else if (number_at(probe, "Report.PathsLeftOut") > 0)
             add_unknown_paths(&t, from, "it has more paths; the worst are listed");
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_inspect(struct invocation *in)
@@ -238,15 +234,13 @@ static int run_update(struct invocation *in)
                                       : status;
 }
 
-static void make_manager(struct invocation *in, json_t *spec)
+static void make_manager(UNUSED struct invocation *in, json_t *spec)
 {
-    (void)in;
     (void)json_object_set_new(spec, "Role", json_string("manager"));
 }
 
-static void make_worker(struct invocation *in, json_t *spec)
+static void make_worker(UNUSED struct invocation *in, json_t *spec)
 {
-    (void)in;
     (void)json_object_set_new(spec, "Role", json_string("worker"));
 }
 

@@ -39,9 +39,7 @@ static int run_list(struct invocation *in)
         listing_add(&t, ago(text_at(op.value, "StartedAt"), text, sizeof(text)));
         listing_add(&t, text_at(op.value, "Message"));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 /* The list comes first, so that a daemon that is absent or too old is not waited for. */

@@ -2,7 +2,6 @@
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -11,6 +10,7 @@
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "node/cli/client/service_progress.h"
+#include "node/cli/client/wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
 
@@ -22,14 +22,6 @@ static const struct option_def create_options[] = {
       .kind = OPTION_LIST,
       .placeholder = "KEY=VALUE",
       .help = "label of the secret or config" },
-    OPTIONS_END,
-};
-
-static const struct option_def update_options[] = {
-    { .name = "detach",
-      .letter = 'd',
-      .kind = OPTION_FLAG,
-      .help = "return before the services that use it are updated" },
     OPTIONS_END,
 };
 
@@ -74,32 +66,22 @@ static int create(struct invocation *in, const char *kind)
     return exit_of(status);
 }
 
-static int await_service(struct invocation *in, const char *name)
-{
-    printable_printf(stdout, "updating service %s\n", name);
-    return service_progress_wait(in, name, 0);
-}
-
 static int update(struct invocation *in, const char *kind)
 {
     json_auto_t *body = json_pack("{s:o}", "Data", read_data(in)), *answer = NULL;
-    char *name = client_escape(in->client, in->args.positional[0]);
-    const json_t *services;
     int result = EXIT_ERROR;
 
-    if (body != NULL && name != NULL)
-        result = exit_of(call(in, "POST", body, &answer, "/%ss/%s/rotate", kind, name));
+    if (body != NULL)
+        result = exit_of(call(in, "POST", body, &answer, "/%ss/%s/rotate", kind,
+                              in_url(in, in->args.positional[0]).text));
     print_warnings(answer);
     if (result == EXIT_OK)
         printable_printf(stdout, "%s\n", text_at(answer, "ID"));
-    services = args_flag(&in->args, "detach") ? NULL : at(answer, "Services");
-    for (size_t i = 0; i < json_array_size(services); i++) {
-        const char *service = json_string_value(json_array_get(services, i));
-
-        if (service == NULL || await_service(in, service) != EXIT_OK)
+    EACH_ITEM (service, args_flag(&in->args, "detach") ? NULL : at(answer, "Services")) {
+        printable_printf(stdout, "updating service %s\n", text_at(service.value, ""));
+        if (service_progress_wait(in, text_at(service.value, ""), 0) != EXIT_OK)
             result = EXIT_ERROR;
     }
-    free(name);
     return result;
 }
 
@@ -121,9 +103,7 @@ static int list(struct invocation *in, const char *kind)
         listing_add(&t, ago(text_at(o, "CreatedAt"), when, sizeof(when)));
         listing_add(&t, ago(text_at(o, "UpdatedAt"), when, sizeof(when)));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 #define KIND_COMMANDS(kind)                                \
@@ -161,7 +141,7 @@ KIND_COMMANDS(config)
         { .name = #kind " update",                                                          \
           .usage = "NAME [FILE]",                                                           \
           .help = "replace a " #kind "'s data and update the services that use it",         \
-          .options = update_options,                                                        \
+          .options = detach_options,                                                        \
           .min_args = 1,                                                                    \
           .max_args = 2,                                                                    \
           .run = run_##kind##_update },                                                     \

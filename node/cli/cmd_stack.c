@@ -497,9 +497,7 @@ static int run_history(struct invocation *in)
     listing_init(&t, titles);
     EACH_ITEM (r, at(status, "Revisions"))
         add_revision(&t, r.value);
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static json_t *fetch_services(struct invocation *in)

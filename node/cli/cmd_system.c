@@ -1,6 +1,5 @@
 /* What runs here, and what this node is. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/slice.h"
@@ -61,9 +60,7 @@ int run_ps(struct invocation *in)
         listing_add(&t, text_at(c, "Status"));
         add_ports(&t, at(c, "Ports"));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_info(struct invocation *in)
@@ -113,18 +110,12 @@ static const struct option_def events_options[] = {
 
 static int run_events(struct invocation *in)
 {
-    char *since = client_escape(in->client, args_text(&in->args, "since", ""));
-    char *until = client_escape(in->client, args_text(&in->args, "until", ""));
     char path[PATH_MAX_LEN];
-    int result = EXIT_ERROR;
 
-    if (since != NULL && until != NULL) {
-        (void)snprintf(path, sizeof(path), "/events?since=%s&until=%s", since, until);
-        result = exit_of(client_stream(in->client, path, print_line, NULL));
-    }
-    free(since);
-    free(until);
-    return result;
+    (void)snprintf(path, sizeof(path), "/events?since=%.1024s&until=%.1024s",
+                   in_url(in, args_text(&in->args, "since", "")).text,
+                   in_url(in, args_text(&in->args, "until", "")).text);
+    return exit_of(client_stream(in->client, path, print_line, NULL));
 }
 
 static int run_log_level(struct invocation *in)

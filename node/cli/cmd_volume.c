@@ -100,9 +100,7 @@ static int list_local(struct invocation *in)
         listing_add(&t, text_at(v, "Driver"));
         listing_add(&t, text_at(v, "Mountpoint"));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_list(struct invocation *in)

@@ -165,9 +165,7 @@ static int run_backups(struct invocation *in)
         listing_addf(&t, "%.19sZ", text_at(s.value, "Time"));
         listing_add(&t, ago(text_at(s.value, "Time"), age, sizeof(age)));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_restore(struct invocation *in)

@@ -35,7 +35,5 @@ int service_history_run(struct invocation *in)
     listing_init(&t, titles);
     for (size_t i = 0; i < json_array_size(all); i++)
         add_revision(&t, json_array_get(all, i));
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }

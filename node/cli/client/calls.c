@@ -139,6 +139,13 @@ enum listing_format format_of(const struct invocation *in)
                                                                         : LISTING_ALIGNED;
 }
 
+int print_listing(const struct invocation *in, struct listing *t)
+{
+    listing_print(t, format_of(in));
+    listing_deinit(t);
+    return EXIT_OK;
+}
+
 int print_inspected(json_t *object)
 {
     char *text = object == NULL ? NULL : json_dumps(object, JSON_INDENT(4));

@@ -45,6 +45,9 @@ json_t *base64_of(struct slice data);
 enum listing_format format_of(const struct invocation *in); /* needs list_options */
 extern const struct option_def list_options[];
 
+/* Prints the rows in that format, frees them, and returns EXIT_OK. */
+int print_listing(const struct invocation *in, struct listing *t);
+
 /* Prints JSON for people. */
 int print_inspected(json_t *object);
 

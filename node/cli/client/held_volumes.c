@@ -12,15 +12,11 @@ json_t *held_volumes(const json_t *rows, const char *node_id)
 {
     json_t *names = json_array();
 
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        const char *state = text_at(row, "State");
-
-        if (strcmp(text_at(row, "NodeID"), node_id) == 0 &&
-            (strcmp(state, "held") == 0 || strcmp(state, "new") == 0 ||
-             strcmp(state, "missing") == 0))
-            (void)json_array_append_new(names, json_string(text_at(row, "Name")));
-    }
+    EACH_ITEM (row, rows)
+        if (text_is(row.value, "NodeID", node_id) &&
+            (text_is(row.value, "State", "held") || text_is(row.value, "State", "new") ||
+             text_is(row.value, "State", "missing")))
+            (void)json_array_append_new(names, json_string(text_at(row.value, "Name")));
     return names;
 }
 
@@ -47,10 +43,9 @@ static json_t *named_volumes(const json_t *volumes)
 {
     json_t *names = json_array();
 
-    for (size_t i = 0; i < json_array_size(volumes); i++)
-        if (may_be_claimed(json_array_get(volumes, i)))
-            (void)json_array_append_new(names,
-                                        json_string(text_at(json_array_get(volumes, i), "Name")));
+    EACH_ITEM (v, volumes)
+        if (may_be_claimed(v.value))
+            (void)json_array_append_new(names, json_string(text_at(v.value, "Name")));
     return names;
 }
 

@@ -37,13 +37,9 @@ struct service_progress service_progress_of(const json_t *service, const json_t 
     struct service_progress out = { .reached = is_job(service) ? "completed" : "running" };
     const char *aim = is_job(service) ? "complete" : "running";
 
-    for (size_t i = 0; i < json_array_size(tasks); i++) {
-        const json_t *t = json_array_get(tasks, i);
-
-        if (!counts(service, t))
-            continue;
-        out.wanted++;
-        out.done += text_is(t, "Status.State", aim);
+    EACH_ITEM (t, tasks) {
+        out.wanted += counts(service, t.value);
+        out.done += counts(service, t.value) && text_is(t.value, "Status.State", aim);
     }
     if (replicas != NULL)
         out.wanted = (size_t)json_integer_value(replicas);

@@ -155,7 +155,7 @@ static int run_status(struct invocation *in)
 
         if (operation_init(&op, OPERATION_MOVE, text_at(v, "Name"), text_at(v, "Move.ID")) < 0 ||
             !operation_from_volume(&op, v, &(struct fault){ "" }))
-            str_clear(&op.message); /* A newer manager may have phases that this client lacks. */
+            str_clear(&op.message); /* The phase alone is shown then. */
         print_node(in, "it moves to", text_at(v, "Move.Copy.NodeID"));
         printable_printf(stdout, ": %s\n", str_or(op.message, text_at(v, "Move.Copy.Phase")));
         fields_deinit(&operation_type, &op);

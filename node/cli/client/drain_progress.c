@@ -65,7 +65,7 @@ static bool read_volumes(struct wait *w, struct invocation *in, const char *node
             wait_get(w, "/cluster/volumes/%s", in_url(in, text_at(name.value, "")).text);
         struct volume *v = json == NULL ? NULL : LIST_ADD(out);
 
-        if (v == NULL || fields_from_json(&volume_type, json, 0, v, why) < 0)
+        if (v == NULL || held_volume_read(json, v, why) < 0)
             return false;
         v->last_move.ended_at = 0; /* The manager's clock may differ from this one. */
     }

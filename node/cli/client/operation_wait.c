@@ -6,6 +6,7 @@
 
 #include "base/sys/file.h"
 #include "node/cli/client/drain_progress.h"
+#include "node/cli/client/held_volumes.h"
 #include "node/cli/output/printable.h"
 
 struct followed {
@@ -24,7 +25,7 @@ static bool is_maintenance(const char *id)
 bool operation_from_volume(struct operation *op, json_t *json, struct fault *why)
 {
     struct volume v = { 0 };
-    int rc = fields_from_json(&volume_type, json, 0, &v, why);
+    int rc = held_volume_read(json, &v, why);
 
     if (rc == 0 && op->kind == OPERATION_STANDBY)
         rc = operation_of_standby(op, &v);

@@ -180,24 +180,6 @@ static int run_remove(struct invocation *in)
     return result;
 }
 
-/* Reads the node, lets `change` alter its spec, writes it back at the same version. */
-static int update_node(struct invocation *in, const char *name,
-                       void (*change)(struct invocation *in, json_t *spec))
-{
-    json_auto_t *node = get_json(in, "/nodes/%s", in_url(in, name).text);
-    json_t *spec = json_object_get(node, "Spec");
-    int status;
-
-    if (spec == NULL)
-        return EXIT_ERROR;
-    change(in, spec);
-    status = call(in, "POST", spec, NULL, "/nodes/%s/update?version=%lld", text_at(node, "ID"),
-                  (long long)number_at(node, "Version.Index"));
-    if (exit_of(status) == EXIT_OK)
-        (void)puts(name);
-    return exit_of(status);
-}
-
 static void change_by_options(struct invocation *in, json_t *spec)
 {
     const struct str_list *removed = args_list(&in->args, "label-rm");
@@ -219,6 +201,26 @@ static void change_by_options(struct invocation *in, json_t *spec)
         (void)json_object_set_new(spec, "Role", json_string(args_text(&in->args, "role", "")));
 }
 
+/* Gives the node that role, or with NULL what the options say, and writes it back at the same version. */
+static int update_node(struct invocation *in, const char *name, const char *role)
+{
+    json_auto_t *node = get_json(in, "/nodes/%s", in_url(in, name).text);
+    json_t *spec = json_object_get(node, "Spec");
+    int status;
+
+    if (spec == NULL)
+        return EXIT_ERROR;
+    if (role == NULL)
+        change_by_options(in, spec);
+    else
+        (void)json_object_set_new(spec, "Role", json_string(role));
+    status = call(in, "POST", spec, NULL, "/nodes/%s/update?version=%lld", text_at(node, "ID"),
+                  (long long)number_at(node, "Version.Index"));
+    if (exit_of(status) == EXIT_OK)
+        (void)puts(name);
+    return exit_of(status);
+}
+
 static int run_update(struct invocation *in)
 {
     const char *name = in->args.positional[0];
@@ -229,39 +231,29 @@ static int run_update(struct invocation *in)
         (void)fputs("shoal: node update: --wait needs --availability drain\n", stderr);
         return EXIT_USAGE;
     }
-    status = update_node(in, name, change_by_options);
+    status = update_node(in, name, NULL);
     return status == EXIT_OK && waits ? operation_wait(in, SHOWS_PROGRESS, false, "drain:%s", name)
                                       : status;
 }
 
-static void make_manager(UNUSED struct invocation *in, json_t *spec)
-{
-    (void)json_object_set_new(spec, "Role", json_string("manager"));
-}
-
-static void make_worker(UNUSED struct invocation *in, json_t *spec)
-{
-    (void)json_object_set_new(spec, "Role", json_string("worker"));
-}
-
-static int update_each(struct invocation *in, void (*change)(struct invocation *, json_t *))
+static int update_each(struct invocation *in, const char *role)
 {
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++)
-        if (update_node(in, in->args.positional[i], change) != EXIT_OK)
+        if (update_node(in, in->args.positional[i], role) != EXIT_OK)
             result = EXIT_ERROR;
     return result;
 }
 
 static int run_promote(struct invocation *in)
 {
-    return update_each(in, make_manager);
+    return update_each(in, "manager");
 }
 
 static int run_demote(struct invocation *in)
 {
-    return update_each(in, make_worker);
+    return update_each(in, "worker");
 }
 
 const struct command node_commands[] = {

@@ -110,18 +110,7 @@ static int run_list(struct invocation *in)
 
 static int run_unbind(struct invocation *in)
 {
-    int result = EXIT_OK;
-
-    for (size_t i = 0; i < in->args.count; i++) {
-        const char *name = in->args.positional[i];
-        int status = call(in, "POST", NULL, NULL, "/volumes/%s/abandon", in_url(in, name).text);
-
-        if (exit_of(status) == EXIT_OK)
-            (void)puts(name);
-        else
-            result = EXIT_ERROR;
-    }
-    return result;
+    return call_each(in, "POST", "/volumes", "/abandon");
 }
 
 static int run_inspect(struct invocation *in)

@@ -180,12 +180,13 @@ const char *ago(const char *time_text, char *out, size_t len)
     return out;
 }
 
-int remove_each(struct invocation *in, const char *path_prefix, const char *suffix)
+int call_each(struct invocation *in, const char *method, const char *path_prefix,
+              const char *suffix)
 {
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        int status = call(in, "DELETE", NULL, NULL, "%s/%s%s", path_prefix,
+        int status = call(in, method, NULL, NULL, "%s/%s%s", path_prefix,
                           in_url(in, in->args.positional[i]).text, suffix);
 
         if (exit_of(status) == EXIT_OK)
@@ -194,6 +195,11 @@ int remove_each(struct invocation *in, const char *path_prefix, const char *suff
             result = EXIT_ERROR;
     }
     return result;
+}
+
+int remove_each(struct invocation *in, const char *path_prefix, const char *suffix)
+{
+    return call_each(in, "DELETE", path_prefix, suffix);
 }
 
 json_t *positional_json(const struct args *a, size_t first)
@@ -242,13 +248,9 @@ int prune(struct invocation *in, const char *path, const char *list, const char 
 
 void print_warnings(const json_t *answer)
 {
-    const json_t *warnings = json_object_get(answer, "Warnings");
-
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const char *text = json_string_value(json_array_get(warnings, i));
-
+    EACH_ITEM (warning, at(answer, "Warnings")) {
         (void)fputs("shoal: warning: ", stderr);
-        printable_put(str_or_empty(text), stderr);
+        printable_put(text_at(warning.value, ""), stderr);
         (void)fputc('\n', stderr);
     }
 }

@@ -54,7 +54,9 @@ int print_inspected(json_t *object);
 /* "3 minutes ago" for an RFC 3339 time. */
 const char *ago(const char *time, char *out, size_t len);
 
-/* DELETE of each argument; prints what was removed. */
+/* Sends a request for each argument, and prints the arguments for which it succeeded. */
+int call_each(struct invocation *in, const char *method, const char *path_prefix,
+              const char *suffix);
 int remove_each(struct invocation *in, const char *path_prefix, const char *suffix);
 int inspect_each(struct invocation *in, const char *path_prefix);
 /* POST to a path that prunes, with one filter (NULL: none); prints the removed names. */

@@ -119,13 +119,10 @@ static int begin(struct invocation *in, const char *action, size_t count, json_t
                         in_url(in, in->args.positional[0]).text, action));
 }
 
-/* An answer without an ID means the job that is already in progress. */
 static int await_job(struct invocation *in, const char *kind, const json_t *begun)
 {
-    const char *id = text_at(begun, "ID");
-
-    return operation_wait(in, SHOWS_RESULT, args_flag(&in->args, "detach"), "%s:%s%s%s", kind,
-                          in->args.positional[0], id[0] == '\0' ? "" : ":", id);
+    return operation_wait(in, SHOWS_RESULT, args_flag(&in->args, "detach"), "%s:%s:%s", kind,
+                          in->args.positional[0], text_at(begun, "ID"));
 }
 
 static int run_backup(struct invocation *in)

@@ -10,7 +10,6 @@ ANSWER = {
     **dict.fromkeys(["ID", "Id", "Name", "Node", "Version", "Level", "Message", "Warning"], ODD),
     "Action": "upgrade",
     "State": "refused",
-    "Nodes": [{"NodeID": "n", "Node": ODD, "Phase": "installing", "Message": ODD}],
     "LastMove": {"Error": "one\n\ttwo " + ODD},
     "Standby": {"Copy": {"NodeID": "n", "Error": ODD}},
     "Warnings": [ODD],
@@ -19,6 +18,18 @@ ANSWER = {
     "error": ODD,
     "message": ODD,
 }
+OPERATION = {
+    "ID": "upgrade:cluster:r",
+    "State": "failed",
+    "Message": "no node was changed: " + ODD,
+    "Details": [f"{ODD}: installing: {ODD}"],
+}
+
+
+def answer_to(path):
+    if "/operations" in path:
+        return [OPERATION] if path.endswith("/operations") else OPERATION
+    return [NODE] if path.endswith("/nodes") else ANSWER
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -26,7 +37,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         while "Transfer-Encoding" in self.headers and self.rfile.readline().strip():
             pass  # the chunks of an empty upload
-        body = json.dumps([NODE] if self.path.endswith("/nodes") else ANSWER).encode()
+        body = json.dumps(answer_to(self.path)).encode()
         self.send_response(500 if "broken" in self.path or "/events" in self.path else 200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -22,6 +22,8 @@ prints() { # TEXT ARGUMENT..: whether the command succeeds or not
 
 odd='a\x1b[2Jb'
 prints "$odd: installing: $odd"$'\n'"shoal: no node was changed: $odd" upgrade
+prints "no node was changed: $odd" operation ls
+prints "failed: no node was changed: $odd" operation wait upgrade:cluster
 prints "its last move failed: one"$'\n\t'"two $odd"$'\n' volume status data
 prints "shoal $odd (API" version
 prints "warning: $odd" network create back

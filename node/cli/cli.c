@@ -24,6 +24,9 @@ static size_t matches(const struct command *c, int argc, char **argv)
     const char *space = strchr(c->name, ' ');
     size_t len = space == NULL ? strlen(c->name) : (size_t)(space - c->name);
 
+    if (argc >= 2 && strcmp(c->name, "volume unbind") == 0 && strcmp(argv[0], "volume") == 0 &&
+        strcmp(argv[1], "abandon") == 0) /* Scripts use this second name, which help omits. */
+        return 2;
     if (argc < 1 || strlen(argv[0]) != len || strncmp(argv[0], c->name, len) != 0)
         return 0;
     if (space == NULL)
@@ -220,7 +223,7 @@ int cli_main(int argc, char **argv, const struct cli_program *program)
         container_commands,      program->copy_commands, volume_commands,
         volume_copy_commands,    volume_backup_commands, system_commands,
         program->chaos_commands, backup_commands,        recover_commands,
-        upgrade_commands,        access_commands,
+        upgrade_commands,        access_commands,        operation_commands,
     };
     int status;
 

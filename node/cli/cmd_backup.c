@@ -1,4 +1,5 @@
-/* backup, backup-key, restore. Files are those of the client's machine, and are verified here. */
+/* These commands back up and restore the cluster's state. Files are those of the client's machine, and are
+ * verified here. */
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -140,7 +141,7 @@ static void print_volume(const struct volume *v)
     printable_put(v->node_name, stdout);
     if (v->backup.settings == NULL) {
         printable_printf(
-            stdout, ", has no backup: put its files back, or `shoal volume abandon %s`\n", v->name);
+            stdout, ", has no backup: put its files back, or `shoal volume unbind %s`\n", v->name);
         return;
     }
     printable_printf(stdout, ": `shoal volume restore %s` fetches it from ", v->name);

@@ -1,9 +1,9 @@
-/* Nodes. */
+/* These commands list, inspect, change and remove the nodes of a cluster. */
 #include <stdio.h>
 #include <string.h>
 
-#include "node/cli/client/drain_progress.h"
 #include "node/cli/client/held_volumes.h"
+#include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/spec/labels.h"
 
@@ -109,9 +109,7 @@ static int run_list(struct invocation *in)
         if (has_version)
             listing_add(&t, version_of(n));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static void add_path(struct listing *t, const char *from, const json_t *path)
@@ -164,9 +162,7 @@ static int run_paths(struct invocation *in)
         else if (number_at(probe, "Report.PathsLeftOut") > 0)
             add_unknown_paths(&t, from, "it has more paths; the worst are listed");
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_inspect(struct invocation *in)
@@ -183,24 +179,6 @@ static int run_remove(struct invocation *in)
         if (remove_node_with_warning(in, in->args.positional[i], query) != EXIT_OK)
             result = EXIT_ERROR;
     return result;
-}
-
-/* Reads the node, lets `change` alter its spec, writes it back at the same version. */
-static int update_node(struct invocation *in, const char *name,
-                       void (*change)(struct invocation *in, json_t *spec))
-{
-    json_auto_t *node = get_json(in, "/nodes/%s", in_url(in, name).text);
-    json_t *spec = json_object_get(node, "Spec");
-    int status;
-
-    if (spec == NULL)
-        return EXIT_ERROR;
-    change(in, spec);
-    status = call(in, "POST", spec, NULL, "/nodes/%s/update?version=%lld", text_at(node, "ID"),
-                  (long long)number_at(node, "Version.Index"));
-    if (exit_of(status) == EXIT_OK)
-        (void)puts(name);
-    return exit_of(status);
 }
 
 static void change_by_options(struct invocation *in, json_t *spec)
@@ -224,6 +202,26 @@ static void change_by_options(struct invocation *in, json_t *spec)
         (void)json_object_set_new(spec, "Role", json_string(args_text(&in->args, "role", "")));
 }
 
+/* Gives the node that role, or with NULL what the options say, and writes it back at the same version. */
+static int update_node(struct invocation *in, const char *name, const char *role)
+{
+    json_auto_t *node = get_json(in, "/nodes/%s", in_url(in, name).text);
+    json_t *spec = json_object_get(node, "Spec");
+    int status;
+
+    if (spec == NULL)
+        return EXIT_ERROR;
+    if (role == NULL)
+        change_by_options(in, spec);
+    else
+        (void)json_object_set_new(spec, "Role", json_string(role));
+    status = call(in, "POST", spec, NULL, "/nodes/%s/update?version=%lld", text_at(node, "ID"),
+                  (long long)number_at(node, "Version.Index"));
+    if (exit_of(status) == EXIT_OK)
+        (void)puts(name);
+    return exit_of(status);
+}
+
 static int run_update(struct invocation *in)
 {
     const char *name = in->args.positional[0];
@@ -235,40 +233,29 @@ static int run_update(struct invocation *in)
         return EXIT_USAGE;
     }
     spec_labels_warn(args_list(&in->args, "label-add"), LABEL_ON_NODE);
-    status = update_node(in, name, change_by_options);
-    return status == EXIT_OK && waits ? drain_wait(in, name) : status;
+    status = update_node(in, name, NULL);
+    return status == EXIT_OK && waits ? operation_wait(in, SHOWS_PROGRESS, false, "drain:%s", name)
+                                      : status;
 }
 
-static void make_manager(struct invocation *in, json_t *spec)
-{
-    (void)in;
-    (void)json_object_set_new(spec, "Role", json_string("manager"));
-}
-
-static void make_worker(struct invocation *in, json_t *spec)
-{
-    (void)in;
-    (void)json_object_set_new(spec, "Role", json_string("worker"));
-}
-
-static int update_each(struct invocation *in, void (*change)(struct invocation *, json_t *))
+static int update_each(struct invocation *in, const char *role)
 {
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++)
-        if (update_node(in, in->args.positional[i], change) != EXIT_OK)
+        if (update_node(in, in->args.positional[i], role) != EXIT_OK)
             result = EXIT_ERROR;
     return result;
 }
 
 static int run_promote(struct invocation *in)
 {
-    return update_each(in, make_manager);
+    return update_each(in, "manager");
 }
 
 static int run_demote(struct invocation *in)
 {
-    return update_each(in, make_worker);
+    return update_each(in, "worker");
 }
 
 const struct command node_commands[] = {

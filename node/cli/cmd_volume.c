@@ -1,4 +1,4 @@
-/* Volumes of this node, and of the cluster. */
+/* These commands create, list and remove the volumes of this node, and those of the cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,10 +28,7 @@ static const struct option_def prune_options[] = {
 
 static const struct option_def ls_options[] = {
     { .name = "cluster", .kind = OPTION_FLAG, .help = "list the named volumes of all nodes" },
-    { .name = "format",
-      .placeholder = "FORMAT",
-      .help = "output format: table or json (default table)" },
-    { .name = "quiet", .letter = 'q', .kind = OPTION_FLAG, .help = "print only the first column" },
+    { .include = list_options },
     OPTIONS_END,
 };
 
@@ -105,9 +102,7 @@ static int list_local(struct invocation *in)
         listing_add(&t, text_at(v, "Driver"));
         listing_add(&t, text_at(v, "Mountpoint"));
     }
-    listing_print(&t, format_of(in));
-    listing_deinit(&t);
-    return EXIT_OK;
+    return print_listing(in, &t);
 }
 
 static int run_list(struct invocation *in)
@@ -115,20 +110,9 @@ static int run_list(struct invocation *in)
     return args_flag(&in->args, "cluster") ? list_cluster(in) : list_local(in);
 }
 
-static int run_abandon(struct invocation *in)
+static int run_unbind(struct invocation *in)
 {
-    int result = EXIT_OK;
-
-    for (size_t i = 0; i < in->args.count; i++) {
-        const char *name = in->args.positional[i];
-        int status = call(in, "POST", NULL, NULL, "/volumes/%s/abandon", in_url(in, name).text);
-
-        if (exit_of(status) == EXIT_OK)
-            (void)puts(name);
-        else
-            result = EXIT_ERROR;
-    }
-    return result;
+    return call_each(in, "POST", "/volumes", "/abandon");
 }
 
 static int run_inspect(struct invocation *in)
@@ -170,12 +154,12 @@ const struct command volume_commands[] = {
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_remove },
-    { .name = "volume abandon",
+    { .name = "volume unbind",
       .usage = "VOLUME..",
       .help = "let tasks start on any node, without the data of these volumes",
       .min_args = 1,
       .max_args = ARGS_ANY,
-      .run = run_abandon },
+      .run = run_unbind },
     { .name = "volume prune",
       .help = "remove anonymous volumes that no container uses",
       .options = prune_options,

@@ -1,3 +1,4 @@
+/* This file wraps the requests of commands, and reads and prints their JSON answers. */
 #include "node/cli/client/calls.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"
@@ -9,7 +10,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/fields/json_each.h"
 #include "base/time/time_text.h"
 #include "node/cli/output/printable.h"
 
@@ -80,6 +80,11 @@ const char *text_at(const json_t *object, const char *path)
     return str_or_empty(text);
 }
 
+bool text_is(const json_t *object, const char *path, const char *text)
+{
+    return strcmp(text_at(object, path), text) == 0;
+}
+
 json_int_t number_at(const json_t *object, const char *path)
 {
     return json_integer_value(at(object, path));
@@ -134,6 +139,13 @@ enum listing_format format_of(const struct invocation *in)
                                                                         : LISTING_ALIGNED;
 }
 
+int print_listing(const struct invocation *in, struct listing *t)
+{
+    listing_print(t, format_of(in));
+    listing_deinit(t);
+    return EXIT_OK;
+}
+
 int print_inspected(json_t *object)
 {
     char *text = object == NULL ? NULL : json_dumps(object, JSON_INDENT(4));
@@ -168,12 +180,13 @@ const char *ago(const char *time_text, char *out, size_t len)
     return out;
 }
 
-int remove_each(struct invocation *in, const char *path_prefix, const char *suffix)
+int call_each(struct invocation *in, const char *method, const char *path_prefix,
+              const char *suffix)
 {
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        int status = call(in, "DELETE", NULL, NULL, "%s/%s%s", path_prefix,
+        int status = call(in, method, NULL, NULL, "%s/%s%s", path_prefix,
                           in_url(in, in->args.positional[i]).text, suffix);
 
         if (exit_of(status) == EXIT_OK)
@@ -182,6 +195,11 @@ int remove_each(struct invocation *in, const char *path_prefix, const char *suff
             result = EXIT_ERROR;
     }
     return result;
+}
+
+int remove_each(struct invocation *in, const char *path_prefix, const char *suffix)
+{
+    return call_each(in, "DELETE", path_prefix, suffix);
 }
 
 json_t *positional_json(const struct args *a, size_t first)
@@ -230,13 +248,9 @@ int prune(struct invocation *in, const char *path, const char *list, const char 
 
 void print_warnings(const json_t *answer)
 {
-    const json_t *warnings = json_object_get(answer, "Warnings");
-
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const char *text = json_string_value(json_array_get(warnings, i));
-
+    EACH_ITEM (warning, at(answer, "Warnings")) {
         (void)fputs("shoal: warning: ", stderr);
-        printable_put(str_or_empty(text), stderr);
+        printable_put(text_at(warning.value, ""), stderr);
         (void)fputc('\n', stderr);
     }
 }

@@ -1,9 +1,10 @@
-/* node/cli/client/calls.h - What commands have in common: requests, and reading and printing answers. */
+/* node/cli/client/calls.h - Helps commands to send requests, and to read and print the JSON answers. */
 #ifndef NODE_CLI_CLIENT_CALLS_H
 #define NODE_CLI_CLIENT_CALLS_H
 
 #include <jansson.h>
 
+#include "base/fields/json_each.h"
 #include "node/cli/client/client.h"
 #include "node/cli/output/listing.h"
 #include "node/options/command.h"
@@ -30,6 +31,7 @@ struct url_part in_url(struct invocation *in, const char *text);
 
 /* Texts and numbers inside objects; "" and 0 when absent. `path` is dotted: "Spec.Name". */
 const char *text_at(const json_t *object, const char *path);
+bool text_is(const json_t *object, const char *path, const char *text);
 json_int_t number_at(const json_t *object, const char *path);
 const json_t *at(const json_t *object, const char *path);
 
@@ -43,13 +45,18 @@ json_t *base64_of(struct slice data);
 enum listing_format format_of(const struct invocation *in); /* needs list_options */
 extern const struct option_def list_options[];
 
+/* Prints the rows in that format, frees them, and returns EXIT_OK. */
+int print_listing(const struct invocation *in, struct listing *t);
+
 /* Prints JSON for people. */
 int print_inspected(json_t *object);
 
 /* "3 minutes ago" for an RFC 3339 time. */
 const char *ago(const char *time, char *out, size_t len);
 
-/* DELETE of each argument; prints what was removed. */
+/* Sends a request for each argument, and prints the arguments for which it succeeded. */
+int call_each(struct invocation *in, const char *method, const char *path_prefix,
+              const char *suffix);
 int remove_each(struct invocation *in, const char *path_prefix, const char *suffix);
 int inspect_each(struct invocation *in, const char *path_prefix);
 /* POST to a path that prunes, with one filter (NULL: none); prints the removed names. */

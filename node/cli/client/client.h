@@ -1,4 +1,4 @@
-/* node/cli/client/client.h - Requests to a node's API: over its unix socket, SSH or TLS. */
+/* node/cli/client/client.h - Sends requests to a node's API over its unix socket, SSH or TLS. */
 #ifndef NODE_CLI_CLIENT_CLIENT_H
 #define NODE_CLI_CLIENT_CLIENT_H
 
@@ -25,7 +25,6 @@ NODISCARD int client_point_at(struct client *c, const char *socket);
  * printed why, unless it is to be quiet. No request is repeated. NULL: the client stays with its node. */
 typedef bool (*client_chooser)(struct client *c, bool is_quiet);
 void client_set_chooser(struct client *c, client_chooser choose);
-bool client_has_chooser(const struct client *c);
 
 /* A line that follows the error if no connection can be made. Borrows. */
 void client_set_advice(struct client *c, const char *text);

@@ -1,3 +1,4 @@
+/* This file finds the claimed volumes of a node, and warns when they stay behind. */
 #include "node/cli/client/held_volumes.h"
 
 #include <stdio.h>
@@ -5,42 +6,44 @@
 
 #include "node/cli/output/printable.h"
 
-/* The leader begins a move a little after the drain, and an error may be that of an earlier move. */
-enum { LOOKS_AFTER_ERROR = 10, LOOKS_WITHOUT_ERROR = 50 };
 enum { ANONYMOUS_NAME_LEN = 64 };
 
 json_t *held_volumes(const json_t *rows, const char *node_id)
 {
     json_t *names = json_array();
 
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        const char *state = text_at(row, "State");
-
-        if (strcmp(text_at(row, "NodeID"), node_id) == 0 &&
-            (strcmp(state, "held") == 0 || strcmp(state, "new") == 0 ||
-             strcmp(state, "missing") == 0))
-            (void)json_array_append_new(names, json_string(text_at(row, "Name")));
-    }
+    EACH_ITEM (row, rows)
+        if (text_is(row.value, "NodeID", node_id) &&
+            (text_is(row.value, "State", "held") || text_is(row.value, "State", "new") ||
+             text_is(row.value, "State", "missing")))
+            (void)json_array_append_new(names, json_string(text_at(row.value, "Name")));
     return names;
 }
 
-const char *held_volume_obstacle(const json_t *claim, unsigned idle_looks)
+static int read_copy(const json_t *json, struct volume_copy *out)
 {
-    const char *phase = text_at(claim, "Move.Copy.Phase"),
-               *error = text_at(claim, "LastMove.Error");
+    int phase = PHASE_COPYING; /* A phase that this client lacks is some kind of work. */
 
-    if (strcmp(phase, "waiting") == 0)
-        return "its move would pause the tasks for too long; `shoal volume move` accepts that";
-    if (phase[0] != '\0' || idle_looks < LOOKS_AFTER_ERROR)
-        return NULL;
-    if (strcmp(text_at(claim, "State"), "missing") == 0)
-        return "its data is missing; restore or abandon it";
-    if (error[0] != '\0')
-        return error;
-    return idle_looks < LOOKS_WITHOUT_ERROR
-               ? NULL
-               : "the drain does not move it, as with a cache; move or abandon it";
+    IGNORE(enum_parse(&copy_phase_names, text_at(json, "Phase"), &phase));
+    out->phase = (enum copy_phase)phase;
+    out->since = at(json, "Since") != NULL; /* Only its presence is looked at. */
+    return str_set(&out->error, text_at(json, "Error"));
+}
+
+/* The API leaves out the id that the table of a copy requires, so copies are read apart. */
+int held_volume_read(const json_t *json, struct volume *out, struct fault *why)
+{
+    json_auto_t *rest = json_deep_copy(json);
+    int rc;
+
+    (void)json_object_del(json_object_get(rest, "Move"), "Copy");
+    (void)json_object_del(json_object_get(rest, "Standby"), "Copy");
+    rc = fields_from_json(&volume_type, rest, 0, out, why);
+    if (rc == 0 && out->move != NULL)
+        rc = read_copy(at(json, "Move.Copy"), &out->move->copy);
+    return rc < 0 || out->standby == NULL
+               ? rc
+               : read_copy(at(json, "Standby.Copy"), &out->standby->copy);
 }
 
 /* --- Warnings */
@@ -66,10 +69,9 @@ static json_t *named_volumes(const json_t *volumes)
 {
     json_t *names = json_array();
 
-    for (size_t i = 0; i < json_array_size(volumes); i++)
-        if (may_be_claimed(json_array_get(volumes, i)))
-            (void)json_array_append_new(names,
-                                        json_string(text_at(json_array_get(volumes, i), "Name")));
+    EACH_ITEM (v, volumes)
+        if (may_be_claimed(v.value))
+            (void)json_array_append_new(names, json_string(text_at(v.value, "Name")));
     return names;
 }
 

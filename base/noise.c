@@ -12,6 +12,7 @@
 
 #include <sodium.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 
@@ -49,8 +50,7 @@ static const struct pattern {
 static void nonce_bytes(uint64_t nonce, uint8_t out[12])
 {
     memset(out, 0, 4);
-    for (size_t i = 0; i < 8; i++)
-        out[4 + i] = (uint8_t)(nonce >> (8 * i));
+    le_put(out + 4, nonce, 8);
 }
 
 int noise_seal(struct noise_cipher *c, struct slice ad, struct slice plain, uint8_t *out)

@@ -2,6 +2,7 @@
  * of its name under the parent's seed. */
 #include "base/prng.h"
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/hash.h"
 
@@ -19,12 +20,6 @@ static uint64_t split_mix(uint64_t *x)
     return z ^ z >> 31;
 }
 
-static void store_u64(uint8_t *to, uint64_t n)
-{
-    for (size_t i = 0; i < sizeof(n); i++)
-        to[i] = (uint8_t)(n >> (8 * i));
-}
-
 void prng_init(struct prng *p, uint64_t seed)
 {
     uint64_t x = seed;
@@ -39,7 +34,7 @@ static struct prng fork_by(const struct prng *parent, struct slice name)
     struct hash_seed key = { { 0 } };
     struct prng child;
 
-    store_u64(key.key, parent->seed);
+    le_put(key.key, parent->seed, 8);
     prng_init(&child, hash_bytes(&key, name));
     return child;
 }
@@ -53,7 +48,7 @@ struct prng prng_fork_u64(const struct prng *parent, uint64_t number)
 {
     uint8_t name[9] = { 0 }; /* its first byte, NUL, keeps numbers apart from names */
 
-    store_u64(name + 1, number);
+    le_put(name + 1, number, 8);
     return fork_by(parent, slice_of(name, sizeof(name)));
 }
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 
 #define CHAINS_MIN 64
@@ -68,12 +69,9 @@ static uint64_t content_hash(struct slice bytes)
 {
     static const uint8_t key[crypto_shorthash_KEYBYTES] = "shoal gossip 1";
     uint8_t out[crypto_shorthash_BYTES];
-    uint64_t hash = 0;
 
     (void)crypto_shorthash(out, bytes.ptr, bytes.len, key); /* cannot fail */
-    for (size_t i = 0; i < sizeof(out); i++)
-        hash = hash << 8 | out[i];
-    return hash;
+    return be_get(out, sizeof(out));
 }
 
 struct blob *blob_intern(struct gossip_pool *pool, struct slice bytes)

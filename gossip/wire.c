@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 
 struct reader reader_of(struct slice bytes)
@@ -35,11 +36,8 @@ struct slice read_rest(struct reader *r)
 static uint64_t read_be(struct reader *r, size_t len)
 {
     struct slice bytes = read_bytes(r, len);
-    uint64_t v = 0;
 
-    for (size_t i = 0; i < bytes.len; i++)
-        v = v << 8 | bytes.ptr[i];
-    return v;
+    return be_get(bytes.ptr, bytes.len);
 }
 
 uint8_t read_u8(struct reader *r)
@@ -87,8 +85,7 @@ static void write_be(struct writer *w, uint64_t v, size_t len)
 {
     uint8_t bytes[8];
 
-    for (size_t i = 0; i < len; i++)
-        bytes[i] = (uint8_t)(v >> (8 * (len - 1 - i)));
+    be_put(bytes, v, len);
     write_bytes(w, slice_of(bytes, len));
 }
 

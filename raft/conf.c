@@ -12,6 +12,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 
@@ -219,42 +220,26 @@ bool raft_conf_equal(const struct raft_conf *a, const struct raft_conf *b)
     return memcmp(a->tombstones, b->tombstones, a->tombstone_count * sizeof(a->tombstones[0])) == 0;
 }
 
-static uint8_t *put_le(uint8_t *p, uint64_t v, size_t bytes)
-{
-    for (size_t i = 0; i < bytes; i++)
-        p[i] = (uint8_t)(v >> (8 * i));
-    return p + bytes;
-}
-
-static uint64_t get_le(const uint8_t *p, size_t bytes)
-{
-    uint64_t v = 0;
-
-    for (size_t i = bytes; i-- > 0;)
-        v = v << 8 | p[i];
-    return v;
-}
-
 size_t raft_conf_encode(const struct raft_conf *c, uint8_t *buf)
 {
     uint8_t *p = buf;
 
     *p++ = CONF_VERSION;
     *p++ = c->joint;
-    p = put_le(p, c->member_count, 2);
-    p = put_le(p, c->tombstone_count, 2);
-    p = put_le(p, c->epoch, 8);
+    p = le_put(p, c->member_count, 2);
+    p = le_put(p, c->tombstone_count, 2);
+    p = le_put(p, c->epoch, 8);
     for (uint32_t i = 0; i < c->member_count; i++) {
         const struct raft_member *m = &c->members[i];
 
-        p = put_le(p, m->id, 8);
+        p = le_put(p, m->id, 8);
         *p++ = (uint8_t)m->flags;
-        p = put_le(p, m->context_len, 2);
+        p = le_put(p, m->context_len, 2);
         memcpy(p, m->context, m->context_len);
         p += m->context_len;
     }
     for (uint32_t i = 0; i < c->tombstone_count; i++)
-        p = put_le(p, c->tombstones[i], CONF_TOMBSTONE_LEN);
+        p = le_put(p, c->tombstones[i], CONF_TOMBSTONE_LEN);
     return (size_t)(p - buf);
 }
 
@@ -288,23 +273,23 @@ int raft_conf_decode(struct slice bytes, struct raft_conf *out)
     if (bytes.len < CONF_HEADER_LEN || p[0] != CONF_VERSION || p[1] > 1)
         return ERR_MALFORMED;
     end = p + bytes.len;
-    members = get_le(p + 2, 2);
-    tombstones = get_le(p + 4, 2);
+    members = le_get(p + 2, 2);
+    tombstones = le_get(p + 4, 2);
     if (members > RAFT_MEMBERS_MAX || tombstones > RAFT_TOMBSTONES_MAX)
         return ERR_MALFORMED;
 
     memset(out, 0, sizeof(*out));
     out->joint = p[1] == 1;
-    out->epoch = get_le(p + 6, 8);
+    out->epoch = le_get(p + 6, 8);
     p += CONF_HEADER_LEN;
     for (; out->member_count < members; out->member_count++) {
         struct raft_member *m = &out->members[out->member_count];
 
         if (end - p < CONF_MEMBER_LEN)
             return ERR_MALFORMED;
-        m->id = get_le(p, 8);
+        m->id = le_get(p, 8);
         m->flags = p[8];
-        m->context_len = (uint32_t)get_le(p + 9, 2);
+        m->context_len = (uint32_t)le_get(p + 9, 2);
         p += CONF_MEMBER_LEN;
         if (m->context_len > RAFT_CONTEXT_LEN_MAX || end - p < (ptrdiff_t)m->context_len)
             return ERR_MALFORMED;
@@ -314,6 +299,6 @@ int raft_conf_decode(struct slice bytes, struct raft_conf *out)
     if (end - p != (ptrdiff_t)(tombstones * CONF_TOMBSTONE_LEN))
         return ERR_MALFORMED;
     for (; out->tombstone_count < tombstones; p += CONF_TOMBSTONE_LEN)
-        out->tombstones[out->tombstone_count++] = get_le(p, CONF_TOMBSTONE_LEN);
+        out->tombstones[out->tombstone_count++] = le_get(p, CONF_TOMBSTONE_LEN);
     return conf_is_sane(out) ? 0 : ERR_MALFORMED;
 }

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 
@@ -138,16 +139,9 @@ size_t raft_message_encoded_max(const struct raft_message *m)
 
 /* --- encoding */
 
-static uint8_t *put_le(uint8_t *p, uint64_t v, size_t bytes)
-{
-    for (size_t i = 0; i < bytes; i++)
-        p[i] = (uint8_t)(v >> (8 * i));
-    return p + bytes;
-}
-
 static uint8_t *put_bytes(uint8_t *p, struct slice s)
 {
-    p = put_le(p, s.len, 4);
+    p = le_put(p, s.len, 4);
     if (s.len > 0)
         memcpy(p, s.ptr, s.len);
     return p + s.len;
@@ -155,16 +149,16 @@ static uint8_t *put_bytes(uint8_t *p, struct slice s)
 
 static uint8_t *put_entries(uint8_t *p, const struct raft_append *a)
 {
-    p = put_le(p, a->entry_count, 4);
+    p = le_put(p, a->entry_count, 4);
     for (size_t i = 0; i < a->entry_count; i++) { /* the index follows from prev */
         const struct raft_entry *e = &a->entries[i];
         bool has_session = e->session != 0 || e->sequence != 0;
 
         *p++ = (uint8_t)(e->type | (has_session ? ENTRY_HAS_SESSION : 0));
-        p = put_le(p, e->id.term, 8);
+        p = le_put(p, e->id.term, 8);
         if (has_session) {
-            p = put_le(p, e->session, 8);
-            p = put_le(p, e->sequence, 8);
+            p = le_put(p, e->session, 8);
+            p = le_put(p, e->sequence, 8);
         }
         p = put_bytes(p, e->data);
     }
@@ -181,11 +175,11 @@ int64_t raft_message_encode(const struct raft_message *m, uint8_t *buf, size_t c
         return ERR_FULL;
     *p++ = VERSION;
     *p++ = (uint8_t)m->type;
-    p = put_le(p, m->cluster, 8);
-    p = put_le(p, m->epoch, 8);
-    p = put_le(p, m->from, 8);
-    p = put_le(p, m->to, 8);
-    p = put_le(p, m->term, 8);
+    p = le_put(p, m->cluster, 8);
+    p = le_put(p, m->epoch, 8);
+    p = le_put(p, m->from, 8);
+    p = le_put(p, m->to, 8);
+    p = le_put(p, m->term, 8);
     for (size_t i = 0; i < l->row_count; i++) {
         const void *field = (const uint8_t *)m + l->rows[i].offset;
 
@@ -194,7 +188,7 @@ int64_t raft_message_encode(const struct raft_message *m, uint8_t *buf, size_t c
             *p++ = *(const bool *)field;
             break;
         case U64:
-            p = put_le(p, *(const uint64_t *)field, 8);
+            p = le_put(p, *(const uint64_t *)field, 8);
             break;
         case REFUSAL:
             *p++ = (uint8_t) * (const enum raft_refusal *)field;
@@ -224,14 +218,13 @@ struct reader {
 
 static uint64_t take_le(struct reader *r, size_t bytes)
 {
-    uint64_t v = 0;
+    uint64_t v;
 
     if (r->failed || r->left < bytes) {
         r->failed = true;
         return 0;
     }
-    for (size_t i = bytes; i-- > 0;)
-        v = v << 8 | r->at[i];
+    v = le_get(r->at, bytes);
     r->at += bytes;
     r->left -= bytes;
     return v;

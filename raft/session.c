@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 
@@ -122,25 +123,18 @@ void session_done(struct session_table *t, uint64_t session, uint64_t sequence, 
 /* --- u32 count; per session: u64 id, used, floor; u16 done_count; per done: u8 distance from the
  * floor - 1, i32 result; ascending, little-endian */
 
-static uint8_t *put_le(uint8_t *p, uint64_t v, size_t bytes)
-{
-    for (size_t i = 0; i < bytes; i++)
-        p[i] = (uint8_t)(v >> (8 * i));
-    return p + bytes;
-}
-
 size_t session_encode(const struct session_table *t, uint8_t *buf)
 {
-    uint8_t *p = put_le(buf, t->count, 4);
+    uint8_t *p = le_put(buf, t->count, 4);
 
     for (size_t i = 0; i < t->count; i++) {
         const struct session *s = &t->sessions[i];
         uint8_t *count_at;
         uint64_t count = 0;
 
-        p = put_le(p, s->id, 8);
-        p = put_le(p, s->used, 8);
-        p = put_le(p, s->floor, 8);
+        p = le_put(p, s->id, 8);
+        p = le_put(p, s->used, 8);
+        p = le_put(p, s->floor, 8);
         count_at = p;
         p += 2;
         for (uint64_t d = 0; d < SESSION_WINDOW; d++) {
@@ -149,23 +143,19 @@ size_t session_encode(const struct session_table *t, uint8_t *buf)
             if (!s->done[slot])
                 continue;
             *p++ = (uint8_t)d;
-            p = put_le(p, (uint32_t)s->result[slot], 4);
+            p = le_put(p, (uint32_t)s->result[slot], 4);
             count++;
         }
-        (void)put_le(count_at, count, 2);
+        (void)le_put(count_at, count, 2);
     }
     return (size_t)(p - buf);
 }
 
 static bool take_le(struct slice *s, size_t bytes, uint64_t *out)
 {
-    uint64_t v = 0;
-
     if (s->len < bytes)
         return false;
-    for (size_t i = bytes; i-- > 0;)
-        v = v << 8 | s->ptr[i];
-    *out = v;
+    *out = le_get(s->ptr, bytes);
     *s = slice_of(s->ptr + bytes, s->len - bytes);
     return true;
 }

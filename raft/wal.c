@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/units.h"
@@ -231,11 +232,8 @@ static void open_record(struct wal *w, size_t bytes)
 
 static void next_nonce(struct wal *w, uint8_t out[WAL_NONCE_BYTES])
 {
-    uint64_t n = w->nonce_counter++;
-
     memcpy(out, w->cfg.nonce_prefix, WAL_NONCE_PREFIX_BYTES);
-    for (unsigned i = 0; i < 8; i++)
-        out[WAL_NONCE_PREFIX_BYTES + i] = (uint8_t)(n >> (8 * i));
+    le_put(out + WAL_NONCE_PREFIX_BYTES, w->nonce_counter++, 8);
 }
 
 /* Closes and encrypts the open record, with the present state of the log. */

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text/parse.h"
@@ -30,36 +31,6 @@ static_assert(WAL_HEADER_BYTES == AD_HEADER_BYTES + WAL_TAG_BYTES + 8, "header l
 static_assert(WAL_HEADER_BYTES % WAL_ALIGN_BYTES == 0 && WAL_STATE_BYTES % WAL_ALIGN_BYTES == 0,
               "every part of a record fills whole alignment units");
 
-static void put32(uint8_t *p, uint32_t v)
-{
-    for (unsigned i = 0; i < 4; i++)
-        p[i] = (uint8_t)(v >> (8 * i));
-}
-
-void wal_put64(uint8_t *p, uint64_t v)
-{
-    for (unsigned i = 0; i < 8; i++)
-        p[i] = (uint8_t)(v >> (8 * i));
-}
-
-static uint32_t get32(const uint8_t *p)
-{
-    uint32_t v = 0;
-
-    for (unsigned i = 4; i > 0; i--)
-        v = v << 8 | p[i - 1];
-    return v;
-}
-
-uint64_t wal_get64(const uint8_t *p)
-{
-    uint64_t v = 0;
-
-    for (unsigned i = 8; i > 0; i--)
-        v = v << 8 | p[i - 1];
-    return v;
-}
-
 void wal_keys_derive(const struct wal_config *cfg, struct wal_keys *out)
 {
     static const char context[crypto_kdf_CONTEXTBYTES] = { 's', 'h', 'o', 'a', 'l', 'w', 'a', 'l' };
@@ -69,7 +40,7 @@ void wal_keys_derive(const struct wal_config *cfg, struct wal_keys *out)
     memcpy(out->cluster, cfg->cluster, WAL_CLUSTER_BYTES);
     out->node = cfg->node;
     memcpy(identity, cfg->cluster, WAL_CLUSTER_BYTES);
-    wal_put64(identity + WAL_CLUSTER_BYTES, cfg->node);
+    le_put(identity + WAL_CLUSTER_BYTES, cfg->node, 8);
     /* None of these can fail for lengths within their constant limits. */
     (void)crypto_generichash(root, sizeof(root), identity, sizeof(identity), cfg->key,
                              WAL_KEY_BYTES);
@@ -99,9 +70,9 @@ static void write_associated_data(const struct wal_keys *k, struct wal_place at,
                                   const uint8_t *header, uint8_t *out)
 {
     memcpy(out, k->cluster, WAL_CLUSTER_BYTES);
-    wal_put64(out + 16, k->node);
-    wal_put64(out + 24, at.segment);
-    wal_put64(out + 32, at.offset);
+    le_put(out + 16, k->node, 8);
+    le_put(out + 24, at.segment, 8);
+    le_put(out + 32, at.offset, 8);
     memcpy(out + AD_PLACE_BYTES, header, AD_HEADER_BYTES);
 }
 
@@ -122,15 +93,15 @@ void wal_record_seal(const struct wal_keys *k, struct wal_place at, struct wal_h
     uint8_t *payload = record + WAL_HEADER_BYTES;
 
     CHECK(h->payload_len % WAL_ALIGN_BYTES == 0);
-    put32(record, RECORD_MAGIC);
-    put32(record + 4, h->payload_len);
-    wal_put64(record + 8, h->seq);
-    wal_put64(record + 16, h->synced_seq);
-    wal_put64(record + 24, h->first_index);
-    wal_put64(record + 32, h->last_index);
-    wal_put64(record + 40, h->last_term);
-    wal_put64(record + 48, h->term);
-    wal_put64(record + 56, h->vote);
+    le_put(record, RECORD_MAGIC, 4);
+    le_put(record + 4, h->payload_len, 4);
+    le_put(record + 8, h->seq, 8);
+    le_put(record + 16, h->synced_seq, 8);
+    le_put(record + 24, h->first_index, 8);
+    le_put(record + 32, h->last_index, 8);
+    le_put(record + 40, h->last_term, 8);
+    le_put(record + 48, h->term, 8);
+    le_put(record + 56, h->vote, 8);
     memcpy(record + 64, h->nonce, WAL_NONCE_BYTES);
     memcpy(record + 88, h->prev_tag, WAL_TAG_BYTES);
     write_associated_data(k, at, record, ad);
@@ -146,20 +117,20 @@ bool wal_header_read(const struct wal_keys *k, struct wal_place at, const uint8_
     uint8_t ad[AD_BYTES];
     uint8_t check[crypto_shorthash_BYTES];
 
-    if (len < WAL_HEADER_BYTES || get32(bytes) != RECORD_MAGIC)
+    if (len < WAL_HEADER_BYTES || (uint32_t)le_get(bytes, 4) != RECORD_MAGIC)
         return false;
     write_associated_data(k, at, bytes, ad);
     header_check(k, ad, bytes + 104, check);
     if (sodium_memcmp(check, bytes + 120, sizeof(check)) != 0)
         return false;
-    out->payload_len = get32(bytes + 4);
-    out->seq = wal_get64(bytes + 8);
-    out->synced_seq = wal_get64(bytes + 16);
-    out->first_index = wal_get64(bytes + 24);
-    out->last_index = wal_get64(bytes + 32);
-    out->last_term = wal_get64(bytes + 40);
-    out->term = wal_get64(bytes + 48);
-    out->vote = wal_get64(bytes + 56);
+    out->payload_len = (uint32_t)le_get(bytes + 4, 4);
+    out->seq = le_get(bytes + 8, 8);
+    out->synced_seq = le_get(bytes + 16, 8);
+    out->first_index = le_get(bytes + 24, 8);
+    out->last_index = le_get(bytes + 32, 8);
+    out->last_term = le_get(bytes + 40, 8);
+    out->term = le_get(bytes + 48, 8);
+    out->vote = le_get(bytes + 56, 8);
     memcpy(out->nonce, bytes + 64, WAL_NONCE_BYTES);
     memcpy(out->prev_tag, bytes + 88, WAL_TAG_BYTES);
     memcpy(out->tag, bytes + 104, WAL_TAG_BYTES);
@@ -180,35 +151,35 @@ bool wal_payload_open(const struct wal_keys *k, struct wal_place at, const struc
 
 void wal_state_write(const struct wal_state *s, uint8_t out[WAL_STATE_BYTES])
 {
-    wal_put64(out, s->commit);
-    wal_put64(out + 8, s->base.index);
-    wal_put64(out + 16, s->base.term);
-    wal_put64(out + 24, s->rewinds);
-    wal_put64(out + 32, s->acknowledged.index);
-    wal_put64(out + 40, s->acknowledged.term);
-    wal_put64(out + 48, s->conf_len);
-    wal_put64(out + 56, s->entry_count);
+    le_put(out, s->commit, 8);
+    le_put(out + 8, s->base.index, 8);
+    le_put(out + 16, s->base.term, 8);
+    le_put(out + 24, s->rewinds, 8);
+    le_put(out + 32, s->acknowledged.index, 8);
+    le_put(out + 40, s->acknowledged.term, 8);
+    le_put(out + 48, s->conf_len, 8);
+    le_put(out + 56, s->entry_count, 8);
 }
 
 void wal_state_read(const uint8_t in[WAL_STATE_BYTES], struct wal_state *out)
 {
-    out->commit = wal_get64(in);
-    out->base.index = wal_get64(in + 8);
-    out->base.term = wal_get64(in + 16);
-    out->rewinds = wal_get64(in + 24);
-    out->acknowledged.index = wal_get64(in + 32);
-    out->acknowledged.term = wal_get64(in + 40);
-    out->conf_len = wal_get64(in + 48);
-    out->entry_count = wal_get64(in + 56);
+    out->commit = le_get(in, 8);
+    out->base.index = le_get(in + 8, 8);
+    out->base.term = le_get(in + 16, 8);
+    out->rewinds = le_get(in + 24, 8);
+    out->acknowledged.index = le_get(in + 32, 8);
+    out->acknowledged.term = le_get(in + 40, 8);
+    out->conf_len = le_get(in + 48, 8);
+    out->entry_count = le_get(in + 56, 8);
 }
 
 void wal_entry_write_head(const struct raft_entry *e, uint8_t out[WAL_ENTRY_OVERHEAD])
 {
-    wal_put64(out, e->id.term);
-    put32(out + 8, (uint32_t)e->type);
-    put32(out + 12, (uint32_t)e->data.len);
-    wal_put64(out + 16, e->session);
-    wal_put64(out + 24, e->sequence);
+    le_put(out, e->id.term, 8);
+    le_put(out + 8, (uint32_t)e->type, 4);
+    le_put(out + 12, (uint32_t)e->data.len, 4);
+    le_put(out + 16, e->session, 8);
+    le_put(out + 24, e->sequence, 8);
 }
 
 bool wal_entry_read(struct slice payload, size_t *cursor, struct raft_entry *out)
@@ -220,14 +191,14 @@ bool wal_entry_read(struct slice payload, size_t *cursor, struct raft_entry *out
     if (left < WAL_ENTRY_OVERHEAD)
         return false;
     head = payload.ptr + *cursor;
-    len = get32(head + 12);
+    len = (uint32_t)le_get(head + 12, 4);
     if (len > left - WAL_ENTRY_OVERHEAD)
         return false;
     memset(out, 0, sizeof(*out));
-    out->id.term = wal_get64(head);
-    out->type = (enum raft_entry_type)get32(head + 8);
-    out->session = wal_get64(head + 16);
-    out->sequence = wal_get64(head + 24);
+    out->id.term = le_get(head, 8);
+    out->type = (enum raft_entry_type)(uint32_t)le_get(head + 8, 4);
+    out->session = le_get(head + 16, 8);
+    out->sequence = le_get(head + 24, 8);
     out->data = slice_of(head + WAL_ENTRY_OVERHEAD, len);
     *cursor += WAL_ENTRY_OVERHEAD + (size_t)len;
     return true;
@@ -239,18 +210,18 @@ void wal_manifest_write(const struct wal_keys *k, const struct wal_manifest *m,
                         uint8_t out[WAL_MANIFEST_SLOT_BYTES])
 {
     memset(out, 0, WAL_MANIFEST_SLOT_BYTES);
-    wal_put64(out, MANIFEST_MAGIC);
+    le_put(out, MANIFEST_MAGIC, 8);
     memcpy(out + 8, k->cluster, WAL_CLUSTER_BYTES);
-    wal_put64(out + 24, k->node);
-    wal_put64(out + 32, m->counter);
-    wal_put64(out + 40, m->synced_seq);
-    wal_put64(out + 48, m->hard_state.term);
-    wal_put64(out + 56, m->hard_state.vote);
-    wal_put64(out + 64, m->hard_state.commit);
-    wal_put64(out + 72, m->last.index);
-    wal_put64(out + 80, m->last.term);
-    wal_put64(out + 88, m->base.index);
-    wal_put64(out + 96, m->base.term);
+    le_put(out + 24, k->node, 8);
+    le_put(out + 32, m->counter, 8);
+    le_put(out + 40, m->synced_seq, 8);
+    le_put(out + 48, m->hard_state.term, 8);
+    le_put(out + 56, m->hard_state.vote, 8);
+    le_put(out + 64, m->hard_state.commit, 8);
+    le_put(out + 72, m->last.index, 8);
+    le_put(out + 80, m->last.term, 8);
+    le_put(out + 88, m->base.index, 8);
+    le_put(out + 96, m->base.term, 8);
     (void)crypto_generichash(out + MANIFEST_MAC_OFFSET, 32, out, MANIFEST_MAC_OFFSET, k->manifest,
                              sizeof(k->manifest)); /* lengths are within its limits */
 }
@@ -260,25 +231,25 @@ int wal_manifest_read(const struct wal_keys *k, const uint8_t in[WAL_MANIFEST_SL
 {
     uint8_t mac[32];
 
-    if (wal_get64(in) != MANIFEST_MAGIC)
+    if (le_get(in, 8) != MANIFEST_MAGIC)
         return ERR_NOT_FOUND;
     (void)crypto_generichash(mac, sizeof(mac), in, MANIFEST_MAC_OFFSET, k->manifest,
                              sizeof(k->manifest)); /* lengths are within its limits */
     if (sodium_memcmp(mac, in + MANIFEST_MAC_OFFSET, sizeof(mac)) != 0) {
         bool is_ours =
-            memcmp(in + 8, k->cluster, WAL_CLUSTER_BYTES) == 0 && wal_get64(in + 24) == k->node;
+            memcmp(in + 8, k->cluster, WAL_CLUSTER_BYTES) == 0 && le_get(in + 24, 8) == k->node;
 
         return is_ours ? ERR_NOT_FOUND : ERR_WRONG_CLUSTER;
     }
-    out->counter = wal_get64(in + 32);
-    out->synced_seq = wal_get64(in + 40);
-    out->hard_state.term = wal_get64(in + 48);
-    out->hard_state.vote = wal_get64(in + 56);
-    out->hard_state.commit = wal_get64(in + 64);
-    out->last.index = wal_get64(in + 72);
-    out->last.term = wal_get64(in + 80);
-    out->base.index = wal_get64(in + 88);
-    out->base.term = wal_get64(in + 96);
+    out->counter = le_get(in + 32, 8);
+    out->synced_seq = le_get(in + 40, 8);
+    out->hard_state.term = le_get(in + 48, 8);
+    out->hard_state.vote = le_get(in + 56, 8);
+    out->hard_state.commit = le_get(in + 64, 8);
+    out->last.index = le_get(in + 72, 8);
+    out->last.term = le_get(in + 80, 8);
+    out->base.index = le_get(in + 88, 8);
+    out->base.term = le_get(in + 96, 8);
     return 0;
 }
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "raft/wal_record.h"
@@ -39,7 +40,7 @@ static size_t piece_len(uint64_t size, size_t i)
 static void piece_nonce(const uint8_t *prefix, size_t i, uint8_t out[WAL_NONCE_BYTES])
 {
     memcpy(out, prefix, WAL_NONCE_PREFIX_BYTES);
-    wal_put64(out + WAL_NONCE_PREFIX_BYTES, i);
+    le_put(out + WAL_NONCE_PREFIX_BYTES, i, 8);
 }
 
 static void head_mac(const struct wal_keys *k, const uint8_t *head, size_t len,
@@ -83,15 +84,15 @@ static bool open_pieces(const struct wal_keys *k, const uint8_t *mac, const uint
 static void write_head(const struct wal_config *cfg, const struct raft_snapshot *s, uint64_t size,
                        uint8_t *out)
 {
-    wal_put64(out, SNAPSHOT_MAGIC);
+    le_put(out, SNAPSHOT_MAGIC, 8);
     memcpy(out + 8, cfg->cluster, WAL_CLUSTER_BYTES);
-    wal_put64(out + 24, cfg->node);
-    wal_put64(out + 32, s->base.last.index);
-    wal_put64(out + 40, s->base.last.term);
-    wal_put64(out + 48, size);
+    le_put(out + 24, cfg->node, 8);
+    le_put(out + 32, s->base.last.index, 8);
+    le_put(out + 40, s->base.last.term, 8);
+    le_put(out + 48, size, 8);
     memcpy(out + 56, s->hash, RAFT_HASH_LEN);
     memcpy(out + 88, cfg->nonce_prefix, WAL_NONCE_PREFIX_BYTES);
-    wal_put64(out + 104, s->base.conf.len);
+    le_put(out + 104, s->base.conf.len, 8);
     if (s->base.conf.len > 0)
         memcpy(out + HEAD_BYTES, s->base.conf.ptr, s->base.conf.len);
 }
@@ -169,12 +170,12 @@ static int on_file(void *arg, const char *name, uint64_t len)
 static int open_file(const struct wal_keys *k, const uint8_t *file, uint64_t file_len,
                      struct wal_snapshot_found *out)
 {
-    uint64_t size = wal_get64(file + 48), conf = wal_get64(file + 104);
+    uint64_t size = le_get(file + 48, 8), conf = le_get(file + 104, 8);
     uint64_t head = HEAD_BYTES + conf;
     uint8_t mac[MAC_BYTES];
     uint8_t *plain;
 
-    if (wal_get64(file) != SNAPSHOT_MAGIC || conf > RAFT_CONF_LEN_MAX ||
+    if (le_get(file, 8) != SNAPSHOT_MAGIC || conf > RAFT_CONF_LEN_MAX ||
         size > SNAPSHOT_BYTES_MAX ||
         head + MAC_BYTES + size + piece_count(size) * WAL_TAG_BYTES > file_len)
         return ERR_CORRUPT;
@@ -191,8 +192,8 @@ static int open_file(const struct wal_keys *k, const uint8_t *file, uint64_t fil
     memcpy(plain + size, file + HEAD_BYTES, (size_t)conf);
     out->memory = plain;
     out->bytes = slice_of(plain, (size_t)size);
-    out->snapshot.base.last.index = wal_get64(file + 32);
-    out->snapshot.base.last.term = wal_get64(file + 40);
+    out->snapshot.base.last.index = le_get(file + 32, 8);
+    out->snapshot.base.last.term = le_get(file + 40, 8);
     out->snapshot.base.conf = slice_of(plain + size, (size_t)conf);
     out->snapshot.size = size;
     memcpy(out->snapshot.hash, file + 56, RAFT_HASH_LEN);

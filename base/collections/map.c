@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 
@@ -35,8 +36,7 @@ static struct number_key number_key(uint64_t n)
 {
     struct number_key k;
 
-    for (size_t i = 0; i < sizeof(k.bytes); i++)
-        k.bytes[i] = (uint8_t)(n >> (8 * i));
+    le_put(k.bytes, n, sizeof(k.bytes));
     return k;
 }
 
@@ -247,10 +247,6 @@ bool map_next(const struct map *m, struct map_iter *it)
 
 uint64_t map_iter_u64(const struct map_iter *it)
 {
-    uint64_t n = 0;
-
-    CHECK(it->key.len == sizeof(n));
-    for (size_t i = sizeof(n); i > 0; i--)
-        n = n << 8 | it->key.ptr[i - 1];
-    return n;
+    CHECK(it->key.len == sizeof(uint64_t));
+    return le_get(it->key.ptr, it->key.len);
 }

@@ -1,23 +1,15 @@
 /* base/fields/wire.c - msgpack's format bytes, decoded by one table-like switch. */
 #include "base/fields/wire.h"
 
+#include "base/byte_order.h"
 #include "base/err.h"
-
-static uint64_t big_endian(const uint8_t *p, size_t len)
-{
-    uint64_t v = 0;
-
-    for (size_t i = 0; i < len; i++)
-        v = v << 8 | p[i];
-    return v;
-}
 
 /* Takes `len` bytes of a number. */
 static bool take_number(struct wire_reader *r, size_t len, uint64_t *out)
 {
     if (wire_left(r) < len)
         return false;
-    *out = big_endian(r->pos, len);
+    *out = be_get(r->pos, len);
     r->pos += len;
     return true;
 }

@@ -5,24 +5,16 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "base/time/calendar.h"
 
 enum { HEADER_LEN = 44, TYPE_LEN = 6, RULE_LEN_MAX = 128, OFFSET_MAX = 26 * HOUR_S };
 
-static uint64_t big_endian(const uint8_t *at, size_t len)
-{
-    uint64_t value = 0;
-
-    for (size_t i = 0; i < len; i++)
-        value = value << 8 | at[i];
-    return value;
-}
-
 static int64_t offset_of_type(const struct time_zone *z, size_t type)
 {
-    return (int32_t)big_endian(z->types + type * TYPE_LEN, 4);
+    return (int32_t)be_get(z->types + type * TYPE_LEN, 4);
 }
 
 static bool take_block(struct slice *file, size_t time_len, struct time_zone *z)
@@ -33,7 +25,7 @@ static bool take_block(struct slice *file, size_t time_len, struct time_zone *z)
     if (file->len < HEADER_LEN || memcmp(file->ptr, "TZif", 4) != 0)
         return false;
     for (size_t i = 0; i < COUNTS; i++)
-        n[i] = big_endian(file->ptr + 20 + 4 * i, 4);
+        n[i] = be_get(file->ptr + 20 + 4 * i, 4);
     len = HEADER_LEN + n[TIMES] * (time_len + 1) + n[TYPES] * TYPE_LEN + n[NAMES] + n[STANDARD] +
           n[UT];
     if (len > file->len || n[LEAPS] > 0 || n[TYPES] == 0)
@@ -161,7 +153,7 @@ int64_t time_zone_offset(const struct time_zone *z, int64_t at)
     while (past < high) {
         size_t middle = past + (high - past) / 2;
 
-        if ((int64_t)big_endian(z->times + 8 * middle, 8) <= at)
+        if ((int64_t)be_get(z->times + 8 * middle, 8) <= at)
             past = middle + 1;
         else
             high = middle;

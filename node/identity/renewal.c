@@ -5,13 +5,15 @@
 
 #include <sodium.h>
 
+#include "base/byte_order.h"
+
 /* The same for the same certificate, different from that of any other: 0 .. 2^32 - 1. */
 static uint64_t fraction_of(const struct cert *c)
 {
     uint8_t hash[CERT_DIGEST_LEN];
 
     (void)crypto_hash_sha256(hash, c->signature, sizeof(c->signature)); /* always 0 */
-    return (uint64_t)hash[0] << 24 | (uint64_t)hash[1] << 16 | (uint64_t)hash[2] << 8 | hash[3];
+    return be_get32(hash);
 }
 
 /* `of` times `fraction` / 2^32, for lengths that a product would overflow. */

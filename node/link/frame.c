@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 
@@ -69,47 +70,32 @@ size_t frame_encode(const struct frame *f, uint8_t *out)
     return FRAME_HEAD_LEN + f->body.len;
 }
 
-static void put_number(uint8_t *out, uint64_t value, size_t len)
-{
-    for (size_t i = 0; i < len; i++)
-        out[i] = (uint8_t)(value >> (8 * (len - 1 - i)));
-}
-
-static uint64_t get_number(const uint8_t *in, size_t len)
-{
-    uint64_t value = 0;
-
-    for (size_t i = 0; i < len; i++)
-        value = value << 8 | in[i];
-    return value;
-}
-
 void put_u16(uint8_t out[2], uint16_t value)
 {
-    put_number(out, value, 2);
+    be_put(out, value, 2);
 }
 
 void put_u32(uint8_t out[4], uint32_t value)
 {
-    put_number(out, value, 4);
+    be_put(out, value, 4);
 }
 
 void put_u64(uint8_t out[8], uint64_t value)
 {
-    put_number(out, value, 8);
+    be_put(out, value, 8);
 }
 
 uint16_t get_u16(const uint8_t in[2])
 {
-    return (uint16_t)get_number(in, 2);
+    return (uint16_t)be_get(in, 2);
 }
 
 uint32_t get_u32(const uint8_t in[4])
 {
-    return (uint32_t)get_number(in, 4);
+    return (uint32_t)be_get(in, 4);
 }
 
 uint64_t get_u64(const uint8_t in[8])
 {
-    return get_number(in, 8);
+    return be_get(in, 8);
 }

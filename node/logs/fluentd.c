@@ -4,6 +4,7 @@
 #include <msgpack.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "node/logs/message.h"
 
 struct packer {
@@ -43,8 +44,8 @@ static void add_time(msgpack_packer *pk, const struct log_collector *to, wall_ns
         (void)msgpack_pack_uint64(pk, parts[0]);
         return;
     }
-    for (size_t i = 0; i < sizeof(bytes); i++)
-        bytes[i] = (uint8_t)(parts[i / 4] >> (24 - 8 * (i % 4)));
+    be_put(bytes, parts[0], 4);
+    be_put(bytes + 4, parts[1], 4);
     (void)msgpack_pack_ext(pk, sizeof(bytes), 0);
     (void)msgpack_pack_ext_body(pk, bytes, sizeof(bytes));
 }

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/collections/omap.h"
 #include "base/err.h"
@@ -538,11 +539,6 @@ static int put_u32(struct buf *out, uint32_t v)
     return buf_append(out, bytes, sizeof(bytes));
 }
 
-static uint32_t get_u32(const uint8_t *p)
-{
-    return (uint32_t)p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
-}
-
 #define SNAPSHOT_HEADER_LEN 12 /* format, applied index low and high */
 
 static int snapshot_object(unsigned kind, const struct object *object, struct buf *scratch,
@@ -618,16 +614,16 @@ static int read_snapshot(struct store *s, struct slice snapshot)
     const uint8_t *p = snapshot.ptr, *end = snapshot.ptr + snapshot.len;
     int rc = 0;
 
-    if (snapshot.len < SNAPSHOT_HEADER_LEN || get_u32(p) != SNAPSHOT_FORMAT)
+    if (snapshot.len < SNAPSHOT_HEADER_LEN || (uint32_t)le_get(p, 4) != SNAPSHOT_FORMAT)
         return ERR_MALFORMED;
-    s->applied = (uint64_t)get_u32(p + 4) | (uint64_t)get_u32(p + 8) << 32;
+    s->applied = (uint64_t)(uint32_t)le_get(p + 4, 4) | (uint64_t)(uint32_t)le_get(p + 8, 4) << 32;
     p += SNAPSHOT_HEADER_LEN;
     while (p < end && rc == 0) {
         size_t left = (size_t)(end - p), len;
 
         if (left < 5)
             return ERR_MALFORMED;
-        len = get_u32(p + 1);
+        len = (uint32_t)le_get(p + 1, 4);
         if (len > left - 5)
             return ERR_MALFORMED;
         rc = store_load_object(s, p[0], slice_of(p + 5, len));

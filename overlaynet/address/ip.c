@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text/parse.h"
@@ -12,16 +13,14 @@ struct ip_addr ip4_of_u32(uint32_t host_order)
 {
     struct ip_addr a = { .len = IP4_LEN };
 
-    for (int i = 0; i < IP4_LEN; i++)
-        a.bytes[i] = (uint8_t)(host_order >> (24 - 8 * i));
+    be_put(a.bytes, host_order, IP4_LEN);
     return a;
 }
 
 uint32_t ip4_to_u32(const struct ip_addr *a)
 {
     CHECK(a->len == IP4_LEN);
-    return (uint32_t)a->bytes[0] << 24 | (uint32_t)a->bytes[1] << 16 | (uint32_t)a->bytes[2] << 8 |
-           a->bytes[3];
+    return be_get32(a->bytes);
 }
 
 int ip_cmp(const struct ip_addr *a, const struct ip_addr *b)

@@ -1,5 +1,6 @@
 /* Opening and closing: state directory, sockets, lanes, worker, timers. */
 #include "overlaynet/overlay.h"
+#include "base/byte_order.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -211,7 +212,7 @@ static int open_data_path(struct overlay *o, struct fault *why)
 
     session_local_init(&o->local, o->cfg.static_secret, o->cfg.static_public, suites,
                        (uint8_t)o->fabric.lane_count, o->boot);
-    o->fabric.number = packet_number_read(o->local.key_id);
+    o->fabric.number = be_get(o->local.key_id, PACKET_NUMBER_LEN);
     o->fabric.relays = !o->cfg.no_relay;
     o->fabric.relay_rate = o->cfg.relay_rate;
     rc = open_lanes(o, o->fabric.lane_count);

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "overlaynet/control/overlay_impl.h"
 
@@ -59,7 +60,7 @@ static void send_relayed(struct overlay *o, const struct peer *p, uint64_t numbe
         return;
     relay->used_until = mono_after(overlay_now(o), OVERLAY_IDLE_NS);
     overlay_peer_want(o, relay);
-    packet_number_write(p->key_number, wrapped + PACKET_HEADER_LEN);
+    be_put(wrapped + PACKET_HEADER_LEN, p->key_number, PACKET_NUMBER_LEN);
     if (relay->route.kind != PATH_DIRECT || !seal(relay, PACKET_RELAY, wrapped, PACKET_NUMBER_LEN))
         return;
     memcpy(wrapped + PACKET_RELAY_LEN, packet.ptr, packet.len);

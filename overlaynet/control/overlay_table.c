@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "overlaynet/control/overlay_impl.h"
@@ -72,7 +73,7 @@ static uint64_t key_number(const uint8_t static_public[OVERLAY_KEY_LEN])
     uint8_t key_id[SESSION_KEY_ID_LEN];
 
     session_key_id(static_public, key_id);
-    return packet_number_read(key_id);
+    return be_get(key_id, PACKET_NUMBER_LEN);
 }
 
 static void forget_key(struct overlay *o, struct peer *p)

@@ -11,6 +11,7 @@
 #include <linux/pkt_cls.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 
 #define TO_DROP   0x7fff /* jump targets, resolved at the end */
@@ -67,11 +68,11 @@ static void need_bytes(struct program *p, int32_t offset, const uint8_t *value, 
 {
     for (; len >= 4; offset += 4, value += 4, len -= 4) {
         load_abs(p, BPF_W, offset);
-        jump(p, BPF_JNE, frame_get32(value), TO_DROP);
+        jump(p, BPF_JNE, be_get32(value), TO_DROP);
     }
     if (len == 2) {
         load_abs(p, BPF_H, offset);
-        jump(p, BPF_JNE, frame_get16(value), TO_DROP);
+        jump(p, BPF_JNE, be_get16(value), TO_DROP);
     }
 }
 

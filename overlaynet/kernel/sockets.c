@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 #include "base/fields/fields.h"
 #include "base/sys/file.h"
@@ -40,9 +41,7 @@ static bool read_hex(const char *text, size_t len, uint32_t *out)
     if (strnlen(text, 2 * len) < 2 * len ||
         sodium_hex2bin(bytes, len, text, 2 * len, NULL, NULL, NULL) != 0)
         return false;
-    *out = 0;
-    for (size_t i = 0; i < len; i++)
-        *out = *out << 8 | bytes[i];
+    *out = (uint32_t)be_get(bytes, len);
     return true;
 }
 

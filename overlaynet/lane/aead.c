@@ -11,6 +11,7 @@
 #include <intel-ipsec-mb.h>
 #endif
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 
@@ -108,8 +109,7 @@ void aead_wipe(struct aead_key *k)
 static void put_nonce(uint64_t counter, uint8_t out[NONCE_LEN])
 {
     memset(out, 0, NONCE_LEN - 8);
-    for (int i = 0; i < 8; i++)
-        out[NONCE_LEN - 8 + i] = (uint8_t)(counter >> (56 - 8 * i));
+    be_put(out + NONCE_LEN - 8, counter, 8);
 }
 
 void aead_seal(const struct aead_key *k, uint64_t counter, const uint8_t ad[AEAD_AD_LEN],

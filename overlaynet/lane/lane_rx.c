@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 #include "overlaynet/lane/lane.h"
 #include "overlaynet/lane/underlay.h"
@@ -313,7 +314,7 @@ static void on_relay(struct lane *l, const struct packet_header *h, uint8_t *pac
     if (packet_inner_read(h, packet, len, &inner, &at) < 0)
         fabric_count(&l->common->drop_rx_malformed, 1);
     else if ((is_control ? open_control(l, h, packet, at) : open_data(l, h, packet, at)) != NULL)
-        lane_forward(l, packet_number_read(packet + PACKET_HEADER_LEN), inner.type,
+        lane_forward(l, be_get(packet + PACKET_HEADER_LEN, PACKET_NUMBER_LEN), inner.type,
                      slice_of(packet + at, len - at));
 }
 
@@ -327,7 +328,7 @@ static struct fabric_peer *find_initiator(struct lane *l, struct slice packet, u
 
     if (key_id == NULL)
         return NULL;
-    number = packet_number_read(key_id);
+    number = be_get(key_id, PACKET_NUMBER_LEN);
     peer = number == 0 ? NULL : table_get(&l->fabric->key_ids, number);
     if (peer == NULL || !session_is_from(&peer->session, packet)) {
         fabric_count(&l->common->drop_handshake_unknown_peer, 1);

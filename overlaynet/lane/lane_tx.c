@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "overlaynet/lane/lane.h"
@@ -206,7 +207,7 @@ static uint8_t *relay_room(struct lane *l, struct fabric_counters *c, const stru
         return NULL;
     out = burst_room(l, c, relay->path, PACKET_RELAY_LEN + packet_len);
     packet_header_write(&h, out);
-    packet_number_write(number, out + PACKET_HEADER_LEN);
+    be_put(out + PACKET_HEADER_LEN, number, PACKET_NUMBER_LEN);
     aead_seal(lane_key(l->tx_keys, key->serial, relay->tx->suite, key->key), h.counter, out,
               out + PACKET_HEADER_LEN, PACKET_NUMBER_LEN, out + PACKET_HEADER_LEN);
     return out + PACKET_RELAY_LEN;

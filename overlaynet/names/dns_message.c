@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text/parse.h"
@@ -19,25 +20,14 @@
 #define OPT_LEN    11
 #define RECORD_LEN 10 /* type, class, TTL, length of data */
 
-static uint16_t get16(const uint8_t *p)
-{
-    return (uint16_t)(p[0] << 8 | p[1]);
-}
-
-static void put16(uint8_t *p, uint16_t v)
-{
-    p[0] = (uint8_t)(v >> 8);
-    p[1] = (uint8_t)v;
-}
-
 uint16_t dns_id(const uint8_t *message)
 {
-    return get16(message);
+    return be_get16(message);
 }
 
 void dns_set_id(uint8_t *message, uint16_t id)
 {
-    put16(message, id);
+    be_put(message, id, 2);
 }
 
 static bool is_text(const uint8_t *label, size_t len)
@@ -100,14 +90,14 @@ static void read_edns(struct slice m, size_t at, unsigned records, struct dns_qu
         at = skip_name(m, at);
         if (at == 0 || at > m.len || m.len - at < RECORD_LEN)
             return;
-        if (get16(m.ptr + at) == DNS_TYPE_OPT && m.ptr[name] == 0) {
-            uint16_t size = get16(m.ptr + at + 2);
+        if (be_get16(m.ptr + at) == DNS_TYPE_OPT && m.ptr[name] == 0) {
+            uint16_t size = be_get16(m.ptr + at + 2);
 
             q->has_edns = true;
             q->udp_size = size < DNS_UDP_DEFAULT_MAX ? DNS_UDP_DEFAULT_MAX : size;
             return;
         }
-        at += RECORD_LEN + get16(m.ptr + at + 8);
+        at += RECORD_LEN + be_get16(m.ptr + at + 8);
     }
 }
 
@@ -120,12 +110,12 @@ int dns_query_read(struct slice message, struct dns_query *out)
     *out = (struct dns_query){ .udp_size = DNS_UDP_DEFAULT_MAX };
     if (message.len < DNS_HEADER_LEN || message.len > DNS_MESSAGE_MAX)
         return ERR_MALFORMED;
-    flags = get16(message.ptr + 2);
+    flags = be_get16(message.ptr + 2);
     if ((flags & FLAG_QR) != 0)
         return ERR_MALFORMED; /* answering answers is how loops start */
-    out->id = get16(message.ptr);
+    out->id = be_get16(message.ptr);
     out->opcode = (uint8_t)OPCODE(flags);
-    if (get16(message.ptr + 4) != 1)
+    if (be_get16(message.ptr + 4) != 1)
         return 0;
     len = read_name(message, DNS_HEADER_LEN, out);
     if (len < 0 || message.len - DNS_HEADER_LEN - (size_t)len < 4) {
@@ -133,11 +123,12 @@ int dns_query_read(struct slice message, struct dns_query *out)
         return 0;
     }
     at = DNS_HEADER_LEN + (size_t)len;
-    out->type = get16(message.ptr + at);
-    out->class = get16(message.ptr + at + 2);
+    out->type = be_get16(message.ptr + at);
+    out->class = be_get16(message.ptr + at + 2);
     out->question_len = (size_t)len + 4;
     out->has_question = true;
-    records = (unsigned)get16(message.ptr + 6) + get16(message.ptr + 8) + get16(message.ptr + 10);
+    records = (unsigned)be_get16(message.ptr + 6) + be_get16(message.ptr + 8) +
+              be_get16(message.ptr + 10);
     read_edns(message, at + 4, records, out);
     return 0;
 }
@@ -145,19 +136,19 @@ int dns_query_read(struct slice message, struct dns_query *out)
 void dns_reply_start(struct dns_reply *r, struct slice query, const struct dns_query *q,
                      uint8_t *out, size_t max)
 {
-    unsigned flags = get16(query.ptr + 2);
+    unsigned flags = be_get16(query.ptr + 2);
 
     CHECK(max >= DNS_UDP_DEFAULT_MAX);
     *r = (struct dns_reply){ .out = out, .max = max, .has_edns = q->has_edns };
     if (q->has_edns)
         r->max -= OPT_LEN;
     memset(out, 0, DNS_HEADER_LEN);
-    put16(out, q->id);
-    put16(out + 2, (uint16_t)((flags & (FLAG_RD | 15u << 11)) | FLAG_QR | FLAG_RA));
+    be_put(out, q->id, 2);
+    be_put(out + 2, (uint16_t)((flags & (FLAG_RD | 15u << 11)) | FLAG_QR | FLAG_RA), 2);
     r->len = DNS_HEADER_LEN;
     if (!q->has_question)
         return;
-    put16(out + 4, 1);
+    be_put(out + 4, 1, 2);
     memcpy(out + r->len, query.ptr + DNS_HEADER_LEN, q->question_len); /* <= 259 bytes */
     r->len += q->question_len;
 }
@@ -171,12 +162,12 @@ static void add_record(struct dns_reply *r, uint16_t type, struct slice data, ui
         r->is_truncated = true;
         return;
     }
-    put16(p, 0xc000 | DNS_HEADER_LEN); /* the name is that of the question */
-    put16(p + 2, type);
-    put16(p + 4, DNS_CLASS_IN);
-    put16(p + 6, (uint16_t)(ttl_s >> 16));
-    put16(p + 8, (uint16_t)ttl_s);
-    put16(p + 10, (uint16_t)data.len);
+    be_put(p, 0xc000 | DNS_HEADER_LEN, 2); /* the name is that of the question */
+    be_put(p + 2, type, 2);
+    be_put(p + 4, DNS_CLASS_IN, 2);
+    be_put(p + 6, (uint16_t)(ttl_s >> 16), 2);
+    be_put(p + 8, (uint16_t)ttl_s, 2);
+    be_put(p + 10, (uint16_t)data.len, 2);
     memcpy(p + 12, data.ptr, data.len);
     r->len += len;
     r->answers++;
@@ -270,22 +261,22 @@ struct ip_addr dns_reverse_address(struct slice name)
 
 bool dns_is_truncated(struct slice reply)
 {
-    return reply.len >= DNS_HEADER_LEN && (get16(reply.ptr + 2) & FLAG_TC) != 0;
+    return reply.len >= DNS_HEADER_LEN && (be_get16(reply.ptr + 2) & FLAG_TC) != 0;
 }
 
 size_t dns_reply_finish(struct dns_reply *r, enum dns_rcode rcode)
 {
-    unsigned flags = get16(r->out + 2);
+    unsigned flags = be_get16(r->out + 2);
 
-    put16(r->out + 2, (uint16_t)(flags | (unsigned)rcode | (r->is_truncated ? FLAG_TC : 0)));
-    put16(r->out + 6, r->answers);
+    be_put(r->out + 2, (uint16_t)(flags | (unsigned)rcode | (r->is_truncated ? FLAG_TC : 0)), 2);
+    be_put(r->out + 6, r->answers, 2);
     if (r->has_edns) {
         uint8_t *p = r->out + r->len;
 
         memset(p, 0, OPT_LEN);
-        put16(p + 1, DNS_TYPE_OPT);
-        put16(p + 3, DNS_UDP_MAX);
-        put16(r->out + 10, 1);
+        be_put(p + 1, DNS_TYPE_OPT, 2);
+        be_put(p + 3, DNS_UDP_MAX, 2);
+        be_put(r->out + 10, 1, 2);
         r->len += OPT_LEN;
     }
     return r->len;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 #include "overlaynet/rules/vip.h"
 
@@ -79,8 +80,7 @@ static int add_element(const struct ports *p, const struct overlay_published *po
 
     memcpy(key + 8, &slot, sizeof(slot)); /* as numgen leaves it in its register */
     memcpy(value, to->bytes, to->len);
-    value[to->len] = (uint8_t)(port->target_port >> 8);
-    value[to->len + 1] = (uint8_t)port->target_port;
+    be_put(value + to->len, port->target_port, 2);
     nft_element_add(p->batch, map_of(p), key, sizeof(key), value, to->len + 4u);
     return p->batch->err;
 }

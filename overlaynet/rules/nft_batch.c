@@ -8,6 +8,7 @@
 #include <linux/netlink.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 
 #define ALIGNMENT          4     /* NLMSG_ALIGNTO, NLA_ALIGNTO */
@@ -92,10 +93,8 @@ static void message(struct nft_batch *b, uint16_t type, uint16_t flags, uint8_t 
                           .nlmsg_flags = (uint16_t)(NLM_F_REQUEST | flags),
                           .nlmsg_seq = b->sequence++ };
     struct nfgenmsg g = { .nfgen_family = family, .version = NFNETLINK_V0 };
-    uint8_t *id = (uint8_t *)&g.res_id;
 
-    id[0] = (uint8_t)(subsystem >> 8);
-    id[1] = (uint8_t)subsystem;
+    be_put((uint8_t *)&g.res_id, subsystem, 2);
     b->message_at = b->bytes.len;
     put(b, &h, sizeof(h));
     put(b, &g, sizeof(g));

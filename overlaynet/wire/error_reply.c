@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "overlaynet/address/ip.h"
 
 #define PROTO_ICMP4         1
@@ -107,7 +108,7 @@ static size_t write_reset(const uint8_t *frame, const struct frame_view *v, uint
         taken += (ask[13] & FRAME_TCP_SYN) != 0;
         taken += (ask[13] & FRAME_TCP_FIN) != 0;
         tcp[13] |= FRAME_TCP_ACK;
-        frame_put32(tcp + 8, frame_get32(ask + 4) + taken);
+        frame_put32(tcp + 8, be_get32(ask + 4) + taken);
     }
     frame_put16(tcp + 16, (uint16_t)~frame_fold(frame_sum(
                               frame_pseudo_sum(out, &reply, TCP_HEADER_LEN), tcp, TCP_HEADER_LEN)));

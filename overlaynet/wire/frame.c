@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 
 #define IP4_HEADER_MIN 20
@@ -42,12 +43,12 @@ static int parse_ip4(const uint8_t *frame, size_t len, struct frame_view *v)
     if (room < IP4_HEADER_MIN || ip[0] >> 4 != 4)
         return ERR_MALFORMED;
     header = (size_t)(ip[0] & 0x0f) * 4;
-    total = frame_get16(ip + 2);
+    total = be_get16(ip + 2);
     if (header < IP4_HEADER_MIN || total < header || total > room)
         return ERR_MALFORMED;
     v->version = 4;
     v->protocol = ip[9];
-    v->is_fragment = (frame_get16(ip + 6) & 0x3fff) != 0; /* offset or "more fragments" */
+    v->is_fragment = (be_get16(ip + 6) & 0x3fff) != 0; /* offset or "more fragments" */
     v->len = FRAME_ETH_LEN + total;
     v->l4 = FRAME_ETH_LEN + header;
     return parse_transport(frame, v);
@@ -60,7 +61,7 @@ static int parse_ip6(const uint8_t *frame, size_t len, struct frame_view *v)
 
     if (room < IP6_HEADER_LEN || ip[0] >> 4 != 6)
         return ERR_MALFORMED;
-    total = IP6_HEADER_LEN + (size_t)frame_get16(ip + 4);
+    total = IP6_HEADER_LEN + (size_t)be_get16(ip + 4);
     if (total > room)
         return ERR_MALFORMED;
     v->version = 6;
@@ -78,7 +79,7 @@ int frame_parse(const uint8_t *frame, size_t len, struct frame_view *out)
 
     if (len < FRAME_ETH_LEN || len > FRAME_LEN_MAX)
         return ERR_MALFORMED;
-    v.type = frame_get16(frame + 12);
+    v.type = be_get16(frame + 12);
     if (v.type == FRAME_TYPE_IP4)
         rc = parse_ip4(frame, len, &v);
     else if (v.type == FRAME_TYPE_IP6)
@@ -91,7 +92,7 @@ int frame_parse(const uint8_t *frame, size_t len, struct frame_view *out)
 uint64_t frame_sum(uint64_t sum, const uint8_t *bytes, size_t len)
 {
     for (; len >= 2; bytes += 2, len -= 2)
-        sum += frame_get16(bytes);
+        sum += be_get16(bytes);
     if (len != 0)
         sum += (uint64_t)bytes[0] << 8;
     return sum;

@@ -65,16 +65,6 @@ static inline const uint8_t *frame_source(const uint8_t *frame)
     return frame + FRAME_MAC_LEN;
 }
 
-static inline uint16_t frame_get16(const uint8_t *p)
-{
-    return (uint16_t)(p[0] << 8 | p[1]);
-}
-
-static inline uint32_t frame_get32(const uint8_t *p)
-{
-    return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
-}
-
 static inline void frame_put16(uint8_t *p, unsigned value)
 {
     p[0] = (uint8_t)(value >> 8);

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/byte_order.h"
+
 #define ARP_LEN                 28
 #define ICMP6_ROUTER_SOLICIT    133
 #define ICMP6_NEIGHBOUR_SOLICIT 135
@@ -63,7 +65,7 @@ static bool is_dhcp_server(const uint8_t *frame, const struct frame_view *v)
 
     if (v->protocol != FRAME_PROTO_UDP || v->payload == 0)
         return false;
-    port = frame_get16(frame + v->l4);
+    port = be_get16(frame + v->l4);
     return port == (v->version == 4 ? DHCP4_SERVER_PORT : DHCP6_SERVER_PORT);
 }
 

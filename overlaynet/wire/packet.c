@@ -1,36 +1,19 @@
 /* Octets in, fields out. Anything that is not exactly ours is refused here. */
 #include "overlaynet/wire/packet.h"
 
+#include "base/byte_order.h"
 #include "base/err.h"
 
 #define VXLAN_I_BIT 0x08
-
-void packet_number_write(uint64_t number, uint8_t out[PACKET_NUMBER_LEN])
-{
-    for (int i = 0; i < PACKET_NUMBER_LEN; i++)
-        out[i] = (uint8_t)(number >> (56 - 8 * i));
-}
-
-uint64_t packet_number_read(const uint8_t bytes[PACKET_NUMBER_LEN])
-{
-    uint64_t number = 0;
-
-    for (int i = 0; i < PACKET_NUMBER_LEN; i++)
-        number = number << 8 | bytes[i];
-    return number;
-}
 
 void packet_header_write(const struct packet_header *h, uint8_t out[PACKET_HEADER_LEN])
 {
     out[0] = VXLAN_I_BIT;
     out[1] = (uint8_t)(PACKET_VERSION << 4 | h->type);
-    out[2] = (uint8_t)(h->session >> 8);
-    out[3] = (uint8_t)h->session;
-    out[4] = (uint8_t)(h->vni >> 16);
-    out[5] = (uint8_t)(h->vni >> 8);
-    out[6] = (uint8_t)h->vni;
+    be_put(out + 2, h->session, 2);
+    be_put(out + 4, h->vni, 3);
     out[7] = h->flags;
-    packet_number_write(h->counter, out + 8);
+    be_put(out + 8, h->counter, PACKET_NUMBER_LEN);
 }
 
 int packet_header_read(const uint8_t *packet, size_t len, struct packet_header *out)
@@ -45,10 +28,10 @@ int packet_header_read(const uint8_t *packet, size_t len, struct packet_header *
         return ERR_MALFORMED;
     h = (struct packet_header){
         .type = (enum packet_type)type,
-        .session = (uint16_t)(packet[2] << 8 | packet[3]),
+        .session = be_get16(packet + 2),
         .vni = (uint32_t)packet[4] << 16 | (uint32_t)packet[5] << 8 | packet[6],
         .flags = packet[7],
-        .counter = packet_number_read(packet + 8),
+        .counter = be_get(packet + 8, PACKET_NUMBER_LEN),
     };
     /* The control lane carries control packets and nothing else does: each has its own counters. */
     if ((h.type == PACKET_CONTROL) != ((h.session & PACKET_LANE_MASK) == PACKET_LANE_CONTROL) &&
@@ -76,8 +59,7 @@ void packet_control_write(const struct packet_control *c, uint8_t out[PACKET_CON
 {
     out[0] = (uint8_t)c->kind;
     out[1] = 0;
-    out[2] = (uint8_t)(c->size >> 8);
-    out[3] = (uint8_t)c->size;
+    be_put(out + 2, c->size, 2);
 }
 
 int packet_control_read(const uint8_t *bytes, size_t len, struct packet_control *out)
@@ -88,7 +70,7 @@ int packet_control_read(const uint8_t *bytes, size_t len, struct packet_control 
         bytes[1] != 0)
         return ERR_MALFORMED;
     c.kind = (enum packet_control_kind)bytes[0];
-    c.size = (uint16_t)(bytes[2] << 8 | bytes[3]);
+    c.size = be_get16(bytes + 2);
     if (c.kind == PACKET_PROBE ? c.size != len + PACKET_OVERHEAD
                                : (c.kind >= PACKET_PATH) != (len > PACKET_CONTROL_LEN))
         return ERR_MALFORMED;

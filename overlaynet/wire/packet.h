@@ -67,9 +67,6 @@ NODISCARD int packet_header_read(const uint8_t *packet, size_t len, struct packe
 NODISCARD int packet_inner_read(const struct packet_header *outer, const uint8_t *packet,
                                 size_t len, struct packet_header *out, size_t *out_at);
 
-void packet_number_write(uint64_t number, uint8_t out[PACKET_NUMBER_LEN]);
-uint64_t packet_number_read(const uint8_t bytes[PACKET_NUMBER_LEN]);
-
 /* --- Control packets: encrypted content ------------------------------------------------------- */
 
 enum packet_control_kind {

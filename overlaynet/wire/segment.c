@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 
@@ -105,14 +106,14 @@ static void write_piece_headers(const struct segment_cut *c, uint8_t *piece, siz
     if (v->version == 4) {
         uint8_t *id = piece + FRAME_ETH_LEN + 4;
 
-        frame_put16(id, (frame_get16(id) + c->index) & 0xffff);
+        frame_put16(id, (be_get16(id) + c->index) & 0xffff);
         frame_fix_ip_checksum(piece, v);
     }
     if (v->protocol == FRAME_PROTO_UDP) {
         frame_put16(l4 + 4, (unsigned)(8 + payload_len));
         return;
     }
-    frame_put32(l4 + 4, frame_get32(l4 + 4) + (uint32_t)c->done);
+    frame_put32(l4 + 4, be_get32(l4 + 4) + (uint32_t)c->done);
     if (!is_last)
         l4[FRAME_TCP_FLAGS] &= (uint8_t) ~(FRAME_TCP_FIN | FRAME_TCP_PSH);
     if (c->index != 0)
@@ -185,7 +186,7 @@ static bool same_network_headers(const uint8_t *a, const uint8_t *b, const struc
     return memcmp(ip_a, ip_b, 2) == 0 && memcmp(ip_a + 6, ip_b + 6, 4) == 0 &&
            memcmp(ip_a + 12, ip_b + 12, v->l4 - FRAME_ETH_LEN - 12) == 0 &&
            ((ip_a[6] & IP4_DONT_FRAGMENT) != 0 ||
-            frame_get16(ip_b + 4) == ((frame_get16(ip_a + 4) + count) & 0xffff));
+            be_get16(ip_b + 4) == ((be_get16(ip_a + 4) + count) & 0xffff));
 }
 
 static bool same_tcp_headers(const struct segment_join *j, const uint8_t *b)
@@ -194,7 +195,7 @@ static bool same_tcp_headers(const struct segment_join *j, const uint8_t *b)
     const uint8_t may_differ = FRAME_TCP_FIN | FRAME_TCP_PSH;
 
     return memcmp(tcp_a, tcp_b, 4) == 0 && /* ports */
-           frame_get32(tcp_b + 4) == frame_get32(tcp_a + 4) + (uint32_t)j->total_payload &&
+           be_get32(tcp_b + 4) == be_get32(tcp_a + 4) + (uint32_t)j->total_payload &&
            memcmp(tcp_a + 8, tcp_b + 8, 5) == 0 && /* acknowledgement, header length */
            /* CWR belongs to the first piece only, so it must not appear later. */
            ((tcp_b[FRAME_TCP_FLAGS] ^ (tcp_a[FRAME_TCP_FLAGS] & ~FRAME_TCP_CWR)) & ~may_differ) ==

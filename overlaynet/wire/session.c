@@ -10,6 +10,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/time/round_trip.h"
@@ -336,11 +337,6 @@ static int take_keys(struct noise_handshake *noise, struct session_keys *k)
     return rc;
 }
 
-static uint16_t read_block(const uint8_t *payload)
-{
-    return (uint16_t)(payload[0] << 8 | payload[1]);
-}
-
 static bool is_lane_count(uint8_t lanes)
 {
     return lanes >= 1 && lanes <= PACKET_LANE_CONTROL;
@@ -416,7 +412,7 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
     rc = noise_read(&s->noise, message, payload, sizeof(payload), &len);
     if (rc < 0)
         return rc; /* the HELLO is spent; the next one goes out at handshake_at */
-    if (len != sizeof(payload) || read_block(payload) >= PACKET_BLOCKS ||
+    if (len != sizeof(payload) || be_get16(payload) >= PACKET_BLOCKS ||
         (payload[2] != AEAD_AES256GCM && payload[2] != AEAD_CHACHA20POLY1305) ||
         !is_lane_count(payload[3]))
         return ERR_MALFORMED;
@@ -425,7 +421,7 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
     *k = (struct session_keys){
         .suite = (enum aead_suite)payload[2],
         .local_block = s->pending_block,
-        .remote_block = read_block(payload),
+        .remote_block = be_get16(payload),
         .remote_lanes = payload[3],
     };
     rc = take_keys(&s->noise, k);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/attr.h"
+#include "base/byte_order.h"
 
 #define PREFACE_LEN     24 /* RFC 9113, 3.4 */
 #define HEADER_LEN      9  /* 4.1 */
@@ -30,15 +31,6 @@ bool buildx_is_implicit(const char *container, const struct str_list *argv)
     return strncmp(container, prefix, strlen(prefix)) == 0 &&
            container[strlen(container) - 1] != '0' && argv->count == 2 &&
            strcmp(argv->items[0], "buildctl") == 0 && strcmp(argv->items[1], "dial-stdio") == 0;
-}
-
-static size_t big_endian(const uint8_t *bytes, size_t len)
-{
-    size_t value = 0;
-
-    for (size_t i = 0; i < len; i++)
-        value = value << 8 | bytes[i];
-    return value;
 }
 
 static bool take_number(struct slice *rest, uint64_t *out)
@@ -94,13 +86,13 @@ static bool judge_frame(const struct buildx_watch *w)
     size_t len = w->len - HEADER_LEN;
 
     return w->frame[3] == TYPE_DATA && len >= GRPC_HEADER_LEN && len <= BUILDX_FRAME_MAX &&
-           data[0] == 0 && big_endian(data + 1, 4) == len - GRPC_HEADER_LEN &&
+           data[0] == 0 && be_get(data + 1, 4) == len - GRPC_HEADER_LEN &&
            is_build_without_output(slice_of(data + GRPC_HEADER_LEN, len - GRPC_HEADER_LEN));
 }
 
 static size_t frame_len(const struct buildx_watch *w)
 {
-    return HEADER_LEN + (w->len < HEADER_LEN ? 0 : big_endian(w->frame, 3));
+    return HEADER_LEN + (w->len < HEADER_LEN ? 0 : be_get(w->frame, 3));
 }
 
 bool buildx_watch_input(struct buildx_watch *w, struct slice bytes)

@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <sys/socket.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/sys/socket.h"
@@ -333,8 +334,7 @@ void upgraded_on_output(void *owner, enum stream_source source, struct slice byt
     uint8_t frame[WEBSOCKET_HEAD_MAX] = { (uint8_t)source };
     size_t frame_len = s->tty ? 0 : 8;
 
-    for (size_t i = 0; i < 4; i++)
-        frame[4 + i] = (uint8_t)(bytes.len >> (8 * (3 - i)));
+    be_put(frame + 4, bytes.len, 4);
     if (s->is_websocket)
         frame_len = websocket_head(WEBSOCKET_BINARY, bytes.len, frame);
     if (s->plain != NULL)

@@ -6,6 +6,7 @@
 #include <openssl/sha.h>
 #include <sodium.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 
 #define KEY_LEN    24 /* 16 bytes in base64 */
@@ -49,8 +50,7 @@ size_t websocket_head(enum websocket_opcode opcode, size_t len, uint8_t out[WEBS
     out[0] = (uint8_t)(IS_FINAL | opcode);
     out[1] = (uint8_t)(len < LEN_IN_2 ? len : len <= UINT16_MAX ? LEN_IN_2 : LEN_IN_8);
     count = len_bytes(out[1]);
-    for (size_t i = 0; i < count; i++)
-        out[2 + i] = (uint8_t)((uint64_t)len >> (8 * (count - 1 - i)));
+    be_put(out + 2, len, count);
     return 2 + count;
 }
 

@@ -4,6 +4,7 @@
 #include <linux/udp.h>
 #include <sys/socket.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 #include "support_lane.h"
 #include "tests/support/skip.h"
@@ -94,7 +95,7 @@ TEST(test_flows_that_alternate_are_joined_each)
         memcpy(&h, got, sizeof(h));
         assert_int_equal(h.gso_type, VNET_GSO_UDP);
         assert_int_equal(h.gso_size, PAYLOAD);
-        seen[frame_get16(in + 34) - 2000] = true;
+        seen[be_get16(in + 34) - 2000] = true;
         for (int i = 0; i < EACH; i++) /* in their order */
             assert_int_equal(in[42 + i * PAYLOAD], i);
     }
@@ -120,7 +121,7 @@ TEST(test_more_flows_than_joins_lose_nothing)
         assert_true(bench_is_readable(bench->tap, BENCH_WAIT_MS));
         n = recv(bench->tap, got, sizeof(got), 0) - (ssize_t)(sizeof(struct vnet_header) + 42);
         for (int i = 0; i < n / PAYLOAD; i++, count++)
-            assert_int_equal(in[42 + i * PAYLOAD], next[frame_get16(in + 34) - 2000]++);
+            assert_int_equal(in[42 + i * PAYLOAD], next[be_get16(in + 34) - 2000]++);
     }
     bench_assert_works();
 }

@@ -5,6 +5,7 @@
 #include <sodium.h>
 #include <sys/socket.h>
 
+#include "base/byte_order.h"
 #include "support_lane.h"
 #include "tests/support/unit.h"
 
@@ -232,7 +233,7 @@ static size_t make_relay_request(size_t inner_len)
 
     assert_int_equal(table_set(&bench->fabric.key_ids, 5, &bench->peer, &old), 0);
     packet_header_write(&h, bench_packet);
-    packet_number_write(5, bench_packet + PACKET_HEADER_LEN);
+    be_put(bench_packet + PACKET_HEADER_LEN, 5, PACKET_NUMBER_LEN);
     aead_seal(&bench->to_lane, h.counter, bench_packet, bench_packet + PACKET_HEADER_LEN,
               PACKET_NUMBER_LEN, bench_packet + PACKET_HEADER_LEN);
     randombytes_buf(bench_packet + PACKET_RELAY_LEN, inner_len);

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "base/byte_order.h"
 #include "support_lane.h"
 #include "tests/support/unit.h"
 
@@ -219,9 +220,9 @@ TEST(test_a_connection_to_a_free_address_is_refused)
     assert_int_equal(frame_parse(got, len, &v), 0);
     assert_memory_equal(got, alice.mac, 6);
     assert_memory_equal(got + 26, free4, 4);
-    assert_int_equal(frame_get16(got + v.l4), 80);
-    assert_int_equal(got[v.l4 + 13], 0x14);           /* reset, acknowledges .. */
-    assert_int_equal(frame_get32(got + v.l4 + 8), 0); /* .. the SYN */
+    assert_int_equal(be_get16(got + v.l4), 80);
+    assert_int_equal(got[v.l4 + 13], 0x14);        /* reset, acknowledges .. */
+    assert_int_equal(be_get32(got + v.l4 + 8), 0); /* .. the SYN */
     assert_false(bench_is_readable(bench->wire, 0));
 }
 
@@ -252,7 +253,7 @@ TEST(test_a_frame_to_an_old_mac_reaches_the_address_and_corrects_the_sender)
     bench_send_tap(&bench_plain, bench_frame, len);
     assert_true(bench_is_readable(bench->wire, BENCH_WAIT_MS));
     assert_int_equal(take_frame(got), 42);
-    assert_int_equal(frame_get16(got + 20), 2); /* an ARP reply */
+    assert_int_equal(be_get16(got + 20), 2); /* an ARP reply */
     assert_memory_equal(got + 22, bob.mac, 6);
     assert_memory_equal(got + 28, bob.ip4, 4);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "overlaynet/wire/error_reply.h"
 #include "overlaynet/wire/pmtu.h"
 #include "support_frames.h"
@@ -102,13 +103,13 @@ TEST(test_the_sender_of_a_large_packet_is_told)
         if (version == 4) {
             assert_int_equal(frame_fold(frame_sum(0, out + 14, 20)), 0xffff);
             assert_int_equal(frame_fold(frame_sum(0, out + 34, n - 34)), 0xffff);
-            assert_int_equal(frame_get16(out + 34), 3 << 8 | 4);
-            assert_int_equal(frame_get16(out + 40), 1326);
+            assert_int_equal(be_get16(out + 34), 3 << 8 | 4);
+            assert_int_equal(be_get16(out + 40), 1326);
             assert_int_equal(error_reply_too_big(out, &v, 1326, frame),
                              0); /* no error about an error */
         } else {
             assert_int_equal(out[54], 2);
-            assert_int_equal(frame_get32(out + 58), 1326);
+            assert_int_equal(be_get32(out + 58), 1326);
             assert_int_equal(
                 frame_fold(frame_sum(frame_pseudo_sum(out, &v, n - 54), out + 54, n - 54)), 0xffff);
             assert_int_equal(error_reply_too_big(out, &v, 1326, frame), 0);

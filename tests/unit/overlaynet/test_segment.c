@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 #include "base/prng.h"
 #include "overlaynet/wire/segment.h"
@@ -110,7 +111,7 @@ TEST(test_every_piece_is_a_sound_packet_of_its_own)
             if (v.protocol == FRAME_PROTO_TCP) {
                 uint8_t flags = pieces[k][v.l4 + 13], want = recipes[i].tcp_flags;
 
-                assert_int_equal(frame_get32(pieces[k] + v.l4 + 4),
+                assert_int_equal(be_get32(pieces[k] + v.l4 + 4),
                                  (uint32_t)(recipes[i].seq + 1300U * (unsigned)k));
                 assert_int_equal(flags, k == count - 1 ? want : want & ~0x09); /* FIN, PSH: last */
             }

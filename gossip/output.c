@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/collections/array.h"
+
 #define PACKET_BYTES_MAX  ((size_t)GOSSIP_PACKETS_OUT_MAX * GOSSIP_PACKET_LEN_MAX)
 #define STREAM_BYTES_MAX  (64 * MIB)
 #define STREAM_BYTES_KEPT (64 * KIB) /* larger buffers are freed after the step */
@@ -48,15 +50,8 @@ bool output_packet(struct output *o, const struct gossip_addr *to, struct slice 
 
 bool output_stream(struct output *o, const struct gossip_stream_op *op)
 {
-    if (o->stream_count == o->stream_cap) {
-        size_t cap = o->stream_cap == 0 ? 4 : o->stream_cap * 2;
-        struct gossip_stream_op *streams = realloc(o->streams, cap * sizeof(*streams));
-
-        if (streams == NULL)
-            return false;
-        o->streams = streams;
-        o->stream_cap = cap;
-    }
+    if (ARRAY_RESERVE(o->streams, o->stream_cap, o->stream_count + 1) < 0)
+        return false;
     if (op->bytes.len > 0 && buf_append_slice(&o->stream_bytes, op->bytes) < 0)
         return false;
     o->streams[o->stream_count] = *op;

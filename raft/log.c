@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 
 void log_init(struct raft_log *l)
 {
@@ -126,14 +127,8 @@ int log_reserve(struct raft_log *l, size_t staged, size_t spare)
     CHECK(l->staged_count == 0);
     if (reserve_entries(l, staged + spare) < 0)
         return -ENOMEM;
-    if (staged > l->staged_cap) {
-        struct raft_entry *grown = realloc(l->staged, staged * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        l->staged = grown;
-        l->staged_cap = staged;
-    }
+    if (ARRAY_RESERVE(l->staged, l->staged_cap, staged) < 0)
+        return -ENOMEM;
     return 0;
 }
 

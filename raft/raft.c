@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "raft/core.h"
 
@@ -93,15 +94,8 @@ void raft_free(struct raft *r)
 /* Room for `count` more frames and as many spare configurations. */
 static int reserve_confs(struct raft *r, size_t count)
 {
-    if (r->conf_count + count > r->conf_cap) {
-        size_t cap = 2 * (r->conf_count + count);
-        struct conf_frame *grown = realloc(r->confs, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        r->confs = grown;
-        r->conf_cap = cap;
-    }
+    if (ARRAY_RESERVE(r->confs, r->conf_cap, r->conf_count + count) < 0)
+        return -ENOMEM;
     if (count > r->spare_cap) {
         struct raft_conf **grown = realloc(r->spare_confs, count * sizeof(struct raft_conf *));
 

@@ -18,6 +18,7 @@
 
 #include "base/byte_order.h"
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "base/units.h"
 #include "raft/wal_internal.h"
@@ -42,16 +43,7 @@ static struct wal_stage *gathering(struct wal *w)
 
 int wal_reserve_segments(struct wal *w, size_t count)
 {
-    struct wal_segment *grown;
-
-    if (w->segment_cap - w->segment_count >= count)
-        return 0;
-    grown = realloc(w->segments, (w->segment_cap + count) * 2 * sizeof(*grown));
-    if (grown == NULL)
-        return -ENOMEM;
-    w->segments = grown;
-    w->segment_cap = (w->segment_cap + count) * 2;
-    return 0;
+    return ARRAY_RESERVE(w->segments, w->segment_cap, w->segment_count + count);
 }
 
 void wal_set_conf(struct wal *w, struct slice conf)
@@ -123,31 +115,10 @@ static int reserve_stage(struct wal *w, size_t bytes)
     struct wal_stage *s = gathering(w);
     size_t extents = s->extent_count + WAL_SPARES_MAX + 1; /* no more segments can be reached */
 
-    if (s->cap - s->len < bytes) {
-        size_t cap = MAX(s->cap * 2, s->len + bytes);
-        uint8_t *grown = realloc(s->bytes, cap);
-
-        if (grown == NULL)
-            return -ENOMEM;
-        s->bytes = grown;
-        s->cap = cap;
-    }
-    if (s->extent_cap < extents) {
-        struct wal_extent *grown = realloc(s->extents, extents * 2 * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        s->extents = grown;
-        s->extent_cap = extents * 2;
-    }
-    if (s->op_cap < extents * 2) {
-        struct disk_op *grown = realloc(s->ops, extents * 4 * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        s->ops = grown;
-        s->op_cap = extents * 4;
-    }
+    if (ARRAY_RESERVE(s->bytes, s->cap, s->len + bytes) < 0 ||
+        ARRAY_RESERVE(s->extents, s->extent_cap, extents) < 0 ||
+        ARRAY_RESERVE(s->ops, s->op_cap, extents * 2) < 0)
+        return -ENOMEM;
     return wal_reserve_segments(w, WAL_SPARES_MAX);
 }
 

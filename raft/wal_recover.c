@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "raft/wal_internal.h"
 
@@ -92,15 +93,8 @@ static int push_entries(struct wal_replay *r, const struct wal_found *f)
     size_t count = (size_t)f->state.entry_count;
     size_t cursor = 0;
 
-    if (r->entry_cap - r->entry_count < count) {
-        size_t cap = (r->entry_count + count) * 2;
-        struct raft_entry *grown = realloc(r->entries, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        r->entries = grown;
-        r->entry_cap = cap;
-    }
+    if (ARRAY_RESERVE(r->entries, r->entry_cap, r->entry_count + count) < 0)
+        return -ENOMEM;
     for (size_t i = 0; i < count; i++) {
         struct raft_entry *e = &r->entries[r->entry_count++];
 

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 
 #define FILES_MAX       (UINT32_C(1) << 20)
@@ -70,15 +71,8 @@ static int on_file(void *arg, const char *name, uint64_t len)
         s->has_stray_fill = true;
     if (!wal_segment_of_name(name, &id))
         return 0;
-    if (s->file_count == s->file_cap) {
-        size_t cap = s->file_cap == 0 ? 8 : s->file_cap * 2;
-        struct wal_file *grown = realloc(s->files, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        s->files = grown;
-        s->file_cap = cap;
-    }
+    if (ARRAY_RESERVE(s->files, s->file_cap, s->file_count + 1) < 0)
+        return -ENOMEM;
     if (s->file_count == FILES_MAX || len > WAL_SEGMENT_BYTES_MAX)
         return ERR_TOO_LARGE;
     s->files[s->file_count++] = (struct wal_file){ .id = id, .len = len };
@@ -192,15 +186,8 @@ static int take_record(const struct wal_keys *keys, struct wal_scan *s, const st
 
     if (!wal_header_read(keys, f.place, bytes, (size_t)(file->len - offset), &f.header))
         return 0;
-    if (s->found_count == s->found_cap) {
-        size_t cap = s->found_cap == 0 ? 64 : s->found_cap * 2;
-        struct wal_found *grown = realloc(s->found, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        s->found = grown;
-        s->found_cap = cap;
-    }
+    if (ARRAY_RESERVE(s->found, s->found_cap, s->found_count + 1) < 0)
+        return -ENOMEM;
     payload = wal_memory_alloc(&s->memory, f.header.payload_len);
     if (payload == NULL)
         return -ENOMEM;

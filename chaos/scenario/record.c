@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/collections/array.h"
+
 const char *node_state_text(enum node_state s)
 {
     static const char *const texts[NODE_STATE_COUNT] = {
@@ -84,16 +86,9 @@ void record_deinit(struct record *r)
 /* Room for one more item; NULL: out of memory. */
 static void *extend(struct record *r, void **items, size_t *count, size_t *cap, size_t size)
 {
-    if (*count == *cap) {
-        size_t more = *cap == 0 ? 64 : *cap * 2;
-        void *moved = realloc(*items, more * size);
-
-        if (moved == NULL) {
-            r->incomplete = true;
-            return NULL;
-        }
-        *items = moved;
-        *cap = more;
+    if (array_reserve(items, cap, *count + 1, size) < 0) {
+        r->incomplete = true;
+        return NULL;
     }
     return (char *)*items + size * (*count)++;
 }

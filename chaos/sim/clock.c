@@ -5,6 +5,7 @@
 
 #include "base/attr.h"
 #include "base/check.h"
+#include "base/collections/array.h"
 
 struct sim_event {
     mono_ns at;
@@ -57,11 +58,7 @@ void sim_clock_at(struct sim_clock *c, mono_ns at, sim_action *action, void *ctx
 {
     struct sim_event e = { MAX(at, c->now), c->ran + c->count, action, ctx, arg };
 
-    if (c->count == c->cap) {
-        c->cap = 2 * c->cap + 64;
-        c->events = realloc(c->events, c->cap * sizeof(*c->events));
-        CHECK(c->events != NULL);
-    }
+    CHECK(ARRAY_RESERVE(c->events, c->cap, c->count + 1) == 0);
     rise(c, c->count++, e);
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 
 #define NAMES_MAX 4096u
 #define SECTOR    ((size_t)DISK_SECTOR_BYTES)
@@ -113,15 +114,8 @@ static int link_name(struct directory *dir, const struct name *name)
     }
     if (dir->count == NAMES_MAX)
         return -ENOSPC;
-    if (dir->count == dir->cap) {
-        size_t cap = dir->cap == 0 ? 8 : dir->cap * 2;
-        struct name *grown = realloc(dir->names, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        dir->names = grown;
-        dir->cap = cap;
-    }
+    if (ARRAY_RESERVE(dir->names, dir->cap, dir->count + 1) < 0)
+        return -ENOMEM;
     dir->names[dir->count++] = *name;
     return 0;
 }
@@ -152,15 +146,8 @@ static int change_name(struct disk_mem *d, const struct change *c)
 {
     int rc;
 
-    if (d->change_count == d->change_cap) {
-        size_t cap = d->change_cap == 0 ? 8 : d->change_cap * 2;
-        struct change *grown = realloc(d->changes, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        d->changes = grown;
-        d->change_cap = cap;
-    }
+    if (ARRAY_RESERVE(d->changes, d->change_cap, d->change_count + 1) < 0)
+        return -ENOMEM;
     rc = apply_change(&d->now, c);
     if (rc == 0)
         d->changes[d->change_count++] = *c;

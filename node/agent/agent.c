@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/collections/list.h"
 #include "base/collections/map.h"
 #include "base/err.h"
@@ -499,15 +500,8 @@ void agent_acknowledged(struct agent *a, uint64_t sequence)
 
 static int add_operation(struct agent *a, const struct agent_operation *op)
 {
-    if (a->operation_count == a->operation_cap) {
-        size_t cap = a->operation_cap == 0 ? 64 : 2 * a->operation_cap;
-        struct agent_operation *items = realloc(a->operations, cap * sizeof(*items));
-
-        if (items == NULL)
-            return -ENOMEM;
-        a->operations = items;
-        a->operation_cap = cap;
-    }
+    if (ARRAY_RESERVE(a->operations, a->operation_cap, a->operation_count + 1) < 0)
+        return -ENOMEM;
     a->operations[a->operation_count++] = *op;
     return 0;
 }

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "node/driver/raft_priv.h"
@@ -53,15 +54,9 @@ static void note_committed(struct raft_driver *d, const struct raft_output *out)
 {
     size_t needed = d->apply_count + out->committed_count;
 
-    if (needed > d->apply_cap) {
-        struct to_apply *grown = realloc(d->applying, needed * 2 * sizeof(*grown));
-
-        if (grown == NULL) {
-            raft_pump_fail(d, -ENOMEM, "cannot apply committed entries");
-            return;
-        }
-        d->applying = grown;
-        d->apply_cap = needed * 2;
+    if (ARRAY_RESERVE(d->applying, d->apply_cap, needed) < 0) {
+        raft_pump_fail(d, -ENOMEM, "cannot apply committed entries");
+        return;
     }
     for (size_t i = 0; i < out->committed_count; i++) {
         const struct raft_entry *e = &out->committed[i];

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "base/unconst.h"
 
@@ -291,15 +292,8 @@ static int add_row(struct store_batch *b, unsigned kind, const struct object *ob
     struct buf bytes;
     int rc = 0;
 
-    if (b->count == b->cap) {
-        size_t cap = b->cap == 0 ? 64 : 2 * b->cap;
-        struct batch_row *rows = realloc(b->rows, cap * sizeof(*rows));
-
-        if (rows == NULL)
-            return -ENOMEM;
-        b->rows = rows;
-        b->cap = cap;
-    }
+    if (ARRAY_RESERVE(b->rows, b->cap, b->count + 1) < 0)
+        return -ENOMEM;
     row = &b->rows[b->count];
     *row = (struct batch_row){ 0 };
     row_key(kind, &object->id, row->key);

@@ -1,6 +1,5 @@
 /* Opening and closing: state directory, sockets, lanes, worker, timers. */
 #include "overlaynet/overlay.h"
-#include "base/byte_order.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "overlaynet/address/egress_subnet.h"

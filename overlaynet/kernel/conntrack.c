@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "overlaynet/kernel/nfnetlink.h"
 
@@ -113,15 +114,8 @@ static int on_flow(const struct nlmsghdr *h, void *ctx)
     if (reply == NULL || !is_stale(s, &there, &back, status) ||
         mnl_attr_get_payload_len(reply) > TUPLE_MAX)
         return MNL_CB_OK;
-    if (s->count == s->cap) {
-        size_t cap = MAX(64, 2 * s->cap);
-        struct flow *more = realloc(s->flows, cap * sizeof(*more));
-
-        if (more == NULL)
-            return nfnetlink_fail(-ENOMEM);
-        s->flows = more;
-        s->cap = cap;
-    }
+    if (ARRAY_RESERVE(s->flows, s->cap, s->count + 1) < 0)
+        return nfnetlink_fail(-ENOMEM);
     f = &s->flows[s->count++];
     f->family = g->nfgen_family;
     f->len = mnl_attr_get_payload_len(reply);

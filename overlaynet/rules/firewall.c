@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "overlaynet/rules/interfaces.h"
 
@@ -33,27 +34,8 @@ static bool is_named(const struct firewall_chain *c, struct slice name)
     return strlen(c->name) == name.len && memcmp(c->name, name.ptr, name.len) == 0;
 }
 
-/* Doubles the room of a list of `size` byte items when it is full. */
-static int grow(void **items, size_t *cap, size_t count, size_t size, size_t max)
-{
-    size_t more = *cap == 0 ? 8 : 2 * *cap;
-    void *bigger;
-
-    if (count < *cap)
-        return 0;
-    if (count >= max)
-        return ERR_FULL;
-    bigger = realloc(*items, more * size);
-    if (bigger == NULL)
-        return -ENOMEM;
-    *items = bigger;
-    *cap = more;
-    return 0;
-}
-
 int firewall_add_chain(struct firewall_table *t, struct slice name, size_t *out)
 {
-    void *chains = t->chains;
     char *copy;
     int rc;
 
@@ -62,10 +44,11 @@ int firewall_add_chain(struct firewall_table *t, struct slice name, size_t *out)
             *out = i;
             return 0;
         }
-    rc = grow(&chains, &t->chain_cap, t->chain_count, sizeof(*t->chains), FIREWALL_CHAINS_MAX);
+    rc = t->chain_count >= FIREWALL_CHAINS_MAX
+             ? ERR_FULL
+             : ARRAY_RESERVE(t->chains, t->chain_cap, t->chain_count + 1);
     if (rc < 0)
         return rc;
-    t->chains = chains;
     copy = malloc(name.len + 1);
     if (copy == NULL)
         return -ENOMEM;
@@ -79,12 +62,12 @@ int firewall_add_chain(struct firewall_table *t, struct slice name, size_t *out)
 int firewall_add_rule(struct firewall_table *t, size_t chain, const struct firewall_rule *rule)
 {
     struct firewall_chain *c = &t->chains[chain];
-    void *rules = c->rules;
-    int rc = grow(&rules, &c->rule_cap, c->rule_count, sizeof(*c->rules), FIREWALL_RULES_MAX);
+    int rc = c->rule_count >= FIREWALL_RULES_MAX
+                 ? ERR_FULL
+                 : ARRAY_RESERVE(c->rules, c->rule_cap, c->rule_count + 1);
 
     if (rc < 0)
         return rc;
-    c->rules = rules;
     c->rules[c->rule_count++] = *rule;
     return 0;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/collections/array.h"
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/kernel/nft_list.h"
 #include "overlaynet/services/services_impl.h"
@@ -44,15 +45,8 @@ static int on_element(void *ctx, struct slice key, uint64_t packets)
 
     if (r->hit_count == HITS_MAX || !allow_read_key(r->record, key, &hit.from))
         return 0;
-    if (r->hit_count == r->hit_cap) {
-        size_t cap = MAX(16, 2 * r->hit_cap);
-        struct hit *more = realloc(r->hits, cap * sizeof(*more));
-
-        if (more == NULL)
-            return -ENOMEM;
-        r->hits = more;
-        r->hit_cap = cap;
-    }
+    if (ARRAY_RESERVE(r->hits, r->hit_cap, r->hit_count + 1) < 0)
+        return -ENOMEM;
     r->hits[r->hit_count++] = hit;
     return 0;
 }

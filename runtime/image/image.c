@@ -2,6 +2,7 @@
  * image are read from its manifest and config each time. */
 #include "runtime/image/image.h"
 #include "base/attr.h"
+#include "base/collections/array.h"
 #include "base/slice.h"
 #include "base/sys/file.h"
 #include "base/text/digest.h"
@@ -446,15 +447,8 @@ struct kept {
 
 static int keep(struct kept *k, const struct digest *d)
 {
-    if (k->count == k->cap) {
-        size_t cap = k->cap == 0 ? 256 : 2 * k->cap;
-        struct digest *items = realloc(k->items, cap * sizeof(*items));
-
-        if (items == NULL)
-            return -ENOMEM;
-        k->items = items;
-        k->cap = cap;
-    }
+    if (ARRAY_RESERVE(k->items, k->cap, k->count + 1) < 0)
+        return -ENOMEM;
     k->items[k->count++] = *d;
     return 0;
 }

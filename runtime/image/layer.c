@@ -1,5 +1,6 @@
 #include "runtime/image/layer.h"
 #include "base/attr.h"
+#include "base/collections/array.h"
 #include "base/text/digest.h"
 #include "base/text/parse.h"
 #include "runtime/host/tree.h"
@@ -56,15 +57,8 @@ static int note_named(void *arg, int dir_fd, const char *name)
     struct path link = path_of("%s/chain/%s", n->store->dir.text, name);
 
     (void)dir_fd;
-    if (n->count == n->cap) {
-        size_t cap = n->cap == 0 ? 256 : 2 * n->cap;
-        uint64_t *numbers = realloc(n->numbers, cap * sizeof(*numbers));
-
-        if (numbers == NULL)
-            return -ENOMEM;
-        n->numbers = numbers;
-        n->cap = cap;
-    }
+    if (ARRAY_RESERVE(n->numbers, n->cap, n->count + 1) < 0)
+        return -ENOMEM;
     n->numbers[n->count++] = read_number(link.text);
     return 0;
 }

@@ -17,7 +17,7 @@ cp -r "$SHOAL_SOURCE/tests/unit/gossip" "$work/tests/unit/"
 cp -r "$SHOAL_SOURCE/tests/support" "$work/tests/"
 
 base=()
-for b in check err collections/heap prng id buf hash time/round_trip; do base+=("$work/base/$b.c"); done
+for b in check err collections/array collections/heap prng id buf hash time/round_trip; do base+=("$work/base/$b.c"); done
 objects() { # objects OUT SOURCE..: compiles what does not change once
     local out=$1
     shift

@@ -17,7 +17,7 @@ cc="${CC:-cc} -std=c17 -D_GNU_SOURCE -DSHOAL_DCHECK=1 -O1 -fno-strict-aliasing -
 command -v ccache >/dev/null && cc="ccache $cc"
 units="conf log node progress quorum recall session"
 
-base_files="check err collections/heap prng buf hash text/parse time/round_trip"
+base_files="check err collections/array collections/heap prng buf hash text/parse time/round_trip"
 mkdir -p "$work/tree" "$work/o"
 cp -r base raft chaos tests "$work/tree/"
 cd "$work/tree"

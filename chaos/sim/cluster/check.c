@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "chaos/sim/cluster/sim.h"
@@ -93,11 +94,7 @@ static void note_vote(struct world *w, const struct raft_message *m)
             world_fail(w, "a member votes twice in term %llu", (unsigned long long)m->term);
         return;
     }
-    if (c->vote_count == c->vote_cap) {
-        c->vote_cap = 2 * c->vote_cap + 64;
-        c->votes = realloc(c->votes, c->vote_cap * sizeof(*c->votes));
-        CHECK(c->votes != NULL);
-    }
+    CHECK(ARRAY_RESERVE(c->votes, c->vote_cap, c->vote_count + 1) == 0);
     c->votes[c->vote_count++] = (struct vote){ m->from, m->to, m->term };
 }
 

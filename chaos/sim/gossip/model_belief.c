@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "chaos/sim/gossip/model_priv.h"
 
 #define SUSPICION_MAX_MULT 6
@@ -43,11 +44,7 @@ static void drop_suspicion(struct model *m, uint32_t subject)
 
 static struct model_suspicion *add_suspicion(struct model *m)
 {
-    if (m->suspicion_count == m->suspicion_cap) {
-        m->suspicion_cap = m->suspicion_cap == 0 ? 8 : m->suspicion_cap * 2;
-        m->suspicions = realloc(m->suspicions, m->suspicion_cap * sizeof(*m->suspicions));
-        CHECK(m->suspicions != NULL);
-    }
+    CHECK(ARRAY_RESERVE(m->suspicions, m->suspicion_cap, m->suspicion_count + 1) == 0);
     return &m->suspicions[m->suspicion_count++];
 }
 

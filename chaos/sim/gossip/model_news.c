@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "chaos/sim/gossip/model_priv.h"
 
 #define RETRANSMIT_MULT 4
@@ -23,11 +24,7 @@ void model_spread(struct model *m, const struct model_claim *c)
             break;
         }
     }
-    if (m->news_count == m->news_cap) {
-        m->news_cap = m->news_cap == 0 ? 16 : m->news_cap * 2;
-        m->news = realloc(m->news, m->news_cap * sizeof(*m->news));
-        CHECK(m->news != NULL);
-    }
+    CHECK(ARRAY_RESERVE(m->news, m->news_cap, m->news_count + 1) == 0);
     m->news[m->news_count++] = (struct model_news){ .claim = *c };
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "chaos/sim/gossip/world_priv.h"
 #include "gossip/record.h"
 #include "gossip/seal.h"
@@ -29,11 +30,7 @@ struct table {
 
 static void begin_frame(struct world *w, struct table *t)
 {
-    if (t->count == t->cap) {
-        t->cap = t->cap == 0 ? 8 : t->cap * 2;
-        t->frames = realloc(t->frames, t->cap * sizeof(*t->frames));
-        CHECK(t->frames != NULL);
-    }
+    CHECK(ARRAY_RESERVE(t->frames, t->cap, t->count + 1) == 0);
     t->body = writer_of(seal_body(t->frames[t->count++].bytes + LENGTH_LEN), BODY_MAX);
     write_u64(&t->body, node_ref_of(&w->ids[0]));
     write_u64(&t->body, 0); /* a digest that no member has */

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "chaos/sim/raft/sim.h"
 #include "raft/core.h"
 
@@ -130,11 +131,7 @@ static void check_leader(struct sim_host *h)
             world_fail(w, "election safety: two leaders in term %" PRIu64, term);
             return;
         }
-    if (w->leader_count == w->leader_cap) {
-        w->leader_cap = w->leader_cap == 0 ? 64 : 2 * w->leader_cap;
-        w->leaders = realloc(w->leaders, w->leader_cap * sizeof(*w->leaders));
-        CHECK(w->leaders != NULL);
-    }
+    CHECK(ARRAY_RESERVE(w->leaders, w->leader_cap, w->leader_count + 1) == 0);
     w->leaders[w->leader_count].term = term;
     w->leaders[w->leader_count++].leader = h->id;
     if (missing_entry(h) != 0)
@@ -156,11 +153,7 @@ void check_vote(struct sim_host *h, raft_term term, raft_node_id candidate)
         if (b->voter == h->id && b->term == term)
             return;
     }
-    if (w->ballot_count == w->ballot_cap) {
-        w->ballot_cap = w->ballot_cap == 0 ? 64 : 2 * w->ballot_cap;
-        w->ballots = realloc(w->ballots, w->ballot_cap * sizeof(*w->ballots));
-        CHECK(w->ballots != NULL);
-    }
+    CHECK(ARRAY_RESERVE(w->ballots, w->ballot_cap, w->ballot_count + 1) == 0);
     w->ballots[w->ballot_count++] = (struct ballot_cast){ h->id, candidate, term };
 }
 
@@ -280,11 +273,7 @@ static void note_run(struct world *w, const struct raft_entry *e)
                        e->sequence, e->session);
             return;
         }
-    if (w->ran_count == w->ran_cap) {
-        w->ran_cap = w->ran_cap == 0 ? 256 : 2 * w->ran_cap;
-        w->ran = realloc(w->ran, w->ran_cap * sizeof(*w->ran));
-        CHECK(w->ran != NULL);
-    }
+    CHECK(ARRAY_RESERVE(w->ran, w->ran_cap, w->ran_count + 1) == 0);
     w->ran[w->ran_count].session = e->session;
     w->ran[w->ran_count++].sequence = e->sequence;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "chaos/sim/raft/sim.h"
 
@@ -430,11 +431,8 @@ static void queue_committed(struct sim_host *h, const struct raft_output *out)
 {
     if (out->committed_count == 0)
         return;
-    if (h->applying_count + out->committed_count > h->applying_cap) {
-        h->applying_cap = 2 * (h->applying_count + out->committed_count);
-        h->applying = realloc(h->applying, h->applying_cap * sizeof(*h->applying));
-        CHECK(h->applying != NULL);
-    }
+    CHECK(ARRAY_RESERVE(h->applying, h->applying_cap, h->applying_count + out->committed_count) ==
+          0);
     for (size_t i = 0; i < out->committed_count; i++) {
         struct raft_entry *e = &h->applying[h->applying_count++];
 

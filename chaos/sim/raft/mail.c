@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "chaos/sim/raft/sim.h"
 
@@ -12,11 +13,7 @@ static size_t encode(struct world *w, const struct raft_message *m)
     size_t max = raft_message_encoded_max(m);
     int64_t len;
 
-    if (max > w->encode_cap) {
-        w->encode_cap = 2 * max;
-        w->encode_buf = realloc(w->encode_buf, w->encode_cap);
-        CHECK(w->encode_buf != NULL);
-    }
+    CHECK(ARRAY_RESERVE(w->encode_buf, w->encode_cap, max) == 0);
     len = raft_message_encode(m, w->encode_buf, w->encode_cap);
     CHECK(len > 0);
     return (size_t)len;

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/fields/impl.h"
+#include "base/text/scan.h"
 #include "base/time/time_text.h"
 
 #define TEXT_SHOWN_MAX 40 /* bytes of a wrong text that an error quotes */
@@ -369,20 +370,6 @@ static int field_from_json(const struct reader *r, const struct field *f, json_t
     UNREACHABLE("tables have no other shapes");
 }
 
-static char lower(char c)
-{
-    return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
-}
-
-static bool same_in_any_case(const char *a, const char *b)
-{
-    while (*a != '\0' && lower(*a) == lower(*b)) {
-        a++;
-        b++;
-    }
-    return *a == *b; /* both have ended */
-}
-
 /* The row that JSON calls `name`, or UINT32_MAX. The exact name is preferred. */
 static uint32_t find_named(const struct fields *type, const char *name)
 {
@@ -395,7 +382,7 @@ static uint32_t find_named(const struct fields *type, const char *name)
             continue;
         if (strcmp(own, name) == 0)
             return i;
-        if (found == UINT32_MAX && same_in_any_case(own, name))
+        if (found == UINT32_MAX && slice_is_any_case(slice_of_str(name), own))
             found = i;
     }
     return found;

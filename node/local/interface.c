@@ -5,18 +5,11 @@
 
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/text/scan.h"
 #include "node/local/subnets.h"
 
 #define NAME_OPTION  "com.docker.network.endpoint.ifname"
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
-
-static int hex_digit(char c)
-{
-    static const char digits[] = "0123456789abcdef0123456789ABCDEF";
-    const char *at = strchr(digits, c);
-
-    return at == NULL ? -1 : (int)(at - digits) % 16;
-}
 
 bool interface_parse_mac(const char *text, uint8_t out[OVERLAY_MAC_LEN])
 {
@@ -25,7 +18,7 @@ bool interface_parse_mac(const char *text, uint8_t out[OVERLAY_MAC_LEN])
     if (strlen(text) != 3 * OVERLAY_MAC_LEN - 1)
         return false;
     for (size_t i = 0; i < OVERLAY_MAC_LEN; i++, text += 3) {
-        int high = hex_digit(text[0]), low = hex_digit(text[1]);
+        int high = hex_value((uint8_t)text[0]), low = hex_value((uint8_t)text[1]);
 
         if (high < 0 || low < 0 || (i > 0 && text[-1] != ':' && text[-1] != '-'))
             return false;

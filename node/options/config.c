@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/fault.h"
+#include "base/text/scan.h"
 #include "base/utf8.h"
 
 /* The last three come with text that was copied from a web page or joined from several files: no-break
@@ -30,22 +31,12 @@ static void skip(struct slice *s, size_t len)
     *s = slice_of(s->ptr + len, s->len - len);
 }
 
-static bool take(struct slice *s, const char *prefix)
-{
-    size_t len = strlen(prefix);
-
-    if (s->len < len || memcmp(s->ptr, prefix, len) != 0)
-        return false;
-    skip(s, len);
-    return true;
-}
-
 static bool take_blanks(struct slice *s)
 {
     size_t len = s->len;
 
     for (size_t i = 0; i < ARRAY_LEN(blanks);)
-        i = take(s, blanks[i]) ? 0 : i + 1;
+        i = slice_strip(s, blanks[i]) ? 0 : i + 1;
     return s->len < len;
 }
 
@@ -53,7 +44,8 @@ static struct slice take_line(struct slice *text)
 {
     struct slice line = slice_of(text->ptr, 0);
 
-    while (text->len > 0 && !take(text, "\r\n") && !take(text, "\n") && !take(text, "\r")) {
+    while (text->len > 0 && !slice_strip(text, "\r\n") && !slice_strip(text, "\n") &&
+           !slice_strip(text, "\r")) {
         skip(text, 1);
         line.len++;
     }
@@ -86,7 +78,7 @@ static const struct option_def *take_name(struct slice *s, const struct options 
     size_t len = 0;
     bool has_blank;
 
-    (void)take(s, "--"); /* as on the command line */
+    (void)slice_strip(s, "--"); /* as on the command line */
     while (s->len > 0 && len < sizeof(name) - 1 &&
            (isalnum(s->ptr[0]) || s->ptr[0] == '-' || s->ptr[0] == '_')) {
         name[len++] = (char)(s->ptr[0] == '_' ? '-' : tolower(s->ptr[0]));
@@ -94,7 +86,7 @@ static const struct option_def *take_name(struct slice *s, const struct options 
     }
     name[len] = '\0';
     has_blank = take_blanks(s);
-    if (len == 0 || !(take(s, "=") || has_blank || s->len == 0)) {
+    if (len == 0 || !(slice_strip(s, "=") || has_blank || s->len == 0)) {
         (void)fault_set(why, ERR_INVALID, "must be NAME = VALUE, or a comment that starts with #");
         return NULL;
     }
@@ -108,7 +100,7 @@ static const struct option_def *take_name(struct slice *s, const struct options 
 
 static int take_quoted(struct slice *s, const char *close, struct slice *out, struct fault *why)
 {
-    for (*out = slice_of(s->ptr, 0); !take(s, close); out->len++) {
+    for (*out = slice_of(s->ptr, 0); !slice_strip(s, close); out->len++) {
         if (s->len == 0)
             return fault_set(why, ERR_INVALID, "the quote is not closed; add %s", close);
         skip(s, 1);
@@ -123,20 +115,11 @@ static int take_value(struct slice *s, struct slice *out, struct fault *why)
     if (is_over(*s))
         return 0;
     for (size_t i = 0; i < ARRAY_LEN(quotes); i++)
-        if (take(s, quotes[i].open))
+        if (slice_strip(s, quotes[i].open))
             return take_quoted(s, quotes[i].close, out, why);
     for (; s->len > 0 && !take_blanks(s); out->len++)
         skip(s, 1);
     return 0;
-}
-
-static bool is_word(struct slice s, const char *word)
-{
-    size_t i = 0;
-
-    while (i < s.len && word[i] != '\0' && tolower(s.ptr[i]) == word[i])
-        i++;
-    return i == s.len && word[i] == '\0';
 }
 
 static int read_flag(struct slice *value, struct fault *why)
@@ -147,7 +130,7 @@ static int read_flag(struct slice *value, struct fault *why)
 
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
         for (size_t is_on = 0; is_on < 2; is_on++)
-            if (is_word(*value, words[i][is_on])) {
+            if (slice_is_any_case(*value, words[i][is_on])) {
                 *value = slice_of_str(words[0][is_on]);
                 return 0;
             }
@@ -228,7 +211,7 @@ int config_parse(struct slice text, const struct option_def *defs, config_refuse
     int result = 0;
 
     out->count = 0;
-    if (take(&text, "\xff\xfe") || take(&text, "\xfe\xff") ||
+    if (slice_strip(&text, "\xff\xfe") || slice_strip(&text, "\xfe\xff") ||
         (text.len > 0 && memchr(text.ptr, '\0', text.len) != NULL)) {
         refused(ctx, 1, "the file is UTF-16 or not text; save it as UTF-8");
         return ERR_INVALID;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/text/scan.h"
 
 #define DIGITS  "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -23,16 +24,6 @@ static const char *last_part(const char *path)
     return slash == NULL ? path : slash + 1;
 }
 
-static bool cut_prefix(struct slice *text, const char *prefix)
-{
-    size_t len = strlen(prefix);
-
-    if (text->len < len || memcmp(text->ptr, prefix, len) != 0)
-        return false;
-    *text = slice_of(text->ptr + len, text->len - len);
-    return true;
-}
-
 static bool cut_suffix(struct slice *text, const char *suffix)
 {
     size_t len = strlen(suffix);
@@ -45,11 +36,8 @@ static bool cut_suffix(struct slice *text, const char *suffix)
 
 static struct slice cut_line(struct slice *text)
 {
-    const uint8_t *end = memchr(text->ptr, '\n', text->len);
-    struct slice line = slice_of(text->ptr, end == NULL ? text->len : (size_t)(end - text->ptr));
-    size_t used = line.len + (end != NULL);
+    struct slice line = slice_cut(text, '\n');
 
-    *text = slice_of(text->ptr + used, text->len - used);
     (void)cut_suffix(&line, "\r"); /* it may have none */
     return line;
 }
@@ -98,14 +86,14 @@ bool release_file_parse(const char *path, struct release_file *out)
     struct release_file f = { 0 };
     char arch[RELEASE_WORD_CAP];
 
-    if (cut_prefix(&name, "shoal_")) {
+    if (slice_strip(&name, "shoal_")) {
         f.kind = RELEASE_DEB;
         if (!cut_suffix(&name, ".deb") || !cut_last_word(&name, '_', arch) ||
             !cut_last_word(&name, '~', f.system))
             return false;
     } else {
         f.kind = RELEASE_ARCHIVE;
-        if (!cut_prefix(&name, "shoal-") || !cut_suffix(&name, ".tar.gz") ||
+        if (!slice_strip(&name, "shoal-") || !cut_suffix(&name, ".tar.gz") ||
             !cut_last_word(&name, '-', arch) || !cut_suffix(&name, "-linux"))
             return false;
     }
@@ -135,15 +123,15 @@ bool release_machine_parse(struct slice text, struct release_machine *out)
     while (is_valid && text.len > 0) {
         struct slice line = cut_line(&text);
 
-        if (cut_prefix(&line, "system="))
+        if (slice_strip(&line, "system="))
             is_valid = copy_word(line, m.system);
-        else if (cut_prefix(&line, "arch="))
+        else if (slice_strip(&line, "arch="))
             is_valid = copy_word(line, m.arch);
-        else if (cut_prefix(&line, "version="))
+        else if (slice_strip(&line, "version="))
             is_valid = copy_word(line, m.version);
-        else if (cut_prefix(&line, "init="))
+        else if (slice_strip(&line, "init="))
             m.has_systemd = slice_equal(line, slice_of_str("systemd"));
-        else if (cut_prefix(&line, "installed="))
+        else if (slice_strip(&line, "installed="))
             has_kind = read_kind(line, &m.installed);
     }
     if (!is_valid || !has_kind || m.system[0] == '\0' || m.arch[0] == '\0')

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/text/scan.h"
 
 struct ip_addr ip4_of_u32(uint32_t host_order)
 {
@@ -135,15 +136,6 @@ static bool parse_ip4(struct slice text, uint8_t out[IP4_LEN])
         text = slice_of(text.ptr + n, text.len - n);
     }
     return text.len == 0;
-}
-
-static int hex_value(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
 /* RFC 4291 section 2.2: groups of up to four hex digits, one "::", an IPv4 tail. */

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/scan.h"
 #include "overlaynet/kernel/nfnetlink.h"
 
 #define TABLES_MAX 1024
@@ -105,18 +106,13 @@ int nft_list_counted(const char *table, const char *set, nft_on_counted each, vo
 
 /* --- Chains ---------------------------------------------------------------------------------- */
 
-static bool is_text(struct slice text, const char *other)
-{
-    return text.len == strlen(other) && memcmp(text.ptr, other, text.len) == 0;
-}
-
 static int find_table(struct nft_tables *t, uint8_t family, struct slice name,
                       struct firewall_table **out)
 {
     struct firewall_table *items;
 
     for (size_t i = 0; i < t->count; i++)
-        if (t->items[i].family == family && is_text(name, t->items[i].name)) {
+        if (t->items[i].family == family && slice_is(name, t->items[i].name)) {
             *out = &t->items[i];
             return 0;
         }
@@ -155,7 +151,7 @@ static int on_chain(const struct nlmsghdr *h, void *ctx)
         return MNL_CB_OK;
     table->chains[chain].filters_forwarded =
         number_of(hook.items[NFTA_HOOK_HOOKNUM]) == NF_INET_FORWARD &&
-        is_text(text_of(a.items[NFTA_CHAIN_TYPE]), "filter");
+        slice_is(text_of(a.items[NFTA_CHAIN_TYPE]), "filter");
     table->chains[chain].drops_rest =
         a.items[NFTA_CHAIN_POLICY] != NULL && number_of(a.items[NFTA_CHAIN_POLICY]) == NF_DROP;
     return MNL_CB_OK;
@@ -206,7 +202,7 @@ static void read_verdict(struct rule_reader *r, const struct nlattr *data)
         return;
     }
     for (size_t i = 0; i < r->table->chain_count; i++)
-        if (is_text(chain, r->table->chains[i].name)) {
+        if (slice_is(chain, r->table->chains[i].name)) {
             r->rule.target = i;
             r->rule.verdict = (int)number_of(verdict.items[NFTA_VERDICT_CODE]) == NFT_JUMP
                                   ? FIREWALL_JUMP
@@ -223,15 +219,15 @@ static int on_expression(const struct nlattr *a, void *ctx)
     struct slice name = text_of(e.items[NFTA_EXPR_NAME]);
     struct nfnetlink_attributes data = nfnetlink_nested(e.items[NFTA_EXPR_DATA]);
 
-    if (is_text(name, "immediate")) {
+    if (slice_is(name, "immediate")) {
         read_verdict(r, e.items[NFTA_EXPR_DATA]);
         return MNL_CB_OK;
     }
-    if (is_text(name, "reject")) {
+    if (slice_is(name, "reject")) {
         r->rule.verdict = FIREWALL_DROP;
         return MNL_CB_OK;
     }
-    if (is_text(name, "target")) { /* of iptables */
+    if (slice_is(name, "target")) { /* of iptables */
         char target[64] = "";
 
         memcpy(target, text_of(data.items[NFTA_TARGET_NAME]).ptr,
@@ -239,15 +235,15 @@ static int on_expression(const struct nlattr *a, void *ctx)
         r->rule.verdict = firewall_target(target);
         return MNL_CB_OK;
     }
-    if (is_text(name, "match") && is_text(text_of(data.items[NFTA_MATCH_NAME]), "comment"))
+    if (slice_is(name, "match") && slice_is(text_of(data.items[NFTA_MATCH_NAME]), "comment"))
         return MNL_CB_OK;
     for (size_t i = 0; i < ARRAY_LEN(passive); i++) /* a test of what they load follows */
-        if (is_text(name, passive[i]))
+        if (slice_is(name, passive[i]))
             return MNL_CB_OK;
     for (size_t i = 0; i < ARRAY_LEN(deciding); i++)
-        if (is_text(name, deciding[i]))
+        if (slice_is(name, deciding[i]))
             r->rule.verdict = FIREWALL_OTHER;
-    if (is_text(name, "lookup") && data.items[NFTA_LOOKUP_DREG] != NULL &&
+    if (slice_is(name, "lookup") && data.items[NFTA_LOOKUP_DREG] != NULL &&
         number_of(data.items[NFTA_LOOKUP_DREG]) == NFT_REG_VERDICT)
         r->rule.verdict = FIREWALL_OTHER;
     r->rule.has_condition = true;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/text/scan.h"
 
 #define FLAG_QR    0x8000u
 #define FLAG_TC    0x0200u
@@ -223,14 +224,6 @@ static struct ip_addr read_reversed4(struct slice digits)
     return at == digits.len ? a : (struct ip_addr){ 0 };
 }
 
-static int half_byte(uint8_t digit)
-{
-    if (digit >= '0' && digit <= '9')
-        return digit - '0';
-    digit |= 0x20;
-    return digit >= 'a' && digit <= 'f' ? digit - 'a' + 10 : -1;
-}
-
 /* "9.0.0.0. .. .d.f": the last half byte first. */
 static struct ip_addr read_reversed6(struct slice digits)
 {
@@ -239,7 +232,7 @@ static struct ip_addr read_reversed6(struct slice digits)
     if (digits.len != 4 * IP6_LEN - 1)
         return (struct ip_addr){ 0 };
     for (size_t i = 0; i < 2 * IP6_LEN; i++) {
-        int value = half_byte(digits.ptr[2 * i]);
+        int value = hex_value(digits.ptr[2 * i]);
 
         if (value < 0 || (i > 0 && digits.ptr[2 * i - 1] != '.'))
             return (struct ip_addr){ 0 };

@@ -9,13 +9,9 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/scan.h"
 
 #define NODES_MAX OVERLAY_PEERS_MAX
-
-static char lower(char c)
-{
-    return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
-}
 
 bool services_is_name(const char *name)
 {
@@ -24,7 +20,7 @@ bool services_is_name(const char *name)
     if (name == NULL)
         return false;
     for (; name[len] != '\0'; len++) {
-        char c = lower(name[len]);
+        char c = ascii_lower(name[len]);
 
         if (len == SERVICES_NAME_MAX)
             return false;
@@ -43,8 +39,8 @@ bool services_is_name(const char *name)
 
 bool services_is_interface(const char *name)
 {
-    return strlen(name) < OVERLAY_IFNAME_MAX && services_is_name(name) && lower(name[0]) >= 'a' &&
-           lower(name[0]) <= 'z';
+    return strlen(name) < OVERLAY_IFNAME_MAX && services_is_name(name) &&
+           ascii_lower(name[0]) >= 'a' && ascii_lower(name[0]) <= 'z';
 }
 
 /* --- Names ----------------------------------------------------------------------------------- */
@@ -66,7 +62,7 @@ static char *lower_copy(const char *text)
     if (out == NULL)
         return NULL;
     for (size_t i = 0; i <= len; i++)
-        out[i] = lower(text[i]);
+        out[i] = ascii_lower(text[i]);
     return out;
 }
 
@@ -174,7 +170,7 @@ const struct name_entry *service_net_find(const struct service_net *net, struct 
     if (name.len > sizeof(text))
         return NULL;
     for (size_t i = 0; i < name.len; i++)
-        text[i] = lower((char)name.ptr[i]);
+        text[i] = ascii_lower((char)name.ptr[i]);
     return map_get(&net->names, slice_of(text, name.len));
 }
 

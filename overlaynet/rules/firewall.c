@@ -10,6 +10,7 @@
 
 #include "base/collections/array.h"
 #include "base/err.h"
+#include "base/text/scan.h"
 #include "overlaynet/rules/interfaces.h"
 
 /* Interfaces of the host whose forwarded packets other firewalls must accept, in both directions. */
@@ -29,18 +30,13 @@ void firewall_table_deinit(struct firewall_table *t)
     *t = (struct firewall_table){ 0 };
 }
 
-static bool is_named(const struct firewall_chain *c, struct slice name)
-{
-    return strlen(c->name) == name.len && memcmp(c->name, name.ptr, name.len) == 0;
-}
-
 int firewall_add_chain(struct firewall_table *t, struct slice name, size_t *out)
 {
     char *copy;
     int rc;
 
     for (size_t i = 0; i < t->chain_count; i++)
-        if (is_named(&t->chains[i], name)) {
+        if (slice_is(name, t->chains[i].name)) {
             *out = i;
             return 0;
         }
@@ -91,11 +87,6 @@ static struct slice next_word(struct slice *line)
     return word;
 }
 
-static bool is_text(struct slice word, const char *text)
-{
-    return word.len == strlen(text) && memcmp(word.ptr, text, word.len) == 0;
-}
-
 /* Targets of iptables; all others are chains, or may decide anything. */
 static enum firewall_verdict verdict_of(struct slice target)
 {
@@ -112,7 +103,7 @@ static enum firewall_verdict verdict_of(struct slice target)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(targets); i++)
-        if (is_text(target, targets[i].name))
+        if (slice_is(target, targets[i].name))
             return targets[i].verdict;
     return FIREWALL_OTHER;
 }
@@ -130,14 +121,14 @@ static int parse_rule(struct firewall_table *t, size_t chain, struct slice line)
 
     while (line.len > 0) {
         struct slice word = next_word(&line);
-        bool is_goto = is_text(word, "-g"), is_comment = is_text(word, "--comment");
+        bool is_goto = slice_is(word, "-g"), is_comment = slice_is(word, "--comment");
 
-        if (is_goto || is_text(word, "-j")) {
+        if (is_goto || slice_is(word, "-j")) {
             struct slice target = next_word(&line);
 
             rule.verdict = verdict_of(target);
             for (size_t i = 0; rule.verdict == FIREWALL_OTHER && i < t->chain_count; i++)
-                if (is_named(&t->chains[i], target)) {
+                if (slice_is(target, t->chains[i].name)) {
                     rule.verdict = is_goto ? FIREWALL_GOTO : FIREWALL_JUMP;
                     rule.target = i;
                 }
@@ -145,7 +136,7 @@ static int parse_rule(struct firewall_table *t, size_t chain, struct slice line)
         }
         if (is_comment)
             (void)next_word(&line);
-        else if (!is_text(word, "-m") && !is_text(word, "comment") && word.len > 0)
+        else if (!slice_is(word, "-m") && !slice_is(word, "comment") && word.len > 0)
             rule.has_condition = true;
     }
     rc = firewall_add_rule(t, chain, &rule);
@@ -159,16 +150,16 @@ static int parse_line(struct firewall_table *t, struct slice line)
     int rc;
 
     if (name.len == 0 ||
-        (!is_text(command, "-P") && !is_text(command, "-N") && !is_text(command, "-A")))
+        (!slice_is(command, "-P") && !slice_is(command, "-N") && !slice_is(command, "-A")))
         return 0;
     rc = firewall_add_chain(t, name, &chain);
     if (rc < 0)
         return rc;
-    if (is_text(command, "-A"))
+    if (slice_is(command, "-A"))
         return parse_rule(t, chain, line);
-    if (is_text(command, "-P")) {
-        t->chains[chain].filters_forwarded = is_text(name, "FORWARD");
-        t->chains[chain].drops_rest = is_text(next_word(&line), "DROP");
+    if (slice_is(command, "-P")) {
+        t->chains[chain].filters_forwarded = slice_is(name, "FORWARD");
+        t->chains[chain].drops_rest = slice_is(next_word(&line), "DROP");
     }
     return 0;
 }
@@ -177,14 +168,8 @@ int firewall_parse_iptables(struct slice text, struct firewall_table *t)
 {
     int rc = 0;
 
-    while (rc == 0 && text.len > 0) {
-        const uint8_t *end = memchr(text.ptr, '\n', text.len);
-        size_t len = end == NULL ? text.len : (size_t)(end - text.ptr);
-
-        rc = parse_line(t, slice_of(text.ptr, len));
-        len += end != NULL;
-        text = slice_of(text.ptr + len, text.len - len);
-    }
+    while (rc == 0 && text.len > 0)
+        rc = parse_line(t, slice_cut(&text, '\n'));
     return rc;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/text/scan.h"
 #include "runtime/build/dockerfile.h"
 
 struct scan {
@@ -21,7 +22,7 @@ static size_t find_stage(const struct bases *b, size_t count, const char *name)
                         : count;
 
     for (size_t i = count; i-- > 0;)
-        if (word_is(b->stages[i].name, name))
+        if (slice_is_any_case(b->stages[i].name, name))
             return i;
     return MIN(number, count);
 }
@@ -49,7 +50,7 @@ static int scan_source(struct scan *s, struct slice word)
 static int define(struct scan *s, struct slice word)
 {
     char *name = NULL, *fallback = NULL;
-    int rc = dockerfile_expand(&s->file, word_cut(&word, '='), &s->variables, &name);
+    int rc = dockerfile_expand(&s->file, slice_cut(&word, '='), &s->variables, &name);
 
     if (rc == 0)
         rc = dockerfile_expand(&s->file, word, &s->variables, &fallback);
@@ -82,9 +83,9 @@ static int scan_from(struct scan *s, struct slice keyword)
     struct slice source, as;
     int rc;
 
-    while (dockerfile_next_word(&s->file, &source) && word_strip(&source, "--"))
+    while (dockerfile_next_word(&s->file, &source) && slice_strip(&source, "--"))
         continue;
-    if (dockerfile_next_word(&s->file, &as) && !word_is(as, "AS"))
+    if (dockerfile_next_word(&s->file, &as) && !slice_is_any_case(as, "AS"))
         return 0; /* a mistake */
     if (b->stage_count == BASES_MAX)
         return ERR_TOO_LARGE;
@@ -100,12 +101,12 @@ static int scan_flags(struct scan *s)
     struct slice flag;
     int rc = 0;
 
-    while (dockerfile_next_word(&s->file, &flag) && word_strip(&flag, "--")) {
-        (void)word_strip(&flag, "mount=");
+    while (dockerfile_next_word(&s->file, &flag) && slice_strip(&flag, "--")) {
+        (void)slice_strip(&flag, "mount=");
         while (rc == 0 && flag.len > 0) {
-            struct slice option = word_cut(&flag, ',');
+            struct slice option = slice_cut(&flag, ',');
 
-            if (!word_strip(&option, "from="))
+            if (!slice_strip(&option, "from="))
                 continue;
             /* Variables of a stage are only known to the builder; they can name stages. */
             if (memchr(option.ptr, '$', option.len) != NULL)
@@ -184,18 +185,18 @@ int bases_find(const char *text, const struct str_map *args, const char *target,
     *out = (struct bases){ .end = text + strlen(text) };
     while (rc == 0 && dockerfile_next_instruction(&s.file, &keyword)) {
         bool in_target = !str_is_empty(target) && out->stage_count > 0 &&
-                         word_is(out->stages[out->stage_count - 1].name, target);
+                         slice_is_any_case(out->stages[out->stage_count - 1].name, target);
 
         is_empty = false;
-        if (word_is(keyword, "FROM") && in_target) {
+        if (slice_is_any_case(keyword, "FROM") && in_target) {
             out->end = (const char *)keyword.ptr;
             break;
         }
-        if (word_is(keyword, "FROM"))
+        if (slice_is_any_case(keyword, "FROM"))
             rc = scan_from(&s, keyword);
         else if (out->stage_count == 0)
-            rc = word_is(keyword, "ARG") ? scan_arg(&s) : 0;
-        else if (word_is(keyword, "COPY") || word_is(keyword, "RUN"))
+            rc = slice_is_any_case(keyword, "ARG") ? scan_arg(&s) : 0;
+        else if (slice_is_any_case(keyword, "COPY") || slice_is_any_case(keyword, "RUN"))
             rc = scan_flags(&s);
     }
     str_map_clear(&s.variables);

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/text/scan.h"
 
 #define BLANKS            " \t\r"
 #define NESTING_MAX       8  /* of ${A:-${B:-..}} */
@@ -42,7 +43,7 @@ struct dockerfile dockerfile_begin(const char *text)
         const char *name = d.at + 1 + strspn(d.at + 1, BLANKS);
         size_t len = strcspn(name, BLANKS "=\n");
 
-        if (word_is(slice_of(name, len), "escape") &&
+        if (slice_is_any_case(slice_of(name, len), "escape") &&
             name[len + strspn(name + len, BLANKS "=")] == '`')
             d.escape = '`';
     }
@@ -91,9 +92,9 @@ static bool read_marker(struct dockerfile d, struct slice word, struct heredoc *
 
     while (name.len > 0 && isdigit(name.ptr[0])) /* a file descriptor */
         name = slice_of(name.ptr + 1, name.len - 1);
-    if (!word_strip(&name, "<<"))
+    if (!slice_strip(&name, "<<"))
         return false;
-    *out = (struct heredoc){ .strips_tabs = word_strip(&name, "-") };
+    *out = (struct heredoc){ .strips_tabs = slice_strip(&name, "-") };
     if (name.len == 0 && !dockerfile_next_word(&d, &name))
         return false;
     out->marker = slice_of(word.ptr, (size_t)(name.ptr - word.ptr) + name.len);
@@ -101,7 +102,7 @@ static bool read_marker(struct dockerfile d, struct slice word, struct heredoc *
         out->name = slice_of(name.ptr + 1, name.len - 2);
     else
         out->name = name;
-    out->is_quoted = out->name.len < name.len || word_strip(&out->name, "\\");
+    out->is_quoted = out->name.len < name.len || slice_strip(&out->name, "\\");
     return out->name.len > 0 && memchr(name.ptr, '<', name.len) == NULL;
 }
 
@@ -157,40 +158,10 @@ bool dockerfile_next_instruction(struct dockerfile *d, struct slice *keyword)
     d->at = skip_comments(d->at);
     has_next = dockerfile_next_word(d, keyword);
     d->words = d->at;
-    d->may_have_heredocs = word_is(*keyword, "RUN") || word_is(*keyword, "COPY") ||
-                           word_is(*keyword, "ADD") || word_is(*keyword, "ONBUILD");
+    d->may_have_heredocs =
+        slice_is_any_case(*keyword, "RUN") || slice_is_any_case(*keyword, "COPY") ||
+        slice_is_any_case(*keyword, "ADD") || slice_is_any_case(*keyword, "ONBUILD");
     return has_next;
-}
-
-bool word_is(struct slice word, const char *text)
-{
-    if (word.len != strlen(text))
-        return false;
-    for (size_t i = 0; i < word.len; i++)
-        if (tolower(word.ptr[i]) != tolower((unsigned char)text[i]))
-            return false;
-    return true;
-}
-
-bool word_strip(struct slice *word, const char *prefix)
-{
-    size_t len = strlen(prefix);
-
-    if (word->len < len || memcmp(word->ptr, prefix, len) != 0)
-        return false;
-    *word = slice_of(word->ptr + len, word->len - len);
-    return true;
-}
-
-struct slice word_cut(struct slice *word, char separator)
-{
-    const uint8_t *found = memchr(word->ptr, separator, word->len);
-    struct slice head =
-        slice_of(word->ptr, found == NULL ? word->len : (size_t)(found - word->ptr));
-    size_t used = MIN(head.len + 1, word->len);
-
-    *word = slice_of(word->ptr + used, word->len - used);
-    return head;
 }
 
 /* --- Expansion */
@@ -215,13 +186,13 @@ static char take(struct expansion *e)
 /* After "${NAME". `value` is NULL if the variable is not set. */
 static int expand_modifier(struct expansion *e, const char *value)
 {
-    bool empty_is_unset = word_strip(&e->rest, ":");
+    bool empty_is_unset = slice_strip(&e->rest, ":");
     bool is_set = value != NULL && !(empty_is_unset && value[0] == '\0');
-    bool is_default = word_strip(&e->rest, "-");
+    bool is_default = slice_strip(&e->rest, "-");
     size_t before = e->out.len;
     int rc;
 
-    if ((!is_default && !word_strip(&e->rest, "+")) || ++e->depth > NESTING_MAX)
+    if ((!is_default && !slice_strip(&e->rest, "+")) || ++e->depth > NESTING_MAX)
         return ERR_INVALID;
     rc = expand_until(e, '}');
     e->depth--;
@@ -234,7 +205,7 @@ static int expand_modifier(struct expansion *e, const char *value)
 /* After "$". */
 static int expand_variable(struct expansion *e)
 {
-    bool has_braces = word_strip(&e->rest, "{");
+    bool has_braces = slice_strip(&e->rest, "{");
     char name[256] = "";
     const char *value;
     size_t len = 0;
@@ -245,7 +216,7 @@ static int expand_variable(struct expansion *e)
     if (len == 0)
         return has_braces ? ERR_INVALID : buf_append_byte(&e->out, '$');
     value = str_map_get(e->variables, name);
-    if (has_braces && !word_strip(&e->rest, "}"))
+    if (has_braces && !slice_strip(&e->rest, "}"))
         return expand_modifier(e, value);
     return value == NULL ? 0 : buf_append_str(&e->out, value);
 }

@@ -40,11 +40,6 @@ struct slice dockerfile_rest(struct dockerfile *d); /* all remaining words of th
 /* Moves to the line after the instruction and its here-documents, wherever in it `d` is. Returns their number. */
 size_t dockerfile_end_instruction(struct dockerfile *d, struct heredoc out[HEREDOCS_MAX]);
 
-bool word_is(struct slice word, const char *text); /* ignores case */
-bool word_strip(struct slice *word, const char *prefix);
-/* Returns the part before `separator`, or all; leaves the part after it. */
-struct slice word_cut(struct slice *word, char separator);
-
 /* Removes quotes and replaces $A, ${A}, ${A:-default} and ${A:+alternative}. *out is owned.
  *   ERR_INVALID (an open quote or brace, another modifier), ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int dockerfile_expand(const struct dockerfile *d, struct slice word,

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/text/scan.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "runtime/build/dockerfile.h"
@@ -148,7 +149,7 @@ static int set_pairs(struct change *c)
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && dockerfile_next_word(&c->file, &word); i++) {
-        struct slice value = word, name = word_cut(&value, '=');
+        struct slice value = word, name = slice_cut(&value, '=');
 
         if (name.len == word.len) {
             value = dockerfile_rest(&c->file);
@@ -234,11 +235,11 @@ static int set_health_option(json_t *check, struct slice option)
     int64_t ns;
 
     for (size_t i = 0; i < ARRAY_LEN(durations); i++)
-        if (word_strip(&option, durations[i][0]))
+        if (slice_strip(&option, durations[i][0]))
             return duration_parse(option, &ns) < 0 || ns < 0
                        ? ERR_INVALID
                        : put(check, durations[i][1], json_integer(ns));
-    if (!word_strip(&option, "retries=") || option.len == 0)
+    if (!slice_strip(&option, "retries=") || option.len == 0)
         return ERR_INVALID;
     digits = (const char *)option.ptr;
     if (strspn(digits, "0123456789") != option.len)
@@ -252,14 +253,14 @@ static int set_health_check(struct change *c)
     struct slice word = slice_of_str(""), command;
     int rc = put(c->config, c->member, check);
 
-    while (rc == 0 && dockerfile_next_word(&c->file, &word) && word_strip(&word, "--"))
+    while (rc == 0 && dockerfile_next_word(&c->file, &word) && slice_strip(&word, "--"))
         rc = set_health_option(check, word);
     if (rc < 0)
         return rc;
     command = dockerfile_rest(&c->file);
-    if (word_is(word, "NONE") && command.len == 0)
+    if (slice_is_any_case(word, "NONE") && command.len == 0)
         return put(check, "Test", json_pack("[s]", "NONE"));
-    if (!word_is(word, "CMD") || command.len == 0)
+    if (!slice_is_any_case(word, "CMD") || command.len == 0)
         return ERR_INVALID;
     test = parse_strings(command);
     if (test == NULL)
@@ -315,7 +316,7 @@ static int apply(struct change *c, struct slice keyword, struct fault *f)
         const struct instruction *row = &instructions[i];
         int rc;
 
-        if (!word_is(keyword, row->keyword))
+        if (!slice_is_any_case(keyword, row->keyword))
             continue;
         c->member = row->member;
         rc = dockerfile_rest(&ahead).len == 0 ? ERR_INVALID : read_env(c);

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/text/scan.h"
 
 #define TEXT_BYTES_MAX (8 * DOCKERFILE_BYTES_MAX) /* of the result; also of all files */
 #define FILES_MAX      1024
@@ -57,7 +58,7 @@ enum { READS_CONTEXT = 1, READS_STAGE = 2 };
 
 static bool is_option(struct slice word, const char *prefix)
 {
-    return word_strip(&word, prefix);
+    return slice_strip(&word, prefix);
 }
 
 /* Empty if the mount has no such option. */
@@ -66,9 +67,9 @@ static struct slice mount_option(struct slice options, const char *name)
     struct slice found = slice_of_str("");
 
     while (options.len > 0) {
-        struct slice value = word_cut(&options, ',');
+        struct slice value = slice_cut(&options, ',');
 
-        if (word_is(word_cut(&value, '='), name))
+        if (slice_is_any_case(slice_cut(&value, '='), name))
             found = value;
     }
     return found;
@@ -81,12 +82,12 @@ static unsigned unkeyed_by_mount(const struct stages *s, struct slice options)
     if (options.len > 0 && options.ptr[options.len - 1] == ',') /* continued on the next line */
         return READS_CONTEXT | READS_STAGE;
     for (size_t i = 0; i < s->base_count; i++)
-        if (word_is(from, s->bases[i].id))
+        if (slice_is_any_case(from, s->bases[i].id))
             return 0; /* the id stands for the files */
     if (from.len > 0)
         return READS_STAGE;
-    return word_is(type, "cache") || word_is(type, "tmpfs") || word_is(type, "secret") ||
-                   word_is(type, "ssh")
+    return slice_is_any_case(type, "cache") || slice_is_any_case(type, "tmpfs") ||
+                   slice_is_any_case(type, "secret") || slice_is_any_case(type, "ssh")
                ? 0
                : READS_CONTEXT;
 }
@@ -98,7 +99,7 @@ static unsigned unkeyed_by_instruction(const struct stages *s, struct dockerfile
     unsigned inputs = 0;
 
     while (dockerfile_next_word(&words, &word) && is_option(word, "--"))
-        if (word_is(word_cut(&word, '='), "--mount"))
+        if (slice_is_any_case(slice_cut(&word, '='), "--mount"))
             inputs |= unkeyed_by_mount(s, word);
     return inputs;
 }
@@ -182,9 +183,10 @@ static int rewrite_mount(struct pass *p, struct slice options)
         buf_putf(&p->r->text, "type=bind,");
     }
     while (rc == 0 && options.len > 0) {
-        struct slice value = word_cut(&options, ','), name = word_cut(&value, '=');
+        struct slice value = slice_cut(&options, ','), name = slice_cut(&value, '=');
 
-        if (word_is(name, "target") || word_is(name, "dst") || word_is(name, "destination"))
+        if (slice_is_any_case(name, "target") || slice_is_any_case(name, "dst") ||
+            slice_is_any_case(name, "destination"))
             rc = rewrite_target(p, value);
     }
     return rc;
@@ -192,19 +194,20 @@ static int rewrite_mount(struct pass *p, struct slice options)
 
 static int rewrite_option(struct pass *p, struct slice option)
 {
-    struct slice value = option, name = word_cut(&value, '=');
-    bool is_network = word_is(name, "--network") && !p->is_trigger;
+    struct slice value = option, name = slice_cut(&value, '=');
+    bool is_network = slice_is_any_case(name, "--network") && !p->is_trigger;
 
-    if (word_is(name, "--mount"))
+    if (slice_is_any_case(name, "--mount"))
         return rewrite_mount(p, value);
-    if (is_network && word_is(value, "none")) {
+    if (is_network && slice_is_any_case(value, "none")) {
         cut(p, option);
         buf_putf(&p->r->text, "--mount=type=tmpfs,target=" REWRITE_NO_NETWORK);
-    } else if (word_is(name, "--start-interval") && !p->r->has_start_interval) {
+    } else if (slice_is_any_case(name, "--start-interval") && !p->r->has_start_interval) {
         cut(p, option);
         p->r->dropped_start_interval = true;
-    } else if (word_is(name, "--link") || (is_network && word_is(value, "default")) ||
-               (is_network && word_is(value, "host") && p->r->has_host_network)) {
+    } else if (slice_is_any_case(name, "--link") ||
+               (is_network && slice_is_any_case(value, "default")) ||
+               (is_network && slice_is_any_case(value, "host") && p->r->has_host_network)) {
         cut(p, option);
     }
     return 0;
@@ -271,13 +274,13 @@ static void put_script(struct pass *p, struct slice command, struct buf *out)
             put_body(out, p->heredocs[i].lines, /*strips_tabs=*/false, /*strips_returns=*/true);
         return;
     }
-    while (first->strips_tabs && word_strip(&body, "\t"))
+    while (first->strips_tabs && slice_strip(&body, "\t"))
         continue;
-    if (!word_strip(&body, "#!")) {
+    if (!slice_strip(&body, "#!")) {
         put_body(out, body, first->strips_tabs, /*strips_returns=*/true);
         return;
     }
-    put_body(out, word_cut(&body, '\n'), /*strips_tabs=*/false, /*strips_returns=*/true);
+    put_body(out, slice_cut(&body, '\n'), /*strips_tabs=*/false, /*strips_returns=*/true);
     buf_putf(out, " /dev/fd/3 3<<'%.*s'\n", (int)first->name.len, (const char *)first->name.ptr);
     put_body(out, first->lines, first->strips_tabs, /*strips_returns=*/true);
 }
@@ -348,7 +351,7 @@ static int add_file(struct pass *p, const struct heredoc *h)
     int rc;
 
     if (h->name.len > 255 || strspn((const char *)h->name.ptr, NAME_LETTERS) < h->name.len ||
-        word_is(h->name, ".") || word_is(h->name, ".."))
+        slice_is_any_case(h->name, ".") || slice_is_any_case(h->name, ".."))
         return refuse(p, "the word after << must be a file name of letters, digits and _-.+@");
     buf_init(&contents, TEXT_BYTES_MAX - p->file_bytes + 1);
     rc = p->r->files.count == FILES_MAX ? ERR_TOO_LARGE : read_file(p, h, &contents);
@@ -426,19 +429,21 @@ static int rewrite_instruction(struct pass *p)
 
     p->heredoc_count = dockerfile_end_instruction(&after, p->heredocs);
     p->end = after.at;
-    p->is_trigger = word_is(keyword, "ONBUILD") && dockerfile_next_word(&p->file, &keyword);
-    is_copy = word_is(keyword, "COPY") || word_is(keyword, "ADD");
-    if (word_is(p->keyword, "FROM"))
+    p->is_trigger =
+        slice_is_any_case(keyword, "ONBUILD") && dockerfile_next_word(&p->file, &keyword);
+    is_copy = slice_is_any_case(keyword, "COPY") || slice_is_any_case(keyword, "ADD");
+    if (slice_is_any_case(p->keyword, "FROM"))
         end_stage(p);
-    if (word_is(keyword, "RUN"))
+    if (slice_is_any_case(keyword, "RUN"))
         keep_from_cache(p);
     if (is_copy && p->heredoc_count > 0)
         rc = rewrite_copy(p);
-    else if (is_copy || word_is(keyword, "RUN") || word_is(keyword, "HEALTHCHECK"))
+    else if (is_copy || slice_is_any_case(keyword, "RUN") ||
+             slice_is_any_case(keyword, "HEALTHCHECK"))
         rc = rewrite_options(p);
     else
         rc = stages_follow(&p->r->stages, p->file, p->keyword);
-    if (rc == 0 && word_is(keyword, "RUN") && p->heredoc_count > 0)
+    if (rc == 0 && slice_is_any_case(keyword, "RUN") && p->heredoc_count > 0)
         rc = rewrite_run(p);
     p->file = after;
     return rc;

@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/text/scan.h"
 
 #define STAGES_MAX    1024
 #define VARIABLES_MAX 1024 /* of a stage */
@@ -76,7 +77,7 @@ static int follow_from(struct stages *s, struct dockerfile *d)
         return -ENOMEM;
     s->items = items;
     stage = &items[s->count++];
-    while (dockerfile_next_word(d, &source) && word_strip(&source, "--"))
+    while (dockerfile_next_word(d, &source) && slice_strip(&source, "--"))
         continue;
     (void)dockerfile_next_word(d, &as); /* else the rest is empty too */
     *stage = (struct stage){ .name = dockerfile_rest(d) };
@@ -84,7 +85,7 @@ static int follow_from(struct stages *s, struct dockerfile *d)
         if (is_same_name(items[i].name, source))
             return inherit_stage(stage, &items[i]);
     for (size_t i = 0; i < s->base_count; i++)
-        if (word_is(source, s->bases[i].id))
+        if (slice_is_any_case(source, s->bases[i].id))
             return inherit_image(stage, s->bases[i].config);
     return 0;
 }
@@ -119,7 +120,7 @@ static int read_pairs(struct dockerfile *d, const struct stage *stage, bool is_e
 
         rc = names->count == VARIABLES_MAX
                  ? ERR_TOO_LARGE
-                 : dockerfile_expand(d, word_cut(&word, '='), &stage->variables, &name);
+                 : dockerfile_expand(d, slice_cut(&word, '='), &stage->variables, &name);
         if (rc == 0 && (has_value || is_env))
             rc = dockerfile_expand(d, has_value ? word : dockerfile_rest(d), &stage->variables,
                                    &value);
@@ -173,11 +174,11 @@ int stages_follow(struct stages *s, struct dockerfile d, struct slice keyword)
 {
     int rc = 0;
 
-    if (word_is(keyword, "FROM"))
+    if (slice_is_any_case(keyword, "FROM"))
         rc = follow_from(s, &d);
-    else if (word_is(keyword, "ARG") || word_is(keyword, "ENV"))
-        rc = follow_pairs(s, &d, word_is(keyword, "ENV"));
-    else if (word_is(keyword, "WORKDIR"))
+    else if (slice_is_any_case(keyword, "ARG") || slice_is_any_case(keyword, "ENV"))
+        rc = follow_pairs(s, &d, slice_is_any_case(keyword, "ENV"));
+    else if (slice_is_any_case(keyword, "WORKDIR"))
         rc = follow_workdir(present(s), &d);
     present(s)->is_unsure |= rc < 0; /* the builder may understand it */
     return rc == -ENOMEM ? rc : 0;

@@ -9,6 +9,7 @@
  * only, unless the registry itself is spoken to in plain HTTP. */
 #include "runtime/image/registry_auth.h"
 #include "base/attr.h"
+#include "base/text/scan.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -64,11 +65,6 @@ static void copy_value(char *out, size_t cap, struct slice value)
     out[value.len] = '\0';
 }
 
-static bool key_is(struct slice key, const char *name)
-{
-    return key.len == strlen(name) && strncasecmp((const char *)key.ptr, name, key.len) == 0;
-}
-
 void registry_parse_challenge(struct slice header, struct auth_challenge *out)
 {
     struct slice key, value;
@@ -85,11 +81,11 @@ void registry_parse_challenge(struct slice header, struct auth_challenge *out)
     header.ptr += 7;
     header.len -= 7;
     while (next_parameter(&header, &key, &value)) {
-        if (key_is(key, "realm"))
+        if (slice_is_any_case(key, "realm"))
             copy_value(out->realm, sizeof(out->realm), value);
-        else if (key_is(key, "service"))
+        else if (slice_is_any_case(key, "service"))
             copy_value(out->service, sizeof(out->service), value);
-        else if (key_is(key, "scope"))
+        else if (slice_is_any_case(key, "scope"))
             copy_value(out->scope, sizeof(out->scope), value);
     }
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/scan.h"
 
 #define BIT(name) (UINT64_C(1) << CAP_BIT_##name)
 
@@ -23,28 +24,16 @@ const char *cap_name(unsigned number)
     return number < CAP_COUNT ? names[number] : "";
 }
 
-static char upper(char c)
-{
-    return c >= 'a' && c <= 'z' ? (char)(c - 'a' + 'A') : c;
-}
-
-static bool equal_any_case(const char *a, const char *b)
-{
-    while (*a != '\0' && upper(*a) == upper(*b)) {
-        a++;
-        b++;
-    }
-    return *a == *b;
-}
-
 static bool find(const char *text, cap_set *out)
 {
-    if (equal_any_case(text, "ALL") || equal_any_case(text, "CAP_ALL")) {
+    if (slice_is_any_case(slice_of_str(text), "ALL") ||
+        slice_is_any_case(slice_of_str(text), "CAP_ALL")) {
         *out = (UINT64_C(1) << CAP_COUNT) - 1;
         return true;
     }
     for (unsigned i = 0; i < CAP_COUNT; i++) {
-        if (equal_any_case(text, names[i]) || equal_any_case(text, names[i] + 4)) {
+        if (slice_is_any_case(slice_of_str(text), names[i]) ||
+            slice_is_any_case(slice_of_str(text), names[i] + 4)) {
             *out = UINT64_C(1) << i;
             return true;
         }

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/text/parse.h"
+#include "base/text/scan.h"
 #include "runtime/spec/access.h"
 #include "runtime/spec/caps.h"
 #include "runtime/spec/names.h"
@@ -57,17 +58,6 @@ static const struct {
 #define SIGNAL_RT_MIN 34 /* as libc and Docker count: 32 and 33 are libc's own */
 #define SIGNAL_RT_MAX 64
 
-static bool equal_any_case(const char *a, const char *b)
-{
-    for (; *a != '\0' && *b != '\0'; a++, b++) {
-        char x = *a >= 'a' && *a <= 'z' ? (char)(*a - 32) : *a;
-
-        if (x != *b)
-            return false;
-    }
-    return *a == *b;
-}
-
 /* "RTMIN", "RTMIN+n", "RTMAX-n" */
 static int parse_realtime(const char *text, int *out)
 {
@@ -95,7 +85,7 @@ int container_signal_parse(const char *text, int *out)
     if (strncmp(text, "SIG", 3) == 0 || strncmp(text, "sig", 3) == 0)
         text += 3;
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
-        if (equal_any_case(text, signals[i].name)) {
+        if (slice_is_any_case(slice_of_str(text), signals[i].name)) {
             *out = signals[i].number;
             return 0;
         }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/slice.h"
+#include "base/text/scan.h"
 #include "runtime/limits.h"
 #include "runtime/spec/spec.h"
 
@@ -46,12 +47,9 @@ static bool is_loopback_server(struct slice line)
     static const char *const loopback[] = { "nameserver 127.", "nameserver ::1", "nameserver\t127.",
                                             "nameserver\t::1" };
 
-    for (size_t i = 0; i < ARRAY_LEN(loopback); i++) {
-        size_t len = strlen(loopback[i]);
-
-        if (line.len >= len && memcmp(line.ptr, loopback[i], len) == 0)
+    for (size_t i = 0; i < ARRAY_LEN(loopback); i++)
+        if (slice_strip(&line, loopback[i]))
             return true;
-    }
     return false;
 }
 
@@ -69,12 +67,9 @@ static int copy_resolv(const struct container_spec *spec, struct slice host, str
     int rc = 0;
 
     while (host.len > 0 && rc == 0) {
-        const uint8_t *end = memchr(host.ptr, '\n', host.len);
-        struct slice line = slice_of(host.ptr, end == NULL ? host.len : (size_t)(end - host.ptr));
+        struct slice line = slice_cut(&host, '\n');
         bool drop = is_loopback_server(line) && !is_host_network(spec);
 
-        host.ptr += line.len + (end != NULL);
-        host.len -= line.len + (end != NULL);
         drop |= has_word(line, "nameserver") && spec->dns_servers.count > 0;
         drop |=
             (has_word(line, "search") || has_word(line, "domain")) && spec->dns_search.count > 0;

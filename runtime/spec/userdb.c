@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/parse.h"
+#include "base/text/scan.h"
 
 #define FIELDS_OF_LINE 7
 
@@ -14,15 +16,11 @@ struct line {
 /* Takes the next line of colon-separated fields off `text`; false at the end. */
 static bool next_line(struct slice *text, struct line *out)
 {
-    const uint8_t *end;
     struct slice line;
 
     if (text->len == 0)
         return false;
-    end = memchr(text->ptr, '\n', text->len);
-    line = slice_of(text->ptr, end == NULL ? text->len : (size_t)(end - text->ptr));
-    text->ptr += line.len + (end != NULL);
-    text->len -= line.len + (end != NULL);
+    line = slice_cut(text, '\n');
     out->count = 0;
     while (out->count < FIELDS_OF_LINE) {
         const uint8_t *colon = line.len == 0 ? NULL : memchr(line.ptr, ':', line.len);
@@ -39,15 +37,10 @@ static bool next_line(struct slice *text, struct line *out)
 
 static bool parse_number(struct slice text, uint32_t *out)
 {
-    uint64_t n = 0;
+    uint64_t n;
 
-    if (text.len == 0 || text.len > 10)
+    if (text.len == 0 || leading_digits(text, 10, &n) != text.len)
         return false;
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] < '0' || text.ptr[i] > '9')
-            return false;
-        n = n * 10 + (uint64_t)(text.ptr[i] - '0');
-    }
     if (n >= UINT32_MAX) /* that one means "no change" to the kernel */
         return false;
     *out = (uint32_t)n;
@@ -57,16 +50,9 @@ static bool parse_number(struct slice text, uint32_t *out)
 /* Whether the comma-separated list has the name. */
 static bool list_has(struct slice list, struct slice name)
 {
-    while (list.len > 0) {
-        const uint8_t *comma = memchr(list.ptr, ',', list.len);
-        size_t len = comma == NULL ? list.len : (size_t)(comma - list.ptr);
-
-        if (slice_equal(slice_of(list.ptr, len), name))
+    while (list.len > 0)
+        if (slice_equal(slice_cut(&list, ','), name))
             return true;
-        len += comma != NULL;
-        list.ptr += len;
-        list.len -= len;
-    }
     return false;
 }
 

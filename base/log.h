@@ -120,11 +120,7 @@ void log_fields(const struct log_site *site, const char *message, const struct l
 #define log_warn_limited(subject, area, ...)  LOG_AT(LOG_LEVEL_WARN, area, subject, __VA_ARGS__)
 #define log_error_limited(subject, area, ...) LOG_AT(LOG_LEVEL_ERROR, area, subject, __VA_ARGS__)
 
-#define log_debug_kv(area, ...) LOG_KV_AT(LOG_LEVEL_DEBUG, area, NULL, __VA_ARGS__)
-#define log_info_kv(area, ...)  LOG_KV_AT(LOG_LEVEL_INFO, area, NULL, __VA_ARGS__)
-#define log_warn_kv(area, ...)  LOG_KV_AT(LOG_LEVEL_WARN, area, NULL, __VA_ARGS__)
-#define log_error_kv(area, ...) LOG_KV_AT(LOG_LEVEL_ERROR, area, NULL, __VA_ARGS__)
-#define log_warn_limited_kv(subject, area, ...) \
-    LOG_KV_AT(LOG_LEVEL_WARN, area, subject, __VA_ARGS__)
+#define log_info_kv(area, ...) LOG_KV_AT(LOG_LEVEL_INFO, area, NULL, __VA_ARGS__)
+#define log_warn_kv(area, ...) LOG_KV_AT(LOG_LEVEL_WARN, area, NULL, __VA_ARGS__)
 
 #endif /* BASE_LOG_H */

@@ -37,10 +37,8 @@
 #define NOISE_MESSAGE_LEN_MAX 65535            /* any message, handshake or transport: [Noise] 3 */
 #define NOISE_NONCE_MAX       (UINT64_MAX - 1) /* the last one is reserved for rekeying */
 
-/* What each handshake message adds to its payload. */
+/* What a handshake message adds to its payload. */
 #define NOISE_XX_OVERHEAD_1 (NOISE_KEY_LEN)
-#define NOISE_XX_OVERHEAD_2 (2 * NOISE_KEY_LEN + 2 * NOISE_TAG_LEN)
-#define NOISE_XX_OVERHEAD_3 (NOISE_KEY_LEN + 2 * NOISE_TAG_LEN)
 #define NOISE_KK_OVERHEAD   (NOISE_KEY_LEN + NOISE_TAG_LEN) /* both messages */
 
 enum noise_pattern { NOISE_XX, NOISE_KK };

@@ -425,7 +425,6 @@ void gossip_stats_get(const struct gossip *g, struct gossip_stats *out)
     out->member_count = g->record_count;
     out->candidate_count = g->candidates.count;
     out->queue_count = g->queue.count;
-    out->mismatch_age = g->reconcile.mismatch_since == 0 ? 0 : g->now - g->reconcile.mismatch_since;
     for (size_t i = 0; i < g->members.live_count; i++) {
         const struct member *m = member_at(&g->members, g->members.live[i]);
 
@@ -443,7 +442,6 @@ static void describe(const struct member *m, struct gossip_member_info *out)
         .incarnation = r.incarnation,
         .addr = r.addr,
         .meta = blob_slice(m->meta),
-        .accuser_count = m->suspicion == NULL ? 0 : m->suspicion->count,
     };
     if (m->peer != NULL) {
         out->rtt = m->peer->srtt_us * NS_PER_US;

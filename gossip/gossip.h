@@ -236,7 +236,6 @@ struct gossip_stats {
     size_t member_count;    /* all with a record, with this node */
     size_t candidate_count; /* waiting for the host's decision */
     size_t queue_count;     /* records and accusations waiting to be sent */
-    mono_ns mismatch_age;   /* how long some peer's digest has differed from ours; 0 = it agrees */
     size_t key_lag_count;   /* alive members that have not sent packets with our first key */
 };
 
@@ -245,10 +244,9 @@ struct gossip_member_info {
     enum gossip_status status;
     struct gossip_incarnation incarnation;
     struct gossip_addr addr;
-    struct slice meta;      /* borrows until the next step */
-    mono_ns rtt;            /* smoothed; 0 = never measured */
-    unsigned accuser_count; /* distinct accusers of the current incarnation */
-    uint32_t key_epoch;     /* the key that it last encrypted with; 0 = no packet received */
+    struct slice meta;  /* borrows until the next step */
+    mono_ns rtt;        /* smoothed; 0 = never measured */
+    uint32_t key_epoch; /* the key that it last encrypted with; 0 = no packet received */
 };
 
 /* Sets every default; id, cluster, keys, addresses, epoch, seed and salt are the caller's. */

@@ -33,7 +33,6 @@ struct overlay_services_config {
     struct overlay *overlay; /* borrowed until closed */
     const char *run_dir;     /* as of overlay_config */
     struct id node_id;
-    bool no_ingress; /* never touch the host's own namespace (tests, labs) */
 };
 
 /* The caller owns *out: overlay_services_close().  On failure `why` has a sentence. */

@@ -237,7 +237,6 @@ void handle_append_res(struct raft *r, const struct raft_message *m);
 void handle_heartbeat(struct raft *r, const struct raft_message *m);
 void handle_heartbeat_res(struct raft *r, const struct raft_message *m);
 void broadcast_heartbeat(struct raft *r);
-void send_appends(struct raft *r, struct progress *p);
 void replicate(struct raft *r);
 void commit_to(struct raft *r, raft_index index);
 void advance_commit(struct raft *r);
@@ -258,7 +257,6 @@ void drop_confs_before(struct raft *r, raft_index base);
 void reset_confs(struct raft *r, raft_index base, struct raft_conf *conf);
 void sync_peers(struct raft *r);
 int change_conf(struct raft *r, const struct raft_event *event);
-void append_conf(struct raft *r, const struct raft_conf *conf, uint64_t ticket);
 void run_membership(struct raft *r);
 
 /* --- recall.c */
@@ -293,7 +291,6 @@ void handle_failed(struct raft *r, enum raft_work_type type);
 void run_snapshots(struct raft *r);
 mono_ns snapshot_deadline(const struct raft *r);
 bool is_installing(const struct raft *r);
-void drop_fetch(struct raft *r);
 void snapshot_deinit(struct raft *r);
 
 #endif /* RAFT_CORE_H */

@@ -109,7 +109,7 @@ void sync_peers(struct raft *r)
 }
 
 /* Appends a configuration as this leader; memory for it was reserved when the step began. */
-void append_conf(struct raft *r, const struct raft_conf *conf, uint64_t ticket)
+static void append_conf(struct raft *r, const struct raft_conf *conf, uint64_t ticket)
 {
     struct raft_entry e = { .type = RAFT_ENTRY_CONF, .ticket = ticket };
     struct raft_conf *copy = r->spare_confs[r->spare_next];

@@ -483,7 +483,6 @@ void raft_status(const struct raft *r, struct raft_status *out)
         .applied_index = r->applied_index,
         .last = log_last(&r->log),
         .base_index = r->log.base.last.index,
-        .log_bytes = r->log.bytes,
         .round_trip = longest_round_trip(r),
         .transferring = r->transfer_to != 0,
         .recalling = is_recalling(r),
@@ -514,7 +513,6 @@ int raft_peer_status(const struct raft *r, raft_node_id id, struct raft_peer_sta
             .active = id == r->cfg.id || is_active(r, p),
             .repairing = p->match < p->lost,
             .inflight = p->window_count,
-            .inflight_bytes = p->window_bytes,
         };
         return 0;
     }

@@ -341,10 +341,9 @@ struct raft_status {
     raft_index applied_index;
     struct raft_entry_id last; /* of the log */
     raft_index base_index;     /* entries up to here were compacted away */
-    size_t log_bytes;
-    mono_ns round_trip; /* to the farthest voter; 0 = not known */
-    bool transferring;  /* leadership is being handed over */
-    bool recalling;     /* takes no part yet: raft_start.recall */
+    mono_ns round_trip;        /* to the farthest voter; 0 = not known */
+    bool transferring;         /* leadership is being handed over */
+    bool recalling;            /* takes no part yet: raft_start.recall */
 
     /* The log still lacks entries that this node acknowledged: raft_loss, raft_start.acknowledged.
      * If their number is unknown, this stays true until the next term: TRANSFER on the leader
@@ -368,10 +367,9 @@ struct raft_peer_status {
     raft_index match; /* known to be on its disk */
     raft_index next;
     enum raft_flow flow;
-    bool active;           /* has sent something within one election timeout */
-    bool repairing;        /* still lacks entries that it acknowledged: raft_loss */
-    uint32_t inflight;     /* append messages */
-    size_t inflight_bytes; /* and the entry bytes in them */
+    bool active;       /* has sent something within one election timeout */
+    bool repairing;    /* still lacks entries that it acknowledged: raft_loss */
+    uint32_t inflight; /* append messages */
 };
 
 /*   ERR_NOT_LEADER, ERR_NOT_FOUND */

@@ -82,7 +82,7 @@ static void send_append(struct raft *r, struct progress *p)
 }
 
 /* Sends what the window and the limit of one step allow; later acks trigger the rest. */
-void send_appends(struct raft *r, struct progress *p)
+static void send_appends(struct raft *r, struct progress *p)
 {
     for (int burst = 0; burst < RAFT_BURST_MAX; burst++) {
         if (p->next > log_last(&r->log).index || !progress_is_open(p, &r->cfg))

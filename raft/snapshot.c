@@ -151,7 +151,7 @@ bool is_installing(const struct raft *r)
     return r->fetch.phase == FETCH_DRAINING || r->fetch.phase == FETCH_INSTALLING;
 }
 
-void drop_fetch(struct raft *r)
+static void drop_fetch(struct raft *r)
 {
     struct fetch *f = &r->fetch;
 

@@ -38,7 +38,6 @@
 #define EXEC_COUNT_MAX       256       /* running at once, all containers */
 #define STREAM_QUEUE_MAX     (1 * MIB) /* input waiting for one exec or attach */
 #define STREAM_READ_BYTES    (64 * KIB)
-#define LOG_RECORD_BYTES_MAX (32 * KIB)  /* conmon writes pieces of at most 8 KiB */
 #define LOG_EXCESS_BYTES_MAX (128 * MIB) /* above its limit, while no daemon rotates it */
 #define COMMAND_OUTPUT_MAX   (16 * KIB)  /* kept of what the OCI runtime prints */
 

@@ -11,11 +11,6 @@
 #include "base/fields/impl.h"
 #include "base/slice.h"
 
-const char *fields_name(const struct fields *type)
-{
-    return type->name;
-}
-
 size_t fields_size(const struct fields *type)
 {
     return type->size;

@@ -261,8 +261,7 @@ bool fields_is_zero(const struct fields *type, const void *obj);
  * same fields set. Not for security. */
 uint64_t fields_hash(const struct fields *type, const void *obj);
 
-size_t fields_size(const struct fields *type);      /* sizeof the struct */
-const char *fields_name(const struct fields *type); /* "resources" */
+size_t fields_size(const struct fields *type); /* sizeof the struct */
 
 /* --- Filling objects. All copy their arguments and change nothing when they fail: -ENOMEM */
 

@@ -58,11 +58,8 @@ static void launch(struct sim_net *n, unsigned from, unsigned to, struct slice b
 
 void sim_net_send(struct sim_net *n, unsigned from, unsigned to, struct slice bytes)
 {
-    n->sent++;
-    if (n->cut[from][to] || prng_chance(&n->prng, n->loss)) {
-        n->lost++;
+    if (n->cut[from][to] || prng_chance(&n->prng, n->loss))
         return;
-    }
     launch(n, from, to, bytes);
     if (prng_chance(&n->prng, n->repeat))
         launch(n, from, to, bytes);

@@ -29,7 +29,6 @@ struct sim_net {
 
     bool cut[SIM_NET_MAX][SIM_NET_MAX];
     mono_ns clogged_until[SIM_NET_MAX][SIM_NET_MAX]; /* arrives then at the earliest */
-    uint64_t sent, lost;
 };
 
 void sim_net_init(struct sim_net *n, struct sim_clock *clock, struct prng prng,

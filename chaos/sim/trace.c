@@ -40,11 +40,6 @@ uint64_t sim_hash(uint64_t seed, struct slice bytes)
     return h;
 }
 
-void sim_trace_bytes(struct sim_trace *t, struct slice bytes)
-{
-    t->hash = sim_hash(t->hash, bytes);
-}
-
 void sim_trace_line(struct sim_trace *t, mono_ns now, const char *format, ...)
 {
     va_list args;

@@ -20,7 +20,6 @@ struct sim_trace {
 
 void sim_trace_init(struct sim_trace *t, FILE *text);
 void sim_trace_number(struct sim_trace *t, uint64_t number);
-void sim_trace_bytes(struct sim_trace *t, struct slice bytes);
 
 /* A line of text; not part of the hash, so printing does not change it. */
 void sim_trace_line(struct sim_trace *t, mono_ns now, const char *format, ...) PRINTF_LIKE(3, 4);

@@ -48,7 +48,8 @@ struct gossip_driver {
     size_t inbox_count;
     uint64_t last_inbound; /* even */
     mono_ns deadline;
-    struct gossip_driver_stats stats;
+    uint64_t datagrams_in;
+    mono_ns silent_since;
 
     uv_udp_t udp;
     uv_timer_t timer;
@@ -89,14 +90,11 @@ static void note_bytes(struct gossip_driver *d, const struct gossip_event *event
 
     if (n != NULL)
         n->event.bytes = slice_of(n->bytes, n->len);
-    else
-        d->stats.dropped_in++;
 }
 
 static void note_plain(struct gossip_driver *d, const struct gossip_event *event)
 {
-    if (note_new(d, event, (struct slice){ 0 }) == NULL)
-        d->stats.dropped_in++;
+    (void)note_new(d, event, (struct slice){ 0 }); /* without memory it is lost */
 }
 
 static void note_id(struct gossip_driver *d, enum gossip_event_kind kind, const struct id *id)
@@ -115,14 +113,11 @@ static void send_packet(struct gossip_driver *d, const struct gossip_packet *p)
     memcpy(&buf.base, &p->bytes.ptr, sizeof(buf.base)); /* libuv does not write to it */
     gossip_addr_to_sockaddr(&p->to, d->family, &to);
     rc = uv_udp_try_send(&d->udp, &buf, 1, (const struct sockaddr *)&to);
-    if ((d->also_send != NULL && d->also_send(d->ctx, &p->to, p->bytes)) || rc >= 0) {
-        d->stats.datagrams_out++;
-    } else if (rc == UV_EAGAIN || rc == UV_ENOBUFS || rc == UV_ENOMEM) {
-        d->stats.dropped_out++;
-    } else {
-        d->stats.failed_out++;
+    if (d->also_send != NULL && d->also_send(d->ctx, &p->to, p->bytes))
+        return;
+    /* A lack of room in this system says nothing about the way to the peer. */
+    if (rc < 0 && rc != UV_EAGAIN && rc != UV_ENOBUFS && rc != UV_ENOMEM)
         note_plain(d, &(struct gossip_event){ .kind = GOSSIP_SEND_FAILED, .addr = p->to });
-    }
 }
 
 static void serve_stream(struct gossip_driver *d, const struct gossip_stream_op *op)
@@ -173,8 +168,7 @@ static void step(struct gossip_driver *d, const struct gossip_event *event)
 {
     struct gossip_output out;
 
-    if (gossip_step(d->core, event, uv_hrtime(), &out) < 0)
-        d->stats.refused++;
+    IGNORE(gossip_step(d->core, event, uv_hrtime(), &out));
     act(d, &out);
 }
 
@@ -264,10 +258,8 @@ bool gossip_driver_has_received(const struct gossip_driver *d, struct slice pack
 void gossip_driver_receive(struct gossip_driver *d, const struct gossip_addr *from,
                            struct slice packet)
 {
-    d->stats.silent_since = uv_hrtime();
-    if (d->inbox_count >= INBOX_MAX || packet.len > GOSSIP_PACKET_LEN_MAX)
-        d->stats.dropped_in++;
-    else
+    d->silent_since = uv_hrtime();
+    if (d->inbox_count < INBOX_MAX && packet.len <= GOSSIP_PACKET_LEN_MAX)
         note_bytes(d, &(struct gossip_event){ .kind = GOSSIP_PACKET, .addr = *from }, packet);
 }
 
@@ -279,10 +271,8 @@ static void on_recv(uv_udp_t *udp, ssize_t len, const uv_buf_t *buf, const struc
 
     if (len <= 0 || from == NULL || (flags & UV_UDP_PARTIAL) != 0 || d->closing)
         return; /* nothing, an error that the next datagram clears, or one too large to be ours */
-    d->tags[d->stats.datagrams_in++ % TAGS_KEPT] = tag_of(slice_of(buf->base, (size_t)len));
-    if (gossip_addr_from_sockaddr(from, &addr) < 0)
-        d->stats.dropped_in++;
-    else
+    d->tags[d->datagrams_in++ % TAGS_KEPT] = tag_of(slice_of(buf->base, (size_t)len));
+    if (gossip_addr_from_sockaddr(from, &addr) >= 0)
         gossip_driver_receive(d, &addr, slice_of(buf->base, (size_t)len));
 }
 
@@ -380,7 +370,7 @@ int gossip_driver_open(const struct gossip_driver_config *cfg, struct gossip_dri
     d->on_notice = cfg->on_notice;
     d->also_send = cfg->also_send;
     d->deadline = MONO_NEVER;
-    d->stats.silent_since = uv_hrtime();
+    d->silent_since = uv_hrtime();
     list_init(&d->inbox);
     rc = init_handles(d, cfg->loop);
     if (rc < 0) {
@@ -516,7 +506,7 @@ const struct gossip *gossip_driver_core(const struct gossip_driver *d)
     return d->core;
 }
 
-struct gossip_driver_stats gossip_driver_stats_get(const struct gossip_driver *d)
+mono_ns gossip_driver_silent_since(const struct gossip_driver *d)
 {
-    return d->stats;
+    return d->silent_since;
 }

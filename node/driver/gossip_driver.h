@@ -88,15 +88,8 @@ const struct gossip *gossip_driver_core(const struct gossip_driver *d);
 /* Where the socket is bound, with its real port. */
 struct gossip_addr gossip_driver_bound(const struct gossip_driver *d);
 
-struct gossip_driver_stats {
-    uint64_t datagrams_in, datagrams_out;
-    mono_ns silent_since; /* the last datagram that arrived, or the start */
-    uint64_t dropped_in;  /* too large, too many at once, or no memory */
-    uint64_t dropped_out; /* the system had no room */
-    uint64_t failed_out;  /* the system knows no way there, or nothing listens */
-    uint64_t refused;     /* events that the core refused, or had no memory for */
-};
-struct gossip_driver_stats gossip_driver_stats_get(const struct gossip_driver *d);
+/* When the last datagram arrived; before the first, when the driver started. */
+mono_ns gossip_driver_silent_since(const struct gossip_driver *d);
 
 /* "10.0.0.1:7946", "[fd00::1]:7946", and back.  ERR_INVALID */
 NODISCARD int gossip_addr_parse(const char *text, struct gossip_addr *out);

@@ -35,7 +35,6 @@ struct open_file {
 
 struct queue {
     struct raft_disk *disk;
-    unsigned number;
     uv_thread_t thread;
     uv_sem_t wake;
     bool has_thread;
@@ -369,7 +368,6 @@ static int start_queue(struct raft_disk *d, unsigned number)
     int rc;
 
     q->disk = d;
-    q->number = number;
     rc = uv_sem_init(&q->wake, 0);
     if (rc < 0)
         return rc;

@@ -69,13 +69,6 @@ void raft_driver_transfer(struct raft_driver *d, raft_node_id to)
     raft_driver_wake(d);
 }
 
-void raft_driver_unreachable(struct raft_driver *d, raft_node_id peer)
-{
-    if (d->unreachable_count < UNREACHABLE_MAX)
-        d->unreachable[d->unreachable_count++] = peer;
-    raft_driver_wake(d);
-}
-
 void raft_driver_durable(struct raft_driver *d, raft_index index)
 {
     d->machine_durable = MAX(d->machine_durable, index);

@@ -18,7 +18,6 @@
     (256 * MIB) /* messages that wait for a write; above it they are dropped */
 #define SNAPSHOT_BYTES_MAX (GIB)
 #define HELD_SNAPSHOTS_MAX 4 /* made here and not yet released by the core */
-#define UNREACHABLE_MAX    RAFT_MEMBERS_MAX
 
 #define QUEUE_LOG      ((unsigned)WAL_QUEUE_LOG)
 #define QUEUE_SPARE    ((unsigned)WAL_QUEUE_SPARE)
@@ -112,9 +111,7 @@ struct raft_driver {
     bool is_short;       /* proposals wait for a new segment */
     mono_ns next_expiry; /* no open request has an earlier deadline */
     bool is_refusing;    /* the disk is full, and entries of the leader were dropped */
-    raft_node_id unreachable[UNREACHABLE_MAX];
-    size_t unreachable_count;
-    mono_ns round_trip; /* to the farthest voter */
+    mono_ns round_trip;  /* to the farthest voter */
     bool wants_distances, wants_transfer;
     raft_node_id transfer_to;
     raft_index machine_durable;

@@ -346,19 +346,12 @@ static void step_distances(struct raft_driver *d)
 
 static void step_signals(struct raft_driver *d)
 {
-    struct raft_event event = { .type = RAFT_UNREACHABLE };
-
     if (d->wants_distances)
         step_distances(d);
-    for (size_t i = 0; i < d->unreachable_count; i++) {
-        event.unreachable = d->unreachable[i];
-        if (raft_pump_step(d, &event) < 0)
-            log_debug("raft", "the unreachable peer is not a member");
-    }
-    d->unreachable_count = 0;
     if (d->wants_transfer) {
+        struct raft_event event = { .type = RAFT_TRANSFER, .transfer = d->transfer_to };
+
         d->wants_transfer = false;
-        event = (struct raft_event){ .type = RAFT_TRANSFER, .transfer = d->transfer_to };
         if (raft_pump_step(d, &event) < 0)
             log_debug("raft", "cannot hand leadership over now");
     }
@@ -541,8 +534,8 @@ static void arm_timer(struct raft_driver *d)
 static bool has_inputs(const struct raft_driver *d)
 {
     return !list_is_empty(&d->inbound) || (!list_is_empty(&d->requests) && !d->is_short) ||
-           !list_is_empty(&d->finished) || d->unreachable_count > 0 || d->wants_transfer ||
-           d->has_flushed || raft_flush_is_due(d);
+           !list_is_empty(&d->finished) || d->wants_transfer || d->has_flushed ||
+           raft_flush_is_due(d);
 }
 
 /* After a failure all inputs are dropped. */
@@ -554,7 +547,6 @@ static void drop_inputs(struct raft_driver *d)
     while ((link = list_pop_front(&d->inbound)) != NULL)
         free(CONTAINER_OF(link, struct inbound, link));
     d->inbound_bytes = 0;
-    d->unreachable_count = 0;
     d->wants_transfer = false;
     d->has_flushed = false;
 }

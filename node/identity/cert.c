@@ -78,7 +78,8 @@ void trust_cross_digest(const struct id *cluster, const uint8_t next[CLUSTER_KEY
     digest("shoal root succession 1", slice_of(bytes, sizeof(bytes)), out);
 }
 
-bool cert_is_signed(const struct cert *c)
+/* Whether `cert`'s issuer signed it. Does not check whether the issuer is trusted. */
+static bool cert_is_signed(const struct cert *c)
 {
     uint8_t d[CERT_DIGEST_LEN];
 

@@ -77,9 +77,6 @@ NODISCARD int cert_digest(const struct cert *c, uint8_t out[CERT_DIGEST_LEN]);
 void trust_cross_digest(const struct id *cluster, const uint8_t next[CLUSTER_KEY_LEN],
                         const uint8_t by[CLUSTER_KEY_LEN], uint8_t out[CERT_DIGEST_LEN]);
 
-/* Whether `cert`'s issuer signed it. Does not check whether the issuer is trusted. */
-bool cert_is_signed(const struct cert *c);
-
 /* Whether a node with `trust` may accept `c` at `now`. `grace` extends the end: 0 for members;
  * CERT_RENEWAL_GRACE_NS for a node that only wants to renew. ERR_WRONG_CLUSTER issued for another
  * cluster ERR_UNAUTHENTICATED no trusted root signed it ERR_EXPIRED expired, or not valid yet:

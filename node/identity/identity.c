@@ -20,11 +20,6 @@ void node_keys_init(struct node_keys *k, const uint8_t seed[NODE_KEYS_SEED_LEN])
     sodium_memzero(secret, sizeof(secret));
 }
 
-void node_keys_deinit(struct node_keys *k)
-{
-    sodium_memzero(k, sizeof(*k));
-}
-
 /* The hash of domain, NUL and message is what is signed. */
 static void digest(const char *domain, struct slice message, uint8_t out[crypto_hash_sha256_BYTES])
 {

@@ -18,7 +18,7 @@
 #include "base/slice.h"
 #include "node/identity/cert.h"
 
-/* Secret: wipe with node_keys_deinit(). */
+/* Secret: identity_deinit() wipes those of an identity. */
 struct node_keys {
     uint8_t identity_seed[CLUSTER_KEY_LEN];
     uint8_t identity_key[CLUSTER_KEY_LEN]; /* Ed25519, derived */
@@ -30,7 +30,6 @@ struct node_keys {
 
 /* Pure: the same 64 random bytes give the same keys. */
 void node_keys_init(struct node_keys *k, const uint8_t seed[NODE_KEYS_SEED_LEN]);
-void node_keys_deinit(struct node_keys *k);
 
 /* Signs with the identity key. `domain` names what is signed, so that a signature for one purpose
  * never passes for another; both sides use the same string. */

@@ -116,7 +116,6 @@ static void deliver(struct enroll *e)
         .local_address = e->local_address,
         .manager_reached = e->manager_reached,
         .manager = e->manager,
-        .manager_address = e->addresses[MIN(e->next_address, e->address_count - 1)],
     };
 
     if (e->status == 0)

@@ -96,7 +96,6 @@ struct enroll_result {
     const struct enroll_grant *grant; /* NULL unless status is 0 */
     const char *local_address;        /* of this node, without port, as the manager reached us: the
                                        * default for an advertised address */
-    const char *manager_address;      /* the one that answered */
     const char *manager_reached;      /* the same, numeric and with its port */
     struct id manager;                /* who answered there */
 };

@@ -587,18 +587,6 @@ int link_get_info(const struct links *l, const struct id *node, struct link_info
     return 0;
 }
 
-void links_each(const struct links *l, void (*each)(void *ctx, const struct link_info *info),
-                void *ctx)
-{
-    for (const struct omap_node *n = omap_first(&l->peers); n != NULL; n = omap_next(n)) {
-        const struct peer *p = omap_value(n);
-        struct link_info info = info_of(p);
-
-        if (p->conn != NULL)
-            each(ctx, &info);
-    }
-}
-
 /* --- Sending --- */
 
 static int find_sendable(struct links *l, const struct id *to, struct peer **out)

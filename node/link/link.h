@@ -199,10 +199,6 @@ struct link_info {
 /*   ERR_UNAVAILABLE (no link) */
 NODISCARD int link_get_info(const struct links *l, const struct id *node, struct link_info *out);
 
-/* Calls `each` for every link that is up, in order of node id. `each` must not change links. */
-void links_each(const struct links *l, void (*each)(void *ctx, const struct link_info *info),
-                void *ctx);
-
 /* --- Channels --- */
 
 struct link_handler {
@@ -290,8 +286,7 @@ void link_stream_reset(struct link_stream *s, int status);
 /* --- Counters, for metrics and tests --- */
 
 struct links_counters {
-    uint64_t accepted, dialled;   /* connections */
-    uint64_t established;         /* links */
+    uint64_t accepted;            /* connections */
     uint64_t refused_malformed;   /* bytes that no honest peer sends */
     uint64_t refused_unauthentic; /* keys, signatures or tags do not match */
     uint64_t refused_cluster;     /* another cluster's certificate */

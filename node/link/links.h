@@ -70,7 +70,6 @@ struct links {
     size_t link_count_max, handshake_count_max;
 
     uv_tcp_t listener;
-    bool is_listening;
     char address[LINK_ADDRESS_LEN];
 
     struct conn_shared shared;

@@ -157,7 +157,6 @@ static void dial_next(struct peer *p)
             break;
     }
     p->dial->owner = p;
-    p->links->counters.dialled++;
 }
 
 void peer_dial_failed(struct peer *p, int reason)
@@ -312,7 +311,6 @@ void peer_up(struct conn *c)
     memcpy(p->about.identity_key, c->cert.identity_key, CLUSTER_KEY_LEN);
     memcpy(p->about.address, c->address_text, LINK_ADDRESS_LEN);
     l->link_count++;
-    l->counters.established++;
     link_mux_attach(&p->mux, c->is_dialler);
     if (l->events.on_peer_up != NULL)
         l->events.on_peer_up(l->events.ctx, &p->about);

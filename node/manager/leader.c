@@ -86,7 +86,6 @@ void leader_on_role(void *ctx, const struct raft_status *status)
 
     log_debug("manager", "raft: role %d term %llu leader %llx", (int)status->role,
               (unsigned long long)status->term, (unsigned long long)status->leader);
-    m->leader_raft_id = status->leader;
     m->leader = node == NULL ? (struct id){ "" } : *node;
     if (status->leader == m->cfg.raft_id)
         m->leader = m->cfg.node_id;
@@ -235,7 +234,7 @@ static void turn_members(struct manager *m, mono_ns *deadline)
     }
 }
 
-void leader_on_timer(uv_timer_t *timer)
+static void leader_on_timer(uv_timer_t *timer)
 {
     manager_wake(timer->data);
 }

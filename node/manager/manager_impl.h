@@ -41,8 +41,7 @@ struct manager {
     mono_ns change_retry_at;
 
     struct map routes; /* raft id -> struct id *, learned from messages */
-    raft_node_id leader_raft_id;
-    struct id leader; /* none: unknown */
+    struct id leader;  /* none: unknown */
 
     struct store_batch *gathering; /* applied since the last commit to disk */
     struct store_batch *committing;
@@ -84,7 +83,6 @@ void request_give_up(struct manager *m); /* answers requests that wait for a lea
 
 /* leader.c: gaining and losing leadership; the leader's turn */
 void leader_on_role(void *ctx, const struct raft_status *status);
-void leader_on_timer(uv_timer_t *timer);
 void leader_on_pump(uv_prepare_t *pump);
 
 #endif /* NODE_MANAGER_MANAGER_IMPL_H */

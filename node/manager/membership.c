@@ -12,7 +12,8 @@ static bool wants_to_manage(const struct node *n)
     return n->spec.role == ROLE_MANAGER && n->manager != NULL && n->manager->raft_id != 0;
 }
 
-const struct node *membership_node(const struct store *s, raft_node_id raft_id)
+/* The node behind a raft id; NULL: unknown. */
+static const struct node *membership_node(const struct store *s, raft_node_id raft_id)
 {
     struct store_iter it;
 

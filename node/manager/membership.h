@@ -24,7 +24,4 @@ enum membership_step membership_next(const struct store *s, const struct raft_co
 NODISCARD int membership_check(const struct store *s, const struct transaction *t,
                                struct fault *why);
 
-/* The node behind a raft id; NULL: unknown. */
-const struct node *membership_node(const struct store *s, raft_node_id raft_id);
-
 #endif /* NODE_MANAGER_MEMBERSHIP_H */

@@ -25,7 +25,6 @@ struct waiter {
     manager_done done;
     void *owner;
     struct forward_request *forwarded; /* a request of another manager */
-    uint64_t index;                    /* where the leader applied it */
 
     bool is_plan; /* of this leader's control: not for another leader */
 
@@ -123,7 +122,6 @@ static void on_forwarded(void *owner, int err, const char *text, uint64_t index)
         wait_for_leader(w);
         return;
     }
-    w->index = index;
     if (err == 0 && !w->manager->closing) {
         raft_driver_read(w->manager->raft, on_caught_up, w);
         return;

@@ -135,7 +135,6 @@ struct member {
 
     bool serving; /* runtime ready, agent started */
     bool closing_manager;
-    bool has_keys; /* the identity could be read */
     enum availability joins_as;
     struct enroll *enroll;        /* a join or renewal in progress */
     struct cluster_record record; /* as last told */

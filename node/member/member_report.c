@@ -76,7 +76,7 @@ static bool is_gossip_silent(const struct member *m)
 {
     if (m->gossip == NULL)
         return m->has_record; /* it could not start */
-    return uv_hrtime() - gossip_driver_stats_get(m->gossip).silent_since > GOSSIP_SILENCE_NS;
+    return uv_hrtime() - gossip_driver_silent_since(m->gossip) > GOSSIP_SILENCE_NS;
 }
 
 static int describe_route(const struct member *m, const struct overlay_peer_status *peer,

@@ -71,7 +71,6 @@ NODISCARD int ipam_range_parse(const char *text, const struct ip_prefix *subnet,
 
 struct ipam_usage {
     uint64_t size4, leased4; /* leasable addresses and how many of them are leased */
-    uint64_t size6, leased6;
 };
 
 /* Creates an empty table. Copies `cfg`. The caller owns *out: ipam_free().

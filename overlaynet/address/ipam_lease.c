@@ -199,8 +199,6 @@ int ipam_usage(const struct ipam *t, struct slice network, struct ipam_usage *ou
     *out = (struct ipam_usage){
         .size4 = ip_range_size(&n->range[FAMILY4]),
         .leased4 = n->range[FAMILY4].leased,
-        .size6 = ip_range_size(&n->range[FAMILY6]),
-        .leased6 = n->range[FAMILY6].leased,
     };
     return 0;
 }

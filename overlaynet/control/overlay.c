@@ -21,12 +21,6 @@
 #include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/control/succession.h"
 
-mono_ns overlay_now(const struct overlay *o)
-{
-    (void)o;
-    return uv_hrtime();
-}
-
 void overlay_stop_events(struct overlay *o)
 {
     o->cfg.on_event = NULL;

@@ -66,7 +66,7 @@ static struct ip_addr address_of(const struct ifaddrs *i)
 
 static void read_local_addrs(struct overlay *o)
 {
-    mono_ns now = overlay_now(o);
+    mono_ns now = uv_hrtime();
     struct ifaddrs *all;
 
     if (now < o->local_addrs_until || getifaddrs(&all) < 0)
@@ -137,7 +137,7 @@ void overlay_peer_suggest(struct overlay *o, const struct id *node_id, const str
 {
     struct peer *p = overlay_find_peer(o, node_id);
     struct path_route route = { .kind = PATH_DIRECT };
-    mono_ns now = overlay_now(o);
+    mono_ns now = uv_hrtime();
 
     if (o->hides_addresses) /* the user has chosen a network for containers' traffic */
         return;

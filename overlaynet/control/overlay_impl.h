@@ -114,7 +114,7 @@ struct overlay {
     /* For the table of services, also when events have stopped. May be NULL. */
     void (*on_cut)(void *ctx, const struct id *node_id, bool is_cut);
     void *cut_ctx;
-    size_t local_sandbox_count, endpoint_count, peers_up, peers_cut, endpoint_bytes;
+    size_t local_sandbox_count, endpoint_count, peers_up, peers_cut;
     uint64_t next_serial;
     uint64_t drift_total;
     uint32_t block_used[PACKET_BLOCKS / 32];
@@ -127,7 +127,6 @@ struct overlay {
 /* overlay.c */
 void overlay_emit(struct overlay *o, enum overlay_event_kind kind, const struct id *subject,
                   int err, uint32_t value, const char *detail);
-mono_ns overlay_now(const struct overlay *o);
 /* Ends all threads, waiting for what they are doing; starts them again, also in a child process. */
 void overlay_pause(struct overlay *o);
 NODISCARD int overlay_resume(struct overlay *o);
@@ -150,8 +149,6 @@ void overlay_peer_want(struct overlay *o, struct peer *p);
 void overlay_peer_drop_sessions(struct overlay *o, struct peer *p);
 void overlay_take_notes(struct overlay *o);
 void overlay_run_timers(struct overlay *o);
-
-bool overlay_peer_is_wanted(const struct overlay *o, const struct peer *p, mono_ns now);
 
 /* overlay_send.c: packets of the control thread. What is lost is sent again by a timer. */
 void overlay_send_packet(struct overlay *o, struct peer *p, const struct path_route *route,

@@ -44,7 +44,7 @@ void overlay_path_configure(struct overlay *o, struct peer *p)
     struct path_address addresses[CONFIGURED_MAX];
 
     if (p->path != NULL)
-        path_configure(p->path, addresses, configured_addresses(o, p, addresses), overlay_now(o));
+        path_configure(p->path, addresses, configured_addresses(o, p, addresses), uv_hrtime());
 }
 
 /* --- Relays ---------------------------------------------------------------------------------- */
@@ -67,7 +67,7 @@ static uint64_t relay_score(const struct overlay *o, const struct peer *relay)
  * to a peer that is cut off, so a long cut counts as a need. */
 static bool needs_relays(const struct overlay *o, const struct peer *p)
 {
-    mono_ns now = overlay_now(o);
+    mono_ns now = uv_hrtime();
 
     return !overlay_is_large(o) || now < p->needed_until ||
            (p->is_cut && p->shared > 0 && now >= mono_after(p->failing_since, LONG_CUT_NS));
@@ -77,13 +77,13 @@ static void pause_new_relays(struct overlay *o, const struct path_route *relays,
 {
     for (size_t i = 0; i < count && overlay_is_large(o); i++)
         if (!overlay_peer_of_number(o, relays[i].relay)->fabric.session.is_up)
-            o->new_relay_at = mono_after(MAX(o->new_relay_at, overlay_now(o)), NEW_RELAY_NS);
+            o->new_relay_at = mono_after(MAX(o->new_relay_at, uv_hrtime()), NEW_RELAY_NS);
 }
 
 static size_t choose_relays(struct overlay *o, const struct peer *p,
                             struct path_route out[OVERLAY_RELAYS_TRIED])
 {
-    bool may_be_new = overlay_now(o) >= o->new_relay_at;
+    bool may_be_new = uv_hrtime() >= o->new_relay_at;
     uint64_t scores[OVERLAY_RELAYS_TRIED] = { 0 };
     struct map_iter it = { 0 };
     size_t count = 0;
@@ -158,9 +158,9 @@ void overlay_path_on_handshake(struct overlay *o, struct peer *p, const struct f
     if (p->path == NULL)
         p->route = note->from;
     else if (note->len == SESSION_WELCOME_LEN)
-        path_on_proof(p->path, &note->from, overlay_now(o));
+        path_on_proof(p->path, &note->from, uv_hrtime());
     else
-        path_suggest(p->path, &note->from, overlay_now(o));
+        path_suggest(p->path, &note->from, uv_hrtime());
 }
 
 /* --- What the lanes see ---------------------------------------------------------------------- */
@@ -274,7 +274,7 @@ static void keep_machine(struct overlay *o, struct peer *p, mono_ns now)
 void overlay_path_follow(struct overlay *o, struct peer *p)
 {
     struct ip_endpoint heard = session_addr(&p->fabric.session);
-    mono_ns now = overlay_now(o);
+    mono_ns now = uv_hrtime();
     bool is_new;
 
     keep_machine(o, p, now);
@@ -346,7 +346,7 @@ void overlay_path_on_timer(struct overlay *o, struct peer *p, mono_ns now)
 void overlay_path_on_control(struct overlay *o, struct peer *p, const struct fabric_note *note)
 {
     const struct packet_control *c = &note->control;
-    mono_ns now = overlay_now(o);
+    mono_ns now = uv_hrtime();
     struct path_output out;
     struct path_message m;
 
@@ -379,7 +379,7 @@ void overlay_path_status(const struct overlay *o, const struct peer *p,
     const struct session *s = &p->fabric.session;
 
     out->path_mtu = p->pmtu.limit;
-    out->cut_ns = p->is_cut && !p->is_down ? overlay_now(o) - MAX(p->failing_since, p->up_at) : 0;
+    out->cut_ns = p->is_cut && !p->is_down ? uv_hrtime() - MAX(p->failing_since, p->up_at) : 0;
     out->addr = s->addrs[0];
     if (!peer_is_working(p))
         return;

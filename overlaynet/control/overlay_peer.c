@@ -226,7 +226,6 @@ static void mark_pending(struct overlay *o, struct peer *p, uint16_t block)
 
 /* --- Time ------------------------------------------------------------------------------------ */
 
-static void arm_timer(struct overlay *o);
 static void refill_hints(struct overlay *o);
 
 static void on_timer(uv_timer_t *timer)
@@ -236,7 +235,7 @@ static void on_timer(uv_timer_t *timer)
 
 static void arm_timer(struct overlay *o)
 {
-    mono_ns now = overlay_now(o), at = heap_deadline(&o->timers);
+    mono_ns now = uv_hrtime(), at = heap_deadline(&o->timers);
     uint64_t ms;
 
     if (o->has_taken_hints)
@@ -265,7 +264,7 @@ void overlay_peer_retime(struct overlay *o, struct peer *p)
 }
 
 /* Sessions between all nodes of a large cluster would cost the square of its size. */
-bool overlay_peer_is_wanted(const struct overlay *o, const struct peer *p, mono_ns now)
+static bool overlay_peer_is_wanted(const struct overlay *o, const struct peer *p, mono_ns now)
 {
     if (now < p->used_until || atomic_load_explicit(&p->fabric.is_used, memory_order_relaxed))
         return true;
@@ -306,7 +305,7 @@ static void send_hello(struct overlay *o, struct peer *p, const struct session_o
 
 void overlay_run_timers(struct overlay *o)
 {
-    mono_ns now = overlay_now(o);
+    mono_ns now = uv_hrtime();
     struct heap_node *node;
 
     while ((node = heap_pop_due(&o->timers, now)) != NULL) {
@@ -340,8 +339,7 @@ void overlay_peer_want(struct overlay *o, struct peer *p)
 {
     if (!p->fabric.is_stated)
         return;
-    session_set_wanted(&p->fabric.session, overlay_peer_is_wanted(o, p, overlay_now(o)),
-                       overlay_now(o));
+    session_set_wanted(&p->fabric.session, overlay_peer_is_wanted(o, p, uv_hrtime()), uv_hrtime());
     overlay_path_follow(o, p);
     overlay_peer_retime(o, p);
 }
@@ -423,7 +421,7 @@ static void on_handshake(struct overlay *o, struct lane *l, struct peer *p,
 
     draw_chance(o, &chance);
     rc = session_on_handshake(&p->fabric.session, &o->local, slice_of(note->bytes, note->len),
-                              &from, overlay_now(o), &chance, &out);
+                              &from, uv_hrtime(), &chance, &out);
     if (rc == ERR_STALE)
         fabric_count(&l->common->drop_handshake_replay, 1);
     else if (rc < 0 && rc != ERR_IN_USE)
@@ -450,7 +448,7 @@ static void on_heard(struct overlay *o, struct peer *p, const struct fabric_note
     from = roaming_source(p, note);
     if (p->path == NULL && note->kind == FABRIC_CONTROL && note->control.kind == PACKET_KEEPALIVE)
         p->route = note->from; /* it is back, perhaps on another route */
-    session_on_heard(&p->fabric.session, note->block, &from, overlay_now(o), &out);
+    session_on_heard(&p->fabric.session, note->block, &from, uv_hrtime(), &out);
     run_commands(o, p, &out);
     if (note->kind == FABRIC_CONTROL)
         overlay_path_on_control(o, p, note);
@@ -463,7 +461,7 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
 
     o->has_taken_hints = o->has_taken_hints || note->kind == FABRIC_POKE;
     if (note->kind == FABRIC_SYN)
-        overlay_silence_watch(o, overlay_now(o));
+        overlay_silence_watch(o, uv_hrtime());
     if (p == NULL)
         return;
     switch (note->kind) {
@@ -475,16 +473,16 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
         on_heard(o, p, note);
         break;
     case FABRIC_SPENT:
-        session_on_spent(&p->fabric.session, overlay_now(o));
+        session_on_spent(&p->fabric.session, uv_hrtime());
         break;
     case FABRIC_POKE:
         if (p->shared > 0)
-            p->used_until = mono_after(overlay_now(o), OVERLAY_IDLE_NS); /* by the peer */
-        session_on_poke(&p->fabric.session, overlay_now(o));
+            p->used_until = mono_after(uv_hrtime(), OVERLAY_IDLE_NS); /* by the peer */
+        session_on_poke(&p->fabric.session, uv_hrtime());
         break;
     case FABRIC_USED:
-        mark_used(p, overlay_now(o));
-        take_own_frames(o, p, overlay_now(o));
+        mark_used(p, uv_hrtime());
+        take_own_frames(o, p, uv_hrtime());
         break;
     case FABRIC_SYN:
         break;
@@ -495,7 +493,7 @@ static void on_note(struct overlay *o, struct lane *l, const struct fabric_note 
 /* Hints of unknown peers are accepted at a limited rate. */
 static void refill_hints(struct overlay *o)
 {
-    mono_ns now = overlay_now(o);
+    mono_ns now = uv_hrtime();
 
     if (now < mono_after(o->hints_at, OVERLAY_HINTS_NS))
         return;

@@ -58,7 +58,7 @@ static void send_relayed(struct overlay *o, const struct peer *p, uint64_t numbe
 
     if (relay == NULL || relay == p || !peer_has_paths(relay))
         return;
-    relay->used_until = mono_after(overlay_now(o), OVERLAY_IDLE_NS);
+    relay->used_until = mono_after(uv_hrtime(), OVERLAY_IDLE_NS);
     overlay_peer_want(o, relay);
     be_put(wrapped + PACKET_HEADER_LEN, p->key_number, PACKET_NUMBER_LEN);
     if (relay->route.kind != PATH_DIRECT || !seal(relay, PACKET_RELAY, wrapped, PACKET_NUMBER_LEN))
@@ -111,7 +111,7 @@ bool overlay_send(struct overlay *o, const struct id *to, struct slice message)
         return false;
     overlay_send_control(o, p, &p->route, 0, &(struct packet_control){ .kind = PACKET_MESSAGE },
                          message);
-    path_on_used(p->path, overlay_now(o)); /* a failure is noticed sooner; the session may end */
+    path_on_used(p->path, uv_hrtime()); /* a failure is noticed sooner; the session may end */
     overlay_peer_retime(o, p);
     return true;
 }

@@ -54,7 +54,7 @@ int overlay_peer_status(const struct overlay *o, const struct id *node_id,
     s = &p->fabric.session;
     *out = (struct overlay_peer_status){
         .up = s->is_up,
-        .session_age_ns = s->current.is_set ? overlay_now(o) - s->current.since : 0,
+        .session_age_ns = s->current.is_set ? uv_hrtime() - s->current.since : 0,
         .handshakes = s->handshakes,
         .cipher = s->current.is_set ? aead_suite_name(s->current.suite) : "",
     };

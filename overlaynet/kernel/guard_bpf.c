@@ -211,7 +211,10 @@ static void resolve(struct program *p, int16_t mark, size_t target)
     }
 }
 
-size_t guard_bpf_build(const struct guard_identity *who, uint32_t receiver, struct bpf_insn *out)
+/* Writes the program to `out`, of GUARD_BPF_LEN_MAX; returns its length in instructions.
+ * Frames that pass arrive at the interface `receiver`; 0 = where they are. */
+static size_t guard_bpf_build(const struct guard_identity *who, uint32_t receiver,
+                              struct bpf_insn *out)
 {
     struct program p = { .insns = out };
     size_t not_arp, not_ip4, drop_at, pass_at;

@@ -15,10 +15,6 @@
 
 struct bpf_insn;
 
-/* Writes the program to `out`, of GUARD_BPF_LEN_MAX; returns its length in instructions.
- * Frames that pass arrive at the interface `receiver`; 0 = where they are. */
-size_t guard_bpf_build(const struct guard_identity *who, uint32_t receiver, struct bpf_insn *out);
-
 /* Loads it; returns a descriptor for netlink_set_ingress_program() that the caller closes.
  *   -EPERM, -ENOSYS, other errors of bpf(2) */
 NODISCARD int guard_bpf_load(const struct guard_identity *who, uint32_t receiver);

@@ -21,11 +21,6 @@
 #define OPT_LEN    11
 #define RECORD_LEN 10 /* type, class, TTL, length of data */
 
-uint16_t dns_id(const uint8_t *message)
-{
-    return be_get16(message);
-}
-
 void dns_set_id(uint8_t *message, uint16_t id)
 {
     be_put(message, id, 2);

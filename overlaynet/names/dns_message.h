@@ -70,8 +70,7 @@ struct ip_addr dns_reverse_address(struct slice name);
 /* True when the reply does not have all records: they are to be asked for over TCP. */
 bool dns_is_truncated(struct slice reply);
 
-/* Id of a message of at least DNS_HEADER_LEN bytes. */
-uint16_t dns_id(const uint8_t *message);
+/* Sets the id of a message of at least DNS_HEADER_LEN bytes. */
 void dns_set_id(uint8_t *message, uint16_t id);
 
 #endif /* OVERLAYNET_NAMES_DNS_MESSAGE_H */

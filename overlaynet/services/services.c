@@ -57,7 +57,7 @@ static bool is_applied(const struct overlay_services *s, uint64_t change)
         if (target->seat != NULL && lacks(target, change))
             return false;
     }
-    return !s->is_settled || s->cfg.no_ingress || !lacks(&s->host, change);
+    return !s->is_settled || !lacks(&s->host, change);
 }
 
 static void check_applied(struct overlay_services *s)
@@ -362,7 +362,7 @@ static void on_flush(uv_timer_t *timer)
         if (target->seat != NULL) /* until it is attached nothing is there to change */
             flush_target(target);
     }
-    if (s->is_settled && !s->cfg.no_ingress)
+    if (s->is_settled)
         flush_target(&s->host);
     check_applied(s);
 }
@@ -461,7 +461,7 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
     (void)uv_timer_init(cfg->loop, &s->read);
     s->flush.data = s->check.data = s->read.data = s;
     (void)uv_timer_start(&s->check, on_check, OVERLAY_RECONCILE_MS, OVERLAY_RECONCILE_MS);
-    if (rc == 0 && !cfg->no_ingress) {
+    if (rc == 0) {
         rc = host_watch_new(cfg->loop, on_host_changed, s, &s->watch);
         if (rc < 0)
             fault_system(why, rc, "cannot watch the host's rules");

@@ -3,11 +3,6 @@
 
 #include <string.h>
 
-void replay_init(struct replay *r)
-{
-    memset(r, 0, sizeof(*r));
-}
-
 bool replay_is_new(const struct replay *r, uint64_t counter)
 {
     if (counter == UINT64_MAX)

@@ -13,12 +13,11 @@
 #define REPLAY_WORDS  129 /* one word is always being refilled: the window is one word shorter */
 #define REPLAY_WINDOW ((REPLAY_WORDS - 1) * 64) /* 8192 */
 
+/* A zeroed window has accepted nothing. */
 struct replay {
     uint64_t next; /* one more than the highest counter accepted; 0 = none yet */
     uint64_t words[REPLAY_WORDS];
 };
-
-void replay_init(struct replay *r);
 
 /* False when the counter was accepted before, or is too old to know. */
 bool replay_is_new(const struct replay *r, uint64_t counter);

@@ -429,12 +429,8 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
         return rc;
     command(out, SESSION_INSTALL, k->local_block);
     activate(s,
-             (struct session_generation){ .is_set = true,
-                                          .is_initiator = true,
-                                          .is_proven = true,
-                                          .block = k->local_block,
-                                          .suite = k->suite,
-                                          .since = now },
+             (struct session_generation){
+                 .is_set = true, .block = k->local_block, .suite = k->suite, .since = now },
              now, out);
     end_pending(s);
     s->handshake_at = mono_after(now, SESSION_REKEY_NS);
@@ -470,7 +466,6 @@ void session_on_heard(struct session *s, uint16_t block, const struct ip_endpoin
         struct session_generation g = s->unproven;
 
         s->unproven.is_set = false;
-        g.is_proven = true;
         activate(s, g, now, out);
         if (s->is_pending) {
             command(out, SESSION_RETIRE, s->pending_block);

@@ -63,7 +63,6 @@
 #define SESSION_WELCOME_LEN \
     (PACKET_HEADER_LEN + NOISE_KK_OVERHEAD + SESSION_WELCOME_PAYLOAD_LEN + SESSION_MAC_LEN)
 #define SESSION_ADDRS_MAX    4
-#define SESSION_PACKETS_OUT  1
 #define SESSION_COMMANDS_OUT 6
 
 /* What all sessions of this node have in common. */
@@ -133,8 +132,6 @@ struct session_output {
 /* One generation of keys. */
 struct session_generation {
     bool is_set;
-    bool is_initiator;
-    bool is_proven; /* the peer has sent something under it */
     uint16_t block;
     enum aead_suite suite;
     mono_ns since;

@@ -151,7 +151,7 @@ static void on_proposed(void *owner, int err, const struct fault *why)
 
 struct spec_parts {
     uint64_t replicas;
-    int64_t delay, monitor, restart_delay;
+    int64_t monitor, restart_delay;
     struct replicated replicated;
     struct global global;
     struct task_container container;
@@ -454,14 +454,6 @@ void operators_begin(struct world *w)
 void operators_stop(struct world *w)
 {
     w->operators->stopped = true;
-}
-
-bool operators_are_done(const struct world *w)
-{
-    for (size_t i = 0; i < w->operators->user_count; i++)
-        if (w->operators->users[i].busy)
-            return false;
-    return true;
 }
 
 void operators_deinit(struct world *w)

@@ -253,7 +253,6 @@ struct daemon *any_manager(struct world *w, struct prng *p); /* NULL: none runs 
 void operators_init(struct world *w);
 void operators_begin(struct world *w);
 void operators_stop(struct world *w);
-bool operators_are_done(const struct world *w);
 void operators_deinit(struct world *w);
 /* Compares a store that was read linearizably with what was acknowledged. */
 void operators_verify(struct world *w, struct daemon *d);

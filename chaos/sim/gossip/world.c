@@ -185,16 +185,12 @@ void world_send(struct world *w, struct world_node *n, unsigned to, struct slice
 {
     struct world_event *e;
 
-    n->packets_sent++;
-    n->bytes_sent += bytes.len;
     w->counts.packets++;
     w->counts.bytes += bytes.len;
     note(w, (uint64_t)n->index << 32 ^ to ^ bytes.len << 48);
     if (prng_chance(&w->net, w->cfg.loss) || to >= w->cfg.node_count ||
-        !world_connected(w, n->index, to)) {
-        w->counts.lost++;
+        !world_connected(w, n->index, to))
         return;
-    }
     e = world_event_new(w, WORLD_EVENT_PACKET, to, bytes, w->now + world_delay(w));
     e->from = n->index;
 }
@@ -232,7 +228,6 @@ static void start_node(struct world *w, struct world_node *n)
     n->up = true;
     n->epoch++;
     n->life++;
-    n->started = w->now;
     n->stalled_until = 0;
     if (w->cfg.engine->start(w, n) < 0)
         n->up = false;
@@ -242,7 +237,6 @@ static void deliver(struct world *w, struct world_event *e)
 {
     struct world_node *n = &w->nodes[e->to];
 
-    w->counts.steps++;
     switch (e->kind) {
     case WORLD_EVENT_START:
         start_node(w, n);
@@ -269,7 +263,6 @@ static void arrive(struct world *w, struct world_event *e)
     }
     if (e->kind == WORLD_EVENT_PACKET) {
         if (n->inbox_packets >= SOCKET_PACKETS_MAX) {
-            w->counts.lost++;
             free(e);
             return;
         }
@@ -343,7 +336,6 @@ static void turn_timer(struct world *w, struct world_node *n)
         heap_set(&w->heap, &n->timer, n->stalled_until);
         return;
     }
-    w->counts.steps++;
     w->cfg.engine->timer(w, n);
 }
 
@@ -460,8 +452,6 @@ struct world_counts world_count(const struct world *w)
 void world_reset_counts(struct world *w)
 {
     w->counts = (struct world_counts){ 0 };
-    for (unsigned i = 0; i < w->cfg.node_count; i++)
-        w->nodes[i].packets_sent = w->nodes[i].bytes_sent = 0;
 }
 
 const struct world_config *world_cfg(const struct world *w)

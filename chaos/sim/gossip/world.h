@@ -64,7 +64,6 @@ struct world_node {
     unsigned group; /* packets pass only within a group */
     uint64_t epoch; /* boot epoch on its disk */
     uint64_t life;  /* number of starts */
-    mono_ns started;
     mono_ns stalled_until;
     unsigned addr;         /* last byte group of its address; see world_move() */
     unsigned identity;     /* the node whose id and keys it uses: itself, except for impostors */
@@ -78,7 +77,6 @@ struct world_node {
     size_t budget; /* of a slow node: events that it handles before it stops again */
     struct prng prng;
     void *state;
-    uint64_t packets_sent, bytes_sent;
 };
 
 struct world_counts {
@@ -86,8 +84,7 @@ struct world_counts {
     uint64_t false_any;     /* .. about a node that was up, in the observer's group */
     uint64_t false_subject; /* .. and not slow */
     uint64_t false_healthy; /* .. and by an observer that is not slow either */
-    uint64_t packets, bytes, lost;
-    uint64_t steps;
+    uint64_t packets, bytes;
 };
 
 void world_config_init(struct world_config *cfg);

@@ -99,7 +99,6 @@ void world_stream_op(struct world *w, struct world_node *n, const struct gossip_
     theirs = &s->ends[1 - side];
     at = w->now + world_delay(w) + op->bytes.len * NS_PER_BYTE;
     w->counts.bytes += op->bytes.len;
-    n->bytes_sent += op->bytes.len;
     if (op->kind == GOSSIP_STREAM_CLOSE) {
         tell(w, theirs, GOSSIP_STREAM_CLOSED, (struct slice){ 0 }, at);
         tell(w, mine, GOSSIP_STREAM_CLOSED, (struct slice){ 0 }, w->now);

@@ -468,7 +468,6 @@ static void on_act(void *ctx, uint64_t arg)
 
     if (w->healing)
         return;
-    w->act = arg + 1;
     w->result.acts++;
     if (arg >= 64 || (w->options.skip >> arg & 1) == 0)
         act(w, &p);

@@ -29,7 +29,7 @@ void world_fail(struct world *w, const char *format, ...)
     sim_trace_line(&w->trace, w->clock.now, "VIOLATION %s", w->result.violation);
 }
 
-uint64_t content_of(const struct raft_entry *e)
+static uint64_t content_of(const struct raft_entry *e)
 {
     uint64_t identity[3] = { e->type, e->session, e->sequence };
 

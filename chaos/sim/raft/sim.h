@@ -136,9 +136,8 @@ struct world {
     struct recorded_op *ops;
     size_t op_count;
     uint64_t next_value;
-    bool healing; /* the adversary has finished */
-    bool over;    /* no new operations */
-    uint64_t act;
+    bool healing;     /* the adversary has finished */
+    bool over;        /* no new operations */
     unsigned damaged; /* host index + 1 of the one whose disk was damaged; 0 = none */
     uint64_t cluster;
     struct raft_conf *first_conf; /* owned; its members start with it, all others without */
@@ -212,7 +211,6 @@ void check_start(struct sim_host *h);
 void check_applied(struct sim_host *h, const struct raft_entry *e);
 void check_installed(struct sim_host *h);
 void check_history(struct world *w);
-uint64_t content_of(const struct raft_entry *e);
 
 /* --- adversary.c */
 void adversary_begin(struct world *w);

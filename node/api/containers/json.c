@@ -82,8 +82,9 @@ static const char *health_text(enum container_health health)
     return texts[health];
 }
 
-void container_status_text(const struct container_info *info, wall_ns now,
-                           char out[CONTAINER_STATUS_MAX])
+/* "Up 3 minutes (healthy)", "Exited (1) 2 hours ago". */
+static void container_status_text(const struct container_info *info, wall_ns now,
+                                  char out[CONTAINER_STATUS_MAX])
 {
     wall_ns from = info->state == CONTAINER_EXITED ? info->finished : info->started;
     char age[32];

@@ -11,10 +11,6 @@
 /* "running", "exited", .. as in filters. Static. */
 const char *container_state_text(const struct container_info *info);
 
-/* "Up 3 minutes (healthy)", "Exited (1) 2 hours ago". */
-void container_status_text(const struct container_info *info, wall_ns now,
-                           char out[CONTAINER_STATUS_MAX]);
-
 /* Each returns a new value, or NULL: out of memory. */
 json_t *text_json(struct slice text); /* from a container, so in any encoding */
 json_t *container_summary_json(const struct container_info *info, wall_ns now);

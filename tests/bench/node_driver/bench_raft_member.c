@@ -362,8 +362,6 @@ static void on_peer_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
         return;
     p->is_connected = false;
     buf_clear(&p->out);
-    if (p->member->driver != NULL)
-        raft_driver_unreachable(p->member->driver, p->id);
     uv_close((uv_handle_t *)&p->tcp, on_peer_closed);
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "overlaynet/names/resolver_answer.h"
 
@@ -48,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (resolver_answer(&view, slice_of(query, size), &prng, &q, reply, max, &len) ==
         RESOLVER_REPLY) {
         CHECK(len >= DNS_HEADER_LEN && len <= max);
-        CHECK(dns_id(reply) == dns_id(query));
+        CHECK(be_get16(reply) == be_get16(query));
         CHECK(dns_query_read(slice_of(reply, len), &again) < 0);
     }
     if (size >= DNS_HEADER_LEN && dns_query_read(slice_of(query, size), &q) == 0)

@@ -63,7 +63,7 @@ static unsigned new_relays(size_t peer_count, enum need need)
         add_silent_peer(i);
     peers[0].needed_until = need == SENDS ? MONO_NEVER : 0;
     peers[0].is_cut = need == JUST_CUT || need == LONG_CUT;
-    peers[0].failing_since = need == LONG_CUT ? 1 : overlay_now(&overlay);
+    peers[0].failing_since = need == LONG_CUT ? 1 : uv_hrtime();
     peers[0].shared = 1;
     for (unsigned attempt = 2; attempt <= 4; attempt += 2) {
         peers[0].fabric.session.attempts = attempt;

@@ -210,9 +210,8 @@ TEST(test_probe_must_be_as_long_as_it_says)
 /* RFC 6479 section 3, at its edges. */
 TEST(test_replay_window_edges)
 {
-    struct replay r;
+    struct replay r = { 0 };
 
-    replay_init(&r);
     assert_true(replay_is_new(&r, 0));
     replay_accept(&r, 0);
     assert_false(replay_is_new(&r, 0));
@@ -235,11 +234,10 @@ TEST(test_replay_agrees_with_a_slow_twin)
 {
     static bool seen[400000];
     uint64_t top = 0;
-    struct replay r;
+    struct replay r = { 0 };
     struct prng p;
 
     prng_init(&p, 9);
-    replay_init(&r);
     for (int i = 0; i < 200000; i++) {
         uint64_t back = prng_chance(&p, 0.01) ? prng_below(&p, 12000) : prng_below(&p, 300);
         uint64_t jump = prng_chance(&p, 0.001) ? prng_below(&p, 9000) : prng_below(&p, 3);

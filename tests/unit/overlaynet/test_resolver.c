@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
 #include "overlaynet/names/resolver_answer.h"
 #include "support_services.h"
@@ -72,7 +73,7 @@ static struct told ask_of(const char *name, uint16_t type, const struct id *netw
         resolver_answer(&view, slice_of(query, len), &prng, &q, reply, sizeof(reply), &t.len);
     if (t.verdict != RESOLVER_REPLY)
         return t;
-    assert_int_equal(dns_id(reply), 0xabcd);
+    assert_int_equal(be_get16(reply), 0xabcd);
     assert_memory_equal(reply + 12, query + 12, len - 12);
     assert_int_equal(reply[2] & 0x81, 0x81); /* an answer, to a recursive question */
     t.rcode = reply[3] & 15;

@@ -2,6 +2,7 @@
 #include "base/buf.h"
 
 #include <errno.h>
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +22,13 @@ void buf_deinit(struct buf *b)
 {
     free(b->ptr);
     buf_init(b, b->limit);
+}
+
+void buf_wipe(struct buf *b)
+{
+    if (b->ptr != NULL)
+        sodium_memzero(b->ptr, b->cap);
+    buf_deinit(b);
 }
 
 void buf_clear(struct buf *b)

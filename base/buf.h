@@ -22,7 +22,8 @@ struct buf {
 
 void buf_init(struct buf *b, size_t limit); /* allocates nothing */
 void buf_deinit(struct buf *b);             /* frees; leaves an empty buffer of the same limit */
-void buf_clear(struct buf *b);              /* no bytes, no error; keeps the memory for reuse */
+void buf_wipe(struct buf *b);  /* as buf_deinit, but zeroes the memory first: secrets */
+void buf_clear(struct buf *b); /* no bytes, no error; keeps the memory for reuse */
 
 /* Makes room for `extra` more bytes, so that the next appends of that many cannot fail.
  *   ERR_TOO_LARGE (over the limit), -ENOMEM */

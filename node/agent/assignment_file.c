@@ -118,9 +118,7 @@ int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_
     }
     free(all.rows.items); /* the rows are the agent's */
     fields_deinit(&saved_ports_type, &ports);
-    if (plain.ptr != NULL)
-        sodium_memzero(plain.ptr, plain.len);
-    buf_deinit(&plain);
+    buf_wipe(&plain);
     return rc;
 }
 

@@ -24,13 +24,6 @@ struct header {
 };
 static_assert(sizeof(struct header) == 41, "the file's format");
 
-static void wipe(struct buf *b)
-{
-    if (b->ptr != NULL)
-        sodium_memzero(b->ptr, b->len);
-    buf_deinit(b);
-}
-
 static void key_id_of(const uint8_t key[BACKUP_KEY_LEN], uint8_t out[KEY_ID_LEN])
 {
     static const uint8_t domain[] = "shoal backup key id 1";
@@ -59,7 +52,7 @@ int backup_draft_init(struct backup_draft *d, const struct store *s, const struc
     buf_init(&snapshot, BACKUP_LEN_MAX);
     rc = store_snapshot(s, &snapshot);
     if (rc < 0) {
-        wipe(&snapshot);
+        buf_wipe(&snapshot);
         backup_draft_deinit(d);
         return fault_system(why, rc, "cannot copy the cluster's state (at most 1 GiB)");
     }
@@ -87,7 +80,7 @@ static int pack(struct slice record, const uint8_t key[BACKUP_KEY_LEN], struct b
     body = file + sizeof(h);
     len = ZSTD_compress(body, len, record.ptr, record.len, ZSTD_CLEVEL_DEFAULT);
     if (ZSTD_isError(len)) {
-        wipe(out);
+        buf_wipe(out);
         return -ENOMEM; /* the output has enough space */
     }
     memcpy(h.magic, magic, sizeof(magic));
@@ -109,7 +102,7 @@ int backup_encode(const struct backup_draft *d, struct buf *out)
     rc = fields_encode(&backup_record_type, &d->record, &record, NULL);
     if (rc == 0)
         rc = pack(buf_slice(&record), d->key, out);
-    wipe(&record);
+    buf_wipe(&record);
     return rc;
 }
 
@@ -158,7 +151,7 @@ static int unpack(struct slice frame, struct backup *out, struct fault *why)
         rc = ERR_MALFORMED;
     if (rc == 0)
         rc = backup_decode_record(buf_slice(&record), out);
-    wipe(&record);
+    buf_wipe(&record);
     if (rc == ERR_MALFORMED)
         return fault_set(
             why, rc,
@@ -177,7 +170,7 @@ int backup_decode(struct slice file, const uint8_t key[BACKUP_KEY_LEN], struct b
     rc = decrypt(file, key, &frame, why);
     if (rc == 0)
         rc = unpack(buf_slice(&frame), out, why);
-    wipe(&frame);
+    buf_wipe(&frame);
     return rc;
 }
 

@@ -274,9 +274,7 @@ static size_t next_frame(void *ctx, struct conn *c, uint8_t *out)
         len = frame_encode(&(struct frame){ .type = FRAME_ENROLL, .body = buf_slice(&body) }, out);
     else
         conn_set_deadline(c, 0); /* out of memory */
-    if (body.ptr != NULL)
-        sodium_memzero(body.ptr, body.cap);
-    buf_deinit(&body);
+    buf_wipe(&body);
     sodium_memzero(&r, sizeof(r));
     return len;
 }

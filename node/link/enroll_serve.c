@@ -54,9 +54,7 @@ void enrollment_gone(struct links *l, struct conn *c)
     list_remove(&e->link);
     if (e->ticket != 0)
         l->request_counts[e->kind]--;
-    if (e->answer.ptr != NULL)
-        sodium_memzero(e->answer.ptr, e->answer.cap);
-    buf_deinit(&e->answer);
+    buf_wipe(&e->answer);
     free(e);
 }
 

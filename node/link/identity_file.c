@@ -15,13 +15,6 @@
 #define MEMBERSHIP_NAME "membership"
 #define FILE_LEN_MAX    4096
 
-static void wipe(struct buf *b)
-{
-    if (b->ptr != NULL)
-        sodium_memzero(b->ptr, b->cap);
-    buf_deinit(b);
-}
-
 /* One object in one file. The object is the caller's to free. */
 static int read_object(const char *dir, const char *name, const struct fields *type, void *obj)
 {
@@ -37,7 +30,7 @@ static int read_object(const char *dir, const char *name, const struct fields *t
         rc = ERR_CORRUPT;
     if (rc == 0 && fields_decode(type, buf_slice(&bytes), obj, &err) < 0)
         rc = ERR_CORRUPT;
-    wipe(&bytes);
+    buf_wipe(&bytes);
     return rc;
 }
 
@@ -54,7 +47,7 @@ static int write_object(const char *dir, const char *name, const struct fields *
         rc = fields_encode(type, obj, &bytes, &err);
     if (rc == 0)
         rc = state_file_write(dir, name, buf_slice(&bytes));
-    wipe(&bytes);
+    buf_wipe(&bytes);
     return rc;
 }
 

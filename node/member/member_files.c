@@ -92,9 +92,7 @@ int member_read_data_key(struct member *m)
         randombytes_buf(m->data_key, DATA_KEY_LEN);
         rc = member_save_data_key(m);
     }
-    if (bytes.ptr != NULL)
-        sodium_memzero(bytes.ptr, bytes.len);
-    buf_deinit(&bytes);
+    buf_wipe(&bytes);
     return rc;
 }
 

@@ -249,9 +249,7 @@ int store_disk_load(struct store_disk *d, struct store *s, struct fault *why)
         mdb_cursor_close(cursor);
     if (txn != NULL)
         mdb_txn_abort(txn); /* read only */
-    if (scratch.ptr != NULL)
-        sodium_memzero(scratch.ptr, scratch.cap);
-    buf_deinit(&scratch);
+    buf_wipe(&scratch);
     return rc;
 }
 

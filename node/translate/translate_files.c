@@ -243,9 +243,7 @@ static int add_file(struct source *s, const struct data_ref *ref, struct contain
     }
     if (rc == 0)
         rc = fill_file(ref, &data, LIST_ADD(s->has_secret ? &out->secrets : &out->configs), err);
-    if (expanded.len > 0)
-        sodium_memzero(expanded.ptr, expanded.len);
-    buf_deinit(&expanded);
+    buf_wipe(&expanded);
     return rc;
 }
 

@@ -223,9 +223,7 @@ static int ask_token(struct registry *r, const struct auth_challenge *challenge,
     curl_easy_cleanup(t.curl);
     buf_deinit(&answer);
     buf_deinit(&url);
-    if (form.ptr != NULL)
-        sodium_memzero(form.ptr, form.len);
-    buf_deinit(&form);
+    buf_wipe(&form);
     return rc;
 }
 

@@ -415,9 +415,7 @@ void server_stop(struct server *s)
     if (s->daemon != NULL)
         MHD_stop_daemon(s->daemon);
     pushes_deinit(&s->pushes);
-    if (s->key.ptr != NULL)
-        sodium_memzero(s->key.ptr, s->key.len);
-    buf_deinit(&s->key);
+    buf_wipe(&s->key);
     buf_deinit(&s->certificate);
     fields_deinit(&registry_serve_type, &s->config);
     free(s);

@@ -114,9 +114,7 @@ static int encode_login(const struct registry_auth *auth, struct bytes *out)
         rc = fields_encode(&image_login_type, &login, &bytes, NULL);
     if (rc == 0)
         rc = bytes_set(out, buf_slice(&bytes));
-    if (bytes.ptr != NULL)
-        sodium_memzero(bytes.ptr, bytes.len);
-    buf_deinit(&bytes);
+    buf_wipe(&bytes);
     fields_deinit(&image_login_type, &login);
     return rc;
 }

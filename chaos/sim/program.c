@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/attr.h"
+#include "base/slice.h"
 
 enum { MINIMISE_RUNS = 400 };
 
@@ -20,6 +21,29 @@ struct arguments {
     const char *sets[32];
     size_t set_count;
 };
+
+uint64_t *sim_column_in(void *options, const struct sim_column *column)
+{
+    return (uint64_t *)(void *)((uint8_t *)options + column->offset);
+}
+
+uint64_t sim_maybe(struct prng *p, double chance, uint64_t low, uint64_t high)
+{
+    bool present = prng_chance(p, chance);
+    uint64_t value = prng_range(p, low, high); /* always drawn, so that the stream does not shift */
+
+    return present ? value : 0;
+}
+
+void sim_print_columns(const struct sim_column *columns, uint64_t seed, void *options, void *drawn,
+                       FILE *f)
+{
+    fprintf(f, "--seed %" PRIu64, seed);
+    for (const struct sim_column *c = columns; c->name != NULL; c++)
+        if (*sim_column_in(drawn, c) != *sim_column_in(options, c))
+            fprintf(f, " --set %s=%" PRIu64, c->name, *sim_column_in(options, c));
+    fputc('\n', f);
+}
 
 static int usage(const struct sim_program *p)
 {
@@ -65,15 +89,15 @@ static bool parse(int argc, char **argv, struct arguments *a)
 static bool apply_sets(const struct sim_program *p, const struct arguments *a)
 {
     for (size_t i = 0; i < a->set_count; i++) {
-        char name[32];
-        const char *equals = strchr(a->sets[i], '=');
+        const char *set = a->sets[i];
+        size_t len = strcspn(set, "=");
+        const struct sim_column *c = p->columns;
 
-        if (equals == NULL || (size_t)(equals - a->sets[i]) >= sizeof(name))
+        while (c->name != NULL && !slice_equal(slice_of(set, len), slice_of_str(c->name)))
+            c++;
+        if (c->name == NULL || set[len] != '=')
             return false;
-        memcpy(name, a->sets[i], (size_t)(equals - a->sets[i]));
-        name[equals - a->sets[i]] = 0;
-        if (!p->set(name, strtoull(equals + 1, NULL, 0)))
-            return false;
+        *sim_column_in(p->options, c) = strtoull(set + len + 1, NULL, 0);
     }
     return true;
 }

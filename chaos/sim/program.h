@@ -12,6 +12,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/prng.h"
 #include "base/units.h"
 
 struct sim_outcome {
@@ -24,8 +25,9 @@ struct sim_outcome {
 /* A world with its current options. */
 struct sim_program {
     const char *name;
-    void (*draw)(uint64_t seed); /* the options are now those of this seed */
-    bool (*set)(const char *column, uint64_t value);
+    void *options;
+    const struct sim_column *columns;
+    void (*draw)(uint64_t seed);        /* the options are now those of this seed */
     bool (*scenario)(const char *path); /* reads faults from a file; NULL: not supported */
     void (*print)(FILE *f);             /* the options as arguments, and a newline */
     void (*run)(FILE *text, struct sim_outcome *out);
@@ -33,6 +35,21 @@ struct sim_program {
     void (*count)(void);  /* adds the last run to the totals .. */
     void (*totals)(void); /* .. which are printed after the summary, with a newline */
 };
+
+/* A column is a uint64_t member of a world's options. A table of them ends with a NULL name. */
+struct sim_column {
+    const char *name;
+    size_t offset;
+};
+uint64_t *sim_column_in(void *options, const struct sim_column *column);
+
+/* Swarm testing (Groce et al., ISSTA 2012): each seed leaves out many kinds of fault completely,
+ * because one kind can hide bugs that another would reveal. Returns 0 for a kind that is left out. */
+uint64_t sim_maybe(struct prng *p, double chance, uint64_t low, uint64_t high);
+
+/* Prints the seed and the columns that differ from those of `drawn` as arguments, and a newline. */
+void sim_print_columns(const struct sim_column *columns, uint64_t seed, void *options, void *drawn,
+                       FILE *f);
 
 int sim_main(const struct sim_program *p, int argc, char **argv);
 

@@ -68,7 +68,7 @@ static void cut_one_way(struct world *w)
 
 /* --- Processes and power */
 
-static void on_restart(void *ctx, uint64_t arg)
+void adversary_on_restart(void *ctx, uint64_t arg)
 {
     struct computer *c = ctx;
 
@@ -87,14 +87,14 @@ void adversary_restart(struct computer *c)
     mono_ns time = prng_range(&c->prng, 50, 8000) * NS_PER_MS;
 
     w->calm_since = MAX(w->calm_since, w->clock.now + time);
-    sim_clock_after(&w->clock, time, on_restart, c, 0);
+    sim_clock_after(&w->clock, time, adversary_on_restart, c, 0);
 }
 
 static void kill_one(struct world *w, struct computer *c)
 {
     w->result.kills++;
     daemon_kill(c, DISK_MEM_KEEP);
-    sim_clock_after(&w->clock, some_time(w, 8000), on_restart, c, 0);
+    sim_clock_after(&w->clock, some_time(w, 8000), adversary_on_restart, c, 0);
 }
 
 static void kill_leader(struct world *w)
@@ -111,7 +111,7 @@ static void cut_power(struct world *w)
 
     w->result.kills++;
     power_off(c, prng_chance(&w->adversary, 0.5) ? DISK_MEM_LOSE : DISK_MEM_TEAR);
-    sim_clock_after(&w->clock, some_time(w, 12000), on_restart, c, 0);
+    sim_clock_after(&w->clock, some_time(w, 12000), adversary_on_restart, c, 0);
 }
 
 static void restart_politely(struct world *w)
@@ -119,7 +119,7 @@ static void restart_politely(struct world *w)
     struct computer *c = any_computer(w);
 
     daemon_stop(c);
-    sim_clock_after(&w->clock, some_time(w, 5000) + 2500 * NS_PER_MS, on_restart, c, 0);
+    sim_clock_after(&w->clock, some_time(w, 5000) + 2500 * NS_PER_MS, adversary_on_restart, c, 0);
 }
 
 static void shut_down(struct world *w)
@@ -133,7 +133,7 @@ static void leave(struct world *w)
     joins_leave(any_computer(w));
 }
 
-static void on_resumed(void *ctx, uint64_t arg)
+void adversary_on_resumed(void *ctx, uint64_t arg)
 {
     struct computer *c = ctx;
 
@@ -153,7 +153,7 @@ static void pause_one(struct world *w)
         return;
     sim_trace_line(&w->trace, w->clock.now, "%u stands still", c->index);
     c->daemon->loop.paused_until = w->clock.now + time;
-    sim_clock_after(&w->clock, time, on_resumed, c, 0);
+    sim_clock_after(&w->clock, time, adversary_on_resumed, c, 0);
 }
 
 static void fail_disk(struct world *w)
@@ -384,7 +384,7 @@ static void on_tend(void *ctx, uint64_t arg)
     activate_one(w);
     joins_tidy(w);
     for (unsigned i = 0; i < w->computer_count; i++)
-        on_restart(&w->computers[i], 0); /* some take long to stop */
+        adversary_on_restart(&w->computers[i], 0); /* some take long to stop */
     sim_clock_after(&w->clock, NS_PER_S, on_tend, w, 0);
 }
 

@@ -57,14 +57,12 @@ static bool read_scenario(const char *path)
     return true;
 }
 
-static bool set(const char *column, uint64_t value)
-{
-    return cluster_options_set(&options, column, value);
-}
-
 static void print(FILE *f)
 {
-    cluster_options_print(&options, f);
+    struct cluster_options drawn;
+
+    cluster_options_draw(&drawn, options.seed);
+    sim_print_columns(cluster_columns, options.seed, &options, &drawn, f);
 }
 
 static void tell(struct sim_outcome *out)
@@ -133,7 +131,8 @@ int main(int argc, char **argv)
     static const struct sim_program program = {
         .name = "sim_cluster",
         .draw = draw,
-        .set = set,
+        .options = &options,
+        .columns = cluster_columns,
         .scenario = read_scenario,
         .print = print,
         .run = run,

@@ -63,28 +63,6 @@ static void on_cut_over(void *ctx, uint64_t arg)
 
 /* --- Computers */
 
-static void on_return(void *ctx, uint64_t arg)
-{
-    struct computer *c = ctx;
-
-    (void)arg;
-    if (c->world->over)
-        return;
-    if (!c->powered)
-        power_on(c);
-    else
-        daemon_start(c);
-}
-
-static void on_awake(void *ctx, uint64_t arg)
-{
-    struct computer *c = ctx;
-
-    (void)arg;
-    if (!c->world->over && c->daemon != NULL)
-        loop_poke(&c->daemon->loop);
-}
-
 static void end_container(struct computer *c)
 {
     LIST_EACH (link, &c->containers) {
@@ -105,20 +83,20 @@ static void break_computer(struct computer *c, const struct scenario_fault *f)
     switch ((int)f->kind) {
     case FAULT_KILL:
         daemon_kill(c, DISK_MEM_KEEP);
-        sim_clock_after(clock, f->length, on_return, c, 0);
+        sim_clock_after(clock, f->length, adversary_on_restart, c, 0);
         break;
     case FAULT_STOP:
         daemon_stop(c);
-        sim_clock_after(clock, MAX(f->length, least), on_return, c, 0);
+        sim_clock_after(clock, MAX(f->length, least), adversary_on_restart, c, 0);
         break;
     case FAULT_POWER:
         power_off(c, DISK_MEM_LOSE);
-        sim_clock_after(clock, f->length, on_return, c, 0);
+        sim_clock_after(clock, f->length, adversary_on_restart, c, 0);
         break;
     case FAULT_PAUSE:
         if (c->daemon != NULL)
             c->daemon->loop.paused_until = clock->now + f->length;
-        sim_clock_after(clock, f->length, on_awake, c, 0);
+        sim_clock_after(clock, f->length, adversary_on_resumed, c, 0);
         break;
     default:
         end_container(c);

@@ -270,8 +270,9 @@ const char *joins_unsettled(const struct world *w, const struct store *s);
 
 /* --- adversary.c */
 void adversary_strike(struct computer *victim,
-                      mono_ns delay);       /* one more act of this seed's kinds */
-void adversary_restart(struct computer *c); /* after a while */
+                      mono_ns delay);                  /* one more act of this seed's kinds */
+void adversary_restart(struct computer *c);            /* after a while */
+sim_action adversary_on_restart, adversary_on_resumed; /* end a fault of the computer `ctx` */
 void adversary_begin(struct world *w);
 void adversary_end(struct world *w); /* heals everything */
 

@@ -16,16 +16,6 @@
 #define BIRTH_S    60 /* from the first daemon to a cluster of all founders */
 #define LIVENESS_S 120
 
-/* Each seed leaves out many kinds of fault: the presence of one hides what others would find
- * (Groce et al., "Swarm Testing", ISSTA 2012). */
-static uint64_t maybe(struct prng *p, double chance, uint64_t low, uint64_t high)
-{
-    bool present = prng_chance(p, chance);
-    uint64_t value = prng_range(p, low, high); /* drawn either way: streams stay aligned */
-
-    return present ? value : 0;
-}
-
 /* Only what users and administrators do on purpose: the strictest rules apply. */
 static void leave_only_changes(struct cluster_options *o, struct prng *p)
 {
@@ -53,75 +43,47 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     o->duration_ms = prng_range(&p, 5000, 40000);
     o->think_ms = prng_range(&p, 50, 4000);
     o->delay_us = prng_chance(&p, 0.8) ? prng_range(&p, 100, 1000) : prng_range(&p, 1000, 20000);
-    o->loss = maybe(&p, 0.5, 1, 100);
-    o->repeat = maybe(&p, 0.4, 1, 100);
+    o->loss = sim_maybe(&p, 0.5, 1, 100);
+    o->repeat = sim_maybe(&p, 0.4, 1, 100);
     o->disk_us = prng_chance(&p, 0.8) ? prng_range(&p, 30, 300) : prng_range(&p, 300, 5000);
     o->fault_gap_ms = prng_range(&p, 300, 5000);
-    o->partition = maybe(&p, 0.4, 1, 10);
-    o->one_way = maybe(&p, 0.3, 1, 10);
-    o->kill = maybe(&p, 0.5, 1, 10);
-    o->kill_leader = maybe(&p, 0.4, 1, 10);
-    o->power = maybe(&p, 0.4, 1, 10);
-    o->restart = maybe(&p, 0.3, 1, 10);
-    o->pause = maybe(&p, 0.3, 1, 10);
-    o->container = maybe(&p, 0.6, 1, 20);
-    o->drain = maybe(&p, 0.4, 1, 5);
-    o->roles = maybe(&p, 0.3, 1, 5);
-    o->bad_images = maybe(&p, 0.4, 50, 400);
+    o->partition = sim_maybe(&p, 0.4, 1, 10);
+    o->one_way = sim_maybe(&p, 0.3, 1, 10);
+    o->kill = sim_maybe(&p, 0.5, 1, 10);
+    o->kill_leader = sim_maybe(&p, 0.4, 1, 10);
+    o->power = sim_maybe(&p, 0.4, 1, 10);
+    o->restart = sim_maybe(&p, 0.3, 1, 10);
+    o->pause = sim_maybe(&p, 0.3, 1, 10);
+    o->container = sim_maybe(&p, 0.6, 1, 20);
+    o->drain = sim_maybe(&p, 0.4, 1, 5);
+    o->roles = sim_maybe(&p, 0.3, 1, 5);
+    o->bad_images = sim_maybe(&p, 0.4, 50, 400);
     p = prng_fork(&root, "computers");
-    o->disk_error = maybe(&p, 0.15, 1, 5);
+    o->disk_error = sim_maybe(&p, 0.15, 1, 5);
     if (prng_chance(&p, 0.02)) { /* seldom: they take long */
         o->computers = prng_chance(&p, 0.5) ? 9 : COMPUTERS_MAX;
         o->managers = 5;
     }
     o->key_period_s = prng_chance(&p, 0.15) ? 2 : 3600; /* short: faults meet every step */
     p = prng_fork(&root, "membership");
-    o->shutdown = maybe(&p, 0.3, 1, 3);
-    o->leave = maybe(&p, 0.3, 1, 5);
-    o->cert_s = maybe(&p, 0.25, 30, 60);
+    o->shutdown = sim_maybe(&p, 0.3, 1, 3);
+    o->leave = sim_maybe(&p, 0.3, 1, 5);
+    o->cert_s = sim_maybe(&p, 0.25, 30, 60);
     p = prng_fork(&root, "changes");
     if (prng_chance(&p, 0.15))
         leave_only_changes(o, &p);
     p = prng_fork(&root, "joiners");
-    o->joiners = maybe(&p, 0.3, 1, o->computers - 1);
+    o->joiners = sim_maybe(&p, 0.3, 1, o->computers - 1);
     p = prng_fork(&root, "volumes");
-    o->volumes = maybe(&p, 0.5, 1, 2);
+    o->volumes = sim_maybe(&p, 0.5, 1, 2);
     p = prng_fork(&root, "mix");
-    o->mix = maybe(&p, 0.3, 1, 1);
+    o->mix = sim_maybe(&p, 0.3, 1, 1);
 }
 
 #define COLUMN(name, text) { #name, offsetof(struct cluster_options, name) },
-static const struct {
-    const char *name;
-    size_t offset;
-} columns[] = { CLUSTER_OPTIONS(COLUMN){ "skip", offsetof(struct cluster_options, skip) } };
-
-static uint64_t *column(struct cluster_options *o, size_t i)
-{
-    return (uint64_t *)(void *)((uint8_t *)o + columns[i].offset);
-}
-
-bool cluster_options_set(struct cluster_options *o, const char *name, uint64_t value)
-{
-    for (size_t i = 0; i < ARRAY_LEN(columns); i++)
-        if (strcmp(columns[i].name, name) == 0) {
-            *column(o, i) = value;
-            return true;
-        }
-    return false;
-}
-
-void cluster_options_print(const struct cluster_options *o, FILE *f)
-{
-    struct cluster_options drawn, mine = *o;
-
-    cluster_options_draw(&drawn, o->seed);
-    fprintf(f, "--seed %" PRIu64, o->seed);
-    for (size_t i = 0; i < ARRAY_LEN(columns); i++)
-        if (*column(&drawn, i) != *column(&mine, i))
-            fprintf(f, " --set %s=%" PRIu64, columns[i].name, *column(&mine, i));
-    fputc('\n', f);
-}
+const struct sim_column cluster_columns[] = {
+    CLUSTER_OPTIONS(COLUMN){ "skip", offsetof(struct cluster_options, skip) }, { NULL, 0 }
+};
 
 /* --- Everything that is random comes from the seed, also what libsodium gives */
 
@@ -470,19 +432,20 @@ static bool lower_columns(struct cluster_options *o, struct cluster_result *resu
 {
     bool better = false;
 
-    for (size_t i = 0; i < ARRAY_LEN(columns) - 1 && *runs > 0; i++) {
+    for (size_t i = 0; i < ARRAY_LEN(cluster_columns) - 2 && *runs > 0; i++) {
         struct cluster_options candidate = *o;
-        uint64_t *value = column(&candidate, i);
+        uint64_t *value = sim_column_in(&candidate, &cluster_columns[i]);
 
-        if (columns[i].offset >= offsetof(struct cluster_options, partition))
+        if (cluster_columns[i].offset >= offsetof(struct cluster_options, partition))
             *value = 0;
-        else if (strcmp(columns[i].name, "loss") == 0 || strcmp(columns[i].name, "repeat") == 0)
+        else if (strcmp(cluster_columns[i].name, "loss") == 0 ||
+                 strcmp(cluster_columns[i].name, "repeat") == 0)
             *value = 0;
-        else if (strcmp(columns[i].name, "duration_ms") == 0)
+        else if (strcmp(cluster_columns[i].name, "duration_ms") == 0)
             *value = *value * 3 / 4;
-        else if (strcmp(columns[i].name, "services") == 0 && *value > 1)
+        else if (strcmp(cluster_columns[i].name, "services") == 0 && *value > 1)
             *value -= 1;
-        if (*value == *column(o, i))
+        if (*value == *sim_column_in(o, &cluster_columns[i]))
             continue;
         --*runs;
         better = still_fails(o, &candidate, result) || better;

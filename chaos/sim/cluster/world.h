@@ -19,6 +19,7 @@
 #include <stdio.h>
 
 #include "base/units.h"
+#include "chaos/sim/program.h"
 
 /* Columns; faults are weights, 0 = never. X(name, meaning) */
 #define CLUSTER_OPTIONS(X)                                              \
@@ -111,13 +112,9 @@ struct cluster_result {
     uint64_t tallies[TALLIES];
 };
 
+extern const struct sim_column cluster_columns[];
+
 void cluster_options_draw(struct cluster_options *o, uint64_t seed);
-
-/* Sets one column by name.  false: no such column */
-bool cluster_options_set(struct cluster_options *o, const char *name, uint64_t value);
-
-/* Columns that differ from what the seed draws, as arguments for the command line. */
-void cluster_options_print(const struct cluster_options *o, FILE *f);
 
 void cluster_world_run(const struct cluster_options *o, struct cluster_result *out);
 

@@ -15,14 +15,12 @@ static void draw(uint64_t seed)
     raft_options_draw(&options, seed);
 }
 
-static bool set(const char *column, uint64_t value)
-{
-    return raft_options_set(&options, column, value);
-}
-
 static void print(FILE *f)
 {
-    raft_options_print(&options, f);
+    struct raft_options drawn;
+
+    raft_options_draw(&drawn, options.seed);
+    sim_print_columns(raft_columns, options.seed, &options, &drawn, f);
 }
 
 static void tell(struct sim_outcome *out)
@@ -75,7 +73,8 @@ int main(int argc, char **argv)
     static const struct sim_program program = {
         .name = "sim_raft",
         .draw = draw,
-        .set = set,
+        .options = &options,
+        .columns = raft_columns,
         .print = print,
         .run = run,
         .minimise = minimise,

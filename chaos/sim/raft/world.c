@@ -11,16 +11,6 @@
 
 enum { LIVENESS_S = 30 };
 
-/* Swarm testing (Groce et al., ISSTA 2012): each seed leaves out many kinds of fault completely,
- * because one kind can hide bugs that another would reveal. */
-static uint64_t maybe(struct prng *p, double chance, uint64_t low, uint64_t high)
-{
-    bool present = prng_chance(p, chance);
-    uint64_t value = prng_range(p, low, high); /* always drawn, so that the stream does not shift */
-
-    return present ? value : 0;
-}
-
 void raft_options_draw(struct raft_options *o, uint64_t seed)
 {
     struct prng root, p;
@@ -30,27 +20,27 @@ void raft_options_draw(struct raft_options *o, uint64_t seed)
     p = prng_fork(&root, "options");
     o->seed = seed;
     o->voters = prng_chance(&p, 0.6) ? 3 : prng_range(&p, 1, 5);
-    o->spares = maybe(&p, 0.4, 1, 4);
+    o->spares = sim_maybe(&p, 0.4, 1, 4);
     o->clients = prng_range(&p, 1, 5);
     o->duration_ms = prng_range(&p, 2000, 8000);
     o->think_us = prng_range(&p, 1, 60) * 1000;
     o->delay_us = prng_chance(&p, 0.8) ? prng_range(&p, 100, 2000) : prng_range(&p, 2000, 40000);
-    o->loss = maybe(&p, 0.5, 1, 150);
-    o->repeat = maybe(&p, 0.4, 1, 150);
+    o->loss = sim_maybe(&p, 0.5, 1, 150);
+    o->repeat = sim_maybe(&p, 0.4, 1, 150);
     o->disk_us = prng_chance(&p, 0.8) ? prng_range(&p, 30, 300) : prng_range(&p, 300, 8000);
     o->fault_gap_ms = prng_range(&p, 100, 900);
-    o->partition = maybe(&p, 0.5, 1, 10);
-    o->clog = maybe(&p, 0.3, 1, 10);
-    o->crash = maybe(&p, 0.5, 1, 10);
-    o->pause = maybe(&p, 0.35, 1, 10);
-    o->skew = maybe(&p, 0.25, 1, 5);
-    o->slow_disk = maybe(&p, 0.25, 1, 5);
-    o->sync_fails = maybe(&p, 0.2, 1, 5);
-    o->disk_full = maybe(&p, 0.2, 1, 5);
-    o->rot = maybe(&p, 0.25, 1, 5);
-    o->members = maybe(&p, 0.4, 1, 10);
-    o->transfer = maybe(&p, 0.35, 1, 10);
-    o->island = maybe(&p, 0.2, 1, 5);
+    o->partition = sim_maybe(&p, 0.5, 1, 10);
+    o->clog = sim_maybe(&p, 0.3, 1, 10);
+    o->crash = sim_maybe(&p, 0.5, 1, 10);
+    o->pause = sim_maybe(&p, 0.35, 1, 10);
+    o->skew = sim_maybe(&p, 0.25, 1, 5);
+    o->slow_disk = sim_maybe(&p, 0.25, 1, 5);
+    o->sync_fails = sim_maybe(&p, 0.2, 1, 5);
+    o->disk_full = sim_maybe(&p, 0.2, 1, 5);
+    o->rot = sim_maybe(&p, 0.25, 1, 5);
+    o->members = sim_maybe(&p, 0.4, 1, 10);
+    o->transfer = sim_maybe(&p, 0.35, 1, 10);
+    o->island = sim_maybe(&p, 0.2, 1, 5);
     if (o->rot > 0) /* with few voters, one damaged disk may be too many */
         o->members = o->island = 0;
     o->compact_count = prng_range(&p, 5, 200);
@@ -60,45 +50,17 @@ void raft_options_draw(struct raft_options *o, uint64_t seed)
     o->segment_kib = 64 * prng_range(&p, 2, 8);
     o->append_bytes = MIN(o->append_bytes, o->segment_kib * 256); /* fits into a log's free part */
     o->padding = prng_chance(&p, 0.9) ? prng_range(&p, 0, 200) : prng_range(&p, 500, 8000);
-    o->snapshot_kib = maybe(&p, 0.05, 200, 700);
+    o->snapshot_kib = sim_maybe(&p, 0.05, 200, 700);
     o->stubborn = prng_below(&p, 2);
-    o->restore = maybe(&p, 0.2, 1, 10);
+    o->restore = sim_maybe(&p, 0.2, 1, 10);
     if (o->restore > 0) /* the copy has an older configuration, and every voter may be needed */
         o->members = o->island = o->stubborn = 0;
 }
 
 #define COLUMN(name, text) { #name, offsetof(struct raft_options, name) },
-static const struct {
-    const char *name;
-    size_t offset;
-} columns[] = { RAFT_OPTIONS(COLUMN){ "skip", offsetof(struct raft_options, skip) } };
-
-static uint64_t *column(struct raft_options *o, size_t i)
-{
-    return (uint64_t *)(void *)((uint8_t *)o + columns[i].offset);
-}
-
-bool raft_options_set(struct raft_options *o, const char *name, uint64_t value)
-{
-    for (size_t i = 0; i < ARRAY_LEN(columns); i++)
-        if (strcmp(columns[i].name, name) == 0) {
-            *column(o, i) = value;
-            return true;
-        }
-    return false;
-}
-
-void raft_options_print(const struct raft_options *o, FILE *f)
-{
-    struct raft_options drawn, mine = *o;
-
-    raft_options_draw(&drawn, o->seed);
-    fprintf(f, "--seed %" PRIu64, o->seed);
-    for (size_t i = 0; i < ARRAY_LEN(columns); i++)
-        if (*column(&drawn, i) != *column(&mine, i))
-            fprintf(f, " --set %s=%" PRIu64, columns[i].name, *column(&mine, i));
-    fputc('\n', f);
-}
+const struct sim_column raft_columns[] = {
+    RAFT_OPTIONS(COLUMN){ "skip", offsetof(struct raft_options, skip) }, { NULL, 0 }
+};
 
 /* --- the world */
 
@@ -307,20 +269,21 @@ void raft_minimise(struct raft_options *o, struct raft_result *result, unsigned 
 
     while (better && runs > 0) {
         better = false;
-        for (size_t i = 0; i < ARRAY_LEN(columns) - 1 && runs > 0; i++) {
+        for (size_t i = 0; i < ARRAY_LEN(raft_columns) - 2 && runs > 0; i++) {
             struct raft_options candidate = *o;
-            uint64_t *value = column(&candidate, i);
-            bool is_fault = columns[i].offset >= offsetof(struct raft_options, partition) &&
-                            columns[i].offset <= offsetof(struct raft_options, island);
+            uint64_t *value = sim_column_in(&candidate, &raft_columns[i]);
+            bool is_fault = raft_columns[i].offset >= offsetof(struct raft_options, partition) &&
+                            raft_columns[i].offset <= offsetof(struct raft_options, island);
 
-            if (strcmp(columns[i].name, "loss") == 0 || strcmp(columns[i].name, "repeat") == 0 ||
-                strcmp(columns[i].name, "spares") == 0 || is_fault)
+            if (strcmp(raft_columns[i].name, "loss") == 0 ||
+                strcmp(raft_columns[i].name, "repeat") == 0 ||
+                strcmp(raft_columns[i].name, "spares") == 0 || is_fault)
                 *value = 0;
-            else if (strcmp(columns[i].name, "duration_ms") == 0 ||
-                     strcmp(columns[i].name, "clients") == 0 ||
-                     strcmp(columns[i].name, "padding") == 0)
+            else if (strcmp(raft_columns[i].name, "duration_ms") == 0 ||
+                     strcmp(raft_columns[i].name, "clients") == 0 ||
+                     strcmp(raft_columns[i].name, "padding") == 0)
                 *value = *value * 3 / 4;
-            if (*value == *column(o, i) || (i == 2 && *value == 0))
+            if (*value == *sim_column_in(o, &raft_columns[i]) || (i == 2 && *value == 0))
                 continue;
             runs--;
             if (still_fails(&candidate, result)) {

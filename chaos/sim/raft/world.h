@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "base/units.h"
+#include "chaos/sim/program.h"
 
 /* Every number is a column that the minimiser may lower and the command line may set. */
 #define RAFT_OPTIONS(X)                                                                  \
@@ -69,13 +70,9 @@ struct raft_result {
     uint64_t committed, reads, writes, elections, installs, crashes, repairs, conf_changes;
 };
 
+extern const struct sim_column raft_columns[];
+
 void raft_options_draw(struct raft_options *o, uint64_t seed);
-
-/* Sets one column by name.  false: no such column */
-bool raft_options_set(struct raft_options *o, const char *name, uint64_t value);
-
-/* Columns that differ from what the seed draws, as arguments for the command line. */
-void raft_options_print(const struct raft_options *o, FILE *f);
 
 void raft_world_run(const struct raft_options *o, struct raft_result *out);
 
